@@ -73,21 +73,21 @@ func newEntry(c entryConfig) *entry {
 	return e
 }
 
-// all() returns the bootstrap peers whose IDs are known.
-func (e *entry) all() []peer.AddrInfo {
+// knownPeers returns the bootstrap peers whose IDs are known.
+func (e *entry) knownPeers() []peer.AddrInfo {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.known
 }
 
-func (e *entry) put(old peer.ID, p peer.AddrInfo) {
+func (e *entry) replacePeer(old peer.ID, p peer.AddrInfo) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	is := func(q peer.AddrInfo) bool { return q.ID == old || q.ID == p.ID }
 	e.known = append(slices.DeleteFunc(slices.Clone(e.known), is), p)
 }
 
-func (e *entry) done() {
+func (e *entry) markTried() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.untried--; e.untried == 0 {
@@ -99,33 +99,33 @@ func (e *entry) done() {
 func (e *entry) run(ctx context.Context, g *errgroup.Group) {
 	for _, p := range e.Peers {
 		g.Go(func() error {
-			tried := sync.OnceFunc(e.done)
+			tried := sync.OnceFunc(e.markTried)
 			defer tried()
 			if p.ID == "" {
-				peers := e.lookUp(ctx, p.Addrs, tried)
+				peers := e.resolveDNSAddrs(ctx, p.Addrs, tried)
 				if len(peers) == 0 {
 					return nil
 				}
 				for _, p := range peers {
-					e.put(p.ID, p)
+					e.replacePeer(p.ID, p)
 				}
 				for _, p := range peers[1:] {
 					g.Go(func() error {
-						e.keep(ctx, p, func() {})
+						e.followPeer(ctx, p, func() {})
 						return nil
 					})
 				}
 				p = peers[0]
 			}
-			e.keep(ctx, p, tried)
+			e.followPeer(ctx, p, tried)
 			return nil
 		})
 	}
 }
 
-// lookUp resolves the dnsaddr addresses of bootstrap peers. It tries again until the DNS answers, because
+// resolveDNSAddrs resolves the dnsaddr addresses of bootstrap peers. It tries again until the DNS answers, because
 // this program may start before the network is up.
-func (e *entry) lookUp(ctx context.Context, addrs []ma.Multiaddr, tried func()) []peer.AddrInfo {
+func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried func()) []peer.AddrInfo {
 	for backoff := backoffFirst; ; backoff = min(2*backoff, backoffAlone) {
 		var found []ma.Multiaddr
 		for _, a := range addrs {
@@ -148,10 +148,10 @@ func (e *entry) lookUp(ctx context.Context, addrs []ma.Multiaddr, tried func()) 
 	}
 }
 
-// keep keeps a connection to a bootstrap peer until ctx ends. The peer may have got a new key, and then has
-// another ID at the same address. In that case, keep continues with the new ID. This is safe because anyone
+// followPeer keeps a connection to a bootstrap peer until ctx ends. The peer may have got a new key, and then has
+// another ID at the same address. In that case, followPeer continues with the new ID. This is safe because anyone
 // can join a DHT, and no member is trusted.
-func (e *entry) keep(ctx context.Context, p peer.AddrInfo, tried func()) {
+func (e *entry) followPeer(ctx context.Context, p peer.AddrInfo, tried func()) {
 	for backoff := backoffFirst; p.ID != e.Host.ID(); backoff = min(2*backoff, backoffAlone) {
 		now := e.keepConnected(ctx, p, tried)
 		if now == "" {
@@ -160,7 +160,7 @@ func (e *entry) keep(ctx context.Context, p peer.AddrInfo, tried func()) {
 		e.Log.Warn("a bootstrap peer has a new key, which is used from now on: correct the setting", "peer", p.ID, "now", now)
 		old := p.ID
 		p = peer.AddrInfo{ID: now, Addrs: p.Addrs}
-		e.put(old, p)
+		e.replacePeer(old, p)
 		if lifecycle.Sleep(ctx, lifecycle.Jitter(backoff)) != nil {
 			return
 		}
@@ -182,7 +182,7 @@ func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()
 	backoff := backoffFirst
 	for ctx.Err() == nil {
 		place := e.Place()
-		err := e.dial(ctx, p)
+		err := e.dialPeer(ctx, p)
 		var other sec.ErrPeerIDMismatch
 		if errors.As(err, &other) {
 			return other.Actual
@@ -204,7 +204,7 @@ func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()
 					return ""
 				case <-lost:
 				case <-time.After(enterAgain):
-					e.enterAgain(p.ID)
+					e.recheckDHTServer(p.ID)
 				}
 			}
 			if time.Since(opened) > connSettled {
@@ -227,9 +227,9 @@ func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()
 	return ""
 }
 
-// enterAgain makes the DHTs ask p again whether it is a DHT server, because the first question or its answer
+// recheckDHTServer makes the DHTs ask p again whether it is a DHT server, because the first question or its answer
 // may have been lost.
-func (e *entry) enterAgain(p peer.ID) {
+func (e *entry) recheckDHTServer(p peer.ID) {
 	if e.dht == nil || e.dht.Connected() > 0 {
 		return
 	}
@@ -242,9 +242,9 @@ func (e *entry) enterAgain(p peer.ID) {
 	known.Emit(event.EvtPeerProtocolsUpdated{Peer: p})
 }
 
-// dial connects to a bootstrap peer. It ignores libp2p's back-off, because the callers have their own. It
+// dialPeer connects to a bootstrap peer. It ignores libp2p's back-off, because the callers have their own. It
 // fails when this machine moves to another network.
-func (e *entry) dial(ctx context.Context, p peer.AddrInfo) error {
+func (e *entry) dialPeer(ctx context.Context, p peer.AddrInfo) error {
 	ctx, cancel := patience.WithTimeout(network.WithForceDirectDial(ctx, "bootstrap"), 2*dialWait)
 	defer cancel()
 	defer context.AfterFunc(e.Place(), cancel)()
@@ -273,7 +273,7 @@ func (e *entry) waitDHT(ctx context.Context) bool {
 	if e.dht.Connected() > 0 {
 		return true
 	}
-	connected := slices.DeleteFunc(slices.Clone(e.all()), func(p peer.AddrInfo) bool {
+	connected := slices.DeleteFunc(slices.Clone(e.knownPeers()), func(p peer.AddrInfo) bool {
 		return e.Host.Network().Connectedness(p.ID) != network.Connected
 	})
 	if len(connected) == 0 {
@@ -291,14 +291,14 @@ func (e *entry) waitDHT(ctx context.Context) bool {
 	return lifecycle.Await(ctx, e.dht.Joined()) == nil
 }
 
-func (e *entry) has(p peer.ID) bool {
-	return slices.ContainsFunc(e.all(), func(b peer.AddrInfo) bool { return b.ID == p })
+func (e *entry) isBootstrapPeer(p peer.ID) bool {
+	return slices.ContainsFunc(e.knownPeers(), func(b peer.AddrInfo) bool { return b.ID == p })
 }
 
 // mayRelay reports whether a bootstrap peer is connected over the internet, and so may be a relay for this
 // peer.
 func (e *entry) mayRelay() bool {
 	return slices.ContainsFunc(e.Host.Network().Conns(), func(c network.Conn) bool {
-		return e.has(c.RemotePeer()) && netaddr.Punchable(c.RemoteMultiaddr())
+		return e.isBootstrapPeer(c.RemotePeer()) && netaddr.Punchable(c.RemoteMultiaddr())
 	})
 }

@@ -80,7 +80,7 @@ func (n *Node) BrowserAddrs() []peer.AddrInfo {
 	}
 	known := n.reachableAddrs()
 	addrs := webrtc.AddrsFor(known, n.webrtc.Certhash())
-	for relay := range byRelay(known) {
+	for relay := range groupByRelay(known) {
 		if hash := n.certhashOf(relay); hash != nil {
 			circuit := ma.StringCast("/p2p/" + relay.String() + "/p2p-circuit")
 			for _, a := range webrtc.AddrsFor(n.host.Peerstore().Addrs(relay), hash) {

@@ -39,13 +39,13 @@ func (n *Node) joinDHT(ctx context.Context) (err error) {
 	entries := func() []peer.AddrInfo {
 		select {
 		case <-n.listening:
-			return n.entry.all()
+			return n.entry.knownPeers()
 		default:
 			return nil
 		}
 	}
 	n.dht, err = kademlia.New(ctx, kademlia.Config{Host: n.host, Role: role, Dir: n.home.Dir(), Values: n.cfg.Values,
-		Entries: entries, IsEntry: n.entry.has, Entered: n.signalChanged, Log: n.log})
+		Entries: entries, IsEntry: n.entry.isBootstrapPeer, Entered: n.signalChanged, Log: n.log})
 	n.entry.dht = n.dht
 	return err
 }
@@ -140,7 +140,7 @@ func (n *Node) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent
 func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return func(yield func(peer.AddrInfo) bool) {
 		located := map[peer.ID]bool{} // for each peer that was found, whether it has an address
-		for p := range search(n, ctx, n.dht.Providers(key), n.ipfs.Load().Providers(key)) {
+		for p := range runSearches(n, ctx, n.dht.Providers(key), n.ipfs.Load().Providers(key)) {
 			if known, seen := located[p.ID]; known || seen && len(p.Addrs) == 0 {
 				continue
 			}
@@ -154,7 +154,7 @@ func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[pee
 
 // FindProvidersWithin asks both DHTs for the providers of key with a limited number of requests, and yields
 // each peer once. closest is how many of the peers nearest to the key must answer before the lookup ends.
-// sent() is called before each request, from several goroutines. If it returns false, the lookup ends.
+// The callback sent is called before each request, from several goroutines. If it returns false, the lookup ends.
 // FindProviders finds more providers, but needs at least twenty requests in each DHT.
 func (n *Node) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest int, sent func() bool) iter.Seq[peer.AddrInfo] {
 	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] {

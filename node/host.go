@@ -61,9 +61,9 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.ConnectionGater(&n.gater),
 		libp2p.UserAgent(cmp.Or(n.cfg.UserAgent, "p2pshare")),
 		libp2p.AddrsFactory(func(known []ma.Multiaddr) []ma.Multiaddr {
-			return n.outside.addrs(n.moves.addrsHere(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) }))
+			return n.outside.addExternalAddrs(n.moves.correctAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) }))
 		}),
-		metrics(n.cfg.Metrics),
+		metricsOption(n.cfg.Metrics),
 		// By default, libp2p stops dialling over IPv6 or UDP if nearly all such dials fail. A dial also
 		// counts as failed if it was cancelled because another address has answered first. With our dial
 		// order, this is true for most dials, so disable this behaviour.
@@ -82,7 +82,7 @@ func (n *Node) newHost() (host.Host, error) {
 	return h, nil
 }
 
-func metrics(r prometheus.Registerer) libp2p.Option {
+func metricsOption(r prometheus.Registerer) libp2p.Option {
 	if r == nil {
 		return libp2p.DisableMetrics()
 	}
@@ -124,7 +124,7 @@ func (n *Node) relayOptions() []autorelay.Option {
 	}
 	return []autorelay.Option{autorelay.WithMinCandidates(few), autorelay.WithNumRelays(2), autorelay.WithBootDelay(patience),
 		autorelay.WithMinInterval(5 * time.Second), autorelay.WithBackoff(backoff),
-		autorelay.WithMetricsTracer(n.slot.init(n.cfg.registerer()))}
+		autorelay.WithMetricsTracer(n.slot.init(n.cfg.metricsRegisterer()))}
 }
 
 // useRelays starts AutoRelay on a running peer. libp2p does this itself for a peer that may use relays from its start.
@@ -154,11 +154,11 @@ func (n *Node) relayCandidates(ctx context.Context, count int) <-chan peer.AddrI
 		if lifecycle.Await(ctx, n.listening) != nil {
 			return
 		}
-		entries := n.entry.all()
+		entries := n.entry.knownPeers()
 		for _, p := range entries[:min(count, len(entries))] {
 			offer <- p // does not block, because the channel has room for all requested relays
 		}
-		if n.HasIPFS() && n.relaySearches.await(ctx, n) {
+		if n.HasIPFS() && n.relaySearches.awaitNextSearch(ctx, n) {
 			n.ipfs.Load().OfferRelays(ctx, offer, count-len(entries))
 		}
 	}()

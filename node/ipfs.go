@@ -18,7 +18,7 @@ func (c *Config) usesIPFS() bool { return c.IPFS && !c.NoDHT && !c.Offline }
 func (n *Node) joinIPFS(ctx context.Context) error {
 	client, err := ipfs.New(ipfs.Config{Host: n.host, Store: n.dht.Store(), Dir: n.home.Dir(), Entries: n.cfg.IPFSPeers,
 		Visitor: n.cfg.Role == RoleVisitor, Public: n.cfg.Role == RoleHelper, Relay: n.CarriesContent() && !n.cfg.Relay.Unlisted,
-		Dial: n.entry.dial, Moved: n.Moved, Reachable: func() bool { return n.Reachability() == network.ReachabilityPublic }, Log: n.log})
+		Dial: n.entry.dialPeer, Moved: n.Moved, Reachable: func() bool { return n.Reachability() == network.ReachabilityPublic }, Log: n.log})
 	if err != nil {
 		return err
 	}
@@ -85,17 +85,17 @@ func (n *Node) ResetProvidingIPFS(ctx context.Context, keys iter.Seq[mh.Multihas
 // FindProvidersIPFS asks only the public IPFS DHT for the providers of key, and yields each peer once. It
 // yields nothing if this peer is not a client of this DHT. FindProviders also includes these answers.
 func (n *Node) FindProvidersIPFS(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
-	return search(n, ctx, n.ipfs.Load().Providers(key))
+	return runSearches(n, ctx, n.ipfs.Load().Providers(key))
 }
 
 // WatchProvidersIPFS is like FindProvidersIPFS, but searches until ctx ends, and may yield a peer several times. It
 // waits until this peer has entered the public IPFS DHT, but yields nothing if this peer is not a client of this DHT.
 func (n *Node) WatchProvidersIPFS(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
-	return search(n, ctx, n.ipfs.Load().WatchProviders(key))
+	return runSearches(n, ctx, n.ipfs.Load().WatchProviders(key))
 }
 
-// search runs the given searches, and yields their results. The searches also end when the node closes.
-func search[T any](n *Node, ctx context.Context, searches ...lifecycle.Search[T]) iter.Seq[T] {
+// runSearches runs the given searches, and yields their results. The searches also end when the node closes.
+func runSearches[T any](n *Node, ctx context.Context, searches ...lifecycle.Search[T]) iter.Seq[T] {
 	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[T] { return lifecycle.Gather(ctx, searches...) })
 }
 

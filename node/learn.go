@@ -64,7 +64,7 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 		return p, errors.New("a peer without ID and address can't be learnt")
 	}
 	addr := p.Addrs[0]
-	network, address, err := learnableAt(addr)
+	network, address, err := dialArgsForLearn(addr)
 	if err != nil {
 		return p, err
 	}
@@ -73,8 +73,8 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 	}
 	ctx, cancel := patience.WithTimeout(ctx, learnMax)
 	defer cancel()
-	id, err := n.learnt.find(ctx, addr.String(), func() (peer.ID, error) {
-		id, err := handshake(ctx, n.key, network, address)
+	id, err := n.learnt.lookUpOrAsk(ctx, addr.String(), func() (peer.ID, error) {
+		id, err := identifyPeerAt(ctx, n.key, network, address)
 		if err == nil {
 			n.log.Info("identified the peer at an address", "addr", address, "peer", id)
 		}
@@ -89,9 +89,9 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{addr}}, nil
 }
 
-// learnableAt returns the network and the address for a dial. It returns an error if Learn does not support
+// dialArgsForLearn returns the network and the address for a dial. It returns an error if Learn does not support
 // the multiaddr.
-func learnableAt(a ma.Multiaddr) (network, address string, err error) {
+func dialArgsForLearn(a ma.Multiaddr) (network, address string, err error) {
 	if len(a) == 2 && a[1].Protocol().Code == ma.P_TCP {
 		switch a[0].Protocol().Code {
 		case ma.P_IP4, ma.P_IP6, ma.P_DNS, ma.P_DNS4, ma.P_DNS6:
@@ -119,11 +119,11 @@ func learnCause(ctx context.Context, err error) error {
 	return err
 }
 
-// handshake dials address and returns the identity that libp2p's TLS handshake proves. It accepts any
+// identifyPeerAt dials address and returns the identity that libp2p's TLS handshake proves. It accepts any
 // identity.
 //
 // Source: libp2p specs, connections/README.md and tls/tls.md.
-func handshake(ctx context.Context, key crypto.PrivKey, network, address string) (peer.ID, error) {
+func identifyPeerAt(ctx context.Context, key crypto.PrivKey, network, address string) (peer.ID, error) {
 	security, err := transports.NewTLS(libp2ptls.ID, key, nil)
 	if err != nil {
 		return "", err
@@ -138,15 +138,15 @@ func handshake(ctx context.Context, key crypto.PrivKey, network, address string)
 	defer stop()
 	c := &waryConn{Conn: plain}
 	if err := multistream.SelectProtoOrFail[protocol.ID](libp2ptls.ID, c); err != nil {
-		return "", c.blame("it does not offer libp2p's " + libp2ptls.ID)
+		return "", c.notPeerError("it does not offer libp2p's " + libp2ptls.ID)
 	}
 	secure, err := security.SecureOutbound(ctx, c, "")
 	if err != nil {
-		return "", c.blame("no libp2p handshake: " + err.Error())
+		return "", c.notPeerError("no libp2p handshake: " + err.Error())
 	}
 	id := secure.RemotePeer()
 	if _, err := envelope.PublicKey(id); err != nil {
-		return "", c.blame("its identity is not an Ed25519 key")
+		return "", c.notPeerError("its identity is not an Ed25519 key")
 	}
 	return id, nil
 }
@@ -201,7 +201,7 @@ func (c *waryConn) Read(p []byte) (int, error) {
 	return 0, c.err
 }
 
-func (c *waryConn) blame(reason string) error {
+func (c *waryConn) notPeerError(reason string) error {
 	if c.err != nil {
 		return c.err
 	}
@@ -219,12 +219,12 @@ type learntAnswer struct {
 	at time.Time
 }
 
-// find returns the ID of the peer at an address: the remembered one, or the result of ask(). If several
+// lookUpOrAsk returns the ID of the peer at an address: the remembered one, or the result of ask(). If several
 // callers need the same address, one calls ask(), and the others wait for its result or the end of their own
 // ctx. If ask() fails, the next caller tries again, because the first caller may only have been cancelled.
-func (l *learntPeers) find(ctx context.Context, address string, ask func() (peer.ID, error)) (id peer.ID, err error) {
+func (l *learntPeers) lookUpOrAsk(ctx context.Context, address string, ask func() (peer.ID, error)) (id peer.ID, err error) {
 	for {
-		id, busy := l.begin(address)
+		id, busy := l.beginAsking(address)
 		if id != "" {
 			return id, nil
 		}
@@ -235,13 +235,13 @@ func (l *learntPeers) find(ctx context.Context, address string, ask func() (peer
 			return "", err
 		}
 	}
-	defer func() { l.end(address, id) }()
+	defer func() { l.endAsking(address, id) }()
 	return ask()
 }
 
-// begin returns the remembered ID of the peer at an address, or a channel to wait on if another caller is
-// asking for it. If it returns neither, the caller must ask the peer and then call end.
-func (l *learntPeers) begin(address string) (id peer.ID, busy <-chan struct{}) {
+// beginAsking returns the remembered ID of the peer at an address, or a channel to wait on if another caller is
+// asking for it. If it returns neither, the caller must ask the peer and then call endAsking.
+func (l *learntPeers) beginAsking(address string) (id peer.ID, busy <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if a, ok := l.answers[address]; ok && time.Since(a.at) < learntFor {
@@ -257,8 +257,8 @@ func (l *learntPeers) begin(address string) (id peer.ID, busy <-chan struct{}) {
 	return "", nil
 }
 
-// end() remembers id, unless it is empty, and wakes the waiting callers.
-func (l *learntPeers) end(address string, id peer.ID) {
+// endAsking remembers id, unless it is empty, and wakes the waiting callers.
+func (l *learntPeers) endAsking(address string, id peer.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	close(l.asking[address])

@@ -19,16 +19,16 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
-// listen opens the given listen addresses, and returns an error if one of them fails; see listenAll. If addrs is nil, it
-// uses all interfaces and the port stored in the data directory. In this case one open address is enough,
+// openListeners opens the given listen addresses, and returns an error if one of them fails; see listenAll. If addrs is
+// nil, it uses all interfaces and the port stored in the data directory. In this case one open address is enough,
 // because a host may have no IPv6. If another process uses the stored port, this run uses a random one.
 // Errors are of type *ListenError.
-func listen(on network.Network, addrs []ma.Multiaddr, home *home.Home, log *slog.Logger) error {
+func openListeners(on network.Network, addrs []ma.Multiaddr, home *home.Home, log *slog.Logger) error {
 	if addrs != nil {
-		open := func(a ma.Multiaddr) error { return errors.Join(taken(a), on.Listen(a)) }
+		open := func(a ma.Multiaddr) error { return errors.Join(checkPortUnused(a), on.Listen(a)) }
 		return listenAll(addrs, open, hasIPVersion, log)
 	}
-	port, err := keptPort(home)
+	port, err := loadOrPickPort(home)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func listen(on network.Network, addrs []ma.Multiaddr, home *home.Home, log *slog
 		}
 	}
 	log.Warn("listen port is taken, using another for this run", "port", port)
-	if port, err = drawPort(); err != nil {
+	if port, err = pickFreePort(); err != nil {
 		return err
 	}
 	if err := on.Listen(defaultListen(port)...); err != nil {
@@ -78,13 +78,13 @@ func listenAll(addrs []ma.Multiaddr, open func(ma.Multiaddr) error, hasVersion f
 
 // hasIPVersion reports whether this machine has the IP version of an address, by opening a free port.
 func hasIPVersion(a ma.Multiaddr) bool {
-	return taken(ma.Join(a[:1:1], ma.StringCast("/tcp/0"))) == nil
+	return checkPortUnused(ma.Join(a[:1:1], ma.StringCast("/tcp/0"))) == nil
 }
 
-// taken returns an error if another process listens on a TCP address. This check is necessary because libp2p
+// checkPortUnused returns an error if another process listens on a TCP address. This check is necessary because libp2p
 // sets SO_REUSEPORT. With this option, the system would allow two peers of one user to share a port, and
 // would distribute connections between them.
-func taken(a ma.Multiaddr) error {
+func checkPortUnused(a ma.Multiaddr) error {
 	network, address, err := manet.DialArgs(a)
 	if err != nil || !strings.HasPrefix(network, "tcp") {
 		return nil // the attempt to listen will return the error
@@ -101,7 +101,7 @@ func taken(a ma.Multiaddr) error {
 func portIsTaken(port int) bool {
 	any := defaultListen(0)
 	for i, a := range defaultListen(port) {
-		if taken(a) != nil && taken(any[i]) == nil { // port 0 works, so the host has this IP version, but the port is taken
+		if checkPortUnused(a) != nil && checkPortUnused(any[i]) == nil { // port 0 works, so the host has this IP version, but the port is taken
 			return true
 		}
 	}
@@ -142,11 +142,11 @@ func defaultListen(port int) []ma.Multiaddr {
 	}
 }
 
-// keptPort returns the listen port stored in a data directory. At the first start it selects and stores a
+// loadOrPickPort returns the listen port stored in a data directory. At the first start it selects and stores a
 // random port. So links and firewall rules remain valid after a restart.
-func keptPort(in *home.Home) (int, error) {
+func loadOrPickPort(in *home.Home) (int, error) {
 	if in == nil {
-		return drawPort()
+		return pickFreePort()
 	}
 	path := filepath.Join(in.Dir(), "port")
 	if text, err := os.ReadFile(path); err == nil {
@@ -156,7 +156,7 @@ func keptPort(in *home.Home) (int, error) {
 		}
 		return port, nil
 	}
-	port, err := drawPort()
+	port, err := pickFreePort()
 	if err != nil {
 		return 0, err
 	}
@@ -167,8 +167,8 @@ func keptPort(in *home.Home) (int, error) {
 // on Linux), because an outgoing connection could otherwise block the port.
 const portMin, portMax = 20000, 32767
 
-// drawPort returns a random port that is currently free for TCP and UDP.
-func drawPort() (int, error) {
+// pickFreePort returns a random port that is currently free for TCP and UDP.
+func pickFreePort() (int, error) {
 	for range 100 {
 		if port := portMin + rand.IntN(portMax-portMin+1); portIsFree(port) {
 			return port, nil

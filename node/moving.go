@@ -47,15 +47,15 @@ type moves struct {
 
 func (v *moves) init() { v.here, v.move = context.WithCancel(context.Background()) }
 
-// place returns a context that ends when the machine moves to another network.
-func (v *moves) place() context.Context {
+// networkContext returns a context that ends when the machine moves to another network.
+func (v *moves) networkContext() context.Context {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.here
 }
 
-// leave cancels the current context (see place), and replaces it with a new one.
-func (v *moves) leave() {
+// leaveNetwork cancels the current context (see networkContext), and replaces it with a new one.
+func (v *moves) leaveNetwork() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.move()
@@ -64,7 +64,7 @@ func (v *moves) leave() {
 
 // Moved returns a channel that is closed when this machine next moves to another network or wakes up.
 // Operations that have failed may then succeed.
-func (n *Node) Moved() <-chan struct{} { return n.moves.place().Done() }
+func (n *Node) Moved() <-chan struct{} { return n.moves.networkContext().Done() }
 
 // noteHost records that the host exists, and whether it can list the interfaces.
 func (v *moves) noteHost() {
@@ -73,7 +73,7 @@ func (v *moves) noteHost() {
 	v.unlisted = !netaddr.LibraryListsInterfaces()
 }
 
-func (v *moves) note(m netaddr.Move, now time.Time) {
+func (v *moves) recordMove(m netaddr.Move, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(m.Gone)+len(m.Come) == 0 {
@@ -107,7 +107,7 @@ func (n *Node) watchMoves(ctx context.Context) error {
 		}
 		if m := now.Since(before); m.Any() {
 			n.log.Info("this machine has moved", "gone", m.Gone, "come", m.Come, "slept", m.Slept)
-			n.settle(m)
+			n.handleMove(m)
 			tests.Go(func() { n.checker.TestAll(ctx) })
 		}
 		before = now
@@ -115,25 +115,25 @@ func (n *Node) watchMoves(ctx context.Context) error {
 	return nil
 }
 
-// settle handles a move: it closes connections and forgets failed dials from the previous network, and
+// handleMove handles a move: it closes connections and forgets failed dials from the previous network, and
 // announces the new addresses.
-func (n *Node) settle(m netaddr.Move) {
-	n.moves.note(m, time.Now())
+func (n *Node) handleMove(m netaddr.Move) {
+	n.moves.recordMove(m, time.Now())
 	transports.ForgetInterfaces(n.host)
 	if s, ok := n.host.Network().(*swarm.Swarm); ok {
 		for _, p := range n.host.Peerstore().PeersWithAddrs() {
 			s.Backoff().Clear(p)
 		}
 	}
-	endFrom(n.host.Network(), m.Gone, n.log)
+	closeConnsFrom(n.host.Network(), m.Gone, n.log)
 	n.bulk.EndFrom(m.Gone)
 	n.punch.ForgetAddrs()
 	n.reannounceAddrs()
 	n.Greet()
-	n.moves.leave()
+	n.moves.leaveNetwork()
 }
 
-func endFrom(on network.Network, gone []netip.Addr, log *slog.Logger) {
+func closeConnsFrom(on network.Network, gone []netip.Addr, log *slog.Logger) {
 	for _, c := range on.Conns() {
 		if from, ok := netaddr.IPOf(c.LocalMultiaddr()); ok && slices.Contains(gone, from) && !netaddr.Relayed(c.RemoteMultiaddr()) {
 			log.Debug("closing a connection from an address that this machine no longer has", "peer", c.RemotePeer(), "from", from)
@@ -168,11 +168,11 @@ func hasPublicAddr(h host.Host) bool {
 	return slices.ContainsFunc(h.Addrs(), func(a ma.Multiaddr) bool { return manet.IsPublicAddr(a) && !netaddr.Relayed(a) })
 }
 
-// addrsHere corrects the addresses that libp2p announces, because libp2p's list of interfaces is up to a
+// correctAddrs corrects the addresses that libp2p announces, because libp2p's list of interfaces is up to a
 // minute old, or empty on Android. The function interfaces returns the current addresses. It is called only if the
 // machine's addresses have changed recently or libp2p can't list them, because it needs the host, which does not
-// exist yet when libp2p first calls addrsHere.
-func (v *moves) addrsHere(addrs []ma.Multiaddr, interfaces func() ([]ma.Multiaddr, error)) []ma.Multiaddr {
+// exist yet when libp2p first calls correctAddrs.
+func (v *moves) correctAddrs(addrs []ma.Multiaddr, interfaces func() ([]ma.Multiaddr, error)) []ma.Multiaddr {
 	v.mu.Lock()
 	outdated := v.unlisted || time.Since(v.at) < interfacesKept
 	gone := maps.Clone(v.gone)

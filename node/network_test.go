@@ -148,7 +148,7 @@ func TestProviderIsFoundOnALoopbackNetwork(t *testing.T) {
 // port returns a TCP port of 127.0.0.1 that was free a moment ago.
 func port(t *testing.T) int {
 	t.Helper()
-	p, err := drawPort()
+	p, err := pickFreePort()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -245,14 +245,14 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.bulk, err = transports.NewBulk(n.host, n.key, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}
-	n.entry = newEntry(entryConfig{Host: n.host, Peers: cfg.Bootstrap, Place: n.moves.place, Entered: n.signalChanged, Log: n.log})
+	n.entry = newEntry(entryConfig{Host: n.host, Peers: cfg.Bootstrap, Place: n.moves.networkContext, Entered: n.signalChanged, Log: n.log})
 	n.routes = &routes{host: n.host, log: n.log, noRelay: cfg.NoRelay}
 	n.checker = liveness.New(n.host, cfg.Host != nil, n.bulk.MovesContent, n.log)
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	switch {
 	case cfg.Offline || cfg.Host != nil:
 	case cfg.Role == RoleHelper:
-		n.relayFor()
+		n.startRelay()
 	default:
 		if err := n.punch.Serve(); err != nil {
 			return nil, err
@@ -297,7 +297,7 @@ func (n *Node) Listen() error {
 	n.opening.Do(func() {
 		if !n.cfg.Offline && n.cfg.Host == nil {
 			n.moves.noteHost()
-			n.openErr = errors.Join(listen(n.host.Network(), n.cfg.Listen, n.home, n.log), n.assumeNAT())
+			n.openErr = errors.Join(openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log), n.assumeNAT())
 			n.listenForBrowsers()
 		}
 	})
@@ -347,9 +347,9 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.entry.run(ctx, g)
 		g.Go(func() error { return n.watchAddrs(ctx) })
 		if n.cfg.Role == RoleHelper {
-			g.Go(func() error { return n.outside.noteCallers(ctx, n.host) })
+			g.Go(func() error { return n.outside.watchInboundConns(ctx, n.host) })
 		} else {
-			g.Go(func() error { return n.checker.CloseIdle(ctx, n.keeps) })
+			g.Go(func() error { return n.checker.CloseIdle(ctx, n.mustKeepConn) })
 		}
 		g.Go(func() error { return n.watchMoves(ctx) })
 		g.Go(func() error { return n.checker.WatchTwins(ctx) })
@@ -468,19 +468,19 @@ func (n *Node) AddrInfo() peer.AddrInfo { return peer.AddrInfo{ID: n.ID(), Addrs
 // is known or none answers, it asks the DHTs for newer addresses. If p has no ID, it calls Learn first. ctx
 // limits the time for all steps. The error matches ErrNoAnswer if nothing answers at p's addresses.
 func (n *Node) Connect(ctx context.Context, p peer.AddrInfo) error {
-	return n.meet(ctx, p, n.dht != nil)
+	return n.connectPeer(ctx, p, n.dht != nil)
 }
 
 // Dial is like Connect, but does not ask the DHTs for addresses. It is for callers that limit their DHT
 // requests.
-func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error { return n.meet(ctx, p, false) }
+func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error { return n.connectPeer(ctx, p, false) }
 
-func (n *Node) meet(ctx context.Context, p peer.AddrInfo, lookUp bool) error {
-	return n.meetBy(ctx, p, lookUp, n.host.Connect)
+func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, lookUp bool) error {
+	return n.connectPeerWith(ctx, p, lookUp, n.host.Connect)
 }
 
-// meetBy connects to p by calls of dial, which is libp2p's host.Connect or does the same.
-func (n *Node) meetBy(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
+// connectPeerWith connects to p by calls of dial, which is libp2p's host.Connect or does the same.
+func (n *Node) connectPeerWith(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
 	ctx, end, err := n.life.Use(ctx)
 	if err != nil {
 		return err
@@ -495,15 +495,15 @@ func (n *Node) meetBy(ctx context.Context, p peer.AddrInfo, lookUp bool, dial fu
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID))
 	if n.host.Network().Connectedness(p.ID) == network.Connected {
-		return n.connect(ctx, p, lookUp, dial)
+		return n.dialOrLookUp(ctx, p, lookUp, dial)
 	}
 	return n.checker.Explain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
-		return n.connect(ctx, p, lookUp, dial)
+		return n.dialOrLookUp(ctx, p, lookUp, dial)
 	})
 }
 
-// connect dials p at its known addresses or, if these fail and lookUp is set, at those in the DHTs.
-func (n *Node) connect(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) error {
+// dialOrLookUp dials p at its known addresses or, if these fail and lookUp is set, at those in the DHTs.
+func (n *Node) dialOrLookUp(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) error {
 	err := dial(ctx, p)
 	if s, ok := n.host.Network().(*swarm.Swarm); ok && errors.Is(err, swarm.ErrDialBackoff) && !n.checker.SlowRecently(p.ID) {
 		// libp2p refuses to dial p for some seconds after a failed dial. That dial may have failed at once,

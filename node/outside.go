@@ -35,8 +35,8 @@ const (
 	seersMax = 16
 )
 
-// note records an address at which another peer has reached this peer, and the network of the other peer.
-func (o *outside) note(at netip.Addr, from netip.Prefix) {
+// recordObservedAddr records an address at which another peer has reached this peer, and the network of the other peer.
+func (o *outside) recordObservedAddr(at netip.Addr, from netip.Prefix) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	seers, known := o.seen[at]
@@ -49,9 +49,9 @@ func (o *outside) note(at netip.Addr, from netip.Prefix) {
 	o.seen[at] = append(seers, from)
 }
 
-// public returns this peer's public IPv4 or IPv6 address: the one at which peers from the most networks have
+// publicIP returns this peer's public IPv4 or IPv6 address: the one at which peers from the most networks have
 // reached it. So two honest peers on different networks outvote one that lies.
-func (o *outside) public(v6 bool) (best netip.Addr) {
+func (o *outside) publicIP(v6 bool) (best netip.Addr) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for at, seers := range o.seen {
@@ -65,17 +65,17 @@ func (o *outside) public(v6 bool) (best netip.Addr) {
 	return best
 }
 
-// addrs adds the configured addresses, and the public addresses at which other peers have reached this one,
+// addExternalAddrs adds the configured addresses, and the public addresses at which other peers have reached this one,
 // to the addresses that libp2p knows. It is a basichost.AddrsFactory.
-func (o *outside) addrs(known []ma.Multiaddr) []ma.Multiaddr {
+func (o *outside) addExternalAddrs(known []ma.Multiaddr) []ma.Multiaddr {
 	all := slices.Concat(o.announced, known)
 	for _, v6 := range []bool{false, true} {
-		public := o.public(v6)
-		if !public.IsValid() || slices.ContainsFunc(known, func(a ma.Multiaddr) bool { return isScope(a, netaddr.ScopePublic, v6) }) {
+		public := o.publicIP(v6)
+		if !public.IsValid() || slices.ContainsFunc(known, func(a ma.Multiaddr) bool { return hasScope(a, netaddr.ScopePublic, v6) }) {
 			continue
 		}
 		for _, a := range known {
-			if isScope(a, netaddr.ScopePrivate, v6) {
+			if hasScope(a, netaddr.ScopePrivate, v6) {
 				all = append(all, netaddr.WithIP(a, public))
 			}
 		}
@@ -83,13 +83,13 @@ func (o *outside) addrs(known []ma.Multiaddr) []ma.Multiaddr {
 	return all
 }
 
-func isScope(a ma.Multiaddr, want netaddr.ReachScope, v6 bool) bool {
+func hasScope(a ma.Multiaddr, want netaddr.ReachScope, v6 bool) bool {
 	s, at, ok := netaddr.ScopeOf(a)
 	return ok && s == want && at.Is6() == v6 && !at.IsLinkLocalUnicast()
 }
 
-// noteCallers records the addresses at which other peers reach this peer, until ctx ends.
-func (o *outside) noteCallers(ctx context.Context, h host.Host) error {
+// watchInboundConns records the addresses at which other peers reach this peer, until ctx ends.
+func (o *outside) watchInboundConns(ctx context.Context, h host.Host) error {
 	sub, err := h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
 		return fmt.Errorf("watch who calls: %w", err)
@@ -108,7 +108,7 @@ func (o *outside) noteCallers(ctx context.Context, h host.Host) error {
 			from, _, plain := netaddr.ScopeOf(met.Conn.RemoteMultiaddr())
 			public := direct && plain && told == netaddr.ScopePublic && from == netaddr.ScopePublic
 			if public && netaddr.SamePort(met.ObservedAddr, met.Conn.LocalMultiaddr()) {
-				o.note(at, netaddr.NetworkOf(met.Conn.RemoteMultiaddr()))
+				o.recordObservedAddr(at, netaddr.NetworkOf(met.Conn.RemoteMultiaddr()))
 			}
 		}
 	}

@@ -55,23 +55,23 @@ func (p *ports) init(seen func() netip.Addr) {
 	p.settled = make(chan struct{})
 }
 
-func (p *ports) settle() { p.once.Do(func() { close(p.settled) }) }
+func (p *ports) markSettled() { p.once.Do(func() { close(p.settled) }) }
 
 func (p *ports) run(ctx context.Context, n *Node) error {
-	defer p.settle()
+	defer p.markSettled()
 	defer p.close(context.WithoutCancel(ctx))
-	hope := time.AfterFunc(portsHope, p.settle)
+	hope := time.AfterFunc(portsHope, p.markSettled)
 	defer hope.Stop()
 	for again := portsAgain; ; {
 		moved := n.Moved()
 		next := portsLease / 3
-		if err := p.renew(ctx, n); err != nil {
+		if err := p.renewMappings(ctx, n); err != nil {
 			n.log.Debug("the router opens no port", "err", err)
 			next, again = again, min(2*again, portsAgainMax)
 		} else {
 			again = portsAgain
 		}
-		p.settle()
+		p.markSettled()
 		select {
 		case <-time.After(next):
 		case <-moved: // there may be another router, or the lease has expired while the machine slept
@@ -82,22 +82,22 @@ func (p *ports) run(ctx context.Context, n *Node) error {
 	}
 }
 
-// renew asks the router to forward a port to each listener. It repeats the request for ports that are already
+// renewMappings asks the router to forward a port to each listener. It repeats the request for ports that are already
 // forwarded, before their lease expires.
-func (p *ports) renew(ctx context.Context, n *Node) error {
+func (p *ports) renewMappings(ctx context.Context, n *Node) error {
 	if p.router != nil && !netaddr.IsOwn(p.source) {
 		p.close(ctx) // the router still forwards these ports to the previous address, and must stop before it can forward them to the new one
 		p.router = nil
 	}
 	if p.router != nil {
-		if err := p.openAll(ctx, n); err == nil {
+		if err := p.mapAllPorts(ctx, n); err == nil {
 			return nil
 		}
 		p.router = nil // search again, because the router was restarted or the machine has moved
 	}
 	var err error
 	if p.router, p.source, err = p.find(ctx); err == nil {
-		err = p.openAll(ctx, n)
+		err = p.mapAllPorts(ctx, n)
 	}
 	if err != nil {
 		p.router = nil
@@ -122,7 +122,7 @@ func findRouter(ctx context.Context) (r portmap.Router, source netip.Addr, err e
 	return r, source, err
 }
 
-func (p *ports) openAll(ctx context.Context, n *Node) error {
+func (p *ports) mapAllPorts(ctx context.Context, n *Node) error {
 	outside, err := p.router.External(ctx)
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func (p *ports) openAll(ctx context.Context, n *Node) error {
 		p.mu.Lock()
 		m.Outside = p.open[m]
 		p.mu.Unlock()
-		if m, err = p.openOne(ctx, m); err != nil {
+		if m, err = p.mapPort(ctx, m); err != nil {
 			return err
 		}
 		p.mu.Lock()
@@ -146,9 +146,9 @@ func (p *ports) openAll(ctx context.Context, n *Node) error {
 	return nil
 }
 
-// openOne opens the external port that was used before, or otherwise the one with the same number as the
-// internal port. If this port is taken, openOne tries a few others, always in the same order.
-func (p *ports) openOne(ctx context.Context, m portmap.Mapping) (portmap.Mapping, error) {
+// mapPort opens the external port that was used before, or otherwise the one with the same number as the
+// internal port. If this port is taken, mapPort tries a few others, always in the same order.
+func (p *ports) mapPort(ctx context.Context, m portmap.Mapping) (portmap.Mapping, error) {
 	if m.Outside == 0 {
 		m.Outside = m.Inside
 	}

@@ -46,15 +46,15 @@ type RelayConfig struct {
 	BlockedNetworks []netip.Prefix
 }
 
-func (n *Node) relayFor() {
+func (n *Node) startRelay() {
 	c := n.cfg.Relay
-	n.relay = relay.New(n.host, relay.Config{Rate: c.Rate, Daily: c.Daily, Circuit: c.Circuit, Blocked: c.blocks,
-		Ours:   func(ctx context.Context, p peer.ID) bool { return isOurs(ctx, n.host, p) },
-		Tracer: libp2prelay.NewMetricsTracer(libp2prelay.WithRegisterer(n.cfg.registerer()))})
+	n.relay = relay.New(n.host, relay.Config{Rate: c.Rate, Daily: c.Daily, Circuit: c.Circuit, Blocked: c.isBlocked,
+		Ours:   func(ctx context.Context, p peer.ID) bool { return speaksP2pshare(ctx, n.host, p) },
+		Tracer: libp2prelay.NewMetricsTracer(libp2prelay.WithRegisterer(n.cfg.metricsRegisterer()))})
 	n.Handle(relay.Protocol, HandlerConfig{PerPeer: relay.StreamsPerPeer, Total: relay.Streams}, n.relay.Serve)
 }
 
-func (c RelayConfig) blocks(p peer.ID, at netip.Addr) bool {
+func (c RelayConfig) isBlocked(p peer.ID, at netip.Addr) bool {
 	return slices.Contains(c.BlockedPeers, p) ||
 		slices.ContainsFunc(c.BlockedNetworks, func(n netip.Prefix) bool { return n.Contains(at) })
 }
@@ -67,8 +67,8 @@ const (
 	updateWait = time.Second
 )
 
-// isOurs reports whether a connected peer supports a protocol of p2pshare.
-func isOurs(ctx context.Context, on host.Host, p peer.ID) bool {
+// speaksP2pshare reports whether a connected peer supports a protocol of p2pshare.
+func speaksP2pshare(ctx context.Context, on host.Host, p peer.ID) bool {
 	ctx, cancel := patience.WithTimeout(ctx, identifyWait)
 	defer cancel()
 	var opened time.Time
@@ -134,8 +134,8 @@ func (s *relaySlot) init(r prometheus.Registerer) autorelay.MetricsTracer {
 	return s
 }
 
-// registerer returns Metrics or, if that is nil, a registry that is never read.
-func (c *Config) registerer() prometheus.Registerer {
+// metricsRegisterer returns Metrics or, if that is nil, a registry that is never read.
+func (c *Config) metricsRegisterer() prometheus.Registerer {
 	if c.Metrics != nil {
 		return c.Metrics
 	}
@@ -162,14 +162,14 @@ const (
 // relaySearches delays the searches for relays in the public IPFS DHT. AutoRelay would repeat them
 // continuously if it finds fewer relays than it needs.
 type relaySearches struct {
-	mu  sync.Mutex    // guards the fields below; await may hold it for minutes, but no other call has to wait, because AutoRelay never makes two calls at the same time
+	mu  sync.Mutex    // guards the fields below; awaitNextSearch may hold it for minutes, but no other call has to wait, because AutoRelay never makes two calls at the same time
 	gap time.Duration // time until the next search; 0: the search may begin immediately
 	had bool          // this peer had a relay at the last check
 }
 
-// await waits until the next search may begin. It returns false if ctx ends first. The wait doubles with each
+// awaitNextSearch waits until the next search may begin. It returns false if ctx ends first. The wait doubles with each
 // search, and is short again after this peer has lost its relay or has moved to another network.
-func (s *relaySearches) await(ctx context.Context, n *Node) bool {
+func (s *relaySearches) awaitNextSearch(ctx context.Context, n *Node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := time.NewTimer(s.gap)

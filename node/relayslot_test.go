@@ -30,7 +30,7 @@ func TestRelaysAreSearchedLessAndLessOften(t *testing.T) {
 		day, cancel := context.WithTimeout(t.Context(), 24*time.Hour)
 		defer cancel()
 		searches, begun := 0, time.Now()
-		for n.relaySearches.await(day, n) {
+		for n.relaySearches.awaitNextSearch(day, n) {
 			if searches++; searches == 3 && time.Since(begun) > time.Minute {
 				t.Errorf("the third search is only after %s", time.Since(begun))
 			}

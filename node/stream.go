@@ -96,7 +96,7 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	if p, err = n.Learn(ctx, p); err != nil {
 		return nil, err
 	}
-	if err := n.meetBy(ctx, p, n.dht != nil, n.dialUnlisted); err != nil {
+	if err := n.connectPeerWith(ctx, p, n.dht != nil, n.dialUnlisted); err != nil {
 		return nil, err
 	}
 	ctx = network.WithNoDial(network.WithAllowLimitedConn(ctx, "metadata"), "connected")
@@ -193,9 +193,9 @@ func (n *Node) Renew(ctx context.Context, to peer.AddrInfo) { n.checker.Renew(ct
 // Renew. The next Open dials again.
 func (n *Node) EndSilent(ctx context.Context, to peer.AddrInfo) { n.checker.EndSilent(ctx, to) }
 
-// keeps() reports whether an idle connection to p must stay open.
-func (n *Node) keeps(p peer.ID) bool {
-	return n.dht.Knows(p) || n.entry.has(p) || n.lan.Load().Has(p)
+// mustKeepConn reports whether an idle connection to p must stay open.
+func (n *Node) mustKeepConn(p peer.ID) bool {
+	return n.dht.Knows(p) || n.entry.isBootstrapPeer(p) || n.lan.Load().Has(p)
 }
 
 // ErrClosed is returned by methods of a Node, Library or Coord after Close, or when Close interrupts them. It

@@ -48,8 +48,8 @@ type routes struct {
 	noRelay bool // see Config.NoRelay
 }
 
-// carries reports whether content may be transferred over the connection c.
-func (n *routes) carries(c network.Conn) bool {
+// carriesContent reports whether content may be transferred over the connection c.
+func (n *routes) carriesContent(c network.Conn) bool {
 	limit, _ := c.Stat().Extra[client.StatLimitData].(uint64) // announced by the relay, in bytes for each direction
 	return !netaddr.Relayed(c.RemoteMultiaddr()) || !n.noRelay && limit >= CarriedMin
 }
@@ -59,11 +59,11 @@ func routeRank(v Via) int {
 	return slices.Index([]Via{ViaLAN, ViaDirect, ViaRelay}, v)
 }
 
-// best returns the connection to p with the best route (see routeRank), or the oldest of several. It returns
+// bestConn returns the connection to p with the best route (see routeRank), or the oldest of several. It returns
 // nil if no connection to p may carry content.
-func (n *routes) best(p peer.ID) network.Conn {
+func (n *routes) bestConn(p peer.ID) network.Conn {
 	conns := slices.DeleteFunc(n.host.Network().ConnsToPeer(p), func(c network.Conn) bool {
-		return c.IsClosed() || !n.carries(c)
+		return c.IsClosed() || !n.carriesContent(c)
 	})
 	if len(conns) == 0 {
 		return nil
@@ -76,7 +76,7 @@ func (n *routes) best(p peer.ID) network.Conn {
 // ContentVia returns the route that a transfer from p would use now. ok is false if content may not use any
 // connection to p.
 func (n *Node) ContentVia(p peer.ID) (via Via, ok bool) {
-	if c := n.routes.best(p); c != nil {
+	if c := n.routes.bestConn(p); c != nil {
 		return netaddr.ViaConn(c), true
 	}
 	return "", false
@@ -123,14 +123,14 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 }
 
 func (n *Node) openContent(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {
-	c := n.routes.best(p)
+	c := n.routes.bestConn(p)
 	if c == nil {
 		s, err := n.Open(ctx, p, proto, OpenOptions{})
 		if err == nil {
 			return s, nil
 		}
-		if c = n.routes.best(p); c == nil && errors.Is(err, ErrRelayOnly) {
-			c = n.routes.throughOther(ctx, p)
+		if c = n.routes.bestConn(p); c == nil && errors.Is(err, ErrRelayOnly) {
+			c = n.routes.connectViaOtherRelay(ctx, p)
 		}
 		if c == nil {
 			return nil, err
@@ -144,14 +144,14 @@ func (n *Node) openContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 		if err == nil {
 			return s, nil
 		}
-		if c = n.routes.best(p); c == nil || ctx.Err() != nil {
+		if c = n.routes.bestConn(p); c == nil || ctx.Err() != nil {
 			return nil, cmp.Or(ctx.Err(), err)
 		}
 	}
-	return n.routes.openOn(ctx, c, proto)
+	return n.routes.openStreamOn(ctx, c, proto)
 }
 
-func (n *routes) openOn(ctx context.Context, c network.Conn, proto protocol.ID) (network.Stream, error) {
+func (n *routes) openStreamOn(ctx context.Context, c network.Conn, proto protocol.ID) (network.Stream, error) {
 	ctx = network.WithAllowLimitedConn(ctx, "content")
 	if len(n.host.Network().ConnsToPeer(c.RemotePeer())) == 1 {
 		return n.host.NewStream(ctx, c.RemotePeer(), proto) // c is the only connection that libp2p can choose, and this call saves a round trip
@@ -218,18 +218,18 @@ const (
 	otherRelayWait = 4 * time.Second
 )
 
-// throughOther connects to a peer through other relays, until it finds one that carries content. Call it if
+// connectViaOtherRelay connects to a peer through other relays, until it finds one that carries content. Call it if
 // the current relay carries no content. It returns nil if there is no such relay.
 //
-// libp2p dials all addresses at once and keeps only one connection, so throughOther gives it the addresses of
+// libp2p dials all addresses at once and keeps only one connection, so connectViaOtherRelay gives it the addresses of
 // one relay at a time.
-func (n *routes) throughOther(ctx context.Context, p peer.ID) network.Conn {
+func (n *routes) connectViaOtherRelay(ctx context.Context, p peer.ID) network.Conn {
 	if n.noRelay || n.host.Network().Connectedness(p) != network.Limited {
 		return nil
 	}
 	known := n.host.Peerstore().Addrs(p)
 	defer n.host.Peerstore().AddAddrs(p, known, peerstore.TempAddrTTL)
-	others := byRelay(known)
+	others := groupByRelay(known)
 	for _, c := range n.host.Network().ConnsToPeer(p) {
 		delete(others, relayOf(c.RemoteMultiaddr()))
 	}
@@ -247,14 +247,14 @@ func (n *routes) throughOther(ctx context.Context, p peer.ID) network.Conn {
 			n.log.Debug("no way through another relay", "peer", p, "err", err)
 			continue
 		}
-		if c := n.best(p); c != nil {
+		if c := n.bestConn(p); c != nil {
 			return c
 		}
 	}
 	return nil
 }
 
-func byRelay(addrs []ma.Multiaddr) map[peer.ID][]ma.Multiaddr {
+func groupByRelay(addrs []ma.Multiaddr) map[peer.ID][]ma.Multiaddr {
 	by := map[peer.ID][]ma.Multiaddr{}
 	for _, a := range addrs {
 		if r := relayOf(a); r != "" {

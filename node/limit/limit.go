@@ -44,7 +44,7 @@ type Queue struct {
 	rate   float64 // bytes per second, > 0
 	tokens float64 // number of bytes that may be transferred now
 	filled time.Time
-	behind bool      // a flow has been waiting since the last call of fill
+	behind bool      // a flow has been waiting since the last call of refillBucket
 	waited time.Time // the last time when a flow was waiting
 
 	flows map[string]*flow
@@ -76,28 +76,28 @@ type Turn struct {
 // New returns a Queue with a full bucket. bytesPerSecond must be positive.
 func New(bytesPerSecond int64, now time.Time) *Queue {
 	q := &Queue{rate: float64(bytesPerSecond), filled: now, flows: map[string]*flow{}}
-	q.tokens = q.room()
+	q.tokens = q.bucketSize()
 	return q
 }
 
-// room() returns the capacity of the bucket in bytes.
-func (q *Queue) room() float64 { return max(q.rate*Bucket.Seconds(), float64(q.Piece())) }
+// bucketSize returns the capacity of the bucket in bytes.
+func (q *Queue) bucketSize() float64 { return max(q.rate*Bucket.Seconds(), float64(q.Piece())) }
 
 // Piece returns the maximum number of bytes of one turn.
 func (q *Queue) Piece() int { return min(max(int(q.rate*pieceTime.Seconds()), pieceMin), pieceMax) }
 
 // SetRate changes the rate, which must be positive.
 func (q *Queue) SetRate(bytesPerSecond int64, now time.Time) {
-	q.fill(now)
+	q.refillBucket(now)
 	q.rate = float64(bytesPerSecond)
-	q.tokens = min(q.tokens, q.room())
+	q.tokens = min(q.tokens, q.bucketSize())
 }
 
-func (q *Queue) fill(now time.Time) {
+func (q *Queue) refillBucket(now time.Time) {
 	if q.behind {
 		q.waited, q.behind = now, false
 	}
-	room := q.room()
+	room := q.bucketSize()
 	if now.Sub(q.waited) < Bucket {
 		room = max(room, q.rate*arrears.Seconds())
 	}
@@ -111,13 +111,13 @@ func (q *Queue) Ask(name string, bytes int) *Turn { return q.AskFor(name, "", by
 // AskFor is like Ask, but for one member of a flow, for example for one peer of a network. The member's earlier
 // turns come first.
 func (q *Queue) AskFor(name, member string, bytes int) *Turn {
-	f := q.flow(name)
+	f := q.flowNamed(name)
 	q.asked++
 	if len(f.waiting) == 0 {
 		f.start = max(f.start, q.clock)
 		f.since = q.asked
 	}
-	t := &Turn{flow: f, bytes: bytes, member: member, start: f.members.begin(member, bytes)}
+	t := &Turn{flow: f, bytes: bytes, member: member, start: f.members.nextStartTag(member, bytes)}
 	i := len(f.waiting)
 	for i > 0 && f.waiting[i-1].start > t.start {
 		i--
@@ -126,7 +126,7 @@ func (q *Queue) AskFor(name, member string, bytes int) *Turn {
 	return t
 }
 
-func (q *Queue) flow(name string) *flow {
+func (q *Queue) flowNamed(name string) *flow {
 	f := q.flows[name]
 	if f == nil {
 		f = &flow{}
@@ -138,8 +138,8 @@ func (q *Queue) flow(name string) *flow {
 
 // Leave removes a turn that was not granted.
 func (q *Queue) Leave(t *Turn) {
-	t.flow.waiting = without(t.flow.waiting, t)
-	if q.first() == nil {
+	t.flow.waiting = withoutItem(t.flow.waiting, t)
+	if q.nextFlow() == nil {
 		q.behind = false // no flow is waiting, so tokens that stay unused from now on are not kept
 	}
 }
@@ -147,17 +147,17 @@ func (q *Queue) Leave(t *Turn) {
 // Next returns the waiting turns that may start now, in order. The second result is the time until the next
 // turn may start, or 0 if none is waiting.
 func (q *Queue) Next(now time.Time) (given []*Turn, wait time.Duration) {
-	q.fill(now)
-	q.rotate(now)
+	q.refillBucket(now)
+	q.rotateSlots(now)
 	for {
-		f := q.first()
+		f := q.nextFlow()
 		if f == nil {
 			return given, q.untilRotation(now)
 		}
 		t := f.waiting[0]
 		// After SetRate, a turn may need more tokens than the bucket can have. A full bucket is enough for
 		// such a turn.
-		if need := min(float64(t.bytes), q.room()); q.tokens < need {
+		if need := min(float64(t.bytes), q.bucketSize()); q.tokens < need {
 			q.behind = true
 			return given, max(time.Duration((need-q.tokens)/q.rate*float64(time.Second)), 1)
 		}
@@ -173,9 +173,9 @@ func (q *Queue) Next(now time.Time) (given []*Turn, wait time.Duration) {
 	}
 }
 
-// first returns the flow whose turn is next, or nil. It deletes idle flows that have used no more than their
+// nextFlow returns the flow whose turn is next, or nil. It deletes idle flows that have used no more than their
 // fair part of the rate.
-func (q *Queue) first() *flow {
+func (q *Queue) nextFlow() *flow {
 	var best *flow
 	for name, f := range q.flows {
 		switch {
@@ -183,15 +183,15 @@ func (q *Queue) first() *flow {
 			if f.start <= q.clock && q.slots == nil {
 				delete(q.flows, name)
 			}
-		case !q.mayGo(f):
-		case best == nil || f.before(best):
+		case !q.mayTransfer(f):
+		case best == nil || f.goesBefore(best):
 			best = f
 		}
 	}
 	return best
 }
 
-func (f *flow) before(other *flow) bool {
+func (f *flow) goesBefore(other *flow) bool {
 	return cmp.Or(cmp.Compare(f.start, other.start), cmp.Compare(f.waiting[0].bytes, other.waiting[0].bytes),
 		cmp.Compare(f.since, other.since)) < 0
 }
@@ -207,8 +207,8 @@ type members struct {
 // membersMax is the number of members above which idle ones are deleted.
 const membersMax = 64
 
-// begin returns the start tag (see flow) for a member's new Turn.
-func (m *members) begin(member string, bytes int) int64 {
+// nextStartTag returns the start tag (see flow) for a member's new Turn.
+func (m *members) nextStartTag(member string, bytes int) int64 {
 	if m.ends == nil {
 		m.ends = map[string]int64{}
 	}

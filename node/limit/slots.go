@@ -70,8 +70,8 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 	if q.slots == nil {
 		return true
 	}
-	q.rotate(now)
-	f := q.flow(name)
+	q.rotateSlots(now)
+	f := q.flowNamed(name)
 	s := &f.seat
 	if s.since.IsZero() && s.credit == 0 {
 		f.start = max(f.start, q.clock)
@@ -89,8 +89,8 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 		s.free -= bytes
 		s.credit += bytes + overhead
 		return true
-	case !s.leaving && q.ahead(f) < q.placeCount()-q.placed():
-		q.slots.away = without(q.slots.away, f)
+	case !s.leaving && q.refusedBefore(f) < q.placeCount()-q.countPlaced():
+		q.slots.away = withoutItem(q.slots.away, f)
 		*s = seat{free: s.free, credit: s.credit, placed: true, idle: s.idle}
 		if len(f.waiting) == 0 {
 			s.idle = now
@@ -104,15 +104,15 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 	return false
 }
 
-// ahead() returns how many flows were refused before f.
-func (q *Queue) ahead(f *flow) int {
+// refusedBefore returns how many flows were refused before f.
+func (q *Queue) refusedBefore(f *flow) int {
 	if i := slices.Index(q.slots.away, f); i >= 0 {
 		return i
 	}
 	return len(q.slots.away)
 }
 
-func (q *Queue) count(has func(*flow) bool) (n int) {
+func (q *Queue) countFlows(has func(*flow) bool) (n int) {
 	for _, f := range q.flows {
 		if has(f) {
 			n++
@@ -121,63 +121,63 @@ func (q *Queue) count(has func(*flow) bool) (n int) {
 	return n
 }
 
-func (q *Queue) placed() int  { return q.count(func(f *flow) bool { return f.seat.placed }) }
-func (q *Queue) leaving() int { return q.count(func(f *flow) bool { return f.seat.leaving }) }
+func (q *Queue) countPlaced() int  { return q.countFlows(func(f *flow) bool { return f.seat.placed }) }
+func (q *Queue) countLeaving() int { return q.countFlows(func(f *flow) bool { return f.seat.leaving }) }
 
-// mayGo reports whether f may transfer data now, because it has a slot or needs none.
-func (q *Queue) mayGo(f *flow) bool {
+// mayTransfer reports whether f may transfer data now, because it has a slot or needs none.
+func (q *Queue) mayTransfer(f *flow) bool {
 	return q.slots == nil || !f.seat.since.IsZero() || f.seat.credit > 0
 }
 
-// rotate takes slots from flows whose time slice is over, and gives free slots to waiting flows.
-func (q *Queue) rotate(now time.Time) {
+// rotateSlots takes slots from flows whose time slice is over, and gives free slots to waiting flows.
+func (q *Queue) rotateSlots(now time.Time) {
 	s := q.slots
 	if s == nil {
 		return
 	}
 	s.away = slices.DeleteFunc(s.away, func(f *flow) bool { return now.Sub(f.seat.refused) > awayMax })
-	q.clear(now)
-	q.queue()
+	q.dropIdleFlows(now)
+	q.lineUpFlows()
 	waiting := len(s.line)
 	for _, f := range slices.Clone(s.held) {
 		if now.Sub(f.seat.since) < slice || waiting == 0 && len(s.away) == 0 {
 			continue
 		}
 		f.seat.slices++
-		f.seat.leaving = f.seat.leaving || f.seat.slices >= tenure && q.leaving() < len(s.away)
+		f.seat.leaving = f.seat.leaving || f.seat.slices >= tenure && q.countLeaving() < len(s.away)
 		if waiting == 0 {
 			f.seat.since = now
 			continue
 		}
 		waiting--
-		s.held = without(s.held, f)
+		s.held = withoutItem(s.held, f)
 		f.seat.since = time.Time{}
 	}
-	for len(s.line) > 0 && (len(s.held) < q.slotCount() || q.unused()) {
+	for len(s.line) > 0 && (len(s.held) < q.slotCount() || q.hasUnusedRate()) {
 		f := s.line[0]
 		s.line = s.line[1:]
 		f.seat.since = now
 		f.start = max(f.start, q.clock) // the flow gets no credit for its time in the queue
 		s.held = append(s.held, f)
 	}
-	q.queue()
+	q.lineUpFlows()
 }
 
-// clear takes away the places of idle flows. A flow needs a place to request data. Flows that have been idle
+// dropIdleFlows takes away the places of idle flows. A flow needs a place to request data. Flows that have been idle
 // for a long time are deleted.
-func (q *Queue) clear(now time.Time) {
+func (q *Queue) dropIdleFlows(now time.Time) {
 	s := q.slots
 	for name, f := range q.flows {
 		if len(f.waiting) > 0 {
 			f.seat.idle = time.Time{}
 			continue
 		}
-		s.line = without(s.line, f)
+		s.line = withoutItem(s.line, f)
 		if f.seat.idle.IsZero() {
 			f.seat.idle = now
 		}
 		if idle := now.Sub(f.seat.idle); idle >= idleMax || f.seat.leaving && idle >= drained {
-			s.held = without(s.held, f)
+			s.held = withoutItem(s.held, f)
 			f.seat.placed, f.seat.leaving, f.seat.since = false, false, time.Time{}
 		}
 		if now.Sub(f.seat.idle) >= forgetIdle && !slices.Contains(s.away, f) {
@@ -186,30 +186,30 @@ func (q *Queue) clear(now time.Time) {
 	}
 }
 
-// queue() appends the flows that need a slot to q.slots.line. The flow that has waited longest comes first.
-func (q *Queue) queue() {
+// lineUpFlows appends the flows that need a slot to q.slots.line. The flow that has waited longest comes first.
+func (q *Queue) lineUpFlows() {
 	from := len(q.slots.line)
 	for _, f := range q.flows {
-		if len(f.waiting) > 0 && !q.mayGo(f) && !slices.Contains(q.slots.line, f) {
+		if len(f.waiting) > 0 && !q.mayTransfer(f) && !slices.Contains(q.slots.line, f) {
 			q.slots.line = append(q.slots.line, f)
 		}
 	}
 	slices.SortFunc(q.slots.line[from:], func(a, b *flow) int { return int(int64(a.since) - int64(b.since)) })
 }
 
-// unused() reports whether the flows in slots leave a part of the rate unused.
-func (q *Queue) unused() bool { return q.tokens >= q.room() && q.first() == nil }
+// hasUnusedRate reports whether the flows in slots leave a part of the rate unused.
+func (q *Queue) hasUnusedRate() bool { return q.tokens >= q.bucketSize() && q.nextFlow() == nil }
 
-// untilRotation returns how long to wait before rotate must run again, or 0 if no flow waits for a slot. In
-// this time, an unused bucket fills up. If the bucket is full when rotate runs, the flows that have slots use
+// untilRotation returns how long to wait before rotateSlots must run again, or 0 if no flow waits for a slot. In
+// this time, an unused bucket fills up. If the bucket is full when rotateSlots runs, the flows that have slots use
 // less than the whole rate, so a waiting flow gets a slot.
 func (q *Queue) untilRotation(now time.Time) time.Duration {
 	if q.slots == nil || len(q.slots.line) == 0 {
 		return 0
 	}
-	return max(time.Duration((q.room()-q.tokens)/q.rate*float64(time.Second)), time.Millisecond)
+	return max(time.Duration((q.bucketSize()-q.tokens)/q.rate*float64(time.Second)), time.Millisecond)
 }
 
-func without[T comparable](list []T, gone T) []T {
+func withoutItem[T comparable](list []T, gone T) []T {
 	return slices.DeleteFunc(list, func(o T) bool { return o == gone })
 }

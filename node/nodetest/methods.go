@@ -53,7 +53,7 @@ func callAll(t *testing.T, v any, except []string, judge func(error) string) {
 			continue
 		}
 		fault := make(chan string, 1)
-		go func() { fault <- call(t.Context(), value.Method(i), judge) }()
+		go func() { fault <- callMethod(t.Context(), value.Method(i), judge) }()
 		calls.Go(func() {
 			select {
 			case s := <-fault:
@@ -76,8 +76,8 @@ var (
 	contextType = reflect.TypeFor[context.Context]()
 )
 
-// call calls a method and returns a description of its fault, or "".
-func call(ctx context.Context, method reflect.Value, judge func(error) string) (wrong string) {
+// callMethod calls a method and returns a description of its fault, or "".
+func callMethod(ctx context.Context, method reflect.Value, judge func(error) string) (wrong string) {
 	defer func() {
 		if r := recover(); r != nil {
 			wrong = fmt.Sprintf("panic: %v\n%s", r, debug.Stack())

@@ -47,7 +47,7 @@ func NewAt(t testing.TB, addrs ...string) []*node.Node {
 			c.Role = node.RoleHelper
 			first = []peer.AddrInfo{{ID: c.Host.ID(), Addrs: c.Host.Addrs()}}
 		}
-		nodes[i] = newClosed(t, c)
+		nodes[i] = newTestNode(t, c)
 	}
 	if err := net.LinkAll(); err != nil {
 		t.Fatal(err)
@@ -61,16 +61,16 @@ func NewPair(t testing.TB, oneWay time.Duration) (a, b *node.Node) {
 	t.Helper()
 	net := mocknet.New()
 	net.SetLinkDefaults(mocknet.LinkOptions{Latency: oneWay})
-	a = newClosed(t, node.Config{Host: newHost(t, net, "10.0.0.1"), NoMulticast: true, NoDHT: true})
-	b = newClosed(t, node.Config{Host: newHost(t, net, "10.0.0.2"), NoMulticast: true, NoDHT: true})
+	a = newTestNode(t, node.Config{Host: newHost(t, net, "10.0.0.1"), NoMulticast: true, NoDHT: true})
+	b = newTestNode(t, node.Config{Host: newHost(t, net, "10.0.0.2"), NoMulticast: true, NoDHT: true})
 	if err := net.LinkAll(); err != nil {
 		t.Fatal(err)
 	}
 	return a, b
 }
 
-// newClosed returns a node that is closed when the test ends.
-func newClosed(t testing.TB, c node.Config) *node.Node {
+// newTestNode returns a node that is closed when the test ends.
+func newTestNode(t testing.TB, c node.Config) *node.Node {
 	t.Helper()
 	n, err := node.New(t.Context(), c)
 	if err != nil {

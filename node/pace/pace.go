@@ -47,7 +47,7 @@ func (p *Pacer) SetRate(bytesPerSecond int64) {
 	}
 	p.piece.Store(int64(p.queue.Piece()))
 	p.rate.Store(bytesPerSecond)
-	p.next(now)
+	p.grantTurns(now)
 }
 
 // Rate returns the rate set by SetRate in bytes per second; 0: no limit.
@@ -80,17 +80,17 @@ func (p *Pacer) Wait(done <-chan struct{}, flow, member string, bytes int) time.
 	given := make(chan struct{})
 	turn := p.queue.AskFor(flow, member, bytes)
 	p.turns[turn] = given
-	p.next(begun)
+	p.grantTurns(begun)
 	p.mu.Unlock()
 	select {
 	case <-given:
 	case <-done:
-		p.leave(turn)
+		p.removeTurn(turn)
 	}
 	return time.Since(begun)
 }
 
-func (p *Pacer) leave(turn *limit.Turn) {
+func (p *Pacer) removeTurn(turn *limit.Turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.turns[turn] != nil {
@@ -100,7 +100,7 @@ func (p *Pacer) leave(turn *limit.Turn) {
 }
 
 // The caller holds p.mu.
-func (p *Pacer) next(now time.Time) {
+func (p *Pacer) grantTurns(now time.Time) {
 	if p.queue == nil {
 		return
 	}
@@ -122,5 +122,5 @@ func (p *Pacer) next(now time.Time) {
 func (p *Pacer) onTimer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.next(time.Now())
+	p.grantTurns(time.Now())
 }

@@ -37,14 +37,14 @@ func SoakOnly(t testing.TB, reason string) {
 }
 
 // Quick reports whether only the quick set runs.
-func Quick() bool { return level() == "" }
+func Quick() bool { return selectedSet() == "" }
 
 // Soak reports whether tests run at their full length.
-func Soak() bool { return level() == "soak" }
+func Soak() bool { return selectedSet() == "soak" }
 
 // Count returns one of its arguments, depending on the set of tests that runs.
 func Count(quick, long, soak int) int {
-	switch level() {
+	switch selectedSet() {
 	case "soak":
 		return soak
 	case "long":
@@ -106,7 +106,7 @@ func SpeedUp() {
 	}
 }
 
-func level() string {
+func selectedSet() string {
 	level := os.Getenv("TESTS")
 	switch level {
 	case "", "long", "soak":

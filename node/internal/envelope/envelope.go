@@ -47,7 +47,7 @@ const (
 	KindBackup   Kind = "backup"   // a group's exported state
 )
 
-func (k Kind) known() bool {
+func (k Kind) isKnown() bool {
 	return slices.Contains([]Kind{KindPresence, KindManifest, KindName, KindEpoch, KindBackup}, k)
 }
 
@@ -76,7 +76,7 @@ type envelopeJSON struct {
 // The error matches ErrBadJSON if content is not strict JSON. Other errors mean a wrong key or kind, or an
 // envelope longer than Max.
 func Seal(key crypto.PrivKey, kind Kind, content []byte) (Envelope, error) {
-	if !kind.known() {
+	if !kind.isKnown() {
 		return Envelope{}, fmt.Errorf("seal envelope: unknown kind %q", kind)
 	}
 	if key == nil || key.Type() != crypto.Ed25519 {
@@ -105,7 +105,7 @@ func Seal(key crypto.PrivKey, kind Kind, content []byte) (Envelope, error) {
 //
 // Errors match ErrBad.
 func (e Envelope) Open(kind Kind) ([]byte, error) {
-	if !kind.known() {
+	if !kind.isKnown() {
 		return nil, fmt.Errorf("%w: unknown kind %q", ErrBad, kind)
 	}
 	public, err := PublicKey(e.Sender)

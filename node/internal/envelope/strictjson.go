@@ -88,7 +88,7 @@ func checkStrict(data []byte, t reflect.Type) error {
 		}
 		return fmt.Errorf("%w: %w", ErrBadJSON, err)
 	}
-	return s.value(t, 0)
+	return s.scanValue(t, 0)
 }
 
 // validPrefix returns the length of data's longest prefix that is valid UTF-8.
@@ -114,8 +114,8 @@ func (s *jsonScan) errorf(pos int, format string, args ...any) error {
 	return fmt.Errorf("%w at byte %d: %s", ErrBadJSON, pos, fmt.Sprintf(format, args...))
 }
 
-// next skips white space and returns the byte after it, which it does not consume.
-func (s *jsonScan) next() byte {
+// peekByte skips white space and returns the byte after it, which it does not consume.
+func (s *jsonScan) peekByte() byte {
 	for {
 		switch c := s.data[s.pos]; c {
 		case ' ', '\t', '\r', '\n':
@@ -126,19 +126,19 @@ func (s *jsonScan) next() byte {
 	}
 }
 
-// value consumes one JSON value. The argument depth is the number of arrays and objects around it.
-func (s *jsonScan) value(t reflect.Type, depth int) error {
-	switch c := s.next(); c {
+// scanValue consumes one JSON value. The argument depth is the number of arrays and objects around it.
+func (s *jsonScan) scanValue(t reflect.Type, depth int) error {
+	switch c := s.peekByte(); c {
 	case '{', '[':
 		if depth == jsonDepthMax {
 			return s.errorf(s.pos, "more than %d arrays and objects inside each other", jsonDepthMax)
 		}
 		if c == '{' {
-			return s.object(transparent(t), depth+1)
+			return s.scanObject(withoutPointers(t), depth+1)
 		}
-		return s.array(transparent(t), depth+1)
+		return s.scanArray(withoutPointers(t), depth+1)
 	case '"':
-		_, err := s.quoted()
+		_, err := s.skipString()
 		return err
 	}
 	for s.pos < len(s.data) && !strings.ContainsRune(" \t\r\n,]}", rune(s.data[s.pos])) {
@@ -147,17 +147,17 @@ func (s *jsonScan) value(t reflect.Type, depth int) error {
 	return nil
 }
 
-func (s *jsonScan) array(t reflect.Type, depth int) error {
+func (s *jsonScan) scanArray(t reflect.Type, depth int) error {
 	var elem reflect.Type
 	if t != nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) {
 		elem = t.Elem()
 	}
 	s.pos++ // [
-	for s.next() != ']' {
-		if err := s.value(elem, depth); err != nil {
+	for s.peekByte() != ']' {
+		if err := s.scanValue(elem, depth); err != nil {
 			return err
 		}
-		if s.next() == ',' {
+		if s.peekByte() == ',' {
 			s.pos++
 		}
 	}
@@ -165,7 +165,7 @@ func (s *jsonScan) array(t reflect.Type, depth int) error {
 	return nil
 }
 
-func (s *jsonScan) object(t reflect.Type, depth int) error {
+func (s *jsonScan) scanObject(t reflect.Type, depth int) error {
 	var (
 		elem   reflect.Type
 		fields map[string]jsonField
@@ -177,9 +177,9 @@ func (s *jsonScan) object(t reflect.Type, depth int) error {
 	}
 	var seen jsonKeys
 	s.pos++ // {
-	for s.next() != '}' {
+	for s.peekByte() != '}' {
 		start := s.pos
-		key, err := s.text()
+		key, err := s.scanString()
 		if err != nil {
 			return err
 		}
@@ -202,12 +202,12 @@ func (s *jsonScan) object(t reflect.Type, depth int) error {
 		} else if fields != nil {
 			elem = nil
 		}
-		s.next() // stops at the colon
+		s.peekByte() // stops at the colon
 		s.pos++
-		if err := s.value(elem, depth); err != nil {
+		if err := s.scanValue(elem, depth); err != nil {
 			return err
 		}
-		if s.next() == ',' {
+		if s.peekByte() == ',' {
 			s.pos++
 		}
 	}
@@ -245,10 +245,10 @@ func (k *jsonKeys) add(folded, key string) (old string, found bool) {
 	return "", false
 }
 
-// text consumes one string and returns it unescaped.
-func (s *jsonScan) text() (string, error) {
+// scanString consumes one string and returns it unescaped.
+func (s *jsonScan) scanString() (string, error) {
 	start := s.pos
-	escaped, err := s.quoted()
+	escaped, err := s.skipString()
 	if err != nil {
 		return "", err
 	}
@@ -263,8 +263,8 @@ func (s *jsonScan) text() (string, error) {
 	return text, nil
 }
 
-// quoted consumes one string and reports whether anything in it is escaped.
-func (s *jsonScan) quoted() (escaped bool, err error) {
+// skipString consumes one string and reports whether anything in it is escaped.
+func (s *jsonScan) skipString() (escaped bool, err error) {
 	for s.pos++; s.data[s.pos] != '"'; s.pos++ {
 		if s.data[s.pos] != '\\' {
 			continue
@@ -322,9 +322,9 @@ var (
 	textUnmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
 
-// transparent returns the type to which t points, or t itself if it is no pointer. It returns nil for a type
+// withoutPointers returns the type to which t points, or t itself if it is no pointer. It returns nil for a type
 // with its own UnmarshalJSON or UnmarshalText.
-func transparent(t reflect.Type) reflect.Type {
+func withoutPointers(t reflect.Type) reflect.Type {
 	for t != nil {
 		for _, u := range []reflect.Type{jsonUnmarshaler, textUnmarshaler} {
 			if t.Implements(u) || reflect.PointerTo(t).Implements(u) {

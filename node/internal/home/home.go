@@ -100,15 +100,15 @@ func Open(dir string) (*Home, error) {
 	if !locked {
 		return nil, &HomeLockedError{Dir: dir, PID: readPID(h.lock.Path())}
 	}
-	if err := h.prepare(); err != nil {
+	if err := h.openLocked(); err != nil {
 		h.Close()
 		return nil, err
 	}
 	return h, nil
 }
 
-// prepare does the part of Open that needs the lock.
-func (h *Home) prepare() error {
+// openLocked does the part of Open that needs the lock.
+func (h *Home) openLocked() error {
 	if err := writePID(h.lock.Path(), strconv.Itoa(os.Getpid())); err != nil {
 		return homeError(h.dir, err)
 	}

@@ -144,18 +144,18 @@ func createIdentity(path string) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := placeNew(f.Name(), path, os.Link); err != nil {
+	if err := renameIfAbsent(f.Name(), path, os.Link); err != nil {
 		return err
 	}
 	// Sync even if another process has created the file, because this process will use that key.
 	return SyncDir(dir)
 }
 
-// placeNew renames temp to path, unless path exists, which is not an error. link is os.Link except in tests.
+// renameIfAbsent renames temp to path, unless path exists, which is not an error. link is os.Link except in tests.
 //
-// Android, FAT and some network file systems have no hard links. There placeNew uses a lock file beside path
+// Android, FAT and some network file systems have no hard links. There renameIfAbsent uses a lock file beside path
 // to keep out other p2pshare processes.
-func placeNew(temp, path string, link func(from, to string) error) error {
+func renameIfAbsent(temp, path string, link func(from, to string) error) error {
 	err := link(temp, path)
 	if err == nil || errors.Is(err, fs.ErrExist) {
 		return nil

@@ -22,7 +22,7 @@ func (p *Client) Providers(key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 		}
 		for q := range p.dht.FindProvidersAsync(ctx, kademlia.KeyCID(Key(key)), 0) {
 			if q.ID != p.Host.ID() {
-				found(peer.AddrInfo{ID: q.ID, Addrs: p.accept(q.Addrs)})
+				found(peer.AddrInfo{ID: q.ID, Addrs: p.filterAddrs(q.Addrs)})
 			}
 		}
 	}
@@ -39,7 +39,7 @@ const (
 )
 
 func (p *Client) newLookup(key mh.Multihash) *kademlia.Lookup {
-	return &kademlia.Lookup{DHT: p.dht, Protocol: Protocol, Accept: p.accept, Key: key, Closest: lookupClosest, Parallel: lookupParallel}
+	return &kademlia.Lookup{DHT: p.dht, Protocol: Protocol, Accept: p.filterAddrs, Key: key, Closest: lookupClosest, Parallel: lookupParallel}
 }
 
 // WatchProviders is like Providers, but asks the closest servers again until ctx ends, because a provider may announce
@@ -53,7 +53,7 @@ func (p *Client) WatchProviders(key mh.Multihash) lifecycle.Search[peer.AddrInfo
 		for begun := time.Now(); ; {
 			l.Run(ctx, func(q peer.AddrInfo) {
 				if q.ID != p.Host.ID() {
-					found(peer.AddrInfo{ID: q.ID, Addrs: p.accept(q.Addrs)})
+					found(peer.AddrInfo{ID: q.ID, Addrs: p.filterAddrs(q.Addrs)})
 				}
 			})
 			if lifecycle.Sleep(ctx, max(watchMin, time.Since(begun)/watchPart)) != nil {
@@ -68,7 +68,7 @@ func (p *Client) FindPeer(id peer.ID) lifecycle.Search[peer.AddrInfo] {
 	return func(ctx context.Context, found func(peer.AddrInfo)) {
 		if p != nil && p.Wait(ctx) {
 			q, _ := p.dht.FindPeer(ctx, id) // q has no addresses after an error
-			found(peer.AddrInfo{ID: id, Addrs: p.accept(q.Addrs)})
+			found(peer.AddrInfo{ID: id, Addrs: p.filterAddrs(q.Addrs)})
 		}
 	}
 }
@@ -99,7 +99,7 @@ func (p *Client) OfferRelays(ctx context.Context, offer chan<- peer.AddrInfo, co
 		}
 	})
 	defer looking.Wait()
-	carriers := p.carriers(ctx)
+	carriers := p.findContentRelays(ctx)
 	for _, c := range carriers[:min(len(carriers), max(count, 0))] {
 		offer <- c // does not block, because the channel has room for all requested relays
 		count--
@@ -108,21 +108,21 @@ func (p *Client) OfferRelays(ctx context.Context, offer chan<- peer.AddrInfo, co
 		return
 	}
 	looking.Wait()
-	others := slices.DeleteFunc(p.connected(), func(q peer.ID) bool {
+	others := slices.DeleteFunc(p.connectedPeers(), func(q peer.ID) bool {
 		return !netaddr.Supports(p.Host, q, proto.ProtoIDv2Hop) || slices.Contains(near, q)
 	})
 	for i := 0; count > 0 && i < max(len(near), len(others)); i++ {
 		for _, from := range [][]peer.ID{near, others} {
 			if i < len(from) && count > 0 {
-				offer <- peer.AddrInfo{ID: from[i], Addrs: p.accept(p.Host.Peerstore().Addrs(from[i]))}
+				offer <- peer.AddrInfo{ID: from[i], Addrs: p.filterAddrs(p.Host.Peerstore().Addrs(from[i]))}
 				count--
 			}
 		}
 	}
 }
 
-// carriers returns relays that announce that they carry content.
-func (p *Client) carriers(ctx context.Context) (found []peer.AddrInfo) {
+// findContentRelays returns relays that announce that they carry content.
+func (p *Client) findContentRelays(ctx context.Context) (found []peer.AddrInfo) {
 	ctx, cancel := context.WithTimeout(ctx, carriersWait)
 	defer cancel()
 	for c := range lifecycle.Gather(ctx, p.Providers(RelayKey())) {

@@ -104,7 +104,7 @@ func New(c Config) (_ *Client, err error) {
 		dht.ProtocolPrefix("/ipfs"),
 		dht.Mode(dht.ModeClient),
 		dht.Datastore(namespace.Wrap(c.Store, datastore.NewKey("/ipfs"))),
-		dht.AddressFilter(p.accept),
+		dht.AddressFilter(p.filterAddrs),
 		dht.RoutingTableRefreshPeriod(refreshEvery),
 	}
 	if c.Visitor {
@@ -144,9 +144,9 @@ func (p *Client) Close() error {
 	return errors.Join(err, p.dht.Close())
 }
 
-// accept returns the addresses that are valid in this DHT. In the public IPFS DHT, only public IP addresses
+// filterAddrs returns the addresses that are valid in this DHT. In the public IPFS DHT, only public IP addresses
 // are valid, so that strangers can't make this peer dial machines on its own network.
-func (p *Client) accept(addrs []ma.Multiaddr) []ma.Multiaddr {
+func (p *Client) filterAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 	return ma.FilterAddrs(addrs, func(a ma.Multiaddr) bool {
 		ip, ok := netaddr.IPOf(a)
 		return ok && (p.private || netaddr.IsPublic(ip))
@@ -168,7 +168,7 @@ func Key(key mh.Multihash) mh.Multihash {
 // Run enters the DHT, and stays in it until ctx ends.
 func (p *Client) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	for _, task := range []func(context.Context){p.keepEntered, p.awaitEntry, p.keepConnsFew, p.keepMet} {
+	for _, task := range []func(context.Context){p.stayJoined, p.awaitEntry, p.trimConns, p.keepSavingPeers} {
 		g.Go(func() error {
 			task(ctx)
 			return nil
@@ -200,14 +200,14 @@ func (p *Client) awaitEntry(ctx context.Context) {
 	close(p.entered)
 }
 
-// keepEntered dials the saved peers of the program's previous run and the DHT's bootstrap peers whenever the
+// stayJoined dials the saved peers of the program's previous run and the DHT's bootstrap peers whenever the
 // routing table has too few peers.
-func (p *Client) keepEntered(ctx context.Context) {
+func (p *Client) stayJoined(ctx context.Context) {
 	tried := sync.OnceFunc(func() { close(p.tried) })
 	for backoff := backoffMin; ctx.Err() == nil; backoff = min(2*backoff, backoffMax) {
 		moved := p.Moved()
 		if p.dht.RoutingTable().Size() < tableEnough {
-			p.enter(ctx)
+			p.joinDHT(ctx)
 		} else {
 			backoff = backoffMax
 		}
@@ -221,9 +221,9 @@ func (p *Client) keepEntered(ctx context.Context) {
 	}
 }
 
-// enter dials the peers that were remembered from the last run, and then the DHT's bootstrap peers if
+// joinDHT dials the peers that were remembered from the last run, and then the DHT's bootstrap peers if
 // necessary. It returns when the peers that answer are in the routing table.
-func (p *Client) enter(ctx context.Context) {
+func (p *Client) joinDHT(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*dialWait)
 	defer cancel()
 	entered := p.entered
@@ -245,7 +245,7 @@ func (p *Client) enter(ctx context.Context) {
 			})
 		}
 	}
-	if met := p.metLastRun(); len(met) > 0 {
+	if met := p.loadSavedPeers(); len(met) > 0 {
 		dial(met)
 		select {
 		case <-time.After(metFirst):
@@ -302,10 +302,10 @@ func (p *Client) PeerCount() int {
 	if p == nil {
 		return 0
 	}
-	return len(p.connected())
+	return len(p.connectedPeers())
 }
 
-func (p *Client) connected() []peer.ID {
+func (p *Client) connectedPeers() []peer.ID {
 	return slices.DeleteFunc(p.Host.Network().Peers(), func(q peer.ID) bool {
 		return p.Host.Network().Connectedness(q) != network.Connected || !netaddr.Supports(p.Host, q, Protocol)
 	})
@@ -322,19 +322,19 @@ const (
 	connYoung  = 5 * time.Second
 )
 
-// keepConnsFew closes the oldest connections to other programs of the IPFS network when there are too many.
-func (p *Client) keepConnsFew(ctx context.Context) {
+// trimConns closes the oldest connections to other programs of the IPFS network when there are too many.
+func (p *Client) trimConns(ctx context.Context) {
 	for lifecycle.Sleep(ctx, connsEvery) == nil {
-		for _, c := range p.surplus(time.Now(), connsMax) {
+		for _, c := range p.surplusConns(time.Now(), connsMax) {
 			c.Close()
 		}
 	}
 }
 
-// surplus selects connections to close, the oldest first, so that no more than the given number of
+// surplusConns selects connections to close, the oldest first, so that no more than the given number of
 // connections to other programs of the IPFS network remain. It never returns protected connections, which
 // lead to relays and to members of the first buckets of the routing table.
-func (p *Client) surplus(now time.Time, atMost int) []network.Conn {
+func (p *Client) surplusConns(now time.Time, atMost int) []network.Conn {
 	var strange []network.Conn
 	for _, c := range p.Host.Network().Conns() {
 		protocols, err := p.Host.Peerstore().GetProtocols(c.RemotePeer())

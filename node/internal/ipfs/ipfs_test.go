@@ -147,7 +147,7 @@ func TestTheDHTIsEnteredThroughPeersOfTheLastRun(t *testing.T) {
 	// With other entry peers it is another network.
 	gone := peer.AddrInfo{ID: servers[4].Host().ID(), Addrs: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/1")}}
 	p, _ = enter(t, Config{Dir: dir, Visitor: true}, gone)
-	if met := p.metLastRun(); len(met) > 0 {
+	if met := p.loadSavedPeers(); len(met) > 0 {
 		t.Errorf("%d peers of one network are dialled for another", len(met))
 	}
 	if p.Wait(t.Context()) {
@@ -163,7 +163,7 @@ func TestMetPeersOfABrokenFileAreNone(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, metFile), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if met := p.metLastRun(); len(met) > 0 {
+		if met := p.loadSavedPeers(); len(met) > 0 {
 			t.Errorf("of %q peers are read: %v", text, met)
 		}
 	}
@@ -216,7 +216,7 @@ func TestConnectionsToStrangersAreFew(t *testing.T) {
 		ann.Host.ConnManager().Unprotect(s.Host().ID(), "kbucket")
 	}
 	ann.Host.ConnManager().Protect(servers[3].Host().ID(), "a relay")
-	closed := ann.surplus(later, 1)
+	closed := ann.surplusConns(later, 1)
 	for _, c := range closed {
 		if c.RemotePeer() == bob.ID() || c.RemotePeer() == servers[3].Host().ID() {
 			t.Error("a connection to a peer of ours, or to a relay, is closed")
@@ -225,7 +225,7 @@ func TestConnectionsToStrangersAreFew(t *testing.T) {
 	if len(closed) != 3 {
 		t.Errorf("%d connections are closed, want 3 of 4 to strangers", len(closed))
 	}
-	if young := ann.surplus(time.Now(), 0); len(young) > 0 {
+	if young := ann.surplusConns(time.Now(), 0); len(young) > 0 {
 		t.Errorf("%d connections are closed that a lookup has just opened", len(young))
 	}
 }

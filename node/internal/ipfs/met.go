@@ -33,13 +33,13 @@ type metPeers struct {
 	Peers   []string `json:"peers"`   // the servers, as multiaddrs with /p2p/ID
 }
 
-// metLastRun returns the peers that the last run of this program has stored. It returns none if the last run
+// loadSavedPeers returns the peers that the last run of this program has stored. It returns none if the last run
 // used other bootstrap peers, which may lead to another network.
-func (p *Client) metLastRun() []peer.AddrInfo {
+func (p *Client) loadSavedPeers() []peer.AddrInfo {
 	if p.Dir == "" {
 		return nil
 	}
-	kept, err := readMet(filepath.Join(p.Dir, metFile))
+	kept, err := readSavedPeers(filepath.Join(p.Dir, metFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		p.Log.Warn("read the peers that were met", "err", err)
 	}
@@ -48,7 +48,7 @@ func (p *Client) metLastRun() []peer.AddrInfo {
 	}
 	var addrs []ma.Multiaddr
 	for _, text := range kept.Peers[:min(len(kept.Peers), metMax*metAddrs)] {
-		if a, err := ma.NewMultiaddr(text); err == nil && len(p.accept([]ma.Multiaddr{a})) == 1 {
+		if a, err := ma.NewMultiaddr(text); err == nil && len(p.filterAddrs([]ma.Multiaddr{a})) == 1 {
 			addrs = append(addrs, a)
 		}
 	}
@@ -59,7 +59,7 @@ func (p *Client) metLastRun() []peer.AddrInfo {
 	return peers[:min(len(peers), metMax)]
 }
 
-func readMet(path string) (kept metPeers, err error) {
+func readSavedPeers(path string) (kept metPeers, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return kept, err
@@ -83,21 +83,21 @@ func entryIDs(entries []peer.AddrInfo) []string {
 	return slices.Compact(ids)
 }
 
-// keepMet stores peers of the routing table for the next start, at intervals and when ctx ends.
-func (p *Client) keepMet(ctx context.Context) {
+// keepSavingPeers stores peers of the routing table for the next start, at intervals and when ctx ends.
+func (p *Client) keepSavingPeers(ctx context.Context) {
 	if p.Dir == "" || lifecycle.Await(ctx, p.entered) != nil {
 		return
 	}
 	for wait := metEvery / 10; ctx.Err() == nil; wait = metEvery {
 		lifecycle.Sleep(ctx, wait)
-		if err := p.writeMet(); err != nil {
+		if err := p.savePeers(); err != nil {
 			p.Log.Warn("keep the peers that were met", "err", err)
 		}
 	}
 }
 
-// writeMet stores a random selection of the peers in the routing table.
-func (p *Client) writeMet() error {
+// savePeers stores a random selection of the peers in the routing table.
+func (p *Client) savePeers() error {
 	kept := metPeers{Entries: entryIDs(p.Entries)}
 	table := p.dht.RoutingTable().ListPeers()
 	rand.Shuffle(len(table), func(i, j int) { table[i], table[j] = table[j], table[i] })
@@ -106,7 +106,7 @@ func (p *Client) writeMet() error {
 		if count == metMax {
 			break
 		}
-		addrs := p.accept(p.Host.Peerstore().Addrs(q))
+		addrs := p.filterAddrs(p.Host.Peerstore().Addrs(q))
 		addrs = slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return netaddr.Relayed(a) })
 		if len(addrs) == 0 {
 			continue

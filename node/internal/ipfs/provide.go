@@ -86,14 +86,14 @@ func (p *Client) KeepProviding(keys []mh.Multihash) error {
 	if p == nil || p.announcer == nil || len(keys) == 0 {
 		return nil
 	}
-	return p.announcer.keep(publicKeys(keys))
+	return p.announcer.addKeys(publicKeys(keys))
 }
 
 func (p *Client) StopProviding(keys []mh.Multihash) error {
 	if p == nil || p.announcer == nil || len(keys) == 0 {
 		return nil
 	}
-	return p.announcer.stop(publicKeys(keys))
+	return p.announcer.removeKeys(publicKeys(keys))
 }
 
 // ResetProviding replaces all keys that were passed to KeepProviding. keys yields the newest last; nil: there are none.
@@ -104,7 +104,7 @@ func (p *Client) ResetProviding(ctx context.Context, keys iter.Seq[mh.Multihash]
 	if keys == nil {
 		keys = slices.Values([]mh.Multihash(nil))
 	}
-	return p.announcer.reset(ctx, keys)
+	return p.announcer.resetKeys(ctx, keys)
 }
 
 func publicKeys(keys []mh.Multihash) []mh.Multihash {
@@ -115,29 +115,29 @@ func publicKeys(keys []mh.Multihash) []mh.Multihash {
 	return hashed
 }
 
-func (p *announcer) keep(keys []mh.Multihash) error {
+func (p *announcer) addKeys(keys []mh.Multihash) error {
 	_, err := p.keys.Put(context.Background(), keys...)
 	if err != nil {
 		return fmt.Errorf("keep keys for the IPFS DHT: %w", err)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.announce(keys)
+	p.queueKeys(keys)
 	if p.sweep != nil {
 		return p.sweep.AddToSchedule(keys...)
 	}
 	return nil
 }
 
-// The goroutine that runs p.work announces the keys. The caller holds p.mu.
-func (p *announcer) announce(keys []mh.Multihash) {
-	p.queue = append(without(p.queue, keys), keys...)
-	p.newest = append(without(p.newest, keys), keys...)
+// The goroutine that runs p.announceQueued announces the keys. The caller holds p.mu.
+func (p *announcer) queueKeys(keys []mh.Multihash) {
+	p.queue = append(withoutKeys(p.queue, keys), keys...)
+	p.newest = append(withoutKeys(p.newest, keys), keys...)
 	p.newest = slices.Clone(p.newest[max(0, len(p.newest)-queueMax):])
 	lifecycle.Signal(p.bell)
 }
 
-func without(list, keys []mh.Multihash) []mh.Multihash {
+func withoutKeys(list, keys []mh.Multihash) []mh.Multihash {
 	gone := make(map[string]bool, len(keys))
 	for _, k := range keys {
 		gone[string(k)] = true
@@ -145,19 +145,19 @@ func without(list, keys []mh.Multihash) []mh.Multihash {
 	return slices.DeleteFunc(list, func(k mh.Multihash) bool { return gone[string(k)] })
 }
 
-// own() returns the DHT key under which relays are found, if this peer is a relay for content. Otherwise it
+// relayKeys returns the DHT key under which relays are found, if this peer is a relay for content. Otherwise it
 // returns nil.
-func (p *announcer) own() []mh.Multihash {
+func (p *announcer) relayKeys() []mh.Multihash {
 	if !p.net.Relay {
 		return nil
 	}
 	return []mh.Multihash{Key(RelayKey())}
 }
 
-func (p *announcer) reset(ctx context.Context, keys iter.Seq[mh.Multihash]) error {
-	newest := p.own()
+func (p *announcer) resetKeys(ctx context.Context, keys iter.Seq[mh.Multihash]) error {
+	newest := p.relayKeys()
 	err := kademlia.ResetKeys(ctx, p.keys, func(yield func(mh.Multihash) bool) {
-		for _, k := range p.own() {
+		for _, k := range p.relayKeys() {
 			if !yield(k) {
 				return
 			}
@@ -177,17 +177,17 @@ func (p *announcer) reset(ctx context.Context, keys iter.Seq[mh.Multihash]) erro
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.announce(newest[max(0, len(newest)-queueMax):])
+	p.queueKeys(newest[max(0, len(newest)-queueMax):])
 	if p.sweep != nil {
 		return p.sweep.RefreshSchedule()
 	}
 	return nil
 }
 
-func (p *announcer) stop(keys []mh.Multihash) error {
+func (p *announcer) removeKeys(keys []mh.Multihash) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue, p.newest = without(p.queue, keys), without(p.newest, keys)
+	p.queue, p.newest = withoutKeys(p.queue, keys), withoutKeys(p.newest, keys)
 	if p.sweep != nil {
 		return p.sweep.StopProviding(keys...)
 	}
@@ -198,22 +198,22 @@ func (p *announcer) run(ctx context.Context) error {
 	if lifecycle.Await(ctx, p.net.entered) != nil {
 		return nil
 	}
-	if own := p.own(); len(own) > 0 {
-		if err := p.keep(own); err != nil {
+	if own := p.relayKeys(); len(own) > 0 {
+		if err := p.addKeys(own); err != nil {
 			return err
 		}
 	}
-	if err := p.awaitWay(ctx); err != nil || ctx.Err() != nil {
+	if err := p.awaitReachable(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.watchAddrs(ctx) })
-	g.Go(func() error { return p.work(ctx) })
+	g.Go(func() error { return p.announceQueued(ctx) })
 	return g.Wait()
 }
 
-// awaitWay waits until this peer can be dialled, directly or through a relay, but at most relayWait.
-func (p *announcer) awaitWay(ctx context.Context) error {
+// awaitReachable waits until this peer can be dialled, directly or through a relay, but at most relayWait.
+func (p *announcer) awaitReachable(ctx context.Context) error {
 	if p.net.private || p.net.Public {
 		return nil
 	}
@@ -278,11 +278,11 @@ func (p *announcer) announceAgain(addrs []ma.Multiaddr) {
 		p.gap = againMin
 	}
 	p.announced, p.announcedAt = addrs, time.Now()
-	p.announce(slices.Clone(p.newest)) // announce changes p.newest
+	p.queueKeys(slices.Clone(p.newest)) // queueKeys changes p.newest
 }
 
-// work() announces the queued keys, once this peer has an address.
-func (p *announcer) work(ctx context.Context) error {
+// announceQueued announces the queued keys, once this peer has an address.
+func (p *announcer) announceQueued(ctx context.Context) error {
 	var retry <-chan time.Time
 	for {
 		select {
@@ -296,13 +296,13 @@ func (p *announcer) work(ctx context.Context) error {
 			if err := p.beginSweep(); err != nil {
 				return err
 			}
-			keys := p.next(ctx)
+			keys := p.takeNewestKeys(ctx)
 			if len(keys) == 0 {
 				break
 			}
-			if failed := p.provide(ctx, keys); len(failed) > 0 {
+			if failed := p.provideKeys(ctx, keys); len(failed) > 0 {
 				p.mu.Lock()
-				p.queue = append(failed, without(p.queue, failed)...)
+				p.queue = append(failed, withoutKeys(p.queue, failed)...)
 				p.mu.Unlock()
 				retry = time.After(retryAfter)
 				break
@@ -334,9 +334,9 @@ func (p *announcer) beginSweep() error {
 	return nil
 }
 
-// next removes the newest keys from the queue, at most queueMax, and returns them. The older keys stay in the
+// takeNewestKeys removes the newest keys from the queue, at most queueMax, and returns them. The older keys stay in the
 // queue until p.sweep can announce them.
-func (p *announcer) next(ctx context.Context) []mh.Multihash {
+func (p *announcer) takeNewestKeys(ctx context.Context) []mh.Multihash {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	older := max(0, len(p.queue)-queueMax)
@@ -351,7 +351,7 @@ func (p *announcer) next(ctx context.Context) []mh.Multihash {
 	return keys
 }
 
-func (p *announcer) provide(ctx context.Context, keys []mh.Multihash) (failed []mh.Multihash) {
+func (p *announcer) provideKeys(ctx context.Context, keys []mh.Multihash) (failed []mh.Multihash) {
 	var mu sync.Mutex
 	var g errgroup.Group
 	g.SetLimit(parallel)

@@ -11,7 +11,7 @@ import (
 func TestNewAddressesAreAnnouncedWithTheNewestKeys(t *testing.T) {
 	keys := []mh.Multihash{Key(mh.Multihash("a")), Key(mh.Multihash("b"))}
 	p := &announcer{bell: make(chan struct{}, 1)}
-	p.announce(keys)
+	p.queueKeys(keys)
 	for _, addr := range []string{"/ip4/192.0.2.1/tcp/1", "/ip4/192.0.2.2/tcp/1"} {
 		p.queue = nil
 		p.announceAgain([]ma.Multiaddr{ma.StringCast(addr)})

@@ -69,14 +69,14 @@ func (b *addrBook) put(ctx context.Context, p peer.AddrInfo, now time.Time) erro
 	}
 	err := b.store.Put(ctx, datastore.NewKey(p.ID.String()), value)
 	if full {
-		err = errors.Join(err, b.load(ctx, nil, now))
+		err = errors.Join(err, b.loadInto(ctx, nil, now))
 	}
 	return err
 }
 
-// load adds each entry that has not expired to a peerstore, for the rest of its lifetime. It deletes expired
+// loadInto adds each entry that has not expired to a peerstore, for the rest of its lifetime. It deletes expired
 // entries. The peerstore may be nil.
-func (b *addrBook) load(ctx context.Context, into peerstore.AddrBook, now time.Time) error {
+func (b *addrBook) loadInto(ctx context.Context, into peerstore.AddrBook, now time.Time) error {
 	results, err := b.store.Query(ctx, query.Query{})
 	if err != nil {
 		return fmt.Errorf("read provider addresses: %w", err)
@@ -165,7 +165,7 @@ func newDiversity(h host.Host) *diversity {
 func (d *diversity) Allow(g peerdiversity.PeerGroupInfo) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, p := range d.of(g) {
+	for _, p := range d.placesOf(g) {
 		if d.taken[p] >= sameNetworkMax {
 			return false
 		}
@@ -180,7 +180,7 @@ func (d *diversity) Increment(g peerdiversity.PeerGroupInfo) {
 	if _, counted := d.places[g.Id]; counted { // the table calls Increment for each address of the peer
 		return
 	}
-	d.places[g.Id] = d.of(g)
+	d.places[g.Id] = d.placesOf(g)
 	for _, p := range d.places[g.Id] {
 		d.taken[p]++
 	}
@@ -200,8 +200,8 @@ func (d *diversity) Decrement(g peerdiversity.PeerGroupInfo) {
 
 func (d *diversity) PeerAddresses(p peer.ID) []ma.Multiaddr { return d.connected(p) }
 
-// of() returns the place (network and bucket) of each address from which a peer is connected.
-func (d *diversity) of(g peerdiversity.PeerGroupInfo) (places []place) {
+// placesOf returns the place (network and bucket) of each address from which a peer is connected.
+func (d *diversity) placesOf(g peerdiversity.PeerGroupInfo) (places []place) {
 	for _, a := range d.connected(g.Id) {
 		if p := (place{g.Cpl, netaddr.NetworkOf(a)}); !slices.Contains(places, p) {
 			places = append(places, p)

@@ -49,7 +49,7 @@ func TestAddrBookForgetsWhatHasExpired(t *testing.T) {
 	}
 	into := pstoremem.NewAddrBook()
 	defer into.Close()
-	if err := newAddrBook(store).load(ctx, into, now); err != nil {
+	if err := newAddrBook(store).loadInto(ctx, into, now); err != nil {
 		t.Fatal(err)
 	}
 	if got := into.Addrs(fresh.ID); len(got) != 1 || !got[0].Equal(fresh.Addrs[0]) {

@@ -28,8 +28,8 @@ const (
 func (r *DHT) announceAgain(ctx context.Context) error {
 	var known map[peer.ID]bool // the members at the last repetition; nil before the first one
 	for wait := againFirst; lifecycle.Sleep(ctx, lifecycle.Jitter(wait)) == nil; {
-		members := r.members()
-		if !r.reachable() || !changed(known, members) {
+		members := r.tablePeers()
+		if !r.canAnnounce() || !hasManyChanges(known, members) {
 			wait = max(wait/2, againFirst)
 			continue
 		}
@@ -38,7 +38,7 @@ func (r *DHT) announceAgain(ctx context.Context) error {
 		}
 		known, wait = members, min(2*wait, againMost)
 		if r.sweep != nil {
-			if err := r.sweep.again(ctx); err != nil && ctx.Err() == nil {
+			if err := r.sweep.announceAll(ctx); err != nil && ctx.Err() == nil {
 				r.Log.Warn("repeating announcements failed", "err", err)
 			}
 		}
@@ -46,13 +46,13 @@ func (r *DHT) announceAgain(ctx context.Context) error {
 	return nil
 }
 
-// reachable reports whether this peer has an address to announce in a DHT that has other members.
-func (r *DHT) reachable() bool {
-	return slices.ContainsFunc(r.withPeers(ReachAll), func(d *dht.IpfsDHT) bool { return len(d.FilteredAddrs()) > 0 })
+// canAnnounce reports whether this peer has an address to announce in a DHT that has other members.
+func (r *DHT) canAnnounce() bool {
+	return slices.ContainsFunc(r.nonEmptyDHTs(ReachAll), func(d *dht.IpfsDHT) bool { return len(d.FilteredAddrs()) > 0 })
 }
 
-// changed reports whether many of the members are new, or many of the known ones have left.
-func changed(known, members map[peer.ID]bool) bool {
+// hasManyChanges reports whether many of the members are new, or many of the known ones have left.
+func hasManyChanges(known, members map[peer.ID]bool) bool {
 	stayed := 0
 	for p := range members {
 		if known[p] {

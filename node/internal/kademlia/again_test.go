@@ -28,7 +28,7 @@ func TestAnnouncementsAreRepeatedWhenManyMembersChange(t *testing.T) {
 		{"a fifth is new", members(0, 40), members(8, 48), false},
 		{"a quarter is new", members(0, 40), members(10, 50), true},
 	} {
-		if got := changed(c.known, c.members); got != c.want {
+		if got := hasManyChanges(c.known, c.members); got != c.want {
 			t.Errorf("%s: changed = %v, want %v", c.name, got, c.want)
 		}
 	}

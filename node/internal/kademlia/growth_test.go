@@ -9,22 +9,22 @@ func TestGrowthOfARoutingTable(t *testing.T) {
 	var g growth
 	var told []int
 	for range 40 {
-		if g.added() {
+		if g.countAddedPeer() {
 			told = append(told, g.now)
 		}
 	}
 	for range 30 { // some come and go
-		g.removed()
+		g.countRemovedPeer()
 	}
 	for range 20 {
-		if g.added() {
+		if g.countAddedPeer() {
 			t.Errorf("told again of %d peers", g.now)
 		}
 	}
 	for range 50 {
-		g.removed()
+		g.countRemovedPeer()
 	}
-	if g.added() {
+	if g.countAddedPeer() {
 		told = append(told, g.now)
 	}
 	if want := []int{1, 4, 16, 1}; !slices.Equal(told, want) {

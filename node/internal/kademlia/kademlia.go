@@ -117,7 +117,7 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		return nil, err
 	}
 	r.addrs = newAddrBook(namespace.Wrap(r.records, datastore.NewKey("/addrs")))
-	if err := r.addrs.load(ctx, r.Host.Peerstore(), time.Now()); err != nil {
+	if err := r.addrs.loadInto(ctx, r.Host.Peerstore(), time.Now()); err != nil {
 		return nil, errors.Join(err, r.records.Close())
 	}
 	mode := dht.ModeAuto
@@ -143,10 +143,10 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	r.Dual, err = dual.New(r.Host,
 		dual.DHTOption(common...),
 		dual.WanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.Mode(mode),
-			dht.RoutingTableFilter(wanPeer), dht.RoutingTablePeerDiversityFilter(newDiversity(r.Host)),
+			dht.RoutingTableFilter(isWANPeer), dht.RoutingTablePeerDiversityFilter(newDiversity(r.Host)),
 			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/wan")))),
 		dual.LanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.ProtocolExtension(dual.LanExtension),
-			dht.AddressFilter(netaddr.PreferNonLoopback), dht.RoutingTableFilter(lanPeer),
+			dht.AddressFilter(netaddr.PreferNonLoopback), dht.RoutingTableFilter(isLANPeer),
 			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/lan")))),
 	)
 	if err != nil {
@@ -159,13 +159,13 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		table.PeerAdded = func(p peer.ID) {
 			added(p)
 			r.joinOnce.Do(func() { close(r.joined) })
-			if size.added() || c.IsEntry(p) {
+			if size.countAddedPeer() || c.IsEntry(p) {
 				c.Entered()
 			}
 		}
 		table.PeerRemoved = func(p peer.ID) {
 			removed(p)
-			size.removed()
+			size.countRemovedPeer()
 		}
 	}
 	if c.Role == Peer {
@@ -205,10 +205,10 @@ func (r *DHT) openStore() (datastore.Batching, error) {
 	return store, nil
 }
 
-// lanPeer reports whether a peer may enter the LAN DHT's table. It must be connected over the local network
+// isLANPeer reports whether a peer may enter the LAN DHT's table. It must be connected over the local network
 // or loopback, or kad-dht must consider it local. Other customers of the same internet provider are refused,
 // because they must not see what is shared only on the local network.
-func lanPeer(d any, p peer.ID) bool {
+func isLANPeer(d any, p peer.ID) bool {
 	h, ok := d.(*dht.IpfsDHT)
 	if !ok {
 		return false
@@ -223,10 +223,10 @@ func lanPeer(d any, p peer.ID) bool {
 	})
 }
 
-// wanPeer reports whether a peer may enter the public DHT's table. kad-dht must consider it public, or this
+// isWANPeer reports whether a peer may enter the public DHT's table. kad-dht must consider it public, or this
 // peer must have dialled it at a public address, because a bootstrap peer in a cloud may not know its public
 // address yet.
-func wanPeer(d any, p peer.ID) bool {
+func isWANPeer(d any, p peer.ID) bool {
 	if dht.PublicRoutingTableFilter(d, p) {
 		return true
 	}
@@ -286,13 +286,13 @@ func (r *DHT) Connected() int {
 	if r == nil {
 		return 0
 	}
-	members := r.members()
+	members := r.tablePeers()
 	maps.DeleteFunc(members, func(p peer.ID, _ bool) bool { return r.Host.Network().Connectedness(p) != network.Connected })
 	return len(members)
 }
 
-// members returns the peers in the two routing tables.
-func (r *DHT) members() map[peer.ID]bool {
+// tablePeers returns the peers in the two routing tables.
+func (r *DHT) tablePeers() map[peer.ID]bool {
 	members := map[peer.ID]bool{}
 	for _, d := range []*dht.IpfsDHT{r.Dual.WAN, r.Dual.LAN} {
 		for _, p := range d.RoutingTable().ListPeers() {
@@ -320,10 +320,10 @@ func (r *DHT) FindPeer(id peer.ID) lifecycle.Search[peer.AddrInfo] {
 // peer that was alone must announce its records to the first peers that connect.
 type growth struct{ now, most int }
 
-// added() counts another peer, and reports whether to announce the provider records again. It returns true
+// countAddedPeer counts another peer, and reports whether to announce the provider records again. It returns true
 // for the first, the fourth and the sixteenth peer. Further announcements are not necessary, because only
 // twenty peers store a record.
-func (g *growth) added() bool {
+func (g *growth) countAddedPeer() bool {
 	g.now++
 	if g.now <= g.most {
 		return false
@@ -332,7 +332,7 @@ func (g *growth) added() bool {
 	return g.now == 1 || g.now == 4 || g.now == 16
 }
 
-func (g *growth) removed() {
+func (g *growth) countRemovedPeer() {
 	if g.now = max(g.now-1, 0); g.now == 0 {
 		g.most = 0
 	}

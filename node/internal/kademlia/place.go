@@ -62,7 +62,7 @@ type member struct {
 func (p *placer) SendMessage(ctx context.Context, to peer.ID, m *pb.Message) error {
 	err := p.MessageSender.SendMessage(ctx, to, m)
 	if m.GetType() == pb.Message_ADD_PROVIDER {
-		closer := p.place(to, kb.ConvertKey(string(m.GetKey())))
+		closer := p.secondRecipient(to, kb.ConvertKey(string(m.GetKey())))
 		if closer != to && p.MessageSender.SendMessage(ctx, closer, m) == nil {
 			return nil
 		}
@@ -70,10 +70,10 @@ func (p *placer) SendMessage(ctx context.Context, to peer.ID, m *pb.Message) err
 	return err
 }
 
-// place() returns a second peer to which a record should be sent, in addition to the peer that kad-dht has
-// chosen. If no second peer is necessary, place returns the chosen peer.
-func (p *placer) place(to peer.ID, key kb.ID) peer.ID {
-	near := nearest(p.known(), key, placeRegionMax)
+// secondRecipient returns a second peer to which a record should be sent, in addition to the peer that kad-dht has
+// chosen. If no second peer is necessary, secondRecipient returns the chosen peer.
+func (p *placer) secondRecipient(to peer.ID, key kb.ID) peer.ID {
+	near := nearestMembers(p.knownMembers(), key, placeRegionMax)
 	rank := slices.IndexFunc(near, func(m member) bool { return m.ID == to })
 	if rank < placeReplicas {
 		return to
@@ -81,10 +81,10 @@ func (p *placer) place(to peer.ID, key kb.ID) peer.ID {
 	return near[rank%placeReplicas].ID
 }
 
-// known() returns the known peers that support the DHT's protocol, sorted by their position in the keyspace.
+// knownMembers returns the known peers that support the DHT's protocol, sorted by their position in the keyspace.
 // All peers of a region are known, because kad-dht's SweepingProvider contacts them before it sends records
 // there.
-func (p *placer) known() []member {
+func (p *placer) knownMembers() []member {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if time.Since(p.looked) < placeKnown {
@@ -101,12 +101,12 @@ func (p *placer) known() []member {
 	return members
 }
 
-// nearest returns the members closest to key, the closest first: at least n of them, or all. The argument
+// nearestMembers returns the members closest to key, the closest first: at least n of them, or all. The argument
 // members must be sorted by their position in the keyspace.
-func nearest(members []member, key kb.ID, n int) []member {
+func nearestMembers(members []member, key kb.ID, n int) []member {
 	low, high := 0, len(members)
 	for bit := 0; bit < 8*len(key) && high-low > n; bit++ { // keep only the half of the keyspace that contains key
-		one := low + searchBit(members[low:high], bit)
+		one := low + countZerosAtBit(members[low:high], bit)
 		if key[bit/8]&(0x80>>(bit%8)) == 0 {
 			if one-low < n {
 				break
@@ -131,9 +131,9 @@ func nearest(members []member, key kb.ID, n int) []member {
 	return near
 }
 
-// searchBit returns how many members have 0 at this bit. The members must be sorted, and all their bits
+// countZerosAtBit returns how many members have 0 at this bit. The members must be sorted, and all their bits
 // before this one must be equal.
-func searchBit(members []member, bit int) int {
+func countZerosAtBit(members []member, bit int) int {
 	n, _ := slices.BinarySearchFunc(members, byte(1), func(m member, one byte) int {
 		return cmp.Compare(m.place[bit/8]>>(7-bit%8)&1, one)
 	})

@@ -30,7 +30,7 @@ func TestNearest(t *testing.T) {
 			}
 			want = kb.SortClosestPeers(want, key)
 			n := 1 + rng.IntN(placeRegionMax)
-			got := nearest(members, key, n)
+			got := nearestMembers(members, key, n)
 			if len(got) < min(n, count) {
 				t.Fatalf("seed %d: %d of %d members, want %d at least", seed, len(got), count, n)
 			}

@@ -105,7 +105,7 @@ func ResetKeys(ctx context.Context, store *keystore.ResettableKeystore, keys ite
 
 // Provide announces a key in the DHTs given by reach; see node.Node.Provide for the details.
 func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent int, err error) {
-	return r.inEach(reach, func(d *dht.IpfsDHT) error {
+	return r.sendToEachDHT(reach, func(d *dht.IpfsDHT) error {
 		if len(d.FilteredAddrs()) == 0 {
 			return ErrNoAddress // servers silently drop a record without addresses
 		}
@@ -113,10 +113,10 @@ func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent 
 	})
 }
 
-// inEach calls send for the DHTs selected by reach, except those whose routing tables are empty. It returns
+// sendToEachDHT calls send for the DHTs selected by reach, except those whose routing tables are empty. It returns
 // how many of the calls have succeeded, or the errors if all have failed.
-func (r *DHT) inEach(reach Reach, send func(*dht.IpfsDHT) error) (sent int, err error) {
-	targets := r.withPeers(reach)
+func (r *DHT) sendToEachDHT(reach Reach, send func(*dht.IpfsDHT) error) (sent int, err error) {
+	targets := r.nonEmptyDHTs(reach)
 	errs := make([]error, len(targets))
 	var wg sync.WaitGroup
 	for i, d := range targets {

@@ -47,7 +47,7 @@ func newSweeper(r *DHT) (*sweeper, error) {
 	}{{r.Dual.LAN, protocolLAN, "lan"}, {r.Dual.WAN, protocolWAN, "wan"}} {
 		view := &sweepView{IpfsDHT: of.dht}
 		one, err := provider.New(
-			provider.WithHost(r.Host), provider.WithRouter(view), provider.WithSelfAddrs(view.addrs),
+			provider.WithHost(r.Host), provider.WithRouter(view), provider.WithSelfAddrs(view.lastKnownAddrs),
 			provider.WithAddLocalRecord(func(ctx context.Context, k mh.Multihash) error { return of.dht.Provide(ctx, KeyCID(k), false) }),
 			provider.WithMessageSender(NewPlacer(of.dht, of.protocol)),
 			provider.WithKeystore(keys), provider.WithDatastore(namespace.Wrap(store, datastore.NewKey(of.store))),
@@ -61,8 +61,8 @@ func newSweeper(r *DHT) (*sweeper, error) {
 	return s, nil
 }
 
-// again announces all keys now, unless there are more than againKeys.
-func (s *sweeper) again(ctx context.Context) error {
+// announceAll announces all keys now, unless there are more than againKeys.
+func (s *sweeper) announceAll(ctx context.Context) error {
 	if n, err := s.keys.Size(ctx); err != nil || n == 0 || n > againKeys {
 		return err
 	}
@@ -84,7 +84,7 @@ type sweepView struct {
 	last atomic.Pointer[[]ma.Multiaddr]
 }
 
-func (v *sweepView) addrs() []ma.Multiaddr {
+func (v *sweepView) lastKnownAddrs() []ma.Multiaddr {
 	if now := v.FilteredAddrs(); len(now) > 0 {
 		v.last.Store(&now)
 	}
@@ -97,7 +97,7 @@ func (v *sweepView) addrs() []ma.Multiaddr {
 // GetClosestPeers implements provider.KadClosestPeersRouter. While it returns an error, kad-dht's provider
 // considers itself offline.
 func (v *sweepView) GetClosestPeers(ctx context.Context, key string) ([]peer.ID, error) {
-	if len(v.addrs()) == 0 {
+	if len(v.lastKnownAddrs()) == 0 {
 		return nil, ErrNoAddress
 	}
 	return v.IpfsDHT.GetClosestPeers(ctx, key)
@@ -110,7 +110,7 @@ type sweeps struct {
 	keys *keystore.ResettableKeystore
 }
 
-func (s *sweeps) all(do func(*provider.SweepingProvider) error) error {
+func (s *sweeps) forEachProvider(do func(*provider.SweepingProvider) error) error {
 	var g errgroup.Group
 	for _, one := range s.each {
 		g.Go(func() error { return do(one) })
@@ -128,17 +128,17 @@ func (s *sweeps) StartProviding(force bool, keys ...mh.Multihash) error {
 	if !force {
 		keys = added
 	}
-	return s.all(func(one *provider.SweepingProvider) error {
+	return s.forEachProvider(func(one *provider.SweepingProvider) error {
 		return errors.Join(one.AddToSchedule(added...), one.ProvideOnce(keys...))
 	})
 }
 
 func (s *sweeps) StopProviding(keys ...mh.Multihash) error {
-	return s.all(func(one *provider.SweepingProvider) error { return one.StopProviding(keys...) })
+	return s.forEachProvider(func(one *provider.SweepingProvider) error { return one.StopProviding(keys...) })
 }
 
 func (s *sweeps) ProvideOnce(keys ...mh.Multihash) error {
-	return s.all(func(one *provider.SweepingProvider) error { return one.ProvideOnce(keys...) })
+	return s.forEachProvider(func(one *provider.SweepingProvider) error { return one.ProvideOnce(keys...) })
 }
 
 // Clear empties the queues, and returns how many keys they had.
@@ -150,6 +150,8 @@ func (s *sweeps) Clear() (cleared int) {
 }
 
 // RefreshSchedule schedules the keys that were added directly to the keystore.
-func (s *sweeps) RefreshSchedule() error { return s.all((*provider.SweepingProvider).RefreshSchedule) }
+func (s *sweeps) RefreshSchedule() error {
+	return s.forEachProvider((*provider.SweepingProvider).RefreshSchedule)
+}
 
-func (s *sweeps) Close() error { return s.all((*provider.SweepingProvider).Close) }
+func (s *sweeps) Close() error { return s.forEachProvider((*provider.SweepingProvider).Close) }

@@ -18,7 +18,7 @@ const valueAge = 31 * 24 * time.Hour
 
 // PutValue sends a value to the DHTs given by reach; see node.Node.PutValue for the details.
 func (r *DHT) PutValue(ctx context.Context, key string, value []byte, reach Reach) (sent int, err error) {
-	sent, err = r.inEach(reach, func(d *dht.IpfsDHT) error { return d.PutValue(ctx, key, value) })
+	sent, err = r.sendToEachDHT(reach, func(d *dht.IpfsDHT) error { return d.PutValue(ctx, key, value) })
 	if err != nil {
 		return 0, fmt.Errorf("put value: %w", err)
 	}
@@ -27,16 +27,16 @@ func (r *DHT) PutValue(ctx context.Context, key string, value []byte, reach Reac
 
 // Values yields values of key from both DHTs, each better than the previous one; see node.Node.Values.
 func (r *DHT) Values(ctx context.Context, key string) iter.Seq[[]byte] {
-	return r.values(ctx, key, r.withPeers(ReachAll))
+	return r.searchValues(ctx, key, r.nonEmptyDHTs(ReachAll))
 }
 
 // WideValues is like Values, but only asks the DHT of publicly reachable peers.
 func (r *DHT) WideValues(ctx context.Context, key string) iter.Seq[[]byte] {
-	wide := slices.DeleteFunc(r.withPeers(ReachAll), func(d *dht.IpfsDHT) bool { return d == r.Dual.LAN })
-	return r.values(ctx, key, wide)
+	wide := slices.DeleteFunc(r.nonEmptyDHTs(ReachAll), func(d *dht.IpfsDHT) bool { return d == r.Dual.LAN })
+	return r.searchValues(ctx, key, wide)
 }
 
-func (r *DHT) values(ctx context.Context, key string, of []*dht.IpfsDHT) iter.Seq[[]byte] {
+func (r *DHT) searchValues(ctx context.Context, key string, of []*dht.IpfsDHT) iter.Seq[[]byte] {
 	var searches []lifecycle.Search[[]byte]
 	for _, d := range of {
 		searches = append(searches, func(ctx context.Context, found func([]byte)) {
@@ -53,8 +53,8 @@ func (r *DHT) values(ctx context.Context, key string, of []*dht.IpfsDHT) iter.Se
 	return lifecycle.Gather(ctx, searches...)
 }
 
-// withPeers returns the DHTs selected by reach, except those whose routing tables are empty.
-func (r *DHT) withPeers(reach Reach) []*dht.IpfsDHT {
+// nonEmptyDHTs returns the DHTs selected by reach, except those whose routing tables are empty.
+func (r *DHT) nonEmptyDHTs(reach Reach) []*dht.IpfsDHT {
 	if r == nil {
 		return nil
 	}

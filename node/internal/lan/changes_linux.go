@@ -24,7 +24,7 @@ func (c *Changes) Any() bool {
 		return true
 	}
 	if !c.open {
-		c.dead = !c.listen()
+		c.dead = !c.openNetlink()
 		return true
 	}
 	var buf [4 << 10]byte
@@ -41,7 +41,7 @@ func (c *Changes) Any() bool {
 	}
 }
 
-func (c *Changes) listen() bool {
+func (c *Changes) openNetlink() bool {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
 	if err != nil {
 		return false

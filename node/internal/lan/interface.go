@@ -52,14 +52,14 @@ func isBroadcast(p netip.Prefix, a netip.Addr) bool {
 	return !before.IsValid() || !after.IsValid() || !p.Contains(before) || !p.Contains(after)
 }
 
-// has reports whether this machine has the given address on the link.
-func (l Link) has(a netip.Addr) bool {
+// hasAddr reports whether this machine has the given address on the link.
+func (l Link) hasAddr(a netip.Addr) bool {
 	a = a.WithZone("")
 	return slices.ContainsFunc(l.Prefixes, func(p netip.Prefix) bool { return p.Addr() == a })
 }
 
-// source() returns this machine's address on the link, or an invalid one if there is none.
-func (l Link) source(v6 bool) netip.Addr {
+// sourceAddr returns this machine's address on the link, or an invalid one if there is none.
+func (l Link) sourceAddr(v6 bool) netip.Addr {
 	for _, p := range l.Prefixes {
 		if p.Addr().Is6() == v6 {
 			return p.Addr()

@@ -80,8 +80,8 @@ type Beacon struct {
 	missing  map[bool]error // why IPv4 (false) or IPv6 (true) is not available
 	changed  chan struct{}  // returned by Changed; capacity 1, so that signals are merged
 	system   Changes
-	found    []Link    // the interfaces at the last check; nil if that check failed; only used by rescan
-	joinedAt time.Time // when all multicast groups were last joined; only used by rescan
+	found    []Link    // the interfaces at the last check; nil if that check failed; only used by rescanInterfaces
+	joinedAt time.Time // when all multicast groups were last joined; only used by rescanInterfaces
 
 	mu     sync.Mutex        // guards the fields below
 	links  []Link            // the slice may be replaced, but its elements are never modified
@@ -113,7 +113,7 @@ func Open(port int, usable func(netip.Addr) bool) (*Beacon, error) {
 	if len(b.families) == 0 {
 		return nil, errors.Join(errs...)
 	}
-	b.rescan()
+	b.rescanInterfaces()
 	select {
 	case <-b.changed: // the links at the start do not count as a change
 	default:
@@ -141,16 +141,16 @@ func (b *Beacon) Run(ctx context.Context, handle func(Datagram)) {
 	defer readers.Wait()
 	for _, f := range b.families {
 		for _, s := range []*socket{f.group, f.own} {
-			readers.Go(func() { b.read(ctx, f, s, handle) })
-			defer s.interrupt()
+			readers.Go(func() { b.readDatagrams(ctx, f, s, handle) })
+			defer s.interruptReads()
 		}
 	}
 	for lifecycle.Sleep(ctx, rescanEvery) == nil {
-		b.rescan()
+		b.rescanInterfaces()
 	}
 }
 
-func (b *Beacon) read(ctx context.Context, f *family, s *socket, handle func(Datagram)) {
+func (b *Beacon) readDatagrams(ctx context.Context, f *family, s *socket, handle func(Datagram)) {
 	buf := make([]byte, DatagramMax+1)
 	for ctx.Err() == nil {
 		p, err := s.read(buf)
@@ -174,7 +174,7 @@ func (b *Beacon) read(ctx context.Context, f *family, s *socket, handle func(Dat
 			from = f.own
 		}
 		handle(Datagram{Data: buf[:p.n], From: p.src, Link: link, Group: group, answerFrom: from,
-			Own: p.src.Port() == f.port && link.has(p.src.Addr())})
+			Own: p.src.Port() == f.port && link.hasAddr(p.src.Addr())})
 	}
 }
 
@@ -195,7 +195,7 @@ func (b *Beacon) linkOf(p packet) (Link, bool) {
 	// A datagram of this machine to one of its own addresses arrives over loopback. Return the link that has
 	// its source address.
 	for _, l := range b.Links() {
-		if l.has(p.src.Addr()) {
+		if l.hasAddr(p.src.Addr()) {
 			return l, true
 		}
 	}
@@ -208,7 +208,7 @@ func (b *Beacon) Multicast(build func(Link) []byte) error {
 	var errs []error
 	for _, l := range b.Links() {
 		for _, f := range b.families {
-			if l.Joined(f.v6()) != nil {
+			if l.Joined(f.isIPv6()) != nil {
 				continue
 			}
 			data := build(l)
@@ -236,7 +236,7 @@ func (b *Beacon) SendError(l Link, v6 bool) error {
 }
 
 func (b *Beacon) Send(data []byte, to netip.AddrPort) error {
-	f := b.family(to.Addr())
+	f := b.familyOf(to.Addr())
 	if f == nil {
 		return fmt.Errorf("send to %s: %w", to, errors.ErrUnsupported)
 	}
@@ -261,8 +261,8 @@ func (b *Beacon) Close() error {
 	return errors.Join(errs...)
 }
 
-// rescan checks the interfaces, joins the multicast groups on new ones, and leaves them on removed ones.
-func (b *Beacon) rescan() {
+// rescanInterfaces checks the interfaces, joins the multicast groups on new ones, and leaves them on removed ones.
+func (b *Beacon) rescanInterfaces() {
 	before := map[linkKey]Link{}
 	for _, l := range b.Links() {
 		before[l.key()] = l
@@ -288,14 +288,14 @@ func (b *Beacon) rescan() {
 			l.join4, l.join6 = old.join4, old.join6
 		}
 		for _, f := range b.families {
-			b.settle(l, f, again)
+			b.updateMembership(l, f, again)
 		}
 		news = news || !known || !old.equal(*l)
 	}
 	for _, gone := range before {
 		for _, f := range b.families {
-			if gone.Joined(f.v6()) == nil {
-				f.group.leave(&net.Interface{Index: gone.Index, Name: gone.Name}) // ignore the error, because the interface may no longer exist
+			if gone.Joined(f.isIPv6()) == nil {
+				f.group.leaveGroup(&net.Interface{Index: gone.Index, Name: gone.Name}) // ignore the error, because the interface may no longer exist
 			}
 		}
 	}
@@ -311,22 +311,22 @@ func (b *Beacon) rescan() {
 	}
 }
 
-// settle joins or leaves the multicast group of f on the interface l, depending on the addresses of l. A
+// updateMembership joins or leaves the multicast group of f on the interface l, depending on the addresses of l. A
 // failed join is repeated at the next check. If the argument again is true, a successful join is repeated,
 // too.
-func (b *Beacon) settle(l *Link, f *family, again bool) {
-	state := l.joinState(f.v6())
+func (b *Beacon) updateMembership(l *Link, f *family, again bool) {
+	state := l.joinState(f.isIPv6())
 	if *state == nil && again {
-		f.group.leave(&net.Interface{Index: l.Index, Name: l.Name})
+		f.group.leaveGroup(&net.Interface{Index: l.Index, Name: l.Name})
 		*state = errNotTried
 	}
 	switch {
-	case !l.source(f.v6()).IsValid():
+	case !l.sourceAddr(f.isIPv6()).IsValid():
 		if *state == nil {
-			f.group.leave(&net.Interface{Index: l.Index, Name: l.Name})
+			f.group.leaveGroup(&net.Interface{Index: l.Index, Name: l.Name})
 		}
 		*state = ErrNoAddress
 	case *state != nil:
-		*state = f.group.join(&net.Interface{Index: l.Index, Name: l.Name})
+		*state = f.group.joinGroup(&net.Interface{Index: l.Index, Name: l.Name})
 	}
 }

@@ -245,7 +245,7 @@ func TestGroupsAreJoinedAgain(t *testing.T) {
 	b, f := &Beacon{}, &family{address: group4, group: &socket{packets: m}}
 	l := Link{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}, join4: errNotTried}
 	for i, again := range []bool{false, false, true, false} {
-		b.settle(&l, f, again)
+		b.updateMembership(&l, f, again)
 		if left := i / 2; l.Joined(false) != nil || m.left != min(left, 1) || m.joined != m.left+1 {
 			t.Errorf("look %d: joined %d times, left %d, now %v", i, m.joined, m.left, l.Joined(false))
 		}

@@ -22,7 +22,7 @@ type family struct {
 	open       func(port int) (*socket, error) // opens another socket that only this process uses
 }
 
-func (f *family) v6() bool { return f.address.Is6() }
+func (f *family) isIPv6() bool { return f.address.Is6() }
 
 type packet struct {
 	n       int
@@ -32,15 +32,15 @@ type packet struct {
 }
 
 func openFamily4(port int) (*family, error) {
-	return openFamily("udp4", group4, port, wrap4)
+	return openFamily("udp4", group4, port, newPacketConn4)
 }
 
 func openFamily6(port int) (*family, error) {
-	return openFamily("udp6", group6, port, wrap6)
+	return openFamily("udp6", group6, port, newPacketConn6)
 }
 
 func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPConn) (packetConn, error)) (*family, error) {
-	shared, err := listen(network, port, true)
+	shared, err := listenUDP(network, port, true)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPCo
 		return &socket{conn: c, packets: p, group: &net.UDPAddr{IP: group.AsSlice()}}, err
 	}
 	f := &family{address: group, port: addrPort(own.LocalAddr()).Port(), open: func(port int) (*socket, error) {
-		c, err := listen(network, port, false)
+		c, err := listenUDP(network, port, false)
 		if err != nil {
 			return nil, err
 		}
@@ -72,14 +72,14 @@ func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPCo
 // port if all of these are taken.
 func listenOwn(network string, port int) (*net.UDPConn, error) {
 	for p := port + 1; p <= port+ownPorts && p <= 65535; p++ {
-		if c, err := listen(network, p, false); err == nil {
+		if c, err := listenUDP(network, p, false); err == nil {
 			return c, nil
 		}
 	}
-	return listen(network, 0, false)
+	return listenUDP(network, 0, false)
 }
 
-func listen(network string, port int, shared bool) (*net.UDPConn, error) {
+func listenUDP(network string, port int, shared bool) (*net.UDPConn, error) {
 	var c net.ListenConfig
 	if shared {
 		c.Control = sharePort
@@ -121,12 +121,12 @@ func (s *socket) write(data []byte, to netip.AddrPort, link *Link) error {
 	return s.packets.write(data, net.UDPAddrFromAddrPort(to), link)
 }
 
-func (s *socket) join(i *net.Interface) error  { return s.packets.JoinGroup(i, s.group) }
-func (s *socket) leave(i *net.Interface) error { return s.packets.LeaveGroup(i, s.group) }
+func (s *socket) joinGroup(i *net.Interface) error  { return s.packets.JoinGroup(i, s.group) }
+func (s *socket) leaveGroup(i *net.Interface) error { return s.packets.LeaveGroup(i, s.group) }
 
-// interrupt makes current and later reads return an error.
-func (s *socket) interrupt()   { s.conn.SetReadDeadline(time.Unix(1, 0)) }
-func (s *socket) close() error { return s.conn.Close() }
+// interruptReads makes current and later reads return an error.
+func (s *socket) interruptReads() { s.conn.SetReadDeadline(time.Unix(1, 0)) }
+func (s *socket) close() error    { return s.conn.Close() }
 
 // packetConn is an ipv4.PacketConn or an ipv6.PacketConn, whose control messages differ.
 type packetConn interface {
@@ -140,7 +140,7 @@ type packetConn interface {
 
 type packetConn4 struct{ *ipv4.PacketConn }
 
-func wrap4(c *net.UDPConn) (packetConn, error) {
+func newPacketConn4(c *net.UDPConn) (packetConn, error) {
 	p := packetConn4{ipv4.NewPacketConn(c)}
 	err := errors.Join(p.SetMulticastTTL(1), p.SetMulticastLoopback(true))
 	if controls {
@@ -167,7 +167,7 @@ func (c packetConn4) write(data []byte, to net.Addr, link *Link) error {
 	var cm *ipv4.ControlMessage
 	if link != nil {
 		// Set the source address, because the kernel would use 0.0.0.0 on loopback.
-		src := link.source(false)
+		src := link.sourceAddr(false)
 		cm = &ipv4.ControlMessage{IfIndex: link.Index, Src: src.AsSlice()}
 	}
 	_, err := c.WriteTo(data, cm, to)
@@ -176,7 +176,7 @@ func (c packetConn4) write(data []byte, to net.Addr, link *Link) error {
 
 type packetConn6 struct{ *ipv6.PacketConn }
 
-func wrap6(c *net.UDPConn) (packetConn, error) {
+func newPacketConn6(c *net.UDPConn) (packetConn, error) {
 	p := packetConn6{ipv6.NewPacketConn(c)}
 	err := errors.Join(p.SetMulticastHopLimit(1), p.SetMulticastLoopback(true))
 	if controls {

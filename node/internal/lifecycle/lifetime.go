@@ -48,8 +48,8 @@ type Lifetime struct {
 	uses   sync.WaitGroup // counts the calls in progress; Add is only called with mu held and before ctx ends, so that Close waits for all calls
 }
 
-// begin returns the context that Close cancels. The caller holds mu.
-func (l *Lifetime) begin() context.Context {
+// ensureContext returns the context that Close cancels. The caller holds mu.
+func (l *Lifetime) ensureContext() context.Context {
 	if l.ctx == nil {
 		l.ctx, l.cancel = context.WithCancel(context.Background())
 	}
@@ -60,7 +60,7 @@ func (l *Lifetime) begin() context.Context {
 func (l *Lifetime) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.begin().Err() != nil {
+	if l.ensureContext().Err() != nil {
 		return ErrClosed
 	}
 	return nil
@@ -70,7 +70,7 @@ func (l *Lifetime) Err() error {
 // stands for a context that never ends. Close does not wait for users of this context.
 func (l *Lifetime) Within(ctx context.Context) (context.Context, context.CancelFunc) {
 	l.mu.Lock()
-	life := l.begin()
+	life := l.ensureContext()
 	l.mu.Unlock()
 	if ctx == nil {
 		ctx = context.Background()
@@ -88,7 +88,7 @@ func (l *Lifetime) Within(ctx context.Context) (context.Context, context.CancelF
 // replaces it with ErrClosed.
 func (l *Lifetime) Use(ctx context.Context) (_ context.Context, end func(*error), err error) {
 	l.mu.Lock()
-	if l.begin().Err() != nil {
+	if l.ensureContext().Err() != nil {
 		l.mu.Unlock()
 		return ctx, nil, ErrClosed
 	}
@@ -135,7 +135,7 @@ func (l *Lifetime) Run(ctx context.Context) (_ context.Context, end func(*error)
 func (l *Lifetime) Close(release func() error) error {
 	l.closing.Do(func() {
 		l.mu.Lock()
-		l.begin()
+		l.ensureContext()
 		l.cancel()
 		l.mu.Unlock()
 		l.uses.Wait()

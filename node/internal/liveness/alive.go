@@ -100,7 +100,7 @@ func (n *Checker) Test(ctx context.Context, conns []network.Conn, maxWait func(n
 			continue
 		}
 		tests.Go(func() error {
-			if !responds(ctx, c, maxWait(c)) {
+			if !probeConn(ctx, c, maxWait(c)) {
 				n.log.Debug("closing a connection without answers", "peer", c.RemotePeer(), "addr", c.RemoteMultiaddr())
 				c.Close()
 			}
@@ -110,10 +110,10 @@ func (n *Checker) Test(ctx context.Context, conns []network.Conn, maxWait func(n
 	tests.Wait()
 }
 
-// responds() sends a test on c, and reports whether anything arrives in time. Other data also counts, because
-// on a slow line the answer may wait behind it. responds() also returns true if ctx ends first, because then
+// probeConn sends a test on c, and reports whether anything arrives in time. Other data also counts, because
+// on a slow line the answer may wait behind it. probeConn also returns true if ctx ends first, because then
 // the state of c is unknown.
-func responds(ctx context.Context, c network.Conn, within time.Duration) bool {
+func probeConn(ctx context.Context, c network.Conn, within time.Duration) bool {
 	before := transports.Received(c)
 	asking, cancel := patience.WithTimeout(ctx, within)
 	defer cancel()
@@ -155,15 +155,15 @@ func (n *Checker) WatchTwins(ctx context.Context) error {
 			return nil
 		case c := <-came:
 			tests.Go(func() error {
-				n.testOlder(ctx, c)
+				n.probeOlderConns(ctx, c)
 				return nil
 			})
 		}
 	}
 }
 
-// testOlder checks whether the peer still answers on those of its connections that are older than c.
-func (n *Checker) testOlder(ctx context.Context, c network.Conn) {
+// probeOlderConns checks whether the peer still answers on those of its connections that are older than c.
+func (n *Checker) probeOlderConns(ctx context.Context, c network.Conn) {
 	older := slices.DeleteFunc(n.host.Network().ConnsToPeer(c.RemotePeer()), func(o network.Conn) bool {
 		return o == c || o.Stat().Opened.After(c.Stat().Opened)
 	})
@@ -201,16 +201,16 @@ func (n *Checker) WatchUnidentified() (run func(context.Context) error, err erro
 			case e := <-sub.Out():
 				failed := e.(event.EvtPeerIdentificationFailed)
 				if !errors.As(failed.Reason, new(multistream.ErrNotSupported[protocol.ID])) { // identify may work on a new connection, unless the peer does not support it
-					ends.Go(func() { n.endUnidentified(ctx, failed.Peer) })
+					ends.Go(func() { n.closeUnidentified(ctx, failed.Peer) })
 				}
 			}
 		}
 	}, nil
 }
 
-// endUnidentified closes the connections to p after unidentifiedWait, unless the protocols of p are known by
+// closeUnidentified closes the connections to p after unidentifiedWait, unless the protocols of p are known by
 // then. It waits until connections no longer move content.
-func (n *Checker) endUnidentified(ctx context.Context, p peer.ID) {
+func (n *Checker) closeUnidentified(ctx context.Context, p peer.ID) {
 	for n.host.Network().Connectedness(p) != network.NotConnected {
 		if lifecycle.Sleep(ctx, unidentifiedWait) != nil {
 			return
@@ -261,7 +261,7 @@ func (n *Checker) CloseIdle(ctx context.Context, keep func(peer.ID) bool) error 
 	for lifecycle.Sleep(ctx, idleLook) == nil {
 		used := n.takeUsed()
 		idle := slices.DeleteFunc(n.host.Network().Conns(), func(c network.Conn) bool {
-			return used[c] || n.needs(c) || keep(c.RemotePeer())
+			return used[c] || n.isInUse(c) || keep(c.RemotePeer())
 		})
 		for _, c := range idle {
 			if slices.Contains(before, c) {
@@ -273,9 +273,9 @@ func (n *Checker) CloseIdle(ctx context.Context, keep func(peer.ID) bool) error 
 	return nil
 }
 
-// needs reports whether c is in use: it has a stream of a p2pshare protocol outside the DHTs, or the
+// isInUse reports whether c is in use: it has a stream of a p2pshare protocol outside the DHTs, or the
 // connection manager protects its peer, for example as a relay.
-func (n *Checker) needs(c network.Conn) bool {
+func (n *Checker) isInUse(c network.Conn) bool {
 	known := n.host.ConnManager().GetTagInfo(c.RemotePeer())
 	if known != nil && known.Value > 0 || n.host.ConnManager().IsProtected(c.RemotePeer(), "") {
 		return true

@@ -26,7 +26,7 @@ const (
 // see node.Node.Renew.
 func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 	since := time.Now()
-	if old, addrs := n.before(since, to); len(old) == 0 || len(addrs) == 0 || machineAnswers(ctx, addrs) {
+	if old, addrs := n.connsOlderThan(since, to); len(old) == 0 || len(addrs) == 0 || machineAnswers(ctx, addrs) {
 		return
 	}
 	answers := make(chan struct{}, 1)
@@ -37,7 +37,7 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 	next := time.NewTicker(renewEvery)
 	defer next.Stop()
 	for {
-		old, addrs := n.before(since, to)
+		old, addrs := n.connsOlderThan(since, to)
 		if len(old) == 0 || len(addrs) == 0 {
 			return
 		}
@@ -48,7 +48,7 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 		})
 		select {
 		case <-answers:
-			n.endOld(since, to)
+			n.closeOldConns(since, to)
 			return
 		case <-next.C:
 		case <-ctx.Done():
@@ -61,14 +61,14 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 // responds; see node.Node.EndSilent.
 func (n *Checker) EndSilent(ctx context.Context, to peer.AddrInfo) {
 	since := time.Now()
-	if old, addrs := n.before(since, to); len(old) > 0 && len(addrs) > 0 && machineAnswers(ctx, addrs) {
-		n.endOld(since, to)
+	if old, addrs := n.connsOlderThan(since, to); len(old) > 0 && len(addrs) > 0 && machineAnswers(ctx, addrs) {
+		n.closeOldConns(since, to)
 	}
 }
 
-// before() returns the direct connections to a peer that are older than the parameter since. It also returns
+// connsOlderThan returns the direct connections to a peer that are older than the parameter since. It also returns
 // the addresses to dial for testing whether the peer's machine still responds.
-func (n *Checker) before(since time.Time, to peer.AddrInfo) (old []network.Conn, addrs []ma.Multiaddr) {
+func (n *Checker) connsOlderThan(since time.Time, to peer.AddrInfo) (old []network.Conn, addrs []ma.Multiaddr) {
 	if n.mock { // the addresses of a mock network can't be dialled
 		return nil, nil
 	}
@@ -84,8 +84,8 @@ func (n *Checker) before(since time.Time, to peer.AddrInfo) (old []network.Conn,
 	return old, slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return !netaddr.IsPlainTCP(a) })
 }
 
-func (n *Checker) endOld(since time.Time, to peer.AddrInfo) {
-	old, _ := n.before(since, to)
+func (n *Checker) closeOldConns(since time.Time, to peer.AddrInfo) {
+	old, _ := n.connsOlderThan(since, to)
 	for _, c := range old {
 		n.log.Debug("a connection from before an outage is ended", "peer", to.ID, "addr", c.RemoteMultiaddr())
 		c.Close()

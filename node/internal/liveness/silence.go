@@ -54,9 +54,9 @@ type silence struct {
 	accepted atomic.Bool // an address has accepted a connection
 }
 
-// After the delay silenceAfter, testSilence begins to test whether anything answers at the given addresses.
-// The caller must call end() on the result.
-func testSilence(ctx context.Context, addrs []ma.Multiaddr) *silence {
+// After the delay silenceAfter, startSilenceTest begins to test whether anything answers at the given addresses.
+// The caller must call finishTest on the result.
+func startSilenceTest(ctx context.Context, addrs []ma.Multiaddr) *silence {
 	ctx, stop := context.WithCancel(ctx)
 	s := &silence{stop: stop}
 	s.ended.Go(func() {
@@ -64,13 +64,13 @@ func testSilence(ctx context.Context, addrs []ma.Multiaddr) *silence {
 			return
 		}
 		for _, a := range addrs[:min(len(addrs), silenceAddrsMax)] {
-			s.ended.Go(func() { s.try(ctx, a) })
+			s.ended.Go(func() { s.probeAddr(ctx, a) })
 		}
 	})
 	return s
 }
 
-func (s *silence) try(ctx context.Context, a ma.Multiaddr) {
+func (s *silence) probeAddr(ctx context.Context, a ma.Multiaddr) {
 	if !netaddr.IsPlainTCP(a) {
 		return
 	}
@@ -87,7 +87,7 @@ func (s *silence) try(ctx context.Context, a ma.Multiaddr) {
 	}
 }
 
-func (s *silence) end() (silent bool) {
+func (s *silence) finishTest() (silent bool) {
 	silent = s.tried.Load() && !s.answered.Load()
 	s.stop()
 	s.ended.Wait()
@@ -99,7 +99,7 @@ type silences struct {
 	last map[peer.ID]time.Time // guarded by mu: when the last dial without any answer ended, for at most silentMax peers
 }
 
-func (s *silences) note(p peer.ID, silent bool) {
+func (s *silences) recordResult(p peer.ID, silent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !silent {
@@ -118,7 +118,7 @@ func (s *silences) note(p peer.ID, silent bool) {
 	s.last[p] = time.Now()
 }
 
-func (s *silences) recent(p peer.ID) bool {
+func (s *silences) wasSilentRecently(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at, ok := s.last[p]
@@ -127,29 +127,29 @@ func (s *silences) recent(p peer.ID) bool {
 
 // SlowRecently reports whether a call of Explain has failed to dial p in the last minute, and only after more
 // than silenceAfter. Another dial would probably be as slow.
-func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.recent(p) }
+func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.wasSilentRecently(p) }
 
 // Explain calls dial(), which connects to p at some of addrs. If dial() fails, Explain adds the reason to the
 // error: ErrNoAnswer, ErrElsewhere or ErrSlow.
 func (n *Checker) Explain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, dial func() error) error {
-	s, begun := testSilence(ctx, addrs), time.Now()
+	s, begun := startSilenceTest(ctx, addrs), time.Now()
 	err := dial()
-	silent := s.end()
+	silent := s.finishTest()
 	switch {
 	case err == nil:
-		n.silences.note(p, false)
-		n.slow.note(p, false)
+		n.silences.recordResult(p, false)
+		n.slow.recordResult(p, false)
 		return nil
 	case errors.Is(ctx.Err(), context.Canceled): // the caller has cancelled the dial, so its failure says nothing about p
 		return err
 	}
 	if time.Since(begun) > silenceAfter {
-		n.slow.note(p, true)
+		n.slow.recordResult(p, true)
 	}
 	if silent {
-		n.silences.note(p, true)
+		n.silences.recordResult(p, true)
 	}
-	if silent || errors.Is(err, swarm.ErrDialBackoff) && n.silences.recent(p) {
+	if silent || errors.Is(err, swarm.ErrDialBackoff) && n.silences.wasSilentRecently(p) {
 		err = fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
 	if onOtherNetworks(n.host.Peerstore().Addrs(p)) {

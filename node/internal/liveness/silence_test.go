@@ -32,16 +32,16 @@ func TestElsewhereIsAnotherLocalNetwork(t *testing.T) {
 
 func TestSilenceIsRememberedForAWhile(t *testing.T) {
 	var s silences
-	s.note("a", true)
-	if !s.recent("a") || s.recent("b") {
+	s.recordResult("a", true)
+	if !s.wasSilentRecently("a") || s.wasSilentRecently("b") {
 		t.Error("who was silent is not who is remembered")
 	}
-	s.note("a", false)
-	if s.recent("a") {
+	s.recordResult("a", false)
+	if s.wasSilentRecently("a") {
 		t.Error("who has answered counts as silent")
 	}
 	for i := range 2 * silentMax {
-		s.note(peer.ID([]byte{byte(i), byte(i >> 8)}), true)
+		s.recordResult(peer.ID([]byte{byte(i), byte(i >> 8)}), true)
 	}
 	if len(s.last) != silentMax {
 		t.Errorf("%d are remembered, want at most %d", len(s.last), silentMax)

@@ -37,10 +37,10 @@ func TestARecordedHelloDoesNotSilenceItsSender(t *testing.T) {
 // address.
 func TestARelayedDatagramDoesNotMoveANeighbor(t *testing.T) {
 	table, now := newTable(), time.Now()
-	table.receive(proven(from("ann", 1, 1, presenceHere)), now)
+	table.applyMessage(proven(from("ann", 1, 1, presenceHere)), now)
 	relayed := from("ann", 1, 2, presenceHere)
 	relayed.from = benIP
-	table.receive(relayed, now)
+	table.applyMessage(relayed, now)
 	if got := table.byID["ann"].from; got != annIP || table.byIP[annIP.Addr()] != 1 {
 		t.Errorf("ann is at %s after a relayed datagram, want %s", got, annIP)
 	}
@@ -179,7 +179,7 @@ func TestKnownSourcesAreBoundedTogether(t *testing.T) {
 	for range 10 {
 		for i := range neighborsMax {
 			for range perSourceRate {
-				if l.admit(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), true, now) {
+				if l.admitDatagram(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), true, now) {
 					admitted++
 				}
 			}
@@ -198,7 +198,7 @@ func TestSybilsEvictThemselves(t *testing.T) {
 		now = now.Add(time.Millisecond)
 		h := proven(from(peer.ID(id), 1, 1, kind))
 		h.from = netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 77, byte(i / 250), byte(i % 250)}), 42043)
-		table.receive(h, now)
+		table.applyMessage(h, now)
 	}
 	for i := range 10 {
 		add(fmt.Sprintf("honest-%d", i), i, presenceHere)
@@ -239,9 +239,9 @@ func TestIdentitiesWithoutEndDoNotFillTheMemory(t *testing.T) {
 		h := proven(from(peer.ID(fmt.Sprintf("peer-%032d", i)), 1, 1, presenceHere))
 		h.addrs, h.Addrs = addrs, addrs
 		l.mu.Lock()
-		what := l.table.receive(h, now)
+		what := l.table.applyMessage(h, now)
 		l.mu.Unlock()
-		l.note(what, h)
+		l.reportEffect(what, h)
 	}
 	after := heapKiB()
 	t.Logf("heap grew by %d KiB", after-before)

@@ -37,7 +37,7 @@ type limits struct {
 	known     *rate.Limiter
 	strangers *rate.Limiter
 	newcomers *rate.Limiter
-	refused   bool // a datagram of an unknown source was refused; recovered() resets this
+	refused   bool // a datagram of an unknown source was refused; takeFloodEnded resets this
 }
 
 type source struct {
@@ -52,10 +52,10 @@ func (l *limits) init() {
 	l.newcomers = rate.NewLimiter(newcomersRate, newcomersBurst)
 }
 
-func (l *limits) admit(from netip.Addr, known bool, now time.Time) bool {
+func (l *limits) admitDatagram(from netip.Addr, known bool, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := track(l.sources, from, perSourceRate, perSourceBurst)
+	s := trackSource(l.sources, from, perSourceRate, perSourceBurst)
 	if !s.AllowN(now, 1) {
 		return false
 	}
@@ -73,9 +73,9 @@ func (l *limits) admit(from netip.Addr, known bool, now time.Time) bool {
 	return false
 }
 
-// recovered returns true once after each flood of datagrams from unknown sources. The caller then sends a
+// takeFloodEnded returns true once after each flood of datagrams from unknown sources. The caller then sends a
 // hello, because some of the refused datagrams may have come from new neighbors.
-func (l *limits) recovered(now time.Time) bool {
+func (l *limits) takeFloodEnded(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.refused || !l.strangers.AllowN(now, 1) || l.strangers.TokensAt(now) < strangersRate/4 {
@@ -89,13 +89,13 @@ func (l *limits) recovered(now time.Time) bool {
 func (l *limits) admitAnswer(to netip.Addr, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return track(l.answers, to, answerRate, answerBurst).AllowN(now, 1)
+	return trackSource(l.answers, to, answerRate, answerBurst).AllowN(now, 1)
 }
 
-// track returns the state of a source, and creates it if necessary. If too many sources are tracked, it
+// trackSource returns the state of a source, and creates it if necessary. If too many sources are tracked, it
 // forgets one of them. The forgotten source may then send a full burst again, but the shared budgets still
 // limit it.
-func track(sources map[netip.Addr]*source, a netip.Addr, perSecond rate.Limit, burst int) *source {
+func trackSource(sources map[netip.Addr]*source, a netip.Addr, perSecond rate.Limit, burst int) *source {
 	if s := sources[a]; s != nil {
 		return s
 	}
@@ -143,7 +143,7 @@ func (l *Network) Probe(ctx context.Context, r netip.Prefix) error {
 		return err
 	}
 	hello := func(link lan.Link) []byte {
-		return l.seal(presence{Type: presenceHello, Ask: l.nonce("", time.Now())}, link, lan.DatagramMax)
+		return l.sealPresence(presence{Type: presenceHello, Ask: l.currentNonce("", time.Now())}, link, lan.DatagramMax)
 	}
-	return l.beacon.Probe(ctx, r, probeLinger, hello, l.receive)
+	return l.beacon.Probe(ctx, r, probeLinger, hello, l.handleDatagram)
 }

@@ -104,21 +104,21 @@ func Open(c Config) (*Network, error) {
 // Run finds neighbors and announces this peer until ctx ends. Then it sends a goodbye.
 func (l *Network) Run(ctx context.Context) error {
 	var announcing sync.WaitGroup
-	announcing.Go(func() { l.announce(ctx) })
-	l.beacon.Run(ctx, l.receive)
+	announcing.Go(func() { l.keepAnnouncing(ctx) })
+	l.beacon.Run(ctx, l.handleDatagram)
 	announcing.Wait()
-	if l.announces() {
-		l.multicast(presence{Type: presenceBye})
+	if l.isAnnouncing() {
+		l.multicastPresence(presence{Type: presenceBye})
 	}
 	return l.beacon.Close()
 }
 
-func (l *Network) announces() bool { return !l.config.Visitor }
+func (l *Network) isAnnouncing() bool { return !l.config.Visitor }
 
-// announce sends regular announcements until ctx ends. It begins with hellos, which are answered by peers
+// keepAnnouncing sends regular announcements until ctx ends. It begins with hellos, which are answered by peers
 // that don't know this peer yet.
-func (l *Network) announce(ctx context.Context) {
-	plan := newSchedule(l.announces(), time.Now())
+func (l *Network) keepAnnouncing(ctx context.Context) {
+	plan := newSchedule(l.isAnnouncing(), time.Now())
 	next, tick := time.NewTimer(0), time.NewTicker(tickEvery)
 	defer next.Stop()
 	defer tick.Stop()
@@ -132,34 +132,34 @@ func (l *Network) announce(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			l.expire(time.Now())
-			if l.limits.recovered(time.Now()) && l.announces() {
-				plan.begin(time.Now()) // find neighbors that started during a flood of datagrams, when messages of unknown peers were refused
+			l.expireNeighbors(time.Now())
+			if l.limits.takeFloodEnded(time.Now()) && l.isAnnouncing() {
+				plan.startHellos(time.Now()) // find neighbors that started during a flood of datagrams, when messages of unknown peers were refused
 			}
 		case <-l.beacon.Changed():
-			plan.begin(time.Now())
+			plan.startHellos(time.Now())
 		case p := <-l.requests:
 			if p == presenceHello {
-				plan.begin(time.Now())
+				plan.startHellos(time.Now())
 			} else {
-				plan.hasten(time.Now())
+				plan.announceSoon(time.Now())
 			}
 		case <-next.C:
 			now := time.Now()
-			p := presence{Type: plan.next(now)}
+			p := presence{Type: plan.takeDue(now)}
 			if p.Type == presenceHello {
-				p.Ask = l.nonce("", now)
+				p.Ask = l.currentNonce("", now)
 			}
-			l.multicast(p)
+			l.multicastPresence(p)
 		}
 	}
 }
 
-// multicast sends p to the groups on every link, with the addresses that are valid on that link. It also
+// multicastPresence sends p to the groups on every link, with the addresses that are valid on that link. It also
 // sends p by unicast to neighbors from which no multicast arrives, because multicasts of this peer may not
 // reach them either.
-func (l *Network) multicast(p presence) {
-	err := l.beacon.Multicast(func(link lan.Link) []byte { return l.seal(p, link, lan.DatagramMax) })
+func (l *Network) multicastPresence(p presence) {
+	err := l.beacon.Multicast(func(link lan.Link) []byte { return l.sealPresence(p, link, lan.DatagramMax) })
 	if err != nil {
 		l.config.Log.Debug("multicast", "type", p.Type, "err", err)
 	}
@@ -167,12 +167,12 @@ func (l *Network) multicast(p presence) {
 	deaf := l.table.withoutMulticast(time.Now())
 	l.mu.Unlock()
 	for _, to := range deaf {
-		l.send(p, to, l.beacon.LinkTo(to.Addr()))
+		l.sendPresence(p, to, l.beacon.LinkTo(to.Addr()))
 	}
 }
 
-func (l *Network) send(p presence, to netip.AddrPort, link lan.Link) {
-	data := l.seal(p, link, lan.DatagramMax)
+func (l *Network) sendPresence(p presence, to netip.AddrPort, link lan.Link) {
+	data := l.sealPresence(p, link, lan.DatagramMax)
 	if data == nil {
 		return
 	}
@@ -181,11 +181,11 @@ func (l *Network) send(p presence, to netip.AddrPort, link lan.Link) {
 	}
 }
 
-// seal fills in the fields that all datagrams have, with the addresses that are valid on the given network
+// sealPresence fills in the fields that all datagrams have, with the addresses that are valid on the given network
 // interface. It returns the signed datagram, or nil if that fails.
-func (l *Network) seal(p presence, link lan.Link, max int) []byte {
+func (l *Network) sealPresence(p presence, link lan.Link, max int) []byte {
 	p.Boot, p.N, p.Time, p.Rev = l.boot, l.count.Add(1), time.Now(), l.rev.Load()
-	if l.announces() {
+	if l.isAnnouncing() {
 		p.Alias = l.config.Alias
 		p.Addrs = l.addrsOn(link)
 	}
@@ -197,16 +197,16 @@ func (l *Network) seal(p presence, link lan.Link, max int) []byte {
 	return data
 }
 
-func (l *Network) receive(d lan.Datagram) {
+func (l *Network) handleDatagram(d lan.Datagram) {
 	now := time.Now()
 	if d.Own {
-		l.echoes.note(d)
+		l.echoes.recordEcho(d)
 		return
 	}
 	l.mu.Lock()
 	known := l.table.byIP[d.From.Addr()] > 0
 	l.mu.Unlock()
-	if !l.limits.admit(d.From.Addr(), known, now) {
+	if !l.limits.admitDatagram(d.From.Addr(), known, now) {
 		return
 	}
 	sender, p, err := openPresence(d.Data)
@@ -218,24 +218,24 @@ func (l *Network) receive(d lan.Datagram) {
 		return
 	}
 	h := message{sender: sender, presence: p, from: d.From, link: d.Link.Name, group: d.Group, addrs: addrsOf(p, d),
-		proven: l.fresh(p.Echo, sender, now), answers: l.fresh(p.Echo, "", now)}
+		proven: l.isFreshEcho(p.Echo, sender, now), answers: l.isFreshEcho(p.Echo, "", now)}
 	l.mu.Lock()
-	what := l.table.receive(h, now)
+	what := l.table.applyMessage(h, now)
 	if what >= effectChanged {
 		l.change.Ring()
 	}
 	l.mu.Unlock()
-	l.note(what, h)
+	l.reportEffect(what, h)
 	if what == effectNone || what == effectLeft {
 		return
 	}
 	if p.Type == presenceHave && (h.proven || h.answers) {
-		l.deliver(h, now)
+		l.deliverAnswer(h, now)
 	}
-	l.answer(what, h, d, now)
+	l.answerDatagram(what, h, d, now)
 }
 
-func (l *Network) note(what effect, h message) {
+func (l *Network) reportEffect(what effect, h message) {
 	switch what {
 	case effectJoined:
 		l.config.Log.Info("neighbor joined", "peer", h.sender, "link", h.link)
@@ -244,10 +244,10 @@ func (l *Network) note(what effect, h message) {
 	}
 }
 
-// answer() replies to a datagram if necessary. The reply to a question has the keys that this peer provides.
+// answerDatagram replies to a datagram if necessary. The reply to a question has the keys that this peer provides.
 // The reply to a peer that is not a neighbor yet, or to a unicast that asks for an echo, is an announcement.
 // The reply to an unverified sender also asks for an echo.
-func (l *Network) answer(what effect, h message, d lan.Datagram, now time.Time) {
+func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now time.Time) {
 	unknown := what == effectUnverified
 	reply := presence{Type: presenceHere, Echo: echoOf(h.Ask, h.sender)}
 	switch {
@@ -262,14 +262,14 @@ func (l *Network) answer(what effect, h message, d lan.Datagram, now time.Time) 
 	case !d.Group && h.Ask == "" && !(unknown && h.answers):
 		return // the datagram asks for nothing, and its sender need not be verified
 	}
-	if !l.announces() && reply.Type != presenceHave && len(h.Addrs) == 0 {
+	if !l.isAnnouncing() && reply.Type != presenceHave && len(h.Addrs) == 0 {
 		return // neither this peer nor the sender can become a neighbor
 	}
 	if unknown && !l.admitAnswer(h, now) {
 		return
 	}
 	if h.Type == presenceWant {
-		if reply.Want = l.matches(h); len(reply.Want) == 0 {
+		if reply.Want = l.providedPrefixes(h); len(reply.Want) == 0 {
 			return
 		}
 	}
@@ -277,10 +277,10 @@ func (l *Network) answer(what effect, h message, d lan.Datagram, now time.Time) 
 	if unknown {
 		max = min(max, answerGrowth*len(d.Data))
 		if len(h.Addrs) > 0 {
-			reply.Ask = l.nonce(h.sender, now)
+			reply.Ask = l.currentNonce(h.sender, now)
 		}
 	}
-	data := l.seal(reply, d.Link, max)
+	data := l.sealPresence(reply, d.Link, max)
 	if data == nil {
 		return
 	}
@@ -311,9 +311,9 @@ func (l *Network) admitAnswer(h message, now time.Time) bool {
 	return true
 }
 
-func (l *Network) expire(now time.Time) {
+func (l *Network) expireNeighbors(now time.Time) {
 	l.mu.Lock()
-	gone := l.table.expire(now)
+	gone := l.table.removeExpired(now)
 	if len(gone) > 0 {
 		l.change.Ring()
 	}
@@ -327,11 +327,11 @@ func (l *Network) expire(now time.Time) {
 func (l *Network) OffersChanged() {
 	if l != nil {
 		l.rev.Add(1)
-		l.request(presenceHere)
+		l.requestMulticast(presenceHere)
 	}
 }
 
-func (l *Network) request(p presenceType) {
+func (l *Network) requestMulticast(p presenceType) {
 	select {
 	case l.requests <- p:
 	default: // enough requests are waiting
@@ -350,7 +350,7 @@ type echoKey struct {
 	v6   bool
 }
 
-func (e *echoes) note(d lan.Datagram) {
+func (e *echoes) recordEcho(d lan.Datagram) {
 	if !d.Group {
 		return
 	}
@@ -362,7 +362,7 @@ func (e *echoes) note(d lan.Datagram) {
 	e.heard[echoKey{d.Link.Name, d.From.Addr().Is6()}] = time.Now()
 }
 
-func (e *echoes) last(link string, v6 bool) time.Time {
+func (e *echoes) lastEcho(link string, v6 bool) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.heard[echoKey{link, v6}]
@@ -396,7 +396,7 @@ func (l *Network) Status() LANStatus {
 				continue
 			}
 			s.Links = append(s.Links, LANLink{Name: link.Name, V6: v6, Loopback: link.Loopback, Addr: link.Prefixes[i],
-				Joined: link.Joined(v6), Sent: l.beacon.SendError(link, v6), Echo: l.echoes.last(link.Name, v6)})
+				Joined: link.Joined(v6), Sent: l.beacon.SendError(link, v6), Echo: l.echoes.lastEcho(link.Name, v6)})
 		}
 	}
 	return s

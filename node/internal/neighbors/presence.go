@@ -134,7 +134,7 @@ func decodePresence(content []byte) (presence, error) {
 		return presence{}, err
 	}
 	p := presence{Type: presenceType(j.Type), Boot: j.Boot, N: j.N, Alias: j.Alias, Rev: j.Rev, Ask: j.Ask, Echo: j.Echo}
-	if err := j.check(); err != nil {
+	if err := j.validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", errBadPresence, err)
 	}
 	if j.Time != "" {
@@ -161,7 +161,7 @@ func decodePresence(content []byte) (presence, error) {
 	return p, nil
 }
 
-func (j *presenceJSON) check() error {
+func (j *presenceJSON) validate() error {
 	switch presenceType(j.Type) {
 	case presenceHello, presenceHere, presenceBye, presenceWant, presenceHave:
 	default:
@@ -247,10 +247,10 @@ func addrsOf(p presence, d lan.Datagram) []ma.Multiaddr {
 // nonceBucket is how long the same nonce is used. Echoes of this nonce and of the previous one are accepted.
 const nonceBucket = 10 * time.Second
 
-// nonce returns the nonce that a peer should echo now. For the empty ID it returns the nonce of multicasts,
+// currentNonce returns the nonce that a peer should echo now. For the empty ID it returns the nonce of multicasts,
 // which all peers may echo. Nonces are not stored. They are computed again to check an echo, so that a flood
 // of datagrams can't fill the memory.
-func (l *Network) nonce(asked peer.ID, now time.Time) string {
+func (l *Network) currentNonce(asked peer.ID, now time.Time) string {
 	return l.nonceAt(asked, l.bucketAt(now))
 }
 
@@ -265,9 +265,9 @@ func (l *Network) nonceAt(asked peer.ID, bucket int64) string {
 	return hex.EncodeToString(mac.Sum(nil)[:8])
 }
 
-// fresh() reports whether an echo belongs to a nonce of the last ten to twenty seconds. The parameter asked
+// isFreshEcho reports whether an echo belongs to a nonce of the last ten to twenty seconds. The parameter asked
 // is the peer to which the nonce was sent, or empty for the nonce that was sent to all peers.
-func (l *Network) fresh(echo string, asked peer.ID, now time.Time) bool {
+func (l *Network) isFreshEcho(echo string, asked peer.ID, now time.Time) bool {
 	if echo == "" {
 		return false
 	}
@@ -304,10 +304,10 @@ type twins struct {
 	found Twin
 }
 
-// receive processes a datagram that is signed with this peer's key. It returns true when a Twin (another
+// detectTwin processes a datagram that is signed with this peer's key. It returns true when a Twin (another
 // process with the same identity) is newly detected. The arguments start, boot and count are the start time
 // of this process, and its current values of presence.Boot and presence.N.
-func (t *twins) receive(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (news bool) {
+func (t *twins) detectTwin(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (news bool) {
 	if p.Boot == boot && p.N <= count {
 		return false // this process has sent the datagram, and another interface or a repeater returned it
 	}
@@ -334,12 +334,12 @@ func (t *twins) receive(p presence, from netip.Addr, start time.Time, boot, coun
 
 // receiveOwn processes a datagram that is signed with this peer's key, but may come from another process.
 func (l *Network) receiveOwn(p presence, from netip.Addr, now time.Time) {
-	if !l.twins.receive(p, from, l.start, l.boot, l.count.Load(), now) {
+	if !l.twins.detectTwin(p, from, l.start, l.boot, l.count.Load(), now) {
 		return
 	}
 	l.config.Log.Warn("another machine runs with the same identity: others find only one of the two. Its data directory is a copy, and needs an identity of its own",
 		"from", from, "alias", p.Alias)
-	l.request(presenceHello) // the other machine then also detects the problem
+	l.requestMulticast(presenceHello) // the other machine then also detects the problem
 	l.mu.Lock()
 	l.change.Ring()
 	l.mu.Unlock()

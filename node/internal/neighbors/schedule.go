@@ -29,21 +29,21 @@ type schedule struct {
 }
 
 // newSchedule returns the schedule of a peer that has just started. If the argument stays is false, the peer
-// sends no regular announcements, and the schedule is empty until begin is called.
+// sends no regular announcements, and the schedule is empty until startHellos is called.
 func newSchedule(stays bool, now time.Time) *schedule {
 	a := &schedule{stays: stays, sent: now, hellos: len(helloAt)}
 	if stays {
-		a.begin(now)
+		a.startHellos(now)
 	}
 	return a
 }
 
-// begin schedules a new series of hellos, which begins immediately; see helloAt.
-func (a *schedule) begin(now time.Time) { a.hellos, a.due = 0, now }
+// startHellos schedules a new series of hellos, which begins immediately; see helloAt.
+func (a *schedule) startHellos(now time.Time) { a.hellos, a.due = 0, now }
 
-// hasten plans an announcement after a change of the keys that this peer provides. If an announcement is
+// announceSoon plans an announcement after a change of the keys that this peer provides. If an announcement is
 // already due earlier, its time does not change, so that continuous changes can't delay it forever.
-func (a *schedule) hasten(now time.Time) {
+func (a *schedule) announceSoon(now time.Time) {
 	if !a.stays || a.hellos < len(helloAt) {
 		return // this peer announces nothing, or a hello that is due also announces the change
 	}
@@ -52,8 +52,8 @@ func (a *schedule) hasten(now time.Time) {
 	}
 }
 
-// next returns the type of the announcement that is due, and plans the one after it.
-func (a *schedule) next(now time.Time) presenceType {
+// takeDue returns the type of the announcement that is due, and plans the one after it.
+func (a *schedule) takeDue(now time.Time) presenceType {
 	what := presenceHere
 	if a.hellos < len(helloAt) {
 		what = presenceHello

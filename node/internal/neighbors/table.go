@@ -53,8 +53,8 @@ func (l *Network) Neighbors() []Neighbor {
 	return slices.Collect(l.table.all())
 }
 
-// with() locks the table. If p is a neighbor, it calls do() with the state of p.
-func (l *Network) with(p peer.ID, do func(*neighbor)) {
+// withNeighbor locks the table. If p is a neighbor, it calls do() with the state of p.
+func (l *Network) withNeighbor(p peer.ID, do func(*neighbor)) {
 	if l == nil {
 		return
 	}
@@ -66,21 +66,21 @@ func (l *Network) with(p peer.ID, do func(*neighbor)) {
 }
 
 func (l *Network) Has(p peer.ID) (has bool) {
-	l.with(p, func(*neighbor) { has = true })
+	l.withNeighbor(p, func(*neighbor) { has = true })
 	return has
 }
 
 // Addrs returns the addresses of a neighbor. They are not stored in the host's peerstore, which has no size
 // limit. There, an attacker could accumulate addresses of made-up identities.
 func (l *Network) Addrs(p peer.ID) (addrs []ma.Multiaddr) {
-	l.with(p, func(k *neighbor) { addrs = k.snapshot().Addrs })
+	l.withNeighbor(p, func(k *neighbor) { addrs = k.snapshot().Addrs })
 	return addrs
 }
 
 // NearAddrs returns the addresses of a neighbor. It returns none if the neighbor has been silent since the
 // last call of NoteUnreachable for it.
 func (l *Network) NearAddrs(p peer.ID) (addrs []ma.Multiaddr) {
-	l.with(p, func(k *neighbor) {
+	l.withNeighbor(p, func(k *neighbor) {
 		if k.Seen.After(k.unreachable) {
 			addrs = k.snapshot().Addrs
 		}
@@ -90,7 +90,7 @@ func (l *Network) NearAddrs(p peer.ID) (addrs []ma.Multiaddr) {
 
 // NoteUnreachable records that p could not be reached at its addresses on the local network.
 func (l *Network) NoteUnreachable(p peer.ID) {
-	l.with(p, func(k *neighbor) { k.unreachable = time.Now() })
+	l.withNeighbor(p, func(k *neighbor) { k.unreachable = time.Now() })
 }
 
 // Change returns a channel that is closed at the next change of the neighbors. It is nil without a local
@@ -126,7 +126,7 @@ func (l *Network) Watch(ctx context.Context) iter.Seq[[]Neighbor] {
 // Greet sends a hello to the local networks; see node.Node.Greet.
 func (l *Network) Greet() {
 	if l != nil {
-		l.request(presenceHello)
+		l.requestMulticast(presenceHello)
 	}
 }
 
@@ -192,15 +192,15 @@ func newTable() *table {
 	return &table{byID: map[peer.ID]*neighbor{}, byIP: map[netip.Addr]int{}, bySource: map[netip.Prefix]int{}, gone: map[peer.ID]departed{}}
 }
 
-// receive processes a datagram with a valid signature. It changes the table only for a new datagram of a
+// applyMessage processes a datagram with a valid signature. It changes the table only for a new datagram of a
 // verified sender.
-func (t *table) receive(h message, now time.Time) effect {
+func (t *table) applyMessage(h message, now time.Time) effect {
 	k := t.byID[h.sender]
 	known := k != nil && k.boot == h.Boot
 	switch {
-	case known && !k.window.accept(h.N):
+	case known && !k.window.acceptOnce(h.N):
 		return effectNone
-	case !known && (h.Type == presenceBye || t.recorded(h)):
+	case !known && (h.Type == presenceBye || t.isReplay(h)):
 		return effectNone
 	case h.Type == presenceBye:
 		t.remove(k, now)
@@ -220,19 +220,19 @@ func (t *table) receive(h message, now time.Time) effect {
 			addrs: map[string]timedAddr{}, links: map[string]time.Time{}}
 		k.window = window{h.N, ^uint64(0)} // accept no earlier datagrams, because they may be replayed
 		t.byID[h.sender] = k
-		t.enter(h.from.Addr())
+		t.countAddr(h.from.Addr())
 		change = effectJoined
 		k.from = h.from
 	} else {
-		t.move(k, h)
+		t.updateAddr(k, h)
 	}
-	if k.update(h, now) && change == effectSeen {
+	if k.applyMessage(h, now) && change == effectSeen {
 		change = effectChanged
 	}
 	return change
 }
 
-func (k *neighbor) update(h message, now time.Time) (news bool) {
+func (k *neighbor) applyMessage(h message, now time.Time) (news bool) {
 	news = k.Alias != h.Alias || k.Rev != h.Rev
 	k.Alias, k.Rev, k.Seen = h.Alias, h.Rev, now
 	if !h.Time.IsZero() {
@@ -286,26 +286,26 @@ func (k *neighbor) snapshot() Neighbor {
 	return n
 }
 
-// move updates the address of a neighbor from the source of a datagram, but only if the signed datagram
+// updateAddr updates the address of a neighbor from the source of a datagram, but only if the signed datagram
 // contains the new address. Otherwise an attacker could forward the datagrams of a neighbor from its own
 // address, and would then receive the neighbor's messages.
-func (t *table) move(k *neighbor, h message) {
+func (t *table) updateAddr(k *neighbor, h message) {
 	if from := h.from.Addr(); from != k.from.Addr() {
 		if !slices.ContainsFunc(h.Addrs, func(a ma.Multiaddr) bool { ip, ok := netaddr.IPOf(a); return ok && ip == from }) {
 			return
 		}
-		t.leave(k.from.Addr())
-		t.enter(from)
+		t.uncountAddr(k.from.Addr())
+		t.countAddr(from)
 	}
 	k.from = h.from
 }
 
-func (t *table) enter(a netip.Addr) {
+func (t *table) countAddr(a netip.Addr) {
 	t.byIP[a]++
 	t.bySource[sourceOf(a)]++
 }
 
-func (t *table) leave(a netip.Addr) {
+func (t *table) uncountAddr(a netip.Addr) {
 	if t.byIP[a]--; t.byIP[a] == 0 {
 		delete(t.byIP, a)
 	}
@@ -316,7 +316,7 @@ func (t *table) leave(a netip.Addr) {
 
 func (t *table) remove(k *neighbor, now time.Time) {
 	delete(t.byID, k.ID)
-	t.leave(k.from.Addr())
+	t.uncountAddr(k.from.Addr())
 	if len(t.gone) >= neighborsMax {
 		maps.DeleteFunc(t.gone, func(_ peer.ID, d departed) bool { return now.Sub(d.at) > 2*nonceBucket })
 	}
@@ -325,11 +325,11 @@ func (t *table) remove(k *neighbor, now time.Time) {
 	}
 }
 
-// recorded() reports whether somebody may have recorded a datagram and sent it again, because it is older
+// isReplay reports whether somebody may have recorded a datagram and sent it again, because it is older
 // than the message with which its sender left the network.
-func (t *table) recorded(h message) bool {
+func (t *table) isReplay(h message) bool {
 	d, ok := t.gone[h.sender]
-	return ok && (h.Boot < d.boot && h.proven || h.Boot == d.boot && !d.window.accept(h.N))
+	return ok && (h.Boot < d.boot && h.proven || h.Boot == d.boot && !d.window.acceptOnce(h.N))
 }
 
 // makeRoom removes a neighbor if there is no room for another one at ip. The neighbors are grouped by source,
@@ -370,7 +370,7 @@ func sourceOf(a netip.Addr) netip.Prefix {
 	return p
 }
 
-func (t *table) expire(now time.Time) (gone []peer.ID) {
+func (t *table) removeExpired(now time.Time) (gone []peer.ID) {
 	for id, k := range t.byID {
 		if now.Sub(k.Seen) >= neighborAge {
 			t.remove(k, now)
@@ -398,8 +398,8 @@ type window struct {
 	seen uint64 // bit i is set if top-i was seen
 }
 
-// accept reports whether n is new, and remembers it. It returns false for numbers that are too old.
-func (w *window) accept(n int64) bool {
+// acceptOnce reports whether n is new, and remembers it. It returns false for numbers that are too old.
+func (w *window) acceptOnce(n int64) bool {
 	switch ahead := n - w.top; {
 	case ahead > 0:
 		if ahead < 64 {

@@ -102,7 +102,7 @@ func TestNeighborsHear(t *testing.T) {
 	} {
 		table, now := newTable(), time.Now()
 		for i, step := range story.steps {
-			if got := table.receive(step.message, now); got != step.want || len(table.byID) != step.count {
+			if got := table.applyMessage(step.message, now); got != step.want || len(table.byID) != step.count {
 				t.Errorf("%s: step %d: hear = %d, %d neighbors, want %d, %d", story.name, i, got, len(table.byID), step.want, step.count)
 			}
 			now = now.Add(time.Second)
@@ -116,7 +116,7 @@ func TestNeighborsAreBoundedAndTheLeastUsefulLeaves(t *testing.T) {
 		now = now.Add(time.Millisecond)
 		h := proven(from(peer.ID(fmt.Sprintf("peer-%04d", i)), 1, 1, presenceHere))
 		h.from = ip
-		if got := table.receive(h, now); got != effectJoined {
+		if got := table.applyMessage(h, now); got != effectJoined {
 			t.Fatalf("peer %d: hear = %d, want %d", i, got, effectJoined)
 		}
 		if i == 0 {
@@ -159,32 +159,32 @@ func TestNeighborsAreBoundedAndTheLeastUsefulLeaves(t *testing.T) {
 
 func TestNeighborsExpire(t *testing.T) {
 	table, now := newTable(), time.Now()
-	table.receive(proven(from("ann", 1, 1, presenceHere)), now)
+	table.applyMessage(proven(from("ann", 1, 1, presenceHere)), now)
 	second := proven(from("ann", 1, 2, presenceHere))
 	second.link, second.addrs = "wlan0", []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.5/tcp/24001")}
-	table.receive(second, now.Add(neighborAge/2))
+	table.applyMessage(second, now.Add(neighborAge/2))
 	third := from("ann", 1, 3, presenceHere)
 	third.link, third.addrs = second.link, second.addrs
-	if got := table.receive(third, now.Add(neighborAge)); got != effectChanged {
+	if got := table.applyMessage(third, now.Add(neighborAge)); got != effectChanged {
 		t.Errorf("hear = %d once one of two links is silent, want %d", got, effectChanged)
 	}
 	if got := table.byID["ann"].snapshot(); len(got.Addrs) != 1 || len(got.Links) != 1 || got.Links[0] != "wlan0" {
 		t.Errorf("addresses %v on %v, want one on wlan0", got.Addrs, got.Links)
 	}
-	if gone := table.expire(now.Add(2*neighborAge - 1)); len(gone) != 0 {
+	if gone := table.removeExpired(now.Add(2*neighborAge - 1)); len(gone) != 0 {
 		t.Errorf("expire = %v too early", gone)
 	}
-	if gone := table.expire(now.Add(2 * neighborAge)); len(gone) != 1 || len(table.byID) != 0 || len(table.byIP) != 0 {
+	if gone := table.removeExpired(now.Add(2 * neighborAge)); len(gone) != 1 || len(table.byID) != 0 || len(table.byIP) != 0 {
 		t.Errorf("expire = %v, %d neighbors and %d addresses left, want ann and none", gone, len(table.byID), len(table.byIP))
 	}
 }
 
 func TestNeighborsWithoutMulticastGetUnicast(t *testing.T) {
 	table, now := newTable(), time.Now()
-	table.receive(proven(from("ann", 1, 1, presenceHere)), now)
+	table.applyMessage(proven(from("ann", 1, 1, presenceHere)), now)
 	ben := proven(from("ben", 1, 1, presenceHere))
 	ben.from, ben.group = benIP, true
-	table.receive(ben, now.Add(2*hereEvery))
+	table.applyMessage(ben, now.Add(2*hereEvery))
 	if got := table.withoutMulticast(now.Add(2*hereEvery + time.Second)); len(got) != 1 || got[0] != annIP {
 		t.Errorf("deaf = %v, want %v", got, annIP)
 	}
@@ -199,7 +199,7 @@ func TestWindow(t *testing.T) {
 		n    int64
 		want bool
 	}{{1, true}, {1, false}, {3, true}, {2, true}, {2, false}, {70, true}, {6, false}, {7, true}, {7, false}, {69, true}, {200, true}, {136, false}, {137, true}, {1 << 62, true}, {200, false}} {
-		if got := w.accept(step.n); got != step.want {
+		if got := w.acceptOnce(step.n); got != step.want {
 			t.Errorf("step %d: accept(%d) = %v, want %v", i, step.n, got, step.want)
 		}
 	}
@@ -212,7 +212,7 @@ func TestLimits(t *testing.T) {
 	count := func(ips int, each int, known bool) (admitted int) {
 		for i := range ips * each {
 			ip := netip.AddrFrom4([4]byte{10, byte(i % ips >> 16), byte(i % ips >> 8), byte(i % ips)})
-			if l.admit(ip, known, now) {
+			if l.admitDatagram(ip, known, now) {
 				admitted++
 			}
 		}
@@ -226,18 +226,18 @@ func TestLimits(t *testing.T) {
 	if got := count(50, 10_000, false); got != want {
 		t.Errorf("500,000 datagrams of 50 sources: %d looked at, want %d", got, want)
 	}
-	if l.recovered(now) {
+	if l.takeFloodEnded(now) {
 		t.Error("the flood is said to be over while it lasts")
 	}
 	now = now.Add(time.Second)
 	count(50, 10_000, false) // the flood continues
 	for range newcomerFirst {
-		if !l.admit(annIP.Addr(), false, now) {
+		if !l.admitDatagram(annIP.Addr(), false, now) {
 			t.Error("a flood from fifty sources keeps another one out")
 		}
 	}
 	now = now.Add(time.Second)
-	if !l.recovered(now) || l.recovered(now) {
+	if !l.takeFloodEnded(now) || l.takeFloodEnded(now) {
 		t.Error("that the flood is over is not said once")
 	}
 	l.init()
@@ -247,7 +247,7 @@ func TestLimits(t *testing.T) {
 	if len(l.sources) > sourcesTracked {
 		t.Errorf("%d sources are tracked, want %d at most", len(l.sources), sourcesTracked)
 	}
-	if !l.admit(annIP.Addr(), true, now) {
+	if !l.admitDatagram(annIP.Addr(), true, now) {
 		t.Error("a neighbor is kept out by strangers")
 	}
 	l.init()

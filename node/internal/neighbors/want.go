@@ -33,7 +33,7 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 		}
 		l.mu.Lock()
 		l.wants[w] = struct{}{}
-		asked := l.revs()
+		asked := l.neighborRevs()
 		l.mu.Unlock()
 		defer func() {
 			l.mu.Lock()
@@ -58,15 +58,15 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 					return
 				}
 			case <-next.C:
-				l.multicast(presence{Type: presenceWant, Want: w.prefixes, Ask: l.nonce("", time.Now())})
+				l.multicastPresence(presence{Type: presenceWant, Want: w.prefixes, Ask: l.currentNonce("", time.Now())})
 				if times++; times < len(wantAt) {
 					next.Reset(wantAt[times] - wantAt[times-1])
 				}
 				if times == 2 && len(seen) == 0 {
-					l.askKnown(w, nil) // also ask by unicast, because multicast may be blocked, or slow over Wi-Fi
+					l.askNeighbors(w, nil) // also ask by unicast, because multicast may be blocked, or slow over Wi-Fi
 				}
 			case <-change:
-				asked = l.askKnown(w, asked)
+				asked = l.askNeighbors(w, asked)
 			}
 		}
 	}
@@ -89,9 +89,9 @@ func prefixesOf(keys []mh.Multihash) []keyPrefix {
 // neighborRev changes when a neighbor restarts or provides other keys than before.
 type neighborRev struct{ boot, rev int64 }
 
-// revs returns a neighborRev for each neighbor, to find out later which neighbors have changed. The caller
+// neighborRevs returns a neighborRev for each neighbor, to find out later which neighbors have changed. The caller
 // holds l.mu.
-func (l *Network) revs() map[peer.ID]neighborRev {
+func (l *Network) neighborRevs() map[peer.ID]neighborRev {
 	revs := map[peer.ID]neighborRev{}
 	for id, k := range l.table.byID {
 		revs[id] = neighborRev{k.boot, k.Rev}
@@ -99,14 +99,14 @@ func (l *Network) revs() map[peer.ID]neighborRev {
 	return revs
 }
 
-// askKnown asks neighbors by unicast. The last argument is the result of the previous call: neighbors that
+// askNeighbors asks neighbors by unicast. The last argument is the result of the previous call: neighbors that
 // have not changed since then are not asked again. The number of questions to one address is limited, because
 // the address may be forged. Neighbors above the limit are asked at the next change.
-func (l *Network) askKnown(w *want, asked map[peer.ID]neighborRev) map[peer.ID]neighborRev {
+func (l *Network) askNeighbors(w *want, asked map[peer.ID]neighborRev) map[peer.ID]neighborRev {
 	var to []netip.AddrPort
 	now := time.Now()
 	l.mu.Lock()
-	revs := l.revs()
+	revs := l.neighborRevs()
 	for id, r := range revs {
 		if before, ok := asked[id]; ok && before == r {
 			continue
@@ -120,13 +120,13 @@ func (l *Network) askKnown(w *want, asked map[peer.ID]neighborRev) map[peer.ID]n
 	}
 	l.mu.Unlock()
 	for _, a := range to {
-		l.send(presence{Type: presenceWant, Want: w.prefixes, Ask: l.nonce("", time.Now())}, a, l.beacon.LinkTo(a.Addr()))
+		l.sendPresence(presence{Type: presenceWant, Want: w.prefixes, Ask: l.currentNonce("", time.Now())}, a, l.beacon.LinkTo(a.Addr()))
 	}
 	return revs
 }
 
-// deliver passes an answer to the calls of Want that asked for it.
-func (l *Network) deliver(h message, now time.Time) {
+// deliverAnswer passes an answer to the calls of Want that asked for it.
+func (l *Network) deliverAnswer(h message, now time.Time) {
 	if len(h.addrs) == 0 {
 		return
 	}
@@ -145,9 +145,9 @@ func (l *Network) deliver(h message, now time.Time) {
 	}
 }
 
-func (l *Network) matches(h message) []keyPrefix {
+func (l *Network) providedPrefixes(h message) []keyPrefix {
 	match := l.config.Match
-	if match == nil || !l.announces() {
+	if match == nil || !l.isAnnouncing() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(h.Want), func(p keyPrefix) bool { return !match(h.sender, p[:]) })

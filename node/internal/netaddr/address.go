@@ -159,7 +159,7 @@ var (
 	// link-local, unique-local and multicast addresses, and most forms of embedded IPv4 addresses.
 	globalIPv6 = netip.MustParsePrefix("2000::/3")
 	// specialAddresses are the networks within IPv4 and globalIPv6 that are not public.
-	specialAddresses = prefixes(
+	specialAddresses = mustParsePrefixes(
 		"0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12",
 		"192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "192.168.0.0/16", "198.18.0.0/15",
 		"198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4",
@@ -169,7 +169,7 @@ var (
 	)
 )
 
-func prefixes(texts ...string) []netip.Prefix {
+func mustParsePrefixes(texts ...string) []netip.Prefix {
 	var ps []netip.Prefix
 	for _, s := range texts {
 		ps = append(ps, netip.MustParsePrefix(s))
@@ -238,14 +238,14 @@ func Rank(addrs []ma.Multiaddr) []network.AddrDelay {
 		relayFrom = dialRelay
 	}
 	return slices.Concat(
-		stagger(lan, 0, dialStepLAN),
-		stagger(public, publicFrom, dialStepPublic),
-		stagger(relay, relayFrom, dialStepPublic))
+		staggerDials(lan, 0, dialStepLAN),
+		staggerDials(public, publicFrom, dialStepPublic),
+		staggerDials(relay, relayFrom, dialStepPublic))
 }
 
-// stagger sets the delays with which addresses are dialled. Each class of addresses is dialled one step later
+// staggerDials sets the delays with which addresses are dialled. Each class of addresses is dialled one step later
 // than the class before it.
-func stagger(addrs []ma.Multiaddr, from, step time.Duration) []network.AddrDelay {
+func staggerDials(addrs []ma.Multiaddr, from, step time.Duration) []network.AddrDelay {
 	slices.SortStableFunc(addrs, func(a, b ma.Multiaddr) int { return DialClass(a) - DialClass(b) })
 	var delays []network.AddrDelay
 	for i, a := range addrs {

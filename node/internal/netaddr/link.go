@@ -37,9 +37,11 @@ type LinkChooser struct {
 }
 
 // Choose returns at most four of this peer's addresses for a link, the most widely reachable first.
-func (k *LinkChooser) Choose(all []ma.Multiaddr) []ma.Multiaddr { return k.now().choose(all) }
+func (k *LinkChooser) Choose(all []ma.Multiaddr) []ma.Multiaddr {
+	return k.currentRoles().chooseAddrs(all)
+}
 
-func (k *LinkChooser) now() addrRoles {
+func (k *LinkChooser) currentRoles() addrRoles {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Now().After(k.till) {
@@ -52,7 +54,7 @@ func (k *LinkChooser) now() addrRoles {
 // Anywhere reports whether peers outside this machine's networks can probably dial one of addrs.
 func Anywhere(addrs []ma.Multiaddr) bool {
 	return slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool {
-		class := addrRoles{}.class(a)
+		class := addrRoles{}.classOf(a)
 		return class == linkPublic4 || class == linkRelay
 	})
 }
@@ -62,7 +64,7 @@ type addrRoles struct {
 	containers []netip.Addr // this machine's addresses in the networks of its containers and virtual machines
 }
 
-func (o addrRoles) class(a ma.Multiaddr) linkClass {
+func (o addrRoles) classOf(a ma.Multiaddr) linkClass {
 	ip, ok := IPOf(a)
 	public := !ok || IsPublic(ip) // a relay's address may begin with a DNS name, which counts as public
 	switch {
@@ -84,16 +86,16 @@ func (o addrRoles) class(a ma.Multiaddr) linkClass {
 	return linkOther
 }
 
-// choose selects one address of each class for each listening port, and one for each relay, because further
+// chooseAddrs selects one address of each class for each listening port, and one for each relay, because further
 // addresses would lead to the same listener. Of the private addresses, it selects one for each network,
 // because peers on one network can't dial the addresses of another.
 //
 // If there is room for one more address, it adds one for the other transport (TCP or QUIC), because some
 // networks only allow one of the two.
-func (o addrRoles) choose(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
+func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b ma.Multiaddr) int {
-		return cmp.Or(int(o.class(a)-o.class(b)), DialClass(a)-DialClass(b), a[0].Protocol().Size-b[0].Protocol().Size)
+		return cmp.Or(int(o.classOf(a)-o.classOf(b)), DialClass(a)-DialClass(b), a[0].Protocol().Size-b[0].Protocol().Size)
 	})
 	type way struct {
 		class   linkClass
@@ -102,7 +104,7 @@ func (o addrRoles) choose(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	}
 	var ways []way
 	for _, a := range all {
-		w := way{class: o.class(a)}
+		w := way{class: o.classOf(a)}
 		if _, w.to = PortOf(a); Relayed(a) {
 			w.to, _ = a.ValueForProtocol(ma.P_P2P)
 		}
@@ -119,7 +121,7 @@ func (o addrRoles) choose(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	}
 	for _, a := range all {
 		first, _ := PortOf(chosen[0])
-		if other, _ := PortOf(a); other != first && o.class(a) == o.class(chosen[0]) && !ma.Contains(chosen, a) && o.class(a) <= linkRelay {
+		if other, _ := PortOf(a); other != first && o.classOf(a) == o.classOf(chosen[0]) && !ma.Contains(chosen, a) && o.classOf(a) <= linkRelay {
 			return append(chosen, a)
 		}
 	}

@@ -20,7 +20,7 @@ func TestLinkOrdersAddresses(t *testing.T) {
 	}
 	for i := 1; i < len(want); i++ {
 		for _, pair := range [][]ma.Multiaddr{{want[i-1], want[i]}, {want[i], want[i-1]}} {
-			if got := (addrRoles{}).choose(pair); !got[0].Equal(want[i-1]) {
+			if got := (addrRoles{}).chooseAddrs(pair); !got[0].Equal(want[i-1]) {
 				t.Errorf("%v is chosen of %v first", got, pair)
 			}
 		}
@@ -51,7 +51,7 @@ func TestLinkHasTheWaysThatReachFarthest(t *testing.T) {
 		for _, a := range c.has {
 			has = append(has, ma.StringCast(a))
 		}
-		got := home.choose(has)
+		got := home.chooseAddrs(has)
 		var texts []string
 		for _, a := range got {
 			texts = append(texts, a.String())

@@ -66,13 +66,13 @@ func Gateway() (gateway, source netip.Addr) {
 
 var containerNames = []string{"docker", "br-", "veth", "virbr", "podman", "cni", "flannel", "cali", "lxcbr", "lxdbr", "incusbr", "vmnet", "vboxnet", "vEthernet (WSL", "vEthernet (Default Switch"}
 
-func forContainers(name string) bool {
+func isContainerInterface(name string) bool {
 	return slices.ContainsFunc(containerNames, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 func containerAddrs() (addrs []netip.Addr) {
 	for _, a := range interfaceAddrs() {
-		if forContainers(a.name) {
+		if isContainerInterface(a.name) {
 			addrs = append(addrs, a.addr)
 		}
 	}
@@ -111,7 +111,7 @@ func homeAddr(all []interfaceAddr, source netip.Addr) netip.Addr {
 		return a.flags&net.FlagUp == 0 || !a.addr.Is4() || !a.addr.IsPrivate()
 	})
 	near := slices.DeleteFunc(slices.Clone(all), func(a interfaceAddr) bool {
-		return a.flags&net.FlagPointToPoint != 0 || forContainers(a.name)
+		return a.flags&net.FlagPointToPoint != 0 || isContainerInterface(a.name)
 	})
 	for _, a := range near {
 		if a.addr == source {
@@ -166,12 +166,12 @@ func (m Move) Any() bool { return m.Slept || len(m.Gone)+len(m.Come) > 0 }
 func (w Whereabouts) Since(before Whereabouts) Move {
 	elapsed := max(w.At.Sub(before.At), w.At.Round(0).Sub(before.At.Round(0)))
 	return Move{
-		Gone:  missing(before.Addrs, w.Addrs),
-		Come:  missing(w.Addrs, before.Addrs),
+		Gone:  addrsNotIn(before.Addrs, w.Addrs),
+		Come:  addrsNotIn(w.Addrs, before.Addrs),
 		Slept: elapsed > LookEvery+sleptMin,
 	}
 }
 
-func missing(a, b []netip.Addr) []netip.Addr {
+func addrsNotIn(a, b []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(a), func(x netip.Addr) bool { return slices.Contains(b, x) })
 }

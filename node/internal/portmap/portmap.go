@@ -85,7 +85,7 @@ func findPMP(ctx context.Context, gateway, source netip.Addr) (Router, error) {
 }
 
 func (r pmp) External(ctx context.Context) (netip.Addr, error) {
-	answer, err := r.ask(ctx, []byte{0, 0}, 12)
+	answer, err := r.sendRequest(ctx, []byte{0, 0}, 12)
 	if err != nil {
 		return netip.Addr{}, err
 	}
@@ -100,7 +100,7 @@ func (r pmp) Map(ctx context.Context, m Mapping, lease time.Duration) (Mapping, 
 	request = binary.BigEndian.AppendUint16(request, m.Inside)
 	request = binary.BigEndian.AppendUint16(request, m.Outside)
 	request = binary.BigEndian.AppendUint32(request, uint32(lease/time.Second))
-	answer, err := r.ask(ctx, request, 16)
+	answer, err := r.sendRequest(ctx, request, 16)
 	if err != nil {
 		return m, err
 	}
@@ -117,8 +117,8 @@ func (r pmp) Unmap(ctx context.Context, m Mapping) error {
 	return err
 }
 
-// ask sends a request, and repeats it until an answer of the expected size arrives.
-func (r pmp) ask(ctx context.Context, request []byte, size int) ([]byte, error) {
+// sendRequest sends a request, and repeats it until an answer of the expected size arrives.
+func (r pmp) sendRequest(ctx context.Context, request []byte, size int) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, pmpMax)
 	defer cancel()
 	c, err := net.DialUDP("udp4", net.UDPAddrFromAddrPort(r.source), net.UDPAddrFromAddrPort(r.at))

@@ -72,7 +72,7 @@ func startUPnP(t *testing.T, at string) (asked chan string) {
 		}
 		body, _ := io.ReadAll(r.Body)
 		_, action, _ := strings.Cut(strings.Trim(r.Header["Soapaction"][0], `"`), "#")
-		asked <- action + " " + valueOf(body, "NewExternalPort") + " " + valueOf(body, "NewLeaseDuration")
+		asked <- action + " " + elementText(body, "NewExternalPort") + " " + elementText(body, "NewLeaseDuration")
 		refuse := func(code int) {
 			w.WriteHeader(http.StatusInternalServerError)
 			fmt.Fprintf(w, "<e><errorCode>%d</errorCode></e>", code)
@@ -82,11 +82,11 @@ func startUPnP(t *testing.T, at string) (asked chan string) {
 			io.WriteString(w, `<a xmlns:u="x"><u:R><NewExternalIPAddress>0.0.0.0</NewExternalIPAddress></u:R></a>`)
 		case action == "GetExternalIPAddress":
 			io.WriteString(w, `<a xmlns:u="x"><u:R><NewExternalIPAddress>44.0.0.1</NewExternalIPAddress></u:R></a>`)
-		case valueOf(body, "NewExternalPort") == "7":
+		case elementText(body, "NewExternalPort") == "7":
 			refuse(718)
-		case valueOf(body, "NewExternalPort") == "8":
+		case elementText(body, "NewExternalPort") == "8":
 			refuse(729)
-		case action == "AddPortMapping" && valueOf(body, "NewLeaseDuration") != "0":
+		case action == "AddPortMapping" && elementText(body, "NewLeaseDuration") != "0":
 			refuse(725)
 		}
 	})}}
@@ -181,7 +181,7 @@ func TestRouterNamesItselfOnly(t *testing.T) {
 		"http://192.168.1.1:5000/d": true, "http://192.168.1.2:5000/d": false, "http://router/d": false,
 		"https://192.168.1.1/d": false, "file:///etc/passwd": false, "": false, "http://192.168.1.1@44.0.0.1/": false,
 	} {
-		if u, err := urlAt(gateway, new(url.URL), at); (err == nil) != ok {
+		if u, err := parseGatewayURL(gateway, new(url.URL), at); (err == nil) != ok {
 			t.Errorf("urlAt(%q) = %v, %v", at, u, err)
 		}
 	}

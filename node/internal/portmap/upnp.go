@@ -70,7 +70,7 @@ func findUPnP(ctx context.Context, gateway, source netip.Addr) (Router, error) {
 				continue
 			}
 			tried[location] = true
-			if r, err := describe(ctx, location, gateway, source); err == nil {
+			if r, err := readDescription(ctx, location, gateway, source); err == nil {
 				return r, nil
 			}
 		}
@@ -96,14 +96,14 @@ type device struct {
 	Devices []device `xml:"deviceList>device"`
 }
 
-// describe reads a device's description. It returns the first service that forwards ports and knows its
+// readDescription reads a device's description. It returns the first service that forwards ports and knows its
 // external address, or else the first one that forwards ports.
-func describe(ctx context.Context, location string, gateway, source netip.Addr) (Router, error) {
-	base, err := urlAt(gateway, new(url.URL), location)
+func readDescription(ctx context.Context, location string, gateway, source netip.Addr) (Router, error) {
+	base, err := parseGatewayURL(gateway, new(url.URL), location)
 	if err != nil {
 		return nil, err
 	}
-	text, err := request(ctx, http.MethodGet, base.String(), nil, nil)
+	text, err := requestHTTP(ctx, http.MethodGet, base.String(), nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func describe(ctx context.Context, location string, gateway, source netip.Addr) 
 		return nil, fmt.Errorf("description of %s: %w", base, err)
 	}
 	if root.Base != "" {
-		if base, err = urlAt(gateway, base, root.Base); err != nil {
+		if base, err = parseGatewayURL(gateway, base, root.Base); err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +126,7 @@ func describe(ctx context.Context, location string, gateway, source netip.Addr) 
 			if !strings.Contains(s.Type, ":WANIPConnection:") && !strings.Contains(s.Type, ":WANPPPConnection:") {
 				continue
 			}
-			if at, err := urlAt(gateway, base, s.Control); err == nil && len(services) < 8 {
+			if at, err := parseGatewayURL(gateway, base, s.Control); err == nil && len(services) < 8 {
 				services = append(services, &upnp{s.Type, at.String(), source})
 			}
 		}
@@ -153,8 +153,8 @@ func describe(ctx context.Context, location string, gateway, source netip.Addr) 
 	return unsure, nil
 }
 
-// urlAt parses a URL of the gateway. It refuses URLs of other machines.
-func urlAt(gateway netip.Addr, base *url.URL, text string) (*url.URL, error) {
+// parseGatewayURL parses a URL of the gateway. It refuses URLs of other machines.
+func parseGatewayURL(gateway netip.Addr, base *url.URL, text string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil {
 		return nil, err
@@ -168,11 +168,11 @@ func urlAt(gateway netip.Addr, base *url.URL, text string) (*url.URL, error) {
 
 // External implements Router. Some routers return 0.0.0.0 although they forward ports.
 func (r *upnp) External(ctx context.Context) (netip.Addr, error) {
-	answer, err := r.call(ctx, "GetExternalIPAddress", nil)
+	answer, err := r.callAction(ctx, "GetExternalIPAddress", nil)
 	if err != nil {
 		return netip.Addr{}, err
 	}
-	return netip.ParseAddr(strings.TrimSpace(valueOf(answer, "NewExternalIPAddress")))
+	return netip.ParseAddr(strings.TrimSpace(elementText(answer, "NewExternalIPAddress")))
 }
 
 // Error codes of AddPortMapping (WANIPConnection:1, section 2.4.16, and WANIPConnection:2).
@@ -188,11 +188,11 @@ func (r *upnp) Map(ctx context.Context, m Mapping, lease time.Duration) (Mapping
 		{"NewInternalPort", fmt.Sprint(m.Inside)}, {"NewInternalClient", r.source.String()}, {"NewEnabled", "1"},
 		{"NewPortMappingDescription", "p2pshare"}, {"NewLeaseDuration", fmt.Sprint(int(lease / time.Second))},
 	}
-	_, err := r.call(ctx, "AddPortMapping", args)
+	_, err := r.callAction(ctx, "AddPortMapping", args)
 	var no refusal
 	if errors.As(err, &no) && no == upnpPermanent {
 		args[len(args)-1][1] = "0"
-		_, err = r.call(ctx, "AddPortMapping", args)
+		_, err = r.callAction(ctx, "AddPortMapping", args)
 	}
 	if errors.As(err, &no) && (no == upnpTaken || no == upnpTakenElse) {
 		return m, ErrTaken
@@ -201,7 +201,7 @@ func (r *upnp) Map(ctx context.Context, m Mapping, lease time.Duration) (Mapping
 }
 
 func (r *upnp) Unmap(ctx context.Context, m Mapping) error {
-	_, err := r.call(ctx, "DeletePortMapping", [][2]string{
+	_, err := r.callAction(ctx, "DeletePortMapping", [][2]string{
 		{"NewRemoteHost", ""}, {"NewExternalPort", fmt.Sprint(m.Outside)}, {"NewProtocol", string(m.Protocol)}})
 	return err
 }
@@ -210,7 +210,7 @@ type refusal string
 
 func (r refusal) Error() string { return "the router refuses: UPnP error " + string(r) }
 
-func (r *upnp) call(ctx context.Context, action string, args [][2]string) ([]byte, error) {
+func (r *upnp) callAction(ctx context.Context, action string, args [][2]string) ([]byte, error) {
 	var b bytes.Buffer
 	b.WriteString(`<?xml version="1.0"?><s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/" s:encodingStyle="http://schemas.xmlsoap.org/soap/encoding/"><s:Body><u:` + action + ` xmlns:u="`)
 	xml.EscapeText(&b, []byte(r.service))
@@ -219,7 +219,7 @@ func (r *upnp) call(ctx context.Context, action string, args [][2]string) ([]byt
 		b.WriteString("<" + a[0] + ">" + a[1] + "</" + a[0] + ">")
 	}
 	b.WriteString("</u:" + action + "></s:Body></s:Envelope>")
-	return request(ctx, http.MethodPost, r.control, &b, http.Header{
+	return requestHTTP(ctx, http.MethodPost, r.control, &b, http.Header{
 		"Content-Type": {`text/xml; charset="utf-8"`}, "SOAPACTION": {`"` + r.service + "#" + action + `"`}})
 }
 
@@ -229,7 +229,7 @@ var routers = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-func request(ctx context.Context, method, at string, body io.Reader, header http.Header) ([]byte, error) {
+func requestHTTP(ctx context.Context, method, at string, body io.Reader, header http.Header) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, upnpMax)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, method, at, body)
@@ -249,7 +249,7 @@ func request(ctx context.Context, method, at string, body io.Reader, header http
 		return nil, err
 	}
 	if r.StatusCode != http.StatusOK {
-		if code := valueOf(text, "errorCode"); code != "" {
+		if code := elementText(text, "errorCode"); code != "" {
 			return nil, refusal(strings.TrimSpace(code))
 		}
 		return nil, fmt.Errorf("%s: %s", at, r.Status)
@@ -273,8 +273,8 @@ func newDecoder(text []byte) *xml.Decoder {
 	return d
 }
 
-// valueOf returns the text of the first element with the given name, in any namespace.
-func valueOf(text []byte, name string) string {
+// elementText returns the text of the first element with the given name, in any namespace.
+func elementText(text []byte, name string) string {
 	d := newDecoder(text)
 	for {
 		t, err := d.Token()

@@ -21,12 +21,12 @@ import (
 // The messages of a hole punch: one side sends CONNECT with its addresses, and the other side answers with
 // CONNECT. Then the first side sends SYNC, which tells both sides when to dial.
 
-// arrange exchanges addresses with p, and returns half the round-trip time. The SYNC message takes this long
+// exchangeAddrs exchanges addresses with p, and returns half the round-trip time. The SYNC message takes this long
 // to reach p, so this peer waits for the same time before it dials.
-func (x *Puncher) arrange(ctx context.Context, p peer.ID) (to target, half time.Duration, err error) {
+func (x *Puncher) exchangeAddrs(ctx context.Context, p peer.ID) (to target, half time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, punchWait)
 	defer cancel()
-	own := x.observed.addrs(ctx)
+	own := x.observed.findPublicAddrs(ctx)
 	if len(own) == 0 {
 		return to, 0, errNoAddress
 	}
@@ -53,8 +53,8 @@ func (x *Puncher) arrange(ctx context.Context, p peer.ID) (to target, half time.
 	return to, half, s.Close()
 }
 
-// answer takes part in a hole punch that the peer at the other end of s has started.
-func (x *Puncher) answer(ctx context.Context, s network.Stream) error {
+// answerPunch takes part in a hole punch that the peer at the other end of s has started.
+func (x *Puncher) answerPunch(ctx context.Context, s network.Stream) error {
 	p := s.Conn().RemotePeer()
 	if !netaddr.Relayed(s.Conn().RemoteMultiaddr()) {
 		return errors.New("a hole punch is arranged through a relay")
@@ -66,11 +66,11 @@ func (x *Puncher) answer(ctx context.Context, s network.Stream) error {
 	if err != nil {
 		return err
 	}
-	own := x.observed.addrs(ctx)
+	own := x.observed.findPublicAddrs(ctx)
 	if len(own) == 0 {
 		return errNoAddress
 	}
-	ctx, done, err := x.enter(ctx, p, false)
+	ctx, done, err := x.registerPunch(ctx, p, false)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (x *Puncher) answer(ctx context.Context, s network.Stream) error {
 		return fmt.Errorf("a hole punch goes on with %s", m.GetType())
 	}
 	s.Close()
-	return x.dial(ctx, p, to, true)
+	return x.dialAndAwaitConn(ctx, p, to, true)
 }
 
 // connectMessage returns the message with this peer's addresses. It also contains those for web pages, because

@@ -108,11 +108,11 @@ func New(h host.Host, t *transports.Set, pages *webrtc.Transport, s *serving.Han
 }
 
 // IP4 returns the public IPv4 address at which most peers see this peer, or the zero Addr.
-func (x *Puncher) IP4() netip.Addr { return x.observed.ip4() }
+func (x *Puncher) IP4() netip.Addr { return x.observed.mostReportedIPv4() }
 
 // ForgetAddrs forgets the addresses at which relays have seen this peer. Call it when the machine has moved
 // to another network.
-func (x *Puncher) ForgetAddrs() { x.observed.forget() }
+func (x *Puncher) ForgetAddrs() { x.observed.forgetReports() }
 
 // Serve makes this peer answer and start hole punches, until x.handlers.Drain is called.
 func (x *Puncher) Serve() error {
@@ -121,7 +121,7 @@ func (x *Puncher) Serve() error {
 		return fmt.Errorf("learn own addresses: %w", err)
 	}
 	x.handlers.Spawn(func(ctx context.Context) { x.observed.run(ctx, told) })
-	x.handlers.Handle(x.host, punchProtocol, serving.HandlerConfig{PerPeer: 2, Total: punchedMax}, x.answer)
+	x.handlers.Handle(x.host, punchProtocol, serving.HandlerConfig{PerPeer: 2, Total: punchedMax}, x.answerPunch)
 	x.host.Network().Notify(&network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		p := c.RemotePeer()
 		if !netaddr.Relayed(c.RemoteMultiaddr()) {
@@ -131,7 +131,7 @@ func (x *Puncher) Serve() error {
 		x.withAttempt(p, func(d *attempt) { d.last = time.Now() }) // no effect if there are already punchedMax peers
 		if c.Stat().Direction == network.DirInbound {
 			x.handlers.Spawn(func(ctx context.Context) {
-				if err := x.begin(ctx, p); err != nil {
+				if err := x.punchUntilDirect(ctx, p); err != nil {
 					x.log.Debug("no hole punched", "peer", p, "err", err)
 				}
 			})
@@ -148,7 +148,7 @@ func (x *Puncher) withAttempt(p peer.ID, fn func(*attempt)) bool {
 	d := x.peers[p]
 	if d == nil {
 		if len(x.peers) >= punchedMax {
-			x.forget()
+			x.forgetIdlePeers()
 		}
 		if len(x.peers) >= punchedMax {
 			return false
@@ -169,8 +169,8 @@ func (x *Puncher) updateAttempt(p peer.ID, fn func(*attempt)) {
 	}
 }
 
-// forget removes peers without recent attempts. The caller holds x.mu.
-func (x *Puncher) forget() {
+// forgetIdlePeers removes peers without recent attempts. The caller holds x.mu.
+func (x *Puncher) forgetIdlePeers() {
 	for p, d := range x.peers {
 		if d.cancel == nil && time.Since(d.last) > 2*punchWait {
 			delete(x.peers, p)
@@ -188,13 +188,13 @@ var (
 // itself, when it was dialled through a relay.
 var errPunchRefused = errors.New("the other side takes no part in a hole punch now")
 
-// begin repeats the hole punch until p is connected directly, or until punchTries attempts have failed.
-func (x *Puncher) begin(ctx context.Context, p peer.ID) error {
+// punchUntilDirect repeats the hole punch until p is connected directly, or until punchTries attempts have failed.
+func (x *Puncher) punchUntilDirect(ctx context.Context, p peer.ID) error {
 	for failed, refused := 0, 0; ; {
 		if netaddr.ConnectedDirectly(x.host.Network(), p) {
 			return nil
 		}
-		err := x.try(ctx, p)
+		err := x.punchOnce(ctx, p)
 		wait := punchPause
 		if errors.Is(err, errPunchRefused) {
 			refused++
@@ -211,27 +211,27 @@ func (x *Puncher) begin(ctx context.Context, p peer.ID) error {
 	}
 }
 
-func (x *Puncher) try(ctx context.Context, p peer.ID) error {
-	ctx, done, err := x.enter(ctx, p, true)
+func (x *Puncher) punchOnce(ctx context.Context, p peer.ID) error {
+	ctx, done, err := x.registerPunch(ctx, p, true)
 	if err != nil {
 		return err
 	}
 	defer done()
-	to, half, err := x.arrange(ctx, p)
+	to, half, err := x.exchangeAddrs(ctx, p)
 	if err != nil {
 		return err
 	}
 	if err := lifecycle.Sleep(ctx, half); err != nil { // the other side receives SYNC during this time
 		return err
 	}
-	return x.dial(ctx, p, to, false)
+	return x.dialAndAwaitConn(ctx, p, to, false)
 }
 
-// enter registers a hole punch with p, until the caller calls the returned function done. own is true if this
+// registerPunch registers a hole punch with p, until the caller calls the returned function done. own is true if this
 // peer has started the hole punch. There is only one hole punch with each peer at a time. If p starts a new
 // one, it has given up the old one, so the new one replaces it. If both peers start at the same time, the
 // hole punch of the peer with the greater ID counts.
-func (x *Puncher) enter(ctx context.Context, p peer.ID, own bool) (try context.Context, done func(), err error) {
+func (x *Puncher) registerPunch(ctx context.Context, p peer.ID, own bool) (try context.Context, done func(), err error) {
 	for {
 		var changed <-chan struct{}
 		ok := x.withAttempt(p, func(d *attempt) {
@@ -261,9 +261,9 @@ func (x *Puncher) enter(ctx context.Context, p peer.ID, own bool) (try context.C
 	}
 }
 
-// dial dials p, and waits for a connection from either side. The parameter client selects the role of this
+// dialAndAwaitConn dials p, and waits for a connection from either side. The parameter client selects the role of this
 // side if two simultaneous dials result in one TCP connection.
-func (x *Puncher) dial(ctx context.Context, p peer.ID, to target, client bool) error {
+func (x *Puncher) dialAndAwaitConn(ctx context.Context, p peer.ID, to target, client bool) error {
 	defer x.updateAttempt(p, func(d *attempt) { d.tries++ })
 	limit := punchTry
 	if len(to.page) > 0 {
@@ -273,7 +273,7 @@ func (x *Puncher) dial(ctx context.Context, p peer.ID, to target, client bool) e
 	defer cancel()
 	var err error
 	if len(to.page) > 0 {
-		defer x.admit(ctx, to.page)()
+		defer x.openNATForPage(ctx, to.page)()
 	} else {
 		direct := network.WithSimultaneousConnect(network.WithForceDirectDial(ctx, "hole punch"), client, "hole punch")
 		err = x.host.Connect(direct, peer.AddrInfo{ID: p, Addrs: to.addrs})
@@ -290,9 +290,9 @@ func (x *Puncher) dial(ctx context.Context, p peer.ID, to target, client bool) e
 	}
 }
 
-// admit makes this peer's NAT accept the packets of a web page, until ctx ends or the returned function is
+// openNATForPage makes this peer's NAT accept the packets of a web page, until ctx ends or the returned function is
 // called.
-func (x *Puncher) admit(ctx context.Context, page []netip.AddrPort) (stop func()) {
+func (x *Puncher) openNATForPage(ctx context.Context, page []netip.AddrPort) (stop func()) {
 	if x.pages == nil {
 		return func() {}
 	}
@@ -336,13 +336,13 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 		case !busy && d.tries-before >= punchTries:
 			return ErrRelayOnly
 		case !busy && quiet >= punchQuiet && !refused:
-			err := x.try(ctx, p)
+			err := x.punchOnce(ctx, p)
 			if errors.Is(err, errNoAddress) {
 				return ErrRelayOnly
 			}
 			if errors.Is(err, errPunchRefused) {
 				refused = true
-				x.reconnect(ctx, p)
+				x.reconnectViaRelay(ctx, p)
 			}
 			continue
 		}
@@ -372,9 +372,9 @@ func (x *Puncher) KeepTrying(ctx context.Context, p peer.ID) {
 	}
 }
 
-// reconnect opens a new relayed connection, because peers of older versions only start a hole punch when a
+// reconnectViaRelay opens a new relayed connection, because peers of older versions only start a hole punch when a
 // relayed connection opens. It keeps a connection that moves content.
-func (x *Puncher) reconnect(ctx context.Context, p peer.ID) {
+func (x *Puncher) reconnectViaRelay(ctx context.Context, p peer.ID) {
 	for _, c := range x.host.Network().ConnsToPeer(p) {
 		if c.Stat().Direction != network.DirOutbound || time.Since(c.Stat().Opened) < punchWait || x.movesContent(c) {
 			return // keep the connection, for example because the other side may still start a hole punch over it

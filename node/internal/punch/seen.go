@@ -67,8 +67,8 @@ func (s *observedAddrs) init(h host.Host, t *transports.Set, handlers *serving.H
 	s.questions = map[int]chan struct{}{}
 }
 
-// forget drops the relays' answers after this machine has moved to another network, where they are not valid.
-func (s *observedAddrs) forget() {
+// forgetReports drops the relays' answers after this machine has moved to another network, where they are not valid.
+func (s *observedAddrs) forgetReports() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.answers)
@@ -82,7 +82,7 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 			return
 		case e := <-told.Out():
 			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok {
-				s.record(e.Conn, e.ObservedAddr)
+				s.recordReport(e.Conn, e.ObservedAddr)
 				if slices.Contains(e.Protocols, relayProtocol) && netaddr.Punchable(e.Conn.RemoteMultiaddr()) {
 					s.handlers.Spawn(func(ctx context.Context) { s.askMissing(ctx) })
 				}
@@ -91,9 +91,9 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 	}
 }
 
-// record() stores the address at which the other end of c sees this peer, if it is public and c uses a
+// recordReport stores the address at which the other end of c sees this peer, if it is public and c uses a
 // listening port.
-func (s *observedAddrs) record(c network.Conn, at ma.Multiaddr) {
+func (s *observedAddrs) recordReport(c network.Conn, at ma.Multiaddr) {
 	if at == nil || !netaddr.Punchable(at) || netaddr.Relayed(c.RemoteMultiaddr()) || !s.listensAt(c.LocalMultiaddr()) {
 		return
 	}
@@ -112,10 +112,10 @@ func (s *observedAddrs) listensAt(a ma.Multiaddr) bool {
 	})
 }
 
-// addrs returns at most punchAddrsMax public addresses at which other peers may reach this one, possibly only
+// findPublicAddrs returns at most punchAddrsMax public addresses at which other peers may reach this one, possibly only
 // after a hole punch. If the address for a transport is unknown, it first asks relays. If no address is known
 // at all, it waits up to a second, because a new connection may report one.
-func (s *observedAddrs) addrs(ctx context.Context) []ma.Multiaddr {
+func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
 	late := time.NewTimer(askMax)
 	defer late.Stop()
 	for {
@@ -123,7 +123,7 @@ func (s *observedAddrs) addrs(ctx context.Context) []ma.Multiaddr {
 		heard := s.change.Next()
 		s.mu.Unlock()
 		s.askMissing(ctx)
-		if addrs := s.known(); len(addrs) > 0 {
+		if addrs := s.knownAddrs(); len(addrs) > 0 {
 			return addrs
 		}
 		select {
@@ -136,8 +136,8 @@ func (s *observedAddrs) addrs(ctx context.Context) []ma.Multiaddr {
 	}
 }
 
-func (s *observedAddrs) known() []ma.Multiaddr {
-	addrs := s.direct()
+func (s *observedAddrs) knownAddrs() []ma.Multiaddr {
+	addrs := s.directAddrs()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	votes := map[string]int{}
@@ -162,8 +162,8 @@ func (s *observedAddrs) known() []ma.Multiaddr {
 	return addrs[:min(len(addrs), punchAddrsMax)]
 }
 
-// ip4 returns the public IPv4 address that most peers have reported, or the zero Addr if there is none.
-func (s *observedAddrs) ip4() (most netip.Addr) {
+// mostReportedIPv4 returns the public IPv4 address that most peers have reported, or the zero Addr if there is none.
+func (s *observedAddrs) mostReportedIPv4() (most netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	votes := map[netip.Addr]int{}
@@ -177,9 +177,9 @@ func (s *observedAddrs) ip4() (most netip.Addr) {
 	return most
 }
 
-// direct() returns the public addresses of this machine's interfaces, and the router's public addresses if
+// directAddrs returns the public addresses of this machine's interfaces, and the router's public addresses if
 // the router forwards ports to this machine.
-func (s *observedAddrs) direct() []ma.Multiaddr {
+func (s *observedAddrs) directAddrs() []ma.Multiaddr {
 	h, ok := s.host.(interface{ AllAddrs() []ma.Multiaddr })
 	if !ok {
 		return nil
@@ -190,19 +190,19 @@ func (s *observedAddrs) direct() []ma.Multiaddr {
 func (s *observedAddrs) askMissing(ctx context.Context) {
 	var questions sync.WaitGroup
 	for _, transport := range []int{ma.P_TCP, ma.P_UDP} {
-		if !s.knows(transport) {
+		if !s.hasAddrFor(transport) {
 			questions.Go(func() { s.askOnce(ctx, transport) })
 		}
 	}
 	questions.Wait()
 }
 
-func (s *observedAddrs) knows(transport int) bool {
+func (s *observedAddrs) hasAddrFor(transport int) bool {
 	of := func(a ma.Multiaddr) bool {
 		kind, _ := netaddr.PortOf(a)
 		return kind == transport && a[0].Protocol().Code == ma.P_IP4
 	}
-	if !slices.ContainsFunc(s.host.Network().ListenAddresses(), of) || slices.ContainsFunc(s.direct(), of) {
+	if !slices.ContainsFunc(s.host.Network().ListenAddresses(), of) || slices.ContainsFunc(s.directAddrs(), of) {
 		return true // this peer does not listen on the transport, or has a direct address for it
 	}
 	s.mu.Lock()
@@ -237,9 +237,9 @@ func (s *observedAddrs) askOnce(ctx context.Context, transport int) {
 	}
 	var answer ma.Multiaddr
 	err := errors.New("no relay is connected")
-	relays := s.relays(transport)
+	relays := s.connectedRelays(transport)
 	for _, r := range relays {
-		if answer, err = s.ask(ctx, r, transport); err == nil {
+		if answer, err = s.askRelay(ctx, r, transport); err == nil {
 			break
 		}
 	}
@@ -255,9 +255,9 @@ func (s *observedAddrs) askOnce(ctx context.Context, transport int) {
 	}
 }
 
-// relays returns the connected relays. Each address consists of the IP address of the connection and the port
+// connectedRelays returns the connected relays. Each address consists of the IP address of the connection and the port
 // that the relay announces for the given transport.
-func (s *observedAddrs) relays(transport int) []peer.AddrInfo {
+func (s *observedAddrs) connectedRelays(transport int) []peer.AddrInfo {
 	var relays []peer.AddrInfo
 	store := s.host.Peerstore()
 	for _, c := range s.host.Network().Conns() {

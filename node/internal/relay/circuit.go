@@ -45,32 +45,32 @@ type end struct {
 	stream network.Stream
 }
 
-// connect opens a circuit to the requested peer. If the status is OK, both peers have been informed, and the
+// openCircuit opens a circuit to the requested peer. If the status is OK, both peers have been informed, and the
 // caller must call run.
-func (r *Relay) connect(ctx context.Context, s network.Stream, from asker, asked *pb.Peer) (*circuit, pb.Status) {
+func (r *Relay) openCircuit(ctx context.Context, s network.Stream, from asker, asked *pb.Peer) (*circuit, pb.Status) {
 	info, err := util.PeerToPeerInfoV2(asked)
 	if err != nil {
 		return nil, pb.Status_MALFORMED_MESSAGE
 	}
-	status := r.enter(from.id, info.ID)
+	status := r.countCircuit(from.id, info.ID)
 	if status != pb.Status_OK {
 		return nil, status
 	}
-	c := &circuit{relay: r, from: end{from, s}, free: func() { r.leave(from.id, info.ID) }}
-	if status = c.open(ctx, info.ID); status != pb.Status_OK {
+	c := &circuit{relay: r, from: end{from, s}, free: func() { r.uncountCircuit(from.id, info.ID) }}
+	if status = c.connectTarget(ctx, info.ID); status != pb.Status_OK {
 		c.free()
 		return nil, status
 	}
 	return c, pb.Status_OK
 }
 
-// enter counts a new circuit from one peer to another. It returns an error status if the destination has no
+// countCircuit counts a new circuit from one peer to another. It returns an error status if the destination has no
 // reservation, or if one of the two peers has too many circuits.
-func (r *Relay) enter(from, to peer.ID) pb.Status {
+func (r *Relay) countCircuit(from, to peer.ID) pb.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case !r.slots.holds(to, time.Now()):
+	case !r.slots.hasSlot(to, time.Now()):
 		return pb.Status_NO_RESERVATION
 	case r.circuits[from] >= circuitsMax || r.circuits[to] >= circuitsMax:
 		return pb.Status_RESOURCE_LIMIT_EXCEEDED
@@ -82,7 +82,7 @@ func (r *Relay) enter(from, to peer.ID) pb.Status {
 	return pb.Status_OK
 }
 
-func (r *Relay) leave(ends ...peer.ID) {
+func (r *Relay) uncountCircuit(ends ...peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range ends {
@@ -93,9 +93,9 @@ func (r *Relay) leave(ends ...peer.ID) {
 	}
 }
 
-// open opens a stream to the peer at the other end of the circuit, and sends the circuit's limits (its terms)
+// connectTarget opens a stream to the peer at the other end of the circuit, and sends the circuit's limits (its terms)
 // to both peers.
-func (c *circuit) open(ctx context.Context, to peer.ID) pb.Status {
+func (c *circuit) connectTarget(ctx context.Context, to peer.ID) pb.Status {
 	r := c.relay
 	wait, cancel := context.WithTimeout(network.WithNoDial(ctx, "relay"), connectWait)
 	defer cancel()
@@ -110,25 +110,25 @@ func (c *circuit) open(ctx context.Context, to peer.ID) pb.Status {
 	}
 	c.to = end{other, s}
 	var done func()
-	c.terms, done = r.agree(wait, c.from.asker, other)
+	c.terms, done = r.grantTerms(wait, c.from.asker, other)
 	leave := c.free
 	c.free = func() { done(); leave() }
-	if err := c.reserve(); err != nil {
+	if err := c.reserveMemory(); err != nil {
 		s.Reset()
 		return pb.Status_RESOURCE_LIMIT_EXCEEDED
 	}
-	if err := c.greet(ctx); err != nil {
+	if err := c.askTarget(ctx); err != nil {
 		s.Reset()
 		return pb.Status_CONNECTION_FAILED
 	}
-	if err := answer(c.from.stream, &pb.HopMessage{Limit: c.terms.message()}, pb.Status_OK); err != nil {
+	if err := writeStatus(c.from.stream, &pb.HopMessage{Limit: c.terms.limitMessage()}, pb.Status_OK); err != nil {
 		s.Reset()
 		return pb.Status_CONNECTION_FAILED
 	}
 	return pb.Status_OK
 }
 
-func (c *circuit) reserve() error {
+func (c *circuit) reserveMemory() error {
 	scope := c.to.stream.Scope()
 	if err := scope.SetService(ServiceName); err != nil {
 		return err
@@ -136,14 +136,14 @@ func (c *circuit) reserve() error {
 	return scope.ReserveMemory(2*c.terms.buffer, network.ReservationPriorityHigh) // released when the stream ends
 }
 
-// greet asks the other end whether it accepts the circuit. The wait is limited, because a sleeping machine
+// askTarget asks the other end whether it accepts the circuit. The wait is limited, because a sleeping machine
 // does not answer, and would delay the relay's shutdown.
-func (c *circuit) greet(ctx context.Context) error {
+func (c *circuit) askTarget(ctx context.Context) error {
 	s := c.to.stream
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	s.SetDeadline(time.Now().Add(messageWait))
 	defer s.SetDeadline(time.Time{})
-	m := &pb.StopMessage{Type: pb.StopMessage_CONNECT.Enum(), Peer: util.PeerInfoToPeerV2(peer.AddrInfo{ID: c.from.id}), Limit: c.terms.message()}
+	m := &pb.StopMessage{Type: pb.StopMessage_CONNECT.Enum(), Peer: util.PeerInfoToPeerV2(peer.AddrInfo{ID: c.from.id}), Limit: c.terms.limitMessage()}
 	if err := util.NewDelimitedWriter(s).WriteMsg(m); err != nil {
 		return err
 	}
@@ -168,11 +168,11 @@ func (c *circuit) run(ctx context.Context) error {
 	}()
 	ctx, cancel := context.WithTimeout(ctx, c.terms.lasts)
 	defer cancel()
-	stop := context.AfterFunc(ctx, c.reset)
+	stop := context.AfterFunc(ctx, c.resetStreams)
 	var idle, back sync.WaitGroup
-	idle.Go(func() { c.watch(ctx) })
-	back.Go(func() { c.carry(ctx, c.from, c.to) })
-	c.carry(ctx, c.to, c.from)
+	idle.Go(func() { c.endWhenIdle(ctx) })
+	back.Go(func() { c.copyData(ctx, c.from, c.to) })
+	c.copyData(ctx, c.to, c.from)
 	back.Wait()
 	stop()
 	cancel()
@@ -181,26 +181,26 @@ func (c *circuit) run(ctx context.Context) error {
 	return nil // the caller of Serve closes c.from.stream
 }
 
-// watch ends the circuit when it is no longer used.
-func (c *circuit) watch(ctx context.Context) {
+// endWhenIdle ends the circuit when it is no longer used.
+func (c *circuit) endWhenIdle(ctx context.Context) {
 	for before := int64(0); lifecycle.Sleep(ctx, idleAfter) == nil; {
 		now := c.carried.Load()
 		if now-before < idleBytes {
-			c.reset()
+			c.resetStreams()
 			return
 		}
 		before = now
 	}
 }
 
-func (c *circuit) reset() {
+func (c *circuit) resetStreams() {
 	c.from.stream.Reset()
 	c.to.stream.Reset()
 }
 
-// carry copies data from one end to the other, until the sender closes its stream or the limit of the circuit
+// copyData copies data from one end to the other, until the sender closes its stream or the limit of the circuit
 // is reached. The receiver then sees a closed stream.
-func (c *circuit) carry(ctx context.Context, to, from end) {
+func (c *circuit) copyData(ctx context.Context, to, from end) {
 	buf, flow := make([]byte, c.terms.buffer), to.network.String()
 	for left := c.terms.bytes; left > 0; {
 		piece := int(min(int64(len(buf)), left))
@@ -211,7 +211,7 @@ func (c *circuit) carry(ctx context.Context, to, from end) {
 		if n > 0 {
 			left -= int64(n)
 			c.relay.pacer.Wait(ctx.Done(), flow, string(to.id), n)
-			if !c.pass(to, from, buf[:n]) {
+			if !c.forwardBytes(to, from, buf[:n]) {
 				break
 			}
 		}
@@ -219,7 +219,7 @@ func (c *circuit) carry(ctx context.Context, to, from end) {
 			break
 		}
 		if err != nil {
-			c.reset()
+			c.resetStreams()
 			return
 		}
 	}
@@ -227,12 +227,12 @@ func (c *circuit) carry(ctx context.Context, to, from end) {
 	from.stream.CloseRead()
 }
 
-// pass forwards b. It returns false if the write has failed, or if the network of one end has used up its
+// forwardBytes forwards b. It returns false if the write has failed, or if the network of one end has used up its
 // daily limit.
-func (c *circuit) pass(to, from end, b []byte) (more bool) {
+func (c *circuit) forwardBytes(to, from end, b []byte) (more bool) {
 	r := c.relay
 	if _, err := to.stream.Write(b); err != nil {
-		c.reset()
+		c.resetStreams()
 		return false
 	}
 	r.config.Tracer.BytesTransferred(len(b))
@@ -243,7 +243,7 @@ func (c *circuit) pass(to, from end, b []byte) (more bool) {
 	more = true
 	now := time.Now()
 	for _, in := range slices.Compact([]netip.Prefix{to.network, from.network}) {
-		more = r.days.add(in, len(b), now) && more
+		more = r.days.countBytes(in, len(b), now) && more
 	}
 	return more
 }

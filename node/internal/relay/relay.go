@@ -84,9 +84,9 @@ type Relay struct {
 // New returns a relay on h. The caller must pass each inbound stream of the protocol to Serve, and finally
 // call Close.
 func New(h host.Host, c Config) *Relay {
-	r := &Relay{host: h, config: c, days: days{most: c.Daily}, slots: newSlots(), circuits: map[peer.ID]int{}, carrying: newRoom(carryingPlaces(c.Rate))}
+	r := &Relay{host: h, config: c, days: days{most: c.Daily}, slots: newSlots(), circuits: map[peer.ID]int{}, carrying: newRoom(contentCircuitsMax(c.Rate))}
 	r.pacer.SetRate(c.Rate)
-	r.watch = &network.NotifyBundle{DisconnectedF: r.disconnected}
+	r.watch = &network.NotifyBundle{DisconnectedF: r.onDisconnect}
 	h.Network().Notify(r.watch)
 	c.Tracer.RelayStatus(true)
 	return r
@@ -111,20 +111,20 @@ func (r *Relay) Serve(ctx context.Context, s network.Stream) error {
 	from, ok := askerOf(s.Conn())
 	switch {
 	case !ok || r.config.Blocked(from.id, from.at):
-		return refuse(s, pb.Status_PERMISSION_DENIED)
+		return writeRefusal(s, pb.Status_PERMISSION_DENIED)
 	case m.GetType() == pb.HopMessage_RESERVE:
-		status := r.reserve(s, from)
+		status := r.reserveSlot(s, from)
 		r.config.Tracer.ReservationRequestHandled(status)
-		return refuse(s, status)
+		return writeRefusal(s, status)
 	case m.GetType() == pb.HopMessage_CONNECT:
-		c, status := r.connect(ctx, s, from, m.GetPeer())
+		c, status := r.openCircuit(ctx, s, from, m.GetPeer())
 		r.config.Tracer.ConnectionRequestHandled(status)
 		if status != pb.Status_OK {
-			return refuse(s, status)
+			return writeRefusal(s, status)
 		}
 		return c.run(ctx)
 	}
-	return refuse(s, pb.Status_MALFORMED_MESSAGE)
+	return writeRefusal(s, pb.Status_MALFORMED_MESSAGE)
 }
 
 // asker is the peer that sends a request to this relay, or the peer that such a request wants to reach.
@@ -158,31 +158,31 @@ func readHop(s network.Stream) (*pb.HopMessage, error) {
 	return m, nil
 }
 
-func answer(s network.Stream, m *pb.HopMessage, status pb.Status) error {
+func writeStatus(s network.Stream, m *pb.HopMessage, status pb.Status) error {
 	m.Type, m.Status = pb.HopMessage_STATUS.Enum(), status.Enum()
 	s.SetWriteDeadline(time.Now().Add(messageWait))
 	defer s.SetWriteDeadline(time.Time{})
 	return util.NewDelimitedWriter(s).WriteMsg(m)
 }
 
-// refuse sends an error status. If status is OK, it does nothing, because the answer was already sent.
-func refuse(s network.Stream, status pb.Status) error {
+// writeRefusal sends an error status. If status is OK, it does nothing, because the answer was already sent.
+func writeRefusal(s network.Stream, status pb.Status) error {
 	if status == pb.Status_OK {
 		return nil
 	}
-	return answer(s, new(pb.HopMessage), status)
+	return writeStatus(s, new(pb.HopMessage), status)
 }
 
-func (r *Relay) disconnected(_ network.Network, c network.Conn) {
+func (r *Relay) onDisconnect(_ network.Network, c network.Conn) {
 	if r.host.Network().Connectedness(c.RemotePeer()) != network.Connected {
-		r.free(c.RemotePeer())
+		r.endReservation(c.RemotePeer())
 	}
 }
 
-// free ends the reservation of a peer.
-func (r *Relay) free(p peer.ID) {
+// endReservation ends the reservation of a peer.
+func (r *Relay) endReservation(p peer.ID) {
 	r.mu.Lock()
-	held := r.slots.leave(p)
+	held := r.slots.freeSlot(p)
 	r.mu.Unlock()
 	if held {
 		r.config.Tracer.ReservationClosed(1)

@@ -20,7 +20,7 @@ func TestSlotsAreForAll(t *testing.T) {
 	s := newSlots()
 	reached := 0
 	for i := range 2 * slotsMax {
-		if _, ok := s.take(peer.ID(fmt.Sprint("office", i)), office, now); ok {
+		if _, ok := s.takeSlot(peer.ID(fmt.Sprint("office", i)), office, now); ok {
 			reached++
 		}
 	}
@@ -29,45 +29,45 @@ func TestSlotsAreForAll(t *testing.T) {
 	}
 	for i := range 100 {
 		network := netip.PrefixFrom(netip.AddrFrom4([4]byte{9, 9, byte(i), 0}), 24)
-		if _, ok := s.take(peer.ID(fmt.Sprint("home", i)), network, now); !ok {
+		if _, ok := s.takeSlot(peer.ID(fmt.Sprint("home", i)), network, now); !ok {
 			t.Fatalf("network %d finds no slot", i)
 		}
 	}
-	renewed, ok := s.take("office1", office, now.Add(slotTime/2))
+	renewed, ok := s.takeSlot("office1", office, now.Add(slotTime/2))
 	if !renewed || !ok {
 		t.Error("a slot was not renewed because others wait")
 	}
-	if later := now.Add(slotTime + time.Second); s.holds("office2", later) || !s.holds("office1", later) {
+	if later := now.Add(slotTime + time.Second); s.hasSlot("office2", later) || !s.hasSlot("office1", later) {
 		t.Error("a slot that was not renewed is kept, or one that was is not")
 	}
-	if _, ok := s.take("newcomer", office, now.Add(slotTime+time.Second)); !ok {
+	if _, ok := s.takeSlot("newcomer", office, now.Add(slotTime+time.Second)); !ok {
 		t.Error("slots that have expired are not free")
 	}
 }
 
 func TestDaysBoundEachNetwork(t *testing.T) {
 	d := days{most: 1000}
-	if !d.add(office, 999, now) || d.add(office, 1, now.Add(time.Hour)) {
+	if !d.countBytes(office, 999, now) || d.countBytes(office, 1, now.Add(time.Hour)) {
 		t.Error("a network may have more, or less, than its day allows")
 	}
-	if got := d.left(office, now.Add(2*time.Hour)); got != 0 {
+	if got := d.bytesLeft(office, now.Add(2*time.Hour)); got != 0 {
 		t.Errorf("%d bytes are left of a day that is used up", got)
 	}
-	if got := d.left(home, now); got != 1000 {
+	if got := d.bytesLeft(home, now); got != 1000 {
 		t.Errorf("another network has %d bytes left, want 1000", got)
 	}
-	if got := d.left(office, now.Add(day)); got != 1000 {
+	if got := d.bytesLeft(office, now.Add(day)); got != 1000 {
 		t.Errorf("a day later %d bytes are left, want 1000", got)
 	}
 }
 
 func TestDaysForgetThoseWhoHadLeast(t *testing.T) {
 	d := days{most: 1 << 40}
-	d.add(office, 1<<30, now)
+	d.countBytes(office, 1<<30, now)
 	for i := range networksMax + 10 {
-		d.add(netip.PrefixFrom(netip.AddrFrom4([4]byte{byte(i >> 16), byte(i >> 8), byte(i), 0}), 24), 1, now)
+		d.countBytes(netip.PrefixFrom(netip.AddrFrom4([4]byte{byte(i >> 16), byte(i >> 8), byte(i), 0}), 24), 1, now)
 	}
-	if len(d.used) > networksMax || d.left(office, now) != 1<<40-1<<30 {
-		t.Errorf("%d networks are remembered, the busiest with %d bytes left", len(d.used), d.left(office, now))
+	if len(d.used) > networksMax || d.bytesLeft(office, now) != 1<<40-1<<30 {
+		t.Errorf("%d networks are remembered, the busiest with %d bytes left", len(d.used), d.bytesLeft(office, now))
 	}
 }

@@ -29,63 +29,63 @@ type slot struct {
 
 func newSlots() slots { return slots{newRoom(slotsMax), map[peer.ID]slot{}} }
 
-func (s *slots) take(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok bool) {
+func (s *slots) takeSlot(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok bool) {
 	if len(s.held) >= slotsMax/2 {
-		s.expire(now)
+		s.freeExpired(now)
 	}
-	if renewed = s.leave(p); renewed {
-		s.room.add(in)
-	} else if !s.room.enter(in) {
+	if renewed = s.freeSlot(p); renewed {
+		s.room.takePlace(in)
+	} else if !s.room.tryTakePlace(in) {
 		return false, false
 	}
 	s.held[p] = slot{in, now.Add(slotTime)}
 	return renewed, true
 }
 
-func (s *slots) holds(p peer.ID, now time.Time) bool { return now.Before(s.held[p].until) }
+func (s *slots) hasSlot(p peer.ID, now time.Time) bool { return now.Before(s.held[p].until) }
 
-func (s *slots) leave(p peer.ID) bool {
+func (s *slots) freeSlot(p peer.ID) bool {
 	of, ok := s.held[p]
 	if ok {
 		delete(s.held, p)
-		s.room.leave(of.network)
+		s.room.freePlace(of.network)
 	}
 	return ok
 }
 
-func (s *slots) expire(now time.Time) {
+func (s *slots) freeExpired(now time.Time) {
 	for p, of := range s.held {
 		if !now.Before(of.until) {
-			s.leave(p)
+			s.freeSlot(p)
 		}
 	}
 }
 
-func (r *Relay) reserve(s network.Stream, from asker) pb.Status {
+func (r *Relay) reserveSlot(s network.Stream, from asker) pb.Status {
 	r.mu.Lock()
-	renewed, ok := r.slots.take(from.id, from.network, time.Now())
+	renewed, ok := r.slots.takeSlot(from.id, from.network, time.Now())
 	r.mu.Unlock()
 	if !ok {
 		return pb.Status_RESERVATION_REFUSED
 	}
 	r.config.Tracer.ReservationAllowed(renewed)
 	if r.host.Network().Connectedness(from.id) != network.Connected { // it has disconnected before it got the slot
-		r.free(from.id)
+		r.endReservation(from.id)
 		return pb.Status_RESERVATION_REFUSED
 	}
 	r.host.ConnManager().TagPeer(from.id, "relay-reservation", tagSlot)
 	until := time.Now().Add(slotTime)
 	terms := r.termsOf()
-	m := &pb.HopMessage{Reservation: r.voucher(from.id, until), Limit: terms.message()}
-	if err := answer(s, m, pb.Status_OK); err != nil {
+	m := &pb.HopMessage{Reservation: r.signReservation(from.id, until), Limit: terms.limitMessage()}
+	if err := writeStatus(s, m, pb.Status_OK); err != nil {
 		s.Reset() // the peer keeps its reservation, and can request the answer again
 	}
 	return pb.Status_OK
 }
 
-// voucher returns the proof of a peer's slot. It contains this relay's addresses, through which other peers
+// signReservation returns the proof of a peer's slot. It contains this relay's addresses, through which other peers
 // can reach that peer.
-func (r *Relay) voucher(p peer.ID, until time.Time) *pb.Reservation {
+func (r *Relay) signReservation(p peer.ID, until time.Time) *pb.Reservation {
 	expire := uint64(until.Unix())
 	v := &pb.Reservation{Expire: &expire}
 	self := ma.StringCast("/p2p/" + r.host.ID().String())

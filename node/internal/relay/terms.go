@@ -46,7 +46,7 @@ func (r *Relay) termsOf(ends ...asker) terms {
 		t.bytes = r.config.Circuit
 	}
 	for _, end := range ends {
-		t.bytes = min(t.bytes, r.days.left(end.network, time.Now()))
+		t.bytes = min(t.bytes, r.days.bytesLeft(end.network, time.Now()))
 	}
 	if t.bytes < contentMin {
 		return plain
@@ -54,28 +54,28 @@ func (r *Relay) termsOf(ends ...asker) terms {
 	return t
 }
 
-// agree returns the limits of a new circuit. The caller must call done when the circuit ends.
-func (r *Relay) agree(ctx context.Context, from, to asker) (t terms, done func()) {
+// grantTerms returns the limits of a new circuit. The caller must call done when the circuit ends.
+func (r *Relay) grantTerms(ctx context.Context, from, to asker) (t terms, done func()) {
 	t = r.termsOf(from, to)
 	if !t.content || !r.config.Ours(ctx, from.id) || !r.config.Ours(ctx, to.id) {
 		return plain, func() {}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.carrying.enter(from.network) {
+	if !r.carrying.tryTakePlace(from.network) {
 		return plain, func() {}
 	}
 	return t, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.carrying.leave(from.network)
+		r.carrying.freePlace(from.network)
 	}
 }
 
-// carryingPlaces returns how many circuits may carry content at the same time.
-func carryingPlaces(rate int64) int { return int(min(max(rate/shareMin, 1), carryingMax)) }
+// contentCircuitsMax returns how many circuits may carry content at the same time.
+func contentCircuitsMax(rate int64) int { return int(min(max(rate/shareMin, 1), carryingMax)) }
 
-func (t terms) message() *pb.Limit {
+func (t terms) limitMessage() *pb.Limit {
 	seconds, bytes := uint32(t.lasts/time.Second), uint64(t.bytes)
 	return &pb.Limit{Duration: &seconds, Data: &bytes}
 }
@@ -101,8 +101,8 @@ type usedDay struct {
 	bytes int64
 }
 
-// left() returns how many more bytes a network may use today.
-func (d *days) left(of netip.Prefix, now time.Time) int64 {
+// bytesLeft returns how many more bytes a network may use today.
+func (d *days) bytesLeft(of netip.Prefix, now time.Time) int64 {
 	if d.most == 0 {
 		return circuitBytes
 	}
@@ -115,7 +115,7 @@ func (d *days) left(of netip.Prefix, now time.Time) int64 {
 	return max(d.most-u.bytes, 0)
 }
 
-func (d *days) add(of netip.Prefix, bytes int, now time.Time) (more bool) {
+func (d *days) countBytes(of netip.Prefix, bytes int, now time.Time) (more bool) {
 	if d.most == 0 {
 		return true
 	}
@@ -126,7 +126,7 @@ func (d *days) add(of netip.Prefix, bytes int, now time.Time) (more bool) {
 		u = usedDay{since: now}
 	}
 	if !known && len(d.used) >= networksMax {
-		d.forget()
+		d.forgetLeastUsed()
 	}
 	if d.used == nil {
 		d.used = map[netip.Prefix]usedDay{}
@@ -136,8 +136,8 @@ func (d *days) add(of netip.Prefix, bytes int, now time.Time) (more bool) {
 	return u.bytes < d.most
 }
 
-// forget removes the half of the entries with the least traffic. The caller holds d.mu.
-func (d *days) forget() {
+// forgetLeastUsed removes the half of the entries with the least traffic. The caller holds d.mu.
+func (d *days) forgetLeastUsed() {
 	var had []int64
 	for _, u := range d.used {
 		had = append(had, u.bytes)
@@ -163,21 +163,21 @@ type room struct {
 
 func newRoom(places int) room { return room{places: places, by: map[netip.Prefix]int{}} }
 
-func (r *room) enter(of netip.Prefix) bool {
+func (r *room) tryTakePlace(of netip.Prefix) bool {
 	if r.by[of] >= r.places-r.taken {
 		return false
 	}
-	r.add(of)
+	r.takePlace(of)
 	return true
 }
 
-// add assigns a place to a network, without checking the limit.
-func (r *room) add(of netip.Prefix) {
+// takePlace assigns a place to a network, without checking the limit.
+func (r *room) takePlace(of netip.Prefix) {
 	r.taken++
 	r.by[of]++
 }
 
-func (r *room) leave(of netip.Prefix) {
+func (r *room) freePlace(of netip.Prefix) {
 	r.taken--
 	if r.by[of]--; r.by[of] == 0 {
 		delete(r.by, of)

@@ -98,9 +98,9 @@ func NewSeats(conns connmgr.ConnManager, proto protocol.ID, c HandlerConfig) *Se
 	return &Seats{config: c, proto: proto, conns: conns, taken: map[peer.ID][]*seat{}}
 }
 
-func (ps *Seats) serve(ctx context.Context, s network.Stream, fn func(context.Context, network.Stream) error) error {
+func (ps *Seats) serveSeated(ctx context.Context, s network.Stream, fn func(context.Context, network.Stream) error) error {
 	for {
-		p := ps.wait(ctx, s.Conn().RemotePeer(), s.Reset)
+		p := ps.awaitSeat(ctx, s.Conn().RemotePeer(), s.Reset)
 		if p != nil {
 			defer ps.Leave(p)
 			return fn(WithSeat(ctx, p), s)
@@ -114,8 +114,8 @@ func (ps *Seats) serve(ctx context.Context, s network.Stream, fn func(context.Co
 	}
 }
 
-// do calls fn with ps.mu held, and then resets the streams that have lost their seats.
-func (ps *Seats) do(fn func()) {
+// withLock calls fn with ps.mu held, and then resets the streams that have lost their seats.
+func (ps *Seats) withLock(fn func()) {
 	ps.mu.Lock()
 	fn()
 	ended := ps.ended
@@ -131,22 +131,22 @@ func (ps *Seats) do(fn func()) {
 func (ps *Seats) Take(who peer.ID, reset func() error) *seat {
 	p := &seat{of: ps, peer: who, reset: reset, assigned: make(chan struct{})}
 	ok := false
-	ps.do(func() { ok = ps.admit(p, time.Now()) })
+	ps.withLock(func() { ok = ps.trySeat(p, time.Now()) })
 	if !ok {
 		return nil
 	}
 	return p
 }
 
-// wait puts a stream into the queue until it can be served, and returns its seat. It returns nil after
+// awaitSeat puts a stream into the queue until it can be served, and returns its seat. It returns nil after
 // seatWait, if ctx ends, or if the queue is full.
-func (ps *Seats) wait(ctx context.Context, who peer.ID, reset func() error) *seat {
+func (ps *Seats) awaitSeat(ctx context.Context, who peer.ID, reset func() error) *seat {
 	p := &seat{of: ps, peer: who, reset: reset, assigned: make(chan struct{})}
 	full := false
-	ps.do(func() {
+	ps.withLock(func() {
 		if full = len(ps.queue) >= ps.config.Total; !full {
 			ps.queue = append(ps.queue, p)
-			ps.next(time.Now())
+			ps.seatWaiting(time.Now())
 		}
 	})
 	if full {
@@ -166,31 +166,31 @@ func (ps *Seats) wait(ctx context.Context, who peer.ID, reset func() error) *sea
 		case <-p.assigned:
 			return p
 		case now := <-look.C:
-			ps.recheck(now)
+			ps.evictIdle(now)
 			continue
 		case <-over.C:
 		case <-ctx.Done():
 		}
-		if ps.giveUp(p) {
+		if ps.leaveQueue(p) {
 			return nil
 		}
 		return p // the stream was admitted at the last moment
 	}
 }
 
-// recheck closes idle streams so that waiting streams are served. The handler of each waiting stream calls
-// recheck regularly, but one check in each interval is enough for all.
-func (ps *Seats) recheck(now time.Time) {
-	ps.do(func() {
+// evictIdle closes idle streams so that waiting streams are served. The handler of each waiting stream calls
+// evictIdle regularly, but one check in each interval is enough for all.
+func (ps *Seats) evictIdle(now time.Time) {
+	ps.withLock(func() {
 		if !now.Before(ps.lookAt) {
 			ps.lookAt = now.Add(recheckEvery / 2)
-			ps.next(now)
+			ps.seatWaiting(now)
 		}
 	})
 }
 
-// giveUp removes a stream from the queue, and reports whether it was still there.
-func (ps *Seats) giveUp(p *seat) bool {
+// leaveQueue removes a stream from the queue, and reports whether it was still there.
+func (ps *Seats) leaveQueue(p *seat) bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	i := slices.Index(ps.queue, p)
@@ -203,14 +203,14 @@ func (ps *Seats) giveUp(p *seat) bool {
 
 // Leave must be called when a stream has ended. The next waiting stream is then served.
 func (ps *Seats) Leave(p *seat) {
-	ps.do(func() {
-		ps.remove(p)
-		ps.next(time.Now())
+	ps.withLock(func() {
+		ps.freeSeat(p)
+		ps.seatWaiting(time.Now())
 	})
 }
 
-// remove ends the right of a stream to be served, unless it has ended already. The caller holds ps.mu.
-func (ps *Seats) remove(p *seat) {
+// freeSeat ends the right of a stream to be served, unless it has ended already. The caller holds ps.mu.
+func (ps *Seats) freeSeat(p *seat) {
 	mine := ps.taken[p.peer]
 	i := slices.Index(mine, p)
 	if i < 0 {
@@ -223,8 +223,8 @@ func (ps *Seats) remove(p *seat) {
 	}
 }
 
-// next() gives free seats, and the seats of idle streams, to waiting streams. The caller holds ps.mu.
-func (ps *Seats) next(now time.Time) {
+// seatWaiting gives free seats, and the seats of idle streams, to waiting streams. The caller holds ps.mu.
+func (ps *Seats) seatWaiting(now time.Time) {
 	refused := map[peer.ID]bool{} // peers whose waiting streams can't be served now
 	for {
 		best := -1
@@ -237,7 +237,7 @@ func (ps *Seats) next(now time.Time) {
 			return
 		}
 		p := ps.queue[best]
-		if !ps.admit(p, now) {
+		if !ps.trySeat(p, now) {
 			if ps.total >= ps.config.Total {
 				return
 			}
@@ -248,13 +248,13 @@ func (ps *Seats) next(now time.Time) {
 	}
 }
 
-// admit starts to serve the stream of p, if necessary in place of an idle stream. It returns false if the
+// trySeat starts to serve the stream of p, if necessary in place of an idle stream. It returns false if the
 // limits are reached and no stream is idle. The caller holds ps.mu.
-func (ps *Seats) admit(p *seat, now time.Time) bool {
+func (ps *Seats) trySeat(p *seat, now time.Time) bool {
 	mine := ps.taken[p.peer]
 	switch {
-	case len(mine) >= ps.perPeer():
-		if !ps.clear(mine, now) {
+	case len(mine) >= ps.seatsPerPeer():
+		if !ps.evictLongestIdle(mine, now) {
 			return false
 		}
 	case ps.total >= ps.config.Total:
@@ -264,7 +264,7 @@ func (ps *Seats) admit(p *seat, now time.Time) bool {
 				most = theirs
 			}
 		}
-		if !ps.clear(most, now) {
+		if !ps.evictLongestIdle(most, now) {
 			return false
 		}
 	}
@@ -277,17 +277,17 @@ func (ps *Seats) admit(p *seat, now time.Time) bool {
 	return true
 }
 
-// perPeer returns how many streams of one peer may be served now. The caller holds ps.mu.
-func (ps *Seats) perPeer() int {
+// seatsPerPeer returns how many streams of one peer may be served now. The caller holds ps.mu.
+func (ps *Seats) seatsPerPeer() int {
 	if ps.config.Sure > 0 && ps.total >= ps.config.Total/2 {
 		return min(ps.config.Sure, ps.config.PerPeer)
 	}
 	return ps.config.PerPeer
 }
 
-// clear frees one of the given seats: the seat of the stream that has been idle longest. It returns false if
+// evictLongestIdle frees one of the given seats: the seat of the stream that has been idle longest. It returns false if
 // no stream is idle. The caller holds ps.mu.
-func (ps *Seats) clear(of []*seat, now time.Time) bool {
+func (ps *Seats) evictLongestIdle(of []*seat, now time.Time) bool {
 	var oldest *seat
 	for _, o := range of {
 		if o.isIdle(now) && (oldest == nil || o.idleSince.Before(oldest.idleSince)) {
@@ -297,7 +297,7 @@ func (ps *Seats) clear(of []*seat, now time.Time) bool {
 	if oldest == nil {
 		return false
 	}
-	ps.remove(oldest)
+	ps.freeSeat(oldest)
 	ps.ended = append(ps.ended, oldest)
 	return true
 }
@@ -356,7 +356,7 @@ func (t *Handlers) Handle(h host.Host, proto protocol.ID, c HandlerConfig, fn fu
 	h.SetStreamHandler(proto, func(s network.Stream) {
 		remote := s.Conn().RemotePeer()
 		t.Serve(s, func(ctx context.Context) error {
-			err := seats.serve(ctx, s, fn)
+			err := seats.serveSeated(ctx, s, fn)
 			if err != nil {
 				t.log.Debug("stream ended", "protocol", proto, "peer", remote, "err", err)
 			}

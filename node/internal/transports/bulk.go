@@ -137,7 +137,7 @@ func (b *Bulk) Run(ctx context.Context) error {
 				if err != nil {
 					return nil // the listener was closed
 				}
-				address, ok := b.enter(c)
+				address, ok := b.countHandshake(c)
 				if !ok {
 					c.Close()
 					scope.Done()
@@ -145,7 +145,7 @@ func (b *Bulk) Run(ctx context.Context) error {
 				}
 				g.Go(func() error {
 					defer scope.Done()
-					b.accept(ctx, c, scope, func() { b.leave(address) })
+					b.serveInbound(ctx, c, scope, func() { b.uncountHandshake(address) })
 					return nil
 				})
 			}
@@ -154,8 +154,8 @@ func (b *Bulk) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// enter counts an inbound handshake by its IP address. It returns false if there are too many.
-func (b *Bulk) enter(c net.Conn) (address string, ok bool) {
+// countHandshake counts an inbound handshake by its IP address. It returns false if there are too many.
+func (b *Bulk) countHandshake(c net.Conn) (address string, ok bool) {
 	tcp, ok := c.RemoteAddr().(*net.TCPAddr)
 	if !ok {
 		return "", false
@@ -171,7 +171,7 @@ func (b *Bulk) enter(c net.Conn) (address string, ok bool) {
 	return address, true
 }
 
-func (b *Bulk) leave(address string) {
+func (b *Bulk) uncountHandshake(address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.total--
@@ -180,8 +180,8 @@ func (b *Bulk) leave(address string) {
 	}
 }
 
-func (b *Bulk) accept(ctx context.Context, c manet.Conn, scope network.ConnManagementScope, shaken func()) {
-	conn, proto, err := b.handshake(ctx, c, scope)
+func (b *Bulk) serveInbound(ctx context.Context, c manet.Conn, scope network.ConnManagementScope, shaken func()) {
+	conn, proto, err := b.handshakeInbound(ctx, c, scope)
 	shaken()
 	if err != nil {
 		c.Close()
@@ -199,7 +199,7 @@ func (b *Bulk) accept(ctx context.Context, c manet.Conn, scope network.ConnManag
 		return
 	}
 	defer h.seats.Leave(seat)
-	b.keep(conn, func() {})
+	b.trackConn(conn, func() {})
 	b.serving.Serve(conn, func(ctx context.Context) error {
 		err := h.fn(serving.WithSeat(ctx, seat), conn)
 		if err != nil {
@@ -209,13 +209,13 @@ func (b *Bulk) accept(ctx context.Context, c manet.Conn, scope network.ConnManag
 	})
 }
 
-func (b *Bulk) handshake(ctx context.Context, c manet.Conn, scope network.ConnManagementScope) (*BulkConn, protocol.ID, error) {
+func (b *Bulk) handshakeInbound(ctx context.Context, c manet.Conn, scope network.ConnManagementScope) (*BulkConn, protocol.ID, error) {
 	ctx, cancel := context.WithTimeout(ctx, BulkAcceptTimeout)
 	defer cancel()
 	config, key := b.Identity.ConfigForPeer("")
 	config.NextProtos = b.protos
 	below := &recordConn{Conn: c}
-	conn, err := newBulkConn(ctx, below, tls.Server(below, tuned(config)), key)
+	conn, err := newBulkConn(ctx, below, tls.Server(below, tuneForBulk(config)), key)
 	if err != nil {
 		return nil, "", err
 	}
@@ -233,14 +233,14 @@ func (b *Bulk) Dial(ctx context.Context, p peer.ID, proto protocol.ID, addr ma.M
 	}
 	ctx, cancel := context.WithTimeout(ctx, BulkDialTimeout)
 	defer cancel()
-	c, err := b.connect(ctx, p, proto, addr)
+	c, err := b.dialAddr(ctx, p, proto, addr)
 	if err != nil {
 		return nil, fmt.Errorf("open %s to %s at %s: %w", proto, p, addr, err)
 	}
 	return c, nil
 }
 
-func (b *Bulk) connect(ctx context.Context, p peer.ID, proto protocol.ID, addr ma.Multiaddr) (_ *BulkConn, err error) {
+func (b *Bulk) dialAddr(ctx context.Context, p peer.ID, proto protocol.ID, addr ma.Multiaddr) (_ *BulkConn, err error) {
 	scope, err := b.host.Network().ResourceManager().OpenConnection(network.DirOutbound, true, addr)
 	if err != nil {
 		return nil, err
@@ -261,7 +261,7 @@ func (b *Bulk) connect(ctx context.Context, p peer.ID, proto protocol.ID, addr m
 	config, key := b.Identity.ConfigForPeer(p)
 	config.NextProtos = []string{string(proto)}
 	below := &recordConn{Conn: c}
-	conn, err := newBulkConn(ctx, below, tls.Client(below, tuned(config)), key)
+	conn, err := newBulkConn(ctx, below, tls.Client(below, tuneForBulk(config)), key)
 	if err != nil {
 		c.Close()
 		return nil, err
@@ -270,7 +270,7 @@ func (b *Bulk) connect(ctx context.Context, p peer.ID, proto protocol.ID, addr m
 		conn.Reset()
 		return nil, fmt.Errorf("peer speaks %q", got)
 	}
-	b.keep(conn, scope.Done)
+	b.trackConn(conn, scope.Done)
 	return conn, nil
 }
 
@@ -327,7 +327,7 @@ const (
 	queueLeast   = 32 << 10
 )
 
-func (l *line) sent(n int, now time.Time) {
+func (l *line) recordSent(n int, now time.Time) {
 	l.bytes += int64(n)
 	took := now.Sub(l.begun)
 	if took < lineLook { // this time is too short to measure the rate, so only compute a lower bound
@@ -338,17 +338,17 @@ func (l *line) sent(n int, now time.Time) {
 	l.begun, l.bytes = now, 0
 }
 
-// message() returns the maximum size of one message, and queue() the maximum amount of queued data, both in
+// messageMax returns the maximum size of one message, and queueMax the maximum amount of queued data, both in
 // bytes.
-func (l *line) message() int { return int(max(l.within(messageTime), messageLeast)) }
-func (l *line) queue() int   { return int(max(l.within(queueTime), queueLeast)) }
+func (l *line) messageMax() int { return int(max(l.bytesWithin(messageTime), messageLeast)) }
+func (l *line) queueMax() int   { return int(max(l.bytesWithin(queueTime), queueLeast)) }
 
-// within returns how many bytes the connection sends in the given time.
-func (l *line) within(d time.Duration) int64 { return l.rate.Load() / int64(time.Second/d) }
+// bytesWithin returns how many bytes the connection sends in the given time.
+func (l *line) bytesWithin(d time.Duration) int64 { return l.rate.Load() / int64(time.Second/d) }
 
-// tuned prepares config for large transfers. By default crypto/tls starts with small records that fit one
+// tuneForBulk prepares config for large transfers. By default crypto/tls starts with small records that fit one
 // packet, and uses them again after each second without data.
-func tuned(config *tls.Config) *tls.Config {
+func tuneForBulk(config *tls.Config) *tls.Config {
 	config.DynamicRecordSizingDisabled = true
 	return config
 }
@@ -381,7 +381,7 @@ func newBulkConn(ctx context.Context, below *recordConn, c *tls.Conn, key <-chan
 func (c *BulkConn) Peer() peer.ID                       { return c.peer }
 func (c *BulkConn) Via() netaddr.Via                    { return c.via }
 func (c *BulkConn) Read(p []byte) (int, error)          { return c.tls.Read(p) }
-func (c *BulkConn) Write(p []byte) (int, error)         { return c.below.gather(c.tls.Write, p) }
+func (c *BulkConn) Write(p []byte) (int, error)         { return c.below.writeBatched(c.tls.Write, p) }
 func (c *BulkConn) SetReadDeadline(at time.Time) error  { return c.tls.SetReadDeadline(at) }
 func (c *BulkConn) SetWriteDeadline(at time.Time) error { return c.tls.SetWriteDeadline(at) }
 
@@ -389,8 +389,8 @@ func (c *BulkConn) SetWriteDeadline(at time.Time) error { return c.tls.SetWriteD
 // ends within 10 s, even while this peer waits longer than that for an answer.
 var bulkKeepAlive = net.KeepAliveConfig{Enable: true, Idle: 4 * time.Second, Interval: 2 * time.Second, Count: 3}
 
-// keep adds c to the open connections. It calls done when c ends.
-func (b *Bulk) keep(c *BulkConn, done func()) {
+// trackConn adds c to the open connections. It calls done when c ends.
+func (b *Bulk) trackConn(c *BulkConn, done func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.open[c] = struct{}{}

@@ -80,8 +80,8 @@ func (m *muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (net
 // The type unsent counts the connections with a send queue that is not empty.
 type unsent struct{ conns atomic.Int64 }
 
-// share() returns the maximum size of one connection's send queue.
-func (u *unsent) share() int {
+// queueShare returns the maximum size of one connection's send queue.
+func (u *unsent) queueShare() int {
 	return min(max(unsentMax/max(int(u.conns.Load()), 1), unsentLeast), unsentMost)
 }
 
@@ -96,8 +96,8 @@ type sendQueue struct {
 	change lifecycle.Bell // guarded by mu: wakes waiting writers when the queue gets shorter or the connection closes
 }
 
-// add changes the number of queued bytes by n, which is negative for sent data.
-func (q *sendQueue) add(n int) {
+// addBytes changes the number of queued bytes by n, which is negative for sent data.
+func (q *sendQueue) addBytes(n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
@@ -126,12 +126,12 @@ func (q *sendQueue) close() {
 	q.change.Ring()
 }
 
-// room returns how many bytes may be queued. If the queue is full, it returns a channel that is closed when
+// freeBytes returns how many bytes may be queued. If the queue is full, it returns a channel that is closed when
 // there may be room again.
-func (q *sendQueue) room() (bytes int, change <-chan struct{}) {
+func (q *sendQueue) freeBytes() (bytes int, change <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	part := min(q.all.share(), q.line.queue())
+	part := min(q.all.queueShare(), q.line.queueMax())
 	if q.closed || q.bytes < part {
 		return part, nil
 	}
@@ -162,9 +162,9 @@ func (c *sentConn) Read(b []byte) (int, error) {
 
 func (c *sentConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
-	c.queue.line.sent(n, time.Now())
+	c.queue.line.recordSent(n, time.Now())
 	if data := len(b) - muxHeader; data > 0 {
-		c.queue.add(-data)
+		c.queue.addBytes(-data)
 	}
 	return n, err
 }
@@ -228,16 +228,16 @@ func newQueuedStream(s network.MuxedStream, q *sendQueue) *queuedStream {
 
 func (s *queuedStream) Write(b []byte) (written int, err error) {
 	for {
-		room, change := s.queue.room()
+		room, change := s.queue.freeBytes()
 		if change != nil {
-			if err := s.await(change); err != nil {
+			if err := s.awaitChange(change); err != nil {
 				return written, err
 			}
 			continue
 		}
-		piece := b[written:min(len(b), written+room, written+s.queue.line.message())]
+		piece := b[written:min(len(b), written+room, written+s.queue.line.messageMax())]
 		n, err := s.MuxedStream.Write(piece)
-		s.queue.add(n)
+		s.queue.addBytes(n)
 		if written += n; err != nil || written == len(b) {
 			return written, err
 		}
@@ -247,8 +247,8 @@ func (s *queuedStream) Write(b []byte) (written int, err error) {
 // deadlineLook is how often a waiting write checks its deadline.
 const deadlineLook = 250 * time.Millisecond
 
-// await waits until the channel change is closed, the write deadline passes, or the stream ends.
-func (s *queuedStream) await(change <-chan struct{}) error {
+// awaitChange waits until the channel change is closed, the write deadline passes, or the stream ends.
+func (s *queuedStream) awaitChange(change <-chan struct{}) error {
 	look := time.NewTicker(deadlineLook)
 	defer look.Stop()
 	for {
@@ -266,16 +266,16 @@ func (s *queuedStream) await(change <-chan struct{}) error {
 }
 
 func (s *queuedStream) SetDeadline(t time.Time) error {
-	s.note(t)
+	s.storeDeadline(t)
 	return s.MuxedStream.SetDeadline(t)
 }
 
 func (s *queuedStream) SetWriteDeadline(t time.Time) error {
-	s.note(t)
+	s.storeDeadline(t)
 	return s.MuxedStream.SetWriteDeadline(t)
 }
 
-func (s *queuedStream) note(t time.Time) {
+func (s *queuedStream) storeDeadline(t time.Time) {
 	if t.IsZero() {
 		s.until.Store(0)
 		return

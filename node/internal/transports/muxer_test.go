@@ -52,7 +52,7 @@ func TestUnsentDataIsLimited(t *testing.T) {
 				t.Fatal("writers wait though all has gone")
 			}
 			for _, q := range queues {
-				q.add(-min(piece, max(q.bytes, 0)))
+				q.addBytes(-min(piece, max(q.bytes, 0)))
 			}
 		}
 	})
@@ -89,15 +89,15 @@ func TestMessageLengthFollowsTheSpeed(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var l line
-			for buffered := 80_000; buffered > 0; buffered -= l.message() {
-				l.sent(l.message(), time.Now())
+			for buffered := 80_000; buffered > 0; buffered -= l.messageMax() {
+				l.recordSent(l.messageMax(), time.Now())
 			}
 			for range 1000 {
-				n := min(l.message(), 1<<20)
+				n := min(l.messageMax(), 1<<20)
 				time.Sleep(time.Duration(n) * time.Second / time.Duration(rate))
-				l.sent(n, time.Now())
+				l.recordSent(n, time.Now())
 			}
-			if m, q := l.message(), l.queue(); m < want.message*9/10 || m > want.message*11/10 || q < want.queue*9/10 || q > want.queue*11/10 {
+			if m, q := l.messageMax(), l.queueMax(); m < want.message*9/10 || m > want.message*11/10 || q < want.queue*9/10 || q > want.queue*11/10 {
 				t.Errorf("at %d B/s messages have %d bytes, and %d are queued; want about %d and %d", rate, m, q, want.message, want.queue)
 			}
 		})

@@ -26,7 +26,7 @@ type recordConn struct {
 	filled bool                // the last read filled its buffer, so more data is probably available
 
 	mu        sync.Mutex // guards the fields below
-	gathering int        // number of running calls of gather()
+	gathering int        // number of running calls of writeBatched
 	out       *[recordBuffer]byte
 	outLen    int
 	err       error
@@ -56,7 +56,7 @@ func (c *recordConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Write sends p at once, except during a call of gather, which combines several writes.
+// Write sends p at once, except during a call of writeBatched, which combines several writes.
 func (c *recordConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,9 +88,9 @@ func (c *recordConn) flush() error {
 	return c.err
 }
 
-// gather calls write(p), and sends the resulting TLS records together. The argument write is the Write method
+// writeBatched calls write(p), and sends the resulting TLS records together. The argument write is the Write method
 // of the TLS connection that uses c.
-func (c *recordConn) gather(write func([]byte) (int, error), p []byte) (int, error) {
+func (c *recordConn) writeBatched(write func([]byte) (int, error), p []byte) (int, error) {
 	if len(p) <= recordSize {
 		return write(p) // p fits into one record, so there is nothing to combine
 	}

@@ -33,7 +33,7 @@ func tlsPair(t *testing.T) (a, b *BulkConn) {
 		}
 		config, keys := identity.ConfigForPeer("")
 		below := &recordConn{Conn: c}
-		conn, err := newBulkConn(t.Context(), below, side(below, tuned(config)), keys)
+		conn, err := newBulkConn(t.Context(), below, side(below, tuneForBulk(config)), keys)
 		if err != nil {
 			t.Error(err)
 		}

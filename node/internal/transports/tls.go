@@ -130,14 +130,14 @@ const laterMuxer = "libp2p"
 func (t *tlsTransport) ID() protocol.ID { return t.id }
 
 func (t *tlsTransport) SecureInbound(ctx context.Context, insecure net.Conn, p peer.ID) (sec.SecureConn, error) {
-	return t.secure(ctx, insecure, p, tls.Server)
+	return t.secureConn(ctx, insecure, p, tls.Server)
 }
 
 func (t *tlsTransport) SecureOutbound(ctx context.Context, insecure net.Conn, p peer.ID) (sec.SecureConn, error) {
-	return t.secure(ctx, insecure, p, tls.Client)
+	return t.secureConn(ctx, insecure, p, tls.Client)
 }
 
-func (t *tlsTransport) secure(ctx context.Context, insecure net.Conn, p peer.ID, side func(net.Conn, *tls.Config) *tls.Conn) (sec.SecureConn, error) {
+func (t *tlsTransport) secureConn(ctx context.Context, insecure net.Conn, p peer.ID, side func(net.Conn, *tls.Config) *tls.Conn) (sec.SecureConn, error) {
 	config, proved := t.identity.ConfigForPeer(p)
 	config.NextProtos = slices.Clone(t.protos)
 	below := &recordConn{Conn: insecure}
@@ -168,7 +168,7 @@ type secureConn struct {
 	muxer  protocol.ID
 }
 
-func (c *secureConn) Write(p []byte) (int, error)    { return c.below.gather(c.Conn.Write, p) }
+func (c *secureConn) Write(p []byte) (int, error)    { return c.below.writeBatched(c.Conn.Write, p) }
 func (c *secureConn) LocalPeer() peer.ID             { return c.local }
 func (c *secureConn) RemotePeer() peer.ID            { return c.remote }
 func (c *secureConn) RemotePublicKey() crypto.PubKey { return c.key }

@@ -58,8 +58,8 @@ func (k reproducible) Sign(_ io.Reader, digest []byte, o crypto.SignerOpts) ([]b
 	return k.PrivateKey.Sign(nil, digest, o)
 }
 
-// certhash returns the last component of the address at which a peer with this certificate is reached.
-func certhash(der []byte) (ma.Multiaddr, error) {
+// certhashComponent returns the last component of the address at which a peer with this certificate is reached.
+func certhashComponent(der []byte) (ma.Multiaddr, error) {
 	hash, err := fingerprint(der)
 	if err != nil {
 		return nil, err

@@ -54,21 +54,21 @@ type conn struct {
 
 // run accepts the page's streams until the connection ends.
 func (c *conn) run() {
-	c.running.Go(c.closeSilent)
+	c.running.Go(c.closeWhenSilent)
 	for {
 		s, err := c.association.AcceptStream()
 		if err != nil {
 			return
 		}
-		if s.StreamIdentifier() != firstStream && c.add(s) == nil {
+		if s.StreamIdentifier() != firstStream && c.acceptStream(s) == nil {
 			return
 		}
 	}
 }
 
-// closeSilent closes the connection when the page has sent nothing for silenceMax.
-func (c *conn) closeSilent() {
-	for wait := silenceMax; wait > 0; wait = silenceMax - c.session.silence() {
+// closeWhenSilent closes the connection when the page has sent nothing for silenceMax.
+func (c *conn) closeWhenSilent() {
+	for wait := silenceMax; wait > 0; wait = silenceMax - c.session.silentFor() {
 		select {
 		case <-c.closed:
 			return
@@ -78,19 +78,19 @@ func (c *conn) closeSilent() {
 	c.Close()
 }
 
-// add begins to read from an SCTP stream. It returns nil if there is no room for another one.
-func (c *conn) add(in *sctp.Stream) *stream {
+// acceptStream begins to read from an SCTP stream. It returns nil if there is no room for another one.
+func (c *conn) acceptStream(in *sctp.Stream) *stream {
 	s := newStream(c, in)
 	s.unopened = in.StreamIdentifier() != firstStream
-	if !c.start(s) {
+	if !c.startReading(s) {
 		return nil
 	}
 	return s
 }
 
-// start begins to read from a stream. It returns false if there is no room for another one.
-func (c *conn) start(s *stream) bool {
-	memory, err := c.reserve()
+// startReading begins to read from a stream. It returns false if there is no room for another one.
+func (c *conn) startReading(s *stream) bool {
+	memory, err := c.reserveMemory()
 	if err != nil {
 		return false
 	}
@@ -105,8 +105,8 @@ func (c *conn) start(s *stream) bool {
 	c.open++
 	c.running.Go(func() {
 		defer memory.Done()
-		s.receive()
-		s.drain()
+		s.readMessages()
+		s.awaitConfirmed()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.open--
@@ -115,8 +115,8 @@ func (c *conn) start(s *stream) bool {
 	return true
 }
 
-// reserve reserves the memory of a stream, like yamux.
-func (c *conn) reserve() (network.ResourceScopeSpan, error) {
+// reserveMemory reserves the memory of a stream, like yamux.
+func (c *conn) reserveMemory() (network.ResourceScopeSpan, error) {
 	var scope network.ResourceScope = c.scope
 	if p := c.scope.PeerScope(); p != nil { // nil during the handshake
 		scope = p
@@ -142,7 +142,7 @@ func (c *conn) OpenStream(context.Context) (network.MuxedStream, error) {
 		return nil, err
 	}
 	s := newStream(c, in)
-	if !c.start(s) {
+	if !c.startReading(s) {
 		in.Close()
 		return nil, errStreams
 	}

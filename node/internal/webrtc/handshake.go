@@ -42,13 +42,13 @@ const (
 	resendMin = 200 * time.Millisecond
 )
 
-// serve handles a session until it ends.
-func (l *listener) serve(ctx context.Context, s *session) {
-	defer l.remove(s)
+// serveSession handles a session until it ends.
+func (l *listener) serveSession(ctx context.Context, s *session) {
+	defer l.removeSession(s)
 	defer s.Close()
 	defer context.AfterFunc(ctx, func() { s.Close() })()
 	c, err := l.transport.shakeHands(ctx, s)
-	l.shaken(s)
+	l.endHandshake(s)
 	if err != nil {
 		return
 	}
@@ -68,13 +68,13 @@ func (t *Transport) shakeHands(ctx context.Context, s *session) (*conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { s.Close() })()
-	secure, err := t.encrypt(s)
+	secure, err := t.openDTLS(s)
 	if err != nil {
 		return nil, err
 	}
 	var c *conn
 	if err = secure.HandshakeContext(ctx); err == nil {
-		c, err = t.associate(ctx, s, secure)
+		c, err = t.openSCTP(ctx, s, secure)
 	}
 	if err != nil {
 		secure.Close()
@@ -85,9 +85,9 @@ func (t *Transport) shakeHands(ctx context.Context, s *session) (*conn, error) {
 // silent is for the modules of pion, which would otherwise print errors.
 var silent = &logging.DefaultLoggerFactory{Writer: io.Discard, DefaultLogLevel: logging.LogLevelDisabled}
 
-func (t *Transport) encrypt(s *session) (*dtls.Conn, error) {
+func (t *Transport) openDTLS(s *session) (*dtls.Conn, error) {
 	return dtls.ServerWithOptions(s, s.page.Load(), dtls.WithCertificates(t.certificate), dtls.WithLoggerFactory(silent),
-		dtls.WithClientAuth(dtls.RequireAnyClientCert), // see identify
+		dtls.WithClientAuth(dtls.RequireAnyClientCert), // see identifyPage
 		// Browsers offer these profiles for audio and video, and pion refuses them if it supports none.
 		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_256_GCM, dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
 		dtls.WithServerHelloMessageHook(func(m handshake.MessageServerHello) handshake.Message {
@@ -96,9 +96,9 @@ func (t *Transport) encrypt(s *session) (*dtls.Conn, error) {
 		}))
 }
 
-// associate opens SCTP, and identifies the page. The page's connections are limited from here on, and not
+// openSCTP opens SCTP, and identifies the page. The page's connections are limited from here on, and not
 // before the DTLS handshake, because anyone could use up the limit of an address by forging it.
-func (t *Transport) associate(ctx context.Context, s *session, secure *dtls.Conn) (*conn, error) {
+func (t *Transport) openSCTP(ctx context.Context, s *session, secure *dtls.Conn) (*conn, error) {
 	from, err := manet.FromNetAddr(s.page.Load())
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (t *Transport) associate(ctx context.Context, s *session, secure *dtls.Conn
 	}
 	c := &conn{transport: t, session: s, secure: secure, association: association, scope: scope, local: ma.Join(s.listener.addr, webrtcDirect), from: from,
 		incoming: make(chan *stream), closed: make(chan struct{}), streams: map[uint16]bool{}, next: 1}
-	if err = c.identify(ctx); err == nil {
+	if err = c.identifyPage(ctx); err == nil {
 		err = scope.SetPeer(c.remote)
 	}
 	if err == nil {
@@ -128,9 +128,9 @@ func (t *Transport) associate(ctx context.Context, s *session, secure *dtls.Conn
 	return c, err
 }
 
-// identify runs the Noise handshake in the first stream. It binds the peer IDs to the certificates of both
+// identifyPage runs the Noise handshake in the first stream. It binds the peer IDs to the certificates of both
 // sides, so that nobody between them can use certificates of his own.
-func (c *conn) identify(ctx context.Context) error {
+func (c *conn) identifyPage(ctx context.Context) error {
 	state, ok := c.secure.ConnectionState()
 	if !ok || len(state.PeerCertificates) == 0 {
 		return errors.New("the page has no certificate")
@@ -152,7 +152,7 @@ func (c *conn) identify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := c.add(first)
+	s := c.acceptStream(first)
 	if s == nil {
 		return errStreams
 	}

@@ -24,8 +24,8 @@ const (
 	version2 = "libp2p+webrtc+v2/"
 )
 
-// check handles a STUN packet.
-func (l *listener) check(p []byte, from netip.AddrPort) {
+// handleSTUN handles a STUN packet.
+func (l *listener) handleSTUN(p []byte, from netip.AddrPort) {
 	m := &stun.Message{Raw: p}
 	if !stun.IsMessage(p) || m.Decode() != nil {
 		return
@@ -33,17 +33,17 @@ func (l *listener) check(p []byte, from netip.AddrPort) {
 	switch m.Type {
 	case stun.BindingRequest:
 		if name, err := m.Get(stun.AttrUsername); err == nil {
-			l.answer(m, from, string(name))
+			l.answerCheck(m, from, string(name))
 		} else if l.transport.AnswersSTUN {
-			l.report(m, from)
+			l.reportAddr(m, from)
 		}
 	case stun.BindingSuccess:
-		l.proved(m, from)
+		l.handleCheckAnswer(m, from)
 	}
 }
 
-// answer answers the check of a page.
-func (l *listener) answer(m *stun.Message, from netip.AddrPort, name string) {
+// answerCheck answers the check of a page.
+func (l *listener) answerCheck(m *stun.Message, from netip.AddrPort, name string) {
 	server, client, _ := strings.Cut(name, ":")
 	password, ok := strings.CutPrefix(server, version2)
 	if !ok {
@@ -53,23 +53,23 @@ func (l *listener) answer(m *stun.Message, from netip.AddrPort, name string) {
 	if !ok || client == "" || integrity.Check(m) != nil {
 		return
 	}
-	known, moved := l.note(from, name)
+	known, moved := l.recordPageAddr(from, name)
 	if !known {
 		return
 	}
-	l.send(from, stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess, mapped(from), integrity, stun.Fingerprint)
+	l.sendSTUN(from, stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess, mappedAddress(from), integrity, stun.Fingerprint)
 	if moved {
-		l.send(from, l.transport.token(from), stun.BindingRequest, stun.NewUsername(client+":"+server),
+		l.sendSTUN(from, l.transport.transactionID(from), stun.BindingRequest, stun.NewUsername(client+":"+server),
 			stun.RawAttribute{Type: stun.AttrICEControlled, Value: make([]byte, 8)},
 			stun.RawAttribute{Type: stun.AttrPriority, Value: []byte{126, 255, 255, 255}},
 			stun.NewShortTermIntegrity(password), stun.Fingerprint)
 	}
 }
 
-// note records that a page with an ICE user name uses an address. It returns false if the page must not get an
-// answer, because it continues a session that has ended here. Without answers, the browser reports the lost
+// recordPageAddr records that a page with an ICE user name uses an address. It returns false if the page must not get
+// an answer, because it continues a session that has ended here. Without answers, the browser reports the lost
 // connection after some seconds. moved is true if the page has a session, but from another address.
-func (l *listener) note(from netip.AddrPort, name string) (ok, moved bool) {
+func (l *listener) recordPageAddr(from netip.AddrPort, name string) (ok, moved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.sessions[from]; s != nil {
@@ -81,21 +81,21 @@ func (l *listener) note(from netip.AddrPort, name string) (ok, moved bool) {
 	c := l.callers[from]
 	if c.name != name {
 		c = caller{name: name}
-		l.remember(from, c)
+		l.rememberCaller(from, c)
 	}
 	return !c.lost, l.names[name] != nil
 }
 
-// remember records an address without a session. The caller holds l.mu.
-func (l *listener) remember(at netip.AddrPort, c caller) {
+// rememberCaller records an address without a session. The caller holds l.mu.
+func (l *listener) rememberCaller(at netip.AddrPort, c caller) {
 	if len(l.callers) >= addrsMax {
 		clear(l.callers) // browsers repeat their checks
 	}
 	l.callers[at] = c
 }
 
-// token returns the transaction ID of a check that this peer sends to an address.
-func (t *Transport) token(to netip.AddrPort) stun.Setter {
+// transactionID returns the transaction ID of a check that this peer sends to an address.
+func (t *Transport) transactionID(to netip.AddrPort) stun.Setter {
 	text, _ := to.MarshalBinary()
 	h := hmac.New(sha256.New, t.secret[:])
 	h.Write(text)
@@ -105,11 +105,11 @@ func (t *Transport) token(to netip.AddrPort) stun.Setter {
 // addrsPerPage is how many addresses a page can add to its session.
 const addrsPerPage = 8
 
-// proved handles the answer to a check of this peer. The page uses an additional address from now on. Without
-// the check, a page could send this peer's packets to another machine, by forging the sender's address.
-func (l *listener) proved(m *stun.Message, from netip.AddrPort) {
+// handleCheckAnswer handles the answer to a check of this peer. The page uses an additional address from now on.
+// Without the check, a page could send this peer's packets to another machine, by forging the sender's address.
+func (l *listener) handleCheckAnswer(m *stun.Message, from netip.AddrPort) {
 	want := stun.New()
-	l.transport.token(from).AddTo(want)
+	l.transport.transactionID(from).AddTo(want)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.names[l.callers[from].name]; s != nil && want.TransactionID == m.TransactionID && s.addrs < addrsPerPage {
@@ -133,7 +133,7 @@ type reports struct {
 	by    map[netip.Prefix]int
 }
 
-func (r *reports) allow(to netip.Prefix, now time.Time) bool {
+func (r *reports) allowReport(to netip.Prefix, now time.Time) bool {
 	if now.Sub(r.since) >= time.Second {
 		*r = reports{now, map[netip.Prefix]int{}}
 	}
@@ -144,27 +144,27 @@ func (r *reports) allow(to netip.Prefix, now time.Time) bool {
 	return true
 }
 
-// report answers a STUN request with the address that it has come from.
-func (l *listener) report(m *stun.Message, from netip.AddrPort) {
+// reportAddr answers a STUN request with the address that it has come from.
+func (l *listener) reportAddr(m *stun.Message, from netip.AddrPort) {
 	l.mu.Lock()
-	ok := l.reports.allow(networkOf(from), time.Now())
+	ok := l.reports.allowReport(networkOf(from), time.Now())
 	l.mu.Unlock()
 	if ok {
-		l.send(from, stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess, mapped(from))
+		l.sendSTUN(from, stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess, mappedAddress(from))
 	}
 }
 
-func mapped(a netip.AddrPort) stun.Setter {
+func mappedAddress(a netip.AddrPort) stun.Setter {
 	return &stun.XORMappedAddress{IP: a.Addr().AsSlice(), Port: int(a.Port())}
 }
 
-func (l *listener) send(to netip.AddrPort, parts ...stun.Setter) {
+func (l *listener) sendSTUN(to netip.AddrPort, parts ...stun.Setter) {
 	if m, err := stun.Build(parts...); err == nil {
 		l.socket.WriteTo(m.Raw, net.UDPAddrFromAddrPort(to))
 	}
 }
 
-// indication returns a STUN packet that nobody answers.
-func indication() []byte {
+// newIndication returns a STUN packet that nobody answers.
+func newIndication() []byte {
 	return stun.MustBuild(stun.TransactionID, stun.NewType(stun.MethodBinding, stun.ClassIndication)).Raw
 }

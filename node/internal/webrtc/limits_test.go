@@ -37,9 +37,9 @@ func TestRepeatedFINsGetOneAnswer(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := open.(*stream)
-		s.handle(pb.Message_FIN, 0)
+		s.handleFlag(pb.Message_FIN, 0)
 		once := s.sctp.BufferedAmount()
-		s.handle(pb.Message_FIN, 0)
+		s.handleFlag(pb.Message_FIN, 0)
 		if twice := s.sctp.BufferedAmount(); twice != once {
 			t.Errorf("%d bytes wait for the page after one FIN, and %d after two", once, twice)
 		}
@@ -50,7 +50,7 @@ func TestEarlyBytesAreLimited(t *testing.T) {
 	at := netip.MustParseAddrPort(pageAddr)
 	s := newSession(nil, at, "")
 	for range packetsMax {
-		s.receive(make([]byte, 1<<10), at)
+		s.receivePacket(make([]byte, 1<<10), at)
 	}
 	if got := len(s.packets) << 10; got != earlyMax {
 		t.Errorf("a page without a peer ID sent %d bytes, want %d", got, earlyMax)
@@ -90,7 +90,7 @@ func TestHandshakeMessagesAreDroppedLater(t *testing.T) {
 		{data[:len(data)-1], false},
 		{data[:5], false},
 	} {
-		if got := encrypted(c.packet); got != c.want {
+		if got := isEncrypted(c.packet); got != c.want {
 			t.Errorf("encrypted(%x) = %v, want %v", c.packet, got, c.want)
 		}
 	}
@@ -108,9 +108,9 @@ func TestStreamsCountUntilTheyEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range streamsMax {
-			server.add(in)
+			server.acceptStream(in)
 		}
-		if server.add(in) != nil {
+		if server.acceptStream(in) != nil {
 			t.Errorf("a connection has more than %d streams", streamsMax)
 		}
 	})
@@ -351,7 +351,7 @@ func TestEndedSessionsWithoutNamesAreForgotten(t *testing.T) {
 	l := &listener{sessions: map[netip.AddrPort]*session{}, callers: map[netip.AddrPort]caller{}}
 	s := newSession(l, at, "")
 	l.sessions[at] = s
-	l.remove(s)
+	l.removeSession(s)
 	if len(l.callers) != 0 {
 		t.Errorf("%v is left of a session that sent no check", l.callers)
 	}
@@ -362,8 +362,8 @@ func TestAddressesOfAPageAreLimited(t *testing.T) {
 	l.names["page"] = newSession(l, netip.MustParseAddrPort(pageAddr), "page")
 	for port := range uint16(2 * addrsPerPage) {
 		at := netip.AddrPortFrom(netip.MustParseAddr("198.51.100.1"), port)
-		l.note(at, "page")
-		l.proved(stun.MustBuild(l.transport.token(at)), at)
+		l.recordPageAddr(at, "page")
+		l.handleCheckAnswer(stun.MustBuild(l.transport.transactionID(at)), at)
 	}
 	if len(l.sessions) != addrsPerPage {
 		t.Errorf("a page has added %d addresses, want %d", len(l.sessions), addrsPerPage)
@@ -386,10 +386,10 @@ func TestNewPageAtAnOldAddress(t *testing.T) {
 	s := newSession(l, at, "old")
 	l.sessions[at] = s
 	s.heard.Store(0)
-	if l.note(at, "new"); s.heard.Load() != 0 {
+	if l.recordPageAddr(at, "new"); s.heard.Load() != 0 {
 		t.Error("the new page keeps the old session alive")
 	}
-	if l.note(at, "old"); s.heard.Load() == 0 {
+	if l.recordPageAddr(at, "old"); s.heard.Load() == 0 {
 		t.Error("the checks of a page don't keep its session alive")
 	}
 }

@@ -55,13 +55,13 @@ func newListener(t *Transport, socket net.PacketConn, addr ma.Multiaddr) *listen
 	_, end, _ := l.life.Use(context.Background())
 	go func() {
 		defer end(new(error))
-		l.read()
+		l.readPackets()
 	}()
 	return l
 }
 
-// read handles the packets that are not for QUIC, until the socket is closed.
-func (l *listener) read() {
+// readPackets handles the packets that are not for QUIC, until the socket is closed.
+func (l *listener) readPackets() {
 	for buf := make([]byte, packetMax); ; {
 		n, from, err := l.socket.ReadFrom(buf)
 		if err != nil {
@@ -75,10 +75,10 @@ func (l *listener) read() {
 		at = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
 		switch p := buf[:n]; {
 		case p[0] < 4: // the ranges are from RFC 9443
-			l.check(p, at)
+			l.handleSTUN(p, at)
 		case 20 <= p[0] && p[0] < 64:
 			if s := l.sessionOf(p, at); s != nil {
-				s.receive(bytes.Clone(p), at)
+				s.receivePacket(bytes.Clone(p), at)
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (l *listener) sessionOf(p []byte, from netip.AddrPort) *session {
 	l.shaking = append(l.shaking, s)
 	go func() {
 		defer end(new(error))
-		l.serve(ctx, s)
+		l.serveSession(ctx, s)
 	}()
 	return s
 }
@@ -149,22 +149,22 @@ func (l *listener) makeRoom(network netip.Prefix) {
 	l.shaking = slices.DeleteFunc(l.shaking, func(s *session) bool { return s == worst })
 }
 
-// shaken removes a session from those whose peer has not proved its ID yet.
-func (l *listener) shaken(s *session) {
+// endHandshake removes a session from those whose peer has not proved its ID yet.
+func (l *listener) endHandshake(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.shaking = slices.DeleteFunc(l.shaking, func(o *session) bool { return o == s })
 }
 
-// remove forgets a session that has ended.
-func (l *listener) remove(s *session) {
+// removeSession forgets a session that has ended.
+func (l *listener) removeSession(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for at, o := range l.sessions {
 		if o == s {
 			delete(l.sessions, at)
 			if s.name != "" {
-				l.remember(at, caller{s.name, true})
+				l.rememberCaller(at, caller{s.name, true})
 			}
 		}
 	}
@@ -187,7 +187,7 @@ func (l *listener) Accept() (transport.CapableConn, error) {
 func (l *listener) Close() error {
 	l.socket.Close() // ends read
 	return l.life.Close(func() error {
-		l.transport.forget(l)
+		l.transport.removeListener(l)
 		return nil
 	})
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // packetsMax is how many received packets wait for DTLS. Further ones are dropped, and SCTP sends them again.
-// Before that, quic-go keeps 32 packets for listener.read, which therefore must not wait for anything.
+// Before that, quic-go keeps 32 packets for listener.readPackets, which therefore must not wait for anything.
 const packetsMax = 256
 
 // earlyMax is how many bytes a page can send until it has proved its peer ID. It needs about 5 KB. pion/dtls
@@ -29,7 +29,7 @@ type session struct {
 	heard    atomic.Int64                // when the page has sent its last packet, in Unix nanoseconds
 	answers  atomic.Bool                 // the page has returned the cookie of DTLS, so its address is not forged
 	proved   atomic.Bool                 // the page has proved its peer ID
-	early    int                         // how many bytes have come before; only used by receive
+	early    int                         // how many bytes have come before; only used by receivePacket
 	addrs    int                         // how many addresses the page has added; guarded by listener.mu
 
 	closing sync.Once
@@ -47,10 +47,10 @@ func newSession(l *listener, from netip.AddrPort, name string) *session {
 	return s
 }
 
-// receive takes a packet that has come from one of the page's addresses. Only listener.read calls it.
-func (s *session) receive(p []byte, from netip.AddrPort) {
+// receivePacket takes a packet that has come from one of the page's addresses. Only listener.readPackets calls it.
+func (s *session) receivePacket(p []byte, from netip.AddrPort) {
 	if s.proved.Load() {
-		if !encrypted(p) {
+		if !isEncrypted(p) {
 			return
 		}
 	} else if s.early += len(p); s.early > earlyMax {
@@ -66,9 +66,9 @@ func (s *session) receive(p []byte, from netip.AddrPort) {
 	}
 }
 
-// encrypted reports whether a datagram only has encrypted data and alerts. pion/dtls also accepts unencrypted
+// isEncrypted reports whether a datagram only has encrypted data and alerts. pion/dtls also accepts unencrypted
 // records after the handshake, so anyone who forges the page's address could end the connection.
-func encrypted(p []byte) bool {
+func isEncrypted(p []byte) bool {
 	const alert, data, header = 21, 23, 13
 	for len(p) > 0 {
 		if len(p) < header || p[0] != alert && p[0] != data {
@@ -83,8 +83,8 @@ func encrypted(p []byte) bool {
 	return true
 }
 
-// silence returns for how long the page has sent nothing.
-func (s *session) silence() time.Duration { return time.Since(time.Unix(0, s.heard.Load())) }
+// silentFor returns for how long the page has sent nothing.
+func (s *session) silentFor() time.Duration { return time.Since(time.Unix(0, s.heard.Load())) }
 
 func (s *session) ReadFrom(p []byte) (int, net.Addr, error) {
 	s.mu.Lock()

@@ -191,6 +191,6 @@ func (n *internet) dial(t *testing.T, from string, to *listener) (*conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	_, err = identify.SecureInbound(ctx, noiseConn{c.add(first)}, "")
+	_, err = identify.SecureInbound(ctx, noiseConn{c.acceptStream(first)}, "")
 	return c, err
 }

@@ -40,7 +40,7 @@ type stream struct {
 	conn *conn
 	sctp *sctp.Stream
 
-	unopened bool // the page must open the data channel first; only used by receive
+	unopened bool // the page must open the data channel first; only used by readMessages
 
 	mu       sync.Mutex
 	change   lifecycle.Bell // guarded by mu, like the fields below; wakes Read, Write and receive
@@ -114,9 +114,9 @@ func (m *messages) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// receive handles the page's messages until the page closes the data channel. If it breaks the protocol, the
+// readMessages handles the page's messages until the page closes the data channel. If it breaks the protocol, the
 // connection ends.
-func (s *stream) receive() {
+func (s *stream) readMessages() {
 	in := bufio.NewReaderSize(&messages{stream: s}, 64)
 	for {
 		m := new(pb.Message)
@@ -127,21 +127,21 @@ func (s *stream) receive() {
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.end(&network.StreamError{Remote: true, TransportError: err})
+			s.endLocally(&network.StreamError{Remote: true, TransportError: err})
 			return
 		}
 		if len(m.Message) > 0 {
-			s.deliver(m.Message)
+			s.deliverData(m.Message)
 		}
 		if m.Flag != nil {
-			s.handle(m.GetFlag(), network.StreamErrorCode(m.GetErrorCode()))
+			s.handleFlag(m.GetFlag(), network.StreamErrorCode(m.GetErrorCode()))
 		}
 	}
 }
 
-// drain waits until the page has confirmed everything that was sent to it. Otherwise it could open and close
+// awaitConfirmed waits until the page has confirmed everything that was sent to it. Otherwise it could open and close
 // streams without end, and the answers would fill the memory.
-func (s *stream) drain() {
+func (s *stream) awaitConfirmed() {
 	s.wakeLater()
 	for {
 		s.conn.mu.Lock()
@@ -158,8 +158,8 @@ func (s *stream) drain() {
 	}
 }
 
-// deliver passes data to Read, and waits until the previous data was read.
-func (s *stream) deliver(data []byte) {
+// deliverData passes data to Read, and waits until the previous data was read.
+func (s *stream) deliverData(data []byte) {
 	for {
 		s.mu.Lock()
 		if s.readErr != nil { // the reader has closed its side
@@ -179,13 +179,13 @@ func (s *stream) deliver(data []byte) {
 		case <-s.conn.closed:
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.end(&network.StreamError{Remote: true, TransportError: errClosed}) // a FIN may follow, but data is missing
+			s.endLocally(&network.StreamError{Remote: true, TransportError: errClosed}) // a FIN may follow, but data is missing
 			return
 		}
 	}
 }
 
-func (s *stream) handle(flag pb.Message_Flag, code network.StreamErrorCode) {
+func (s *stream) handleFlag(flag pb.Message_Flag, code network.StreamErrorCode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	reset := &network.StreamError{Remote: true, ErrorCode: code}
@@ -198,7 +198,7 @@ func (s *stream) handle(flag pb.Message_Flag, code network.StreamErrorCode) {
 		if s.readErr == nil {
 			s.readErr = io.EOF
 		}
-		s.send(&pb.Message{Flag: pb.Message_FIN_ACK.Enum()})
+		s.sendMessage(&pb.Message{Flag: pb.Message_FIN_ACK.Enum()})
 	case pb.Message_FIN_ACK:
 		s.acked = true
 	case pb.Message_STOP_SENDING:
@@ -207,7 +207,7 @@ func (s *stream) handle(flag pb.Message_Flag, code network.StreamErrorCode) {
 		s.stopReading(reset)
 		s.stopWriting(reset)
 	}
-	s.changed()
+	s.signalChange()
 }
 
 // stopReading makes Read return err, unless it already returns an error. The caller holds s.mu.
@@ -224,9 +224,9 @@ func (s *stream) stopWriting(err error) {
 	}
 }
 
-// changed wakes the goroutines that use the stream. It closes the data channel when both sides are ready. The
+// signalChange wakes the goroutines that use the stream. It closes the data channel when both sides are ready. The
 // caller holds s.mu.
-func (s *stream) changed() {
+func (s *stream) signalChange() {
 	s.change.Ring()
 	if s.readErr != nil && s.acked {
 		if s.late != nil {
@@ -236,16 +236,16 @@ func (s *stream) changed() {
 	}
 }
 
-// end ends both directions, without a message to the page. The caller holds s.mu.
-func (s *stream) end(err error) {
+// endLocally ends both directions, without a message to the page. The caller holds s.mu.
+func (s *stream) endLocally(err error) {
 	s.stopReading(err)
 	s.stopWriting(err)
-	s.changed()
+	s.signalChange()
 }
 
-// send sends a message. It does not wait. The length is a message of its own in the data channel, because
+// sendMessage sends a message. It does not wait. The length is a message of its own in the data channel, because
 // libp2p in Go can't read it otherwise. The caller holds s.mu.
-func (s *stream) send(m *pb.Message) error {
+func (s *stream) sendMessage(m *pb.Message) error {
 	b, err := proto.Marshal(m)
 	if err != nil {
 		return err
@@ -272,7 +272,7 @@ func (s *stream) Read(p []byte) (int, error) {
 		err, by, changed := s.readErr, s.readBy, s.change.Next()
 		s.mu.Unlock()
 		if err == nil {
-			err = await(by, changed, nil)
+			err = awaitEither(by, changed, nil)
 		}
 		if err != nil {
 			return 0, err
@@ -289,7 +289,7 @@ func (s *stream) Write(p []byte) (n int, err error) {
 		s.mu.Lock()
 		err := s.writeErr
 		if err == nil {
-			err = s.send(&pb.Message{Message: piece})
+			err = s.sendMessage(&pb.Message{Message: piece})
 		}
 		s.mu.Unlock()
 		if err != nil {
@@ -319,7 +319,7 @@ func (s *stream) awaitRoom() error {
 		if s.conn.association.BufferedAmount() < int(min(s.conn.association.CWND(), flightMax))+aheadMax {
 			return nil
 		}
-		if err := await(by, changed, drained); err != nil {
+		if err := awaitEither(by, changed, drained); err != nil {
 			return err
 		}
 	}
@@ -338,8 +338,8 @@ func (s *stream) wakeLater() {
 	}
 }
 
-// await waits for one of two changes. It returns an error when the deadline by has passed, if it is not zero.
-func await(by time.Time, a, b <-chan struct{}) error {
+// awaitEither waits for one of two changes. It returns an error when the deadline by has passed, if it is not zero.
+func awaitEither(by time.Time, a, b <-chan struct{}) error {
 	var late <-chan time.Time
 	if !by.IsZero() {
 		t := time.NewTimer(time.Until(by))
@@ -365,7 +365,7 @@ func (s *stream) CloseWrite() error {
 	}
 	s.writeErr = errStreamClosed
 	s.change.Ring()
-	return s.send(&pb.Message{Flag: pb.Message_FIN.Enum()})
+	return s.sendMessage(&pb.Message{Flag: pb.Message_FIN.Enum()})
 }
 
 func (s *stream) CloseRead() error {
@@ -375,9 +375,9 @@ func (s *stream) CloseRead() error {
 	if s.readErr != nil {
 		return nil
 	}
-	err := s.send(&pb.Message{Flag: pb.Message_STOP_SENDING.Enum()})
+	err := s.sendMessage(&pb.Message{Flag: pb.Message_STOP_SENDING.Enum()})
 	s.stopReading(errStreamClosed)
-	s.changed()
+	s.signalChange()
 	return err
 }
 
@@ -389,7 +389,7 @@ func (s *stream) Close() error {
 		s.late = time.AfterFunc(ackWait, func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.end(errStreamClosed)
+			s.endLocally(errStreamClosed)
 		})
 	}
 	return err
@@ -404,8 +404,8 @@ func (s *stream) ResetWithError(code network.StreamErrorCode) error {
 		return nil
 	}
 	number := uint32(code)
-	err := s.send(&pb.Message{Flag: pb.Message_RESET.Enum(), ErrorCode: &number})
-	s.end(&network.StreamError{ErrorCode: code})
+	err := s.sendMessage(&pb.Message{Flag: pb.Message_RESET.Enum(), ErrorCode: &number})
+	s.endLocally(&network.StreamError{ErrorCode: code})
 	return err
 }
 

@@ -50,7 +50,7 @@ type Transport struct {
 	noise       *noise.Transport
 	certificate tls.Certificate
 	certhash    ma.Multiaddr // /certhash/…
-	secret      [32]byte     // see token
+	secret      [32]byte     // see transactionID
 
 	mu        sync.Mutex
 	listeners []*listener // guarded by mu
@@ -70,7 +70,7 @@ func New(key crypto.PrivKey, rm network.ResourceManager, sockets *quicreuse.Conn
 	if t.certificate, err = newCertificate(key); err != nil {
 		return nil, fmt.Errorf("create the certificate for web pages: %w", err)
 	}
-	t.certhash, err = certhash(t.certificate.Certificate[0])
+	t.certhash, err = certhashComponent(t.certificate.Certificate[0])
 	return t, err
 }
 
@@ -118,7 +118,7 @@ func (t *Transport) Listen(a ma.Multiaddr) (transport.Listener, error) {
 	return l, nil
 }
 
-func (t *Transport) forget(l *listener) {
+func (t *Transport) removeListener(l *listener) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.listeners = slices.DeleteFunc(t.listeners, func(o *listener) bool { return o == l })
@@ -131,7 +131,7 @@ func (t *Transport) Punch(page netip.AddrPort) {
 	defer t.mu.Unlock()
 	for _, l := range t.listeners {
 		if page.Addr().Is4() == (l.addr[0].Protocol().Code == ma.P_IP4) {
-			l.socket.WriteTo(indication(), net.UDPAddrFromAddrPort(page))
+			l.socket.WriteTo(newIndication(), net.UDPAddrFromAddrPort(page))
 		}
 	}
 }
