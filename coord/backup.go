@@ -32,7 +32,7 @@ func (c *Coord) Backup(ctx context.Context, id GroupID, w io.Writer) (_ Backup, 
 		return Backup{}, err
 	}
 	defer end(&err)
-	g, err := c.group(id)
+	g, err := c.groupByID(id)
 	if err != nil {
 		return Backup{}, err
 	}
@@ -62,7 +62,7 @@ func (c *Coord) Backup(ctx context.Context, id GroupID, w io.Writer) (_ Backup, 
 func (g *Group) catchUp(ctx context.Context, n *raftnode.Node) (stale bool, err error) {
 	fresh, cancel := context.WithTimeout(ctx, wire.RequestWait)
 	defer cancel()
-	a, err := g.c.Client(g.id).call(fresh, wire.Request{Op: wire.OpMembers, Limit: 1})
+	a, err := g.c.Client(g.id).callGroup(fresh, wire.Request{Op: wire.OpMembers, Limit: 1})
 	if err == nil {
 		err = n.AwaitIndex(fresh, a.Index)
 	}
@@ -124,7 +124,7 @@ func (c *Coord) AskMembers(ctx context.Context, r io.Reader) (found BackupMember
 		return found, err
 	}
 	last, _ := state.LastChange(math.MaxUint64)
-	members := slices.DeleteFunc(state.Members(), func(m pinset.Member) bool { return m.Peer == c.self() })
+	members := slices.DeleteFunc(state.Members(), func(m pinset.Member) bool { return m.Peer == c.selfPeer() })
 	slices.SortStableFunc(members, func(a, b pinset.Member) int { return cmp.Compare(b.Vote, a.Vote) })
 	ctx, cancel := context.WithTimeout(ctx, surveyWait)
 	defer cancel()
@@ -143,7 +143,7 @@ func (c *Coord) AskMembers(ctx context.Context, r io.Reader) (found BackupMember
 			case led == ledUnreachable:
 			case led != wire.LedNo:
 				found.Living = append(found.Living, m.Peer)
-			case changed > last.Index && votesOrMay(m):
+			case changed > last.Index && isOrWillBeVoter(m):
 				found.Newer = append(found.Newer, m.Peer)
 			}
 		})
@@ -204,10 +204,10 @@ func (g *Group) mayShowRecords(p peer.ID) bool {
 	return false
 }
 
-// stopIfGroupLives asks a member of the previous epoch whether that epoch still has a leader. If there is a
+// stopIfOldEpochLeads asks a member of the previous epoch whether that epoch still has a leader. If there is a
 // leader, the restored group stops. The result is false only if there is no leader. The caller may then tell
 // the member that the previous epoch is over.
-func (g *Group) stopIfGroupLives(ctx context.Context, p peer.ID) bool {
+func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) bool {
 	f := g.groupFile()
 	switch led, _ := g.c.askLeaderContact(ctx, g.addrsOf(p), g.id, f.Epoch-1); led {
 	case wire.LedYes:
@@ -235,14 +235,14 @@ func (g *Group) stopIfGroupLives(ctx context.Context, p peer.ID) bool {
 		return true
 	}
 	g.log.Error("the group is still active: this peer stops its restored copy of the group", "peer", p)
-	g.restart()
+	g.requestRestart()
 	return true
 }
 
 // isInOtherEpoch reports whether a peer answers that it is in another epoch than this member, or in one of the
 // same number that another recovery began.
 func (g *Group) isInOtherEpoch(ctx context.Context, p peer.ID) bool {
-	s, _, err := wire.DialGroup(ctx, g.c.node, g.addrsOf(p), wire.GroupProtocol, g.opening())
+	s, _, err := wire.DialGroup(ctx, g.c.node, g.addrsOf(p), wire.GroupProtocol, g.streamOpening())
 	if err == nil {
 		s.Reset()
 		return false
@@ -259,7 +259,7 @@ func (g *Group) isInOtherEpoch(ctx context.Context, p peer.ID) bool {
 //
 // Errors: ErrBackup, ErrDenied, and ErrExists if this peer takes part in the group.
 func (c *Coord) Restore(ctx context.Context, r io.Reader, name string, key ed25519.PrivateKey) (*Group, error) {
-	return c.restore(ctx, r, name, key, false)
+	return c.restoreBackup(ctx, r, name, key, false)
 }
 
 // RestoreEnded is like Restore, for a group that has probably ended: see Living. If one of its members turns
@@ -267,10 +267,10 @@ func (c *Coord) Restore(ctx context.Context, r io.Reader, name string, key ed255
 // continue the restored group. If this peer is a member that has only stopped temporarily, RestoreEnded
 // returns ErrHalted, because the peer's own data of the group is intact.
 func (c *Coord) RestoreEnded(ctx context.Context, r io.Reader, name string, key ed25519.PrivateKey) (*Group, error) {
-	return c.restore(ctx, r, name, key, true)
+	return c.restoreBackup(ctx, r, name, key, true)
 }
 
-func (c *Coord) restore(ctx context.Context, r io.Reader, name string, key ed25519.PrivateKey, asks bool) (_ *Group, err error) {
+func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key ed25519.PrivateKey, asks bool) (_ *Group, err error) {
 	ctx, end, err := c.life.Use(ctx)
 	if err != nil {
 		return nil, err
@@ -284,45 +284,45 @@ func (c *Coord) restore(ctx context.Context, r io.Reader, name string, key ed255
 	}
 	name = cmp.Or(name, h.Name)
 	f := c.fileOfBackup(h, state, name)
-	signer, err := epochKey(f, key, c.node.Key(), c.self())
+	signer, err := epochKey(f, key, c.node.Key(), c.selfPeer())
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(c.mayReplace(f.ID, asks), c.checkName(name, f.ID), c.checkRoom()); err != nil {
+	if err := cmp.Or(c.mayReplace(f.ID, asks), c.checkName(name, f.ID), c.checkDiskSpace()); err != nil {
 		return nil, err
 	}
 	files := &raftnode.Files{State: state, Last: h.Index, Term: h.Term}
-	if f, err = nextEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.self(), Vote: pinset.Voter}}, c.self()); err != nil {
+	if f, err = nextEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer()); err != nil {
 		return nil, err
 	}
 	if err := applyOffline(files, c.restoredMember(state)); err != nil {
 		return nil, err
 	}
-	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.self(), Addrs: c.addrs()}}, false, asks
+	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}, false, asks
 	// Delete this peer's old data of the group as late as possible. After this, only a disk error can make
 	// Restore fail.
-	if _, err := c.group(f.ID); err == nil {
-		if err := c.forget(ctx, f.ID); err != nil {
+	if _, err := c.groupByID(f.ID); err == nil {
+		if err := c.forgetGroup(ctx, f.ID); err != nil {
 			return nil, err
 		}
 	}
-	if err := files.Create(filepath.Join(c.dir, f.ID.String()), c.self()); err != nil {
+	if err := files.Create(filepath.Join(c.dir, f.ID.String()), c.selfPeer()); err != nil {
 		return nil, err
 	}
-	g, err := c.add(f)
+	g, err := c.addGroup(f)
 	if err != nil {
 		return nil, err
 	}
-	return g, g.await(ctx, (*raftnode.Node).Leads)
+	return g, g.awaitCondition(ctx, (*raftnode.Node).Leads)
 }
 
 // restoredMember returns the command that updates this peer's entry in a restored group: it sets the present
 // addresses and, if the entry has no capacity, the default capacity.
 func (c *Coord) restoredMember(state *pinset.State) *pinset.SetMember {
-	m := &pinset.SetMember{Header: pinset.Header{Seq: 1, By: c.self(), At: time.Now().UnixMilli()},
-		Peer: c.self(), Addrs: new(c.addrs())}
+	m := &pinset.SetMember{Header: pinset.Header{Seq: 1, By: c.selfPeer(), At: time.Now().UnixMilli()},
+		Peer: c.selfPeer(), Addrs: new(c.ownAddrs())}
 	rand.Read(m.Client[:])
-	if own, _ := state.Member(c.self()); own.Capacity == 0 && !own.NoStore {
+	if own, _ := state.Member(c.selfPeer()); own.Capacity == 0 && !own.NoStore {
 		o := c.withDefaults(MemberOptions{})
 		m.Capacity, m.NoStore = &o.Capacity, &o.NoStore
 	}
@@ -333,11 +333,11 @@ func (c *Coord) restoredMember(state *pinset.State) *pinset.SetMember {
 // the peer's data. If asks is true (for RestoreEnded and MayRestore), it also returns an error if the peer
 // has stopped only temporarily, because the peer's log is intact and may have newer changes.
 func (c *Coord) mayReplace(id GroupID, asks bool) error {
-	g, err := c.group(id)
+	g, err := c.groupByID(id)
 	if err != nil || g.groupFile().Parked() != nil {
 		return nil
 	}
-	switch why := g.fault(); {
+	switch why := g.stopError(); {
 	case why == nil:
 		return fmt.Errorf("this peer takes part in the group: %w", ErrExists)
 	case asks && errors.Is(why, ErrHalted):
@@ -350,7 +350,7 @@ func (c *Coord) fileOfBackup(h backup.Header, state *pinset.State, name string) 
 	f := record.File{ID: h.Group, Name: name, Record: h.Record, Epoch: h.Epoch, Epochs: slices.Clone(h.Epochs),
 		Admins: state.Admins()}
 	for _, m := range state.Members() {
-		if m.Peer != c.self() {
+		if m.Peer != c.selfPeer() {
 			f.Former = append(f.Former, record.KnownMember{Peer: m.Peer, Addrs: m.Addrs})
 		}
 	}
@@ -367,7 +367,7 @@ func (c *Coord) MayRestore(r io.Reader, key ed25519.PrivateKey) (Backup, error) 
 	if err != nil {
 		return Backup{}, err
 	}
-	if _, err := epochKey(c.fileOfBackup(h, state, h.Name), key, c.node.Key(), c.self()); err != nil {
+	if _, err := epochKey(c.fileOfBackup(h, state, h.Name), key, c.node.Key(), c.selfPeer()); err != nil {
 		return Backup{}, err
 	}
 	if err := c.mayReplace(h.Group, true); err != nil {

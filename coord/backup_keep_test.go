@@ -60,7 +60,7 @@ func TestFailedRestoreKeepsExistingGroup(t *testing.T) {
 		if _, err := w.peers[0].Restore(t.Context(), bytes.NewReader(file), "home", nil); !errors.Is(err, ErrExists) {
 			t.Errorf("restore as a name that another group has: %v, want ErrExists", err)
 		}
-		if g, err := w.peers[0].group(id); err != nil || !errors.Is(g.Err(), ErrDamaged) {
+		if g, err := w.peers[0].groupByID(id); err != nil || !errors.Is(g.Err(), ErrDamaged) {
 			t.Errorf("then the group is %v, want it there as before", err)
 		}
 		if _, err := w.peers[0].Restore(t.Context(), bytes.NewReader(file), "", nil); err != nil {
@@ -92,7 +92,7 @@ func TestBackupDoesNotReplaceIntactLog(t *testing.T) {
 		if _, err := w.peers[0].RestoreEnded(t.Context(), bytes.NewReader(file), "", nil); !errors.Is(err, ErrHalted) {
 			t.Errorf("RestoreEnded: %v, want ErrHalted", err)
 		}
-		if now, err := w.peers[0].group(g.ID()); err != nil || now != g {
+		if now, err := w.peers[0].groupByID(g.ID()); err != nil || now != g {
 			t.Errorf("then the group is another: %v", err)
 		}
 		if _, err := w.peers[0].Restore(t.Context(), bytes.NewReader(file), "", nil); err != nil {

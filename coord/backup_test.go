@@ -87,7 +87,7 @@ func TestRestoredGroupHasThePinsOfTheBackup(t *testing.T) {
 		w.peers[3].crash(t)
 		w.peers[3].start(t)
 		w.pin(3, id, "e")
-		if r := w.rolesOf(w.groupOf(3), w.peers[4].self()); !r.Has(RoleWriter) {
+		if r := w.rolesOf(w.groupOf(3), w.peers[4].selfPeer()); !r.Has(RoleWriter) {
 			t.Errorf("roles of a writer that is no member: %s", r)
 		}
 		for _, i := range []int{0, 1, 2} {

@@ -48,7 +48,7 @@ func BenchmarkPin(b *testing.B) {
 	all := newTCPPeers(b, 3+16)
 	w := &world{t: b, peers: all}
 	id := w.createGroup(3)[0].ID()
-	m, err := all[0].group(id)
+	m, err := all[0].groupByID(id)
 	if err != nil {
 		b.Fatal(err)
 	}

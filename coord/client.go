@@ -53,11 +53,11 @@ func (c *Coord) Client(g GroupID, via ...peer.AddrInfo) *Client {
 	return cl
 }
 
-// call asks members until one answers. It follows redirects to the leader, and waits during elections.
+// callGroup asks members until one answers. It follows redirects to the leader, and waits during elections.
 //
 // The error is an *AnswerError or a *RefusedError from a member, ErrNoLeader, ErrNoQuorum, ErrUnreachable, or
 // the error of Group.Err. For a write it also matches ErrUnsure if the write may have been executed.
-func (cl *Client) call(ctx context.Context, r wire.Request) (_ wire.Answer, err error) {
+func (cl *Client) callGroup(ctx context.Context, r wire.Request) (_ wire.Answer, err error) {
 	ctx, end, err := cl.c.life.Use(ctx)
 	if err != nil {
 		return wire.Answer{}, err
@@ -68,11 +68,11 @@ func (cl *Client) call(ctx context.Context, r wire.Request) (_ wire.Answer, err 
 		ctx, cancel = context.WithTimeout(ctx, callWait)
 		defer cancel()
 	}
-	if g, err := cl.c.group(cl.group); err == nil && cl.follower() == nil {
+	if g, err := cl.c.groupByID(cl.group); err == nil && cl.groupFollower() == nil {
 		if why := g.groupFile().Parked(); why != nil {
 			return wire.Answer{}, why
 		}
-		if err := g.fault(); err != nil && (!errors.Is(err, ErrHalted) || len(g.members()) == 0) {
+		if err := g.stopError(); err != nil && (!errors.Is(err, ErrHalted) || len(g.otherMembers()) == 0) {
 			return wire.Answer{}, err // no other member can answer
 		}
 	}
@@ -85,7 +85,7 @@ func (cl *Client) call(ctx context.Context, r wire.Request) (_ wire.Answer, err 
 		return a, err
 	}
 	for wait := retryWait; ; wait = min(2*wait, retryMax) {
-		a, err := cl.round(ctx, r, &maybeDone)
+		a, err := cl.askEachMember(ctx, r, &maybeDone)
 		if !errors.Is(err, ErrNoLeader) {
 			return result(a, err)
 		}
@@ -120,10 +120,10 @@ func (cl *Client) awaitStart(ctx context.Context) {
 	}
 }
 
-// round() asks each member once, until one answers. It sets maybeDone if a member may have executed the
+// askEachMember asks each member once, until one answers. It sets maybeDone if a member may have executed the
 // request without confirming it.
-func (cl *Client) round(ctx context.Context, r wire.Request, maybeDone *bool) (wire.Answer, error) {
-	targets, o := cl.targets()
+func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *bool) (wire.Answer, error) {
+	targets, o := cl.targetMembers()
 	var errs []error
 	leaderNamed := false
 	answered := false
@@ -144,7 +144,7 @@ func (cl *Client) round(ctx context.Context, r wire.Request, maybeDone *bool) (w
 				return a, nil
 			}
 		}
-		if later := wire.EpochOf(err); later > o.Epoch && cl.follower() != nil && hops < hopsMax {
+		if later := wire.EpochOf(err); later > o.Epoch && cl.groupFollower() != nil && hops < hopsMax {
 			hops++
 			o.Epoch, targets = later, append([]peer.AddrInfo{to}, targets...)
 			continue
@@ -162,7 +162,7 @@ func (cl *Client) round(ctx context.Context, r wire.Request, maybeDone *bool) (w
 		errs = append(errs, fmt.Errorf("%s: %w", to.ID, err))
 	}
 	if leaderNamed && ctx.Err() == nil {
-		return wire.Answer{}, ErrNoLeader // the leader does not answer: Client.call retries until a new one is elected
+		return wire.Answer{}, ErrNoLeader // the leader does not answer: Client.callGroup retries until a new one is elected
 	}
 	if err := errors.Join(append(errs, ctx.Err())...); err != nil {
 		if !answered && !errors.Is(ctx.Err(), context.Canceled) {
@@ -173,20 +173,20 @@ func (cl *Client) round(ctx context.Context, r wire.Request, maybeDone *bool) (w
 	return wire.Answer{}, fmt.Errorf("%w: no member of group %s is known", ErrNoLeader, cl.group.Short())
 }
 
-// follower returns the group's Follower, or nil if this peer does not follow it.
-func (cl *Client) follower() *follower.Follower {
+// groupFollower returns the group's Follower, or nil if this peer does not follow it.
+func (cl *Client) groupFollower() *follower.Follower {
 	if cl.follows != nil {
 		return cl.follows
 	}
-	return cl.c.follower(cl.group)
+	return cl.c.followerOf(cl.group)
 }
 
-// targets returns the members to ask, in order, and the Opening for streams to them.
-func (cl *Client) targets() ([]peer.AddrInfo, wire.Opening) {
-	if f := cl.follower(); f != nil {
+// targetMembers returns the members to ask, in order, and the Opening for streams to them.
+func (cl *Client) targetMembers() ([]peer.AddrInfo, wire.Opening) {
+	if f := cl.groupFollower(); f != nil {
 		return f.Targets()
 	}
-	g, err := cl.c.group(cl.group)
+	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return cl.c.links.SilentLast(cl.via), wire.Opening{Group: cl.group, Epoch: cl.epoch}
 	}
@@ -194,7 +194,7 @@ func (cl *Client) targets() ([]peer.AddrInfo, wire.Opening) {
 	if _, err := g.activeNode(); err == nil {
 		list = append(list, peer.AddrInfo{ID: cl.c.node.ID()})
 	}
-	return append(list, cl.c.links.SilentLast(g.members())...), g.opening()
+	return append(list, cl.c.links.SilentLast(g.otherMembers())...), g.streamOpening()
 }
 
 // tryMember asks one member, with a short timeout. If the member does not answer and is the last one to ask,
@@ -208,7 +208,7 @@ func (cl *Client) tryMember(ctx context.Context, to peer.AddrInfo, others bool, 
 	if to.ID == cl.c.node.ID() {
 		return one(ctx)
 	}
-	wait, cancel := context.WithTimeout(ctx, cl.c.config.Timing.scale(answerWait))
+	wait, cancel := context.WithTimeout(ctx, cl.c.config.Timing.scaleTimeout(answerWait))
 	defer cancel()
 	a, err := one(wait)
 	if err == nil || others || ctx.Err() != nil || wait.Err() == nil {
@@ -222,11 +222,11 @@ func (cl *Client) askMember(ctx context.Context, to peer.AddrInfo, o wire.Openin
 	if to.ID != cl.c.node.ID() {
 		return cl.c.links.Ask(ctx, ask.Member{Group: cl.group, Peer: to.ID}, to, o, r)
 	}
-	g, err := cl.c.group(cl.group)
+	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	return server{g}.serve(ctx, pinset.Peer(to.ID.String()), wire.Nonce{}, r), nil
+	return server{g}.serveRequest(ctx, pinset.Peer(to.ID.String()), wire.Nonce{}, r), nil
 }
 
 // Link returns a link for a peer that wants to follow or join the group.

@@ -35,7 +35,7 @@ func (cl *Client) Drain(ctx context.Context, progress func(Draining)) (_ Drainin
 	if err := cl.ChangeMember(ctx, MemberChange{NoStore: new(true)}); err != nil {
 		return Draining{}, err
 	}
-	g, err := cl.c.group(cl.group)
+	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return Draining{}, err
 	}
@@ -47,7 +47,7 @@ func (cl *Client) Drain(ctx context.Context, progress func(Draining)) (_ Drainin
 		if err != nil {
 			return last, err
 		}
-		if d, settled := g.draining(n); settled {
+		if d, settled := g.drainProgress(n); settled {
 			if progress != nil && (first || d != last) {
 				progress(d)
 			}
@@ -73,11 +73,11 @@ const drainEvery = 250 * time.Millisecond
 // example while a damaged replica is repaired.
 const drainStuck = 5 * time.Second
 
-// draining() returns the progress of Drain. Drain first sets NoStore for this peer. The result settled is
+// drainProgress returns the progress of Drain. Drain first sets NoStore for this peer. The result settled is
 // false until this change has reached this peer's copy of the group's state.
-func (g *Group) draining(n *raftnode.Node) (d Draining, settled bool) {
+func (g *Group) drainProgress(n *raftnode.Node) (d Draining, settled bool) {
 	state, plan := n.Plan()
-	self := g.c.self()
+	self := g.c.selfPeer()
 	own, member := state.Member(self)
 	if !member || !own.NoStore {
 		return d, false

@@ -105,7 +105,7 @@ func TestWriteThroughFollowerIsReadable(t *testing.T) {
 			if _, err := s.peers[through].Client(s.id).Pin(t.Context(), pinOf(name)); err != nil {
 				t.Fatal(err)
 			}
-			g, err := s.peers[through].group(s.id)
+			g, err := s.peers[through].groupByID(s.id)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -40,7 +40,7 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 	plan = lead.PlanFor(v, p)
 	switch {
 	case p.Admit == AsVoter || p.Admit == AsVoterAtOnce || p.Admit == AsStorage:
-		after = append(slices.Clone(before), newcomer(before))
+		after = append(slices.Clone(before), placeholderMember(before))
 	case p.Admit == 0 && p.Role == 0:
 		after = slices.DeleteFunc(slices.Clone(before), func(m Member) bool { return m.Peer == p.Peer })
 	default:
@@ -56,8 +56,8 @@ const (
 	readyAgain = 100 * time.Millisecond
 )
 
-// newcomer returns a placeholder for a new member, with the average capacity.
-func newcomer(members []Member) Member {
+// placeholderMember returns a placeholder for a new member, with the average capacity.
+func placeholderMember(members []Member) Member {
 	m := Member{Peer: "newcomer", Vote: Learner, Roles: RoleReader | RoleStorage}
 	holders := int64(0)
 	for _, x := range members {

@@ -83,7 +83,7 @@ func (cl *Client) provedBy(ctx context.Context, name Peer, p Pin) bool {
 		return false
 	}
 	err = cl.c.copies.Proves(ctx, id, p, cl.addrsOf(id))
-	if g, none := cl.c.group(cl.group); none == nil && errors.Is(err, share.ErrUnproven) && ctx.Err() == nil {
+	if g, none := cl.c.groupByID(cl.group); none == nil && errors.Is(err, share.ErrUnproven) && ctx.Err() == nil {
 		if r := g.replicator.Load(); r != nil {
 			r.Accuse(wire.Accusation{Peer: name, ID: p.ID})
 		}
@@ -115,7 +115,7 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 			mu.Lock()
 			defer mu.Unlock()
 			proved.Copies++
-			if x, _ := cl.c.copies.Held(p.ID); name == cl.c.self() && x.Adopted {
+			if x, _ := cl.c.copies.Held(p.ID); name == cl.c.selfPeer() && x.Adopted {
 				proved.InPlace++
 			}
 			return nil

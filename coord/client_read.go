@@ -30,7 +30,7 @@ type ReadOptions struct {
 	Local bool
 }
 
-func (o ReadOptions) mode() wire.ReadMode {
+func (o ReadOptions) readMode() wire.ReadMode {
 	if o.Stale {
 		return wire.ReadStale
 	}
@@ -41,14 +41,14 @@ func (o ReadOptions) mode() wire.ReadMode {
 // be used instead.
 const staleWait = 1500 * time.Millisecond
 
-// read is like call, but has a shorter timeout if the cache of a followed group can answer instead.
-func (cl *Client) read(ctx context.Context, r wire.Request) (wire.Answer, error) {
-	if cl.follower() != nil && r.Read == wire.ReadStale {
+// callForRead is like callGroup, but has a shorter timeout if the cache of a followed group can answer instead.
+func (cl *Client) callForRead(ctx context.Context, r wire.Request) (wire.Answer, error) {
+	if cl.groupFollower() != nil && r.Read == wire.ReadStale {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, staleWait)
 		defer cancel()
 	}
-	return cl.call(ctx, r)
+	return cl.callGroup(ctx, r)
 }
 
 // Resolve returns the binding of a name. Error: ErrNotFound.
@@ -60,11 +60,11 @@ func (cl *Client) Resolve(ctx context.Context, name string, o ReadOptions) (Bind
 	if err != nil {
 		return Binding{}, Freshness{}, err
 	}
-	f := cl.follower()
+	f := cl.groupFollower()
 	if f != nil && o.Local {
 		return f.Resolve(lookup)
 	}
-	a, err := cl.read(ctx, wire.Request{Op: wire.OpResolve, Lookup: lookup, Read: o.mode()})
+	a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpResolve, Lookup: lookup, Read: o.readMode()})
 	if f != nil && o.Stale && Unavailable(err) {
 		b, fresh, kept := f.Resolve(lookup)
 		if errors.Is(kept, follower.ErrNotCached) {
@@ -118,9 +118,9 @@ func (cl *Client) pinPages(ctx context.Context, o ReadOptions, forCache bool) it
 	return func(yield func(PinPage, error) bool) {
 		cached := false
 		var after content.ID
-		f, list, index := cl.follower(), follower.PinList{}, uint64(0)
+		f, list, index := cl.groupFollower(), follower.PinList{}, uint64(0)
 		for first := true; ; first = false {
-			a, err := cl.read(ctx, wire.Request{Op: wire.OpPins, ID: &after, Read: o.mode()})
+			a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpPins, ID: &after, Read: o.readMode()})
 			if f != nil && o.Stale && first && Unavailable(err) {
 				if pins, fresh, cut, cached := f.Pins(); cached {
 					yield(PinPage{Pins: pins, Freshness: fresh, Cut: cut}, nil)
@@ -158,8 +158,8 @@ func (cl *Client) pinPages(ctx context.Context, o ReadOptions, forCache bool) it
 
 // Status returns the status of this peer if it is a member, otherwise that of any member. It needs no quorum.
 func (cl *Client) Status(ctx context.Context) (Status, Freshness, error) {
-	f := cl.follower()
-	a, err := cl.read(ctx, wire.Request{Op: wire.OpStatus})
+	f := cl.groupFollower()
+	a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpStatus})
 	if f != nil && Unavailable(err) {
 		if st, fresh, cached := f.Status(); cached {
 			return st, fresh, nil
@@ -183,9 +183,9 @@ func (cl *Client) Members(ctx context.Context, o ReadOptions) ([]Member, Freshne
 	var all []Member
 	var first Freshness
 	var after Peer
-	f := cl.follower()
+	f := cl.groupFollower()
 	for {
-		a, err := cl.read(ctx, wire.Request{Op: wire.OpMembers, Peer: after, Read: o.mode()})
+		a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpMembers, Peer: after, Read: o.readMode()})
 		if f != nil && o.Stale && after == "" && Unavailable(err) {
 			if members, fresh, cached := f.Members(); cached {
 				return members, fresh, nil
@@ -216,20 +216,20 @@ func (cl *Client) Members(ctx context.Context, o ReadOptions) ([]Member, Freshne
 // ID. If this peer is no member, there are none.
 func (cl *Client) History(name string) (list []Binding) {
 	if lookup, err := share.LookupForm(name); err == nil {
-		cl.viewOwn(func(s *pinset.State) { list = s.History(lookup) })
+		cl.viewOwnState(func(s *pinset.State) { list = s.History(lookup) })
 	}
 	return list
 }
 
 // Removed returns the last binding of a content that was unpinned, as far as this member knows.
 func (cl *Client) Removed(id content.ID) (last Binding, found bool) {
-	cl.viewOwn(func(s *pinset.State) { last, found = s.Removed(id) })
+	cl.viewOwnState(func(s *pinset.State) { last, found = s.Removed(id) })
 	return last, found
 }
 
-// viewOwn calls a function with this member's state, unless this peer is no member.
-func (cl *Client) viewOwn(view func(*pinset.State)) {
-	g, err := cl.c.group(cl.group)
+// viewOwnState calls a function with this member's state, unless this peer is no member.
+func (cl *Client) viewOwnState(view func(*pinset.State)) {
+	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return
 	}
@@ -241,7 +241,7 @@ func (cl *Client) viewOwn(view func(*pinset.State)) {
 // MayRead reports whether a peer may read the group's state, as far as this member knows. The peer does not have
 // to be a member. If this peer is no member, the result is false.
 func (cl *Client) MayRead(p peer.ID) (may bool) {
-	cl.viewOwn(func(s *pinset.State) { may = s.MayRead(pinset.Peer(p.String())) })
+	cl.viewOwnState(func(s *pinset.State) { may = s.MayRead(pinset.Peer(p.String())) })
 	return may
 }
 
@@ -249,7 +249,7 @@ func (cl *Client) MayRead(p peer.ID) (may bool) {
 func (cl *Client) Log(ctx context.Context, after uint64, o ReadOptions) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
 		for {
-			a, err := cl.call(ctx, wire.Request{Op: wire.OpLog, After: after, Read: o.mode()})
+			a, err := cl.callGroup(ctx, wire.Request{Op: wire.OpLog, After: after, Read: o.readMode()})
 			if err != nil {
 				yield(Change{}, err)
 				return
@@ -275,7 +275,7 @@ func (cl *Client) StatusOf(ctx context.Context, p peer.ID) (Status, error) {
 		return Status{}, err
 	}
 	to := cl.addrsOf(p)
-	_, o := cl.targets()
+	_, o := cl.targetMembers()
 	a, err := cl.askMember(ctx, to, o, wire.Request{Op: wire.OpStatus})
 	err = cmp.Or(err, a.Err())
 	if err == nil && a.Status == nil {
@@ -291,7 +291,7 @@ func (cl *Client) StatusOf(ctx context.Context, p peer.ID) (Status, error) {
 // pinned. If explain is set, each pin also lists the members that would take over if a member with a replica
 // failed.
 func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, explain bool) ([]Pin, Freshness, error) {
-	a, err := cl.read(ctx, wire.Request{Op: wire.OpPins, IDs: ids, Read: o.mode(), Explain: explain})
+	a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpPins, IDs: ids, Read: o.readMode(), Explain: explain})
 	if err != nil {
 		return nil, a.Freshness(), err
 	}
@@ -361,7 +361,7 @@ func (c *Coord) resolveIn(ctx context.Context, k Known, name share.Name) (share.
 		return share.Indexed{}, err
 	}
 	return share.Indexed{Group: k.Name, Name: n, ID: b.ID, Kind: share.Kind(b.Kind.String()), Size: b.Size,
-		LogIndex: b.Index, Stale: f.Stale, Age: f.Age, Holders: cl.holders(b.By), By: peerOf(b.By)}, nil
+		LogIndex: b.Index, Stale: f.Stale, Age: f.Age, Holders: cl.likelySources(b.By), By: peerOf(b.By)}, nil
 }
 
 // peerOf returns the ID of a member, or "" if it is invalid.
@@ -409,7 +409,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 					continue
 				}
 				found(share.Indexed{Group: k.Name, Name: name, ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size,
-					LogIndex: p.Index, Stale: true, Age: page.Age, Holders: cl.holders(p.By), By: peerOf(p.By)})
+					LogIndex: p.Index, Stale: true, Age: page.Age, Holders: cl.likelySources(p.By), By: peerOf(p.By)})
 			}
 		}
 		if page.Cut {
@@ -424,7 +424,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 // members about this pin, because one of them may share the content.
 func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[Peer]Holding {
 	var all []Peer
-	to, _ := cl.targets()
+	to, _ := cl.targetMembers()
 	for _, m := range to {
 		all = append(all, Peer(m.ID.String()))
 	}
@@ -477,7 +477,7 @@ func (cl *Client) holdingsOf(ctx context.Context, p Peer, ids []content.ID) []Ho
 	if err != nil {
 		return nil
 	}
-	_, o := cl.targets()
+	_, o := cl.targetMembers()
 	a, err := cl.askMember(ctx, cl.addrsOf(id), o, wire.Request{Op: wire.OpHolding, IDs: ids})
 	if err != nil || a.Err() != nil || len(a.Holding) != len(ids) {
 		return nil
@@ -490,7 +490,7 @@ func (c *Coord) Planned(group GroupID, id content.ID) (holders []Peer, err error
 	if err := c.life.Err(); err != nil {
 		return nil, err
 	}
-	g, err := c.group(group)
+	g, err := c.groupByID(group)
 	if err != nil {
 		return nil, err
 	}

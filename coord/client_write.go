@@ -45,7 +45,7 @@ func (c *Coord) PinOf(s share.Share) PinOptions {
 	if s.Kind == share.KindDir {
 		o.Kind = KindDir
 	}
-	o.Source.Addrs = c.addrs()
+	o.Source.Addrs = c.ownAddrs()
 	return o
 }
 
@@ -60,7 +60,7 @@ func (cl *Client) Pin(ctx context.Context, o PinOptions) (index uint64, err erro
 	if o.Name != "" {
 		r.Name, r.Lookup = string(o.Name), o.Name.Lookup()
 	}
-	a, err := cl.write(ctx, r)
+	a, err := cl.sendChange(ctx, r)
 	return a.Index, err
 }
 
@@ -74,13 +74,13 @@ func (cl *Client) Unpin(ctx context.Context, name string, expect Expect) (index 
 	if err != nil {
 		return 0, err
 	}
-	a, err := cl.write(ctx, wire.Request{Op: wire.OpUnpin, Lookup: lookup, Expect: expect})
+	a, err := cl.sendChange(ctx, wire.Request{Op: wire.OpUnpin, Lookup: lookup, Expect: expect})
 	return a.Index, err
 }
 
 // UnpinContent removes a pin and all its names.
 func (cl *Client) UnpinContent(ctx context.Context, id content.ID, expect Expect) (index uint64, err error) {
-	a, err := cl.write(ctx, wire.Request{Op: wire.OpUnpin, ID: &id, Expect: expect})
+	a, err := cl.sendChange(ctx, wire.Request{Op: wire.OpUnpin, ID: &id, Expect: expect})
 	return a.Index, err
 }
 
@@ -94,7 +94,7 @@ func (cl *Client) Discard(ctx context.Context, ids []content.ID, index uint64) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, wire.PollWait)
 	defer cancel()
-	_, o := cl.targets()
+	_, o := cl.targetMembers()
 	var mu sync.Mutex
 	var tasks errgroup.Group
 	tasks.SetLimit(wire.PollsMax)
@@ -137,32 +137,32 @@ func (cl *Client) Invite(ctx context.Context, as Admission, ttl time.Duration) (
 
 // Remove removes a member, whether it is online or not.
 func (cl *Client) Remove(ctx context.Context, p peer.ID) error {
-	_, err := cl.write(ctx, wire.Request{Op: wire.OpRemove, Peer: Peer(p.String())})
+	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpRemove, Peer: Peer(p.String())})
 	return err
 }
 
 // Leave removes this peer from the group. It returns when this peer has stopped taking part in the group, so
 // that it can join again immediately.
 func (cl *Client) Leave(ctx context.Context) error {
-	a, err := cl.write(ctx, wire.Request{Op: wire.OpLeave})
+	a, err := cl.sendChange(ctx, wire.Request{Op: wire.OpLeave})
 	if err != nil {
 		return err
 	}
-	g, err := cl.c.group(cl.group)
+	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return nil // this peer was not a member
 	}
-	return g.awaitRemoval(ctx, record.Removal{By: cl.c.self(), Index: a.Index})
+	return g.awaitRemoval(ctx, record.Removal{By: cl.c.selfPeer(), Index: a.Index})
 }
 
 // Grant gives a role to a peer, which does not have to be a member.
 func (cl *Client) Grant(ctx context.Context, p peer.ID, role Roles) error {
-	_, err := cl.write(ctx, wire.Request{Op: wire.OpGrant, Peer: Peer(p.String()), Role: role})
+	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpGrant, Peer: Peer(p.String()), Role: role})
 	return err
 }
 
 func (cl *Client) Revoke(ctx context.Context, p peer.ID, role Roles) error {
-	_, err := cl.write(ctx, wire.Request{Op: wire.OpRevoke, Peer: Peer(p.String()), Role: role})
+	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpRevoke, Peer: Peer(p.String()), Role: role})
 	return err
 }
 
@@ -172,7 +172,7 @@ func (cl *Client) SetOpen(ctx context.Context, open bool) error {
 	if open {
 		r.Op = wire.OpGrant
 	}
-	_, err := cl.write(ctx, r)
+	_, err := cl.sendChange(ctx, r)
 	return err
 }
 
@@ -185,7 +185,7 @@ const (
 
 // SetGrace changes the group's grace time. The new time must be between GraceMin and GraceMax.
 func (cl *Client) SetGrace(ctx context.Context, d time.Duration) error {
-	_, err := cl.write(ctx, wire.Request{Op: wire.OpSet, Grace: d.Milliseconds()})
+	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpSet, Grace: d.Milliseconds()})
 	return err
 }
 
@@ -202,7 +202,7 @@ func (cl *Client) ChangeMember(ctx context.Context, c MemberChange) error {
 	if err := cl.c.life.Err(); err != nil {
 		return err
 	}
-	g, err := cl.c.group(cl.group)
+	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return err
 	}
@@ -214,22 +214,22 @@ func (cl *Client) ChangeMember(ctx context.Context, c MemberChange) error {
 	if c.Capacity == nil && c.Zone == nil && c.NoStore == nil {
 		return nil
 	}
-	if c.Capacity == nil && c.NoStore != nil && !*c.NoStore && g.bringsNothing() {
+	if c.Capacity == nil && c.NoStore != nil && !*c.NoStore && g.offersNoCapacity() {
 		if o := cl.c.withDefaults(MemberOptions{}); o.Capacity > 0 {
 			c.Capacity = &o.Capacity // the same default as for a new member
 		}
 	}
-	_, err = cl.write(ctx, wire.Request{Op: wire.OpUpdate, Change: &wire.MemberChange{Capacity: c.Capacity, Zone: c.Zone, NoStore: c.NoStore}})
+	_, err = cl.sendChange(ctx, wire.Request{Op: wire.OpUpdate, Change: &wire.MemberChange{Capacity: c.Capacity, Zone: c.Zone, NoStore: c.NoStore}})
 	return err
 }
 
-// bringsNothing reports whether this member offers no capacity to the group, because it joined with NoStore.
-func (g *Group) bringsNothing() bool {
+// offersNoCapacity reports whether this member offers no capacity to the group, because it joined with NoStore.
+func (g *Group) offersNoCapacity() bool {
 	n, err := g.activeNode()
 	if err != nil {
 		return false
 	}
-	own, member := n.FSM.Member(g.c.self())
+	own, member := n.FSM.Member(g.c.selfPeer())
 	return member && own.Capacity == 0
 }
 
@@ -238,8 +238,8 @@ func (g *Group) bringsNothing() bool {
 // contact again, so the error is ErrUnsure. A retry sends the same request with the same sequence number, so
 // the group executes it only once.
 
-// write sends a change to the group. The group executes it only once, even if it arrives several times.
-func (cl *Client) write(ctx context.Context, r wire.Request) (wire.Answer, error) {
+// sendChange sends a change to the group. The group executes it only once, even if it arrives several times.
+func (cl *Client) sendChange(ctx context.Context, r wire.Request) (wire.Answer, error) {
 	a, _, err := cl.writeOnce(ctx, ask.Write{Request: r})
 	return a, err
 }
@@ -254,25 +254,25 @@ func (cl *Client) writeOnce(ctx context.Context, w ask.Write) (wire.Answer, ask.
 	var done wire.Answer
 	if again {
 		var err error
-		if done, err = cl.send(ctx, key, before); !wire.Decides(err) {
+		if done, err = cl.sendWrite(ctx, key, before); !wire.Decides(err) {
 			return done, before, err
 		}
-		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.alreadySet(w.Request)) {
+		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.isAlreadySet(w.Request)) {
 			return done, before, nil
 		}
 		again = err == nil
 	}
 	w.Client, w.Seq = cl.id, cl.seq.Add(1)
-	a, err := cl.send(ctx, key, w)
-	if again && alreadyDone(w.Request, before.Request, done, err) {
+	a, err := cl.sendWrite(ctx, key, w)
+	if again && isAlreadyDone(w.Request, before.Request, done, err) {
 		return done, before, nil // the earlier write has already made the change
 	}
 	return a, w, err
 }
 
-// send sends a write, and remembers it while its result is unknown.
-func (cl *Client) send(ctx context.Context, key ask.LazyKey, w ask.Write) (wire.Answer, error) {
-	a, err := cl.call(ctx, w.Request)
+// sendWrite sends a write, and remembers it while its result is unknown.
+func (cl *Client) sendWrite(ctx context.Context, key ask.LazyKey, w ask.Write) (wire.Answer, error) {
+	a, err := cl.callGroup(ctx, w.Request)
 	switch {
 	case errors.Is(err, ErrUnsure):
 		cl.c.unsettled.Put(key, w)
@@ -289,9 +289,9 @@ func (cl *Client) send(ctx context.Context, key ask.LazyKey, w ask.Write) (wire.
 	return a, err
 }
 
-// alreadyDone reports whether a write was refused only because an earlier write had the same effect. The
+// isAlreadyDone reports whether a write was refused only because an earlier write had the same effect. The
 // argument done is the answer to the earlier write.
-func alreadyDone(r, before wire.Request, done wire.Answer, err error) bool {
+func isAlreadyDone(r, before wire.Request, done wire.Answer, err error) bool {
 	switch r.Op {
 	case wire.OpGrant:
 		return errors.Is(err, ErrExists)
@@ -304,8 +304,8 @@ func alreadyDone(r, before wire.Request, done wire.Answer, err error) bool {
 	return false
 }
 
-func (cl *Client) alreadySet(r wire.Request) (set bool) {
-	g, err := cl.c.group(cl.group)
+func (cl *Client) isAlreadySet(r wire.Request) (set bool) {
+	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return false
 	}
@@ -314,24 +314,24 @@ func (cl *Client) alreadySet(r wire.Request) (set bool) {
 		return false
 	}
 	n.FSM.View(func(s *pinset.State) {
-		own, _ := s.Member(cl.c.self())
+		own, _ := s.Member(cl.c.selfPeer())
 		switch c := r.Change; {
 		case r.Op == wire.OpSet:
 			set = s.Grace().Milliseconds() == r.Grace
 		case r.Op == wire.OpUpdate && c != nil:
-			set = matches(own.Capacity, c.Capacity) && matches(own.Zone, c.Zone) && matches(own.NoStore, c.NoStore)
+			set = isUnsetOrEqual(own.Capacity, c.Capacity) && isUnsetOrEqual(own.Zone, c.Zone) && isUnsetOrEqual(own.NoStore, c.NoStore)
 		}
 	})
 	return set
 }
 
-func matches[T comparable](is T, want *T) bool { return want == nil || *want == is }
+func isUnsetOrEqual[T comparable](is T, want *T) bool { return want == nil || *want == is }
 
 // awaitApplied waits until this peer's own copy of the group's state includes the write. Without this, a
 // learner (a member without a vote) could read old data after its write, because it sends writes to other
 // members.
 func (cl *Client) awaitApplied(ctx context.Context, a wire.Answer) {
-	if g, err := cl.c.group(cl.group); err == nil {
+	if g, err := cl.c.groupByID(cl.group); err == nil {
 		if n, err := g.activeNode(); err == nil {
 			n.AwaitEntry(ctx, a.Index, 0)
 		}

@@ -44,7 +44,7 @@
 //	cli/pin.go                   the command sends the pin to this peer's daemon
 //	cli/control/groups/pins.go   the daemon sends it to the group
 //	client_write.go              Client.Pin creates the request
-//	client.go                    Client.call finds the leader
+//	client.go                    Client.callGroup finds the leader
 //	internal/ask/links.go        sends the request to a member
 //	serve_answer.go              the leader receives it
 //	internal/answer/answer.go    Allowed checks the role, Command creates the log entry
@@ -166,14 +166,16 @@ const (
 	WAN
 )
 
-func (t Timing) patience() int {
+func (t Timing) timeoutFactor() int {
 	if t == WAN {
 		return 3
 	}
 	return 1
 }
 
-func (t Timing) scale(d time.Duration) time.Duration { return time.Duration(t.patience()) * d }
+func (t Timing) scaleTimeout(d time.Duration) time.Duration {
+	return time.Duration(t.timeoutFactor()) * d
+}
 
 // parts has settings that only simulations change, for example to use smaller logs or another transport for
 // Raft.
@@ -235,7 +237,7 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 		parts:  parts{carrier: newStreamCarrier},
 		groups: map[GroupID]*Group{}, runs: map[GroupID]bool{}}
 	c.links = ask.NewLinks(n, func(id GroupID, e *RefusedError) {
-		if g, err := c.group(id); err == nil {
+		if g, err := c.groupByID(id); err == nil {
 			g.noteRefusal(e)
 		}
 	})
@@ -243,7 +245,7 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 	c.copies = replica.NewInventory(config.Store, n.ID(), config.FetchMax, c.log)
 	var err error
 	c.followed, err = follower.Open(follower.Config{Dir: filepath.Join(config.Dir, "followed"), Self: n.ID(), Refresh: c.refreshFollower, Log: c.log})
-	if err = errors.Join(c.read(), err); err != nil {
+	if err = errors.Join(c.openGroups(), err); err != nil {
 		return nil, err
 	}
 	n.Handle(wire.RaftProtocol, node.HandlerConfig{PerPeer: wire.RaftStreamsPerPeer, Total: wire.RaftStreams}, c.serveRaft)
@@ -251,9 +253,9 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 	return c, nil
 }
 
-// read() opens the groups on disk. A directory without group.json remains after a crash during Create or
+// openGroups opens the groups on disk. A directory without group.json remains after a crash during Create or
 // Join, and is ignored. A group that can't be read is stopped, and does not affect the others.
-func (c *Coord) read() error {
+func (c *Coord) openGroups() error {
 	entries, err := os.ReadDir(c.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -280,7 +282,7 @@ func (c *Coord) read() error {
 		g.damage = err
 		if err != nil && !errors.Is(err, ErrUnreadable) {
 			g.unreadable.Store(true)
-			g.halt(err)
+			g.haltOnError(err)
 		}
 		c.groups[id] = g
 	}
@@ -298,10 +300,10 @@ func (c *Coord) Run(ctx context.Context) (err error) {
 	tasks, ctx := errgroup.WithContext(ctx)
 	look := make(chan struct{}, 1) // capacity 1; signals that a followed group may have been added
 	tasks.Go(func() error { return c.followed.Run(ctx, look) })
-	tasks.Go(func() error { return c.tidy(ctx) })
+	tasks.Go(func() error { return c.keepDeletingPartials(ctx) })
 	tasks.Go(func() error {
 		for {
-			for _, g := range c.notRunning() {
+			for _, g := range c.takeUnstartedGroups() {
 				tasks.Go(func() error { return g.Run(ctx) })
 			}
 			select {
@@ -319,7 +321,7 @@ func (c *Coord) Run(ctx context.Context) (err error) {
 // then wait for the disk forever, so the process should exit without waiting for Run.
 func (c *Coord) Failed() <-chan error { return c.failed }
 
-func (c *Coord) notRunning() []*Group {
+func (c *Coord) takeUnstartedGroups() []*Group {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var list []*Group
@@ -359,7 +361,7 @@ func (c *Coord) Groups() []*Group {
 
 var ErrNoGroup = errors.New("this peer is not in the group")
 
-func (c *Coord) group(id GroupID) (*Group, error) {
+func (c *Coord) groupByID(id GroupID) (*Group, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g := c.groups[id]; g != nil {
@@ -381,9 +383,9 @@ func (c *Coord) Find(what string) (*Group, error) {
 	return nil, fmt.Errorf("%w: %.80q", ErrNoGroup, what)
 }
 
-func (c *Coord) self() pinset.Peer { return c.me }
+func (c *Coord) selfPeer() pinset.Peer { return c.me }
 
-func (c *Coord) addrs() []string {
+func (c *Coord) ownAddrs() []string {
 	var list []string
 	for _, a := range c.node.Addrs() {
 		if s := a.String(); len(s) <= pinset.AddrBytesMax && len(list) < pinset.AddrsMax {

@@ -29,8 +29,8 @@ func TestRecoveryWhenLearnerIsAhead(t *testing.T) {
 		w.isolate(1, false)
 		w.awaitNoLeader(1, id)
 		survey, err := w.peers[1].Survey(t.Context(), id)
-		if err != nil || survey.Ahead() != w.peers[3].self() {
-			t.Errorf("Survey says that %q is ahead, %v, want %s", survey.Ahead(), err, w.peers[3].self())
+		if err != nil || survey.Ahead() != w.peers[3].selfPeer() {
+			t.Errorf("Survey says that %q is ahead, %v, want %s", survey.Ahead(), err, w.peers[3].selfPeer())
 		}
 		if err := w.recover(1, id, RecoverOptions{}); !errors.Is(err, ErrAhead) {
 			t.Fatalf("recover on one that is behind: %v, want ErrAhead", err)
@@ -54,7 +54,7 @@ func TestReplicasOfSplitGroupAreNotLeftovers(t *testing.T) {
 		if err := g.updateFile(func(f *record.File) { f.Split = &record.Split{Epoch: 1, Lives: "another"} }); err != nil {
 			t.Fatal(err)
 		}
-		g.restart()
+		g.requestRestart()
 		w.eventually("it has stopped", func() bool { _, err := g.raftNode(); return errors.Is(err, ErrSplit) })
 		if list, err := w.peers[0].Leftovers(t.Context()); err != nil || len(list) != 0 {
 			t.Errorf("Leftovers = %+v, %v, want none", list, err)

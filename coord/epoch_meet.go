@@ -100,7 +100,7 @@ func (g *Group) greetOtherEpochs(ctx context.Context) error {
 		case <-tick:
 			f := g.groupFile()
 			ask := f.Former
-			if errors.Is(g.fault(), ErrDamaged) { // this member opens no other streams, and the group may continue without it
+			if errors.Is(g.stopError(), ErrDamaged) { // this member opens no other streams, and the group may continue without it
 				ask = slices.Concat(ask, f.Members)
 			}
 			for _, k := range ask {
@@ -123,19 +123,19 @@ func (g *Group) greetOtherEpochs(ctx context.Context) error {
 					clear(greeted)
 				}
 				greeted[p] = time.Now()
-				g.greet(ctx, p)
+				g.greetPeer(ctx, p)
 			}
 		}
 	}
 }
 
-// greet opens a stream to a peer in another epoch. The peer refuses the stream, and its refusal contains the
+// greetPeer opens a stream to a peer in another epoch. The peer refuses the stream, and its refusal contains the
 // epoch records that this member needs.
-func (g *Group) greet(ctx context.Context, p peer.ID) {
-	if g.groupFile().Asks && g.stopIfGroupLives(ctx, p) {
+func (g *Group) greetPeer(ctx context.Context, p peer.ID) {
+	if g.groupFile().Asks && g.stopIfOldEpochLeads(ctx, p) {
 		return
 	}
-	if s, err := g.dial(ctx, g.addrsOf(p), wire.GroupProtocol); err == nil {
+	if s, err := g.dialMember(ctx, g.addrsOf(p), wire.GroupProtocol); err == nil {
 		s.Reset()
 	}
 }
@@ -165,7 +165,7 @@ func (g *Group) acceptRecords(e *RefusedError) {
 	was := g.groupFile()
 	err := g.updateFile(func(f *record.File) {
 		if f.Parked() == nil {
-			*f, taken = f.Merge(e.Records, g.c.self())
+			*f, taken = f.Merge(e.Records, g.c.selfPeer())
 			if f.Removed != nil && f.Removed.Epoch == e.Epoch {
 				f.Removed.Index = e.Index
 				if e.By != "" && record.ValidPeer(e.By) { // name the peer that made the recovery, because the record may name only the recovery key
@@ -180,17 +180,17 @@ func (g *Group) acceptRecords(e *RefusedError) {
 		g.log.Warn("storing the group's epoch failed", "err", err)
 	case is.Split != nil && was.Split == nil:
 		g.log.Error("the group is split: this member stops", "epoch", is.Split.Epoch, "other", is.Split.Record.Sender)
-		g.restart()
+		g.requestRestart()
 	case is.Epoch > was.Epoch:
 		g.log.Warn("the group began a new epoch", "epoch", is.Epoch, "by", is.Epochs[len(is.Epochs)-1].Record.Sender)
-		g.restart()
+		g.requestRestart()
 	case taken != nil:
 		g.log.Warn("a member reports epochs of the group that are not valid", "peer", e.Peer, "err", taken)
 	}
 }
 
-// restart restarts the member after a change of group.json.
-func (g *Group) restart() {
+// requestRestart restarts the member after a change of group.json.
+func (g *Group) requestRestart() {
 	g.c.links.Drop(g.id)
 	node.TrySend(g.restarts, struct{}{})
 }

@@ -62,11 +62,11 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 		return 0, err
 	}
 	defer end(&err)
-	g, err := c.group(id)
+	g, err := c.groupByID(id)
 	if err != nil {
 		return 0, err
 	}
-	if errors.Is(g.fault(), ErrDiverged) {
+	if errors.Is(g.stopError(), ErrDiverged) {
 		return g.recoverDiverged(ctx, o)
 	}
 	survey, err := c.Survey(ctx, id)
@@ -86,7 +86,7 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 			return 0, ErrMoved
 		}
 	}
-	key, err := epochKey(g.groupFile(), o.Key, c.node.Key(), c.self())
+	key, err := epochKey(g.groupFile(), o.Key, c.node.Key(), c.selfPeer())
 	if err != nil {
 		return 0, err
 	}
@@ -98,21 +98,21 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 	if err := g.runOffline(ctx, func(ctx context.Context) error { return g.beginNextEpoch(key, survey) }); err != nil {
 		return 0, err
 	}
-	return g.groupFile().Epoch, g.await(ctx, (*raftnode.Node).Leads)
+	return g.groupFile().Epoch, g.awaitCondition(ctx, (*raftnode.Node).Leads)
 }
 
 // recoverDiverged is Recover for a member that has stopped with ErrDiverged.
 func (g *Group) recoverDiverged(ctx context.Context, o RecoverOptions) (epoch uint64, err error) {
 	err = g.runOffline(ctx, g.restoreLostPins)
 	if Unavailable(err) && o.Behind {
-		key, err := epochKey(g.groupFile(), o.Key, g.c.node.Key(), g.c.self())
+		key, err := epochKey(g.groupFile(), o.Key, g.c.node.Key(), g.c.selfPeer())
 		if err != nil {
 			return 0, err
 		}
 		if err := g.runOffline(ctx, func(context.Context) error { return errors.Join(g.beginNextEpoch(key, Survey{}), g.clearDiverged()) }); err != nil {
 			return 0, err
 		}
-		return g.groupFile().Epoch, g.await(ctx, (*raftnode.Node).Leads)
+		return g.groupFile().Epoch, g.awaitCondition(ctx, (*raftnode.Node).Leads)
 	}
 	if err != nil {
 		return 0, err
@@ -150,7 +150,7 @@ func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 		return err
 	}
 	defer files.Close()
-	next, err := nextEpoch(g.groupFile(), files, key, g.survivors(survey), g.c.self())
+	next, err := nextEpoch(g.groupFile(), files, key, g.nextEpochMembers(survey), g.c.selfPeer())
 	if err != nil {
 		return err
 	}
@@ -203,9 +203,9 @@ func applyOffline(files *raftnode.Files, c pinset.Command) error {
 	return cmp.Or(err, wire.ResultError(r))
 }
 
-// survivors returns the members of the next epoch, with this member as the only voter.
-func (g *Group) survivors(survey Survey) []pinset.EpochMember {
-	list := []pinset.EpochMember{{Peer: g.c.self(), Vote: pinset.Voter}}
+// nextEpochMembers returns the members of the next epoch, with this member as the only voter.
+func (g *Group) nextEpochMembers(survey Survey) []pinset.EpochMember {
+	list := []pinset.EpochMember{{Peer: g.c.selfPeer(), Vote: pinset.Voter}}
 	for _, m := range survey.Members {
 		if m.Answers && !m.Self {
 			list = append(list, pinset.EpochMember{Peer: m.Peer, Vote: pinset.Learner})
@@ -224,7 +224,7 @@ func (g *Group) enterEpoch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.VoteOf(g.c.self()) != pinset.Voter {
+	if r.VoteOf(g.c.selfPeer()) != pinset.Voter {
 		reason := "epoch " + strconv.FormatUint(f.Epoch, 10) + " of the group began without its vote"
 		if err := raftlog.Wipe(g.dir, raftlog.Rejoin{Reason: reason}); err != nil {
 			return err
@@ -241,7 +241,7 @@ func (g *Group) enterEpoch(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := applyOffline(files, r.Command(e, recovery, g.c.self(), time.Now().UnixMilli())); err != nil {
+		if err := applyOffline(files, r.Command(e, recovery, g.c.selfPeer(), time.Now().UnixMilli())); err != nil {
 			return err
 		}
 	}
@@ -249,7 +249,7 @@ func (g *Group) enterEpoch(ctx context.Context) error {
 }
 
 func (g *Group) writeEpoch(files *raftnode.Files) error {
-	if err := files.Write(g.c.self()); err != nil {
+	if err := files.Write(g.c.selfPeer()); err != nil {
 		return err
 	}
 	return g.updateFile(func(f *record.File) { f.Begin = false })

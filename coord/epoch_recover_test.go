@@ -103,7 +103,7 @@ func TestSurvivorContinuesWithoutTheOthers(t *testing.T) {
 		for _, i := range []int{1, 2} {
 			w.peers[i].start(t)
 			w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().Parked(), ErrRemoved) })
-			if r := w.groupOf(i).groupFile().Removed; r.By != w.peers[0].self() || r.Epoch != 2 || r.Index == 0 {
+			if r := w.groupOf(i).groupFile().Removed; r.By != w.peers[0].selfPeer() || r.Epoch != 2 || r.Index == 0 {
 				t.Errorf("told of its removal: %+v", r)
 			}
 			if _, err := w.peers[i].Client(id).Pin(t.Context(), pinOf("x")); !errors.Is(err, ErrRemoved) {
@@ -158,13 +158,13 @@ func TestRecoveryKeepsMembersThatAnswer(t *testing.T) {
 		both := []*Group{w.groupOf(1), w.groupOf(2)}
 		w.eventually("the other survivor has come along", func() bool { return both[1].groupFile().Epoch == 2 && w.hashesAgree(both) })
 		w.pin(2, id, "b")
-		if roles := w.rolesOf(both[0], w.peers[1].self()); !roles.Has(RoleAdmin) {
+		if roles := w.rolesOf(both[0], w.peers[1].selfPeer()); !roles.Has(RoleAdmin) {
 			t.Errorf("roles of the survivor: %s, want admin", roles)
 		}
 		w.peers[0].start(t)
 		w.eventually("the founder knows that it is out", func() bool { return errors.Is(w.groupOf(0).groupFile().Parked(), ErrRemoved) })
-		if by := w.groupOf(0).groupFile().Removed.By; by != w.peers[1].self() {
-			t.Errorf("told that it was put out by %s, want %s, whose peer recovered", by, w.peers[1].self())
+		if by := w.groupOf(0).groupFile().Removed.By; by != w.peers[1].selfPeer() {
+			t.Errorf("told that it was put out by %s, want %s, whose peer recovered", by, w.peers[1].selfPeer())
 		}
 		if err := w.recover(0, id, RecoverOptions{}); err == nil {
 			t.Error("one that is out could recover")

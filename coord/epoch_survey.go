@@ -27,9 +27,9 @@ type Standing struct {
 	awaitsVote bool // the learner will become a voter, so its answer counts like a voter's
 }
 
-// behind reports whether the log of s is older than that of o, by the rule of Raft's elections (Ongaro's
+// isBehind reports whether the log of s is older than that of o, by the rule of Raft's elections (Ongaro's
 // dissertation, §3.6.1).
-func (s Standing) behind(o Standing) bool {
+func (s Standing) isBehind(o Standing) bool {
 	return s.LastTerm < o.LastTerm || s.LastTerm == o.LastTerm && s.Last < o.Last
 }
 
@@ -65,7 +65,7 @@ func (s Survey) Ahead() Peer {
 	}
 	best := s.Members[0]
 	for _, m := range s.Members[1:] {
-		if m.Answers && (m.Vote == Voter || m.awaitsVote) && best.behind(m) {
+		if m.Answers && (m.Vote == Voter || m.awaitsVote) && best.isBehind(m) {
 			best = m
 		}
 	}
@@ -84,23 +84,23 @@ func (c *Coord) Survey(ctx context.Context, id GroupID) (_ Survey, err error) {
 		return Survey{}, err
 	}
 	defer end(&err)
-	g, err := c.group(id)
+	g, err := c.groupByID(id)
 	if err != nil {
 		return Survey{}, err
 	}
 	f := g.groupFile()
 	if f.Split != nil {
-		return Survey{Epoch: f.Epoch, Admin: slices.Contains(f.Admins, c.self()), Split: f.Split.Err()}, nil
+		return Survey{Epoch: f.Epoch, Admin: slices.Contains(f.Admins, c.selfPeer()), Split: f.Split.Err()}, nil
 	}
-	if why := g.fault(); errors.Is(why, ErrDiverged) {
-		return Survey{Epoch: f.Epoch, Admin: slices.Contains(f.Admins, c.self()), Diverged: why}, nil
+	if why := g.stopError(); errors.Is(why, ErrDiverged) {
+		return Survey{Epoch: f.Epoch, Admin: slices.Contains(f.Admins, c.selfPeer()), Diverged: why}, nil
 	}
 	n, err := g.activeNode()
 	if err != nil {
 		return Survey{}, err
 	}
 	s := Survey{Epoch: f.Epoch, Age: n.Age()}
-	self := c.self()
+	self := c.selfPeer()
 	var admins []pinset.Peer
 	n.FSM.View(func(state *pinset.State) {
 		s.Admin = state.Roles(self).Has(pinset.RoleAdmin)

@@ -98,7 +98,7 @@ func (c *Coord) Follow(ctx context.Context, l Link, name string) (_ Known, err e
 }
 
 func (c *Coord) isFormer(id GroupID) bool {
-	g, err := c.group(id)
+	g, err := c.groupByID(id)
 	return err == nil && g.isFormer()
 }
 
@@ -119,9 +119,9 @@ func (c *Coord) Unfollow(what string) (Known, error) {
 	return k, c.followed.Remove(k.ID)
 }
 
-// follower returns nil if this peer is a member of the group, or does not follow it.
-func (c *Coord) follower(id GroupID) *follower.Follower {
-	if g, err := c.group(id); err == nil && !g.isFormer() {
+// followerOf returns nil if this peer is a member of the group, or does not follow it.
+func (c *Coord) followerOf(id GroupID) *follower.Follower {
+	if g, err := c.groupByID(id); err == nil && !g.isFormer() {
 		return nil
 	}
 	return c.followed.Get(id)
@@ -130,7 +130,7 @@ func (c *Coord) follower(id GroupID) *follower.Follower {
 // refreshFollower reads the group's status and members, and also its pins if they have changed. The Client
 // caches the answers in f.
 func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error {
-	if c.follower(f.ID()) != f {
+	if c.followerOf(f.ID()) != f {
 		return nil
 	}
 	cl := c.Client(f.ID())
@@ -152,15 +152,15 @@ func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error
 	return nil
 }
 
-// holders returns the peers that may have some pinned content. The parameter by is the peer that pinned it.
-func (cl *Client) holders(by Peer) (list []peer.AddrInfo) {
-	if g, err := cl.c.group(cl.group); err == nil && cl.follower() == nil {
+// likelySources returns the peers that may have some pinned content. The parameter by is the peer that pinned it.
+func (cl *Client) likelySources(by Peer) (list []peer.AddrInfo) {
+	if g, err := cl.c.groupByID(cl.group); err == nil && cl.groupFollower() == nil {
 		if id, err := peer.Decode(string(by)); err == nil {
 			list = append(list, g.addrsOf(id))
 		}
-		return append(list, g.members()...)
+		return append(list, g.otherMembers()...)
 	}
-	all, _ := cl.targets()
+	all, _ := cl.targetMembers()
 	if id, err := peer.Decode(string(by)); err == nil && !slices.ContainsFunc(all, func(p peer.AddrInfo) bool { return p.ID == id }) {
 		list = append(list, peer.AddrInfo{ID: id})
 	}
@@ -168,10 +168,10 @@ func (cl *Client) holders(by Peer) (list []peer.AddrInfo) {
 }
 
 func (cl *Client) addrsOf(p peer.ID) peer.AddrInfo {
-	if f := cl.follower(); f != nil {
+	if f := cl.groupFollower(); f != nil {
 		return f.AddrsOf(p)
 	}
-	if g, err := cl.c.group(cl.group); err == nil {
+	if g, err := cl.c.groupByID(cl.group); err == nil {
 		return g.addrsOf(p)
 	}
 	return peer.AddrInfo{ID: p}

@@ -102,7 +102,7 @@ func newGroup(c *Coord, dir string, f record.File) *Group {
 	g := &Group{c: c, id: f.ID, dir: dir, log: c.log.With("group", f.Name),
 		restarts: make(chan struct{}, 1), offlineTasks: make(chan *offlineTask), greetQueue: make(chan peer.ID, greetQueueMax), unknownVoters: make(chan peer.ID, 1),
 		stop: make(chan struct{}), ended: make(chan struct{}), file: f, stopReason: errStarting}
-	g.leader = lead.New(lead.Config{Group: g.id, Self: c.self(), Dir: dir, Scrub: c.scrubPeriod(), Wall: func() time.Time { return c.wall() }, Member: leadMember{g}, Log: g.log})
+	g.leader = lead.New(lead.Config{Group: g.id, Self: c.selfPeer(), Dir: dir, Scrub: c.scrubPeriod(), Wall: func() time.Time { return c.wall() }, Member: leadMember{g}, Log: g.log})
 	return g
 }
 
@@ -126,7 +126,7 @@ func (g *Group) updateFile(fn func(*record.File)) error {
 	g.writing.Lock()
 	defer g.writing.Unlock()
 	if g.unreadable.Load() {
-		return g.fault() // the file may be intact, so do not overwrite it
+		return g.stopError() // the file may be intact, so do not overwrite it
 	}
 	was := g.groupFile()
 	f := was
@@ -168,7 +168,7 @@ func (g *Group) setRaft(n *raftnode.Node, why error) {
 	g.leaderless = 0 // from now on, the group has quorumWait to elect a leader before noLeaderError returns ErrNoQuorum
 }
 
-func (g *Group) opening() wire.Opening {
+func (g *Group) streamOpening() wire.Opening {
 	f := g.groupFile()
 	return wire.Opening{Group: g.id, Epoch: f.Epoch, Record: f.EpochDigest()}
 }
@@ -203,11 +203,11 @@ func (g *Group) Err() error {
 	if err := g.c.life.Err(); err != nil {
 		return err
 	}
-	return g.fault()
+	return g.stopError()
 }
 
-// fault() is like Err, but does not return ErrClosed after Close.
-func (g *Group) fault() error {
+// stopError is like Err, but does not return ErrClosed after Close.
+func (g *Group) stopError() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.damage
@@ -224,16 +224,16 @@ func (g *Group) setDamage(err error) {
 func (g *Group) noLeaderError() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.leaderless > g.c.config.Timing.scale(quorumWait) {
+	if g.leaderless > g.c.config.Timing.scaleTimeout(quorumWait) {
 		return ErrNoQuorum
 	}
 	return ErrNoLeader
 }
 
-func (g *Group) ask(ctx context.Context, p pinset.Peer, r wire.Request) (wire.Answer, error) {
+func (g *Group) askMember(ctx context.Context, p pinset.Peer, r wire.Request) (wire.Answer, error) {
 	id, err := peer.Decode(string(p))
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	return g.c.links.Ask(ctx, ask.Member{Group: g.id, Peer: id}, g.addrsOf(id), g.opening(), r)
+	return g.c.links.Ask(ctx, ask.Member{Group: g.id, Peer: id}, g.addrsOf(id), g.streamOpening(), r)
 }

@@ -26,7 +26,7 @@ func onlyVoterLeaves(t *testing.T, removed bool) {
 	if err := w.peers[0].Client(id).Grant(t.Context(), w.peers[1].node.ID(), RoleAdmin); err != nil {
 		t.Fatal(err)
 	}
-	plan, _, _, err := w.peers[0].Client(id).Plan(t.Context(), Proposal{Peer: w.peers[0].self()})
+	plan, _, _, err := w.peers[0].Client(id).Plan(t.Context(), Proposal{Peer: w.peers[0].selfPeer()})
 	if err != nil || plan.Unsafe != "" || plan.After.Voters != 1 {
 		t.Errorf("the plan is %+v, %v, want that the other one votes", plan, err)
 	}

@@ -31,7 +31,7 @@ func (w *world) pinFor(id GroupID, name string, d time.Duration) {
 
 func (w *world) isPinned(id GroupID, name string) bool {
 	w.t.Helper()
-	g, err := w.peers[0].group(id)
+	g, err := w.peers[0].groupByID(id)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -279,7 +279,7 @@ func TestDamagedVoterNamesMemberWithTheLog(t *testing.T) {
 		w.peers[0].crash(t)
 		damage(t, w.peers[0].dir, "nfirst")
 		w.peers[0].start(t)
-		other := w.peers[1].self()
+		other := w.peers[1].selfPeer()
 		w.eventually("it has stopped", func() bool { return errors.Is(w.groupOf(0).Err(), ErrDamaged) })
 		if err := w.groupOf(0).Err(); !errors.Is(err, ErrCopied) || !strings.Contains(err.Error(), string(other)) {
 			t.Errorf("the member stopped with %v, want ErrCopied and the name of the other", err)

@@ -74,7 +74,7 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 	before := n.Kept // log index up to which entries are known to be committed; later entries may come from a leader that was not checked yet
 	end := n.End     // the end of the log while the last compared leader ruled
 	held := uint64(0)
-	for node.Await(ctx, g.pulse.next()) == nil {
+	for node.Await(ctx, g.pulse.nextBeat()) == nil {
 		applied := n.FSM.View(nil) // call this before n.Leader, because a new leader may add entries in between
 		now := reign{n.Term(), n.Leader()}
 		if now == compared {
@@ -135,7 +135,7 @@ func (g *Group) compareHistory(ctx context.Context, n *raftnode.Node, leader pee
 		next := func(after uint64) (wire.Answer, error) {
 			ctx, cancel := context.WithTimeout(ctx, wire.RequestWait)
 			defer cancel()
-			a, err := g.ask(ctx, pinset.Peer(leader.String()), wire.Request{Op: wire.OpLog, After: after, Limit: 1, Read: read})
+			a, err := g.askMember(ctx, pinset.Peer(leader.String()), wire.Request{Op: wire.OpLog, After: after, Limit: 1, Read: read})
 			return a, cmp.Or(err, a.Err())
 		}
 		there, err := next(last.Index - 1)
@@ -158,9 +158,9 @@ func sameChange(a, b Change) bool {
 	return a.Index == b.Index && a.At == b.At && a.By == b.By && a.Op == b.Op
 }
 
-// firstLost returns the log index of this member's first change that the group lacks. It returns 0 if there
+// firstLostIndex returns the log index of this member's first change that the group lacks. It returns 0 if there
 // is none, or if the group no longer keeps such old changes.
-func (g *Group) firstLost(ctx context.Context, own []pinset.Change) (uint64, error) {
+func (g *Group) firstLostIndex(ctx context.Context, own []pinset.Change) (uint64, error) {
 	there, oldest := map[uint64]Change{}, uint64(0)
 	for c, err := range g.c.Client(g.id).Log(ctx, 0, ReadOptions{}) {
 		if err != nil {
@@ -199,7 +199,7 @@ func (g *Group) mayWipe(ctx context.Context) error {
 	if err != nil {
 		return nil
 	}
-	lost, err := g.firstLost(ctx, slices.DeleteFunc(own.Changes, func(c pinset.Change) bool { return c.Index > own.Committed }))
+	lost, err := g.firstLostIndex(ctx, slices.DeleteFunc(own.Changes, func(c pinset.Change) bool { return c.Index > own.Committed }))
 	if err == nil && lost > 0 {
 		err = fmt.Errorf("%w: from log index %d on", ErrDiverged, lost)
 	}
@@ -216,7 +216,7 @@ func (g *Group) restoreLostPins(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	since, err := g.firstLost(ctx, own.Changes)
+	since, err := g.firstLostIndex(ctx, own.Changes)
 	if err != nil {
 		return err
 	}
@@ -260,8 +260,8 @@ func (g *Group) lostPins(own *pinset.State, p pinset.Pin, since uint64) (list []
 	if p.Expires > 0 {
 		o.Expires = time.UnixMilli(p.Expires)
 	}
-	if slices.Contains(p.Copies, g.c.self()) {
-		o.Source = &Source{Peer: g.c.self(), Addrs: g.c.addrs()}
+	if slices.Contains(p.Copies, g.c.selfPeer()) {
+		o.Source = &Source{Peer: g.c.selfPeer(), Addrs: g.c.ownAddrs()}
 	}
 	for _, b := range own.NamesOf(p.ID) {
 		if b.Index >= since || p.Index >= since {

@@ -35,12 +35,12 @@ var (
 // haltPause is the time after which a member that has stopped tries to continue.
 const haltPause = 5 * time.Second
 
-func endsPeer(err error) bool {
+func isFatalForPeer(err error) bool {
 	_, damaged := errors.AsType[*raftlog.DamagedError](err)
 	return errors.Is(err, raftlog.ErrStopped) && !raftlog.IsFull(err) && !raftlog.IsReadOnly(err) && !damaged
 }
 
-func (g *Group) halt(err error) {
+func (g *Group) haltOnError(err error) {
 	why := fmt.Errorf("%w: %w", ErrHalted, err)
 	switch {
 	case raftlog.IsFull(err):
@@ -50,7 +50,7 @@ func (g *Group) halt(err error) {
 	case errors.Is(err, ErrDiverged):
 		g.markDiverged(err)
 	}
-	if before := g.fault(); before == nil || before.Error() != why.Error() {
+	if before := g.stopError(); before == nil || before.Error() != why.Error() {
 		g.log.Error("this member has stopped", "err", err)
 	}
 	g.setDamage(why)
@@ -59,11 +59,11 @@ func (g *Group) halt(err error) {
 // waitHalted returns nil when it is time to retry, or when ctx has ended.
 func (g *Group) waitHalted(ctx context.Context, why error) error {
 	if errors.Is(why, pinset.ErrUnknownCommand) || errors.Is(why, pinset.ErrBadCommand) || errors.Is(why, ErrDiverged) {
-		return g.park(ctx, why)
+		return g.stayStopped(ctx, why)
 	}
 	pause, cancel := context.WithTimeout(ctx, haltPause)
 	defer cancel()
-	if err := g.park(pause, why); err != nil || ctx.Err() != nil || !g.unreadable.Load() {
+	if err := g.stayStopped(pause, why); err != nil || ctx.Err() != nil || !g.unreadable.Load() {
 		return err
 	}
 	f, _, err := record.Read(g.dir, g.id)
@@ -128,9 +128,9 @@ type problem struct {
 	since, loggedAt time.Time // since is zero while there is no problem; loggedAt is zero until the problem is logged
 }
 
-// update records whether there is a problem now. The first two results report whether the caller should log
+// recordState records whether there is a problem now. The first two results report whether the caller should log
 // that the problem has begun or ended. The last result is the duration of the problem so far.
-func (t *problem) update(wrong bool, now time.Time) (begun, over bool, lasted time.Duration) {
+func (t *problem) recordState(wrong bool, now time.Time) (begun, over bool, lasted time.Duration) {
 	if !wrong {
 		over, lasted = !t.loggedAt.IsZero(), now.Sub(t.since)
 		*t = problem{}
@@ -151,7 +151,7 @@ func (t *problem) update(wrong bool, now time.Time) (begun, over bool, lasted ti
 func (g *Group) logProblems(n *raftnode.Node, w *problemLog, unwritten bool) {
 	now := time.Now()
 	tell := func(t *problem, wrong bool, begins, ends string, args ...any) {
-		begun, over, lasted := t.update(wrong, now)
+		begun, over, lasted := t.recordState(wrong, now)
 		args = append(args, "took", lasted.Round(time.Second))
 		if begun {
 			g.log.Warn(begins, args...)
@@ -162,7 +162,7 @@ func (g *Group) logProblems(n *raftnode.Node, w *problemLog, unwritten bool) {
 	}
 	tell(&w.leaderless, n.Leader() == "", "the group has no leader: too few of its voters reach one another", "the group has a leader again")
 	if now.Sub(w.diskChecked) >= diskCheckEvery {
-		w.diskChecked, w.diskFull = now, g.c.diskFull()
+		w.diskChecked, w.diskFull = now, g.c.isDiskFull()
 	}
 	tell(&w.full, unwritten || w.diskFull, "the disk is full: replicas and the group's log wait for space", "the disk has space again")
 	if !n.Leads() {
@@ -172,10 +172,10 @@ func (g *Group) logProblems(n *raftnode.Node, w *problemLog, unwritten bool) {
 	if w.silent == nil {
 		w.silent = map[pinset.Peer]*problem{}
 	}
-	over := g.c.config.Timing.scale(silenceMax)
+	over := g.c.config.Timing.scaleTimeout(silenceMax)
 	members := map[pinset.Peer]bool{}
 	for _, s := range n.Servers() {
-		if s.ID == g.c.self() {
+		if s.ID == g.c.selfPeer() {
 			continue
 		}
 		members[s.ID] = true
@@ -207,7 +207,7 @@ func (g *Group) shouldLogRefusal(e *RefusedError, now time.Time) bool {
 	return true
 }
 
-func (c *Coord) diskFull() bool {
+func (c *Coord) isDiskFull() bool {
 	if c.copies == nil {
 		return false
 	}

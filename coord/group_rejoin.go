@@ -45,12 +45,12 @@ func (g *Group) resetIfDamaged(err error) error {
 	return err
 }
 
-// reset deletes the member's log and state. It changes nothing if the group has no other voter (ErrDamaged),
+// wipeState deletes the member's log and state. It changes nothing if the group has no other voter (ErrDamaged),
 // or if the group lacks changes that this member has (ErrDiverged).
-func (g *Group) reset(ctx context.Context, r *resetError) error {
+func (g *Group) wipeState(ctx context.Context, r *resetError) error {
 	f := g.groupFile()
-	if f.Founding != nil || slices.Equal(f.Voters, []pinset.Peer{g.c.self()}) {
-		others := slices.DeleteFunc(slices.Clone(f.MayVote), func(p pinset.Peer) bool { return p == g.c.self() })
+	if f.Founding != nil || slices.Equal(f.Voters, []pinset.Peer{g.c.selfPeer()}) {
+		others := slices.DeleteFunc(slices.Clone(f.MayVote), func(p pinset.Peer) bool { return p == g.c.selfPeer() })
 		if len(others) == 0 {
 			return fmt.Errorf("%w (%s)", ErrDamaged, r.reason)
 		}
@@ -62,9 +62,9 @@ func (g *Group) reset(ctx context.Context, r *resetError) error {
 	return raftlog.Wipe(g.dir, raftlog.Rejoin{Reason: r.reason, Committed: r.committed})
 }
 
-// rejoin waits until the leader has removed this member's vote. Until then, Raft is stopped, because a voter
+// awaitVoteRemoval waits until the leader has removed this member's vote. Until then, Raft is stopped, because a voter
 // with an empty log could help to elect a leader that lacks committed changes.
-func (g *Group) rejoin(ctx context.Context, r raftlog.Rejoin) error {
+func (g *Group) awaitVoteRemoval(ctx context.Context, r raftlog.Rejoin) error {
 	g.setRaft(nil, fmt.Errorf("%w: it lost its log and waits for the leader to remove its vote: %s", ErrStopped, r.Reason))
 	// Wipe again, because a crash may have interrupted the first call.
 	if err := raftlog.Wipe(g.dir, r); err != nil {
@@ -79,13 +79,13 @@ func (g *Group) rejoin(ctx context.Context, r raftlog.Rejoin) error {
 	return raftlog.ClearRejoin(g.dir)
 }
 
-// quarantine runs a member whose state is wrong. Until the leader has removed its vote, the member takes part
+// runQuarantined runs a member whose state is wrong. Until the leader has removed its vote, the member takes part
 // in Raft, but does not answer requests. Its log is intact, so its vote is still valid, and if most members
 // have this problem, nothing can be committed without them. It must not lead, because then no request would
 // be answered.
 //
 // It returns nil when ctx has ended, otherwise the reason why the member stops.
-func (g *Group) quarantine(ctx context.Context, n *raftnode.Node, reason string) error {
+func (g *Group) runQuarantined(ctx context.Context, n *raftnode.Node, reason string) error {
 	g.log.Warn("this member's state differs from the leader's: it stops answering and rejoins", "reason", reason)
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return n.RunLog(ctx) })
@@ -136,13 +136,13 @@ func (g *Group) askRejoin(ctx context.Context, committed uint64) error {
 // request although this member still has its vote.
 func (g *Group) askVoters(ctx context.Context, committed uint64) error {
 	errs := []error{ErrNoLeader}
-	for _, to := range g.members() {
+	for _, to := range g.otherMembers() {
 		p := pinset.Peer(to.ID.String())
 		if !g.mayVote(p) {
 			continue
 		}
-		call, cancel := context.WithTimeout(ctx, g.c.config.Timing.scale(wire.ForwardWait))
-		a, err := g.ask(call, p, wire.Request{Op: wire.OpRejoin, Committed: committed})
+		call, cancel := context.WithTimeout(ctx, g.c.config.Timing.scaleTimeout(wire.ForwardWait))
+		a, err := g.askMember(call, p, wire.Request{Op: wire.OpRejoin, Committed: committed})
 		cancel()
 		err = cmp.Or(err, a.Err())
 		if err == nil && a.Index >= committed {
@@ -156,13 +156,13 @@ func (g *Group) askVoters(ctx context.Context, committed uint64) error {
 // askAdmission connects to other members while there is no leader, to learn whether this member was removed.
 // A learner opens no Raft streams, and would not notice its removal otherwise.
 func (g *Group) askAdmission(ctx context.Context) error {
-	tick := time.Tick(g.c.config.Timing.scale(quorumWait))
+	tick := time.Tick(g.c.config.Timing.scaleTimeout(quorumWait))
 	for node.Await(ctx, tick) == nil {
 		if !errors.Is(g.noLeaderError(), ErrNoQuorum) {
 			continue
 		}
-		for _, to := range g.members() {
-			if s, err := g.dial(ctx, to, wire.GroupProtocol); err == nil {
+		for _, to := range g.otherMembers() {
+			if s, err := g.dialMember(ctx, to, wire.GroupProtocol); err == nil {
 				s.Reset()
 			}
 		}
@@ -170,9 +170,9 @@ func (g *Group) askAdmission(ctx context.Context) error {
 	return nil
 }
 
-// members returns the known addresses of the other members. Voters and future voters come first. Members
+// otherMembers returns the known addresses of the other members. Voters and future voters come first. Members
 // without a vote are less trusted, and can't forward a request to the leader.
-func (g *Group) members() []peer.AddrInfo {
+func (g *Group) otherMembers() []peer.AddrInfo {
 	var list []peer.AddrInfo
 	f := g.groupFile()
 	known := slices.Clone(f.Members)

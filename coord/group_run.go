@@ -80,8 +80,8 @@ func (g *Group) runOffline(ctx context.Context, do func(context.Context) error) 
 	}
 }
 
-// end() ends Run permanently.
-func (g *Group) end() { g.endOnce.Do(func() { close(g.stop) }) }
+// endRun ends Run permanently.
+func (g *Group) endRun() { g.endOnce.Do(func() { close(g.stop) }) }
 
 // errRestart makes the member restart, because group.json has changed.
 var errRestart = errors.New("the member's part in the group has changed")
@@ -93,14 +93,14 @@ func isRestart(err error) bool {
 func (g *Group) runRepeatedly(ctx context.Context) error {
 	for {
 		var err error
-		switch why := g.fault(); {
+		switch why := g.stopError(); {
 		case errors.Is(why, ErrHalted):
 			if err = g.waitHalted(ctx, why); err == nil && ctx.Err() == nil {
 				err = g.runOnce(ctx)
 			}
 		case why != nil:
 			g.log.Error("this member has stopped", "err", why)
-			if err = g.park(ctx, why); errors.Is(why, ErrDamaged) {
+			if err = g.stayStopped(ctx, why); errors.Is(why, ErrDamaged) {
 				g.setDamage(nil) // an offlineTask or a new epoch may have replaced the log, so try again
 			}
 		default:
@@ -108,7 +108,7 @@ func (g *Group) runRepeatedly(ctx context.Context) error {
 		}
 		if reset, is := errors.AsType[*resetError](err); is && ctx.Err() == nil {
 			g.log.Warn("this member rejoins without a vote", "reason", reset.reason)
-			err = g.reset(ctx, reset)
+			err = g.wipeState(ctx, reset)
 		}
 		o, isTask := errors.AsType[*offlineTask](err)
 		switch {
@@ -124,10 +124,10 @@ func (g *Group) runRepeatedly(ctx context.Context) error {
 		case isRestart(err): // the next round of the loop starts the member again
 		case errors.Is(err, ErrDamaged), errors.Is(err, ErrUnreadable):
 			g.setDamage(err)
-		case err != nil && endsPeer(err):
+		case err != nil && isFatalForPeer(err):
 			return fmt.Errorf("group %q: %w", g.Name(), err)
 		case err != nil:
-			g.halt(err)
+			g.haltOnError(err)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func (g *Group) runOnce(ctx context.Context) error {
 	f := g.groupFile()
 	if why := f.Parked(); why != nil {
 		g.setDamage(nil)
-		return g.park(ctx, why)
+		return g.stayStopped(ctx, why)
 	}
 	if f.Begin {
 		if err := g.enterEpoch(ctx); err != nil {
@@ -153,17 +153,17 @@ func (g *Group) runOnce(ctx context.Context) error {
 	}
 	if rejoin != nil {
 		g.setDamage(nil)
-		return g.rejoin(ctx, *rejoin)
+		return g.awaitVoteRemoval(ctx, *rejoin)
 	}
-	n, err := g.open()
+	n, err := g.openRaft()
 	if err != nil {
 		return g.resetIfDamaged(err)
 	}
 	g.setDamage(nil)
 	g.setRaft(n, nil)
-	err = g.work(ctx, n)
+	err = g.runWithRaft(ctx, n)
 	if errors.Is(err, raftnode.ErrDiffers) {
-		err = g.quarantine(ctx, n, err.Error())
+		err = g.runQuarantined(ctx, n, err.Error())
 	}
 	g.setRaft(nil, errEnded)
 	if closed := n.Close(ctx.Err() != nil && err == nil && !g.abrupt.Load()); err == nil {
@@ -172,21 +172,21 @@ func (g *Group) runOnce(ctx context.Context) error {
 	return err
 }
 
-func (g *Group) open() (*raftnode.Node, error) {
+func (g *Group) openRaft() (*raftnode.Node, error) {
 	parts := g.c.parts
 	return raftnode.Open(raftnode.Config{
-		Group: pinset.Digest(g.id), Dir: g.dir, Log: g.log, Carrier: parts.carrier(g), Patience: g.c.config.Timing.patience(),
+		Group: pinset.Digest(g.id), Dir: g.dir, Log: g.log, Carrier: parts.carrier(g), Patience: g.c.config.Timing.timeoutFactor(),
 		Bootstrap: g.groupFile().Founding != nil, Votes: g.mayVote, OnMembers: g.leader.Kick,
 		Raftlog: parts.raftlog, SnapshotThreshold: parts.snapshotThreshold, TrailingLogs: parts.trailingLogs,
 	})
 }
 
-// work runs a member whose Raft node is open, until ctx ends, or until the member stops or is removed.
-func (g *Group) work(ctx context.Context, n *raftnode.Node) error {
+// runWithRaft runs a member whose Raft node is open, until ctx ends, or until the member stops or is removed.
+func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error {
 		err := n.Run(ctx)
-		if err != nil && endsPeer(err) {
+		if err != nil && isFatalForPeer(err) {
 			node.TrySend(g.c.failed, fmt.Errorf("group %q: %w", g.Name(), err)) // the first error is enough
 		}
 		if err != nil || ctx.Err() != nil {
@@ -195,17 +195,17 @@ func (g *Group) work(ctx context.Context, n *raftnode.Node) error {
 		return errors.New("the Raft log ended by itself")
 	})
 	tasks.Go(func() error { return g.pulse.run(ctx) })
-	tasks.Go(func() error { return g.watch(ctx, n) })
+	tasks.Go(func() error { return g.watchMembership(ctx, n) })
 	tasks.Go(func() error { return g.leader.Run(ctx, n) })
 	tasks.Go(func() error { return g.announceAddrs(ctx, n) })
-	tasks.Go(func() error { return g.replicate(ctx, n) })
+	tasks.Go(func() error { return g.runReplicator(ctx, n) })
 	var interrupt error
 	tasks.Go(func() error {
 		interrupt = g.awaitInterrupt(ctx)
 		return interrupt
 	})
 	tasks.Go(func() error { return g.askAdmission(ctx) })
-	tasks.Go(func() error { return g.redial(ctx, n) })
+	tasks.Go(func() error { return g.keepRedialing(ctx, n) })
 	tasks.Go(func() error { return g.compareHistories(ctx, n) })
 	err := tasks.Wait()
 	if o, isTask := errors.AsType[*offlineTask](interrupt); isTask {
@@ -214,8 +214,8 @@ func (g *Group) work(ctx context.Context, n *raftnode.Node) error {
 	return err
 }
 
-// park keeps the member stopped until an offlineTask arrives, or the member has to restart.
-func (g *Group) park(ctx context.Context, why error) error {
+// stayStopped keeps the member stopped until an offlineTask arrives, or the member has to restart.
+func (g *Group) stayStopped(ctx context.Context, why error) error {
 	g.setRaft(nil, why)
 	return g.awaitInterrupt(ctx)
 }
@@ -232,16 +232,16 @@ func (g *Group) awaitInterrupt(ctx context.Context) error {
 }
 
 func newStreamCarrier(g *Group) raftnode.Carrier {
-	return raftnode.NewStreams(g.c.node.ID(), g.c.config.Timing.scale(raftnode.RPCTimeout), g.log,
+	return raftnode.NewStreams(g.c.node.ID(), g.c.config.Timing.scaleTimeout(raftnode.RPCTimeout), g.log,
 		func(ctx context.Context, to peer.ID) (network.Stream, error) {
-			return g.dial(ctx, g.addrsOf(to), wire.RaftProtocol)
+			return g.dialMember(ctx, g.addrsOf(to), wire.RaftProtocol)
 		})
 }
 
-// dial opens a stream to another member. If the other member refuses the stream, this member learns the
+// dialMember opens a stream to another member. If the other member refuses the stream, this member learns the
 // reason, for example that it was removed from the group.
-func (g *Group) dial(ctx context.Context, to peer.AddrInfo, p protocol.ID) (network.Stream, error) {
-	s, _, err := wire.DialGroup(ctx, g.c.links.Node, to, p, g.opening())
+func (g *Group) dialMember(ctx context.Context, to peer.AddrInfo, p protocol.ID) (network.Stream, error) {
+	s, _, err := wire.DialGroup(ctx, g.c.links.Node, to, p, g.streamOpening())
 	if refused, is := errors.AsType[*RefusedError](err); is {
 		g.noteRefusal(refused)
 	}
@@ -259,7 +259,7 @@ type pulse struct {
 	bell node.Bell // guarded by mu
 }
 
-func (p *pulse) next() <-chan struct{} {
+func (p *pulse) nextBeat() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.bell.Next()
@@ -281,14 +281,14 @@ const (
 	renewMax   = 10 * time.Minute // time limit for one attempt to replace a connection that hangs; after this time, that connection was closed anyway
 )
 
-// redial replaces connections that hang after a network outage. The leader replaces its connections to
+// keepRedialing replaces connections that hang after a network outage. The leader replaces its connections to
 // members that do not answer. While there is no leader, every member replaces its connections to voters.
-func (g *Group) redial(ctx context.Context, n *raftnode.Node) error {
+func (g *Group) keepRedialing(ctx context.Context, n *raftnode.Node) error {
 	var mu sync.Mutex
 	next := map[peer.ID]time.Time{} // guarded by mu: earliest time of the next attempt; zero while an attempt is running
 	var tasks errgroup.Group
 	defer tasks.Wait()
-	for node.Await(ctx, g.pulse.next()) == nil {
+	for node.Await(ctx, g.pulse.nextBeat()) == nil {
 		for _, p := range g.findUnresponsive(n) {
 			mu.Lock()
 			at, waits := next[p]
@@ -314,9 +314,9 @@ func (g *Group) redial(ctx context.Context, n *raftnode.Node) error {
 	return nil
 }
 
-// findUnresponsive returns the members to which the method redial must open new connections.
+// findUnresponsive returns the members to which keepRedialing must open new connections.
 func (g *Group) findUnresponsive(n *raftnode.Node) (list []peer.ID) {
-	over := g.c.config.Timing.scale(silenceMax)
+	over := g.c.config.Timing.scaleTimeout(silenceMax)
 	leads := n.Leads()
 	g.mu.Lock()
 	lost := g.leaderless > over
@@ -325,7 +325,7 @@ func (g *Group) findUnresponsive(n *raftnode.Node) (list []peer.ID) {
 		return nil
 	}
 	for _, s := range n.Servers() {
-		if s.ID == g.c.self() || !leads && !s.Votes || leads && time.Since(n.Acked(s.ID)) <= over {
+		if s.ID == g.c.selfPeer() || !leads && !s.Votes || leads && time.Since(n.Acked(s.ID)) <= over {
 			continue
 		}
 		if p, err := peer.Decode(string(s.ID)); err == nil {
@@ -347,7 +347,7 @@ func (g *Group) mayVote(p pinset.Peer) bool {
 		n.FSM.View(func(s *pinset.State) {
 			_, founded = s.Group()
 			x, member := s.Member(p)
-			votes = member && votesOrMay(x)
+			votes = member && isOrWillBeVoter(x)
 		})
 		if founded {
 			return votes || g.isConfirmedVoter(p)
@@ -388,12 +388,12 @@ func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
 }
 
 func (g *Group) votersConfirm(ctx context.Context, p pinset.Peer) bool {
-	for _, to := range g.members() {
+	for _, to := range g.otherMembers() {
 		if name := pinset.Peer(to.ID.String()); name == p || !g.mayVote(name) {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, wire.StatusPollWait)
-		a, err := g.ask(call, pinset.Peer(to.ID.String()), wire.Request{Op: wire.OpStatus})
+		a, err := g.askMember(call, pinset.Peer(to.ID.String()), wire.Request{Op: wire.OpStatus})
 		cancel()
 		if err == nil && a.Status != nil && slices.Contains(a.Status.Voters, p) {
 			return true
@@ -402,4 +402,4 @@ func (g *Group) votersConfirm(ctx context.Context, p pinset.Peer) bool {
 	return false
 }
 
-func votesOrMay(m pinset.Member) bool { return m.MayVote || m.Vote == pinset.Voter }
+func isOrWillBeVoter(m pinset.Member) bool { return m.MayVote || m.Vote == pinset.Voter }

@@ -32,7 +32,7 @@ func TestOldLeaderWithUncommittedEntriesTakesSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.isolate(old, true)
-		frame, err := pinset.EncodeCommand(&pinset.Unpin{Header: pinset.Header{Client: pinset.Client{1}, Seq: 1, By: w.peers[old].self(), At: 1}, Lookup: "none", Expect: ExpectAny})
+		frame, err := pinset.EncodeCommand(&pinset.Unpin{Header: pinset.Header{Client: pinset.Client{1}, Seq: 1, By: w.peers[old].selfPeer(), At: 1}, Lookup: "none", Expect: ExpectAny})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -74,15 +74,15 @@ func TestRemovedMemberLearnsOfItWhenItReturns(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.eventually("it knows", func() bool { return g.groupFile().Removed != nil })
-		if r := g.groupFile().Removed; r.By != w.peers[0].self() || r.Index == 0 {
-			t.Errorf("removed by %s at %d, want by %s", r.By, r.Index, w.peers[0].self())
+		if r := g.groupFile().Removed; r.By != w.peers[0].selfPeer() || r.Index == 0 {
+			t.Errorf("removed by %s at %d, want by %s", r.By, r.Index, w.peers[0].selfPeer())
 		}
 		if _, _, err = w.peers[2].Client(id).Members(t.Context(), ReadOptions{}); !errors.Is(err, ErrRemoved) {
 			t.Errorf("request of a removed member: %v, want ErrRemoved", err)
 		}
 		var refused *RefusedError
-		_, _, err = wire.DialGroup(t.Context(), w.peers[2].n, peer.AddrInfo{ID: w.peers[0].n.ID()}, wire.GroupProtocol, g.opening())
-		if !errors.As(err, &refused) || refused.Why != RefusedRemoved || refused.By != w.peers[0].self() {
+		_, _, err = wire.DialGroup(t.Context(), w.peers[2].n, peer.AddrInfo{ID: w.peers[0].n.ID()}, wire.GroupProtocol, g.streamOpening())
+		if !errors.As(err, &refused) || refused.Why != RefusedRemoved || refused.By != w.peers[0].selfPeer() {
 			t.Errorf("stream of a removed member: %v, want that it was removed, and by whom", err)
 		}
 
@@ -324,7 +324,7 @@ func TestMemberWithDifferentStateRejoins(t *testing.T) {
 		n.FSM.View(func(s *pinset.State) {
 			id := content.Root([]byte("b"))
 			frame, err := pinset.EncodeCommand(&pinset.SetPin{Header: pinset.Header{Client: pinset.Client{1}, Seq: 1,
-				By: w.peers[0].self(), At: 1}, ID: id, Kind: KindFile, Size: 1, Replicas: 1, Expect: ExpectAny})
+				By: w.peers[0].selfPeer(), At: 1}, ID: id, Kind: KindFile, Size: 1, Replicas: 1, Expect: ExpectAny})
 			if err == nil {
 				_, err = s.Apply(s.Index()+1, frame)
 			}
@@ -377,7 +377,7 @@ func TestVoterInvitedByForceVotesAtOnce(t *testing.T) {
 		g := w.createGroup(1)[0]
 		w.join(1, AsVoterAtOnce)
 		w.eventually("there are two voters", func() bool { return len(w.voters(g)) == 2 })
-		plan, before, after, err := w.peers[1].Client(g.ID()).Plan(t.Context(), Proposal{Peer: w.peers[0].self()})
+		plan, before, after, err := w.peers[1].Client(g.ID()).Plan(t.Context(), Proposal{Peer: w.peers[0].selfPeer()})
 		if err != nil || plan.Before != (Quorum{Voters: 2, Up: 2}) || plan.After != (Quorum{Voters: 1, Up: 1}) || len(before) != 2 || len(after) != 1 {
 			t.Errorf("Plan = %+v, %d and %d members, %v", plan, len(before), len(after), err)
 		}

@@ -19,8 +19,8 @@ const (
 	removalWait     = 5 * time.Second // time for other members to remove this one from Raft's configuration
 )
 
-// watch updates group.json, closes Raft streams of former members, and notices when this member was removed.
-func (g *Group) watch(ctx context.Context, n *raftnode.Node) error {
+// watchMembership updates group.json, closes Raft streams of former members, and notices when this member was removed.
+func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 	defer g.leader.SaveAges()
 	var told problemLog
 	var out time.Time // when this member noticed that it was removed
@@ -38,7 +38,7 @@ func (g *Group) watch(ctx context.Context, n *raftnode.Node) error {
 			return err
 		}
 		n.Carrier.Reset(func(p peer.ID, accepted bool) bool { return !server{g}.mayContinue(n, p, accepted) })
-		if r := g.removal(n); r != nil {
+		if r := g.ownRemoval(n); r != nil {
 			if out.IsZero() {
 				out = time.Now()
 			}
@@ -46,7 +46,7 @@ func (g *Group) watch(ctx context.Context, n *raftnode.Node) error {
 				// This member still leads. After it has handed over, the next leader removes it from Raft's
 				// configuration.
 				n.TransferLeadership(ctx)
-			} else if n.HasVote(g.c.self()) && n.OtherVoters() && time.Since(out) < removalWait {
+			} else if n.HasVote(g.c.selfPeer()) && n.OtherVoters() && time.Since(out) < removalWait {
 				// wait: in a group with two voters, the other one needs this member's vote for the removal
 			} else {
 				g.log.Warn("this member was removed from the group", "by", r.By, "index", r.Index)
@@ -59,13 +59,13 @@ func (g *Group) watch(ctx context.Context, n *raftnode.Node) error {
 				}
 			}
 		}
-		if node.Await(ctx, g.pulse.next()) != nil {
+		if node.Await(ctx, g.pulse.nextBeat()) != nil {
 			return nil
 		}
 	}
 }
 
-// ignoreFull drops the error of a full disk, because watch writes group.json again later.
+// ignoreFull drops the error of a full disk, because watchMembership writes group.json again later.
 func ignoreFull(err error) error {
 	if raftlog.IsFull(err) {
 		return nil
@@ -75,7 +75,7 @@ func ignoreFull(err error) error {
 
 func (g *Group) saveMembers(n *raftnode.Node) error {
 	var r record.File
-	n.FSM.View(func(s *pinset.State) { r = rosterOf(s, g.c.self()) })
+	n.FSM.View(func(s *pinset.State) { r = rosterOf(s, g.c.selfPeer()) })
 	if r.Epoch == 0 {
 		return nil // the command that founds the group was not applied yet
 	}
@@ -96,7 +96,7 @@ func rosterOf(s *pinset.State, self pinset.Peer) (r record.File) {
 	}
 	for _, x := range s.Members() {
 		r.Members = append(r.Members, record.KnownMember{Peer: x.Peer, Addrs: x.Addrs})
-		if votesOrMay(x) {
+		if isOrWillBeVoter(x) {
 			r.MayVote = append(r.MayVote, x.Peer)
 		}
 	}
@@ -107,12 +107,12 @@ func (g *Group) announceAddrs(ctx context.Context, n *raftnode.Node) error {
 	tick := time.Tick(addrsCheckEvery)
 	client := g.c.Client(g.id)
 	for node.Await(ctx, tick) == nil {
-		own, member := n.FSM.Member(g.c.self())
-		known, now := slices.Sorted(slices.Values(own.Addrs)), g.c.addrs()
+		own, member := n.FSM.Member(g.c.selfPeer())
+		known, now := slices.Sorted(slices.Values(own.Addrs)), g.c.ownAddrs()
 		if !member || len(now) == 0 || slices.Equal(known, slices.Sorted(slices.Values(now))) {
 			continue
 		}
-		if _, err := client.write(ctx, wire.Request{Op: wire.OpUpdate, Addrs: now}); err != nil && ctx.Err() == nil && !Unavailable(err) { // do not log a missing leader, because logProblems does
+		if _, err := client.sendChange(ctx, wire.Request{Op: wire.OpUpdate, Addrs: now}); err != nil && ctx.Err() == nil && !Unavailable(err) { // do not log a missing leader, because logProblems does
 			g.log.Info("the group does not know this member's new addresses", "err", err)
 		}
 	}
@@ -124,7 +124,7 @@ func (g *Group) announceAddrs(ctx context.Context, n *raftnode.Node) error {
 func (g *Group) awaitRemoval(ctx context.Context, r record.Removal) error {
 	tick := time.Tick(retryMax)
 	for g.groupFile().Parked() == nil {
-		if _, err := g.raftNode(); err != nil && g.fault() != nil {
+		if _, err := g.raftNode(); err != nil && g.stopError() != nil {
 			return g.updateFile(func(f *record.File) { f.Removed = &r })
 		}
 		if err := node.Await(ctx, tick); err != nil {
@@ -134,10 +134,10 @@ func (g *Group) awaitRemoval(ctx context.Context, r record.Removal) error {
 	return nil
 }
 
-// removal returns how this member was removed, nil if it is still in the group.
-func (g *Group) removal(n *raftnode.Node) *record.Removal {
+// ownRemoval returns how this member was removed, nil if it is still in the group.
+func (g *Group) ownRemoval(n *raftnode.Node) *record.Removal {
 	var r *record.Removal
-	self := g.c.self()
+	self := g.c.selfPeer()
 	applied := n.FSM.View(func(s *pinset.State) {
 		t, removed := s.Tombstone(self)
 		if _, member := s.Member(self); removed && !member {

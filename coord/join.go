@@ -74,7 +74,7 @@ func (c *Coord) Create(ctx context.Context, name string, o MemberOptions) (_ *Gr
 		return nil, nil, err
 	}
 	o = c.withDefaults(o)
-	if err := c.checkRoom(); err != nil {
+	if err := c.checkDiskSpace(); err != nil {
 		return nil, nil, err
 	}
 	public, recovery, err := ed25519.GenerateKey(rand.Reader)
@@ -86,23 +86,23 @@ func (c *Coord) Create(ctx context.Context, name string, o MemberOptions) (_ *Gr
 	if err != nil {
 		return nil, nil, err
 	}
-	g, err := c.add(record.File{ID: id, Name: name, Record: founded, Epoch: 1,
-		Members:  []record.KnownMember{{Peer: c.self(), Addrs: c.addrs()}},
+	g, err := c.addGroup(record.File{ID: id, Name: name, Record: founded, Epoch: 1,
+		Members:  []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}},
 		Adopt:    o.Adopt,
 		Founding: &record.Founding{Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Grace: o.Grace.Milliseconds()}})
 	if err != nil {
 		return nil, nil, err
 	}
-	err = g.await(ctx, g.isMember)
+	err = g.awaitCondition(ctx, g.isMember)
 	if errors.Is(err, ErrHalted) { // delete the group, which was never usable
-		return nil, nil, errors.Join(err, c.forget(ctx, id))
+		return nil, nil, errors.Join(err, c.forgetGroup(ctx, id))
 	}
 	return g, recovery, err
 }
 
-// checkRoom returns an error if the disk has too little space for the log of a new group. Otherwise the
+// checkDiskSpace returns an error if the disk has too little space for the log of a new group. Otherwise the
 // member would stop immediately, although the other members rely on it.
-func (c *Coord) checkRoom() error {
+func (c *Coord) checkDiskSpace() error {
 	err := raftlog.HasRoom(c.dir, c.parts.raftlog)
 	if errors.Is(err, ErrDiskFull) {
 		return fmt.Errorf("%w (%w)", ErrNoRoom, err)
@@ -124,9 +124,9 @@ func (c *Coord) checkName(name string, id GroupID) error {
 	return nil
 }
 
-// add writes a new group's directory, and makes Run start the group. After a crash, a directory without
+// addGroup writes a new group's directory, and makes Run start the group. After a crash, a directory without
 // group.json may remain, which is ignored.
-func (c *Coord) add(f record.File) (*Group, error) {
+func (c *Coord) addGroup(f record.File) (*Group, error) {
 	dir := filepath.Join(c.dir, f.ID.String())
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -143,13 +143,13 @@ func (c *Coord) add(f record.File) (*Group, error) {
 	return g, nil
 }
 
-// await waits until done returns true, or until the member stops.
-func (g *Group) await(ctx context.Context, done func(*raftnode.Node) bool) error {
+// awaitCondition waits until done returns true, or until the member stops.
+func (g *Group) awaitCondition(ctx context.Context, done func(*raftnode.Node) bool) error {
 	tick := time.Tick(retryMax)
 	for {
 		if n, err := g.activeNode(); err == nil && done(n) {
 			return nil
-		} else if why := g.fault(); why != nil {
+		} else if why := g.stopError(); why != nil {
 			return why
 		}
 		if err := node.Await(ctx, tick); err != nil {
@@ -159,7 +159,7 @@ func (g *Group) await(ctx context.Context, done func(*raftnode.Node) bool) error
 }
 
 func (g *Group) isMember(n *raftnode.Node) bool {
-	_, member := n.FSM.Member(g.c.self())
+	_, member := n.FSM.Member(g.c.selfPeer())
 	return member
 }
 
@@ -182,10 +182,10 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	if err := c.checkName(name, t.Group); err != nil {
 		return nil, err
 	}
-	if g, err := c.group(t.Group); err == nil && g.groupFile().Parked() == nil && !errors.Is(g.fault(), ErrUnreadable) {
+	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().Parked() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
 		return nil, fmt.Errorf("this peer is in the group, as %q: %w", g.Name(), ErrExists)
 	}
-	if err := c.checkRoom(); err != nil {
+	if err := c.checkDiskSpace(); err != nil {
 		return nil, err
 	}
 	a, err := c.askToJoin(ctx, t, c.withDefaults(o))
@@ -197,19 +197,19 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 		return nil, err
 	}
 	f.Name, f.Adopt = name, o.Adopt
-	if _, err := c.group(f.ID); err == nil {
-		if err := c.forget(ctx, f.ID); err != nil {
+	if _, err := c.groupByID(f.ID); err == nil {
+		if err := c.forgetGroup(ctx, f.ID); err != nil {
 			return nil, err
 		}
 	}
-	g, err := c.add(f)
+	g, err := c.addGroup(f)
 	if err != nil {
 		return nil, err
 	}
 	if err := c.followed.Remove(t.Group); err != nil { // a member reads its own copy of the state, so it no longer follows the group
 		return nil, err
 	}
-	if err := g.await(ctx, func(*raftnode.Node) bool { return true }); err != nil {
+	if err := g.awaitCondition(ctx, func(*raftnode.Node) bool { return true }); err != nil {
 		return g, err
 	}
 	g.awaitMember(ctx)
@@ -219,7 +219,7 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 func (g *Group) awaitMember(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, joinedWait)
 	defer cancel()
-	g.await(wait, g.isMember)
+	g.awaitCondition(wait, g.isMember)
 }
 
 // newMemberFile returns the first group.json of a new member, from the answer to its join request.
@@ -254,15 +254,15 @@ func (c *Coord) Forget(ctx context.Context, id GroupID) (err error) {
 	defer end(&err)
 	c.membershipMu.Lock()
 	defer c.membershipMu.Unlock()
-	return c.forget(ctx, id)
+	return c.forgetGroup(ctx, id)
 }
 
-func (c *Coord) forget(ctx context.Context, id GroupID) error {
-	g, err := c.group(id)
+func (c *Coord) forgetGroup(ctx context.Context, id GroupID) error {
+	g, err := c.groupByID(id)
 	if err != nil {
 		return err
 	}
-	if g.groupFile().Parked() == nil && g.fault() == nil {
+	if g.groupFile().Parked() == nil && g.stopError() == nil {
 		return fmt.Errorf("this peer takes part in the group: %w", ErrExists)
 	}
 	c.mu.Lock()
@@ -271,7 +271,7 @@ func (c *Coord) forget(ctx context.Context, id GroupID) error {
 		delete(c.groups, id)
 	}
 	c.mu.Unlock()
-	g.end()
+	g.endRun()
 	if runs {
 		if err := node.Await(ctx, g.ended); err != nil {
 			return err // the group's data remains, and can be deleted later
@@ -287,7 +287,7 @@ func (c *Coord) forget(ctx context.Context, id GroupID) error {
 
 // askToJoin joins a group, or detects that this peer has already joined with the token.
 func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.Answer, error) {
-	self := c.self()
+	self := c.selfPeer()
 	a, err := c.joinAs(ctx, t, o, t.Joiner(self))
 	// Only a learner may continue an earlier join. A voter that has lost its log must be removed from the
 	// group first.
@@ -301,9 +301,9 @@ func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.A
 	return c.joinAs(ctx, t, o, id)
 }
 
-// joinAs sends a join request until a member answers it. Like Client.call, it waits during elections.
+// joinAs sends a join request until a member answers it. Like Client.callGroup, it waits during elections.
 func (c *Coord) joinAs(ctx context.Context, t Token, o MemberOptions, id pinset.Client) (wire.Answer, error) {
-	r := wire.Request{Op: wire.OpJoin, Client: id, Seq: 1, Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Addrs: c.addrs()}
+	r := wire.Request{Op: wire.OpJoin, Client: id, Seq: 1, Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Addrs: c.ownAddrs()}
 	election, cancel := context.WithTimeout(ctx, callWait)
 	defer cancel()
 	maybeDone := false // true if a member may have accepted the request
@@ -363,7 +363,7 @@ func (c *Coord) joinAt(ctx context.Context, t Token, to peer.AddrInfo, r wire.Re
 	}
 	defer s.Reset()
 	rand.Read(r.Nonce[:])
-	statement := invite.JoinStatement(t.Group, a.Epoch, c.self(), pinset.Peer(to.ID.String()), r.Nonce, a.Nonce)
+	statement := invite.JoinStatement(t.Group, a.Epoch, c.selfPeer(), pinset.Peer(to.ID.String()), r.Nonce, a.Nonce)
 	r.Token, r.Signature = new(t.PublicKey()), new(pinset.Signature(ed25519.Sign(t.Key(), statement)))
 	k := ask.NewConn(s, a.Nonce)
 	reading := make(chan struct{})

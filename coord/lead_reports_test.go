@@ -25,7 +25,7 @@ func TestNewLeaderReportsReplicasAsUnknown(t *testing.T) {
 			return pins[0], HealthOf(pins[0], nil).Health
 		}
 		w.eventually("there are three copies", func() bool { _, health := look(); return health == HealthOK })
-		gone := w.peers[dead].self()
+		gone := w.peers[dead].selfPeer()
 		w.peers[dead].crash(t)
 		began := time.Now()
 		w.eventually("a copy is missing", func() bool {

@@ -18,12 +18,12 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-func (g *Group) replicate(ctx context.Context, n *raftnode.Node) error {
+func (g *Group) runReplicator(ctx context.Context, n *raftnode.Node) error {
 	if g.c.copies == nil {
 		<-ctx.Done()
 		return nil
 	}
-	r := replica.Open(ctx, replica.Config{Group: g.id, Self: g.c.self(), Raft: n, Copies: g.c.copies, Scrub: g.c.scrubPeriod(), Regret: g.c.regret, Member: replicaMember{g}, Log: g.log})
+	r := replica.Open(ctx, replica.Config{Group: g.id, Self: g.c.selfPeer(), Raft: n, Copies: g.c.copies, Scrub: g.c.scrubPeriod(), Regret: g.c.regret, Member: replicaMember{g}, Log: g.log})
 	if r == nil {
 		return nil
 	}
@@ -40,16 +40,16 @@ type replicaMember struct{ *Group }
 
 func (g replicaMember) AddrsOf(p peer.ID) peer.AddrInfo    { return g.addrsOf(p) }
 func (g replicaMember) Adopts() bool                       { return g.groupFile().Adopt }
-func (g replicaMember) NextPulse() <-chan struct{}         { return g.pulse.next() }
+func (g replicaMember) NextPulse() <-chan struct{}         { return g.pulse.nextBeat() }
 func (g replicaMember) WantedElsewhere(id content.ID) bool { return g.c.wantedElsewhere(g.Group, id) }
 func (g replicaMember) SettleQuota()                       { g.c.updateQuota() }
 
 func (g replicaMember) Report(ctx context.Context, leader peer.ID, p wire.Report) error {
 	r := wire.Request{Op: wire.OpReport, Report: &p}
 	if leader == g.c.node.ID() {
-		return server(g).serve(ctx, g.c.self(), wire.Nonce{}, r).Err()
+		return server(g).serveRequest(ctx, g.c.selfPeer(), wire.Nonce{}, r).Err()
 	}
-	a, err := g.ask(ctx, pinset.Peer(leader.String()), r)
+	a, err := g.askMember(ctx, pinset.Peer(leader.String()), r)
 	return cmp.Or(err, a.Err())
 }
 
@@ -57,11 +57,11 @@ func (g replicaMember) Report(ctx context.Context, leader peer.ID, p wire.Report
 type leadMember struct{ *Group }
 
 func (g leadMember) Known() record.File         { return g.groupFile() }
-func (g leadMember) Addrs() []string            { return g.c.addrs() }
-func (g leadMember) NextPulse() <-chan struct{} { return g.pulse.next() }
+func (g leadMember) Addrs() []string            { return g.c.ownAddrs() }
+func (g leadMember) NextPulse() <-chan struct{} { return g.pulse.nextBeat() }
 
 func (g leadMember) Ask(ctx context.Context, p pinset.Peer, r wire.Request) (wire.Answer, error) {
-	return g.ask(ctx, p, r)
+	return g.askMember(ctx, p, r)
 }
 
 func (g leadMember) Prove(ctx context.Context, state *pinset.State, p pinset.Peer, id content.ID) error {
@@ -88,7 +88,7 @@ func (c *Coord) wantedElsewhere(except *Group, id content.ID) bool {
 		state, plan := n.Plan()
 		pin, pinned := state.Pin(id)
 		place, _ := plan.Place(id)
-		if pinned && (slices.Contains(pin.Copies, c.self()) || slices.Contains(place.Holders, c.self())) {
+		if pinned && (slices.Contains(pin.Copies, c.selfPeer()) || slices.Contains(place.Holders, c.selfPeer())) {
 			return true
 		}
 	}
@@ -131,7 +131,7 @@ func (g *Group) ownCapacity(known int64) int64 {
 	if err != nil {
 		return known
 	}
-	switch own, member := n.FSM.Member(g.c.self()); {
+	switch own, member := n.FSM.Member(g.c.selfPeer()); {
 	case member && own.NoStore:
 		return 0
 	case member:
@@ -156,7 +156,7 @@ func (c *Coord) Adopt(ctx context.Context, group GroupID, id content.ID, kind Ki
 		return err
 	}
 	defer end(&err)
-	g, err := c.group(group)
+	g, err := c.groupByID(group)
 	if err != nil {
 		return err
 	}
@@ -177,15 +177,15 @@ func (c *Coord) Adopt(ctx context.Context, group GroupID, id content.ID, kind Ki
 // tidyEvery is the time between two searches for partial downloads that no group wants.
 const tidyEvery = time.Minute
 
-// tidy deletes partial downloads for groups that this peer has left, until ctx ends. Complete replicas stay,
-// because they may be the last ones: see Leftovers.
-func (c *Coord) tidy(ctx context.Context) error {
+// keepDeletingPartials deletes partial downloads for groups that this peer has left, until ctx ends. Complete replicas
+// stay, because they may be the last ones: see Leftovers.
+func (c *Coord) keepDeletingPartials(ctx context.Context) error {
 	if c.copies == nil {
 		return nil
 	}
 	tick := time.Tick(tidyEvery)
 	for node.Await(ctx, tick) == nil {
-		if err := c.copies.Load(ctx); err != nil || !c.mayTidy() {
+		if err := c.copies.Load(ctx); err != nil || !c.mayDeletePartials() {
 			continue
 		}
 		for _, id := range c.copies.Partials() {
@@ -197,15 +197,15 @@ func (c *Coord) tidy(ctx context.Context) error {
 	return nil
 }
 
-// mayTidy reports whether partial downloads may be deleted. This is the case if the peer is in no group, or
+// mayDeletePartials reports whether partial downloads may be deleted. This is the case if the peer is in no group, or
 // if it has left a group and knows which content its remaining groups need.
-func (c *Coord) mayTidy() bool {
+func (c *Coord) mayDeletePartials() bool {
 	left := len(c.Groups()) == 0
 	for _, g := range c.Groups() {
 		f := g.groupFile()
 		switch {
-		case f.Parked() == nil && g.fault() == nil:
-		case f.Split == nil && f.Removed != nil && f.Removed.By == c.self():
+		case f.Parked() == nil && g.stopError() == nil:
+		case f.Split == nil && f.Removed != nil && f.Removed.By == c.selfPeer():
 			left = true
 		default:
 			return false
@@ -295,7 +295,7 @@ func (c *Coord) DropLeftovers(ctx context.Context, ids []content.ID) (dropped []
 // isLeftover reports whether it is certain that no group wants a replica on this peer.
 func (c *Coord) isLeftover(id content.ID) bool {
 	for _, p := range c.copies.PurposesOf(id) {
-		if g, err := c.group(p.Group); err == nil && g.mayWant(id, p) {
+		if g, err := c.groupByID(p.Group); err == nil && g.mayWant(id, p) {
 			return false
 		}
 	}

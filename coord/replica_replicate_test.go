@@ -67,11 +67,11 @@ func (w *world) checkReplicas(g *Group) {
 		place, _ := plan.Place(p.ID)
 		for _, peer := range w.peers {
 			held := w.stores.store(peer.n.ID()).has(p.ID)
-			if inState := slices.Contains(p.Copies, peer.self()); inState != held {
-				w.t.Errorf("%s at %s: in the state %v, in the store %v", p.ID.Short(), peer.self(), inState, held)
+			if inState := slices.Contains(p.Copies, peer.selfPeer()); inState != held {
+				w.t.Errorf("%s at %s: in the state %v, in the store %v", p.ID.Short(), peer.selfPeer(), inState, held)
 			}
-			if planned := slices.Contains(place.Holders, peer.self()); planned != held {
-				w.t.Errorf("%s at %s: planned %v, in the store %v", p.ID.Short(), peer.self(), planned, held)
+			if planned := slices.Contains(place.Holders, peer.selfPeer()); planned != held {
+				w.t.Errorf("%s at %s: planned %v, in the store %v", p.ID.Short(), peer.selfPeer(), planned, held)
 			}
 		}
 	}
@@ -170,7 +170,7 @@ func (w *world) isAway(by int, g GroupID, i int) bool {
 		return false
 	}
 	for _, m := range list {
-		if m.Peer == w.peers[i].self() {
+		if m.Peer == w.peers[i].selfPeer() {
 			return m.Away
 		}
 	}
@@ -257,7 +257,7 @@ func TestMemberThatFailsProofsIsReplaced(t *testing.T) {
 		w.pinMany(0, g.ID(), 30, 1000)
 		w.eventually("it is found out", func() bool {
 			list, _, err := w.peers[0].Client(g.ID()).Members(t.Context(), ReadOptions{})
-			return err == nil && slices.ContainsFunc(list, func(m Member) bool { return m.Unproven && m.Peer == w.peers[4].self() })
+			return err == nil && slices.ContainsFunc(list, func(m Member) bool { return m.Unproven && m.Peer == w.peers[4].selfPeer() })
 		})
 		w.awaitHealthy(0, g.ID(), "others have what it lied about")
 		n, err := g.activeNode()
@@ -324,7 +324,7 @@ func TestHonestMembersAreNotAccused(t *testing.T) {
 func (n *fakeNet) setCut(cut func(a, b int) bool, w *world) {
 	index := map[string]int{}
 	for i, p := range w.peers {
-		index[string(p.self())] = i
+		index[string(p.selfPeer())] = i
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

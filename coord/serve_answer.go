@@ -20,11 +20,11 @@ import (
 // server is a Group that admits other peers and answers their requests.
 type server struct{ *Group }
 
-// serve executes one request. The parameter from is the authenticated peer.
-func (g server) serve(ctx context.Context, from pinset.Peer, given wire.Nonce, r wire.Request) wire.Answer {
+// serveRequest executes one request. The parameter from is the authenticated peer.
+func (g server) serveRequest(ctx context.Context, from pinset.Peer, given wire.Nonce, r wire.Request) wire.Answer {
 	ctx, cancel := context.WithTimeout(ctx, wire.RequestWait)
 	defer cancel()
-	a, err := g.dispatch(ctx, from, given, r)
+	a, err := g.dispatchRequest(ctx, from, given, r)
 	if err != nil {
 		a = wire.ErrorAnswer(err)
 		a.Undone = r.Seq > 0 && !wire.IsHandedOn(err)
@@ -33,7 +33,7 @@ func (g server) serve(ctx context.Context, from pinset.Peer, given wire.Nonce, r
 	return a
 }
 
-func (g server) dispatch(ctx context.Context, from pinset.Peer, given wire.Nonce, r wire.Request) (wire.Answer, error) {
+func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, given wire.Nonce, r wire.Request) (wire.Answer, error) {
 	n, err := g.activeNode()
 	if err != nil {
 		return wire.Answer{}, err
@@ -51,13 +51,13 @@ func (g server) dispatch(ctx context.Context, from pinset.Peer, given wire.Nonce
 	case wire.OpHolding:
 		return g.answerHolding(n, origin, r)
 	case wire.OpDiscard:
-		return g.discard(ctx, n, origin, r)
+		return g.discardReplicas(ctx, n, origin, r)
 	}
 	if r.Read == wire.ReadStale && answer.IsRead(r.Op) {
 		return g.answerRead(n, origin, r)
 	}
 	if !n.Leads() {
-		return g.forward(ctx, n, origin, r)
+		return g.forwardToLeader(ctx, n, origin, r)
 	}
 	switch {
 	case r.Op == wire.OpReport:
@@ -77,7 +77,7 @@ func (g server) dispatch(ctx context.Context, from pinset.Peer, given wire.Nonce
 		index, err := g.leader.GiveBack(ctx, n, origin.peer)
 		return wire.Answer{Index: index}, err
 	}
-	return g.write(ctx, n, origin, r)
+	return g.answerWrite(ctx, n, origin, r)
 }
 
 type requestOrigin struct {
@@ -92,14 +92,14 @@ func (g server) voteOf(n *raftnode.Node, p pinset.Peer) pinset.Vote {
 	return m.Vote
 }
 
-// forward() sends a request to the leader if this member is a voter and the request was not forwarded before.
+// forwardToLeader sends a request to the leader if this member is a voter and the request was not forwarded before.
 // Otherwise it returns a NotLeaderError with the leader.
-func (g server) forward(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
+func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
 	leader := n.Leader()
 	if leader == "" || leader == g.c.node.ID() {
 		return wire.Answer{}, g.noLeaderError()
 	}
-	if origin.forwarded || g.voteOf(n, g.c.self()) != pinset.Voter {
+	if origin.forwarded || g.voteOf(n, g.c.selfPeer()) != pinset.Voter {
 		k := record.KnownAs(g.addrsOf(leader))
 		return wire.Answer{}, &wire.NotLeaderError{Leader: k.Peer, Addrs: k.Addrs}
 	}
@@ -108,14 +108,14 @@ func (g server) forward(ctx context.Context, n *raftnode.Node, origin requestOri
 			return wire.Answer{}, err
 		}
 	}
-	if origin.peer != g.c.self() {
+	if origin.peer != g.c.selfPeer() {
 		r.Origin = origin.peer
 	}
 	// Give up early if the leader does not answer. Then the client retries with another member or the next
 	// leader. A write is still executed only once.
-	ctx, cancel := context.WithTimeout(ctx, g.c.config.Timing.scale(wire.ForwardWait))
+	ctx, cancel := context.WithTimeout(ctx, g.c.config.Timing.scaleTimeout(wire.ForwardWait))
 	defer cancel()
-	a, err := g.ask(ctx, pinset.Peer(leader.String()), r)
+	a, err := g.askMember(ctx, pinset.Peer(leader.String()), r)
 	if err != nil {
 		return wire.Answer{}, fmt.Errorf("%w (%w)", ErrNoLeader, err)
 	}
@@ -130,10 +130,10 @@ func (g server) forward(ctx context.Context, n *raftnode.Node, origin requestOri
 
 // Pins are the most frequent writes in a busy group. The leader handles them without a goroutine, a context
 // and a timer for each: it checks the permission, passes the command to the log (raftnode.Node.Propose), and
-// answers when it is committed. All other requests use server.serve.
+// answers when it is committed. All other requests use server.serveRequest.
 
 // serveFast handles a pin or unpin, and passes the answer to a callback. If it returns false, or calls the
-// callback with again = true, nothing was executed, and the caller has to call serve.
+// callback with again = true, nothing was executed, and the caller has to call serveRequest.
 func (g server) serveFast(from pinset.Peer, r wire.Request, answered func(a wire.Answer, again bool)) bool {
 	if r.Op != wire.OpPin && r.Op != wire.OpUnpin || r.Read != wire.ReadFresh {
 		return false
@@ -170,7 +170,7 @@ func (g server) serveFast(from pinset.Peer, r wire.Request, answered func(a wire
 		case err == nil:
 			a := wire.ResultAnswer(result)
 			a.Tag = tag
-			if by != g.c.self() {
+			if by != g.c.selfPeer() {
 				a.Term = n.TermOf(a.Index)
 			}
 			answered(a, false)
@@ -185,11 +185,11 @@ func (g server) serveFast(from pinset.Peer, r wire.Request, answered func(a wire
 	return true
 }
 
-func (g server) write(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
+func (g server) answerWrite(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
 	if err := n.Fence(ctx); err != nil {
 		return wire.Answer{}, err
 	}
-	if r.Op == wire.OpLeave && origin.peer == g.c.self() || r.Op == wire.OpRemove && r.Peer == g.c.self() {
+	if r.Op == wire.OpLeave && origin.peer == g.c.selfPeer() || r.Op == wire.OpRemove && r.Peer == g.c.selfPeer() {
 		if err := g.leader.NameHeir(ctx, n, origin.peer); err != nil {
 			return wire.Answer{}, err
 		}
@@ -205,7 +205,7 @@ func (g server) write(ctx context.Context, n *raftnode.Node, origin requestOrigi
 		return wire.Answer{}, err
 	}
 	a := wire.ResultAnswer(result)
-	if origin.peer != g.c.self() {
+	if origin.peer != g.c.selfPeer() {
 		a.Term = n.TermOf(a.Index)
 	}
 	if r.Op == wire.OpJoin && result.Code == pinset.OK {
@@ -298,8 +298,8 @@ func (g server) setAge(n *raftnode.Node, r wire.Request, a *wire.Answer) {
 // answerStatus returns the status of this member, and the group's state as this member knows it. It needs no
 // quorum.
 func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answer, error) {
-	st := &Status{Group: g.id, Voters: n.Voters(), Peer: g.c.self(), Term: n.Term(), Commit: n.CommitIndex(),
-		DiskFull: g.c.diskFull(), DiskAway: g.c.copies != nil && g.c.copies.Away()}
+	st := &Status{Group: g.id, Voters: n.Voters(), Peer: g.c.selfPeer(), Term: n.Term(), Commit: n.CommitIndex(),
+		DiskFull: g.c.isDiskFull(), DiskAway: g.c.copies != nil && g.c.copies.Away()}
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(wire.ProblemDisk)
 	}
@@ -309,8 +309,8 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 	var err error
 	n.FSM.View(func(s *pinset.State) {
 		info, founded := s.Group()
-		known := origin.peer == g.c.self() // this peer may always read its own status, even if it is not in the state yet
-		if !founded {                      // a new member has no state yet, but must answer the leader, which asks for its progress
+		known := origin.peer == g.c.selfPeer() // this peer may always read its own status, even if it is not in the state yet
+		if !founded {                          // a new member has no state yet, but must answer the leader, which asks for its progress
 			known = known || slices.ContainsFunc(g.groupFile().Members, func(k record.KnownMember) bool { return k.Peer == origin.peer })
 		}
 		if !known {
@@ -371,8 +371,8 @@ func (g server) answerHolding(n *raftnode.Node, origin requestOrigin, r wire.Req
 	return a, nil
 }
 
-// discard deletes this member's replicas of content that was unpinned.
-func (g server) discard(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
+// discardReplicas deletes this member's replicas of content that was unpinned.
+func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
 	if len(r.IDs) > wire.PageMax {
 		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
 	}

@@ -78,7 +78,7 @@ func (c *accessTest) mutate(r *wire.Request, kept ...string) {
 		}
 	}
 	if r.Op == wire.OpRemove && slices.ContainsFunc(c.peers, func(p *testPeer) bool { return Peer(p.n.ID().String()) == r.Peer }) {
-		r.Peer = c.g.c.self() // removing itself would be allowed, because it is the same as leaving
+		r.Peer = c.g.c.selfPeer() // removing itself would be allowed, because it is the same as leaving
 	}
 }
 
@@ -97,7 +97,7 @@ func (c *accessTest) any(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
 		texts := []string{"", "stale", " ", "\x1b[2J", "na", "\u202e", "../../etc", strings.Repeat("ü", 300), strings.Repeat("&", 200), // the requests of joining peers are short
-			string(c.g.c.self()), c.peers[theReader].n.ID().String(), c.id.String()}
+			string(c.g.c.selfPeer()), c.peers[theReader].n.ID().String(), c.id.String()}
 		v.SetString(texts[c.rng.IntN(len(texts))])
 	case reflect.Uint64:
 		v.SetUint([]uint64{0, 1, c.rng.Uint64(), 1<<64 - 1, pinset.IntMax}[c.rng.IntN(5)])

@@ -214,7 +214,7 @@ func (c *accessTest) showForgedRecords() {
 // openings returns the ways in which a peer can open a stream. The first one is the correct one, if there is
 // any.
 func (c *accessTest) openings(who int) []wire.Opening {
-	now := c.g.opening()
+	now := c.g.streamOpening()
 	bare := wire.Opening{Group: c.id, Epoch: now.Epoch}
 	forged := now
 	forged.Record[0] ^= 1
@@ -432,7 +432,7 @@ func (c *accessTest) refuseOrigins(ops []wire.Op) {
 			what := fmt.Sprintf("%s by the %s, for the admin", o, closedPeerNames[who])
 			for i := range c.cases {
 				r := c.request(o)
-				r.Origin = c.g.c.self()
+				r.Origin = c.g.c.selfPeer()
 				if i%3 == 1 {
 					r.Origin = Peer(c.peers[theVoter].n.ID().String())
 				}
@@ -464,7 +464,7 @@ func (c *accessTest) refuseRaft() {
 	}
 	for who := range theLearner {
 		to := (who + 1) % theLearner
-		s, _, err := wire.DialGroup(c.t.Context(), c.peers[who].n, peer.AddrInfo{ID: c.peers[to].n.ID()}, wire.RaftProtocol, c.g.opening())
+		s, _, err := wire.DialGroup(c.t.Context(), c.peers[who].n, peer.AddrInfo{ID: c.peers[to].n.ID()}, wire.RaftProtocol, c.g.streamOpening())
 		if err != nil {
 			c.t.Errorf("Raft's stream of a voter: %v", err)
 			continue

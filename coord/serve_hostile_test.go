@@ -45,7 +45,7 @@ func TestOnlyVotersAreBelievedAboutRemoval(t *testing.T) {
 			n, err := groups[0].activeNode()
 			return err == nil && len(n.Servers()) == 4
 		})
-		removed := wire.Admission{Error: RefusedRemoved, By: w.peers[0].self(), Index: 1 << 50, Epoch: 1, Message: "you are out"}
+		removed := wire.Admission{Error: RefusedRemoved, By: w.peers[0].selfPeer(), Index: 1 << 50, Epoch: 1, Message: "you are out"}
 		stranger := w.hostile(4)
 		for _, h := range []host.Host{stranger, w.hostile(3)} {
 			refuseAll(h, removed)
@@ -69,7 +69,7 @@ func TestLearnerIsRefusedInRaft(t *testing.T) {
 		groups := w.createGroup(3)
 		learner := w.join(3, AsReader)
 		w.eventually("it has caught up", func() bool { return w.hashesAgree([]*Group{groups[0], learner}) })
-		o := learner.opening()
+		o := learner.streamOpening()
 		h := w.hostile(3)
 		for _, p := range w.peers[:3] {
 			_, _, err := wire.DialGroup(t.Context(), w.peers[3].n, peer.AddrInfo{ID: p.n.ID()}, wire.RaftProtocol, o)
@@ -196,7 +196,7 @@ func TestOutdatedMemberAsksAboutNewVoter(t *testing.T) {
 		}
 		w.peers[2].start(t)
 		g := w.groupOf(2)
-		admitted := func(other *Group, p peer.ID) bool { return server{g}.admitRaft(p, other.opening()).OK }
+		admitted := func(other *Group, p peer.ID) bool { return server{g}.admitRaft(p, other.streamOpening()).OK }
 		w.eventually("it takes Raft's streams of one that votes", func() bool { return admitted(late, w.peers[3].n.ID()) })
 		start := time.Now()
 		for time.Since(start) < 10*time.Second {
@@ -205,7 +205,7 @@ func TestOutdatedMemberAsksAboutNewVoter(t *testing.T) {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		if _, known := g.stateMember(w.peers[3].self()); known {
+		if _, known := g.stateMember(w.peers[3].selfPeer()); known {
 			t.Error("it has heard of it otherwise: the test shows nothing")
 		}
 	})

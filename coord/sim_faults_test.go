@@ -160,7 +160,7 @@ func TestGroupGoesOnWhenBothFollowersDiffer(t *testing.T) {
 				t.Fatal(err)
 			}
 			old[i] = n
-			if !corrupt(n, s.peers[lead].self(), i) {
+			if !corrupt(n, s.peers[lead].selfPeer(), i) {
 				t.Fatalf("the state of peer %d can't be forged now", i)
 			}
 		}

@@ -102,7 +102,7 @@ type simCarrier struct {
 }
 
 func (n *simNet) carrier(g *Group) raftnode.Carrier {
-	c := &simCarrier{net: n, g: g, self: g.c.node.ID(), address: raft.ServerAddress(g.c.self()), timeout: g.c.config.Timing.scale(raftnode.RPCTimeout),
+	c := &simCarrier{net: n, g: g, self: g.c.node.ID(), address: raft.ServerAddress(g.c.selfPeer()), timeout: g.c.config.Timing.scaleTimeout(raftnode.RPCTimeout),
 		rpcs: make(chan raft.RPC), in: map[*simCarrier]struct{}{}, broken: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -220,7 +220,7 @@ func (c *simCarrier) admit(from *simCarrier) error {
 	if in {
 		return nil
 	}
-	a := server{c.g}.admitRaft(from.self, from.g.opening())
+	a := server{c.g}.admitRaft(from.self, from.g.streamOpening())
 	if !a.OK {
 		e := &RefusedError{Why: a.Error, Message: a.Message, Peer: c.self, Epoch: a.Epoch, By: a.By, Index: a.Index}
 		from.g.noteRefusal(e)

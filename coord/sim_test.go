@@ -393,7 +393,7 @@ func (s *simulation) hang(i int, d time.Duration) {
 func (s *simulation) groups() []*Group {
 	groups := make([]*Group, len(s.peers))
 	for i, p := range s.peers {
-		if g, err := p.group(s.id); err == nil && !p.down {
+		if g, err := p.groupByID(s.id); err == nil && !p.down {
 			groups[i] = g
 		}
 	}

@@ -135,7 +135,7 @@ func (s *simulation) readLog() {
 func (s *simulation) changeMembers() {
 	i := len(s.peers) - 1 - s.random.IntN(2)
 	p := s.peers[i]
-	g, err := p.group(s.id)
+	g, err := p.groupByID(s.id)
 	ctx, cancel := s.within(4)
 	defer cancel()
 	admin := s.peers[0]
@@ -173,7 +173,7 @@ func (s *simulation) corruptState(i int) {
 	}
 	time.Sleep(10 * time.Millisecond)                                     // committed entries are applied
 	s.stores.offer(content.Root(fmt.Append(nil, "forged", s.made)), true) // the group may adopt the pin
-	s.odd = corrupt(n, s.peers[0].self(), s.made)
+	s.odd = corrupt(n, s.peers[0].selfPeer(), s.made)
 	if s.odd {
 		s.counts["forged"]++
 	}
@@ -246,7 +246,7 @@ func (s *simulation) revertDisk() {
 		return
 	}
 	disk := earlierDisk{}
-	n.FSM.View(func(state *pinset.State) { disk.member, _ = state.Member(s.peers[i].self()) })
+	n.FSM.View(func(state *pinset.State) { disk.member, _ = state.Member(s.peers[i].selfPeer()) })
 	s.crash(i)
 	earlier, had := s.earlier[i]
 	if had && earlier.member.Index == disk.member.Index { // it has not joined again since then
@@ -288,7 +288,7 @@ func (s *simulation) findWrongReplica() string {
 	for p := range state.Pins(content.ID{}) {
 		place, _ := plan.Place(p.ID)
 		for _, g := range members {
-			self, store := g.c.self(), s.stores.store(g.c.node.ID())
+			self, store := g.c.selfPeer(), s.stores.store(g.c.node.ID())
 			planned, inState, held := slices.Contains(place.Holders, self), slices.Contains(p.Copies, self), store.has(p.ID)
 			if held {
 				s.counts["copies seen"]++
@@ -360,7 +360,7 @@ func (s *simulation) members() []*Group {
 	}
 	var groups []*Group
 	for i, g := range s.groups() {
-		in := slices.ContainsFunc(list, func(m Member) bool { return m.Peer == s.peers[i].self() })
+		in := slices.ContainsFunc(list, func(m Member) bool { return m.Peer == s.peers[i].selfPeer() })
 		knows := g != nil && g.groupFile().Removed == nil
 		switch {
 		case in && !knows:

@@ -46,7 +46,7 @@ func (x *Index) Owner() (o Owner, err error) {
 		err = json.Unmarshal(text, &o)
 	}
 	if err == nil {
-		_, err = o.recipient()
+		_, err = o.parseRecipient()
 	}
 	if err == nil && len(o.NameKey) != len(seal.Key{}) {
 		err = errors.New("the key for names has a wrong length")
@@ -61,7 +61,7 @@ func (x *Index) Owner() (o Owner, err error) {
 func (x *Index) SetOwner(o Owner) error {
 	x.ownerMu.Lock()
 	defer x.ownerMu.Unlock()
-	if _, err := o.recipient(); err != nil || len(o.NameKey) != len(seal.Key{}) || o.Peer == "" {
+	if _, err := o.parseRecipient(); err != nil || len(o.NameKey) != len(seal.Key{}) || o.Peer == "" {
 		return errors.New("invalid public keys of a recovery phrase")
 	}
 	old, err := x.Owner()
@@ -83,4 +83,4 @@ func (x *Index) SetOwner(o Owner) error {
 	return node.WriteFile(x.ownerPath(), text)
 }
 
-func (o Owner) recipient() (seal.Recipient, error) { return seal.ParseRecipient(o.Recipient) }
+func (o Owner) parseRecipient() (seal.Recipient, error) { return seal.ParseRecipient(o.Recipient) }

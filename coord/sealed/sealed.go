@@ -127,7 +127,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		}
 		return nil, err
 	}
-	found, err := x.others(ctx, group, pins, name)
+	found, err := x.findOfOtherOwners(ctx, group, pins, name)
 	switch {
 	case len(found) > 0:
 		return found, nil
@@ -143,18 +143,18 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	return all, missing
 }
 
-// others returns the sealed contents of other owners with this name, unless it is the name of an ordinary pin.
-// If the name may be that of a content that can't be opened now, it returns an error that matches ErrNotFound,
+// findOfOtherOwners returns the sealed contents of other owners with this name, unless it is the name of an ordinary
+// pin. If the name may be that of a content that can't be opened now, it returns an error that matches ErrNotFound,
 // because the caller must not ask the group's leader for the name. A peer that is no member gets no error,
 // because it does not know all ordinary names.
-func (x *Index) others(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
+func (x *Index) findOfOtherOwners(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
 	if x.isOrdinary(ctx, group, name) {
 		return nil, nil
 	}
 	short, cancel := context.WithTimeout(ctx, othersMax)
 	defer cancel()
 	found, err := x.openAll(short, pins, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
-	if len(found) > 0 || err == nil || slices.ContainsFunc(x.groups(group), func(k coord.Known) bool { return k.Follows }) {
+	if len(found) > 0 || err == nil || slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool { return k.Follows }) {
 		return found, nil
 	}
 	return nil, fmt.Errorf("%q is not the name of an ordinary pin, and some sealed contents can't be opened now: %w", share.Escape(string(name)), share.ErrNotFound)
@@ -195,7 +195,7 @@ func (x *Index) HasOwn(ctx context.Context, group string, name share.Name) bool 
 	}
 	earlier := slices.DeleteFunc(slices.Clone(pins), func(p share.Indexed) bool {
 		k, err := x.cfg.Coord.FindKnown(p.Group)
-		return err != nil || lastOf(x.dir(k, p.Name)).Made.IsZero()
+		return err != nil || readLastVersion(x.sealedDir(k, p.Name)).Made.IsZero()
 	})
 	ctx, cancel := context.WithTimeout(ctx, othersMax)
 	defer cancel()
@@ -205,8 +205,8 @@ func (x *Index) HasOwn(ctx context.Context, group string, name share.Name) bool 
 
 func anyHead(seal.Head) bool { return true }
 
-// groups returns the groups that this name or ID selects, or all groups if it is "".
-func (x *Index) groups(group string) []coord.Known {
+// selectGroups returns the groups that this name or ID selects, or all groups if it is "".
+func (x *Index) selectGroups(group string) []coord.Known {
 	if k, err := x.cfg.Coord.FindKnown(group); err == nil {
 		return []coord.Known{k}
 	}
@@ -219,7 +219,7 @@ func (x *Index) groups(group string) []coord.Known {
 // isOrdinary reports whether a group has an ordinary pin of this name, as far as this peer knows. It asks no
 // other peer.
 func (x *Index) isOrdinary(ctx context.Context, group string, name share.Name) bool {
-	return slices.ContainsFunc(x.groups(group), func(k coord.Known) bool {
+	return slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool {
 		_, _, err := x.cfg.Coord.Client(k.ID).Resolve(ctx, string(name), coord.ReadOptions{Stale: true, Local: true})
 		return err == nil
 	})
@@ -227,7 +227,7 @@ func (x *Index) isOrdinary(ctx context.Context, group string, name share.Name) b
 
 // All returns the sealed contents in a group that this peer can open, or those in all groups if group is "".
 func (x *Index) All(ctx context.Context, group string) ([]share.Indexed, error) {
-	return x.find(ctx, group, anyHead)
+	return x.findByHead(ctx, group, anyHead)
 }
 
 const (
@@ -261,9 +261,9 @@ func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
 // openParallel is the number of sealed contents that are opened at the same time.
 const openParallel = 16
 
-// find returns the sealed contents whose heads match. If some of them can't be reached, it returns the others
+// findByHead returns the sealed contents whose heads match. If some of them can't be reached, it returns the others
 // with the error.
-func (x *Index) find(ctx context.Context, group string, match func(seal.Head) bool) (found []share.Indexed, err error) {
+func (x *Index) findByHead(ctx context.Context, group string, match func(seal.Head) bool) (found []share.Indexed, err error) {
 	pins, err := x.sealedPins(ctx, group)
 	found, unopened := x.openAll(ctx, pins, match)
 	return found, errors.Join(err, unopened)
@@ -306,7 +306,7 @@ const listReuse = 10
 // sealedPins returns the sealed directories in a group, or those in all groups if group is "". If a list
 // can't be read completely, it returns an error and the known directories.
 func (x *Index) sealedPins(ctx context.Context, group string) (pins []share.Indexed, err error) {
-	for _, k := range x.groups(group) {
+	for _, k := range x.selectGroups(group) {
 		l := x.pinsOf(ctx, k)
 		pins, err = append(pins, l.pins...), errors.Join(err, l.err)
 	}
@@ -361,7 +361,7 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 		return share.Indexed{}, err
 	}
 	own := key != nil && h.SealedBy(*key, p.Name)
-	if k, err := x.cfg.Coord.FindKnown(p.Group); own && err == nil && h.Made.Before(lastOf(x.dir(k, p.Name)).Made) {
+	if k, err := x.cfg.Coord.FindKnown(p.Group); own && err == nil && h.Made.Before(readLastVersion(x.sealedDir(k, p.Name)).Made) {
 		return share.Indexed{}, fmt.Errorf("another member has pinned an older version of %s: %w", share.Escape(string(h.Name)), share.ErrRefused)
 	}
 	if !own && key != nil && seal.PinName(*key, h.Kind, h.Name) == p.Name {
@@ -398,7 +398,7 @@ func (x *Index) openKeys(ctx context.Context, p share.Indexed) (seal.Head, error
 		return seal.Head{}, err
 	}
 	defer keys.Close()
-	head, err := x.decrypt(keys)
+	head, err := x.decryptHead(keys)
 	if err != nil && !errors.Is(err, seal.ErrNotReader) && !errors.Is(err, seal.ErrBadHead) {
 		return head, err
 	}
@@ -408,8 +408,8 @@ func (x *Index) openKeys(ctx context.Context, p share.Indexed) (seal.Head, error
 	return head, err
 }
 
-// decrypt reads the file keys.
-func (x *Index) decrypt(keys io.Reader) (seal.Head, error) {
+// decryptHead reads the file keys.
+func (x *Index) decryptHead(keys io.Reader) (seal.Head, error) {
 	if x.cfg.Recovery != nil {
 		return seal.OpenHead(keys, x.cfg.Recovery.Identity())
 	}
@@ -462,7 +462,7 @@ func (x *Index) PinOf(ctx context.Context, group string, name share.Name) (pin s
 	pins, _ := x.sealedPins(ctx, group) // if the list is incomplete, the group answers
 	found, err := x.ownPins(pins, name)
 	if err == nil && len(found) == 0 {
-		found, err = x.others(ctx, group, pins, name)
+		found, err = x.findOfOtherOwners(ctx, group, pins, name)
 	}
 	switch {
 	case len(found) == 0:

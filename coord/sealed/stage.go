@@ -63,9 +63,9 @@ type version struct {
 	head  seal.Head
 }
 
-// suits reports whether the data of v can be used again for these readers. After the removal of a reader, a
+// isReusableFor reports whether the data of v can be used again for these readers. After the removal of a reader, a
 // content needs a new key.
-func (v version) suits(plain content.ID, readers []peer.ID) bool {
+func (v version) isReusableFor(plain content.ID, readers []peer.ID) bool {
 	return v.data && v.head.ID == plain &&
 		!slices.ContainsFunc(v.head.Readers, func(p peer.ID) bool { return !slices.Contains(readers, p) })
 }
@@ -97,30 +97,30 @@ func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error)
 		kind = share.KindDir
 	}
 	s.Pin = seal.PinName(seal.Key(owner.NameKey), kind, name)
-	s.Dir = x.dir(group, s.Pin)
-	release, ok := x.claim(s.Dir)
+	s.Dir = x.sealedDir(group, s.Pin)
+	release, ok := x.claimDir(s.Dir)
 	if !ok {
 		return s, ErrBusy
 	}
 	s.Release = release
-	if err := x.stage(ctx, o, owner, &s); err != nil {
+	if err := x.stageVersion(ctx, o, owner, &s); err != nil {
 		release()
 		return Staged{}, err
 	}
 	return s, nil
 }
 
-// dir returns the path of the sealed files for a name in a group.
-func (x *Index) dir(k coord.Known, pin share.Name) string {
+// sealedDir returns the path of the sealed files for a name in a group.
+func (x *Index) sealedDir(k coord.Known, pin share.Name) string {
 	return filepath.Join(x.cfg.Dir, k.ID.String(), string(pin))
 }
 
 // GroupOf returns the ID of the group for which a directory was sealed.
 func GroupOf(dir string) string { return filepath.Base(filepath.Dir(dir)) }
 
-func (x *Index) stage(ctx context.Context, o StageOptions, owner Owner, s *Staged) error {
-	left := x.leftover(ctx, s.Dir, s.Pin, owner)
-	pinned, unopened, err := x.pinned(ctx, o, s)
+func (x *Index) stageVersion(ctx context.Context, o StageOptions, owner Owner, s *Staged) error {
+	left := x.leftoverVersion(ctx, s.Dir, s.Pin, owner)
+	pinned, unopened, err := x.openPinnedVersion(ctx, o, s)
 	if err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ func (x *Index) stage(ctx context.Context, o StageOptions, owner Owner, s *Stage
 			s.Removed = append(s.Removed, p)
 		}
 	}
-	useLeft, usePinned := left.suits(plain, readers), pinned.suits(plain, readers)
+	useLeft, usePinned := left.isReusableFor(plain, readers), pinned.isReusableFor(plain, readers)
 	switch {
 	case useLeft && (!usePinned || left.head.Key == pinned.head.Key):
 		s.Head = left.head
@@ -177,7 +177,7 @@ func (x *Index) stage(ctx context.Context, o StageOptions, owner Owner, s *Stage
 		return err
 	}
 	s.Head.Made, s.Head.Readers = time.Now().UTC().Truncate(time.Second), readers
-	for _, earlier := range []time.Time{pinned.head.Made, lastOf(s.Dir).Made} { // the clock may have been set back
+	for _, earlier := range []time.Time{pinned.head.Made, readLastVersion(s.Dir).Made} { // the clock may have been set back
 		if !s.Head.Made.After(earlier) {
 			s.Head.Made = earlier.Add(time.Second)
 		}
@@ -185,9 +185,9 @@ func (x *Index) stage(ctx context.Context, o StageOptions, owner Owner, s *Stage
 	return writeKeys(s.Dir, s.Head, owner)
 }
 
-// leftover returns the version that an interrupted Stage has left in dir. It reads and verifies all of it,
+// leftoverVersion returns the version that an interrupted Stage has left in dir. It reads and verifies all of it,
 // because the files may be damaged after a power failure.
-func (x *Index) leftover(ctx context.Context, dir string, pin share.Name, owner Owner) (v version) {
+func (x *Index) leftoverVersion(ctx context.Context, dir string, pin share.Name, owner Owner) (v version) {
 	keys, err := osfile.Open(filepath.Join(dir, string(share.SealedKeys)))
 	if err != nil {
 		return v
@@ -200,14 +200,14 @@ func (x *Index) leftover(ctx context.Context, dir string, pin share.Name, owner 
 	defer data.Close()
 	stop := context.AfterFunc(ctx, func() { data.Close() }) // ends a long check
 	defer stop()
-	v.head, err = x.decrypt(keys)
-	v.known = err == nil && v.head.SealedBy(seal.Key(owner.NameKey), pin) && intact(v.head, data)
+	v.head, err = x.decryptHead(keys)
+	v.known = err == nil && v.head.SealedBy(seal.Key(owner.NameKey), pin) && isIntact(v.head, data)
 	v.data = v.known
 	return v
 }
 
-// intact reads all of the file data, and reports whether it belongs to h and is undamaged.
-func intact(h seal.Head, data *os.File) bool {
+// isIntact reads all of the file data, and reports whether it belongs to h and is undamaged.
+func isIntact(h seal.Head, data *os.File) bool {
 	info, err := data.Stat()
 	if err != nil {
 		return false
@@ -220,9 +220,9 @@ func intact(h seal.Head, data *os.File) bool {
 	return err == nil
 }
 
-// pinned sets s.Pinned to the entry in the group, and opens that version. If this is impossible, unopened is
+// openPinnedVersion sets s.Pinned to the entry in the group, and opens that version. If this is impossible, unopened is
 // the reason: for example, this peer is not one of its readers, or another member has replaced it.
-func (x *Index) pinned(ctx context.Context, o StageOptions, s *Staged) (v version, unopened, err error) {
+func (x *Index) openPinnedVersion(ctx context.Context, o StageOptions, s *Staged) (v version, unopened, err error) {
 	entries, err := x.cfg.Coord.Resolve(ctx, o.Group, s.Pin)
 	if errors.Is(err, share.ErrNotFound) {
 		return v, nil, nil
@@ -235,7 +235,7 @@ func (x *Index) pinned(ctx context.Context, o StageOptions, s *Staged) (v versio
 	if err != nil {
 		return v, nil, err
 	}
-	if l := lastOf(s.Dir); l.Pinned == s.Pinned.ID && !copied {
+	if l := readLastVersion(s.Dir); l.Pinned == s.Pinned.ID && !copied {
 		return version{known: true, head: seal.Head{ID: l.ID, Made: l.Made, Readers: l.Readers}}, nil, nil
 	}
 	plain, unopened := x.Open(ctx, s.Pinned)
@@ -270,7 +270,7 @@ type last struct {
 // lastPath returns the path of the file with the last version. dir is that of the sealed files.
 func lastPath(dir string) string { return filepath.Join(filepath.Dir(dir), "last-"+filepath.Base(dir)) }
 
-func lastOf(dir string) (l last) {
+func readLastVersion(dir string) (l last) {
 	text, _ := os.ReadFile(lastPath(dir))
 	if json.Unmarshal(text, &l) != nil {
 		return last{} // without a valid file, any version of the owner is accepted
@@ -327,7 +327,7 @@ func (x *Index) copyData(ctx context.Context, pinned share.Indexed, dir string) 
 }
 
 func writeKeys(dir string, h seal.Head, owner Owner) error {
-	recovery, err := owner.recipient()
+	recovery, err := owner.parseRecipient()
 	if err != nil {
 		return err
 	}
@@ -350,9 +350,9 @@ func writeKeys(dir string, h seal.Head, owner Owner) error {
 	return osfile.Rename(temp, filepath.Join(dir, string(share.SealedKeys)))
 }
 
-// claim reserves a sealed directory on this disk. It returns false if another caller uses it. Otherwise the
+// claimDir reserves a sealed directory on this disk. It returns false if another caller uses it. Otherwise the
 // caller must call release.
-func (x *Index) claim(dir string) (release func(), ok bool) {
+func (x *Index) claimDir(dir string) (release func(), ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.busy[dir] {
@@ -390,14 +390,14 @@ func (x *Index) Forget() {
 func (x *Index) Collect(ctx context.Context, unneeded func(dir string) bool) (freed int64, err error) {
 	dirs, err := fs.Glob(os.DirFS(x.cfg.Dir), "*/"+seal.PinPrefix+"*")
 	for _, name := range dirs {
-		n, failed := x.collect(ctx, filepath.Join(x.cfg.Dir, filepath.FromSlash(name)), unneeded)
+		n, failed := x.deleteIfUnneeded(ctx, filepath.Join(x.cfg.Dir, filepath.FromSlash(name)), unneeded)
 		freed, err = freed+n, errors.Join(err, failed)
 	}
 	return freed, err
 }
 
-func (x *Index) collect(ctx context.Context, dir string, unneeded func(dir string) bool) (freed int64, err error) {
-	release, ok := x.claim(dir)
+func (x *Index) deleteIfUnneeded(ctx context.Context, dir string, unneeded func(dir string) bool) (freed int64, err error) {
+	release, ok := x.claimDir(dir)
 	if !ok {
 		return 0, nil
 	}

@@ -59,7 +59,7 @@ type dialAttempt struct {
 // Ask sends a request to a member, on a new stream if necessary, and returns the answer.
 func (l *Links) Ask(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening, r wire.Request) (wire.Answer, error) {
 	var a wire.Answer
-	c, err := l.conn(ctx, k, to, o)
+	c, err := l.connTo(ctx, k, to, o)
 	if err == nil {
 		if a, err = c.Ask(ctx, r); err != nil {
 			err = raftnode.HandedOnError{Err: err}
@@ -91,9 +91,9 @@ func (l *Links) SilentLast(members []peer.AddrInfo) []peer.AddrInfo {
 	return append(answer, silent...)
 }
 
-// conn returns the stream to a member, and opens it if there is none. Concurrent callers wait for the same
+// connTo returns the stream to a member, and opens it if there is none. Concurrent callers wait for the same
 // stream, because a member limits the streams of each peer.
-func (l *Links) conn(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening) (*Conn, error) {
+func (l *Links) connTo(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening) (*Conn, error) {
 	for {
 		l.mu.Lock()
 		if c := l.open[k]; c != nil && c.Alive() {
@@ -105,7 +105,7 @@ func (l *Links) conn(ctx context.Context, k Member, to peer.AddrInfo, o wire.Ope
 			d = &dialAttempt{done: make(chan struct{})}
 			l.dials[k] = d
 			l.mu.Unlock()
-			l.dial(ctx, k, to, o, d)
+			l.dialMember(ctx, k, to, o, d)
 			return d.conn, d.err
 		}
 		l.mu.Unlock()
@@ -118,8 +118,8 @@ func (l *Links) conn(ctx context.Context, k Member, to peer.AddrInfo, o wire.Ope
 	}
 }
 
-// dial opens a stream, and stores the result in d. The caller has added d to l.dials.
-func (l *Links) dial(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening, d *dialAttempt) {
+// dialMember opens a stream, and stores the result in d. The caller has added d to l.dials.
+func (l *Links) dialMember(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening, d *dialAttempt) {
 	s, a, err := wire.DialGroup(ctx, l.Node, to, wire.GroupProtocol, o)
 	if refused, is := errors.AsType[*wire.RefusedError](err); is {
 		l.onRefused(k.Group, refused)
@@ -314,10 +314,10 @@ func (u *Unsettled) Get(key LazyKey) (Write, bool) {
 		return Write{}, false
 	}
 	w, found := u.writes[key()]
-	return w, found && time.Since(w.at) < w.lifetime()
+	return w, found && time.Since(w.at) < w.repeatWindow()
 }
 
-func (w Write) lifetime() time.Duration {
+func (w Write) repeatWindow() time.Duration {
 	if w.Op == wire.OpInvite {
 		return min(inviteRepeatMax, time.Duration(w.TTL)*time.Millisecond/inviteDivisor)
 	}

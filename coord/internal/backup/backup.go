@@ -149,7 +149,7 @@ func Read(r io.Reader) (e node.Envelope, h Header, s *pinset.State, err error) {
 	case h.Term > pinset.IntMax: // Raft must be able to increase the term
 		return invalid("it is of term %d", h.Term)
 	}
-	founded, err := h.check()
+	founded, err := h.verifyRecords()
 	if err != nil {
 		return invalid("%w", err)
 	}
@@ -175,7 +175,7 @@ func Read(r io.Reader) (e node.Envelope, h Header, s *pinset.State, err error) {
 	return e, h, s, nil
 }
 
-func (h Header) check() (record.FoundingRecord, error) {
+func (h Header) verifyRecords() (record.FoundingRecord, error) {
 	f := record.File{ID: h.Group, Record: h.Record}
 	if record.IDOf(h.Record) != h.Group {
 		return record.FoundingRecord{}, errors.New("its founding record is of another group")

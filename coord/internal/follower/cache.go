@@ -9,10 +9,10 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 )
 
-// cache updates the cached answers, and writes them to disk. If only the age of an answer has changed, it
+// updateCache updates the cached answers, and writes them to disk. If only the age of an answer has changed, it
 // writes at most once a minute. So after a restart, an answer may seem up to a minute older than it is, but
 // never newer.
-func (f *Follower) cache(changed bool, update func(*cachedAnswers)) {
+func (f *Follower) updateCache(changed bool, update func(*cachedAnswers)) {
 	f.mu.Lock()
 	update(&f.names)
 	if !changed && time.Since(f.saved) < cacheSaveWait {
@@ -22,7 +22,7 @@ func (f *Follower) cache(changed bool, update func(*cachedAnswers)) {
 	f.saved = time.Now()
 	names := f.names
 	f.mu.Unlock()
-	if err := f.write(namesFileName, names); err != nil {
+	if err := f.writeFile(namesFileName, names); err != nil {
 		f.set.config.Log.Warn("caching the answer of a followed group failed", "group", f.file.Name, "err", err)
 	}
 }
@@ -30,7 +30,7 @@ func (f *Follower) cache(changed bool, update func(*cachedAnswers)) {
 // CacheName caches the binding of a name, given its lookup form (see names.LookupForm). b is nil if the group
 // does not have the name.
 func (f *Follower) CacheName(lookup string, b *pinset.Binding, index uint64) {
-	if b != nil && !plausibleBinding(*b) || len(lookup) > pinset.LookupBytesMax {
+	if b != nil && !isPlausibleBinding(*b) || len(lookup) > pinset.LookupBytesMax {
 		return
 	}
 	f.mu.Lock()
@@ -40,7 +40,7 @@ func (f *Follower) CacheName(lookup string, b *pinset.Binding, index uint64) {
 		return // do not fill the cache with names that the group never had
 	}
 	changed := !known || (was.Binding == nil) != (b == nil) || b != nil && *was.Binding != *b
-	f.cache(changed, func(k *cachedAnswers) {
+	f.updateCache(changed, func(k *cachedAnswers) {
 		k.add(lookup, cachedName{Binding: b, Index: index, At: time.Now().UnixMilli()})
 	})
 }
@@ -53,7 +53,7 @@ func (f *Follower) CachePins(list PinList, index uint64) error {
 	f.pins.Index, f.pins.At = index, time.Now().UnixMilli()
 	pins := f.pins
 	f.mu.Unlock()
-	return f.write(pinsFileName, pins)
+	return f.writeFile(pinsFileName, pins)
 }
 
 // ConfirmPins reports whether the cached list of pins is still current, given the log index of the group's
@@ -71,7 +71,7 @@ func (f *Follower) ConfirmPins(index uint64) (current bool, err error) {
 	if !old {
 		return true, nil
 	}
-	return true, f.write(pinsFileName, pins)
+	return true, f.writeFile(pinsFileName, pins)
 }
 
 // Resolve returns the cached binding of a name, given its lookup form (see names.LookupForm). Errors:
@@ -122,26 +122,26 @@ func (f *Follower) Members() (_ []wire.Member, _ wire.Freshness, ok bool) {
 
 // CacheStatus caches a member's status, and updates the epoch.
 func (f *Follower) CacheStatus(st wire.Status) {
-	if st.Group != f.id || !plausibleStatus(st) {
+	if st.Group != f.id || !isPlausibleStatus(st) {
 		return
 	}
 	f.mu.Lock()
 	was := f.names.Status
 	f.mu.Unlock()
 	changed := was == nil || was.Commit != st.Commit || was.Leader != st.Leader
-	f.cache(changed, func(k *cachedAnswers) { k.Status, k.At = &st, time.Now().UnixMilli() })
+	f.updateCache(changed, func(k *cachedAnswers) { k.Status, k.At = &st, time.Now().UnixMilli() })
 	f.updateMembers(nil, st.Epoch)
 }
 
 // CacheMembers caches the list of members. From now on, the method Targets returns these members.
 func (f *Follower) CacheMembers(all []wire.Member) {
-	if len(all) == 0 || slices.ContainsFunc(all, func(m wire.Member) bool { return !plausibleMember(m) }) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(m wire.Member) bool { return !isPlausibleMember(m) }) {
 		return
 	}
 	f.mu.Lock()
 	changed := !reflect.DeepEqual(f.names.Members, all)
 	f.mu.Unlock()
-	f.cache(changed, func(k *cachedAnswers) { k.Members = all })
+	f.updateCache(changed, func(k *cachedAnswers) { k.Members = all })
 	f.updateMembers(all, 0)
 }
 
@@ -161,7 +161,7 @@ func (l *PinList) Add(pin wire.Pin) {
 		size += len(n)
 	}
 	l.full = l.full || len(l.cached.Pins) == cachedPinsMax || l.nameBytes+size > cachedPinBytes
-	if l.full || !plausiblePin(pin) {
+	if l.full || !isPlausiblePin(pin) {
 		l.cached.More = true
 		return
 	}

@@ -87,9 +87,9 @@ func TestCacheIsBounded(t *testing.T) {
 		}
 	}
 	for what, ok := range map[string]bool{
-		"a binding with a long name":       plausibleBinding(pinset.Binding{Name: long + "n", ID: content.ID{1}}),
-		"a member with an invalid peer ID": plausibleMember(wire.Member{Peer: "\x1b[31m"}),
-		"a status with a long name":        plausibleStatus(wire.Status{Name: long + "n"}),
+		"a binding with a long name":       isPlausibleBinding(pinset.Binding{Name: long + "n", ID: content.ID{1}}),
+		"a member with an invalid peer ID": isPlausibleMember(wire.Member{Peer: "\x1b[31m"}),
+		"a status with a long name":        isPlausibleStatus(wire.Status{Name: long + "n"}),
 	} {
 		if ok {
 			t.Errorf("%s is accepted", what)

@@ -131,24 +131,24 @@ func (k *cachedAnswers) add(lookup string, n cachedName) {
 	k.Names = names
 }
 
-// plausibleBinding reports whether a member's answer is within the limits of a group's state. This function
+// isPlausibleBinding reports whether a member's answer is within the limits of a group's state. This function
 // and those below prevent a hostile member from filling the disk.
-func plausibleBinding(b pinset.Binding) bool {
+func isPlausibleBinding(b pinset.Binding) bool {
 	return len(b.Name) <= pinset.NameBytesMax && len(b.By) <= pinset.PeerBytesMax && !b.ID.IsZero()
 }
 
-func plausiblePin(p wire.Pin) bool {
+func isPlausiblePin(p wire.Pin) bool {
 	return len(p.Names) <= pinset.NamesPerPinMax && len(p.By) <= pinset.PeerBytesMax &&
 		!slices.ContainsFunc(p.Names, func(n string) bool { return len(n) > pinset.NameBytesMax })
 }
 
-func plausibleMember(m wire.Member) bool {
+func isPlausibleMember(m wire.Member) bool {
 	return record.ValidPeer(m.Peer) && len(m.Zone) <= pinset.ZoneBytesMax && len(m.By) <= pinset.PeerBytesMax &&
 		len(m.Addrs) <= pinset.AddrsMax &&
 		!slices.ContainsFunc(m.Addrs, func(a string) bool { return len(a) > pinset.AddrBytesMax })
 }
 
-func plausibleStatus(s wire.Status) bool {
+func isPlausibleStatus(s wire.Status) bool {
 	return len(s.Name) <= pinset.NameBytesMax && len(s.Leader) <= pinset.PeerBytesMax &&
 		len(s.Peer) <= pinset.PeerBytesMax && len(s.Voters) <= pinset.MembersMax &&
 		!slices.ContainsFunc(s.Voters, func(p pinset.Peer) bool { return len(p) > pinset.PeerBytesMax })

@@ -165,7 +165,7 @@ func (s *Set) Add(f *Follower) error {
 		return err
 	}
 	f.mu.Lock()
-	f.saved = time.Time{} // write the next answer to disk, because f.write did nothing before f was in the set
+	f.saved = time.Time{} // write the next answer to disk, because f.writeFile did nothing before f was in the set
 	f.mu.Unlock()
 	s.mu.Lock()
 	s.groups[f.id] = f
@@ -238,14 +238,14 @@ func (f *Follower) updateMembers(members []wire.Member, epoch uint64) {
 	if file.Epoch == was.Epoch && slices.EqualFunc(file.Members, was.Members, record.KnownMember.Equal) {
 		return
 	}
-	if err := f.write(followFileName, file); err != nil {
+	if err := f.writeFile(followFileName, file); err != nil {
 		f.set.config.Log.Warn("storing the addresses of a followed group failed", "group", file.Name, "err", err)
 	}
 }
 
-// write replaces a file of the group. It does nothing if the group is not in the set, because it was removed
+// writeFile replaces a file of the group. It does nothing if the group is not in the set, because it was removed
 // or is not added yet.
-func (f *Follower) write(name string, v any) error {
+func (f *Follower) writeFile(name string, v any) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if f.set.Get(f.id) != f {

@@ -51,7 +51,7 @@ type linkJSON struct {
 }
 
 // String returns the link as text without spaces.
-func (l Link) String() string { return encodeWord(linkPrefix, l.json()) }
+func (l Link) String() string { return encodeWord(linkPrefix, l.toJSON()) }
 
 // ParseLink reads what Link.String returns.
 func ParseLink(s string) (Link, error) {
@@ -59,10 +59,10 @@ func ParseLink(s string) (Link, error) {
 	if err := parseWord(s, linkPrefix, "link of a group", &w, &w); err != nil {
 		return Link{}, err
 	}
-	return w.link("link of a group")
+	return w.toLink("link of a group")
 }
 
-func (l Link) json() linkJSON {
+func (l Link) toJSON() linkJSON {
 	w := linkJSON{V: linkFormat, Group: l.Group, Epoch: l.Epoch, Name: l.Name}
 	for _, m := range l.Members {
 		w.Members = append(w.Members, record.KnownAs(m))
@@ -70,8 +70,8 @@ func (l Link) json() linkJSON {
 	return w
 }
 
-// link checks the fields, which are untrusted, and returns the Link.
-func (w linkJSON) link(what string) (Link, error) {
+// toLink checks the fields, which are untrusted, and returns the Link.
+func (w linkJSON) toLink(what string) (Link, error) {
 	l := Link{Group: w.Group, Epoch: w.Epoch, Name: w.Name}
 	if len(w.Name) > pinset.NameBytesMax || !utf8.ValidString(w.Name) || len(w.Members) > LinkPeers ||
 		w.Epoch < 1 || w.Epoch > pinset.IntMax {
@@ -137,7 +137,7 @@ type tokenJSON struct {
 
 // String returns the token as text without spaces. It is a secret.
 func (t Token) String() string {
-	return encodeWord(tokenPrefix, tokenJSON{t.Link.json(), hex.EncodeToString(t.seed[:])})
+	return encodeWord(tokenPrefix, tokenJSON{t.Link.toJSON(), hex.EncodeToString(t.seed[:])})
 }
 
 // ParseToken reads what Token.String returns.
@@ -151,7 +151,7 @@ func ParseToken(s string) (t Token, err error) {
 		return t, errors.New("the invitation to a group is cut or changed: its seed is not 64 hexadecimal digits")
 	}
 	t.seed = [ed25519.SeedSize]byte(seed)
-	t.Link, err = w.link("invitation to a group")
+	t.Link, err = w.toLink("invitation to a group")
 	return t, err
 }
 

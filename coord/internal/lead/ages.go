@@ -41,7 +41,7 @@ type ages struct {
 type agesRecord struct {
 	Lived int64     `json:"lived"`
 	Base  int64     `json:"base"`            // this peer's clock minus Lived
-	Ahead int64     `json:"ahead,omitempty"` // deviation of the clock from Base + Lived; negative: the clock is behind; 0: none
+	Ahead int64     `json:"ahead,omitempty"` // how far the clock was set forward since Base was recorded; negative: set back
 	Since int64     `json:"since,omitempty"` // value of Lived when Ahead was set
 	From  uint64    `json:"from,omitempty"`  // value of Seen when Ahead was set
 	Seen  uint64    `json:"seen"`            // log index of the last change that addMarks has processed
@@ -83,9 +83,9 @@ func openAges(dir string) *ages {
 	return a
 }
 
-// count increases a.Lived by the time since the previous call of count. It also compares a.Lived with wall,
-// the time of this peer's clock, to detect when that clock was changed.
-func (a *ages) count(now, wall time.Time) {
+// countElapsed increases a.Lived by the time since the previous call of countElapsed. It also compares a.Lived with
+// wall, the time of this peer's clock, to detect when that clock was changed.
+func (a *ages) countElapsed(now, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.at.IsZero() {
@@ -192,9 +192,9 @@ func (a *ages) clockFor(index uint64, wall int64, rested bool) int64 {
 	return wall
 }
 
-// save writes the file if the last write was at least agesEvery ago. If the argument now is true, it always
+// saveIfDue writes the file if the last write was at least agesEvery ago. If the argument now is true, it always
 // writes the file. If writing fails, a restart loses the time measured since the last write.
-func (a *ages) save(now bool) error {
+func (a *ages) saveIfDue(now bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.Seen == 0 || !now && !a.saved.IsZero() && time.Since(a.saved) < agesEvery {
@@ -214,13 +214,13 @@ func (a *ages) save(now bool) error {
 // MeasureAges counts the time since its last call, and records how much this machine's clock differs from the
 // counted time when new changes are made; see ages.
 func (l *Leader) MeasureAges(n *raftnode.Node) {
-	l.reports.awake.now()
+	l.reports.awake.awakeTime()
 	wall := l.Wall()
-	l.ages.count(time.Now(), wall)
+	l.ages.countElapsed(time.Now(), wall)
 	if n.CaughtUp() {
 		n.FSM.View(func(s *pinset.State) { l.ages.addMarks(s, wall) })
 	}
-	if err := l.ages.save(false); err != nil {
+	if err := l.ages.saveIfDue(false); err != nil {
 		l.Log.Debug("write the ages of pins and members", "err", err)
 	}
 }
@@ -239,4 +239,4 @@ func (l *Leader) TimeOf(n *raftnode.Node, k pinset.Key, wall int64) (at int64) {
 }
 
 // SaveAges saves the elapsed time that this member has measured. Call it when the member stops.
-func (l *Leader) SaveAges() error { return l.ages.save(true) }
+func (l *Leader) SaveAges() error { return l.ages.saveIfDue(true) }

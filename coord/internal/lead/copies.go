@@ -32,7 +32,7 @@ func (l *Leader) Accept(n *raftnode.Node, from pinset.Peer, r wire.Request) (wir
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	l.reports.receive(from, changes)
+	l.reports.storeReport(from, changes)
 	for _, id := range changes.claims {
 		l.addSuspicion(suspicion{from, id, true})
 	}
@@ -114,7 +114,7 @@ func (l *Leader) commitReports(ctx context.Context, n *raftnode.Node) error {
 	tasks.SetLimit(proposalsMax)
 	for p, changes := range list {
 		for _, c := range l.commandsFor(p, changes) {
-			tasks.Go(func() error { return l.propose(ctx, n, c) })
+			tasks.Go(func() error { return l.proposeCommand(ctx, n, c) })
 		}
 	}
 	return tasks.Wait()
@@ -154,7 +154,7 @@ func (l *Leader) commitAbsences(ctx context.Context, n *raftnode.Node) error {
 			if !x.Away && !s.Roles(x.Peer).Has(pinset.RoleStorage) {
 				continue // this member stores no replicas, so its absence does not matter
 			}
-			switch silent, suspect := l.reports.silence(x.Peer, grace); {
+			switch silent, suspect := l.reports.silenceOf(x.Peer, grace); {
 			case !x.Away && silent >= grace:
 				c.Away = append(c.Away, x.Peer)
 			case x.Away && !suspect && l.reports.hasReported(x.Peer):
@@ -171,5 +171,5 @@ func (l *Leader) commitAbsences(ctx context.Context, n *raftnode.Node) error {
 	for _, p := range c.Back {
 		l.Log.Info("a member is online again", "peer", p)
 	}
-	return l.propose(ctx, n, c)
+	return l.proposeCommand(ctx, n, c)
 }

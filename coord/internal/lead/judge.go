@@ -157,7 +157,7 @@ func (l *Leader) judgeMembers(ctx context.Context, n *raftnode.Node, since map[p
 }
 
 func (l *Leader) commitAway(ctx context.Context, n *raftnode.Node, c *pinset.Away) {
-	if err := l.propose(ctx, n, c); err != nil {
+	if err := l.proposeCommand(ctx, n, c); err != nil {
 		l.Log.Debug("commit the result of a check", "err", err)
 	}
 }

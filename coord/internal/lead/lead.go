@@ -97,12 +97,12 @@ func (l *Leader) Run(ctx context.Context, n *raftnode.Node) error {
 		}
 		if !n.Leads() {
 			t = nil
-			l.reports.end()
+			l.reports.endTerm()
 			continue
 		}
 		if term := n.Term(); t == nil || t.term != term {
 			t = &tenure{term: term, caughtUpSince: map[pinset.Peer]time.Time{}}
-			l.reports.begin(term)
+			l.reports.beginTerm(term)
 			l.Log.Info("this member leads the group", "term", term)
 		}
 		if err := l.leadOnce(ctx, n, t); err != nil && ctx.Err() == nil {
@@ -120,10 +120,10 @@ func (l *Leader) leadOnce(ctx context.Context, n *raftnode.Node, t *tenure) erro
 	if err := l.proposeFounding(ctx, n); err != nil {
 		return err
 	}
-	if err := l.reconcile(ctx, n); err != nil {
+	if err := l.reconcileRaftConfig(ctx, n); err != nil {
 		return err
 	}
-	return errors.Join(l.promote(ctx, n, t), l.expire(ctx, n, t), l.commitReports(ctx, n), l.commitAbsences(ctx, n), l.proposeMark(ctx, n, t))
+	return errors.Join(l.promoteLearners(ctx, n, t), l.removeExpired(ctx, n, t), l.commitReports(ctx, n), l.commitAbsences(ctx, n), l.proposeMark(ctx, n, t))
 }
 
 // proposeFounding proposes the first command if this member created the group.
@@ -141,14 +141,14 @@ func (l *Leader) proposeFounding(ctx context.Context, n *raftnode.Node) error {
 	if err != nil {
 		return err
 	}
-	return l.propose(ctx, n, &pinset.Found{Group: pinset.Digest(l.Group), Name: record.Name, Recovery: record.Recovery,
+	return l.proposeCommand(ctx, n, &pinset.Found{Group: pinset.Digest(l.Group), Name: record.Name, Recovery: record.Recovery,
 		Capacity: f.Founding.Capacity, Zone: f.Founding.Zone, NoStore: f.Founding.NoStore,
 		Addrs: l.Member.Addrs(), Grace: f.Founding.Grace})
 }
 
-// expire removes pins and tokens that have expired, both by this member's clock and by the elapsed time (see
+// removeExpired removes pins and tokens that have expired, both by this member's clock and by the elapsed time (see
 // ages).
-func (l *Leader) expire(ctx context.Context, n *raftnode.Node, t *tenure) error {
+func (l *Leader) removeExpired(ctx context.Context, n *raftnode.Node, t *tenure) error {
 	now := time.Now()
 	if now.Sub(t.expiredAt) < expireEvery {
 		return nil
@@ -170,7 +170,7 @@ func (l *Leader) expire(ctx context.Context, n *raftnode.Node, t *tenure) error 
 			more = r.More
 		}
 		for _, p := range alone {
-			err := l.propose(ctx, n, &pinset.Unpin{ID: &p.ID, Expect: pinset.Expect(p.Index)})
+			err := l.proposeCommand(ctx, n, &pinset.Unpin{ID: &p.ID, Expect: pinset.Expect(p.Index)})
 			if err != nil && !errors.Is(err, wire.ErrConflict) && !errors.Is(err, wire.ErrNotFound) {
 				return err
 			}
@@ -198,17 +198,17 @@ func (l *Leader) proposeMark(ctx context.Context, n *raftnode.Node, t *tenure) e
 		return nil
 	}
 	t.marked = now
-	return l.propose(ctx, n, c)
+	return l.proposeCommand(ctx, n, c)
 }
 
-// propose applies a command in the name of this member. If another peer has requested the command, the caller
+// proposeCommand applies a command in the name of this member. If another peer has requested the command, the caller
 // must set the field By to that peer.
-func (l *Leader) propose(ctx context.Context, n *raftnode.Node, c pinset.Command) error {
+func (l *Leader) proposeCommand(ctx context.Context, n *raftnode.Node, c pinset.Command) error {
 	_, err := l.proposeAt(ctx, n, c, l.Wall().UnixMilli())
 	return err
 }
 
-// proposeAt is like propose, but sets the time of the command, in Unix milliseconds.
+// proposeAt is like proposeCommand, but sets the time of the command, in Unix milliseconds.
 func (l *Leader) proposeAt(ctx context.Context, n *raftnode.Node, c pinset.Command, at int64) (pinset.Result, error) {
 	h := c.Head()
 	*h = pinset.Header{Client: l.client, Seq: l.seq.Add(1), By: cmp.Or(h.By, l.Self), At: max(1, at)}
@@ -234,11 +234,11 @@ type awakeClock struct {
 	slept time.Duration // guarded by mu
 }
 
-// awakeGap is the longest normal time between two calls of awakeClock.now, which is called twice a second. A
+// awakeGap is the longest normal time between two calls of awakeClock.awakeTime, which is called twice a second. A
 // longer time means that the process was suspended.
 const awakeGap = 5 * time.Second
 
-func (a *awakeClock) now() time.Time {
+func (a *awakeClock) awakeTime() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := time.Now()

@@ -55,16 +55,16 @@ func PlanFor(v View, p Proposal) Plan {
 	i := slices.IndexFunc(v.Members, func(m wire.Member) bool { return m.Peer == p.Peer })
 	switch {
 	case p.Admit != 0:
-		plan.admit(v, p.Admit)
+		plan.planAdmission(v, p.Admit)
 	case i < 0 && p.Role == 0:
-		plan.warn("%s is not a member", p.Peer)
+		plan.addWarning("%s is not a member", p.Peer)
 		return plan
 	case p.Role != 0:
 		if p.Role.Has(pinset.RoleAdmin) && i >= 0 && v.Members[i].Roles.Has(pinset.RoleAdmin) {
 			admins--
 		}
 	default:
-		plan.remove(v, v.Members[i])
+		plan.planRemoval(v, v.Members[i])
 		if v.Members[i].Roles.Has(pinset.RoleAdmin) {
 			admins--
 		}
@@ -73,24 +73,24 @@ func PlanFor(v View, p Proposal) Plan {
 	switch {
 	case admins == v.Admins:
 	case admins == 0:
-		plan.unsafe("the group would be left without an admin, which it does not allow")
+		plan.markUnsafe("the group would be left without an admin, which it does not allow")
 	case p.Role == 0 && len(v.Members) == 2: // one member remains, so do not ask for a second admin
 	case v.adminsUp(p.Peer) == 0:
-		plan.unsafe("no admin would be left that answers")
-	case admins == 1 && v.Up[p.Peer] && !plan.replaces(v, p):
-		plan.unsafe("one admin would be left, one disk away from needing the recovery key")
+		plan.markUnsafe("no admin would be left that answers")
+	case admins == 1 && v.Up[p.Peer] && !plan.removesSpareVoter(v, p):
+		plan.markUnsafe("one admin would be left, one disk away from needing the recovery key")
 	case admins == 1:
-		plan.warn("there is one admin then, one disk away from needing the recovery key")
+		plan.addWarning("there is one admin then, one disk away from needing the recovery key")
 	}
 	plan.MoreAdmins = plan.Unsafe != "" && safe && admins < 2
 	plan.addWarnings(v)
 	return plan
 }
 
-// replaces reports whether the proposal removes a voter that the group does not need: without this voter, at
+// removesSpareVoter reports whether the proposal removes a voter that the group does not need: without this voter, at
 // least as many other voters may fail as now. If this removal leaves a single admin, PlanFor only warns, and
 // does not call the change unsafe.
-func (plan *Plan) replaces(v View, p Proposal) bool {
+func (plan *Plan) removesSpareVoter(v View, p Proposal) bool {
 	i := slices.IndexFunc(v.Members, func(m wire.Member) bool { return m.Peer == p.Peer })
 	return p.Role == 0 && i >= 0 && v.Members[i].Vote == pinset.Voter && plan.After.CanLose() > 0 && plan.After.CanLose() >= plan.Before.CanLose()
 }
@@ -119,8 +119,8 @@ func quorumOf(members []wire.Member, up map[pinset.Peer]bool) (q Quorum) {
 	return q
 }
 
-// remove computes the voters after the removal of m, and whether the removal is unsafe.
-func (plan *Plan) remove(v View, m wire.Member) {
+// planRemoval computes the voters after the removal of m, and whether the removal is unsafe.
+func (plan *Plan) planRemoval(v View, m wire.Member) {
 	if m.Vote != pinset.Voter {
 		return
 	}
@@ -135,11 +135,11 @@ func (plan *Plan) remove(v View, m wire.Member) {
 	before, after := plan.Before, plan.After
 	switch {
 	case after.Voters == 0:
-		plan.unsafe("no voter would be left")
+		plan.markUnsafe("no voter would be left")
 	case after.Up < after.Majority():
-		plan.unsafe("%d of %d voters would be up, and it takes %d to decide", after.Up, after.Voters, after.Majority())
+		plan.markUnsafe("%d of %d voters would be up, and it takes %d to decide", after.Up, after.Voters, after.Majority())
 	case before.CanLose() > 0 && after.CanLose() == 0:
-		plan.unsafe("none of the %d voters left could fail any more", after.Voters)
+		plan.markUnsafe("none of the %d voters left could fail any more", after.Voters)
 	}
 }
 
@@ -158,7 +158,7 @@ func (v View) newVotes(voters int) int {
 	return newVoteCount(voters, atOnce, ready)
 }
 
-func (plan *Plan) admit(v View, as pinset.Admission) {
+func (plan *Plan) planAdmission(v View, as pinset.Admission) {
 	if as != pinset.AsVoter && as != pinset.AsVoterAtOnce {
 		return
 	}
@@ -173,9 +173,9 @@ func (plan *Plan) admit(v View, as pinset.Admission) {
 		n--
 	}
 	if n <= 0 && plan.Before.Voters >= votersMax {
-		plan.warn("the group has %d voters, and takes no more: it waits as learner", plan.Before.Voters)
+		plan.addWarning("the group has %d voters, and takes no more: it waits as learner", plan.Before.Voters)
 	} else if n <= 0 {
-		plan.warn("%d voters would be an even count: it waits as learner until another one is invited, or --force invites it", plan.Before.Voters+1)
+		plan.addWarning("%d voters would be an even count: it waits as learner until another one is invited, or --force invites it", plan.Before.Voters+1)
 	}
 	plan.After.Voters += max(0, n)
 	plan.After.Up += max(0, n)
@@ -184,23 +184,23 @@ func (plan *Plan) admit(v View, as pinset.Admission) {
 func (plan *Plan) addWarnings(v View) {
 	q := plan.After
 	if q.Voters%2 == 0 && q.Voters > 0 {
-		plan.warn("%d voters are an even count: no more of them may fail than of %d", q.Voters, q.Voters-1)
+		plan.addWarning("%d voters are an even count: no more of them may fail than of %d", q.Voters, q.Voters-1)
 	}
 	if q.Voters < 3 {
-		plan.warn("with fewer than 3 voters none may fail")
+		plan.addWarning("with fewer than 3 voters none may fail")
 	}
 	for _, m := range v.Members {
 		if m.Vote == pinset.Voter && !v.Up[m.Peer] {
-			plan.warn("voter %s is down now", m.Peer)
+			plan.addWarning("voter %s is down now", m.Peer)
 		}
 	}
 }
 
-func (plan *Plan) warn(format string, args ...any) {
+func (plan *Plan) addWarning(format string, args ...any) {
 	plan.Warnings = append(plan.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (plan *Plan) unsafe(format string, args ...any) {
+func (plan *Plan) markUnsafe(format string, args ...any) {
 	if plan.Unsafe == "" {
 		plan.Unsafe = fmt.Sprintf(format, args...)
 	}

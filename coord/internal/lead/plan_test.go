@@ -108,7 +108,7 @@ func TestNewVotesKeepTheCountOdd(t *testing.T) {
 			atOnce[m.Peer] = slices.Contains(c.atOnce, m.Peer)
 		}
 		got := ""
-		for _, p := range promotions(members, atOnce, steady, now) {
+		for _, p := range learnersToPromote(members, atOnce, steady, now) {
 			got += string(p)
 		}
 		if got != c.want {

@@ -44,7 +44,7 @@ type reports struct {
 	heard       map[pinset.Peer]time.Time // guarded by mu: time of the last report
 	awaited     map[pinset.Peer]time.Time // guarded by mu: since when the leader has waited for a member's first report
 	membersSeen bool                      // guarded by mu: the maps heard and awaited include all members at the start of the term, so any other member has just joined
-	grace       time.Duration             // guarded by mu: the group's grace time (see pinset.State.Grace) at the last call of silence()
+	grace       time.Duration             // guarded by mu: the group's grace time (see pinset.State.Grace) at the last call of silenceOf
 	changed     time.Time                 // guarded by mu: when the grace time last became shorter
 	streams     map[pinset.Peer]int       // guarded by mu: number of open streams, which can be from earlier terms
 	lost        map[pinset.Peer]bool      // guarded by mu: members whose last stream was closed, and that have not reported since then
@@ -53,8 +53,8 @@ type reports struct {
 	committed time.Time                   // guarded by mu: time of the last commit
 }
 
-// end removes the members' reports when this member no longer leads.
-func (r *reports) end() {
+// endTerm removes the members' reports when this member no longer leads.
+func (r *reports) endTerm() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.heard, r.awaited, r.lost, r.pending = nil, nil, nil, nil
@@ -71,8 +71,8 @@ const (
 	unproven                       // result of a proof
 )
 
-// begin removes the data of earlier terms.
-func (r *reports) begin(term uint64) {
+// beginTerm removes the data of earlier terms.
+func (r *reports) beginTerm(term uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.term == term && r.heard != nil {
@@ -82,9 +82,9 @@ func (r *reports) begin(term uint64) {
 	r.heard, r.lost, r.pending = map[pinset.Peer]time.Time{}, map[pinset.Peer]bool{}, map[pinset.Peer]copyChanges{}
 }
 
-// connected() changes the number of a member's open streams by the given difference. When the last stream
+// countStreams changes the number of a member's open streams by the given difference. When the last stream
 // ends, the member is suspected to be offline.
-func (r *reports) connected(p pinset.Peer, by int) {
+func (r *reports) countStreams(p pinset.Peer, by int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.streams == nil {
@@ -107,12 +107,12 @@ func (r *reports) markMembersSeen() {
 	r.membersSeen = r.awaited != nil
 }
 
-// silence returns the time since a member's last report, and whether the member is suspected to be offline.
+// silenceOf returns the time since a member's last report, and whether the member is suspected to be offline.
 // If it has not reported yet, the time counts from the first call for this member. If it has just joined, or
 // the grace time has become shorter, it gets reportLag more time, because it must first learn how often to
 // report.
-func (r *reports) silence(p pinset.Peer, grace time.Duration) (silent time.Duration, suspect bool) {
-	now := r.awake.now()
+func (r *reports) silenceOf(p pinset.Peer, grace time.Duration) (silent time.Duration, suspect bool) {
+	now := r.awake.awakeTime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if grace < r.grace {
@@ -143,16 +143,16 @@ func (r *reports) silence(p pinset.Peer, grace time.Duration) (silent time.Durat
 // reportedRecently reports whether a member is certainly online. A replica may be deleted only if enough
 // members that are certainly online have another one.
 func (r *reports) reportedRecently(p pinset.Peer, grace time.Duration) bool {
-	now := r.awake.now()
+	now := r.awake.awakeTime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	at, reported := r.heard[p]
 	return reported && !r.lost[p] && now.Sub(at) < suspectAfter(grace)
 }
 
-// receive stores a member's report. It drops changes beyond copiesPendingMax.
-func (r *reports) receive(p pinset.Peer, changes reportChanges) {
-	now := r.awake.now()
+// storeReport stores a member's report. It drops changes beyond copiesPendingMax.
+func (r *reports) storeReport(p pinset.Peer, changes reportChanges) {
+	now := r.awake.awakeTime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.heard == nil {
@@ -161,17 +161,17 @@ func (r *reports) receive(p pinset.Peer, changes reportChanges) {
 	r.heard[p] = now
 	delete(r.lost, p)
 	for _, id := range changes.held {
-		r.add(p, id, held)
+		r.addChangeLocked(p, id, held)
 	}
 	for _, id := range changes.gone {
-		r.add(p, id, gone)
+		r.addChangeLocked(p, id, gone)
 	}
 }
 
 func (r *reports) addChange(p pinset.Peer, id content.ID, c copyChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.add(p, id, c)
+	r.addChangeLocked(p, id, c)
 }
 
 // hasReported reports whether a member has sent a report in this term.
@@ -181,10 +181,10 @@ func (r *reports) hasReported(p pinset.Peer) bool {
 	return !r.heard[p].IsZero()
 }
 
-// add records the newest change of p's replica of some content. It replaces an earlier change that is not
+// addChangeLocked records the newest change of p's replica of some content. It replaces an earlier change that is not
 // committed yet. The result of a proof is replaced only by another proof, or if p reports that it has deleted
-// a replica that it had proven. If p has too many changes, add ignores this one. The caller holds r.mu.
-func (r *reports) add(p pinset.Peer, id content.ID, c copyChange) {
+// a replica that it had proven. If p has too many changes, addChangeLocked ignores this one. The caller holds r.mu.
+func (r *reports) addChangeLocked(p pinset.Peer, id content.ID, c copyChange) {
 	if r.pending == nil {
 		return // this member does not lead
 	}
@@ -229,10 +229,10 @@ func (l *Leader) Hearing(n *raftnode.Node, s *pinset.State) (h Hearing) {
 	}
 	h = Hearing{map[pinset.Peer]bool{}, map[pinset.Peer]bool{}}
 	for _, x := range s.Members() {
-		_, suspect := l.reports.silence(x.Peer, s.Grace())
+		_, suspect := l.reports.silenceOf(x.Peer, s.Grace())
 		h.Silent[x.Peer], h.Unknown[x.Peer] = suspect, !suspect && !l.reports.hasReported(x.Peer)
 	}
 	return h
 }
 
-func (l *Leader) Connected(p pinset.Peer, by int) { l.reports.connected(p, by) }
+func (l *Leader) Connected(p pinset.Peer, by int) { l.reports.countStreams(p, by) }

@@ -18,8 +18,8 @@ const (
 	SteadyFor = 2 * time.Second // how long a learner must be up to date before it is promoted
 )
 
-// reconcile makes Raft's configuration match the group's members, one member at a time.
-func (l *Leader) reconcile(ctx context.Context, n *raftnode.Node) error {
+// reconcileRaftConfig makes Raft's configuration match the group's members, one member at a time.
+func (l *Leader) reconcileRaftConfig(ctx context.Context, n *raftnode.Node) error {
 	for {
 		var members []pinset.Member
 		n.FSM.View(func(s *pinset.State) { members = s.Members() })
@@ -63,8 +63,8 @@ func nextChange(members []pinset.Member, servers []raftnode.Server) (raftnode.Ch
 	return 0, "", false
 }
 
-// promote gives votes to waiting learners that have been up to date for a while, one after the other.
-func (l *Leader) promote(ctx context.Context, n *raftnode.Node, t *tenure) error {
+// promoteLearners gives votes to waiting learners that have been up to date for a while, one after the other.
+func (l *Leader) promoteLearners(ctx context.Context, n *raftnode.Node, t *tenure) error {
 	var members []pinset.Member
 	atOnce := map[pinset.Peer]bool{}
 	n.FSM.View(func(s *pinset.State) {
@@ -81,20 +81,20 @@ func (l *Leader) promote(ctx context.Context, n *raftnode.Node, t *tenure) error
 		return nil
 	}
 	l.askLearners(ctx, n, t, waiting)
-	for _, p := range promotions(members, atOnce, t.caughtUpSince, time.Now()) {
-		if err := l.propose(ctx, n, &pinset.SetMember{Peer: p, Vote: pinset.Voter}); err != nil {
+	for _, p := range learnersToPromote(members, atOnce, t.caughtUpSince, time.Now()) {
+		if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: p, Vote: pinset.Voter}); err != nil {
 			return err
 		}
-		if err := l.reconcile(ctx, n); err != nil {
+		if err := l.reconcileRaftConfig(ctx, n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// promotions returns the learners that become voters now, so that there are 1, 3 or 5 voters. Learners
+// learnersToPromote returns the learners that become voters now, so that there are 1, 3 or 5 voters. Learners
 // invited with AsVoterAtOnce come first, and do not wait for an odd number.
-func promotions(members []pinset.Member, atOnce map[pinset.Peer]bool, steady map[pinset.Peer]time.Time, now time.Time) []pinset.Peer {
+func learnersToPromote(members []pinset.Member, atOnce map[pinset.Peer]bool, steady map[pinset.Peer]time.Time, now time.Time) []pinset.Peer {
 	voters := 0
 	var first, ready []pinset.Peer
 	for _, x := range members {
@@ -166,10 +166,10 @@ func (l *Leader) NameHeir(ctx context.Context, n *raftnode.Node, by pinset.Peer)
 		if err != nil || a.Status == nil || a.Status.Applied+raftnode.RecentLogs < n.CommitIndex() {
 			continue
 		}
-		if err := l.propose(ctx, n, &pinset.SetMember{Peer: x.Peer, Vote: pinset.Voter}); err != nil {
+		if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: x.Peer, Vote: pinset.Voter}); err != nil {
 			return err
 		}
-		return l.reconcile(ctx, n)
+		return l.reconcileRaftConfig(ctx, n)
 	}
 	return nil
 }
@@ -205,7 +205,7 @@ func (l *Leader) GiveBack(ctx context.Context, n *raftnode.Node, from pinset.Pee
 		return 0, err
 	}
 	if x, _ := n.FSM.Member(from); x.Vote == pinset.Voter {
-		if err := l.propose(ctx, n, &pinset.SetMember{Peer: from, Vote: pinset.Learner}); err != nil {
+		if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: from, Vote: pinset.Learner}); err != nil {
 			return 0, err
 		}
 	}

@@ -375,7 +375,7 @@ func TestChurn(t *testing.T) {
 // grace time or failed most proofs.
 func (s *State) Sound(id content.ID) (n int) {
 	if p, pinned := s.pinOf(id); pinned {
-		for range s.sound(p) {
+		for range s.reliableHolders(p) {
 			n++
 		}
 	}

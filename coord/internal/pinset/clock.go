@@ -10,9 +10,9 @@ import (
 )
 
 // clocks determine the order in which members are chosen to store a content. Members are sorted by descending
-// capacity and divided into levels (see fill). Within a level, the order is random: each member has a
+// capacity and divided into levels (see fillLevels). Within a level, the order is random: each member has a
 // simulated alarm clock for each content, and the members whose clocks ring first store the content (see
-// fit).
+// fitRates).
 type clocks struct {
 	seeds   []uint64 // for each member: the seed for its random numbers
 	periods []uint64 // for each member: average time until its clock rings; only the ratios matter
@@ -20,9 +20,9 @@ type clocks struct {
 	mix     []class // for each replication factor: its fraction of all bytes when these clocks were made; see mixOf
 }
 
-// mixParts is the precision of mixOf, which returns how the stored bytes are divided among the replication
-// factors, in units of 1/mixParts. The precision is low so that the result rarely changes, because all
-// members get new simulated clocks after each change.
+// mixParts is the precision of a mix, which says how the stored bytes are divided among the replication
+// factors. Its fractions are multiples of 1/mixParts. A low precision keeps the plan stable, because all
+// members get new simulated clocks whenever the mix changes.
 const mixParts = 16
 
 // seedOf returns a hash of the member's peer ID, as the seed for its random numbers.
@@ -47,15 +47,15 @@ func mixOf(classes []class) (mix []class) {
 }
 
 func newClocks(seeds []uint64, capacities []int64, mix []class) *clocks {
-	c := &clocks{seeds: seeds, mix: mix, levels: fill(capacities, mix), periods: make([]uint64, len(seeds))}
+	c := &clocks{seeds: seeds, mix: mix, levels: fillLevels(capacities, mix), periods: make([]uint64, len(seeds))}
 	for _, l := range c.levels {
-		c.set(l, capacities[l.first:l.end])
+		c.setPeriods(l, capacities[l.first:l.end])
 	}
 	return c
 }
 
-// set computes c.periods for the members of one level.
-func (c *clocks) set(l level, capacities []int64) {
+// setPeriods computes c.periods for the members of one level.
+func (c *clocks) setPeriods(l level, capacities []int64) {
 	var parts, sum, always uint64
 	for _, m := range c.mix {
 		parts += m.bytes
@@ -77,9 +77,9 @@ func (c *clocks) set(l level, capacities []int64) {
 		share := mulDivCapped(l.share*(one/parts), uint64(capacity), sum)
 		rates[i] = max(share, always+1) - always
 	}
-	// Without fit(), large members would get less data than they should: see fit.go.
+	// Without fitRates, large members would get less data than they should: see fit.go.
 	if n := len(classes); n > 0 && classes[n-1].copies > 1 && rates[0] != rates[len(rates)-1] {
-		rates = fit(rates, classes)
+		rates = fitRates(rates, classes)
 	}
 	greatest := slices.Max(rates)
 	for i, r := range rates {
@@ -92,11 +92,11 @@ func (c *clocks) set(l level, capacities []int64) {
 	}
 }
 
-// scramble mixes the bits of x. It is the finalizer of SplitMix64.
+// mixBits mixes the bits of x. It is the finalizer of SplitMix64.
 //
 // Source: Steele, Lea and Flood, "Fast Splittable Pseudorandom Number Generators" (2014), with the constants
 // of Stafford's variant 13.
-func scramble(x uint64) uint64 {
+func mixBits(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
@@ -109,7 +109,7 @@ type order struct {
 	id      uint64
 	yielded []member // the part of the order that was already computed
 	level   int      // index in clocks.levels of the next level
-	rings   []ring   // clocks of the present level, except those of the members in the field yielded
+	rings   []ring   // members of the current level that were not chosen yet, with the time at which each is chosen
 	sorted  bool
 }
 
@@ -124,12 +124,12 @@ func (o *order) reset(c *clocks, id *content.ID) {
 	o.yielded, o.level, o.rings, o.sorted = o.yielded[:0], 0, o.rings[:0], false
 }
 
-func (o *order) at(i int) (member, bool) {
+func (o *order) memberAt(i int) (member, bool) {
 	for len(o.yielded) <= i {
 		if len(o.rings) == 0 && !o.startLevel() {
 			return 0, false
 		}
-		o.next()
+		o.yieldNextMember()
 	}
 	return o.yielded[i], true
 }
@@ -145,15 +145,15 @@ func (o *order) startLevel() bool {
 	o.sorted = false
 	for i := l.first; i < l.end; i++ {
 		// -log2 of a random number between 0 and 1 is exponentially distributed.
-		age := uint64(64)<<fractionBits - log2(scramble(o.id^o.clocks.seeds[i])|3)
+		age := uint64(64)<<fractionBits - log2(mixBits(o.id^o.clocks.seeds[i])|3)
 		o.rings = append(o.rings, ring{mulHigh(age<<(64-6-fractionBits), o.clocks.periods[i]), member(i)})
 	}
 	return true
 }
 
-// next() finds the member whose simulated clock rings next (see fit.go), and moves it from o.rings to
+// yieldNextMember finds the member whose simulated clock rings next (see fit.go), and moves it from o.rings to
 // o.yielded.
-func (o *order) next() {
+func (o *order) yieldNextMember() {
 	if !o.sorted && len(o.yielded) >= sortAfter {
 		slices.SortFunc(o.rings, func(a, b ring) int { return -compareRings(a, b) })
 		o.sorted = true
@@ -172,7 +172,7 @@ func (o *order) next() {
 	o.rings = o.rings[:last]
 }
 
-// order.next yields members in the order in which their simulated clocks ring. After sortAfter members, it
+// order.yieldNextMember yields members in the order in which their simulated clocks ring. After sortAfter members, it
 // sorts the others, because this is faster than searching for the earliest one each time.
 const sortAfter = 8
 

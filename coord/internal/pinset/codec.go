@@ -30,9 +30,9 @@ type codec struct {
 	known   []shared // the shared strings in the order of their numbers: string n is at index n-1
 }
 
-func (c *codec) record(r record) {
-	c.b = append(c.b, byte(r.tag()))
-	r.fields(c)
+func (c *codec) writeRecord(r record) {
+	c.b = append(c.b, byte(r.recordTag()))
+	r.codeFields(c)
 }
 
 var (
@@ -47,23 +47,23 @@ func (c *codec) fail(err error) {
 	c.b = nil
 }
 
-// check makes reading fail with the first reason that is not empty. It does nothing while writing.
-func (c *codec) check(reasons ...string) {
-	if reason := first(reasons...); reason != "" && c.reading {
+// failOnReason makes reading fail with the first reason that is not empty. It does nothing while writing.
+func (c *codec) failOnReason(reasons ...string) {
+	if reason := firstReason(reasons...); reason != "" && c.reading {
 		c.fail(errors.New(reason))
 	}
 }
 
-// extended reports whether the record has the fields that were added in version 2. A record is written with
+// hasVersion2Fields reports whether the record has the fields that were added in version 2. A record is written with
 // them only if one of them is not empty; the parameter filled says whether this is so.
-func (c *codec) extended(filled bool) bool {
+func (c *codec) hasVersion2Fields(filled bool) bool {
 	if c.reading {
 		return c.version > 1 && c.err == nil && len(c.b) > 0
 	}
 	return filled
 }
 
-func (c *codec) uint(v *uint64) {
+func (c *codec) codeUint(v *uint64) {
 	if !c.reading {
 		c.b = binary.AppendUvarint(c.b, *v)
 		return
@@ -76,19 +76,19 @@ func (c *codec) uint(v *uint64) {
 	*v, c.b = x, c.b[n:]
 }
 
-func (c *codec) int(v *int64) {
+func (c *codec) codeInt(v *int64) {
 	x := uint64(*v) // v is never negative
-	c.uint(&x)
+	c.codeUint(&x)
 	if c.reading {
-		c.check(checkRange("a number", x, 0, IntMax))
+		c.failOnReason(checkRange("a number", x, 0, IntMax))
 		*v = int64(x)
 	}
 }
 
-// count writes or reads the length of a list, and returns it.
-func (c *codec) count(length, most int) int {
+// codeLength writes or reads the length of a list, and returns it.
+func (c *codec) codeLength(length, most int) int {
 	n := uint64(length)
-	c.uint(&n)
+	c.codeUint(&n)
 	if c.reading && n > uint64(most) {
 		c.fail(errCanonical)
 		return 0
@@ -96,8 +96,8 @@ func (c *codec) count(length, most int) int {
 	return int(n)
 }
 
-// take reads n bytes.
-func (c *codec) take(n uint64) []byte {
+// readBytes reads n bytes.
+func (c *codec) readBytes(n uint64) []byte {
 	if n > uint64(len(c.b)) {
 		c.fail(errEnd)
 		return nil
@@ -107,25 +107,25 @@ func (c *codec) take(n uint64) []byte {
 	return v
 }
 
-func (c *codec) fixed(v []byte) {
+func (c *codec) codeFixed(v []byte) {
 	if c.reading {
-		copy(v, c.take(uint64(len(v))))
+		copy(v, c.readBytes(uint64(len(v))))
 	} else {
 		c.b = append(c.b, v...)
 	}
 }
 
-func (c *codec) byte(v *byte) {
+func (c *codec) codeByte(v *byte) {
 	if !c.reading {
 		c.b = append(c.b, *v)
-	} else if b := c.take(1); b != nil {
+	} else if b := c.readBytes(1); b != nil {
 		*v = b[0]
 	}
 }
 
-func (c *codec) bool(v *bool) {
-	b := bit(*v)
-	c.byte(&b)
+func (c *codec) codeBool(v *bool) {
+	b := boolToByte(*v)
+	c.codeByte(&b)
 	if b > 1 {
 		c.fail(errCanonical)
 	}
@@ -134,55 +134,55 @@ func (c *codec) bool(v *bool) {
 	}
 }
 
-func bit(v bool) byte {
+func boolToByte(v bool) byte {
 	if v {
 		return 1
 	}
 	return 0
 }
 
-func (c *codec) string(v *string) {
+func (c *codec) codeString(v *string) {
 	n := uint64(len(*v))
-	c.uint(&n)
+	c.codeUint(&n)
 	if c.reading {
-		*v = string(c.take(n))
+		*v = string(c.readBytes(n))
 	} else {
 		c.b = append(c.b, *v...)
 	}
 }
 
-func (c *codec) text(field string, v *string, least, most int) {
-	c.string(v)
+func (c *codec) codeText(field string, v *string, least, most int) {
+	c.codeString(v)
 	if c.reading {
-		c.check(checkText(field, *v, least, most))
+		c.failOnReason(checkText(field, *v, least, most))
 	}
 }
 
-func (c *codec) peer(field string, p *Peer) {
-	c.string((*string)(p))
+func (c *codec) codePeer(field string, p *Peer) {
+	c.codeString((*string)(p))
 	if c.reading {
-		c.check(checkPeer(field, *p))
+		c.failOnReason(checkPeer(field, *p))
 	}
 }
 
-func (c *codec) addrs(v *[]string) {
-	n := c.count(len(*v), AddrsMax)
+func (c *codec) codeAddrs(v *[]string) {
+	n := c.codeLength(len(*v), AddrsMax)
 	if c.reading && n > 0 {
 		*v = make([]string, n)
 	}
 	for i := range *v {
-		c.text("an address", &(*v)[i], 1, AddrBytesMax)
+		c.codeText("an address", &(*v)[i], 1, AddrBytesMax)
 	}
 }
 
-// display writes the display form of a name, or an empty string if it equals the lookup form, which is
+// codeDisplayName writes the display form of a name, or an empty string if it equals the lookup form, which is
 // common.
-func (c *codec) display(v *string, lookup string, most int) {
+func (c *codec) codeDisplayName(v *string, lookup string, most int) {
 	display := *v
 	if display == lookup {
 		display = ""
 	}
-	c.string(&display)
+	c.codeString(&display)
 	switch {
 	case !c.reading:
 		return
@@ -192,64 +192,64 @@ func (c *codec) display(v *string, lookup string, most int) {
 		display = lookup
 	}
 	*v = display
-	c.check(checkText("name", display, 1, most))
+	c.failOnReason(checkText("name", display, 1, most))
 }
 
-func (c *codec) sharedPeer(v *shared) {
-	c.shared(v)
+func (c *codec) codeSharedPeer(v *shared) {
+	c.codeShared(v)
 	if c.reading {
-		c.check(checkPeer("by", Peer(v.Value())))
+		c.failOnReason(checkPeer("by", Peer(v.Value())))
 	}
 }
 
-func (c *codec) shared(v *shared) {
+func (c *codec) codeShared(v *shared) {
 	if c.reading {
 		*v = c.readShared()
 		return
 	}
 	if c.numbers != nil {
 		n, known := c.numbers[*v]
-		c.uint(&n)
+		c.codeUint(&n)
 		if known {
 			return
 		}
 		c.numbers[*v] = uint64(len(c.numbers)) + 1
 	}
 	text := v.Value()
-	c.string(&text)
+	c.codeString(&text)
 }
 
 func (c *codec) readShared() (v shared) {
-	if n := c.count(0, len(c.known)); n > 0 {
+	if n := c.codeLength(0, len(c.known)); n > 0 {
 		return c.known[n-1]
 	}
 	var text string
-	c.string(&text)
+	c.codeString(&text)
 	v = unique.Make(text)
 	if c.numbers[v] > 0 {
 		c.fail(errCanonical)
 	}
-	c.check(checkSource(splitSource(v))) // peer IDs pass this check too, because they look like a source without addresses
+	c.failOnReason(checkSource(splitSource(v))) // peer IDs pass this check too, because they look like a source without addresses
 	c.known = append(c.known, v)
 	c.numbers[v] = uint64(len(c.known))
 	return v
 }
 
-// enum writes or reads an enumeration value. When reading, it refuses a value that the table of words does
+// codeEnum writes or reads an enumeration value. When reading, it refuses a value that the table of words does
 // not contain.
-func enum[T ~uint8](c *codec, field string, v *T, words words[T]) {
+func codeEnum[T ~uint8](c *codec, field string, v *T, words words[T]) {
 	b := byte(*v)
-	c.byte(&b)
+	c.codeByte(&b)
 	if c.reading {
 		*v = T(b)
-		c.check(unless(words.known(*v), field+" is unknown"))
+		c.failOnReason(reasonUnless(words.isKnown(*v), field+" is unknown"))
 	}
 }
 
-// optional writes or reads whether *v is set. If *v is set, the caller then writes or reads the fields of *v.
-func optional[T any](c *codec, v **T) bool {
+// codeOptional writes or reads whether *v is set. If *v is set, the caller then writes or reads the fields of *v.
+func codeOptional[T any](c *codec, v **T) bool {
 	set := *v != nil
-	c.bool(&set)
+	c.codeBool(&set)
 	if c.reading && set {
 		*v = new(T)
 	}
@@ -332,19 +332,19 @@ type Digest [32]byte
 type Signature [64]byte
 
 func (c Client) MarshalText() ([]byte, error)     { return hexText(c[:]) }
-func (c *Client) UnmarshalText(b []byte) error    { return unhex(c[:], b) }
+func (c *Client) UnmarshalText(b []byte) error    { return decodeHex(c[:], b) }
 func (k Key) MarshalText() ([]byte, error)        { return hexText(k[:]) }
-func (k *Key) UnmarshalText(b []byte) error       { return unhex(k[:], b) }
+func (k *Key) UnmarshalText(b []byte) error       { return decodeHex(k[:], b) }
 func (k Key) String() string                      { return hex.EncodeToString(k[:]) }
 func (d Digest) MarshalText() ([]byte, error)     { return hexText(d[:]) }
-func (d *Digest) UnmarshalText(b []byte) error    { return unhex(d[:], b) }
+func (d *Digest) UnmarshalText(b []byte) error    { return decodeHex(d[:], b) }
 func (d Digest) String() string                   { return hex.EncodeToString(d[:]) }
 func (s Signature) MarshalText() ([]byte, error)  { return hexText(s[:]) }
-func (s *Signature) UnmarshalText(b []byte) error { return unhex(s[:], b) }
+func (s *Signature) UnmarshalText(b []byte) error { return decodeHex(s[:], b) }
 
 func hexText(b []byte) ([]byte, error) { return hex.AppendEncode(nil, b), nil }
 
-func unhex(to, text []byte) error {
+func decodeHex(to, text []byte) error {
 	if len(text) != hex.EncodedLen(len(to)) || slices.ContainsFunc(text, func(c byte) bool { return 'A' <= c && c <= 'F' }) {
 		return fmt.Errorf("%.80q: want %d lower-case hex digits", text, hex.EncodedLen(len(to)))
 	}

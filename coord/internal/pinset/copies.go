@@ -25,9 +25,9 @@ type slots struct {
 	byPeer map[shared]slot
 }
 
-// with() returns a copy of s in which p has a slot, the lowest free one. It returns s itself if p already has
+// withMember returns a copy of s in which p has a slot, the lowest free one. It returns s itself if p already has
 // a slot.
-func (s *slots) with(p Peer) *slots {
+func (s *slots) withMember(p Peer) *slots {
 	peer := sharedPeer(p)
 	if _, known := s.byPeer[peer]; known {
 		return s
@@ -42,7 +42,7 @@ func (s *slots) with(p Peer) *slots {
 	return w
 }
 
-func (s *slots) without(p Peer) *slots {
+func (s *slots) withoutMember(p Peer) *slots {
 	peer := sharedPeer(p)
 	at, known := s.byPeer[peer]
 	if !known {
@@ -62,21 +62,21 @@ func (s *slots) clone() *slots {
 	return w
 }
 
-// of() returns the short number (slot) of the member p, or 0 if p is not a member.
-func (s *slots) of(p Peer) slot { return s.byPeer[sharedPeer(p)] }
+// slotOf returns the short number (slot) of the member p, or 0 if p is not a member.
+func (s *slots) slotOf(p Peer) slot { return s.byPeer[sharedPeer(p)] }
 
-func (s *slots) peer(x slot) shared { return s.peers[x-1] }
+func (s *slots) peerAt(x slot) shared { return s.peers[x-1] }
 
-func (s *slots) list(of []slot) (peers []Peer) {
+func (s *slots) sortedPeers(of []slot) (peers []Peer) {
 	for _, x := range of {
-		peers = append(peers, Peer(s.peer(x).Value()))
+		peers = append(peers, Peer(s.peerAt(x).Value()))
 	}
 	slices.Sort(peers)
 	return peers
 }
 
-// holders returns the members that have a replica. Do not modify the result.
-func (p *pin) holders() []slot {
+// holderSlots returns the members that have a replica. Do not modify the result.
+func (p *pin) holderSlots() []slot {
 	if p.extras != nil && len(p.extras.holders) > 0 {
 		return p.extras.holders
 	}
@@ -86,8 +86,8 @@ func (p *pin) holders() []slot {
 	return p.inline[:]
 }
 
-// unproven returns the members that failed to prove their replica. Do not modify the result.
-func (p *pin) unproven() []slot {
+// unprovenSlots returns the members that failed to prove their replica. Do not modify the result.
+func (p *pin) unprovenSlots() []slot {
 	if p.extras == nil {
 		return nil
 	}
@@ -107,14 +107,14 @@ func (p *pin) setHolders(list []slot) {
 		list = nil
 	}
 	if list != nil || p.extras != nil && p.extras.holders != nil {
-		p.edit(func(m *pinExtras) { m.holders = list })
+		p.editExtras(func(m *pinExtras) { m.holders = list })
 	}
 }
 
 // setUnproven is like setHolders, but for the members that failed to prove their replica.
 func (p *pin) setUnproven(list []slot) {
 	if len(list) > 0 || p.extras != nil && p.extras.unproven != nil {
-		p.edit(func(m *pinExtras) { m.unproven = list })
+		p.editExtras(func(m *pinExtras) { m.unproven = list })
 	}
 }
 
@@ -137,8 +137,8 @@ func (s *State) editCopies(ids []content.ID, change func(holders, unproven []slo
 		if !pinned {
 			continue
 		}
-		holders, unproven := change(slices.Clone(old.holders()), slices.Clone(old.unproven()))
-		if slices.Equal(holders, old.holders()) && slices.Equal(unproven, old.unproven()) {
+		holders, unproven := change(slices.Clone(old.holderSlots()), slices.Clone(old.unprovenSlots()))
+		if slices.Equal(holders, old.holderSlots()) && slices.Equal(unproven, old.unprovenSlots()) {
 			continue
 		}
 		p := *old
@@ -148,14 +148,14 @@ func (s *State) editCopies(ids []content.ID, change func(holders, unproven []slo
 	}
 }
 
-func (c *Copies) apply(s *State) (outcome, string) {
-	x := s.slots.of(c.Peer)
+func (c *Copies) applyTo(s *State) (outcome, string) {
+	x := s.slots.slotOf(c.Peer)
 	judge := s.isVoter(c.By) && c.By != c.Peer
 	switch {
 	case c.By != c.Peer && !s.isVoter(c.By), len(c.Unproven) > 0 && !s.isVoter(c.By):
-		return refuse(Denied, needsVoter), ""
+		return refusedOutcome(Denied, needsVoter), ""
 	case x == 0:
-		return refuse(NotFound, notMember), ""
+		return refusedOutcome(NotFound, notMember), ""
 	}
 	s.editCopies(c.Gone, func(holders, unproven []slot) (_, _ []slot) { return withoutSlot(holders, x), unproven })
 	s.editCopies(c.Held, func(holders, unproven []slot) (_, _ []slot) {
@@ -176,20 +176,20 @@ func (c *Copies) apply(s *State) (outcome, string) {
 // forgetCopies removes a member from all pins, and frees its slot. It checks each pin, which takes 0.7 s for
 // a million pins on 20 members.
 func (s *State) forgetCopies(peer Peer) {
-	x := s.slots.of(peer)
+	x := s.slots.slotOf(peer)
 	var ids []content.ID
 	for p := range s.pins.all() {
-		if p.hasReplicaInfo() && (slices.Contains(p.holders(), x) || slices.Contains(p.unproven(), x)) {
+		if p.hasReplicaInfo() && (slices.Contains(p.holderSlots(), x) || slices.Contains(p.unprovenSlots(), x)) {
 			ids = append(ids, p.id())
 		}
 	}
 	s.editCopies(ids, func(holders, unproven []slot) (_, _ []slot) { return withoutSlot(holders, x), withoutSlot(unproven, x) })
-	s.slots = s.slots.without(peer)
+	s.slots = s.slots.withoutMember(peer)
 }
 
-func (c *Away) apply(s *State) (outcome, string) {
+func (c *Away) applyTo(s *State) (outcome, string) {
 	if !s.isVoter(c.By) {
-		return refuse(Denied, needsVoter), ""
+		return refusedOutcome(Denied, needsVoter), ""
 	}
 	var changed []string
 	set := func(peers []Peer, word string, change func(*Member)) {
@@ -200,7 +200,7 @@ func (c *Away) apply(s *State) (outcome, string) {
 			}
 			m := *old
 			if change(&m); m.Away != old.Away || m.Unproven != old.Unproven {
-				put(s, &s.members, &m)
+				putRecord(s, &s.members, &m)
 				changed = append(changed, word+" "+string(p))
 			}
 		}
@@ -218,31 +218,31 @@ func (c *Away) apply(s *State) (outcome, string) {
 	return done, fmt.Sprintf("%s and %d more", changed[0], len(changed)-1)
 }
 
-func (c *Settings) apply(s *State) (outcome, string) {
+func (c *Settings) applyTo(s *State) (outcome, string) {
 	if !s.isAdmin(c.By) {
-		return refuse(Denied, needsAdmin), ""
+		return refusedOutcome(Denied, needsAdmin), ""
 	}
 	g := *s.group
 	g.Grace = *c.Grace
-	replace(s, &s.group, &g)
+	replaceRecord(s, &s.group, &g)
 	return done, fmt.Sprintf("grace %s", s.Grace())
 }
 
-// members writes or reads a list of slots as sorted peer IDs.
-func (c *codec) members(list *[]slot) {
+// codeMembers writes or reads a list of slots as sorted peer IDs.
+func (c *codec) codeMembers(list *[]slot) {
 	var room [2 * inlineMax]shared
 	peers := room[:0]
 	for _, x := range *list {
-		peers = append(peers, c.slots.peer(x))
+		peers = append(peers, c.slots.peerAt(x))
 	}
 	slices.SortFunc(peers, compareShared)
-	n := c.count(len(peers), MembersMax)
+	n := c.codeLength(len(peers), MembersMax)
 	if c.reading {
 		*list = c.readMembers(n)
 		return
 	}
 	for i := range peers {
-		c.shared(&peers[i])
+		c.codeShared(&peers[i])
 	}
 }
 
@@ -251,8 +251,8 @@ func (c *codec) readMembers(n int) (list []slot) {
 	for i := range n {
 		p := c.readShared()
 		x := c.slots.byPeer[p]
-		c.check(unless(x != 0, "a copy is of no member"),
-			unless(i == 0 || compareShared(before, p) < 0, "copies are not in order"))
+		c.failOnReason(reasonUnless(x != 0, "a copy is of no member"),
+			reasonUnless(i == 0 || compareShared(before, p) < 0, "copies are not in order"))
 		list, before = append(list, x), p
 	}
 	return list

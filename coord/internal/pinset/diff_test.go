@@ -24,9 +24,9 @@ func TestDifferenceOfTables(t *testing.T) {
 					is.remove(0, func(x *number) int { return x.n - n })
 				}
 			}
-			gone, came := difference(&was, &is)
+			gone, came := diffTables(&was, &is)
 			a, b := slices.Collect(was.all()), slices.Collect(is.all())
-			wantGone, wantCame := exclusive(a, b)
+			wantGone, wantCame := symmetricDifference(a, b)
 			byNumber := func(a, b *number) int { return a.n - b.n }
 			slices.SortFunc(gone, byNumber)
 			slices.SortFunc(came, byNumber)

@@ -8,7 +8,7 @@ import "math/bits"
 // If rates change, a replica only moves between members whose rates changed by different factors.
 //
 // With several replicas, rates in proportion to the capacities would not be fair. Large members would get too
-// little, because a member stores at most one replica of each content. fit computes the rates with which each
+// little, because a member stores at most one replica of each content. fitRates computes the rates with which each
 // member gets its share.
 
 // levelClass is all content with the same number of replicas on the members of one level. Levels are
@@ -19,46 +19,46 @@ type levelClass struct {
 }
 
 const (
-	fitSteps    = 128 // number of steps for the integral in inclusion(); the error is about 1/fitSteps²
+	fitSteps    = 128 // number of steps for the integral in inclusionProbabilities; the error is about 1/fitSteps²
 	fitRounds   = 40
-	fitEnough   = one >> 13 // fit stops when all relative errors are below this value
+	fitEnough   = one >> 13 // fitRates stops when all relative errors are below this value
 	weightLeast = 16        // smallest rate of a simulated clock; smaller ones would make the results too imprecise
 )
 
-// fit returns the rates of the members' clocks with which each member stores its wanted fraction of all
+// fitRates returns the rates of the members' clocks with which each member stores its wanted fraction of all
 // content. The greatest rate is one.
 //
 // Each fraction must be below one, and their sum must be the sum of weight*copies over all classes. The
 // classes must be sorted by copies, which must be at least 1 and below the number of members.
-func fit(wanted []uint64, classes []levelClass) []uint64 {
+func fitRates(wanted []uint64, classes []levelClass) []uint64 {
 	most := classes[len(classes)-1].copies
 	rates := make([]uint64, len(wanted))
 	for i, x := range wanted {
-		rates[i] = hazard(x)
+		rates[i] = hazardRate(x)
 	}
-	normalize(rates)
+	normalizeRates(rates)
 	got := make([]uint64, len(wanted))
 	for range fitRounds {
-		inclusion(got, rates, most, classes)
+		inclusionProbabilities(got, rates, most, classes)
 		worst := uint64(0)
 		for i := range rates {
 			worst = max(worst, relativeError(got[i], wanted[i]))
-			h, g := hazard(wanted[i]), hazard(got[i])
+			h, g := hazardRate(wanted[i]), hazardRate(got[i])
 			g = min(max(g, h/4+1), h*4)
 			rates[i] = mulDivCapped(rates[i], h, g)
 		}
 		if worst < fitEnough {
 			break
 		}
-		normalize(rates)
+		normalizeRates(rates)
 	}
-	normalize(rates)
+	normalizeRates(rates)
 	return rates
 }
 
-// hazard returns -log2(1-x). This is the rate, per unit of time, of a random event that happens within one
-// unit with probability x. The function fit starts with this rate.
-func hazard(x uint64) uint64 {
+// hazardRate returns -log2(1-x). This is the rate, per unit of time, of a random event that happens within one
+// unit with probability x. The function fitRates starts with this rate.
+func hazardRate(x uint64) uint64 {
 	x = min(max(x, 1), one-1)
 	return max(1, fractionBits*one-log2(one-x))
 }
@@ -80,7 +80,7 @@ func mulDivCapped(a, b, c uint64) uint64 {
 	return q
 }
 
-func normalize(rates []uint64) {
+func normalizeRates(rates []uint64) {
 	most := uint64(1)
 	for _, r := range rates {
 		most = max(most, r)
@@ -90,12 +90,12 @@ func normalize(rates []uint64) {
 	}
 }
 
-// inclusion computes, for each member, the probability that the member stores any given content. It writes
+// inclusionProbabilities computes, for each member, the probability that the member stores any given content. It writes
 // the results to its first argument. A member stores content with n replicas if fewer than n other clocks
 // have rung when its own clock rings (see the top of this file). So the probability is an integral over the
 // time at which its clock rings. The number of other clocks that have rung has a Poisson binomial
 // distribution.
-func inclusion(got, rates []uint64, most int, classes []levelClass) {
+func inclusionProbabilities(got, rates []uint64, most int, classes []levelClass) {
 	n := len(rates)
 	clear(got)
 	left := make([]uint64, n)      // for each member: probability that its simulated clock has not rung
@@ -118,22 +118,22 @@ func inclusion(got, rates []uint64, most int, classes []levelClass) {
 	}
 	step := end / fitSteps
 	for t, steps := uint64(0), 0; steps < 4*fitSteps; steps++ {
-		dt := timeFor(step, rates, before)
+		dt := timeUntilRung(step, rates, before)
 		if steps > 0 {
-			dt = min(dt, max(t/4, 1<<20)) // limit the length of the step, because timeFor only estimates it
+			dt = min(dt, max(t/4, 1<<20)) // limit the length of the step, because timeUntilRung only estimates it
 		}
 		t = min(t+dt, 1<<62)
 		clear(rung)
 		rung[0] = one
 		for i, r := range rates {
-			left[i] = notRung(r, t)
+			left[i] = chanceNotRung(r, t)
 			includeMember(rung, left[i])
 		}
 		reached := uint64(0)
 		for i := range left {
-			withoutOne(others, rung, left, i)
+			distributionWithout(others, rung, left, i)
 			now := fewerThanCopies(others, classes)
-			got[i] += mul(before[i]-left[i], (now+was[i])/2)
+			got[i] += mulFractions(before[i]-left[i], (now+was[i])/2)
 			was[i] = now
 			reached = max(reached, now)
 		}
@@ -144,24 +144,24 @@ func inclusion(got, rates []uint64, most int, classes []levelClass) {
 	}
 }
 
-// timeFor estimates how long it takes until this many more of the simulated clocks have rung.
+// timeUntilRung estimates how long it takes until this many more of the simulated clocks have rung.
 //
-// At the first step, mul returns 0 for the members with the greatest rate, because both fractions are one. If these
-// members have nearly all of the capacity, the first step is much too long, and the others get too low rates: in a group
-// with the capacities 20, 20, 20, 20 and 1, the last member stores 64 to 84 % of its share. A correction would move
-// replicas of existing groups, and members of different versions would compute different plans.
-func timeFor(count uint64, rates, left []uint64) uint64 {
+// At the first step, mulFractions returns 0 for the members with the greatest rate, because both fractions are one. If
+// these members have nearly all of the capacity, the first step is much too long, and the others get too low rates: in
+// a group with the capacities 20, 20, 20, 20 and 1, the last member stores 64 to 84 % of its share. A correction would
+// move replicas of existing groups, and members of different versions would compute different plans.
+func timeUntilRung(count uint64, rates, left []uint64) uint64 {
 	speed := uint64(0)
 	for i, r := range rates {
-		speed += mul(r, left[i])
+		speed += mulFractions(r, left[i])
 	}
-	speed = speed * 11 / 16 // multiply by ln 2 (about 11/16), because the probability in notRung is a power of 2, not of e
+	speed = speed * 11 / 16 // multiply by ln 2 (about 11/16), because the probability in chanceNotRung is a power of 2, not of e
 	return mulDivCapped(count, one, max(1, speed))
 }
 
-// notRung returns the probability that a simulated alarm clock (see clocks) with this rate has not rung by
+// chanceNotRung returns the probability that a simulated alarm clock (see clocks) with this rate has not rung by
 // time t.
-func notRung(rate, t uint64) uint64 {
+func chanceNotRung(rate, t uint64) uint64 {
 	hi, lo := bits.Mul64(rate, t)
 	if hi >= 1<<fractionBits {
 		return 0
@@ -169,10 +169,10 @@ func notRung(rate, t uint64) uint64 {
 	return exp2(hi<<fractionBits | lo>>fractionBits)
 }
 
-// withoutOne removes the simulated clock of member i from a probability distribution. rung[k] is the
-// probability that exactly k of all clocks have rung. withoutOne sets others[k] to the probability that
+// distributionWithout removes the simulated clock of member i from a probability distribution. rung[k] is the
+// probability that exactly k of all clocks have rung. distributionWithout sets others[k] to the probability that
 // exactly k clocks have rung if member i is left out.
-func withoutOne(others, rung, left []uint64, i int) {
+func distributionWithout(others, rung, left []uint64, i int) {
 	if left[i] > one/2 {
 		excludeMember(others, rung, left[i])
 		return
@@ -195,7 +195,7 @@ func fewerThanCopies(others []uint64, classes []levelClass) (fraction uint64) {
 		for ; k < c.copies; k++ {
 			sum += others[k]
 		}
-		fraction += mul(min(sum, one), c.weight)
+		fraction += mulFractions(min(sum, one), c.weight)
 	}
 	return fraction
 }
@@ -205,9 +205,9 @@ func fewerThanCopies(others []uint64, classes []levelClass) (fraction uint64) {
 // probability that the clock of the new member has not rung.
 func includeMember(rung []uint64, left uint64) {
 	for k := len(rung) - 1; k > 0; k-- {
-		rung[k] = mul(rung[k], left) + mul(rung[k-1], one-left)
+		rung[k] = mulFractions(rung[k], left) + mulFractions(rung[k-1], one-left)
 	}
-	rung[0] = mul(rung[0], left)
+	rung[0] = mulFractions(rung[0], left)
 }
 
 // excludeMember reverses includeMember. The result is imprecise if the parameter left is small.
@@ -215,7 +215,7 @@ func excludeMember(others, rung []uint64, left uint64) {
 	carry := uint64(0)
 	for k := range rung {
 		x := uint64(0)
-		if gone := mul(carry, one-left); rung[k] > gone {
+		if gone := mulFractions(carry, one-left); rung[k] > gone {
 			x = (rung[k] - gone) << fractionBits / left
 		}
 		others[k] = min(x, one)

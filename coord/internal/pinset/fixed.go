@@ -28,8 +28,8 @@ func mulHigh(a, b uint64) uint64 {
 	return hi
 }
 
-// mul returns the product of two fractions up to one. If both are one, it overflows to 0.
-func mul(a, b uint64) uint64 { return a * b >> fractionBits }
+// mulFractions returns the product of two fractions up to one. If both are one, it overflows to 0.
+func mulFractions(a, b uint64) uint64 { return a * b >> fractionBits }
 
 const (
 	logBits  = 8 // logTable and expTable have 2^logBits cells
@@ -83,7 +83,7 @@ func log2(x uint64) uint64 {
 	t := logTable
 	i := x >> (64 - logBits)
 	rest := x << logBits >> (64 - fractionBits)
-	return uint64(63-zeros)<<fractionBits + t[i] + mul(t[i+1]-t[i], rest)
+	return uint64(63-zeros)<<fractionBits + t[i] + mulFractions(t[i+1]-t[i], rest)
 }
 
 // exp2 returns 2^-x. Both x and the result are fixed-point numbers.
@@ -95,7 +95,7 @@ func exp2(x uint64) uint64 {
 	t := expTable
 	i := x & (one - 1) >> (fractionBits - logBits)
 	rest := x << (fractionBits + logBits) >> (64 - fractionBits)
-	return (t[i] - mul(t[i]-t[i+1], rest)) >> whole
+	return (t[i] - mulFractions(t[i]-t[i+1], rest)) >> whole
 }
 
 // squareRoot returns the square root of the 128-bit number hi:lo, rounded down to about 32 significant bits.

@@ -15,23 +15,23 @@ func (s *State) pinOf(id content.ID) (*pin, bool) {
 }
 
 func (s *State) nameOf(lookup string) (*name, bool) {
-	return s.names.get(0, func(n *name) int { return strings.Compare(n.lookup(), lookup) })
+	return s.names.get(0, func(n *name) int { return strings.Compare(n.lookupForm(), lookup) })
 }
 
-func (s *State) pastOf(lookup string) *past {
+func (s *State) historyOf(lookup string) *past {
 	p, _ := s.pasts.get(0, func(p *past) int { return strings.Compare(p.lookup, lookup) })
 	return p
 }
 
-// matches reports whether a binding or pin is the expected one. current is the log index of the binding or
+// matchesIndex reports whether a binding or pin is the expected one. current is the log index of the binding or
 // pin, or 0 if there is none.
-func (e Expect) matches(current uint64) bool {
+func (e Expect) matchesIndex(current uint64) bool {
 	return e == ExpectAny || e >= 0 && uint64(e) == current
 }
 
-func (c *SetPin) apply(s *State) (outcome, string) {
+func (c *SetPin) applyTo(s *State) (outcome, string) {
 	if !s.Roles(c.By).Has(RoleWriter) {
-		return refuse(Denied, needsWriter), ""
+		return refusedOutcome(Denied, needsWriter), ""
 	}
 	old, pinned := s.pinOf(c.ID)
 	var bound *name
@@ -46,7 +46,7 @@ func (c *SetPin) apply(s *State) (outcome, string) {
 		origin: s.originOf(c), bare: c.Name == ""}
 	p.setExpires(c.Expires)
 	if pinned {
-		p.renew(old, bound != nil && bound.id() == c.ID, c.Source != nil)
+		p.inheritFrom(old, bound != nil && bound.id() == c.ID, c.Source != nil)
 	} else {
 		p.ref = new(c.ID) // a copy, so that c is not kept in memory
 	}
@@ -56,12 +56,12 @@ func (c *SetPin) apply(s *State) (outcome, string) {
 	}
 	if bound != nil {
 		s.addToHistory(bound, nil)
-	} else if past := s.pastOf(c.Lookup); past != nil {
-		s.putPast(past, past.versions, 0)
+	} else if past := s.historyOf(c.Lookup); past != nil {
+		s.putHistory(past, past.versions, 0)
 	}
 	n := newName(c.Lookup, c.Name)
 	n.ref, n.at, n.index, n.by = p.ref, c.At, s.applied, p.origin.Value().by
-	put(s, &s.names, n)
+	putRecord(s, &s.names, n)
 	p.addName(n)
 	s.putPin(p, old)
 	if bound != nil && bound.id() != c.ID {
@@ -88,7 +88,7 @@ func (s *State) originOf(c *SetPin) unique.Handle[origin] {
 		if s.origins == nil || len(s.origins) == originsMax {
 			s.origins = map[string]unique.Handle[origin]{}
 		}
-		o = newOrigin(sharedPeer(c.By), c.Source.join())
+		o = newOrigin(sharedPeer(c.By), c.Source.toShared())
 		s.origins[string(key)] = o
 	}
 	return o
@@ -98,44 +98,44 @@ func (s *State) originOf(c *SetPin) unique.Handle[origin] {
 // existing pin of the content and the existing binding of the name; nil: there is none.
 func (s *State) mayPin(c *SetPin, old *pin, bound *name) outcome {
 	switch {
-	case c.Name != "" && bound == nil && !c.Expect.matches(0):
-		return refuse(Conflict, boundOtherwise)
-	case bound != nil && !c.Expect.matches(bound.index):
+	case c.Name != "" && bound == nil && !c.Expect.matchesIndex(0):
+		return refusedOutcome(Conflict, boundOtherwise)
+	case bound != nil && !c.Expect.matchesIndex(bound.index):
 		return s.refuseBound(bound)
-	case c.Name == "" && old == nil && !c.Expect.matches(0):
-		return refuse(Conflict, pinnedOtherwise)
-	case c.Name == "" && old != nil && !c.Expect.matches(old.index):
+	case c.Name == "" && old == nil && !c.Expect.matchesIndex(0):
+		return refusedOutcome(Conflict, pinnedOtherwise)
+	case c.Name == "" && old != nil && !c.Expect.matchesIndex(old.index):
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: old.index}
 	case old != nil && (old.kind != c.Kind || old.size != c.Size):
-		return refuse(Invalid, contentDiffers)
+		return refusedOutcome(Invalid, contentDiffers)
 	case old == nil && s.pins.length >= PinsMax:
-		return refuse(Invalid, tooManyPins)
+		return refusedOutcome(Invalid, tooManyPins)
 	case c.Name != "" && bound == nil && s.names.length >= NamesMax:
-		return refuse(Invalid, tooManyNames)
+		return refusedOutcome(Invalid, tooManyNames)
 	case c.Name != "" && old != nil && old.nameCount() >= NamesPerPinMax && (bound == nil || bound.id() != c.ID):
-		return refuse(Invalid, tooManyNamesOfPin)
+		return refusedOutcome(Invalid, tooManyNamesOfPin)
 	}
 	return done
 }
 
 func (s *State) refuseBound(n *name) outcome {
-	b := s.binding(n)
+	b := s.bindingOf(n)
 	return outcome{code: Conflict, reason: boundOtherwise, current: b.Index, binding: &b}
 }
 
-// renew completes the new pin p, which replaces the earlier pin old of the same content. It copies the
+// inheritFrom completes the new pin p, which replaces the earlier pin old of the same content. It copies the
 // properties that the command does not change. The argument rebound is true if the name in the command is
 // already bound to the content, and sourced is true if the command has a source.
-func (p *pin) renew(old *pin, rebound, sourced bool) {
-	others := old.nameCount() + int(bit(old.bare && !p.bare))
+func (p *pin) inheritFrom(old *pin, rebound, sourced bool) {
+	others := old.nameCount() + int(boolToByte(old.bare && !p.bare))
 	if rebound {
 		others--
 	}
-	expires := p.expires()
+	expires := p.expiresAt()
 	if others > 0 {
 		p.replicas = max(p.replicas, old.replicas)
-		if old.expires() == 0 || expires != 0 && old.expires() > expires {
-			expires = old.expires()
+		if old.expiresAt() == 0 || expires != 0 && old.expiresAt() > expires {
+			expires = old.expiresAt()
 		}
 	}
 	if !sourced {
@@ -151,19 +151,19 @@ func (s *State) putPin(p, old *pin) {
 	if old != nil {
 		s.forgetExpiry(old)
 	}
-	put(s, &s.pins, p)
-	if p.expires() > 0 {
+	putRecord(s, &s.pins, p)
+	if p.expiresAt() > 0 {
 		s.expiries.set(p)
 	}
 }
 
 func (s *State) dropPin(p *pin) {
 	s.forgetExpiry(p)
-	drop(s, &s.pins, p)
+	dropRecord(s, &s.pins, p)
 }
 
 func (s *State) forgetExpiry(p *pin) {
-	if p.expires() > 0 {
+	if p.expiresAt() > 0 {
 		s.expiries.remove(0, func(x *pin) int { return compareExpiries(x, p) })
 	}
 }
@@ -177,17 +177,17 @@ func (s *State) releaseName(n *name) {
 		return
 	}
 	p := *old
-	p.setNames(slices.DeleteFunc(old.names(), func(x *name) bool { return compareNames(x, n) == 0 }))
+	p.setNames(slices.DeleteFunc(old.boundNames(), func(x *name) bool { return compareNames(x, n) == 0 }))
 	s.putPin(&p, old)
 }
 
-// unbind removes the binding of the name n. The caller must then update or remove the pin that had this name.
-func (s *State) unbind(n *name, h *Header) {
-	s.addToHistory(n, &version{display: n.display(), at: h.At, index: s.applied, by: sharedPeer(h.By)})
-	drop(s, &s.names, n)
+// unbindName removes the binding of the name n. The caller must then update or remove the pin that had this name.
+func (s *State) unbindName(n *name, h *Header) {
+	s.addToHistory(n, &version{display: n.displayForm(), at: h.At, index: s.applied, by: sharedPeer(h.By)})
+	dropRecord(s, &s.names, n)
 	if s.unbound.length > UnboundMax {
-		oldest, _ := s.unbound.least()
-		drop(s, &s.pasts, oldest)
+		oldest, _ := s.unbound.firstRecord()
+		dropRecord(s, &s.pasts, oldest)
 		s.unbound.remove(0, func(x *past) int { return compareUnbound(x, oldest) })
 	}
 }
@@ -195,24 +195,24 @@ func (s *State) unbind(n *name, h *Header) {
 // addToHistory adds a binding to the history of its name. The argument end is the history entry for the
 // removal of the name, or nil if the name gets another binding.
 func (s *State) addToHistory(n *name, end *version) {
-	p := s.pastOf(n.lookup())
+	p := s.historyOf(n.lookupForm())
 	if p == nil {
-		p = &past{lookup: n.lookup()}
+		p = &past{lookup: n.lookupForm()}
 	}
-	b := s.binding(n)
-	versions := append(slices.Clone(p.versions), version{display: n.display(),
+	b := s.bindingOf(n)
+	versions := append(slices.Clone(p.versions), version{display: n.displayForm(),
 		id: n.id(), kind: b.Kind, size: b.Size, at: n.at, index: n.index, by: n.by})
 	if end == nil {
-		s.putPast(p, versions, 0)
+		s.putHistory(p, versions, 0)
 		return
 	}
-	s.putPast(p, append(versions, *end), s.applied)
+	s.putHistory(p, append(versions, *end), s.applied)
 }
 
-// putPast replaces a name's history (the parameter old) with the newest entries in the slice versions. The
+// putHistory replaces a name's history (the parameter old) with the newest entries in the slice versions. The
 // parameter unbound is the log index at which the name was removed, or 0 if the name has a binding. This
 // binding counts towards HistoryMax too.
-func (s *State) putPast(old *past, versions []version, unbound uint64) {
+func (s *State) putHistory(old *past, versions []version, unbound uint64) {
 	if old.unbound > 0 {
 		s.unbound.remove(0, func(x *past) int { return compareUnbound(x, old) })
 	}
@@ -221,37 +221,37 @@ func (s *State) putPast(old *past, versions []version, unbound uint64) {
 		most--
 	}
 	p := &past{lookup: old.lookup, versions: versions[max(0, len(versions)-most):], unbound: unbound}
-	put(s, &s.pasts, p)
+	putRecord(s, &s.pasts, p)
 	if unbound > 0 {
 		s.unbound.set(p)
 	}
 }
 
-func (c *Unpin) apply(s *State) (outcome, string) {
+func (c *Unpin) applyTo(s *State) (outcome, string) {
 	if !s.Roles(c.By).Has(RoleWriter) {
-		return refuse(Denied, needsWriter), ""
+		return refusedOutcome(Denied, needsWriter), ""
 	}
 	if c.ID != nil {
 		return s.unpinID(c)
 	}
 	n, bound := s.nameOf(c.Lookup)
 	if !bound {
-		return refuse(NotFound, nameUnbound), ""
+		return refusedOutcome(NotFound, nameUnbound), ""
 	}
-	if !c.Expect.matches(n.index) {
+	if !c.Expect.matchesIndex(n.index) {
 		return s.refuseBound(n), ""
 	}
-	s.unbind(n, &c.Header)
+	s.unbindName(n, &c.Header)
 	s.releaseName(n)
-	return done, n.display()
+	return done, n.displayForm()
 }
 
 func (s *State) unpinID(c *Unpin) (outcome, string) {
 	p, pinned := s.pinOf(*c.ID)
 	if !pinned {
-		return refuse(NotFound, notPinned), ""
+		return refusedOutcome(NotFound, notPinned), ""
 	}
-	if !c.Expect.matches(p.index) {
+	if !c.Expect.matchesIndex(p.index) {
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: p.index}, ""
 	}
 	s.dropWithNames(p, &c.Header)
@@ -259,20 +259,20 @@ func (s *State) unpinID(c *Unpin) (outcome, string) {
 }
 
 func (s *State) dropWithNames(p *pin, h *Header) {
-	for _, n := range p.names() {
-		s.unbind(n, h)
+	for _, n := range p.boundNames() {
+		s.unbindName(n, h)
 	}
 	s.dropPin(p)
 }
 
-func (c *Expire) apply(s *State) (outcome, string) {
+func (c *Expire) applyTo(s *State) (outcome, string) {
 	if !s.isVoter(c.By) {
-		return refuse(Denied, needsVoter), ""
+		return refusedOutcome(Denied, needsVoter), ""
 	}
 	o := done
 	for work := 0; ; {
-		p, found := s.expiries.least()
-		if !found || p.expires() > c.At {
+		p, found := s.expiries.firstRecord()
+		if !found || p.expiresAt() > c.At {
 			break
 		}
 		if work >= DropsMax {
@@ -291,8 +291,8 @@ func (c *Expire) apply(s *State) (outcome, string) {
 }
 
 // n always has a pin, because only pinned content has names.
-func (s *State) binding(n *name) Binding {
+func (s *State) bindingOf(n *name) Binding {
 	p, _ := s.pinOf(n.id())
-	return Binding{Name: n.display(), ID: n.id(), Kind: p.kind, Size: p.size,
+	return Binding{Name: n.displayForm(), ID: n.id(), Kind: p.kind, Size: p.size,
 		By: Peer(n.by.Value()), At: n.at, Index: n.index}
 }

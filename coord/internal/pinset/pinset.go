@@ -109,7 +109,7 @@ var ErrIndex = errors.New("log index goes back")
 type State struct {
 	applied uint64 // log index of the last command
 
-	// Records. Change them only with functions that also update the field sum, such as put() and drop().
+	// Records. Change them only with functions that also update the field sum, such as putRecord and dropRecord.
 	group      *Group // nil before the command Found
 	mark       *mark  // nil before the first command Mark
 	members    table[*Member]
@@ -152,7 +152,7 @@ func New() *State {
 		slots:      new(slots),
 		scratch:    new(codec),
 	}
-	s.byClient.key = (*session).key
+	s.byClient.key = (*session).sortKey
 	s.pins.key = func(p *pin) uint32 { return keyOfID(*p.ref) }
 	return s
 }
@@ -196,30 +196,30 @@ func (s *State) Apply(index uint64, cmd []byte) (Result, error) {
 		return Result{Code: Invalid, Index: index, Text: text}, nil
 	}
 	h := c.Head()
-	if before, repeated := s.session(h.Client, h.Seq); repeated {
-		return before.result(), nil
+	if before, repeated := s.sessionOf(h.Client, h.Seq); repeated {
+		return before.toResult(), nil
 	}
 	m, isMark := c.(*Mark)
-	differs := isMark && s.differs(m)
-	outcome, subject := s.do(c)
+	differs := isMark && s.differsAtMark(m)
+	outcome, subject := s.executeCommand(c)
 	if outcome.code == OK && subject != "" {
-		s.log(h, c.Op(), subject)
+		s.logChange(h, c.Op(), subject)
 	}
 	result := s.saveResult(h, outcome)
 	result.Differs = differs && outcome.code == OK
 	return result, nil
 }
 
-// do executes a command for Apply. subject is the text for the log of changes, "" if the command is not
+// executeCommand executes a command for Apply. subject is the text for the log of changes, "" if the command is not
 // logged.
-func (s *State) do(c Command) (o outcome, subject string) {
+func (s *State) executeCommand(c Command) (o outcome, subject string) {
 	if _, first := c.(*Found); s.group == nil && !first {
-		return refuse(Invalid, notFounded), ""
+		return refusedOutcome(Invalid, notFounded), ""
 	}
-	return c.apply(s)
+	return c.applyTo(s)
 }
 
-func (s *State) session(c Client, seq uint64) (*session, bool) {
+func (s *State) sessionOf(c Client, seq uint64) (*session, bool) {
 	return s.byClient.get(keyOfSession(&c, seq), func(x *session) int { return x.compareTo(&c, seq) })
 }
 
@@ -229,51 +229,51 @@ func (s *State) saveResult(h *Header, o outcome) Result {
 	if o != done {
 		x.outcome = &o
 	}
-	put(s, &s.sessions, x)
+	putRecord(s, &s.sessions, x)
 	s.byClient.set(x)
 	if s.sessions.length > SessionsMax {
-		old, _ := s.sessions.least()
-		drop(s, &s.sessions, old)
-		s.byClient.remove(old.key(), func(x *session) int { return compareSessions(x, old) })
+		old, _ := s.sessions.firstRecord()
+		dropRecord(s, &s.sessions, old)
+		s.byClient.remove(old.sortKey(), func(x *session) int { return compareSessions(x, old) })
 	}
-	return x.result()
+	return x.toResult()
 }
 
-func (s *State) log(h *Header, op Op, subject string) {
-	put(s, &s.changes, &Change{Index: s.applied, At: h.At, By: h.By, Op: op, Subject: subject})
+func (s *State) logChange(h *Header, op Op, subject string) {
+	putRecord(s, &s.changes, &Change{Index: s.applied, At: h.At, By: h.By, Op: op, Subject: subject})
 	if s.changes.length > ChangesMax {
-		old, _ := s.changes.least()
-		drop(s, &s.changes, old)
+		old, _ := s.changes.firstRecord()
+		dropRecord(s, &s.changes, old)
 	}
 }
 
-func put[T record](s *State, t *table[T], r T) {
+func putRecord[T record](s *State, t *table[T], r T) {
 	if old, replaced := t.set(r); replaced {
-		s.sum.subtract(s.digest(old))
+		s.sum.subtract(s.digestOf(old))
 	}
-	s.sum.add(s.digest(r))
+	s.sum.add(s.digestOf(r))
 }
 
-func drop[T record](s *State, t *table[T], r T) {
+func dropRecord[T record](s *State, t *table[T], r T) {
 	old, found := t.remove(t.keyOf(r), func(x T) int { return t.compare(x, r) })
 	if !found {
 		panic("pinset: a record that is not there is dropped")
 	}
-	s.sum.subtract(s.digest(old))
+	s.sum.subtract(s.digestOf(old))
 }
 
-// replace stores a record that can exist only once in a state, such as the Group. It returns false if it
+// replaceRecord stores a record that can exist only once in a state, such as the Group. It returns false if it
 // replaced an earlier record.
-func replace[T any, R interface {
+func replaceRecord[T any, R interface {
 	*T
 	record
 }](s *State, to *R, r R) bool {
 	first := *to == nil
 	if !first {
-		s.sum.subtract(s.digest(*to))
+		s.sum.subtract(s.digestOf(*to))
 	}
 	*to = r
-	s.sum.add(s.digest(r))
+	s.sum.add(s.digestOf(r))
 	return first
 }
 
@@ -286,9 +286,9 @@ func (s *State) Hash() Digest {
 	return d
 }
 
-func (s *State) digest(r record) [sha256.Size]byte {
+func (s *State) digestOf(r record) [sha256.Size]byte {
 	s.scratch.b, s.scratch.slots = s.scratch.b[:0], s.slots
-	s.scratch.record(r)
+	s.scratch.writeRecord(r)
 	return sha256.Sum256(s.scratch.b)
 }
 
@@ -309,16 +309,16 @@ func (s *sum) subtract(d [sha256.Size]byte) {
 	}
 }
 
-// differs reports whether this state was different from the leader's at the previous Mark command.
-func (s *State) differs(c *Mark) bool {
+// differsAtMark reports whether this state was different from the leader's at the previous Mark command.
+func (s *State) differsAtMark(c *Mark) bool {
 	return s.mark != nil && s.mark.index == c.Index && s.mark.hash != c.Hash
 }
 
-func (c *Mark) apply(s *State) (outcome, string) {
+func (c *Mark) applyTo(s *State) (outcome, string) {
 	if !s.isVoter(c.By) {
-		return refuse(Denied, needsVoter), ""
+		return refusedOutcome(Denied, needsVoter), ""
 	}
-	replace(s, &s.mark, &mark{index: s.applied, hash: s.Hash()})
+	replaceRecord(s, &s.mark, &mark{index: s.applied, hash: s.Hash()})
 	return done, ""
 }
 

@@ -361,8 +361,8 @@ func golden(t *testing.T, file, got string) {
 // yields all names. Do not change s during the loop.
 func (s *State) Names(after string) iter.Seq2[string, Binding] {
 	return func(yield func(string, Binding) bool) {
-		for n := range s.names.from(func(n *name) int { return beyond(strings.Compare(n.lookup(), after)) }) {
-			if !yield(n.lookup(), s.binding(n)) {
+		for n := range s.names.allFrom(func(n *name) int { return skipEqual(strings.Compare(n.lookupForm(), after)) }) {
+			if !yield(n.lookupForm(), s.bindingOf(n)) {
 				return
 			}
 		}

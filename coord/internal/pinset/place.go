@@ -25,7 +25,7 @@ type bound struct {
 
 type uint128 struct{ hi, lo uint64 }
 
-func (w *uint128) add(x uint64) {
+func (w *uint128) addSquare(x uint64) {
 	hi, lo := bits.Mul64(x, x)
 	var carry uint64
 	w.lo, carry = bits.Add64(w.lo, lo, 0)
@@ -88,17 +88,17 @@ func newPlacer(p *Plan) *placer {
 	return w
 }
 
-// begin is called before the next content is placed. The parameter at is the index of this content in
-// Plan.entries. If enough content was placed since the last update, begin updates the limits for each
-// member's load (see bound) and the order in which members are chosen (see clocks).
-func (w *placer) begin(at int) {
+// beginEntry is called before the next content is placed. The parameter at is the index of this content in
+// Plan.entries. If enough content was placed since the last update, beginEntry updates the limits for each
+// member's load (see updateBounds) and the order in which members are chosen (see clocks).
+func (w *placer) beginEntry(at int) {
 	if at >= w.refit {
 		w.refit = max(16, 2*at)
 		w.updateClocks(at)
 	}
 	if at >= w.next {
 		w.next = at + max(16, at/64)
-		w.bound()
+		w.updateBounds()
 	}
 }
 
@@ -108,7 +108,7 @@ func (w *placer) begin(at int) {
 func (w *placer) updateClocks(at int) {
 	mix := mixOf(w.classes)
 	if len(mix) == 0 {
-		return // nothing is placed yet; the method place makes the first clocks (see clock.go)
+		return // nothing is placed yet; the method placePin makes the first clocks (see clock.go)
 	}
 	clocks := w.plan.clocks
 	if n := len(clocks); n > 0 && slices.Equal(clocks[n-1].mix, mix) {
@@ -117,7 +117,7 @@ func (w *placer) updateClocks(at int) {
 	w.plan.clocks = append(clocks, startedClocks{at, newClocks(w.seeds, w.capacities, mix)})
 }
 
-func (w *placer) bound() {
+func (w *placer) updateBounds() {
 	if w.placed == 0 {
 		return
 	}
@@ -126,9 +126,9 @@ func (w *placer) bound() {
 	for _, c := range w.classes {
 		once += c.bytes
 	}
-	for i, share := range shares(w.capacities, w.classes) {
+	for i, share := range fairShares(w.capacities, w.classes) {
 		part := mulDivCapped(share, one, once) // fraction of the content that the member stores
-		part = mul(part, one-min(part, one))
+		part = mulFractions(part, one-min(part, one))
 		w.bounds[i] = bound{
 			fair:  min(mulDivCapped(share, 1<<63, w.placed), 1<<63-1) << 1,
 			slack: max(share/overload, mulDivCapped(deviations, squareRoot(0, part<<fractionBits), one)),
@@ -136,8 +136,8 @@ func (w *placer) bound() {
 	}
 }
 
-func (w *placer) place(x *pin, list []member) []member {
-	copies := min(w.plan.wanted(x), len(w.capacities))
+func (w *placer) placePin(x *pin, list []member) []member {
+	copies := min(w.plan.wantedReplicas(x), len(w.capacities))
 	if copies == 0 {
 		return list
 	}
@@ -145,30 +145,30 @@ func (w *placer) place(x *pin, list []member) []member {
 		mix := []class{{copies, mixParts}}
 		w.plan.clocks = append(w.plan.clocks, startedClocks{len(w.plan.entries), newClocks(w.seeds, w.capacities, mix)})
 	}
-	w.ban(x, true)
+	w.banUnproven(x, true)
 	w.order.reset(w.plan.clocks[len(w.plan.clocks)-1].clocks, x.ref)
 	from := len(list)
-	list = w.choose(x.size, copies, list)
-	w.ban(x, false)
-	w.count(x.size, list[from:])
+	list = w.chooseHolders(x.size, copies, list)
+	w.banUnproven(x, false)
+	w.addLoads(x.size, list[from:])
 	return list
 }
 
-func (w *placer) ban(x *pin, banned bool) {
+func (w *placer) banUnproven(x *pin, banned bool) {
 	if x.extras == nil {
 		return
 	}
-	for _, s := range x.unproven() {
-		if m, planned := w.plan.byPeer[Peer(w.plan.state.slots.peer(s).Value())]; planned {
+	for _, s := range x.unprovenSlots() {
+		if m, planned := w.plan.byPeer[Peer(w.plan.state.slots.peerAt(s).Value())]; planned {
 			w.banned[m] = banned
 		}
 	}
 }
 
-// choose appends the members that will store content of the given size. It takes members with enough space in
+// chooseHolders appends the members that will store content of the given size. It takes members with enough space in
 // the order of w.order, but prefers different zones and, among these, members that stay within their bound
 // (see canHold).
-func (w *placer) choose(size int64, copies int, list []member) []member {
+func (w *placer) chooseHolders(size int64, copies int, list []member) []member {
 	from := len(list)
 	all := w.placed + uint64(copies)*uint64(size) // can't overflow: at most MembersMax * IntMax * 2
 	quota := copies
@@ -178,7 +178,7 @@ func (w *placer) choose(size int64, copies int, list []member) []member {
 	for ; ; quota++ {
 		for _, bounded := range [2]bool{true, false} {
 			for i := 0; len(list)-from < copies; i++ {
-				m, more := w.order.at(i)
+				m, more := w.order.memberAt(i)
 				if !more {
 					break
 				}
@@ -187,7 +187,7 @@ func (w *placer) choose(size int64, copies int, list []member) []member {
 					continue
 				}
 				list = append(list, m)
-				w.mark(m, true)
+				w.markChosen(m, true)
 			}
 		}
 		if len(list)-from == copies || quota >= copies {
@@ -195,12 +195,12 @@ func (w *placer) choose(size int64, copies int, list []member) []member {
 		}
 	}
 	for _, m := range list[from:] {
-		w.mark(m, false)
+		w.markChosen(m, false)
 	}
 	return list
 }
 
-func (w *placer) mark(m member, chosen bool) {
+func (w *placer) markChosen(m member, chosen bool) {
 	w.chosen[m] = chosen
 	if w.zones == nil {
 		return
@@ -226,7 +226,7 @@ func (w *placer) canHold(m member, size int64, all uint64, bounded bool) bool {
 	return !bounded || uint64(load) <= fair || uint64(load+size) <= fair+b.slack
 }
 
-func (w *placer) count(size int64, holders []member) {
+func (w *placer) addLoads(size int64, holders []member) {
 	if len(holders) == 0 {
 		return
 	}
@@ -234,8 +234,8 @@ func (w *placer) count(size int64, holders []member) {
 		w.loads[m] += size
 	}
 	w.placed += uint64(len(holders)) * uint64(size)
-	w.squares.add(uint64(size))
-	w.classes = addTo(w.classes, len(holders), uint64(size))
+	w.squares.addSquare(uint64(size))
+	w.classes = addToClass(w.classes, len(holders), uint64(size))
 }
 
 // class is all content with the same replication factor.
@@ -245,13 +245,13 @@ type class struct {
 }
 
 // level is a range of members, sorted by descending capacity, whose fair loads are proportional to their
-// capacities; see fill.
+// capacities; see fillLevels.
 type level struct {
 	first, end int
 	share      uint64 // total fair load of the level's members, in the same unit as class.bytes
 }
 
-// fill computes the fair load of members. capacities must be in descending order. Loads are proportional to
+// fillLevels computes the fair load of members. capacities must be in descending order. Loads are proportional to
 // capacities, with one exception: a member stores at most one replica of each content. If that limits the
 // largest members, they get this maximum, and the remaining load is divided between the other members in the
 // same way. Each such group of members is a level. The load relative to the capacity increases from level to
@@ -263,9 +263,9 @@ type level struct {
 // room and the sum of the capacities must be below 2^63.
 //
 // Source: Fujishige, "Lexicographically Optimal Base of a Polymatroid with Respect to a Weight Vector"
-// (1980). fill is the decomposition algorithm. Here room depends only on the number of members, so a level is
+// (1980). fillLevels is the decomposition algorithm. Here room depends only on the number of members, so a level is
 // a contiguous range.
-func fill(capacities []int64, classes []class) (levels []level) {
+func fillLevels(capacities []int64, classes []class) (levels []level) {
 	room := func(members int) (sum uint64) {
 		for _, c := range classes {
 			sum += uint64(min(c.copies, members)) * c.bytes
@@ -295,10 +295,10 @@ func lessRatio(a, b, c, d uint64) bool {
 	return cmp.Or(cmp.Compare(hi, hi2), cmp.Compare(lo, lo2)) < 0
 }
 
-// shares() returns the fair share of each member in bytes.
-func shares(capacities []int64, classes []class) []uint64 {
+// fairShares returns the fair share of each member in bytes.
+func fairShares(capacities []int64, classes []class) []uint64 {
 	list := make([]uint64, len(capacities))
-	for _, l := range fill(capacities, classes) {
+	for _, l := range fillLevels(capacities, classes) {
 		var sum uint64
 		for _, c := range capacities[l.first:l.end] {
 			sum += uint64(c)
@@ -310,8 +310,8 @@ func shares(capacities []int64, classes []class) []uint64 {
 	return list
 }
 
-// addTo adds bytes to the class with the given number of replicas. The classes stay sorted.
-func addTo(classes []class, copies int, bytes uint64) []class {
+// addToClass adds bytes to the class with the given number of replicas. The classes stay sorted.
+func addToClass(classes []class, copies int, bytes uint64) []class {
 	i, found := slices.BinarySearchFunc(classes, copies, func(c class, n int) int { return cmp.Compare(c.copies, n) })
 	if !found {
 		classes = slices.Insert(classes, i, class{copies: copies})
@@ -320,14 +320,14 @@ func addTo(classes []class, copies int, bytes uint64) []class {
 	return classes
 }
 
-// difference returns the records that were removed from a table, and those that were added. A replaced record
+// diffTables returns the records that were removed from a table, and those that were added. A replaced record
 // is in both lists. Nodes that both tables share are skipped.
-func difference[T comparable](was, is *table[T]) (gone, came []T) {
+func diffTables[T comparable](was, is *table[T]) (gone, came []T) {
 	a, b := nodesOf(was.root), nodesOf(is.root)
-	da, db := depth(was.root), depth(is.root)
+	da, db := depthBelow(was.root), depthBelow(is.root)
 	for da > 0 || db > 0 {
 		if da == db {
-			a, b = exclusive(a, b)
+			a, b = symmetricDifference(a, b)
 		}
 		deepA, deepB := da >= db, db >= da
 		if deepA {
@@ -337,8 +337,8 @@ func difference[T comparable](was, is *table[T]) (gone, came []T) {
 			b, db = childrenOf(b), db-1
 		}
 	}
-	a, b = exclusive(a, b)
-	return exclusive(itemsOf(a), itemsOf(b))
+	a, b = symmetricDifference(a, b)
+	return symmetricDifference(itemsOf(a), itemsOf(b))
 }
 
 func nodesOf[T any](root *node[T]) []*node[T] {
@@ -348,8 +348,8 @@ func nodesOf[T any](root *node[T]) []*node[T] {
 	return []*node[T]{root}
 }
 
-// depth returns the number of levels below n. All leaves have the same depth.
-func depth[T any](n *node[T]) (d int) {
+// depthBelow returns the number of levels below n. All leaves have the same depth.
+func depthBelow[T any](n *node[T]) (d int) {
 	for ; n != nil && n.children != nil; n = n.children[0] {
 		d++
 	}
@@ -370,7 +370,7 @@ func itemsOf[T any](leaves []*node[T]) (items []T) {
 	return items
 }
 
-func exclusive[T comparable](a, b []T) (onlyA, onlyB []T) {
+func symmetricDifference[T comparable](a, b []T) (onlyA, onlyB []T) {
 	in := make(map[T]bool, len(a))
 	for _, x := range a {
 		in[x] = true

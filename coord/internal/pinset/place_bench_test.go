@@ -65,16 +65,16 @@ func (r *hashRing) walk(id *content.ID, met []member, wanted func([]member) bool
 
 // planOnRing plans like NewPlan, with the order of the ring.
 func planOnRing(s *State) *Plan {
-	p := &Plan{state: s, planned: s.planned()}
-	p.index()
+	p := &Plan{state: s, planned: s.plannedMembers()}
+	p.indexMembers()
 	p.end = newProgress(len(p.planned))
 	w := newPlacer(p)
 	var ring *hashRing
 	clocks := 0
 	var met []member
 	for i, a := range allPins(s) {
-		w.begin(i)
-		copies := min(p.wanted(a.pin), len(p.planned))
+		w.beginEntry(i)
+		copies := min(p.wantedReplicas(a.pin), len(p.planned))
 		if len(p.clocks) == 0 {
 			p.clocks = append(p.clocks, startedClocks{0, newClocks(w.seeds, w.capacities, []class{{copies, mixParts}})})
 		}
@@ -95,7 +95,7 @@ func planOnRing(s *State) *Plan {
 				p.holders = append(p.holders, m)
 			}
 		}
-		w.count(size, p.holders[from:])
+		w.addLoads(size, p.holders[from:])
 		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(len(p.holders) - from)})
 	}
 	return p

@@ -131,10 +131,10 @@ const (
 
 // NewPlan returns the plan for s. It keeps s, so pass a Clone, and do not change it later.
 func NewPlan(s *State) *Plan {
-	p := &Plan{state: s, planned: s.planned()}
-	p.index()
+	p := &Plan{state: s, planned: s.plannedMembers()}
+	p.indexMembers()
 	p.end = newProgress(len(p.planned))
-	p.extend(allPins(s))
+	p.appendPins(allPins(s))
 	return p
 }
 
@@ -143,19 +143,19 @@ func NewPlan(s *State) *Plan {
 func Imagine(members []Member, pins []Pin) *Plan {
 	s := New()
 	for _, m := range members {
-		s.admit(&m)
+		s.admitMember(&m)
 		s.setGranted(m.Peer, RoleStorage)
 	}
 	for _, x := range pins {
-		put(s, &s.pins, &pin{ref: &x.ID, size: x.Size, index: x.Index, replicas: uint8(x.Replicas), kind: x.Kind,
-			origin: newOrigin(sharedPeer(x.By), x.Source.join()), bare: true})
+		putRecord(s, &s.pins, &pin{ref: &x.ID, size: x.Size, index: x.Index, replicas: uint8(x.Replicas), kind: x.Kind,
+			origin: newOrigin(sharedPeer(x.By), x.Source.toShared()), bare: true})
 	}
 	return NewPlan(s)
 }
 
-func (s *State) planned() (list []Member) {
+func (s *State) plannedMembers() (list []Member) {
 	for m := range s.members.all() {
-		if s.exclusion(m) == OutNot {
+		if s.exclusionOf(m) == OutNot {
 			list = append(list, *m)
 		}
 	}
@@ -165,7 +165,7 @@ func (s *State) planned() (list []Member) {
 	return list
 }
 
-func (s *State) exclusion(m *Member) Out {
+func (s *State) exclusionOf(m *Member) Out {
 	switch {
 	case !s.Roles(m.Peer).Has(RoleStorage):
 		return OutRole
@@ -179,7 +179,7 @@ func (s *State) exclusion(m *Member) Out {
 	return OutNot
 }
 
-func (p *Plan) index() {
+func (p *Plan) indexMembers() {
 	p.byPeer = make(map[Peer]member, len(p.planned))
 	for i, m := range p.planned {
 		p.byPeer[m.Peer] = member(i)
@@ -207,17 +207,17 @@ func allPins(s *State) []agedPin {
 	return list
 }
 
-// extend adds pins to the plan. They must be newer than all pins in the plan.
-func (p *Plan) extend(pins []agedPin) {
+// appendPins adds pins to the plan. They must be newer than all pins in the plan.
+func (p *Plan) appendPins(pins []agedPin) {
 	w := newPlacer(p)
 	for _, a := range pins {
 		at := len(p.entries)
 		if at%savedEvery == 0 {
 			p.saved = append(p.saved, p.end.clone())
 		}
-		w.begin(at)
+		w.beginEntry(at)
 		from := len(p.holders)
-		p.holders = w.place(a.pin, p.holders)
+		p.holders = w.placePin(a.pin, p.holders)
 		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(len(p.holders) - from)})
 	}
 }
@@ -229,11 +229,11 @@ func (p *Plan) extend(pins []agedPin) {
 // or changed, all newer pins are placed again, which takes up to a second for a million. If members changed,
 // all pins are placed again. So do not call Update for each single change if there are many.
 func (p *Plan) Update(s *State) *Plan {
-	members := s.planned()
+	members := s.plannedMembers()
 	if !slices.EqualFunc(p.planned, members, samePlace) {
 		return NewPlan(s)
 	}
-	gone, came := difference(&p.state.pins, &s.pins)
+	gone, came := diffTables(&p.state.pins, &s.pins)
 	gone, came = withoutUnmoved(p.state, s, gone, came)
 	u := *p
 	u.state, u.planned = s, members
@@ -250,19 +250,19 @@ func (p *Plan) Update(s *State) *Plan {
 		fresh = append(fresh, agedPin{x.index, x})
 	}
 	if first < len(p.entries) {
-		fresh = append(fresh, u.rewind(first, gone)...)
+		fresh = append(fresh, u.rewindTo(first, gone)...)
 	} else {
 		u.end = p.end.clone()
 	}
 	slices.SortFunc(fresh, compareAged)
-	u.extend(fresh)
+	u.appendPins(fresh)
 	return &u
 }
 
-// rewind removes p.entries[first] and all later entries. It also removes the entries before them that were
+// rewindTo removes p.entries[first] and all later entries. It also removes the entries before them that were
 // added after the progress was last saved. It returns the pins of the removed entries, without the pins in
 // its last argument.
-func (p *Plan) rewind(first int, gone []*pin) (stay []agedPin) {
+func (p *Plan) rewindTo(first int, gone []*pin) (stay []agedPin) {
 	at := first / savedEvery
 	first = at * savedEvery
 	went := map[content.ID]bool{}
@@ -299,7 +299,7 @@ func withoutUnmoved(was, is *State, gone, came []*pin) (_, _ []*pin) {
 	came = slices.DeleteFunc(came, func(x *pin) bool {
 		y := before[x.id()]
 		same := y != nil && x.index == y.index && x.size == y.size && x.replicas == y.replicas &&
-			slices.Equal(was.slots.list(y.unproven()), is.slots.list(x.unproven()))
+			slices.Equal(was.slots.sortedPeers(y.unprovenSlots()), is.slots.sortedPeers(x.unprovenSlots()))
 		if same {
 			delete(before, x.id())
 		}
@@ -312,7 +312,7 @@ func withoutUnmoved(was, is *State, gone, came []*pin) (_, _ []*pin) {
 // State returns the state that the plan was made from. Do not modify it.
 func (p *Plan) State() *State { return p.state }
 
-func (p *Plan) wanted(x *pin) int {
+func (p *Plan) wantedReplicas(x *pin) int {
 	if x.replicas == ReplicasAll {
 		return len(p.planned)
 	}
@@ -333,7 +333,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 	}
 	at, _ := p.entryOf(x)
 	holders := p.holdersOf(&p.entries[at])
-	w := Placement{Wanted: p.wanted(x)}
+	w := Placement{Wanted: p.wantedReplicas(x)}
 	for _, m := range holders {
 		w.Holders = append(w.Holders, p.planned[m].Peer)
 	}
@@ -344,7 +344,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 		}
 	}
 	for i := range p.planned {
-		m, _ := o.at(i)
+		m, _ := o.memberAt(i)
 		if !slices.Contains(holders, m) && !p.state.isUnproven(x, p.planned[m].Peer) {
 			w.Reserve = append(w.Reserve, p.planned[m].Peer)
 		}
@@ -360,7 +360,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 }
 
 func (s *State) isUnproven(x *pin, peer Peer) bool {
-	return x.extras != nil && slices.Contains(x.unproven(), s.slots.of(peer))
+	return x.extras != nil && slices.Contains(x.unprovenSlots(), s.slots.slotOf(peer))
 }
 
 // Of yields the content that a member has to store, oldest pins first.
@@ -384,10 +384,10 @@ func (p *Plan) Loads() []Load {
 	for _, m := range p.holders {
 		contents[m]++
 	}
-	fair := shares(capacitiesOf(p.planned), p.end.classes)
+	fair := fairShares(capacitiesOf(p.planned), p.end.classes)
 	var list []Load
 	for m := range p.state.members.all() {
-		l := Load{Member: *m, Out: p.state.exclusion(m)}
+		l := Load{Member: *m, Out: p.state.exclusionOf(m)}
 		if at, planned := p.byPeer[m.Peer]; planned {
 			l.Contents, l.Bytes, l.Share = contents[at], p.end.loads[at], int64(fair[at])
 		}

@@ -42,7 +42,7 @@ func pinned(pins []Pin) *State { return Imagine(nil, pins).state }
 func with(s *State, members []Member) *State {
 	s = s.Clone()
 	for _, m := range members {
-		s.admit(&m)
+		s.admitMember(&m)
 		s.setGranted(m.Peer, RoleStorage)
 	}
 	return s
@@ -74,8 +74,8 @@ func worst(t *testing.T, p *Plan) float64 {
 	for i := range p.entries {
 		holders := slices.Sorted(slices.Values(p.holdersOf(&p.entries[i])))
 		x, _ := p.state.pinOf(*p.entries[i].id)
-		if len(slices.Compact(holders)) != min(p.wanted(x), len(p.planned)) {
-			t.Fatalf("%s: holders are %v of %d, want %d", x.id(), holders, len(p.planned), p.wanted(x))
+		if len(slices.Compact(holders)) != min(p.wantedReplicas(x), len(p.planned)) {
+			t.Fatalf("%s: holders are %v of %d, want %d", x.id(), holders, len(p.planned), p.wantedReplicas(x))
 		}
 	}
 	return full
@@ -161,7 +161,7 @@ func TestUpdatedPlanEqualsNewPlan(t *testing.T) {
 		g := newGroup(t)
 		for i := range 6 {
 			peer := Peer(fmt.Sprint("dan", i))
-			g.admit(&Member{Peer: peer, Vote: Learner, By: "ann", Capacity: rng.Int64N(1<<40) + 1, Zone: []string{"", "a", "b"}[rng.IntN(3)*int(seed%2)]})
+			g.admitMember(&Member{Peer: peer, Vote: Learner, By: "ann", Capacity: rng.Int64N(1<<40) + 1, Zone: []string{"", "a", "b"}[rng.IntN(3)*int(seed%2)]})
 			g.setGranted(peer, RoleStorage)
 		}
 		peer := func() Peer { return Peer(fmt.Sprint("dan", rng.IntN(6))) }

@@ -123,7 +123,7 @@ func (s *State) Counts() Counts {
 }
 
 // Group returns the group's settings, or false before it was founded.
-func (s *State) Group() (Group, bool) { return value(s.group, s.group != nil) }
+func (s *State) Group() (Group, bool) { return copyIfFound(s.group, s.group != nil) }
 
 // Grace returns how long a member may be offline before the plan assigns its replicas to other members.
 func (s *State) Grace() time.Duration {
@@ -149,7 +149,7 @@ func (s *State) Resolve(lookup string) (Binding, bool) {
 	if !bound {
 		return Binding{}, false
 	}
-	return s.binding(n), true
+	return s.bindingOf(n), true
 }
 
 func (s *State) Pin(id content.ID) (Pin, bool) {
@@ -157,20 +157,20 @@ func (s *State) Pin(id content.ID) (Pin, bool) {
 	if !pinned {
 		return Pin{}, false
 	}
-	return s.public(p), true
+	return s.publicPin(p), true
 }
 
-func (s *State) public(p *pin) Pin {
+func (s *State) publicPin(p *pin) Pin {
 	o := p.origin.Value()
-	return Pin{ID: p.id(), Kind: p.kind, Size: p.size, Replicas: int(p.replicas), Expires: p.expires(),
+	return Pin{ID: p.id(), Kind: p.kind, Size: p.size, Replicas: int(p.replicas), Expires: p.expiresAt(),
 		Names: p.nameCount(), Bare: p.bare, By: Peer(o.by.Value()), Index: p.index, Source: splitSource(o.source),
-		Copies: s.slots.list(p.holders()), Unproven: s.slots.list(p.unproven())}
+		Copies: s.slots.sortedPeers(p.holderSlots()), Unproven: s.slots.sortedPeers(p.unprovenSlots())}
 }
 
 // Pins yields the pins that follow a given ID, sorted by ID. Start with the zero ID. Do not change s during
 // the loop. Changing a clone is allowed.
 func (s *State) Pins(after content.ID) iter.Seq[Pin] {
-	return convert(s.pins.from(func(p *pin) int { return beyond(bytes.Compare(p.ref[:], after[:])) }), s.public)
+	return mapSeq(s.pins.allFrom(func(p *pin) int { return skipEqual(bytes.Compare(p.ref[:], after[:])) }), s.publicPin)
 }
 
 // PinsAt yields, sorted by ID, the pins for which a member has a replica according to the state, and the pins
@@ -178,9 +178,9 @@ func (s *State) Pins(after content.ID) iter.Seq[Pin] {
 // not change s during the loop.
 func (s *State) PinsAt(member Peer, here func(*content.ID) bool) iter.Seq[Pin] {
 	return func(yield func(Pin) bool) {
-		x := s.slots.of(member)
+		x := s.slots.slotOf(member)
 		for p := range s.pins.all() {
-			if (x != 0 && slices.Contains(p.holders(), x) || here(p.ref)) && !yield(s.public(p)) {
+			if (x != 0 && slices.Contains(p.holderSlots(), x) || here(p.ref)) && !yield(s.publicPin(p)) {
 				return
 			}
 		}
@@ -195,16 +195,16 @@ func (s *State) NamesOf(id content.ID) iter.Seq2[string, Binding] {
 		if !pinned {
 			return
 		}
-		for _, n := range p.names() {
-			if !yield(n.lookup(), s.binding(n)) {
+		for _, n := range p.boundNames() {
+			if !yield(n.lookupForm(), s.bindingOf(n)) {
 				return
 			}
 		}
 	}
 }
 
-// beyond() turns the comparison result 0 into -1, so that table.from skips the equal record.
-func beyond(compared int) int {
+// skipEqual turns the comparison result 0 into -1, so that table.allFrom skips the equal record.
+func skipEqual(compared int) int {
 	if compared == 0 {
 		return -1
 	}
@@ -212,9 +212,9 @@ func beyond(compared int) int {
 }
 
 // Members returns the members, sorted by peer ID.
-func (s *State) Members() []Member { return values(&s.members) }
+func (s *State) Members() []Member { return copyRecords(&s.members) }
 
-func (s *State) Member(p Peer) (Member, bool) { return value(s.memberOf(p)) }
+func (s *State) Member(p Peer) (Member, bool) { return copyIfFound(s.memberOf(p)) }
 
 // Holders returns the members with the role storage, sorted by peer ID.
 func (s *State) Holders() []Member {
@@ -223,19 +223,19 @@ func (s *State) Holders() []Member {
 
 // Tombstone returns the record of a peer's removal, or false if it is a member or never was one.
 func (s *State) Tombstone(p Peer) (Tombstone, bool) {
-	return value(s.tombstones.get(0, func(t *Tombstone) int { return cmp.Compare(t.Peer, p) }))
+	return copyIfFound(s.tombstones.get(0, func(t *Tombstone) int { return cmp.Compare(t.Peer, p) }))
 }
 
 // Token returns a token, which may have been used already.
-func (s *State) Token(k Key) (Token, bool) { return value(s.tokenOf(k)) }
+func (s *State) Token(k Key) (Token, bool) { return copyIfFound(s.tokenOf(k)) }
 
 // Tokens returns all tokens, including used ones, sorted by key.
-func (s *State) Tokens() []Token { return values(&s.tokens) }
+func (s *State) Tokens() []Token { return copyRecords(&s.tokens) }
 
 // Roles returns all roles of a peer: the granted roles, and the roles that follow from them or from its vote.
 // A member with NoStore never has RoleStorage.
 func (s *State) Roles(p Peer) Roles {
-	r := s.granted(p)
+	r := s.grantedRoles(p)
 	m, member := s.memberOf(p)
 	if member && m.Vote == Voter {
 		r |= RoleWriter | RoleStorage
@@ -260,7 +260,7 @@ func (s *State) MayRead(p Peer) bool {
 }
 
 // ReadingOpen reports whether peers without a role may read.
-func (s *State) ReadingOpen() bool { return s.granted(Everyone).Has(RoleReader) }
+func (s *State) ReadingOpen() bool { return s.grantedRoles(Everyone).Has(RoleReader) }
 
 // VotesAtOnce reports whether a learner was invited with AsVoterAtOnce and has no vote yet. Other learners
 // have to wait if their vote would make the number of voters even.
@@ -288,8 +288,8 @@ func (s *State) Admins() (list []Peer) {
 
 // Log yields the changes after a log index, oldest first. At most ChangesMax are stored.
 func (s *State) Log(after uint64) iter.Seq[Change] {
-	later := s.changes.from(func(c *Change) int { return beyond(cmp.Compare(c.Index, after)) })
-	return convert(later, func(c *Change) Change { return *c })
+	later := s.changes.allFrom(func(c *Change) int { return skipEqual(cmp.Compare(c.Index, after)) })
+	return mapSeq(later, func(c *Change) Change { return *c })
 }
 
 // History returns the latest bindings of a name, including the present one, newest first. There are at most
@@ -299,15 +299,15 @@ func (s *State) History(lookup string) []Binding {
 	if b, bound := s.Resolve(lookup); bound {
 		history = append(history, b)
 	}
-	if p := s.pastOf(lookup); p != nil {
+	if p := s.historyOf(lookup); p != nil {
 		for _, v := range slices.Backward(p.versions) {
-			history = append(history, v.binding())
+			history = append(history, v.toBinding())
 		}
 	}
 	return history
 }
 
-func (v *version) binding() Binding {
+func (v *version) toBinding() Binding {
 	return Binding{Name: v.display, ID: v.id, Kind: v.kind, Size: v.size,
 		By: Peer(v.by.Value()), At: v.at, Index: v.index}
 }
@@ -317,7 +317,7 @@ func (s *State) Removed(id content.ID) (last Binding, found bool) {
 	for p := range s.pasts.all() {
 		for _, v := range p.versions {
 			if v.id == id && v.index > last.Index {
-				last, found = v.binding(), true
+				last, found = v.toBinding(), true
 			}
 		}
 	}
@@ -335,18 +335,18 @@ func (s *State) LastChange(upTo uint64) (last Change, found bool) {
 	return last, found
 }
 
-func value[T any](r *T, found bool) (v T, _ bool) {
+func copyIfFound[T any](r *T, found bool) (v T, _ bool) {
 	if found {
 		v = *r
 	}
 	return v, found
 }
 
-func values[T any](t *table[*T]) []T {
-	return slices.Collect(convert(t.all(), func(r *T) T { return *r }))
+func copyRecords[T any](t *table[*T]) []T {
+	return slices.Collect(mapSeq(t.all(), func(r *T) T { return *r }))
 }
 
-func convert[T, U any](in iter.Seq[T], to func(T) U) iter.Seq[U] {
+func mapSeq[T, U any](in iter.Seq[T], to func(T) U) iter.Seq[U] {
 	return func(yield func(U) bool) {
 		in(func(x T) bool { return yield(to(x)) })
 	}
@@ -375,19 +375,19 @@ func (s *State) Due(wall int64, now func(index uint64) int64) (at int64, alone [
 	}
 	tokens, looked := at, 0
 	at = 0
-	for p, earlier := range s.dueBy(wall) {
+	for p, earlier := range s.pinsExpiringBy(wall) {
 		if looked++; looked > dueSearchMax {
-			before = min(before, p.expires())
+			before = min(before, p.expiresAt())
 			break
 		}
-		switch due := p.expires() <= now(p.index); {
+		switch due := p.expiresAt() <= now(p.index); {
 		case !due:
-			before = min(before, p.expires())
+			before = min(before, p.expiresAt())
 			at = min(at, earlier)
-		case p.expires() < before:
-			at = p.expires()
+		case p.expiresAt() < before:
+			at = p.expiresAt()
 		case len(alone) < DropsMax:
-			alone = append(alone, s.public(p))
+			alone = append(alone, s.publicPin(p))
 		}
 	}
 	if tokens < before {
@@ -396,14 +396,14 @@ func (s *State) Due(wall int64, now func(index uint64) int64) (at int64, alone [
 	return at, alone
 }
 
-// dueBy yields the pins that expire at the given time or earlier, the earliest first. With each pin, it
+// pinsExpiringBy yields the pins that expire at the given time or earlier, the earliest first. With each pin, it
 // yields the next lower expiry time of any pin, or 0 if there is none.
-func (s *State) dueBy(wall int64) iter.Seq2[*pin, int64] {
+func (s *State) pinsExpiringBy(wall int64) iter.Seq2[*pin, int64] {
 	return func(yield func(*pin, int64) bool) {
 		var earlier, last int64
 		for p := range s.expiries.all() {
-			if p.expires() > last {
-				earlier, last = last, p.expires()
+			if p.expiresAt() > last {
+				earlier, last = last, p.expiresAt()
 			}
 			if last > wall || !yield(p, earlier) {
 				return
@@ -416,16 +416,16 @@ const dueSearchMax = 4 * DropsMax
 
 // Result returns the result of an earlier command, if it is still stored.
 func (s *State) Result(client Client, seq uint64) (Result, bool) {
-	x, known := s.session(client, seq)
+	x, known := s.sessionOf(client, seq)
 	if !known {
 		return Result{}, false
 	}
-	return x.result(), true
+	return x.toResult(), true
 }
 
 // MayJoin returns the result that the command c would have now. Check the result before proposing the
 // command, so that refused peers can't fill the list of stored results.
 func (s *State) MayJoin(c *Join) Result {
 	_, o := s.mayJoin(c)
-	return (&session{index: s.applied, outcome: &o}).result()
+	return (&session{index: s.applied, outcome: &o}).toResult()
 }

@@ -17,8 +17,8 @@ type shared = unique.Handle[string]
 // record is an element of a state, such as a pin or a member. Everything else is derived from the records. A
 // record is not modified after it was added to a table.
 type record interface {
-	tag() tag
-	fields(*codec) // writes or reads all fields
+	recordTag() tag
+	codeFields(*codec) // writes or reads all fields
 }
 
 // tag is the first byte of an encoded record. Encoded records are sorted by tag.
@@ -55,7 +55,7 @@ type pin struct {
 // origin contains the peer that pinned the content, and a peer from which it can be downloaded. Many pins
 // have the same origin.
 type origin struct {
-	by, source shared // source is encoded by Source.join
+	by, source shared // source is encoded by Source.toShared
 }
 
 func newOrigin(by, source shared) unique.Handle[origin] {
@@ -72,15 +72,15 @@ type pinExtras struct {
 
 func (p *pin) id() content.ID { return *p.ref }
 
-func (p *pin) expires() int64 {
+func (p *pin) expiresAt() int64 {
 	if p.extras == nil {
 		return 0
 	}
 	return p.extras.expires
 }
 
-// edit changes the fields in p.extras. The pin must not be in a table yet.
-func (p *pin) edit(change func(*pinExtras)) {
+// editExtras changes the fields in p.extras. The pin must not be in a table yet.
+func (p *pin) editExtras(change func(*pinExtras)) {
 	m := new(pinExtras)
 	if p.extras != nil {
 		*m = *p.extras
@@ -93,13 +93,13 @@ func (p *pin) edit(change func(*pinExtras)) {
 }
 
 func (p *pin) setExpires(at int64) {
-	if at != p.expires() {
-		p.edit(func(m *pinExtras) { m.expires = at })
+	if at != p.expiresAt() {
+		p.editExtras(func(m *pinExtras) { m.expires = at })
 	}
 }
 
-// names returns a new slice with the names bound to p, sorted by lookup form.
-func (p *pin) names() []*name {
+// boundNames returns a new slice with the names bound to p, sorted by lookup form.
+func (p *pin) boundNames() []*name {
 	if p.first == nil {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (p *pin) setNames(names []*name) {
 		p.first, names = names[0], names[1:]
 	}
 	if len(names) > 0 || p.extras != nil {
-		p.edit(func(m *pinExtras) { m.names = names })
+		p.editExtras(func(m *pinExtras) { m.names = names })
 	}
 }
 
@@ -137,7 +137,7 @@ func (p *pin) addName(n *name) {
 		p.first = n
 		return
 	}
-	names := p.names()
+	names := p.boundNames()
 	i, found := slices.BinarySearchFunc(names, n, compareNames)
 	if found {
 		names[i] = n
@@ -168,12 +168,12 @@ func newName(lookup, display string) *name {
 
 func (n *name) id() content.ID { return *n.ref }
 
-func (n *name) lookup() string {
+func (n *name) lookupForm() string {
 	lookup, _, _ := strings.Cut(n.text, "\x00")
 	return lookup
 }
 
-func (n *name) display() string {
+func (n *name) displayForm() string {
 	lookup, display, differs := strings.Cut(n.text, "\x00")
 	if differs {
 		return display
@@ -220,9 +220,9 @@ type session struct {
 }
 
 func comparePins(a, b *pin) int   { return bytes.Compare(a.ref[:], b.ref[:]) }
-func compareNames(a, b *name) int { return strings.Compare(a.lookup(), b.lookup()) }
+func compareNames(a, b *name) int { return strings.Compare(a.lookupForm(), b.lookupForm()) }
 func compareExpiries(a, b *pin) int {
-	return cmp.Or(cmp.Compare(a.expires(), b.expires()), comparePins(a, b))
+	return cmp.Or(cmp.Compare(a.expiresAt(), b.expiresAt()), comparePins(a, b))
 }
 func comparePasts(a, b *past) int { return strings.Compare(a.lookup, b.lookup) }
 func compareUnbound(a, b *past) int {
@@ -240,17 +240,17 @@ func compareByIndex(a, b *session) int { return cmp.Compare(a.index, b.index) }
 // Sessions are first sorted by a short hash of client and sequence number, so that most searches compare only
 // the hashes.
 func compareSessions(a, b *session) int { return a.compareTo(&b.client, b.seq) }
-func (s *session) key() uint32          { return keyOfSession(&s.client, s.seq) }
+func (s *session) sortKey() uint32      { return keyOfSession(&s.client, s.seq) }
 func (s *session) compareTo(c *Client, seq uint64) int {
-	return cmp.Or(cmp.Compare(s.key(), keyOfSession(c, seq)), bytes.Compare(s.client[:], c[:]), cmp.Compare(s.seq, seq))
+	return cmp.Or(cmp.Compare(s.sortKey(), keyOfSession(c, seq)), bytes.Compare(s.client[:], c[:]), cmp.Compare(s.seq, seq))
 }
 func keyOfSession(c *Client, seq uint64) uint32 {
 	return binary.BigEndian.Uint32(c[:]) ^ uint32(seq)*0x9e3779b9
 }
 
-// join and splitSource convert a source to a shared string and back. The string has the peer ID and each
+// toShared and splitSource convert a source to a shared string and back. The string has the peer ID and each
 // address on a line of its own, because they can't contain line breaks.
-func (s *Source) join() shared {
+func (s *Source) toShared() shared {
 	if s == nil {
 		return unique.Make("")
 	}
@@ -265,14 +265,14 @@ func splitSource(v shared) *Source {
 	return &Source{Peer: Peer(lines[0]), Addrs: lines[1:]}
 }
 
-func (*Group) tag() tag     { return tagGroup }
-func (*mark) tag() tag      { return tagMark }
-func (*Member) tag() tag    { return tagMember }
-func (*grant) tag() tag     { return tagGrant }
-func (*Tombstone) tag() tag { return tagTombstone }
-func (*Token) tag() tag     { return tagToken }
-func (*pin) tag() tag       { return tagPin }
-func (*name) tag() tag      { return tagName }
-func (*past) tag() tag      { return tagPast }
-func (*Change) tag() tag    { return tagChange }
-func (*session) tag() tag   { return tagSession }
+func (*Group) recordTag() tag     { return tagGroup }
+func (*mark) recordTag() tag      { return tagMark }
+func (*Member) recordTag() tag    { return tagMember }
+func (*grant) recordTag() tag     { return tagGrant }
+func (*Tombstone) recordTag() tag { return tagTombstone }
+func (*Token) recordTag() tag     { return tagToken }
+func (*pin) recordTag() tag       { return tagPin }
+func (*name) recordTag() tag      { return tagName }
+func (*past) recordTag() tag      { return tagPast }
+func (*Change) recordTag() tag    { return tagChange }
+func (*session) recordTag() tag   { return tagSession }

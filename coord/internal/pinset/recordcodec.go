@@ -6,92 +6,92 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-func (g *Group) fields(c *codec) {
-	c.fixed(g.ID[:])
-	c.text("group", &g.Name, 1, NameBytesMax)
-	c.peer("founder", &g.Founder)
-	c.fixed(g.Recovery[:])
-	c.int(&g.At)
-	c.uint(&g.Index)
-	c.uint(&g.Epoch)
-	c.check(checkRange("epoch", g.Epoch, 1, IntMax))
-	c.peer("by", &g.EpochBy)
-	c.int(&g.EpochAt)
-	c.uint(&g.EpochIndex)
-	c.fixed(g.EpochState[:])
-	if c.extended(g.Grace != 0) {
-		c.int(&g.Grace)
-		c.check(checkGrace(g.Grace))
+func (g *Group) codeFields(c *codec) {
+	c.codeFixed(g.ID[:])
+	c.codeText("group", &g.Name, 1, NameBytesMax)
+	c.codePeer("founder", &g.Founder)
+	c.codeFixed(g.Recovery[:])
+	c.codeInt(&g.At)
+	c.codeUint(&g.Index)
+	c.codeUint(&g.Epoch)
+	c.failOnReason(checkRange("epoch", g.Epoch, 1, IntMax))
+	c.codePeer("by", &g.EpochBy)
+	c.codeInt(&g.EpochAt)
+	c.codeUint(&g.EpochIndex)
+	c.codeFixed(g.EpochState[:])
+	if c.hasVersion2Fields(g.Grace != 0) {
+		c.codeInt(&g.Grace)
+		c.failOnReason(checkGrace(g.Grace))
 	}
 }
 
-func (m *mark) fields(c *codec) {
-	c.uint(&m.index)
-	c.fixed(m.hash[:])
+func (m *mark) codeFields(c *codec) {
+	c.codeUint(&m.index)
+	c.codeFixed(m.hash[:])
 }
 
-func (m *Member) fields(c *codec) {
-	c.peer("member", &m.Peer)
-	enum(c, "vote", &m.Vote, voteWords)
-	c.bool(&m.MayVote)
-	c.bool(&m.NoStore)
-	c.int(&m.Capacity)
-	c.text("zone", &m.Zone, 0, ZoneBytesMax)
-	c.addrs(&m.Addrs)
-	c.peer("by", &m.By)
-	c.int(&m.At)
-	c.uint(&m.Index)
-	if c.extended(m.Away || m.Unproven) {
-		c.bool(&m.Away)
-		c.bool(&m.Unproven)
-		c.check(unless(m.Away || m.Unproven, "is neither away nor unproven"))
+func (m *Member) codeFields(c *codec) {
+	c.codePeer("member", &m.Peer)
+	codeEnum(c, "vote", &m.Vote, voteWords)
+	c.codeBool(&m.MayVote)
+	c.codeBool(&m.NoStore)
+	c.codeInt(&m.Capacity)
+	c.codeText("zone", &m.Zone, 0, ZoneBytesMax)
+	c.codeAddrs(&m.Addrs)
+	c.codePeer("by", &m.By)
+	c.codeInt(&m.At)
+	c.codeUint(&m.Index)
+	if c.hasVersion2Fields(m.Away || m.Unproven) {
+		c.codeBool(&m.Away)
+		c.codeBool(&m.Unproven)
+		c.failOnReason(reasonUnless(m.Away || m.Unproven, "is neither away nor unproven"))
 	}
 }
 
-func (g *grant) fields(c *codec) {
-	c.peer("peer", &g.peer)
-	c.byte((*byte)(&g.roles))
-	c.check(unless(g.roles > 0 && g.roles < rolesEnd, "roles are unknown"))
+func (g *grant) codeFields(c *codec) {
+	c.codePeer("peer", &g.peer)
+	c.codeByte((*byte)(&g.roles))
+	c.failOnReason(reasonUnless(g.roles > 0 && g.roles < rolesEnd, "roles are unknown"))
 }
 
-func (t *Tombstone) fields(c *codec) {
-	c.peer("peer", &t.Peer)
-	c.peer("by", &t.By)
-	c.int(&t.At)
-	c.uint(&t.Index)
+func (t *Tombstone) codeFields(c *codec) {
+	c.codePeer("peer", &t.Peer)
+	c.codePeer("by", &t.By)
+	c.codeInt(&t.At)
+	c.codeUint(&t.Index)
 }
 
-func (t *Token) fields(c *codec) {
-	c.fixed(t.Token[:])
-	enum(c, "role", &t.Role, admissionWords)
-	c.int(&t.Expires)
-	c.peer("issuer", &t.Issuer)
-	c.int(&t.At)
-	c.uint(&t.Index)
-	c.string((*string)(&t.UsedBy))
-	c.check(unless(t.UsedBy == "" || checkPeer("", t.UsedBy) == "", "used by nobody"))
-	c.uint(&t.UsedIndex)
+func (t *Token) codeFields(c *codec) {
+	c.codeFixed(t.Token[:])
+	codeEnum(c, "role", &t.Role, admissionWords)
+	c.codeInt(&t.Expires)
+	c.codePeer("issuer", &t.Issuer)
+	c.codeInt(&t.At)
+	c.codeUint(&t.Index)
+	c.codeString((*string)(&t.UsedBy))
+	c.failOnReason(reasonUnless(t.UsedBy == "" || checkPeer("", t.UsedBy) == "", "used by nobody"))
+	c.codeUint(&t.UsedIndex)
 }
 
-func (p *pin) fields(c *codec) {
+func (p *pin) codeFields(c *codec) {
 	var o origin
 	if !c.reading {
 		o = p.origin.Value()
 	}
-	expires, holders, unproven := p.expires(), p.holders(), p.unproven()
-	c.fixed(p.ref[:])
-	enum(c, "kind", &p.kind, kindWords)
-	c.int(&p.size)
-	c.byte(&p.replicas)
-	c.bool(&p.bare)
-	c.int(&expires)
-	c.uint(&p.index)
-	c.sharedPeer(&o.by)
-	c.shared(&o.source)
-	if c.extended(p.hasReplicaInfo()) {
-		c.members(&holders)
-		c.members(&unproven)
-		c.check(unless(len(holders)+len(unproven) > 0, "nobody has a copy"))
+	expires, holders, unproven := p.expiresAt(), p.holderSlots(), p.unprovenSlots()
+	c.codeFixed(p.ref[:])
+	codeEnum(c, "kind", &p.kind, kindWords)
+	c.codeInt(&p.size)
+	c.codeByte(&p.replicas)
+	c.codeBool(&p.bare)
+	c.codeInt(&expires)
+	c.codeUint(&p.index)
+	c.codeSharedPeer(&o.by)
+	c.codeShared(&o.source)
+	if c.hasVersion2Fields(p.hasReplicaInfo()) {
+		c.codeMembers(&holders)
+		c.codeMembers(&unproven)
+		c.failOnReason(reasonUnless(len(holders)+len(unproven) > 0, "nobody has a copy"))
 	}
 	if !c.reading {
 		return
@@ -101,76 +101,76 @@ func (p *pin) fields(c *codec) {
 	p.setHolders(holders)
 	p.setUnproven(unproven)
 	both := slices.ContainsFunc(unproven, func(x slot) bool { return slices.Contains(holders, x) })
-	c.check(unless(!p.ref.IsZero(), "id is zero"), checkReplicas(int64(p.replicas)),
-		unless(!both, "a copy is unproven and verified"))
+	c.failOnReason(reasonUnless(!p.ref.IsZero(), "id is zero"), checkReplicas(int64(p.replicas)),
+		reasonUnless(!both, "a copy is unproven and verified"))
 }
 
-func (n *name) fields(c *codec) {
-	lookup, display := n.lookup(), n.display()
-	c.text("lookup", &lookup, 1, LookupBytesMax)
-	c.display(&display, lookup, NameBytesMax)
+func (n *name) codeFields(c *codec) {
+	lookup, display := n.lookupForm(), n.displayForm()
+	c.codeText("lookup", &lookup, 1, LookupBytesMax)
+	c.codeDisplayName(&display, lookup, NameBytesMax)
 	if c.reading {
 		*n = *newName(lookup, display)
 		n.ref = new(content.ID) // replaced by the pin's pointer in deriveNames
 	}
-	c.fixed(n.ref[:])
-	c.int(&n.at)
-	c.uint(&n.index)
-	c.sharedPeer(&n.by)
+	c.codeFixed(n.ref[:])
+	c.codeInt(&n.at)
+	c.codeUint(&n.index)
+	c.codeSharedPeer(&n.by)
 }
 
-func (p *past) fields(c *codec) {
-	c.text("lookup", &p.lookup, 1, LookupBytesMax)
-	c.uint(&p.unbound)
-	n := c.count(len(p.versions), HistoryMax)
-	c.check(unless(n > 0, "history is empty"))
+func (p *past) codeFields(c *codec) {
+	c.codeText("lookup", &p.lookup, 1, LookupBytesMax)
+	c.codeUint(&p.unbound)
+	n := c.codeLength(len(p.versions), HistoryMax)
+	c.failOnReason(reasonUnless(n > 0, "history is empty"))
 	if c.reading {
 		p.versions = make([]version, n)
 	}
 	for i := range p.versions {
 		v := &p.versions[i]
-		c.display(&v.display, p.lookup, LookupBytesMax)
-		c.fixed(v.id[:])
-		c.byte((*byte)(&v.kind))
-		c.int(&v.size)
-		c.int(&v.at)
-		c.uint(&v.index)
-		c.sharedPeer(&v.by)
-		c.check(unless(v.id.IsZero() == (v.kind == 0) && (v.kind == 0 || kindWords.known(v.kind)), "kind is unknown"))
+		c.codeDisplayName(&v.display, p.lookup, LookupBytesMax)
+		c.codeFixed(v.id[:])
+		c.codeByte((*byte)(&v.kind))
+		c.codeInt(&v.size)
+		c.codeInt(&v.at)
+		c.codeUint(&v.index)
+		c.codeSharedPeer(&v.by)
+		c.failOnReason(reasonUnless(v.id.IsZero() == (v.kind == 0) && (v.kind == 0 || kindWords.isKnown(v.kind)), "kind is unknown"))
 	}
 }
 
-func (x *Change) fields(c *codec) {
-	c.uint(&x.Index)
-	c.int(&x.At)
-	c.peer("by", &x.By)
-	enum(c, "op", &x.Op, opWords)
-	c.text("subject", &x.Subject, 0, NameBytesMax)
+func (x *Change) codeFields(c *codec) {
+	c.codeUint(&x.Index)
+	c.codeInt(&x.At)
+	c.codePeer("by", &x.By)
+	codeEnum(c, "op", &x.Op, opWords)
+	c.codeText("subject", &x.Subject, 0, NameBytesMax)
 }
 
-func (s *session) fields(c *codec) {
-	c.uint(&s.index)
-	c.fixed(s.client[:])
-	c.uint(&s.seq)
-	if !optional(c, &s.outcome) {
+func (s *session) codeFields(c *codec) {
+	c.codeUint(&s.index)
+	c.codeFixed(s.client[:])
+	c.codeUint(&s.seq)
+	if !codeOptional(c, &s.outcome) {
 		return
 	}
 	o := s.outcome
-	enum(c, "code", &o.code, codeWords)
-	c.byte((*byte)(&o.reason))
-	c.uint(&o.current)
-	c.int(&o.dropped)
-	c.bool(&o.more)
-	if optional(c, &o.binding) {
+	codeEnum(c, "code", &o.code, codeWords)
+	c.codeByte((*byte)(&o.reason))
+	c.codeUint(&o.current)
+	c.codeInt(&o.dropped)
+	c.codeBool(&o.more)
+	if codeOptional(c, &o.binding) {
 		b := o.binding
-		c.text("name", &b.Name, 1, NameBytesMax)
-		c.fixed(b.ID[:])
-		enum(c, "kind", &b.Kind, kindWords)
-		c.int(&b.Size)
-		c.peer("by", &b.By)
-		c.int(&b.At)
-		c.uint(&b.Index)
+		c.codeText("name", &b.Name, 1, NameBytesMax)
+		c.codeFixed(b.ID[:])
+		codeEnum(c, "kind", &b.Kind, kindWords)
+		c.codeInt(&b.Size)
+		c.codePeer("by", &b.By)
+		c.codeInt(&b.At)
+		c.codeUint(&b.Index)
 	}
-	c.check(unless(int(o.reason) < len(reasonTexts), "reason is unknown"),
-		unless(*o != outcome{code: OK}, "a plain result is written out"))
+	c.failOnReason(reasonUnless(int(o.reason) < len(reasonTexts), "reason is unknown"),
+		reasonUnless(*o != outcome{code: OK}, "a plain result is written out"))
 }

@@ -33,9 +33,9 @@ const (
 var codeWords = words[Code]{"", "ok", "conflict", "denied", "not_found", "token_unknown",
 	"token_used", "token_expired", "exists", "invalid"}
 
-func (c Code) String() string                { return codeWords.text(c) }
-func (c Code) MarshalText() ([]byte, error)  { return codeWords.marshal(c) }
-func (c *Code) UnmarshalText(b []byte) error { return codeWords.unmarshal(c, b) }
+func (c Code) String() string                { return codeWords.wordFor(c) }
+func (c Code) MarshalText() ([]byte, error)  { return codeWords.marshalWord(c) }
+func (c *Code) UnmarshalText(b []byte) error { return codeWords.unmarshalWord(c, b) }
 
 // Result is the result of a command. If Code is not OK, the command has changed nothing.
 type Result struct {
@@ -70,7 +70,7 @@ type outcome struct {
 	more    bool
 }
 
-func (x *session) result() Result {
+func (x *session) toResult() Result {
 	o := done
 	if x.outcome != nil {
 		o = *x.outcome
@@ -81,7 +81,7 @@ func (x *session) result() Result {
 
 var done = outcome{code: OK}
 
-func refuse(code Code, why reason) outcome { return outcome{code: code, reason: why} }
+func refusedOutcome(code Code, why reason) outcome { return outcome{code: code, reason: why} }
 
 // A reason says why a command was refused. The numbers are part of states, and new ones are added at the end.
 // The texts are not part of states, so they can change.

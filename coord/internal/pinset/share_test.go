@@ -20,7 +20,7 @@ func TestSharesByLevel(t *testing.T) {
 		slices.Reverse(capacities)
 		var classes []class
 		for range 1 + rng.IntN(3) {
-			classes = addTo(classes, 1+rng.IntN(len(capacities)), 1+rng.Uint64N(1<<40))
+			classes = addToClass(classes, 1+rng.IntN(len(capacities)), 1+rng.Uint64N(1<<40))
 		}
 		room := func(members int) (sum uint64) {
 			for _, c := range classes {
@@ -28,7 +28,7 @@ func TestSharesByLevel(t *testing.T) {
 			}
 			return sum
 		}
-		list := shares(capacities, classes)
+		list := fairShares(capacities, classes)
 		var all uint64
 		tight := make([]bool, len(list)) // the members up to this one can't have more
 		for i, x := range list {
@@ -68,7 +68,7 @@ func TestSharesOfKnownGroups(t *testing.T) {
 		{[]int64{7, 1}, []class{{5, 10}}, []uint64{10, 10}},
 		{nil, []class{{5, 10}}, []uint64{}},
 	} {
-		if got := shares(test.capacities, test.classes); !slices.Equal(got, test.want) {
+		if got := fairShares(test.capacities, test.classes); !slices.Equal(got, test.want) {
 			t.Errorf("shares of %d, %v = %d, want %d", test.capacities, test.classes, got, test.want)
 		}
 	}
@@ -89,7 +89,7 @@ func TestFittedRatesMatchShares(t *testing.T) {
 		for i, x := range test.wanted {
 			wanted[i] = uint64(x * one)
 		}
-		rates := fit(wanted, test.classes)
+		rates := fitRates(wanted, test.classes)
 		const draws = 200_000
 		got := make([]int, len(rates))
 		clocks := make([]float64, len(rates))

@@ -155,21 +155,21 @@ func checkInvariants(t *testing.T, s *State) {
 		if p.nameCount() == 0 && !p.bare {
 			t.Fatalf("%s is pinned for nobody", p.id())
 		}
-		for _, n := range p.names() {
-			if bound, _ := s.nameOf(n.lookup()); bound != n {
-				t.Fatalf("%s has a name %q that is not that of the table", p.id(), n.lookup())
+		for _, n := range p.boundNames() {
+			if bound, _ := s.nameOf(n.lookupForm()); bound != n {
+				t.Fatalf("%s has a name %q that is not that of the table", p.id(), n.lookupForm())
 			}
 		}
 	}
 	for p := range s.pins.all() {
-		for _, x := range p.holders() {
-			if slices.Contains(p.unproven(), x) || s.slots.peer(x) == (shared{}) {
+		for _, x := range p.holderSlots() {
+			if slices.Contains(p.unprovenSlots(), x) || s.slots.peerAt(x) == (shared{}) {
 				t.Fatalf("%s is held by slot %d, which is nobody's or could not prove it", p.id(), x)
 			}
 		}
 	}
 	for _, m := range s.Members() {
-		if x := s.slots.of(m.Peer); x == 0 || s.slots.peer(x).Value() != string(m.Peer) {
+		if x := s.slots.slotOf(m.Peer); x == 0 || s.slots.peerAt(x).Value() != string(m.Peer) {
 			t.Fatalf("%s has slot %d of %v", m.Peer, x, s.slots.peers)
 		}
 	}
@@ -180,8 +180,8 @@ func checkInvariants(t *testing.T, s *State) {
 		t.Fatalf("%d names, and pins have %d", s.names.length, names)
 	}
 	var fresh sum
-	for r := range s.records() {
-		fresh.add(s.digest(r))
+	for r := range s.allRecords() {
+		fresh.add(s.digestOf(r))
 	}
 	if fresh != s.sum {
 		t.Fatal("the hash is not that of the records")
@@ -290,25 +290,25 @@ func TestEqualStatesHaveEqualHashes(t *testing.T) {
 		records = append(records, n)
 	}
 	for _, r := range records {
-		put(a, &a.names, r.(*name))
+		putRecord(a, &a.names, r.(*name))
 	}
 	slices.Reverse(records)
 	other := newName("other", "other")
 	other.ref, other.by = new(content.ID), sharedPeer("bob")
-	put(b, &b.names, other)
+	putRecord(b, &b.names, other)
 	for _, r := range records {
 		first := *r.(*name)
 		first.index = 7
-		put(b, &b.names, &first)
-		put(b, &b.names, r.(*name))
+		putRecord(b, &b.names, &first)
+		putRecord(b, &b.names, r.(*name))
 	}
-	drop(b, &b.names, other)
+	dropRecord(b, &b.names, other)
 	if a.Hash() != b.Hash() || a.Hash() == (Digest{}) {
 		t.Errorf("hashes are %s and %s, want them equal", a.Hash(), b.Hash())
 	}
 	empty := New()
 	for _, r := range records {
-		drop(b, &b.names, r.(*name))
+		dropRecord(b, &b.names, r.(*name))
 	}
 	if b.Hash() != empty.Hash() {
 		t.Error("an empty table leaves something in the hash")

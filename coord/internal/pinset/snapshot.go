@@ -31,10 +31,10 @@ func (s *State) Encode(w io.Writer) error {
 	b.b = append(append(make([]byte, 0, bufferBytes+4096), stateMagic...), stateVersion)
 	b.b = binary.AppendUvarint(b.b, s.applied)
 	e := &codec{numbers: map[shared]uint64{}, slots: s.slots}
-	for r := range s.records() {
+	for r := range s.allRecords() {
 		e.b = e.b[:0]
-		e.record(r)
-		if err := b.record(e.b); err != nil {
+		e.writeRecord(r)
+		if err := b.writeRecord(e.b); err != nil {
 			return err
 		}
 	}
@@ -53,7 +53,7 @@ type blockWriter struct {
 	sum hash.Hash
 }
 
-func (b *blockWriter) record(r []byte) error {
+func (b *blockWriter) writeRecord(r []byte) error {
 	b.b = append(binary.AppendUvarint(b.b, uint64(len(r))), r...)
 	if len(b.b) < bufferBytes {
 		return nil
@@ -68,8 +68,8 @@ func (b *blockWriter) flush() error {
 	return err
 }
 
-// records yields all records in the order of an encoded state.
-func (s *State) records() iter.Seq[record] {
+// allRecords yields all records in the order of an encoded state.
+func (s *State) allRecords() iter.Seq[record] {
 	return func(yield func(record) bool) {
 		_ = (s.group == nil || yield(s.group)) &&
 			(s.mark == nil || yield(s.mark)) &&
@@ -100,7 +100,7 @@ func yieldAll[T record](t *table[T], yield func(record) bool) bool {
 // The error wraps [ErrBadState] if the data is invalid. Other errors are from r.
 func Decode(r io.Reader) (*State, error) {
 	in := &blockReader{r: r, sum: sha256.New(), b: make([]byte, 0, bufferBytes)}
-	s, err := decode(in)
+	s, err := decodeState(in)
 	if in.err != nil && in.err != io.EOF && in.err != io.ErrUnexpectedEOF {
 		return nil, fmt.Errorf("read pinset: %w", in.err)
 	}
@@ -110,8 +110,8 @@ func Decode(r io.Reader) (*State, error) {
 	return s, nil
 }
 
-func decode(in *blockReader) (*State, error) {
-	head := in.next(len(stateMagic) + 1)
+func decodeState(in *blockReader) (*State, error) {
+	head := in.readBytes(len(stateMagic) + 1)
 	if len(head) <= len(stateMagic) || string(head[:len(stateMagic)]) != stateMagic {
 		return nil, errors.New("it does not begin as one")
 	}
@@ -120,7 +120,7 @@ func decode(in *blockReader) (*State, error) {
 		return nil, fmt.Errorf("version %d, this build knows versions %d to %d", version, stateVersionLeast, stateVersion)
 	}
 	s := New()
-	applied, err := in.uvarint(IntMax)
+	applied, err := in.readUvarint(IntMax)
 	if err != nil {
 		return nil, err
 	}
@@ -129,34 +129,34 @@ func decode(in *blockReader) (*State, error) {
 		return nil, err
 	}
 	h := s.Hash()
-	if !bytes.Equal(in.next(len(h)), h[:]) {
+	if !bytes.Equal(in.readBytes(len(h)), h[:]) {
 		return nil, errors.New("its records do not have its hash")
 	}
-	in.count()
+	in.hashConsumed()
 	sum := in.sum.Sum(nil)
-	if !bytes.Equal(in.next(len(sum)), sum) {
+	if !bytes.Equal(in.readBytes(len(sum)), sum) {
 		return nil, errors.New("its checksum differs")
 	}
-	if len(in.next(1)) > 0 {
+	if len(in.readBytes(1)) > 0 {
 		return nil, errors.New("something follows it")
 	}
-	return s, s.derive()
+	return s, s.deriveIndexes()
 }
 
 func (s *State) loadAll(in *blockReader, version byte) error {
 	d := &codec{reading: true, numbers: map[shared]uint64{}, slots: s.slots, version: version}
 	var before tag
 	for {
-		n, err := in.uvarint(recordBytesMax)
+		n, err := in.readUvarint(recordBytesMax)
 		if n == 0 || err != nil {
 			return err
 		}
-		d.b = in.next(int(n))
+		d.b = in.readBytes(int(n))
 		if len(d.b) < int(n) {
 			return io.ErrUnexpectedEOF
 		}
-		t := tag(d.take(1)[0])
-		ordered := t >= before && s.load(t, d)
+		t := tag(d.readBytes(1)[0])
+		ordered := t >= before && s.loadRecord(t, d)
 		if d.err != nil {
 			return d.err
 		}
@@ -167,22 +167,22 @@ func (s *State) loadAll(in *blockReader, version byte) error {
 	}
 }
 
-// load decodes one record of a snapshot and adds it to its table. It returns false if such a record is not
+// loadRecord decodes one record of a snapshot and adds it to its table. It returns false if such a record is not
 // allowed at this position.
-func (s *State) load(t tag, d *codec) bool {
+func (s *State) loadRecord(t tag, d *codec) bool {
 	switch t {
 	case tagGroup:
 		g := new(Group)
-		g.fields(d)
-		return replace(s, &s.group, g)
+		g.codeFields(d)
+		return replaceRecord(s, &s.group, g)
 	case tagMark:
 		m := new(mark)
-		m.fields(d)
-		return replace(s, &s.mark, m)
+		m.codeFields(d)
+		return replaceRecord(s, &s.mark, m)
 	case tagMember:
 		m := new(Member)
 		added := appendRecord(s, d, &s.members, m, MembersMax)
-		s.slots = s.slots.with(m.Peer)
+		s.slots = s.slots.withMember(m.Peer)
 		d.slots = s.slots
 		return added
 	case tagGrant:
@@ -208,27 +208,27 @@ func (s *State) load(t tag, d *codec) bool {
 // appendRecord reads the next record into r, which is empty, and adds r to t. It returns false if r is not in
 // order, or if the table has too many records.
 func appendRecord[T record](s *State, d *codec, t *table[T], r T, most int) bool {
-	if r.fields(d); d.err != nil {
+	if r.codeFields(d); d.err != nil {
 		return false
 	}
-	if end, found := t.greatest(); found && t.compare(end, r) >= 0 {
+	if end, found := t.lastRecord(); found && t.compare(end, r) >= 0 {
 		return false
 	}
-	put(s, t, r)
+	putRecord(s, t, r)
 	return t.length <= most
 }
 
 var errInconsistent = errors.New("its records contradict one another")
 
-func (s *State) derive() error {
+func (s *State) deriveIndexes() error {
 	if s.group == nil && s.members.length+s.grants.length+s.tokens.length+s.pins.length+s.changes.length > 0 {
 		return errInconsistent
 	}
 	for g := range s.grants.all() {
-		s.admins += int(bit(g.roles.Has(RoleAdmin)))
+		s.admins += int(boolToByte(g.roles.Has(RoleAdmin)))
 	}
-	newest, _ := s.sessions.greatest()
-	change, _ := s.changes.greatest()
+	newest, _ := s.sessions.lastRecord()
+	change, _ := s.changes.lastRecord()
 	if s.group != nil && s.admins == 0 ||
 		newest != nil && newest.index > s.applied || change != nil && change.Index > s.applied {
 		return errInconsistent
@@ -238,7 +238,7 @@ func (s *State) derive() error {
 			return errInconsistent
 		}
 	}
-	if !s.deriveNames() || !s.derivePasts() {
+	if !s.deriveNames() || !s.deriveHistories() {
 		return errInconsistent
 	}
 	return nil
@@ -271,16 +271,16 @@ func (s *State) deriveNames() bool {
 		if n := p.nameCount(); n > NamesPerPinMax || n == 0 && !p.bare {
 			return false
 		}
-		if p.expires() > 0 {
+		if p.expiresAt() > 0 {
 			s.expiries.set(p)
 		}
 	}
 	return len(names) == 0 // if names are left, they have no pin
 }
 
-// derivePasts rebuilds s.unbound from the histories of names. It returns false if they contradict the
+// deriveHistories rebuilds s.unbound from the histories of names. It returns false if they contradict the
 // bindings, for example if a name has a binding although its history ends with a removal.
-func (s *State) derivePasts() bool {
+func (s *State) deriveHistories() bool {
 	for p := range s.pasts.all() {
 		_, bound := s.nameOf(p.lookup)
 		if bound != (p.unbound == 0) || p.unbound > s.applied || bound && len(p.versions) >= HistoryMax {
@@ -303,18 +303,18 @@ type blockReader struct {
 	err     error // first error of r
 }
 
-// next returns the next n bytes, or fewer at the end of r. They are valid until the next call.
-func (in *blockReader) next(n int) []byte {
+// readBytes returns the next n bytes, or fewer at the end of r. They are valid until the next call.
+func (in *blockReader) readBytes(n int) []byte {
 	if len(in.b)-in.taken < n {
-		in.fill(n)
+		in.fillBuffer(n)
 	}
 	from := in.taken
 	in.taken = min(len(in.b), from+n)
 	return in.b[from:in.taken]
 }
 
-func (in *blockReader) fill(n int) {
-	in.count()
+func (in *blockReader) fillBuffer(n int) {
+	in.hashConsumed()
 	in.b = in.b[:copy(in.b, in.b[in.taken:])]
 	in.taken, in.counted = 0, 0
 	if in.err != nil {
@@ -326,15 +326,15 @@ func (in *blockReader) fill(n int) {
 	in.b = in.b[:len(in.b)+got]
 }
 
-func (in *blockReader) count() {
+func (in *blockReader) hashConsumed() {
 	in.sum.Write(in.b[in.counted:in.taken])
 	in.counted = in.taken
 }
 
-// uvarint reads a number. It must be in its shortest form, and not greater than the parameter most.
-func (in *blockReader) uvarint(most uint64) (v uint64, err error) {
+// readUvarint reads a number. It must be in its shortest form, and not greater than the parameter most.
+func (in *blockReader) readUvarint(most uint64) (v uint64, err error) {
 	for shift := 0; shift < 63; shift += 7 {
-		b := in.next(1)
+		b := in.readBytes(1)
 		if len(b) == 0 {
 			return 0, io.ErrUnexpectedEOF
 		}

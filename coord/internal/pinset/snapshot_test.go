@@ -24,8 +24,8 @@ func someState(t testing.TB) *State {
 		}
 	}
 	seen := map[tag]bool{}
-	for r := range s.records() {
-		seen[r.tag()] = true
+	for r := range s.allRecords() {
+		seen[r.recordTag()] = true
 	}
 	for k := tagGroup; k <= tagSession; k++ {
 		if !seen[k] {
@@ -68,65 +68,65 @@ func TestDecodeRefusesEveryFlippedByte(t *testing.T) {
 // TestDecodeChecksConsistency decodes invalid states with correct checksums.
 func TestDecodeChecksConsistency(t *testing.T) {
 	for what, damage := range map[string]func(*State){
-		"name without pin": func(s *State) { p, _ := s.pins.least(); drop(s, &s.pins, p) },
+		"name without pin": func(s *State) { p, _ := s.pins.firstRecord(); dropRecord(s, &s.pins, p) },
 		"pin for nobody": func(s *State) {
 			id := idOf(777)
-			put(s, &s.pins, &pin{ref: &id, kind: KindFile, replicas: 1, origin: newOrigin(sharedPeer("a"), sharedPeer(""))})
+			putRecord(s, &s.pins, &pin{ref: &id, kind: KindFile, replicas: 1, origin: newOrigin(sharedPeer("a"), sharedPeer(""))})
 		},
-		"no group":      func(s *State) { s.sum.subtract(s.digest(s.group)); s.group = nil },
+		"no group":      func(s *State) { s.sum.subtract(s.digestOf(s.group)); s.group = nil },
 		"no admin":      func(s *State) { s.setGranted("ann", RoleReader) },
-		"future change": func(s *State) { put(s, &s.changes, &Change{Index: s.applied + 1, By: "a", Op: OpPin}) },
-		"future result": func(s *State) { put(s, &s.sessions, &session{client: Client{1}, seq: 1, index: s.applied + 1}) },
+		"future change": func(s *State) { putRecord(s, &s.changes, &Change{Index: s.applied + 1, By: "a", Op: OpPin}) },
+		"future result": func(s *State) { putRecord(s, &s.sessions, &session{client: Client{1}, seq: 1, index: s.applied + 1}) },
 		"bound history": func(s *State) {
-			n, _ := s.names.least()
-			put(s, &s.pasts, &past{lookup: n.lookup(), unbound: 1, versions: []version{{display: "a", by: sharedPeer("a")}}})
+			n, _ := s.names.firstRecord()
+			putRecord(s, &s.pasts, &past{lookup: n.lookupForm(), unbound: 1, versions: []version{{display: "a", by: sharedPeer("a")}}})
 		},
-		"same client and number": func(s *State) { x, _ := s.sessions.least(); y := *x; y.index++; put(s, &s.sessions, &y) },
+		"same client and number": func(s *State) { x, _ := s.sessions.firstRecord(); y := *x; y.index++; putRecord(s, &s.sessions, &y) },
 		"display too long": func(s *State) {
-			n, _ := s.names.least()
-			m := newName(n.lookup(), strings.Repeat("x", 300))
+			n, _ := s.names.firstRecord()
+			m := newName(n.lookupForm(), strings.Repeat("x", 300))
 			m.ref, m.by = n.ref, n.by
-			put(s, &s.names, m)
+			putRecord(s, &s.names, m)
 		},
 		"source of two lines for a peer": func(s *State) {
-			p, _ := s.pins.least()
+			p, _ := s.pins.firstRecord()
 			q := *p
-			q.origin = newOrigin((&Source{Peer: "a", Addrs: []string{"/a"}}).join(), q.origin.Value().source)
-			put(s, &s.pins, &q)
+			q.origin = newOrigin((&Source{Peer: "a", Addrs: []string{"/a"}}).toShared(), q.origin.Value().source)
+			putRecord(s, &s.pins, &q)
 		},
 		"source with a control character": func(s *State) {
-			p, _ := s.pins.least()
+			p, _ := s.pins.firstRecord()
 			q := *p
 			q.origin = newOrigin(q.origin.Value().by, sharedPeer("a\n/a\x1b"))
-			put(s, &s.pins, &q)
+			putRecord(s, &s.pins, &q)
 		},
 		"copy of nobody": func(s *State) {
-			p, _ := s.pins.least()
+			p, _ := s.pins.firstRecord()
 			q := *p
-			q.setHolders([]slot{s.slots.with("eve").of("eve")})
-			s.slots = s.slots.with("eve")
-			put(s, &s.pins, &q)
+			q.setHolders([]slot{s.slots.withMember("eve").slotOf("eve")})
+			s.slots = s.slots.withMember("eve")
+			putRecord(s, &s.pins, &q)
 		},
 		"copy that is unproven": func(s *State) {
-			p, _ := s.pins.least()
+			p, _ := s.pins.firstRecord()
 			q := *p
 			q.setHolders([]slot{1})
 			q.setUnproven([]slot{1})
-			put(s, &s.pins, &q)
+			putRecord(s, &s.pins, &q)
 		},
 		"copies twice": func(s *State) {
-			p, _ := s.pins.least()
+			p, _ := s.pins.firstRecord()
 			q := *p
 			q.setHolders([]slot{1, 1})
-			put(s, &s.pins, &q)
+			putRecord(s, &s.pins, &q)
 		},
-		"grace":       func(s *State) { g := *s.group; g.Grace = 1; replace(s, &s.group, &g) },
-		"no replicas": func(s *State) { p, _ := s.pins.least(); q := *p; q.replicas = 0; put(s, &s.pins, &q) },
+		"grace":       func(s *State) { g := *s.group; g.Grace = 1; replaceRecord(s, &s.group, &g) },
+		"no replicas": func(s *State) { p, _ := s.pins.firstRecord(); q := *p; q.replicas = 0; putRecord(s, &s.pins, &q) },
 		"member's vote": func(s *State) {
-			m, _ := s.members.least()
+			m, _ := s.members.firstRecord()
 			n := *m
 			n.Vote = 9
-			put(s, &s.members, &n)
+			putRecord(s, &s.members, &n)
 		},
 	} {
 		g := newGroup(t)

@@ -63,10 +63,10 @@ func (t *table[T]) clone() table[T] {
 func (t *table[T]) get(key uint32, at func(T) int) (r T, found bool) {
 	for n := t.root; n != nil; {
 		if n.children != nil {
-			n = n.children[n.child(key, at)]
+			n = n.children[n.childIndex(key, at)]
 			continue
 		}
-		if i, found := n.search(key, at); found {
+		if i, found := n.searchItems(key, at); found {
 			return n.items[i], true
 		}
 		break
@@ -74,8 +74,8 @@ func (t *table[T]) get(key uint32, at func(T) int) (r T, found bool) {
 	return r, false
 }
 
-// search returns the index of the wanted record in n.items, or the index at which it belongs.
-func (n *node[T]) search(key uint32, at func(T) int) (i int, found bool) {
+// searchItems returns the index of the wanted record in n.items, or the index at which it belongs.
+func (n *node[T]) searchItems(key uint32, at func(T) int) (i int, found bool) {
 	if n.keys != nil {
 		return n.searchKeys(key, at)
 	}
@@ -107,27 +107,27 @@ func (n *node[T]) searchKeys(key uint32, at func(T) int) (i int, found bool) {
 	return i, false
 }
 
-// child returns the index of the child that can have the wanted record.
-func (n *node[T]) child(key uint32, at func(T) int) int {
-	i, found := n.search(key, at)
+// childIndex returns the index of the child that can have the wanted record.
+func (n *node[T]) childIndex(key uint32, at func(T) int) int {
+	i, found := n.searchItems(key, at)
 	if found {
 		return i
 	}
 	return max(0, i-1)
 }
 
-// set() adds r, or replaces the record that is equal according to compare.
+// set adds r, or replaces the record that is equal according to compare.
 func (t *table[T]) set(r T) (old T, replaced bool) {
 	if t.root == nil {
-		t.root = t.node(new(node[T]), 0)
+		t.root = t.copyTail(new(node[T]), 0)
 	}
-	t.root = t.mutable(t.root)
-	old, replaced = t.insert(t.root, r)
+	t.root = t.mutableNode(t.root)
+	old, replaced = t.insertBelow(t.root, r)
 	if left := t.root; len(left.items) > nodeMax {
-		right := t.split(left, r)
-		t.root = t.node(&node[T]{children: []*node[T]{}}, 0)
-		t.add(t.root, 0, left.items[0])
-		t.add(t.root, 1, right.items[0])
+		right := t.splitNode(left, r)
+		t.root = t.copyTail(&node[T]{children: []*node[T]{}}, 0)
+		t.insertItem(t.root, 0, left.items[0])
+		t.insertItem(t.root, 1, right.items[0])
 		t.root.children = append(t.root.children, left, right)
 	}
 	if !replaced {
@@ -136,51 +136,51 @@ func (t *table[T]) set(r T) (old T, replaced bool) {
 	return old, replaced
 }
 
-func (t *table[T]) insert(n *node[T], r T) (old T, replaced bool) {
+func (t *table[T]) insertBelow(n *node[T], r T) (old T, replaced bool) {
 	key, at := t.keyOf(r), func(x T) int { return t.compare(x, r) }
 	if n.children == nil {
-		i, found := n.search(key, at)
+		i, found := n.searchItems(key, at)
 		if found {
 			old, n.items[i] = n.items[i], r
 			return old, true
 		}
-		t.add(n, i, r)
+		t.insertItem(n, i, r)
 		return old, false
 	}
-	i := n.child(key, at)
+	i := n.childIndex(key, at)
 	if i == 0 && at(n.items[0]) > 0 { // r becomes the first record, and thereby the new lower bound
 		n.items[i] = r
 		if n.keys != nil {
 			n.keys[i] = key
 		}
 	}
-	c := t.mutable(n.children[i])
+	c := t.mutableNode(n.children[i])
 	n.children[i] = c
-	old, replaced = t.insert(c, r)
+	old, replaced = t.insertBelow(c, r)
 	if len(c.items) > nodeMax {
-		right := t.split(c, r)
-		t.add(n, i+1, right.items[0])
+		right := t.splitNode(c, r)
+		t.insertItem(n, i+1, right.items[0])
 		n.children = slices.Insert(n.children, i+1, right)
 	}
 	return old, replaced
 }
 
-func (t *table[T]) add(n *node[T], i int, r T) {
+func (t *table[T]) insertItem(n *node[T], i int, r T) {
 	n.items = slices.Insert(n.items, i, r)
 	if n.keys != nil {
 		n.keys = slices.Insert(n.keys, i, t.key(r))
 	}
 }
 
-// split moves half of the records of n to a new node. The parameter inserted is the record that made n too
-// full. If it is the last record of n, the next records will probably follow after it. Then split moves only
+// splitNode moves half of the records of n to a new node. The parameter inserted is the record that made n too
+// full. If it is the last record of n, the next records will probably follow after it. Then splitNode moves only
 // four records, because otherwise n would stay half empty.
-func (t *table[T]) split(n *node[T], inserted T) *node[T] {
+func (t *table[T]) splitNode(n *node[T], inserted T) *node[T] {
 	cut := len(n.items) / 2
 	if t.compare(n.items[len(n.items)-1], inserted) <= 0 {
 		cut = len(n.items) - 4
 	}
-	right := t.node(n, cut)
+	right := t.copyTail(n, cut)
 	clear(n.items[cut:])
 	n.items = n.items[:cut]
 	if n.keys != nil {
@@ -193,9 +193,9 @@ func (t *table[T]) split(n *node[T], inserted T) *node[T] {
 	return right
 }
 
-// node() returns a new node with the last items of n, beginning with the one at the given index. It also
+// copyTail returns a new node with the last items of n, beginning with the one at the given index. It also
 // copies the keys, because computing them again would have to load each record.
-func (t *table[T]) node(n *node[T], from int) *node[T] {
+func (t *table[T]) copyTail(n *node[T], from int) *node[T] {
 	c := &node[T]{owner: t.owner, items: append(make([]T, 0, nodeMax+1), n.items[from:]...)}
 	if t.key != nil {
 		c.keys = append(make([]uint32, 0, nodeMax+1), n.keys[from:]...)
@@ -206,12 +206,12 @@ func (t *table[T]) node(n *node[T], from int) *node[T] {
 	return c
 }
 
-// mutable returns n if only this table uses it, otherwise a copy.
-func (t *table[T]) mutable(n *node[T]) *node[T] {
+// mutableNode returns n if only this table uses it, otherwise a copy.
+func (t *table[T]) mutableNode(n *node[T]) *node[T] {
 	if n.owner == t.owner {
 		return n
 	}
-	return t.node(n, 0)
+	return t.copyTail(n, 0)
 }
 
 // remove removes a record and returns it. The parameters are the same as in get.
@@ -219,8 +219,8 @@ func (t *table[T]) remove(key uint32, at func(T) int) (old T, found bool) {
 	if t.root == nil {
 		return old, false
 	}
-	t.root = t.mutable(t.root)
-	if old, found = t.delete(t.root, key, at); !found {
+	t.root = t.mutableNode(t.root)
+	if old, found = t.deleteBelow(t.root, key, at); !found {
 		return old, false
 	}
 	t.length--
@@ -233,65 +233,65 @@ func (t *table[T]) remove(key uint32, at func(T) int) (old T, found bool) {
 	return old, true
 }
 
-func (t *table[T]) delete(n *node[T], key uint32, at func(T) int) (old T, found bool) {
+func (t *table[T]) deleteBelow(n *node[T], key uint32, at func(T) int) (old T, found bool) {
 	if n.children == nil {
-		i, found := n.search(key, at)
+		i, found := n.searchItems(key, at)
 		if found {
 			old = n.items[i]
-			n.cut(i)
+			n.deleteItem(i)
 		}
 		return old, found
 	}
-	i := n.child(key, at)
-	c := t.mutable(n.children[i])
+	i := n.childIndex(key, at)
+	c := t.mutableNode(n.children[i])
 	n.children[i] = c
-	old, found = t.delete(c, key, at)
+	old, found = t.deleteBelow(c, key, at)
 	switch {
 	case len(c.items) == 0:
-		n.drop(i)
+		n.deleteChild(i)
 	case len(c.items) < nodeSmall && len(n.children) > 1:
-		t.merge(n, min(i, len(n.children)-2))
+		t.mergeChildren(n, min(i, len(n.children)-2))
 	}
 	return old, found
 }
 
-func (t *table[T]) merge(n *node[T], i int) {
+func (t *table[T]) mergeChildren(n *node[T], i int) {
 	if len(n.children[i].items)+len(n.children[i+1].items) > nodeMax {
 		return
 	}
-	left, right := t.mutable(n.children[i]), n.children[i+1]
+	left, right := t.mutableNode(n.children[i]), n.children[i+1]
 	left.items = append(left.items, right.items...)
 	left.keys = append(left.keys, right.keys...)
 	left.children = append(left.children, right.children...)
 	n.children[i] = left
-	n.drop(i + 1)
+	n.deleteChild(i + 1)
 }
 
-func (n *node[T]) drop(i int) {
-	n.cut(i)
+func (n *node[T]) deleteChild(i int) {
+	n.deleteItem(i)
 	n.children = slices.Delete(n.children, i, i+1)
 }
 
-func (n *node[T]) cut(i int) {
+func (n *node[T]) deleteItem(i int) {
 	n.items = slices.Delete(n.items, i, i+1)
 	if n.keys != nil {
 		n.keys = slices.Delete(n.keys, i, i+1)
 	}
 }
 
-func (t *table[T]) all() iter.Seq[T] { return t.from(func(T) int { return 0 }) }
+func (t *table[T]) all() iter.Seq[T] { return t.allFrom(func(T) int { return 0 }) }
 
-// from() skips the records for which at(record) is negative, and yields the other ones in order. Do not
+// allFrom skips the records for which at(record) is negative, and yields the other ones in order. Do not
 // change the table during the loop. Changing a clone is allowed.
-func (t *table[T]) from(at func(T) int) iter.Seq[T] {
+func (t *table[T]) allFrom(at func(T) int) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		if t.root != nil {
-			t.root.ascend(at, yield)
+			t.root.yieldFrom(at, yield)
 		}
 	}
 }
 
-func (n *node[T]) ascend(at func(T) int, yield func(T) bool) bool {
+func (n *node[T]) yieldFrom(at func(T) int, yield func(T) bool) bool {
 	i := slices.IndexFunc(n.items, func(r T) bool { return at(r) >= 0 })
 	if i < 0 {
 		i = len(n.items)
@@ -305,14 +305,14 @@ func (n *node[T]) ascend(at func(T) int, yield func(T) bool) bool {
 		return true
 	}
 	for _, c := range n.children[max(0, i-1):] {
-		if !c.ascend(at, yield) {
+		if !c.yieldFrom(at, yield) {
 			return false
 		}
 	}
 	return true
 }
 
-func (t *table[T]) least() (r T, found bool) {
+func (t *table[T]) firstRecord() (r T, found bool) {
 	n := t.root
 	if n == nil {
 		return r, false
@@ -323,7 +323,7 @@ func (t *table[T]) least() (r T, found bool) {
 	return n.items[0], true
 }
 
-func (t *table[T]) greatest() (r T, found bool) {
+func (t *table[T]) lastRecord() (r T, found bool) {
 	n := t.root
 	if n == nil {
 		return r, false

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// check returns all records of a tree. It fails if a node is invalid.
-func (t *table[T]) check(test *testing.T) []T {
+// checkFields returns all records of a tree. It fails if a node is invalid.
+func (t *table[T]) checkFields(test *testing.T) []T {
 	test.Helper()
 	var walk func(n *node[T], depth int) int
 	walk = func(n *node[T], depth int) int {
@@ -87,13 +87,13 @@ func TestTableIsASortedSet(t *testing.T) {
 		}
 		clones = append(clones, pair{tree, sorted()})
 		for i, c := range clones {
-			got := c.table.check(t)
+			got := c.table.checkFields(t)
 			if !slices.EqualFunc(got, c.want, func(a *int, b int) bool { return *a == b }) || c.table.length != len(c.want) {
 				t.Fatalf("seed %d: clone %d has %d records, of %d, want %d", seed, i, len(got), c.table.length, len(c.want))
 			}
 			from := rng.IntN(3000)
 			least, _ := slices.BinarySearch(c.want, from)
-			for x := range c.table.from(func(x *int) int { return cmp.Compare(*x, from) }) {
+			for x := range c.table.allFrom(func(x *int) int { return cmp.Compare(*x, from) }) {
 				if *x != c.want[least] {
 					t.Fatalf("seed %d: from(%d) yields %d, want %d", seed, from, *x, c.want[least])
 				}

@@ -31,9 +31,9 @@ const (
 var opWords = words[Op]{"", "found", "pin", "unpin", "member", "remove", "grant", "revoke",
 	"invite", "join", "uninvite", "expire", "mark", "epoch", "copies", "away", "settings"}
 
-func (o Op) String() string                { return opWords.text(o) }
-func (o Op) MarshalText() ([]byte, error)  { return opWords.marshal(o) }
-func (o *Op) UnmarshalText(b []byte) error { return opWords.unmarshal(o, b) }
+func (o Op) String() string                { return opWords.wordFor(o) }
+func (o Op) MarshalText() ([]byte, error)  { return opWords.marshalWord(o) }
+func (o *Op) UnmarshalText(b []byte) error { return opWords.unmarshalWord(o, b) }
 
 // ReplicasAll is the replication factor for one replica on every member that stores replicas. It counts as
 // higher than all other factors.
@@ -49,9 +49,9 @@ const (
 
 var kindWords = words[Kind]{"", "file", "dir"}
 
-func (k Kind) String() string                { return kindWords.text(k) }
-func (k Kind) MarshalText() ([]byte, error)  { return kindWords.marshal(k) }
-func (k *Kind) UnmarshalText(b []byte) error { return kindWords.unmarshal(k, b) }
+func (k Kind) String() string                { return kindWords.wordFor(k) }
+func (k Kind) MarshalText() ([]byte, error)  { return kindWords.marshalWord(k) }
+func (k *Kind) UnmarshalText(b []byte) error { return kindWords.unmarshalWord(k, b) }
 
 // Vote is whether a member votes in Raft. In a command, zero means that the vote does not change. A state
 // never contains zero.
@@ -64,9 +64,9 @@ const (
 
 var voteWords = words[Vote]{"", "learner", "voter"}
 
-func (v Vote) String() string                { return voteWords.text(v) }
-func (v Vote) MarshalText() ([]byte, error)  { return voteWords.marshal(v) }
-func (v *Vote) UnmarshalText(b []byte) error { return voteWords.unmarshal(v, b) }
+func (v Vote) String() string                { return voteWords.wordFor(v) }
+func (v Vote) MarshalText() ([]byte, error)  { return voteWords.marshalWord(v) }
+func (v *Vote) UnmarshalText(b []byte) error { return voteWords.unmarshalWord(v, b) }
 
 // Admission is the role that a token gives to a new member. New members start as learners.
 type Admission uint8
@@ -81,9 +81,9 @@ const (
 
 var admissionWords = words[Admission]{"", "voter", "storage", "writer", "reader", "voter_at_once"}
 
-func (a Admission) String() string                { return admissionWords.text(a) }
-func (a Admission) MarshalText() ([]byte, error)  { return admissionWords.marshal(a) }
-func (a *Admission) UnmarshalText(b []byte) error { return admissionWords.unmarshal(a, b) }
+func (a Admission) String() string                { return admissionWords.wordFor(a) }
+func (a Admission) MarshalText() ([]byte, error)  { return admissionWords.marshalWord(a) }
+func (a *Admission) UnmarshalText(b []byte) error { return admissionWords.unmarshalWord(a, b) }
 
 type Roles uint8
 
@@ -136,23 +136,23 @@ func (r *Roles) UnmarshalText(b []byte) error {
 // words has the text of each value of an enumeration. The value 0 means that none is set.
 type words[T ~uint8] []string
 
-func (w words[T]) known(v T) bool { return v > 0 && int(v) < len(w) }
+func (w words[T]) isKnown(v T) bool { return v > 0 && int(v) < len(w) }
 
-func (w words[T]) text(v T) string {
-	if v > 0 && !w.known(v) {
+func (w words[T]) wordFor(v T) string {
+	if v > 0 && !w.isKnown(v) {
 		return fmt.Sprintf("unknown(%d)", v)
 	}
 	return w[v]
 }
 
-func (w words[T]) marshal(v T) ([]byte, error) {
-	if v > 0 && !w.known(v) {
+func (w words[T]) marshalWord(v T) ([]byte, error) {
+	if v > 0 && !w.isKnown(v) {
 		return nil, fmt.Errorf("%d: want at most %d", v, len(w)-1)
 	}
 	return []byte(w[v]), nil
 }
 
-func (w words[T]) unmarshal(v *T, b []byte) error {
+func (w words[T]) unmarshalWord(v *T, b []byte) error {
 	for i, text := range w {
 		if text == string(b) {
 			*v = T(i)

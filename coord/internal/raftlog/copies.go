@@ -77,14 +77,14 @@ func openRecord(path string, kind byte, room int64, c Config) (*recordFile, []by
 		return nil, nil, err
 	}
 	cs := &recordFile{WritableFile: c.Faults.File(filepath.Base(path), f), kind: kind, room: room}
-	payload, err := cs.load(c)
+	payload, err := cs.loadNewest(c)
 	if err != nil {
 		return nil, nil, errors.Join(err, cs.Close())
 	}
 	return cs, payload, nil
 }
 
-func (cs *recordFile) load(c Config) ([]byte, error) {
+func (cs *recordFile) loadNewest(c Config) ([]byte, error) {
 	whole := make([]byte, 2*cs.room)
 	if _, err := cs.ReadAt(whole, 0); err != nil && err != io.EOF {
 		return nil, err
@@ -97,7 +97,7 @@ func (cs *recordFile) load(c Config) ([]byte, error) {
 	for _, at := range []int64{0, cs.room} {
 		if seq, _, err := decodeCopy(cs.kind, whole[at:at+cs.room]); err != nil || seq != best {
 			c.Log.Warn("a record of the Raft log is repaired from its copy", "record", string(cs.kind), "err", err)
-			if err := cs.put(payload, at); err != nil {
+			if err := cs.writeCopy(payload, at); err != nil {
 				return nil, err
 			}
 		}
@@ -119,17 +119,17 @@ func newestCopy(kind byte, whole []byte) (seq uint64, payload []byte, err error)
 	return a, first, nil
 }
 
-// write replaces the record. Do not write again after an error, because the next write could destroy the only
+// writeRecord replaces the record. Do not write again after an error, because the next write could destroy the only
 // valid copy.
-func (cs *recordFile) write(payload []byte) error {
+func (cs *recordFile) writeRecord(payload []byte) error {
 	cs.seq++
-	if err := cs.put(payload, 0); err != nil { // after a crash here, the second copy has the older record
+	if err := cs.writeCopy(payload, 0); err != nil { // after a crash here, the second copy has the older record
 		return err
 	}
-	return cs.put(payload, cs.room) // after a crash here, the first copy has the newer record
+	return cs.writeCopy(payload, cs.room) // after a crash here, the first copy has the newer record
 }
 
-func (cs *recordFile) put(payload []byte, at int64) error {
+func (cs *recordFile) writeCopy(payload []byte, at int64) error {
 	b, err := encodeCopy(cs.kind, cs.room, cs.seq, payload)
 	if err != nil {
 		return err

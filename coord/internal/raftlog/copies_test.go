@@ -19,7 +19,7 @@ func TestCopiesSurviveACrashAtEveryByte(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := f.write(encodeWatermark(42)); err != nil {
+	if err := f.writeRecord(encodeWatermark(42)); err != nil {
 		t.Fatal(err)
 	}
 	f.Close()

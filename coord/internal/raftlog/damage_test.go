@@ -185,7 +185,7 @@ func closingBatch(t *testing.T) uint64 {
 			if err != nil {
 				t.Fatal(err)
 			}
-			tail, err := readTail(b, info)
+			tail, err := verifyLastSegment(b, info)
 			return err == nil && tail.index > 0
 		}
 		mustStore(t, l, 1, acked, 9)
@@ -212,8 +212,8 @@ func TestFlipBeforeTheLastBatchIsNoTornTail(t *testing.T) {
 	used := len(bytes.TrimRight(im[name], "\x00"))
 	lastBatch := 0
 	for at := segmentHeader; at < used; {
-		kind, payload, _ := frame(im[name], at)
-		at += frameHeader + len(payload) + pad(len(payload))
+		kind, payload, _ := frameAt(im[name], at)
+		at += frameHeader + len(payload) + paddingAfter(len(payload))
 		if kind == frameCommit && at < used {
 			lastBatch = at
 		}
@@ -222,7 +222,7 @@ func TestFlipBeforeTheLastBatchIsNoTornTail(t *testing.T) {
 		b := bytes.Clone(im[name])
 		b[at] ^= 1 << (at % 8)
 		// The padding of a commit frame is not used.
-		if tail, err := readTail(b, l.state.record.WAL.Segments[0]); err == nil && tail.entries != 12 {
+		if tail, err := verifyLastSegment(b, l.state.record.WAL.Segments[0]); err == nil && tail.entries != 12 {
 			t.Errorf("flip in byte %d of %d: %d entries and no error", at, lastBatch, tail.entries)
 		}
 	}
@@ -372,11 +372,11 @@ func FuzzReadTail(f *testing.F) {
 	l.Close()
 	f.Add(im[im.lastSegment()])
 	f.Fuzz(func(t *testing.T, b []byte) {
-		tail, err := readTail(b, info)
+		tail, err := verifyLastSegment(b, info)
 		if err == nil && (tail.end > int64(len(b)) || tail.entries > 0 && checkHeader(b, info) != nil) {
 			t.Errorf("%x is read as %+v", b, tail)
 		}
-		readClosed(b, types.SegmentInfo{BaseIndex: 1, MinIndex: 1, MaxIndex: 9, IndexStart: uint64(len(b) / 2)})
+		verifyClosedSegment(b, types.SegmentInfo{BaseIndex: 1, MinIndex: 1, MaxIndex: 9, IndexStart: uint64(len(b) / 2)})
 	})
 }
 

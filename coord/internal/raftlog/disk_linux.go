@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reserve allocates the bytes from one offset to another, filled with zeros. If the disk is full, f may have
+// allocateSpace allocates the bytes from one offset to another, filled with zeros. If the disk is full, f may have
 // grown, but its data is unchanged.
-func reserve(f *os.File, from, to int64) error {
+func allocateSpace(f *os.File, from, to int64) error {
 	for {
 		err := unix.Fallocate(int(f.Fd()), 0, from, to-from)
 		switch {
@@ -49,10 +49,10 @@ func dropCache(path string) error {
 // noCOW is FS_NOCOW_FL in Linux's fs.h; chattr +C sets it.
 const noCOW = 0x00800000
 
-// writeInPlace makes btrfs overwrite the data of new files in dir instead of copying each changed block. So
+// disableCopyOnWrite makes btrfs overwrite the data of new files in dir instead of copying each changed block. So
 // writing to allocated space never needs more space. Other file systems do not support the flag and do not
 // need it.
-func writeInPlace(dir string) {
+func disableCopyOnWrite(dir string) {
 	d, err := os.Open(dir)
 	if err != nil {
 		return

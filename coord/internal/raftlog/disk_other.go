@@ -4,14 +4,14 @@ package raftlog
 
 import "os"
 
-// reserve allocates the bytes from one offset to another, filled with zeros. f has no data at these offsets
+// allocateSpace allocates the bytes from one offset to another, filled with zeros. f has no data at these offsets
 // yet, so an error damages nothing.
-func reserve(f *os.File, from, to int64) error { return zeroFill(f, from, to) }
+func allocateSpace(f *os.File, from, to int64) error { return zeroFill(f, from, to) }
 
 // dropCache does nothing, because cached pages can't be dropped on this system.
 func dropCache(string) error { return nil }
 
-// writeInPlace does nothing, because it is only needed on Linux.
-func writeInPlace(string) {}
+// disableCopyOnWrite does nothing, because it is only needed on Linux.
+func disableCopyOnWrite(string) {}
 
 func syncData(f *os.File) error { return f.Sync() }

@@ -17,7 +17,7 @@ import (
 // damaged, it returns a *DamagedError and stops the log. After a restart, Open finds the damage, and the
 // member can be repaired.
 func (l *Log) GetLog(index uint64, log *raft.Log) error {
-	e, err := l.read(index)
+	e, err := l.readEntry(index)
 	switch {
 	case err == nil:
 		*log = e
@@ -27,14 +27,14 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 	}
 	first, _ := l.rawLog.FirstIndex()
 	last, _ := l.rawLog.LastIndex()
-	err = damage(fmt.Sprintf("entry %d", index), err, DamagedError{First: first, Last: last, Watermark: l.committed.Load()})
+	err = damageError(fmt.Sprintf("entry %d", index), err, DamagedError{First: first, Last: last, Watermark: l.committed.Load()})
 	if _, damaged := errors.AsType[*DamagedError](err); damaged {
 		l.fail(err)
 	}
 	return err
 }
 
-func (l *Log) read(index uint64) (e raft.Log, err error) {
+func (l *Log) readEntry(index uint64) (e raft.Log, err error) {
 	defer recoverError(&err)
 	if err := l.rawLog.GetLog(index, &e); err != nil {
 		return e, err
@@ -42,7 +42,7 @@ func (l *Log) read(index uint64) (e raft.Log, err error) {
 	if e.Index != index {
 		return e, fmt.Errorf("found entry %d in its place", e.Index)
 	}
-	_, err = unseal(&e)
+	_, err = unsealEntry(&e)
 	return e, err
 }
 
@@ -55,15 +55,15 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
 	}
-	err := l.store(logs)
+	err := l.appendEntries(logs)
 	if err == nil {
 		l.synced.Store(logs[len(logs)-1].Index)
 	}
 	return err
 }
 
-func (l *Log) store(logs []*raft.Log) error {
-	return l.writeNext("append to the log", func() error {
+func (l *Log) appendEntries(logs []*raft.Log) error {
+	return l.writeAfterSync("append to the log", func() error {
 		l.appending <- struct{}{}
 		defer func() { <-l.appending }()
 		last, err := l.rawLog.LastIndex()
@@ -71,10 +71,10 @@ func (l *Log) store(logs []*raft.Log) error {
 			return err
 		}
 		// An empty log can continue at any index, but may need a new segment for that.
-		if err := l.files.roomFor(logs, last == 0); err != nil {
+		if err := l.files.ensureRoom(logs, last == 0); err != nil {
 			return err
 		}
-		l.codec.begin()
+		l.codec.beginBatch()
 		return l.rawLog.StoreLogs(logs)
 	})
 }
@@ -82,13 +82,13 @@ func (l *Log) store(logs []*raft.Log) error {
 // DeleteRange deletes the entries from min to max. This range must include the first or last entry.
 // DeleteRange may fail with ErrDiskFull, which leaves the log unchanged, or with ErrStopped.
 func (l *Log) DeleteRange(min, max uint64) error {
-	if err := l.flush(); err != nil {
+	if err := l.awaitSyncedOrStopped(); err != nil {
 		return err
 	}
 	if min <= l.synced.Load() && max >= l.synced.Load() {
 		l.synced.Store(min - 1)
 	}
-	return l.write("delete from the log", func() error {
+	return l.writeWatched("delete from the log", func() error {
 		l.appending <- struct{}{}
 		defer func() { <-l.appending }()
 		last, err := l.rawLog.LastIndex()
@@ -96,7 +96,7 @@ func (l *Log) DeleteRange(min, max uint64) error {
 			return err
 		}
 		if max >= last { // deleting the end of the log needs a new segment, deleting only its beginning does not
-			if err := l.files.keepSpare(); err != nil {
+			if err := l.files.ensureSpare(); err != nil {
 				return err
 			}
 		}
@@ -110,30 +110,30 @@ func (l *Log) DeleteRange(min, max uint64) error {
 
 // Set stores a value for Raft, such as the vote. It needs no additional disk space.
 func (l *Log) Set(key, val []byte) error {
-	return l.writeNext("store "+string(key), func() error { return l.rawLog.Set(key, val) })
+	return l.writeAfterSync("store "+string(key), func() error { return l.rawLog.Set(key, val) })
 }
 
 func (l *Log) SetUint64(key []byte, val uint64) error {
-	return l.writeNext("store "+string(key), func() error { return l.rawLog.SetUint64(key, val) })
+	return l.writeAfterSync("store "+string(key), func() error { return l.rawLog.SetUint64(key, val) })
 }
 
-// writeNext is like write, but first waits until all batches are synced.
-func (l *Log) writeNext(what string, fn func() error) error {
-	if err := l.flush(); err != nil {
+// writeAfterSync is like writeWatched, but first waits until all batches are synced.
+func (l *Log) writeAfterSync(what string, fn func() error) error {
+	if err := l.awaitSyncedOrStopped(); err != nil {
 		return err
 	}
-	return l.write(what, fn)
+	return l.writeWatched(what, fn)
 }
 
-// write runs fn, which writes to the disk, while the watchdog monitors it. It does not call fn if an earlier
+// writeWatched runs fn, which writes to the disk, while the watchdog monitors it. It does not call fn if an earlier
 // write has failed.
-func (l *Log) write(what string, fn func() error) error {
+func (l *Log) writeWatched(what string, fn func() error) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	pending := l.watchdog.enter(what)
+	pending := l.watchdog.beginWrite(what)
 	err := fn()
-	l.watchdog.leave(pending)
+	l.watchdog.endWrite(pending)
 	switch {
 	case errors.Is(err, wal.ErrClosed):
 		return err
@@ -164,7 +164,7 @@ type codec struct {
 // writtenMax is the maximum size of codec.written that is reused for the next batch.
 const writtenMax = 256 << 10
 
-func (c *codec) begin() {
+func (c *codec) beginBatch() {
 	c.place = 0
 	if cap(c.written) > writtenMax {
 		c.written = nil
@@ -236,7 +236,7 @@ func (l *Log) startSyncing() {
 	go func() {
 		defer close(l.ahead.ended)
 		for j := range l.ahead.jobs {
-			if l.write("append to the log", j.file.sync) == nil {
+			if l.writeWatched("append to the log", j.file.syncWithDir) == nil {
 				l.synced.Store(j.last)
 			}
 			close(j.done)
@@ -244,10 +244,10 @@ func (l *Log) startSyncing() {
 	}()
 }
 
-// flush waits until all batches are synced or the log has stopped. The watchdog stops the log if a write
+// awaitSyncedOrStopped waits until all batches are synced or the log has stopped. The watchdog stops the log if a write
 // hangs.
-func (l *Log) flush() error {
-	if pending := l.ahead.last(); pending != nil {
+func (l *Log) awaitSyncedOrStopped() error {
+	if pending := l.ahead.lastSync(); pending != nil {
 		select {
 		case <-pending:
 		case <-l.Failed():
@@ -256,14 +256,14 @@ func (l *Log) flush() error {
 	return l.Err()
 }
 
-// settle waits until all batches are synced, even if a write hangs.
-func (l *Log) settle() {
-	if pending := l.ahead.last(); pending != nil {
+// awaitSynced waits until all batches are synced, even if a write hangs.
+func (l *Log) awaitSynced() {
+	if pending := l.ahead.lastSync(); pending != nil {
 		<-pending
 	}
 }
 
-func (a *ahead) last() chan struct{} {
+func (a *ahead) lastSync() chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.pending
@@ -277,7 +277,7 @@ func (l *Log) StoreLogsAhead(logs []*raft.Log) error {
 		return nil
 	}
 	l.files.ahead.Store(true)
-	err := l.store(logs)
+	err := l.appendEntries(logs)
 	l.files.ahead.Store(false)
 	file := l.files.late.Swap(nil)
 	if err != nil {
@@ -292,7 +292,7 @@ func (l *Log) StoreLogsAhead(logs []*raft.Log) error {
 	l.ahead.mu.Lock()
 	l.ahead.pending = j.done
 	l.ahead.mu.Unlock()
-	l.ahead.jobs <- j // never blocks, because store has waited for the previous batch
+	l.ahead.jobs <- j // never blocks, because appendEntries has waited for the previous batch
 	return nil
 }
 
@@ -303,7 +303,7 @@ func (l *Log) AwaitSynced(index uint64) error {
 		if last, err := l.rawLog.LastIndex(); err != nil || last < index {
 			return errors.Join(err, fmt.Errorf("entry %d is not in the log, which ends at %d", index, last))
 		}
-		if err := l.flush(); err != nil {
+		if err := l.awaitSyncedOrStopped(); err != nil {
 			return err
 		}
 	}
@@ -329,8 +329,8 @@ const sealSize = 8
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// unseal verifies and removes the seal of an entry. It returns the entry's position in its batch.
-func unseal(l *raft.Log) (place uint32, err error) {
+// unsealEntry verifies and removes the seal of an entry. It returns the entry's position in its batch.
+func unsealEntry(l *raft.Log) (place uint32, err error) {
 	n := len(l.Extensions) - sealSize
 	if n < 0 {
 		return 0, errors.New("not sealed")

@@ -56,10 +56,10 @@ const (
 	entryOverhead = 128
 )
 
-// roomFor returns nil if a batch can be appended, either because the next segment is already allocated (the
+// ensureRoom returns nil if a batch can be appended, either because the next segment is already allocated (the
 // file "spare") or because the current segment has enough space.
-func (d *files) roomFor(logs []*raft.Log, newSegment bool) error {
-	err := d.keepSpare()
+func (d *files) ensureRoom(logs []*raft.Log, newSegment bool) error {
+	err := d.ensureSpare()
 	if newSegment || !errors.Is(err, ErrDiskFull) {
 		return err
 	}
@@ -74,9 +74,9 @@ func (d *files) roomFor(logs []*raft.Log, newSegment bool) error {
 	return err
 }
 
-// keepSpare allocates the next segment, the file "spare", unless it exists. It returns ErrDiskFull if there
+// ensureSpare allocates the next segment, the file "spare", unless it exists. It returns ErrDiskFull if there
 // is no space.
-func (d *files) keepSpare() error {
+func (d *files) ensureSpare() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
@@ -98,7 +98,7 @@ func (d *files) makeSpare() error {
 	if err != nil {
 		return err
 	}
-	err = d.reserve(f, 0, d.size+overshoot)
+	err = d.allocateSpace(f, 0, d.size+overshoot)
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(name)) // an incomplete file would only waste the remaining space
 	}
@@ -121,15 +121,15 @@ func HasRoom(dir string, c Config) error {
 	}
 	d := &files{c: c}
 	// A new log consists of a segment, a spare segment, and the small files.
-	err = d.reserve(f, 0, 2*(int64(c.SegmentSize)+overshoot)+2*(stateRoom+watermarkRoom+rejoinRoom)+1<<20)
+	err = d.allocateSpace(f, 0, 2*(int64(c.SegmentSize)+overshoot)+2*(stateRoom+watermarkRoom+rejoinRoom)+1<<20)
 	return wrapFull(errors.Join(err, f.Close(), os.Remove(f.Name())))
 }
 
-func (d *files) reserve(f *os.File, from, to int64) error {
+func (d *files) allocateSpace(f *os.File, from, to int64) error {
 	if err := d.c.Faults.Reserve(); err != nil {
 		return err
 	}
-	return reserve(f, from, to)
+	return allocateSpace(f, from, to)
 }
 
 // discardSpare deletes the file "spare" of an earlier process, which may be incomplete.
@@ -162,19 +162,19 @@ func (d *files) Create(dir, name string, limit uint64) (types.WritableFile, erro
 	if err := d.flush(); err != nil { // raft-wal's table must not list the previous segment as closed before its data is on the disk
 		return nil, err
 	}
-	f, err := d.create(filepath.Join(dir, name), int64(limit))
+	f, err := d.createSegment(filepath.Join(dir, name), int64(limit))
 	if err != nil {
 		d.fail(err) // raft-wal has this segment in its table already, and can't continue without the file
 		return nil, err
 	}
-	if err := d.keepSpare(); err != nil && !errors.Is(err, ErrDiskFull) {
+	if err := d.ensureSpare(); err != nil && !errors.Is(err, ErrDiskFull) {
 		d.fail(err)
 	}
 	return f, nil
 }
 
-func (d *files) create(path string, limit int64) (*segmentFile, error) {
-	if err := d.keepSpare(); err != nil {
+func (d *files) createSegment(path string, limit int64) (*segmentFile, error) {
+	if err := d.ensureSpare(); err != nil {
 		return nil, err
 	}
 	d.mu.Lock()
@@ -188,23 +188,23 @@ func (d *files) create(path string, limit int64) (*segmentFile, error) {
 	d.spare = false
 	d.tail.Store(0)
 	d.limit.Store(limit)
-	return d.open(path, true)
+	return d.openSegment(path, true)
 }
 
 // OpenWriter opens the last segment after a restart. It syncs the file first, because a killed process may
 // have left data only in memory.
 func (d *files) OpenWriter(dir, name string) (types.WritableFile, error) {
-	f, err := d.open(filepath.Join(dir, name), false)
+	f, err := d.openSegment(filepath.Join(dir, name), false)
 	if err != nil {
 		return nil, err
 	}
-	if err := f.sync(); err != nil {
+	if err := f.syncWithDir(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
 }
 
-func (d *files) open(path string, unsynced bool) (*segmentFile, error) {
+func (d *files) openSegment(path string, unsynced bool) (*segmentFile, error) {
 	f, err := osfile.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
@@ -255,7 +255,7 @@ func (f dataFile) Sync() error { return syncData(f.File) }
 func (f *segmentFile) WriteAt(b []byte, off int64) (int, error) {
 	if end := off + int64(len(b)); end > f.reserved {
 		to := max(end, f.in.size+overshoot)
-		if err := f.in.reserve(f.file, f.reserved, to); err != nil {
+		if err := f.in.allocateSpace(f.file, f.reserved, to); err != nil {
 			if !IsFull(err) {
 				f.in.fail(err)
 			}
@@ -279,7 +279,7 @@ func (f *segmentFile) Sync() error {
 		f.in.late.Store(f)
 		return nil
 	}
-	return f.sync()
+	return f.syncWithDir()
 }
 
 // Close waits until the segment is no longer being synced, and closes it.
@@ -288,7 +288,7 @@ func (f *segmentFile) Close() error {
 	return f.WritableFile.Close()
 }
 
-func (f *segmentFile) sync() error {
+func (f *segmentFile) syncWithDir() error {
 	err := f.WritableFile.Sync()
 	if err == nil && f.unsynced {
 		err = syncDir(f.in.dir)

@@ -201,33 +201,33 @@ func Open(dir string, c Config) (*Log, *Snapshots, error) {
 	}
 	l := &Log{c: c, stop: stop{failed: make(chan struct{})}, appending: make(chan struct{}, 1), committedRaised: make(chan struct{}, 1)}
 	l.watchdog = watchdog{c: c, fail: l.fail}
-	if err := l.open(dir, snapshots); err != nil {
-		return nil, nil, errors.Join(err, l.release())
+	if err := l.openFiles(dir, snapshots); err != nil {
+		return nil, nil, errors.Join(err, l.closeFiles())
 	}
 	return l, snapshots, nil
 }
 
-func (l *Log) open(dir string, snapshots *Snapshots) error {
+func (l *Log) openFiles(dir string, snapshots *Snapshots) error {
 	if err := dropCaches(dir); err != nil {
 		return err
 	}
-	if err := initialize(dir, l.c, snapshots); err != nil {
+	if err := createMemberFiles(dir, l.c, snapshots); err != nil {
 		return err
 	}
 	var err error
 	if l.watermark, l.written, err = openWatermark(dir, l.c); err != nil {
-		return damage("watermark", err, DamagedError{})
+		return damageError("watermark", err, DamagedError{})
 	}
 	l.committed.Store(l.written)
 	if l.state, err = openState(filepath.Join(dir, logDir, stateName), l.c, l.fail); err != nil {
-		return damage("state", err, DamagedError{Watermark: l.written})
+		return damageError("state", err, DamagedError{Watermark: l.written})
 	}
 
 	table, _ := l.state.Load("")
-	found, err := inspect(filepath.Join(dir, logDir), table.Segments)
+	found, err := inspectSegments(filepath.Join(dir, logDir), table.Segments)
 	known := DamagedError{First: found.first, Last: found.last, Watermark: l.written}
 	if err != nil {
-		return damage("log", err, known)
+		return damageError("log", err, known)
 	}
 	newest, err := snapshots.Newest()
 	if err != nil {
@@ -243,10 +243,10 @@ func (l *Log) open(dir string, snapshots *Snapshots) error {
 	}
 
 	// The data is valid. From here on, it may be changed.
-	if err := found.repair(l.state); err != nil {
+	if err := found.repairTail(l.state); err != nil {
 		return err
 	}
-	l.files = &files{dir: filepath.Join(dir, logDir), size: int64(l.c.SegmentSize), c: l.c, fail: l.fail, flush: l.flush, settle: l.settle}
+	l.files = &files{dir: filepath.Join(dir, logDir), size: int64(l.c.SegmentSize), c: l.c, fail: l.fail, flush: l.awaitSyncedOrStopped, settle: l.awaitSynced}
 	l.files.tail.Store(found.tail.end)
 	l.files.limit.Store(int64(found.info.SizeLimit))
 	if err := l.files.discardSpare(); err != nil {
@@ -259,7 +259,7 @@ func (l *Log) open(dir string, snapshots *Snapshots) error {
 	}
 	first, _ := l.rawLog.FirstIndex()
 	last, _ := l.rawLog.LastIndex()
-	if first != found.first || last != found.last { // raft-wal must find the same entries as the function inspect
+	if first != found.first || last != found.last { // raft-wal must find the same entries as the function inspectSegments
 		known.Reason = fmt.Sprintf("raft-wal reads it as %d to %d", first, last)
 		return &known
 	}
@@ -284,12 +284,12 @@ func dropCaches(dir string) error {
 	return err
 }
 
-// initialize creates a new member's files: first the watermark, then the state. So a member with a state also
+// createMemberFiles creates a new member's files: first the watermark, then the state. So a member with a state also
 // has a watermark, and a member with entries has both.
 //
 // A crash during initialize leaves at most empty directories and a watermark of 0. The next call then
 // continues as for a new member.
-func initialize(dir string, c Config, snapshots *Snapshots) error {
+func createMemberFiles(dir string, c Config, snapshots *Snapshots) error {
 	statePath, markPath := filepath.Join(dir, logDir, stateName), filepath.Join(dir, watermarkName)
 	if _, err := os.Stat(statePath); !errors.Is(err, fs.ErrNotExist) {
 		return err // nil if the file exists, because the member is not new; otherwise a disk error
@@ -306,10 +306,10 @@ func initialize(dir string, c Config, snapshots *Snapshots) error {
 			return err
 		}
 	case !errors.Is(err, fs.ErrNotExist):
-		return damage("watermark", err, DamagedError{})
+		return damageError("watermark", err, DamagedError{})
 	default:
-		writeInPlace(dir)
-		writeInPlace(filepath.Join(dir, logDir))
+		disableCopyOnWrite(dir)
+		disableCopyOnWrite(filepath.Join(dir, logDir))
 		if err := syncDir(filepath.Dir(dir)); err != nil { // sync the entry of dir in its parent; createRecord syncs the entries in dir
 			return err
 		}
@@ -354,7 +354,7 @@ func (l *Log) Room() error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	return l.files.keepSpare()
+	return l.files.ensureSpare()
 }
 
 // SetCommitted records that all entries up to index are committed and stored here, or are in a snapshot
@@ -389,7 +389,7 @@ func (l *Log) Run(ctx context.Context) error {
 			return l.Err()
 		case <-l.committedRaised:
 		}
-		if err := l.write("store the watermark", l.writeWatermark); err != nil {
+		if err := l.writeWatched("store the watermark", l.writeWatermark); err != nil {
 			return err
 		}
 		select {
@@ -412,14 +412,14 @@ func (l *Log) Close() error {
 		return nil
 	}
 	var err error
-	if l.flush() == nil { // if the flush fails, the disk has failed, so write nothing more to it
-		err = l.write("store the watermark", l.writeWatermark)
+	if l.awaitSyncedOrStopped() == nil { // if the sync fails, the disk has failed, so write nothing more to it
+		err = l.writeWatched("store the watermark", l.writeWatermark)
 	}
-	return errors.Join(err, l.release())
+	return errors.Join(err, l.closeFiles())
 }
 
-func (l *Log) release() error {
-	l.settle() // wait for the running sync here; otherwise wal.Close waits for it with raft-wal's write lock held
+func (l *Log) closeFiles() error {
+	l.awaitSynced() // wait for the running sync here; otherwise wal.Close waits for it with raft-wal's write lock held
 	var errs []error
 	switch {
 	case l.rawLog != nil:

@@ -41,7 +41,7 @@ const (
 	segmentMagic = 0x58eb6b0d
 )
 
-// found is the result of inspect.
+// found is the result of inspectSegments.
 type found struct {
 	first, last uint64 // range of entries; 0 if there are none
 	path        string // path of the last segment; "" if its file does not exist yet
@@ -57,9 +57,9 @@ type tail struct {
 	torn    bool   // an incomplete batch follows the valid part
 }
 
-// inspect verifies all log entries in the segment files that raft-wal's table lists. If it fails, the result
+// inspectSegments verifies all log entries in the segment files that raft-wal's table lists. If it fails, the result
 // describes what was found before the error.
-func inspect(dir string, segments []types.SegmentInfo) (found, error) {
+func inspectSegments(dir string, segments []types.SegmentInfo) (found, error) {
 	var f found
 	for i, info := range segments {
 		if i > 0 && info.MinIndex != segments[i-1].MaxIndex+1 {
@@ -76,12 +76,12 @@ func inspect(dir string, segments []types.SegmentInfo) (found, error) {
 			return f, err
 		}
 		if !last {
-			err = readClosed(b, info)
-			f.span(info.MinIndex, info.MaxIndex)
+			err = verifyClosedSegment(b, info)
+			f.addRange(info.MinIndex, info.MaxIndex)
 		} else {
 			f.path, f.info = path, info
-			f.tail, err = readTail(b, info)
-			f.span(info.MinIndex, info.BaseIndex+f.tail.entries-1)
+			f.tail, err = verifyLastSegment(b, info)
+			f.addRange(info.MinIndex, info.BaseIndex+f.tail.entries-1)
 		}
 		if err != nil {
 			return f, fmt.Errorf("segment %s: %w", filepath.Base(path), err)
@@ -90,7 +90,7 @@ func inspect(dir string, segments []types.SegmentInfo) (found, error) {
 	return f, nil
 }
 
-func (f *found) span(first, last uint64) {
+func (f *found) addRange(first, last uint64) {
 	if last < first {
 		return
 	}
@@ -100,8 +100,8 @@ func (f *found) span(first, last uint64) {
 	f.last = last
 }
 
-// readClosed verifies a closed segment through its index, as raft-wal does.
-func readClosed(b []byte, info types.SegmentInfo) error {
+// verifyClosedSegment verifies a closed segment through its index, as raft-wal does.
+func verifyClosedSegment(b []byte, info types.SegmentInfo) error {
 	if err := checkHeader(b, info); err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func readClosed(b []byte, info types.SegmentInfo) error {
 			return fmt.Errorf("the place of entry %d is behind the end", index)
 		}
 		offset := int(binary.LittleEndian.Uint32(b[at:]))
-		kind, payload, ok := frame(b, offset)
+		kind, payload, ok := frameAt(b, offset)
 		if !ok || kind != frameEntry {
 			return fmt.Errorf("entry %d is not where the index says", index)
 		}
@@ -122,9 +122,9 @@ func readClosed(b []byte, info types.SegmentInfo) error {
 	return nil
 }
 
-// readTail verifies the last segment batch by batch, up to the first incomplete batch. If a later batch
-// follows, the incomplete one was already acknowledged, so readTail returns an error.
-func readTail(b []byte, info types.SegmentInfo) (tail, error) {
+// verifyLastSegment verifies the last segment batch by batch, up to the first incomplete batch. If a later batch
+// follows, the incomplete one was already acknowledged, so verifyLastSegment returns an error.
+func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 	var (
 		t       tail
 		pending [][]byte
@@ -132,7 +132,7 @@ func readTail(b []byte, info types.SegmentInfo) (tail, error) {
 		begin   int    // start of the current batch
 	)
 	for at := segmentHeader; ; {
-		kind, payload, ok := frame(b, at)
+		kind, payload, ok := frameAt(b, at)
 		if !ok || kind == frameCommit && crc32.Checksum(b[begin:at], castagnoli) != binary.LittleEndian.Uint32(b[at+4:]) {
 			break
 		}
@@ -151,7 +151,7 @@ func readTail(b []byte, info types.SegmentInfo) (tail, error) {
 			begin = at + frameHeader
 			t.end, t.index, pending = int64(begin), index, nil
 		}
-		at += frameHeader + len(payload) + pad(len(payload))
+		at += frameHeader + len(payload) + paddingAfter(len(payload))
 	}
 	if t.end > 0 {
 		if err := checkHeader(b, info); err != nil {
@@ -177,7 +177,7 @@ func laterBatch(b []byte, next uint64) uint64 {
 		if b[at] != frameEntry {
 			continue
 		}
-		_, payload, ok := frame(b, at)
+		_, payload, ok := frameAt(b, at)
 		if !ok {
 			continue
 		}
@@ -185,16 +185,16 @@ func laterBatch(b []byte, next uint64) uint64 {
 		if err != nil {
 			continue
 		}
-		if place, err := unseal(&e); err == nil && e.Index > next+uint64(place) {
+		if place, err := unsealEntry(&e); err == nil && e.Index > next+uint64(place) {
 			return e.Index
 		}
 	}
 	return 0
 }
 
-// frame() returns the type and payload of the frame at an offset. A commit has no payload. ok is false if
+// frameAt returns the type and payload of the frame at an offset. A commit has no payload. ok is false if
 // there is no valid frame.
-func frame(b []byte, at int) (kind byte, payload []byte, ok bool) {
+func frameAt(b []byte, at int) (kind byte, payload []byte, ok bool) {
 	if at > len(b)-frameHeader {
 		return 0, nil, false
 	}
@@ -212,8 +212,8 @@ func frame(b []byte, at int) (kind byte, payload []byte, ok bool) {
 	return 0, nil, false
 }
 
-// pad returns the number of padding bytes after a payload of n bytes.
-func pad(n int) int { return -n & (frameHeader - 1) }
+// paddingAfter returns the number of padding bytes after a payload of n bytes.
+func paddingAfter(n int) int { return -n & (frameHeader - 1) }
 
 func checkHeader(b []byte, info types.SegmentInfo) error {
 	if len(b) < segmentHeader ||
@@ -229,7 +229,7 @@ func checkHeader(b []byte, info types.SegmentInfo) error {
 func checkEntry(payload []byte, index uint64) error {
 	e, err := decodeEntry(payload)
 	if err == nil {
-		_, err = unseal(&e)
+		_, err = unsealEntry(&e)
 	}
 	if err == nil && e.Index != index {
 		err = fmt.Errorf("found entry %d in its place", e.Index)
@@ -246,11 +246,11 @@ func decodeEntry(payload []byte) (e raft.Log, err error) {
 	return e, err
 }
 
-// repair prepares the last segment for raft-wal after a crash. If a crash interrupts repair, the next Open
+// repairTail prepares the last segment for raft-wal after a crash. If a crash interrupts repair, the next Open
 // completes it.
-func (f *found) repair(s *state) error {
+func (f *found) repairTail(s *state) error {
 	if f.tail.torn {
-		if err := cut(f.path, f.tail.end); err != nil {
+		if err := truncateFile(f.path, f.tail.end); err != nil {
 			return err
 		}
 	}
@@ -277,9 +277,9 @@ func (f *found) repair(s *state) error {
 	return s.CommitState(table)
 }
 
-// cut truncates a file. This also frees the space that was allocated in advance, so the next write allocates
+// truncateFile truncates a file. This also frees the space that was allocated in advance, so the next write allocates
 // it again.
-func cut(path string, end int64) error {
+func truncateFile(path string, end int64) error {
 	file, err := osfile.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err

@@ -83,7 +83,7 @@ func openSnapshots(dir string, log *slog.Logger) (*Snapshots, error) {
 			return nil, err
 		}
 	}
-	ids, err := s.ids()
+	ids, err := s.listIDs()
 	if err != nil {
 		return nil, err
 	}
@@ -99,8 +99,8 @@ func openSnapshots(dir string, log *slog.Logger) (*Snapshots, error) {
 	return s, nil
 }
 
-// ids returns the IDs of all snapshots, which are their file names, newest first.
-func (s *Snapshots) ids() ([]string, error) {
+// listIDs returns the IDs of all snapshots, which are their file names, newest first.
+func (s *Snapshots) listIDs() ([]string, error) {
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func snapshotID(index, term uint64, n int) string {
 
 // List returns the snapshots that are not known to be damaged, newest first.
 func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
-	ids, err := s.ids()
+	ids, err := s.listIDs()
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 			h.ID = id
 			metas = append(metas, &h.SnapshotMeta)
 		case errors.Is(err, fs.ErrNotExist): // the snapshot was just deleted because there are newer ones
-		case s.report(id, err) != nil:
+		case s.recordDamage(id, err) != nil:
 			return nil, err
 		}
 	}
@@ -162,10 +162,10 @@ func (s *Snapshots) Damaged() map[string]error {
 	return maps.Clone(s.damaged)
 }
 
-// If err means that the snapshot is damaged, report() records the damage and returns nil. Otherwise, for
+// If err means that the snapshot is damaged, recordDamage records the damage and returns nil. Otherwise, for
 // example if too many files are open, it returns err.
-func (s *Snapshots) report(id string, err error) error {
-	_, isDamage := errors.AsType[*DamagedError](damage("snapshot "+id, err, DamagedError{}))
+func (s *Snapshots) recordDamage(id string, err error) error {
+	_, isDamage := errors.AsType[*DamagedError](damageError("snapshot "+id, err, DamagedError{}))
 	if !isDamage || errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -196,9 +196,9 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	h, err := readAll(f)
+	h, err := verifySnapshot(f)
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("snapshot %s: %w", id, err), s.report(id, err), f.Close())
+		return nil, nil, errors.Join(fmt.Errorf("snapshot %s: %w", id, err), s.recordDamage(id, err), f.Close())
 	}
 	h.ID = id
 	return &h.SnapshotMeta, contents{bufio.NewReaderSize(io.LimitReader(f, h.Size), 1<<20), f}, nil
@@ -209,8 +209,8 @@ type contents struct {
 	io.Closer
 }
 
-// readAll verifies the file and then seeks to the first byte of the contents.
-func readAll(f *os.File) (header, error) {
+// verifySnapshot verifies the file and then seeks to the first byte of the contents.
+func verifySnapshot(f *os.File) (header, error) {
 	h, err := readHeader(f)
 	if err != nil {
 		return h, err
@@ -296,7 +296,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64,
 	if len(h.configuration) > configurationMax {
 		return nil, fmt.Errorf("a configuration of %d bytes, at most %d", len(h.configuration), configurationMax)
 	}
-	f, id, err := s.create(index, term)
+	f, id, err := s.createFile(index, term)
 	if err != nil {
 		return nil, err
 	}
@@ -307,7 +307,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64,
 	return k, nil
 }
 
-func (s *Snapshots) create(index, term uint64) (*os.File, string, error) {
+func (s *Snapshots) createFile(index, term uint64) (*os.File, string, error) {
 	for n := 0; ; n++ {
 		id := snapshotID(index, term, n)
 		path := filepath.Join(s.dir, id)
@@ -368,7 +368,7 @@ func (k *sink) Close() error {
 	if k.done {
 		return nil
 	}
-	if err := k.finish(); err != nil {
+	if err := k.finishFile(); err != nil {
 		return errors.Join(err, k.Cancel())
 	}
 	k.done = true
@@ -378,11 +378,11 @@ func (k *sink) Close() error {
 	if err := syncDir(k.store.dir); err != nil {
 		return err
 	}
-	k.store.prune()
+	k.store.deleteOld()
 	return nil
 }
 
-func (k *sink) finish() error {
+func (k *sink) finishFile() error {
 	if k.err != nil {
 		return k.err
 	}
@@ -398,10 +398,10 @@ func (k *sink) finish() error {
 	return k.file.Close() // Cancel may close the file again, which does no harm
 }
 
-// prune deletes all snapshots that are older than the newest two valid ones. Errors are only logged, because
+// deleteOld deletes all snapshots that are older than the newest two valid ones. Errors are only logged, because
 // the new snapshot is valid anyway.
-func (s *Snapshots) prune() {
-	ids, err := s.ids()
+func (s *Snapshots) deleteOld() {
+	ids, err := s.listIDs()
 	if err != nil {
 		s.log.Warn("deleting old snapshots failed", "err", err)
 	}

@@ -156,11 +156,11 @@ func TestUnreadableSnapshotsAreNoDamage(t *testing.T) {
 	}
 	l = &Log{c: c, stop: stop{failed: make(chan struct{})}, appending: make(chan struct{}, 1)}
 	s.dir = filepath.Join(dir, logDir, stateName) // reading a file as a directory fails
-	err = l.open(dir, s)
+	err = l.openFiles(dir, s)
 	if _, damaged := errors.AsType[*DamagedError](err); err == nil || damaged {
 		t.Errorf("open with unreadable snapshots: %v, want an error that is no damage", err)
 	}
-	if err := l.release(); err != nil {
+	if err := l.closeFiles(); err != nil {
 		t.Error(err)
 	}
 }

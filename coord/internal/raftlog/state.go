@@ -63,7 +63,7 @@ func (s *state) Load(string) (types.PersistentState, error) {
 func (s *state) CommitState(table types.PersistentState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.put(stateRecord{WAL: table, Stable: s.record.Stable})
+	return s.writeRecord(stateRecord{WAL: table, Stable: s.record.Stable})
 }
 
 // SetStable stores the value of a key, or deletes the key if value is nil.
@@ -79,12 +79,12 @@ func (s *state) SetStable(key, value []byte) error {
 	} else {
 		stable[string(key)] = slices.Clone(value)
 	}
-	return s.put(stateRecord{WAL: s.record.WAL, Stable: stable})
+	return s.writeRecord(stateRecord{WAL: s.record.WAL, Stable: stable})
 }
 
 // The caller holds mu.
-func (s *state) put(r stateRecord) error {
-	if err := s.file.write(encodeState(r)); err != nil {
+func (s *state) writeRecord(r stateRecord) error {
+	if err := s.file.writeRecord(encodeState(r)); err != nil {
 		s.fail(fmt.Errorf("write the state: %w", err))
 		return err
 	}
@@ -133,7 +133,7 @@ func (l *Log) writeWatermark() error {
 	if index == l.written {
 		return nil
 	}
-	if err := l.watermark.write(encodeWatermark(index)); err != nil {
+	if err := l.watermark.writeRecord(encodeWatermark(index)); err != nil {
 		return err
 	}
 	l.written = index
@@ -193,7 +193,7 @@ func ReadRejoin(dir string) (*Rejoin, error) {
 	}
 	r, err := decodeRejoin(whole)
 	if err != nil {
-		return nil, damage("rejoin", err, DamagedError{})
+		return nil, damageError("rejoin", err, DamagedError{})
 	}
 	return r, nil
 }

@@ -31,8 +31,8 @@ type pendingWrite struct {
 	slow  bool // OnSlow has been called
 }
 
-// enter starts to monitor a write.
-func (w *watchdog) enter(what string) *pendingWrite {
+// beginWrite starts to monitor a write.
+func (w *watchdog) beginWrite(what string) *pendingWrite {
 	p := &pendingWrite{what: what, since: time.Now()}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -40,7 +40,7 @@ func (w *watchdog) enter(what string) *pendingWrite {
 	switch {
 	case w.set: // the timer is still running for an earlier write
 	case w.timer == nil:
-		w.timer = time.AfterFunc(w.c.SlowAfter, w.look)
+		w.timer = time.AfterFunc(w.c.SlowAfter, w.checkWrites)
 	default:
 		w.timer.Reset(w.c.SlowAfter)
 	}
@@ -48,28 +48,28 @@ func (w *watchdog) enter(what string) *pendingWrite {
 	return p
 }
 
-func (w *watchdog) leave(p *pendingWrite) {
+func (w *watchdog) endWrite(p *pendingWrite) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	i := slices.Index(w.pending, p)
 	w.pending = slices.Delete(w.pending, i, i+1)
 }
 
-// look handles the writes that take too long. It restarts the timer if necessary.
-func (w *watchdog) look() {
-	slow, stuck := w.overdue(time.Now())
+// checkWrites handles the writes that take too long. It restarts the timer if necessary.
+func (w *watchdog) checkWrites() {
+	slow, stuck := w.overdueWrites(time.Now())
 	for _, p := range stuck {
 		w.fail(fmt.Errorf("%s: still pending after %s", p.what, w.c.StopAfter))
 	}
 	for _, p := range slow {
 		w.c.Log.Warn("a write to the Raft log is slow", "write", p.what, "took", w.c.SlowAfter)
 		if w.c.OnSlow != nil {
-			go w.c.OnSlow() // in its own goroutine, because look() must not wait for OnSlow
+			go w.c.OnSlow() // in its own goroutine, because checkWrites must not wait for OnSlow
 		}
 	}
 }
 
-func (w *watchdog) overdue(now time.Time) (slow, stuck []*pendingWrite) {
+func (w *watchdog) overdueWrites(now time.Time) (slow, stuck []*pendingWrite) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	next := time.Duration(-1)

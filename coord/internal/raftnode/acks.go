@@ -36,11 +36,11 @@ type ackCarrier struct {
 	acks     map[raft.ServerID]ack        // guarded by mu
 	acked    node.Bell                    // guarded by mu: rings after each acknowledgement
 	lastSent map[raft.ServerID]*sentState // guarded by mu
-	asked    time.Time                    // guarded by mu: time of the last call of ask()
+	asked    time.Time                    // guarded by mu: time of the last call of forceHeartbeats
 	stored   uint64                       // guarded by mu: index of the last entry that this member has stored
 	handing  int                          // guarded by mu: number of running transfers of the leadership
 	changed  node.Bell                    // guarded by mu: rings when stored, handing or this member's role changes
-	failures map[raft.ServerID]int        // guarded by mu: number of failures to send entries since the last success; see awaitBack
+	failures map[raft.ServerID]int        // guarded by mu: number of failures to send entries since the last success; see awaitMemberOnline
 }
 
 func newAckCarrier(c Carrier, scale func(time.Duration) time.Duration) *ackCarrier {
@@ -63,10 +63,10 @@ func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		return nil
 	}
 	if !isHeartbeat(args) {
-		t.record(id, target, args)
+		t.recordSent(id, target, args)
 	}
 	err := t.Carrier.AppendEntries(id, target, args, resp)
-	if err != nil && !isHeartbeat(args) && t.awaitBack(id, args.Term) {
+	if err != nil && !isHeartbeat(args) && t.awaitMemberOnline(id, args.Term) {
 		sent = time.Now()
 		err = t.Carrier.AppendEntries(id, target, args, resp)
 	}
@@ -106,16 +106,16 @@ func boundCommit(args *raft.AppendEntriesRequest, synced uint64) {
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, synced, last)
 }
 
-// next returns a channel that is closed after the next acknowledgement.
-func (t *ackCarrier) next() <-chan struct{} {
+// nextAck returns a channel that is closed after the next acknowledgement.
+func (t *ackCarrier) nextAck() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.acked.Next()
 }
 
-// quorumSince reports whether a majority of the voters has acknowledged a message sent since the given time,
+// hasQuorumSince reports whether a majority of the voters has acknowledged a message sent since the given time,
 // in the given term. This member counts as well.
-func (t *ackCarrier) quorumSince(voters []pinset.Peer, self raft.ServerID, term uint64, since time.Time) bool {
+func (t *ackCarrier) hasQuorumSince(voters []pinset.Peer, self raft.ServerID, term uint64, since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	acked := 0

@@ -29,16 +29,16 @@ type Files struct {
 // state ends with the command that revealed this.
 func OpenFiles(dir string, group pinset.Digest) (*Files, error) {
 	f := &Files{}
-	if err := f.open(dir); err != nil {
+	if err := f.openLog(dir); err != nil {
 		return nil, err
 	}
-	if err := f.read(group); err != nil {
+	if err := f.readState(group); err != nil {
 		return f, errors.Join(err, f.Close())
 	}
 	return f, nil
 }
 
-func (f *Files) open(dir string) (err error) {
+func (f *Files) openLog(dir string) (err error) {
 	f.log, f.snapshots, err = raftlog.Open(dir, raftlog.Config{})
 	if err == nil {
 		f.Committed = f.log.Committed()
@@ -46,7 +46,7 @@ func (f *Files) open(dir string) (err error) {
 	return err
 }
 
-func (f *Files) read(group pinset.Digest) error {
+func (f *Files) readState(group pinset.Digest) error {
 	defer func() {
 		if f.State == nil {
 			return
@@ -111,7 +111,7 @@ func (f *Files) Create(dir string, voter pinset.Peer) error {
 	if err := errors.Join(osfile.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
 		return err
 	}
-	if err := f.open(dir); err != nil {
+	if err := f.openLog(dir); err != nil {
 		return err
 	}
 	return errors.Join(f.Write(voter), f.Close())

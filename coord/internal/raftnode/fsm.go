@@ -26,7 +26,7 @@ type FSM struct {
 	committed func(index uint64) // called after each batch with the last applied index, without holding the lock
 	onMembers func()             // called when the members may have changed, without holding the lock
 	failed    chan struct{}      // closed when the FSM is broken
-	// durable() waits until the log up to index is on this member's disk; nil: do not wait.
+	// durable waits until the log up to index is on this member's disk; nil: do not wait.
 	durable func(index uint64) error
 
 	mu      sync.Mutex
@@ -160,9 +160,9 @@ func changesMembers(frame []byte) bool {
 	return false
 }
 
-// reached() records that the state includes everything up to index. It is needed because Raft does not pass
+// markApplied records that the state includes everything up to index. It is needed because Raft does not pass
 // no-ops and barriers to the FSM.
-func (f *FSM) reached(index uint64) {
+func (f *FSM) markApplied(index uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.applied = max(f.applied, index)
@@ -332,10 +332,10 @@ var (
 	keyVote     = []byte("LastVoteCand")
 )
 
-// keepTerm raises the stored term if it is lower than the term of the last entry. A lower term means that the
+// repairTerm raises the stored term if it is lower than the term of the last entry. A lower term means that the
 // file with term and vote is an old copy. The member may already have voted in the term of the last entry, so
 // it must not vote in that term again.
-func keepTerm(log *raftlog.Log, snapshots *raftlog.Snapshots) error {
+func repairTerm(log *raftlog.Log, snapshots *raftlog.Snapshots) error {
 	stored, err := log.GetUint64(keyTerm)
 	if err != nil {
 		return err

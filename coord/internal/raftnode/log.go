@@ -83,20 +83,20 @@ func (l replacedLog) DeleteRange(min, max uint64) error {
 	}
 	whole := min <= first && min <= newest.Index // a snapshot, which has all committed entries, replaces the whole log
 	if !whole && (min <= newest.Index || min <= l.Committed()) {
-		l.end(fmt.Errorf("%w: from log index %d on", ErrDiverged, min))
+		l.abortRaft(fmt.Errorf("%w: from log index %d on", ErrDiverged, min))
 	}
 	if err := l.Log.DeleteRange(min, max); err != nil {
 		return err
 	}
 	if whole && newest.Index < last {
-		l.end(ErrReplaced)
+		l.abortRaft(ErrReplaced)
 	}
 	return nil
 }
 
-// end() stops the Node and immediately ends Raft's main loop. The loop must not continue, because it still
+// abortRaft stops the Node and immediately ends Raft's main loop. The loop must not continue, because it still
 // counts the deleted entries as stored and could commit them.
-func (l replacedLog) end(why error) {
+func (l replacedLog) abortRaft(why error) {
 	node.TrySend(l.ended, why) // if the send fails, the Node is already stopping
 	runtime.Goexit()
 }

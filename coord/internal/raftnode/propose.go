@@ -54,7 +54,7 @@ type proposal struct {
 	done     func(pinset.Result, error)
 }
 
-func (p *proposal) answer(r pinset.Result, err error) {
+func (p *proposal) answerOnce(r pinset.Result, err error) {
 	if !p.answered.Swap(true) {
 		p.done(r, err)
 	}
@@ -81,39 +81,39 @@ func (n *Node) Propose(frame []byte, done func(pinset.Result, error)) {
 	}
 	q.inFlight = true
 	q.mu.Unlock()
-	n.send([]*proposal{p})
+	n.sendBatch([]*proposal{p})
 }
 
-// send passes a batch to Raft. If this member can't commit, it answers this batch and all waiting commands
+// sendBatch passes a batch to Raft. If this member can't commit, it answers this batch and all waiting commands
 // with the error.
-func (n *Node) send(batch []*proposal) {
+func (n *Node) sendBatch(batch []*proposal) {
 	for len(batch) > 0 {
-		refused := leadership(n.Log.Room())
+		refused := leadershipError(n.Log.Room())
 		if !n.Leads() {
 			refused = ErrNotLeader
 		}
 		if refused == nil {
-			n.commit(batch)
+			n.commitBatch(batch)
 			return
 		}
 		for _, p := range batch {
-			p.answer(pinset.Result{}, refused)
+			p.answerOnce(pinset.Result{}, refused)
 		}
-		batch = n.proposals.next()
+		batch = n.proposals.takeBatch()
 	}
 }
 
-// commit passes a batch to Raft. It sends the next batch when this one is committed, or after proposeWait.
-func (n *Node) commit(batch []*proposal) {
+// commitBatch passes a batch to Raft. It sends the next batch when this one is committed, or after proposeWait.
+func (n *Node) commitBatch(batch []*proposal) {
 	began := time.Now()
 	futures := make([]raft.ApplyFuture, len(batch))
 	for i, p := range batch {
 		futures[i] = n.Raft.Apply(p.frame, enqueueTimeout)
 	}
-	next := sync.OnceFunc(func() { n.send(n.proposals.next()) })
+	next := sync.OnceFunc(func() { n.sendBatch(n.proposals.takeBatch()) })
 	late := time.AfterFunc(proposeWait, func() {
 		for _, p := range batch {
-			p.answer(pinset.Result{}, HandedOnError{context.DeadlineExceeded})
+			p.answerOnce(pinset.Result{}, HandedOnError{context.DeadlineExceeded})
 		}
 		next()
 	})
@@ -124,9 +124,9 @@ func (n *Node) commit(batch []*proposal) {
 			outcomes[i] = n.outcomeOf(f)
 		}
 		late.Stop()
-		full := n.proposals.expect(len(batch))
+		full := n.proposals.beginGathering(len(batch))
 		for i, o := range outcomes {
-			batch[i].answer(o.result, o.err)
+			batch[i].answerOnce(o.result, o.err)
 		}
 		if full != nil {
 			wait := time.NewTimer(min(gatherMax, time.Since(began)/2))
@@ -135,16 +135,16 @@ func (n *Node) commit(batch []*proposal) {
 			case <-wait.C:
 			}
 			wait.Stop()
-			n.proposals.gathered()
+			n.proposals.endGathering()
 		}
 		next()
 	}()
 }
 
-// expect starts a wait for more commands from the clients of the last batch. The returned channel is closed
+// beginGathering starts a wait for more commands from the clients of the last batch. The returned channel is closed
 // when they have arrived. It is nil if there is no reason to wait: there is only one client, or too few
 // commands arrived during an earlier wait.
-func (q *proposals) expect(batch int) (full chan struct{}) {
+func (q *proposals) beginGathering(batch int) (full chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	g := &q.gather
@@ -159,9 +159,9 @@ func (q *proposals) expect(batch int) (full chan struct{}) {
 	return g.full
 }
 
-// gathered ends a wait that was started by the method expect. If too few commands arrived during the wait,
+// endGathering ends a wait that was started by beginGathering. If too few commands arrived during the wait,
 // there is no wait after each of the next 2 batches. If this happens repeatedly, this number grows up to 64.
-func (q *proposals) gathered() {
+func (q *proposals) endGathering() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	g := &q.gather
@@ -176,7 +176,7 @@ func (q *proposals) gathered() {
 	g.want = 0
 }
 
-func (q *proposals) next() []*proposal {
+func (q *proposals) takeBatch() []*proposal {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	batch := q.waiting
@@ -200,7 +200,7 @@ func (n *Node) outcomeOf(f raft.ApplyFuture) outcome {
 	if stopped := n.Log.Err(); stopped != nil {
 		err = stopped // Raft returns the log's errors only as text
 	}
-	if err = leadership(err); !refused {
+	if err = leadershipError(err); !refused {
 		err = HandedOnError{err}
 	}
 	return outcome{err: err}
@@ -228,7 +228,7 @@ func (n *Node) Apply(ctx context.Context, frame []byte) (pinset.Result, error) {
 	case a := <-answers:
 		return a.result, a.err
 	case <-ctx.Done():
-		return pinset.Result{}, HandedOnError{leadership(ctx.Err())}
+		return pinset.Result{}, HandedOnError{leadershipError(ctx.Err())}
 	}
 }
 
@@ -240,10 +240,10 @@ func (e HandedOnError) Error() string { return e.Err.Error() }
 
 func (e HandedOnError) Unwrap() error { return e.Err }
 
-// leadership converts Raft's errors for lost leadership to ErrNoLeader. It also converts the error of a
+// leadershipError converts Raft's errors for lost leadership to ErrNoLeader. It also converts the error of a
 // leader whose disk has failed, because that leader is about to stop. In both cases the request may already
 // be in the leader's log.
-func leadership(err error) error {
+func leadershipError(err error) error {
 	if isAny(err, raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress,
 		raft.ErrEnqueueTimeout, raft.ErrRaftShutdown, raft.ErrAbortedByRestore, raftlog.ErrStopped) {
 		return fmt.Errorf("%w (%w)", ErrNoLeader, err)
@@ -294,11 +294,11 @@ type planner struct {
 
 // Plan returns the current state and its plan. The caller must not change them.
 func (n *Node) Plan() (*pinset.State, *pinset.Plan) {
-	plan := n.planner.plan(n.FSM)
+	plan := n.planner.currentPlan(n.FSM)
 	return plan.State(), plan
 }
 
-func (p *planner) plan(f *FSM) *pinset.Plan {
+func (p *planner) currentPlan(f *FSM) *pinset.Plan {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := f.Clone()

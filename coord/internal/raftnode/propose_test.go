@@ -44,7 +44,7 @@ func TestEachCommandOfABatchGetsItsAnswer(t *testing.T) {
 			t.Errorf("command %d did not wait for the batch that is under way", i)
 		}
 	}
-	n.send(n.proposals.next())
+	n.sendBatch(n.proposals.takeBatch())
 	want := []pinset.Code{pinset.OK, pinset.Exists, pinset.OK, pinset.OK}
 	var first uint64
 	for i, code := range want {
@@ -69,7 +69,7 @@ func TestBatchWaitsForRecentWriters(t *testing.T) {
 	q.inFlight = true
 	write := func() { n.Propose(nil, nil) }
 	write()
-	full := q.expect(2)
+	full := q.beginGathering(2)
 	write()
 	select {
 	case <-full:
@@ -78,18 +78,18 @@ func TestBatchWaitsForRecentWriters(t *testing.T) {
 	}
 	write()
 	<-full
-	q.gathered()
-	if batch := q.next(); len(batch) != 3 {
+	q.endGathering()
+	if batch := q.takeBatch(); len(batch) != 3 {
 		t.Errorf("%d commands are in the next batch, want 3", len(batch))
 	}
 
-	q.expect(3) // no command arrives
-	q.gathered()
-	if q.expect(3) != nil {
+	q.beginGathering(3) // no command arrives
+	q.endGathering()
+	if q.beginGathering(3) != nil {
 		t.Error("writers that did not come are waited for at once again")
 	}
 	q.inFlight, q.gather = true, gathering{}
-	if q.expect(1) != nil {
+	if q.beginGathering(1) != nil {
 		t.Error("a single writer has to wait")
 	}
 }

@@ -13,7 +13,7 @@ import (
 // a leader skips messages without new information.
 //
 // This has no effect on correctness. A member hears from the leader at least every 200 ms, and its timeout is
-// 500 ms. Before a read, the leader proves its leadership with new messages (quorumSince), which are always
+// 500 ms. Before a read, the leader proves its leadership with new messages (hasQuorumSince), which are always
 // sent.
 const (
 	// heartbeatPause is the time after an acknowledged heartbeat in which further heartbeats are skipped.
@@ -33,7 +33,7 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 }
 
 // heardRecently reports whether the next heartbeat to a member can be skipped. This is the case if the member
-// has acknowledged a message that was sent less than t.pause ago, and after the last call of the method ask.
+// has acknowledged a message that was sent less than t.pause ago, and after the last call of forceHeartbeats.
 func (t *ackCarrier) heardRecently(id raft.ServerID, term uint64, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -41,8 +41,8 @@ func (t *ackCarrier) heardRecently(id raft.ServerID, term uint64, now time.Time)
 	return a.term == term && a.sent.After(t.asked) && now.Sub(a.sent) < t.pause
 }
 
-// ask() prevents the next heartbeats from being skipped, even if members acknowledged earlier ones recently.
-func (t *ackCarrier) ask(now time.Time) {
+// forceHeartbeats prevents the next heartbeats from being skipped, even if members acknowledged earlier ones recently.
+func (t *ackCarrier) forceHeartbeats(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.asked = now
@@ -60,7 +60,7 @@ type quietPipeline struct {
 // AppendEntries may return a nil future, because its only caller ignores the future.
 func (p *quietPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	boundCommit(args, p.acks.synced())
-	news := p.acks.record(p.id, p.to, args)
+	news := p.acks.recordSent(p.id, p.to, args)
 	idle := args.LeaderCommitIndex == args.PrevLogEntry // otherwise answers are on their way, and the caller must handle them
 	if again := p.sent.Add(p.acks.commitInterval); !news && time.Now().Before(again) && !(idle && p.acks.staysIdle(args.PrevLogEntry, again)) {
 		if p.acks.isHandingOver() {
@@ -101,9 +101,9 @@ func (t *ackCarrier) entryStored(index uint64) {
 	t.changed.Ring()
 }
 
-// handOver ends the waits of staysIdle until end is called. During a transfer of the leadership, Raft waits for its
-// senders.
-func (t *ackCarrier) handOver() (end func()) {
+// beginHandOver ends the waits of staysIdle until end is called. During a transfer of the leadership, Raft waits for
+// its senders.
+func (t *ackCarrier) beginHandOver() (end func()) {
 	change := func(by int) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -140,8 +140,8 @@ type sentState struct {
 	waiting bool                      // a call of sendCommit is scheduled
 }
 
-// record() stores what a message tells a member, and reports whether any of it is new to the member.
-func (t *ackCarrier) record(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) (news bool) {
+// recordSent stores what a message tells a member, and reports whether any of it is new to the member.
+func (t *ackCarrier) recordSent(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) (news bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m := t.lastSent[id]
@@ -195,7 +195,7 @@ func (t *ackCarrier) sendCommit(id raft.ServerID, to raft.ServerAddress, m *sent
 func (n *Node) shortenTimeout(lost peer.ID) {
 	if lost == n.Leader() && !n.Leads() {
 		n.shortenedAt.Store(time.Now().UnixNano())
-		n.setPatience(leaseTimeout)
+		n.setElectionTimeout(leaseTimeout)
 	}
 }
 
@@ -204,15 +204,15 @@ func (n *Node) shortenTimeout(lost peer.ID) {
 func (n *Node) Calm() {
 	if since := n.shortenedAt.Load(); since > 0 && (n.Leads() || n.Raft.LastContact().UnixNano() > since) {
 		n.shortenedAt.Store(0)
-		n.setPatience(electionTimeout)
+		n.setElectionTimeout(electionTimeout)
 	}
 }
 
-// setPatience sets how long a leader may be silent before an election. Raft requires at least leaseTimeout
+// setElectionTimeout sets how long a leader may be silent before an election. Raft requires at least leaseTimeout
 // and waits a random time of 1 to 2 times the value.
-func (n *Node) setPatience(d time.Duration) {
+func (n *Node) setElectionTimeout(d time.Duration) {
 	c := n.Raft.ReloadableConfig()
-	if d = n.config.scale(d); c.HeartbeatTimeout == d {
+	if d = n.config.scaleTimeout(d); c.HeartbeatTimeout == d {
 		return
 	}
 	c.HeartbeatTimeout = d

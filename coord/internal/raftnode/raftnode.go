@@ -88,7 +88,7 @@ type Config struct {
 	TrailingLogs      uint64
 }
 
-func (c Config) scale(d time.Duration) time.Duration { return time.Duration(c.Patience) * d }
+func (c Config) scaleTimeout(d time.Duration) time.Duration { return time.Duration(c.Patience) * d }
 
 // Node is one run of Raft on a group's directory. It can't be reopened after Close: open a new Node instead.
 // Its methods are safe for concurrent use.
@@ -126,7 +126,7 @@ type Node struct {
 
 // Open opens the stores and starts Raft. The error may wrap a *raftlog.DamagedError.
 func Open(c Config) (*Node, error) {
-	n := &Node{Carrier: c.Carrier, config: c, acks: newAckCarrier(c.Carrier, c.scale),
+	n := &Node{Carrier: c.Carrier, config: c, acks: newAckCarrier(c.Carrier, c.scaleTimeout),
 		fencing: make(chan struct{}, 1), ended: make(chan error, 1)}
 	files := c.Raftlog
 	files.Log, files.OnSlow = c.Log, func() { n.acks.Mute(muteTime) }
@@ -145,10 +145,10 @@ func Open(c Config) (*Node, error) {
 	recent, err := raft.NewLogCache(RecentLogs, own)
 	n.recent = recent
 	if err == nil {
-		err = keepTerm(log, snapshots)
+		err = repairTerm(log, snapshots)
 	}
 	if err == nil {
-		err = n.bootstrap(c, config, snapshots)
+		err = n.bootstrapIfNew(c, config, snapshots)
 	}
 	if err == nil {
 		n.Raft, err = raft.NewRaft(config, n.FSM, recent, stableStore{log}, comparedSnapshots{snapshots, n}, learnerCarrier{n.acks, c.Votes})
@@ -171,12 +171,12 @@ func Open(c Config) (*Node, error) {
 func raftConfig(c Config) *raft.Config {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(c.Carrier.LocalAddr())
-	config.HeartbeatTimeout = c.scale(electionTimeout)
-	config.ElectionTimeout = c.scale(electionTimeout)
-	config.LeaderLeaseTimeout = c.scale(leaseTimeout)
+	config.HeartbeatTimeout = c.scaleTimeout(electionTimeout)
+	config.ElectionTimeout = c.scaleTimeout(electionTimeout)
+	config.LeaderLeaseTimeout = c.scaleTimeout(leaseTimeout)
 	// In an idle group, CommitTimeout is also the interval at which a member that is behind gets the next
 	// appendEntriesMax entries.
-	config.CommitTimeout = c.scale(commitPause)
+	config.CommitTimeout = c.scaleTimeout(commitPause)
 	config.SnapshotInterval = snapshotInterval
 	config.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, snapshotThreshold)
 	config.TrailingLogs = cmp.Or(c.TrailingLogs, trailingLogs)
@@ -188,7 +188,7 @@ func raftConfig(c Config) *raft.Config {
 	return config
 }
 
-func (n *Node) bootstrap(c Config, config *raft.Config, snapshots raft.SnapshotStore) error {
+func (n *Node) bootstrapIfNew(c Config, config *raft.Config, snapshots raft.SnapshotStore) error {
 	if !c.Bootstrap {
 		return nil
 	}
@@ -235,22 +235,22 @@ func (n *Node) RunLog(ctx context.Context) error {
 // Close stops Raft and closes the stores. If handOver is true, a leader first transfers its leadership to
 // another voter, which avoids an election.
 func (n *Node) Close(handOver bool) error {
-	n.closeOnce.Do(func() { n.closeErr = n.stop(handOver) })
+	n.closeOnce.Do(func() { n.closeErr = n.stopRaft(handOver) })
 	return n.closeErr
 }
 
-func (n *Node) stop(handOver bool) error {
+func (n *Node) stopRaft(handOver bool) error {
 	if handOver && n.Leads() && n.OtherVoters() {
-		defer n.acks.handOver()()
-		within(n.config.scale(handOverTimeout), n.Raft.LeadershipTransfer())
+		defer n.acks.beginHandOver()()
+		awaitFutureFor(n.config.scaleTimeout(handOverTimeout), n.Raft.LeadershipTransfer())
 	}
 	n.Log.SetCommitted(n.Raft.AppliedIndex())
 	// Close the streams first. Otherwise Raft waits for other members before it ends.
 	n.acks.Close()
 	shutdown := n.Raft.Shutdown()
-	down := within(shutdownTimeout, shutdown)
+	down := awaitFutureFor(shutdownTimeout, shutdown)
 	n.acks.Close() // closes streams that were opened in the meantime
-	if n.Log.Err() != nil && (down != nil || !n.logRan(shutdownTimeout)) {
+	if n.Log.Err() != nil && (down != nil || !n.awaitLogStopped(shutdownTimeout)) {
 		// A write hangs, and Log.Close waits for it. So close the log in the background. The process is about
 		// to exit.
 		go func() {
@@ -263,8 +263,8 @@ func (n *Node) stop(handOver bool) error {
 	return n.Log.Close()
 }
 
-// logRan waits for all calls of Log.Run and reports whether they have returned in time.
-func (n *Node) logRan(atMost time.Duration) bool {
+// awaitLogStopped waits for all calls of Log.Run and reports whether they have returned in time.
+func (n *Node) awaitLogStopped(atMost time.Duration) bool {
 	ended := make(chan struct{})
 	go func() { n.logRuns.Wait(); close(ended) }() // this goroutine ends with the hanging write or with the process
 	select {
@@ -278,15 +278,15 @@ func (n *Node) logRan(atMost time.Duration) bool {
 // future is the result of Raft's asynchronous calls.
 type future interface{ Error() error }
 
-func within(d time.Duration, f future) error {
+func awaitFutureFor(d time.Duration, f future) error {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
-	return await(ctx, f)
+	return awaitFuture(ctx, f)
 }
 
-// await waits for a future until ctx ends. Its goroutine continues until the future is complete, at the
+// awaitFuture waits for a future until ctx ends. Its goroutine continues until the future is complete, at the
 // latest when Raft is shut down.
-func await(ctx context.Context, f future) error {
+func awaitFuture(ctx context.Context, f future) error {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
 	select {
@@ -309,7 +309,7 @@ const (
 
 // Configure commits one change of the configuration.
 func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
-	id, address, wait := raft.ServerID(p), raft.ServerAddress(p), n.config.scale(changeTimeout)
+	id, address, wait := raft.ServerID(p), raft.ServerAddress(p), n.config.scaleTimeout(changeTimeout)
 	var f raft.IndexFuture
 	switch c {
 	case AddLearner:
@@ -323,14 +323,14 @@ func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	return leadership(await(ctx, f))
+	return leadershipError(awaitFuture(ctx, f))
 }
 
 func (n *Node) TransferLeadership(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, n.config.scale(handOverTimeout))
+	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
 	defer cancel()
-	defer n.acks.handOver()()
-	return leadership(await(ctx, n.Raft.LeadershipTransfer()))
+	defer n.acks.beginHandOver()()
+	return leadershipError(awaitFuture(ctx, n.Raft.LeadershipTransfer()))
 }
 
 // TransferLeadershipToAny transfers leadership to a random voter. TransferLeadership uses the most up-to-date
@@ -341,10 +341,10 @@ func (n *Node) TransferLeadershipToAny(ctx context.Context) error {
 		return errors.New("there is no other voter")
 	}
 	to := voters[rand.IntN(len(voters))]
-	ctx, cancel := context.WithTimeout(ctx, n.config.scale(handOverTimeout))
+	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
 	defer cancel()
-	defer n.acks.handOver()()
-	return leadership(await(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))
+	defer n.acks.beginHandOver()()
+	return leadershipError(awaitFuture(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))
 }
 
 // Server is a member in Raft's configuration.

@@ -23,25 +23,25 @@ func (n *Node) ReadIndex(ctx context.Context) error {
 		return err
 	}
 	term, commit := n.Raft.CurrentTerm(), n.Raft.CommitIndex()
-	if err := n.verify(ctx, term); err != nil {
+	if err := n.verifyLeadership(ctx, term); err != nil {
 		return err
 	}
-	if n.Raft.CurrentTerm() != term || !n.fenced(term) {
+	if n.Raft.CurrentTerm() != term || !n.isFenced(term) {
 		return ErrNoLeader // this member was elected again in a later term, in which no barrier was applied yet
 	}
 	return n.FSM.Wait(ctx, commit)
 }
 
 // Fenced reports whether Fence has already applied a barrier in this term.
-func (n *Node) Fenced() bool { return n.fenced(n.Raft.CurrentTerm()) }
+func (n *Node) Fenced() bool { return n.isFenced(n.Raft.CurrentTerm()) }
 
-func (n *Node) fenced(term uint64) bool { return n.fenceTerm.Load() == term }
+func (n *Node) isFenced(term uint64) bool { return n.fenceTerm.Load() == term }
 
 // Fence applies a barrier once in each term. Raft passes all entries after the barrier to the FSM, so callers
 // can wait until the FSM has applied an entry. Raft's own applied index can't be used for this, because it
 // increases too early.
 func (n *Node) Fence(ctx context.Context) error {
-	if n.fenced(n.Raft.CurrentTerm()) {
+	if n.isFenced(n.Raft.CurrentTerm()) {
 		return nil
 	}
 	select {
@@ -51,38 +51,38 @@ func (n *Node) Fence(ctx context.Context) error {
 		return ctx.Err()
 	}
 	term := n.Raft.CurrentTerm()
-	if n.fenced(term) {
+	if n.isFenced(term) {
 		return nil
 	}
 	f := n.Raft.Barrier(enqueueTimeout)
-	if err := await(ctx, f); err != nil {
-		return leadership(err)
+	if err := awaitFuture(ctx, f); err != nil {
+		return leadershipError(err)
 	}
 	if n.Raft.CurrentTerm() != term {
 		return ErrNoLeader
 	}
 	if i, ok := f.(raft.IndexFuture); ok {
-		n.FSM.reached(i.Index())
+		n.FSM.markApplied(i.Index())
 	}
 	n.fenceTerm.Store(term)
 	return nil
 }
 
-// verify waits until a quorum has acknowledged messages that this leader sent in this term after the call.
+// verifyLeadership waits until a quorum has acknowledged messages that this leader sent in this term after the call.
 // This proves that no other leader was elected before the call.
-func (n *Node) verify(ctx context.Context, term uint64) error {
+func (n *Node) verifyLeadership(ctx context.Context, term uint64) error {
 	since := time.Now()
-	n.acks.ask(since)
+	n.acks.forceHeartbeats(since)
 	self := raft.ServerID(n.acks.LocalAddr())
-	if err := await(ctx, n.Raft.VerifyLeader()); err != nil {
-		return leadership(err)
+	if err := awaitFuture(ctx, n.Raft.VerifyLeader()); err != nil {
+		return leadershipError(err)
 	}
 	// Raft has sent new heartbeats, or sends them after the answers to earlier ones. Wait until a quorum has
 	// answered.
 	for {
-		next := n.acks.next()
+		next := n.acks.nextAck()
 		switch {
-		case n.acks.quorumSince(n.Voters(), self, term, since):
+		case n.acks.hasQuorumSince(n.Voters(), self, term, since):
 			return nil
 		case !n.Leads() || n.Term() != term:
 			return ErrNoLeader

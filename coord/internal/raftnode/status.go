@@ -103,17 +103,17 @@ func (n *Node) Acked(p pinset.Peer) time.Time {
 // When hashicorp/raft fails to send entries to a member, it waits longer after each failure, up to ten
 // seconds. So a member that comes back online gets no entries for that time. If another member goes offline
 // meanwhile, for example when machines are restarted one after the other, the group can't write. Heartbeats
-// are retried within a quarter of a second. Therefore entries for an offline member wait in awaitBack until
+// are retried within a quarter of a second. Therefore entries for an offline member wait in awaitMemberOnline until
 // it acknowledges a heartbeat.
 
 // failuresMax is how many consecutive failures are reported to Raft immediately. After so few failures, Raft
-// tries again within 20 ms. After more failures, awaitBack first waits for the member.
+// tries again within 20 ms. After more failures, awaitMemberOnline first waits for the member.
 const failuresMax = 3
 
-// awaitBack is called when entries could not be sent to a member. It waits until the member acknowledges
+// awaitMemberOnline is called when entries could not be sent to a member. It waits until the member acknowledges
 // another message, and then returns true, so that the caller sends the entries again. It returns false if the
 // caller should report the failure to Raft instead, for example because this member no longer leads.
-func (t *ackCarrier) awaitBack(id raft.ServerID, term uint64) bool {
+func (t *ackCarrier) awaitMemberOnline(id raft.ServerID, term uint64) bool {
 	t.mu.Lock()
 	t.failures[id]++
 	waits := t.failures[id] > failuresMax
@@ -126,7 +126,7 @@ func (t *ackCarrier) awaitBack(id raft.ServerID, term uint64) bool {
 		if back {
 			return true
 		}
-		if !t.replicates(id, term) {
+		if !t.isReplicatingTo(id, term) {
 			return false
 		}
 		select {
@@ -139,7 +139,7 @@ func (t *ackCarrier) awaitBack(id raft.ServerID, term uint64) bool {
 	return false
 }
 
-func (t *ackCarrier) replicates(id raft.ServerID, term uint64) bool {
+func (t *ackCarrier) isReplicatingTo(id raft.ServerID, term uint64) bool {
 	r := t.raft.Load()
 	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
 		return false
@@ -148,7 +148,7 @@ func (t *ackCarrier) replicates(id raft.ServerID, term uint64) bool {
 	return f.Error() == nil && slices.ContainsFunc(f.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
-// Close closes all streams. Waiting calls of awaitBack return.
+// Close closes all streams. Waiting calls of awaitMemberOnline return.
 func (t *ackCarrier) Close() error {
 	t.closeOnce.Do(func() { close(t.closed) })
 	return t.Carrier.Close()

@@ -85,7 +85,7 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	if err != nil {
 		return nil, fmt.Errorf("member address %.70q is no peer ID", address)
 	}
-	if l.muted() {
+	if l.isMuted() {
 		return nil, ErrMuted
 	}
 	ctx, cancel := context.WithTimeout(l.ctx, timeout)
@@ -94,13 +94,13 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	if err != nil {
 		return nil, err
 	}
-	return l.track(s, false)
+	return l.trackStream(s, false)
 }
 
 // Serve passes an accepted stream to Raft. It returns when Raft or the peer has closed the stream, or ctx has
 // ended.
 func (l *streamLayer) Serve(ctx context.Context, s network.Stream) error {
-	c, err := l.track(s, true)
+	c, err := l.trackStream(s, true)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (l *streamLayer) Serve(ctx context.Context, s network.Stream) error {
 	return nil
 }
 
-func (l *streamLayer) track(s network.Stream, accepted bool) (*streamConn, error) {
+func (l *streamLayer) trackStream(s network.Stream, accepted bool) (*streamConn, error) {
 	c := &streamConn{Stream: s, layer: l, accepted: accepted, closed: make(chan struct{})}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -145,7 +145,7 @@ func (l *streamLayer) Mute(d time.Duration) {
 	l.Reset(func(peer.ID, bool) bool { return true })
 }
 
-func (l *streamLayer) muted() bool {
+func (l *streamLayer) isMuted() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Now().Before(l.until)
@@ -210,13 +210,13 @@ func (c *streamConn) RemoteAddr() net.Addr { return peerAddr(c.Conn().RemotePeer
 // Close resets the stream, because Raft would never close the other direction.
 func (c *streamConn) Close() error {
 	c.closeOnce.Do(func() {
-		c.layer.forget(c)
+		c.layer.forgetConn(c)
 		close(c.closed)
 	})
 	return c.Reset()
 }
 
-func (l *streamLayer) forget(c *streamConn) {
+func (l *streamLayer) forgetConn(c *streamConn) {
 	from := c.Conn().RemotePeer()
 	l.mu.Lock()
 	delete(l.conns, c)
@@ -300,7 +300,7 @@ func (t learnerCarrier) InstallSnapshot(id raft.ServerID, to raft.ServerAddress,
 // leader.
 type pipeline struct {
 	raft.AppendPipeline
-	answers  chan raft.AppendFuture // unbuffered, so forward waits until Raft receives the answer or closes the pipeline
+	answers  chan raft.AppendFuture // unbuffered, so forwardAnswers waits until Raft receives the answer or closes the pipeline
 	quit     chan struct{}          // closed by Close
 	quitOnce sync.Once
 }
@@ -308,12 +308,12 @@ type pipeline struct {
 // newPipeline wraps p and starts a goroutine, which ends when Raft closes the pipeline.
 func newPipeline(p raft.AppendPipeline) *pipeline {
 	n := &pipeline{AppendPipeline: p, answers: make(chan raft.AppendFuture), quit: make(chan struct{})}
-	go n.forward()
+	go n.forwardAnswers()
 	return n
 }
 
-// forward passes answers to Raft until one is unsuccessful or the pipeline is closed.
-func (p *pipeline) forward() {
+// forwardAnswers passes answers to Raft until one is unsuccessful or the pipeline is closed.
+func (p *pipeline) forwardAnswers() {
 	for {
 		var f raft.AppendFuture
 		select {

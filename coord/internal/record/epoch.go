@@ -48,9 +48,11 @@ type KnownEpoch struct {
 	Void []pinset.Peer `json:"void,omitempty"`
 }
 
-// digest identifies a record. The number of the epoch is not enough, because two recoveries can begin the
+// recordDigest identifies a record. The number of the epoch is not enough, because two recoveries can begin the
 // same epoch.
-func (k KnownEpoch) digest() pinset.Digest { return pinset.Digest(content.Root(k.Record.Encode())) }
+func (k KnownEpoch) recordDigest() pinset.Digest {
+	return pinset.Digest(content.Root(k.Record.Encode()))
+}
 
 func SealEpoch(key crypto.PrivKey, group GroupID, c *pinset.Epoch) (node.Envelope, error) {
 	data, err := json.Marshal(Epoch{V: epochFormat, Group: pinset.Digest(group), Epoch: c.Epoch, State: c.State,
@@ -124,7 +126,7 @@ func (f File) RecoveryPeer() (peer.ID, error) {
 // EpochDigest returns the digest of the present epoch's record, zero in the first epoch.
 func (f File) EpochDigest() (d pinset.Digest) {
 	if n := len(f.Epochs); n > 0 {
-		d = f.Epochs[n-1].digest()
+		d = f.Epochs[n-1].recordDigest()
 	}
 	return d
 }
@@ -185,7 +187,7 @@ func (f File) Merge(records []node.Envelope, self pinset.Peer) (File, error) {
 		epoch := uint64(i) + 2
 		if i < len(f.Epochs) {
 			theirs := KnownEpoch{Record: e}
-			if theirs.digest() == f.Epochs[i].digest() {
+			if theirs.recordDigest() == f.Epochs[i].recordDigest() {
 				continue
 			}
 			if _, err := f.MayBegin(e, epoch, f.Epochs[i].Signers); err != nil {

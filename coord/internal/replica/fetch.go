@@ -25,21 +25,21 @@ func (r *Replicator) startFetches(ctx context.Context) {
 			continue
 		}
 		m, ok := r.Copies.beginFetch(id)
-		if !ok && r.Copies.full() {
+		if !ok && r.Copies.areSlotsFull() {
 			return
 		}
 		r.queue = r.queue[1:]
 		if !ok {
 			continue // another group of this peer is already downloading this content
 		}
-		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.sources(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.willAdopt(id)}
+		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.sourcesFor(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.willAdopt(id)}
 		fetchCtx, cancel := context.WithCancel(ctx)
 		r.active[id] = cancel
-		r.fetches.Go(func() { r.fetch(fetchCtx, id, o, m) })
+		r.fetches.Go(func() { r.fetchReplica(fetchCtx, id, o, m) })
 	}
 }
 
-func (r *Replicator) fetch(ctx context.Context, id content.ID, o share.HoldOptions, m *share.Progress) {
+func (r *Replicator) fetchReplica(ctx context.Context, id content.ID, o share.HoldOptions, m *share.Progress) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stall := time.AfterFunc(fetchStall, cancel)
@@ -81,11 +81,11 @@ func (r *Replicator) finishFetch(f fetchResult) {
 	r.active[f.id]()
 	delete(r.active, f.id)
 	if f.err == nil {
-		r.retries.succeeded(f.id, time.Now())
+		r.retries.recordSuccess(f.id, time.Now())
 		r.setProblem(f.id, "")
 		return
 	}
-	r.retries.failed(f.id, time.Now())
+	r.retries.recordFailure(f.id, time.Now())
 	r.setProblem(f.id, problemOf(f.err))
 }
 
@@ -135,9 +135,9 @@ func (r *Replicator) HasProblem(p wire.Problem) bool {
 
 const sourcesMax = 16
 
-// sources returns the peers that a download asks first: members with a verified replica, the peer that pinned
+// sourcesFor returns the peers that a download asks first: members with a verified replica, the peer that pinned
 // the content, and members that download it at the same time.
-func (r *Replicator) sources(state *pinset.State, plan *pinset.Plan, pin pinset.Pin) []peer.AddrInfo {
+func (r *Replicator) sourcesFor(state *pinset.State, plan *pinset.Plan, pin pinset.Pin) []peer.AddrInfo {
 	var list []peer.AddrInfo
 	seen := map[pinset.Peer]bool{r.Self: true}
 	add := func(p pinset.Peer, addrs []string) {
@@ -202,9 +202,9 @@ type try struct {
 	after time.Time
 }
 
-// due() returns the missing content that can be downloaded now. New content comes first, followed by the
+// dueContent returns the missing content that can be downloaded now. New content comes first, followed by the
 // content that has waited longest. So unavailable content does not block anything else.
-func (t *retries) due(missing []content.ID, now time.Time) []content.ID {
+func (t *retries) dueContent(missing []content.ID, now time.Time) []content.ID {
 	var list, again []content.ID
 	for _, id := range missing {
 		if x, failed := t.tries[id]; !failed {
@@ -217,10 +217,10 @@ func (t *retries) due(missing []content.ID, now time.Time) []content.ID {
 	return append(list, again...)
 }
 
-// failed records that a download of id has failed, and schedules the next attempt. After the first failure,
+// recordFailure records that a download of id has failed, and schedules the next attempt. After the first failure,
 // this attempt is one second later. Attempts after further failures are at least retrySpacing apart, even for
 // different content.
-func (t *retries) failed(id content.ID, now time.Time) {
+func (t *retries) recordFailure(id content.ID, now time.Time) {
 	x := t.tries[id]
 	pause := min(fetchRetry<<min(x.count, 10), fetchRetryMax)
 	x.count++
@@ -229,24 +229,24 @@ func (t *retries) failed(id content.ID, now time.Time) {
 	if x.count == 1 {
 		return
 	}
-	t.lastSlot = later(t.lastSlot, now).Add(retrySpacing)
+	t.lastSlot = laterTime(t.lastSlot, now).Add(retrySpacing)
 	if last := now.Add(time.Duration(len(t.tries)) * retrySpacing); t.lastSlot.After(last) {
 		t.lastSlot = last // limit the delay, because some of the reserved times are for content that is no longer needed
 	}
-	x.after = later(x.after, t.lastSlot)
+	x.after = laterTime(x.after, t.lastSlot)
 	t.tries[id] = x
 }
 
-func later(a, b time.Time) time.Time {
+func laterTime(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}
 	return b
 }
 
-// succeeded() forgets the failed attempts for content that is now downloaded. If there were any, some other
+// recordSuccess forgets the failed attempts for content that is now downloaded. If there were any, some other
 // failed downloads are retried now, because their source may also be online again.
-func (t *retries) succeeded(id content.ID, now time.Time) {
+func (t *retries) recordSuccess(id content.ID, now time.Time) {
 	if _, failed := t.tries[id]; !failed {
 		return
 	}

@@ -36,15 +36,15 @@ type PinHealth struct {
 func (h PinHealth) String() string {
 	switch h.Health {
 	case HealthCopying:
-		return fmt.Sprintf("%s %d %%", h.Health, h.percent())
+		return fmt.Sprintf("%s %d %%", h.Health, h.percentDownloaded())
 	case HealthLost:
 		return string(h.Health)
 	}
 	return fmt.Sprintf("%s %d/%d", h.Health, h.Verified, h.Wanted)
 }
 
-// percent returns at most 99, because downloaded data is not verified yet.
-func (h PinHealth) percent() int64 {
+// percentDownloaded returns at most 99, because downloaded data is not verified yet.
+func (h PinHealth) percentDownloaded() int64 {
 	if h.Total == 0 {
 		return min(99, int64(h.Verified)*100/int64(max(1, h.Wanted)))
 	}

@@ -74,7 +74,7 @@ func (cs *Inventory) PurposesOf(id content.ID) []Purpose {
 	return cs.purposes[id]
 }
 
-func (cs *Inventory) isFor(id content.ID, group record.GroupID, epoch pinset.Digest) bool {
+func (cs *Inventory) isKeptFor(id content.ID, group record.GroupID, epoch pinset.Digest) bool {
 	return slices.ContainsFunc(cs.PurposesOf(id), func(p Purpose) bool { return p.Group == group && p.Epoch == epoch })
 }
 

@@ -48,15 +48,15 @@ const (
 	holdersAskedMax = 5
 )
 
-// release deletes replicas that are not needed. It does nothing while this member is not up to date, because
+// releaseReplicas deletes replicas that are not needed. It does nothing while this member is not up to date, because
 // the member may have missed the command that pins the content. It keeps content that another group of this
 // peer may want.
-func (r *Replicator) release(ctx context.Context, ids []content.ID, now time.Time) {
+func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now time.Time) {
 	age := r.Raft.Age()
 	if !r.Raft.CaughtUp() || age < 0 || age > leaderContactMax {
 		return
 	}
-	defer r.noteRegretted()
+	defer r.updateReclaimableBytes()
 	if len(ids) == 0 || r.Copies.Away() {
 		return
 	}
@@ -92,8 +92,8 @@ func (r *Replicator) mayDelete(id content.ID, now time.Time) bool {
 		return true // there is only a partial download
 	case pinned:
 		place, _ := r.plan.Place(id)
-		return !slices.Contains(place.Holders, r.Self) && r.proved(id, now)
-	case !r.Copies.isFor(id, r.Group, r.epoch):
+		return !slices.Contains(place.Holders, r.Self) && r.isRecentlyProved(id, now)
+	case !r.Copies.isKeptFor(id, r.Group, r.epoch):
 		return false
 	}
 	if r.unpinned[id].IsZero() {
@@ -106,8 +106,8 @@ func (r *Replicator) mayDelete(id content.ID, now time.Time) bool {
 	if now.Sub(r.unpinned[id]) < stays && r.room != roomNeeded && !r.isDiscarded(id) {
 		return false
 	}
-	replaced := r.replaced(id, now)
-	r.Copies.supersede(id, !replaced)
+	replaced := r.isSafelyReplaced(id, now)
+	r.Copies.setSuperseded(id, !replaced)
 	return replaced
 }
 
@@ -128,8 +128,8 @@ func (r *Replicator) unpinnedAt(id content.ID, now time.Time) time.Time {
 	return now.Add(-min(max(now.Sub(at), 0), r.Regret-regretLeast))
 }
 
-// noteRegretted updates the size of the unpinned replicas that are deleted as soon as space is needed.
-func (r *Replicator) noteRegretted() {
+// updateReclaimableBytes updates the size of the unpinned replicas that are deleted as soon as space is needed.
+func (r *Replicator) updateReclaimableBytes() {
 	var bytes int64
 	for id := range r.unpinned {
 		x, _ := r.Copies.Held(id)
@@ -175,10 +175,10 @@ func (r *Replicator) hasNewVersion(id content.ID) bool {
 	})
 }
 
-// replaced reports whether some unpinned content can be deleted, because all planned replicas of its new
+// isSafelyReplaced reports whether some unpinned content can be deleted, because all planned replicas of its new
 // version exist and were proved. The new version is the content that is now pinned under the same name. If
-// there is none, replaced returns true.
-func (r *Replicator) replaced(id content.ID, now time.Time) bool {
+// there is none, isSafelyReplaced returns true.
+func (r *Replicator) isSafelyReplaced(id content.ID, now time.Time) bool {
 	for _, p := range r.Copies.PurposesOf(id) {
 		b, bound := r.boundTo(p)
 		if !bound || b.ID == id {
@@ -186,7 +186,7 @@ func (r *Replicator) replaced(id content.ID, now time.Time) bool {
 		}
 		pin, _ := r.State.Pin(b.ID)
 		place, _ := r.plan.Place(b.ID)
-		if len(pin.Copies) == 0 || slices.ContainsFunc(place.Holders, func(h pinset.Peer) bool { return !slices.Contains(pin.Copies, h) }) || !r.proved(b.ID, now) {
+		if len(pin.Copies) == 0 || slices.ContainsFunc(place.Holders, func(h pinset.Peer) bool { return !slices.Contains(pin.Copies, h) }) || !r.isRecentlyProved(b.ID, now) {
 			return false
 		}
 	}
@@ -261,7 +261,7 @@ func (r *Replicator) updatePurposes(useful []content.ID) {
 	for id := range r.unpinned {
 		if _, pinned := r.State.Pin(id); pinned || !r.Copies.Has(id) {
 			delete(r.unpinned, id)
-			r.Copies.supersede(id, false)
+			r.Copies.setSuperseded(id, false)
 		}
 	}
 	r.mu.Lock()
@@ -282,9 +282,9 @@ func (r *Replicator) updatePurposes(useful []content.ID) {
 	}
 }
 
-// proved() reports whether all planned holders have recently proved their replicas. If not, it requests a
+// isRecentlyProved reports whether all planned holders have recently proved their replicas. If not, it requests a
 // check.
-func (r *Replicator) proved(id content.ID, now time.Time) bool {
+func (r *Replicator) isRecentlyProved(id content.ID, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	x := r.proofs[id]
@@ -361,7 +361,7 @@ func (r *Replicator) proveHolders(ctx context.Context, id content.ID) []pinset.P
 		if p == r.Self && r.Copies.Has(id) {
 			continue
 		}
-		err := r.prove(ctx, state, p, id)
+		err := r.challengeMember(ctx, state, p, id)
 		if errors.Is(err, share.ErrUnproven) {
 			r.Log.Warn("a replica is kept because another member failed to prove its own", "peer", p, "id", id, "err", err)
 			r.Accuse(wire.Accusation{Peer: p, ID: id})

@@ -5,7 +5,7 @@
 // It does not decide what is pinned or which member stores it. That is in the group's state,
 // coord/internal/pinset.
 //
-// Start reading with Replicator and its method step in this file. Each group has one Replicator. report.go
+// Start reading with Replicator and its method reconcileStore in this file. Each group has one Replicator. report.go
 // finds the differences between the plan and the disk, and informs the leader. fetch.go, scrub.go, prove.go
 // and release.go act on them. Inventory in store.go is shared by all groups: it has the store and its
 // content.
@@ -33,9 +33,9 @@ import (
 
 const (
 	loadRetry      = 10 * time.Second       // time until the store is read again after an error
-	ReplicateEvery = time.Second            // time between two calls of Replicator.step if nothing changes; longer in a large group
-	ReplicateLeast = 100 * time.Millisecond // shortest time between two calls of Replicator.step
-	// busyPauseFactor and idlePauseFactor limit the processor time that Replicator.step uses in a large
+	ReplicateEvery = time.Second            // time between two calls of Replicator.reconcileStore if nothing changes; longer in a large group
+	ReplicateLeast = 100 * time.Millisecond // shortest time between two calls of Replicator.reconcileStore
+	// busyPauseFactor and idlePauseFactor limit the processor time that Replicator.reconcileStore uses in a large
 	// group. The pause after a step is this many times as long as the step took to compare the state with the
 	// store. idlePauseFactor applies if there was nothing to do.
 	busyPauseFactor = 25
@@ -87,7 +87,7 @@ type Replicator struct {
 	fetches sync.WaitGroup
 	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
 
-	// Only used by the goroutine that runs the method loop():
+	// Only used by the goroutine that runs the method runSteps:
 	retries  retries
 	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
 	leader   peer.ID                  // the group's leader at the last step of the loop
@@ -138,11 +138,11 @@ func Open(ctx context.Context, c Config) *Replicator {
 
 func (r *Replicator) Run(ctx context.Context) error {
 	tasks, ctx := errgroup.WithContext(ctx)
-	tasks.Go(func() error { return r.loop(ctx) })
+	tasks.Go(func() error { return r.runSteps(ctx) })
 	tasks.Go(func() error { return r.sendHeartbeats(ctx) })
-	tasks.Go(func() error { return r.scrub(ctx) })
+	tasks.Go(func() error { return r.keepScrubbing(ctx) })
 	tasks.Go(func() error { return r.watchDamage(ctx) })
-	tasks.Go(func() error { return r.challenge(ctx) })
+	tasks.Go(func() error { return r.keepChallenging(ctx) })
 	tasks.Go(func() error { return r.proveOthers(ctx) })
 	return tasks.Wait()
 }
@@ -150,7 +150,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 // Nudge makes the Replicator compare its replicas with the plan again soon.
 func (r *Replicator) Nudge() { node.TrySend(r.wake, struct{}{}) }
 
-func (r *Replicator) loop(ctx context.Context) error {
+func (r *Replicator) runSteps(ctx context.Context) error {
 	defer r.finishFetches()
 	defer r.fetches.Wait()
 	timer := time.NewTimer(0)
@@ -176,7 +176,7 @@ func (r *Replicator) loop(ctx context.Context) error {
 		case <-timer.C:
 			changed = r.Raft.FSM.Changed()
 			pauseFactor := time.Duration(busyPauseFactor)
-			settled, took := r.step(ctx)
+			settled, took := r.reconcileStore(ctx)
 			if settled {
 				pauseFactor = idlePauseFactor
 			}
@@ -188,9 +188,9 @@ func (r *Replicator) loop(ctx context.Context) error {
 	}
 }
 
-// step does everything that is due. It returns whether the store matches the group's state (settled), and how
+// reconcileStore does everything that is due. It returns whether the store matches the group's state (settled), and how
 // long the comparison took.
-func (r *Replicator) step(ctx context.Context) (settled bool, took time.Duration) {
+func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took time.Duration) {
 	now := time.Now()
 	r.finishFetches()
 	r.Member.SettleQuota()
@@ -200,9 +200,9 @@ func (r *Replicator) step(ctx context.Context) (settled bool, took time.Duration
 		return false, 0
 	}
 	have := r.Copies.Snapshot()
-	d := compare(state, plan, self, have)
+	d := compareWithStore(state, plan, self, have)
 	took = time.Since(now)
-	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.due(d.missing, now)
+	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.dueContent(d.missing, now)
 	r.updatePurposes(append(d.useful, d.missing...)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
 	r.cancelUnplanned(d)
 	for _, id := range r.Copies.Partials() {
@@ -210,10 +210,10 @@ func (r *Replicator) step(ctx context.Context) (settled bool, took time.Duration
 			d.drop = append(d.drop, id)
 		}
 	}
-	r.release(ctx, d.drop, now) // before the downloads, which may need the space
+	r.releaseReplicas(ctx, d.drop, now) // before the downloads, which may need the space
 	r.startFetches(ctx)
-	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.proved(id, now) })
-	r.report(ctx, d, now)
+	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.isRecentlyProved(id, now) })
+	r.reportDifference(ctx, d, now)
 	r.setRepairs(d.repair)
 	r.leader = r.Raft.Leader()
 	return len(d.missing)+len(d.gone)+len(d.held)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took

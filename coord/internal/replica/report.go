@@ -21,7 +21,7 @@ const (
 	ownTimerBelow = time.Second
 )
 
-func (r *Replicator) report(ctx context.Context, d difference, now time.Time) {
+func (r *Replicator) reportDifference(ctx context.Context, d difference, now time.Time) {
 	leader := r.Raft.Leader()
 	if leader == "" {
 		return
@@ -145,7 +145,7 @@ type difference struct {
 // A replica that the plan assigns to other members is kept until MayDrop returns true. So new replicas are
 // made before old ones are deleted, and a member that was offline can provide replicas that others have lost
 // meanwhile.
-func compare(state *pinset.State, plan *pinset.Plan, self pinset.Peer, have map[content.ID]share.Held) difference {
+func compareWithStore(state *pinset.State, plan *pinset.Plan, self pinset.Peer, have map[content.ID]share.Held) difference {
 	d := difference{planned: map[content.ID]bool{}}
 	for id := range plan.Of(self) {
 		d.planned[id] = true
@@ -159,7 +159,7 @@ func compare(state *pinset.State, plan *pinset.Plan, self pinset.Peer, have map[
 		if here {
 			pinned++
 		}
-		d.classify(state, plan, self, p, x, here, slices.Contains(p.Copies, self))
+		d.classifyPin(state, plan, self, p, x, here, slices.Contains(p.Copies, self))
 	}
 	if pinned < len(have) {
 		for id := range have {
@@ -171,9 +171,9 @@ func compare(state *pinset.State, plan *pinset.Plan, self pinset.Peer, have map[
 	return d
 }
 
-// classify adds pinned content to the lists of d. The content must be stored here, or listed as stored here
+// classifyPin adds pinned content to the lists of d. The content must be stored here, or listed as stored here
 // in the group's state.
-func (d *difference) classify(state *pinset.State, plan *pinset.Plan, self pinset.Peer, p pinset.Pin, x share.Held, here, inState bool) {
+func (d *difference) classifyPin(state *pinset.State, plan *pinset.Plan, self pinset.Peer, p pinset.Pin, x share.Held, here, inState bool) {
 	intact := here && !x.Damaged
 	if here && (x.Damaged || slices.Contains(p.Unproven, self)) {
 		d.repair = append(d.repair, p.ID)

@@ -30,7 +30,7 @@ func TestRetriesAreSpacedWhenManyFail(t *testing.T) {
 		for n := range x.count {
 			now = now.Add(24 * time.Hour)
 			for i := range x.failing {
-				list.failed(content.ID{byte(i), byte(i >> 8)}, now)
+				list.recordFailure(content.ID{byte(i), byte(i >> 8)}, now)
 			}
 			if n+1 < x.count {
 				continue
@@ -54,15 +54,15 @@ func TestUntriedDownloadsStartFirst(t *testing.T) {
 		ids[i] = content.Root([]byte(fmt.Sprint(i)))
 	}
 	list := retries{tries: map[content.ID]try{ids[0]: after(-1), ids[1]: after(1), ids[2]: after(-9), ids[4]: after(0)}}
-	if got, want := list.due(ids, now), []content.ID{ids[3], ids[5], ids[2], ids[0], ids[4]}; !slices.Equal(got, want) {
+	if got, want := list.dueContent(ids, now), []content.ID{ids[3], ids[5], ids[2], ids[0], ids[4]}; !slices.Equal(got, want) {
 		t.Errorf("due = %v, want %v", got, want)
 	}
-	list.succeeded(ids[3], now) // it never failed, so it says nothing about the others
-	if got := len(list.due(ids[:3], now)); got != 2 {
+	list.recordSuccess(ids[3], now) // it never failed, so it says nothing about the others
+	if got := len(list.dueContent(ids[:3], now)); got != 2 {
 		t.Errorf("%d are due, want 2", got)
 	}
-	list.succeeded(ids[0], now)
-	if got, want := list.due(ids[1:3], now), []content.ID{ids[2], ids[1]}; !slices.Equal(got, want) {
+	list.recordSuccess(ids[0], now)
+	if got, want := list.dueContent(ids[1:3], now), []content.ID{ids[2], ids[1]}; !slices.Equal(got, want) {
 		t.Errorf("due after a success = %v, want %v", got, want)
 	}
 }
@@ -71,11 +71,11 @@ func TestRetrySlotsOfUnpinnedContentAreReused(t *testing.T) {
 	list := retries{tries: map[content.ID]try{}}
 	now := time.Unix(0, 0)
 	for n := range 2000 {
-		list.failed(content.ID{byte(n % 1000), byte(n % 1000 >> 8)}, now)
+		list.recordFailure(content.ID{byte(n % 1000), byte(n % 1000 >> 8)}, now)
 	}
 	clear(list.tries)
-	list.failed(content.ID{}, now)
-	list.failed(content.ID{}, now)
+	list.recordFailure(content.ID{}, now)
+	list.recordFailure(content.ID{}, now)
 	if pause := list.tries[content.ID{}].after.Sub(now); pause != 2*time.Second {
 		t.Errorf("the only one that fails waits %v, want 2 s", pause)
 	}

@@ -58,10 +58,10 @@ func (r *Replicator) watchDamage(ctx context.Context) error {
 	}
 }
 
-// scrub verifies this member's replicas, the one with the oldest verification first. A replica is due after
+// keepScrubbing verifies this member's replicas, the one with the oldest verification first. A replica is due after
 // half of the period. During downloads, it can wait until three quarters of the period. So all replicas are
 // verified within the period. Replicas that are damaged or failed a proof come before all others.
-func (r *Replicator) scrub(ctx context.Context) error {
+func (r *Replicator) keepScrubbing(ctx context.Context) error {
 	period := r.Scrub
 	tick := time.Tick(min(time.Minute, max(period/100, 200*time.Millisecond)))
 	again := map[content.ID]time.Time{} // replicas that could not be repaired, with the time of the next attempt
@@ -96,9 +96,9 @@ func (r *Replicator) nextScrub(period time.Duration, again map[content.ID]time.T
 	if id, ok := r.nextRepair(again, now); ok {
 		return id, true, false
 	}
-	id, oldest := r.Copies.oldest(again, now)
+	id, oldest := r.Copies.leastRecentlyVerified(again, now)
 	age := now.Sub(oldest)
-	if id.IsZero() || age < period/2 || age < 3*period/4 && r.Copies.busy() {
+	if id.IsZero() || age < period/2 || age < 3*period/4 && r.Copies.isFetching() {
 		return id, false, true
 	}
 	return id, false, false
@@ -109,11 +109,11 @@ func (r *Replicator) scrubOne(ctx context.Context, id content.ID, urgent bool, p
 	defer cancel()
 	o := share.ScrubOptions{}
 	if !urgent {
-		o.Rate = max(scrubRateMin, int64(4*float64(r.Copies.bytes())/period.Seconds()))
+		o.Rate = max(scrubRateMin, int64(4*float64(r.Copies.storedBytes())/period.Seconds()))
 	}
 	state := r.Raft.FSM.Clone()
 	if pin, pinned := state.Pin(id); pinned {
-		o.Sources = r.sources(state, nil, pin)
+		o.Sources = r.sourcesFor(state, nil, pin)
 	}
 	s, err := r.Copies.Store.Scrub(ctx, id, o)
 	r.Copies.Refresh(id)

@@ -111,9 +111,9 @@ func (cs *Inventory) Snapshot() map[content.ID]share.Held {
 	return maps.Clone(cs.have)
 }
 
-// oldest returns the replica whose last verification was longest ago, and the zero ID if there is none. It
-// skips replicas whose next attempt is in the future. The parameter again has the times of these attempts.
-func (cs *Inventory) oldest(again map[content.ID]time.Time, now time.Time) (id content.ID, at time.Time) {
+// leastRecentlyVerified returns the replica whose last verification was longest ago, and the zero ID if there is none.
+// It skips replicas whose next attempt is in the future. The parameter again has the times of these attempts.
+func (cs *Inventory) leastRecentlyVerified(again map[content.ID]time.Time, now time.Time) (id content.ID, at time.Time) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for i, x := range cs.have {
@@ -124,7 +124,7 @@ func (cs *Inventory) oldest(again map[content.ID]time.Time, now time.Time) (id c
 	return id, at
 }
 
-func (cs *Inventory) bytes() (n int64) {
+func (cs *Inventory) storedBytes() (n int64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, x := range cs.have {
@@ -239,10 +239,10 @@ func (cs *Inventory) DropLeftover(ctx context.Context, id content.ID) error {
 // Away reports whether the disk of the store is not mounted.
 func (cs *Inventory) Away() bool { return cs.Store.Usage().NotMounted != nil }
 
-// supersede records whether the replica of an old version must stay until the new version is replicated.
-func (cs *Inventory) supersede(id content.ID, waits bool) { cs.set(&cs.superseded, id, waits) }
+// setSuperseded records whether the replica of an old version must stay until the new version is replicated.
+func (cs *Inventory) setSuperseded(id content.ID, waits bool) { cs.setFlag(&cs.superseded, id, waits) }
 
-func (cs *Inventory) set(ids *map[content.ID]bool, id content.ID, v bool) {
+func (cs *Inventory) setFlag(ids *map[content.ID]bool, id content.ID, v bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if v {
@@ -287,7 +287,7 @@ func (cs *Inventory) endFetch(id content.ID) {
 }
 
 // setPartial records whether the store has data of a download that ended early.
-func (cs *Inventory) setPartial(id content.ID, partial bool) { cs.set(&cs.partial, id, partial) }
+func (cs *Inventory) setPartial(id content.ID, partial bool) { cs.setFlag(&cs.partial, id, partial) }
 
 // Partials returns the partial downloads that are not running.
 func (cs *Inventory) Partials() (ids []content.ID) {
@@ -303,7 +303,7 @@ func (cs *Inventory) Partials() (ids []content.ID) {
 
 // Adopt records whether the user's own file, which is shared without copying it, will soon be used as the
 // replica.
-func (cs *Inventory) Adopt(id content.ID, will bool) { cs.set(&cs.pendingAdoptions, id, will) }
+func (cs *Inventory) Adopt(id content.ID, will bool) { cs.setFlag(&cs.pendingAdoptions, id, will) }
 
 func (cs *Inventory) willAdopt(id content.ID) bool {
 	cs.mu.Lock()
@@ -317,9 +317,9 @@ func (cs *Inventory) setProgress(m *share.Progress, p share.Progress) {
 	*m = p
 }
 
-func (cs *Inventory) busy() bool { return len(cs.slots) > 0 }
+func (cs *Inventory) isFetching() bool { return len(cs.slots) > 0 }
 
-func (cs *Inventory) full() bool { return len(cs.slots) == cap(cs.slots) }
+func (cs *Inventory) areSlotsFull() bool { return len(cs.slots) == cap(cs.slots) }
 
 func (cs *Inventory) HoldingOf(id content.ID) (x wire.Holding) {
 	cs.mu.Lock()

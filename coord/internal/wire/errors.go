@@ -47,12 +47,12 @@ type AnswerError struct {
 
 func (e *AnswerError) Error() string {
 	if e.Message == "" {
-		return e.sentinel().Error()
+		return e.sentinelError().Error()
 	}
-	return fmt.Sprintf("%v: %.300s", e.sentinel(), share.Escape(e.Message))
+	return fmt.Sprintf("%v: %.300s", e.sentinelError(), share.Escape(e.Message))
 }
 
-func (e *AnswerError) sentinel() error {
+func (e *AnswerError) sentinelError() error {
 	if err, known := words[e.Word]; known {
 		return err
 	}
@@ -65,7 +65,7 @@ func Errorf(w Word, format string, args ...any) error {
 }
 
 // Is lets errors.Is compare e with the error variables of this package, such as ErrConflict.
-func (e *AnswerError) Is(target error) bool { return e.sentinel() == target }
+func (e *AnswerError) Is(target error) bool { return e.sentinelError() == target }
 
 var words = map[Word]error{
 	wordNoLeader: ErrNoLeader,
