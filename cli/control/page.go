@@ -35,11 +35,12 @@ const (
 
 // pageTypes has the content types of the page's files by extension, because the system's own table may
 // differ.
-var pageTypes = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml"}
+var pageTypes = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml",
+	".json": "application/json"}
 
 // servePage adds / and /ui/ to mux. It panics if index.html or login.html is missing.
 func (s *Server) servePage(mux *http.ServeMux) {
-	index, login := s.nameLanguages(s.pageFile("index.html")), s.pageFile("login.html")
+	index, login := s.pageFile("index.html"), s.pageFile("login.html")
 	loginPage := sync.OnceValue(func() *template.Template { return template.Must(template.New("login").Parse(string(login))) })
 	policy := fmt.Sprintf(loginPolicy, digestOf(login, "script"), digestOf(login, "style"))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
@@ -50,7 +51,7 @@ func (s *Server) servePage(mux *http.ServeMux) {
 				http.SetCookie(w, s.cookie(key, int(sessionLife.Seconds())))
 			}
 			pageHeaders(w.Header(), pagePolicy)
-			w.Write(index)
+			w.Write(nameLanguages(index))
 			return
 		}
 		pageHeaders(w.Header(), policy)
@@ -59,8 +60,11 @@ func (s *Server) servePage(mux *http.ServeMux) {
 	mux.HandleFunc("GET /ui/{file}", func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("file")
 		kind := pageTypes[path.Ext(name)]
-		data, err := fs.ReadFile(s.cfg.Page, name)
-		if err != nil || kind == "" {
+		data, _ := fs.ReadFile(s.cfg.Page, name) // nil if there is no such file
+		if tag, ok := strings.CutSuffix(name, ".json"); ok {
+			data = language.File(tag)
+		}
+		if data == nil || kind == "" {
 			api.WriteError(w, fault.Errorf(fault.NotFound, "the page has no such file"))
 			return
 		}
@@ -108,14 +112,10 @@ func (s *Server) pageFile(name string) []byte {
 	return data
 }
 
-// nameLanguages adds the languages of the web interface to its first element. Each has a file text.LANGUAGE.js.
-func (s *Server) nameLanguages(index []byte) []byte {
-	files, _ := fs.Glob(s.cfg.Page, "text.??.js") // the pattern is valid
-	var languages []string
-	for _, file := range files {
-		languages = append(languages, strings.Split(file, ".")[1])
-	}
-	return bytes.Replace(index, []byte("<html "), fmt.Appendf(nil, `<html data-languages="%s" `, strings.Join(languages, " ")), 1)
+// nameLanguages adds the names of all languages to the first element of the web interface.
+func nameLanguages(index []byte) []byte {
+	names, _ := json.Marshal(language.Names()) // can't fail: these are strings
+	return bytes.Replace(index, []byte("<html "), fmt.Appendf(nil, `<html data-languages="%s" `, template.HTMLEscapeString(string(names))), 1)
 }
 
 // digestOf returns the hash of the page's only <kind> element, in the format of a Content-Security-Policy.

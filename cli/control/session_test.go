@@ -126,6 +126,8 @@ func TestBrowserGetsInByACode(t *testing.T) {
 		t.Errorf("with the cookie / is %q", got)
 	}
 	status("GET", "/ui/app.js", "", 200)
+	status("GET", "/ui/fr.json", "", 200)
+	status("GET", "/ui/xx.json", "", 404)
 	status("GET", "/ui/login.html", "", 404)
 	status("GET", "/ui/..%2fapi.token", "", 404)
 	status("GET", pathStatus, "", 200)

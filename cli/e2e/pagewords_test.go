@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	told "github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/language"
 )
 
 // namesCommand matches commands, flags and settings in a text, but not "p2pshare has stopped".
@@ -109,6 +110,15 @@ func (b *browser) checkErrorTexts() {
 // The page's own texts must not mention commands either, except on the login page, which explains how to log
 // in.
 func TestPageTextsMentionNoCommands(t *testing.T) {
+	var english struct{ Web, Messages json.RawMessage }
+	if err := json.Unmarshal(language.File("en"), &english); err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(english.Web) + string(english.Messages)) {
+		if namesCommand.MatchString(line) {
+			t.Errorf("en.json has %s", line)
+		}
+	}
 	comment := regexp.MustCompile(`(?m)^\s*//.*$|[^:'"]//.*$`)
 	words := regexp.MustCompile(`'[^'\n]*'|>[^<]*<`)
 	files, err := filepath.Glob("../web/files/*")

@@ -1,8 +1,23 @@
-// Package language contains the texts of the web pages that are made in Go: the login, links for browsers,
-// and the folders and errors of the gateway. Each language is one file, LANGUAGE.json, and needs no code.
+// Package language contains the texts of all web pages. A language is one file, LANGUAGE.json, and needs no code.
+// It has the language's own name, and these sections:
 //
-// A text can contain names in braces, which are replaced by values. Texts for HTML can also contain elements.
-// The keys "day" and "dayAndTime" have formats for package time.
+//	web          the web interface, cli/web
+//	messages     errors, problems and findings of the API, by their keys
+//	linkPage     the page that opens links, cli/page
+//	serverPages  pages that are made in Go: the login, links for browsers, folders and errors of the gateway
+//
+// In a text, {name} is replaced by a value. A key names the values that its caller passes, as in
+// "showMore(n, left)"; the values of messages and serverPages have names of their own. A value can also choose
+// between forms, which can contain values and choices themselves:
+//
+//	{n|0:no file|one:{n} file|other:{n} files}
+//
+// A label is a number, a plural category of the language (zero, one, two, few, many), or several of these with
+// commas between them. The label 0 also matches false and an empty value. The form "other" must exist, and is used
+// if no label matches. Browsers do this, in cli/web/files/format.js.
+//
+// The section serverPages has no choices. Its texts for HTML can contain elements, and its keys "day" and
+// "dayAndTime" have formats for package time.
 package language
 
 import (
@@ -10,7 +25,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"html/template"
-	"path"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,34 +33,49 @@ import (
 //go:embed *.json
 var files embed.FS
 
-// Texts has the texts of one language by their keys. Its tag, such as "en", has the key "lang".
+// Texts has the section serverPages of one language. Its tag, such as "en", has the key "lang".
 type Texts map[string]string
 
-var languages = sync.OnceValue(func() map[string]Texts {
-	all := map[string]Texts{}
-	entries, err := files.ReadDir(".")
+// language has the parts of a file that Go uses.
+type language struct {
+	Name        string
+	ServerPages Texts
+}
+
+var languages = sync.OnceValue(func() map[string]language {
+	all := map[string]language{}
+	entries, _ := files.ReadDir(".") // can't fail: the directory is embedded
 	for _, entry := range entries {
-		var texts Texts
-		var data []byte
-		if data, err = files.ReadFile(entry.Name()); err == nil {
-			err = json.Unmarshal(data, &texts)
+		var l language
+		tag := strings.TrimSuffix(entry.Name(), ".json")
+		if err := json.Unmarshal(File(tag), &l); err != nil { // can't happen: a test reads all files
+			panic(err)
 		}
-		if err != nil {
-			break
-		}
-		texts["lang"] = strings.TrimSuffix(entry.Name(), path.Ext(entry.Name()))
-		all[texts["lang"]] = texts
-	}
-	if err != nil { // can't happen: a test reads all files
-		panic(err)
+		l.ServerPages["lang"] = tag
+		all[tag] = l
 	}
 	return all
 })
 
+// File returns the file of the language with this tag, or nil if there is none.
+func File(tag string) []byte {
+	data, _ := files.ReadFile(tag + ".json") // the only error is that it does not exist
+	return data
+}
+
+// Names returns the name of each language in that language, by its tag.
+func Names() map[string]string {
+	names := map[string]string{}
+	for tag, l := range languages() {
+		names[tag] = l.Name
+	}
+	return names
+}
+
 // Of returns the texts in the language that a browser prefers, by its header Accept-Language. They are English
 // if there are none in its languages.
 func Of(accept string) Texts {
-	found, best := languages()["en"], 0.0
+	found, best := languages()["en"].ServerPages, 0.0
 	for _, choice := range strings.Split(accept, ",") {
 		tag, weight, _ := strings.Cut(strings.TrimSpace(choice), ";q=")
 		q, err := strconv.ParseFloat(weight, 64)
@@ -54,7 +83,7 @@ func Of(accept string) Texts {
 			q = 1
 		}
 		tag, _, _ = strings.Cut(strings.ToLower(tag), "-")
-		if texts := languages()[tag]; texts != nil && q > best {
+		if texts := languages()[tag].ServerPages; texts != nil && q > best {
 			found, best = texts, q
 		}
 	}

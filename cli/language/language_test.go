@@ -1,34 +1,105 @@
 package language
 
 import (
+	"encoding/json"
+	"fmt"
 	"io/fs"
-	"maps"
 	"math"
 	"os"
+	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
 
-// TestLanguagesHaveTheSameTexts also compares the placeholders and elements in the texts.
-func TestLanguagesHaveTheSameTexts(t *testing.T) {
-	insertions := regexp.MustCompile(`\{\w+\}|<[^>]+>`)
-	keys := slices.Sorted(maps.Keys(languages()["en"]))
-	for name, texts := range languages() {
-		if got := slices.Sorted(maps.Keys(texts)); !slices.Equal(got, keys) {
-			t.Errorf("%s.json has the keys %v, want %v", name, got, keys)
+// readTexts returns all texts of a language by their paths, such as "web/phases/local".
+func readTexts(t *testing.T, tag string) map[string]string {
+	t.Helper()
+	var file any
+	if err := json.Unmarshal(File(tag), &file); err != nil {
+		t.Fatalf("%s.json: %v", tag, err)
+	}
+	texts := map[string]string{}
+	var collect func(at string, value any)
+	collect = func(at string, value any) {
+		switch value := value.(type) {
+		case string:
+			texts[at] = value
+		case []any:
+			for i, v := range value {
+				collect(path.Join(at, strconv.Itoa(i)), v)
+			}
+		case map[string]any:
+			for key, v := range value {
+				collect(path.Join(at, key), v)
+			}
+		default:
+			t.Errorf("%s.json: %s is %v, want a text", tag, at, value)
 		}
-		for key, text := range texts {
-			got, want := insertions.FindAllString(text, -1), insertions.FindAllString(languages()["en"][key], -1)
-			slices.Sort(got)
-			slices.Sort(want)
-			if text == "" || !slices.Equal(got, want) {
-				t.Errorf("%s.json: %s is %q, want a text with %v", name, key, text, want)
+	}
+	collect("", file)
+	return texts
+}
+
+var (
+	insertion = regexp.MustCompile(`\{\w*\}|<[^>]+>`)
+	valueName = regexp.MustCompile(`\{(\w+)[|}]`)
+	// a choice without braces in its forms
+	plainChoice = regexp.MustCompile(`\{\w+(\|((\d+|zero|one|two|few|many),?)+:[^{|}]*)*\|other:[^{|}]*\}`)
+)
+
+func insertionsOf(text string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(insertion.FindAllString(text, -1))))
+}
+
+// checkText returns what is wrong with the translation of an English text, or "".
+func checkText(key, text, english string) string {
+	if (text == "") != (english == "") || !slices.Equal(insertionsOf(text), insertionsOf(english)) {
+		return fmt.Sprintf("want a text with %v", insertionsOf(english))
+	}
+	_, given, _ := strings.Cut(key, "(")
+	hasOwnNames := strings.HasPrefix(key, "messages/") || strings.HasPrefix(key, "serverPages/")
+	for _, m := range valueName.FindAllStringSubmatch(text, -1) {
+		if hasOwnNames && !strings.Contains(english, "{"+m[1]) || !hasOwnNames && !slices.Contains(strings.Split(strings.TrimSuffix(given, ")"), ", "), m[1]) {
+			return "it gets no value " + m[1]
+		}
+	}
+	rest := insertion.ReplaceAllString(text, "")
+	for plainChoice.MatchString(rest) && !strings.HasPrefix(key, "serverPages/") {
+		rest = plainChoice.ReplaceAllString(rest, "")
+	}
+	if strings.ContainsAny(rest, "{}") {
+		return "it has a wrong choice"
+	}
+	return ""
+}
+
+// TestLanguagesHaveTheSameTexts also compares the values and elements in the texts, and checks their choices.
+func TestLanguagesHaveTheSameTexts(t *testing.T) {
+	english := readTexts(t, "en")
+	for tag := range Names() {
+		texts := readTexts(t, tag)
+		for key := range english {
+			if _, ok := texts[key]; !ok {
+				t.Errorf("%s.json lacks %s", tag, key)
 			}
 		}
-		if units := strings.Fields(texts["units"]); len(units) != 7 {
-			t.Errorf("%s.json has the units %q, want 7", name, units)
+		for key, text := range texts {
+			if _, ok := english[key]; !ok {
+				t.Errorf("%s.json has %s, and en.json has not", tag, key)
+			} else if wrong := checkText(key, text, english[key]); wrong != "" {
+				t.Errorf("%s.json: %s is %q: %s", tag, key, text, wrong)
+			}
+		}
+		if units := strings.Fields(texts["serverPages/units"]); len(units) != 7 {
+			t.Errorf("%s.json has the units %q, want 7", tag, units)
+		}
+	}
+	for _, text := range []string{"", "files", "{n} {m}", "{n} {m|other:x}", "{n} {n|one:x}", "{n} {n|eins:x|other:y}", "{n} {n|other:x"} {
+		if checkText("web/files(n)", text, "{n} files") == "" {
+			t.Errorf("the translation %q is accepted", text)
 		}
 	}
 }
@@ -57,7 +128,7 @@ func TestEachTextIsUsed(t *testing.T) {
 			used += source
 			given := forScript.FindString(source)
 			for _, m := range append(said.FindAllStringSubmatch(source, -1), quoted.FindAllStringSubmatch(given, -1)...) {
-				if languages()["en"][m[1]] == "" {
+				if Of("en")[m[1]] == "" {
 					t.Errorf("%s uses the text %s, which does not exist", name, m[1])
 				}
 			}
@@ -68,7 +139,7 @@ func TestEachTextIsUsed(t *testing.T) {
 			}
 		}
 	}
-	for key := range languages()["en"] {
+	for key := range Of("en") {
 		if !strings.Contains(used, `"`+key+`"`) {
 			t.Errorf("no page uses the text %s", key)
 		}

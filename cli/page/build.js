@@ -7,13 +7,14 @@
 // and no requests. It does not apply to WebRTC, which is the page's only connection.
 import { build, transform } from 'esbuild'
 import { createHash } from 'node:crypto'
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { brotliCompressSync, gzipSync } from 'node:zlib'
+import sections from './src/ui/sections.js'
 
 const here = dirname(fileURLToPath(import.meta.url))
-const languages = (await readdir(here + '/src/ui')).filter(name => /^text\..*\.js$/.test(name))
+const languages = Object.keys(sections)
 const limit = 46_000 + 2500 * languages.length
 const target = process.argv[2] ?? here + '/dist/index.html'
 const hash = text => `'sha256-${createHash('sha256').update(text).digest('base64')}'`
@@ -28,8 +29,13 @@ const terse = {
   })
 }
 
+const texts = {
+  name: 'texts',
+  setup: ({ onLoad }) => onLoad({ filter: /ui.sections\.js$/ }, () => ({ contents: 'export default ' + JSON.stringify(sections) }))
+}
+
 const bundle = await build({
-  plugins: [terse],
+  plugins: [terse, texts],
   entryPoints: [here + '/src/ui/main.js'],
   absWorkingDir: here,
   bundle: true,

@@ -1,44 +1,35 @@
 package web
 
 import (
+	"encoding/json"
 	"io/fs"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-var (
-	textKey  = regexp.MustCompile(`^  (\w+)(?:,$|:)`)                         // key of a text or of a table of texts
-	tableKey = regexp.MustCompile(`(?:^ {4}|[{,] )(?:(\w+)|'([^']+)'): ['"]`) // key of a text in a table
-	usedKey  = regexp.MustCompile(`\bt\.(\w+)|data-(?:text|label|example)="(\w+)"`)
-)
+var usedKey = regexp.MustCompile(`\bt\.(\w+)|data-(?:text|label|example)="(\w+)"`)
 
-// textKeys returns the keys of a language's texts; those in a table as "kinds.exists".
-func textKeys(t *testing.T, file string) []string {
+// textKeys returns the keys of the English texts, without their parameters.
+func textKeys(t *testing.T) (keys []string) {
 	t.Helper()
-	var keys []string
-	table := ""
-	for line := range strings.Lines(readPage(t, file)) {
-		line = strings.TrimRight(line, "\n")
-		if m := textKey.FindStringSubmatch(line); m != nil {
-			keys = append(keys, m[1])
-			table = ""
-			if strings.Contains(line, ": {") {
-				table = m[1]
-			}
-		}
-		if table == "" {
-			continue
-		}
-		for _, m := range tableKey.FindAllStringSubmatch(line, -1) {
-			keys = append(keys, table+"."+m[1]+m[2])
-		}
+	var english struct{ Web map[string]any }
+	data, err := os.ReadFile("../language/en.json")
+	if err == nil {
+		err = json.Unmarshal(data, &english)
 	}
-	slices.Sort(keys)
-	if len(keys) < 300 {
-		t.Fatalf("%s has only %d texts", file, len(keys))
+	if err != nil || len(english.Web) < 300 {
+		t.Fatalf("en.json has %d texts: %v", len(english.Web), err)
+	}
+	for signature := range english.Web {
+		key, _, _ := strings.Cut(signature, "(")
+		if slices.Contains(keys, key) {
+			t.Errorf("en.json has two texts %s", key)
+		}
+		keys = append(keys, key)
 	}
 	return keys
 }
@@ -59,28 +50,7 @@ func pageFiles(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return append(slices.DeleteFunc(all, func(name string) bool { return strings.HasPrefix(name, "text.") && name != "text.js" }), "index.html")
-}
-
-func TestLanguagesHaveTheSameTexts(t *testing.T) {
-	en := textKeys(t, "text.en.js")
-	all, err := fs.Glob(Files(), "text.??.js")
-	if err != nil || len(all) < 3 {
-		t.Fatalf("the languages are %v, %v", all, err)
-	}
-	for _, file := range all {
-		keys := textKeys(t, file)
-		for _, key := range en {
-			if !slices.Contains(keys, key) {
-				t.Errorf("%s lacks %s", file, key)
-			}
-		}
-		for _, key := range keys {
-			if !slices.Contains(en, key) {
-				t.Errorf("%s has %s, and text.en.js has not", file, key)
-			}
-		}
-	}
+	return append(all, "index.html")
 }
 
 func TestEachTextIsUsed(t *testing.T) {
@@ -90,9 +60,9 @@ func TestEachTextIsUsed(t *testing.T) {
 			used[m[1]+m[2]] = name
 		}
 	}
-	keys := textKeys(t, "text.en.js")
+	keys := textKeys(t)
 	for _, key := range keys {
-		if !strings.Contains(key, ".") && used[key] == "" {
+		if used[key] == "" {
 			t.Errorf("no module uses the text %s", key)
 		}
 	}
@@ -109,7 +79,7 @@ func TestModulesHaveNoTextsOfTheirOwn(t *testing.T) {
 	program := regexp.MustCompile(`(?m)^import .*|\s*//.*$|'(AbortError|Content-Type|Files|Sent )'|<strong>p2pshare</strong>|<title>p2pshare</title>|<noscript>.*</noscript>`)
 	for _, name := range pageFiles(t) {
 		for _, text := range words.FindAllString(program.ReplaceAllString(readPage(t, name), ""), -1) {
-			t.Errorf("%s has the text %s: move it into text.en.js and the other languages", name, text)
+			t.Errorf("%s has the text %s: move it into the files of cli/language", name, text)
 		}
 	}
 }

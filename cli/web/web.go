@@ -6,8 +6,7 @@
 //	app.js      starts the other modules: api.js calls the control API, events.js receives
 //	            events, dom.js creates elements, text.js formats sizes and times, and each
 //	            section has a file of its own
-//	text.en.js  all English texts; each other language has one more such file, and lang.js
-//	            selects the language of the browser
+//	lang.js     selects the language, and loads its texts, which are in cli/language
 //
 // Text from other peers may be hostile, so it is only inserted with textContent. The Content-Security-Policy
 // blocks other ways (Trusted Types).

@@ -76,7 +76,7 @@ function makeCard(n) {
       setText(block, blocked ? t.unblock : t.block)
       block.setAttribute('aria-label', blocked ? t.unblockThing(called()) : t.blockThing(called()))
       const own = petname(n.peer) !== undefined && n.name ? t.callsItself(visible(n.name)) : ''
-      setText(meta, [own, blocked ? t.isBlocked : n.problem ? plain(n.problem) || t.doesNotAnswer : t.sharesNewest(n.shares, n.first.length)].filter(Boolean).join(' · '))
+      setText(meta, [own, blocked ? t.isBlocked : n.problem ? plain(n.problem) || t.doesNotAnswer : t.sharesNewest(n.shares, n.shares > n.first.length && n.first.length)].filter(Boolean).join(' · '))
       meta.classList.toggle('bad', blocked || !!n.problem)
       shares.hidden = blocked || !n.first.length
       show()

@@ -1,11 +1,23 @@
-// The language of the web interface: the browser's first language for which there is a file
-// text.LANGUAGE.js, otherwise English.
+// The language of the web interface: the one that the user has chosen, otherwise the browser's first
+// language for which cli/language has a file, otherwise English.
 
-const languages = document.documentElement.dataset.languages.split(' ') // the server names them
-export const lang = navigator.languages.map(l => l.slice(0, 2).toLowerCase()).find(l => languages.includes(l)) ?? 'en'
+import { filler, textsOf } from './format.js'
 
-// t contains the texts. Each is a string, or a function that returns one.
-export const t = (await import(`./text.${lang}.js`)).default
+const given = document.documentElement.dataset // by the server
+const primary = tag => tag.split('-')[0].toLowerCase()
+
+// languages has the name of each language in that language, by its tag.
+export const languages = JSON.parse(given.languages)
+export const lang = [given.language ?? '', ...navigator.languages].map(primary).find(tag => tag in languages) ?? 'en'
+
+// locale is the tag for dates and times: the language with the browser's region, such as en-GB.
+export const locale = navigator.languages.find(tag => primary(tag) === lang) ?? lang
+
+const file = await (await fetch(`/ui/${lang}.json`)).json()
+export const fill = filler(lang)
+
+// t contains the texts. Each is a string, a function that returns one, or a table of strings.
+export const t = textsOf(file.web, fill)
 
 // put sets the text of an element. {} in the text marks the position of the element's only
 // child.

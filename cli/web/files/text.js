@@ -1,6 +1,6 @@
 // Formats sizes, times and names of peers.
 
-import { lang, t } from './lang.js'
+import { lang, locale, t } from './lang.js'
 import { among, sizes, visible, visibleText } from './visible.js'
 
 export { among, visible, visibleText }
@@ -28,7 +28,7 @@ export const until = time => t.left(span(Math.max(0, (new Date(time) - Date.now(
 export function clock(time) {
   const at = new Date(time)
   const today = at.toDateString() === new Date().toDateString()
-  return at.toLocaleString(lang, { ...(!today && { month: 'short', day: 'numeric' }), hour: '2-digit', minute: '2-digit' })
+  return at.toLocaleString(locale, { ...(!today && { month: 'short', day: 'numeric' }), hour: '2-digit', minute: '2-digit' })
 }
 
 // shortPeer returns the end of a peer ID, because all peer IDs begin alike.

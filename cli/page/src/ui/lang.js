@@ -1,19 +1,14 @@
-// The language of the page: the browser's first language for which there is a file
-// text.LANGUAGE.js, otherwise English.
+// The language of the page: the browser's first language for which cli/language has a file,
+// otherwise English.
 
+import { filler, textsOf } from '../../../web/files/format.js'
 import { sizes } from '../../../web/files/visible.js'
+import sections from './sections.js'
 
-async function load([first, ...others]) {
-  const lang = first.slice(0, 2).toLowerCase()
-  try {
-    return [lang, (await import(`./text.${lang}.js`)).default]
-  } catch {
-    return load(others)
-  }
-}
+export const lang = navigator.languages.map(tag => tag.split('-')[0].toLowerCase()).find(tag => tag in sections) ?? 'en'
 
 /** The texts are t. Each is a string, or a function that returns one. */
-export const [lang, t] = await load([...navigator.languages, 'en'])
+export const t = textsOf(sections[lang], filler(lang))
 
 export const size = sizes(lang, t.units)
 

@@ -1,26 +1,34 @@
 import assert from 'node:assert/strict'
 import { readFileSync, readdirSync } from 'node:fs'
 import { test } from 'node:test'
+import { filler, textsOf } from '../../../web/files/format.js'
 import { visibleText } from '../../../web/files/visible.js'
 import { newMeter } from './meter.js'
 import * as store from './store.js'
-import en from './text.en.js'
 
 Object.defineProperty(globalThis, 'navigator', { value: { languages: ['en'], userAgent: '' } })
+const { t: en } = await import('./lang.js')
 const { explain } = await import('./errors.js')
 const { isBuiltIn } = await import('./phone.js')
 
 const here = new URL('.', import.meta.url)
 
-test('languages have the same texts, and each text is used', async () => {
-  const kinds = texts => Object.entries(texts).map(([key, value]) => key + ' ' + typeof value)
-  for (const name of readdirSync(here).filter(name => /^text\./.test(name))) {
-    const { default: texts } = await import(`./${name}`)
-    assert.deepEqual(kinds(texts), kinds(en), name)
-    assert.deepEqual(Object.keys(texts.errors), Object.keys(en.errors), name)
-    assert.doesNotMatch(readFileSync(new URL(name, here), 'utf8'), /''/, name)
-  }
-  const sources = readdirSync(here).filter(name => !/^text|test\.js$/.test(name)).map(name => readFileSync(new URL(name, here), 'utf8')).join('\n')
+test('texts are filled by the rules of their language', () => {
+  const files = '{n|0:none|one:{n} file|few:{n} few|other:{n} files}'
+  for (const [lang, text, values, want] of [
+    ['en', files, { n: 0 }, 'none'], ['en', files, { n: 1 }, '1 file'], ['en', files, { n: 1200 }, '1,200 files'],
+    ['de', files, { n: 1200 }, '1.200 files'], ['pl', files, { n: 22 }, '22 few'], ['pl', files, { n: 5 }, '5 files'],
+    ['fr', '{n|one:a|other:b}', { n: 0 }, 'a'], ['en', '{n|one:a|other:b}', { n: 0 }, 'b'], ['ru', '{n|0,1:a|other:b}', { n: 21 }, 'b'],
+    ['en', 'a{b|0:|other: of {b}}', { b: '' }, 'a'], ['en', 'a{b|0:|other: of {b}}', {}, 'a'], ['en', 'a{b|0:|other: of {b}}', { b: '0' }, 'a of 0'],
+    ['en', '{a|0:x|other:{b|1:y|other:z}: {}}!', { a: true, b: 1 }, 'y: {}!'],
+    ['en', '{a} |one: {b}', { a: '{b}', b: '{a|other:$&}' }, '{b} |one: {a|other:$&}']
+  ]) assert.equal(filler(lang)(text, values), want, `${lang} ${text}`)
+  const element = { nodeType: 1 }
+  assert.deepEqual(textsOf({ 'to(who, n)': '{n} to {who}' }, filler('en')).to(element, 2), ['2', ' to ', element])
+})
+
+test('each text is used', () => {
+  const sources = readdirSync(here).filter(name => !/test\.js$/.test(name)).map(name => readFileSync(new URL(name, here), 'utf8')).join('\n')
   const used = new Set([...sources.matchAll(/\bt\.(\w+)/g)].map(match => match[1]))
   assert.deepEqual(Object.keys(en).filter(key => !used.has(key)), [], 'unused texts')
   assert.deepEqual([...used].filter(key => !(key in en)), [], 'missing texts')
