@@ -53,16 +53,16 @@ func (f *following) update(ctx context.Context) error {
 		f.t.Fatal(err)
 	}
 	var record catalog.Followed
-	var problems []report.Problem
+	var got Got
 	for end := time.Now().Add(time.Minute); err == nil && record.Tried != s.ID && time.Now().Before(end); { // on a busy machine, the follower's own copy may answer first
 		record = f.record
-		problems, _, err = followedDirs{f.bob.lib}.update(ctx, &record, 0, nil)
+		got, err = f.bob.lib.follower.UpdateDir(ctx, &record, 0, nil)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
 	if err != nil && !errors.As(err, new(*follow.Question)) && !errors.Is(err, ErrPartial) {
-		f.t.Errorf("the update has failed: %v, %v", err, problems)
+		f.t.Errorf("the update has failed: %v, %v", err, got.Problems)
 	}
 	f.record = record
 	return errors.Join(err, f.bob.lib.catalog.PutFollowed(&f.record))
@@ -232,7 +232,7 @@ func TestFollowTakesOverAttributes(t *testing.T) {
 		t.Fatal(err)
 	}
 	record := f.record
-	if _, _, err := (followedDirs{f.bob.lib}).update(t.Context(), &record, 0, nil); err != nil {
+	if _, err := f.bob.lib.follower.UpdateDir(t.Context(), &record, 0, nil); err != nil {
 		t.Fatal(err)
 	}
 	if s, err := f.bob.lib.Lookup(f.to); err != nil || !s[0].Scope.LANOnly {
@@ -253,7 +253,7 @@ func TestFollowAsksThePublisher(t *testing.T) {
 		t.Fatal(err)
 	}
 	record := f.record
-	_, _, err := followedDirs{f.bob.lib}.update(t.Context(), &record, 0, nil)
+	_, err := f.bob.lib.follower.UpdateDir(t.Context(), &record, 0, nil)
 	if !record.Withdrawn || !record.Heard.Equal(f.record.Heard) || err != nil && !errors.Is(err, ErrNotFound) {
 		t.Errorf("after the end of the share: heard at %v, withdrawn %v (%v)", record.Heard, record.Withdrawn, err)
 	}
@@ -275,12 +275,12 @@ func TestFollowEachOther(t *testing.T) {
 	if err := f.ann.lib.catalog.PutFollowed(&back); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err := followedDirs{f.ann.lib}.update(t.Context(), &back, 0, nil)
+	_, err := f.ann.lib.follower.UpdateDir(t.Context(), &back, 0, nil)
 	if nested := new(follow.NestedError); !errors.As(err, &nested) || nested.Copy != "from-ann" || !errors.Is(err, ErrRefused) {
 		t.Errorf("following into the copied share returns %v", err)
 	}
 	back.Dir = filepath.Join(f.ann.dir, "bob")
-	if _, _, err := (followedDirs{f.ann.lib}).update(t.Context(), &back, 0, nil); err != nil {
+	if _, err := f.ann.lib.follower.UpdateDir(t.Context(), &back, 0, nil); err != nil {
 		t.Errorf("following into another directory returns %v", err)
 	}
 }
@@ -315,15 +315,15 @@ func TestFollowLearnsOfARestriction(t *testing.T) {
 	f := startFollowing(t)
 	f.write(f.from, tree{"a": "a"})
 	f.update(t.Context())
-	if news, heard := (followedDirs{f.bob.lib}).isNews(t.Context(), f.record); news || !heard {
+	if news, heard := f.bob.lib.follower.CheckNews(t.Context(), f.record); news || !heard {
 		t.Errorf("before the change: news %v, heard %v", news, heard)
 	}
 	addTo(t, f.ann.lib, f.from, AddOptions{Scope: Scope{To: f.bob.ID()}})
-	if news, _ := (followedDirs{f.bob.lib}).isNews(t.Context(), f.record); !news {
+	if news, _ := f.bob.lib.follower.CheckNews(t.Context(), f.record); !news {
 		t.Error("the follower does not learn that the directory is private now")
 	}
 	record := f.record
-	if _, _, err := (followedDirs{f.bob.lib}).update(t.Context(), &record, 0, nil); err != nil {
+	if _, err := f.bob.lib.follower.UpdateDir(t.Context(), &record, 0, nil); err != nil {
 		t.Fatal(err)
 	}
 	if r, _, err := f.bob.lib.catalog.ByPath(f.to); err != nil || !f.bob.lib.Kept(r.Scope) {

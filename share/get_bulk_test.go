@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/serve"
@@ -78,14 +79,16 @@ func TestBulkConnectionsOpenBeforeTheData(t *testing.T) {
 				once()
 				return errors.New("it is not needed")
 			}})
-			g := &contentDownload{what: names.What{ID: dir.ID, Name: "album", Kind: names.KindDir},
-				options: GetOptions{Dir: t.TempDir(), Peers: []peer.AddrInfo{n.AddrInfo()}, Patience: -1}}
-			if offered {
-				g.offered = &offeredItem{OfferItem: report.OfferItem{ID: dir.ID, Name: "album", Kind: names.KindDir, Size: 10_000_000}}
-			}
+			o := GetOptions{Dir: t.TempDir(), Peers: []peer.AddrInfo{n.AddrInfo()}, Patience: -1}
 			ended := make(chan error, 1)
 			go func() {
-				_, err := g.get(t.Context(), getter.lib)
+				var err error
+				if offered {
+					item := download.Item{OfferItem: report.OfferItem{ID: dir.ID, Name: "album", Kind: names.KindDir, Size: 10_000_000}}
+					_, err = getter.lib.downloader.GetItem(t.Context(), item, o)
+				} else {
+					_, err = getter.lib.Get(t.Context(), names.What{ID: dir.ID, Name: "album", Kind: names.KindDir}, o)
+				}
 				ended <- err
 			}()
 			select {

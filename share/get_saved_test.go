@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -83,22 +84,22 @@ func TestArrived(t *testing.T) {
 	}
 	defer root.Close()
 	target := filepath.Join(at, "a")
-	if err := arrived(root, "a", target, nil); err != nil {
+	if err := download.CheckArrived(root, "a", target, nil); err != nil {
 		t.Errorf("somebody has taken it: %v", err)
 	}
 	if err := os.WriteFile(target, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := arrived(root, "a", target, nil); err != nil {
+	if err := download.CheckArrived(root, "a", target, nil); err != nil {
 		t.Errorf("it is there: %v", err)
 	}
-	if err := arrived(root, "a", target, report.ErrExists); err != report.ErrExists {
+	if err := download.CheckArrived(root, "a", target, report.ErrExists); err != report.ErrExists {
 		t.Errorf("another error became %v", err)
 	}
 	if err := os.Rename(at, moved); err != nil {
 		t.Skip(err) // an open directory stays, under Windows
 	}
-	if err := arrived(root, "a", target, nil); !errors.Is(err, fs.ErrNotExist) {
+	if err := download.CheckArrived(root, "a", target, nil); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("it has moved: %v, want fs.ErrNotExist", err)
 	}
 }
@@ -140,7 +141,7 @@ func TestGetLeavesOtherSpellingsAlone(t *testing.T) {
 	sharer.write(t, "album/readme", []byte("theirs"))
 	sharer.add(t, filepath.Join(sharer.dir, "album"), AddOptions{})
 	getter, _ := startPeer(t, node.Config{NoDHT: true})
-	getter.lib.system = disk.System{FoldCase: true}
+	getter.lib.downloader.System = disk.System{FoldCase: true}
 	getter.write(t, "album/README", []byte("mine"))
 	for range 2 {
 		if _, err := getter.get(t, "album", GetOptions{Force: true, Peers: []peer.AddrInfo{sharer.AddrInfo()}}); err != nil {
@@ -177,7 +178,7 @@ func TestSavedUnderTheRulesOfEachSystem(t *testing.T) {
 	} {
 		t.Run(on.what, func(t *testing.T) {
 			p, _ := startPeer(t, node.Config{NoDHT: true})
-			p.lib.system = on.sys
+			p.lib.downloader.System = on.sys
 			from := GetOptions{Peers: []peer.AddrInfo{sharer.AddrInfo()}}
 			for range 2 { // the second time, all files exist already
 				if _, err := p.get(t, "album", from); err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -14,13 +15,13 @@ import (
 func TestGetsWaitForTheirTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const gets = 60
-		var all downloadQueue
+		var all download.Queue
 		var last [gets]report.Progress
 		leave := make(chan func(), gets)
 		for i := range gets {
 			m := report.NewMeter(func(p report.Progress) { last[i] = p }, report.PhaseLocal)
 			go func() {
-				if done, err := all.take(t.Context(), m); err == nil {
+				if done, err := all.AwaitTurn(t.Context(), m); err == nil {
 					leave <- done
 				}
 			}()
@@ -32,24 +33,24 @@ func TestGetsWaitForTheirTurn(t *testing.T) {
 				t.Errorf("%s %d gets have had their turn, want %d", when, len(leave), want)
 			}
 		}
-		count(downloadsMax, "at first")
+		count(download.RunningMax, "at first")
 		queued := 0
 		for _, p := range last {
 			if p.Phase == report.PhaseQueued && strings.Contains(p.Waits, "24 other downloads") {
 				queued++
 			}
 		}
-		if queued != gets-downloadsMax {
-			t.Errorf("%d gets say that they wait for their turn, want %d", queued, gets-downloadsMax)
+		if queued != gets-download.RunningMax {
+			t.Errorf("%d gets say that they wait for their turn, want %d", queued, gets-download.RunningMax)
 		}
 		(<-leave)()
-		count(downloadsMax, "when one is over")
-		time.Sleep(idleMax + idleCheckEvery)
-		count(2*downloadsMax, "when nothing comes")
-		for range 2 * downloadsMax {
+		count(download.RunningMax, "when one is over")
+		time.Sleep(download.IdleMax + download.IdleCheckEvery)
+		count(2*download.RunningMax, "when nothing comes")
+		for range 2 * download.RunningMax {
 			(<-leave)()
 		}
-		count(gets-2*downloadsMax-1, "at last")
+		count(gets-2*download.RunningMax-1, "at last")
 	})
 }
 
@@ -57,7 +58,7 @@ func TestGetsWaitForTheirTurn(t *testing.T) {
 // own download.
 func TestAGetWhoseReportsWaitHoldsUpNoOther(t *testing.T) {
 	t.Parallel()
-	var all downloadQueue
+	var all download.Queue
 	reports, read := make(chan struct{}), make(chan struct{})
 	defer close(read)
 	deaf := report.NewMeter(func(p report.Progress) {
@@ -66,14 +67,14 @@ func TestAGetWhoseReportsWaitHoldsUpNoOther(t *testing.T) {
 			<-read
 		}
 	}, report.PhaseLocal)
-	if _, err := all.take(t.Context(), deaf); err != nil {
+	if _, err := all.AwaitTurn(t.Context(), deaf); err != nil {
 		t.Fatal(err)
 	}
 	go deaf.Phase(report.PhaseFetching)
 	<-reports
 	turn := make(chan error, 1)
 	go func() {
-		leave, err := all.take(t.Context(), report.NewMeter(nil, report.PhaseLocal))
+		leave, err := all.AwaitTurn(t.Context(), report.NewMeter(nil, report.PhaseLocal))
 		if err == nil {
 			leave()
 		}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -81,19 +80,6 @@ func (l leftFiles) store(ctx context.Context, o report.Offer) error {
 	return err
 }
 
-// stored records that this peer has all files of a sealed offer. The files are in any order.
-func (l leftFiles) stored(o report.Offer, items []report.OfferItem, files []Got) error {
-	var paths []string
-	for _, item := range items { // the receivers expect the order of the offer
-		i := slices.IndexFunc(files, func(f Got) bool { return f.Name == item.Name })
-		if i < 0 {
-			return fmt.Errorf("%s: %w", names.Escape(string(item.Name)), report.ErrNotFound)
-		}
-		paths = append(paths, files[i].Path)
-	}
-	return l.offers.Stored(o.ID, paths)
-}
-
 // leave implements Send for SendOptions.Leave.
 func (l leftFiles) leave(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
 	rooms := l.offers.Rooms(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), sealedMin(o.Paths))
@@ -144,7 +130,7 @@ func (l leftFiles) noHolder(rooms []offer.Room, size int64) error {
 		if r.Err == nil && r.Bytes >= size && r.Bytes > 0 {
 			return nil
 		}
-		reasons = append(reasons, called(l.Library, r.Peer, "")+": "+r.Problem(size))
+		reasons = append(reasons, l.book.DisplayName(r.Peer, "")+": "+r.Problem(size))
 	}
 	if len(reasons) == 0 {
 		return ErrNoHolder
@@ -212,35 +198,10 @@ func (l leftFiles) leaveAt(ctx context.Context, sent offer.Leaving, note seal.No
 			if err == nil || ctx.Err() != nil {
 				return made, err
 			}
-			if refused = fmt.Errorf("%w (%s: %w)", ErrNoHolder, called(l.Library, r.Peer, ""), err); !errors.Is(err, offer.ErrNumberUsed) {
+			if refused = fmt.Errorf("%w (%s: %w)", ErrNoHolder, l.book.DisplayName(r.Peer, ""), err); !errors.Is(err, offer.ErrNumberUsed) {
 				break
 			}
 		}
 	}
 	return report.Offer{}, refused
-}
-
-// sealedItem is the encrypted file that has an item of a sealed offer.
-type sealedItem struct {
-	data content.ID
-	head seal.Head
-}
-
-// openItems returns the plain items of a sealed offer. The argument items has the encrypted files.
-func (l leftFiles) openItems(o report.Offer, items []report.OfferItem) (plain []report.OfferItem, sealed []*sealedItem, err error) {
-	note, err := l.offers.Note(o)
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(note.Heads) != len(items) {
-		return nil, nil, &report.CorruptError{Peer: o.From, Reason: "it has other files than those that were sealed"}
-	}
-	for i, h := range note.Heads {
-		item := report.OfferItem{Name: h.Name, Kind: h.Kind, Size: h.Size, ID: h.ID}
-		if items[i].ID.IsZero() { // the file no longer exists
-			item.ID = content.ID{}
-		}
-		plain, sealed = append(plain, item), append(sealed, &sealedItem{items[i].ID, h})
-	}
-	return plain, sealed, nil
 }

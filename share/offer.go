@@ -324,10 +324,7 @@ func (l *Library) DeclineOffer(ctx context.Context, id string) error {
 }
 
 func openOffers(l *Library) (err error) {
-	friend := func(p peer.ID) bool {
-		said, err := l.book.View()
-		return err == nil && said.Petname(p) != ""
-	}
+	friend := func(p peer.ID) bool { return l.book.Petname(p) != "" }
 	l.offers, err = offer.Open(offer.Config{
 		Dir: l.dir, Node: l.node, Log: l.log, Policy: l.cfg.Inbox, Friend: friend,
 		MayLeave: func(p peer.ID) bool {

@@ -17,8 +17,8 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
-	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -134,12 +134,8 @@ func TestPrivateStaysPrivate(t *testing.T) {
 			return nil
 		},
 		"claimed.txt": func(t *testing.T, s report.Share) error { // another peer claims that it is public
-			m := report.NewMeter(nil, report.PhaseLocal)
-			g := &contentDownload{library: friend.lib, options: GetOptions{Dir: public}, what: names.What{ID: s.ID}, meter: m, crowd: friend.lib.engine.NewCrowd(m)}
-			defer g.crowd.Close()
-			g.request = friend.lib.resolver.NewRequest(g.what, resolve.Options{}, g.crowd)
-			g.crowd.Offer(t.Context(), from[0])
-			_, err := g.downloadFound(t.Context(), scoped(Candidate{ID: s.ID, Name: s.Name, Kind: s.Kind, Size: s.Size}, &report.Scope{}))
+			d := friend.lib.downloader.NewDownload(names.What{ID: s.ID}, GetOptions{Dir: public, Peers: from})
+			_, err := d.Run(t.Context(), claimedPublic{download.Plain{Download: d}})
 			return err
 		},
 		"played.txt": func(t *testing.T, s report.Share) error { // the same
@@ -184,11 +180,10 @@ func TestPrivateStaysPrivate(t *testing.T) {
 				t.Errorf("%s a stranger has %s of the friend by %q", when, name, out)
 			}
 			// A false claim that it is public does not change that.
-			g := &contentDownload{library: friend.lib, crowd: friend.lib.engine.NewCrowd(report.NewMeter(nil, report.PhaseLocal))}
-			if err := g.settleScope(t.Context(), scoped(Candidate{ID: id}, &report.Scope{})); err != nil || !friend.lib.Kept(g.scope) {
-				t.Errorf("%s a copy of %s is for %+v, %v", when, name, g.scope, err)
+			plain := download.Plain{Download: &download.Download{Downloader: friend.lib.downloader}}
+			if scope, err := plain.ChooseScope(t.Context(), scoped(Candidate{ID: id}, &report.Scope{})); err != nil || !friend.lib.Kept(scope) {
+				t.Errorf("%s a copy of %s is for %+v, %v", when, name, scope, err)
 			}
-			g.crowd.Close()
 		}
 	}
 	check("at once")
@@ -285,6 +280,14 @@ func TestACommonFileIsNoSecret(t *testing.T) {
 func scoped(c Candidate, scope *report.Scope) Candidate {
 	c.Scope = scope
 	return c
+}
+
+// claimedPublic is a download for which a peer has claimed that the content is public.
+type claimedPublic struct{ download.Plain }
+
+func (k claimedPublic) FindContent(ctx context.Context) (Candidate, error) {
+	c, err := k.Plain.FindContent(ctx)
+	return scoped(Candidate{ID: c.ID, Name: c.Name, Kind: c.Kind, Size: c.Size}, &report.Scope{}), err
 }
 
 // opens opens a file of l that the asker may download.

@@ -38,7 +38,7 @@ func (l *Library) Receive(dir, name string, in io.Reader, max int64) (saved stri
 		return "", 0, err
 	}
 	defer root.Close()
-	saved, size, err = saving.Receive(root, l.system, saving.Received{Path: names.Path(n), Size: -1, Max: max}, in)
+	saved, size, err = saving.Receive(root, l.downloader.System, saving.Received{Path: names.Path(n), Size: -1, Max: max}, in)
 	if saved != "" {
 		saved = filepath.Join(dir, saved)
 	}

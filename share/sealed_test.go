@@ -13,10 +13,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
@@ -37,11 +37,9 @@ func sealFilm(t *testing.T, plain []byte) (seal.Head, []byte) {
 func (p *testPeer) startSealed(ctx context.Context, h seal.Head, data content.ID, o GetOptions, from ...peer.AddrInfo) <-chan running {
 	o.Dir, o.Peers = p.dir, from
 	item := report.OfferItem{Name: h.Name, Kind: h.Kind, Size: h.Size, ID: h.ID}
-	download := contentDownload{what: names.What{ID: h.ID, Name: h.Name, Kind: h.Kind}, options: o,
-		offered: &offeredItem{OfferItem: item, sealed: &sealedItem{data, h}}}
 	c := make(chan running, 1)
 	go func() {
-		got, err := download.get(ctx, p.lib)
+		got, err := p.lib.downloader.GetItem(ctx, download.Item{OfferItem: item, Sealed: &download.SealedItem{Data: data, Head: h}}, o)
 		c <- running{got, err}
 	}()
 	return c

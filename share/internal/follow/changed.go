@@ -15,8 +15,8 @@ import (
 // If the last update was complete, the next one visits only the files that the publisher has changed since, so that its
 // cost does not depend on the size of the directory. In all unusual cases, an update visits all files.
 
-// ErrWhole is returned by Run if an update of the changed files alone is not possible.
-var ErrWhole = errors.New("all files must be compared")
+// errWhole is returned by Run if an update of the changed files alone is not possible.
+var errWhole = errors.New("all files must be compared")
 
 // Changed describes the difference between the publisher's version and the one that was saved last.
 type Changed struct {
@@ -29,17 +29,17 @@ type Changed struct {
 // changedPathsMax is the number of changed files from which an update visits all files.
 const changedPathsMax = catalog.BatchMax
 
-// IsDivisible reports whether the next update of the followed directory may visit only the changed files.
-func IsDivisible(f *catalog.Followed, root *os.Root, system disk.System) bool {
-	return f.Plain && !f.Unfinished && system == disk.System{} && f.Journal.ID != "" && int64(f.Journal.Lines) <= 2*f.Files+outdatedMax && IsAsLeft(f, root)
+// isDivisible reports whether the next update of the followed directory may visit only the changed files.
+func isDivisible(f *catalog.Followed, root *os.Root, system disk.System) bool {
+	return f.Plain && !f.Unfinished && system == disk.System{} && f.Journal.ID != "" && int64(f.Journal.Lines) <= 2*f.Files+outdatedMax && isAsLeft(f, root)
 }
 
 // Version is the listing of a directory with its attributes.
 type Version struct{ List, Attrs *listing.File }
 
-// FindChanged compares the publisher's version with the one that was saved last. It writes the changed entries and their
-// attributes to part. It returns ErrWhole if the user may have to be asked about the removed files.
-func FindChanged(f *catalog.Followed, saved, now, part Version) (*Changed, error) {
+// findChanged compares the publisher's version with the one that was saved last. It writes the changed entries and their
+// attributes to part. It returns errWhole if the user may have to be asked about the removed files.
+func findChanged(f *catalog.Followed, saved, now, part Version) (*Changed, error) {
 	paths, err := listing.Changed(saved.List, now.List, changedPathsMax)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func FindChanged(f *catalog.Followed, saved, now, part Version) (*Changed, error
 		}
 	}
 	if 2*c.Files < max(int64(f.Most), f.Files) {
-		return nil, ErrWhole
+		return nil, errWhole
 	}
 	slices.Sort(attrs)
 	return c, errors.Join(part.List.Flush(), part.Attrs.CopyAttrs(now.Attrs, slices.Compact(attrs)))

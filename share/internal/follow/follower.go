@@ -4,12 +4,13 @@
 // saved beside it. Files that the publisher has replaced or removed are moved to the directory .p2pshare-old,
 // where they are kept for some time.
 //
-// Package share finds out which version a publisher has, and downloads it, in Config.Update. Begin with
-// Follower.Run in this file, which decides when a directory is updated. update.go compares the files, move.go
-// renames and keeps old ones, and download.go saves new ones.
+// Begin with Follower.Run in this file, which decides when a directory is updated. version.go finds the
+// publisher's version, and runs a download (package download) of its own kind. update.go compares the files,
+// move.go renames and keeps old ones, and download.go saves new ones.
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -40,16 +42,13 @@ const (
 	retryHere = 30 * time.Second
 )
 
+// keepOldDefault is the default of Config.KeepOld.
+const keepOldDefault = 30 * 24 * time.Hour
+
 type Config struct {
-	Catalog *catalog.Catalog
-	Node    *node.Node
-	// News reports whether the publisher has a version other than f.Version, and whether the publisher has
-	// confirmed its current version. It only uses open connections.
-	News func(ctx context.Context, f catalog.Followed) (news, heard bool)
-	// Update finds the publisher's current version of the directory, and saves it unless f.Version is this
-	// version already. It updates f, also f.Heard if the publisher has answered. The argument ran is the time since the last call.
-	Update func(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress)) (problems []report.Problem, count int64, err error)
-	Log    *slog.Logger
+	*download.Downloader
+	KeepOld time.Duration // how long replaced and removed files are kept
+	Log     *slog.Logger
 }
 
 // Follower updates the followed directories while Run runs. Its methods are safe for concurrent use.
@@ -80,6 +79,7 @@ type job struct {
 
 // New returns a Follower with the followed directories of the catalog.
 func New(c Config) (*Follower, error) {
+	c.KeepOld = cmp.Or(c.KeepOld, keepOldDefault)
 	fo := &Follower{Config: c}
 	for f, err := range c.Catalog.Followed() {
 		if err != nil {
@@ -323,7 +323,7 @@ func (fo *Follower) update(ctx context.Context, j *job, ran time.Duration) error
 	}
 	fo.mu.Unlock()
 	begun, start := false, time.Now()
-	problems, count, err := fo.Update(ctx, &f, ran, func(p report.Progress) {
+	got, err := fo.UpdateDir(ctx, &f, ran, func(p report.Progress) {
 		fo.mu.Lock()
 		if !begun { // there is a new version
 			begun = true
@@ -362,7 +362,7 @@ func (fo *Follower) update(ctx context.Context, j *job, ran time.Duration) error
 		problem = checkConfirmed(f, start)
 	}
 	j.describe(state, problem)
-	j.status.Problems, j.status.ProblemCount = problems, count
+	j.status.Problems, j.status.ProblemCount = got.Problems, got.ProblemCount
 	fo.changed.Ring()
 	return err
 }
@@ -405,7 +405,7 @@ func (fo *Follower) await(ctx context.Context, j *job, most time.Duration) {
 		case <-due.C:
 			return
 		case <-news.C:
-			news, heard := fo.News(ctx, j.record)
+			news, heard := fo.CheckNews(ctx, j.record)
 			if news || heard && fo.confirm(j) {
 				return
 			}

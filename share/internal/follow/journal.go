@@ -51,10 +51,10 @@ type journalLine struct {
 // outdatedMax is the number of outdated lines that a journal may have in addition to one for each file.
 const outdatedMax = 1000
 
-// IsAsLeft reports whether the followed directory in root is in the state in which the last update left it,
+// isAsLeft reports whether the followed directory in root is in the state in which the last update left it,
 // except for changes by the user. It returns false if the directory or the data directory was restored from a
 // backup, or if another disk is mounted.
-func IsAsLeft(f *catalog.Followed, root *os.Root) bool {
+func isAsLeft(f *catalog.Followed, root *os.Root) bool {
 	if f.Journal.ID == "" {
 		return true // no state is recorded
 	}
@@ -102,7 +102,7 @@ func (u *Update) readJournal() map[string]*catalog.FollowedFile {
 // is not as the last update left it.
 func (u *Update) checkRecords(ctx context.Context) error {
 	known := u.Record.Journal
-	if known.ID != "" && IsAsLeft(u.Record, u.Root) {
+	if known.ID != "" && isAsLeft(u.Record, u.Root) {
 		if known.Lines > 2*len(u.written)+outdatedMax {
 			u.writeJournal()
 		}

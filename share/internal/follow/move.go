@@ -285,7 +285,7 @@ func (u *Update) makeDir(dir string) error {
 	return nil
 }
 
-// keptSince returns the time to record for old versions that are moved now. Expire compares this time with
+// keptSince returns the time to record for old versions that are moved now. expireOld compares this time with
 // f.Clock, which never goes back. So if the clock of this machine was set back, keptSince returns f.Clock.
 func keptSince(f *catalog.Followed, now time.Time) time.Time {
 	if now.After(f.Clock) {
@@ -294,10 +294,10 @@ func keptSince(f *catalog.Followed, now time.Time) time.Time {
 	return f.Clock
 }
 
-// Expire deletes old versions in the directory root that have been kept for the given time. The argument ran
+// expireOld deletes old versions in the directory root that have been kept for the given time. The argument ran
 // is the time since the last call. f.Clock follows this machine's clock, but advances at most a day for each
 // hour that this program runs, so that a wrong clock does not delete everything.
-func Expire(f *catalog.Followed, root *os.Root, now time.Time, ran, keep time.Duration) (err error) {
+func expireOld(f *catalog.Followed, root *os.Root, now time.Time, ran, keep time.Duration) (err error) {
 	if f.Clock.IsZero() {
 		f.Clock = now
 	}

@@ -42,8 +42,8 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 		{"some hours later", now.Add(35*day + 20*time.Hour), 20 * time.Hour, true},
 		{"two days later", now.Add(37 * day), 28 * time.Hour, false},
 	} {
-		if err := Expire(f, root, step.now, step.ran, 30*day); err != nil || there("2026-12-20") != step.kept {
-			t.Errorf("%s: Expire = %v, and the old version is there: %t, want %t (clock %v)", step.name, err, there("2026-12-20"), step.kept, f.Clock.Sub(now))
+		if err := expireOld(f, root, step.now, step.ran, 30*day); err != nil || there("2026-12-20") != step.kept {
+			t.Errorf("%s: expireOld = %v, and the old version is there: %t, want %t (clock %v)", step.name, err, there("2026-12-20"), step.kept, f.Clock.Sub(now))
 		}
 	}
 	if !there(ownDir) || !there(stagingDir) {

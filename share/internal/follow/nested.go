@@ -1,7 +1,9 @@
 package follow
 
 import (
+	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -28,6 +30,39 @@ func (e *NestedError) Error() string {
 }
 
 func (e *NestedError) Unwrap() error { return report.ErrRefused }
+
+// checkNested returns a NestedError if a followed directory is in a watched share of this peer, and the
+// publisher's version contains a copy of this share.
+func (k *followed) checkNested(list *listing.File) error {
+	f, nested := k.record, k.record.Nested
+	f.Nested = false
+	for dir := filepath.Dir(f.Dir); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		r, ok, err := k.Catalog.ByPath(dir)
+		if err != nil {
+			return err
+		}
+		if !ok || r.Watch == nil {
+			continue
+		}
+		inside, err := filepath.Rel(dir, f.Dir)
+		if err != nil {
+			return err
+		}
+		own, err := k.Listings.Open(r.ID)
+		if err != nil {
+			return err
+		}
+		found, err := FindCopy(own, list, names.Path(names.NFC(filepath.ToSlash(inside))), nested)
+		if err = errors.Join(err, own.Close()); err != nil {
+			return err
+		}
+		if found != "" {
+			f.Nested = true
+			return &NestedError{Share: dir, Copy: found}
+		}
+	}
+	return nil
+}
 
 // FindCopy looks for a copy of a share in the listing of a publisher, and returns its path, or "" if there is
 // none. It ignores the directory followed, a path in the share, because the publisher's files are saved there.

@@ -41,9 +41,9 @@ func (q *Question) ask(f *catalog.Followed) error {
 	return q
 }
 
-// AskOlder returns a Question if the publisher has gone back to an older version than the one that is here,
+// askAboutOlder returns a Question if the publisher has gone back to an older version than the one that is here,
 // or has edited an older one. The argument m is the manifest of the new version.
-func AskOlder(f *catalog.Followed, m report.Manifest) error {
+func askAboutOlder(f *catalog.Followed, m report.Manifest) error {
 	edited := m.Since > f.Since && m.After != 0 && m.After < f.Since
 	if m.Since == 0 || m.Since >= f.Since && !edited {
 		return nil

@@ -387,7 +387,7 @@ func (u *Update) compare(ctx context.Context) error {
 		case copied >= 0: // this version was already saved beside the edited file
 			beside[t.local] = slices.Delete(beside[t.local], copied, copied+1)
 		case u.Changed != nil:
-			return ErrWhole // to find an unused name, all records are needed
+			return errWhole // to find an unused name, all records are needed
 		default:
 			u.Record.Plain = false
 			t.beside, t.local = t.local, u.nameBeside(t.local)

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -195,6 +196,18 @@ func (b *Book) View() (report.Trust, error) {
 		return report.Trust{}, err
 	}
 	return b.trust(), nil
+}
+
+// Petname returns the user's name for a peer. It is empty if there is none, or if the book can't be read.
+func (b *Book) Petname(p peer.ID) names.Petname {
+	entries, _ := b.View()
+	return entries.Petname(p)
+}
+
+// DisplayName returns the name of a peer for messages: its petname, or else the alias that it gives itself, or
+// else its shortened ID.
+func (b *Book) DisplayName(p peer.ID, alias string) string {
+	return names.Escape(cmp.Or(string(b.Petname(p)), alias, names.ShortPeer(p)))
 }
 
 // All returns the entries that can be read, and the problems of the other lines.

@@ -1,0 +1,167 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// saveTree saves the files that t selects. A new directory is built as .NAME.p2p-part and renamed when it is
+// complete. An existing directory is completed in place, after all its files were checked.
+func (d *Download) saveTree(ctx context.Context, c resolve.Candidate, list *listing.File, t *saving.Tree, at target, got *Got) (err error) {
+	d.noteNested(at, list)
+	got.Path, got.Size, got.Files = at.path, t.Size, t.Files
+	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
+		d.crowd.Expect(ctx, t.Size) // more connections open while the attributes are downloaded
+	}
+	if err := d.RememberScope(at.path, c.ID, t.Contents); err != nil {
+		return err
+	}
+	// The attributes are downloaded before the files, because the catalog records the modification time of each
+	// saved file, which must not change later.
+	t.ID = c.ID
+	if t.Attrs, err = d.Kind.FetchAttrs(ctx, c, nil); err != nil {
+		return err
+	}
+	if t.Attrs != nil {
+		defer t.Attrs.Discard()
+	}
+	if err := CheckArrived(at.parent, at.base, at.path, t.Save(ctx, at.parent, at.base, at.path)); err != nil {
+		return err
+	}
+	if at.recorded {
+		if err := d.Catalog.PutTarget(at.path, at.name, c.ID); err != nil {
+			d.Meter.Note("later downloads will not recognize this copy: %s", names.Escape(err.Error()))
+		}
+	}
+	t.NoteDifferences()
+	got.Already = t.Already()
+	if got.Problems, got.ProblemCount = t.Problems.First, t.Problems.Count; got.ProblemCount > 0 {
+		got.Files, got.Size = got.Files-got.ProblemCount, got.Size-t.Missing.Load()
+		return t.Partial()
+	}
+	if t.Unrecorded {
+		d.Meter.Note(unrecordedNote)
+	}
+	if t.Unrecorded || !d.WillReshare() {
+		return nil
+	}
+	attrs, rest, err := t.Keep(ctx)
+	if err != nil {
+		return err
+	}
+	r := d.NewRecord(c, *got)
+	r.Key, r.Attrs = t.Key, attrs
+	return d.reshareCopy(r, !got.Already, rest)
+}
+
+// noteNested tells the user if the target is inside a directory that seems to be an earlier copy of the same
+// content. It recognizes such a directory because all entries of the directory are also in the content's
+// listing.
+func (d *Download) noteNested(at target, list *listing.File) {
+	if d.options.Target == "" || at.path == filepath.Clean(d.options.Target) || at.exists() {
+		return
+	}
+	others := map[string]bool{}
+	for _, name := range disk.NamesIn(at.parent, ".") {
+		others[name] = true
+	}
+	if len(others) == 0 {
+		return
+	}
+	for e, err := range list.Entries() {
+		if err != nil {
+			return
+		}
+		top, _, _ := strings.Cut(string(e.Path), "/")
+		if delete(others, top); len(others) == 0 {
+			d.Meter.Note("%s seems to be an earlier copy and stays unchanged; this download is saved inside it, as %s", names.Escape(filepath.Dir(at.path)), names.Escape(at.path))
+			return
+		}
+	}
+}
+
+// attrsWait is how long to wait for more bytes of the attributes. It is short, because the files are more
+// important and are downloaded afterwards.
+const attrsWait = 10 * time.Second
+
+// fetchAttrsByID implements Kind.FetchAttrs for attributes that are a content of their own. The ID is zero if there
+// are none. If they can't be downloaded, the files are saved without them.
+func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *listing.File) (*listing.File, error) {
+	if id.IsZero() {
+		return nil, nil
+	}
+	f, err := d.Listings.Create()
+	if err != nil {
+		return nil, err
+	}
+	if err = d.transferAttrs(ctx, id, f); err == nil {
+		err = checkAttrs(f, checked)
+	}
+	if err == nil {
+		return f, nil
+	}
+	f.Discard()
+	if ctx.Err() == nil {
+		d.Meter.Note("the files' times and modes could not be restored: %s", names.Escape(err.Error()))
+	}
+	return nil, ctx.Err()
+}
+
+func (d *Download) transferAttrs(ctx context.Context, id content.ID, f *listing.File) error {
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	sink := attrsSink{listing.Sink{File: f}, time.AfterFunc(attrsWait, cancel)}
+	defer sink.wait.Stop()
+	_, err := (&fetch.Fetch{Crowd: d.crowd, Meter: d.Meter, ID: id, Size: -1, Sink: sink, Dials: ctx}).Run(waiting)
+	if err != nil && waiting.Err() != nil {
+		return fmt.Errorf("no data received for %s: %w", attrsWait, report.ErrUnreachable)
+	}
+	return err
+}
+
+func checkAttrs(f, checked *listing.File) error {
+	if checked != nil {
+		if _, err := listing.ChangedAttrs(checked, f, math.MaxInt); err == nil {
+			return nil // the unchanged lines need no further check
+		}
+	}
+	for _, err := range f.Attrs() {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// attrsSink writes attributes to their file, and restarts the timer whenever data arrives.
+type attrsSink struct {
+	listing.Sink
+	wait *time.Timer
+}
+
+func (s attrsSink) Admit(size int64) error {
+	if size > listing.SizeMax {
+		return fmt.Errorf("%w: they are larger than %d bytes", disk.ErrBadAttrs, listing.SizeMax)
+	}
+	return nil
+}
+
+func (s attrsSink) Write(index int64, data []byte) error {
+	s.wait.Reset(attrsWait)
+	return s.Sink.Write(index, data)
+}

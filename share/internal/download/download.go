@@ -1,0 +1,302 @@
+// Package download runs the downloads that are saved, from the request to the file on the disk and its record in
+// the catalog. Package resolve finds the content, package fetch transfers it, and package saving writes it.
+//
+// Begin with Download.Run in this file, which has the steps that all downloads have in common. All differences
+// are behind the interface Kind:
+//
+//	Plain    plain.go    a name, an ID or a link; the other kinds replace some of its methods
+//	offered  offered.go  a file or directory of an offer; offer.go downloads all of them
+//	sealed   sealed.go   encrypted content; it wraps one of the other kinds
+//
+// Package follow adds a kind that updates a followed directory. target.go decides where a download is saved, and
+// reshare.go who may download it from this peer.
+package download
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/local"
+	"github.com/p2pshare/p2pshare/share/internal/offer"
+	"github.com/p2pshare/p2pshare/share/internal/publish"
+	"github.com/p2pshare/p2pshare/share/internal/reader"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/trust"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Downloader has the parts of a peer that downloads use. Its methods are safe for concurrent use.
+type Downloader struct {
+	Node      *node.Node
+	Catalog   *catalog.Catalog
+	Listings  *listing.Dir
+	Book      *trust.Book
+	Engine    *fetch.Engine
+	Resolver  *resolve.Resolver
+	Access    *access.Rules
+	Publisher *publish.Publisher
+	Files     *local.Files
+	Opener    *reader.Opener
+	Offers    *offer.Desk
+	Mounts    *disk.Mounts
+	Home      disk.Identity // the data directory
+	System    disk.System   // the rules for names of saved files
+
+	Done, Failed atomic.Int64 // numbers of downloads that have ended
+	queue        Queue
+}
+
+// Kind has the steps in which downloads differ, in the order in which they run.
+type Kind interface {
+	// FindContent returns the content that the request means, and gives its sources to the download.
+	FindContent(context.Context) (resolve.Candidate, error)
+	// ChooseScope returns who may download the copy from this peer.
+	ChooseScope(context.Context, resolve.Candidate) (report.Scope, error)
+	// SaveContent calls downloadFile or downloadDir, which use the methods below.
+	SaveContent(context.Context, resolve.Candidate) (Got, error)
+
+	// StreamFile writes a file to Options.Output, and returns its size.
+	StreamFile(context.Context, resolve.Candidate) (int64, error)
+	// SaveFile saves a file, and adds its path and size to the result.
+	SaveFile(context.Context, resolve.Candidate, *Got) error
+
+	// FetchListing writes the verified listing of a directory to f. If Options.Path selects a file, it returns
+	// the entry of that file instead.
+	FetchListing(ctx context.Context, id content.ID, f *listing.File) (*names.Entry, error)
+	// SaveDir saves the directory that has this listing, and adds its path, size and problems to the result.
+	SaveDir(context.Context, resolve.Candidate, *listing.File, *Got) error
+	// FetchAttrs returns the times and modes of a directory's files, or nil if they are unknown. Lines that are
+	// also in checked, which may be nil, are not checked again. The caller discards the file.
+	FetchAttrs(ctx context.Context, c resolve.Candidate, checked *listing.File) (*listing.File, error)
+}
+
+// Download is one download of a file or directory.
+type Download struct {
+	*Downloader
+	Kind  Kind          // set by Run
+	Meter *report.Meter // reports progress and notes
+	Seeds *saving.Seeds // local files from which data is copied; may be replaced before Run
+	Scope report.Scope  // who may download the copy; set before any data is requested
+
+	what    names.What
+	options Options
+	crowd   *fetch.Crowd     // the sources
+	request *resolve.Request // finds the requested content and its sources
+	serving saving.Serving   // serves the saved files until they are in the catalog
+
+	// Settings that a Kind may change.
+	sizeExact  bool                                // the content must have the size of its Candidate
+	copyNumber int                                 // number in the file name, as in "talk (2).mp4"; 0 or 1: none
+	inHome     bool                                // the target may be in the data directory
+	sealedFile *saving.Sealed                      // see saving.File.Sealed
+	openPlain  func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
+}
+
+// patienceDefault is the default of Options.Patience. It is long enough for a source to restart, or to
+// move to another network.
+const patienceDefault = 5 * time.Minute
+
+// NewDownload prepares a download. The caller must call its method Run, once.
+func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
+	m := report.NewMeter(o.Progress, report.PhaseLocal)
+	m.Notes = o.Note
+	crowd := dl.Engine.NewCrowd(m)
+	crowd.Patience = cmp.Or(o.Patience, patienceDefault)
+	if o.Tried != nil {
+		crowd.Trail = report.NewTrail()
+	}
+	request := dl.Resolver.NewRequest(w, resolve.Options{
+		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
+		Strict:      o.Strict, Pick: o.Pick, Mirrors: o.Mirrors, AnyMirrors: o.AnyMirrors,
+	}, crowd)
+	return &Download{Downloader: dl, Meter: m, Seeds: saving.NewSeeds(o.SeedFrom), what: w, options: o, crowd: crowd, request: request}
+}
+
+// Run downloads the content in the way of the given kind. See share.Library.Get for its errors.
+func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
+	d.Kind = kind
+	start := time.Now()
+	ctx, cancel := context.WithCancel(whole)
+	var ticking sync.WaitGroup
+	ticking.Go(func() { d.Meter.TickUntil(ctx) })
+	got, err := d.findAndDownload(ctx)
+	d.serving.End(&d.Engine.Transfers)
+	if err == nil {
+		d.request.NoteDissent(ctx)
+	}
+	cancel()
+	d.request.Close()
+	d.crowd.Close()
+	d.Seeds.Close()
+	if err != nil && whole.Err() != nil {
+		err = whole.Err() // the end of the context has caused err
+	}
+	if errors.Is(err, report.ErrCorrupt) && got.Name != "" {
+		err = fmt.Errorf("%s: %w", names.Escape(string(got.Name)), err)
+	}
+	ticking.Wait()
+	d.Meter.Flush()
+
+	if err == nil {
+		d.describeResharing(&got)
+		d.Done.Add(1)
+	} else {
+		d.Failed.Add(1)
+	}
+	got.Took = time.Since(start)
+	d.describeSources(&got)
+	return got, err
+}
+
+func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
+	if d.options.Output == nil { // a stream does not wait, because its reader needs the bytes now
+		leave, err := d.queue.AwaitTurn(ctx, d.Meter)
+		if err != nil {
+			return got, err
+		}
+		defer leave()
+	}
+	if err := cmp.Or(d.Seeds.Open(), names.CheckSignedMirrors(names.KindFile, d.options.Mirrors)); err != nil {
+		return got, err
+	}
+	c, err := d.Kind.FindContent(ctx)
+	if err != nil {
+		return got, err
+	}
+	err = d.Book.UntilBlocked(ctx, c.ID, func(ctx context.Context) (err error) {
+		got, err = d.downloadContent(ctx, c)
+		return err
+	})
+	if err == nil || errors.Is(err, saving.ErrPartial) {
+		d.request.Remember(c)
+	}
+	return got, err
+}
+
+func (d *Download) downloadContent(ctx context.Context, c resolve.Candidate) (got Got, err error) {
+	if d.Scope, err = d.Kind.ChooseScope(ctx, c); err != nil {
+		return got, err
+	}
+	d.crowd.Scoped.Store(d.Scope.To != "" || d.Scope.LANOnly)
+	if d.isForOthers() {
+		d.crowd.LeaveOutScoped()
+	}
+	if d.options.Path == "" {
+		if err := names.CheckSignedMirrors(c.Kind, d.options.Mirrors); err != nil {
+			return got, err
+		}
+	}
+	if d.options.Resolved != nil {
+		d.options.Resolved(c.Name, c.ID)
+	}
+	return d.Kind.SaveContent(ctx, c)
+}
+
+// downloadDir downloads a directory, or the part of it that options.Path selects.
+func (d *Download) downloadDir(ctx context.Context, c resolve.Candidate) (Got, error) {
+	got := Got{Name: c.Name, ID: c.ID, Kind: names.KindDir}
+	list, err := d.Listings.Create()
+	if err != nil {
+		return got, err
+	}
+	defer list.Discard()
+	e, err := d.Kind.FetchListing(ctx, c.ID, list)
+	if err != nil {
+		return got, err
+	}
+	if e != nil {
+		return d.writeFile(ctx, resolve.Candidate{ID: e.ID, Name: baseName(e.Path), Kind: names.KindFile, Size: e.Size})
+	}
+	err = d.Kind.SaveDir(ctx, c, list, &got)
+	return got, err
+}
+
+func baseName(p names.Path) names.Name { return names.Name(path.Base(string(p))) }
+
+// downloadFile downloads a content that is a file. It refuses options that need a directory.
+func (d *Download) downloadFile(ctx context.Context, c resolve.Candidate) (Got, error) {
+	if d.options.Path != "" {
+		return Got{}, fmt.Errorf("%s is a file, so it does not contain %q: %w", names.Escape(d.what.String()), names.Escape(string(d.options.Path)), report.ErrNotFound)
+	}
+	if len(d.options.Include) > 0 {
+		return Got{}, fmt.Errorf("%s is a file, but patterns need a directory: %w", names.Escape(d.what.String()), report.ErrNotFound)
+	}
+	return d.writeFile(ctx, c)
+}
+
+// writeFile writes one file to a stream, a device or the disk.
+func (d *Download) writeFile(ctx context.Context, c resolve.Candidate) (got Got, err error) {
+	got = Got{Name: c.Name, ID: c.ID, Kind: names.KindFile, Files: 1}
+	if err := d.request.OfferMirrors(ctx, c.ID, c.Size); err != nil {
+		return got, err
+	}
+	if d.options.Output == nil && isDevice(d.options.Target) {
+		device, err := openDevice(ctx, d.options.Target)
+		if err != nil {
+			return got, err
+		}
+		defer device.Close()
+		// when ctx ends, interrupt a write that waits for the reader of a FIFO
+		defer context.AfterFunc(ctx, func() { device.SetWriteDeadline(time.Now()) })()
+		d.options.Output = device
+	}
+	if d.options.Output != nil {
+		got.Size, err = d.Kind.StreamFile(ctx, c)
+	} else {
+		err = d.Kind.SaveFile(ctx, c, &got)
+	}
+	return got, err
+}
+
+// NewJob returns the settings with which package saving writes the files.
+func (d *Download) NewJob() *saving.Job {
+	j := &saving.Job{
+		Crowd: d.crowd, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isForOthers()), System: d.System,
+		Replace: d.options.Force, Kept: d.serving.Keep, Plain: d.openPlain,
+	}
+	if !d.options.NoServe { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
+		j.Shared = new(d.Scope)
+	}
+	if d.WillReshare() {
+		j.Catalog = d.Catalog
+	}
+	return j
+}
+
+// describeSources adds the sources and the peers that have lied to the result, and calls options.Tried.
+func (d *Download) describeSources(got *Got) {
+	got.Sources, got.Corrupt, got.CorruptMirrors = d.crowd.Report()
+	for _, p := range d.request.Liars() {
+		if !slices.Contains(got.Corrupt, p) {
+			got.Corrupt = append(got.Corrupt, p)
+		}
+	}
+	for _, s := range got.Sources {
+		if s.Via != report.ViaLocal {
+			got.BytesFetched += s.Bytes
+		}
+	}
+	if d.options.Tried != nil {
+		d.crowd.Trail.Gave(got.Sources, d.crowd.Lies())
+		for _, t := range d.crowd.Trail.All() {
+			d.options.Tried(t)
+		}
+	}
+}

@@ -1,0 +1,181 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/manifest"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Plain is the Kind of a download by a name, an ID or a link.
+type Plain struct{ *Download }
+
+// FindContent searches for the content. If a group stores it encrypted, the download continues as a sealed one.
+func (p Plain) FindContent(ctx context.Context) (resolve.Candidate, error) {
+	c, err := p.request.Resolve(ctx)
+	if replica := c.Sealed(); err == nil && replica != nil {
+		p.Kind = &sealed{Kind: p.Kind, d: p.Download, head: replica.Head}
+	}
+	return c, err
+}
+
+// ChooseScope passes on the restrictions of the publisher.
+func (p Plain) ChooseScope(ctx context.Context, c resolve.Candidate) (report.Scope, error) {
+	return p.Access.ForCopy(ctx, c.ID, c.Scope, c.Envelope)
+}
+
+// SaveContent first uses only sources whose data may be passed on. If they do not have the content, it also
+// uses those that share it with this peer only. The copy is then for this peer alone.
+func (p Plain) SaveContent(ctx context.Context, c resolve.Candidate) (Got, error) {
+	got, err := p.downloadFileOrDir(ctx, c)
+	if errors.Is(err, report.ErrNotFound) && p.options.Output == nil && p.crowd.AcceptScoped() {
+		p.Scope = p.ownScope()
+		return p.downloadFileOrDir(ctx, c)
+	}
+	return got, err
+}
+
+// downloadFileOrDir decides whether the content is a file or a directory. A directory has the same content ID
+// as a file with the text of its listing, and both can be shared. So the ID does not reveal the kind; the
+// manifests do. If the manifests disagree, a content that is a valid listing is saved as a directory.
+func (p Plain) downloadFileOrDir(ctx context.Context, c resolve.Candidate) (Got, error) {
+	sure := p.what.Kind != "" || p.what.Name != "" && !c.Disputed()
+	if c.Disputed() {
+		c = c.As(names.KindDir)
+	}
+	if c.Kind != names.KindDir {
+		return p.downloadFile(ctx, c)
+	}
+	got, err := p.downloadDir(ctx, c)
+	if !errors.Is(err, names.ErrBadListing) {
+		return got, err
+	}
+	if !sure {
+		return p.downloadFile(ctx, c.As(names.KindFile)) // without a valid listing, the content can only be a file
+	}
+	// The data matches the ID, so the manifest that calls the content a directory is wrong.
+	return got, &report.CorruptError{ID: c.ID, Peer: c.Envelope.Sender, Reason: err.Error()}
+}
+
+// expectedSize returns the size that the file c must have, or -1 if the size of c is only a hint.
+func (p Plain) expectedSize(c resolve.Candidate) int64 {
+	if p.sizeExact {
+		return c.Size
+	}
+	return -1
+}
+
+func (p Plain) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
+	p.Access.RememberRead(c.ID, p.Scope)
+	f := &fetch.Fetch{Crowd: p.crowd, Meter: p.Meter, ID: c.ID, Size: p.expectedSize(c), Hint: max(c.Size, c.Hint), Sink: &fetch.Ordered{Out: p.options.Output}, Window: fetch.OrderedWindow}
+	if fetch.KeepsNothing(p.options.Output) {
+		f.Sink, f.Window = fetch.Nowhere{}, 0
+	}
+	return f.Run(ctx)
+}
+
+func (p Plain) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) (err error) {
+	at, err := p.openTarget(c.Name, c.ID, names.KindFile)
+	if err != nil {
+		return err
+	}
+	defer at.close()
+	got.Path = at.path
+	if err := p.RememberScope(at.path, c.ID, nil); err != nil {
+		return err
+	}
+	f := &saving.File{Job: p.NewJob(), Root: at.parent, Name: at.base, ID: c.ID, Size: p.expectedSize(c), Meter: p.Meter, Replace: p.options.Force,
+		Path: names.Path(at.base), Hint: max(c.Size, c.Hint), Given: at.path != p.options.Target, Sealed: p.sealedFile}
+	if err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx)); err != nil {
+		return err
+	}
+	if p.Scope.Public() { // the file that was replaced may have been restricted
+		if err := p.Catalog.Unrestrict(at.path); err != nil {
+			return err
+		}
+	}
+	named := make(chan error, 1)
+	go func() { named <- disk.SyncRoot(at.parent, path.Dir(at.base)) }() // sync the directory in parallel with the write to the catalog
+	defer func() { err = errors.Join(err, <-named) }()
+	got.Size, got.Already = f.Size, f.Already
+	if c.Size >= 0 && c.Name != "" && c.Size != f.Size {
+		p.Meter.Note("the manifest gives a size of %d bytes, but the content has %d", c.Size, f.Size)
+	}
+	if !p.WillReshare() {
+		return nil
+	}
+	return p.reshareCopy(p.NewRecord(c, *got), !got.Already, []catalog.HashedFile{f.Hashed(at.path)})
+}
+
+// FetchListing downloads only a part of a large listing if options.Path selects a file.
+func (p Plain) FetchListing(ctx context.Context, id content.ID, f *listing.File) (*names.Entry, error) {
+	whole := &fetch.Fetch{Crowd: p.crowd, Meter: p.Meter, ID: id, Size: -1, Sink: listing.Sink{File: f}}
+	file, err := p.findSelectedFile(ctx, (&listing.Download{Fetch: whole, File: f}).Find)
+	if file == nil && err == nil {
+		_, err = whole.Run(ctx)
+	}
+	return file, err
+}
+
+// findSelectedFile returns the entry of options.Path in a listing, or nil if no single file is selected.
+func (d *Download) findSelectedFile(ctx context.Context, find func(context.Context, names.Path) (names.Entry, bool, error)) (*names.Entry, error) {
+	p := d.options.Path
+	if p == "" {
+		return nil, nil
+	}
+	e, found, err := find(ctx, p)
+	switch {
+	case err != nil:
+		return nil, err
+	case !found:
+		return nil, fmt.Errorf("it does not contain %q: %w", names.Escape(string(p)), report.ErrNotFound)
+	case e.Path == p && e.Kind == names.KindFile:
+		return &e, nil
+	}
+	return nil, nil
+}
+
+func (p Plain) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
+	t, err := saving.Survey(p.NewJob(), list, p.options.Path, p.options.Include)
+	if err != nil {
+		return err
+	}
+	at, err := p.openDirTarget(c)
+	if err != nil {
+		return err
+	}
+	defer at.close()
+	return p.saveTree(ctx, c, list, t, at, got)
+}
+
+// FetchAttrs downloads the attributes that a manifest of the directory names.
+func (p Plain) FetchAttrs(ctx context.Context, c resolve.Candidate, checked *listing.File) (*listing.File, error) {
+	if c.Envelope.Sender == "" {
+		c.Envelope = p.request.ManifestOf(ctx, c.ID)
+	}
+	if c.Envelope.Sender == "" {
+		p.Meter.Note("the original times and modes of its files are unknown: they have those of new files")
+	}
+	if m := OpenManifest(c); m.ID == c.ID {
+		return p.fetchAttrsByID(ctx, m.Attrs, checked)
+	}
+	return nil, nil
+}
+
+// OpenManifest returns the newest manifest of c, or the zero value if c has no valid one.
+func OpenManifest(c resolve.Candidate) report.Manifest {
+	m, _ := manifest.Open(c.Envelope, time.Now())
+	return m
+}

@@ -1,0 +1,125 @@
+package download
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// ownScope returns the scope of a copy that is for this peer alone.
+func (d *Download) ownScope() report.Scope { return report.Scope{To: d.Node.ID()} }
+
+// isForOthers reports whether other peers may download the copy. If so, it must not contain data that was
+// shared with some peers only.
+func (d *Download) isForOthers() bool { return !d.Access.Kept(d.Scope) }
+
+// WillReshare reports whether the finished download is entered into the catalog and re-shared.
+func (d *Download) WillReshare() bool {
+	return d.Node.Role() == node.RolePeer && !d.options.NoServe && d.options.Path == "" && len(d.options.Include) == 0
+}
+
+// RememberScope stores who may download the copy, before it is saved at path. This is necessary because path
+// may be in a watched directory, whose new files are shared automatically. listFiles returns the IDs of the
+// files of a directory. If the copy is for this peer alone, these IDs are also stored, so that the
+// restriction still applies after the files were moved.
+//
+// If something exists at path, its restriction stays, because the download may fail, or only add files to a
+// directory.
+func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([]content.ID, error)) error {
+	if d.Scope.Public() {
+		if _, err := os.Lstat(path); err == nil {
+			return nil
+		}
+		return d.Catalog.Unrestrict(path) // an earlier file at path may have been restricted
+	}
+	kept := !d.isForOthers()
+	var ids []content.ID
+	if kept || d.options.Path == "" {
+		ids = append(ids, id)
+	}
+	if kept && listFiles != nil {
+		files, err := listFiles()
+		if err != nil {
+			return err
+		}
+		ids = append(ids, files...)
+	}
+	err := disk.NoSpace(d.Catalog.Restrict(path, d.Scope, ids...))
+	if errors.Is(err, report.ErrNoSpace) { // continue, because the download may be saved on another disk that has space
+		d.Meter.Note("the disk of the data directory is full, so access restrictions of downloads can't be saved: do not save downloads in shared directories")
+		return nil
+	}
+	return err
+}
+
+// NewRecord returns the catalog's record for the saved copy of c, with the publisher's manifest if there is one.
+func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
+	r := catalog.Record{Kept: !d.isForOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
+		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second), Scope: d.Scope}}
+	if m := OpenManifest(c); !m.ID.IsZero() {
+		r.Envelope, r.Name, r.Seq, r.Expires = &c.Envelope, m.Name, m.Seq, m.Expires
+	}
+	return r
+}
+
+const unrecordedNote = "the disk of the data directory is full, so the download is not re-shared"
+
+// reshareCopy enters the download into the catalog, and schedules its announcement. r.Key is the key under which
+// some of its files are already recorded, or 0, and rest has the other files. wrote is false if the target
+// already had this content.
+func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.HashedFile) error {
+	entered, err := d.addToCatalog(r, wrote, rest)
+	if err != nil && r.Key != 0 {
+		err = errors.Join(err, d.Catalog.Remove(r.Key))
+	}
+	if errors.Is(disk.NoSpace(err), report.ErrNoSpace) { // no error, because the download itself is saved, maybe on another disk
+		d.Meter.Note(unrecordedNote)
+		return nil
+	}
+	if err != nil || !entered {
+		return err
+	}
+	return d.Publisher.AnnounceLater(r.Path)
+}
+
+// addToCatalog reports whether it has made a new share. A share of the same content at this path stays.
+func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.HashedFile) (bool, error) {
+	if r.Name == "" {
+		r.Name, _ = names.ParseName(filepath.Base(r.Path))
+	}
+	old, ok, err := d.Catalog.ByPath(r.Path)
+	shared := ok && old.ID == r.ID
+	switch {
+	case err != nil:
+		return false, err
+	case shared && wrote:
+		return false, d.Catalog.Saved(old.Key, r.Key, rest)
+	case !shared && r.Name != "": // without a valid name, nothing can be published
+		return true, d.Publisher.Replace(old, func() error { return d.Catalog.Finish(&r, rest...) })
+	case r.Key != 0:
+		return false, d.Catalog.Remove(r.Key)
+	}
+	return false, nil
+}
+
+// describeResharing sets got.Shared or got.Kept if the download is in the catalog. The scope in the catalog
+// differs from d.Scope if the file was already shared.
+func (d *Download) describeResharing(got *Got) {
+	if got.Path == "" || !d.WillReshare() {
+		return
+	}
+	if r, ok, err := d.Catalog.ByPath(got.Path); err == nil && ok && r.ID == got.ID {
+		if got.Kept = d.Access.Kept(r.Scope); !got.Kept {
+			got.Shared = &r.Scope
+		}
+	}
+}

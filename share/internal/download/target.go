@@ -1,0 +1,224 @@
+package download
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// target is the place where a download is saved.
+type target struct {
+	parent *os.Root
+	base   string     // name in parent
+	path   string     // absolute
+	name   names.Name // name of the content that is saved there
+	// recorded is true if the catalog records which directory was saved here, so that a later download can
+	// complete or update it.
+	recorded bool
+	close    func()
+}
+
+// openTarget decides where the content is saved, and opens the directory above it. Until the target is closed,
+// a watched share around it knows who may download the files that arrive.
+func (d *Download) openTarget(name names.Name, id content.ID, kind names.Kind) (at target, err error) {
+	at.name = name
+	name = cmp.Or(name, names.Name(id.Hex()))
+	spelled := name
+	if d.what.ID.IsZero() && d.options.Path == "" && names.Escape(string(name)) != string(name) {
+		name = d.what.Name // use the user's spelling, because the publisher's may have hidden characters
+	}
+	dir := cmp.Or(d.options.Target, d.options.Dir, ".")
+	if t := d.options.Target; t != "" {
+		if info, err := os.Stat(t); err != nil || !info.IsDir() || kind == names.KindDir && d.isCopy(t, name, id) {
+			dir, at.base = filepath.Dir(t), filepath.Base(t)
+		}
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return at, err
+	}
+	if err := d.Mounts.Check(dir); err != nil {
+		return at, err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return at, fmt.Errorf("save in %s: %w", names.Escape(dir), err)
+	}
+	if err := d.CheckOutsideHome(dir); err != nil {
+		root.Close()
+		return at, err
+	}
+	if at.base == "" {
+		if at.base = d.localName(name, root); at.base != string(spelled) {
+			d.Meter.Note("%s was saved as %s", names.Escape(string(spelled)), names.Escape(at.base))
+		}
+	}
+	at.parent, at.path = root, filepath.Join(dir, at.base)
+	arrived := d.Access.Arriving(at.path, d.Scope)
+	at.close = func() {
+		arrived()
+		root.Close()
+	}
+	return at, nil
+}
+
+// openDirTarget is openTarget for the directory c, or for the subdirectory that options.Path selects.
+func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
+	if d.options.Output != nil {
+		return at, fmt.Errorf("a directory can't be written to a stream; choose a file in it with --path: %w", report.ErrRefused)
+	}
+	if d.options.Path != "" {
+		c.Name = baseName(d.options.Path)
+	}
+	if at, err = d.openTarget(c.Name, c.ID, names.KindDir); err != nil {
+		return at, err
+	}
+	if own := d.System.OtherSpelling(at.parent, at.base); own != "" && at.path != d.options.Target {
+		at.close()
+		return at, saving.InTheWay(fmt.Sprintf("%s exists, and this disk treats it as the same name as %s", names.Escape(own), names.Escape(at.base)))
+	}
+	at.recorded = at.path == filepath.Clean(d.options.Target)
+	return at, nil
+}
+
+// CheckOutsideHome returns ErrRefused if dir is in a data directory of p2pshare.
+func (d *Download) CheckOutsideHome(dir string) error {
+	if inside, err := disk.InsideHome(dir, d.Home.SameFile); err == nil && inside && !d.inHome {
+		return fmt.Errorf("%s: downloads can't be saved in a p2pshare data directory: %w", names.Escape(dir), report.ErrRefused)
+	}
+	return nil
+}
+
+// isCopy reports whether dir is an earlier download with the same name or content. It returns false if
+// dir contains an entry with this name, because then the new download belongs inside dir.
+func (d *Download) isCopy(dir string, name names.Name, id content.ID) bool {
+	if d.Catalog.SavedAs(dir, name, id) == catalog.NoCopy {
+		return false
+	}
+	_, err := os.Lstat(filepath.Join(dir, string(name)))
+	return err != nil
+}
+
+// localName returns the file name for a published name. This is a different name if the system or the disk of
+// root does not allow the published one.
+func (d *Download) localName(name names.Name, root *os.Root) string {
+	system := d.System
+	if disk.Unreserved(string(name)) != string(name) {
+		system = system.On(root)
+	}
+	base, _ := system.Name(name)
+	if d.what.Name == "" {
+		base = Unhidden(base)
+	}
+	return numberName(base, d.copyNumber)
+}
+
+// Unhidden returns the name under which a file is saved if another person has chosen its name. The user did not ask for a
+// hidden file such as .profile.
+func Unhidden(name string) string {
+	if rest, hidden := strings.CutPrefix(name, "."); hidden {
+		return "_" + rest
+	}
+	return name
+}
+
+// copiesMax is the highest number that is added to a file name that is already used.
+const copiesMax = 10_000
+
+// numberName returns the name of the file with this number. The first file has no number in its name.
+func numberName(name string, number int) string {
+	if number > 1 {
+		return disk.Numbered(name, number)
+	}
+	return name
+}
+
+// FreeBeside adds the first unused number to the file name in path, for example "talk (2).mp4". It returns an
+// empty string if all numbers up to 10,000 are taken.
+func FreeBeside(path string) string {
+	dir, base := filepath.Split(path)
+	for number := 2; number <= copiesMax; number++ {
+		free := filepath.Join(dir, disk.Numbered(base, number))
+		if _, err := os.Lstat(free); os.IsNotExist(err) {
+			return free
+		}
+	}
+	return ""
+}
+
+func (at target) exists() bool {
+	_, err := os.Lstat(at.path)
+	return err == nil
+}
+
+// CheckArrived returns err, the result of saving base in parent, which was at path. If parent was moved or its
+// disk was removed during the download, it returns an error that says so. If another program has meanwhile moved
+// or deleted only the saved file, that is not an error.
+func CheckArrived(parent *os.Root, base, path string, err error) error {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if _, there := os.Lstat(path); !errors.Is(there, fs.ErrNotExist) {
+		return err
+	}
+	if err == nil {
+		if _, taken := parent.Lstat(base); taken != nil {
+			return nil
+		}
+	} else if _, dir := os.Stat(filepath.Dir(path)); !errors.Is(dir, fs.ErrNotExist) {
+		return err
+	}
+	return fmt.Errorf("%s: its disk was removed or its directory was moved during the download: %w", names.Escape(path), fs.ErrNotExist)
+}
+
+// isDevice reports whether there is a device or a FIFO at path.
+func isDevice(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&(fs.ModeDevice|fs.ModeNamedPipe) != 0
+}
+
+// readerPoll is the interval between attempts to open a FIFO that has no reader.
+const readerPoll = 50 * time.Millisecond
+
+// openDevice opens a device or a FIFO for writing. It waits until a FIFO has a reader.
+func openDevice(ctx context.Context, path string) (*os.File, error) {
+	if info, err := os.Stat(path); err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
+		probe, err := awaitReader(ctx, path)
+		if err != nil {
+			return nil, err
+		}
+		defer probe.Close()
+	}
+	return osfile.OpenFile(path, os.O_WRONLY, 0)
+}
+
+// awaitReader waits until another process reads the FIFO, or ctx ends. A normal open would also wait for a
+// reader, but ctx could not interrupt it. The returned file is in non-blocking mode: open the FIFO again to
+// write more data than its buffer can hold.
+func awaitReader(ctx context.Context, fifo string) (*os.File, error) {
+	for {
+		f, err := osfile.OpenFile(fifo, os.O_WRONLY|disk.OpenNonblock, 0)
+		if !errors.Is(err, syscall.ENXIO) {
+			return f, err
+		}
+		if err := node.Await(ctx, time.After(readerPoll)); err != nil {
+			return nil, err
+		}
+	}
+}

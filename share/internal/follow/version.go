@@ -1,0 +1,266 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// CheckNews reports whether the publisher of a followed directory now has another version, shares it with other
+// people, or has withdrawn it. It also reports whether the publisher has confirmed its current version. It asks
+// only over an open connection.
+func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, heard bool) {
+	if f.Group != "" {
+		found, err := fo.Resolver.Indexed(ctx, f.Group, f.Name)
+		return err == nil && len(found) == 1 && found[0].ID != f.Tried, err == nil
+	}
+	m, err := fo.Resolver.Newest(ctx, f.Publisher, f.Name)
+	if errors.Is(err, report.ErrNotFound) {
+		return !f.Withdrawn, false
+	}
+	return err == nil && m.Seq > f.Seq && (m.ID != f.Tried || m.Scope != f.Scope), err == nil
+}
+
+// askPublisher records in f whether the publisher itself has confirmed its current version. The version that
+// was found may come from other peers, or from the followed directory itself.
+func (fo *Follower) askPublisher(ctx context.Context, f *catalog.Followed) {
+	var err error
+	if f.Group == "" {
+		_, err = fo.Resolver.Newest(ctx, f.Publisher, f.Name)
+	}
+	if f.Withdrawn = errors.Is(err, report.ErrNotFound); err == nil {
+		f.Heard = time.Now()
+	}
+}
+
+// UpdateDir finds the publisher's current version of a directory, and saves it unless f.Version is this version
+// already. It updates f, also f.Heard if the publisher has answered. The argument ran is the time since the last
+// call. The result lists the files that could not be updated.
+func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress)) (got download.Got, err error) {
+	what := names.What{Name: f.Name, Publisher: f.Publisher, Group: f.Group}
+	found, err := fo.Resolver.Find(ctx, what, resolve.FindOptions{AcceptChange: true, Peers: f.Peers})
+	if err != nil {
+		f.Withdrawn = errors.Is(err, report.ErrNotFound)
+		return got, err
+	}
+	fo.askPublisher(ctx, f)
+	m := download.OpenManifest(found[0])
+	f.Tried, f.Seq = found[0].ID, max(f.Seq, m.Seq)
+	if found[0].Kind != names.KindDir {
+		return got, refuseFile(f)
+	}
+	root, err := fo.openDir(f)
+	if err != nil {
+		return got, err
+	}
+	defer root.Close()
+	if err := expireOld(f, root, time.Now(), ran, fo.KeepOld); err != nil {
+		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
+	}
+	if f.Tried == f.Version && !f.Unfinished && f.Scope == m.Scope && isAsLeft(f, root) {
+		return got, nil
+	}
+	d := fo.NewDownload(what, download.Options{AcceptChange: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
+		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
+	}})
+	d.Seeds = saving.EarlierVersion(f.Dir)
+	return d.Run(ctx, &followed{Plain: download.Plain{Download: d}, record: f, root: root})
+}
+
+func refuseFile(f *catalog.Followed) error {
+	return fmt.Errorf("%s is a file, and only directories can be followed: %w", names.Escape(string(f.Name)), report.ErrRefused)
+}
+
+// openDir opens a followed directory. It creates the directory only before the first update.
+func (fo *Follower) openDir(f *catalog.Followed) (*os.Root, error) {
+	if err := fo.Mounts.Check(f.Dir); err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) && f.Version.IsZero() && !f.Unfinished {
+		if err := os.MkdirAll(f.Dir, 0o777); err != nil {
+			return nil, err
+		}
+	}
+	return os.OpenRoot(f.Dir)
+}
+
+// followed is the download.Kind of a followed directory. It saves the publisher's version by an Update.
+type followed struct {
+	download.Plain
+	record *catalog.Followed
+	root   *os.Root
+
+	// Set by SaveDir.
+	content    resolve.Candidate // the publisher's version
+	share      catalog.Record    // the share of the directory before the update; its key is 0 if there is none
+	system     disk.System       // rules for file names in root
+	saved, now Version           // the version that was saved last, which may be empty, and the publisher's
+}
+
+// SaveFile is called only if the publisher has just replaced the directory by a file.
+func (k *followed) SaveFile(context.Context, resolve.Candidate, *download.Got) error {
+	return refuseFile(k.record)
+}
+
+// SaveDir updates the directory to the version c. If it can, it visits only the files that have changed.
+func (k *followed) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *download.Got) (err error) {
+	f, m := k.record, download.OpenManifest(c)
+	if err := cmp.Or(k.checkNested(list), askAboutOlder(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
+		return err
+	}
+	defer k.Access.Arriving(f.Dir, k.Scope)()
+	if k.share, _, err = k.Catalog.ByPath(f.Dir); err != nil {
+		return err
+	}
+	if k.share.Key != 0 && k.share.ID == f.Version {
+		if k.saved.Attrs, err = k.Listings.Open(k.share.Attrs); err == nil {
+			defer k.saved.Attrs.Close()
+		}
+	}
+	attrs, err := k.Kind.FetchAttrs(ctx, c, k.saved.Attrs)
+	if err != nil {
+		return err
+	}
+	if attrs != nil {
+		defer attrs.Discard()
+	}
+	k.content, k.now, k.system = c, Version{list, attrs}, k.System.On(k.root)
+	u, err := k.updateChanged(ctx, m)
+	if errors.Is(err, errWhole) {
+		u, err = k.updateAll(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	for _, p := range u.Tree.Problems.First {
+		u.Problems.Add(p)
+	}
+	if got.Problems, got.ProblemCount = u.Problems.First, u.Problems.Count; got.ProblemCount > 0 {
+		return fmt.Errorf("%w: %s: %s", saving.ErrPartial, got.Problems[0].Path, got.Problems[0].Why)
+	}
+	f.Version, f.Tried, f.Since, f.Scope, f.Unfinished, f.Accepted = c.ID, c.ID, m.Since, m.Scope, false, nil
+	f.Changed, f.Files, f.Size = time.Now().UTC().Truncate(time.Second), u.Tree.Files, u.Tree.Size
+	return nil
+}
+
+// updateAll compares all files, and replaces the share of the directory by a new one.
+func (k *followed) updateAll(ctx context.Context) (u *Update, err error) {
+	f, u := k.record, k.newUpdate()
+	if f.Version.IsZero() && !f.Unfinished && !k.share.Own {
+		u.Earlier = k.share.Key
+	}
+	// Do not serve the directory if the user has stopped sharing it, or if this peer publishes it as its own
+	// share.
+	if !k.WillReshare() || k.share.Own || !f.Version.IsZero() && k.share.Key == 0 {
+		return u, k.runUpdate(ctx, u, k.now)
+	}
+	if u.Key, err = k.Catalog.Begin(f.Dir); err != nil {
+		return u, err
+	}
+	if err = k.runUpdate(ctx, u, k.now); u.Tree == nil {
+		return u, errors.Join(err, k.Catalog.Remove(u.Key))
+	}
+	// Also share an incomplete version, so that the next update need not hash its files again.
+	return u, errors.Join(err, k.replaceShare(context.WithoutCancel(ctx), u))
+}
+
+// updateChanged visits only the files that have changed since the last update, and changes only their records in
+// the share. It returns errWhole if that is not possible. m is the manifest of the new version.
+func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Update, err error) {
+	sameShare := k.WillReshare() && !k.share.Own && k.share.Scope == k.Scope && k.share.Name == m.Name
+	if k.saved.Attrs == nil || k.now.Attrs == nil || !sameShare || !isDivisible(k.record, k.root, k.system) {
+		return nil, errWhole
+	}
+	if k.saved.List, err = k.Listings.Open(k.share.ID); err != nil {
+		return nil, errWhole
+	}
+	defer k.saved.List.Close()
+	var part Version
+	for _, file := range []**listing.File{&part.List, &part.Attrs} {
+		if *file, err = k.Listings.Create(); err != nil {
+			return nil, err
+		}
+		defer (*file).Discard()
+	}
+	u = k.newUpdate()
+	if u.Changed, err = findChanged(k.record, k.saved, k.now, part); err != nil {
+		return nil, errWhole // also if the listing is invalid, because an update of all files reports that
+	}
+	if err = k.runUpdate(ctx, u, part); u.Tree == nil || errors.Is(err, errWhole) {
+		return nil, err
+	}
+	u.Tree.Files, u.Tree.Size = u.Changed.Files, u.Changed.Size
+	return u, errors.Join(err, k.reviseShare(context.WithoutCancel(ctx), u))
+}
+
+func (k *followed) newUpdate() *Update {
+	f := k.record
+	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), names.ShortPeer(f.Publisher))
+	return &Update{Catalog: k.Catalog, Record: f, Root: k.root, System: k.system, Who: who, Now: time.Now(), Meter: k.Meter}
+}
+
+// runUpdate saves the files in v, which may be a part of the publisher's version.
+func (k *followed) runUpdate(ctx context.Context, u *Update, v Version) error {
+	t, err := saving.Survey(k.NewJob(), v.List, "", nil)
+	if err != nil {
+		return err
+	}
+	if err := k.RememberScope(k.record.Dir, k.content.ID, t.Contents); err != nil {
+		return err
+	}
+	t.ID, t.SkipBad, t.Attrs = k.content.ID, true, v.Attrs
+	u.Tree, u.Listing = t, v.List
+	return u.Run(ctx)
+}
+
+// replaceShare shares the files that u has recorded under a new key.
+func (k *followed) replaceShare(ctx context.Context, u *Update) error {
+	attrs, rest, err := u.Tree.Keep(ctx)
+	if err == nil {
+		r := k.describeShare(u, u.Key, k.record.Dir, attrs)
+		err = k.Publisher.Replace(k.share, func() error { return k.Catalog.Finish(&r, rest...) })
+	}
+	if err != nil {
+		return errors.Join(err, k.Catalog.Remove(u.Key))
+	}
+	return k.Publisher.AnnounceLater(k.record.Dir)
+}
+
+// reviseShare changes the records of the files that u has visited.
+func (k *followed) reviseShare(ctx context.Context, u *Update) error {
+	old, changed := k.share, u.Shared
+	gone := []string{k.Listings.Path(old.ID), k.Listings.Path(old.Attrs)}
+	for _, p := range u.Changed.Paths {
+		gone = append(gone, filepath.Join(old.Path, filepath.FromSlash(string(p))))
+	}
+	for _, file := range []*listing.File{k.now.List, k.now.Attrs} {
+		kept, err := file.Keep(ctx)
+		if err != nil {
+			return err
+		}
+		changed = append(changed, kept)
+	}
+	return k.Publisher.Revise(old, k.describeShare(u, old.Key, old.Path, changed[len(changed)-1].Record.ID), changed, gone)
+}
+
+func (k *followed) describeShare(u *Update, key catalog.Key, path string, attrs content.ID) catalog.Record {
+	c := k.content
+	r := k.NewRecord(c, download.Got{Name: c.Name, ID: c.ID, Kind: names.KindDir, Path: path, Size: u.Tree.Size, Files: u.Tree.Files})
+	r.Key, r.Attrs = key, attrs
+	return r
+}
