@@ -175,7 +175,7 @@ func (p *ports) close(ctx context.Context) {
 	p.mu.Unlock()
 	for m, outside := range open {
 		m.Outside = outside
-		p.router.Unmap(ctx, m) // if this fails, the forwarding ends with the lease
+		p.router.Unmap(ctx, m) // ignore the error: the forwarding also ends when its lease expires
 	}
 }
 

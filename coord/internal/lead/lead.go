@@ -68,7 +68,7 @@ type Leader struct {
 	ages       *ages
 	reports    reports
 	suspicions chan suspicion // capacity suspicionsMax; further ones are dropped, and reported again later
-	handedOver time.Time      // used only by Judge: last attempt of letOthersJudge
+	handedOver time.Time      // used only by Judge: when it last tried to hand over leadership; see letOthersJudge
 }
 
 func New(c Config) *Leader {

@@ -130,7 +130,7 @@ type State struct {
 	admins   int
 	slots    *slots // the short number (slot) of each member
 
-	scratch *codec                           // buffer that digest and originOf reuse
+	scratch *codec                           // buffer that digestOf and originOf reuse
 	origins map[string]unique.Handle[origin] // cache of originOf
 }
 

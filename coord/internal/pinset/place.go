@@ -14,7 +14,7 @@ type progress struct {
 	classes []class // sizes of the placed content by replication factor
 	next    int     // index in Plan.entries at which the bounds are updated again
 	bounds  []bound // for each member
-	refit   int     // index in Plan.entries at which updateClocks is called again
+	refit   int     // index in Plan.entries at which the clocks are checked next; see updateClocks
 }
 
 // bound limits the load of a member, as long as other members have space.

@@ -64,7 +64,7 @@ type Plan struct {
 	entries []entry  // oldest pins first
 	holders []member // members that store each content, in the order of entries
 	clocks  []startedClocks
-	saved   []progress // the progress before every savedEvery-th entry
+	saved   []progress // copies of the progress at regular intervals, so that a change need not place all pins again
 	end     progress   // progress after all entries
 }
 

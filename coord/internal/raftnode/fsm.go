@@ -34,7 +34,7 @@ type FSM struct {
 	applied uint64        // guarded by mu: last log index included in the state
 	broken  error         // guarded by mu
 	behind  error         // guarded by mu: why the state lacks entries that Raft takes for applied, so that it creates no snapshot of them
-	rise    node.Bell     // guarded by mu: wakes goroutines that wait for a higher log index in the field applied
+	rise    node.Bell     // guarded by mu: wakes goroutines that wait until a log entry is applied
 }
 
 // NewFSM returns an empty state for a group.

@@ -97,6 +97,6 @@ func (l replacedLog) DeleteRange(min, max uint64) error {
 // abortRaft stops the Node and immediately ends Raft's main loop. The loop must not continue, because it still
 // counts the deleted entries as stored and could commit them.
 func (l replacedLog) abortRaft(why error) {
-	node.TrySend(l.ended, why) // if the send fails, the Node is already stopping
+	node.TrySend(l.ended, why) // ignore a full channel: the Node is already stopping then
 	runtime.Goexit()
 }

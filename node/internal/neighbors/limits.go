@@ -42,7 +42,7 @@ type limits struct {
 
 type source struct {
 	*rate.Limiter
-	admitted int // how many of the source's datagrams have counted towards newcomersRate
+	admitted int // how many datagrams of this source have counted towards the limit for unknown senders
 }
 
 func (l *limits) init() {

@@ -43,7 +43,7 @@ type stream struct {
 	unopened bool // the page must open the data channel first; only used by readMessages
 
 	mu       sync.Mutex
-	change   lifecycle.Bell // guarded by mu, like the fields below; wakes Read, Write and receive
+	change   lifecycle.Bell // guarded by mu, like the fields below; wakes Read, Write and readMessages
 	unread   []byte
 	readErr  error // returned by Read after unread; nil: the page may send more
 	writeErr error // returned by Write; nil: the stream is open
