@@ -123,7 +123,7 @@ func ParseCode(text string) (Code, error) {
 	if !IsCodeNumber(s.number) {
 		return Code{}, &CodeError{Reason: fmt.Sprintf("%q can't be the number of a code: the number has at least four digits and is not a year", s.number)}
 	}
-	switch readings := s.readings(); {
+	switch readings := s.possibleCodes(); {
 	case len(readings) == 1:
 		return Code{Number: s.number, Words: readings[0]}, nil
 	case len(readings) > 1:
@@ -216,8 +216,8 @@ func isCodeGap(r rune) bool {
 	return unicode.IsSpace(r) || unicode.Is(unicode.Pd, r) || strings.ContainsRune("_.,\u2212", r)
 }
 
-// readings returns every way to read s as the three or six words of a code.
-func (s typedCode) readings() []string {
+// possibleCodes returns every way to read s as the three or six words of a code.
+func (s typedCode) possibleCodes() []string {
 	var all []string
 	for _, count := range []int{codeWordCount, longCodeWordCount} {
 		for _, words := range readCodeWords(s.words, count) {
@@ -264,7 +264,7 @@ func LooksLikeCode(text string) bool {
 		return false
 	}
 	if len(s.number) == codeDigitsMin-1 { // with one digit missing, it is only a code if the words are correct
-		return len(s.readings()) > 0
+		return len(s.possibleCodes()) > 0
 	}
 	return IsCodeNumber(s.number) && (resembleCodeWords(s.words, codeWordCount, codeWordCount) || resembleCodeWords(s.words, longCodeWordCount, 1) ||
 		len(s.words) == longCodeWordCount-1 && resembleCodeWords(s.words, len(s.words), 1)) // a missing word

@@ -42,9 +42,9 @@ type Link struct {
 // String returns the link as users share it. [ParseWhat] reads it.
 func (k Link) String() string {
 	if k.Name != "" && isPlainText(string(k.Name)) {
-		return linkScheme + string(k.Name) + "/" + k.encode(false)
+		return linkScheme + string(k.Name) + "/" + k.encodeCode(false)
 	}
-	return linkScheme + k.encode(true)
+	return linkScheme + k.encodeCode(true)
 }
 
 // isPlainText reports whether name can be part of a link without encoding.
@@ -87,7 +87,7 @@ func parseLink(s string) (w What, err error) {
 	if isPlainID(id) {
 		w.ID, err = content.Parse(id)
 	} else {
-		w, err = parseCode(id)
+		w, err = parseShortLink(id)
 	}
 	if err != nil {
 		return What{}, fmt.Errorf("link: %w", err)
@@ -95,8 +95,8 @@ func parseLink(s string) (w What, err error) {
 	return w.withQuery(query)
 }
 
-// parseCode reads a link without its scheme: NAME/CODE, or CODE alone.
-func parseCode(s string) (What, error) {
+// parseShortLink reads a link without its scheme: NAME/CODE, or CODE alone.
+func parseShortLink(s string) (What, error) {
 	name, code, named := strings.Cut(s, "/")
 	if !named {
 		name, code = "", name
@@ -153,8 +153,8 @@ func pastedLink(s string) (string, bool) {
 	if !strings.Contains(strings.ToLower(s), linkScheme[:len(linkScheme)-1]) {
 		return "", false
 	}
-	s = without(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) })
-	s = strings.Trim(scannedLink(s), pastedAround)
+	s = withoutRunes(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) })
+	s = strings.Trim(unwrapScannerLink(s), pastedAround)
 	if after, ok := strings.CutPrefix(s, "link "); ok { // the output of p2pshare add has this word before the link
 		s = strings.TrimSpace(after)
 	}
@@ -174,7 +174,7 @@ func pastedLink(s string) (string, bool) {
 		s = softBreak().ReplaceAllString(s, "")
 		s = strings.ReplaceAll(s, "=3D", "=")
 	}
-	s = linkScheme + without(typeset.Replace(s), func(r rune) bool { return unicode.IsSpace(r) || r == '>' })
+	s = linkScheme + withoutRunes(typeset.Replace(s), func(r rune) bool { return unicode.IsSpace(r) || r == '>' })
 	if !isLongLink(s[len(linkScheme):]) {
 		return linkScheme + strings.TrimRightFunc(s[len(linkScheme):], func(r rune) bool { return !isLinkRune(r) }), true
 	}
@@ -186,10 +186,10 @@ func pastedLink(s string) (string, bool) {
 	return s, true
 }
 
-// scannedLink returns the link inside a URL of a mail scanner or search engine. Outlook's safelinks and
+// unwrapScannerLink returns the link inside a URL of a mail scanner or search engine. Outlook's safelinks and
 // others put the link into the query, and urldefense puts it between "__". Any other text is returned
 // unchanged.
-func scannedLink(s string) string {
+func unwrapScannerLink(s string) string {
 	outer := strings.Join(strings.Fields(strings.Trim(s, "<>() \"'\r\n\t")), "")
 	u, err := url.Parse(strings.ReplaceAll(outer, "&amp;", "&"))
 	if err != nil || !isWebAddress(outer) {

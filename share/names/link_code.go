@@ -33,7 +33,7 @@ const (
 // linkSumLen is the length of the checksum at the end of a link's code, in bytes.
 const linkSumLen = 2
 
-func (k Link) encode(named bool) string {
+func (k Link) encodeCode(named bool) string {
 	header := byte(linkHeader)
 	if k.Kind == KindDir {
 		header |= linkIsDir
@@ -55,7 +55,7 @@ func (k Link) encode(named bool) string {
 func appendPeer(b []byte, p peer.AddrInfo, relays bool) []byte {
 	var entries [][]byte
 	for addrs := p.Addrs; len(addrs) > 0 && len(entries) < linkAddrsMax; {
-		entry, used := entryOf(addrs, relays)
+		entry, used := encodeAddrEntry(addrs, relays)
 		entries, addrs = append(entries, entry), addrs[used:]
 	}
 	count := byte(len(entries))
@@ -68,8 +68,8 @@ func appendPeer(b []byte, p peer.AddrInfo, relays bool) []byte {
 	return append(b, slices.Concat(entries...)...)
 }
 
-// entryOf encodes the first address, and further ones if they fit into the same entry.
-func entryOf(addrs []ma.Multiaddr, relays bool) (entry []byte, used int) {
+// encodeAddrEntry encodes the first address, and further ones if they fit into the same entry.
+func encodeAddrEntry(addrs []ma.Multiaddr, relays bool) (entry []byte, used int) {
 	if relay, _, ok := splitRelayAddr(addrs[0]); ok && relays {
 		at := peer.AddrInfo{ID: relay}
 		for _, a := range addrs {
@@ -81,23 +81,23 @@ func entryOf(addrs []ma.Multiaddr, relays bool) (entry []byte, used int) {
 		}
 		return appendPeer([]byte{entryRelay}, at, false), len(at.Addrs)
 	}
-	way, at := plainAddr(addrs[0])
+	way, at := encodePlainAddr(addrs[0])
 	if way == 0 {
 		raw := addrs[0].Bytes()
 		return append(binary.AppendUvarint([]byte{entryOther}, uint64(len(raw))), raw...), 1
 	}
 	used = 1
 	if len(addrs) > 1 && way&entryTCP != 0 {
-		if next, same := plainAddr(addrs[1]); next&entryQUIC != 0 && bytes.Equal(same, at) {
+		if next, same := encodePlainAddr(addrs[1]); next&entryQUIC != 0 && bytes.Equal(same, at) {
 			way, used = way|next, 2
 		}
 	}
 	return append([]byte{way}, at...), used
 }
 
-// plainAddr encodes an address that consists of an IP address and a TCP or QUIC port. The result way is the
+// encodePlainAddr encodes an address that consists of an IP address and a TCP or QUIC port. The result way is the
 // entry type, or 0 for any other address.
-func plainAddr(a ma.Multiaddr) (way byte, at []byte) {
+func encodePlainAddr(a ma.Multiaddr) (way byte, at []byte) {
 	switch {
 	case len(a) == 2 && a[1].Code() == ma.P_TCP:
 		way = entryTCP
@@ -157,9 +157,9 @@ func decodeLink(code string) (w What, err error) {
 		w.Kind = KindDir
 	}
 	in := linkReader{rest: b[1:]}
-	copy(w.ID[:], in.take(len(w.ID)))
+	copy(w.ID[:], in.readBytes(len(w.ID)))
 	if header&linkHasName != 0 {
-		if w.Name, err = ParseName(string(in.take(in.length()))); err != nil {
+		if w.Name, err = ParseName(string(in.readBytes(in.readLength()))); err != nil {
 			return What{}, err
 		}
 	}
@@ -172,7 +172,7 @@ func decodeLink(code string) (w What, err error) {
 // readPeers reads the peers at the end of a link's code.
 func readPeers(in *linkReader) (peers []peer.AddrInfo, err error) {
 	for len(in.rest) > 0 && in.err == nil {
-		peers = addPeer(peers, in.peer(true))
+		peers = addPeer(peers, in.readPeer(true))
 	}
 	if in.err != nil {
 		return nil, in.err
@@ -194,8 +194,8 @@ func (r *linkReader) fail() {
 	r.rest = nil
 }
 
-// take() returns the next n bytes, or n zeros after a failure.
-func (r *linkReader) take(n int) []byte {
+// readBytes returns the next n bytes, or n zeros after a failure.
+func (r *linkReader) readBytes(n int) []byte {
 	if n > len(r.rest) {
 		r.fail()
 		return make([]byte, min(n, linkMax))
@@ -205,7 +205,7 @@ func (r *linkReader) take(n int) []byte {
 	return taken
 }
 
-func (r *linkReader) length() int {
+func (r *linkReader) readLength() int {
 	n, size := binary.Uvarint(r.rest)
 	if size <= 0 || n > linkMax {
 		r.fail()
@@ -215,21 +215,21 @@ func (r *linkReader) length() int {
 	return int(n)
 }
 
-// peer() reads a peer and its addresses. The argument relays is false if the peer in the link is itself a
+// readPeer reads a peer and its addresses. The argument relays is false if the peer in the link is itself a
 // relay, because a relay can't have addresses through another relay.
-func (r *linkReader) peer(relays bool) (p peer.AddrInfo) {
-	count := r.take(1)[0]
+func (r *linkReader) readPeer(relays bool) (p peer.AddrInfo) {
+	count := r.readBytes(1)[0]
 	var err error
 	if count&otherIdentity != 0 {
-		p.ID, err = peer.IDFromBytes(r.take(int(r.take(1)[0])))
-	} else if key, keyErr := crypto.UnmarshalEd25519PublicKey(r.take(ed25519.PublicKeySize)); keyErr == nil {
+		p.ID, err = peer.IDFromBytes(r.readBytes(int(r.readBytes(1)[0])))
+	} else if key, keyErr := crypto.UnmarshalEd25519PublicKey(r.readBytes(ed25519.PublicKeySize)); keyErr == nil {
 		p.ID, err = peer.IDFromPublicKey(key)
 	}
 	if err != nil || p.ID == "" {
 		r.fail()
 	}
 	for range count &^ otherIdentity {
-		p.Addrs = append(p.Addrs, r.entry(relays)...)
+		p.Addrs = append(p.Addrs, r.readAddrEntry(relays)...)
 		if r.err != nil {
 			break
 		}
@@ -237,11 +237,11 @@ func (r *linkReader) peer(relays bool) (p peer.AddrInfo) {
 	return p
 }
 
-func (r *linkReader) entry(relays bool) (addrs []ma.Multiaddr) {
-	kind := r.take(1)[0]
+func (r *linkReader) readAddrEntry(relays bool) (addrs []ma.Multiaddr) {
+	kind := r.readBytes(1)[0]
 	switch {
 	case kind == entryRelay && relays:
-		relay := r.peer(false)
+		relay := r.readPeer(false)
 		circuit, err := ma.NewMultiaddr("/p2p/" + relay.ID.String() + "/p2p-circuit")
 		if err != nil { // the ID has another hash than those of addresses
 			r.fail()
@@ -252,7 +252,7 @@ func (r *linkReader) entry(relays bool) (addrs []ma.Multiaddr) {
 		}
 		return addrs
 	case kind == entryOther:
-		a, err := ma.NewMultiaddrBytes(bytes.Clone(r.take(r.length())))
+		a, err := ma.NewMultiaddrBytes(bytes.Clone(r.readBytes(r.readLength())))
 		if err != nil {
 			r.fail()
 			return nil
@@ -263,8 +263,8 @@ func (r *linkReader) entry(relays bool) (addrs []ma.Multiaddr) {
 		if kind&entryIPv6 != 0 {
 			family, size = "ip6", 16
 		}
-		ip, _ := netip.AddrFromSlice(r.take(size))
-		port := binary.BigEndian.Uint16(r.take(2))
+		ip, _ := netip.AddrFromSlice(r.readBytes(size))
+		port := binary.BigEndian.Uint16(r.readBytes(2))
 		if kind&entryTCP != 0 {
 			addrs = append(addrs, ma.StringCast(fmt.Sprintf("/%s/%s/tcp/%d", family, ip, port)))
 		}

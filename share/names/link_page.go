@@ -103,7 +103,7 @@ func parsePageLink(s string) (w What, ok bool, err error) {
 	if !ok || !strings.HasPrefix(fragment[strings.LastIndexByte(fragment, '/')+1:], letterContent) {
 		return What{}, false, nil
 	}
-	if w, err = parseCode(fragment); err != nil {
+	if w, err = parseShortLink(fragment); err != nil {
 		return What{}, true, fmt.Errorf("link: %w", err)
 	}
 	w.Peers = withQUIC(w.Peers)
@@ -116,15 +116,15 @@ func pastedFragment(s string) (string, bool) {
 	if len(s) > linkMax || !strings.Contains(s, "://") {
 		return "", false
 	}
-	s = without(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) })
+	s = withoutRunes(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) })
 	if before, after, ok := strings.Cut(strings.TrimSpace(s), " "); ok && before == "browser" { // the output of p2pshare send has this word before the link
 		s = after
 	}
-	s = strings.Trim(scannedLink(s), pastedAround)
+	s = strings.Trim(unwrapScannerLink(s), pastedAround)
 	if !isWebAddress(s) {
 		return "", false
 	}
-	s = without(typeset.Replace(softBreak().ReplaceAllString(s, "")), func(r rune) bool { return unicode.IsSpace(r) || r == '>' })
+	s = withoutRunes(typeset.Replace(softBreak().ReplaceAllString(s, "")), func(r rune) bool { return unicode.IsSpace(r) || r == '>' })
 	_, fragment, _ := strings.Cut(s, "#")
 	if plain, err := url.PathUnescape(fragment); err == nil {
 		fragment = plain

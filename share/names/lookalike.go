@@ -48,7 +48,7 @@ func MixedScripts(name string) []string {
 	}
 	for _, r := range name + " " { // the space ends the last word
 		switch {
-		case unicode.IsMark(r) || unicode.IsDigit(r) || ignorable(r):
+		case unicode.IsMark(r) || unicode.IsDigit(r) || isIgnorable(r):
 		case !unicode.IsLetter(r):
 			if mixed() {
 				return word
@@ -80,7 +80,7 @@ func scriptOf(r rune) string {
 func Scripts(name string) []string {
 	var found []string
 	for _, r := range name {
-		if !unicode.IsLetter(r) || ignorable(r) {
+		if !unicode.IsLetter(r) || isIgnorable(r) {
 			continue
 		}
 		if s := scriptOf(r); s != "" && !slices.Contains(found, s) {
@@ -93,14 +93,14 @@ func Scripts(name string) []string {
 // Lookalikes detects names that look the same but differ, such as "apple" and the Cyrillic "аррӏе". The zero
 // value is ready to use. It is not safe for concurrent use.
 type Lookalikes struct {
-	bySkeleton map[string][]string // maps what a name looks like (see skeletons) to at most two names that look like this, with different lookup forms
+	bySkeleton map[string][]string // maps what a name looks like (see skeletonsOf) to at most two names that look like this, with different lookup forms
 }
 
 // lookalikesMax is the maximum length of bySkeleton. Add ignores further names.
 const lookalikesMax = 20_000
 
 func (l *Lookalikes) Add(name string) {
-	for _, key := range skeletons(name) {
+	for _, key := range skeletonsOf(name) {
 		same := l.bySkeleton[key]
 		if len(same) == 2 || len(same) == 1 && lookupForm(same[0]) == lookupForm(name) || len(l.bySkeleton) >= lookalikesMax {
 			continue
@@ -117,7 +117,7 @@ func (l *Lookalikes) Like(name string) string {
 	if len(l.bySkeleton) == 0 {
 		return ""
 	}
-	for _, key := range skeletons(name) {
+	for _, key := range skeletonsOf(name) {
 		for _, other := range l.bySkeleton[key] {
 			if lookupForm(other) != lookupForm(name) {
 				return other
@@ -127,28 +127,28 @@ func (l *Lookalikes) Like(name string) string {
 	return ""
 }
 
-// skeletons returns one or two texts that describe what a name looks like. Two names look alike if they have
+// skeletonsOf returns one or two texts that describe what a name looks like. Two names look alike if they have
 // one of these texts in common. A name with a capital I has two texts, because that letter is an i but looks
 // like an l.
-func skeletons(name string) []string {
+func skeletonsOf(name string) []string {
 	if !strings.ContainsRune(name, 'I') {
-		return []string{skeleton(name)}
+		return []string{skeletonOf(name)}
 	}
-	return slices.Compact([]string{skeleton(name), skeleton(strings.ReplaceAll(name, "I", "l"))})
+	return slices.Compact([]string{skeletonOf(name), skeletonOf(strings.ReplaceAll(name, "I", "l"))})
 }
 
-// skeleton() returns name in lower case, with each letter replaced by the ASCII letter that it looks like. It
+// skeletonOf returns name in lower case, with each letter replaced by the ASCII letter that it looks like. It
 // is idempotent.
 //
 // Source: UTS 39, revision 28, section 4. This function uses only the pairs between Latin, Cyrillic and Greek
 // letters, and between ASCII digits and letters. It adds small letters that look like small capitals, such as
 // т, and ignores case.
-func skeleton(name string) string {
+func skeletonOf(name string) string {
 	for range lookupPassesMax {
 		// A capital letter and its small form can look like different letters. So replace the letters both
 		// before and after folding the case.
-		next := lookupForm(strings.Map(prototype, normalForm(norm.NFD, name)))
-		next = strings.Map(prototype, normalForm(norm.NFD, next))
+		next := lookupForm(strings.Map(prototypeOf, normalForm(norm.NFD, name)))
+		next = strings.Map(prototypeOf, normalForm(norm.NFD, next))
 		next = strings.ReplaceAll(next, "rn", "m")
 		if next == name {
 			break
@@ -158,7 +158,7 @@ func skeleton(name string) string {
 	return name
 }
 
-func prototype(r rune) rune {
+func prototypeOf(r rune) rune {
 	if p, ok := prototypes[r]; ok {
 		return p
 	}

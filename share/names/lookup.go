@@ -94,9 +94,9 @@ func cherokeeUpper(r rune) rune {
 	return r
 }
 
-func dropIgnorable(s string) string { return without(s, ignorable) }
+func dropIgnorable(s string) string { return withoutRunes(s, isIgnorable) }
 
-func without(s string, drop func(rune) bool) string {
+func withoutRunes(s string, drop func(rune) bool) string {
 	return strings.Map(func(r rune) rune {
 		if drop(r) {
 			return -1
@@ -105,11 +105,11 @@ func without(s string, drop func(rune) bool) string {
 	}, s)
 }
 
-// ignorable reports whether r has the property Default_Ignorable_Code_Point. Package unicode has no table for
+// isIgnorable reports whether r has the property Default_Ignorable_Code_Point. Package unicode has no table for
 // it.
 //
 // Source: the header of that property in Unicode 15.0's DerivedCoreProperties.txt.
-func ignorable(r rune) bool {
+func isIgnorable(r rune) bool {
 	if r < 0xAD { // the first ignorable character is U+00AD SOFT HYPHEN
 		return false
 	}
@@ -145,17 +145,17 @@ func normalForm(f norm.Form, s string) string {
 	if strings.Count(normal, graphemeJoiner) == strings.Count(s, graphemeJoiner) {
 		return normal
 	}
-	runes := decompose(f, s)
+	runes := decomposeRunes(f, s)
 	if f == norm.NFC || f == norm.NFKC {
-		runes = compose(runes)
+		runes = composeRunes(runes)
 	}
 	return string(runes)
 }
 
-// decompose returns s decomposed according to f and in canonical order.
+// decomposeRunes returns s decomposed according to f and in canonical order.
 //
 // Source: Unicode 15.0, section 3.11, definitions D68 and D109.
-func decompose(f norm.Form, s string) []rune {
+func decomposeRunes(f norm.Form, s string) []rune {
 	d := norm.NFD
 	if f == norm.NFKC || f == norm.NFKD {
 		d = norm.NFKD
@@ -177,10 +177,10 @@ func decompose(f norm.Form, s string) []rune {
 	return runes
 }
 
-// compose returns the canonical composition of runes and overwrites runes.
+// composeRunes returns the canonical composition of runes and overwrites runes.
 //
 // Source: Unicode 15.0, section 3.11, definition D117.
-func compose(runes []rune) []rune {
+func composeRunes(runes []rune) []rune {
 	out := runes[:0]
 	starter := -1 // index of the last starter (a rune with combining class 0) in the result; -1: none
 	last := -1    // combining class of the last rune after the starter; -1 if there is none

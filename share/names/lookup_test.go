@@ -24,7 +24,7 @@ var inertTable = sync.OnceValue(func() []bool {
 	for r := range rune(len(table)) {
 		p := norm.NFKC.PropertiesString(string(r))
 		table[r] = p.BoundaryBefore() && p.BoundaryAfter() && p.Decomposition() == nil && p.CCC() == 0 &&
-			foldCase(string(r)) == string(r) && !ignorable(r) && unicode.SimpleFold(r) == r ||
+			foldCase(string(r)) == string(r) && !isIgnorable(r) && unicode.SimpleFold(r) == r ||
 			0xAC00+21*28 <= r && r <= 0xD7A3
 	}
 	return table
@@ -83,7 +83,7 @@ func TestLookupIsIdempotentOverUnicode(t *testing.T) {
 			if nfd := lookupForm(norm.NFD.String(s)); nfd != once {
 				t.Errorf("lookup form of %+q is %+q, and of its NFD %+q", s, once, nfd)
 			}
-			if strings.ContainsFunc(once, ignorable) {
+			if strings.ContainsFunc(once, isIgnorable) {
 				t.Errorf("lookup form of %+q is %+q, which has ignorables", s, once)
 			}
 		}
@@ -127,8 +127,8 @@ func TestLookupIgnoresCaseOverUnicode(t *testing.T) {
 func TestLookupIsEmptyOnlyForIgnorables(t *testing.T) {
 	overUnicode(t)
 	for r := rune(0); r <= unicode.MaxRune; r++ {
-		if got := lookupForm(string(r)); utf8.ValidRune(r) && (got == "") != ignorable(r) {
-			t.Errorf("lookup form of U+%04X = %+q, and ignorable is %v", r, got, ignorable(r))
+		if got := lookupForm(string(r)); utf8.ValidRune(r) && (got == "") != isIgnorable(r) {
+			t.Errorf("lookup form of U+%04X = %+q, and ignorable is %v", r, got, isIgnorable(r))
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestIgnorableIsTheUnicodeProperty(t *testing.T) {
 	}
 	count := 0
 	for r := rune(0); r <= unicode.MaxRune; r++ {
-		if ignorable(r) {
+		if isIgnorable(r) {
 			count++
 		}
 	}
@@ -155,18 +155,18 @@ func TestIgnorableIsTheUnicodeProperty(t *testing.T) {
 		t.Errorf("%d code points are ignorable, want 4174", count)
 	}
 	for _, r := range []rune{0xAD, 0x34F, 0x61C, 0x115F, 0x17B4, 0x180F, 0x200B, 0x2065, 0x3164, 0xFE0F, 0xFEFF, 0xFFA0, 0xFFF0, 0x1BCA0, 0xE0000, 0xE0FFF} {
-		if !ignorable(r) {
+		if !isIgnorable(r) {
 			t.Errorf("U+%04X is not ignorable", r)
 		}
 	}
 	for _, r := range []rune{'a', 0xA0, 0x600, 0x6DD, 0x70F, 0x8E2, 0x110BD, 0x13430, 0xFFF9, 0xFFFB, 0x2028, 0xE1000} {
-		if ignorable(r) {
+		if isIgnorable(r) {
 			t.Errorf("U+%04X is ignorable", r)
 		}
 	}
 }
 
-// Where package norm inserts nothing, decompose and compose must return the same text as norm.
+// Where package norm inserts nothing, decomposeRunes and composeRunes must return the same text as norm.
 func TestSlowNormalizationAgreesOverUnicode(t *testing.T) {
 	overUnicode(t)
 	for r := rune(0); r <= unicode.MaxRune; r++ {
@@ -176,7 +176,7 @@ func TestSlowNormalizationAgreesOverUnicode(t *testing.T) {
 		for _, c := range contextsOf(r) {
 			s := c.before + string(r) + c.after
 			for _, f := range []norm.Form{norm.NFC, norm.NFKC} {
-				if got, want := string(compose(decompose(f, s))), f.String(s); got != want {
+				if got, want := string(composeRunes(decomposeRunes(f, s))), f.String(s); got != want {
 					t.Errorf("composed form %d of %+q = %+q, want %+q", f, s, got, want)
 				}
 			}

@@ -69,7 +69,7 @@ func ParseName(s string) (Name, error) {
 // error is a [*NameError].
 func ParsePath(s string) (Path, error) {
 	if len(s) > shrinkMax*pathBytesMax {
-		return "", &NameError{Name: s, Reason: tooLong(pathBytesMax)}
+		return "", &NameError{Name: s, Reason: tooLongReason(pathBytesMax)}
 	}
 	if strings.HasPrefix(s, "/") {
 		return "", &NameError{Name: s, Reason: "begins with '/'"}
@@ -84,7 +84,7 @@ func ParsePath(s string) (Path, error) {
 	}
 	s = strings.Join(parts, "/")
 	if len(s) > pathBytesMax {
-		return "", &NameError{Name: s, Reason: tooLong(pathBytesMax)}
+		return "", &NameError{Name: s, Reason: tooLongReason(pathBytesMax)}
 	}
 	return Path(s), nil
 }
@@ -94,11 +94,11 @@ func ParsePath(s string) (Path, error) {
 // without being normalized.
 const shrinkMax = 4
 
-func tooLong(limit int) string { return fmt.Sprintf("is longer than %d bytes", limit) }
+func tooLongReason(limit int) string { return fmt.Sprintf("is longer than %d bytes", limit) }
 
 func displayForm(s string) (form, reason string) {
 	if len(s) > shrinkMax*NameBytesMax {
-		return "", tooLong(NameBytesMax)
+		return "", tooLongReason(NameBytesMax)
 	}
 	if !utf8.ValidString(s) {
 		return "", "is not valid UTF-8"
@@ -110,14 +110,14 @@ func displayForm(s string) (form, reason string) {
 	case s == "." || s == "..":
 		return "", "is a reference to a directory"
 	case len(s) > NameBytesMax:
-		return "", tooLong(NameBytesMax)
+		return "", tooLongReason(NameBytesMax)
 	}
 	visible := false
 	for _, r := range s {
-		if what := forbidden(r); what != "" {
+		if what := describeForbidden(r); what != "" {
 			return "", fmt.Sprintf("contains %s (U+%04X)", what, r)
 		}
-		visible = visible || !ignorable(r)
+		visible = visible || !isIgnorable(r)
 	}
 	// Reject invisible names, because their lookup form is empty.
 	if !visible {
@@ -126,9 +126,9 @@ func displayForm(s string) (form, reason string) {
 	return s, ""
 }
 
-// forbidden() describes r if names can't contain it, for example as "a slash". It returns "" for other
+// describeForbidden describes r if names can't contain it, for example as "a slash". It returns "" for other
 // characters.
-func forbidden(r rune) string {
+func describeForbidden(r rune) string {
 	switch {
 	case ' ' <= r && r <= '~' && r != '/' && r != '\\':
 		return "" // fast path for the most common characters

@@ -121,7 +121,7 @@ func TestParsePathConvertsEachComponent(t *testing.T) {
 func TestNameErrorIsOneShortSafeLine(t *testing.T) {
 	_, err := ParseName("\x1b]0;owned\a\n" + strings.Repeat("\u202e\xff", 100_000))
 	got := err.Error()
-	if n := utf8.RuneCountInString(got); n > 150 || strings.ContainsFunc(got, hidden) {
+	if n := utf8.RuneCountInString(got); n > 150 || strings.ContainsFunc(got, isInvisible) {
 		t.Errorf("Error() = %q, of %d characters, want at most 150 and none hidden", got, n)
 	}
 	_, err = ParseName(`a\b`)
@@ -226,7 +226,7 @@ func FuzzParseName(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		n, err := ParseName(s)
 		if err != nil {
-			if !errors.Is(err, ErrBadName) || strings.ContainsFunc(err.Error(), hidden) {
+			if !errors.Is(err, ErrBadName) || strings.ContainsFunc(err.Error(), isInvisible) {
 				t.Fatalf("ParseName(%q): %q, want ErrBadName in safe text", s, err)
 			}
 			return
@@ -272,7 +272,7 @@ func FuzzParsePath(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		p, err := ParsePath(s)
 		if err != nil {
-			if !errors.Is(err, ErrBadName) || strings.ContainsFunc(err.Error(), hidden) {
+			if !errors.Is(err, ErrBadName) || strings.ContainsFunc(err.Error(), isInvisible) {
 				t.Fatalf("ParsePath(%q): %q, want ErrBadName in safe text", s, err)
 			}
 			return
@@ -295,7 +295,7 @@ func FuzzEscape(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		e := Escape(s)
-		if !utf8.ValidString(e) || strings.ContainsFunc(e, func(r rune) bool { return hidden(r) && !emojiStyle(r) }) {
+		if !utf8.ValidString(e) || strings.ContainsFunc(e, func(r rune) bool { return isInvisible(r) && !isEmojiStyleSelector(r) }) {
 			t.Fatalf("Escape(%q) = %q, which is not safe", s, e)
 		}
 		back, err := strconv.Unquote(`"` + strings.ReplaceAll(e, `"`, `\"`) + `"`)

@@ -21,7 +21,7 @@ func pastedWord(s string) string {
 		return s
 	}
 	s = softBreak().ReplaceAllString(s, "")
-	s = without(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) || r == '>' })
+	s = withoutRunes(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) || r == '>' })
 	return strings.TrimRight(strings.Trim(s, pastedAround), pastedAround+".,;:!?")
 }
 
@@ -41,8 +41,8 @@ func PastedID(s string) (id string, ok bool) {
 // quotePairs has the characters that begin and end a quotation, in pairs.
 const quotePairs = "\"\"''``“”„“”“‘’‚‘«»»«‹›<>"
 
-// unquote returns the text between the quotes around s. There may be punctuation after them.
-func unquote(s string) (string, bool) {
+// cutQuotes returns the text between the quotes around s. There may be punctuation after them.
+func cutQuotes(s string) (string, bool) {
 	s = strings.TrimRight(strings.TrimSpace(s), ".,;:!?")
 	first, before := utf8.DecodeRuneInString(s)
 	last, after := utf8.DecodeLastRuneInString(s)

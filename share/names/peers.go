@@ -65,7 +65,7 @@ func parsePeer(s string) (p peer.AddrInfo, reason string) {
 	if addr := pastedWord(s); strings.HasPrefix(addr, "/") {
 		return parseMultiaddr(addr)
 	}
-	if inner, ok := unquote(s); ok {
+	if inner, ok := cutQuotes(s); ok {
 		s = inner
 	}
 	s = strings.TrimSpace(s)

@@ -59,7 +59,7 @@ func ParseQuery(parts ...string) (Query, error) {
 			if t, part = cutTerm(part); t.text == "" {
 				continue
 			}
-			if err := q.add(t); err != nil {
+			if err := q.addTerm(t); err != nil {
 				return Query{}, err
 			}
 		}
@@ -100,7 +100,7 @@ func cutTerm(s string) (t term, rest string) {
 	return t, s[end:]
 }
 
-func (q *Query) add(t term) error {
+func (q *Query) addTerm(t term) error {
 	operator, value, ok := strings.Cut(t.text, ":")
 	if ok && !t.quoted {
 		switch strings.ToLower(operator) {
@@ -253,16 +253,16 @@ func (q Query) String() string {
 }
 
 // Match reports whether a file with this name and size in bytes matches q.
-func (q Query) Match(n Name, size int64) bool { return q.match(n, size, false) }
+func (q Query) Match(n Name, size int64) bool { return q.matchName(n, size, false) }
 
 // beginningMin is how many letters of an incomplete word MatchBeginnings needs.
 const beginningMin = 3
 
 // MatchBeginnings is Match, but also accepts incomplete words: "urlau" matches "Urlaub.jpg". Only local
 // searches can do this, because the indexes of other peers have digests of whole words.
-func (q Query) MatchBeginnings(n Name, size int64) bool { return q.match(n, size, true) }
+func (q Query) MatchBeginnings(n Name, size int64) bool { return q.matchName(n, size, true) }
 
-func (q Query) match(n Name, size int64, beginnings bool) bool {
+func (q Query) matchName(n Name, size int64, beginnings bool) bool {
 	form := n.Lookup()
 	words := IndexWords(form)
 	has := func(w string) bool { _, ok := slices.BinarySearch(words, w); return ok }

@@ -85,7 +85,7 @@ func ParseWhat(s string) (What, error) {
 		id, err := content.Parse(id)
 		return What{ID: id}, err
 	}
-	if inner, ok := unquote(s); ok { // quotes around a bare name may belong to it
+	if inner, ok := cutQuotes(s); ok { // quotes around a bare name may belong to it
 		if w, err := ParseWhat(inner); err == nil && (w.Publisher != "" || w.Petname != "" || w.Group != "" || w.Prefix != "") {
 			return w, nil
 		}
@@ -217,7 +217,7 @@ func EscapeCut(s string, charsMax int) string {
 			fmt.Fprintf(&b, `\x%02x`, s[i])
 		case r == '\\' && runtime.GOOS != "windows":
 			b.WriteString(`\\`)
-		case !hidden(r) || emojiStyle(r) && unicode.Is(unicode.So, before):
+		case !isInvisible(r) || isEmojiStyleSelector(r) && unicode.Is(unicode.So, before):
 			b.WriteString(s[i : i+size])
 		case r < utf8.RuneSelf:
 			fmt.Fprintf(&b, `\x%02x`, r)
@@ -233,15 +233,15 @@ func EscapeCut(s string, charsMax int) string {
 	return b.String()
 }
 
-// emojiStyle reports whether r selects the emoji or the text style of the symbol before it. Escape does not
+// isEmojiStyleSelector reports whether r selects the emoji or the text style of the symbol before it. Escape does not
 // escape r after a symbol, because it has a visible effect.
-func emojiStyle(r rune) bool { return r == '\ufe0e' || r == '\ufe0f' }
+func isEmojiStyleSelector(r rune) bool { return r == '\ufe0e' || r == '\ufe0f' }
 
-// hidden() reports whether r is invisible, so that Escape must escape it. Such characters are controls,
+// isInvisible reports whether r is invisible, so that Escape must escape it. Such characters are controls,
 // format characters (including bidi controls), line separators, private use, noncharacters, and other
 // characters that are drawn as nothing, such as the letter U+3164 HANGUL FILLER.
-func hidden(r rune) bool {
-	return ignorable(r) || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Co,
+func isInvisible(r rune) bool {
+	return isIgnorable(r) || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Co,
 		unicode.Bidi_Control, unicode.Noncharacter_Code_Point)
 }
 

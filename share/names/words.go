@@ -19,9 +19,9 @@ func Words(n Name) []string { return WordsOf(n.Lookup()) }
 // WordsOf is Words for a name that is already in lookup form.
 func WordsOf(form string) []string {
 	var words []string
-	var run []rune // current run of letters; unspaced returns the same value for all of them
+	var run []rune // current run of letters; isUnspacedScript returns the same value for all of them
 	flush := func() {
-		if len(run) > 2 && unspaced(run[0]) {
+		if len(run) > 2 && isUnspacedScript(run[0]) {
 			for i := range len(run) - 1 {
 				words = append(words, string(run[i:i+2]))
 			}
@@ -38,7 +38,7 @@ func WordsOf(form string) []string {
 		case !unicode.IsLetter(r) && !unicode.IsNumber(r):
 			flush()
 			continue
-		case len(run) > 0 && unspaced(run[0]) != unspaced(r):
+		case len(run) > 0 && isUnspacedScript(run[0]) != isUnspacedScript(r):
 			flush()
 		}
 		run = append(run, r)
@@ -48,9 +48,9 @@ func WordsOf(form string) []string {
 	return slices.Compact(words)
 }
 
-// unspaced reports whether r belongs to a script without spaces between words. U+30FC, the long vowel mark,
+// isUnspacedScript reports whether r belongs to a script without spaces between words. U+30FC, the long vowel mark,
 // is compared separately, because no kana table contains it.
-func unspaced(r rune) bool {
+func isUnspacedScript(r rune) bool {
 	return r == '\u30fc' || unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana,
 		unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
 }
@@ -71,7 +71,7 @@ func IndexWords(form string) []string {
 		return words
 	}
 	for _, r := range form {
-		if unspaced(r) && !unicode.IsMark(r) {
+		if isUnspacedScript(r) && !unicode.IsMark(r) {
 			words = append(words, string(r))
 		}
 	}
@@ -146,7 +146,7 @@ func QueryPairs(words []string) (pairs []WordPair) {
 // word can be broken into lines, quoted, in brackets, or after other text. The word consists of letters,
 // digits, - and _. PastedWord returns s unchanged if it has no such word.
 func PastedWord(s, prefix string) string {
-	kept := without(typeset.Replace(s), func(r rune) bool { return !isLinkRune(r) })
+	kept := withoutRunes(typeset.Replace(s), func(r rune) bool { return !isLinkRune(r) })
 	if at := strings.Index(kept, prefix); at >= 0 {
 		return kept[at:]
 	}

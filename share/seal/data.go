@@ -33,17 +33,17 @@ func (Key) MarshalText() ([]byte, error) {
 	return nil, errors.New("seal: a key can't be encoded as text")
 }
 
-// cipher returns the cipher for the segments of data.
-func (k Key) cipher() cipher.AEAD {
-	aead, err := chacha20poly1305.New(derive(k[:], "p2pshare/seal/1"))
+// dataCipher returns the cipher for the segments of data.
+func (k Key) dataCipher() cipher.AEAD {
+	aead, err := chacha20poly1305.New(deriveKey(k[:], "p2pshare/seal/1"))
 	if err != nil {
 		panic("seal: " + err.Error()) // can't happen: the key has the right length
 	}
 	return aead
 }
 
-// derive returns the 32-byte key that belongs to secret and purpose.
-func derive(secret []byte, purpose string) []byte {
+// deriveKey returns the 32-byte key that belongs to secret and purpose.
+func deriveKey(secret []byte, purpose string) []byte {
 	key, err := hkdf.Key(sha256.New, secret, nil, purpose, 32)
 	if err != nil {
 		panic("seal: " + err.Error()) // can't happen: the length is valid
@@ -72,15 +72,15 @@ func PaddedSize(plain int64) int64 {
 // SealedSize returns the length of the file data for this number of plain bytes.
 func SealedSize(plain int64) int64 {
 	padded := PaddedSize(plain)
-	return padded + segments(padded)*chacha20poly1305.Overhead
+	return padded + segmentCount(padded)*chacha20poly1305.Overhead
 }
 
-func segments(padded int64) int64 { return (padded + SegmentLen - 1) / SegmentLen }
+func segmentCount(padded int64) int64 { return (padded + SegmentLen - 1) / SegmentLen }
 
 // nonce is the segment's number and, in the last byte, whether it is the last segment.
 type nonce [chacha20poly1305.NonceSize]byte
 
-func (n *nonce) set(segment int64, last bool) {
+func (n *nonce) setSegment(segment int64, last bool) {
 	binary.BigEndian.PutUint64(n[3:11], uint64(segment))
 	n[11] = 0
 	if last {
@@ -95,13 +95,13 @@ type Segments struct {
 	count int64
 }
 
-// len returns the number of plain bytes in a segment.
-func (s Segments) len(index int64) int { return int(min(SegmentLen, s.plain-index*SegmentLen)) }
+// plainLen returns the number of plain bytes in a segment.
+func (s Segments) plainLen(index int64) int { return int(min(SegmentLen, s.plain-index*SegmentLen)) }
 
 // Open decrypts a segment, and appends its plain bytes to dst. The last segments also have the padding.
 func (s Segments) Open(dst, sealed []byte, index int64) ([]byte, error) {
 	var n nonce
-	n.set(index, index == s.count-1)
+	n.setSegment(index, index == s.count-1)
 	plain, err := s.aead.Open(dst, n[:], sealed, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%w: segment %d", ErrDamaged, index)
@@ -114,9 +114,9 @@ func (s Segments) Open(dst, sealed []byte, index int64) ([]byte, error) {
 func (s Segments) Seal(dst, plain []byte, index int64) []byte {
 	from := len(dst)
 	dst = append(dst, plain...)
-	dst = append(dst, make([]byte, s.len(index)-len(plain))...)
+	dst = append(dst, make([]byte, s.plainLen(index)-len(plain))...)
 	var n nonce
-	n.set(index, index == s.count-1)
+	n.setSegment(index, index == s.count-1)
 	return s.aead.Seal(dst[:from], n[:], dst[from:], nil)
 }
 
@@ -141,7 +141,7 @@ func NewWriter(w io.Writer, k Key, plain int64) (*Writer, error) {
 		return nil, fmt.Errorf("seal %d bytes: %w", plain, content.ErrInvalidSize)
 	}
 	padded := PaddedSize(plain)
-	return &Writer{w: w, aead: k.cipher(), missing: plain, padding: padded - plain, last: segments(padded) - 1, buf: make([]byte, 0, min(sealedLen, SealedSize(plain)))}, nil
+	return &Writer{w: w, aead: k.dataCipher(), missing: plain, padding: padded - plain, last: segmentCount(padded) - 1, buf: make([]byte, 0, min(sealedLen, SealedSize(plain)))}, nil
 }
 
 // errTooLong is returned by Write for more bytes than were passed to NewWriter.
@@ -151,12 +151,12 @@ func (w *Writer) Write(p []byte) (int, error) {
 	if int64(len(p)) > w.missing {
 		return 0, errTooLong
 	}
-	n, err := w.fill(p)
+	n, err := w.bufferPlain(p)
 	w.missing -= int64(n)
 	return n, err
 }
 
-func (w *Writer) fill(p []byte) (n int, err error) {
+func (w *Writer) bufferPlain(p []byte) (n int, err error) {
 	if w.w == io.Discard {
 		return len(p), nil
 	}
@@ -165,14 +165,14 @@ func (w *Writer) fill(p []byte) (n int, err error) {
 		w.buf = append(w.buf, part...)
 		n += len(part)
 		if len(w.buf) == SegmentLen {
-			w.flush()
+			w.sealSegment()
 		}
 	}
 	return n, w.err
 }
 
-func (w *Writer) flush() {
-	w.nonce.set(w.segment, w.segment == w.last)
+func (w *Writer) sealSegment() {
+	w.nonce.setSegment(w.segment, w.segment == w.last)
 	_, w.err = w.w.Write(w.aead.Seal(w.buf[:0], w.nonce[:], w.buf, nil))
 	w.buf = w.buf[:0]
 	w.segment++
@@ -186,11 +186,11 @@ func (w *Writer) Close() error {
 	}
 	var zeros [paddedMin]byte
 	for w.padding > 0 && w.err == nil {
-		n, _ := w.fill(zeros[:min(w.padding, paddedMin)])
+		n, _ := w.bufferPlain(zeros[:min(w.padding, paddedMin)])
 		w.padding -= int64(n)
 	}
 	if len(w.buf) > 0 && w.err == nil {
-		w.flush()
+		w.sealSegment()
 	}
 	return w.err
 }

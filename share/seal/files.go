@@ -57,7 +57,7 @@ func writeDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, open func
 	}
 	h.Index = [2]int64{h.Size, int64(len(listing))}
 	h.Attrs = [2]int64{h.Size + h.Index[1], int64(len(attrs))}
-	out, err := NewWriter(w, k, h.plain())
+	out, err := NewWriter(w, k, h.plainSize())
 	if err != nil {
 		return Head{}, err
 	}

@@ -103,9 +103,9 @@ type headJSON struct {
 
 const headVersion = 1
 
-// encode returns the JSON of h in one line.
-func (h Head) encode() ([]byte, error) {
-	if err := h.check(); err != nil {
+// encodeJSON returns the JSON of h in one line.
+func (h Head) encodeJSON() ([]byte, error) {
+	if err := h.checkFields(); err != nil {
 		return nil, err
 	}
 	j := headJSON{V: headVersion, Name: string(h.Name), Kind: h.Kind, Size: h.Size, ID: h.ID,
@@ -125,9 +125,9 @@ func (h Head) encode() ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-// signed returns the plain bytes of the file keys: a line with the JSON, the MAC in hexadecimal, and spaces.
-func (h Head) signed(nameKey Key) ([]byte, error) {
-	text, err := h.encode()
+// encodeSigned returns the plain bytes of the file keys: a line with the JSON, the MAC in hexadecimal, and spaces.
+func (h Head) encodeSigned(nameKey Key) ([]byte, error) {
+	text, err := h.encodeJSON()
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (h Head) signed(nameKey Key) ([]byte, error) {
 	return text, nil
 }
 
-// openSigned reads the output of signed. It does not know the name key, so it does not check the MAC.
+// openSigned reads the output of encodeSigned. It does not know the name key, so it does not check the MAC.
 func openSigned(plain []byte) (Head, error) {
 	text, mac, _ := bytes.Cut(plain, []byte("\n"))
 	h, err := decodeHead(text)
@@ -196,14 +196,14 @@ func decodeHead(data []byte) (Head, error) {
 		}
 		h.Readers = append(h.Readers, id)
 	}
-	if err := h.check(); err != nil {
+	if err := h.checkFields(); err != nil {
 		return Head{}, err
 	}
 	return h, nil
 }
 
-// check returns an error for a head that Seal must not write and OpenHead must not return.
-func (h Head) check() error {
+// checkFields returns an error for a head that Seal must not write and OpenHead must not return.
+func (h Head) checkFields() error {
 	bad := func(reason string) error { return fmt.Errorf("%w: %s", ErrBadHead, reason) }
 	if n, err := names.ParseName(string(h.Name)); err != nil || n != h.Name {
 		return bad("its name is invalid")
@@ -236,15 +236,15 @@ func (h Head) check() error {
 	return nil
 }
 
-// plain returns the number of plain bytes without the padding.
-func (h Head) plain() int64 { return h.Size + h.Index[1] + h.Attrs[1] }
+// plainSize returns the number of plain bytes without the padding.
+func (h Head) plainSize() int64 { return h.Size + h.Index[1] + h.Attrs[1] }
 
 // Seal writes the file keys, which each of the recipients can open. The name key of the owner authenticates
 // it; see Recovery.NameKey. Seal adds random recipients, so that the
 // file only reveals the number of readers divided by four. To add a reader, seal the same Head again. To
 // remove one, seal the content again with a new key.
 func (h Head) Seal(w io.Writer, nameKey Key, to []Recipient) error {
-	plain, err := h.signed(nameKey)
+	plain, err := h.encodeSigned(nameKey)
 	if err != nil {
 		return err
 	}
@@ -309,12 +309,12 @@ func OpenHead(r io.Reader, as ...Identity) (Head, error) {
 
 // Segments returns the cipher for the segments of the file data.
 func (h Head) Segments() Segments {
-	padded := PaddedSize(h.plain())
-	return Segments{h.Key.cipher(), padded, segments(padded)}
+	padded := PaddedSize(h.plainSize())
+	return Segments{h.Key.dataCipher(), padded, segmentCount(padded)}
 }
 
 // DataSize returns the size of the file data.
-func (h Head) DataSize() int64 { return SealedSize(h.plain()) }
+func (h Head) DataSize() int64 { return SealedSize(h.plainSize()) }
 
 // Open returns the plain bytes of the file data, followed by the padding. It returns ErrDamaged if data does
 // not have the size that belongs to h.

@@ -108,7 +108,7 @@ func TestOnlyTheOwnerSignsHeads(t *testing.T) {
 }
 
 func TestHeadsWithoutMACAreRefused(t *testing.T) {
-	plain, err := testHead().signed(Key{9})
+	plain, err := testHead().encodeSigned(Key{9})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,7 @@ func TestDamagedKeysAreRefused(t *testing.T) {
 func edited(t testing.TB, old, new string) string {
 	t.Helper()
 	ann, _, _ := reader(t, 1)
-	plain, err := testHead(ann).encode()
+	plain, err := testHead(ann).encodeJSON()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -295,10 +295,10 @@ func checkDecodeHead(t *testing.T, data []byte) {
 		}
 		return
 	}
-	if plain := h.plain(); plain < 0 || SealedSize(plain) < plain {
+	if plain := h.plainSize(); plain < 0 || SealedSize(plain) < plain {
 		t.Fatalf("%q: %d plain bytes", data, plain)
 	}
-	again, err := h.encode()
+	again, err := h.encodeJSON()
 	if err != nil {
 		t.Fatalf("%q was accepted, and can't be encoded: %v", data, err)
 	}
@@ -366,7 +366,7 @@ func checkOpenHead(t *testing.T, as Identity, data []byte) {
 // The age program opens keys with the recovery identity.
 func TestAgeReadsTheIdentity(t *testing.T) {
 	r := NewRecovery()
-	identities, err := age.ParseIdentities(strings.NewReader(ageSecret(r.derive("x25519"))))
+	identities, err := age.ParseIdentities(strings.NewReader(ageSecret(r.deriveKey("x25519"))))
 	if err != nil {
 		t.Fatal(err)
 	}

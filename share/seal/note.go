@@ -52,8 +52,8 @@ func KeysOfCode(c names.Code) CodeKeys {
 		panic("seal: scrypt: " + err.Error()) // can't happen: the parameters are valid
 	}
 	return CodeKeys{
-		Note:     Key(derive(secret, "p2pshare/left/1/note")),
-		Verifier: hex.EncodeToString(derive(secret, "p2pshare/left/1/verifier")),
+		Note:     Key(deriveKey(secret, "p2pshare/left/1/note")),
+		Verifier: hex.EncodeToString(deriveKey(secret, "p2pshare/left/1/verifier")),
 	}
 }
 
@@ -81,13 +81,13 @@ type noteJSON struct {
 func (n Note) Seal(k Key) (string, error) {
 	nonce := make([]byte, chacha20poly1305.NonceSize)
 	rand.Read(nonce)
-	return n.seal(k, nonce)
+	return n.sealWithNonce(k, nonce)
 }
 
-func (n Note) seal(k Key, nonce []byte) (string, error) {
+func (n Note) sealWithNonce(k Key, nonce []byte) (string, error) {
 	j := noteJSON{V: noteVersion, Alias: n.Alias, Text: n.Text}
 	for _, h := range n.Heads {
-		text, err := h.encode()
+		text, err := h.encodeJSON()
 		if err != nil {
 			return "", err
 		}

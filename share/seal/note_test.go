@@ -79,7 +79,7 @@ func FuzzDecodeNote(f *testing.F) {
 			return
 		}
 		for _, h := range n.Heads {
-			if err := h.check(); err != nil {
+			if err := h.checkFields(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -106,7 +106,7 @@ func TestNoteVectors(t *testing.T) {
 		vectors.Codes = append(vectors.Codes, code{c.String(), keys.Verifier, hex.EncodeToString(keys.Note[:])})
 	}
 	n := Note{Alias: "ann's laptop", Text: "look", Heads: []Head{testHead()}}
-	head, err := n.Heads[0].encode()
+	head, err := n.Heads[0].encodeJSON()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func TestNoteVectors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if vectors.Note, err = n.seal(Key(key), []byte("twelve bytes")); err != nil {
+	if vectors.Note, err = n.sealWithNonce(Key(key), []byte("twelve bytes")); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := OpenNote(Key(key), vectors.Note); err != nil || cmp.Diff(n, got) != "" {

@@ -43,20 +43,20 @@ func RecipientOf(id peer.ID) (Recipient, error) {
 	if err != nil {
 		return Recipient{}, bad
 	}
-	u, ok := montgomery(raw)
+	u, ok := edwardsToMontgomery(raw)
 	if !ok {
 		return Recipient{}, bad
 	}
-	return ParseRecipient(bech32("age", u))
+	return ParseRecipient(encodeBech32("age", u))
 }
 
 var fieldPrime = new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 255), big.NewInt(19))
 
-// montgomery converts the encoded point of an Ed25519 key to the u-coordinate of the same point on
+// edwardsToMontgomery converts the encoded point of an Ed25519 key to the u-coordinate of the same point on
 // Curve25519: u = (1 + y) / (1 - y). ok is false for the neutral element.
 //
 // Source: RFC 7748, section 4.1.
-func montgomery(point []byte) (u []byte, ok bool) {
+func edwardsToMontgomery(point []byte) (u []byte, ok bool) {
 	b := slices.Clone(point)
 	b[len(b)-1] &= 0x7f // the highest bit is the sign of x
 	slices.Reverse(b)
@@ -79,10 +79,10 @@ func IdentityOf(key crypto.PrivKey) (Identity, error) {
 		return Identity{}, errors.New("the peer's key is not an Ed25519 key")
 	}
 	scalar := sha512.Sum512(raw[:32]) // RFC 8032, section 5.1.5; X25519 sets and clears the same bits
-	return identity(scalar[:32]), nil
+	return identityOfScalar(scalar[:32]), nil
 }
 
-func identity(scalar []byte) Identity {
+func identityOfScalar(scalar []byte) Identity {
 	i, err := age.ParseX25519Identity(ageSecret(scalar))
 	if err != nil {
 		panic("seal: X25519 identity: " + err.Error()) // can't happen: any 32 bytes are valid
@@ -91,14 +91,14 @@ func identity(scalar []byte) Identity {
 }
 
 // ageSecret returns an X25519 private key in the form of age's identity files.
-func ageSecret(scalar []byte) string { return strings.ToUpper(bech32("age-secret-key-", scalar)) }
+func ageSecret(scalar []byte) string { return strings.ToUpper(encodeBech32("age-secret-key-", scalar)) }
 
 const bech32Letters = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
 
 var bech32Encoding = base32.NewEncoding(bech32Letters).WithPadding(base32.NoPadding)
 
-// bech32 encodes data as BIP-173 does. Package age accepts keys only in this form.
-func bech32(prefix string, data []byte) string {
+// encodeBech32 encodes data as BIP-173 does. Package age accepts keys only in this form.
+func encodeBech32(prefix string, data []byte) string {
 	sum := uint32(1)
 	add := func(v byte) {
 		top := sum >> 25

@@ -44,7 +44,7 @@ func NewReaderAt(r io.ReaderAt, size int64, k Key) (*ReaderAt, error) {
 	if content.GroupLen(size, count-1) <= chacha20poly1305.Overhead {
 		return nil, fmt.Errorf("%w: it has %d bytes", ErrDamaged, size)
 	}
-	return &ReaderAt{r: r, segments: Segments{k.cipher(), size - count*chacha20poly1305.Overhead, count}}, nil
+	return &ReaderAt{r: r, segments: Segments{k.dataCipher(), size - count*chacha20poly1305.Overhead, count}}, nil
 }
 
 // Size returns the number of plain bytes, including the padding.
@@ -57,7 +57,7 @@ func (r *ReaderAt) ReadAt(p []byte, offset int64) (n int, err error) {
 	}
 	for n < len(p) && offset < r.Size() {
 		index, skip := offset/SegmentLen, int(offset%SegmentLen)
-		length := r.segments.len(index)
+		length := r.segments.plainLen(index)
 		var got int
 		if skip == 0 && len(p)-n >= length {
 			got, err = length, r.readWhole(p[n:n:n+length], index)
@@ -78,19 +78,19 @@ func (r *ReaderAt) ReadAt(p []byte, offset int64) (n int, err error) {
 
 // readWhole decrypts a segment directly into the capacity of dst.
 func (r *ReaderAt) readWhole(dst []byte, index int64) error {
-	s := r.take(-1)
-	defer r.put(s)
+	s := r.takeBuffer(-1)
+	defer r.putBuffer(s)
 	s.index = -1
-	_, err := r.open(s, dst, index)
+	_, err := r.decryptSegment(s, dst, index)
 	return err
 }
 
 func (r *ReaderAt) readPart(p []byte, index int64, skip int) (int, error) {
-	s := r.take(index)
-	defer r.put(s)
+	s := r.takeBuffer(index)
+	defer r.putBuffer(s)
 	if s.index != index {
 		s.index = -1
-		plain, err := r.open(s, s.buf[:0], index)
+		plain, err := r.decryptSegment(s, s.buf[:0], index)
 		if err != nil {
 			return 0, err
 		}
@@ -99,9 +99,9 @@ func (r *ReaderAt) readPart(p []byte, index int64, skip int) (int, error) {
 	return copy(p, s.plain[skip:]), nil
 }
 
-// open reads a segment into s.buf, and appends its plain bytes to dst.
-func (r *ReaderAt) open(s *segment, dst []byte, index int64) ([]byte, error) {
-	sealed := s.buf[:r.segments.len(index)+chacha20poly1305.Overhead]
+// decryptSegment reads a segment into s.buf, and appends its plain bytes to dst.
+func (r *ReaderAt) decryptSegment(s *segment, dst []byte, index int64) ([]byte, error) {
+	sealed := s.buf[:r.segments.plainLen(index)+chacha20poly1305.Overhead]
 	n, err := r.r.ReadAt(sealed, index*sealedLen)
 	if n < len(sealed) {
 		if err == nil || errors.Is(err, io.EOF) {
@@ -112,9 +112,9 @@ func (r *ReaderAt) open(s *segment, dst []byte, index int64) ([]byte, error) {
 	return r.segments.Open(dst, sealed, index)
 }
 
-// take returns an idle buffer: the one with this segment, or else an empty one, a new one, or the one that
+// takeBuffer returns an idle buffer: the one with this segment, or else an empty one, a new one, or the one that
 // was not used for the longest time.
-func (r *ReaderAt) take(index int64) *segment {
+func (r *ReaderAt) takeBuffer(index int64) *segment {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := slices.IndexFunc(r.idle, func(s *segment) bool { return s.index == index })
@@ -130,7 +130,7 @@ func (r *ReaderAt) take(index int64) *segment {
 	return s
 }
 
-func (r *ReaderAt) put(s *segment) {
+func (r *ReaderAt) putBuffer(s *segment) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.idle) < idleMax {

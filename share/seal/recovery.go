@@ -35,7 +35,7 @@ const RecoveryWords = 12
 // Words returns r as 12 words of BIP-39 with spaces between them.
 func (r Recovery) Words() string {
 	n := new(big.Int).SetBytes(r.secret[:])
-	n.Lsh(n, 4).Or(n, big.NewInt(int64(r.checksum())))
+	n.Lsh(n, 4).Or(n, big.NewInt(int64(r.checksumBits())))
 	var words [RecoveryWords]string
 	for i := range words {
 		word := new(big.Int).Rsh(n, uint(11*(RecoveryWords-1-i)))
@@ -44,8 +44,8 @@ func (r Recovery) Words() string {
 	return strings.Join(words[:], " ")
 }
 
-// checksum returns the last 4 bits of the last word.
-func (r Recovery) checksum() byte {
+// checksumBits returns the last 4 bits of the last word.
+func (r Recovery) checksumBits() byte {
 	sum := sha256.Sum256(r.secret[:])
 	return sum[0] >> 4
 }
@@ -71,7 +71,7 @@ func ParseRecovery(text string) (Recovery, error) {
 	checksum := byte(n.Uint64() & 15)
 	var r Recovery
 	n.Rsh(n, 4).FillBytes(r.secret[:])
-	if r.checksum() != checksum {
+	if r.checksumBits() != checksum {
 		return Recovery{}, fmt.Errorf("%w: a word is wrong, or two are in the wrong order", ErrBadRecovery)
 	}
 	return r, nil
@@ -83,25 +83,25 @@ func SplitWords(text string) []string {
 }
 
 // Identity returns the private key that opens the heads of all sealed contents of the owner.
-func (r Recovery) Identity() Identity { return identity(r.derive("x25519")) }
+func (r Recovery) Identity() Identity { return identityOfScalar(r.deriveKey("x25519")) }
 
 // Recipient returns the public key of [Recovery.Identity].
 func (r Recovery) Recipient() Recipient { return r.Identity().Recipient() }
 
 // NameKey returns the key for [PinName].
-func (r Recovery) NameKey() Key { return Key(r.derive("name")) }
+func (r Recovery) NameKey() Key { return Key(r.deriveKey("name")) }
 
 // PeerKey returns the key of the peer that restores files. Its ID needs the role of a reader in the group.
 func (r Recovery) PeerKey() crypto.PrivKey {
-	key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(r.derive("peer")))
+	key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(r.deriveKey("peer")))
 	if err != nil {
 		panic("seal: peer key: " + err.Error()) // can't happen: the key has the right length
 	}
 	return key
 }
 
-func (r Recovery) derive(purpose string) []byte {
-	return derive(r.secret[:], "p2pshare/recovery/1/"+purpose)
+func (r Recovery) deriveKey(purpose string) []byte {
+	return deriveKey(r.secret[:], "p2pshare/recovery/1/"+purpose)
 }
 
 // PinPrefix is the beginning of every PinName.

@@ -94,7 +94,7 @@ func TestVectors(t *testing.T) {
 		t.Fatal(err)
 	}
 	nameKey := owner.NameKey()
-	vectors.Recovery = recovery{owner.Words(), ageSecret(owner.derive("x25519")), owner.Recipient().String(),
+	vectors.Recovery = recovery{owner.Words(), ageSecret(owner.deriveKey("x25519")), owner.Recipient().String(),
 		hex.EncodeToString(nameKey[:]), sharetest.ID(t, owner.PeerKey()).String(), nil}
 	for _, p := range []pin{{names.KindDir, "taxes", ""}, {names.KindFile, "taxes", ""}, {names.KindFile, "R\u00e9sum\u00e9.PDF", ""}} {
 		p.Pin = PinName(nameKey, p.Kind, p.Name)
@@ -134,7 +134,7 @@ func TestVectors(t *testing.T) {
 		t.Fatal(err)
 	}
 	made.Name, made.Made, made.Readers = h.Name, h.Made, h.Readers
-	plain, err := made.encode()
+	plain, err := made.encodeJSON()
 	if err != nil {
 		t.Fatal(err)
 	}
