@@ -62,12 +62,12 @@ type Exchange struct {
 
 // Initiate starts a run for the party that sends its share first. The party's secret is a little-endian
 // number of 32 bytes, which are read from the parameter random. The highest 4 bits are cleared.
-func Initiate(in Inputs, random io.Reader) (*Exchange, error) { return begin(in, random, true) }
+func Initiate(in Inputs, random io.Reader) (*Exchange, error) { return beginExchange(in, random, true) }
 
 // Respond starts a run for the party that waits for the initiator's share.
-func Respond(in Inputs, random io.Reader) (*Exchange, error) { return begin(in, random, false) }
+func Respond(in Inputs, random io.Reader) (*Exchange, error) { return beginExchange(in, random, false) }
 
-func begin(in Inputs, random io.Reader, initiator bool) (*Exchange, error) {
+func beginExchange(in Inputs, random io.Reader, initiator bool) (*Exchange, error) {
 	var b [32]byte
 	if _, err := io.ReadFull(random, b[:]); err != nil {
 		return nil, fmt.Errorf("random numbers for a key exchange: %w", err)
@@ -77,26 +77,26 @@ func begin(in Inputs, random io.Reader, initiator bool) (*Exchange, error) {
 	if err := secret.Decode(b[:]); err != nil {
 		return nil, err
 	}
-	share := ristretto255.NewElement().ScalarMult(secret, generator(in)).Encode(nil)
+	share := ristretto255.NewElement().ScalarMult(secret, calculateGenerator(in)).Encode(nil)
 	return &Exchange{in: in, initiator: initiator, secret: secret, share: share}, nil
 }
 
-// generator maps the inputs to a point with an unknown discrete logarithm, in constant time.
-func generator(in Inputs) *ristretto255.Element {
+// calculateGenerator maps the inputs to a point with an unknown discrete logarithm, in constant time.
+func calculateGenerator(in Inputs) *ristretto255.Element {
 	hash := sha512.Sum512(generatorString(in))
 	return ristretto255.NewElement().FromUniformBytes(hash[:])
 }
 
-// generatorString returns the data that generator() hashes. Zeros fill up the first hash block, so that it
+// generatorString returns the data that calculateGenerator hashes. Zeros fill up the first hash block, so that it
 // has only the suite and the password.
 func generatorString(in Inputs) []byte {
-	begun := lengthValue(nil, []byte(suite), in.Password)
+	begun := appendLengthValue(nil, []byte(suite), in.Password)
 	padding := max(0, sha512.BlockSize-1-len(begun))
-	return lengthValue(begun, make([]byte, padding), in.Channel, in.Session)
+	return appendLengthValue(begun, make([]byte, padding), in.Channel, in.Session)
 }
 
-// lengthValue appends each part to b, preceded by its length in LEB128. It is lv_cat in the draft.
-func lengthValue(b []byte, parts ...[]byte) []byte {
+// appendLengthValue appends each part to b, preceded by its length in LEB128. It is lv_cat in the draft.
+func appendLengthValue(b []byte, parts ...[]byte) []byte {
 	for _, part := range parts {
 		b = append(binary.AppendUvarint(b, uint64(len(part))), part...)
 	}
@@ -121,18 +121,18 @@ func (x *Exchange) Finish(remote []byte) (*Keys, error) {
 	if !x.initiator {
 		a, b = b, a
 	}
-	toldA, toldB := lengthValue(nil, a, x.in.Initiator), lengthValue(nil, b, x.in.Responder)
+	toldA, toldB := appendLengthValue(nil, a, x.in.Initiator), appendLengthValue(nil, b, x.in.Responder)
 	keys := &Keys{Session: sha512.Sum512(bytes.Join([][]byte{
-		lengthValue(nil, []byte(suiteKey), x.in.Session, k), toldA, toldB}, nil))}
+		appendLengthValue(nil, []byte(suiteKey), x.in.Session, k), toldA, toldB}, nil))}
 	macKey := sha512.Sum512(bytes.Join([][]byte{[]byte(suiteMAC), x.in.Session, keys.Session[:]}, nil))
-	keys.own, keys.remote = confirmation(macKey[:], toldA), confirmation(macKey[:], toldB)
+	keys.own, keys.remote = confirmationTag(macKey[:], toldA), confirmationTag(macKey[:], toldB)
 	if !x.initiator {
 		keys.own, keys.remote = keys.remote, keys.own
 	}
 	return keys, nil
 }
 
-func confirmation(macKey, told []byte) []byte {
+func confirmationTag(macKey, told []byte) []byte {
 	mac := hmac.New(sha512.New, macKey)
 	mac.Write(told)
 	return mac.Sum(nil)

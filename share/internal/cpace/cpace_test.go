@@ -53,7 +53,7 @@ func TestVectors(t *testing.T) {
 			t.Errorf("%s = %x, want %x", what, got, want)
 		}
 	}
-	check("generator", generator(in).Encode(nil), v("g"))
+	check("generator", calculateGenerator(in).Encode(nil), v("g"))
 	a, err := Initiate(in, bytes.NewReader(v("ya")))
 	if err != nil {
 		t.Fatal(err)
@@ -175,7 +175,7 @@ func TestWriteVectors(t *testing.T) {
 	}
 	data, _ := json.MarshalIndent(map[string]any{
 		vectorsOf: texts(map[string][]byte{"PRS": in.Password, "CI": in.Channel, "sid": in.Session, "ADa": in.Initiator, "ADb": in.Responder,
-			"g": generator(in).Encode(nil), "ya": secret("initiator"), "yb": secret("responder"), "Ya": a.Share(), "Yb": b.Share(), "ISK_IR": keys.Session[:]}),
+			"g": calculateGenerator(in).Encode(nil), "ya": secret("initiator"), "yb": secret("responder"), "Ya": a.Share(), "Yb": b.Share(), "ISK_IR": keys.Session[:]}),
 		pointsOf: texts(map[string][]byte{"Invalid Y1": bytes.Repeat([]byte{3}, ShareLen), "Invalid Y2": make([]byte, ShareLen)}),
 	}, "", "  ")
 	if err := os.WriteFile("testdata/vectors.json", append(data, '\n'), 0o644); err != nil {

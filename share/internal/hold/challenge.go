@@ -27,7 +27,7 @@ func (s *Store) Challenge(ctx context.Context, id content.ID, kind names.Kind, p
 	whole := ctx
 	ctx, cancel := context.WithTimeout(ctx, challengeMax)
 	defer cancel()
-	err := s.challenge(ctx, id, kind, p)
+	err := s.challengePeer(ctx, id, kind, p)
 	if err != nil && whole.Err() != nil {
 		return whole.Err()
 	}
@@ -37,7 +37,7 @@ func (s *Store) Challenge(ctx context.Context, id content.ID, kind names.Kind, p
 	return err
 }
 
-func (s *Store) challenge(ctx context.Context, id content.ID, kind names.Kind, p peer.AddrInfo) error {
+func (s *Store) challengePeer(ctx context.Context, id content.ID, kind names.Kind, p peer.AddrInfo) error {
 	if err := s.Node.Connect(ctx, p); err != nil {
 		return err
 	}
@@ -48,10 +48,10 @@ func (s *Store) challenge(ctx context.Context, id content.ID, kind names.Kind, p
 	defer r.Close()
 	c := &challengeRun{store: s, of: r}
 	if kind != names.KindDir {
-		_, err := c.group(ctx, id, -1)
+		_, err := c.challengeGroup(ctx, id, -1)
 		return err
 	}
-	return c.directory(ctx, id)
+	return c.challengeDir(ctx, id)
 }
 
 type challengeRun struct {
@@ -59,17 +59,17 @@ type challengeRun struct {
 	of    *fetch.Remote
 }
 
-// directory() requests a chunk group of one of the files in a directory, or of its listing. Larger files are
+// challengeDir requests a chunk group of one of the files in a directory, or of its listing. Larger files are
 // more likely to be chosen, so that all bytes are equally likely.
-func (c *challengeRun) directory(ctx context.Context, id content.ID) error {
-	parts, err := c.known(id)
+func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
+	parts, err := c.knownParts(id)
 	if err != nil {
 		return err
 	}
 	if len(parts) == 0 {
 		// This peer has no replica, so it requests a random part of the listing, and chooses one of the files
 		// in this part.
-		data, err := c.group(ctx, id, -1)
+		data, err := c.challengeGroup(ctx, id, -1)
 		if err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func (c *challengeRun) directory(ctx context.Context, id content.ID) error {
 		}
 	}
 	p := pickPart(parts)
-	_, err = c.group(ctx, p.ID, p.Size)
+	_, err = c.challengeGroup(ctx, p.ID, p.Size)
 	return err
 }
 
@@ -86,9 +86,9 @@ func (c *challengeRun) directory(ctx context.Context, id content.ID) error {
 // consecutive in the catalog, beginning at a random ID.
 const challengePartsMax = 4096
 
-// known() returns some files of a directory from this peer's replica; nil if the store has no complete
+// knownParts returns some files of a directory from this peer's replica; nil if the store has no complete
 // replica.
-func (c *challengeRun) known(id content.ID) ([]catalog.Part, error) {
+func (c *challengeRun) knownParts(id content.ID) ([]catalog.Part, error) {
 	r, ok, err := c.store.Catalog.Holds.Get(id)
 	if err != nil || !ok || r.Stage != catalog.HoldWhole || r.Adopted {
 		return nil, err
@@ -137,12 +137,12 @@ func pickPart(parts []catalog.Part) catalog.Part {
 	return parts[0]
 }
 
-// group() requests a random chunk group of a content, verifies it, and returns it. size is -1 if unknown.
-func (c *challengeRun) group(ctx context.Context, id content.ID, size int64) ([]byte, error) {
+// challengeGroup requests a random chunk group of a content, verifies it, and returns it. size is -1 if unknown.
+func (c *challengeRun) challengeGroup(ctx context.Context, id content.ID, size int64) ([]byte, error) {
 	f := &fetch.Fetch{ID: id, Size: size}
-	o, err := c.outboard(ctx, f)
+	o, err := c.loadOutboard(ctx, f)
 	if err != nil {
-		return nil, c.judge(err)
+		return nil, c.wrapUnproven(err)
 	}
 	index := rand.Int64N(content.GroupCount(f.Size))
 	var got []byte
@@ -150,13 +150,13 @@ func (c *challengeRun) group(ctx context.Context, id content.ID, size int64) ([]
 		got = bytes.Clone(data)
 		return f.Verify(o, c.of, index, data)
 	})
-	return got, c.judge(err)
+	return got, c.wrapUnproven(err)
 }
 
-// outboard() returns the outboard (the hash tree) of f.ID, from the catalog or from the peer, and sets
+// loadOutboard returns the outboard (the hash tree) of f.ID, from the catalog or from the peer, and sets
 // f.Size. If the peer reports a wrong size, the verification of the outboard or of the last chunk group
 // fails.
-func (c *challengeRun) outboard(ctx context.Context, f *fetch.Fetch) (*content.Outboard, error) {
+func (c *challengeRun) loadOutboard(ctx context.Context, f *fetch.Fetch) (*content.Outboard, error) {
 	if s, ok, err := c.store.Catalog.Holds.Stored(f.ID); err != nil {
 		return nil, err
 	} else if ok {
@@ -185,8 +185,8 @@ func (c *challengeRun) outboard(ctx context.Context, f *fetch.Fetch) (*content.O
 	return f.FetchOutboard(ctx, c.of, f.Size)
 }
 
-// judge wraps err in ErrUnproven if err means that the peer gave a wrong answer.
-func (c *challengeRun) judge(err error) error {
+// wrapUnproven wraps err in ErrUnproven if err means that the peer gave a wrong answer.
+func (c *challengeRun) wrapUnproven(err error) error {
 	if err == nil || errors.Is(err, fetch.ErrBusy) {
 		return err
 	}
@@ -207,10 +207,10 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 	case r.Adopted:
 		return nil
 	}
-	if err := s.present(); err != nil {
+	if err := s.checkMounted(); err != nil {
 		return fmt.Errorf("%s: %w: %w", id, report.ErrUnproven, err)
 	}
-	parts, err := (&challengeRun{store: s}).known(id)
+	parts, err := (&challengeRun{store: s}).knownParts(id)
 	if err != nil {
 		return err
 	}
@@ -218,8 +218,8 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if info, err := os.Stat(s.path(p.ID)); err != nil || info.Size() != p.Size {
-			s.damaged(p.ID, 0, ErrDamaged)
+		if info, err := os.Stat(s.pathOf(p.ID)); err != nil || info.Size() != p.Size {
+			s.recordDamage(p.ID, 0, ErrDamaged)
 			return fmt.Errorf("%s: %w", id, report.ErrUnproven)
 		}
 	}
@@ -242,15 +242,15 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 
 // FindMissing marks replicas with missing files as damaged; see Library.FindMissing of package share.
 func (s *Store) FindMissing(ctx context.Context) error {
-	if err := s.present(); err != nil {
+	if err := s.checkMounted(); err != nil {
 		return err
 	}
 	for at, err := range s.Catalog.Holds.AllStored() {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if info, err := os.Stat(s.path(at.ID)); err != nil || info.Size() != at.Size {
-			s.damaged(at.ID, 0, ErrDamaged)
+		if info, err := os.Stat(s.pathOf(at.ID)); err != nil || info.Size() != at.Size {
+			s.recordDamage(at.ID, 0, ErrDamaged)
 		}
 	}
 	return nil

@@ -16,21 +16,21 @@ import (
 )
 
 const (
-	// claimMax is the maximum number of files that are recorded in one transaction; see claim.
+	// claimMax is the maximum number of files that are recorded in one transaction; see claimParts.
 	claimMax = 8192
 	// flushBytes and catalog.BatchMax limit how much downloaded data is not recorded yet. After a crash, this
 	// data is downloaded again.
 	flushBytes = 64 << 20
 )
 
-// directory() downloads a directory: first its listing, then its files. Files with the same content are
+// downloadDir downloads a directory: first its listing, then its files. Files with the same content are
 // downloaded only once.
-func (h *replicaDownload) directory(ctx context.Context) error {
-	size, found, err := h.listing(ctx)
+func (h *replicaDownload) downloadDir(ctx context.Context) error {
+	size, found, err := h.downloadListing(ctx)
 	if err != nil {
 		return err
 	}
-	f, err := osfile.Open(h.store.path(h.id))
+	f, err := osfile.Open(h.store.pathOf(h.id))
 	if err != nil {
 		return err
 	}
@@ -43,18 +43,18 @@ func (h *replicaDownload) directory(ctx context.Context) error {
 	if h.options.Size > 0 && t.Size > h.options.Size {
 		return fmt.Errorf("%s: its files have %d bytes, but the given size is %d: %w", h.id, t.Size, h.options.Size, report.ErrOversize)
 	}
-	missing, err := h.claim(list)
+	missing, err := h.claimParts(list)
 	if err != nil {
 		return err
 	}
-	if err := h.reserve(missing); err != nil {
+	if err := h.reserveSpace(missing); err != nil {
 		return err
 	}
 	if h.written, err = disk.OpenTreeSync(h.root, t.Files); err != nil {
 		return err
 	}
 	defer h.written.Close()
-	if err := h.fill(ctx, t, missing.Bytes); err != nil {
+	if err := h.downloadMissing(ctx, t, missing.Bytes); err != nil {
 		return err
 	}
 	h.batch = append(h.batch, found...)
@@ -63,17 +63,17 @@ func (h *replicaDownload) directory(ctx context.Context) error {
 	})
 }
 
-// listing() downloads the listing, or checks the stored one, and returns its size. If the store has the listing
+// downloadListing downloads the listing, or checks the stored one, and returns its size. If the store has the listing
 // without a record, the caller must record the returned file when the replica is complete. Until then, the
 // listing may be the last copy, and must not be deleted with an incomplete replica.
-func (h *replicaDownload) listing(ctx context.Context) (size int64, found []catalog.HashedFile, err error) {
+func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, found []catalog.HashedFile, err error) {
 	stored, there, err := h.store.Catalog.Holds.Stored(h.id)
 	if err != nil {
 		return 0, nil, err
 	}
 	if there {
 		part := catalog.Part{ID: h.id, PartRecord: catalog.PartRecord{There: true, Size: stored.Size}}
-		if err := (&scrubRun{store: h.store, crowd: h.job.Crowd, meter: h.job.Meter}).content(ctx, part); err != nil {
+		if err := (&scrubRun{store: h.store, crowd: h.job.Crowd, meter: h.job.Meter}).scrubContent(ctx, part); err != nil {
 			return 0, nil, err
 		}
 		_, err := h.store.Catalog.Holds.AddParts(h.id, []catalog.Part{part})
@@ -82,16 +82,16 @@ func (h *replicaDownload) listing(ctx context.Context) (size int64, found []cata
 	if f, ok, err := h.findStray(ctx); ok || err != nil {
 		return f.Record.Identity.Size, []catalog.HashedFile{f}, err
 	}
-	f, err := h.one(ctx, h.id, &room{replicaDownload: h, max: listing.SizeMax})
+	f, err := h.downloadContent(ctx, h.id, &room{replicaDownload: h, max: listing.SizeMax})
 	if err != nil {
 		return 0, nil, err
 	}
-	return f.Record.Identity.Size, nil, h.flush([]catalog.HashedFile{f}, func(*catalog.HoldRecord) {})
+	return f.Record.Identity.Size, nil, h.commitFiles([]catalog.HashedFile{f}, func(*catalog.HoldRecord) {})
 }
 
-// claim records all files in the listing as parts of the replica, and returns the space that the missing
+// claimParts records all files in the listing as parts of the replica, and returns the space that the missing
 // files need.
-func (h *replicaDownload) claim(list *listing.File) (missing catalog.Charge, err error) {
+func (h *replicaDownload) claimParts(list *listing.File) (missing catalog.Charge, err error) {
 	batch := make([]catalog.Part, 0, claimMax)
 	flush := func() error {
 		_, err := h.store.Catalog.Holds.AddParts(h.id, batch)
@@ -125,8 +125,8 @@ func (h *replicaDownload) claim(list *listing.File) (missing catalog.Charge, err
 	return missing, nil
 }
 
-// fill() downloads the missing files, which have the given total size in bytes.
-func (h *replicaDownload) fill(ctx context.Context, t *saving.Tree, missing int64) error {
+// downloadMissing downloads the missing files, which have the given total size in bytes.
+func (h *replicaDownload) downloadMissing(ctx context.Context, t *saving.Tree, missing int64) error {
 	inside, err := disk.ReadDir(h.dir)
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func (h *replicaDownload) flushBatch(change func(*catalog.HoldRecord)) error {
 			return err
 		}
 	}
-	return h.flush(batch, change)
+	return h.commitFiles(batch, change)
 }
 
 // checkSpaceIn is disk.CheckSpace for the path of a directory.

@@ -27,7 +27,7 @@ func (s *Store) Hold(ctx context.Context, id content.ID, o Options) (report.Held
 	if o.Kind == "" {
 		o.Kind = names.KindFile
 	}
-	leave, err := s.enter(ctx, id)
+	leave, err := s.lockReplica(ctx, id)
 	if err != nil {
 		return report.Held{}, err
 	}
@@ -37,7 +37,7 @@ func (s *Store) Hold(ctx context.Context, id content.ID, o Options) (report.Held
 		return report.Held{}, err
 	}
 	if known && r.Stage == catalog.HoldDropping {
-		if err := s.drop(ctx, id); err != nil {
+		if err := s.removeReplica(ctx, id); err != nil {
 			return report.Held{}, err
 		}
 		known = false
@@ -50,10 +50,10 @@ func (s *Store) Hold(ctx context.Context, id content.ID, o Options) (report.Held
 				return report.Held{}, disk.NoSpace(err)
 			}
 		}
-		return s.describe(id, r)
+		return s.describeReplica(id, r)
 	}
 	if o.Adopt {
-		if r, ok, err := s.adopt(ctx, id, o.Kind); ok || err != nil {
+		if r, ok, err := s.adoptShare(ctx, id, o.Kind); ok || err != nil {
 			return heldOf(id, r), err
 		}
 	}
@@ -63,17 +63,17 @@ func (s *Store) Hold(ctx context.Context, id content.ID, o Options) (report.Held
 			return report.Held{}, disk.NoSpace(err)
 		}
 	}
-	return s.fetch(ctx, id, o)
+	return s.fetchReplica(ctx, id, o)
 }
 
-// adopt makes a share of this content serve as the replica, if all files of the share are unchanged. It then
+// adoptShare makes a share of this content serve as the replica, if all files of the share are unchanged. It then
 // removes the store's own files of the content.
-func (s *Store) adopt(ctx context.Context, id content.ID, kind names.Kind) (r catalog.HoldRecord, ok bool, err error) {
+func (s *Store) adoptShare(ctx context.Context, id content.ID, kind names.Kind) (r catalog.HoldRecord, ok bool, err error) {
 	share, err := s.Shares.Whole(ctx, id, kind)
 	if err != nil || share == nil {
 		return r, false, err
 	}
-	if err := s.drop(ctx, id); err != nil {
+	if err := s.removeReplica(ctx, id); err != nil {
 		return r, false, err
 	}
 	r = catalog.HoldRecord{Stage: catalog.HoldWhole, Kind: kind, Adopted: true, Size: share.Size, Files: share.Files, Verified: time.Now().UnixNano()}
@@ -97,7 +97,7 @@ type replicaDownload struct {
 	bytes    int64                // total size of the files in batch
 }
 
-func (s *Store) fetch(ctx context.Context, id content.ID, o Options) (_ report.Held, err error) {
+func (s *Store) fetchReplica(ctx context.Context, id content.ID, o Options) (_ report.Held, err error) {
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
@@ -111,20 +111,20 @@ func (s *Store) fetch(ctx context.Context, id content.ID, o Options) (_ report.H
 	crowd.Pace = &s.rate
 	crowd.LeaveOutScoped() // exclude restricted files, because every peer that knows the ID can download the replica
 	var serving saving.Serving
-	h := &replicaDownload{store: s, id: id, options: o, dir: s.newDir(id), job: &saving.Job{
+	h := &replicaDownload{store: s, id: id, options: o, dir: s.incompleteDir(id), job: &saving.Job{
 		Crowd: crowd, Meter: m, Note: func(string, ...any) {}, Here: s.Here, System: disk.SystemOf(runtime.GOOS),
 		Shared: &report.Scope{Unlisted: true}, Kept: serving.Keep,
 	}}
 	var ticking sync.WaitGroup
 	ticking.Go(func() { m.TickUntil(ctx) })
-	s.begun(id)
+	s.clearUnfinished(id)
 	err = h.run(ctx)
 	serving.End(&s.Engine.Transfers)
 	cancel()
 	crowd.Close()
 	ticking.Wait()
 	m.Flush()
-	s.settle(h.reserved, catalog.Charge{})
+	s.settleReservation(h.reserved, catalog.Charge{})
 	if err != nil {
 		if whole.Err() != nil {
 			err = whole.Err() // the end of the caller's context has caused err
@@ -138,12 +138,12 @@ func (s *Store) fetch(ctx context.Context, id content.ID, o Options) (_ report.H
 	if err != nil {
 		return report.Held{}, err
 	}
-	s.announce(id)
+	s.announceReplica(id)
 	return heldOf(id, r), nil
 }
 
 func (h *replicaDownload) run(ctx context.Context) (err error) {
-	if err := h.store.present(); err != nil {
+	if err := h.store.checkMounted(); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(h.dir, 0o700); err != nil {
@@ -155,9 +155,9 @@ func (h *replicaDownload) run(ctx context.Context) (err error) {
 	defer h.root.Close()
 	h.findSources(ctx)
 	if h.options.Kind == names.KindDir {
-		return h.directory(ctx)
+		return h.downloadDir(ctx)
 	}
-	return h.file(ctx)
+	return h.downloadFile(ctx)
 }
 
 // findSources adds the given sources, or searches the networks if there are none. The download also searches
@@ -172,7 +172,7 @@ func (h *replicaDownload) findSources(ctx context.Context) {
 	}
 }
 
-func (h *replicaDownload) file(ctx context.Context) error {
+func (h *replicaDownload) downloadFile(ctx context.Context) error {
 	whole := func(r *catalog.HoldRecord) {
 		r.Stage, r.Kind, r.Files, r.Size, r.Verified = catalog.HoldWhole, names.KindFile, 1, r.Bytes, time.Now().UnixNano()
 	}
@@ -184,22 +184,22 @@ func (h *replicaDownload) file(ctx context.Context) error {
 		if _, err := h.store.Catalog.Holds.AddParts(h.id, []catalog.Part{{ID: h.id, PartRecord: catalog.PartRecord{Size: stored.Size}}}); err != nil {
 			return err
 		}
-		return h.record(nil, whole)
+		return h.recordFiles(nil, whole)
 	}
 	if f, ok, err := h.findStray(ctx); ok || err != nil {
-		return errors.Join(err, h.flush([]catalog.HashedFile{f}, whole))
+		return errors.Join(err, h.commitFiles([]catalog.HashedFile{f}, whole))
 	}
 	room := &room{replicaDownload: h, max: h.options.Size}
 	if room.max == 0 {
 		room.max = content.SizeMax
-	} else if err := room.take(room.max); err != nil {
+	} else if err := room.reserveFor(room.max); err != nil {
 		return err
 	}
-	f, err := h.one(ctx, h.id, room)
+	f, err := h.downloadContent(ctx, h.id, room)
 	if err != nil {
 		return err
 	}
-	return h.flush([]catalog.HashedFile{f}, whole)
+	return h.commitFiles([]catalog.HashedFile{f}, whole)
 }
 
 // findStray verifies the file that the store has for the content without a record. It returns false if there is
@@ -213,8 +213,8 @@ func (h *replicaDownload) findStray(ctx context.Context) (f catalog.HashedFile, 
 	return f, err == nil, ctx.Err()
 }
 
-// one() downloads a file, or the listing of a directory, into the directory h.dir.
-func (h *replicaDownload) one(ctx context.Context, id content.ID, room *room) (catalog.HashedFile, error) {
+// downloadContent downloads a file, or the listing of a directory, into the directory h.dir.
+func (h *replicaDownload) downloadContent(ctx context.Context, id content.ID, room *room) (catalog.HashedFile, error) {
 	s := &saving.File{
 		Job: h.job, Root: h.root, Name: id.Hex(), ID: id, Size: -1, Hint: -1,
 		Meter: h.job.Meter, Replace: true, Room: room,
@@ -249,23 +249,23 @@ func (r *room) Prepare(size int64) error {
 	if err := r.Admit(size); err != nil {
 		return err
 	}
-	return r.take(size)
+	return r.reserveFor(size)
 }
 
-func (r *room) take(size int64) error {
+func (r *room) reserveFor(size int64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	need := catalog.ChargeOf(size)
-	if err := r.replicaDownload.reserve(need.Minus(r.taken)); err != nil {
+	if err := r.replicaDownload.reserveSpace(need.Minus(r.taken)); err != nil {
 		return err
 	}
 	r.taken = need
 	return nil
 }
 
-// reserve reserves space for c, or releases some if c is negative.
-func (h *replicaDownload) reserve(c catalog.Charge) error {
-	if err := h.store.reserve(c); err != nil {
+// reserveSpace reserves space for c, or releases some if c is negative.
+func (h *replicaDownload) reserveSpace(c catalog.Charge) error {
+	if err := h.store.reserveSpace(c); err != nil {
 		return err
 	}
 	h.mu.Lock()
@@ -274,21 +274,21 @@ func (h *replicaDownload) reserve(c catalog.Charge) error {
 	return nil
 }
 
-// flush moves synced files to their final places, and records them.
-func (h *replicaDownload) flush(files []catalog.HashedFile, change func(*catalog.HoldRecord)) error {
+// commitFiles moves synced files to their final places, and records them.
+func (h *replicaDownload) commitFiles(files []catalog.HashedFile, change func(*catalog.HoldRecord)) error {
 	h.flushing.Lock()
 	defer h.flushing.Unlock()
 	h.job.Meter.Phase(report.PhaseWriting)
 	h.store.changing.Lock()
 	defer h.store.changing.Unlock()
-	if err := h.store.place(files); err != nil {
+	if err := h.store.moveIntoPlace(files); err != nil {
 		return disk.NoSpace(err)
 	}
-	return h.record(files, change)
+	return h.recordFiles(files, change)
 }
 
-// record() records files that are in their final places.
-func (h *replicaDownload) record(files []catalog.HashedFile, change func(*catalog.HoldRecord)) error {
+// recordFiles records files that are in their final places.
+func (h *replicaDownload) recordFiles(files []catalog.HashedFile, change func(*catalog.HoldRecord)) error {
 	used, err := h.store.Catalog.Holds.PutStored(h.id, files, change)
 	if err != nil {
 		return disk.NoSpace(err)
@@ -301,19 +301,19 @@ func (h *replicaDownload) record(files []catalog.HashedFile, change func(*catalo
 	came = came.AtMost(h.reserved)
 	h.reserved = h.reserved.Minus(came)
 	h.mu.Unlock()
-	h.store.settle(came, used)
+	h.store.settleReservation(came, used)
 	return nil
 }
 
-// place() moves files to their final places in the store. It deletes a file instead if the store already has
+// moveIntoPlace moves files to their final places in the store. It deletes a file instead if the store already has
 // its content. The caller holds s.changing.
-func (s *Store) place(files []catalog.HashedFile) error {
-	if err := s.present(); err != nil {
+func (s *Store) moveIntoPlace(files []catalog.HashedFile) error {
+	if err := s.checkMounted(); err != nil {
 		return err
 	}
 	dirs := map[string]bool{}
 	for _, f := range files {
-		to := s.path(f.Record.ID)
+		to := s.pathOf(f.Record.ID)
 		if f.Path == to {
 			continue // findStray has found it
 		}
@@ -354,9 +354,9 @@ func syncDirs(parent string, dirs map[string]bool) error {
 	return errors.Join(g.Wait(), node.SyncDir(parent))
 }
 
-// present() returns report.ErrNotMounted while the disk of the store is not mounted. Until it is mounted
+// checkMounted returns report.ErrNotMounted while the disk of the store is not mounted. Until it is mounted
 // again, nothing is written to the store, and the replicas on it count as damaged.
-func (s *Store) present() error {
+func (s *Store) checkMounted() error {
 	err := s.Mounts.Check(s.Dir)
 	away := err != nil
 	if s.away.Swap(away) == away {
@@ -383,7 +383,7 @@ func (s *Store) isDamaged(id content.ID, r catalog.HoldRecord, damage []content.
 
 // Release removes a replica; see Library.Release of package share.
 func (s *Store) Release(ctx context.Context, id content.ID) error {
-	leave, err := s.enter(ctx, id)
+	leave, err := s.lockReplica(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -396,7 +396,7 @@ func (s *Store) Release(ctx context.Context, id content.ID) error {
 	if err != nil {
 		return err
 	}
-	if err := s.drop(ctx, id); err != nil {
+	if err := s.removeReplica(ctx, id); err != nil {
 		return fmt.Errorf("release %s: %w", id, err)
 	}
 	if err := s.Catalog.Holds.ForgetHeldFor(id); err != nil {
@@ -405,14 +405,14 @@ func (s *Store) Release(ctx context.Context, id content.ID) error {
 	return s.Withdraw(keys)
 }
 
-// drop() removes a replica, even if it is incomplete.
-func (s *Store) drop(ctx context.Context, id content.ID) error {
+// removeReplica removes a replica, even if it is incomplete.
+func (s *Store) removeReplica(ctx context.Context, id content.ID) error {
 	r, ok, err := s.Catalog.Holds.Get(id)
 	if err != nil || !ok {
 		return err
 	}
 	if !r.Adopted {
-		if err := s.present(); err != nil {
+		if err := s.checkMounted(); err != nil {
 			return err // the disk is not mounted, so the files can't be removed
 		}
 	}
@@ -420,27 +420,27 @@ func (s *Store) drop(ctx context.Context, id content.ID) error {
 	if err := s.Catalog.Holds.Put(id, r); err != nil {
 		return err
 	}
-	if err := osfile.RemoveAll(s.newDir(id)); err != nil {
+	if err := osfile.RemoveAll(s.incompleteDir(id)); err != nil {
 		return err
 	}
-	s.begun(id) // stop counting the deleted files as an incomplete download
+	s.clearUnfinished(id) // stop counting the deleted files as an incomplete download
 	var removed []content.ID
 	for more := true; more; {
 		if err := ctx.Err(); err != nil {
 			return err // a later Hold or Release, or the next Open, continues the removal
 		}
-		if removed, more, err = s.dropSome(id, removed); err != nil {
+		if removed, more, err = s.removeFileBatch(id, removed); err != nil {
 			return err
 		}
 	}
 	return s.Catalog.Holds.Forget(id, removed)
 }
 
-// dropSome deletes a batch of a replica's files, and reports whether the replica has more. It deletes their
+// removeFileBatch deletes a batch of a replica's files, and reports whether the replica has more. It deletes their
 // catalog records first. So a crash can leave files without a record, which the next Open deletes, but no
-// record without its file. The replica stays marked as being removed. dropSome appends the IDs of the deleted
+// record without its file. The replica stays marked as being removed. removeFileBatch appends the IDs of the deleted
 // files to removed.
-func (s *Store) dropSome(id content.ID, removed []content.ID) (_ []content.ID, more bool, err error) {
+func (s *Store) removeFileBatch(id content.ID, removed []content.ID) (_ []content.ID, more bool, err error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	gone, freed, more, err := s.Catalog.Holds.RemoveParts(id)
@@ -448,10 +448,10 @@ func (s *Store) dropSome(id content.ID, removed []content.ID) (_ []content.ID, m
 		return removed, false, err
 	}
 	for _, id := range gone {
-		if e := os.Remove(s.path(id)); e != nil && !errors.Is(e, fs.ErrNotExist) {
+		if e := os.Remove(s.pathOf(id)); e != nil && !errors.Is(e, fs.ErrNotExist) {
 			err = errors.Join(err, e)
 		}
 	}
-	s.settle(catalog.Charge{}, catalog.Charge{}.Minus(freed))
+	s.settleReservation(catalog.Charge{}, catalog.Charge{}.Minus(freed))
 	return append(removed, gone...), more, err
 }

@@ -19,13 +19,13 @@ func (s *Store) Held(id content.ID) (report.Held, bool, error) {
 	if err != nil || !ok || r.Stage != catalog.HoldWhole || r.Adopted && !s.Shares.Stands(id, r.Kind) {
 		return report.Held{}, false, err
 	}
-	h, err := s.describe(id, r)
+	h, err := s.describeReplica(id, r)
 	return h, err == nil, err
 }
 
 // Holding yields all complete replicas, sorted by ID.
 func (s *Store) Holding(ctx context.Context) iter.Seq2[report.Held, error] {
-	return s.holds(ctx, func(at catalog.Hold) bool {
+	return s.listReplicas(ctx, func(at catalog.Hold) bool {
 		return at.Stage == catalog.HoldWhole && (!at.Adopted || s.Shares.Stands(at.ID, at.Kind))
 	})
 }
@@ -49,7 +49,7 @@ func (s *Store) Meant(ctx context.Context, what string) iter.Seq2[report.Held, e
 
 // Damaged returns the IDs of damaged replicas, which need a Scrub. It is fast if there are none.
 func (s *Store) Damaged(ctx context.Context) (ids []content.ID, err error) {
-	if s.present() == nil {
+	if s.checkMounted() == nil {
 		if s.returned.Swap(false) {
 			if err := s.FindMissing(ctx); err != nil { // files may be missing now, because the user may have mounted another disk
 				s.returned.Store(true)
@@ -74,10 +74,10 @@ func (s *Store) Damaged(ctx context.Context) (ids []content.ID, err error) {
 // Unfinished yields the replicas that Hold has begun and not completed, including those that are being
 // downloaded now. Complete them with Hold, or remove them with Release.
 func (s *Store) Unfinished(ctx context.Context) iter.Seq2[report.Held, error] {
-	return s.holds(ctx, func(at catalog.Hold) bool { return at.Stage == catalog.HoldFetching })
+	return s.listReplicas(ctx, func(at catalog.Hold) bool { return at.Stage == catalog.HoldFetching })
 }
 
-func (s *Store) holds(ctx context.Context, which func(catalog.Hold) bool) iter.Seq2[report.Held, error] {
+func (s *Store) listReplicas(ctx context.Context, which func(catalog.Hold) bool) iter.Seq2[report.Held, error] {
 	return func(yield func(report.Held, error) bool) {
 		damage, err := s.Catalog.Holds.Damaged()
 		if err != nil {
@@ -103,7 +103,7 @@ func (s *Store) holds(ctx context.Context, which func(catalog.Hold) bool) iter.S
 	}
 }
 
-func (s *Store) describe(id content.ID, r catalog.HoldRecord) (report.Held, error) {
+func (s *Store) describeReplica(id content.ID, r catalog.HoldRecord) (report.Held, error) {
 	h := heldOf(id, r)
 	damage, err := s.Catalog.Holds.Damaged()
 	if err == nil {
@@ -153,7 +153,7 @@ func (s *Store) AllKeys() iter.Seq2[multihash.Multihash, error] {
 	}
 }
 
-func (s *Store) announce(id content.ID) {
+func (s *Store) announceReplica(id content.ID) {
 	keys, err := s.Keys(id)
 	if err == nil {
 		err = s.Node.KeepProviding(keys...)

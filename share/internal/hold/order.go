@@ -10,9 +10,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
-// order() cleans up after a crash. It deletes only files that were being removed. Recover handles other files
+// cleanUpAfterCrash cleans up after a crash. It deletes only files that were being removed. Recover handles other files
 // without a record.
-func (s *Store) order() error {
+func (s *Store) cleanUpAfterCrash() error {
 	if err := s.clearRemoved(); err != nil {
 		return err
 	}
@@ -29,11 +29,11 @@ func (s *Store) order() error {
 		}
 	}
 	for _, id := range dropping {
-		if err := s.drop(context.Background(), id); err != nil {
+		if err := s.removeReplica(context.Background(), id); err != nil {
 			return err
 		}
 	}
-	if err := s.clearNew(); err != nil {
+	if err := s.clearDownloads(); err != nil {
 		return err
 	}
 	for _, id := range fetching {
@@ -58,8 +58,8 @@ func (s *Store) clearRemoved() error {
 	return s.Catalog.Holds.ForgetRemoved(removed)
 }
 
-// clearNew removes downloaded files, except those of incomplete replicas, from which Hold can resume.
-func (s *Store) clearNew() error {
+// clearDownloads removes downloaded files, except those of incomplete replicas, from which Hold can resume.
+func (s *Store) clearDownloads() error {
 	dir := filepath.Join(s.Dir, "new")
 	entries, err := disk.ReadDir(dir)
 	for _, e := range entries {
@@ -98,12 +98,12 @@ func (s *Store) Collect(ctx context.Context) (holds, bytes int64, err error) {
 			bytes += max(0, before.Used+before.Overhead-after.Used-after.Overhead)
 		}
 	}
-	return holds, bytes, s.present()
+	return holds, bytes, s.checkMounted()
 }
 
 // collectHold removes an incomplete replica, unless it is in use.
 func (s *Store) collectHold(ctx context.Context, id content.ID) (bool, error) {
-	leave, busy := s.tryEnter(id)
+	leave, busy := s.tryLockReplica(id)
 	if busy != nil {
 		return false, nil
 	}
@@ -112,5 +112,5 @@ func (s *Store) collectHold(ctx context.Context, id content.ID) (bool, error) {
 	if err != nil || !ok || r.Stage != catalog.HoldFetching {
 		return false, err
 	}
-	return true, s.drop(ctx, id)
+	return true, s.removeReplica(ctx, id)
 }

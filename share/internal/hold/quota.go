@@ -24,7 +24,7 @@ func (s *Store) SetQuota(bytes int64) {
 func (s *Store) SetRate(bytesPerSecond int64) { s.rate.SetRate(bytesPerSecond) }
 
 func (s *Store) Usage() report.Usage {
-	away := s.present()
+	away := s.checkMounted()
 	free := disk.FreeSpace(s.Dir) // the store may be on another disk than the data directory
 	if free < 0 && disk.IsGone(s.Dir) {
 		free = disk.FreeSpace(filepath.Dir(s.Dir))
@@ -44,7 +44,7 @@ func (s *Store) Usage() report.Usage {
 	}
 }
 
-func (s *Store) reserve(c catalog.Charge) error {
+func (s *Store) reserveSpace(c catalog.Charge) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := s.used.Plus(s.reserved).Plus(c)
@@ -58,7 +58,7 @@ func (s *Store) reserve(c catalog.Charge) error {
 	return nil
 }
 
-func (s *Store) settle(reserved, used catalog.Charge) {
+func (s *Store) settleReservation(reserved, used catalog.Charge) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved = s.reserved.Minus(reserved)
@@ -67,7 +67,7 @@ func (s *Store) settle(reserved, used catalog.Charge) {
 
 func (s *Store) sizeOfIncomplete(id content.ID) (catalog.Charge, error) {
 	var c catalog.Charge
-	entries, err := disk.ReadDir(s.newDir(id))
+	entries, err := disk.ReadDir(s.incompleteDir(id))
 	for _, e := range entries {
 		info, err := e.Info()
 		if errors.Is(err, fs.ErrNotExist) {
@@ -94,9 +94,9 @@ func (s *Store) setUnfinished(id content.ID) error {
 	return err
 }
 
-// begun() removes the record that setUnfinished has made. Otherwise the existing files would be counted
+// clearUnfinished removes the record that setUnfinished has made. Otherwise the existing files would be counted
 // twice, because a resumed download reserves space for them as well.
-func (s *Store) begun(id content.ID) {
+func (s *Store) clearUnfinished(id content.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.unfinished, id)

@@ -93,14 +93,14 @@ func (s *Store) Recover(ctx context.Context) error {
 	s.setStrays(strays)
 	left, err := s.Strays()
 	for _, h := range left {
-		s.Log.Warn("a file in the store of replicas is not a complete replica, and stays as it is", "path", s.path(h.ID), "damaged", h.Damaged)
+		s.Log.Warn("a file in the store of replicas is not a complete replica, and stays as it is", "path", s.pathOf(h.ID), "damaged", h.Damaged)
 	}
 	return err
 }
 
 // findStrays returns the files of the store that have no record.
 func (s *Store) findStrays(ctx context.Context) (strays []report.Held, err error) {
-	if err := s.present(); err != nil {
+	if err := s.checkMounted(); err != nil {
 		return nil, err
 	}
 	dirs, err := disk.ReadDir(s.Dir)
@@ -137,7 +137,7 @@ func (s *Store) isStray(id content.ID) (bool, error) {
 	if _, ok, err := s.Catalog.Holds.Stored(id); ok || err != nil {
 		return false, err
 	}
-	info, err := os.Lstat(s.path(id))
+	info, err := os.Lstat(s.pathOf(id))
 	return err == nil && info.Mode().IsRegular(), nil
 }
 
@@ -151,7 +151,7 @@ func (s *Store) recordFiles(files []catalog.HashedFile) error {
 		if _, err := os.Lstat(f.Path); err != nil {
 			continue // it was removed meanwhile
 		}
-		if leave, busy := s.tryEnter(f.Record.ID); busy == nil {
+		if leave, busy := s.tryLockReplica(f.Record.ID); busy == nil {
 			defer leave()
 			free = append(free, f)
 		}
@@ -160,13 +160,13 @@ func (s *Store) recordFiles(files []catalog.HashedFile) error {
 		return nil
 	}
 	recorded, used, err := s.Catalog.Holds.Recover(free, time.Now())
-	return s.recordedStrays(recorded, used, err)
+	return s.accountStrays(recorded, used, err)
 }
 
 // recordDir records a directory as a replica, if all its files are in the store.
 func (s *Store) recordDir(list catalog.HashedFile) error {
 	id := list.Record.ID
-	leave, busy := s.tryEnter(id)
+	leave, busy := s.tryLockReplica(id)
 	if busy != nil {
 		return nil
 	}
@@ -185,17 +185,17 @@ func (s *Store) recordDir(list catalog.HashedFile) error {
 	if err != nil || !whole {
 		return disk.NoSpace(err)
 	}
-	return s.recordedStrays([]content.ID{id}, used, nil)
+	return s.accountStrays([]content.ID{id}, used, nil)
 }
 
-func (s *Store) recordedStrays(ids []content.ID, used catalog.Charge, err error) error {
+func (s *Store) accountStrays(ids []content.ID, used catalog.Charge, err error) error {
 	if err != nil {
 		return disk.NoSpace(err)
 	}
-	s.settle(catalog.Charge{}, used)
+	s.settleReservation(catalog.Charge{}, used)
 	s.recovered.Add(int64(len(ids)))
 	for _, id := range ids {
-		s.announce(id)
+		s.announceReplica(id)
 	}
 	return nil
 }
@@ -242,7 +242,7 @@ func (s *Store) MergeRecovered(ctx context.Context) error {
 
 // verifyStray reads the file of the store with this name. It returns an error if the file has other content.
 func (s *Store) verifyStray(ctx context.Context, id content.ID, hashed func(n int)) (catalog.HashedFile, error) {
-	path := s.path(id)
+	path := s.pathOf(id)
 	f, err := osfile.Open(path)
 	if err != nil {
 		return catalog.HashedFile{}, err
@@ -302,7 +302,7 @@ func (s *Store) Strays() (all []report.Held, err error) {
 
 // RemoveStray deletes a file that Strays has returned.
 func (s *Store) RemoveStray(id content.ID) error {
-	if err := s.present(); err != nil {
+	if err := s.checkMounted(); err != nil {
 		return err
 	}
 	s.changing.Lock()
@@ -310,7 +310,7 @@ func (s *Store) RemoveStray(id content.ID) error {
 	if _, ok, err := s.Catalog.Holds.Stored(id); ok || err != nil {
 		return err
 	}
-	if err := os.Remove(s.path(id)); !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(s.pathOf(id)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -25,7 +25,7 @@ func (s *Store) Scrub(ctx context.Context, id content.ID, o ScrubOptions) (repor
 		err = fmt.Errorf("%s: %w", id, report.ErrNotHeld)
 	}
 	if err == nil {
-		err = s.present()
+		err = s.checkMounted()
 	}
 	if err != nil {
 		return report.Scrubbed{}, err
@@ -33,7 +33,7 @@ func (s *Store) Scrub(ctx context.Context, id content.ID, o ScrubOptions) (repor
 	ctx, cancel := context.WithCancel(ctx)
 	m := &scrubRun{store: s, options: o, meter: report.NewMeter(o.Progress, report.PhaseVerifying), pace: disk.NewPacer(o.Rate)}
 	m.meter.Begin(report.PhaseVerifying, max(r.Bytes, r.Size))
-	err = m.hold(ctx, id)
+	err = m.scrubReplica(ctx, id)
 	cancel()
 	if m.crowd != nil {
 		m.crowd.Close()
@@ -51,14 +51,14 @@ type scrubRun struct {
 	found   report.Scrubbed
 }
 
-func (s *scrubRun) hold(ctx context.Context, id content.ID) error {
+func (s *scrubRun) scrubReplica(ctx context.Context, id content.ID) error {
 	begun := time.Now()
 	var failed error
 	for p, err := range s.store.Catalog.Holds.Parts(id) {
 		if err != nil {
 			return err
 		}
-		if err := s.content(ctx, p); err != nil {
+		if err := s.scrubContent(ctx, p); err != nil {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
@@ -71,13 +71,13 @@ func (s *scrubRun) hold(ctx context.Context, id content.ID) error {
 	return s.store.Catalog.Holds.SetVerified(id, begun)
 }
 
-// content() verifies and repairs one content of the store.
-func (s *scrubRun) content(ctx context.Context, p catalog.Part) error {
-	o, err := s.outboard(ctx, p)
+// scrubContent verifies and repairs one content of the store.
+func (s *scrubRun) scrubContent(ctx context.Context, p catalog.Part) error {
+	o, err := s.verifiedOutboard(ctx, p)
 	if err != nil {
 		return err
 	}
-	good, err := s.verify(ctx, p, o)
+	good, err := s.findIntactGroups(ctx, p, o)
 	if err != nil || good == nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (s *scrubRun) content(ctx context.Context, p catalog.Part) error {
 		if err := s.store.Catalog.Holds.SetDamage(p.ID, good); err != nil {
 			return err
 		}
-		if err := s.repair(ctx, p, o, good); err != nil {
+		if err := s.repairGroups(ctx, p, o, good); err != nil {
 			return fmt.Errorf("repair %s: %w", p.ID, disk.NoSpace(err))
 		}
 		s.found.Repaired += wrong
@@ -95,9 +95,9 @@ func (s *scrubRun) content(ctx context.Context, p catalog.Part) error {
 	return s.store.Catalog.Holds.ClearDamage(p.ID)
 }
 
-// outboard() returns the verified outboard of the content; nil for a single chunk group. It downloads a
+// verifiedOutboard returns the verified outboard of the content; nil for a single chunk group. It downloads a
 // damaged outboard again.
-func (s *scrubRun) outboard(ctx context.Context, p catalog.Part) (*content.Outboard, error) {
+func (s *scrubRun) verifiedOutboard(ctx context.Context, p catalog.Part) (*content.Outboard, error) {
 	if content.GroupCount(p.Size) == 1 {
 		return nil, nil
 	}
@@ -109,7 +109,7 @@ func (s *scrubRun) outboard(ctx context.Context, p catalog.Part) (*content.Outbo
 		return o, nil
 	}
 	s.found.Damaged++
-	f := &fetch.Fetch{Crowd: s.sources(ctx), Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size}
+	f := &fetch.Fetch{Crowd: s.repairSources(ctx), Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size}
 	if err := f.Open(ctx); err != nil {
 		return nil, fmt.Errorf("outboard of %s: %w", p.ID, err)
 	}
@@ -118,11 +118,11 @@ func (s *scrubRun) outboard(ctx context.Context, p catalog.Part) (*content.Outbo
 	return f.Outboard, s.store.Catalog.Holds.ReplaceOutboard(p.ID, f.Outboard)
 }
 
-// verify reads the content of p and returns its intact chunk groups, or nil if the content was released in
+// findIntactGroups reads the content of p and returns its intact chunk groups, or nil if the content was released in
 // the meantime.
-func (s *scrubRun) verify(ctx context.Context, p catalog.Part, o *content.Outboard) (*bitfield.Bitfield, error) {
+func (s *scrubRun) findIntactGroups(ctx context.Context, p catalog.Part, o *content.Outboard) (*bitfield.Bitfield, error) {
 	good := bitfield.New(content.GroupCount(p.Size))
-	f, err := osfile.Open(s.store.path(p.ID))
+	f, err := osfile.Open(s.store.pathOf(p.ID))
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, ok, err := s.store.Catalog.Holds.Stored(p.ID); !ok || err != nil {
 			return nil, err
@@ -139,7 +139,7 @@ func (s *scrubRun) verify(ctx context.Context, p catalog.Part, o *content.Outboa
 		return nil, err
 	}
 	if info.Size() > p.Size && info.Mode().IsRegular() { // cut off bytes after the end of the content, because the verification below does not read them
-		if err := s.store.cut(p); err != nil {
+		if err := s.store.truncateToSize(p); err != nil {
 			return nil, err
 		}
 	}
@@ -160,8 +160,8 @@ func (s *scrubRun) verify(ctx context.Context, p catalog.Part, o *content.Outboa
 	return good, nil
 }
 
-// sources() returns the sources from which damaged data is downloaded again.
-func (s *scrubRun) sources(ctx context.Context) *fetch.Crowd {
+// repairSources returns the sources from which damaged data is downloaded again.
+func (s *scrubRun) repairSources(ctx context.Context) *fetch.Crowd {
 	if s.crowd == nil {
 		s.crowd = s.store.Engine.NewCrowd(report.NewMeter(nil, report.PhaseDialling))
 		s.crowd.Pace = &s.store.rate
@@ -172,15 +172,15 @@ func (s *scrubRun) sources(ctx context.Context) *fetch.Crowd {
 	return s.crowd
 }
 
-// repair downloads the damaged groups, and overwrites them in the file. It never writes to intact groups, so
+// repairGroups downloads the damaged groups, and overwrites them in the file. It never writes to intact groups, so
 // a crash can't damage them.
-func (s *scrubRun) repair(ctx context.Context, p catalog.Part, o *content.Outboard, good *bitfield.Bitfield) error {
-	f, err := s.store.reopen(p)
+func (s *scrubRun) repairGroups(ctx context.Context, p catalog.Part, o *content.Outboard, good *bitfield.Bitfield) error {
+	f, err := s.store.openForRepair(p)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	crowd := s.sources(ctx)
+	crowd := s.repairSources(ctx)
 	before := crowd.Fetched()
 	get := &fetch.Fetch{Crowd: crowd, Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size,
 		Sink: repairSink{file: f}, Outboard: o, Have: good.Clone()}
@@ -216,15 +216,15 @@ func (m repairSink) Write(index int64, data []byte) error {
 	return disk.NoSpace(err)
 }
 
-// reopen opens a file of the store for writing, and sets its size. It creates the file and its directory if
+// openForRepair opens a file of the store for writing, and sets its size. It creates the file and its directory if
 // they are missing, because the store may be on a new, empty disk.
-func (s *Store) reopen(p catalog.Part) (*os.File, error) {
+func (s *Store) openForRepair(p catalog.Part) (*os.File, error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	if _, ok, err := s.Catalog.Holds.Stored(p.ID); err != nil || !ok {
 		return nil, errors.Join(err, report.ErrNotHeld) // the replica was released meanwhile
 	}
-	path := s.path(p.ID)
+	path := s.pathOf(p.ID)
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		if err := osfile.RemoveAll(path); err != nil {
 			return nil, err
@@ -244,9 +244,9 @@ func (s *Store) reopen(p catalog.Part) (*os.File, error) {
 	return f, nil
 }
 
-// cut truncates the file of a stored content to its size.
-func (s *Store) cut(p catalog.Part) error {
-	f, err := s.reopen(p)
+// truncateToSize truncates the file of a stored content to its size.
+func (s *Store) truncateToSize(p catalog.Part) error {
+	f, err := s.openForRepair(p)
 	if errors.Is(err, report.ErrNotHeld) {
 		return nil
 	}

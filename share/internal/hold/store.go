@@ -122,20 +122,20 @@ func Open(cfg Config) (*Store, error) {
 	if s.used, err = s.Catalog.Holds.Used(); err != nil {
 		return nil, err
 	}
-	if s.present() != nil {
+	if s.checkMounted() != nil {
 		return s, nil // the disk is not mounted, so leave the cleanup after a crash to the next Open
 	}
-	if err := s.order(); err != nil {
+	if err := s.cleanUpAfterCrash(); err != nil {
 		return nil, fmt.Errorf("store %s: %w", s.Dir, err)
 	}
 	return s, nil
 }
 
-// enter waits until no other call uses this replica, and blocks other calls until the returned function is
+// lockReplica waits until no other call uses this replica, and blocks other calls until the returned function is
 // called.
-func (s *Store) enter(ctx context.Context, id content.ID) (leave func(), err error) {
+func (s *Store) lockReplica(ctx context.Context, id content.ID) (leave func(), err error) {
 	for {
-		leave, busy := s.tryEnter(id)
+		leave, busy := s.tryLockReplica(id)
 		if busy == nil {
 			return leave, nil
 		}
@@ -145,9 +145,9 @@ func (s *Store) enter(ctx context.Context, id content.ID) (leave func(), err err
 	}
 }
 
-// tryEnter is enter, but does not wait. If another call uses the replica, it returns a channel that is closed
+// tryLockReplica is enter, but does not wait. If another call uses the replica, it returns a channel that is closed
 // when that call ends.
-func (s *Store) tryEnter(id content.ID) (leave func(), busy <-chan struct{}) {
+func (s *Store) tryLockReplica(id content.ID) (leave func(), busy <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at := s.busy[id]; at != nil {
@@ -163,13 +163,13 @@ func (s *Store) tryEnter(id content.ID) (leave func(), busy <-chan struct{}) {
 	}, nil
 }
 
-func (s *Store) path(id content.ID) string {
+func (s *Store) pathOf(id content.ID) string {
 	name := id.Hex()
 	return filepath.Join(s.Dir, name[:2], name)
 }
 
-// newDir returns the directory for the files of an incomplete replica.
-func (s *Store) newDir(id content.ID) string { return filepath.Join(s.Dir, "new", id.Hex()) }
+// incompleteDir returns the directory for the files of an incomplete replica.
+func (s *Store) incompleteDir(id content.ID) string { return filepath.Join(s.Dir, "new", id.Hex()) }
 
 // ErrDamaged is returned for a damaged chunk group. The damage is recorded, and the group is not sent to
 // other peers.
@@ -195,9 +195,9 @@ func (s *Store) Open(id content.ID) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(s.path(id), flag, 0) })
+	file, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(s.pathOf(id), flag, 0) })
 	if err != nil {
-		s.damaged(id, 0, err)
+		s.recordDamage(id, 0, err)
 		return nil, report.ErrNotShared
 	}
 	return &File{GroupCheck: s.Catalog.NewGroupCheck(id, r.Size), File: file, store: s}, nil
@@ -223,7 +223,7 @@ func (f *File) ReadGroup(index int64, buf *[content.GroupSize]byte) error {
 	if err != nil || right {
 		return err
 	}
-	f.store.damaged(f.ID, index, ErrDamaged)
+	f.store.recordDamage(f.ID, index, ErrDamaged)
 	return fmt.Errorf("chunk group %d of %s: %w", index, f.ID, ErrDamaged)
 }
 
@@ -239,15 +239,15 @@ func (f *File) CheckOutboard() error {
 		return err
 	}
 	if o == nil || o.Verify(f.ID) != nil {
-		f.store.damaged(f.ID, 0, ErrDamaged)
+		f.store.recordDamage(f.ID, 0, ErrDamaged)
 		return fmt.Errorf("outboard of %s: %w", f.ID, ErrDamaged)
 	}
 	f.sound = true
 	return nil
 }
 
-func (s *Store) damaged(id content.ID, group int64, why error) {
-	if s.present() != nil {
+func (s *Store) recordDamage(id content.ID, group int64, why error) {
+	if s.checkMounted() != nil {
 		return // the disk is not mounted, so the chunk group may be intact
 	}
 	s.Log.Warn("damaged replica found", "id", id, "group", group, "err", why)

@@ -67,7 +67,7 @@ func (h *sharedFile) Current() bool {
 }
 
 func (h *sharedFile) Values(level byte, first, count int64) ([]byte, error) {
-	return h.files.values(h.check.ID, h.check.Size, level, first, count)
+	return h.files.chainingValues(h.check.ID, h.check.Size, level, first, count)
 }
 
 // ReadGroup implements Content. It verifies each group, because the file's times do not reveal every
@@ -90,7 +90,7 @@ func (h *sharedFile) ReadGroup(index int64, buf *[content.GroupSize]byte) error 
 	}
 	info, err := h.file.Stat()
 	if err == nil {
-		err = h.files.foundModified(&h.record, disk.IdentityOf(info), index)
+		err = h.files.recordModified(&h.record, disk.IdentityOf(info), index)
 	}
 	h.files.Log.Info("shared file was modified", "path", h.record.Path, "id", h.check.ID, "group", index, "err", err)
 	return fmt.Errorf("chunk group %d of %s: %w", index, names.Escape(h.record.Path), report.ErrModified)
@@ -114,7 +114,7 @@ func (r replica) Have(first int64, max int) (runs [][2]int64, more int64, all bo
 	if err != nil || len(damaged) == 0 {
 		return nil, 0, err == nil
 	}
-	runs, more = undamaged(r.Size(), damaged, first, max)
+	runs, more = undamagedRuns(r.Size(), damaged, first, max)
 	return runs, more, false
 }
 
@@ -130,7 +130,7 @@ func (r replica) Values(level byte, first, count int64) ([]byte, error) {
 	if err := r.CheckOutboard(); err != nil {
 		return nil, errors.Join(fetch.ErrNotHeld, err)
 	}
-	return r.files.values(r.ID, r.Size(), level, first, count)
+	return r.files.chainingValues(r.ID, r.Size(), level, first, count)
 }
 
 // Download is the content of a running download.
@@ -165,10 +165,10 @@ func (d Download) Values(level byte, first, count int64) ([]byte, error) {
 	return d.Transfer.Values(level, first, count), nil
 }
 
-// undamaged returns the runs of undamaged chunk groups, as Content.Have does. The argument first is the index
+// undamagedRuns returns the runs of undamaged chunk groups, as Content.Have does. The argument first is the index
 // of the first group to consider. If there are more than n runs, the result more is the start of the next
 // one.
-func undamaged(size int64, damaged []int64, first int64, n int) (runs [][2]int64, more int64) {
+func undamagedRuns(size int64, damaged []int64, first int64, n int) (runs [][2]int64, more int64) {
 	add := func(end int64) {
 		if first < end && len(runs) == n && more == 0 {
 			more = first

@@ -23,7 +23,7 @@ func TestUndamaged(t *testing.T) {
 		{[]int64{3, 4, 7}, 8, 2, "[[8 2]] 0"},
 		{[]int64{3, 4, 7}, 4, 1, "[[5 2]] 8"},
 	} {
-		runs, more := undamaged(size, test.damaged, test.first, test.n)
+		runs, more := undamagedRuns(size, test.damaged, test.first, test.n)
 		if got := fmt.Sprint(runs, more); got != test.want {
 			t.Errorf("undamaged(%v, %d, %d) = %s, want %s", test.damaged, test.first, test.n, got, test.want)
 		}

@@ -79,7 +79,7 @@ func newRechecks() rechecks {
 		asked: map[string]bool{}, fine: map[sharedVersion]disk.Identity{}, wrong: map[sharedVersion]int64{}}
 }
 
-func remember[V any](m map[sharedVersion]V, of sharedVersion, v V) {
+func putBounded[V any](m map[sharedVersion]V, of sharedVersion, v V) {
 	if len(m) >= rechecksMax {
 		for other := range m {
 			delete(m, other)
@@ -89,7 +89,7 @@ func remember[V any](m map[sharedVersion]V, of sharedVersion, v V) {
 	m[of] = v
 }
 
-func (s *rechecks) ask(f catalog.File) {
+func (s *rechecks) requestRecheck(f catalog.File) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.asked[f.Path] {
@@ -154,20 +154,20 @@ func (fl *Files) StillHolds(ctx context.Context, f *catalog.File, file *os.File,
 	case !touched:
 		groups, settles = Sampled(now.Size), now.Size <= disk.ReadWholeMax
 	case now.Size > disk.ReadWholeMax && !patient && fl.rechecks.running.Load():
-		fl.rechecks.ask(*f)
+		fl.rechecks.requestRecheck(*f)
 		return ErrRereading
 	}
-	end, err := fl.rechecks.begin(ctx, now, patient)
+	end, err := fl.rechecks.beginRecheck(ctx, now, patient)
 	if err != nil {
 		return err
 	}
 	defer end()
-	return fl.lookAgain(ctx, f, file, now, groups, settles)
+	return fl.recheckFile(ctx, f, file, now, groups, settles)
 }
 
-// begin waits until no other file of this disk and size is read. The caller must call end. If patient is false, begin
-// returns ErrRereading after disk.PeerPatience.
-func (s *rechecks) begin(ctx context.Context, now disk.Identity, patient bool) (end func(), err error) {
+// beginRecheck waits until no other file of this disk and size is read. The caller must call end. If patient is false,
+// beginRecheck returns ErrRereading after disk.PeerPatience.
+func (s *rechecks) beginRecheck(ctx context.Context, now disk.Identity, patient bool) (end func(), err error) {
 	reading, _ := s.reading.LoadOrStore(diskAndSize{now.Dev, now.Size > disk.ReadWholeMax}, make(chan struct{}, 1))
 	turn := reading.(chan struct{})
 	var late <-chan time.Time
@@ -188,16 +188,16 @@ func (s *rechecks) begin(ctx context.Context, now disk.Identity, patient bool) (
 // content. If all groups match, the caller can let LookAgain record the file's new identity in the catalog
 // (argument settles), so that the file is not read again.
 func (fl *Files) LookAgain(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], settles bool) error {
-	end, err := fl.rechecks.begin(ctx, now, true)
+	end, err := fl.rechecks.beginRecheck(ctx, now, true)
 	if err != nil {
 		return err
 	}
 	defer end()
-	return fl.lookAgain(ctx, f, file, now, groups, settles)
+	return fl.recheckFile(ctx, f, file, now, groups, settles)
 }
 
-// The caller has called rechecks.begin.
-func (fl *Files) lookAgain(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], settles bool) error {
+// The caller has called rechecks.beginRecheck.
+func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], settles bool) error {
 	// Another caller may have checked the file meanwhile.
 	if known, ok, err := fl.Catalog.File(f.Share, f.Path); err == nil && ok && known.Identity == now {
 		f.FileRecord = known
@@ -214,7 +214,7 @@ func (fl *Files) lookAgain(ctx context.Context, f *catalog.File, file *os.File, 
 		return err
 	}
 	fl.rechecks.mu.Lock()
-	remember(fl.rechecks.fine, versionOf(*f), now)
+	putBounded(fl.rechecks.fine, versionOf(*f), now)
 	delete(fl.rechecks.wrong, versionOf(*f))
 	fl.rechecks.mu.Unlock()
 	if !settles {
@@ -236,15 +236,15 @@ func (fl *Files) Compare(ctx context.Context, f *catalog.File, file *os.File, no
 		}
 	})
 	if errors.Is(err, report.ErrModified) {
-		err = errors.Join(err, fl.foundModified(f, now, last))
+		err = errors.Join(err, fl.recordModified(f, now, last))
 	}
 	return err
 }
 
-// foundModified records that a file was modified, and the index of a chunk group that has changed.
-func (fl *Files) foundModified(f *catalog.File, now disk.Identity, index int64) error {
+// recordModified records that a file was modified, and the index of a chunk group that has changed.
+func (fl *Files) recordModified(f *catalog.File, now disk.Identity, index int64) error {
 	fl.rechecks.mu.Lock()
-	remember(fl.rechecks.wrong, versionOf(*f), index)
+	putBounded(fl.rechecks.wrong, versionOf(*f), index)
 	delete(fl.rechecks.fine, versionOf(*f))
 	fl.rechecks.mu.Unlock()
 	now.Size = f.Identity.Size // record the size of the content, because the file may have grown

@@ -139,10 +139,10 @@ func (fl *Files) isMounted(f catalog.File) bool {
 // CheckUnchanged returns nil if a shared file still has its content. It does not always read the whole file;
 // see StillHolds.
 func (fl *Files) CheckUnchanged(ctx context.Context, f catalog.File) error {
-	return fl.check(ctx, f, true)
+	return fl.checkUnchanged(ctx, f, true)
 }
 
-func (fl *Files) check(ctx context.Context, f catalog.File, patient bool) error {
+func (fl *Files) checkUnchanged(ctx context.Context, f catalog.File, patient bool) error {
 	h, err := fl.openFile(ctx, f, patient)
 	if err == nil {
 		h.Close()
@@ -174,8 +174,8 @@ func (fl *Files) openFile(ctx context.Context, f catalog.File, patient bool) (*s
 	return &sharedFile{files: fl, file: file, record: f, identity: now, check: fl.Catalog.NewGroupCheck(f.ID, f.Identity.Size)}, nil
 }
 
-// values() returns chaining values of content that is shared or stored as a replica.
-func (fl *Files) values(id content.ID, size int64, level byte, first, count int64) ([]byte, error) {
+// chainingValues returns chaining values of content that is shared or stored as a replica.
+func (fl *Files) chainingValues(id content.ID, size int64, level byte, first, count int64) ([]byte, error) {
 	if content.GroupCount(size) == 1 {
 		return id[:], nil
 	}
@@ -197,7 +197,7 @@ func (fl *Files) values(id content.ID, size int64, level byte, first, count int6
 // twice. Only public shares are suitable, and no temporary ones.
 type Adoptable struct{ Files *Files }
 
-func (a Adoptable) records(id content.ID, kind names.Kind) ([]catalog.Record, error) {
+func (a Adoptable) adoptableRecords(id content.ID, kind names.Kind) ([]catalog.Record, error) {
 	records, err := a.Files.Catalog.ByID(id, catalog.LookupMax)
 	return slices.DeleteFunc(records, func(r catalog.Record) bool {
 		return r.Kind != kind || a.Files.Temporary(r.Path) || r.Scope.To != "" || r.Scope.LANOnly
@@ -207,7 +207,7 @@ func (a Adoptable) records(id content.ID, kind names.Kind) ([]catalog.Record, er
 // Whole returns a public share with this content whose files are all unchanged since they were hashed, or
 // nil.
 func (a Adoptable) Whole(ctx context.Context, id content.ID, kind names.Kind) (*report.Share, error) {
-	records, err := a.records(id, kind)
+	records, err := a.adoptableRecords(id, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -226,7 +226,7 @@ func (a Adoptable) Whole(ctx context.Context, id content.ID, kind names.Kind) (*
 // Stands reports whether a share that can serve as a replica of this content still exists. For a directory,
 // it only checks that the directory exists. Verify reads the files.
 func (a Adoptable) Stands(id content.ID, kind names.Kind) bool {
-	records, err := a.records(id, kind)
+	records, err := a.adoptableRecords(id, kind)
 	return err == nil && slices.ContainsFunc(records, a.Files.Servable)
 }
 
@@ -237,7 +237,7 @@ func (a Adoptable) Verify(ctx context.Context, id content.ID, held catalog.HoldR
 	reading := a.Files.Reread(progress, held.Size, rate)
 	defer func() { read = reading.End() }()
 	begun := time.Now()
-	records, err := a.records(id, held.Kind)
+	records, err := a.adoptableRecords(id, held.Kind)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -28,7 +28,7 @@ func (s source) Via() node.Via { return report.ViaLocal }
 
 func (s source) Close() {}
 
-func (s source) open(ctx context.Context, id content.ID) (Content, error) {
+func (s source) openContent(ctx context.Context, id content.ID) (Content, error) {
 	h, err := s.files.Open(ctx, id, access.Own(s.passedOn))
 	if errors.Is(err, report.ErrNotShared) || errors.Is(err, report.ErrModified) || errors.Is(err, disk.ErrSilent) {
 		return nil, fetch.ErrNotHeld
@@ -37,7 +37,7 @@ func (s source) open(ctx context.Context, id content.ID) (Content, error) {
 }
 
 func (s source) Size(ctx context.Context, id content.ID) (int64, error) {
-	h, err := s.open(ctx, id)
+	h, err := s.openContent(ctx, id)
 	if err != nil {
 		return 0, err
 	}
@@ -46,7 +46,7 @@ func (s source) Size(ctx context.Context, id content.ID) (int64, error) {
 }
 
 func (s source) Values(ctx context.Context, id content.ID, level byte, first, count int64) ([]byte, error) {
-	h, err := s.open(ctx, id)
+	h, err := s.openContent(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (s source) Values(ctx context.Context, id content.ID, level byte, first, co
 }
 
 func (s source) Span(ctx context.Context, id content.ID, size int64, span content.Span, fn func(int64, []byte) error) error {
-	h, err := s.open(ctx, id)
+	h, err := s.openContent(ctx, id)
 	if err != nil {
 		return err
 	}

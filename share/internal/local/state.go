@@ -37,7 +37,7 @@ const stateTouched report.State = "touched"
 // State returns the state of a share. If the times of a file have changed, State reads the file to find out
 // whether its data has also changed.
 func (fl *Files) State(ctx context.Context, r catalog.Record) (report.State, error) {
-	state, err := fl.look(r, disk.OwnerPatience)
+	state, err := fl.shareState(r, disk.OwnerPatience)
 	if err != nil || state != stateTouched {
 		return state, err
 	}
@@ -51,9 +51,9 @@ func (fl *Files) State(ctx context.Context, r catalog.Record) (report.State, err
 	return report.StateShared, nil
 }
 
-// look returns the state of a share without reading any file. For a directory, it checks only the directory
+// shareState returns the state of a share without reading any file. For a directory, it checks only the directory
 // itself, not the files in it.
-func (fl *Files) look(r catalog.Record, patience time.Duration) (report.State, error) {
+func (fl *Files) shareState(r catalog.Record, patience time.Duration) (report.State, error) {
 	dev, err := fl.Catalog.DeviceOf(r)
 	if err != nil {
 		return "", err
@@ -93,7 +93,7 @@ func (fl *Files) look(r catalog.Record, patience time.Duration) (report.State, e
 // other peers get no manifest of the share, because they could not download it. A file whose times have
 // changed counts as existing, because it is checked when it is served.
 func (fl *Files) Servable(r catalog.Record) bool {
-	state, err := fl.look(r, disk.PeerPatience)
+	state, err := fl.shareState(r, disk.PeerPatience)
 	return err == nil && (state == report.StateShared || state == stateTouched)
 }
 
@@ -152,13 +152,13 @@ func (fl *Files) changedSince(ctx context.Context, r catalog.Record) (*report.Pr
 // beginsWithContent reports whether a file that has grown still begins with the content that was shared, or will be
 // read again.
 func (fl *Files) beginsWithContent(ctx context.Context, f catalog.File) bool {
-	err := fl.check(ctx, f, false)
+	err := fl.checkUnchanged(ctx, f, false)
 	return err == nil || errors.Is(err, ErrRereading)
 }
 
 // Whole reports whether all files of a share are unchanged.
 func (fl *Files) Whole(ctx context.Context, r catalog.Record) (bool, error) {
-	if state, err := fl.look(r, disk.OwnerPatience); err != nil || state == report.StateMissing {
+	if state, err := fl.shareState(r, disk.OwnerPatience); err != nil || state == report.StateMissing {
 		return false, err
 	}
 	for f, err := range fl.Catalog.FilesOfShare(r.Key) {

@@ -45,7 +45,7 @@ func (fl *Files) Verify(ctx context.Context, s catalog.Record, progress func(rep
 		if err != nil {
 			return r.End(), damaged, err
 		}
-		if err := r.file(ctx, f); err != nil {
+		if err := r.rereadFile(ctx, f); err != nil {
 			damaged++
 			wrong = cmp.Or(wrong, err)
 		}
@@ -66,16 +66,16 @@ func (r *Rereading) Share(ctx context.Context, s catalog.Record) (whole bool, er
 		if err != nil {
 			return false, err
 		}
-		if err := r.file(ctx, f); err != nil {
+		if err := r.rereadFile(ctx, f); err != nil {
 			return false, ctx.Err()
 		}
 	}
 	return true, nil
 }
 
-// file() reads a shared file. If it was modified, it returns ErrModified, and the file is not served any
+// rereadFile reads a shared file. If it was modified, it returns ErrModified, and the file is not served any
 // more.
-func (r *Rereading) file(ctx context.Context, f catalog.File) error {
+func (r *Rereading) rereadFile(ctx context.Context, f catalog.File) error {
 	h, err := r.files.openFile(ctx, f, true)
 	if errors.Is(err, report.ErrModified) {
 		return fmt.Errorf("%s: %w", names.Escape(f.Path), err)

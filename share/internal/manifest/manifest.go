@@ -105,7 +105,7 @@ func OpenAnytime(e node.Envelope) (report.Manifest, error) {
 	if err := openSigned(e, node.KindManifest, &m); err != nil {
 		return report.Manifest{}, err
 	}
-	if reason := fault(m); reason != "" {
+	if reason := whyInvalid(m); reason != "" {
 		return report.Manifest{}, fmt.Errorf("%w: %s", ErrBadManifest, reason)
 	}
 	return m, nil
@@ -147,9 +147,9 @@ func openSigned(e node.Envelope, kind node.Kind, v any) error {
 	return nil
 }
 
-// fault returns the reason why m is invalid, or "" if it is valid. It does not check the times.
-func fault(m report.Manifest) string {
-	if reason := faultOfName(m.Name, m.Seq); reason != "" {
+// whyInvalid returns the reason why m is invalid, or "" if it is valid. It does not check the times.
+func whyInvalid(m report.Manifest) string {
+	if reason := whyNameInvalid(m.Name, m.Seq); reason != "" {
 		return reason
 	}
 	switch {
@@ -170,8 +170,8 @@ func fault(m report.Manifest) string {
 	return ""
 }
 
-// faultOfName is like fault, but checks only the fields that a Withdrawal has as well.
-func faultOfName(n names.Name, seq int64) string {
+// whyNameInvalid is like whyInvalid, but checks only the fields that a Withdrawal has as well.
+func whyNameInvalid(n names.Name, seq int64) string {
 	name, err := names.ParseName(string(n))
 	switch {
 	case err != nil:

@@ -130,7 +130,7 @@ func (pb *Publisher) announceSoon(ctx context.Context, key catalog.Key, k Keys) 
 	var sent int
 	var err error
 	if pb.Node.WaitDHT(ctx) {
-		sent, err = pb.provide(ctx, k)
+		sent, err = pb.provideKeys(ctx, k)
 	}
 	if sent > 0 && ctx.Err() != nil { // some of the records may be missing
 		pb.later.add(key)
@@ -223,10 +223,12 @@ func (pb *Publisher) WithdrawModified(r catalog.Record) {
 }
 
 // WithdrawKeys stops announcing keys, except those that a share or a replica needs.
-func (pb *Publisher) WithdrawKeys(k []multihash.Multihash) error { return pb.withdraw(Keys{First: k}) }
+func (pb *Publisher) WithdrawKeys(k []multihash.Multihash) error {
+	return pb.stopProviding(Keys{First: k})
+}
 
-// provide announces a share's name and ID, and publishes the record of its name.
-func (pb *Publisher) provide(ctx context.Context, k Keys) (sent int, err error) {
+// provideKeys announces a share's name and ID, and publishes the record of its name.
+func (pb *Publisher) provideKeys(ctx context.Context, k Keys) (sent int, err error) {
 	if len(k.First) == 0 {
 		return 0, nil
 	}
@@ -263,7 +265,7 @@ func (pb *Publisher) keepProviding(shares ...Keys) {
 		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
 			all.add(k.Words...)
 		} else {
-			signal(pb.wordLimitReached) // announceChanges later chooses again which words are announced
+			trySignal(pb.wordLimitReached) // announceChanges later chooses again which words are announced
 		}
 		if pb.pairCount.Add(int64(len(k.Pairs))) <= catalog.PairsMax {
 			all.add(names.PairKeys(k.Pairs)...)
@@ -293,8 +295,8 @@ func (m *multihashes) add(keys ...multihash.Multihash) {
 	}
 }
 
-// withdraw stops announcing the keys of a share, except those that another share needs.
-func (pb *Publisher) withdraw(k Keys) error {
+// stopProviding stops announcing the keys of a share, except those that another share needs.
+func (pb *Publisher) stopProviding(k Keys) error {
 	stop, err := pb.Unneeded(k)
 	if err != nil {
 		return err
@@ -323,7 +325,7 @@ func (pb *Publisher) Unneeded(k Keys) ([]multihash.Multihash, error) {
 			stop = append(stop, p.Key())
 		}
 	}
-	word, err := pb.unneededWord(k)
+	word, err := pb.unneededWordKey(k)
 	return append(stop, word...), err
 }
 
@@ -365,7 +367,7 @@ func (pb *Publisher) Run(ctx context.Context) error {
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return pb.keepRecords(ctx) })
+	g.Go(func() error { return pb.keepRefreshingRecords(ctx) })
 	g.Go(func() error { return pb.announceChanges(ctx, rounds{last: begun}) })
 	return g.Wait()
 }
@@ -382,14 +384,14 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 		case <-ctx.Done():
 			return nil
 		case <-pb.later.news:
-			err = pb.announceEach(ctx, pb.later.take(laterAtOnce))
+			err = pb.announceEach(ctx, pb.later.takeBatch(laterAtOnce))
 		case <-pb.toProvide.news:
-			keep.event()
+			keep.postponeTimer()
 		case <-keep.C:
 			keep.C = nil
-			err = pb.keepEach(ctx, pb.toProvide.take(math.MaxInt))
+			err = pb.keepProvidingEach(ctx, pb.toProvide.takeBatch(math.MaxInt))
 		case <-pb.Node.Changed():
-			signal(pb.withdrawn)
+			trySignal(pb.withdrawn)
 			err = pb.announceNewest(ctx)
 		case <-pb.wordLimitReached:
 			if choose == nil {
@@ -399,7 +401,7 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 			choose = nil
 			err = pb.resetProviding(ctx)
 		case now := <-clock.C:
-			due, set := refresh.look(now)
+			due, set := refresh.checkDue(now)
 			if due || set {
 				err = pb.Renew(ctx)
 			}
@@ -413,9 +415,9 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 	}
 }
 
-// keepRecords publishes the signed records of names now, and then at the interval refreshEvery until ctx
+// keepRefreshingRecords publishes the signed records of names now, and then at the interval refreshEvery until ctx
 // ends, because the servers that must store a record change over time.
-func (pb *Publisher) keepRecords(ctx context.Context) error {
+func (pb *Publisher) keepRefreshingRecords(ctx context.Context) error {
 	clock := time.NewTicker(clockLook)
 	defer clock.Stop()
 	for {
@@ -426,7 +428,7 @@ func (pb *Publisher) keepRecords(ctx context.Context) error {
 		for waits := true; waits; {
 			select {
 			case now := <-clock.C:
-				due, _ := refresh.look(now)
+				due, _ := refresh.checkDue(now)
 				waits = !due
 			case <-pb.withdrawn:
 				select {
@@ -538,7 +540,7 @@ func (pb *Publisher) announceOne(ctx context.Context, key catalog.Key) error {
 	if err != nil {
 		return err
 	}
-	if _, err := pb.provide(ctx, k); err != nil {
+	if _, err := pb.provideKeys(ctx, k); err != nil {
 		pb.Log.Debug("announce", "name", r.Name, "err", err)
 	}
 	return nil

@@ -21,7 +21,7 @@ func TestRoundsFollowBothClocks(t *testing.T) {
 		{20 * h, -984 * h, true, false},
 		{5 * h, 21 * h, true, true},
 	} {
-		if due, set := r.after(look.passed, look.byClock); due != look.due || set != look.set {
+		if due, set := r.checkDueAfter(look.passed, look.byClock); due != look.due || set != look.set {
 			t.Errorf("after %s, and %s by the clock: due %v, set %v", look.passed, look.byClock, due, set)
 		}
 	}

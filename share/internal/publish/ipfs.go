@@ -70,9 +70,9 @@ func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 	}
 }
 
-// unneededWord returns the DHT key for the publisher and the name in k (see manifest.WordKey) if this peer no
+// unneededWordKey returns the DHT key for the publisher and the name in k (see manifest.WordKey) if this peer no
 // longer has a share of this publisher with this name. Otherwise it returns nil.
-func (pb *Publisher) unneededWord(k Keys) ([]multihash.Multihash, error) {
+func (pb *Publisher) unneededWordKey(k Keys) ([]multihash.Multihash, error) {
 	if k.publisher == "" || !pb.Node.HasIPFS() {
 		return nil, nil
 	}

@@ -38,24 +38,24 @@ func (q *shareQueue) add(keys ...catalog.Key) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.keys = append(q.keys, keys[:min(len(keys), q.most-len(q.keys))]...)
-	signal(q.news)
+	trySignal(q.news)
 }
 
-// take removes and returns at most n shares. If more shares are queued, it signals q.news again.
-func (q *shareQueue) take(n int) []catalog.Key {
+// takeBatch removes and returns at most n shares. If more shares are queued, it signals q.news again.
+func (q *shareQueue) takeBatch(n int) []catalog.Key {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	n = min(len(q.keys), n)
 	next := q.keys[:n:n]
 	if q.keys = q.keys[n:]; len(q.keys) > 0 {
-		signal(q.news)
+		trySignal(q.news)
 	}
 	return next
 }
 
-// signal wakes the goroutine that receives from the channel news, which has capacity 1. It has no effect if a
+// trySignal wakes the goroutine that receives from the channel news, which has capacity 1. It has no effect if a
 // signal is already waiting.
-func signal(news chan struct{}) {
+func trySignal(news chan struct{}) {
 	select {
 	case news <- struct{}{}:
 	default:
@@ -76,15 +76,15 @@ type lull struct {
 	by time.Time        // latest time at which C fires
 }
 
-func (l *lull) event() {
+func (l *lull) postponeTimer() {
 	if l.C == nil {
 		l.by = time.Now().Add(keepWithin)
 	}
 	l.C = time.After(min(keepAfter, time.Until(l.by)))
 }
 
-// keepEach makes package node announce the keys of shares regularly. It skips shares that no longer exist.
-func (pb *Publisher) keepEach(ctx context.Context, shares []catalog.Key) error {
+// keepProvidingEach makes package node announce the keys of shares regularly. It skips shares that no longer exist.
+func (pb *Publisher) keepProvidingEach(ctx context.Context, shares []catalog.Key) error {
 	slices.Sort(shares)
 	shares = slices.Compact(shares) // a share may have been added again meanwhile
 	for batch := range slices.Chunk(shares, catalog.BatchMax) {

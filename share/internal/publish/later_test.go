@@ -19,7 +19,7 @@ func TestLullWaitsForTheLastEvent(t *testing.T) {
 			var l lull
 			began := time.Now()
 			for range events.count {
-				l.event()
+				l.postponeTimer()
 				select {
 				case at := <-l.C:
 					if took := at.Sub(began); took != events.want {

@@ -60,7 +60,7 @@ func New(c Config) *Publisher {
 		later: newShareQueue(laterMax), toProvide: newShareQueue(math.MaxInt),
 		announcing: make(chan struct{}, announceParallel), wordLimitReached: make(chan struct{}, 1), withdrawn: make(chan struct{}, 1)}
 	pb.inIPFS.Store(c.Node.HasIPFS())
-	c.Catalog.Withdraw = pb.withdrawal
+	c.Catalog.Withdraw = pb.makeWithdrawal
 	return pb
 }
 
@@ -80,18 +80,18 @@ type rounds struct {
 	ahead time.Duration // how much further the wall clock has advanced than the monotonic clock since the last round; set by each check
 }
 
-// look reports whether the next round is due, and whether the wall clock was changed or the machine has slept
+// checkDue reports whether the next round is due, and whether the wall clock was changed or the machine has slept
 // since the last call.
-func (r *rounds) look(now time.Time) (due, set bool) {
-	if due, set = r.after(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0))); due {
+func (r *rounds) checkDue(now time.Time) (due, set bool) {
+	if due, set = r.checkDueAfter(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0))); due {
 		*r = rounds{last: now}
 	}
 	return due, set
 }
 
-// after() reports whether the repeated task is due again, and whether the wall clock was set. The arguments
+// checkDueAfter reports whether the repeated task is due again, and whether the wall clock was set. The arguments
 // passed and byClock are the time since the task last ran, measured by timers and by the wall clock.
-func (r *rounds) after(passed, byClock time.Duration) (due, set bool) {
+func (r *rounds) checkDueAfter(passed, byClock time.Duration) (due, set bool) {
 	ahead := byClock - passed
 	set = (ahead - r.ahead).Abs() >= clockSet
 	r.ahead = ahead
@@ -129,9 +129,9 @@ func newNameTurns() *nameTurns {
 	return t
 }
 
-// take waits until none of the names with these digests is locked, and locks them until the returned function
+// lockNames waits until none of the names with these digests is locked, and locks them until the returned function
 // is called.
-func (t *nameTurns) take(digests ...[32]byte) (end func()) {
+func (t *nameTurns) lockNames(digests ...[32]byte) (end func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for slices.ContainsFunc(digests, func(d [32]byte) bool { return t.taken[d] }) {

@@ -37,7 +37,7 @@ func (pb *Publisher) makeLive(r catalog.Record, rest ...catalog.HashedFile) erro
 // signAndRecord signs a new manifest of this peer for r, and calls the function record to store it.
 func (pb *Publisher) signAndRecord(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
 	defer pb.HoldName(r.Name.Digest())()
-	return pb.signInTurn(r, record)
+	return pb.signLocked(r, record)
 }
 
 // signAgain signs a new manifest for a share that was published before. It reads the share again after it has
@@ -48,12 +48,12 @@ func (pb *Publisher) signAgain(s catalog.Record) error {
 	if err != nil || !ok {
 		return err
 	}
-	_, err = pb.signInTurn(&now, func() (catalog.Key, error) { return 0, pb.Catalog.Update(now) })
+	_, err = pb.signLocked(&now, func() (catalog.Key, error) { return 0, pb.Catalog.Update(now) })
 	return err
 }
 
-// signInTurn is like signAndRecord, but the caller has locked r's name with HoldName.
-func (pb *Publisher) signInTurn(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
+// signLocked is like signAndRecord, but the caller has locked r's name with HoldName.
+func (pb *Publisher) signLocked(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
 	w, _, err := withdrawalOf(pb.Catalog, r.Name)
 	if err != nil {
 		return 0, err
@@ -85,10 +85,10 @@ func (pb *Publisher) signShare(r *catalog.Record, withdrawn int64) error {
 			after(s.Seq)
 		}
 	}
-	return pb.sign(r, previous)
+	return pb.signManifest(r, previous)
 }
 
-func (pb *Publisher) sign(r *catalog.Record, previous int64) error {
+func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 	m := manifest.New(r.Share, pb.Node.ID(), previous, time.Now())
 	r.Since = cmp.Or(r.Since, m.Seq)
 	m.Since, m.After = r.Since, r.After
@@ -194,11 +194,11 @@ func (pb *Publisher) PublishNew(ctx context.Context, batch []*catalog.NewFile) e
 	for _, f := range batch {
 		digests = append(digests, f.Record.Name.Digest())
 	}
-	defer pb.signing.take(digests...)()
+	defer pb.signing.lockNames(digests...)()
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	for _, f := range batch {
-		g.Go(func() error { return cmp.Or(ctx.Err(), pb.sign(&f.Record, 0), f.Encode()) })
+		g.Go(func() error { return cmp.Or(ctx.Err(), pb.signManifest(&f.Record, 0), f.Encode()) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
@@ -234,7 +234,7 @@ func (pb *Publisher) Retire(old catalog.Record, change func() error) (done bool,
 	if old.Key == 0 {
 		return true, nil
 	}
-	return true, errors.Join(pb.withdraw(outdated), pb.DropListing(old.Share))
+	return true, errors.Join(pb.stopProviding(outdated), pb.DropListing(old.Share))
 }
 
 // DropListing removes the listing and the attributes of a directory, unless another share needs them.
@@ -256,7 +256,7 @@ func (pb *Publisher) Revision() int64 { return pb.revision.Load() }
 
 // HoldName locks the name with this digest, so that no other manifest is signed for it until the returned
 // function is called.
-func (pb *Publisher) HoldName(digest [32]byte) (end func()) { return pb.signing.take(digest) }
+func (pb *Publisher) HoldName(digest [32]byte) (end func()) { return pb.signing.lockNames(digest) }
 
 // nameRecord is a value record: a signed DHT record that maps a publisher's name to its current content.
 type nameRecord struct {

@@ -23,16 +23,16 @@ type pendingWithdrawal struct {
 	manifest.Withdrawal `json:"-"` // the content of Envelope
 }
 
-// withdrawal implements catalog.Withdraw. It withdraws a name if a share with a value record has ended, and no newer
-// share has a record of the name in the same DHTs.
-func (pb *Publisher) withdrawal(changed catalog.Record, live iter.Seq2[catalog.Record, error], recorded []byte) ([]byte, error) {
+// makeWithdrawal implements catalog.Withdraw. It withdraws a name if a share with a value record has ended, and no
+// newer share has a record of the name in the same DHTs.
+func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catalog.Record, error], recorded []byte) ([]byte, error) {
 	old, known, err := openWithdrawal(recorded)
 	if err != nil {
 		return nil, err
 	}
 	ended := pb.recordOf(changed) != nil
 	if ended {
-		replaced, err := pb.published(live, changed.Scope.LANOnly, changed.Seq)
+		replaced, err := pb.hasRecordSince(live, changed.Scope.LANOnly, changed.Seq)
 		if err != nil {
 			return nil, err
 		}
@@ -42,11 +42,11 @@ func (pb *Publisher) withdrawal(changed catalog.Record, live iter.Seq2[catalog.R
 		if !known {
 			return recorded, nil
 		}
-		replaced, err := pb.published(live, old.LANOnly, old.Seq+1)
+		replaced, err := pb.hasRecordSince(live, old.LANOnly, old.Seq+1)
 		if replaced || err != nil {
 			return nil, err
 		}
-		signal(pb.withdrawn) // see renewInstead
+		trySignal(pb.withdrawn) // see renewInstead
 		return recorded, nil
 	}
 	p := pendingWithdrawal{LANOnly: changed.Scope.LANOnly && (!known || old.LANOnly)}
@@ -54,13 +54,13 @@ func (pb *Publisher) withdrawal(changed catalog.Record, live iter.Seq2[catalog.R
 	if p.Envelope, err = manifest.Withdraw(m, pb.Node.Key(), time.Now()); err != nil {
 		return nil, err
 	}
-	signal(pb.withdrawn)
+	trySignal(pb.withdrawn)
 	return json.Marshal(p)
 }
 
-// published reports whether one of these shares has a value record with at least the sequence number seq, in all DHTs or,
-// with lanOnly, at least in that of the local network. It checks at most catalog.LookupMax shares.
-func (pb *Publisher) published(live iter.Seq2[catalog.Record, error], lanOnly bool, seq int64) (bool, error) {
+// hasRecordSince reports whether one of these shares has a value record with at least the sequence number seq, in all
+// DHTs or, with lanOnly, at least in that of the local network. It checks at most catalog.LookupMax shares.
+func (pb *Publisher) hasRecordSince(live iter.Seq2[catalog.Record, error], lanOnly bool, seq int64) (bool, error) {
 	n := 0
 	for r, err := range live {
 		if err != nil {

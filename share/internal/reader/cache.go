@@ -83,32 +83,32 @@ func (c *cache) setMax(bytes int64) {
 	if bytes == 0 {
 		bytes = CacheMaxDefault
 	}
-	c.change(func() { c.quota.Store(max(bytes, CacheMaxMin)) })
+	c.changeAndTrim(func() { c.quota.Store(max(bytes, CacheMaxMin)) })
 }
 
-// change calls fn with c.mu held. If the cache then exceeds its quota, change deletes chunk groups.
-func (c *cache) change(fn func()) {
+// changeAndTrim calls fn with c.mu held. If the cache then exceeds its quota, changeAndTrim deletes chunk groups.
+func (c *cache) changeAndTrim(fn func()) {
 	c.mu.Lock()
 	fn()
-	victims := c.shrink(c.quota.Load())
+	victims := c.shrinkTo(c.quota.Load())
 	c.mu.Unlock()
-	c.drop(victims)
+	c.deleteGroupFiles(victims)
 }
 
-func (c *cache) load() error {
+func (c *cache) loadOnce() error {
 	if err := c.opener.Mounts.Check(c.dir); err != nil {
 		return err
 	}
 	c.once.Do(func() {
-		found, err := c.scan()
+		found, err := c.scanDisk()
 		if err != nil {
 			c.loadErr = err
 			return
 		}
 		slices.SortFunc(found, func(a, b foundGroup) int { return a.at.Compare(b.at) })
-		c.change(func() {
+		c.changeAndTrim(func() {
 			for _, f := range found {
-				c.insert(f.cachedGroup)
+				c.insertGroup(f.cachedGroup)
 			}
 		})
 	})
@@ -120,7 +120,7 @@ type foundGroup struct {
 	at time.Time // when it was written
 }
 
-func (c *cache) scan() (found []foundGroup, err error) {
+func (c *cache) scanDisk() (found []foundGroup, err error) {
 	dirs, err := disk.ReadDir(c.dir)
 	for _, d := range dirs {
 		id, parseErr := content.Parse(d.Name())
@@ -158,8 +158,8 @@ func (c *cache) scan() (found []foundGroup, err error) {
 	return found, err
 }
 
-// insert adds a chunk group as the most recently read one. The caller holds c.mu.
-func (c *cache) insert(g cachedGroup) {
+// insertGroup adds a chunk group as the most recently read one. The caller holds c.mu.
+func (c *cache) insertGroup(g cachedGroup) {
 	if g.entry.groups[g.index] == nil {
 		g.entry.groups[g.index] = c.order.PushBack(g)
 		c.used += g.bytes
@@ -174,43 +174,43 @@ func (c *cache) markRead(e *cacheEntry, index int64) {
 	}
 }
 
-// forget removes a chunk group from the cache's records, because its file is missing or damaged.
-func (c *cache) forget(e *cacheEntry, index int64) {
+// forgetGroup removes a chunk group from the cache's records, because its file is missing or damaged.
+func (c *cache) forgetGroup(e *cacheEntry, index int64) {
 	c.mu.Lock()
 	at := e.groups[index]
 	if at != nil {
-		c.remove(at)
+		c.removeElement(at)
 	}
 	c.mu.Unlock()
 	if at != nil {
-		c.drop([]cachedGroup{at.Value.(cachedGroup)})
+		c.deleteGroupFiles([]cachedGroup{at.Value.(cachedGroup)})
 	}
 }
 
 // The caller holds c.mu.
-func (c *cache) remove(at *list.Element) {
+func (c *cache) removeElement(at *list.Element) {
 	g := c.order.Remove(at).(cachedGroup)
 	delete(g.entry.groups, g.index)
 	c.used -= g.bytes
 }
 
-// shrink removes groups from the index until the remaining ones have at most the given total size. The caller
+// shrinkTo removes groups from the index until the remaining ones have at most the given total size. The caller
 // holds c.mu, and passes the removed groups to drop.
-func (c *cache) shrink(to int64) (victims []cachedGroup) {
+func (c *cache) shrinkTo(to int64) (victims []cachedGroup) {
 	for c.used > to && c.order.Len() > 0 {
 		g := c.order.Front().Value.(cachedGroup)
-		c.remove(c.order.Front())
+		c.removeElement(c.order.Front())
 		victims = append(victims, g)
 	}
 	return victims
 }
 
-// drop deletes the files of chunk groups that are not in the index any more. It also deletes the directory of
-// content that has no chunk groups left and is not in use.
-func (c *cache) drop(victims []cachedGroup) {
+// deleteGroupFiles deletes the files of chunk groups that are not in the index any more. It also deletes the directory
+// of content that has no chunk groups left and is not in use.
+func (c *cache) deleteGroupFiles(victims []cachedGroup) {
 	for _, g := range victims {
-		g.entry.lost(g.index)
-		os.Remove(g.entry.path(g.index))
+		g.entry.markGroupLost(g.index)
+		os.Remove(g.entry.groupPath(g.index))
 	}
 	for _, g := range victims {
 		c.dropEmpty(g.entry)
@@ -225,22 +225,22 @@ func (c *cache) dropEmpty(e *cacheEntry) {
 	}
 	delete(c.entries, e.id)
 	c.used -= e.aboutBytes
-	e.unload()
-	os.RemoveAll(e.dir()) // keep c.mu locked meanwhile, because a new entry would use the same directory
+	e.unloadMetadata()
+	os.RemoveAll(e.dirPath()) // keep c.mu locked meanwhile, because a new entry would use the same directory
 }
 
 // freeSpace removes a part of the cache when the disk is full, and reports whether the cache had any groups.
 func (c *cache) freeSpace() bool {
 	c.mu.Lock()
-	victims := c.shrink(c.used - min(c.used, max(c.used/4, CacheMaxMin/8)))
+	victims := c.shrinkTo(c.used - min(c.used, max(c.used/4, CacheMaxMin/8)))
 	c.mu.Unlock()
-	c.drop(victims)
+	c.deleteGroupFiles(victims)
 	return len(victims) > 0
 }
 
-// acquire returns the cache entry for a content ID. The caller must call release.
-func (c *cache) acquire(id content.ID) (*cacheEntry, error) {
-	if err := c.load(); err != nil {
+// acquireEntry returns the cache entry for a content ID. The caller must call releaseEntry.
+func (c *cache) acquireEntry(id content.ID) (*cacheEntry, error) {
+	if err := c.loadOnce(); err != nil {
 		return nil, fmt.Errorf("read the cache: %w", err)
 	}
 	c.mu.Lock()
@@ -257,20 +257,20 @@ func (c *cache) acquire(id content.ID) (*cacheEntry, error) {
 	return e, nil
 }
 
-func (c *cache) release(e *cacheEntry) {
+func (c *cache) releaseEntry(e *cacheEntry) {
 	c.mu.Lock()
 	e.users.Add(-1)
 	e.used = time.Now()
-	idle := c.idle()
+	idle := c.unloadIdleEntries()
 	c.mu.Unlock()
 	for _, e := range idle {
 		c.dropEmpty(e)
 	}
 }
 
-// idle() returns the unused entries that have no chunk groups. If more than cacheIdleMax other entries are
+// unloadIdleEntries returns the unused entries that have no chunk groups. If more than cacheIdleMax other entries are
 // unused, it unloads the least recently used ones. The caller holds c.mu.
-func (c *cache) idle() (empty []*cacheEntry) {
+func (c *cache) unloadIdleEntries() (empty []*cacheEntry) {
 	var idle []*cacheEntry
 	for _, e := range c.entries {
 		if e.users.Load() > 0 {
@@ -287,7 +287,7 @@ func (c *cache) idle() (empty []*cacheEntry) {
 	}
 	slices.SortFunc(idle, func(a, b *cacheEntry) int { return cmp.Compare(b.used.UnixNano(), a.used.UnixNano()) })
 	for _, e := range idle[cacheIdleMax:] {
-		e.unload()
+		e.unloadMetadata()
 	}
 	return empty
 }
@@ -302,7 +302,7 @@ func (op *Opener) CacheUsage() (CacheUsage, error) {
 	if err := op.Life.Err(); err != nil {
 		return CacheUsage{}, err
 	}
-	err := op.cache.load()
+	err := op.cache.loadOnce()
 	if errors.Is(err, report.ErrNotMounted) {
 		err = nil // a cache on a disk that is not mounted uses no space
 	}
@@ -315,9 +315,9 @@ func (op *Opener) CacheUsage() (CacheUsage, error) {
 // CacheMaxDefault, and less than CacheMaxMin means CacheMaxMin.
 func (op *Opener) SetCacheMax(bytes int64) { op.cache.setMax(bytes) }
 
-// clear implements Opener.ClearCache.
-func (c *cache) clear() (freed int64, err error) {
-	if err := c.load(); err != nil {
+// deleteAll implements Opener.ClearCache.
+func (c *cache) deleteAll() (freed int64, err error) {
+	if err := c.loadOnce(); err != nil {
 		return 0, err
 	}
 	c.mu.Lock()
@@ -329,11 +329,11 @@ func (c *cache) clear() (freed int64, err error) {
 		}
 		for _, at := range e.groups {
 			victims = append(victims, at.Value.(cachedGroup))
-			c.remove(at)
+			c.removeElement(at)
 		}
 	}
 	c.mu.Unlock()
-	c.drop(victims)
+	c.deleteGroupFiles(victims)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return before - c.used, nil

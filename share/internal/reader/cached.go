@@ -68,15 +68,15 @@ func newCacheEntry(c *cache, id content.ID) *cacheEntry {
 	return &cacheEntry{cache: c, id: id, groups: map[int64]*list.Element{}, readers: map[*Reader]int64{}}
 }
 
-func (e *cacheEntry) dir() string { return filepath.Join(e.cache.dir, e.id.Hex()) }
+func (e *cacheEntry) dirPath() string { return filepath.Join(e.cache.dir, e.id.Hex()) }
 
-func (e *cacheEntry) path(index int64) string {
-	return filepath.Join(e.dir(), strconv.FormatInt(index, 10))
+func (e *cacheEntry) groupPath(index int64) string {
+	return filepath.Join(e.dirPath(), strconv.FormatInt(index, 10))
 }
 
-// restore loads the description and the outboard from the disk, unless they are already loaded. It ignores
+// loadFromDisk loads the description and the outboard from the disk, unless they are already loaded. It ignores
 // invalid data.
-func (e *cacheEntry) restore() {
+func (e *cacheEntry) loadFromDisk() {
 	e.mu.Lock()
 	known := e.live != nil
 	e.mu.Unlock()
@@ -87,10 +87,10 @@ func (e *cacheEntry) restore() {
 	if err != nil {
 		return
 	}
-	e.adopt(about, about.Size, o)
+	e.ensureTransfer(about, about.Size, o)
 }
 
-func (e *cacheEntry) adopt(about aboutCached, size int64, o *content.Outboard) *fetch.Transfer {
+func (e *cacheEntry) ensureTransfer(about aboutCached, size int64, o *content.Outboard) *fetch.Transfer {
 	have := bitfield.New(content.GroupCount(size))
 	e.cache.mu.Lock()
 	for i := range e.groups {
@@ -127,9 +127,9 @@ func (e *cacheEntry) servedTo() *report.Scope {
 	return &s
 }
 
-// allow() restricts the content to the peers in scope, in addition to earlier restrictions, and stores the
+// restrictTo restricts the content to the peers in scope, in addition to earlier restrictions, and stores the
 // result on the disk.
-func (e *cacheEntry) allow(scope *report.Scope) {
+func (e *cacheEntry) restrictTo(scope *report.Scope) {
 	e.mu.Lock()
 	old, live := e.about.Scope, e.live
 	e.about.Scope = report.Both(old, scope)
@@ -146,12 +146,12 @@ func (e *cacheEntry) allow(scope *report.Scope) {
 		return // Prepare will write the file "about"
 	}
 	if err := e.writeAbout(live.Outboard()); err != nil {
-		os.Remove(filepath.Join(e.dir(), aboutName)) // remove the old file, because it may allow more peers to download the content
+		os.Remove(filepath.Join(e.dirPath(), aboutName)) // remove the old file, because it may allow more peers to download the content
 	}
 }
 
-// unload frees the memory of the data that restore() can load again. e must not be in use.
-func (e *cacheEntry) unload() {
+// unloadMetadata frees the memory of the data that loadFromDisk can load again. e must not be in use.
+func (e *cacheEntry) unloadMetadata() {
 	e.mu.Lock()
 	live := e.live
 	e.live = nil
@@ -162,7 +162,7 @@ func (e *cacheEntry) unload() {
 }
 
 func (e *cacheEntry) readAbout() (a aboutCached, o *content.Outboard, err error) {
-	data, err := os.ReadFile(filepath.Join(e.dir(), aboutName))
+	data, err := os.ReadFile(filepath.Join(e.dirPath(), aboutName))
 	if err != nil {
 		return a, nil, err
 	}
@@ -199,10 +199,10 @@ func (e *cacheEntry) writeAbout(o *content.Outboard) error {
 	if o != nil {
 		line = append(line, o.Bytes()...)
 	}
-	if err := os.MkdirAll(e.dir(), 0o700); err != nil {
+	if err := os.MkdirAll(e.dirPath(), 0o700); err != nil {
 		return disk.NoSpace(err)
 	}
-	if err := os.WriteFile(filepath.Join(e.dir(), aboutName), line, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(e.dirPath(), aboutName), line, 0o600); err != nil {
 		return disk.NoSpace(err)
 	}
 	e.cache.mu.Lock()
@@ -222,14 +222,14 @@ func (e *cacheEntry) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfiel
 	if err := e.writeAbout(o); err != nil {
 		return nil, err
 	}
-	return e.adopt(about, size, o).Have(), nil
+	return e.ensureTransfer(about, size, o).Have(), nil
 }
 
 // Write implements fetch.Sink. If the disk is full, it removes a part of the cache.
 func (e *cacheEntry) Write(index int64, data []byte) error {
-	err := os.WriteFile(e.path(index), data, 0o600)
+	err := os.WriteFile(e.groupPath(index), data, 0o600)
 	if errors.Is(disk.NoSpace(err), report.ErrNoSpace) && e.cache.freeSpace() {
-		err = os.WriteFile(e.path(index), data, 0o600)
+		err = os.WriteFile(e.groupPath(index), data, 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("write to the cache: %w", disk.NoSpace(err))
@@ -238,11 +238,11 @@ func (e *cacheEntry) Write(index int64, data []byte) error {
 	e.live.Wrote(index)
 	e.changed.Ring()
 	e.mu.Unlock()
-	e.cache.change(func() { e.cache.insert(cachedGroup{e, index, int64(len(data))}) })
+	e.cache.changeAndTrim(func() { e.cache.insertGroup(cachedGroup{e, index, int64(len(data))}) })
 	return nil
 }
 
-func (e *cacheEntry) lost(index int64) {
+func (e *cacheEntry) markGroupLost(index int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.live != nil {
@@ -253,9 +253,9 @@ func (e *cacheEntry) lost(index int64) {
 	}
 }
 
-// read reads a group from the cache into buf, and verifies it. It returns nil if the cache does not have the
+// readGroup reads a group from the cache into buf, and verifies it. It returns nil if the cache does not have the
 // group.
-func (e *cacheEntry) read(index int64, buf *[content.GroupSize]byte) []byte {
+func (e *cacheEntry) readGroup(index int64, buf *[content.GroupSize]byte) []byte {
 	e.mu.Lock()
 	live := e.live
 	e.mu.Unlock()
@@ -264,8 +264,8 @@ func (e *cacheEntry) read(index int64, buf *[content.GroupSize]byte) []byte {
 	}
 	data, err := live.Read(index, buf)
 	if err != nil {
-		e.cache.forget(e, index)
-		e.lost(index)
+		e.cache.forgetGroup(e, index)
+		e.markGroupLost(index)
 		return nil
 	}
 	e.cache.markRead(e, index)
@@ -277,7 +277,7 @@ func (e *cacheEntry) read(index int64, buf *[content.GroupSize]byte) []byte {
 type cachedFile struct{ entry *cacheEntry }
 
 func (f cachedFile) ReadAt(b []byte, at int64) (int, error) {
-	file, err := osfile.Open(f.entry.path(at / content.GroupSize))
+	file, err := osfile.Open(f.entry.groupPath(at / content.GroupSize))
 	if err != nil {
 		return 0, err
 	}

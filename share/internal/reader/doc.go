@@ -67,4 +67,4 @@ func New(c Config) *Opener {
 func (op *Opener) Close() { op.cache.close() }
 
 // ClearCache empties the cache, except for files and directories that are being read.
-func (op *Opener) ClearCache() (freed int64, err error) { return op.cache.clear() }
+func (op *Opener) ClearCache() (freed int64, err error) { return op.cache.deleteAll() }

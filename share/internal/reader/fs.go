@@ -78,31 +78,31 @@ func (op *Opener) FS(ctx context.Context, w names.What, o Options) (*FS, error) 
 	return f, nil
 }
 
-// find returns the file or directory at a path. f.entries has no item for a directory that is not empty, so
-// find recognizes such a directory by the paths of the entries inside it.
-func (f *FS) find(op, name string) (fileInfo, error) {
+// findEntry returns the file or directory at a path. f.entries has no item for a directory that is not empty, so
+// findEntry recognizes such a directory by the paths of the entries inside it.
+func (f *FS) findEntry(op, name string) (fileInfo, error) {
 	if !fs.ValidPath(name) {
 		return fileInfo{}, &fs.PathError{Op: op, Path: name, Err: fs.ErrInvalid}
 	}
 	if name == "." {
 		return fileInfo{name: ".", entry: names.Entry{Kind: names.KindDir}}, nil
 	}
-	if i, is := f.from(name); is {
-		return f.info(i), nil
+	if i, is := f.searchPath(name); is {
+		return f.infoAt(i), nil
 	}
-	if i, _ := f.from(name + "/"); i < len(f.entries) && strings.HasPrefix(string(f.entries[i].Path), name+"/") {
+	if i, _ := f.searchPath(name + "/"); i < len(f.entries) && strings.HasPrefix(string(f.entries[i].Path), name+"/") {
 		return fileInfo{name: path.Base(name), entry: names.Entry{Kind: names.KindDir}}, nil
 	}
 	return fileInfo{}, &fs.PathError{Op: op, Path: name, Err: fs.ErrNotExist}
 }
 
-// from() returns the index of the first entry at or after the path p, and whether the path of this entry is
+// searchPath returns the index of the first entry at or after the path p, and whether the path of this entry is
 // p.
-func (f *FS) from(p string) (int, bool) {
+func (f *FS) searchPath(p string) (int, bool) {
 	return slices.BinarySearchFunc(f.entries, p, func(e names.Entry, p string) int { return strings.Compare(string(e.Path), p) })
 }
 
-func (f *FS) info(i int) fileInfo {
+func (f *FS) infoAt(i int) fileInfo {
 	info := fileInfo{name: path.Base(string(f.entries[i].Path)), entry: f.entries[i]}
 	if f.times != nil {
 		info.changed = f.times[i]
@@ -111,12 +111,12 @@ func (f *FS) info(i int) fileInfo {
 }
 
 func (f *FS) Open(name string) (fs.File, error) {
-	info, err := f.find("open", name)
+	info, err := f.findEntry("open", name)
 	if err != nil {
 		return nil, err
 	}
 	if info.IsDir() {
-		return &openDir{fileInfo: info, inside: f.inside(name)}, nil
+		return &openDir{fileInfo: info, inside: f.listDir(name)}, nil
 	}
 	m := f.of
 	if m.Kind == names.KindDir {
@@ -132,7 +132,7 @@ func (f *FS) Open(name string) (fs.File, error) {
 // Stat implements fs.StatFS. The time of a file is when its publisher changed it, or zero if that is unknown.
 // The time of a directory is zero.
 func (f *FS) Stat(name string) (fs.FileInfo, error) {
-	info, err := f.find("stat", name)
+	info, err := f.findEntry("stat", name)
 	if err != nil {
 		return nil, err
 	}
@@ -140,36 +140,36 @@ func (f *FS) Stat(name string) (fs.FileInfo, error) {
 }
 
 func (f *FS) ReadDir(name string) ([]fs.DirEntry, error) {
-	info, err := f.find("readdir", name)
+	info, err := f.findEntry("readdir", name)
 	if err == nil && !info.IsDir() {
 		err = &fs.PathError{Op: "readdir", Path: name, Err: errors.New("not a directory")}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return f.inside(name), nil
+	return f.listDir(name), nil
 }
 
-// inside() returns the entries of a directory, sorted by name.
-func (f *FS) inside(dir string) []fs.DirEntry {
+// listDir returns the entries of a directory, sorted by name.
+func (f *FS) listDir(dir string) []fs.DirEntry {
 	within := dir + "/"
 	if dir == "." {
 		within = ""
 	}
 	var list []fs.DirEntry
-	for i, _ := f.from(within); i < len(f.entries); {
+	for i, _ := f.searchPath(within); i < len(f.entries); {
 		rest, inside := strings.CutPrefix(string(f.entries[i].Path), within)
 		if !inside {
 			break
 		}
 		name, _, deeper := strings.Cut(rest, "/")
 		if !deeper {
-			list = append(list, f.info(i))
+			list = append(list, f.infoAt(i))
 			i++
 			continue
 		}
 		list = append(list, fileInfo{name: name, entry: names.Entry{Kind: names.KindDir}})
-		i, _ = f.from(within + name + string(rune('/'+1))) // skip all entries below this directory
+		i, _ = f.searchPath(within + name + string(rune('/'+1))) // skip all entries below this directory
 	}
 	slices.SortFunc(list, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	return list
@@ -256,7 +256,7 @@ func (op *Opener) ReadDir(ctx context.Context, w names.What, o Options) iter.Seq
 func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptions) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
 		open := Options{Peers: o.Peers, From: o.From}
-		m, err := op.lookAs(ctx, w, lookOptions{open, o.Progress, true})
+		m, err := op.resolveWithPath(ctx, w, lookOptions{open, o.Progress, true})
 		if err == nil && m.Kind == names.KindDir {
 			op.ReadMeant(ctx, m, open)(yield)
 			return

@@ -79,16 +79,16 @@ func (m Meant) String() string { return cmp.Or(names.Escape(string(m.Name)), m.I
 // Look finds out which content w means, and its kind, without downloading it. If o.Path is set, it may read
 // the listing of the directory to find this path. It returns the errors of Library.Get.
 func (op *Opener) Look(ctx context.Context, w names.What, o Options) (Meant, error) {
-	return op.lookAs(ctx, w, lookOptions{Options: o})
+	return op.resolveWithPath(ctx, w, lookOptions{Options: o})
 }
 
-func (op *Opener) lookAs(ctx context.Context, w names.What, o lookOptions) (_ Meant, err error) {
+func (op *Opener) resolveWithPath(ctx context.Context, w names.What, o lookOptions) (_ Meant, err error) {
 	ctx, end, err := op.Life.Use(ctx)
 	if err != nil {
 		return Meant{}, err
 	}
 	defer end(&err)
-	m, err := op.look(ctx, w, o)
+	m, err := op.resolveWhat(ctx, w, o)
 	if err != nil || o.Path == "" {
 		return m, err
 	}
@@ -123,10 +123,10 @@ func (op *Opener) LookIn(ctx context.Context, m Meant, p names.Path, o Options) 
 	return m, nil
 }
 
-// look is like Look, but ignores o.Path.
-func (op *Opener) look(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
+// resolveWhat is like Look, but ignores o.Path.
+func (op *Opener) resolveWhat(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
 	if w.ID.IsZero() {
-		return op.lookName(ctx, w, o)
+		return op.resolveName(ctx, w, o)
 	}
 	m := Meant{ID: w.ID, Name: w.Name, Kind: w.Kind, Size: -1, origin: origin{peers: append(append([]peer.AddrInfo{}, o.Peers...), w.Peers...)}}
 	if err := op.Book.Usable(); err != nil {
@@ -158,14 +158,14 @@ func (op *Opener) look(ctx context.Context, w names.What, o lookOptions) (Meant,
 	if e, ok := op.Resolver.Sealed(ctx, w.ID); ok {
 		return MeantOf(e), nil
 	}
-	e, err := op.cache.acquire(w.ID)
+	e, err := op.cache.acquireEntry(w.ID)
 	if err != nil {
 		return m, err
 	}
-	defer op.cache.release(e)
-	e.restore()
+	defer op.cache.releaseEntry(e)
+	e.loadFromDisk()
 	e.addOrigin(m.origin)
-	err = e.await(ctx, o.stallMax(), func() bool { return e.about.Kind != "" })
+	err = e.awaitDownloaded(ctx, o.stallMax(), func() bool { return e.about.Kind != "" })
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	m.Kind, m.Name, m.origin.Scope = e.about.Kind, cmp.Or(m.Name, e.about.Name), e.about.Scope
@@ -175,9 +175,9 @@ func (op *Opener) look(ctx context.Context, w names.What, o lookOptions) (Meant,
 	return m, err
 }
 
-// lookName finds out which content a name refers to. Like Library.Get, it records the result in the trust
+// resolveName finds out which content a name refers to. Like Library.Get, it records the result in the trust
 // book, unless o.passing is set.
-func (op *Opener) lookName(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
+func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	m := report.NewMeter(o.progress, report.PhaseLocal)
 	crowd := op.Engine.NewCrowd(m)
@@ -201,7 +201,7 @@ func (op *Opener) lookName(ctx context.Context, w names.What, o lookOptions) (Me
 		return Meant{Name: c.Name, ID: c.ID, Kind: c.Kind, Size: c.Size, origin: origin{peers: c.Holders, sealed: c.Sealed()}}, nil
 	}
 	return Meant{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size,
-		origin: origin{mirrors: q.MirrorsOf(c.ID), Scope: c.Scope}.merge(origin{peers: append(c.Holders, o.Peers...)})}, nil
+		origin: origin{mirrors: q.MirrorsOf(c.ID), Scope: c.Scope}.mergedWith(origin{peers: append(c.Holders, o.Peers...)})}, nil
 }
 
 // Open opens a file for reading at any position; see Library.Open of package share.
@@ -233,7 +233,7 @@ func (op *Opener) openContent(ctx context.Context, m Meant, o Options) (*Reader,
 	h, outboard, err := op.openLocal(ctx, m.ID)
 	if err == nil {
 		r.here, r.size, r.outboard = h, h.Size(), outboard
-	} else if err = r.acquire(); err != nil {
+	} else if err = r.joinCacheEntry(); err != nil {
 		r.Close()
 		return nil, err
 	}

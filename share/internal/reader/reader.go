@@ -92,7 +92,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 	}
 	index := r.at / content.GroupSize
 	if index != r.index {
-		if err := r.load(index); err != nil {
+		if err := r.loadGroup(index); err != nil {
 			return 0, err
 		}
 	}
@@ -120,14 +120,14 @@ func (r *Reader) Close() error {
 	if e := r.entry; e != nil {
 		e.mu.Lock()
 		delete(e.readers, r)
-		e.refocus()
+		e.updateWanted()
 		e.mu.Unlock()
-		r.opener.cache.release(e)
+		r.opener.cache.releaseEntry(e)
 	}
 	return nil
 }
 
-func (r *Reader) load(index int64) error {
+func (r *Reader) loadGroup(index int64) error {
 	if r.buf == nil {
 		r.buf = disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	}
@@ -138,7 +138,7 @@ func (r *Reader) load(index int64) error {
 		r.here = nil // the file has changed, so read the content from other peers
 	}
 	if r.here == nil {
-		if err := r.fetch(index, index == last+1); err != nil {
+		if err := r.fetchGroup(index, index == last+1); err != nil {
 			return err
 		}
 	}
@@ -153,14 +153,14 @@ func (r *Reader) readLocal(index int64) bool {
 	return disk.VerifyGroup(r.id, r.outboard, index, r.buf[:content.GroupLen(r.size, index)]) == nil
 }
 
-// acquire registers r as a reader of the cached content, and waits until the size is known.
-func (r *Reader) acquire() error {
-	e, err := r.opener.cache.acquire(r.id)
+// joinCacheEntry registers r as a reader of the cached content, and waits until the size is known.
+func (r *Reader) joinCacheEntry() error {
+	e, err := r.opener.cache.acquireEntry(r.id)
 	if err != nil {
 		return err
 	}
 	r.entry = e
-	e.restore()
+	e.loadFromDisk()
 	e.addOrigin(r.origin)
 	e.mu.Lock()
 	if e.about.Kind == "" {
@@ -168,7 +168,7 @@ func (r *Reader) acquire() error {
 	}
 	e.readers[r] = -1
 	e.mu.Unlock()
-	if err := e.await(r.ctx, r.stallMax, func() bool { return e.live != nil }); err != nil {
+	if err := e.awaitDownloaded(r.ctx, r.stallMax, func() bool { return e.live != nil }); err != nil {
 		return err
 	}
 	e.mu.Lock()
@@ -177,11 +177,11 @@ func (r *Reader) acquire() error {
 	return nil
 }
 
-// fetch reads a chunk group into buf: from the cache, from a running download of this peer, or from other
+// fetchGroup reads a chunk group into buf: from the cache, from a running download of this peer, or from other
 // peers.
-func (r *Reader) fetch(index int64, next bool) error {
+func (r *Reader) fetchGroup(index int64, next bool) error {
 	if r.entry == nil {
-		if err := r.acquire(); err != nil {
+		if err := r.joinCacheEntry(); err != nil {
 			return err
 		}
 	}
@@ -191,13 +191,13 @@ func (r *Reader) fetch(index int64, next bool) error {
 		r.inOrder = 0
 	}
 	e.readers[r] = index
-	e.refocus()
+	e.updateWanted()
 	e.mu.Unlock()
 	for {
-		if e.read(index, r.buf) != nil || r.readFromDownload(index) {
+		if e.readGroup(index, r.buf) != nil || r.readFromDownload(index) {
 			return nil
 		}
-		err := e.await(r.ctx, r.stallMax, func() bool { return e.live.Holds(index) })
+		err := e.awaitDownloaded(r.ctx, r.stallMax, func() bool { return e.live.Holds(index) })
 		if err != nil {
 			return err
 		}
@@ -219,15 +219,16 @@ func (r *Reader) readFromDownload(index int64) bool {
 
 func (e *cacheEntry) addOrigin(h origin) {
 	e.mu.Lock()
-	e.origin = e.origin.merge(h)
+	e.origin = e.origin.mergedWith(h)
 	e.mu.Unlock()
-	e.allow(h.Scope)
+	e.restrictTo(h.Scope)
 }
 
-// await waits until the callback returns true. It calls the callback with e.mu held. While await waits, a
-// session downloads the content. If the session fails, await returns its error. A session that had begun before await may not
-// know the sources of this reader. If it fails, await joins or begins another one.
-func (e *cacheEntry) await(ctx context.Context, stall time.Duration, there func() bool) error {
+// awaitDownloaded waits until the callback returns true. It calls the callback with e.mu held. While it waits, a
+// session downloads the content. If the session fails, awaitDownloaded returns its error. A session that had begun
+// before awaitDownloaded may not know the sources of this reader. If it fails, awaitDownloaded joins or begins
+// another one.
+func (e *cacheEntry) awaitDownloaded(ctx context.Context, stall time.Duration, there func() bool) error {
 	stalled := time.After(stall)
 	e.mu.Lock()
 	e.waiting++
@@ -244,7 +245,7 @@ func (e *cacheEntry) await(ctx context.Context, stall time.Duration, there func(
 			e.mu.Unlock()
 			return nil
 		}
-		s, err := e.fetching()
+		s, err := e.ensureSession()
 		changed := e.changed.Next()
 		e.mu.Unlock()
 		if err != nil {
@@ -341,7 +342,7 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer r.places.leave(place)
+	defer r.places.putReader(place)
 	place.ctx, place.at = ctx, offset
 	n, err = io.ReadFull(place, p)
 	if err == io.ErrUnexpectedEOF {
@@ -372,7 +373,7 @@ func (r *Reader) readerFor(ctx context.Context, index int64) (*Reader, error) {
 			s.mu.Unlock()
 			place, err := r.opener.openContent(ctx, Meant{Name: r.name, ID: r.id, Kind: r.kind, Size: r.size, origin: r.origin}, Options{StallMax: r.stallMax})
 			if err != nil {
-				s.leave(nil)
+				s.putReader(nil)
 			}
 			return place, err
 		}
@@ -386,9 +387,9 @@ func (r *Reader) readerFor(ctx context.Context, index int64) (*Reader, error) {
 	}
 }
 
-// leave returns an internal Reader, so that other calls can use it. The argument is nil if the Reader could
+// putReader returns an internal Reader, so that other calls can use it. The argument is nil if the Reader could
 // not be opened.
-func (s *places) leave(place *Reader) {
+func (s *places) putReader(place *Reader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.busy--

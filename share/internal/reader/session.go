@@ -52,7 +52,7 @@ type origin struct {
 	offered time.Duration
 }
 
-func (h origin) merge(o origin) origin {
+func (h origin) mergedWith(o origin) origin {
 	for _, p := range o.peers {
 		if len(h.peers) < fetch.SourcesMax && !slices.ContainsFunc(h.peers, func(q peer.AddrInfo) bool { return q.ID == p.ID }) {
 			h.peers = append(slices.Clip(h.peers), p)
@@ -77,12 +77,12 @@ type session struct {
 	fetch *fetch.Fetch // guarded by cacheEntry.mu; nil before the size is verified
 	stop  context.CancelCauseFunc
 	done  chan struct{}
-	err   error // error that ended the session; nil: the session was no longer needed; written before done is closed
+	err   error // why the session ended; nil: it was no longer needed; read it only after done is closed
 }
 
-// fetching() returns the session of e, and starts one if necessary. The caller got e from cache.acquire, and
+// ensureSession returns the session of e, and starts one if necessary. The caller got e from cache.acquireEntry, and
 // holds e.mu.
-func (e *cacheEntry) fetching() (*session, error) {
+func (e *cacheEntry) ensureSession() (*session, error) {
 	if e.session != nil {
 		return e.session, nil
 	}
@@ -117,7 +117,7 @@ func (e *cacheEntry) runSession(ctx context.Context, s *session) {
 	e.session = nil
 	close(s.done)
 	e.mu.Unlock()
-	c.release(e)
+	c.releaseEntry(e)
 }
 
 func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
@@ -137,7 +137,7 @@ func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 	ask := sync.OnceFunc(func() { watching.Go(func() { e.learnScope(ctx, crowd) }) })
 	err := e.downloadForReaders(ctx, crowd, s, ask)
 	if errors.Is(err, report.ErrNotFound) && crowd.AcceptScoped() {
-		e.allow(&report.Scope{To: c.opener.Node.ID()})
+		e.restrictTo(&report.Scope{To: c.opener.Node.ID()})
 		err = e.downloadForReaders(ctx, crowd, s, ask)
 	}
 	cancel()
@@ -157,7 +157,7 @@ func (e *cacheEntry) learnScope(ctx context.Context, c *fetch.Crowd) {
 	}
 	found := resolve.Candidate{ID: e.id}
 	e.cache.opener.Resolver.NewRequest(names.What{ID: e.id}, resolve.Options{}, c).AskKind(ctx, &found)
-	e.allow(found.Scope) // found.Scope is nil if AskKind has failed
+	e.restrictTo(found.Scope) // found.Scope is nil if AskKind has failed
 }
 
 // takeSlot waits until fewer than SessionsMax sessions are running. It returns false if ctx ends.
@@ -169,7 +169,7 @@ func (c *cache) takeSlot(ctx context.Context) bool {
 		case c.slots <- struct{}{}:
 			return true
 		default:
-			c.preempt()
+			c.endIdlestSession()
 		}
 		select {
 		case c.slots <- struct{}{}:
@@ -181,8 +181,8 @@ func (c *cache) takeSlot(ctx context.Context) bool {
 	}
 }
 
-// preempt ends the least recently used session for which no reader waits.
-func (c *cache) preempt() {
+// endIdlestSession ends the least recently used session for which no reader waits.
+func (c *cache) endIdlestSession() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var oldest *cacheEntry
@@ -238,7 +238,7 @@ func (e *cacheEntry) downloadForReaders(ctx context.Context, crowd *fetch.Crowd,
 		e.cache.opener.Engine.Transfers.Offer(live)
 		f.Size, f.Outboard, f.Have = live.Size(), live.Outboard(), live.Have()
 	}
-	f.Opened = func() { e.attach(s, f) }
+	f.Opened = func() { e.attachFetch(s, f) }
 	_, err := f.Run(ctx)
 	return err
 }
@@ -256,7 +256,7 @@ func (e *cacheEntry) findSources(ctx context.Context, crowd *fetch.Crowd, h orig
 			return err
 		}
 		e.setKind(found.Kind, found.Name)
-		e.allow(found.Scope)
+		e.restrictTo(found.Scope)
 	} else {
 		for _, p := range h.peers {
 			crowd.Offer(ctx, p)
@@ -283,8 +283,8 @@ func (e *cacheEntry) setKind(kind names.Kind, name names.Name) {
 	e.changed.Ring()
 }
 
-// attach lets the readers control what f downloads.
-func (e *cacheEntry) attach(s *session, f *fetch.Fetch) {
+// attachFetch lets the readers control what f downloads.
+func (e *cacheEntry) attachFetch(s *session, f *fetch.Fetch) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := f.Have.NextSet(0); i < f.Have.Len(); i = f.Have.NextSet(i + 1) {
@@ -297,8 +297,8 @@ func (e *cacheEntry) attach(s *session, f *fetch.Fetch) {
 	e.changed.Ring()
 }
 
-// refocus requests what the readers need now. The caller holds e.mu.
-func (e *cacheEntry) refocus() {
+// updateWanted requests what the readers need now. The caller holds e.mu.
+func (e *cacheEntry) updateWanted() {
 	if e.session != nil && e.session.fetch != nil {
 		e.session.fetch.Focus(e.wantedSpans())
 	}

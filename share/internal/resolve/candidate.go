@@ -102,9 +102,9 @@ func (r *Resolver) Find(ctx context.Context, w names.What, o FindOptions) ([]Can
 	return f.Candidates, err
 }
 
-// candidates() groups the manifests of the selected publishers by content. All peers that reported some
+// candidatesFrom groups the manifests of the selected publishers by content. All peers that reported some
 // content are its holders, even if they sent the manifest of a publisher that is not selected.
-func (s *search) candidates(which func(peer.ID) bool, tier int) []Candidate {
+func (s *search) candidatesFrom(which func(peer.ID) bool, tier int) []Candidate {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	byID := map[content.ID]*Candidate{}
@@ -118,7 +118,7 @@ func (s *search) candidates(which func(peer.ID) bool, tier int) []Candidate {
 				k = &Candidate{ID: c.manifest.ID, Tier: tier, via: c.via}
 				byID[c.manifest.ID] = k
 			}
-			k.take(publisher, c)
+			k.addClaim(publisher, c)
 		}
 	}
 	for _, claims := range s.newest {
@@ -139,7 +139,7 @@ func (s *search) candidates(which func(peer.ID) bool, tier int) []Candidate {
 	return found
 }
 
-func (k *Candidate) take(publisher peer.ID, c claim) {
+func (k *Candidate) addClaim(publisher peer.ID, c claim) {
 	if m := c.manifest; m.Issued.After(k.manifest.Issued) || k.Name == "" {
 		k.Name, k.Kind, k.Size, k.Note, k.manifest, k.Envelope = m.Name, m.Kind, m.Size, m.Note, m, c.envelope
 		k.Mixed = strings.Join(names.MixedScripts(string(m.Name)), ", ")
@@ -160,7 +160,7 @@ func (k *Candidate) take(publisher peer.ID, c claim) {
 
 func (k *Candidate) addHolders(c claim) {
 	all := claim{holders: k.Holders, via: k.via, networks: k.networks}
-	all.join(c)
+	all.mergeHolders(c)
 	k.Holders, k.via, k.networks = all.holders, all.via, all.networks
 }
 
@@ -209,10 +209,10 @@ func (c Candidate) Unverified() string {
 	if c.Tier != report.TierStrangers && !c.strange || len(c.Publishers) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("claimed by %s (%s)", claimants(c), claimant(c))
+	return fmt.Sprintf("claimed by %s (%s)", describePublishers(c), describeFirstPublisher(c))
 }
 
-func claimants(c Candidate) string {
+func describePublishers(c Candidate) string {
 	s := report.Count(len(c.Publishers), "publisher")
 	if c.Networks > 0 && c.Networks < len(c.Publishers) {
 		s += " in " + report.Count(c.Networks, "network")
@@ -220,7 +220,7 @@ func claimants(c Candidate) string {
 	return s
 }
 
-func claimant(c Candidate) string {
+func describeFirstPublisher(c Candidate) string {
 	if c.Group != "" || len(c.Publishers) == 0 {
 		return "group " + names.Escape(c.Group)
 	}
@@ -270,7 +270,7 @@ func (q *Request) Probe(ctx context.Context, found []Candidate) ([]Candidate, er
 			continue
 		}
 		if dead++; dead <= probeNotesMax {
-			q.meter.Note("%s also claims this name for %s, which can't be downloaded: %s", claimant(c), c.ID.Short(), report.ErrorText(errs[i]))
+			q.meter.Note("%s also claims this name for %s, which can't be downloaded: %s", describeFirstPublisher(c), c.ID.Short(), report.ErrorText(errs[i]))
 		}
 	}
 	if dead > probeNotesMax {

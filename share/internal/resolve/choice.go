@@ -12,20 +12,20 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// byChoice resolves a name for which the user has chosen a publisher before. It returns false if the request
+// resolveByChoice resolves a name for which the user has chosen a publisher before. It returns false if the request
 // also contains an ID prefix, and this publisher has no content with this prefix under the name.
-func (r *tiers) byChoice(f *Outcome, choice report.Choice) (decided bool, err error) {
+func (r *tiers) resolveByChoice(f *Outcome, choice report.Choice) (decided bool, err error) {
 	r.search.trail.Note("trust book", func(e *report.Tried) { e.Count, e.Issued = 1, choice.Since })
 	of := func(p peer.ID) bool { return p == choice.Publisher }
-	now := r.search.candidates(of, report.TierBook)
-	q := r.search.inquiry(choice.Publisher)
+	now := r.search.candidatesFrom(of, report.TierBook)
+	q := r.search.inquiryOf(choice.Publisher)
 	if len(now) == 0 && !q.answered {
 		<-r.strangers // wait for the other peers, because one of them may have the publisher's manifest
-		now, q = r.search.candidates(of, report.TierBook), r.search.inquiry(choice.Publisher)
+		now, q = r.search.candidatesFrom(of, report.TierBook), r.search.inquiryOf(choice.Publisher)
 	}
 	f.choice = &choice
 	if len(now) == 0 {
-		if now, err = r.heldChoice(f, choice, q); err != nil {
+		if now, err = r.rememberedContent(f, choice, q); err != nil {
 			return false, err
 		}
 	}
@@ -39,17 +39,17 @@ func (r *tiers) byChoice(f *Outcome, choice report.Choice) (decided bool, err er
 	}
 	f.Candidates = now
 	if choice.Among > 1 && (len(now) > 1 || now[0].ID != choice.ID) && r.what.Prefix == "" {
-		r.changed(f, choice)
+		r.handleChangedChoice(f, choice)
 		return true, nil
 	}
 	return true, r.checkTrustedTiers(f, choice)
 }
 
-// heldChoice returns the content that this peer last downloaded from the chosen publisher, or else the
+// rememberedContent returns the content that this peer last downloaded from the chosen publisher, or else the
 // content that the user chose. This content is used if the publisher can't be reached, or no longer publishes
 // the name.
-func (r *tiers) heldChoice(f *Outcome, choice report.Choice, q inquiry) ([]Candidate, error) {
-	held, err := r.remembered(choice.Publisher)
+func (r *tiers) rememberedContent(f *Outcome, choice report.Choice, q inquiry) ([]Candidate, error) {
+	held, err := r.lastDownloadedFrom(choice.Publisher)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (r *tiers) heldChoice(f *Outcome, choice report.Choice, q inquiry) ([]Candi
 	held.Tier = report.TierBook
 	why := "no longer publishes it"
 	switch {
-	case r.search.withdrawal(choice.Publisher) > 0:
+	case r.search.withdrawnBelow(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case !q.answered:
 		why = "is unreachable"
@@ -71,21 +71,21 @@ func (r *tiers) heldChoice(f *Outcome, choice report.Choice, q inquiry) ([]Candi
 	return []Candidate{*held}, nil
 }
 
-// changed() is called if the user chose a content that several publishers had, and the chosen publisher now
+// handleChangedChoice is called if the user chose a content that several publishers had, and the chosen publisher now
 // publishes another one. This publisher may have copied the chosen content only to gain the user's trust. So
 // the chosen content becomes a candidate too, and the user is told about the conflict.
-func (r *tiers) changed(f *Outcome, choice report.Choice) {
+func (r *tiers) handleChangedChoice(f *Outcome, choice report.Choice) {
 	if r.options.AcceptChange {
 		return
 	}
 	f.conflict = fmt.Sprintf("%s now publishes something else; the content chosen on %s was published by %d peers",
 		r.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly), choice.Among)
-	f.add(r.chosenContent(choice))
+	f.addCandidate(r.chosenContent(choice))
 }
 
 // chosenContent returns the content that the user chose, with the publishers that claim it now.
 func (r *tiers) chosenContent(choice report.Choice) Candidate {
-	for _, c := range r.search.candidates(anyPublisher, report.TierBook) {
+	for _, c := range r.search.candidatesFrom(anyPublisher, report.TierBook) {
 		if c.ID == choice.ID {
 			return c
 		}
@@ -109,7 +109,7 @@ func (r *tiers) checkTrustedTiers(f *Outcome, choice report.Choice) error {
 	}
 	if made > report.TierFriends && len(above) == 0 {
 		known := &Outcome{}
-		missing, err := r.byFriends(known)
+		missing, err := r.addFriendAnswers(known)
 		if err != nil {
 			return err
 		}
@@ -130,7 +130,7 @@ func (r *tiers) checkTrustedTiers(f *Outcome, choice report.Choice) error {
 		f.conflict = fmt.Sprintf("the content chosen on %s from %s now differs from the one of %s",
 			choice.Since.Local().Format(time.DateOnly), r.trust.Who(choice.Publisher), r.describeSource(above[0]))
 		for _, c := range above {
-			f.add(c)
+			f.addCandidate(c)
 		}
 	}
 	return nil

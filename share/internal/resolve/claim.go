@@ -21,9 +21,9 @@ type claim struct {
 	scope    *report.Scope   // who may download the content, combined from all reports; nil: unknown
 }
 
-// claim() stores the manifest c.manifest and the peers that reported it. It returns false if it ignores c,
+// recordClaim stores the manifest c.manifest and the peers that reported it. It returns false if it ignores c,
 // for example because the publisher is blocked or has published a newer manifest.
-func (s *search) claim(c claim) bool {
+func (s *search) recordClaim(c claim) bool {
 	m := c.manifest
 	if s.resolver.Book.Blocked(m.Publisher, m.ID) {
 		return false
@@ -56,13 +56,13 @@ func (s *search) claim(c claim) bool {
 		s.newest[m.Publisher] = []claim{c}
 	case m.Seq > known[0].manifest.Seq:
 		if same >= 0 {
-			c.join(known[same])
+			c.mergeHolders(known[same])
 		} else {
 			s.replaced[m.Publisher] = known[0].manifest
 		}
 		s.newest[m.Publisher] = []claim{c}
 	case same >= 0:
-		known[same].join(c)
+		known[same].mergeHolders(c)
 	case m.Seq == known[0].manifest.Seq:
 		s.newest[m.Publisher] = append(known, c) // the publisher signed two contents with the same sequence number, so both count
 	default:
@@ -74,7 +74,7 @@ func (s *search) claim(c claim) bool {
 	return true
 }
 
-func (c *claim) join(other claim) {
+func (c *claim) mergeHolders(other claim) {
 	if len(c.holders) == 0 {
 		c.via = other.via
 	}

@@ -102,7 +102,7 @@ func candidateOf(e Indexed) Candidate {
 		details: details{Holders: e.Holders, Scope: &report.Scope{Unlisted: true}}}
 }
 
-func (e *Indexed) describe(trust report.Trust) string {
+func (e *Indexed) describeOrigin(trust report.Trust) string {
 	s := fmt.Sprintf("named by group %s, at log index %d", names.Escape(e.Group), e.LogIndex)
 	if e.Sealed != nil {
 		by := ""

@@ -77,7 +77,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		return c, err
 	}
 	for _, r := range records {
-		q.adopt(&c, r.Share.Name, r.Kind, r.Envelope)
+		q.adoptMetadata(&c, r.Share.Name, r.Kind, r.Envelope)
 		c.Scope = &r.Scope
 	}
 	if len(records) == 0 {
@@ -113,7 +113,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 	return c, q.AskKind(ctx, &c)
 }
 
-func (q *Request) adopt(c *Candidate, name names.Name, kind names.Kind, e *node.Envelope) {
+func (q *Request) adoptMetadata(c *Candidate, name names.Name, kind names.Kind, e *node.Envelope) {
 	if c.Kind == "" {
 		c.Kind = kind
 	}
@@ -206,7 +206,7 @@ func (q *Request) askKindOf(ctx context.Context, c *Candidate, s fetch.Source) (
 			}
 			q.storeMirrors(m)
 			if !known || m.Name.Lookup() == q.what.Name.Lookup() {
-				q.adopt(c, m.Name, m.Kind, &e)
+				q.adoptMetadata(c, m.Name, m.Kind, &e)
 				if known = true; m.Kind == names.KindFile {
 					c.Hint = m.Size
 				}

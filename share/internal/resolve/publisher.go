@@ -32,7 +32,7 @@ func (s *search) askKnown(ctx context.Context) {
 	g.SetLimit(manifest.AskParallel)
 	for _, p := range s.known {
 		g.Go(func() error {
-			q := s.inquire(ctx, p)
+			q := s.askPublisher(ctx, p)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.inquiries[p] = q
@@ -42,10 +42,10 @@ func (s *search) askKnown(ctx context.Context) {
 	g.Wait()
 }
 
-// inquire asks one publisher, and looks for its record of the name in the DHTs. The publisher's own answer is
+// askPublisher asks one publisher, and looks for its record of the name in the DHTs. The publisher's own answer is
 // sufficient if it is as new as the record. If the record is found first, inquire still waits up to
 // searchAfterFirst for the publisher's answer, which may be newer.
-func (s *search) inquire(ctx context.Context, p peer.ID) *inquiry {
+func (s *search) askPublisher(ctx context.Context, p peer.ID) *inquiry {
 	q := &inquiry{}
 	if p == s.resolver.Node.ID() {
 		q.answered = true
@@ -62,8 +62,8 @@ func (s *search) inquire(ctx context.Context, p peer.ID) *inquiry {
 			return
 		}
 		late := sync.OnceFunc(func() {
-			patience.AfterFunc(s.resolver.afterFirst(), func() {
-				if !s.disputed(p) {
+			patience.AfterFunc(s.resolver.waitAfterFirst(), func() {
+				if !s.isDisputedBy(p) {
 					cancel()
 				}
 			})
@@ -73,9 +73,9 @@ func (s *search) inquire(ctx context.Context, p peer.ID) *inquiry {
 		q.recorded = manifest.FindRecord(record, s.resolver.Node, p, s.name, func(w manifest.Word) {
 			s.trail.Note(key, func(t *report.Tried) { t.Count, t.Issued = t.Count+1, w.Manifest.Issued })
 			if w.Withdrawn {
-				s.withdraw(p, w.Manifest.Seq)
+				s.recordWithdrawal(p, w.Manifest.Seq)
 			} else {
-				s.claim(claim{manifest: w.Manifest, envelope: w.Envelope, scope: w.Manifest.Allowed(nil)})
+				s.recordClaim(claim{manifest: w.Manifest, envelope: w.Envelope, scope: w.Manifest.Allowed(nil)})
 			}
 			late()
 		})
@@ -86,13 +86,13 @@ func (s *search) inquire(ctx context.Context, p peer.ID) *inquiry {
 			at.Addrs = append(at.Addrs, given.Addrs...)
 		}
 	}
-	if q.err = s.ask(ctx, at, false, nil); q.err != nil {
+	if q.err = s.askPeer(ctx, at, false, nil); q.err != nil {
 		if at.Addrs = s.findNeighbor(ctx, p); at.Addrs != nil {
-			q.err = s.ask(ctx, at, false, nil)
+			q.err = s.askPeer(ctx, at, false, nil)
 		}
 	}
 	q.answered = q.err == nil
-	if q.answered && s.confirmed(p) {
+	if q.answered && s.isConfirmedBy(p) {
 		recordEnd()
 	}
 	g.Wait()
@@ -120,9 +120,9 @@ func (s *search) findNeighbor(ctx context.Context, p peer.ID) (addrs []ma.Multia
 	return nil
 }
 
-// confirmed() reports whether the answer of p is as new as the manifests of p from other sources. If so, DHT
+// isConfirmedBy reports whether the answer of p is as new as the manifests of p from other sources. If so, DHT
 // records of p that are found later are ignored, because p may have withdrawn them.
-func (s *search) confirmed(p peer.ID) bool {
+func (s *search) isConfirmedBy(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known, own := s.newest[p], s.itself[p]
@@ -133,18 +133,18 @@ func (s *search) confirmed(p peer.ID) bool {
 	return true
 }
 
-// disputed() reports whether p has answered with an older manifest than the one in its DHT record. Then the
+// isDisputedBy reports whether p has answered with an older manifest than the one in its DHT record. Then the
 // lookup of the record continues, because a newer record may withdraw the name.
-func (s *search) disputed(p peer.ID) bool {
+func (s *search) isDisputedBy(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known, own := s.newest[p], s.itself[p]
 	return len(known) > 0 && len(own) > 0 && own[0].manifest.Seq < known[0].manifest.Seq
 }
 
-// inquiry() returns the current result of asking p. If inquire did not reach p, the result may come from
+// inquiryOf returns the current result of asking p. If askPublisher did not reach p, the result may come from
 // askStrangers, which also asks p if the local network or a DHT reports it.
-func (s *search) inquiry(p peer.ID) inquiry {
+func (s *search) inquiryOf(p peer.ID) inquiry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var i inquiry
@@ -162,17 +162,17 @@ func (s *search) inquiry(p peer.ID) inquiry {
 	return i
 }
 
-// refused() reports whether peers offer only versions of p's content that are older than the version that
+// hasOnlyOlderVersions reports whether peers offer only versions of p's content that are older than the version that
 // this peer has downloaded.
-func (s *search) refused(p peer.ID) bool {
+func (s *search) hasOnlyOlderVersions(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.outdated[p] > 0 && len(s.newest[p]) == 0
 }
 
-// withdraw records that p has withdrawn its manifests with a sequence number below seq. If the newest known
+// recordWithdrawal records that p has withdrawn its manifests with a sequence number below seq. If the newest known
 // manifests are among them, it keeps only those that p itself has sent.
-func (s *search) withdraw(p peer.ID, seq int64) {
+func (s *search) recordWithdrawal(p peer.ID, seq int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.withdrawn[p] = max(s.withdrawn[p], seq)
@@ -187,9 +187,9 @@ func (s *search) withdraw(p peer.ID, seq int64) {
 	}
 }
 
-// withdrawal returns the sequence number below which p has withdrawn its manifests for the name; 0: none are
+// withdrawnBelow returns the sequence number below which p has withdrawn its manifests for the name; 0: none are
 // withdrawn.
-func (s *search) withdrawal(p peer.ID) int64 {
+func (s *search) withdrawnBelow(p peer.ID) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.withdrawn[p]

@@ -32,12 +32,12 @@ func (q *Request) Remember(c Candidate) {
 		len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID() {
 		return
 	}
-	if err := q.rememberIn(c); err != nil {
+	if err := q.recordInTrustBook(c); err != nil {
 		q.meter.Note("saving the choice for this name failed: %s", names.Escape(err.Error()))
 	}
 }
 
-func (q *Request) rememberIn(c Candidate) error {
+func (q *Request) recordInTrustBook(c Candidate) error {
 	trust, err := q.resolver.Book.View()
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (q *Request) rememberIn(c Candidate) error {
 		publisher = q.decided.Publisher
 	}
 	if m, ok := c.signed[publisher]; ok {
-		v := catalog.Version{ID: c.ID, Kind: c.Kind, Size: c.Size, Seq: m.Seq, At: now()}
+		v := catalog.Version{ID: c.ID, Kind: c.Kind, Size: c.Size, Seq: m.Seq, At: nowInSeconds()}
 		if err := q.resolver.Catalog.PutVersion(publisher, q.what.Name, v); err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func (q *Request) rememberIn(c Candidate) error {
 	case chosen && q.decided != nil && choice.ID == c.ID && choice.Publisher == publisher && !replace:
 		return nil // the choice is unchanged
 	}
-	next := report.Choice{Name: q.what.Name, Publisher: publisher, ID: c.ID, Tier: trust.Tier(publisher), Among: max(1, len(c.Publishers)), Since: now()}
+	next := report.Choice{Name: q.what.Name, Publisher: publisher, ID: c.ID, Tier: trust.Tier(publisher), Among: max(1, len(c.Publishers)), Since: nowInSeconds()}
 	if chosen && choice.Publisher == publisher {
 		next.Tier, next.Since = choice.Tier, choice.Since // keep the date of the choice, because the publisher is the same
 		if choice.ID == c.ID || q.decided != nil && !replace {
@@ -126,7 +126,7 @@ func (q *Request) noteNewVersion(c Candidate, s *search, trust report.Trust) err
 // TrustName records that the name n, used without a publisher, means the content that p publishes under this
 // name. It replaces an earlier choice.
 func (r *Resolver) TrustName(n names.Name, p peer.ID) (report.Choice, error) {
-	c := report.Choice{Name: n, Publisher: p, Tier: report.TierBook, Among: 1, Since: now()}
+	c := report.Choice{Name: n, Publisher: p, Tier: report.TierBook, Among: 1, Since: nowInSeconds()}
 	last, ok, err := r.Catalog.LastVersion(p, n)
 	if err != nil {
 		return c, err
@@ -137,4 +137,4 @@ func (r *Resolver) TrustName(n names.Name, p peer.ID) (report.Choice, error) {
 	return c, r.Book.Choose(c)
 }
 
-func now() time.Time { return time.Now().UTC().Truncate(time.Second) }
+func nowInSeconds() time.Time { return time.Now().UTC().Truncate(time.Second) }

@@ -90,7 +90,7 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 		found[i].Like = names.Name(known.Like(string(found[i].Name)))
 	}
 	if len(found) > 1 {
-		return Candidate{}, q.ambiguous(f, found)
+		return Candidate{}, q.ambiguousError(f, found)
 	}
 	c := found[0]
 	if q.decided = f.choice; f.conflict != "" { // the sources contradict the user's earlier choice, so this choice did not decide the result
@@ -124,7 +124,7 @@ func (q *Request) pickOne(ctx context.Context, f *Outcome) ([]Candidate, error) 
 	return found, nil
 }
 
-func (q *Request) ambiguous(f *Outcome, found []Candidate) error {
+func (q *Request) ambiguousError(f *Outcome, found []Candidate) error {
 	slices.SortStableFunc(found, compareCandidates)
 	var ids []content.ID
 	for _, c := range found[:min(len(found), SeenMax)] {
@@ -166,7 +166,7 @@ func (q *Request) checkOrigin(c Candidate, trust report.Trust) error {
 	strange := c.Tier == report.TierStrangers || q.decided != nil && trust.Strange(*q.decided)
 	switch {
 	case c.indexed != nil:
-		q.meter.Note("%s", c.indexed.describe(trust))
+		q.meter.Note("%s", c.indexed.describeOrigin(trust))
 		return nil
 	case q.options.From != "" || len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID():
 		return nil
@@ -196,7 +196,7 @@ func (q *Request) checkOrigin(c Candidate, trust report.Trust) error {
 	if q.decided != nil {
 		since = ", as chosen on " + q.decided.Since.Local().Format(time.DateOnly)
 	}
-	q.meter.Note("unverified name: claimed by %s (%s, %s)%s", claimants(c), names.ShortPeer(c.publisherForChoice(trust)), how, since)
+	q.meter.Note("unverified name: claimed by %s (%s, %s)%s", describePublishers(c), names.ShortPeer(c.publisherForChoice(trust)), how, since)
 	return nil
 }
 
@@ -209,7 +209,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		return
 	}
 	late := make(chan struct{})
-	patience.AfterFunc(q.resolver.lanAfterFirst(), func() { close(late) })
+	patience.AfterFunc(q.resolver.lanWaitAfterFirst(), func() { close(late) })
 	select {
 	case <-f.work.strangers:
 	case <-late:
@@ -217,7 +217,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		return
 	}
 	told := 0
-	for _, c := range f.work.search.candidates(anyPublisher, report.TierStrangers) {
+	for _, c := range f.work.search.candidatesFrom(anyPublisher, report.TierStrangers) {
 		if slices.ContainsFunc(f.Candidates, func(k Candidate) bool { return k.ID == c.ID }) {
 			continue
 		}
@@ -229,7 +229,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		if len(c.Publishers) == 1 {
 			verb = "says"
 		}
-		q.meter.Note("%s %s otherwise: %s#%s (%s)", claimants(c), verb, names.Escape(string(c.Name)), c.ID.Short(), claimant(c))
+		q.meter.Note("%s %s otherwise: %s#%s (%s)", describePublishers(c), verb, names.Escape(string(c.Name)), c.ID.Short(), describeFirstPublisher(c))
 	}
 }
 

@@ -46,8 +46,8 @@ type Resolver struct {
 
 func New(c Config) *Resolver { return &Resolver{Config: c} }
 
-func (r *Resolver) afterFirst() time.Duration    { return cmp.Or(r.AfterFirst, searchAfterFirst) }
-func (r *Resolver) lanAfterFirst() time.Duration { return cmp.Or(r.LANAfterFirst, lanAfterFirst) }
+func (r *Resolver) waitAfterFirst() time.Duration    { return cmp.Or(r.AfterFirst, searchAfterFirst) }
+func (r *Resolver) lanWaitAfterFirst() time.Duration { return cmp.Or(r.LANAfterFirst, lanAfterFirst) }
 
 const (
 	// searchMax is the maximum duration of a search for a name. A DHT lookup among reachable peers takes well

@@ -75,16 +75,17 @@ func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) 
 	}
 }
 
-// windows() returns the context for askStrangers, and sets s.finding and s.lan, the contexts for the local network.
-// They end with ctx, or a short time after the first answers. The caller calls end when askStrangers has returned.
-func (s *search) windows(ctx context.Context) (strangers context.Context, end func()) {
+// openTimeWindows returns the context for askStrangers, and sets s.finding and s.lan, the contexts for the local
+// network. They end with ctx, or a short time after the first answers. The caller calls end when askStrangers
+// has returned.
+func (s *search) openTimeWindows(ctx context.Context) (strangers context.Context, end func()) {
 	strangers, cancel := context.WithCancel(ctx)
 	lan, lanEnd := context.WithCancel(strangers)
 	finding, findingEnd := context.WithCancel(lan)
 	s.lan, s.finding = lan, finding
-	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.afterFirst(), cancel) })
+	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.waitAfterFirst(), cancel) })
 	s.onClaim = sync.OnceFunc(func() {
-		wait := s.resolver.lanAfterFirst()
+		wait := s.resolver.lanWaitAfterFirst()
 		patience.AfterFunc(wait, findingEnd)
 		patience.AfterFunc(max(wait, lanAnswerMax), lanEnd)
 	})
@@ -102,10 +103,10 @@ func (s *search) askStrangers(ctx context.Context) error {
 	if s.mayRetry() {
 		select {
 		case <-again:
-			before := s.forget()
+			before := s.resetResults()
 			s.askAll(ctx, s.peers)
 			if ctx.Err() != nil {
-				s.recall(before)
+				s.restoreReport(before)
 			}
 		case <-ctx.Done():
 		}
@@ -126,7 +127,7 @@ func (s *search) askLocal() error {
 		m, err := manifest.Open(*r.Envelope, time.Now())
 		if err == nil && (s.from == "" || m.Publisher == s.from) {
 			s.trail.Note("this machine", func(e *report.Tried) { e.Count, e.Issued, e.Via = e.Count+1, m.Issued, report.ViaLocal })
-			s.claim(claim{manifest: m, envelope: *r.Envelope, holders: []peer.AddrInfo{self}, via: report.ViaLocal, scope: m.Allowed(&r.Scope), itself: m.Publisher == self.ID})
+			s.recordClaim(claim{manifest: m, envelope: *r.Envelope, holders: []peer.AddrInfo{self}, via: report.ViaLocal, scope: m.Allowed(&r.Scope), itself: m.Publisher == self.ID})
 		}
 	}
 	return nil
@@ -142,7 +143,7 @@ func (s *search) askAll(ctx context.Context, peers []peer.AddrInfo) {
 	g.Wait()
 }
 
-func (s *search) begin(p report.Phase) {
+func (s *search) beginPhase(p report.Phase) {
 	if !s.settled.Load() {
 		s.meter.Begin(p, 0)
 	}
@@ -157,17 +158,17 @@ func (s *search) askLAN(g *sync.WaitGroup) {
 	s.mu.Lock()
 	s.report.LAN = true
 	s.mu.Unlock()
-	s.begin(report.PhaseLAN)
+	s.beginPhase(report.PhaseLAN)
 	s.trail.Note("local network", func(*report.Tried) {})
 	ctx, cancel := patience.WithTimeout(s.finding, fetch.LANSearchMax)
 	defer cancel()
 	for p := range s.resolver.Node.Want(ctx, s.name.Key()) {
 		s.trail.Note("local network", func(e *report.Tried) { e.Count++ })
-		if !s.admit(&s.near) {
+		if !s.countProvider(&s.near) {
 			break
 		}
 		s.trail.Found(p, report.FoundLAN)
-		g.Go(func() { s.ask(s.lan, p, true, &s.near) })
+		g.Go(func() { s.askPeer(s.lan, p, true, &s.near) })
 	}
 }
 
@@ -179,8 +180,8 @@ func (s *search) mayRetry() bool {
 	return s.report.DHT && len(s.newest) == 0 && len(s.report.Corrupt) == 0 && !errors.Is(s.report.DialErr, node.ErrNoAnswer)
 }
 
-// forget() resets the results before the second call of askAll, and returns the report of the first one.
-func (s *search) forget() (before report.SearchReport) {
+// resetResults resets the results before the second call of askAll, and returns the report of the first one.
+func (s *search) resetResults() (before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before = s.report
@@ -189,9 +190,9 @@ func (s *search) forget() (before report.SearchReport) {
 	return before
 }
 
-// recall() restores the report of the first call of askAll if that call found providers, and the second call
+// restoreReport restores the report of the first call of askAll if that call found providers, and the second call
 // was interrupted before it found any.
-func (s *search) recall(before report.SearchReport) {
+func (s *search) restoreReport(before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r := s.report; before.Announced > 0 && r.Announced == 0 && r.Asked == 0 && len(r.Corrupt) == 0 {
@@ -199,9 +200,9 @@ func (s *search) recall(before report.SearchReport) {
 	}
 }
 
-// silent() returns how many peers were reported as having the name, but were not asked or did not answer in
+// countUnanswered returns how many peers were reported as having the name, but were not asked or did not answer in
 // time. Call it after askStrangers.
-func (s *search) silent() (n int) {
+func (s *search) countUnanswered() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, q := range s.asked {
@@ -216,8 +217,8 @@ func (s *search) silent() (n int) {
 	return n
 }
 
-// admit() counts a provider that was reported, and returns whether it may be asked.
-func (s *search) admit(a *askers) bool {
+// countProvider counts a provider that was reported, and returns whether it may be asked.
+func (s *search) countProvider(a *askers) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a.named++
@@ -229,12 +230,12 @@ func (s *search) admit(a *askers) bool {
 	return a.named <= report.AskedMax
 }
 
-// ask asks the peer p for manifests of the name. The argument a limits the number of concurrent requests;
+// askPeer asks the peer p for manifests of the name. The argument a limits the number of concurrent requests;
 // nil: no limit. The argument found is true if the local network or a DHT reported p. If p is being asked
-// already, ask waits for that answer. It asks again only if the first request failed because no address of p
+// already, askPeer waits for that answer. It asks again only if the first request failed because no address of p
 // was known, and one is known now.
-func (s *search) ask(ctx context.Context, p peer.AddrInfo, found bool, a *askers) error {
-	q, other := s.enter(p, found, nil)
+func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askers) error {
+	q, other := s.registerQuestion(p, found, nil)
 	for other != nil {
 		select {
 		case <-other.done:
@@ -244,7 +245,7 @@ func (s *search) ask(ctx context.Context, p peer.AddrInfo, found bool, a *askers
 		if other.err == nil || other.located || len(p.Addrs) == 0 {
 			return other.err
 		}
-		q, other = s.enter(p, found, other)
+		q, other = s.registerQuestion(p, found, other)
 	}
 	defer close(q.done)
 	if p.ID == s.resolver.Node.ID() {
@@ -265,14 +266,14 @@ func (s *search) ask(ctx context.Context, p peer.AddrInfo, found bool, a *askers
 			return q.err
 		}
 	}
-	q.err = s.askNow(ctx, p, found)
+	q.err = s.requestManifests(ctx, p, found)
 	return q.err
 }
 
-// enter() registers a new request to p, and returns it as the first result. The new request may replace an
-// earlier one that has failed. If another goroutine has registered a request to p in the meantime, enter
+// registerQuestion registers a new request to p, and returns it as the first result. The new request may replace an
+// earlier one that has failed. If another goroutine has registered a request to p in the meantime, registerQuestion
 // returns only that request, as the second result.
-func (s *search) enter(p peer.AddrInfo, found bool, failed *question) (mine, other *question) {
+func (s *search) registerQuestion(p peer.AddrInfo, found bool, failed *question) (mine, other *question) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if q := s.asked[p.ID]; q != failed {
@@ -283,8 +284,8 @@ func (s *search) enter(p peer.AddrInfo, found bool, failed *question) (mine, oth
 	return q, nil
 }
 
-// askNow asks p, and records the manifests in its answer.
-func (s *search) askNow(ctx context.Context, p peer.AddrInfo, found bool) error {
+// requestManifests asks p, and records the manifests in its answer.
+func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bool) error {
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
 	request := wire.MetaRequest{Op: wire.OpName, Key: hex.EncodeToString(s.name.Key())}
@@ -309,7 +310,7 @@ func (s *search) askNow(ctx context.Context, p peer.AddrInfo, found bool) error 
 		counts := false
 		for _, c := range claims {
 			c.networks = []netip.Prefix{network}
-			counts = s.claim(c) && strings.HasPrefix(c.manifest.ID.Hex(), s.prefix) || counts
+			counts = s.recordClaim(c) && strings.HasPrefix(c.manifest.ID.Hex(), s.prefix) || counts
 		}
 		if counts {
 			s.onClaim()
@@ -340,7 +341,7 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	if !s.resolver.Node.WaitDHT(ctx) {
 		return
 	}
-	s.begin(report.PhaseDHT)
+	s.beginPhase(report.PhaseDHT)
 	s.mu.Lock()
 	s.report.DHT, s.report.DHTPeers = true, s.resolver.Node.DHTPeers()+s.resolver.Node.IPFSPeers()
 	s.mu.Unlock()
@@ -356,20 +357,20 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter.Seq[peer.AddrInfo]) {
 	for p := range named {
 		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
-		if !s.admit(&s.wide) {
+		if !s.countProvider(&s.wide) {
 			break
 		}
 		s.trail.Found(p, report.FoundDHT)
-		g.Go(func() { s.ask(ctx, p, true, &s.wide) })
+		g.Go(func() { s.askPeer(ctx, p, true, &s.wide) })
 	}
 }
 
-// askNamed is like ask, but for a peer that the request names. If the peer's ID can't be found out, that
+// askNamed is like askPeer, but for a peer that the request names. If the peer's ID can't be found out, that
 // counts as a failed dial.
 func (s *search) askNamed(ctx context.Context, p peer.AddrInfo) {
 	p, err := s.resolver.Engine.Learn(ctx, p, s.meter)
 	if err == nil {
-		s.ask(ctx, p, false, &s.wide)
+		s.askPeer(ctx, p, false, &s.wide)
 		return
 	}
 	s.mu.Lock()

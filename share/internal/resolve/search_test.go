@@ -59,7 +59,7 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 		called := false
 		s := resolver.newSearch("x", report.NewMeter(nil, report.PhaseDHT), nil)
 		s.from, s.first = test.from, func() { called = true }
-		if err := s.ask(t.Context(), eager.AddrInfo(), true, &s.wide); err != nil {
+		if err := s.askPeer(t.Context(), eager.AddrInfo(), true, &s.wide); err != nil {
 			t.Fatal(err)
 		}
 		if called != test.want {

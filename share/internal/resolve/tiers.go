@@ -34,7 +34,7 @@ type Outcome struct {
 // End ends the search if it is still running. f may be nil, and End may be called twice.
 func (f *Outcome) End() {
 	if f != nil && f.work != nil {
-		f.work.end()
+		f.work.stopAsking()
 	}
 }
 
@@ -96,8 +96,8 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 		return f, err
 	case o.From != "":
 		s.known = []peer.ID{o.From}
-		t.start(ctx)
-		err = t.ofPublisher(ctx, f)
+		t.startAsking(ctx)
+		err = t.resolveOfPublisher(ctx, f)
 	default:
 		choice, chosen := trust.Choice(w.Name)
 		if chosen && r.Book.Blocked(choice.Publisher, choice.ID) {
@@ -112,7 +112,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 		if chosen && !slices.Contains(s.known, choice.Publisher) {
 			s.known = append(s.known, choice.Publisher)
 		}
-		t.start(ctx)
+		t.startAsking(ctx)
 		err = t.resolveBare(ctx, f, choice, chosen)
 	}
 	s.settled.Store(true)
@@ -133,12 +133,12 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	return f, err
 }
 
-// start asks all sources at the same time: the groups, the known publishers and other peers. Its goroutines
-// end when the sources have answered or timed out, or when end() is called.
-func (r *tiers) start(ctx context.Context) {
+// startAsking asks all sources at the same time: the groups, the known publishers and other peers. Its goroutines
+// end when the sources have answered or timed out, or when stopAsking is called.
+func (r *tiers) startAsking(ctx context.Context) {
 	ctx, r.stop = context.WithCancel(ctx)
 	bounded, free := patience.WithTimeout(ctx, r.resolver.SearchMax)
-	windows, freeWindows := r.search.windows(bounded)
+	windows, freeWindows := r.search.openTimeWindows(bounded)
 	r.tasks.Go(func() {
 		defer close(r.known)
 		r.search.askKnown(bounded)
@@ -167,36 +167,36 @@ func (r *tiers) start(ctx context.Context) {
 	})
 }
 
-func (r *tiers) end() {
+func (r *tiers) stopAsking() {
 	r.stop()
 	r.tasks.Wait()
 }
 
-// ofPublisher resolves a name of one publisher. It waits for other peers only if the publisher sends no
+// resolveOfPublisher resolves a name of one publisher. It waits for other peers only if the publisher sends no
 // manifest.
-func (r *tiers) ofPublisher(ctx context.Context, f *Outcome) error {
+func (r *tiers) resolveOfPublisher(ctx context.Context, f *Outcome) error {
 	p := r.options.From
 	<-r.known
-	q := r.search.inquiry(p)
+	q := r.search.inquiryOf(p)
 	of := func(id peer.ID) bool { return id == p }
-	f.Candidates = r.search.candidates(of, r.trust.Tier(p))
+	f.Candidates = r.search.candidatesFrom(of, r.trust.Tier(p))
 	if !q.answered || len(f.Candidates) == 0 {
 		<-r.strangers
 		if r.strangerErr != nil {
 			return r.strangerErr
 		}
-		f.Candidates = r.search.candidates(of, r.trust.Tier(p))
+		f.Candidates = r.search.candidatesFrom(of, r.trust.Tier(p))
 	}
 	if len(f.Candidates) > 0 || ctx.Err() != nil {
 		return nil
 	}
-	if r.search.withdrawal(p) > 0 {
+	if r.search.withdrawnBelow(p) > 0 {
 		return fmt.Errorf("%q: %w: %s: %w", names.Escape(r.what.String()), ErrWithdrawn, r.trust.Who(p), report.ErrNotFound)
 	}
-	if q = r.search.inquiry(p); q.answered {
+	if q = r.search.inquiryOf(p); q.answered {
 		return nil // the publisher is online and does not share anything under this name
 	}
-	held, err := r.remembered(p)
+	held, err := r.lastDownloadedFrom(p)
 	if err != nil {
 		return err
 	}
@@ -206,14 +206,14 @@ func (r *tiers) ofPublisher(ctx context.Context, f *Outcome) error {
 			r.trust.Who(p), held.held.Local().Format(time.DateOnly), report.ErrorText(cmp.Or(q.err, errNoAddress))))
 		return nil
 	}
-	if r.corrupted() {
-		return nil // Search then returns the error of notFoundError
+	if r.foundCorrupt() {
+		return nil // Search then reports that the name was not found
 	}
 	return fmt.Errorf("%q: %w: %s is unreachable, and no other peer has its manifest for this name: %s",
 		names.Escape(r.what.String()), report.ErrUnreachable, r.trust.Who(p), report.ErrorText(cmp.Or(q.err, errNoAddress)))
 }
 
-func (r *tiers) corrupted() bool {
+func (r *tiers) foundCorrupt() bool {
 	r.search.mu.Lock()
 	defer r.search.mu.Unlock()
 	return len(r.search.report.Corrupt) > 0
@@ -221,11 +221,11 @@ func (r *tiers) corrupted() bool {
 
 var errNoAddress = errors.New("its address is unknown")
 
-// remembered() returns the version of the name that was last downloaded from p, if it matches the requested
+// lastDownloadedFrom returns the version of the name that was last downloaded from p, if it matches the requested
 // prefix and p has not withdrawn it since.
-func (r *tiers) remembered(p peer.ID) (*Candidate, error) {
+func (r *tiers) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
 	v, ok, err := r.resolver.Catalog.LastVersion(p, r.what.Name)
-	if err != nil || !ok || v.Seq < r.search.withdrawal(p) || !strings.HasPrefix(v.ID.Hex(), r.what.Prefix) || r.resolver.Book.Blocked("", v.ID) {
+	if err != nil || !ok || v.Seq < r.search.withdrawnBelow(p) || !strings.HasPrefix(v.ID.Hex(), r.what.Prefix) || r.resolver.Book.Blocked("", v.ID) {
 		return nil, err
 	}
 	return &Candidate{ID: v.ID, Name: r.what.Name, Kind: v.Kind, Size: v.Size, Publishers: []peer.ID{p},
@@ -238,7 +238,7 @@ func (r *tiers) resolveBare(ctx context.Context, f *Outcome, choice report.Choic
 	<-r.groups
 	if chosen {
 		<-r.known
-		decided, err := r.byChoice(f, choice)
+		decided, err := r.resolveByChoice(f, choice)
 		if decided || err != nil || ctx.Err() != nil {
 			return err
 		}
@@ -255,27 +255,27 @@ func (r *tiers) resolveBare(ctx context.Context, f *Outcome, choice report.Choic
 		return nil
 	}
 	noted := len(f.notes)
-	missing, err := r.byFriends(f)
+	missing, err := r.addFriendAnswers(f)
 	if err == nil && len(f.Candidates) == 0 && len(missing) > 0 {
 		<-r.strangers // wait for the other peers, because they may have the manifests or addresses of the missing publishers
 		f.notes = f.notes[:noted]
-		missing, err = r.byFriends(f)
+		missing, err = r.addFriendAnswers(f)
 	}
 	if len(f.Candidates) > 0 || err != nil || ctx.Err() != nil {
 		return err
 	}
 	if len(missing) > 0 && !r.options.Any {
-		return r.mustKnow(missing)
+		return r.unreachableFriendsError(missing)
 	}
 	<-r.strangers
 	if r.strangerErr != nil {
 		return r.strangerErr
 	}
-	f.Candidates, f.silent = r.search.candidates(anyPublisher, report.TierStrangers), r.search.silent()
+	f.Candidates, f.silent = r.search.candidatesFrom(anyPublisher, report.TierStrangers), r.search.countUnanswered()
 	if len(f.Candidates) > 0 {
 		return nil
 	}
-	return r.outdated(f)
+	return r.handleOutdated(f)
 }
 
 func anyPublisher(peer.ID) bool { return true }
@@ -286,32 +286,32 @@ var (
 	ErrWithdrawn = errors.New("its publisher has withdrawn this name")
 )
 
-func (r *tiers) mustKnow(missing []report.Friend) error {
+func (r *tiers) unreachableFriendsError(missing []report.Friend) error {
 	who := make([]string, len(missing))
 	for i, f := range missing {
 		who[i] = names.Escape(string(f.Name))
 	}
 	return fmt.Errorf("%q: %w: %s: %w: %s", names.Escape(r.what.String()), ErrMustKnow, strings.Join(who, ", "),
-		report.ErrUnreachable, report.ErrorText(cmp.Or(r.search.inquiry(missing[0].Peer).err, errNoAddress)))
+		report.ErrUnreachable, report.ErrorText(cmp.Or(r.search.inquiryOf(missing[0].Peer).err, errNoAddress)))
 }
 
-// byFriends adds the answers of the publishers with a petname. If such a publisher is unreachable, or offers
-// only older versions (for example after its data directory was restored), byFriends uses the version that
-// was last downloaded from it. If nothing was downloaded from it, byFriends returns the publisher as missing.
-func (r *tiers) byFriends(f *Outcome) (missing []report.Friend, err error) {
-	f.Candidates = r.search.candidates(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
+// addFriendAnswers adds the answers of the publishers with a petname. If such a publisher is unreachable, or offers
+// only older versions (for example after its data directory was restored), addFriendAnswers uses the version that
+// was last downloaded from it. If nothing was downloaded from it, addFriendAnswers returns the publisher as missing.
+func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error) {
+	f.Candidates = r.search.candidatesFrom(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
 	for _, friend := range r.trust.Friends {
 		says := slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return slices.Contains(c.Publishers, friend.Peer) })
-		q, refused := r.search.inquiry(friend.Peer), r.search.refused(friend.Peer)
+		q, refused := r.search.inquiryOf(friend.Peer), r.search.hasOnlyOlderVersions(friend.Peer)
 		if says || q.answered && !refused || !slices.Contains(r.search.known, friend.Peer) {
 			continue
 		}
-		held, err := r.remembered(friend.Peer)
+		held, err := r.lastDownloadedFrom(friend.Peer)
 		if err != nil {
 			return nil, err
 		}
 		if held == nil {
-			if r.search.withdrawal(friend.Peer) == 0 {
+			if r.search.withdrawnBelow(friend.Peer) == 0 {
 				missing = append(missing, friend)
 			}
 			continue
@@ -322,7 +322,7 @@ func (r *tiers) byFriends(f *Outcome) (missing []report.Friend, err error) {
 		}
 		f.notes = append(f.notes, fmt.Sprintf("%s %s: using the version downloaded on %s",
 			names.Escape(string(friend.Name)), why, held.held.Local().Format(time.DateOnly)))
-		f.add(*held)
+		f.addCandidate(*held)
 	}
 	if len(f.Candidates) > 0 {
 		f.noteUnasked(missing)
@@ -336,9 +336,9 @@ func (f *Outcome) noteUnasked(missing []report.Friend) {
 	}
 }
 
-// add adds a candidate. If there already is a candidate with the same content, it only merges their
+// addCandidate adds a candidate. If there already is a candidate with the same content, it only merges their
 // publishers.
-func (f *Outcome) add(c Candidate) {
+func (f *Outcome) addCandidate(c Candidate) {
 	for i := range f.Candidates {
 		if k := &f.Candidates[i]; k.ID == c.ID {
 			for _, p := range c.Publishers {
@@ -352,9 +352,9 @@ func (f *Outcome) add(c Candidate) {
 	f.Candidates = append(f.Candidates, c)
 }
 
-// outdated() handles a search without candidates. If peers offer only older versions than those that were
+// handleOutdated handles a search without candidates. If peers offer only older versions than those that were
 // downloaded before, it adds the downloaded versions as candidates.
-func (r *tiers) outdated(f *Outcome) error {
+func (r *tiers) handleOutdated(f *Outcome) error {
 	r.search.mu.Lock()
 	var publishers []peer.ID
 	for p := range r.search.outdated {
@@ -362,12 +362,12 @@ func (r *tiers) outdated(f *Outcome) error {
 	}
 	r.search.mu.Unlock()
 	for _, p := range publishers {
-		held, err := r.remembered(p)
+		held, err := r.lastDownloadedFrom(p)
 		if err != nil {
 			return err
 		}
 		if held != nil {
-			f.add(*held)
+			f.addCandidate(*held)
 			f.notes = append(f.notes, fmt.Sprintf("peers offer only older versions of %s, which were rejected", r.trust.Who(p)))
 		}
 	}

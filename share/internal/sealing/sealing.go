@@ -47,9 +47,9 @@ func Seal(ctx context.Context, path string, o Options, w io.Writer, progress fun
 	var head seal.Head
 	switch {
 	case info.IsDir():
-		head, err = j.dir(path, info, o)
+		head, err = j.sealDir(path, info, o)
 	case info.Mode().IsRegular():
-		head, err = j.file(path, info)
+		head, err = j.sealFile(path, info)
 	default:
 		err = fmt.Errorf("it is %s: %w", disk.DescribeMode(info.Mode()), report.ErrNotShareable)
 	}
@@ -68,8 +68,8 @@ type job struct {
 	problems report.Problems
 }
 
-// begin is called when the total size of the files is known.
-func (j *job) begin(size int64) error {
+// startWithSize is called when the total size of the files is known.
+func (j *job) startWithSize(size int64) error {
 	j.meter.Begin(report.PhaseHashing, size)
 	if f, ok := j.w.(*os.File); ok {
 		return disk.CheckSpace(f, seal.SealedSize(size))
@@ -77,20 +77,20 @@ func (j *job) begin(size int64) error {
 	return nil
 }
 
-func (j *job) file(path string, info fs.FileInfo) (seal.Head, error) {
+func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
 	f, err := osfile.Open(path)
 	if err != nil {
 		return seal.Head{}, err
 	}
-	in := j.reader(f, info)
+	in := j.newReader(f, info)
 	defer in.Close()
-	if err := j.begin(info.Size()); err != nil {
+	if err := j.startWithSize(info.Size()); err != nil {
 		return seal.Head{}, err
 	}
 	return seal.WriteFile(j.w, info.Size(), in)
 }
 
-func (j *job) dir(path string, info fs.FileInfo, o Options) (seal.Head, error) {
+func (j *job) sealDir(path string, info fs.FileInfo, o Options) (seal.Head, error) {
 	excluded, err := disk.ReadPatterns(o.Exclude)
 	if err != nil {
 		return seal.Head{}, err
@@ -131,7 +131,7 @@ func (j *job) dir(path string, info fs.FileInfo, o Options) (seal.Head, error) {
 	if err := w.Walk(j.ctx); err != nil {
 		return seal.Head{}, err
 	}
-	if err := j.begin(total); err != nil {
+	if err := j.startWithSize(total); err != nil {
 		return seal.Head{}, err
 	}
 	return seal.WriteDir(j.w, entries, encodeAttrs(attrs), func(p names.Path) (io.ReadCloser, error) {
@@ -142,7 +142,7 @@ func (j *job) dir(path string, info fs.FileInfo, o Options) (seal.Head, error) {
 		if err != nil {
 			return nil, err
 		}
-		return j.reader(f, walked[p].Info), nil
+		return j.newReader(f, walked[p].Info), nil
 	})
 }
 
@@ -164,7 +164,7 @@ type reader struct {
 	info fs.FileInfo
 }
 
-func (j *job) reader(f *os.File, info fs.FileInfo) *reader { return &reader{j, f, info} }
+func (j *job) newReader(f *os.File, info fs.FileInfo) *reader { return &reader{j, f, info} }
 
 func (r *reader) Close() error { return r.file.Close() }
 

@@ -88,7 +88,7 @@ func (r *Searcher) askPage(ctx context.Context, p peer.AddrInfo, b *shareListing
 	if b.unread == nil {
 		b.unread = end.Unread(p.ID)
 	}
-	if fault := b.take(page, end.MetaAnswer); fault != "" {
+	if fault := b.addPage(page, end.MetaAnswer); fault != "" {
 		return &report.CorruptError{Peer: p.ID, Reason: fault}
 	}
 	return nil
@@ -112,9 +112,9 @@ type named struct {
 	id   content.ID
 }
 
-// take adds a page of shares. The parameter end is the last line of the answer with this page. If the answer
-// is invalid, take returns the reason, otherwise an empty string.
-func (b *shareListing) take(page []Listed, end wire.MetaAnswer) string {
+// addPage adds a page of shares. The parameter end is the last line of the answer with this page. If the answer
+// is invalid, addPage returns the reason, otherwise an empty string.
+func (b *shareListing) addPage(page []Listed, end wire.MetaAnswer) string {
 	if fault := end.ListFault(len(page)); fault != "" {
 		return fault
 	}

@@ -34,8 +34,8 @@ func newBudget() *budget {
 	return b
 }
 
-// forLookup reports whether a lookup may send a message, and counts it.
-func (b *budget) forLookup() bool {
+// reserveLookup reports whether a lookup may send a message, and counts it.
+func (b *budget) reserveLookup() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.reserved == 0 {
@@ -53,12 +53,12 @@ func (b *budget) endLookup() {
 	b.reserved = 0
 }
 
-// forPeer reports whether another peer may be asked, and counts it. If it returns true, the caller must call
+// reservePeer reports whether another peer may be asked, and counts it. If it returns true, the caller must call
 // endDial once.
-func (b *budget) forPeer() bool {
+func (b *budget) reservePeer() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.spent() {
+	if b.isSpent() {
 		return false
 	}
 	b.sent++
@@ -66,24 +66,24 @@ func (b *budget) forPeer() bool {
 	return true
 }
 
-// forPeerSoon is like forPeer, but if the budget is spent, it first waits for running dials. If one of them
+// awaitPeer is like reservePeer, but if the budget is spent, it first waits for running dials. If one of them
 // fails, its part of the budget is free again.
-func (b *budget) forPeerSoon(ctx context.Context) bool {
+func (b *budget) awaitPeer(ctx context.Context) bool {
 	defer context.AfterFunc(ctx, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.dialled.Broadcast()
 	})()
 	b.mu.Lock()
-	for b.spent() && b.dialling > 0 && ctx.Err() == nil {
+	for b.isSpent() && b.dialling > 0 && ctx.Err() == nil {
 		b.dialled.Wait()
 	}
 	b.mu.Unlock()
-	return b.forPeer()
+	return b.reservePeer()
 }
 
-// spent() reports whether no further peer may be asked. The caller holds b.mu.
-func (b *budget) spent() bool {
+// isSpent reports whether no further peer may be asked. The caller holds b.mu.
+func (b *budget) isSpent() bool {
 	return b.sent+b.reserved >= MessagesMax-probesMax*probeHoldersMax
 }
 
@@ -99,15 +99,15 @@ func (b *budget) endDial(reached bool) {
 	b.dialled.Broadcast()
 }
 
-// forProbe counts the requests that verify one search result (see Engine.Probe). The budget always has room
+// countProbe counts the requests that verify one search result (see Engine.Probe). The budget always has room
 // for them.
-func (b *budget) forProbe(holders int) {
+func (b *budget) countProbe(holders int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.sent += holders
 }
 
-func (b *budget) count() int {
+func (b *budget) sentCount() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.sent

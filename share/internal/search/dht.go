@@ -19,18 +19,18 @@ import (
 // providers for a word.
 const providersMax = 512
 
-// keys() returns the keys of the words that neighbors are asked for: the rarest word of each set that
-// lookups() returns.
-func (s *search) keys() (keys []multihash.Multihash) {
-	for _, words := range s.lookups() {
+// neighborKeys returns the keys of the words that neighbors are asked for: the rarest word of each set that
+// keyWordSets returns.
+func (s *search) neighborKeys() (keys []multihash.Multihash) {
+	for _, words := range s.keyWordSets() {
 		keys = append(keys, names.WordKey(words[0]))
 	}
 	return keys
 }
 
-// lookups() returns the sets of words from Query.KeyWords. Each set begins with the word that is the rarest
+// keyWordSets returns the sets of words from Query.KeyWords. Each set begins with the word that is the rarest
 // in this peer's catalog.
-func (s *search) lookups() [][]string {
+func (s *search) keyWordSets() [][]string {
 	alternatives := s.query.KeyWords()
 	for i, words := range alternatives {
 		counts, err := s.searcher.Catalog.CountWords(words)
@@ -91,18 +91,18 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	s.mu.Lock()
 	s.report.DHT, s.report.DHTPeers = true, s.searcher.Node.DHTPeers()
 	s.mu.Unlock()
-	alternatives := s.lookups()
+	alternatives := s.keyWordSets()
 	keys := searchKeys(alternatives)
 	p := newProviders(keys, len(alternatives) > 1)
 	var lookups sync.WaitGroup
 	for _, k := range keys {
-		lookups.Go(func() { s.lookUp(ctx, k, p, g) })
+		lookups.Go(func() { s.lookUpKey(ctx, k, p, g) })
 	}
 	lookups.Wait()
 	s.budget.endLookup()
 	s.trail.Note("DHT", func(*report.Tried) {})
 	s.mu.Lock()
-	s.waiting = p.rest()
+	s.waiting = p.unaskedProviders()
 	s.mu.Unlock()
 	for range manifest.AskParallel {
 		g.Go(func() { s.askWaiting(ctx) })
@@ -138,8 +138,8 @@ func newProviders(keys []searchKey, alternatives bool) *providers {
 	return &p
 }
 
-// named() records that a DHT has reported a peer as a provider of one of the keys.
-func (p *providers) named(a peer.AddrInfo, pair bool) (k *provider, isNew bool) {
+// recordProvider records that a DHT has reported a peer as a provider of one of the keys.
+func (p *providers) recordProvider(a peer.AddrInfo, pair bool) (k *provider, isNew bool) {
 	k = p.at[a.ID]
 	if isNew = k == nil; isNew {
 		k = &provider{AddrInfo: a}
@@ -154,9 +154,9 @@ func (p *providers) named(a peer.AddrInfo, pair bool) (k *provider, isNew bool) 
 	return k, isNew
 }
 
-// likely() reports whether k probably has a match. If pairs of words are looked up, single words are ignored,
+// isLikelyMatch reports whether k probably has a match. If pairs of words are looked up, single words are ignored,
 // because pairs are more specific.
-func (p *providers) likely(k *provider) bool {
+func (p *providers) isLikelyMatch(k *provider) bool {
 	if p.pairs > 0 {
 		return k.pairs == p.pairs
 	}
@@ -168,10 +168,10 @@ func (p *providers) likely(k *provider) bool {
 // and records can get lost.
 const OthersMax = 8
 
-// rest() returns the providers that were not asked yet: first those that were found under a pair of words,
+// unaskedProviders returns the providers that were not asked yet: first those that were found under a pair of words,
 // then those that were found under every single word, and finally at most OthersMax that were found only
 // under some of the words.
-func (p *providers) rest() (rest []peer.AddrInfo) {
+func (p *providers) unaskedProviders() (rest []peer.AddrInfo) {
 	slices.SortStableFunc(p.order, func(a, b *provider) int { return cmp.Or(b.pairs-a.pairs, b.words-a.words) })
 	others := 0
 	for _, k := range p.order {
@@ -185,9 +185,9 @@ func (p *providers) rest() (rest []peer.AddrInfo) {
 	return rest
 }
 
-func (s *search) lookUp(ctx context.Context, key searchKey, all *providers, g *sync.WaitGroup) {
+func (s *search) lookUpKey(ctx context.Context, key searchKey, all *providers, g *sync.WaitGroup) {
 	named := 0
-	for p := range s.searcher.Node.FindProvidersWithin(ctx, key.key, key.closest, s.budget.forLookup) {
+	for p := range s.searcher.Node.FindProvidersWithin(ctx, key.key, key.closest, s.budget.reserveLookup) {
 		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
 		s.trail.Found(p, report.FoundDHT)
 		s.mu.Lock()
@@ -196,11 +196,11 @@ func (s *search) lookUp(ctx context.Context, key searchKey, all *providers, g *s
 			s.mu.Unlock()
 			return
 		}
-		k, isNew := all.named(p, key.pair)
+		k, isNew := all.recordProvider(p, key.pair)
 		if isNew {
 			s.report.Announced++
 		}
-		now := all.likely(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0 && s.budget.forPeer()
+		now := all.isLikelyMatch(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0 && s.budget.reservePeer()
 		if now {
 			k.taken, s.asked[p.ID] = true, true
 			s.networks[claimedNetwork(p)]++
@@ -217,9 +217,9 @@ func (s *search) lookUp(ctx context.Context, key searchKey, all *providers, g *s
 func (s *search) askWaiting(ctx context.Context) {
 	for p, ok := s.nextWaiting(); ok; p, ok = s.nextWaiting() {
 		switch {
-		case !s.begin(p.ID):
-		case !s.budget.forPeerSoon(ctx):
-			s.leave()
+		case !s.markAsked(p.ID):
+		case !s.budget.awaitPeer(ctx):
+			s.countSkippedPeer()
 		default:
 			s.askCounted(ctx, p, whereDHT)
 		}

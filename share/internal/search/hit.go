@@ -69,7 +69,7 @@ type peerReport struct {
 	tier     int
 }
 
-func (h *Hit) take(t peerReport) {
+func (h *Hit) addReport(t peerReport) {
 	m := t.manifest
 	h.Kind, h.Size = cmp.Or(h.Kind, m.Kind), m.Size
 	h.Tier = min(h.Tier, t.tier)
@@ -77,27 +77,27 @@ func (h *Hit) take(t peerReport) {
 		h.Note, h.noteTier = m.Note, t.tier
 	}
 	if len(h.Publishers) < hitPublishersMax {
-		h.Publishers = withNew(h.Publishers, m.Publisher)
+		h.Publishers = appendIfNew(h.Publishers, m.Publisher)
 	}
-	h.Where = withNew(h.Where, t.where)
+	h.Where = appendIfNew(h.Where, t.where)
 	if !slices.ContainsFunc(h.holders, func(p peer.AddrInfo) bool { return p.ID == t.by.ID }) && len(h.holders) < hitHoldersMax {
 		h.holders = append(h.holders, t.by)
 	}
-	h.networks = withNew(h.networks, t.network)
+	h.networks = appendIfNew(h.networks, t.network)
 	h.Networks = len(h.networks)
 	h.Reachable = h.Reachable || !h.failed
-	h.spell(m.Name, t.network)
+	h.countSpelling(m.Name, t.network)
 }
 
-func withNew[E comparable](list []E, e E) []E {
+func appendIfNew[E comparable](list []E, e E) []E {
 	if slices.Contains(list, e) {
 		return list
 	}
 	return append(list, e)
 }
 
-// spell records that a peer in the given network uses the name n, and sets h.Name to the most common name.
-func (h *Hit) spell(n names.Name, network netip.Prefix) {
+// countSpelling records that a peer in the given network uses the name n, and sets h.Name to the most common name.
+func (h *Hit) countSpelling(n names.Name, network netip.Prefix) {
 	i := slices.IndexFunc(h.names, func(s spelling) bool { return s.name == n })
 	if i < 0 {
 		if len(h.names) == hitNamesMax {
@@ -106,7 +106,7 @@ func (h *Hit) spell(n names.Name, network netip.Prefix) {
 		i = len(h.names)
 		h.names = append(h.names, spelling{name: n})
 	}
-	h.names[i].networks = withNew(h.names[i].networks, network)
+	h.names[i].networks = appendIfNew(h.names[i].networks, network)
 	best := 0
 	for i, s := range h.names {
 		if len(s.networks) > len(h.names[best].networks) {

@@ -20,7 +20,7 @@ func tells(hits map[content.ID]*Hit, ip, name, data string, tier int) {
 		hits[id] = &Hit{ID: id, Tier: report.TierStrangers}
 	}
 	by := peer.ID("peer at " + ip)
-	hits[id].take(peerReport{manifest: report.Manifest{Name: names.Name(name), ID: id, Kind: names.KindFile, Size: 1, Publisher: by},
+	hits[id].addReport(peerReport{manifest: report.Manifest{Name: names.Name(name), ID: id, Kind: names.KindFile, Size: 1, Publisher: by},
 		by: peer.AddrInfo{ID: by}, network: netip.PrefixFrom(netip.MustParseAddr(ip), 24).Masked(), where: whereDHT, tier: tier})
 }
 
@@ -46,7 +46,7 @@ func TestHitShowsTheNoteOfWhoIsTrustedMost(t *testing.T) {
 		{report.TierStrangers, "", ""}, {report.TierStrangers, "a stranger's", "a stranger's"}, {report.TierStrangers, "another's", "a stranger's"},
 		{report.TierFriends, "", "a stranger's"}, {report.TierFriends, "a friend's", "a friend's"}, {report.TierStrangers, "a third's", "a friend's"},
 	} {
-		h.take(peerReport{manifest: report.Manifest{Name: "a", Kind: names.KindFile, Note: step.note}, tier: step.tier})
+		h.addReport(peerReport{manifest: report.Manifest{Name: "a", Kind: names.KindFile, Note: step.note}, tier: step.tier})
 		if h.Note != step.want {
 			t.Errorf("after %q at tier %d: %q, want %q", step.note, step.tier, h.Note, step.want)
 		}
@@ -119,37 +119,37 @@ func TestBudget(t *testing.T) {
 	const peers = MessagesMax - probesMax*probeHoldersMax // the rest of the budget is for probes and lookups
 	b := newBudget()
 	asked := 0
-	for b.forPeer() {
+	for b.reservePeer() {
 		asked++
 	}
 	if want := peers - lookupMessagesMax; asked != want {
 		t.Errorf("%d peers are asked before the lookup, want %d", asked, want)
 	}
 	for range lookupMessagesMax {
-		if !b.forLookup() {
+		if !b.reserveLookup() {
 			t.Fatal("the lookup does not get what is reserved for it")
 		}
 	}
-	if b.forLookup() {
+	if b.reserveLookup() {
 		t.Error("the lookup goes on")
 	}
 	b.endLookup()
-	if b.forPeer() || b.forLookup() {
+	if b.reservePeer() || b.reserveLookup() {
 		t.Errorf("more is asked than there is")
 	}
 	for range probesMax {
-		b.forProbe(probeHoldersMax)
+		b.countProbe(probeHoldersMax)
 	}
-	if b.count() != MessagesMax {
-		t.Errorf("%d messages, want %d", b.count(), MessagesMax)
+	if b.sentCount() != MessagesMax {
+		t.Errorf("%d messages, want %d", b.sentCount(), MessagesMax)
 	}
 
 	b = newBudget() // a lookup that needs few messages leaves the others
 	for range 3 {
-		b.forLookup()
+		b.reserveLookup()
 	}
 	b.endLookup()
-	for asked = 0; b.forPeer(); asked++ {
+	for asked = 0; b.reservePeer(); asked++ {
 	}
 	if want := peers - 3; asked != want {
 		t.Errorf("%d peers are asked after a short lookup, want %d", asked, want)
@@ -157,8 +157,8 @@ func TestBudget(t *testing.T) {
 	for range refundsMax + 5 { // nothing was sent to peers that can't be dialled
 		b.endDial(false)
 	}
-	if want := peers - refundsMax; b.count() != want {
-		t.Errorf("%d messages after refunds, want %d", b.count(), want)
+	if want := peers - refundsMax; b.sentCount() != want {
+		t.Errorf("%d messages after refunds, want %d", b.sentCount(), want)
 	}
 }
 
@@ -168,11 +168,11 @@ func TestBudgetWaitsForDials(t *testing.T) {
 	b := newBudget()
 	b.endLookup()
 	asked := 0
-	for b.forPeer() {
+	for b.reservePeer() {
 		asked++
 	}
 	got := make(chan bool)
-	soon := func() { got <- b.forPeerSoon(t.Context()) }
+	soon := func() { got <- b.awaitPeer(t.Context()) }
 	go soon()
 	b.endDial(false)
 	if !<-got {
@@ -188,10 +188,10 @@ func TestBudgetWaitsForDials(t *testing.T) {
 	}
 	b = newBudget()
 	b.endLookup()
-	for b.forPeer() {
+	for b.reservePeer() {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	go func() { got <- b.forPeerSoon(ctx) }()
+	go func() { got <- b.awaitPeer(ctx) }()
 	cancel()
 	if <-got {
 		t.Error("a search that is over asks on")

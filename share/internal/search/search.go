@@ -30,7 +30,7 @@ const (
 	lanSeekAfterFirst = 500 * time.Millisecond
 	// lanSeekMax is how many neighbors one search asks.
 	lanSeekMax = 16
-	// probeWait is the maximum time for all test downloads of results; see probe.
+	// probeWait is the maximum time for all test downloads of results; see probeBestHits.
 	probeWait = 2 * time.Second
 )
 
@@ -76,9 +76,9 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (Result
 	if whole.Err() != nil {
 		return Result{}, whole.Err()
 	}
-	hits := s.ranked()
-	s.probe(whole, hits)
-	result := Result{Hits: s.ranked(), Asked: s.report.Asked, Messages: s.budget.count(), Partial: s.partial()}
+	hits := s.rankedHits()
+	s.probeBestHits(whole, hits)
+	result := Result{Hits: s.rankedHits(), Asked: s.report.Asked, Messages: s.budget.sentCount(), Partial: s.whyIncomplete()}
 	if o.Tried != nil {
 		for _, t := range s.trail.All() {
 			o.Tried(t)
@@ -149,7 +149,7 @@ func (s *search) askLocal() error {
 			tier = report.TierBook
 		}
 		s.trail.Note("this machine", func(e *report.Tried) { e.Count, e.Issued, e.Via = e.Count+1, m.Issued, report.ViaLocal })
-		s.take([]peerReport{{manifest: m, by: self, where: whereLocal, tier: tier}})
+		s.addReports([]peerReport{{manifest: m, by: self, where: whereLocal, tier: tier}})
 	}
 	return nil
 }
@@ -169,15 +169,15 @@ func (s *search) askAll(ctx context.Context) {
 func (s *search) askNamed(ctx context.Context, p peer.AddrInfo) {
 	p, err := s.searcher.Node.Learn(ctx, p)
 	if err != nil {
-		s.failed(p.ID, err)
+		s.recordFailure(p.ID, err)
 		return
 	}
 	s.trail.Found(p, report.FoundNamed)
-	if !s.begin(p.ID) {
+	if !s.markAsked(p.ID) {
 		return
 	}
-	if !s.budget.forPeer() {
-		s.leave()
+	if !s.budget.reservePeer() {
+		s.countSkippedPeer()
 		return
 	}
 	s.askCounted(ctx, p, wherePeer)
@@ -199,14 +199,14 @@ func (s *search) addIndexed(e resolve.Indexed) {
 	s.trail.Note("group "+names.Escape(e.Group), func(t *report.Tried) { t.Count++ })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.hit(e.ID)
+	h := s.hitFor(e.ID)
 	if h == nil || s.searcher.Book.Blocked("", e.ID) {
 		return
 	}
 	h.Kind, h.Size, h.Tier = e.Kind, e.Size, min(h.Tier, report.TierGroups)
-	h.Where = withNew(h.Where, whereGroup+e.Group)
+	h.Where = appendIfNew(h.Where, whereGroup+e.Group)
 	if h.Name == "" {
-		h.spell(e.Name, netip.Prefix{})
+		h.countSpelling(e.Name, netip.Prefix{})
 	}
 	h.holders = append(h.holders, e.Holders[:min(len(e.Holders), hitHoldersMax-min(len(h.holders), hitHoldersMax))]...)
 	h.Reachable = h.Reachable || len(h.holders) > 0 && !h.failed
@@ -227,15 +227,15 @@ func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 	defer cancel()
 	answered := sync.OnceFunc(func() { patience.AfterFunc(lanSeekAfterFirst, cancel) })
 	count := 0
-	for p := range s.searcher.Node.Want(listening, s.keys()...) {
+	for p := range s.searcher.Node.Want(listening, s.neighborKeys()...) {
 		answered()
 		s.trail.Note("local network", func(e *report.Tried) { e.Count++ })
-		if !s.begin(p.ID) {
+		if !s.markAsked(p.ID) {
 			continue
 		}
-		s.meter.Sources(s.announced())
-		if count == lanSeekMax || !s.budget.forPeer() {
-			s.leave()
+		s.meter.Sources(s.countFoundPeer())
+		if count == lanSeekMax || !s.budget.reservePeer() {
+			s.countSkippedPeer()
 			continue
 		}
 		count++
@@ -244,7 +244,7 @@ func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 	}
 }
 
-func (s *search) begin(p peer.ID) bool {
+func (s *search) markAsked(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.asked[p] {
@@ -254,16 +254,16 @@ func (s *search) begin(p peer.ID) bool {
 	return true
 }
 
-// announced() counts a peer that was found, and returns the number of peers found so far.
-func (s *search) announced() int {
+// countFoundPeer counts a peer that was found, and returns the number of peers found so far.
+func (s *search) countFoundPeer() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.report.Announced++
 	return s.report.Announced
 }
 
-// leave() counts a peer that was found but is never asked.
-func (s *search) leave() {
+// countSkippedPeer counts a peer that was found but is never asked.
+func (s *search) countSkippedPeer() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.left++
@@ -281,7 +281,7 @@ func (s *search) askCounted(ctx context.Context, p peer.AddrInfo, where string) 
 		defer func() { <-s.slots }()
 	case <-ctx.Done():
 		s.budget.endDial(false)
-		s.failed(p.ID, ctx.Err())
+		s.recordFailure(p.ID, ctx.Err())
 		return
 	}
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
@@ -289,7 +289,7 @@ func (s *search) askCounted(ctx context.Context, p peer.AddrInfo, where string) 
 	err := s.searcher.Node.Dial(ctx, p)
 	s.budget.endDial(err == nil)
 	if err != nil {
-		s.failed(p.ID, err)
+		s.recordFailure(p.ID, err)
 		return
 	}
 	var claims []peerReport
@@ -306,7 +306,7 @@ func (s *search) askCounted(ctx context.Context, p peer.AddrInfo, where string) 
 	})
 	s.trail.Reached(s.searcher.Node, p.ID, reached, err)
 	if err != nil { // one invalid manifest discredits the whole answer
-		s.failed(p.ID, err)
+		s.recordFailure(p.ID, err)
 		return
 	}
 	network := node.NetworkOf(s.searcher.Node.AddrOf(p.ID))
@@ -321,13 +321,13 @@ func (s *search) askCounted(ctx context.Context, p peer.AddrInfo, where string) 
 	s.mu.Unlock()
 	s.meter.Asked()
 	if len(claims) > 0 {
-		s.take(claims)
+		s.addReports(claims)
 		s.first()
 	}
 }
 
-// failed() records that a peer did not answer, or gave an invalid answer.
-func (s *search) failed(p peer.ID, err error) {
+// recordFailure records that a peer did not answer, or gave an invalid answer.
+func (s *search) recordFailure(p peer.ID, err error) {
 	s.trail.Reached(s.searcher.Node, p, "", err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -339,7 +339,7 @@ func (s *search) failed(p peer.ID, err error) {
 	s.report.DialErr = err
 }
 
-func (s *search) take(claims []peerReport) {
+func (s *search) addReports(claims []peerReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var changed []*Hit
@@ -348,11 +348,11 @@ func (s *search) take(claims []peerReport) {
 		if s.searcher.Book.Blocked(m.Publisher, m.ID) {
 			continue
 		}
-		h := s.hit(m.ID)
+		h := s.hitFor(m.ID)
 		if h == nil {
 			continue
 		}
-		h.take(t)
+		h.addReport(t)
 		k := publishedName{m.Publisher, m.Name.Lookup()}
 		s.newest[k] = max(s.newest[k], m.Seq)
 		h.current = h.current || t.by.ID == m.Publisher || t.where == whereLocal
@@ -360,23 +360,23 @@ func (s *search) take(claims []peerReport) {
 			h.versions = append(h.versions, published{k, m.Seq})
 		}
 		h.Verified = h.Verified || t.where == whereLocal
-		changed = withNew(changed, h)
+		changed = appendIfNew(changed, h)
 	}
 	for _, h := range changed {
 		s.reportHit(h)
 	}
 }
 
-// outdated() reports whether every publisher of h has replaced it with a newer version, so that only other
+// isOutdated reports whether every publisher of h has replaced it with a newer version, so that only other
 // peers still report h. The caller holds s.mu.
-func (s *search) outdated(h *Hit) bool {
+func (s *search) isOutdated(h *Hit) bool {
 	return !h.current && h.Tier != report.TierGroups && len(h.versions) > 0 &&
 		!slices.ContainsFunc(h.versions, func(v published) bool { return v.seq == s.newest[v.publishedName] })
 }
 
-// hit() finds or creates the result for id. It returns nil if the search already has hitsMax other results.
+// hitFor finds or creates the result for id. It returns nil if the search already has hitsMax other results.
 // The caller holds s.mu.
-func (s *search) hit(id content.ID) *Hit {
+func (s *search) hitFor(id content.ID) *Hit {
 	h := s.hits[id]
 	if h == nil && len(s.hits) == hitsMax {
 		s.full = true
@@ -397,12 +397,12 @@ func (s *search) reportHit(h *Hit) {
 	}
 }
 
-func (s *search) ranked() []Hit {
+func (s *search) rankedHits() []Hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	hits := make([]Hit, 0, len(s.hits))
 	for _, h := range s.hits {
-		if !s.outdated(h) {
+		if !s.isOutdated(h) {
 			hits = append(hits, h.clone())
 		}
 	}
@@ -410,9 +410,9 @@ func (s *search) ranked() []Hit {
 	return hits
 }
 
-// probe downloads one chunk group of each of the best results that are not on this machine. If the download
+// probeBestHits downloads one chunk group of each of the best results that are not on this machine. If the download
 // fails, the result gets a lower rank.
-func (s *search) probe(ctx context.Context, hits []Hit) {
+func (s *search) probeBestHits(ctx context.Context, hits []Hit) {
 	ctx, cancel := patience.WithTimeout(ctx, probeWait)
 	defer cancel()
 	var g sync.WaitGroup
@@ -428,7 +428,7 @@ func (s *search) probe(ctx context.Context, hits []Hit) {
 			s.meter.Begin(report.PhaseVerifying, 0)
 		}
 		holders := h.holders[:min(len(h.holders), probeHoldersMax)]
-		s.budget.forProbe(len(holders))
+		s.budget.countProbe(len(holders))
 		g.Go(func() {
 			err := s.searcher.Engine.Probe(ctx, h.ID, holders, s.trail)
 			s.mu.Lock()
@@ -441,7 +441,7 @@ func (s *search) probe(ctx context.Context, hits []Hit) {
 	g.Wait()
 }
 
-func (s *search) partial() (why []string) {
+func (s *search) whyIncomplete() (why []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := s.left; n > 0 {

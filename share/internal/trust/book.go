@@ -62,13 +62,13 @@ type bookLine struct {
 // Open reads the book in the data directory dir. If there is none, the first change creates it.
 func Open(dir string, log *slog.Logger) (*Book, error) {
 	b := &Book{dir: dir, log: log}
-	unfinished, _ := filepath.Glob(escapeGlob(b.path()) + ".new-*")
+	unfinished, _ := filepath.Glob(escapeGlob(b.filePath()) + ".new-*")
 	for _, path := range unfinished { // written by a process that crashed before it renamed the file
 		os.Remove(path)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b, b.refresh()
+	return b, b.reloadIfChanged()
 }
 
 // Read returns the entries of the book in dir, or none if there is no readable book.
@@ -86,15 +86,15 @@ func Check(dir string) error {
 	return b.Usable()
 }
 
-func (b *Book) path() string { return filepath.Join(b.dir, bookName) }
+func (b *Book) filePath() string { return filepath.Join(b.dir, bookName) }
 
-// refresh reads the file if it has changed since the last time. The caller holds b.mu.
-func (b *Book) refresh() error {
+// reloadIfChanged reads the file if it has changed since the last time. The caller holds b.mu.
+func (b *Book) reloadIfChanged() error {
 	b.looked = time.Now()
-	info, err := os.Stat(b.path())
+	info, err := os.Stat(b.filePath())
 	if errors.Is(err, fs.ErrNotExist) {
 		if b.file != nil {
-			b.take(nil, nil)
+			b.replaceEntries(nil, nil)
 		}
 		return nil
 	}
@@ -105,20 +105,20 @@ func (b *Book) refresh() error {
 		return nil
 	}
 	was, sure := b.fault, b.looked.Sub(info.ModTime()).Abs() > bookTick
-	lines, err := readBook(b.path())
+	lines, err := readBook(b.filePath())
 	var bad *bookError
 	switch {
 	case errors.As(err, &bad):
-		b.take(nil, info)
+		b.replaceEntries(nil, info)
 		b.fault = bad
 	case err != nil:
 		return fmt.Errorf("read the trust book: %w", err)
 	default:
-		b.take(lines, info)
+		b.replaceEntries(lines, info)
 	}
 	b.sure = sure
 	if b.fault != nil && (was == nil || *was != *b.fault) {
-		b.log.Warn("the blocks in the trust book are unreadable: this peer refuses all uploads and downloads until the book is corrected", "path", b.path(), "err", b.fault)
+		b.log.Warn("the blocks in the trust book are unreadable: this peer refuses all uploads and downloads until the book is corrected", "path", b.filePath(), "err", b.fault)
 	}
 	return nil
 }
@@ -128,22 +128,22 @@ func (b *Book) refresh() error {
 func (b *Book) Usable() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.check()
+	return b.checkUsable()
 }
 
-// check implements Usable. The caller holds b.mu.
-func (b *Book) check() error {
-	if err := b.refresh(); err != nil {
+// checkUsable implements Usable. The caller holds b.mu.
+func (b *Book) checkUsable() error {
+	if err := b.reloadIfChanged(); err != nil {
 		return err
 	}
 	if b.fault != nil {
-		return fmt.Errorf("%s, %w: %w", names.Escape(b.path()), b.fault, report.ErrBadBook)
+		return fmt.Errorf("%s, %w: %w", names.Escape(b.filePath()), b.fault, report.ErrBadBook)
 	}
 	return nil
 }
 
-// take() replaces the entries of the book with the parsed lines of the file. The caller holds b.mu.
-func (b *Book) take(lines []bookLine, file fs.FileInfo) {
+// replaceEntries replaces the entries of the book with the parsed lines of the file. The caller holds b.mu.
+func (b *Book) replaceEntries(lines []bookLine, file fs.FileInfo) {
 	b.lines, b.file, b.sure = lines, file, false
 	b.blocks, b.fault = map[string]bool{}, nil
 	for i, l := range lines {
@@ -169,7 +169,7 @@ func (b *Book) Blocked(p peer.ID, id content.ID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if time.Since(b.looked) > bookLookEvery {
-		if err := b.refresh(); err != nil {
+		if err := b.reloadIfChanged(); err != nil {
 			b.log.Warn("reading the trust book failed", "err", err)
 		}
 	}
@@ -192,10 +192,10 @@ func escapeGlob(path string) string {
 func (b *Book) View() (report.Trust, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if err := b.check(); err != nil {
+	if err := b.checkUsable(); err != nil {
 		return report.Trust{}, err
 	}
-	return b.trust(), nil
+	return b.currentTrust(), nil
 }
 
 // Petname returns the user's name for a peer. It is empty if there is none, or if the book can't be read.
@@ -214,16 +214,16 @@ func (b *Book) DisplayName(p peer.ID, alias string) string {
 func (b *Book) All() (report.Trust, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if err := b.refresh(); err != nil {
+	if err := b.reloadIfChanged(); err != nil {
 		return report.Trust{}, err
 	}
-	return b.trust(), nil
+	return b.currentTrust(), nil
 }
 
-// trust returns the entries and the problems of the lines. The caller holds b.mu.
-func (b *Book) trust() report.Trust {
+// currentTrust returns the entries and the problems of the lines. The caller holds b.mu.
+func (b *Book) currentTrust() report.Trust {
 	t := entriesOf(b.lines)
-	t.Damaged, _ = filepath.Glob(escapeGlob(b.path()) + ".damaged-*") // the pattern is always valid
+	t.Damaged, _ = filepath.Glob(escapeGlob(b.filePath()) + ".damaged-*") // the pattern is always valid
 	for i, l := range b.lines {
 		if l.problem != "" {
 			t.Problems = append(t.Problems, (&bookError{i + 1, l.problem}).Error())

@@ -59,7 +59,7 @@ func TestALineOfTheBookThatCantBeReadSaysNothing(t *testing.T) {
 		bob := sharetest.ID(t, sharetest.Key(t, 9))
 		text := bookVersion + "\npeer " + bob.String() + ` as "bob"` + since + "\nblock " + eve.String() + since + "\n" + test.line + "\nblock " + id + since + "\n"
 		b := emptyBook(t)
-		if err := os.WriteFile(b.path(), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(b.filePath(), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		trust, err := b.All()
@@ -73,10 +73,10 @@ func TestALineOfTheBookThatCantBeReadSaysNothing(t *testing.T) {
 		if strings.ContainsAny(problem, "\x1b\x00") {
 			t.Errorf("%s: the problem is not safe on a terminal: %q", test.name, problem)
 		}
-		if _, err := b.change(choiceOf("other"), report.Blocked{Peer: ann, Since: now()}); err != nil {
+		if _, err := b.editEntries(matchChoice("other"), report.Blocked{Peer: ann, Since: nowInSeconds()}); err != nil {
 			t.Errorf("%s: %v", test.name, err)
 		}
-		if now, err := os.ReadFile(b.path()); err != nil || !strings.HasPrefix(string(now), text) {
+		if now, err := os.ReadFile(b.filePath()); err != nil || !strings.HasPrefix(string(now), text) {
 			t.Errorf("%s: the lines are not kept: %v", test.name, err)
 		}
 	}
@@ -100,7 +100,7 @@ func TestTheBookIsReadAsEditorsSaveIt(t *testing.T) {
 		"for ever": strings.TrimSuffix(text, "\n") + " for ever\n", "a capital": strings.Replace(text, "block ", "Block ", 1),
 	} {
 		b := emptyBook(t)
-		if err := os.WriteFile(b.path(), []byte(saved), 0o600); err != nil {
+		if err := os.WriteFile(b.filePath(), []byte(saved), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		trust, err := b.View()
@@ -113,24 +113,24 @@ func TestTheBookIsReadAsEditorsSaveIt(t *testing.T) {
 func TestTheBookCanBeEdited(t *testing.T) {
 	b := emptyBook(t)
 	ann, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
-	if _, err := b.change(func(any) bool { return false }, report.Friend{Peer: ann, Name: "ann", Since: now()}, report.Blocked{Peer: eve, Since: now()}); err != nil {
+	if _, err := b.editEntries(func(any) bool { return false }, report.Friend{Peer: ann, Name: "ann", Since: nowInSeconds()}, report.Blocked{Peer: eve, Since: nowInSeconds()}); err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(b.path())
+	text, err := os.ReadFile(b.filePath())
 	if err != nil {
 		t.Fatal(err)
 	}
 	edited := strings.Replace(string(text), `"ann"`, `"anna"`, 1) + "# I met her at work\n"
-	if err := os.WriteFile(b.path(), []byte(edited), 0o600); err != nil {
+	if err := os.WriteFile(b.filePath(), []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if trust, err := b.View(); err != nil || trust.Petname(ann) != "anna" {
 		t.Errorf("after an edit ann is called %q, %v, want anna", trust.Petname(ann), err)
 	}
-	if _, err := b.change(func(e any) bool { _, ok := e.(report.Blocked); return ok }); err != nil {
+	if _, err := b.editEntries(func(e any) bool { _, ok := e.(report.Blocked); return ok }); err != nil {
 		t.Fatal(err)
 	}
-	if text, err := os.ReadFile(b.path()); err != nil || !strings.Contains(string(text), "# I met her at work\n") || !strings.Contains(string(text), `as "anna"`) || strings.Contains(string(text), "\nblock") {
+	if text, err := os.ReadFile(b.filePath()); err != nil || !strings.Contains(string(text), "# I met her at work\n") || !strings.Contains(string(text), `as "anna"`) || strings.Contains(string(text), "\nblock") {
 		t.Errorf("what was edited is not there any more, or what was taken out is: %v\n%s", err, text)
 	}
 	if b.Blocked(eve, content.ID{}) {
@@ -145,7 +145,7 @@ func TestAnEditWithinOneTickIsSeen(t *testing.T) {
 	bob, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
 	second := time.Now().Truncate(time.Second)
 	for _, p := range []peer.ID{bob, eve} {
-		if err := errors.Join(os.WriteFile(b.path(), []byte("block "+p.String()+"\n"), 0o600), os.Chtimes(b.path(), second, second)); err != nil {
+		if err := errors.Join(os.WriteFile(b.filePath(), []byte("block "+p.String()+"\n"), 0o600), os.Chtimes(b.filePath(), second, second)); err != nil {
 			t.Fatal(err)
 		}
 		if said, err := b.View(); err != nil || len(said.Blocks) != 1 || said.Blocks[0].Peer != p {
@@ -179,12 +179,12 @@ func TestABookIsBounded(t *testing.T) {
 	b := emptyBook(t)
 	var all []any
 	for i := range bookEntriesMax {
-		all = append(all, report.Blocked{ID: content.Root(fmt.Append(nil, i)), Since: now()})
+		all = append(all, report.Blocked{ID: content.Root(fmt.Append(nil, i)), Since: nowInSeconds()})
 	}
-	if _, err := b.change(func(any) bool { return false }, all...); err != nil {
+	if _, err := b.editEntries(func(any) bool { return false }, all...); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.change(func(any) bool { return false }, report.Blocked{ID: content.Root(nil), Since: now()}); !errors.Is(err, report.ErrBookFull) {
+	if _, err := b.editEntries(func(any) bool { return false }, report.Blocked{ID: content.Root(nil), Since: nowInSeconds()}); !errors.Is(err, report.ErrBookFull) {
 		t.Errorf("one more entry: %v, want ErrBookFull", err)
 	}
 	again, err := Open(b.dir, b.log)
@@ -196,7 +196,7 @@ func TestABookIsBounded(t *testing.T) {
 func FuzzTrustBook(f *testing.F) {
 	id := sharetest.ID(f, sharetest.Key(f, 7))
 	lines := []bookLine{}
-	for _, e := range []any{report.Friend{Peer: id, Name: `a "n" n\`, Since: now()}, report.Choice{Name: "r \u200d.pdf", Publisher: id, Tier: 3, Among: 1, Since: now()}, report.Blocked{Peer: id, Since: now()}, report.Blocked{ID: content.Root(nil), Since: now()}} {
+	for _, e := range []any{report.Friend{Peer: id, Name: `a "n" n\`, Since: nowInSeconds()}, report.Choice{Name: "r \u200d.pdf", Publisher: id, Tier: 3, Among: 1, Since: nowInSeconds()}, report.Blocked{Peer: id, Since: nowInSeconds()}, report.Blocked{ID: content.Root(nil), Since: nowInSeconds()}} {
 		lines = append(lines, bookLine{text: formatEntry(e), entry: e})
 	}
 	text := bookHead

@@ -20,7 +20,7 @@ func (b *Book) TrustPeer(p peer.ID, name names.Petname) (report.Friend, error) {
 	if _, err := names.ParsePetname(string(name)); err != nil {
 		return report.Friend{}, err
 	}
-	f := report.Friend{Peer: p, Name: name, Since: now()}
+	f := report.Friend{Peer: p, Name: name, Since: nowInSeconds()}
 	said, err := b.View()
 	if err != nil {
 		return f, err
@@ -28,30 +28,30 @@ func (b *Book) TrustPeer(p peer.ID, name names.Petname) (report.Friend, error) {
 	if other, ok := said.Friend(name); ok && other.Peer != p {
 		return f, fmt.Errorf("%w: %q is %s", report.ErrPetnameTaken, names.Escape(string(name)), other.Peer)
 	}
-	_, err = b.change(friendOf(p), f)
+	_, err = b.editEntries(matchFriend(p), f)
 	return f, err
 }
 
 // Untrust removes a publisher's petname, or returns ErrNotInBook.
 func (b *Book) Untrust(p peer.ID) error {
-	return b.drop(friendOf(p), fmt.Sprintf("%s has no petname", p))
+	return b.removeEntries(matchFriend(p), fmt.Sprintf("%s has no petname", p))
 }
 
 // Choose records the publisher to use for a name if the user does not say which one. It replaces an earlier
 // choice.
 func (b *Book) Choose(c report.Choice) error {
-	_, err := b.change(choiceOf(c.Name), c)
+	_, err := b.editEntries(matchChoice(c.Name), c)
 	return err
 }
 
 // Forget removes the choice for a name, or returns ErrNotInBook.
 func (b *Book) Forget(n names.Name) error {
-	return b.drop(choiceOf(n), fmt.Sprintf("there is no choice for %q", names.Escape(string(n))))
+	return b.removeEntries(matchChoice(n), fmt.Sprintf("there is no choice for %q", names.Escape(string(n))))
 }
 
 // Block blocks either the peer p or the content id. The other argument must be empty.
 func (b *Book) Block(p peer.ID, id content.ID) error {
-	_, err := b.change(blockOf(p, id), report.Blocked{Peer: p, ID: id, Since: now()})
+	_, err := b.editEntries(matchBlock(p, id), report.Blocked{Peer: p, ID: id, Since: nowInSeconds()})
 	return err
 }
 
@@ -61,43 +61,43 @@ func (b *Book) Unblock(p peer.ID, id content.ID) error {
 	if p != "" {
 		what = p.String()
 	}
-	return b.drop(blockOf(p, id), what+" is not blocked")
+	return b.removeEntries(matchBlock(p, id), what+" is not blocked")
 }
 
-func friendOf(p peer.ID) func(any) bool {
+func matchFriend(p peer.ID) func(any) bool {
 	return func(e any) bool { f, ok := e.(report.Friend); return ok && f.Peer == p }
 }
 
-func choiceOf(n names.Name) func(any) bool {
+func matchChoice(n names.Name) func(any) bool {
 	lookup := n.Lookup()
 	return func(e any) bool { c, ok := e.(report.Choice); return ok && c.Name.Lookup() == lookup }
 }
 
-// blockOf returns a filter for the entry that blocks a certain peer or content.
-func blockOf(p peer.ID, id content.ID) func(any) bool {
+// matchBlock returns a filter for the entry that blocks a certain peer or content.
+func matchBlock(p peer.ID, id content.ID) func(any) bool {
 	return func(e any) bool { b, ok := e.(report.Blocked); return ok && b.Peer == p && b.ID == id }
 }
 
-func now() time.Time { return time.Now().UTC().Truncate(time.Second) }
+func nowInSeconds() time.Time { return time.Now().UTC().Truncate(time.Second) }
 
-func (b *Book) drop(which func(any) bool, none string) error {
-	dropped, err := b.change(which)
+func (b *Book) removeEntries(which func(any) bool, none string) error {
+	dropped, err := b.editEntries(which)
 	if err == nil && dropped == 0 {
 		err = fmt.Errorf("%s: %w", none, report.ErrNotInBook)
 	}
 	return err
 }
 
-// change() removes the entries that the filter drop selects, appends the entries in add, and writes the book.
+// editEntries removes the entries that the filter drop selects, appends the entries in add, and writes the book.
 // After a crash, the file has either the old or the new entries.
-func (b *Book) change(drop func(entry any) bool, add ...any) (dropped int, err error) {
+func (b *Book) editEntries(drop func(entry any) bool, add ...any) (dropped int, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if err := b.refresh(); err != nil {
+	if err := b.reloadIfChanged(); err != nil {
 		return 0, err
 	}
 	if b.fault != nil && b.fault.line == 0 {
-		return 0, fmt.Errorf("%s, %w: %w", names.Escape(b.path()), b.fault, report.ErrBadBook)
+		return 0, fmt.Errorf("%s, %w: %w", names.Escape(b.filePath()), b.fault, report.ErrBadBook)
 	}
 	for _, e := range add { // refuse an entry that can't be parsed, because it would be lost when the book is read again
 		if again, err := parseBookEntry(formatEntry(e)); err != nil || again != e {
@@ -130,11 +130,11 @@ func (b *Book) change(drop func(entry any) bool, add ...any) (dropped int, err e
 	for _, e := range add {
 		lines = append(lines, bookLine{text: formatEntry(e), entry: e})
 	}
-	info, err := writeBook(b.path(), lines)
+	info, err := writeBook(b.filePath(), lines)
 	if err != nil {
 		return 0, fmt.Errorf("write the trust book: %w", err)
 	}
-	b.take(lines, info)
+	b.replaceEntries(lines, info)
 	return dropped, nil
 }
 

@@ -81,7 +81,7 @@ func parseBook(data []byte) ([]bookLine, error) {
 	seen := map[string]bool{}
 	for text := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
 		l := bookLine{text: strings.TrimSuffix(text, "\n")}
-		l.read()
+		l.parseText()
 		if l.entry != nil {
 			keys := entryKeys(l.entry)
 			_, blocks := l.entry.(report.Blocked)
@@ -98,8 +98,8 @@ func parseBook(data []byte) ([]bookLine, error) {
 	return lines, nil
 }
 
-// read parses l.text and sets the other fields.
-func (l *bookLine) read() {
+// parseText parses l.text and sets the other fields.
+func (l *bookLine) parseText() {
 	text := strings.TrimSpace(strings.ReplaceAll(l.text, names.ByteOrderMark, ""))
 	switch {
 	case text == "" || text[0] == '#' || text == bookVersion:
@@ -107,14 +107,14 @@ func (l *bookLine) read() {
 	case len(text) > bookLineMax:
 		l.problem = "it is too long"
 	case strings.HasPrefix(text, "version "):
-		l.problem = fmt.Sprintf("%q is not the expected %q: a newer p2pshare may have written it", names.Escape(cut(text)), bookVersion)
+		l.problem = fmt.Sprintf("%q is not the expected %q: a newer p2pshare may have written it", names.Escape(shortenText(text)), bookVersion)
 	}
 	kind, rest := text, ""
 	if i := strings.IndexFunc(text, unicode.IsSpace); i >= 0 {
 		kind, rest = text[:i], text[i:]
 	}
 	if strings.EqualFold(kind, "block") {
-		l.readBlock(rest)
+		l.parseBlock(rest)
 		return
 	}
 	if l.problem != "" {
@@ -126,9 +126,9 @@ func (l *bookLine) read() {
 	}
 }
 
-// readBlock parses a line that blocks a peer or a content. The block is valid even if something else in the
+// parseBlock parses a line that blocks a peer or a content. The block is valid even if something else in the
 // line is wrong.
-func (l *bookLine) readBlock(rest string) {
+func (l *bookLine) parseBlock(rest string) {
 	words := strings.Fields(rest)
 	if len(words) == 0 {
 		l.problem, l.blocksUnknown = "the peer ID or content ID to block is missing", true
@@ -142,7 +142,7 @@ func (l *bookLine) readBlock(rest string) {
 		b.Peer, err = names.ParsePeerID(who)
 	}
 	if err != nil {
-		l.problem, l.blocksUnknown = fmt.Sprintf("%q is neither a peer ID nor a content ID, so it is unknown what to block", names.Escape(cut(words[0]))), true
+		l.problem, l.blocksUnknown = fmt.Sprintf("%q is neither a peer ID nor a content ID, so it is unknown what to block", names.Escape(shortenText(words[0]))), true
 		return
 	}
 	l.entry = b
@@ -154,7 +154,7 @@ func (l *bookLine) readBlock(rest string) {
 // bookLineMax is the longest line that is read, in bytes.
 const bookLineMax = 8 << 10
 
-func cut(s string) string { return s[:min(len(s), 80)] }
+func shortenText(s string) string { return s[:min(len(s), 80)] }
 
 // entryKeys returns texts that identify an entry, to find duplicates. Only entries that block a peer or
 // content may occur more than once in a book.
@@ -170,8 +170,8 @@ func entryKeys(entry any) []string {
 	return nil
 }
 
-// words() splits a line into words. A quoted text is one word, including its quotes.
-func words(line string) ([]string, error) {
+// splitWords splits a line into words. A quoted text is one word, including its quotes.
+func splitWords(line string) ([]string, error) {
 	var all []string
 	for line = strings.TrimLeft(line, " \t"); line != ""; line = strings.TrimLeft(line, " \t") {
 		word := line
@@ -194,45 +194,45 @@ func words(line string) ([]string, error) {
 }
 
 func parseBookEntry(line string) (any, error) {
-	w, err := words(line)
+	w, err := splitWords(line)
 	if err != nil {
 		return nil, err
 	}
 	p := &entryParser{words: w}
 	var entry any
-	switch kind := p.next(); kind {
+	switch kind := p.nextWord(); kind {
 	case "peer":
-		f := report.Friend{Peer: p.peer()}
-		p.word("as")
-		f.Name = quoted(p, names.ParsePetname, "%q is not a valid petname")
-		f.Since = p.since()
+		f := report.Friend{Peer: p.readPeer()}
+		p.expectWord("as")
+		f.Name = readQuoted(p, names.ParsePetname, "%q is not a valid petname")
+		f.Since = p.readSince()
 		entry = f
 	case "name":
-		c := report.Choice{Name: quoted(p, names.ParseName, "%q is not a valid name")}
-		p.word("of")
-		c.Publisher = p.peer()
-		p.word("is")
-		c.ID = p.id()
-		p.word("tier")
-		c.Tier = p.number(0, report.TierStrangers)
-		p.word("among")
-		c.Among = p.number(1, 1<<20)
-		c.Since = p.since()
+		c := report.Choice{Name: readQuoted(p, names.ParseName, "%q is not a valid name")}
+		p.expectWord("of")
+		c.Publisher = p.readPeer()
+		p.expectWord("is")
+		c.ID = p.readID()
+		p.expectWord("tier")
+		c.Tier = p.readNumber(0, report.TierStrangers)
+		p.expectWord("among")
+		c.Among = p.readNumber(1, 1<<20)
+		c.Since = p.readSince()
 		entry = c
 	case "block":
 		var b report.Blocked
-		if strings.HasPrefix(p.peek(), "b3:") {
-			b.ID = p.id()
+		if strings.HasPrefix(p.peekWord(), "b3:") {
+			b.ID = p.readID()
 		} else {
-			b.Peer = p.peer()
+			b.Peer = p.readPeer()
 		}
-		b.Since = p.since()
+		b.Since = p.readSince()
 		entry = b
 	default:
-		return nil, fmt.Errorf("unknown kind of entry %q", names.Escape(cut(kind)))
+		return nil, fmt.Errorf("unknown kind of entry %q", names.Escape(shortenText(kind)))
 	}
 	if p.err == nil && len(p.words) > 0 {
-		p.fail("unexpected %q", p.peek())
+		p.fail("unexpected %q", p.peekWord())
 	}
 	return entry, p.err
 }
@@ -245,35 +245,35 @@ type entryParser struct {
 
 func (p *entryParser) fail(format string, word string) {
 	if p.err == nil {
-		p.err = fmt.Errorf(format, names.Escape(cut(word)))
+		p.err = fmt.Errorf(format, names.Escape(shortenText(word)))
 	}
 }
 
-func (p *entryParser) peek() string {
+func (p *entryParser) peekWord() string {
 	if len(p.words) == 0 {
 		return ""
 	}
 	return p.words[0]
 }
 
-func (p *entryParser) next() string {
-	w := p.peek()
+func (p *entryParser) nextWord() string {
+	w := p.peekWord()
 	if len(p.words) > 0 {
 		p.words = p.words[1:]
 	}
 	return w
 }
 
-func (p *entryParser) word(want string) {
-	if w := p.next(); w != want && p.err == nil {
-		p.err = fmt.Errorf("got %q, expected %q", names.Escape(cut(w)), want)
+func (p *entryParser) expectWord(want string) {
+	if w := p.nextWord(); w != want && p.err == nil {
+		p.err = fmt.Errorf("got %q, expected %q", names.Escape(shortenText(w)), want)
 	}
 }
 
-// quoted() reads a quoted name, and checks it with parse(). The parameter fault is the error message for an
+// readQuoted reads a quoted name, and checks it with the given parser. The parameter fault is the error message for an
 // invalid name.
-func quoted[T ~string](p *entryParser, parse func(string) (T, error), fault string) T {
-	w := p.next()
+func readQuoted[T ~string](p *entryParser, parse func(string) (T, error), fault string) T {
+	w := p.nextWord()
 	s, err := strconv.Unquote(w)
 	if err != nil || w[0] != '"' {
 		p.fail("%q is not a quoted name", w)
@@ -287,8 +287,8 @@ func quoted[T ~string](p *entryParser, parse func(string) (T, error), fault stri
 	return n
 }
 
-func (p *entryParser) peer() peer.ID {
-	w := p.next()
+func (p *entryParser) readPeer() peer.ID {
+	w := p.nextWord()
 	id, err := names.ParsePeerID(w)
 	if err != nil || id.String() != w {
 		p.fail("%q is not a peer ID", w)
@@ -296,8 +296,8 @@ func (p *entryParser) peer() peer.ID {
 	return id
 }
 
-func (p *entryParser) id() content.ID {
-	w := p.next()
+func (p *entryParser) readID() content.ID {
+	w := p.nextWord()
 	if w == "-" {
 		return content.ID{}
 	}
@@ -308,8 +308,8 @@ func (p *entryParser) id() content.ID {
 	return id
 }
 
-func (p *entryParser) number(low, high int) int {
-	w := p.next()
+func (p *entryParser) readNumber(low, high int) int {
+	w := p.nextWord()
 	n, err := strconv.Atoi(w)
 	if err != nil || n < low || n > high {
 		p.fail("%q is not a valid number here", w)
@@ -317,12 +317,12 @@ func (p *entryParser) number(low, high int) int {
 	return n
 }
 
-func (p *entryParser) since() time.Time {
+func (p *entryParser) readSince() time.Time {
 	if len(p.words) == 0 {
 		return time.Time{} // the user has omitted the time
 	}
-	p.word("since")
-	w := p.next()
+	p.expectWord("since")
+	w := p.nextWord()
 	t, err := time.Parse(time.RFC3339, w)
 	if err != nil {
 		p.fail("%q is not a valid time", w)
@@ -355,7 +355,7 @@ func formatEntry(entry any) string {
 	panic("trust: no entry of the trust book") // no other type is an entry
 }
 
-// writeBook replaces the book. It returns the state of the new file before the rename, so that refresh
+// writeBook replaces the book. It returns the state of the new file before the rename, so that reloadIfChanged
 // notices if an editor changes the file right afterwards.
 func writeBook(path string, lines []bookLine) (fs.FileInfo, error) {
 	f, err := osfile.CreateTemp(filepath.Dir(path), bookName+".new-*")

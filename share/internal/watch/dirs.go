@@ -97,7 +97,7 @@ func (d *dirEvents) Sift(dirs iter.Seq[string]) {
 			continue
 		}
 		d.forgetName(dir)
-		d.notify.Remove(dir) // fails if the directory itself was renamed
+		d.notify.Remove(dir) // ignore the error: the watch has already ended if the directory itself was renamed
 	}
 }
 
@@ -110,6 +110,6 @@ func (d *dirEvents) Release(dir string) {
 	delete(d.uses, dir)
 	d.forgetName(dir)
 	if d.notify != nil {
-		d.notify.Remove(dir) // fails if the directory no longer exists
+		d.notify.Remove(dir) // ignore the error: the watch of a deleted directory has already ended
 	}
 }

@@ -32,7 +32,7 @@ type edits struct {
 	since time.Time            // guarded by mu: all edits in watched directories since this time are recorded
 }
 
-func (e *edits) note(event fsnotify.Event, now time.Time) {
+func (e *edits) recordEvent(event fsnotify.Event, now time.Time) {
 	if !event.Has(fsnotify.Write) && !event.Has(fsnotify.Chmod) {
 		return
 	}
@@ -45,17 +45,17 @@ func (e *edits) note(event fsnotify.Event, now time.Time) {
 	e.at[event.Name] = now
 }
 
-func (e *edits) lost(now time.Time) {
+func (e *edits) markEventsLost(now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	clear(e.at)
 	e.since = now
 }
 
-// noneSince reports whether a moved file was certainly not edited since the given time. The last two
-// parameters are its old and its new path. The file may have been moved several times, so noneSince also
+// isUneditedSince reports whether a moved file was certainly not edited since the given time. The last two
+// parameters are its old and its new path. The file may have been moved several times, so isUneditedSince also
 // returns false if a path was edited that no longer exists.
-func (e *edits) noneSince(from time.Time, was, now string) bool {
+func (e *edits) isUneditedSince(from time.Time, was, now string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !e.since.Before(from) {
@@ -76,23 +76,23 @@ func (e *edits) noneSince(from time.Time, was, now string) bool {
 	return true
 }
 
-// since() returns the start time of the last scan of the share at root, or the zero time if the system may
+// watchedSince returns the start time of the last scan of the share at root, or the zero time if the system may
 // not have reported all later writes to files in dir. Only a scan may call it, because the watcher's loop
 // then waits and does not change the root.
-func (w *Watcher) since(root, dir string) time.Time {
+func (w *Watcher) watchedSince(root, dir string) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.roots[root]
 	if r == nil || !r.events || r.scanned.IsZero() || !r.in[dir] {
 		return time.Time{}
 	}
-	return latestTime(r.scanned.Add(-r.took), r.visited)
+	return laterTime(r.scanned.Add(-r.took), r.visited)
 }
 
 // Edited reports whether the system has reported a write to the file at path since the last scan of the share
 // at root. Only a scan may call it.
 func (w *Watcher) Edited(root, path string) bool {
-	began := w.since(root, filepath.Dir(path))
+	began := w.watchedSince(root, filepath.Dir(path))
 	w.edits.mu.Lock()
 	defer w.edits.mu.Unlock()
 	at := w.edits.at[path]
@@ -106,6 +106,6 @@ func (w *Watcher) OnlyMoved(was catalog.Inode, path string, changed int64) bool 
 	if changed > time.Now().Add(-eventsLate).UnixNano() {
 		return false
 	}
-	began := w.since(was.Root, filepath.Dir(was.Path))
-	return !began.IsZero() && w.edits.noneSince(began, was.Path, path)
+	began := w.watchedSince(was.Root, filepath.Dir(was.Path))
+	return !began.IsZero() && w.edits.isUneditedSince(began, was.Path, path)
 }

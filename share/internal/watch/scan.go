@@ -32,7 +32,7 @@ func (w *Watcher) checkDisk(path string) (Result, error) {
 	return Result{Change: Change{Share: r.Share, Was: r.ID}}, err
 }
 
-func (w *Watcher) scan(ctx context.Context, r *root) {
+func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	w.mu.Lock()
 	nothingTold := r.events && !r.now && r.first.IsZero() && r.again.IsZero()
 	files := r.changedFiles(time.Now())
@@ -41,7 +41,7 @@ func (w *Watcher) scan(ctx context.Context, r *root) {
 	result, err := w.checkDisk(r.path)
 	nothingTold = nothingTold && result.Share.ProblemCount == 0 // a share with problems can also change without a notification, because a file has become readable
 	if err != nil {
-		w.scanned(r, 0, result, false, nil, err)
+		w.finishScan(r, 0, result, false, nil, err)
 		return
 	}
 	start := time.Now()
@@ -50,11 +50,11 @@ func (w *Watcher) scan(ctx context.Context, r *root) {
 	}
 	w.dirs.Sift(maps.Keys(r.in))
 	e := &scanDirs{watcher: w, root: r, dirs: map[string]bool{}, sifted: len(r.in) == 0}
-	e.enter(filepath.Dir(r.path)) // also watch the parent directory, because the share may be replaced or reappear there
-	if result, err = w.Config.Scan(ctx, r.path, nil, e.enter); ctx.Err() != nil {
+	e.watchDir(filepath.Dir(r.path)) // also watch the parent directory, because the share may be replaced or reappear there
+	if result, err = w.Config.Scan(ctx, r.path, nil, e.watchDir); ctx.Err() != nil {
 		return
 	}
-	w.leave(r, e.dirs)
+	w.unwatchDirs(r, e.dirs)
 	r.divisible = result.Divisible && err == nil
 	if errors.Is(err, catalog.ErrReplaced) {
 		w.Reload()
@@ -73,7 +73,7 @@ func (w *Watcher) scan(ctx context.Context, r *root) {
 		}
 		w.mu.Unlock()
 	}
-	w.scanned(r, took, result, !e.partly && !r.partly, e.problem, err)
+	w.finishScan(r, took, result, !e.partly && !r.partly, e.problem, err)
 }
 
 // pathsMax is the number of changed paths from which a scan visits the whole share.
@@ -97,7 +97,7 @@ func (c *changes) add(path string) {
 
 // changedFiles returns the changed files if a scan may visit them alone, and otherwise nil. The caller holds Watcher.mu.
 func (r *root) changedFiles(now time.Time) []string {
-	if !r.divisible || !r.events || r.now || r.changed.lost || !now.Before(r.scanned.Add(r.every())) {
+	if !r.divisible || !r.events || r.now || r.changed.lost || !now.Before(r.scanned.Add(r.scanInterval())) {
 		return nil
 	}
 	for path := range r.changed.paths {
@@ -125,15 +125,15 @@ func (w *Watcher) scanFiles(ctx context.Context, r *root, files []string) bool {
 	}
 	w.mu.Unlock()
 	if result.News {
-		w.broadcast(result.Change)
+		w.broadcastChange(result.Change)
 	}
 	return true
 }
 
-// scanned() records and reports the result of a scan. The argument complete is false if the disk may change
+// finishScan records and reports the result of a scan. The argument complete is false if the disk may change
 // without a notification. The argument unwatched is the reason why the system does not report all changes,
 // and err the reason why the share was not updated.
-func (w *Watcher) scanned(r *root, took time.Duration, result Result, complete bool, unwatched, err error) {
+func (w *Watcher) finishScan(r *root, took time.Duration, result Result, complete bool, unwatched, err error) {
 	problem := ""
 	if unwatched != nil {
 		problem = "changes are detected by scanning: " + names.Escape(unwatched.Error())
@@ -156,7 +156,7 @@ func (w *Watcher) scanned(r *root, took time.Duration, result Result, complete b
 	}
 	result.Err = err
 	if result.News || err != nil && another {
-		w.broadcast(result.Change)
+		w.broadcastChange(result.Change)
 	}
 }
 
@@ -191,9 +191,9 @@ type scanDirs struct {
 	sifted  bool            // Sift is not needed any more in this scan: it was called for the first new directory, or this is the first scan of the share
 }
 
-// enter() requests notifications of changes in dir. It is called before dir is read, so that no change is
+// watchDir requests notifications of changes in dir. It is called before dir is read, so that no change is
 // missed.
-func (e *scanDirs) enter(dir string) {
+func (e *scanDirs) watchDir(dir string) {
 	if e.problem == nil && e.root.files > filesMax {
 		e.problem = fmt.Errorf("it has more than %d files", int64(filesMax))
 	}
@@ -217,8 +217,8 @@ func (e *scanDirs) enter(dir string) {
 	}
 }
 
-// leave() ends the notifications for the directories of r, except for those in keep.
-func (w *Watcher) leave(r *root, keep map[string]bool) {
+// unwatchDirs ends the notifications for the directories of r, except for those in keep.
+func (w *Watcher) unwatchDirs(r *root, keep map[string]bool) {
 	for dir := range r.in {
 		if !keep[dir] {
 			w.dirs.Release(dir)

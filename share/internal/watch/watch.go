@@ -84,7 +84,7 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Silence *disk.Silence
 	// Scan brings the share at path up to date. If the argument files is not nil, only these files may have changed,
-	// and Scan returns ErrWhole if it can't visit them alone. It calls enter() before it reads a directory. It
+	// and Scan returns ErrWhole if it can't visit them alone. It calls enter before it reads a directory. It
 	// returns catalog.ErrReplaced when path is not a watched share any more.
 	Scan func(ctx context.Context, path string, files []string, enter func(dir string)) (Result, error)
 	Log  *slog.Logger
@@ -145,7 +145,7 @@ func (w *Watcher) Status(path string) (_ Status, ok bool) {
 	if !ok {
 		return Status{}, false
 	}
-	return Status{Events: r.events, Dirs: r.dirs, Scanned: latestTime(r.scanned, r.visited), Every: r.every(), Problem: r.problem}, true
+	return Status{Events: r.events, Dirs: r.dirs, Scanned: laterTime(r.scanned, r.visited), Every: r.scanInterval(), Problem: r.problem}, true
 }
 
 // Count returns the number of watched shares, and how many of them are scanned regularly because the system
@@ -187,8 +187,8 @@ func (w *Watcher) Changes(ctx context.Context) iter.Seq[Change] {
 	}
 }
 
-// broadcast sends a change to all callers of Changes. A slow caller misses the oldest changes.
-func (w *Watcher) broadcast(change Change) {
+// broadcastChange sends a change to all callers of Changes. A slow caller misses the oldest changes.
+func (w *Watcher) broadcastChange(change Change) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.observers {
@@ -229,10 +229,10 @@ func (w *Watcher) Run(ctx context.Context) error {
 	defer w.close()
 	for ctx.Err() == nil {
 		w.loadRoots(ctx, &collecting)
-		w.lookAtDisks()
-		r, wait := w.next(time.Now())
+		w.checkMounts()
+		r, wait := w.nextToScan(time.Now())
 		if r != nil && wait <= 0 {
-			w.scan(ctx, r)
+			w.scanShare(ctx, r)
 			continue
 		}
 		select {
@@ -273,7 +273,7 @@ func (w *Watcher) loadRoots(ctx context.Context, collecting *sync.WaitGroup) {
 		}
 	}
 	if len(now) > 0 {
-		w.open(ctx, collecting)
+		w.startNotifications(ctx, collecting)
 	}
 	var gone []*root
 	w.mu.Lock()
@@ -293,12 +293,12 @@ func (w *Watcher) loadRoots(ctx context.Context, collecting *sync.WaitGroup) {
 	}
 	w.mu.Unlock()
 	for _, r := range gone {
-		w.leave(r, nil)
+		w.unwatchDirs(r, nil)
 	}
 }
 
-// open starts the system's notifications when the first share is watched.
-func (w *Watcher) open(ctx context.Context, collecting *sync.WaitGroup) {
+// startNotifications starts the system's notifications when the first share is watched.
+func (w *Watcher) startNotifications(ctx context.Context, collecting *sync.WaitGroup) {
 	if w.dirs.uses != nil {
 		return
 	}
@@ -309,18 +309,18 @@ func (w *Watcher) open(ctx context.Context, collecting *sync.WaitGroup) {
 		w.Log.Warn("the system does not report changes: scanning watched shares instead", "err", w.dirs.failed)
 		return
 	}
-	notify := w.dirs.notify // collect() must not read w.dirs, which belongs to the loop
-	collecting.Go(func() { w.collect(ctx, notify) })
+	notify := w.dirs.notify // collectEvents must not read w.dirs, which belongs to the loop
+	collecting.Go(func() { w.collectEvents(ctx, notify) })
 }
 
-func (w *Watcher) collect(ctx context.Context, notify *fsnotify.Watcher) {
+func (w *Watcher) collectEvents(ctx context.Context, notify *fsnotify.Watcher) {
 	for {
 		select {
 		case e, ok := <-notify.Events:
 			if !ok {
 				return
 			}
-			w.edits.note(e, time.Now())
+			w.edits.recordEvent(e, time.Now())
 			w.Note(e.Name, e.Op)
 		case err, ok := <-notify.Errors:
 			if !ok {
@@ -329,8 +329,8 @@ func (w *Watcher) collect(ctx context.Context, notify *fsnotify.Watcher) {
 			if ctx.Err() == nil {
 				w.Log.Info("some change notifications were lost: scanning watched shares", "err", err)
 			}
-			w.edits.lost(time.Now())
-			w.noteAll()
+			w.edits.markEventsLost(time.Now())
+			w.markAllChanged()
 		}
 	}
 }
@@ -343,11 +343,11 @@ func (w *Watcher) Note(path string, what fsnotify.Op) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for dir := path; ; dir = filepath.Dir(dir) {
-		if r := w.roots[dir]; r != nil && r.concerns(path[len(dir):]) {
+		if r := w.roots[dir]; r != nil && r.includesPath(path[len(dir):]) {
 			if r.first.IsZero() {
 				w.wakeUp()
 			}
-			r.mark(now)
+			r.markChanged(now)
 			r.changed.add(path)
 			r.came = r.came || what.Has(fsnotify.Create)
 			r.left = r.left || what.Has(fsnotify.Rename)
@@ -358,31 +358,31 @@ func (w *Watcher) Note(path string, what fsnotify.Op) {
 	}
 }
 
-func (w *Watcher) noteAll() {
+func (w *Watcher) markAllChanged() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range w.roots {
-		r.mark(time.Now())
+		r.markChanged(time.Now())
 		r.changed.lost = true
 	}
 	w.wakeUp()
 }
 
-// concerns() reports whether a scan reads a file, given its path inside the share.
-func (r *root) concerns(rest string) bool {
+// includesPath reports whether a scan reads a file, given its path inside the share.
+func (r *root) includesPath(rest string) bool {
 	name := filepath.Base(rest)
 	return rest == "" || !disk.HasPartialName(name) && (r.hidden || disk.IsIgnoreFile(name) || !strings.Contains(rest, string(filepath.Separator)+"."))
 }
 
-func (r *root) mark(at time.Time) {
+func (r *root) markChanged(at time.Time) {
 	if r.first.IsZero() {
 		r.first = at
 	}
 	r.last = at
 }
 
-// every() returns the longest interval between two scans.
-func (r *root) every() time.Duration {
+// scanInterval returns the longest interval between two scans.
+func (r *root) scanInterval() time.Duration {
 	if r.away {
 		return max(awayEvery, restFactor*r.took)
 	}
@@ -392,39 +392,39 @@ func (r *root) every() time.Duration {
 	return max(pollEvery, restFactor*r.took)
 }
 
-func (r *root) due() time.Time {
+func (r *root) nextScanTime() time.Time {
 	if r.now {
 		return time.Time{}
 	}
-	at := r.scanned.Add(r.every())
+	at := r.scanned.Add(r.scanInterval())
 	if !r.again.IsZero() {
-		at = earlier(at, r.again)
+		at = earlierTime(at, r.again)
 	}
 	if took := r.took; !r.first.IsZero() {
 		if r.divisible && !r.changed.lost {
 			took = 0 // the scan will be short
 		}
-		at = earlier(at, earlier(r.last.Add(max(Quiet, took)), r.first.Add(max(lateMax, 5*took))))
+		at = earlierTime(at, earlierTime(r.last.Add(max(Quiet, took)), r.first.Add(max(lateMax, 5*took))))
 	}
 	return at
 }
 
-func latestTime(a, b time.Time) time.Time {
+func laterTime(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return b
 	}
 	return a
 }
 
-func earlier(a, b time.Time) time.Time {
+func earlierTime(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return a
 	}
 	return b
 }
 
-// next() returns the share to scan next, or nil if there is none, and the time until then.
-func (w *Watcher) next(now time.Time) (first *root, wait time.Duration) {
+// nextToScan returns the share to scan next, or nil if there is none, and the time until then.
+func (w *Watcher) nextToScan(now time.Time) (first *root, wait time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	due := time.Duration(Interval)
@@ -434,16 +434,16 @@ func (w *Watcher) next(now time.Time) (first *root, wait time.Duration) {
 		if len(r.disks) > 0 {
 			wait = awayEvery
 		}
-		if at := r.due(); r.came && at.After(came) {
+		if at := r.nextScanTime(); r.came && at.After(came) {
 			came = at
 		}
 	}
 	for _, r := range w.roots {
-		at := r.due()
+		at := r.nextScanTime()
 		if r.left && !r.came && !r.now && at.Before(came) {
 			// If a file was moved between shares, scan its new share first: the file is recognised by its old
 			// path, which is forgotten when the old share is scanned.
-			at = earlier(came.Add(1), r.first.Add(2*lateMax))
+			at = earlierTime(came.Add(1), r.first.Add(2*lateMax))
 		}
 		if d := at.Sub(now); first == nil || d < due {
 			first, due = r, d
@@ -452,9 +452,9 @@ func (w *Watcher) next(now time.Time) (first *root, wait time.Duration) {
 	return first, min(wait, due)
 }
 
-// lookAtDisks schedules scans of those shares where a disk was mounted or unmounted, because the system
+// checkMounts schedules scans of those shares where a disk was mounted or unmounted, because the system
 // reports neither.
-func (w *Watcher) lookAtDisks() {
+func (w *Watcher) checkMounts() {
 	w.mu.Lock()
 	roots := slices.Collect(maps.Values(w.roots))
 	w.mu.Unlock()

@@ -29,7 +29,7 @@ func TestWatchDue(t *testing.T) {
 		"a large tree":     {root{scanned: at(0), events: true, first: at(9), last: at(9), took: 4 * time.Second}, at(13)},
 		"a very large one": {root{scanned: at(0), took: time.Minute}, at(1200)},
 	} {
-		if got := row.root.due(); !got.Equal(row.want) {
+		if got := row.root.nextScanTime(); !got.Equal(row.want) {
 			t.Errorf("%s: due after %v, want %v", name, got.Sub(at(0)), row.want.Sub(at(0)))
 		}
 	}
@@ -43,11 +43,11 @@ func TestWatchScansFirstWhereSomethingHasCome(t *testing.T) {
 		"from": {path: "from", events: true, scanned: at(0), first: at(0), last: at(0), left: true},
 		"to":   {path: "to", events: true, scanned: at(0), first: at(1), last: at(1), came: true, took: 2 * time.Second},
 	}}
-	if r, wait := w.next(at(1)); r.path != "to" || wait != 2*time.Second {
+	if r, wait := w.nextToScan(at(1)); r.path != "to" || wait != 2*time.Second {
 		t.Errorf("first is %s in %v, want where the file has come to", r.path, wait)
 	}
 	w.roots["to"].last, w.roots["to"].took = at(60), time.Minute // it keeps changing
-	if r, wait := w.next(at(1)); r.path != "from" || wait > 2*lateMax {
+	if r, wait := w.nextToScan(at(1)); r.path != "from" || wait > 2*lateMax {
 		t.Errorf("first is %s in %v, want that nothing waits for ever", r.path, wait)
 	}
 }
@@ -62,7 +62,7 @@ func TestWatchConcerns(t *testing.T) {
 		{"/.git/x", true, true}, {"/a/" + disk.IgnoreFile, false, true}, {"/.P2PIgnore", false, true}, {"/.a.p2p-part", true, false},
 	} {
 		r := root{hidden: row.hidden}
-		if got := r.concerns(filepath.FromSlash(row.rest)); got != row.want {
+		if got := r.includesPath(filepath.FromSlash(row.rest)); got != row.want {
 			t.Errorf("concerns(%q, hidden %v) = %v", row.rest, row.hidden, got)
 		}
 	}
