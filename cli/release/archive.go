@@ -20,7 +20,7 @@ import (
 // of the time.
 const level = 4
 
-func deflate(w io.Writer) (io.WriteCloser, error) { return flate.NewWriter(w, level) }
+func newDeflater(w io.Writer) (io.WriteCloser, error) { return flate.NewWriter(w, level) }
 
 // tarOf returns a compressed tar archive of files below the directory root. All files belong to the
 // superuser. If dirs is true, the archive also contains the directories, as dpkg requires. Without them,
@@ -30,7 +30,7 @@ func tarOf(root string, files []file, made time.Time, dirs bool) ([]byte, error)
 	w := tar.NewWriter(&b)
 	there := map[string]bool{}
 	for _, f := range files {
-		for _, dir := range parents(root + f.path) {
+		for _, dir := range parentDirs(root + f.path) {
 			if there[dir] || !dirs {
 				continue
 			}
@@ -40,7 +40,7 @@ func tarOf(root string, files []file, made time.Time, dirs bool) ([]byte, error)
 				return nil, err
 			}
 		}
-		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: root + f.path, Mode: int64(f.mode()), ModTime: made,
+		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: root + f.path, Mode: int64(f.permissionBits()), ModTime: made,
 			Size: int64(len(f.data)), Uname: "root", Gname: "root", Format: tar.FormatGNU}); err != nil {
 			return nil, err
 		}
@@ -51,18 +51,18 @@ func tarOf(root string, files []file, made time.Time, dirs bool) ([]byte, error)
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
-	return gzipped(b.Bytes(), level)
+	return gzipBytes(b.Bytes(), level)
 }
 
-func (f file) mode() uint32 {
+func (f file) permissionBits() uint32 {
 	if f.executable {
 		return 0o755
 	}
 	return 0o644
 }
 
-// parents returns the directories above name, outermost first, each with a trailing slash.
-func parents(name string) (dirs []string) {
+// parentDirs returns the directories above name, outermost first, each with a trailing slash.
+func parentDirs(name string) (dirs []string) {
 	for i, r := range name {
 		if r == '/' {
 			dirs = append(dirs, name[:i+1])
@@ -75,7 +75,7 @@ func parents(name string) (dirs []string) {
 func zipOf(root string, files []file, made time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
-	w.RegisterCompressor(zip.Deflate, deflate)
+	w.RegisterCompressor(zip.Deflate, newDeflater)
 	for _, f := range files {
 		to, err := w.CreateHeader(&zip.FileHeader{Name: path.Join(root, f.path), Method: zip.Deflate, Modified: made})
 		if err != nil {
@@ -130,8 +130,8 @@ fi
 `
 )
 
-// deb returns a Debian package, which is an ar archive of two tar archives: see deb(5).
-func (r *release) deb(arch string, files []file, changes []byte) ([]byte, error) {
+// makeDeb returns a Debian package, which is an ar archive of two tar archives: see deb(5).
+func (r *release) makeDeb(arch string, files []file, changes []byte) ([]byte, error) {
 	if arch == "arm" {
 		arch = "armhf"
 	}
@@ -158,7 +158,7 @@ func (r *release) deb(arch string, files []file, changes []byte) ([]byte, error)
 	for i := range placed {
 		f := &placed[i]
 		if strings.HasSuffix(f.path, ".gz") {
-			data, err := gzipped(f.data, gzip.BestCompression) // as Debian requires
+			data, err := gzipBytes(f.data, gzip.BestCompression) // as Debian requires
 			if err != nil {
 				return nil, err
 			}
@@ -225,7 +225,7 @@ func debVersion(version string) string {
 }
 
 // The gzip header has no file name and no time.
-func gzipped(data []byte, level int) ([]byte, error) {
+func gzipBytes(data []byte, level int) ([]byte, error) {
 	var b bytes.Buffer
 	w, err := gzip.NewWriterLevel(&b, level)
 	if err != nil {

@@ -17,24 +17,24 @@ type file struct {
 	executable bool
 }
 
-// pack creates the packages for one target in dir, which already contains the program.
-func (r *release) pack(source, dir, target, program string) ([]string, error) {
-	files, err := r.contents(source, filepath.Join(dir, program), target)
+// makePackages creates the packages for one target in dir, which already contains the program.
+func (r *release) makePackages(source, dir, target, program string) ([]string, error) {
+	files, err := r.packageFiles(source, filepath.Join(dir, program), target)
 	if err != nil {
 		return nil, err
 	}
 	system, arch, _ := strings.Cut(target, "/")
-	stem := r.stem(target)
+	stem := r.baseName(target)
 	formats := map[string]func() ([]byte, error){}
 	switch system {
 	case "windows":
-		formats[stem+".zip"] = func() ([]byte, error) { return zipOf(stem, windowsPlaces(files), r.modTime) }
+		formats[stem+".zip"] = func() ([]byte, error) { return zipOf(stem, layOutForWindows(files), r.modTime) }
 	case "linux":
 		changes, err := os.ReadFile(filepath.Join(source, "CHANGELOG.md"))
 		if err != nil {
 			return nil, err
 		}
-		formats[stem+".deb"] = func() ([]byte, error) { return r.deb(arch, files, changes) }
+		formats[stem+".deb"] = func() ([]byte, error) { return r.makeDeb(arch, files, changes) }
 		fallthrough
 	default:
 		formats[stem+".tar.gz"] = func() ([]byte, error) { return tarOf(stem+"/", files, r.modTime, false) }
@@ -55,8 +55,8 @@ func (r *release) pack(source, dir, target, program string) ([]string, error) {
 	return names, g.Wait()
 }
 
-// contents returns the files of a package, sorted by path.
-func (r *release) contents(source, program, target string) ([]file, error) {
+// packageFiles returns the files of a package, sorted by path.
+func (r *release) packageFiles(source, program, target string) ([]file, error) {
 	system, arch, _ := strings.Cut(target, "/")
 	binary, err := os.ReadFile(program)
 	if err != nil {
@@ -66,7 +66,7 @@ func (r *release) contents(source, program, target string) ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	linked, err := licences(source, system, arch)
+	linked, err := collectLicences(source, system, arch)
 	if err != nil {
 		return nil, err
 	}
@@ -91,8 +91,8 @@ func (r *release) contents(source, program, target string) ([]file, error) {
 
 const docs = "share/doc/p2pshare/"
 
-// windowsPlaces moves the program and the documents to the top directory, because Windows has no /usr/local.
-func windowsPlaces(files []file) []file {
+// layOutForWindows moves the program and the documents to the top directory, because Windows has no /usr/local.
+func layOutForWindows(files []file) []file {
 	var placed []file
 	for _, f := range files {
 		f.path = strings.TrimPrefix(f.path, docs)
@@ -121,7 +121,7 @@ $PROFILE:
 For an introduction, run p2pshare help first-steps.
 `
 	}
-	archive := r.stem(target) + ".tar.gz"
+	archive := r.baseName(target) + ".tar.gz"
 	if strings.HasPrefix(target, "android/") {
 		return head + `Install it in the app Termux:
 

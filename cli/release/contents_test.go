@@ -24,7 +24,7 @@ func TestPackages(t *testing.T) {
 	}
 	files := map[string]map[string]string{}
 	for _, target := range []string{"linux/arm64", "windows/amd64"} {
-		names, err := r.pack(filepath.Join("..", ".."), dir, target, "program")
+		names, err := r.makePackages(filepath.Join("..", ".."), dir, target, "program")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -144,13 +144,13 @@ func TestNoReleaseWithoutLicence(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if text, err := p.texts(); err == nil || !strings.Contains(err.Error(), "example.com/m v1.0.0 has no licence text") {
+	if text, err := p.licenceTexts(); err == nil || !strings.Contains(err.Error(), "example.com/m v1.0.0 has no licence text") {
 		t.Errorf("texts = %q, %v", text, err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "LICENCE.md"), []byte("do as you like"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if text, err := p.texts(); err != nil || !strings.Contains(text, "do as you like") || !strings.Contains(text, "by us") {
+	if text, err := p.licenceTexts(); err != nil || !strings.Contains(text, "do as you like") || !strings.Contains(text, "by us") {
 		t.Errorf("texts = %q, %v", text, err)
 	}
 }

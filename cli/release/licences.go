@@ -31,9 +31,9 @@ type goPackage struct {
 	}
 }
 
-// licences returns the licences and notices of all code that is linked into the program for one system. It
+// collectLicences returns the licences and notices of all code that is linked into the program for one system. It
 // returns an error if a licence is missing.
-func licences(source, system, arch string) ([]byte, error) {
+func collectLicences(source, system, arch string) ([]byte, error) {
 	parts, err := linkedParts(source, system, arch)
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func licences(source, system, arch string) ([]byte, error) {
 	under := map[string][]string{} // licence text -> names of the parts that have this text
 	var texts []string
 	for _, p := range parts {
-		text, err := p.texts()
+		text, err := p.licenceTexts()
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +71,7 @@ type part struct {
 // linkedParts returns the modules that are linked into the program for one system, sorted by name, without
 // the program's own module.
 func linkedParts(source, system, arch string) ([]part, error) {
-	env, err := output(source, "go", "env", "GOROOT", "GOVERSION")
+	env, err := commandOutput(source, "go", "env", "GOROOT", "GOVERSION")
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func linkedParts(source, system, arch string) ([]part, error) {
 		if found[name] == nil {
 			found[name] = &part{name: name, root: root, dirs: []string{root}}
 		}
-		found[name].add(l.Dir)
+		found[name].addDir(l.Dir)
 	}
 	var parts []part
 	for _, p := range found {
@@ -116,13 +116,13 @@ func linkedParts(source, system, arch string) ([]part, error) {
 	return parts, nil
 }
 
-func (p *part) add(dir string) {
+func (p *part) addDir(dir string) {
 	for ; len(dir) > len(p.root) && !slices.Contains(p.dirs, dir); dir = filepath.Dir(dir) {
 		p.dirs = append(p.dirs, dir)
 	}
 }
 
-func (p part) texts() (string, error) {
+func (p part) licenceTexts() (string, error) {
 	var b strings.Builder
 	licensed := false
 	for _, dir := range p.dirs {

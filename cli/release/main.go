@@ -84,11 +84,11 @@ func (r *release) run(only string) error {
 		return errors.New("an output directory is needed: go run ./cli/release -o DIR")
 	}
 	var err error
-	if r.root, err = output("", "go", "list", "-m", "-f", "{{.Dir}}", module); err != nil {
+	if r.root, err = commandOutput("", "go", "list", "-m", "-f", "{{.Dir}}", module); err != nil {
 		return err
 	}
 	if r.version == "" {
-		if r.version, err = output(r.root, "git", "describe", "--tags", "--always", "--dirty"); err != nil {
+		if r.version, err = commandOutput(r.root, "git", "describe", "--tags", "--always", "--dirty"); err != nil {
 			return fmt.Errorf("%w: set the version with -version", err)
 		}
 	}
@@ -126,7 +126,7 @@ func (r *release) run(only string) error {
 				return err
 			}
 			fmt.Fprintf(&sha, "%x  %s\n", sha256.Sum256(data), name)
-			fmt.Fprintf(&b3, "%s  %s\n", blake3(data).Hex(), name)
+			fmt.Fprintf(&b3, "%s  %s\n", contentIDOf(data).Hex(), name)
 			fmt.Printf("%9d  %s\n", len(data), name)
 		}
 	}
@@ -143,7 +143,7 @@ func sourceTime(root string) (time.Time, error) {
 	text := os.Getenv("SOURCE_DATE_EPOCH")
 	if text == "" {
 		var err error
-		if text, err = output(root, "git", "log", "-1", "--format=%ct"); err != nil {
+		if text, err = commandOutput(root, "git", "log", "-1", "--format=%ct"); err != nil {
 			text = firstYear
 		}
 	}
@@ -181,7 +181,7 @@ func (r *release) makeTarget(target string) ([]string, error) {
 		return names, err
 	}
 	for _, name := range names {
-		if err := same(filepath.Join(r.out, name), filepath.Join(elsewhere, name)); err != nil {
+		if err := checkSameContent(filepath.Join(r.out, name), filepath.Join(elsewhere, name)); err != nil {
 			return names, fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -191,22 +191,22 @@ func (r *release) makeTarget(target string) ([]string, error) {
 // makeFrom creates the files for one target in dir. It returns their names, program first.
 func (r *release) makeFrom(source, dir, target string) ([]string, error) {
 	system, arch, _ := strings.Cut(target, "/")
-	program := r.stem(target)
+	program := r.baseName(target)
 	if system == "windows" {
 		program += ".exe"
 	}
-	if err := r.build(source, filepath.Join(dir, program), system, arch); err != nil {
+	if err := r.buildProgram(source, filepath.Join(dir, program), system, arch); err != nil {
 		return nil, err
 	}
-	packages, err := r.pack(source, dir, target, program)
+	packages, err := r.makePackages(source, dir, target, program)
 	return append([]string{program}, packages...), err
 }
 
-func (r *release) stem(target string) string {
+func (r *release) baseName(target string) string {
 	return "p2pshare_" + r.version + "_" + strings.ReplaceAll(target, "/", "_")
 }
 
-func blake3(data []byte) content.ID {
+func contentIDOf(data []byte) content.ID {
 	o := content.NewOutboard(int64(len(data)))
 	for i := range o.Groups() {
 		at := i * content.GroupSize
@@ -215,7 +215,7 @@ func blake3(data []byte) content.ID {
 	return o.ID()
 }
 
-func output(dir string, args ...string) (string, error) {
+func commandOutput(dir string, args ...string) (string, error) {
 	c := exec.Command(args[0], args[1:]...)
 	c.Dir = dir
 	out, err := c.Output()
@@ -225,11 +225,11 @@ func output(dir string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// build builds the program from the source in dir. It excludes everything that depends on this machine:
+// buildProgram builds the program from the source in dir. It excludes everything that depends on this machine:
 // paths, times, the C compiler, and Go flags from the environment. The build ID depends on the machine, too, but
 // it can't be empty, because Go's linker derives the UUID of macOS programs from it. macOS 26 does not start
 // programs without a UUID, and macOS 15 refuses them the local network.
-func (r *release) build(dir, path, system, arch string) error {
+func (r *release) buildProgram(dir, path, system, arch string) error {
 	stamp := module + "/cli.stamped=" + r.version + " -buildid=" + r.version + "/" + system + "/" + arch
 	if system == "android" {
 		stamp += " -checklinkname=0" // github.com/wlynxg/anet uses a variable of Go's package net there
@@ -271,7 +271,7 @@ func copySource(dir, root string) error {
 	})
 }
 
-func same(a, b string) error {
+func checkSameContent(a, b string) error {
 	x, err := os.ReadFile(a)
 	if err != nil {
 		return err
@@ -280,8 +280,8 @@ func same(a, b string) error {
 	if err != nil {
 		return err
 	}
-	if blake3(x) != blake3(y) {
-		return fmt.Errorf("built twice, it is %s and %s: the build depends on this machine", blake3(x).Short(), blake3(y).Short())
+	if contentIDOf(x) != contentIDOf(y) {
+		return fmt.Errorf("built twice, it is %s and %s: the build depends on this machine", contentIDOf(x).Short(), contentIDOf(y).Short())
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func TestMacProgramsHaveAUUID(t *testing.T) {
 	seen := map[string]bool{}
 	for _, version := range []string{"v1", "v2"} {
 		path := filepath.Join(dir, version)
-		if err := (&release{version: version}).build(dir, path, "darwin", "arm64"); err != nil {
+		if err := (&release{version: version}).buildProgram(dir, path, "darwin", "arm64"); err != nil {
 			t.Fatal(err)
 		}
 		program, err := macho.Open(path)
