@@ -78,7 +78,7 @@ func TestAFriendsUnreadWordIsNotMissing(t *testing.T) {
 	var answer []byte
 	friend := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: honest.Serve,
 		wire.MetaProtocol: func(ctx context.Context, s network.Stream) error { return answerMeta(answer)(ctx, s) }})
-	own, other := publisher{friend.Key(), friend.ID()}, newPublisher(t)
+	own, other := publisher{key: friend.Key(), id: friend.ID()}, newPublisher(t)
 	m := own.manifest("x.bin", content.Root([]byte("the friend's")), 12)
 	ofLaterVersion(&m)
 	answer = slices.Concat(manifestLine(own.sign(t, m)), manifestLine(other.sign(t, other.manifest("x.bin", honest.ID, int64(len(data))))), []byte(endLine))

@@ -20,9 +20,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// search repeats a search until it finds want contents, because words are announced some time after the
+// awaitHits repeats a search until it finds want contents, because words are announced some time after the
 // share.
-func (p *testPeer) search(t *testing.T, want int, query string) SearchResult {
+func awaitHits(t *testing.T, p *testPeer, want int, query string) SearchResult {
 	t.Helper()
 	q, err := names.ParseQuery(query)
 	if err != nil {
@@ -65,7 +65,7 @@ func TestSearchFindsSharesByWord(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	r := asker.search(t, 3, "report")
+	r := awaitHits(t, asker, 3, "report")
 	i := slices.IndexFunc(r.Hits, func(h Hit) bool { return h.ID == final.ID })
 	if len(r.Hits) != 3 || i < 0 {
 		t.Fatalf("found %q", found(r))
@@ -86,13 +86,13 @@ func TestSearchFindsSharesByWord(t *testing.T) {
 		"ext:jpg":                 {"東京タワー.jpg"},
 		"report 2024 size:1K..4K": {"Final Report 2024.pdf"},
 	} {
-		got := found(asker.search(t, len(want), query))
+		got := found(awaitHits(t, asker, len(want), query))
 		slices.Sort(got)
 		if !slices.Equal(got, want) {
 			t.Errorf("Search(%s) found %q, want %q", query, got, want)
 		}
 	}
-	if got := found(eve.search(t, 2, "report")); slices.Contains(got, "report for bob.pdf") || slices.Contains(got, "secret report.pdf") || len(got) != 2 {
+	if got := found(awaitHits(t, eve, 2, "report")); slices.Contains(got, "report for bob.pdf") || slices.Contains(got, "secret report.pdf") || len(got) != 2 {
 		t.Errorf("a stranger found %q", got)
 	}
 }
@@ -223,7 +223,7 @@ func TestSearchFindsNeighborsWithoutADHT(t *testing.T) {
 	port := lanPort(t)
 	asker, _ := startPeer(t, node.Config{NoDHT: true, LANPort: port})
 	_, s := neighbor(t, port, "report for the LAN.pdf", []byte("x"), AddOptions{Scope: report.Scope{LANOnly: true}})
-	r := asker.search(t, 1, "report")
+	r := awaitHits(t, asker, 1, "report")
 	if len(r.Hits) != 1 || r.Hits[0].ID != s.ID || !slices.Equal(r.Hits[0].Where, []string{"lan"}) || !r.Hits[0].Verified {
 		t.Errorf("found %+v", r.Hits)
 	}

@@ -96,11 +96,11 @@ func TestGetOfOneFileDownloadsAPartOfALargeListing(t *testing.T) {
 	}
 
 	reader, _ := startPeer(t, node.Config{NoDHT: true})
-	r := reader.open(t, link, OpenOptions{Path: names.Path(deep + "1234")})
+	r := openReader(t, reader, link, OpenOptions{Path: names.Path(deep + "1234")})
 	if data, err := io.ReadAll(r); err != nil || string(data) != "1234" {
 		t.Errorf("opened: %q, %v", data, err)
 	}
-	if used := reader.cacheUsed(t); used > size*3/4 {
+	if used := cacheUsed(t, reader); used > size*3/4 {
 		t.Errorf("opening one file has filled the cache with %d bytes, and the listing has %d", used, size)
 	}
 }

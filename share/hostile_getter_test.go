@@ -68,8 +68,8 @@ func (b *besieged) mustServe(t *testing.T) {
 	getter, stop := startPeer(t, node.Config{})
 	defer stop()
 	w := names.What{ID: b.id, Name: "film.mp4", Kind: names.KindFile, Peers: []peer.AddrInfo{b.AddrInfo()}}
-	if got := <-getter.start(t.Context(), w, GetOptions{}); got.err != nil {
-		t.Fatalf("an honest Get: %v", got.err)
+	if _, err := getter.lib.Get(t.Context(), w, GetOptions{Dir: getter.dir, NoServe: true}); err != nil {
+		t.Fatalf("an honest Get: %v", err)
 	}
 	sharetest.MustHold(t, filepath.Join(getter.dir, "film.mp4"), b.data)
 }

@@ -73,7 +73,7 @@ func newPublisher(t *testing.T) publisher {
 }
 
 // manifest returns a valid manifest of a file.
-func (p publisher) manifest(name names.Name, id content.ID, size int64) Manifest {
+func (p publisher) manifest(name names.Name, id content.ID, size int64) report.Manifest {
 	return manifest.New(report.Share{Name: name, ID: id, Kind: names.KindFile, Size: size}, p.id, 0, time.Now())
 }
 

@@ -119,13 +119,16 @@ func filesIn(t *testing.T, dir string, texts ...string) (found []string) {
 	return found
 }
 
+// leftDir returns the directory in which p stores sealed offers.
+func leftDir(p *testPeer) string { return filepath.Join(p.Dir(), "sealed", "left") }
+
 // awaitGone waits until a peer stores no files of sealed offers.
 func awaitGone(t *testing.T, p *testPeer) {
 	t.Helper()
 	limit := time.After(time.Minute * patience.Factor)
 	for {
 		changed := p.lib.OffersChanged()
-		left := filesIn(t, leftFiles{p.lib}.dir())
+		left := filesIn(t, leftDir(p))
 		if len(left) == 0 {
 			return
 		}
@@ -153,7 +156,7 @@ func TestWhatIsLeftArrivesWithoutItsSender(t *testing.T) {
 	if !code.Long() || made.Holder != n.nas.ID() || !made.Sealed || made.Count != 2 || made.Items[0].Name != "secret-film.mp4" || made.To != "" {
 		t.Errorf("the sender has %+v", made)
 	}
-	if left := filesIn(t, leftFiles{n.ann.lib}.dir()); len(left) > 0 {
+	if left := filesIn(t, leftDir(n.ann)); len(left) > 0 {
 		t.Errorf("the sender still has %q", left)
 	}
 	n.stopAnn()
@@ -190,7 +193,7 @@ func TestWhatIsLeftArrivesWithoutItsSender(t *testing.T) {
 	sharetest.MustHold(t, filepath.Join(bob.dir, "secret-photos", "one.jpg"), []byte(leftMarker))
 	sharetest.MustHold(t, filepath.Join(bob.dir, "secret-photos", "more", "two.jpg"), sharetest.Bytes(300_000, "two"))
 	awaitOffer(t, n.nas.lib, n.nas.lib.Offers, made.ID, report.OfferDelivered)
-	if left := filesIn(t, leftFiles{n.nas.lib}.dir()); len(left) > 0 {
+	if left := filesIn(t, leftDir(n.nas)); len(left) > 0 {
 		t.Errorf("the offer is delivered, and the holder has %q", left)
 	}
 	eve := n.receiver(t)
@@ -294,7 +297,7 @@ func TestHoldersRefuse(t *testing.T) {
 	if _, err := n.ann.lib.Send(t.Context(), SendOptions{Paths: []string{small}, Leave: true, LeaveAt: []peer.ID{n.nas.ID()}}); !errors.Is(err, ErrNoHolder) {
 		t.Errorf("two files that fit only one after the other: %v", err)
 	}
-	if left := filesIn(t, leftFiles{n.ann.lib}.dir()); len(left) > 0 || len(n.ann.lib.Offers()) != 1 {
+	if left := filesIn(t, leftDir(n.ann)); len(left) > 0 || len(n.ann.lib.Offers()) != 1 {
 		t.Errorf("after refusals the sender has %q and %+v", left, n.ann.lib.Offers())
 	}
 	if err := n.ann.lib.EndOffer(t.Context(), first.ID); err != nil {
@@ -356,7 +359,7 @@ func TestWhatIsLeftExpires(t *testing.T) {
 		}
 	}
 	awaitOffer(t, n.nas.lib, n.nas.lib.Offers, made.ID, report.OfferExpired)
-	if left := filesIn(t, leftFiles{n.nas.lib}.dir()); len(left) > 0 {
+	if left := filesIn(t, leftDir(n.nas)); len(left) > 0 {
 		t.Errorf("the offer has expired, and the holder has %q", left)
 	}
 	awaitOffer(t, n.ann.lib, n.ann.lib.Offers, made.ID, report.OfferExpired)
@@ -368,7 +371,7 @@ func TestAHolderKeepsWhatWasNotReceived(t *testing.T) {
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	made := n.leave(t, SendOptions{Paths: []string{n.ann.write(t, "one.txt", []byte("one")), n.ann.write(t, "two.txt", []byte("two"))}})
-	stored := filesIn(t, leftFiles{n.nas.lib}.dir())
+	stored := filesIn(t, leftDir(n.nas))
 	if len(stored) != 2 {
 		t.Fatalf("the holder has %q", stored)
 	}
@@ -405,7 +408,7 @@ func TestAHolderRemovesPartsOfFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	limit := time.After(time.Minute * patience.Factor)
-	for len(filesIn(t, leftFiles{n.nas.lib}.dir())) == 0 {
+	for len(filesIn(t, leftDir(n.nas))) == 0 {
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-limit:
@@ -418,7 +421,7 @@ func TestAHolderRemovesPartsOfFiles(t *testing.T) {
 	if err := n.nas.lib.EndOffer(t.Context(), made.ID); err != nil {
 		t.Fatal(err)
 	}
-	if left := filesIn(t, leftFiles{n.nas.lib}.dir()); len(left) > 0 {
+	if left := filesIn(t, leftDir(n.nas)); len(left) > 0 {
 		t.Errorf("the offer has ended, and the holder has %q", left)
 	}
 }
@@ -434,7 +437,7 @@ func TestALeavingThatIsInterrupted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if made.State.Open() && len(filesIn(t, leftFiles{n.ann.lib}.dir())) != 1 {
+	if made.State.Open() && len(filesIn(t, leftDir(n.ann))) != 1 {
 		t.Error("the sender has no encrypted file")
 	}
 	n.stopAnn()
@@ -450,7 +453,7 @@ func TestALeavingThatIsInterrupted(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("an interrupted Send: %v", err)
 	}
-	if left := filesIn(t, leftFiles{n.ann.lib}.dir()); len(left) > 0 {
+	if left := filesIn(t, leftDir(n.ann)); len(left) > 0 {
 		t.Errorf("after an interrupted Send there is %q", left)
 	}
 }

@@ -68,7 +68,7 @@ func TestWhatIsSentArrivesAndGoesToNobodyElse(t *testing.T) {
 	if o.Count != 2 || o.Size != 300_018 || o.State != report.OfferWaiting {
 		t.Errorf("offered: %+v", o)
 	}
-	if book, err := os.ReadFile(filepath.Join(ann.lib.dir, "offers.json")); err != nil || strings.Contains(string(book), parseCode(t, o.Code).Words) {
+	if book, err := os.ReadFile(filepath.Join(ann.Dir(), "offers.json")); err != nil || strings.Contains(string(book), parseCode(t, o.Code).Words) {
 		t.Errorf("the words of the code are on the disk: %s, %v", book, err)
 	}
 	got, err := bob.lib.ReceiveCode(t.Context(), parseCode(t, o.Code), ReceiveOptions{})

@@ -24,7 +24,7 @@ import (
 )
 
 // openFS lets p open a shared directory of another peer.
-func (p *testPeer) openFS(t *testing.T, what string, o OpenOptions) *FS {
+func openFS(t *testing.T, p *testPeer, what string, o OpenOptions) *FS {
 	t.Helper()
 	w, err := names.ParseWhat(what)
 	if err != nil {
@@ -63,14 +63,14 @@ func TestFileSystemOfADirectory(t *testing.T) {
 	all := []string{"index.html", "a.txt", "a/deep/er.bin", "a/z", "b c.txt", "all.zip"}
 	for name, p := range map[string]*testPeer{"local": sharer, "remote": reader} {
 		t.Run(name, func(t *testing.T) {
-			site := p.openFS(t, link, OpenOptions{})
+			site := openFS(t, p, link, OpenOptions{})
 			if err := fstest.TestFS(site, all...); err != nil {
 				t.Error(err)
 			}
-			if err := fstest.TestFS(p.openFS(t, link, OpenOptions{Path: "a"}), "deep/er.bin", "z"); err != nil {
+			if err := fstest.TestFS(openFS(t, p, link, OpenOptions{Path: "a"}), "deep/er.bin", "z"); err != nil {
 				t.Errorf("inside a: %v", err)
 			}
-			if err := fstest.TestFS(p.openFS(t, link, OpenOptions{Path: "a/deep/er.bin"}), "er.bin"); err != nil {
+			if err := fstest.TestFS(openFS(t, p, link, OpenOptions{Path: "a/deep/er.bin"}), "er.bin"); err != nil {
 				t.Errorf("of a file: %v", err)
 			}
 			f, err := site.Open("all.zip")
@@ -108,7 +108,7 @@ func TestReadAtManyPlacesAtOnce(t *testing.T) {
 	reader, _ := startPeer(t, node.Config{NoDHT: true})
 	data := sharetest.Bytes(40*content.GroupSize+77, "film")
 	s := sharer.add(t, sharer.write(t, "film.mkv", data), AddOptions{})
-	r := reader.open(t, sharer.lib.Link(s).String(), OpenOptions{})
+	r := openReader(t, reader, sharer.lib.Link(s).String(), OpenOptions{})
 	var reads sync.WaitGroup
 	for i := range int64(3 * readers.PlacesMax) {
 		reads.Go(func() {
@@ -138,7 +138,7 @@ func TestReaderTellsWhatIsClosed(t *testing.T) {
 	t.Parallel()
 	p, _ := startPeer(t, node.Config{NoDHT: true})
 	link := p.lib.Link(p.add(t, p.write(t, "a.txt", []byte("hello")), AddOptions{})).String()
-	closed, open := p.open(t, link, OpenOptions{}), p.open(t, link, OpenOptions{})
+	closed, open := openReader(t, p, link, OpenOptions{}), openReader(t, p, link, OpenOptions{})
 	both := func(r *Reader) error {
 		_, err := r.Read(make([]byte, 1))
 		_, errAt := r.ReadAt(make([]byte, 1), 1)

@@ -24,7 +24,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-func (p *testPeer) open(t *testing.T, what string, o OpenOptions) *Reader {
+func openReader(t *testing.T, p *testPeer, what string, o OpenOptions) *Reader {
 	t.Helper()
 	w, err := names.ParseWhat(what)
 	if err != nil {
@@ -52,7 +52,7 @@ func readAt(t *testing.T, r *Reader, at, n int64) []byte {
 }
 
 // cacheUsed returns the size of p's cache.
-func (p *testPeer) cacheUsed(t *testing.T) int64 {
+func cacheUsed(t *testing.T, p *testPeer) int64 {
 	t.Helper()
 	u, err := p.lib.CacheUsage()
 	if err != nil {
@@ -67,7 +67,7 @@ func TestOpenFetchesThePartThatIsRead(t *testing.T) {
 	reader, _ := startPeer(t, node.Config{NoDHT: true})
 	data := sharetest.Bytes(200*content.GroupSize+77, "film")
 	s := sharer.add(t, sharer.write(t, "film.mkv", data), AddOptions{})
-	r := reader.open(t, sharer.lib.Link(s).String(), OpenOptions{})
+	r := openReader(t, reader, sharer.lib.Link(s).String(), OpenOptions{})
 	if r.Name() != "film.mkv" || r.ID() != s.ID || r.Size() != int64(len(data)) {
 		t.Errorf("Open = %q %s %d, want film.mkv %s %d", r.Name(), r.ID(), r.Size(), s.ID, len(data))
 	}
@@ -88,7 +88,7 @@ func TestOpenFetchesThePartThatIsRead(t *testing.T) {
 	if _, err := r.Seek(-1, io.SeekStart); err == nil {
 		t.Error("Seek before the start succeeds")
 	}
-	if used := reader.cacheUsed(t); used > 64*content.GroupSize {
+	if used := cacheUsed(t, reader); used > 64*content.GroupSize {
 		t.Errorf("five looks at %d bytes have fetched %d", len(data), used)
 	}
 	r.Close()
@@ -103,11 +103,11 @@ func TestOpenReadsWhatIsHereInPlace(t *testing.T) {
 	data := sharetest.Bytes(3*content.GroupSize+1, "film")
 	s := p.add(t, p.write(t, "film.mkv", data), AddOptions{})
 	for _, what := range []string{s.ID.String(), "film.mkv"} {
-		if got, err := io.ReadAll(p.open(t, what, OpenOptions{})); err != nil || !bytes.Equal(got, data) {
+		if got, err := io.ReadAll(openReader(t, p, what, OpenOptions{})); err != nil || !bytes.Equal(got, data) {
 			t.Errorf("read of %s: %d bytes, %v", what, len(got), err)
 		}
 	}
-	if used := p.cacheUsed(t); used != 0 {
+	if used := cacheUsed(t, p); used != 0 {
 		t.Errorf("what is shared from here takes %d bytes of the cache", used)
 	}
 }
@@ -122,7 +122,7 @@ func TestManyReadersShareOneTransfer(t *testing.T) {
 	link := sharer.lib.Link(s).String()
 	var wg sync.WaitGroup
 	for i := range 50 {
-		r := reader.open(t, link, OpenOptions{})
+		r := openReader(t, reader, link, OpenOptions{})
 		wg.Go(func() {
 			from := int64(i) * 200_000
 			r.Seek(from, io.SeekStart)
@@ -153,7 +153,7 @@ func TestCacheSurvivesARestartAndDamage(t *testing.T) {
 	data := sharetest.Bytes(6*content.GroupSize, "film")
 	s := sharer.add(t, sharer.write(t, "film.mkv", data), AddOptions{})
 	link := sharer.lib.Link(s).String()
-	r := reader.open(t, link, OpenOptions{})
+	r := openReader(t, reader, link, OpenOptions{})
 	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, data) {
 		t.Fatalf("first read: %d bytes, %v", len(got), err)
 	}
@@ -165,7 +165,7 @@ func TestCacheSurvivesARestartAndDamage(t *testing.T) {
 	if err := os.WriteFile(group, []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r = reader.open(t, link, OpenOptions{})
+	r = openReader(t, reader, link, OpenOptions{})
 	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, data) {
 		t.Fatalf("read over a damaged group: %d bytes, %v", len(got), err)
 	}
@@ -174,7 +174,7 @@ func TestCacheSurvivesARestartAndDamage(t *testing.T) {
 
 	stopSharer() // no other peer has it now
 	reader, _ = startPeer(t, node.Config{NoDHT: true, Dir: home})
-	if got, err := io.ReadAll(reader.open(t, s.ID.String(), OpenOptions{})); err != nil || !bytes.Equal(got, data) {
+	if got, err := io.ReadAll(openReader(t, reader, s.ID.String(), OpenOptions{})); err != nil || !bytes.Equal(got, data) {
 		t.Errorf("read from the cache alone: %d bytes, %v", len(got), err)
 	}
 	c, err := reader.lib.Collect(t.Context())
@@ -192,11 +192,11 @@ func TestCacheKeepsItsQuotaAndIsServedOn(t *testing.T) {
 	reader.lib.SetCacheMax(1) // CacheMaxMin
 	data := sharetest.Bytes(CacheMaxMin+20<<20, "film")
 	s := sharer.add(t, sharer.write(t, "film.mkv", data), AddOptions{})
-	r := reader.open(t, sharer.lib.Link(s).String(), OpenOptions{})
+	r := openReader(t, reader, sharer.lib.Link(s).String(), OpenOptions{})
 	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, data) {
 		t.Fatalf("read: %d bytes, %v", len(got), err)
 	}
-	if used := reader.cacheUsed(t); used > CacheMaxMin || used < CacheMaxMin/2 {
+	if used := cacheUsed(t, reader); used > CacheMaxMin || used < CacheMaxMin/2 {
 		t.Errorf("the cache takes %d bytes of %d", used, int64(CacheMaxMin))
 	}
 	at := int64(len(data)) - 30<<20
@@ -226,7 +226,7 @@ func TestGetTakesWhatReadersHave(t *testing.T) {
 	reader, _ := startPeer(t, node.Config{NoDHT: true})
 	data := sharetest.Bytes(20*content.GroupSize, "film")
 	s := sharer.add(t, sharer.write(t, "film.mkv", data), AddOptions{})
-	r := reader.open(t, sharer.lib.Link(s).String(), OpenOptions{})
+	r := openReader(t, reader, sharer.lib.Link(s).String(), OpenOptions{})
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		t.Fatal(err)
 	}
@@ -318,7 +318,7 @@ func TestReadersEndWithTheirContextAndTheLibrary(t *testing.T) {
 	if _, err := r.Read(make([]byte, 1)); !errors.Is(err, context.Canceled) {
 		t.Errorf("Read after its context: %v", err)
 	}
-	r2 := reader.open(t, s.ID.String(), OpenOptions{StallMax: time.Minute})
+	r2 := openReader(t, reader, s.ID.String(), OpenOptions{StallMax: time.Minute})
 	stopSharer()
 	r2.Seek(30*content.GroupSize, io.SeekStart)
 	if _, err := r2.Read(make([]byte, 1)); err == nil {
@@ -337,7 +337,7 @@ func TestMoreContentsAreReadThanSessionsRun(t *testing.T) {
 	for i := range 2*readers.SessionsMax + 1 {
 		data := sharetest.Bytes(30*content.GroupSize, string(rune('a'+i)))
 		s := sharer.add(t, sharer.write(t, string(rune('a'+i)), data), AddOptions{})
-		r := reader.open(t, sharer.lib.Link(s).String(), OpenOptions{}) // remains open
+		r := openReader(t, reader, sharer.lib.Link(s).String(), OpenOptions{}) // remains open
 		if got := readAt(t, r, 1000, 10); !bytes.Equal(got, data[1000:1010]) {
 			t.Errorf("content %d is read wrong", i)
 		}

@@ -29,7 +29,7 @@ func TestAPublishersNameOutlivesIt(t *testing.T) {
 	path := ann.write(t, "report.pdf", data)
 	first := ann.add(t, path, AddOptions{})
 	holder.add(t, holder.write(t, "something else.bin", data), AddOptions{})
-	getter.awaitWord(t, ann.ID(), "report.pdf", false)
+	awaitWord(t, getter.Node, ann.ID(), "report.pdf", false)
 	stopAnn()
 	got, err := getter.get(t, ann.ID().String()+"/report.pdf", GetOptions{NoServe: true})
 	if err != nil || got.ID != first.ID {
@@ -159,7 +159,7 @@ func TestNoBadRecordEntersADHT(t *testing.T) {
 			t.Errorf("%s: %d servers took it", name, sent)
 		}
 		seq := int64(0)
-		manifest.FindRecord(t.Context(), getter.lib.node, ann.id, "plan.txt", func(w manifest.Word) { seq = w.Manifest.Seq })
+		manifest.FindRecord(t.Context(), getter.Node, ann.id, "plan.txt", func(w manifest.Word) { seq = w.Manifest.Seq })
 		if seq != good.Seq {
 			t.Errorf("%s: the record has seq %d now, want %d", name, seq, good.Seq)
 		}

@@ -18,13 +18,13 @@ import (
 
 // awaitWord waits until the DHTs have a record of the publisher for a name, and that is, or is not, a
 // withdrawal.
-func (p *testPeer) awaitWord(t *testing.T, publisher peer.ID, name names.Name, withdrawn bool) {
+func awaitWord(t *testing.T, n *node.Node, publisher peer.ID, name names.Name, withdrawn bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	for ctx.Err() == nil {
 		last := manifest.Word{Withdrawn: !withdrawn}
-		manifest.FindRecord(ctx, p.lib.node, publisher, name, func(w manifest.Word) { last = w })
+		manifest.FindRecord(ctx, n, publisher, name, func(w manifest.Word) { last = w })
 		if last.Withdrawn == withdrawn {
 			return
 		}
@@ -58,7 +58,7 @@ func TestAWithdrawnNameIsNotFound(t *testing.T) {
 		if _, err := ann.lib.Remove(t.Context(), "report.pdf"); err != nil {
 			t.Fatal(err)
 		}
-		getter.awaitWord(t, ann.ID(), "report.pdf", true)
+		awaitWord(t, getter.Node, ann.ID(), "report.pdf", true)
 	}
 	gone := func() {
 		t.Helper()
@@ -75,7 +75,7 @@ func TestAWithdrawnNameIsNotFound(t *testing.T) {
 
 	// It can be shared again, and is then found, even by peers that have seen the withdrawal.
 	ann.add(t, path, AddOptions{})
-	getter.awaitWord(t, ann.ID(), "report.pdf", false)
+	awaitWord(t, getter.Node, ann.ID(), "report.pdf", false)
 	must()
 	remove()
 	stopAnn()
@@ -168,11 +168,11 @@ func TestAWithdrawalLeavesWhatIsSharedWithSome(t *testing.T) {
 	ann, bob := net[1], net[2]
 	s := ann.add(t, ann.write(t, "for bob", []byte("for bob")), AddOptions{Name: "report.pdf", Scope: report.Scope{To: bob.ID()}})
 	ann.add(t, ann.write(t, "for all", []byte("for all")), AddOptions{Name: "report.pdf"})
-	bob.awaitWord(t, ann.ID(), "report.pdf", false)
+	awaitWord(t, bob.Node, ann.ID(), "report.pdf", false)
 	if _, err := ann.lib.Remove(t.Context(), filepath.Join(ann.dir, "for all")); err != nil {
 		t.Fatal(err)
 	}
-	bob.awaitWord(t, ann.ID(), "report.pdf", true)
+	awaitWord(t, bob.Node, ann.ID(), "report.pdf", true)
 	for range 3 { // the record may arrive before or after the publisher's answer
 		bob.dir = t.TempDir()
 		if got, err := bob.get(t, ann.ID().String()+"/report.pdf", GetOptions{NoServe: true}); err != nil || got.ID != s.ID {
@@ -196,7 +196,7 @@ func TestTheOlderShareOfANameIsFoundAgain(t *testing.T) {
 			if ctx.Err() != nil {
 				t.Fatalf("the DHTs have %+v, want %s", last, id)
 			}
-			manifest.FindRecord(ctx, getter.lib.node, ann.ID(), "report.pdf", func(w manifest.Word) { last = w })
+			manifest.FindRecord(ctx, getter.Node, ann.ID(), "report.pdf", func(w manifest.Word) { last = w })
 		}
 	}
 	await(newer.ID)
@@ -207,5 +207,5 @@ func TestTheOlderShareOfANameIsFoundAgain(t *testing.T) {
 	if _, err := ann.lib.Remove(t.Context(), older.Path); err != nil {
 		t.Fatal(err)
 	}
-	getter.awaitWord(t, ann.ID(), "report.pdf", true)
+	awaitWord(t, getter.Node, ann.ID(), "report.pdf", true)
 }

@@ -297,7 +297,9 @@ func TestListPassesOverWhatIsGoneInBoundedSteps(t *testing.T) {
 func TestServerLivesThroughAFloodOfLists(t *testing.T) {
 	testset.Long(t, "floods a peer with requests")
 	b := startBesieged(t)
-	shareNowhere(t, b.lib.catalog, 3, report.Scope{})
+	for _, name := range []string{"a", "b", "c"} {
+		b.add(t, b.write(t, name, []byte(name)), AddOptions{})
+	}
 	var wg sync.WaitGroup
 	for range serve.MetaStreamsMax {
 		s := b.open(t, wire.MetaProtocol)

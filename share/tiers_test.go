@@ -282,7 +282,7 @@ func TestATrustedPublisherThatCantBeAskedIsNotReplacedByStrangers(t *testing.T) 
 		t.Fatal(err)
 	}
 	r.eve.add(t, r.eve.write(t, "a copy.bin", []byte("ann's")), AddOptions{})
-	r.getter.awaitWord(t, r.ann.ID(), "report.pdf", false)
+	awaitWord(t, r.getter.Node, r.ann.ID(), "report.pdf", false)
 	r.stopAnn()
 	r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
 }
