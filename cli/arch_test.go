@@ -59,7 +59,7 @@ share/internal/trust   <- share/report share/names share/content node
 share/internal/manifest <- share/internal/wire share/report share/names share/content node
 share/internal/catalog <- share/internal/bitfield share/names share/report share/internal/disk share/content node
 share/internal/watch   <- share/internal/catalog share/internal/disk share/names share/report share/content
-share/internal/peertest <- share/internal/bitfield share/internal/wire share/internal/disk share/content node
+share/internal/peertest <- share/internal/sharetest share/internal/manifest share/internal/bitfield share/internal/wire share/internal/disk share/report share/names share/content node
 share/internal/fetch/picker <- share/internal/bitfield share/content
 share/internal/fetch   <- share/internal/fetch/picker share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node/pace node node/patience
 share/internal/resolve <- share/seal share/internal/fetch share/internal/catalog share/internal/trust share/internal/manifest share/internal/wire share/report share/names share/content node/patience node
@@ -78,6 +78,7 @@ share/internal/download <- share/seal share/internal/offer share/internal/reader
 share/internal/follow  <- share/internal/download share/internal/resolve share/internal/saving share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/sealing <- share/seal share/internal/disk share/report share/names node
 share                  <- share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/hold share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
+share/internal/librarytest <- share share/report share/names node node/patience
 
 coord/internal/pinset  <- share/content
 coord/internal/raftlog <- node
@@ -119,7 +120,7 @@ cli/e2e                <- cli cli/page cli/language cli/control cli/control/api 
 const osfile = "node/osfile"
 
 // testHelpers lists packages that all tests may import.
-var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest"}
+var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest"}
 
 // exclusiveImports lists the packages or files that may import a large module. imported is the path of the
 // module or the beginning of it.
@@ -262,6 +263,9 @@ func TestImportsAreAllowed(t *testing.T) {
 		}
 		if s.test { // an external test imports the package that it tests
 			allowed = slices.Concat(allowed, testHelpers, []string{s.pkg})
+		}
+		if within(s.pkg, "share/internal") && strings.HasSuffix(s.file.Name.Name, "_test") { // it may use the whole library
+			allowed = slices.Concat(allowed, table["share"], []string{"share"})
 		}
 		for _, imported := range s.imports() {
 			to, ours := strings.CutPrefix(imported, module+"/")

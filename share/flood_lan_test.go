@@ -28,10 +28,10 @@ func floodOf(t *testing.T, name names.Name, seed string) peertest.Handlers {
 	t.Helper()
 	var answer []byte
 	for i := range wire.MetaManifestsMax {
-		p := newPublisher(t)
-		answer = append(answer, manifestLine(p.sign(t, p.manifest(name, content.Root(fmt.Append(nil, seed, i)), 10)))...)
+		p := peertest.NewPublisher(t)
+		answer = append(answer, peertest.ManifestLine(p.Sign(t, p.Manifest(name, content.Root(fmt.Append(nil, seed, i)), 10)))...)
 	}
-	return peertest.Handlers{wire.MetaProtocol: answerMeta(append(answer, endLine...)), wire.DataProtocol: hang}
+	return peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta(append(answer, peertest.EndLine...)), wire.DataProtocol: peertest.Hang}
 }
 
 func TestAFloodOfTheLocalNetworkDecidesNothing(t *testing.T) {
@@ -57,7 +57,7 @@ func TestAFloodOfTheLocalNetworkDecidesNothing(t *testing.T) {
 	// The user chooses ann's file before the flood begins.
 	r.mustGet(t, "report.pdf", GetOptions{Pick: r.byAnn.ID}, r.byAnn)
 	for i := range flooders {
-		startLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprintf("flooder %d ", i)))
+		peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprintf("flooder %d ", i)))
 	}
 	r.getter.waitNeighbors(t, flooders)
 	must("report.pdf", GetOptions{}, r.byAnn)
@@ -116,7 +116,7 @@ func TestOneNeighborIsOneVoiceAmongMany(t *testing.T) {
 	testset.Long(t, "waits for seconds on the real clock")
 	t.Parallel()
 	r := startRivals(t, "lan")
-	startLANLiar(t, r.port, floodOf(t, "report.pdf", "one"))
+	peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", "one"))
 	r.getter.waitNeighbors(t, 3)
 	r.getter.lib.resolver.LANAfterFirst = time.Minute // a busy machine verifies the long answer after the others
 	find := func() (*resolve.Outcome, error) {
@@ -146,24 +146,24 @@ func TestWhatIsAskedForIsKeptOfALongAnswer(t *testing.T) {
 	t.Parallel()
 	getter, _ := startPeer(t, node.Config{NoDHT: true})
 	var answer []byte
-	last := newPublisher(t)
+	last := peertest.NewPublisher(t)
 	id := content.Root([]byte("the last"))
 	for i := range wire.MetaManifestsMax - 1 {
-		p := newPublisher(t)
-		answer = append(answer, manifestLine(p.sign(t, p.manifest("x", content.Root([]byte{byte(i)}), 10)))...)
+		p := peertest.NewPublisher(t)
+		answer = append(answer, peertest.ManifestLine(p.Sign(t, p.Manifest("x", content.Root([]byte{byte(i)}), 10)))...)
 	}
-	answer = append(answer, manifestLine(last.sign(t, last.manifest("x", id, 10)))...)
-	teller := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: answerMeta(append(answer, endLine...))})
+	answer = append(answer, peertest.ManifestLine(last.Sign(t, last.Manifest("x", id, 10)))...)
+	teller := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta(append(answer, peertest.EndLine...))})
 	for name, w := range map[string]names.What{
 		"prefix":    {Name: "x", Prefix: id.Hex()[:8]},
-		"publisher": {Name: "x", Publisher: last.id},
+		"publisher": {Name: "x", Publisher: last.ID},
 	} {
 		found, err := getter.lib.Find(t.Context(), w, FindOptions{Peers: []peer.AddrInfo{teller.AddrInfo()}})
 		if err != nil || len(found) != 1 || found[0].ID != id {
 			t.Errorf("by %s: Find = %v, %v, want the one that was told last", name, found, err)
 		}
 	}
-	if _, err := getter.lib.TrustPeer(last.id, "last"); err != nil {
+	if _, err := getter.lib.TrustPeer(last.ID, "last"); err != nil {
 		t.Fatal(err)
 	}
 	found, err := getter.lib.Find(t.Context(), names.What{Name: "x"}, FindOptions{Peers: []peer.AddrInfo{teller.AddrInfo()}})
@@ -208,8 +208,8 @@ func TestAStrangersChoiceIsCheckedAgainstWhatIsHeld(t *testing.T) {
 	r.mustGet(t, r.ann.ID().String()+"/report.pdf", GetOptions{}, r.byAnn)
 	r.mustGet(t, "report.pdf", GetOptions{Pick: r.byEve.ID}, r.byEve)
 	r.stopAnn()
-	gone := newPublisher(t)
-	if _, err := lib.TrustPeer(gone.id, "gone"); err != nil {
+	gone := peertest.NewPublisher(t)
+	if _, err := lib.TrustPeer(gone.ID, "gone"); err != nil {
 		t.Fatal(err)
 	}
 	r.mustGet(t, "report.pdf", GetOptions{}, r.byEve)
@@ -237,7 +237,7 @@ func TestFromDoesNotContradictWhat(t *testing.T) {
 func TestWhoDoesNotAnswerInTimeIsTold(t *testing.T) {
 	t.Parallel()
 	r := startRivals(t, "lan")
-	startLANLiars(t, 3, r.port, peertest.Handlers{wire.MetaProtocol: hang})
+	peertest.StartLANLiars(t, 3, r.port, peertest.Handlers{wire.MetaProtocol: peertest.Hang})
 	r.getter.waitNeighbors(t, 5)
 	if err := r.getter.lib.Block(r.eve.ID(), zeroID); err != nil {
 		t.Fatal(err)
@@ -266,7 +266,7 @@ func TestAFloodIsNotRememberedInThePlaceOfOthers(t *testing.T) {
 	r := startRivals(t, "lan")
 	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
 	for i := range 5 {
-		startLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprint(i)))
+		peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprint(i)))
 	}
 	r.getter.waitNeighbors(t, 7)
 	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
@@ -305,11 +305,11 @@ func TestAFloodOfTheDHTHidesNoNeighbor(t *testing.T) {
 	testset.SoakOnly(t, "runs seventy nodes")
 	helper, _ := startPeer(t, node.Config{Role: node.RoleHelper})
 	boot := []peer.AddrInfo{helper.AddrInfo()}
-	port := lanPort(t)
+	port := peertest.LANPort(t)
 	for i := range report.AskedMax + 2 {
-		p := newPublisher(t)
-		line := manifestLine(p.sign(t, p.manifest("report.pdf", content.Root([]byte{byte(i)}), 10)))
-		n := peertest.Start(t, boot, peertest.Handlers{wire.MetaProtocol: answerMeta(append(line, endLine...)), wire.DataProtocol: hang})
+		p := peertest.NewPublisher(t)
+		line := peertest.ManifestLine(p.Sign(t, p.Manifest("report.pdf", content.Root([]byte{byte(i)}), 10)))
+		n := peertest.Start(t, boot, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta(append(line, peertest.EndLine...)), wire.DataProtocol: peertest.Hang})
 		if sent, err := n.Provide(t.Context(), names.Name("report.pdf").Key(), node.ReachAll); sent == 0 || err != nil {
 			t.Fatalf("Provide = %d, %v", sent, err)
 		}
@@ -342,7 +342,7 @@ func TestNeighborsThatHangKeepNobodyFromBeingAsked(t *testing.T) {
 		t.Skip("it runs forty nodes, and has three seconds")
 	}
 	r := startRivals(t, "lan")
-	startLANLiars(t, 40, r.port, peertest.Handlers{wire.MetaProtocol: hang})
+	peertest.StartLANLiars(t, 40, r.port, peertest.Handlers{wire.MetaProtocol: peertest.Hang})
 	testset.MeasuredWithin(t, 3*time.Second, "Find beside neighbors that hang", func() time.Duration {
 		getter, stop := startPeer(t, node.Config{NoDHT: true, LANPort: r.port})
 		defer stop()

@@ -17,7 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/serve"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -133,43 +132,4 @@ func TestLiarOnABulkConnectionIsNamed(t *testing.T) {
 	if !errors.As(got.err, &bad) || bad.Peer != n.ID() || !slices.Contains(got.got.Corrupt, n.ID()) {
 		t.Errorf("Get = %v, and names %v, want the liar", got.err, got.got.Corrupt)
 	}
-}
-
-func TestServerLimitsTheBulkConnectionsOfOnePeer(t *testing.T) {
-	t.Parallel()
-	b := startBesieged(t)
-	info := wire.DataRequest{Kind: wire.FrameInfo, ID: b.id}.Append(nil, 0)
-	ask := func(s node.Stream) error {
-		if err := s.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
-			return err
-		}
-		if _, err := s.Write(info); err != nil {
-			return err
-		}
-		_, _, err := wire.ReadFrame(s, make([]byte, wire.AnswerMax))
-		return err
-	}
-	var open []node.Stream
-	for range serve.BulkConnsMax + 3 {
-		s, err := b.raw.OpenBulk(t.Context(), b.ID(), wire.DataProtocol)
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { s.Reset() })
-		if ask(s) == nil {
-			open = append(open, s)
-		}
-	}
-	// On a slow machine, the first connections are idle when the last ones are opened, and are closed for them.
-	served := 0
-	for _, s := range open {
-		if ask(s) == nil {
-			served++
-		}
-	}
-	if served != serve.BulkConnsMax {
-		t.Errorf("%d bulk connections of one peer are served, want %d", served, serve.BulkConnsMax)
-	}
-	b.mustServe(t)
-	b.mustEndClean(t)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -109,7 +110,7 @@ func TestPowerCutAfterADelivery(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := bob.lib.ReceiveCode(t.Context(), parseCode(t, sent.Code), ReceiveOptions{})
+	o, err := bob.lib.ReceiveCode(t.Context(), peertest.ParseCode(t, sent.Code), ReceiveOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,18 +2,14 @@ package share
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -60,47 +56,5 @@ func TestGetIncludeTakesPartOfADirectory(t *testing.T) {
 	}
 	if _, err := getter.get(t, link, GetOptions{}); err != nil || !slices.Equal(have(), files) {
 		t.Errorf("the whole afterwards: %v; there is %v", err, have())
-	}
-}
-
-// TestGetOfOneFileDownloadsAPartOfALargeListing needs a listing with more chunk groups than are always
-// downloaded. Long paths make it large with few files.
-func TestGetOfOneFileDownloadsAPartOfALargeListing(t *testing.T) {
-	t.Parallel()
-	sharer, _ := startPeer(t, node.Config{NoDHT: true})
-	getter, _ := startPeer(t, node.Config{NoDHT: true})
-	deep := strings.Repeat(strings.Repeat("d", 240)+"/", 12)
-	for i := range 1700 {
-		sharer.write(t, fmt.Sprintf("tree/%s%04d", deep, i), fmt.Append(nil, i))
-	}
-	s := sharer.add(t, filepath.Join(sharer.dir, "tree"), AddOptions{})
-	link, size := sharer.lib.Link(s).String(), int64(1700*len(deep))
-
-	got, err := getter.get(t, link, GetOptions{Path: names.Path(deep + "1234"), Target: filepath.Join(getter.dir, "one")})
-	if err != nil || got.Size != 4 {
-		t.Fatalf("one file: %+v, %v", got, err)
-	}
-	sharetest.MustHold(t, filepath.Join(getter.dir, "one"), []byte("1234"))
-	if got.BytesFetched > size/2 {
-		t.Errorf("one file: %d bytes fetched, and the listing has %d", got.BytesFetched, size)
-	}
-	if _, err := getter.get(t, link, GetOptions{Path: names.Path(deep + "no")}); !errors.Is(err, report.ErrNotFound) {
-		t.Errorf("a missing file: %v, want ErrNotFound", err)
-	}
-	got, err = getter.get(t, link, GetOptions{Path: names.Path(strings.TrimSuffix(deep, "/")), Target: filepath.Join(getter.dir, "all")})
-	if err != nil || got.Files != 1700 {
-		t.Fatalf("a subdirectory: %+v, %v", got, err)
-	}
-	if got.BytesFetched > 2*size+1<<20 { // the attributes of the files are as large as the listing
-		t.Errorf("a subdirectory: %d bytes fetched, and the listing has %d", got.BytesFetched, size)
-	}
-
-	reader, _ := startPeer(t, node.Config{NoDHT: true})
-	r := openReader(t, reader, link, OpenOptions{Path: names.Path(deep + "1234")})
-	if data, err := io.ReadAll(r); err != nil || string(data) != "1234" {
-		t.Errorf("opened: %q, %v", data, err)
-	}
-	if used := cacheUsed(t, reader); used > size*3/4 {
-		t.Errorf("opening one file has filled the cache with %d bytes, and the listing has %d", used, size)
 	}
 }

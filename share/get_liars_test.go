@@ -35,13 +35,13 @@ func TestWrongBytesStopASourceForThatContentOnly(t *testing.T) {
 		return getter.lib.Get(t.Context(), w, GetOptions{Dir: getter.dir, NoServe: true})
 	}
 	_, err := get(changed.ID)
-	wantCorrupt(t, err, n.ID())
+	peertest.WantCorrupt(t, err, n.ID())
 	if _, err := get(fine.ID); err != nil {
 		t.Fatalf("Get of another content of the same peer: %v", err)
 	}
 	sharetest.MustHold(t, filepath.Join(getter.dir, "film"), data)
 	got, err := get(changed.ID)
-	wantCorrupt(t, err, n.ID())
+	peertest.WantCorrupt(t, err, n.ID())
 	if !slices.Equal(got.Corrupt, []peer.ID{n.ID()}) {
 		t.Errorf("Corrupt = %v, want %s", got.Corrupt, n.ID())
 	}

@@ -24,7 +24,7 @@ import (
 
 // dirLiar is a peer that publishes a directory with any text as its listing. It has the one content that
 // lineOf names.
-func dirLiar(t *testing.T, name names.Name, listing string) (p publisher, n *node.Node, id content.ID) {
+func dirLiar(t *testing.T, name names.Name, listing string) (p peertest.Publisher, n *node.Node, id content.ID) {
 	t.Helper()
 	file := peertest.NewLiar(t, []byte("x"), nil)
 	dir := peertest.NewLiar(t, []byte(listing), nil)
@@ -37,11 +37,11 @@ func dirLiar(t *testing.T, name names.Name, listing string) (p publisher, n *nod
 		}
 		return peertest.Frame(wire.FrameError, tag, []byte{byte(wire.CodeNotHeld)})
 	}
-	p = newPublisher(t)
-	m := p.manifest(name, dir.ID, 1)
+	p = peertest.NewPublisher(t)
+	m := p.Manifest(name, dir.ID, 1)
 	m.Kind = names.KindDir
-	line := manifestLine(p.sign(t, m))
-	n = peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: dir.Serve, wire.MetaProtocol: answerMeta(append(line, endLine...))})
+	line := peertest.ManifestLine(p.Sign(t, m))
+	n = peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: dir.Serve, wire.MetaProtocol: peertest.AnswerMeta(append(line, peertest.EndLine...))})
 	return p, n, dir.ID
 }
 
@@ -106,7 +106,7 @@ func TestGetWritesNothingOutsideTheTarget(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err := getter.get(t, "album", GetOptions{NoServe: true, Peers: []peer.AddrInfo{liar.AddrInfo()}})
-			wantCorrupt(t, err, p.id)
+			peertest.WantCorrupt(t, err, p.ID)
 			if _, err := os.Lstat(filepath.Join(getter.dir, "album")); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("album was saved")
 			}

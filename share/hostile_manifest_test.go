@@ -3,9 +3,6 @@ package share
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,15 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -32,203 +26,25 @@ import (
 
 // Peers that lie about names.
 
-// answerMeta answers each request on a meta stream with the same bytes.
-func answerMeta(answer []byte) func(context.Context, network.Stream) error {
-	return func(_ context.Context, s network.Stream) error {
-		in := wire.NewLineReader(s)
-		for {
-			if _, err := wire.ReadLine(in); err != nil {
-				return err
-			}
-			if _, err := s.Write(answer); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-const endLine = `{"end":true}` + "\n"
-
-func manifestLine(envelope []byte) []byte {
-	return slices.Concat([]byte(`{"manifest":`), envelope, []byte("}\n"))
-}
-
-// publisher is an identity that signs any data.
-type publisher struct {
-	key crypto.PrivKey
-	id  peer.ID
-}
-
-func newPublisher(t *testing.T) publisher {
-	t.Helper()
-	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	id, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return publisher{key, id}
-}
-
-// manifest returns a valid manifest of a file.
-func (p publisher) manifest(name names.Name, id content.ID, size int64) report.Manifest {
-	return manifest.New(report.Share{Name: name, ID: id, Kind: names.KindFile, Size: size}, p.id, 0, time.Now())
-}
-
-// sign returns m in its envelope, encoded.
-func (p publisher) sign(t *testing.T, m report.Manifest) []byte {
-	t.Helper()
-	body, err := json.Marshal(m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p.signRaw(t, body)
-}
-
-// signRaw signs data that node.Seal would refuse.
-func (p publisher) signRaw(t *testing.T, body []byte) []byte {
-	t.Helper()
-	signature, err := p.key.Sign(slices.Concat([]byte("p2pshare/envelope/1\x00manifest\x00"), body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := json.Marshal(map[string]string{
-		"sender": p.id.String(), "content": base64.StdEncoding.EncodeToString(body), "signature": base64.StdEncoding.EncodeToString(signature),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return e
-}
-
-// manifestLies are answers to a request for name. id is the ID of a content that no peer has.
-var manifestLies = []struct {
-	name   string
-	answer func(t *testing.T, p publisher, name names.Name, id content.ID) []byte
-	notNow bool // it may be honest, so its sender does not count as a liar
-}{
-	{name: "bad signature", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		e, err := node.DecodeEnvelope(p.sign(t, p.manifest(name, id, 10)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		e.Content = bytes.Replace(e.Content, []byte(`"size":10`), []byte(`"size":11`), 1)
-		return manifestLine(e.Encode())
-	}},
-	{name: "signed as another kind", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		body, err := json.Marshal(p.manifest(name, id, 10))
-		if err != nil {
-			t.Fatal(err)
-		}
-		e, err := node.Seal(p.key, node.KindName, body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return manifestLine(e.Encode())
-	}},
-	{name: "another name", answer: func(t *testing.T, p publisher, _ names.Name, id content.ID) []byte {
-		return manifestLine(p.sign(t, p.manifest("another name", id, 10)))
-	}},
-	{name: "expired", notNow: true, answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		m := p.manifest(name, id, 10)
-		m.Issued, m.Expires = m.Issued.AddDate(-1, 0, 0), m.Expires.AddDate(-1, 0, 0)
-		return manifestLine(p.sign(t, m))
-	}},
-	{name: "sequence number from the far future", notNow: true, answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		m := p.manifest(name, id, 10)
-		m.Seq = time.Now().AddDate(1, 0, 0).UnixMilli()
-		return manifestLine(p.sign(t, m))
-	}},
-	{name: "issued in the far future", notNow: true, answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		m := p.manifest(name, id, 10)
-		m.Issued, m.Expires = m.Issued.AddDate(1, 0, 0), m.Expires.AddDate(1, 0, 0)
-		return manifestLine(p.sign(t, m))
-	}},
-	{name: "publisher is not the signer", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		return manifestLine(p.sign(t, newPublisher(t).manifest(name, id, 10)))
-	}},
-	{name: "name that drives a terminal", answer: func(t *testing.T, p publisher, _ names.Name, id content.ID) []byte {
-		return manifestLine(p.sign(t, p.manifest("\x1b]0;pwned\a", id, 10)))
-	}},
-	{name: "name that climbs", answer: func(t *testing.T, p publisher, _ names.Name, id content.ID) []byte {
-		return manifestLine(p.sign(t, p.manifest("../../etc/passwd", id, 10)))
-	}},
-	{name: "impossible size", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		return manifestLine(p.sign(t, p.manifest(name, id, -1)))
-	}},
-	{name: "unknown version", notNow: true, answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		m := p.manifest(name, id, 10)
-		m.V = 2
-		return manifestLine(p.sign(t, m))
-	}},
-	{name: "duplicate keys in the manifest", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		body, err := json.Marshal(p.manifest(name, id, 10))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return manifestLine(p.signRaw(t, bytes.Replace(body, []byte(`"size":10`), []byte(`"size":10,"size":11`), 1)))
-	}},
-	{name: "duplicate keys in the envelope", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		e := p.sign(t, p.manifest(name, id, 10))
-		return manifestLine(slices.Concat([]byte(`{"sender":"`+newPublisher(t).id.String()+`",`), e[1:]))
-	}},
-	{name: "duplicate keys in the answer", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		e := p.sign(t, p.manifest(name, id, 10))
-		return slices.Concat([]byte(`{"manifest":`), e, []byte(`,"manifest":`), e, []byte("}\n"))
-	}},
-	{name: "manifest list without end", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		return bytes.Repeat(manifestLine(p.sign(t, p.manifest(name, id, 10))), 1000)
-	}},
-	{name: "a manifest of tens of thousands of bytes", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		body, err := json.Marshal(p.manifest(name, id, 10))
-		if err != nil {
-			t.Fatal(err)
-		}
-		more := `{"padding":"` + strings.Repeat("x", 40_000) + `",`
-		return manifestLine(p.signRaw(t, append([]byte(more), body[1:]...)))
-	}},
-	{name: "line without end", answer: func(*testing.T, publisher, names.Name, content.ID) []byte {
-		return bytes.Repeat([]byte("x"), 4<<20)
-	}},
-	{name: "string without end", answer: func(*testing.T, publisher, names.Name, content.ID) []byte {
-		return slices.Concat([]byte(`{"manifest":{"content":"`), bytes.Repeat([]byte("A"), 4<<20))
-	}},
-	{name: "empty lines", answer: func(*testing.T, publisher, names.Name, content.ID) []byte { return []byte("\n\n\n\n") }},
-	{name: "null", answer: func(*testing.T, publisher, names.Name, content.ID) []byte {
-		return []byte("null\n" + `{"manifest":null}` + "\n")
-	}},
-	{name: "deep JSON", answer: func(*testing.T, publisher, names.Name, content.ID) []byte {
-		return append(bytes.Repeat([]byte("["), 90_000), '\n')
-	}},
-	{name: "noise", answer: func(*testing.T, publisher, names.Name, content.ID) []byte { return sharetest.Bytes(200_000, "noise") }},
-	// The first manifest is valid, but one invalid manifest discredits the whole answer.
-	{name: "good manifest, then a bad one", answer: func(t *testing.T, p publisher, name names.Name, id content.ID) []byte {
-		good := p.sign(t, p.manifest(name, id, 10))
-		return slices.Concat(manifestLine(good), manifestLine([]byte(`{}`)))
-	}},
-}
-
 func TestGetSurvivesEveryLieAboutNames(t *testing.T) {
 	testset.Long(t, "tries every lie, for seconds")
 	t.Parallel()
 	net := startNetwork(t, 2)
 	honest := net[1]
-	for i, test := range manifestLies {
-		t.Run(test.name, func(t *testing.T) {
+	for i, test := range peertest.ManifestLies {
+		t.Run(test.Name, func(t *testing.T) {
 			t.Parallel()
 			getter := net[2].fresh(t)
 			name := names.Name(fmt.Sprintf("report %d.pdf", i))
-			data := sharetest.Bytes(1000, test.name)
-			answer := test.answer(t, newPublisher(t), name, content.Root([]byte(test.name)))
-			liar := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: answerMeta(append(answer, endLine...))})
+			data := sharetest.Bytes(1000, test.Name)
+			answer := test.Answer(t, peertest.NewPublisher(t), name, content.Root([]byte(test.Name)))
+			liar := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta(append(answer, peertest.EndLine...))})
 			o := GetOptions{NoServe: true, Peers: []peer.AddrInfo{liar.AddrInfo()}}
 
 			got, err := getter.get(t, string(name), o)
-			wantCorrupt(t, err, liar.ID())
+			peertest.WantCorrupt(t, err, liar.ID())
 			liars := []peer.ID{liar.ID()}
-			if test.notNow {
+			if test.NotNow {
 				liars = nil
 			}
 			if !slices.Equal(got.Corrupt, liars) {
@@ -259,10 +75,10 @@ func twoClaims(t *testing.T, lie func(l *peertest.Liar, tag uint32, q wire.DataR
 	sharer, getter := net[1], net[2]
 	honest = sharer.add(t, sharer.write(t, "plan.txt", []byte("the plan")), AddOptions{})
 	liar := peertest.NewLiar(t, []byte("another plan"), lie)
-	p := newPublisher(t)
-	line := manifestLine(p.sign(t, p.manifest("plan.txt", liar.ID, 12)))
+	p := peertest.NewPublisher(t)
+	line := peertest.ManifestLine(p.Sign(t, p.Manifest("plan.txt", liar.ID, 12)))
 	rival = peertest.Start(t, []peer.AddrInfo{net[0].AddrInfo()}, peertest.Handlers{
-		wire.DataProtocol: liar.Serve, wire.MetaProtocol: answerMeta(append(line, endLine...)),
+		wire.DataProtocol: liar.Serve, wire.MetaProtocol: peertest.AnswerMeta(append(line, peertest.EndLine...)),
 	})
 	if sent, err := rival.Provide(t.Context(), names.Name("plan.txt").Key(), node.ReachAll); sent == 0 || err != nil {
 		t.Fatalf("Provide = %d, %v", sent, err)
@@ -418,10 +234,10 @@ func TestGetByIDBelievesNoManifestOfAnotherContent(t *testing.T) {
 	t.Parallel()
 	getter, _ := startPeer(t, node.Config{NoDHT: true})
 	liar := peertest.NewLiar(t, []byte("a file"), peertest.NoLie)
-	p := newPublisher(t)
-	m := p.manifest("album", content.Root([]byte("another")), 6)
+	p := peertest.NewPublisher(t)
+	m := p.Manifest("album", content.Root([]byte("another")), 6)
 	m.Kind = names.KindDir
-	host := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: liar.Serve, wire.MetaProtocol: answerMeta(append(manifestLine(p.sign(t, m)), endLine...))})
+	host := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: liar.Serve, wire.MetaProtocol: peertest.AnswerMeta(append(peertest.ManifestLine(p.Sign(t, m)), peertest.EndLine...))})
 	got, err := getter.get(t, liar.ID.String(), GetOptions{NoServe: true, Peers: []peer.AddrInfo{host.AddrInfo()}})
 	if got.Name == "album" || err == nil && got.Kind != names.KindFile {
 		t.Errorf("Get = %+v, %v: it took the manifest of another content", got, err)

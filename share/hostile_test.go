@@ -2,13 +2,11 @@ package share
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -18,7 +16,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Peers that send wrong data. Each lie is tested twice: if no other peer has the content, and if an honest
@@ -195,7 +192,7 @@ func TestGetSurvivesEveryLieAboutData(t *testing.T) {
 			link := names.Link{ID: liar.ID, Name: "video.mp4", Kind: names.KindFile, Peers: []peer.AddrInfo{n.AddrInfo()}}.String()
 
 			got, err := getter.get(t, link, GetOptions{NoServe: true})
-			wantCorrupt(t, err, n.ID())
+			peertest.WantCorrupt(t, err, n.ID())
 			if !slices.Contains(got.Corrupt, n.ID()) {
 				t.Errorf("Corrupt = %v, want the liar %s in it", got.Corrupt, n.ID())
 			}
@@ -220,24 +217,6 @@ func TestGetSurvivesEveryLieAboutData(t *testing.T) {
 				t.Errorf("left behind: %v", left)
 			}
 		})
-	}
-}
-
-// wantCorrupt checks that err names p as the liar, in a text that is safe for a terminal.
-func wantCorrupt(t *testing.T, err error, p peer.ID) {
-	t.Helper()
-	var bad *report.CorruptError
-	if !errors.Is(err, report.ErrCorrupt) || !errors.As(err, &bad) {
-		t.Fatalf("Get = %v, want ErrCorrupt", err)
-	}
-	if bad.Peer != p {
-		t.Errorf("%v blames %s, want %s", bad, bad.Peer, p)
-	}
-	if !strings.Contains(err.Error(), p.String()) {
-		t.Errorf("%q does not name %s", err, p)
-	}
-	if strings.ContainsFunc(err.Error(), unicode.IsControl) {
-		t.Errorf("%q is not fit for a terminal", err)
 	}
 }
 

@@ -51,7 +51,7 @@ func TestPeersSendForARequest(t *testing.T) {
 	ann, bob, eve := net[1], net[2], net[3]
 	ann.write(t, "letter.txt", []byte("mine"))
 	r := requestFiles(t, ann, RequestOptions{})
-	code := parseCode(t, r.Code)
+	code := peertest.ParseCode(t, r.Code)
 
 	// A peer that mistakes the code for that of an offer does not use it up.
 	if o, err := eve.lib.ReceiveCode(t.Context(), code, ReceiveOptions{}); !errors.Is(err, ErrCodeSends) {
@@ -143,7 +143,7 @@ func (p *webPage) prove(t *testing.T, code string) (string, error) {
 	t.Helper()
 	s := p.open(t, offer.CodeProtocol)
 	defer s.Reset()
-	in, err := offer.Prove(s, parseCode(t, code), p.Host.ID(), p.to, rand.Reader)
+	in, err := offer.Prove(s, peertest.ParseCode(t, code), p.Host.ID(), p.to, rand.Reader)
 	if err != nil {
 		return "", err
 	}

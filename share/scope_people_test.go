@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/test"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -35,7 +36,7 @@ func TestShareForTwoPeople(t *testing.T) {
 			if err != nil || sees != step.may[p] || shared.Total != len(shared.First) {
 				t.Errorf("for %s: it sees %+v, %v; want the share: %v", step.scope.Who(), shared, err, step.may[p])
 			}
-			found, err := p.lib.Search(t.Context(), mustQuery(t, step.name), SearchOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}})
+			found, err := p.lib.Search(t.Context(), peertest.ParseQuery(t, step.name), SearchOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}})
 			if (err == nil) != step.may[p] || err == nil && found.Hits[0].ID != s.ID {
 				t.Errorf("for %s: it finds %+v, %v; want the share: %v", step.scope.Who(), found, err, step.may[p])
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/search"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -114,7 +115,7 @@ func TestFloodFromOneNetworkDoesNotHideWhatOthersShare(t *testing.T) {
 	}
 	asker := libs[len(libs)-1]
 	for _, query := range []string{"report", "report pdf"} {
-		r, err := asker.Search(t.Context(), mustQuery(t, query), SearchOptions{})
+		r, err := asker.Search(t.Context(), peertest.ParseQuery(t, query), SearchOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -202,11 +202,11 @@ func TestALiarIsNotAskedInTheNextGet(t *testing.T) {
 	n := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: liar.Serve})
 	getter, _ := startPeer(t, node.Config{})
 	what := names.Link{ID: liar.ID, Name: "a", Kind: names.KindFile, Peers: []peer.AddrInfo{n.AddrInfo()}}.String()
-	var said notes
-	if _, err := getter.get(t, what, GetOptions{Note: said.add}); !errors.Is(err, report.ErrCorrupt) {
+	var said sharetest.Notes
+	if _, err := getter.get(t, what, GetOptions{Note: said.Add}); !errors.Is(err, report.ErrCorrupt) {
 		t.Fatalf("Get from a liar = %v, want ErrCorrupt", err)
 	}
-	if lines := said.about(n.ID().String()); len(lines) != 1 || !strings.Contains(lines[0], "chunk group 1") {
+	if lines := said.About(n.ID().String()); len(lines) != 1 || !strings.Contains(lines[0], "chunk group 1") {
 		t.Errorf("notes about the liar: %q, want one with what it did", lines)
 	}
 	got, err := getter.get(t, what, GetOptions{})

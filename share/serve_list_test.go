@@ -9,13 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -79,6 +77,7 @@ func openUnsynced(t *testing.T) *Library {
 func direct(t testing.TB) access.Asker {
 	return access.Asker{ID: sharetest.ID(t, sharetest.Key(t, 101)), Via: node.ViaDirect}
 }
+
 func onLAN(t testing.TB) access.Asker {
 	return access.Asker{ID: sharetest.ID(t, sharetest.Key(t, 101)), Via: node.ViaLAN}
 }
@@ -290,30 +289,4 @@ func TestListPassesOverWhatIsGoneInBoundedSteps(t *testing.T) {
 	if want := []names.Name{"new", "old"}; !slices.Equal(got, want) || !slices.Equal(pages, []int{1, 0, 1}) || totals[0] != 2*serve.ListLooksMax+7 {
 		t.Errorf("%q in pages of %v, totals %v, want %q in pages of 1, 0, 1", got, pages, totals, want)
 	}
-}
-
-// An unknown peer requests lists in a loop, on all streams that it may open. It gets answers, and other peers
-// are served meanwhile.
-func TestServerLivesThroughAFloodOfLists(t *testing.T) {
-	testset.Long(t, "floods a peer with requests")
-	b := startBesieged(t)
-	for _, name := range []string{"a", "b", "c"} {
-		b.add(t, b.write(t, name, []byte(name)), AddOptions{})
-	}
-	var wg sync.WaitGroup
-	for range serve.MetaStreamsMax {
-		s := b.open(t, wire.MetaProtocol)
-		wg.Go(func() {
-			for range 25 {
-				end, err := manifest.Read(s, wire.MetaRequest{Op: wire.OpList}, func(report.Manifest, node.Envelope, *report.Scope) error { return nil })
-				if err != nil && !strings.Contains(err.Error(), "busy") || err == nil && end.Total != 4 {
-					t.Errorf("answered %+v, %v", end, err)
-					return
-				}
-			}
-		})
-	}
-	b.mustServe(t)
-	wg.Wait()
-	b.mustEndClean(t)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -19,7 +20,7 @@ import (
 func TestARestrictionHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	l := openLibrary(t, Config{})
-	bob, carol := access.Asker{ID: newPublisher(t).id, Via: node.ViaLAN}, access.Asker{ID: newPublisher(t).id, Via: node.ViaLAN}
+	bob, carol := access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}, access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}
 	path := sharetest.WriteFile(t, t.TempDir(), "letter", "dear all")
 	s := addTo(t, l, path, AddOptions{})
 	contentDownload := l.asks(t, carol.ID)
@@ -56,7 +57,7 @@ func TestARestrictionHoldsAtOnce(t *testing.T) {
 func TestAnOfferThatEndsHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	l := openLibrary(t, Config{})
-	bob, carol := access.Asker{ID: newPublisher(t).id, Via: node.ViaLAN}, newPublisher(t).id
+	bob, carol := access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}, peertest.NewPublisher(t).ID
 	path := sharetest.WriteFile(t, t.TempDir(), "letter", "dear bob")
 	s := addTo(t, l, path, AddOptions{Scope: report.Scope{To: carol}})
 	o, err := l.Send(t.Context(), SendOptions{Paths: []string{path}, To: bob.ID})

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -78,7 +79,7 @@ func TestASilentDiskKeepsNobodyBack(t *testing.T) {
 	if _, err := l.files.OpenForPeer(t.Context(), id, found[id], access.Any); !errors.Is(err, disk.ErrSilent) {
 		t.Errorf("a file on a silent disk is opened: %v", err)
 	}
-	if _, err := l.asks(t, newPublisher(t).id).Size(t.Context(), id); !errors.Is(err, fetch.ErrBusy) {
+	if _, err := l.asks(t, peertest.NewPublisher(t).ID).Size(t.Context(), id); !errors.Is(err, fetch.ErrBusy) {
 		t.Errorf("who asks for it is told %v, want to come again", err)
 	}
 	end()

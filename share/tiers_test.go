@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -45,7 +46,7 @@ func startRivals(t *testing.T, where string) *rivals {
 		helper, _ := startPeer(t, node.Config{Role: node.RoleHelper})
 		c.Bootstrap = []peer.AddrInfo{helper.AddrInfo()}
 	case "lan":
-		r.port = lanPort(t)
+		r.port = peertest.LANPort(t)
 		c.NoDHT, c.LANPort = true, r.port
 	default:
 		c.NoDHT = true
@@ -248,8 +249,8 @@ func TestATrustedPublisherThatCantBeAskedIsNotReplacedByStrangers(t *testing.T) 
 	t.Parallel()
 	r := startRivals(t, "dht")
 	lib := r.getter.lib
-	gone := newPublisher(t)
-	if _, err := lib.TrustPeer(gone.id, "gone"); err != nil {
+	gone := peertest.NewPublisher(t)
+	if _, err := lib.TrustPeer(gone.ID, "gone"); err != nil {
 		t.Fatal(err)
 	}
 	r.mustFail(t, "report.pdf", GetOptions{}, ErrMustKnow)
@@ -270,7 +271,7 @@ func TestATrustedPublisherThatCantBeAskedIsNotReplacedByStrangers(t *testing.T) 
 		t.Errorf("notes %q do not tell of who can't be asked", r.notes)
 	}
 	// Two trusted publishers disagree.
-	if err := errors.Join(lib.Forget("report.pdf"), lib.Untrust(gone.id)); err != nil {
+	if err := errors.Join(lib.Forget("report.pdf"), lib.Untrust(gone.ID)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := lib.TrustPeer(r.eve.ID(), "eve"); err != nil {
@@ -282,7 +283,7 @@ func TestATrustedPublisherThatCantBeAskedIsNotReplacedByStrangers(t *testing.T) 
 		t.Fatal(err)
 	}
 	r.eve.add(t, r.eve.write(t, "a copy.bin", []byte("ann's")), AddOptions{})
-	awaitWord(t, r.getter.Node, r.ann.ID(), "report.pdf", false)
+	peertest.AwaitWord(t, r.getter.Node, r.ann.ID(), "report.pdf", false)
 	r.stopAnn()
 	r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
 }
@@ -350,9 +351,9 @@ func TestAFloodedNameIsAskedOfSome(t *testing.T) {
 		ann, getter, rest := nodes[1], nodes[2], nodes[3:]
 		asked := 0
 		for i, n := range rest {
-			p := newPublisher(t)
-			line := manifestLine(p.sign(t, p.manifest("report.pdf", content.Root([]byte{byte(i), byte(i >> 8)}), 10)))
-			n.Handle(wire.MetaProtocol, node.HandlerConfig{}, answerMeta(append(line, endLine...)))
+			p := peertest.NewPublisher(t)
+			line := peertest.ManifestLine(p.Sign(t, p.Manifest("report.pdf", content.Root([]byte{byte(i), byte(i >> 8)}), 10)))
+			n.Handle(wire.MetaProtocol, node.HandlerConfig{}, peertest.AnswerMeta(append(line, peertest.EndLine...)))
 		}
 		var libs []*Library
 		for i, n := range []*node.Node{ann, getter} {

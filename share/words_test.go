@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -47,15 +48,6 @@ func searchOf(t testing.TB, l *Library, from access.Asker, q names.Query) (names
 	return names, whole.MetaAnswer, err
 }
 
-func mustQuery(t testing.TB, text string) names.Query {
-	t.Helper()
-	q, err := names.ParseQuery(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return q
-}
-
 func TestSearchAnswersWithWhatTheAskerMaySee(t *testing.T) {
 	t.Parallel()
 	l := openUnsynced(t)
@@ -75,7 +67,7 @@ func TestSearchAnswersWithWhatTheAskerMaySee(t *testing.T) {
 		{friend, []names.Name{"report album", "report friend.txt", "report public.txt"}},
 		{access.Asker{ID: friend.ID, Via: node.ViaLAN}, []names.Name{"report album", "report friend.txt", "report lan.txt", "report public.txt"}},
 	} {
-		got, end, err := searchOf(t, l, tt.who, mustQuery(t, "report"))
+		got, end, err := searchOf(t, l, tt.who, peertest.ParseQuery(t, "report"))
 		slices.Sort(got)
 		if err != nil || !slices.Equal(got, tt.want) || end.Partial {
 			t.Errorf("%v finds %q, %+v, %v, want %q", tt.who, got, end, err, tt.want)
@@ -93,8 +85,8 @@ func TestSearchAnswersWithWhatTheAskerMaySee(t *testing.T) {
 		t.Fatal(err)
 	}
 	addTo(t, l, filepath.Join(dir, "report album"), AddOptions{Name: "another album"})
-	got, _, err := searchOf(t, l, direct(t), mustQuery(t, "report"))
-	if again, _, _ := searchOf(t, l, direct(t), mustQuery(t, "another")); err != nil || len(got) != 0 || !slices.Equal(again, []names.Name{"another album"}) {
+	got, _, err := searchOf(t, l, direct(t), peertest.ParseQuery(t, "report"))
+	if again, _, _ := searchOf(t, l, direct(t), peertest.ParseQuery(t, "another")); err != nil || len(got) != 0 || !slices.Equal(again, []names.Name{"another album"}) {
 		t.Errorf("after a removal %q, %v; and the renamed is found as %q", got, err, again)
 	}
 }
@@ -121,7 +113,7 @@ func TestSearchJoinsWords(t *testing.T) {
 	}
 	sizeOf := func(i int) int64 { return int64(i + 1) }
 	for _, text := range []string{"ant", "ant bee", "ant bee cat dog elk 東京", "京 ant", "ext:pdf", "ext:pdf ext:txt", "ant -bee ext:txt", "cat size:>=50 size:<=99", "nothing ant", "7"} {
-		q := mustQuery(t, text)
+		q := peertest.ParseQuery(t, text)
 		var want []names.Name
 		for i, n := range all {
 			if q.Match(n, sizeOf(i)) {
@@ -159,7 +151,7 @@ func TestOthersSharesDoNotHideWhatTheAskerMaySee(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, end, err := searchOf(t, l, direct(t), mustQuery(t, "report"))
+	got, end, err := searchOf(t, l, direct(t), peertest.ParseQuery(t, "report"))
 	if err != nil || !slices.Equal(got, []names.Name{"report.txt"}) || end.Partial {
 		t.Errorf("a stranger finds %q, %+v, %v", got, end, err)
 	}
@@ -200,7 +192,7 @@ func TestNameAnnouncesFewWordsAndIsFoundByAll(t *testing.T) {
 		t.Errorf("%d words of one name are announced, want %d", len(k.Words), catalog.WordsPerName)
 	}
 	for _, q := range []string{"一", "一丁", b.String()[3*58:]} {
-		if got, _, err := searchOf(t, l, direct(t), mustQuery(t, q)); err != nil || len(got) != 1 {
+		if got, _, err := searchOf(t, l, direct(t), peertest.ParseQuery(t, q)); err != nil || len(got) != 1 {
 			t.Errorf("%s finds %q, %v", q, got, err)
 		}
 	}
@@ -222,7 +214,7 @@ func TestCatalogWithoutWordsGetsThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	l = openLibrary(t, Config{Dir: home})
-	if got, _, err := searchOf(t, l, direct(t), mustQuery(t, "report")); err != nil || len(got) != 1 {
+	if got, _, err := searchOf(t, l, direct(t), peertest.ParseQuery(t, "report")); err != nil || len(got) != 1 {
 		t.Errorf("found %q, %v", got, err)
 	}
 }
@@ -250,7 +242,7 @@ func TestSearchVectors(t *testing.T) {
 		`"Final Report" -draft -"old one" ext:PDF -ext:tmp size:>=1K size:<=2K`: `{"op":"search","query":{"words":["final","report"],"texts":["final report"],"not":["draft"],"not_texts":["old one"],"ext":["pdf"],"not_ext":["tmp"],"min":1024,"max":2048}}`,
 		"ext:jpg": `{"op":"search","query":{"ext":["jpg"]}}`,
 	} {
-		q := mustQuery(t, text)
+		q := peertest.ParseQuery(t, text)
 		line, err := json.Marshal(wire.MetaRequest{Op: wire.OpSearch, Query: &q})
 		if err != nil || string(line) != want {
 			t.Errorf("%s is asked as\n%s, want\n%s", text, line, want)
@@ -279,7 +271,7 @@ func BenchmarkAnswerSearch(b *testing.B) {
 	}
 	stranger := access.Asker{ID: sharetest.ID(b, sharetest.Key(b, 8)), Via: node.ViaDirect}
 	for _, text := range []string{"report", "report 77", "report 7777 of", "report of absent"} {
-		q := mustQuery(b, text)
+		q := peertest.ParseQuery(b, text)
 		b.Run(text, func(b *testing.B) {
 			for b.Loop() {
 				if _, _, err := l.catalog.SearchShares(q, stranger.Audiences(), time.Now(), wire.MetaManifestsMax); err != nil {

@@ -1,0 +1,124 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// TestCodeIsShownBeforeDirectoriesAreWalked checks that an offer is opened without sizes if its directories are large, and
+// that the sizes follow.
+func TestCodeIsShownBeforeDirectoriesAreWalked(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPeer(t, node.Config{NoDHT: true})
+	ann.write(t, "photos/one.jpg", []byte("one"))
+	opened := make(chan report.Offer, 1)
+	n := &newOffer{offeredFiles: offeredFiles{ann.lib}, options: SendOptions{Paths: []string{filepath.Join(ann.dir, "photos")}, Expire: time.Hour,
+		Opened: func(o report.Offer) { opened <- o }}, offer: report.Offer{Left: 1}}
+	late, cancel := context.WithCancel(t.Context())
+	cancel()
+	hashing, hashed := context.WithCancel(t.Context())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		n.open(hashing, late, func() {})
+	}()
+	early := <-opened
+	if early.Code == "" || !early.Hashing || early.Size != 0 || early.Items[0].Name != "photos" {
+		t.Errorf("opened %+v, want the name without a size", early)
+	}
+	for changed := ann.lib.OffersChanged(); ann.lib.Offers()[0].Size != 3; changed = ann.lib.OffersChanged() {
+		<-changed
+	}
+	hashed()
+	<-ended
+}
+
+// A short download can be delivered before its receiver asks for the state of the offer.
+func TestADeliveredOfferIsNotReportedAsStopped(t *testing.T) {
+	t.Parallel()
+	net := startNetwork(t, 2)
+	ann, bob := net[1], net[2]
+	o, err := ann.lib.Send(t.Context(), SendOptions{Paths: []string{ann.write(t, "note.txt", []byte("six"))}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	code, err := names.ParseCode(o.Code)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := bob.lib.ReceiveCode(t.Context(), code, ReceiveOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := bob.lib.Take(t.Context(), got, TakeOptions{Dir: bob.dir}); err != nil {
+		t.Fatal(err)
+	}
+	for state := report.OfferWaiting; state.Open(); { // the last message of the receiver is still on its way
+		for _, sent := range ann.lib.Offers() {
+			state = sent.State
+		}
+	}
+	if _, leave := bob.lib.offers.Follow(t.Context(), got); leave(false) {
+		t.Error("the sender reports a delivered offer as stopped")
+	}
+}
+
+// awaitOffer waits until an offer in a list has the given state.
+func awaitOffer(t *testing.T, l *Library, list func() []report.Offer, id string, state report.OfferState) report.Offer {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute*patience.Factor)
+	defer cancel()
+	for {
+		changed := l.OffersChanged()
+		all := list()
+		i := slices.IndexFunc(all, func(o report.Offer) bool { return o.ID == id })
+		if i >= 0 && all[i].State == state {
+			return all[i]
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			t.Fatalf("the offer %s does not become %s: %+v", id, state, all)
+		}
+	}
+}
+
+// TestOffersThatCantBeRecorded: the user learns that an ended offer will be open again after a restart. Files
+// of an offer that could not be created are not shared.
+func TestOffersThatCantBeRecorded(t *testing.T) {
+	t.Parallel()
+	l, friend := openLibrary(t, Config{}), openLibrary(t, Config{}).node.ID()
+	made, err := l.Send(t.Context(), SendOptions{Text: "for days", Keep: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	book := filepath.Join(l.dir, "offers.json")
+	if err := errors.Join(os.Remove(book), os.Mkdir(book, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.EndOffer(t.Context(), made.ID); err == nil || !strings.Contains(err.Error(), "after a restart") {
+		t.Errorf("EndOffer = %v, want that it stands again after a restart", err)
+	}
+	if o := l.Offers()[0]; o.State != report.OfferEnded {
+		t.Errorf("it is %s, want it ended", o.State)
+	}
+	path := sharetest.WriteFile(t, t.TempDir(), "a", "one")
+	if made, err := l.Send(t.Context(), SendOptions{Paths: []string{path}, To: friend}); err == nil {
+		t.Errorf("Send = %+v, want an error", made)
+	}
+	if l.offers.Allows(path, friend) {
+		t.Error("what was not sent can be had")
+	}
+}
