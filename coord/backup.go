@@ -72,7 +72,7 @@ func (g *Group) catchUp(ctx context.Context, n *raftnode.Node) (stale bool, err 
 	return false, err
 }
 
-func (g *Group) leaderContact() wire.Ledness {
+func (g *Group) leaderContactState() wire.Ledness {
 	n, err := g.raftNode()
 	switch {
 	case err == nil && n.Leader() != "":
@@ -83,8 +83,8 @@ func (g *Group) leaderContact() wire.Ledness {
 	return wire.LedUnsure
 }
 
-// lastChange returns the log index of the last change that this member knows, or 0 if its log can't be used.
-func (g *Group) lastChange() uint64 {
+// lastChangeIndex returns the log index of the last change that this member knows, or 0 if its log can't be used.
+func (g *Group) lastChangeIndex() uint64 {
 	n, err := g.activeNode()
 	if err != nil {
 		return 0
@@ -190,10 +190,10 @@ func (c *Coord) askLeaderContact(ctx context.Context, to peer.AddrInfo, group Gr
 
 const leaderlessValidFor = time.Minute
 
-// mayShowRecords reports whether this peer may tell a member of the previous epoch that the previous epoch is
+// mayShowEpochRecords reports whether this peer may tell a member of the previous epoch that the previous epoch is
 // over. It may do so only if the member has recently reported that it has no leader. Otherwise,
 // greetOtherEpochs first asks the member whether it has a leader.
-func (g *Group) mayShowRecords(p peer.ID) bool {
+func (g *Group) mayShowEpochRecords(p peer.ID) bool {
 	g.mu.Lock()
 	at := g.leaderlessAt[p]
 	g.mu.Unlock()
@@ -283,19 +283,19 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 		return nil, err
 	}
 	name = cmp.Or(name, h.Name)
-	f := c.fileOfBackup(h, state, name)
+	f := c.groupFileOfBackup(h, state, name)
 	signer, err := epochKey(f, key, c.node.Key(), c.selfPeer())
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(c.mayReplace(f.ID, asks), c.checkName(name, f.ID), c.checkDiskSpace()); err != nil {
+	if err := cmp.Or(c.checkReplaceable(f.ID, asks), c.checkName(name, f.ID), c.checkDiskSpace()); err != nil {
 		return nil, err
 	}
 	files := &raftnode.Files{State: state, Last: h.Index, Term: h.Term}
-	if f, err = nextEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer()); err != nil {
+	if f, err = applyNextEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer()); err != nil {
 		return nil, err
 	}
-	if err := applyOffline(files, c.restoredMember(state)); err != nil {
+	if err := applyOffline(files, c.updateForRestoredSelf(state)); err != nil {
 		return nil, err
 	}
 	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}, false, asks
@@ -316,9 +316,9 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 	return g, g.awaitCondition(ctx, (*raftnode.Node).Leads)
 }
 
-// restoredMember returns the command that updates this peer's entry in a restored group: it sets the present
+// updateForRestoredSelf returns the command that updates this peer's entry in a restored group: it sets the present
 // addresses and, if the entry has no capacity, the default capacity.
-func (c *Coord) restoredMember(state *pinset.State) *pinset.SetMember {
+func (c *Coord) updateForRestoredSelf(state *pinset.State) *pinset.SetMember {
 	m := &pinset.SetMember{Header: pinset.Header{Seq: 1, By: c.selfPeer(), At: time.Now().UnixMilli()},
 		Peer: c.selfPeer(), Addrs: new(c.ownAddrs())}
 	rand.Read(m.Client[:])
@@ -329,10 +329,10 @@ func (c *Coord) restoredMember(state *pinset.State) *pinset.SetMember {
 	return m
 }
 
-// mayReplace returns an error if this peer takes part in the group, because then a backup must not replace
+// checkReplaceable returns an error if this peer takes part in the group, because then a backup must not replace
 // the peer's data. If asks is true (for RestoreEnded and MayRestore), it also returns an error if the peer
 // has stopped only temporarily, because the peer's log is intact and may have newer changes.
-func (c *Coord) mayReplace(id GroupID, asks bool) error {
+func (c *Coord) checkReplaceable(id GroupID, asks bool) error {
 	g, err := c.groupByID(id)
 	if err != nil || g.groupFile().Parked() != nil {
 		return nil
@@ -346,7 +346,7 @@ func (c *Coord) mayReplace(id GroupID, asks bool) error {
 	return nil
 }
 
-func (c *Coord) fileOfBackup(h backup.Header, state *pinset.State, name string) record.File {
+func (c *Coord) groupFileOfBackup(h backup.Header, state *pinset.State, name string) record.File {
 	f := record.File{ID: h.Group, Name: name, Record: h.Record, Epoch: h.Epoch, Epochs: slices.Clone(h.Epochs),
 		Admins: state.Admins()}
 	for _, m := range state.Members() {
@@ -367,10 +367,10 @@ func (c *Coord) MayRestore(r io.Reader, key ed25519.PrivateKey) (Backup, error) 
 	if err != nil {
 		return Backup{}, err
 	}
-	if _, err := epochKey(c.fileOfBackup(h, state, h.Name), key, c.node.Key(), c.selfPeer()); err != nil {
+	if _, err := epochKey(c.groupFileOfBackup(h, state, h.Name), key, c.node.Key(), c.selfPeer()); err != nil {
 		return Backup{}, err
 	}
-	if err := c.mayReplace(h.Group, true); err != nil {
+	if err := c.checkReplaceable(h.Group, true); err != nil {
 		return Backup{}, err
 	}
 	return h.Describe(e.Sender, state), nil

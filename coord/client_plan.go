@@ -105,11 +105,11 @@ func (cl *Client) Moves(ctx context.Context, before, after []Member) (pins, move
 		}
 		list = append(list, pinset.Pin{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, By: p.By, Index: p.Index})
 	}
-	moved, _ = pinset.Imagine(holdersOf(before), list).Moves(pinset.Imagine(holdersOf(after), list))
+	moved, _ = pinset.Imagine(storageMembers(before), list).Moves(pinset.Imagine(storageMembers(after), list))
 	return len(list), moved, nil
 }
 
-func holdersOf(members []Member) (list []pinset.Member) {
+func storageMembers(members []Member) (list []pinset.Member) {
 	for _, m := range members {
 		if m.Roles.Has(RoleStorage) {
 			list = append(list, pinset.Member{Peer: m.Peer, Capacity: m.Capacity, Zone: m.Zone, NoStore: m.NoStore})

@@ -36,11 +36,11 @@ func (cl *Client) LastCopies(ctx context.Context, of peer.ID) (LastCopies, error
 		if err != nil {
 			return last, errors.Join(err, tasks.Wait())
 		}
-		if !cl.mayHold(of, p) {
+		if !cl.hasListedReplica(of, p) {
 			continue
 		}
 		tasks.Go(func() error {
-			if cl.provedByOthers(ctx, of, p) || ctx.Err() != nil {
+			if cl.isProvedByOthers(ctx, of, p) || ctx.Err() != nil {
 				return ctx.Err()
 			}
 			mu.Lock()
@@ -58,26 +58,26 @@ func (cl *Client) LastCopies(ctx context.Context, of peer.ID) (LastCopies, error
 	return last, err
 }
 
-// mayHold reports whether a member has a replica of a pin according to the state. For this peer it also
+// hasListedReplica reports whether a member has a replica of a pin according to the state. For this peer it also
 // checks the store, which can be more current than the state.
-func (cl *Client) mayHold(member peer.ID, p Pin) bool {
+func (cl *Client) hasListedReplica(member peer.ID, p Pin) bool {
 	text := Peer(member.String())
 	return slices.Contains(p.Copies, text) || slices.Contains(p.Unknown, text) || slices.Contains(p.Absent, text) ||
 		member == cl.c.node.ID() && cl.c.copies != nil && cl.c.copies.Has(p.ID)
 }
 
-func (cl *Client) provedByOthers(ctx context.Context, except peer.ID, p Pin) bool {
+func (cl *Client) isProvedByOthers(ctx context.Context, except peer.ID, p Pin) bool {
 	for _, name := range slices.Concat(p.Copies, p.Unknown) {
-		if name != Peer(except.String()) && (cl.c.copies == nil || cl.provedBy(ctx, name, p)) {
+		if name != Peer(except.String()) && (cl.c.copies == nil || cl.isProvedBy(ctx, name, p)) {
 			return true // without a store this peer can't check proofs, and relies on the group's state
 		}
 	}
 	return false
 }
 
-// provedBy reports whether a member can prove that it has the replica of a pin. It reports failures to the
+// isProvedBy reports whether a member can prove that it has the replica of a pin. It reports failures to the
 // group, which repairs the replica.
-func (cl *Client) provedBy(ctx context.Context, name Peer, p Pin) bool {
+func (cl *Client) isProvedBy(ctx context.Context, name Peer, p Pin) bool {
 	id, err := peer.Decode(string(name))
 	if err != nil {
 		return false
@@ -109,7 +109,7 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 	tasks.SetLimit(provesAtOnce)
 	for _, name := range p.Copies {
 		tasks.Go(func() error {
-			if !cl.provedBy(ctx, name, p) {
+			if !cl.isProvedBy(ctx, name, p) {
 				return nil
 			}
 			mu.Lock()

@@ -325,10 +325,10 @@ func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) (_ [
 	}
 	var found []share.Indexed
 	for _, k := range groups {
-		if !k.Follows && c.isFormer(k.ID) && group == "" {
+		if !k.Follows && c.isFormerMember(k.ID) && group == "" {
 			continue
 		}
-		e, err := c.resolveIn(ctx, k, name)
+		e, err := c.resolveInGroup(ctx, k, name)
 		switch {
 		case errors.Is(err, ErrNotFound):
 			continue
@@ -343,7 +343,7 @@ func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) (_ [
 	return found, nil
 }
 
-func (c *Coord) resolveIn(ctx context.Context, k Known, name share.Name) (share.Indexed, error) {
+func (c *Coord) resolveInGroup(ctx context.Context, k Known, name share.Name) (share.Indexed, error) {
 	cl := c.Client(k.ID)
 	fresh, cancel := context.WithTimeout(ctx, freshMax)
 	defer cancel()
@@ -394,7 +394,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 		return err
 	}
 	defer end(&err)
-	if !k.Follows && c.isFormer(k.ID) {
+	if !k.Follows && c.isFormerMember(k.ID) {
 		return nil
 	}
 	cl := c.Client(k.ID)

@@ -61,14 +61,14 @@ func TestOutdatedMemberDeniesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newWorld(t, 1).createGroup(1)[0]
 		who := requestOrigin{peer: stranger}
-		if err := (server{g}).mayRead(pinset.New(), who); !errors.Is(err, ErrStopped) {
+		if err := (server{g}).checkMayRead(pinset.New(), who); !errors.Is(err, ErrStopped) {
 			t.Errorf("a member that is behind answers %v, want %v", err, ErrStopped)
 		}
 		n, err := g.activeNode()
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.FSM.View(func(s *pinset.State) { err = server{g}.mayRead(s, who) })
+		n.FSM.View(func(s *pinset.State) { err = server{g}.checkMayRead(s, who) })
 		if !wire.IsAnswer(err) {
 			t.Errorf("a member that is up to date answers %v, want that it is denied", err)
 		}

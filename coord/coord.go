@@ -355,7 +355,7 @@ func (c *Coord) Groups() []*Group {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.SortedFunc(maps.Values(c.groups), func(a, b *Group) int {
-		return cmp.Or(strings.Compare(a.Name(), b.Name()), boolOrder(a.isFormer())-boolOrder(b.isFormer()))
+		return cmp.Or(strings.Compare(a.Name(), b.Name()), boolToInt(a.isFormerMember())-boolToInt(b.isFormerMember()))
 	})
 }
 

@@ -53,7 +53,7 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, other b
 		// connect again.
 		node.TrySend(g.greetQueue, p)
 	}
-	if !g.knowsPeer(f, p) || f.Asks && !g.mayShowRecords(p) {
+	if !g.knowsPeer(f, p) || f.Asks && !g.mayShowEpochRecords(p) {
 		return a, true
 	}
 	a.Records = f.EpochRecords()
@@ -154,13 +154,13 @@ func (g *Group) noteRefusal(e *RefusedError) {
 		g.mu.Unlock()
 	}
 	if len(e.Records) > 0 {
-		g.acceptRecords(e)
+		g.acceptEpochRecords(e)
 	}
 }
 
-// acceptRecords processes the epoch records in a refusal. If group.json can't be written, nothing changes.
+// acceptEpochRecords processes the epoch records in a refusal. If group.json can't be written, nothing changes.
 // The next refusal contains the records again.
-func (g *Group) acceptRecords(e *RefusedError) {
+func (g *Group) acceptEpochRecords(e *RefusedError) {
 	var taken error
 	was := g.groupFile()
 	err := g.updateFile(func(f *record.File) {

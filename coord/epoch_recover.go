@@ -150,7 +150,7 @@ func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 		return err
 	}
 	defer files.Close()
-	next, err := nextEpoch(g.groupFile(), files, key, g.nextEpochMembers(survey), g.c.selfPeer())
+	next, err := applyNextEpoch(g.groupFile(), files, key, g.nextEpochMembers(survey), g.c.selfPeer())
 	if err != nil {
 		return err
 	}
@@ -170,9 +170,9 @@ func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 	return g.writeEpoch(files)
 }
 
-// nextEpoch begins the next epoch in the state, with only one voter. It returns the new content of
+// applyNextEpoch begins the next epoch in the state, with only one voter. It returns the new content of
 // group.json.
-func nextEpoch(f record.File, files *raftnode.Files, key crypto.PrivKey, members []pinset.EpochMember, voter pinset.Peer) (record.File, error) {
+func applyNextEpoch(f record.File, files *raftnode.Files, key crypto.PrivKey, members []pinset.EpochMember, voter pinset.Peer) (record.File, error) {
 	if len(f.Epochs) >= record.EpochsMax {
 		return f, fmt.Errorf("the group has had %d epochs, which is all it can have: make a new group", f.Epoch)
 	}

@@ -110,7 +110,7 @@ func (c *Coord) Survey(ctx context.Context, id GroupID) (_ Survey, err error) {
 		}
 	})
 	slices.SortStableFunc(s.Members, func(a, b Standing) int {
-		return cmp.Or(boolOrder(b.Self)-boolOrder(a.Self), int(b.Vote)-int(a.Vote))
+		return cmp.Or(boolToInt(b.Self)-boolToInt(a.Self), int(b.Vote)-int(a.Vote))
 	})
 	if len(s.Members) == 0 || !s.Members[0].Self {
 		return Survey{}, fmt.Errorf("%w: it does not know the members of the group yet", ErrStopped)
@@ -119,7 +119,7 @@ func (c *Coord) Survey(ctx context.Context, id GroupID) (_ Survey, err error) {
 	defer cancel()
 	var wg sync.WaitGroup
 	for i := range s.Members {
-		wg.Go(func() { g.askStanding(ctx, &s.Members[i]) })
+		wg.Go(func() { g.askLogPosition(ctx, &s.Members[i]) })
 	}
 	wg.Wait()
 	s.NoAdmin = !slices.ContainsFunc(admins, func(p pinset.Peer) bool { return s.mayAnswer(p) })
@@ -133,14 +133,14 @@ func (s Survey) mayAnswer(p pinset.Peer) bool {
 	return i < 0 || s.Members[i].Self || s.Members[i].Answers
 }
 
-func boolOrder(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-func (g *Group) askStanding(ctx context.Context, s *Standing) {
+func (g *Group) askLogPosition(ctx context.Context, s *Standing) {
 	id, err := peer.Decode(string(s.Peer))
 	var st Status
 	if err == nil {

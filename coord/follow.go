@@ -28,14 +28,14 @@ func (c *Coord) Known() []Known {
 	var list, before []Known
 	for id, g := range c.groups {
 		switch k := (Known{ID: id, Name: g.Name()}); {
-		case !g.isFormer():
+		case !g.isFormerMember():
 			list = append(list, k)
 		case c.followed.Get(id) == nil:
 			before = append(before, k)
 		}
 	}
 	for _, f := range c.followed.All() {
-		if g := c.groups[f.ID()]; g == nil || g.isFormer() {
+		if g := c.groups[f.ID()]; g == nil || g.isFormerMember() {
 			list = append(list, Known{ID: f.ID(), Name: f.Name(), Follows: true})
 		}
 	}
@@ -57,7 +57,7 @@ func (c *Coord) FindKnown(what string) (Known, error) {
 	return Known{}, fmt.Errorf("%w: %.80q", ErrNoGroup, what)
 }
 
-func (g *Group) isFormer() bool { return g.groupFile().Parked() != nil }
+func (g *Group) isFormerMember() bool { return g.groupFile().Parked() != nil }
 
 // Follow starts to read the group of a link without being a member. The argument name is the group's name on
 // this peer; "" means the name in the link. Follow fails if no member answers.
@@ -75,7 +75,7 @@ func (c *Coord) Follow(ctx context.Context, l Link, name string) (_ Known, err e
 	if err := c.checkName(name, l.Group); err != nil {
 		return Known{}, err
 	}
-	if k, err := c.FindKnown(l.Group.String()); err == nil && (k.Follows || !c.isFormer(k.ID)) {
+	if k, err := c.FindKnown(l.Group.String()); err == nil && (k.Follows || !c.isFormerMember(k.ID)) {
 		return Known{}, fmt.Errorf("this peer is in the group or follows it, as %q: %w", k.Name, ErrExists)
 	}
 	if len(c.followed.All()) >= follower.Max {
@@ -97,9 +97,9 @@ func (c *Coord) Follow(ctx context.Context, l Link, name string) (_ Known, err e
 	return Known{ID: l.Group, Name: name, Follows: true}, nil
 }
 
-func (c *Coord) isFormer(id GroupID) bool {
+func (c *Coord) isFormerMember(id GroupID) bool {
 	g, err := c.groupByID(id)
-	return err == nil && g.isFormer()
+	return err == nil && g.isFormerMember()
 }
 
 // Unfollow stops following a group, and removes its cached answers. Error: ErrNoGroup.
@@ -121,7 +121,7 @@ func (c *Coord) Unfollow(what string) (Known, error) {
 
 // followerOf returns nil if this peer is a member of the group, or does not follow it.
 func (c *Coord) followerOf(id GroupID) *follower.Follower {
-	if g, err := c.groupByID(id); err == nil && !g.isFormer() {
+	if g, err := c.groupByID(id); err == nil && !g.isFormerMember() {
 		return nil
 	}
 	return c.followed.Get(id)

@@ -93,7 +93,7 @@ type Group struct {
 	confirmedVoter pinset.Peer // guarded by mu
 	damage         error       // guarded by mu: why the member has stopped; see Err
 	// leaderlessAt is when members of the previous epoch last reported that they have no leader: see
-	// mayShowRecords.
+	// mayShowEpochRecords.
 	leaderlessAt map[peer.ID]time.Time     // guarded by mu
 	refusals     map[peer.ID]loggedRefusal // guarded by mu
 }

@@ -44,8 +44,8 @@ var ErrDiverged = raftnode.ErrDiverged
 // It contains the reason, for people.
 const divergedName = "diverged"
 
-// readDiverged returns ErrDiverged if the member stopped with this error before the last restart.
-func (g *Group) readDiverged() error {
+// checkDivergedMarker returns ErrDiverged if the member stopped with this error before the last restart.
+func (g *Group) checkDivergedMarker() error {
 	switch _, err := os.Stat(filepath.Join(g.dir, divergedName)); {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
@@ -89,7 +89,7 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 				switch {
 				case errors.Is(err, ErrDiverged):
 					return err
-				case isFinal(err):
+				case isComparisonFinal(err):
 					held = 0
 				}
 			}
@@ -110,7 +110,7 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 		switch {
 		case errors.Is(err, ErrDiverged):
 			return err
-		case isFinal(err):
+		case isComparisonFinal(err):
 			compared, held = now, end
 			n.Compared(now.term)
 		}
@@ -118,8 +118,8 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 	return nil
 }
 
-// isFinal reports whether a comparison need not be repeated: it has succeeded, or the leader refuses it.
-func isFinal(err error) bool {
+// isComparisonFinal reports whether a comparison need not be repeated: it has succeeded, or the leader refuses it.
+func isComparisonFinal(err error) bool {
 	return err == nil || wire.IsAnswer(err) && !Unavailable(err) && !errors.Is(err, ErrStopped)
 }
 
@@ -139,7 +139,7 @@ func (g *Group) compareHistory(ctx context.Context, n *raftnode.Node, leader pee
 			return a, cmp.Or(err, a.Err())
 		}
 		there, err := next(last.Index - 1)
-		if err != nil || len(there.Changes) > 0 && sameChange(there.Changes[0], last) {
+		if err != nil || len(there.Changes) > 0 && isSameChange(there.Changes[0], last) {
 			return err
 		}
 		if read == wire.ReadStale && there.Index < last.Index {
@@ -154,7 +154,7 @@ func (g *Group) compareHistory(ctx context.Context, n *raftnode.Node, leader pee
 	return fmt.Errorf("%w: the one at log index %d", ErrDiverged, last.Index)
 }
 
-func sameChange(a, b Change) bool {
+func isSameChange(a, b Change) bool {
 	return a.Index == b.Index && a.At == b.At && a.By == b.By && a.Op == b.Op
 }
 
@@ -172,7 +172,7 @@ func (g *Group) firstLostIndex(ctx context.Context, own []pinset.Change) (uint64
 		there[c.Index] = c
 	}
 	for _, c := range own {
-		if c.Index >= oldest && !sameChange(there[c.Index], c) {
+		if c.Index >= oldest && !isSameChange(there[c.Index], c) {
 			return c.Index, nil
 		}
 	}

@@ -56,8 +56,8 @@ func (g *Group) haltOnError(err error) {
 	g.setDamage(why)
 }
 
-// waitHalted returns nil when it is time to retry, or when ctx has ended.
-func (g *Group) waitHalted(ctx context.Context, why error) error {
+// awaitRetryAfterHalt returns nil when it is time to retry, or when ctx has ended.
+func (g *Group) awaitRetryAfterHalt(ctx context.Context, why error) error {
 	if errors.Is(why, pinset.ErrUnknownCommand) || errors.Is(why, pinset.ErrBadCommand) || errors.Is(why, ErrDiverged) {
 		return g.stayStopped(ctx, why)
 	}

@@ -70,7 +70,7 @@ func (g *Group) awaitVoteRemoval(ctx context.Context, r raftlog.Rejoin) error {
 	if err := raftlog.Wipe(g.dir, r); err != nil {
 		return err
 	}
-	if err := g.askRejoin(ctx, r.Committed); err != nil {
+	if err := g.keepAskingToDemote(ctx, r.Committed); err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -91,7 +91,7 @@ func (g *Group) runQuarantined(ctx context.Context, n *raftnode.Node, reason str
 	tasks.Go(func() error { return n.RunLog(ctx) })
 	tasks.Go(func() error {
 		committed := n.AppliedIndex()
-		if err := g.askRejoin(ctx, committed); err != nil {
+		if err := g.keepAskingToDemote(ctx, committed); err != nil {
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -113,11 +113,11 @@ func (g *Group) runQuarantined(ctx context.Context, n *raftnode.Node, reason str
 	return tasks.Wait()
 }
 
-// askRejoin asks the voters until the leader has removed this member's vote, or until the member has to stop
+// keepAskingToDemote asks the voters until the leader has removed this member's vote, or until the member has to stop
 // or restart.
-func (g *Group) askRejoin(ctx context.Context, committed uint64) error {
+func (g *Group) keepAskingToDemote(ctx context.Context, committed uint64) error {
 	for {
-		err := g.askVoters(ctx, committed)
+		err := g.askVotersToDemote(ctx, committed)
 		if err == nil {
 			return nil
 		}
@@ -131,10 +131,10 @@ func (g *Group) askRejoin(ctx context.Context, committed uint64) error {
 	}
 }
 
-// askVoters asks the other voters, which forward the request to the leader, to remove this member's vote.
+// askVotersToDemote asks the other voters, which forward the request to the leader, to remove this member's vote.
 // Other members are not asked, and redirects are not followed, because a dishonest member could confirm the
 // request although this member still has its vote.
-func (g *Group) askVoters(ctx context.Context, committed uint64) error {
+func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
 	errs := []error{ErrNoLeader}
 	for _, to := range g.otherMembers() {
 		p := pinset.Peer(to.ID.String())
@@ -153,9 +153,9 @@ func (g *Group) askVoters(ctx context.Context, committed uint64) error {
 	return errors.Join(errs...)
 }
 
-// askAdmission connects to other members while there is no leader, to learn whether this member was removed.
+// askWhetherRemoved connects to other members while there is no leader, to learn whether this member was removed.
 // A learner opens no Raft streams, and would not notice its removal otherwise.
-func (g *Group) askAdmission(ctx context.Context) error {
+func (g *Group) askWhetherRemoved(ctx context.Context) error {
 	tick := time.Tick(g.c.config.Timing.scaleTimeout(quorumWait))
 	for node.Await(ctx, tick) == nil {
 		if !errors.Is(g.noLeaderError(), ErrNoQuorum) {

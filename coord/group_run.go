@@ -95,7 +95,7 @@ func (g *Group) runRepeatedly(ctx context.Context) error {
 		var err error
 		switch why := g.stopError(); {
 		case errors.Is(why, ErrHalted):
-			if err = g.waitHalted(ctx, why); err == nil && ctx.Err() == nil {
+			if err = g.awaitRetryAfterHalt(ctx, why); err == nil && ctx.Err() == nil {
 				err = g.runOnce(ctx)
 			}
 		case why != nil:
@@ -144,7 +144,7 @@ func (g *Group) runOnce(ctx context.Context) error {
 			return g.resetIfDamaged(err)
 		}
 	}
-	if err := g.readDiverged(); err != nil {
+	if err := g.checkDivergedMarker(); err != nil {
 		return err
 	}
 	rejoin, err := raftlog.ReadRejoin(g.dir)
@@ -204,7 +204,7 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 		interrupt = g.awaitInterrupt(ctx)
 		return interrupt
 	})
-	tasks.Go(func() error { return g.askAdmission(ctx) })
+	tasks.Go(func() error { return g.askWhetherRemoved(ctx) })
 	tasks.Go(func() error { return g.keepRedialing(ctx, n) })
 	tasks.Go(func() error { return g.compareHistories(ctx, n) })
 	err := tasks.Wait()

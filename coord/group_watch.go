@@ -34,10 +34,10 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 		g.mu.Unlock()
 		err := g.saveMembers(n)
 		g.logProblems(n, &told, raftlog.IsFull(err))
-		if err := ignoreFull(err); err != nil {
+		if err := ignoreDiskFull(err); err != nil {
 			return err
 		}
-		n.Carrier.Reset(func(p peer.ID, accepted bool) bool { return !server{g}.mayContinue(n, p, accepted) })
+		n.Carrier.Reset(func(p peer.ID, accepted bool) bool { return !server{g}.mayKeepRaftStream(n, p, accepted) })
 		if r := g.ownRemoval(n); r != nil {
 			if out.IsZero() {
 				out = time.Now()
@@ -54,7 +54,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 				if err == nil {
 					return errRestart
 				}
-				if err := ignoreFull(err); err != nil {
+				if err := ignoreDiskFull(err); err != nil {
 					return err
 				}
 			}
@@ -65,8 +65,8 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 	}
 }
 
-// ignoreFull drops the error of a full disk, because watchMembership writes group.json again later.
-func ignoreFull(err error) error {
+// ignoreDiskFull drops the error of a full disk, because watchMembership writes group.json again later.
+func ignoreDiskFull(err error) error {
 	if raftlog.IsFull(err) {
 		return nil
 	}

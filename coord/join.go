@@ -118,7 +118,7 @@ func (c *Coord) checkName(name string, id GroupID) error {
 	if _, err := ParseGroupID(name); err == nil {
 		return fmt.Errorf("%w: group name %s: that is a group's ID", ErrInvalid, name) // Find could not tell this name from an ID
 	}
-	if k, err := c.FindKnown(name); err == nil && k.ID != id && (k.Follows || !c.isFormer(k.ID)) {
+	if k, err := c.FindKnown(name); err == nil && k.ID != id && (k.Follows || !c.isFormerMember(k.ID)) {
 		return fmt.Errorf("a group called %q already exists: %w", name, ErrExists)
 	}
 	return nil
@@ -288,7 +288,7 @@ func (c *Coord) forgetGroup(ctx context.Context, id GroupID) error {
 // askToJoin joins a group, or detects that this peer has already joined with the token.
 func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.Answer, error) {
 	self := c.selfPeer()
-	a, err := c.joinAs(ctx, t, o, t.Joiner(self))
+	a, err := c.joinWithRetries(ctx, t, o, t.Joiner(self))
 	// Only a learner may continue an earlier join. A voter that has lost its log must be removed from the
 	// group first.
 	joined := func(m Member) bool { return m.Peer == self && m.Vote == Learner }
@@ -298,17 +298,17 @@ func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.A
 	// The answer was about an earlier attempt, and may be outdated. Ask again with a new client ID.
 	var id pinset.Client
 	rand.Read(id[:])
-	return c.joinAs(ctx, t, o, id)
+	return c.joinWithRetries(ctx, t, o, id)
 }
 
-// joinAs sends a join request until a member answers it. Like Client.callGroup, it waits during elections.
-func (c *Coord) joinAs(ctx context.Context, t Token, o MemberOptions, id pinset.Client) (wire.Answer, error) {
+// joinWithRetries sends a join request until a member answers it. Like Client.callGroup, it waits during elections.
+func (c *Coord) joinWithRetries(ctx context.Context, t Token, o MemberOptions, id pinset.Client) (wire.Answer, error) {
 	r := wire.Request{Op: wire.OpJoin, Client: id, Seq: 1, Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Addrs: c.ownAddrs()}
 	election, cancel := context.WithTimeout(ctx, callWait)
 	defer cancel()
 	maybeDone := false // true if a member may have accepted the request
 	for wait := retryWait; ; wait = min(2*wait, retryMax) {
-		a, err := c.joinRound(ctx, t, r, &maybeDone)
+		a, err := c.askEachToJoin(ctx, t, r, &maybeDone)
 		if errors.Is(err, ErrNoLeader) && node.Await(election, time.After(wait)) == nil {
 			continue
 		}
@@ -322,15 +322,15 @@ func (c *Coord) joinAs(ctx context.Context, t Token, o MemberOptions, id pinset.
 	}
 }
 
-// joinRound asks each member of the invitation once, until one accepts or refuses the request. It sets maybeDone if a
-// member may have accepted it without confirming that.
-func (c *Coord) joinRound(ctx context.Context, t Token, r wire.Request, maybeDone *bool) (wire.Answer, error) {
+// askEachToJoin asks each member of the invitation once, until one accepts or refuses the request. It sets maybeDone if
+// a member may have accepted it without confirming that.
+func (c *Coord) askEachToJoin(ctx context.Context, t Token, r wire.Request, maybeDone *bool) (wire.Answer, error) {
 	targets, hops := slices.Clone(t.Members), 0
 	var errs []error
 	for len(targets) > 0 {
 		to := targets[0]
 		targets = targets[1:]
-		a, err := c.joinAt(ctx, t, to, r)
+		a, err := c.askMemberToJoin(ctx, t, to, r)
 		*maybeDone = *maybeDone || wire.MayBeDone(a, err)
 		if err == nil && a.Error == wire.WordNotLeader && hops < hopsMax {
 			if leader, bad := (record.KnownMember{Peer: a.Leader, Addrs: a.Addrs}).Info(); bad == nil {
@@ -354,7 +354,7 @@ func (c *Coord) joinRound(ctx context.Context, t Token, r wire.Request, maybeDon
 	return wire.Answer{}, errors.Join(errs...)
 }
 
-func (c *Coord) joinAt(ctx context.Context, t Token, to peer.AddrInfo, r wire.Request) (wire.Answer, error) {
+func (c *Coord) askMemberToJoin(ctx context.Context, t Token, to peer.AddrInfo, r wire.Request) (wire.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, callWait)
 	defer cancel()
 	s, a, err := wire.DialGroup(ctx, c.links.Node, to, wire.GroupProtocol, wire.Opening{Group: t.Group, Epoch: t.Epoch, Join: true})

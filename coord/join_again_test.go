@@ -43,7 +43,7 @@ func TestRejoinedPeerCanLeaveAgain(t *testing.T) {
 			t.Fatalf("pin by a storage member: %v", err) // this also opens its streams
 		}
 		s.unanswered(3, s.peers[3].Client(s.id).Leave)
-		s.eventually("it knows that it has left", func() bool { return s.groupOf(3).isFormer() })
+		s.eventually("it knows that it has left", func() bool { return s.groupOf(3).isFormerMember() })
 		s.join(3, AsStorage)
 		if err := s.peers[3].Client(s.id).Leave(t.Context()); err != nil {
 			t.Fatal(err)
@@ -110,7 +110,7 @@ func TestRejoinedPeerIgnoresEarlierRemoval(t *testing.T) {
 		if err := w.peers[0].Client(g.ID()).Remove(t.Context(), w.peers[3].n.ID()); err != nil {
 			t.Fatal(err)
 		}
-		w.eventually("it knows", func() bool { return w.groupOf(3).isFormer() })
+		w.eventually("it knows", func() bool { return w.groupOf(3).isFormerMember() })
 		w.eventually("all have heard", func() bool { return len(w.groupOf(1).groupFile().Members) == 3 })
 		w.link(0, 1, false) // it receives no changes from now on
 		w.link(1, 2, false)
@@ -123,7 +123,7 @@ func TestRejoinedPeerIgnoresEarlierRemoval(t *testing.T) {
 		time.Sleep(time.Minute)
 		deaf.Store(false)
 		w.eventually("it has the state", func() bool { return w.hashesAgree([]*Group{g, again}) })
-		if again.isFormer() {
+		if again.isFormerMember() {
 			t.Errorf("it takes no part: %v", again.groupFile().Parked())
 		}
 	})
@@ -138,7 +138,7 @@ func TestPartlyForgottenGroupIsJoinedAgain(t *testing.T) {
 		if err := w.peers[1].Client(id).Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		w.eventually("it knows", func() bool { return w.groupOf(1).isFormer() })
+		w.eventually("it knows", func() bool { return w.groupOf(1).isFormerMember() })
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
 		for range 20 { // groups that have ended by then are removed in any case
@@ -165,7 +165,7 @@ func TestLocalNameMeansCurrentGroup(t *testing.T) {
 		if err := w.peers[1].Client(id).Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		w.eventually("it knows", func() bool { return w.groupOf(1).isFormer() })
+		w.eventually("it knows", func() bool { return w.groupOf(1).isFormerMember() })
 		now, _, err := w.peers[1].Create(t.Context(), "office", MemberOptions{})
 		if err != nil {
 			t.Fatal(err)

@@ -38,11 +38,13 @@ func (g *Group) runReplicator(ctx context.Context, n *raftnode.Node) error {
 // replicaMember implements replica.Member.
 type replicaMember struct{ *Group }
 
-func (g replicaMember) AddrsOf(p peer.ID) peer.AddrInfo    { return g.addrsOf(p) }
-func (g replicaMember) Adopts() bool                       { return g.groupFile().Adopt }
-func (g replicaMember) NextPulse() <-chan struct{}         { return g.pulse.nextBeat() }
-func (g replicaMember) WantedElsewhere(id content.ID) bool { return g.c.wantedElsewhere(g.Group, id) }
-func (g replicaMember) SettleQuota()                       { g.c.updateQuota() }
+func (g replicaMember) AddrsOf(p peer.ID) peer.AddrInfo { return g.addrsOf(p) }
+func (g replicaMember) Adopts() bool                    { return g.groupFile().Adopt }
+func (g replicaMember) NextPulse() <-chan struct{}      { return g.pulse.nextBeat() }
+func (g replicaMember) WantedElsewhere(id content.ID) bool {
+	return g.c.isWantedByOtherGroup(g.Group, id)
+}
+func (g replicaMember) SettleQuota() { g.c.updateQuota() }
 
 func (g replicaMember) Report(ctx context.Context, leader peer.ID, p wire.Report) error {
 	r := wire.Request{Op: wire.OpReport, Report: &p}
@@ -74,9 +76,9 @@ func (g leadMember) Doubt(id content.ID) {
 	}
 }
 
-// wantedElsewhere reports whether any group of this peer, except the given one, may want this peer to keep a
+// isWantedByOtherGroup reports whether any group of this peer, except the given one, may want this peer to keep a
 // replica. It returns true if the state of such a group is unknown or not up to date.
-func (c *Coord) wantedElsewhere(except *Group, id content.ID) bool {
+func (c *Coord) isWantedByOtherGroup(except *Group, id content.ID) bool {
 	for _, g := range c.Groups() {
 		if g == except || g.groupFile().Parked() != nil {
 			continue
@@ -189,7 +191,7 @@ func (c *Coord) keepDeletingPartials(ctx context.Context) error {
 			continue
 		}
 		for _, id := range c.copies.Partials() {
-			if ctx.Err() == nil && !c.copies.Has(id) && !c.wantedElsewhere(nil, id) {
+			if ctx.Err() == nil && !c.copies.Has(id) && !c.isWantedByOtherGroup(nil, id) {
 				c.copies.Drop(ctx, id)
 			}
 		}
@@ -257,7 +259,7 @@ func (c *Coord) Leftovers(ctx context.Context) (_ []Leftover, err error) {
 		return nil, err
 	}
 	for _, x := range strays {
-		if !c.wantedElsewhere(nil, x.ID) {
+		if !c.isWantedByOtherGroup(nil, x.ID) {
 			list = append(list, Leftover{Held: x})
 		}
 	}
@@ -295,16 +297,16 @@ func (c *Coord) DropLeftovers(ctx context.Context, ids []content.ID) (dropped []
 // isLeftover reports whether it is certain that no group wants a replica on this peer.
 func (c *Coord) isLeftover(id content.ID) bool {
 	for _, p := range c.copies.PurposesOf(id) {
-		if g, err := c.groupByID(p.Group); err == nil && g.mayWant(id, p) {
+		if g, err := c.groupByID(p.Group); err == nil && g.mayWantReplica(id, p) {
 			return false
 		}
 	}
-	return !c.wantedElsewhere(nil, id)
+	return !c.isWantedByOtherGroup(nil, id)
 }
 
-// mayWant reports whether this peer must keep the replica for now, because the group may still need it or
+// mayWantReplica reports whether this peer must keep the replica for now, because the group may still need it or
 // will delete it later.
-func (g *Group) mayWant(id content.ID, p replica.Purpose) bool {
+func (g *Group) mayWantReplica(id content.ID, p replica.Purpose) bool {
 	if f := g.groupFile(); f.Parked() != nil {
 		return f.Split != nil // after a split, the user may still decide that this side of the group continues
 	}

@@ -40,7 +40,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, given wir
 	}
 	origin := requestOrigin{peer: from, nonce: given}
 	if r.Origin != "" {
-		if err := g.mayForward(ctx, n, from); err != nil {
+		if err := g.checkMayForward(ctx, n, from); err != nil {
 			return wire.Answer{}, err
 		}
 		origin = requestOrigin{peer: r.Origin, forwarded: true, via: from}
@@ -132,9 +132,9 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 // and a timer for each: it checks the permission, passes the command to the log (raftnode.Node.Propose), and
 // answers when it is committed. All other requests use server.serveRequest.
 
-// serveFast handles a pin or unpin, and passes the answer to a callback. If it returns false, or calls the
+// serveFastPath handles a pin or unpin, and passes the answer to a callback. If it returns false, or calls the
 // callback with again = true, nothing was executed, and the caller has to call serveRequest.
-func (g server) serveFast(from pinset.Peer, r wire.Request, answered func(a wire.Answer, again bool)) bool {
+func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a wire.Answer, again bool)) bool {
 	if r.Op != wire.OpPin && r.Op != wire.OpUnpin || r.Read != wire.ReadFresh {
 		return false
 	}
@@ -236,7 +236,7 @@ func (g server) applyOnce(ctx context.Context, n *raftnode.Node, origin requestO
 	if err != nil {
 		return result, err
 	}
-	if err := g.mayWrite(n, origin, r, c); err != nil {
+	if err := g.checkMayWrite(n, origin, r, c); err != nil {
 		return result, err
 	}
 	return n.Apply(ctx, frame)
@@ -244,10 +244,10 @@ func (g server) applyOnce(ctx context.Context, n *raftnode.Node, origin requestO
 
 func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
 	if r.Op == wire.OpPins || r.Op == wire.OpMembers {
-		return g.answerPlanned(n, origin, r)
+		return g.answerFromPlan(n, origin, r)
 	}
 	a.Index = n.FSM.View(func(s *pinset.State) {
-		if err = g.mayRead(s, origin); err != nil {
+		if err = g.checkMayRead(s, origin); err != nil {
 			return
 		}
 		switch r.Op {
@@ -269,10 +269,10 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 	return a, err
 }
 
-// answerPlanned answers a request for the pins or the members. The answer depends on the plan, which says
+// answerFromPlan answers a request for the pins or the members. The answer depends on the plan, which says
 // where replicas are stored. The plan is computed without holding the state's lock.
-func (g server) answerPlanned(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
-	a.Index = n.FSM.View(func(s *pinset.State) { err = g.mayRead(s, origin) })
+func (g server) answerFromPlan(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
+	a.Index = n.FSM.View(func(s *pinset.State) { err = g.checkMayRead(s, origin) })
 	if err != nil {
 		g.setAge(n, r, &a)
 		return a, err
@@ -314,7 +314,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 			known = known || slices.ContainsFunc(g.groupFile().Members, func(k record.KnownMember) bool { return k.Peer == origin.peer })
 		}
 		if !known {
-			err = g.mayRead(s, origin)
+			err = g.checkMayRead(s, origin)
 		}
 		counts := s.Counts()
 		st.Name, st.Epoch, st.Pins, st.Names, st.Members = info.Name, info.Epoch, counts.Pins, counts.Names, counts.Members
@@ -334,7 +334,7 @@ func (g server) answerHolding(n *raftnode.Node, origin requestOrigin, r wire.Req
 	}
 	sizes := map[content.ID]int64{}
 	n.FSM.View(func(s *pinset.State) {
-		err = g.mayRead(s, origin)
+		err = g.checkMayRead(s, origin)
 		for _, id := range r.IDs {
 			if p, pinned := s.Pin(id); pinned {
 				sizes[id] = p.Size

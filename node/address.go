@@ -89,7 +89,7 @@ func (n *Node) AwaitReach(ctx context.Context) {
 	if !n.cfg.mapsPorts() {
 		mapped = nil
 	}
-	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil || n.entry.mayRelay()) {
+	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil || n.entry.hasPossibleRelay()) {
 		select {
 		case <-news.Out():
 		case <-mapped:
@@ -107,9 +107,9 @@ func (n *Node) AwaitReach(ctx context.Context) {
 // Rules for addresses that peers send to each other. Without them, the sender of an address could make the
 // receiver dial an unrelated machine, or a machine on the receiver's local network.
 
-// scopeTo returns the narrowest scope (loopback, private or public) of the direct connections to p. ok is
+// narrowestScopeTo returns the narrowest scope (loopback, private or public) of the direct connections to p. ok is
 // false if there is no direct connection.
-func scopeTo(on network.Network, p peer.ID) (s netaddr.ReachScope, ok bool) {
+func narrowestScopeTo(on network.Network, p peer.ID) (s netaddr.ReachScope, ok bool) {
 	for _, c := range on.ConnsToPeer(p) {
 		if at, _, direct := netaddr.ScopeOf(c.RemoteMultiaddr()); direct {
 			s, ok = max(s, at), true
@@ -123,7 +123,7 @@ func scopeTo(on network.Network, p peer.ID) (s netaddr.ReachScope, ok bool) {
 // asker's network, so a peer on the internet gets no private addresses. Both p and asker must be connected
 // directly.
 func (n *Node) AddrsFor(asker, p peer.ID) []ma.Multiaddr {
-	scope, ok := scopeTo(n.host.Network(), asker)
+	scope, ok := narrowestScopeTo(n.host.Network(), asker)
 	if !ok {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (n *Node) AddrsFor(asker, p peer.ID) []ma.Multiaddr {
 // that are at least as widely reachable as that peer's own address. For example, it accepts only public
 // addresses from a peer on the internet.
 func (n *Node) AcceptAddrs(teller peer.ID, addrs []ma.Multiaddr) []ma.Multiaddr {
-	scope, ok := scopeTo(n.host.Network(), teller)
+	scope, ok := narrowestScopeTo(n.host.Network(), teller)
 	return slices.DeleteFunc(slices.Clone(addrs), func(a ma.Multiaddr) bool {
 		s, _, plain := netaddr.ScopeOf(a)
 		return !ok || !plain || s > scope

@@ -295,9 +295,9 @@ func (e *entry) isBootstrapPeer(p peer.ID) bool {
 	return slices.ContainsFunc(e.knownPeers(), func(b peer.AddrInfo) bool { return b.ID == p })
 }
 
-// mayRelay reports whether a bootstrap peer is connected over the internet, and so may be a relay for this
+// hasPossibleRelay reports whether a bootstrap peer is connected over the internet, and so may be a relay for this
 // peer.
-func (e *entry) mayRelay() bool {
+func (e *entry) hasPossibleRelay() bool {
 	return slices.ContainsFunc(e.Host.Network().Conns(), func(c network.Conn) bool {
 		return e.isBootstrapPeer(c.RemotePeer()) && netaddr.Punchable(c.RemoteMultiaddr())
 	})

@@ -157,7 +157,7 @@ func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[pee
 // The callback sent is called before each request, from several goroutines. If it returns false, the lookup ends.
 // FindProviders finds more providers, but needs at least twenty requests in each DHT.
 func (n *Node) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest int, sent func() bool) iter.Seq[peer.AddrInfo] {
-	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] {
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] {
 		return n.dht.FindProvidersWithin(ctx, key, closest, sent)
 	})
 }
@@ -180,10 +180,10 @@ func (n *Node) PutValue(ctx context.Context, key string, value []byte, reach Rea
 // than the previous one. It ends when the lookups are complete or ctx ends. It yields nothing if this peer is
 // in no DHT, or knows no other peer there.
 func (n *Node) Values(ctx context.Context, key string) iter.Seq[[]byte] {
-	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[[]byte] { return n.dht.Values(ctx, key) })
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]byte] { return n.dht.Values(ctx, key) })
 }
 
 // WideValues is like Values, but only asks the DHT of publicly reachable peers.
 func (n *Node) WideValues(ctx context.Context, key string) iter.Seq[[]byte] {
-	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[[]byte] { return n.dht.WideValues(ctx, key) })
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]byte] { return n.dht.WideValues(ctx, key) })
 }

@@ -38,7 +38,7 @@ func (n *Node) newHost() (host.Host, error) {
 		return n.cfg.Host, nil
 	}
 	limits := limitsFor(n.cfg.Role)
-	resources, err := limits.resourceManager()
+	resources, err := limits.newResourceManager()
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (n *Node) newHost() (host.Host, error) {
 	if n.cfg.acceptsBrowsers() {
 		opts = append(opts, libp2p.Transport(n.newWebRTC))
 	}
-	opts = append(opts, n.reachOptions()...)
+	opts = append(opts, n.reachabilityOptions()...)
 	h, err := libp2p.New(opts...)
 	if err != nil {
 		return nil, fmt.Errorf("start libp2p host: %w", err)
@@ -89,9 +89,9 @@ func metricsOption(r prometheus.Registerer) libp2p.Option {
 	return libp2p.PrometheusRegisterer(r)
 }
 
-// reachOptions returns the options that make this peer reachable. A public bootstrap peer (RoleHelper) gets
+// reachabilityOptions returns the options that make this peer reachable. A public bootstrap peer (RoleHelper) gets
 // the options with which it tests the reachability of other peers.
-func (n *Node) reachOptions() []libp2p.Option {
+func (n *Node) reachabilityOptions() []libp2p.Option {
 	if n.cfg.Offline || n.cfg.Role == RoleVisitor {
 		return nil
 	}
@@ -127,8 +127,9 @@ func (n *Node) relayOptions() []autorelay.Option {
 		autorelay.WithMetricsTracer(n.slot.init(n.cfg.metricsRegisterer()))}
 }
 
-// useRelays starts AutoRelay on a running peer. libp2p does this itself for a peer that may use relays from its start.
-func (n *Node) useRelays() (err error) {
+// startAutoRelay starts AutoRelay on a running peer. libp2p does this itself for a peer that may use relays
+// from its start.
+func (n *Node) startAutoRelay() (err error) {
 	if n.cfg.Role != RolePeer || n.cfg.Host != nil || len(n.cfg.Bootstrap) > 0 {
 		return nil
 	}

@@ -53,7 +53,7 @@ func (n *Node) UseIPFS(ctx context.Context) (err error) {
 		return err
 	}
 	defer n.signalChanged()
-	return errors.Join(n.useRelays(), n.assumeNAT())
+	return errors.Join(n.startAutoRelay(), n.assumeNAT())
 }
 
 func (n *Node) HasIPFS() bool { return n.ipfs.Load() != nil }
@@ -96,7 +96,7 @@ func (n *Node) WatchProvidersIPFS(ctx context.Context, key mh.Multihash) iter.Se
 
 // runSearches runs the given searches, and yields their results. The searches also end when the node closes.
 func runSearches[T any](n *Node, ctx context.Context, searches ...lifecycle.Search[T]) iter.Seq[T] {
-	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[T] { return lifecycle.Gather(ctx, searches...) })
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[T] { return lifecycle.Gather(ctx, searches...) })
 }
 
 // findPeer asks all DHTs at the same time, and returns the first answer with an address.

@@ -75,7 +75,7 @@ func (n *Node) Neighbors() []Neighbor { return n.lan.Load().Neighbors() }
 // WatchNeighbors yields Neighbors now and after each change, until ctx ends. It merges changes that happen
 // while the caller is busy. It first waits until Run listens. Without a local network it yields nothing.
 func (n *Node) WatchNeighbors(ctx context.Context) iter.Seq[[]Neighbor] {
-	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[[]Neighbor] {
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]Neighbor] {
 		select {
 		case <-n.Listening():
 		case <-ctx.Done():
@@ -99,7 +99,7 @@ func (n *Node) HandleWant(fn func(asker peer.ID, prefix []byte) bool) { n.match 
 //
 // The answers are hints, because any peer can claim to have anything.
 func (n *Node) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.AddrInfo] {
-	return whileOpen(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] { return n.lan.Load().Want(ctx, keys...) })
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] { return n.lan.Load().Want(ctx, keys...) })
 }
 
 // Twin returns another machine on the local network with this peer's identity, if any.
@@ -128,8 +128,8 @@ func (n *Node) Probe(ctx context.Context, r netip.Prefix) (err error) {
 	return l.Probe(ctx, r)
 }
 
-// whileOpen returns a sequence that also ends when the node closes.
-func whileOpen[T any](n *Node, ctx context.Context, seq func(context.Context) iter.Seq[T]) iter.Seq[T] {
+// untilNodeCloses returns a sequence that also ends when the node closes.
+func untilNodeCloses[T any](n *Node, ctx context.Context, seq func(context.Context) iter.Seq[T]) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		ctx, cancel := n.life.Within(ctx)
 		defer cancel()

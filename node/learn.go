@@ -84,7 +84,7 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 		err = errors.New("it is this peer itself")
 	}
 	if err != nil {
-		return p, fmt.Errorf("identify the peer at %s: %w", address, learnCause(ctx, err))
+		return p, fmt.Errorf("identify the peer at %s: %w", address, learnFailureCause(ctx, err))
 	}
 	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{addr}}, nil
 }
@@ -106,9 +106,9 @@ type timedOut struct{}
 func (timedOut) Error() string        { return "timed out" }
 func (timedOut) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// learnCause returns the reason why Learn has failed. If ctx has ended, this is the reason, even if err only
+// learnFailureCause returns the reason why Learn has failed. If ctx has ended, this is the reason, even if err only
 // says that a connection was closed.
-func learnCause(ctx context.Context, err error) error {
+func learnFailureCause(ctx context.Context, err error) error {
 	var network net.Error
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):

@@ -62,7 +62,7 @@ const (
 	greetings = 512
 )
 
-func (l limits) resourceManager() (network.ResourceManager, error) {
+func (l limits) newResourceManager() (network.ResourceManager, error) {
 	defaults := rcmgr.DefaultLimits
 	libp2p.SetDefaultServiceLimits(&defaults)
 	conns := rcmgr.LimitVal(2 * l.connsInbound)
@@ -112,16 +112,16 @@ func (l limits) resourceManager() (network.ResourceManager, error) {
 	rm, err := rcmgr.NewResourceManager(limiter,
 		rcmgr.WithMetricsDisabled(),
 		rcmgr.WithLimitPerSubnet(perIP, perIP6),
-		rcmgr.WithConnRateLimiters(l.connRate()))
+		rcmgr.WithConnRateLimiters(l.newConnRateLimiter()))
 	if err != nil {
 		return nil, fmt.Errorf("set resource limits: %w", err)
 	}
 	return rm, nil
 }
 
-// connRate limits new connections for each source network. libp2p allows only 0.2 per second for an IPv4
+// newConnRateLimiter limits new connections for each source network. libp2p allows only 0.2 per second for an IPv4
 // address, which is too little for machines that share an address behind a NAT.
-func (l limits) connRate() *rate.Limiter {
+func (l limits) newConnRateLimiter() *rate.Limiter {
 	per := rate.Limit{RPS: l.connsPerIPRate, Burst: 2 * l.connsPerIP}
 	return &rate.Limiter{
 		NetworkPrefixLimits: []rate.PrefixLimit{{Prefix: netaddr.Loopback4}, {Prefix: netaddr.Loopback6}}, // no limit for connections within this machine

@@ -33,7 +33,7 @@ func openListeners(on network.Network, addrs []ma.Multiaddr, home *home.Home, lo
 		return err
 	}
 	if !portIsTaken(port) {
-		err = on.Listen(defaultListen(port)...)
+		err = on.Listen(defaultListenAddrs(port)...)
 		isTCP := func(a ma.Multiaddr) bool { return netaddr.Has(a, ma.P_TCP) }
 		if err == nil && slices.ContainsFunc(on.ListenAddresses(), isTCP) {
 			return nil
@@ -43,8 +43,8 @@ func openListeners(on network.Network, addrs []ma.Multiaddr, home *home.Home, lo
 	if port, err = pickFreePort(); err != nil {
 		return err
 	}
-	if err := on.Listen(defaultListen(port)...); err != nil {
-		return &ListenError{Addr: defaultListen(port)[0], Err: err}
+	if err := on.Listen(defaultListenAddrs(port)...); err != nil {
+		return &ListenError{Addr: defaultListenAddrs(port)[0], Err: err}
 	}
 	return nil
 }
@@ -99,8 +99,8 @@ func checkPortUnused(a ma.Multiaddr) error {
 // portIsTaken reports whether another process uses a TCP port, even if only over IPv4 or only over IPv6. That
 // process would receive this peer's connections there.
 func portIsTaken(port int) bool {
-	any := defaultListen(0)
-	for i, a := range defaultListen(port) {
+	any := defaultListenAddrs(0)
+	for i, a := range defaultListenAddrs(port) {
 		if checkPortUnused(a) != nil && checkPortUnused(any[i]) == nil { // port 0 works, so the host has this IP version, but the port is taken
 			return true
 		}
@@ -133,7 +133,7 @@ func (e *ListenError) Unwrap() error { return e.Err }
 // Is makes errors.Is(err, ErrListen) true.
 func (e *ListenError) Is(target error) bool { return target == ErrListen }
 
-func defaultListen(port int) []ma.Multiaddr {
+func defaultListenAddrs(port int) []ma.Multiaddr {
 	return []ma.Multiaddr{
 		ma.StringCast(fmt.Sprintf("/ip4/0.0.0.0/tcp/%d", port)),
 		ma.StringCast(fmt.Sprintf("/ip6/::/tcp/%d", port)),

@@ -66,8 +66,8 @@ func (v *moves) leaveNetwork() {
 // Operations that have failed may then succeed.
 func (n *Node) Moved() <-chan struct{} { return n.moves.networkContext().Done() }
 
-// noteHost records that the host exists, and whether it can list the interfaces.
-func (v *moves) noteHost() {
+// markHostCreated records that the host exists, and whether it can list the interfaces.
+func (v *moves) markHostCreated() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.unlisted = !netaddr.LibraryListsInterfaces()

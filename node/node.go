@@ -296,7 +296,7 @@ func (n *Node) Listen() error {
 	}
 	n.opening.Do(func() {
 		if !n.cfg.Offline && n.cfg.Host == nil {
-			n.moves.noteHost()
+			n.moves.markHostCreated()
 			n.openErr = errors.Join(openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log), n.assumeNAT())
 			n.listenForBrowsers()
 		}

@@ -128,7 +128,7 @@ func (p *ports) mapAllPorts(ctx context.Context, n *Node) error {
 		return err
 	}
 	for _, a := range n.host.Network().ListenAddresses() {
-		m, ok := mappingOf(a)
+		m, ok := portMappingFor(a)
 		if !ok {
 			continue
 		}
@@ -179,9 +179,9 @@ func (p *ports) close(ctx context.Context) {
 	}
 }
 
-// mappingOf returns the port mapping for a listener. ok is false if the listener needs none, because it does
+// portMappingFor returns the port mapping for a listener. ok is false if the listener needs none, because it does
 // not use IPv4 or only accepts connections from this machine.
-func mappingOf(a ma.Multiaddr) (m portmap.Mapping, ok bool) {
+func portMappingFor(a ma.Multiaddr) (m portmap.Mapping, ok bool) {
 	ip, is := netaddr.IPOf(a)
 	if !is || !ip.Is4() || ip.IsLoopback() || netaddr.DialClass(a) == netaddr.ClassOther {
 		return m, false
@@ -197,7 +197,7 @@ func mappingOf(a ma.Multiaddr) (m portmap.Mapping, ok bool) {
 
 // GetMapping returns the external address of a listener, or nil if there is none.
 func (p *ports) GetMapping(listener ma.Multiaddr) ma.Multiaddr {
-	m, ok := mappingOf(listener)
+	m, ok := portMappingFor(listener)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	port := p.open[m]

@@ -64,7 +64,7 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		ctx = network.WithForceDirectDial(ctx, "redial")
 	}
 	if o.Relay {
-		return n.noteUse(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
+		return n.markConnUsed(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
 	}
 	if n.host.Network().Connectedness(p) == network.Limited {
 		if err := n.punch.AwaitDirect(ctx, p); errors.Is(err, ErrRelayOnly) {
@@ -73,11 +73,11 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 			return nil, fmt.Errorf("open %s to %s: %w", proto, p, err)
 		}
 	}
-	return n.noteUse(n.host.NewStream(ctx, p, proto))
+	return n.markConnUsed(n.host.NewStream(ctx, p, proto))
 }
 
-// noteUse keeps the connection of a new stream open; see liveness.Checker.NoteUse. It returns its arguments.
-func (n *Node) noteUse(s network.Stream, err error) (network.Stream, error) {
+// markConnUsed keeps the connection of a new stream open; see liveness.Checker.NoteUse. It returns its arguments.
+func (n *Node) markConnUsed(s network.Stream, err error) (network.Stream, error) {
 	if err == nil {
 		n.checker.NoteUse(s.Conn())
 	}
@@ -96,11 +96,11 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	if p, err = n.Learn(ctx, p); err != nil {
 		return nil, err
 	}
-	if err := n.connectPeerWith(ctx, p, n.dht != nil, n.dialUnlisted); err != nil {
+	if err := n.connectPeerWith(ctx, p, n.dht != nil, n.connectWithoutIdentify); err != nil {
 		return nil, err
 	}
 	ctx = network.WithNoDial(network.WithAllowLimitedConn(ctx, "metadata"), "connected")
-	s, err := n.noteUse(n.host.Network().NewStream(ctx, p.ID))
+	s, err := n.markConnUsed(n.host.Network().NewStream(ctx, p.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -111,8 +111,8 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	return &unlistedStream{s, multistream.NewMSSelect(s, proto)}, nil
 }
 
-// dialUnlisted is libp2p's host.Connect, except that it does not wait until p has listed its protocols.
-func (n *Node) dialUnlisted(ctx context.Context, p peer.AddrInfo) error {
+// connectWithoutIdentify is libp2p's host.Connect, except that it does not wait until p has listed its protocols.
+func (n *Node) connectWithoutIdentify(ctx context.Context, p peer.AddrInfo) error {
 	n.host.Peerstore().AddAddrs(p.ID, p.Addrs, peerstore.TempAddrTTL)
 	_, err := n.host.Network().DialPeer(ctx, p.ID)
 	return err

@@ -113,16 +113,16 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 	defer end(&err)
 	for tries := 1; ; tries++ {
 		conns := n.host.Network().ConnsToPeer(p)
-		s, err := n.openContent(ctx, p, proto, o)
+		s, err := n.openContentStream(ctx, p, proto, o)
 		broke := errors.Is(err, network.ErrReset) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 			slices.ContainsFunc(conns, network.Conn.IsClosed)
 		if err == nil || ctx.Err() != nil || tries == openTries || !broke {
-			return n.noteUse(s, err)
+			return n.markConnUsed(s, err)
 		}
 	}
 }
 
-func (n *Node) openContent(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {
+func (n *Node) openContentStream(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {
 	c := n.routes.bestConn(p)
 	if c == nil {
 		s, err := n.Open(ctx, p, proto, OpenOptions{})
@@ -200,7 +200,7 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 	}
 	for {
 		near := n.lan.Load().Change()
-		if via, ok := n.ContentVia(p); ok && routeRank(via) < routeRank(than) || than != ViaLAN && n.nearAddr(p) != nil {
+		if via, ok := n.ContentVia(p); ok && routeRank(via) < routeRank(than) || than != ViaLAN && n.lanAddrOf(p) != nil {
 			return nil
 		}
 		select {

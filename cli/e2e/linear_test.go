@@ -345,7 +345,7 @@ func TestLinearizable(t *testing.T) {
 	}
 	for i, w := range wrong {
 		c.replaceProgram(buildMutant(t, map[string]string{"coord/internal/raftnode/held.go": delaySource},
-			edit{"coord/internal/raftnode/acks.go", boundCommit, boundCommit + "\thold(args)\n"},
+			edit{"coord/internal/raftnode/acks.go", capCommitIndex, capCommitIndex + "\thold(args)\n"},
 			edit{"coord/internal/raftnode/read.go", correctRead, w.text + correctRead}))
 		if result := c.staleReadHistory(t, fmt.Sprintf("wrong-%d", i)).check(t, checkMax); result != porcupine.Illegal {
 			t.Errorf("a build that %s is %s, want %s", w.name, result, porcupine.Illegal)
@@ -353,8 +353,8 @@ func TestLinearizable(t *testing.T) {
 	}
 }
 
-// boundCommit is the start of a function that handles each message of a leader.
-const boundCommit = "func boundCommit(args *raft.AppendEntriesRequest, synced uint64) {\n"
+// capCommitIndex is the start of a function that handles each message of a leader.
+const capCommitIndex = "func capCommitIndex(args *raft.AppendEntriesRequest, synced uint64) {\n"
 
 // delaySource delays messages between members, as a network may do, while a certain file exists beside the
 // program. The leader whose process ID is in the file does not tell the others what is committed, and all

@@ -145,13 +145,13 @@ func TestNoReleaseWithoutLicence(t *testing.T) {
 		}
 	}
 	if text, err := p.licenceTexts(); err == nil || !strings.Contains(err.Error(), "example.com/m v1.0.0 has no licence text") {
-		t.Errorf("texts = %q, %v", text, err)
+		t.Errorf("licenceTexts = %q, %v", text, err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "LICENCE.md"), []byte("do as you like"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if text, err := p.licenceTexts(); err != nil || !strings.Contains(text, "do as you like") || !strings.Contains(text, "by us") {
-		t.Errorf("texts = %q, %v", text, err)
+		t.Errorf("licenceTexts = %q, %v", text, err)
 	}
 }
 

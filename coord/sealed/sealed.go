@@ -352,7 +352,7 @@ func replacedError(name share.Name) error {
 // for a directory with a name of this peer's owner that the owner has not sealed, or that is older than the last
 // version that this peer has pinned.
 func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error) {
-	h, err := x.openKeys(ctx, p)
+	h, err := x.openHead(ctx, p)
 	if err != nil {
 		return share.Indexed{}, err
 	}
@@ -376,9 +376,9 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	return p, nil
 }
 
-// openKeys returns the head of a sealed directory, whoever has sealed it. It keeps the result in memory. The
+// openHead returns the head of a sealed directory, whoever has sealed it. It keeps the result in memory. The
 // result does not depend on the name of the pin, because a directory can have several names.
-func (x *Index) openKeys(ctx context.Context, p share.Indexed) (seal.Head, error) {
+func (x *Index) openHead(ctx context.Context, p share.Indexed) (seal.Head, error) {
 	x.mu.Lock()
 	known, ok := x.heads[p.ID]
 	x.mu.Unlock()
@@ -475,8 +475,8 @@ func (x *Index) PinOf(ctx context.Context, group string, name share.Name) (pin s
 	return found[0].Name, true, nil
 }
 
-// withSelf returns the readers of a content that this peer seals, sorted.
-func (x *Index) withSelf(readers []peer.ID) []peer.ID {
+// readersWithSelf returns the readers of a content that this peer seals, sorted.
+func (x *Index) readersWithSelf(readers []peer.ID) []peer.ID {
 	all := append([]peer.ID{x.cfg.Node.ID()}, readers...)
 	slices.Sort(all)
 	return slices.Compact(all)

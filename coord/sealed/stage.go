@@ -139,15 +139,15 @@ func (x *Index) stageVersion(ctx context.Context, o StageOptions, owner Owner, s
 		}
 		return fmt.Errorf("%w, made on %s", ErrOtherVersion, pinned.head.Made.Local().Format(time.DateOnly))
 	}
-	readers := x.withSelf(o.Readers)
+	readers := x.readersWithSelf(o.Readers)
 	switch {
 	case o.Readers != nil:
 	case pinned.known:
-		readers = x.withSelf(pinned.head.Readers)
+		readers = x.readersWithSelf(pinned.head.Readers)
 	case bound:
 		return fmt.Errorf("%w: %w", ErrUnknownReaders, unopened)
 	case left.known:
-		readers = x.withSelf(left.head.Readers)
+		readers = x.readersWithSelf(left.head.Readers)
 	}
 	for _, p := range pinned.head.Readers {
 		if !slices.Contains(readers, p) {
@@ -231,7 +231,7 @@ func (x *Index) openPinnedVersion(ctx context.Context, o StageOptions, s *Staged
 		return v, nil, err
 	}
 	s.Pinned = entries[0]
-	copied, err := x.isCopied(ctx, s.Pinned)
+	copied, err := x.hasReplicas(ctx, s.Pinned)
 	if err != nil {
 		return v, nil, err
 	}
@@ -248,8 +248,8 @@ func (x *Index) openPinnedVersion(ctx context.Context, o StageOptions, s *Staged
 	return v, unopened, ctx.Err()
 }
 
-// isCopied reports whether the group has replicas of a pinned content.
-func (x *Index) isCopied(ctx context.Context, p share.Indexed) (bool, error) {
+// hasReplicas reports whether the group has replicas of a pinned content.
+func (x *Index) hasReplicas(ctx context.Context, p share.Indexed) (bool, error) {
 	k, err := x.cfg.Coord.FindKnown(p.Group)
 	if err != nil {
 		return false, err
@@ -267,11 +267,13 @@ type last struct {
 	Readers []peer.ID  `json:"readers"`
 }
 
-// lastPath returns the path of the file with the last version. dir is that of the sealed files.
-func lastPath(dir string) string { return filepath.Join(filepath.Dir(dir), "last-"+filepath.Base(dir)) }
+// lastVersionPath returns the path of the file with the last version. dir is that of the sealed files.
+func lastVersionPath(dir string) string {
+	return filepath.Join(filepath.Dir(dir), "last-"+filepath.Base(dir))
+}
 
 func readLastVersion(dir string) (l last) {
-	text, _ := os.ReadFile(lastPath(dir))
+	text, _ := os.ReadFile(lastVersionPath(dir))
 	if json.Unmarshal(text, &l) != nil {
 		return last{} // without a valid file, any version of the owner is accepted
 	}
@@ -280,7 +282,7 @@ func readLastVersion(dir string) (l last) {
 
 // IsFirst reports whether this peer has pinned no sealed content in the same group before.
 func (x *Index) IsFirst(s Staged) bool {
-	old, _ := filepath.Glob(lastPath(filepath.Join(filepath.Dir(s.Dir), "*")))
+	old, _ := filepath.Glob(lastVersionPath(filepath.Join(filepath.Dir(s.Dir), "*")))
 	return len(old) == 0
 }
 
@@ -295,7 +297,7 @@ func (x *Index) Bound(s Staged, id content.ID) error {
 	if err := os.MkdirAll(filepath.Dir(s.Dir), 0o700); err != nil {
 		return err
 	}
-	return node.WriteFile(lastPath(s.Dir), text)
+	return node.WriteFile(lastVersionPath(s.Dir), text)
 }
 
 // writeData creates a sealed directory without the file keys, which is written last. So a directory without

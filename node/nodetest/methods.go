@@ -23,7 +23,7 @@ const (
 // except lists the names of methods to skip.
 func CheckClosed(t *testing.T, v any, want error, except ...string) {
 	t.Helper()
-	callAll(t, v, except, func(err error) string {
+	callAllMethods(t, v, except, func(err error) string {
 		if !errors.Is(err, want) {
 			return fmt.Sprintf("error %v, want %v", err, want)
 		}
@@ -35,10 +35,10 @@ func CheckClosed(t *testing.T, v any, want error, except ...string) {
 // context has ended. It skips the methods named in except.
 func CheckZero(t *testing.T, v any, except ...string) {
 	t.Helper()
-	callAll(t, v, except, func(error) string { return "" })
+	callAllMethods(t, v, except, func(error) string { return "" })
 }
 
-func callAll(t *testing.T, v any, except []string, judge func(error) string) {
+func callAllMethods(t *testing.T, v any, except []string, judge func(error) string) {
 	t.Helper()
 	skipped := map[string]bool{}
 	for _, name := range except {

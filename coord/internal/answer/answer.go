@@ -88,11 +88,11 @@ func Members(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[pins
 		w := newMember(s, x)
 		w.Suspect, w.Planned = silent[x.Peer] && !x.Away && w.Roles.Has(pinset.RoleStorage), planned[x.Peer]
 		a.Members = append(a.Members, w)
-		room -= memberBytes(x)
+		room -= maxMemberJSONSize(x)
 	}
 }
 
-func memberBytes(x pinset.Member) int {
+func maxMemberJSONSize(x pinset.Member) int {
 	n := 512 + escapedSize(x.Zone)
 	for _, addr := range x.Addrs {
 		n += escapedSize(addr)
@@ -112,7 +112,7 @@ func Founders(a *wire.Answer, s *pinset.State, joined pinset.Peer) {
 	slices.SortStableFunc(all, func(x, y pinset.Member) int { return int(y.Vote) - int(x.Vote) })
 	room := pageBytes
 	for _, x := range all {
-		if room -= memberBytes(x); room < 0 {
+		if room -= maxMemberJSONSize(x); room < 0 {
 			return
 		}
 		a.Members = append(a.Members, newMember(s, x))

@@ -154,8 +154,8 @@ func isPlausibleStatus(s wire.Status) bool {
 		!slices.ContainsFunc(s.Voters, func(p pinset.Peer) bool { return len(p) > pinset.PeerBytesMax })
 }
 
-// writeSealed replaces a file. A crash leaves either the old or the new one.
-func writeSealed(dir, name string, v any) error {
+// writeChecksummed replaces a file. A crash leaves either the old or the new one.
+func writeChecksummed(dir, name string, v any) error {
 	body, err := json.Marshal(v)
 	if err != nil {
 		return err
@@ -168,7 +168,7 @@ func writeSealed(dir, name string, v any) error {
 }
 
 // The error matches fs.ErrNotExist if there is no file.
-func readSealed(dir, name string, v any) error {
+func readChecksummed(dir, name string, v any) error {
 	path := filepath.Join(dir, name)
 	info, err := os.Stat(path)
 	if err == nil && info.Size() > cacheFileMax {
@@ -197,8 +197,8 @@ func readSealed(dir, name string, v any) error {
 	return nil
 }
 
-func readCached(dir, name string, v any) error {
-	err := readSealed(dir, name, v)
+func readCacheFile(dir, name string, v any) error {
+	err := readChecksummed(dir, name, v)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

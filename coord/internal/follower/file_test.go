@@ -15,11 +15,11 @@ func TestDamagedCacheIsNotRead(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{namesFileName, pinsFileName} {
 		cached := cachedAnswers{Names: map[string]cachedName{"report": {Binding: &pinset.Binding{Name: "report", Size: 7}, Index: 3, At: 1}}}
-		if err := writeSealed(dir, name, cached); err != nil {
+		if err := writeChecksummed(dir, name, cached); err != nil {
 			t.Fatal(err)
 		}
 		var again cachedAnswers
-		if err := readCached(dir, name, &again); err != nil || *again.Names["report"].Binding != *cached.Names["report"].Binding {
+		if err := readCacheFile(dir, name, &again); err != nil || *again.Names["report"].Binding != *cached.Names["report"].Binding {
 			t.Fatalf("read again: %+v, %v", again, err)
 		}
 		path := filepath.Join(dir, name)
@@ -35,7 +35,7 @@ func TestDamagedCacheIsNotRead(t *testing.T) {
 					t.Fatal(err)
 				}
 				var k cachedAnswers
-				err := readCached(dir, name, &k)
+				err := readCacheFile(dir, name, &k)
 				if err == nil && !strings.EqualFold(string(data), string(flipped)) {
 					t.Fatalf("bit %d of byte %d flipped: the file is accepted", bit, i)
 				}

@@ -86,7 +86,7 @@ func Open(config Config) (*Set, error) {
 			continue
 		}
 		f := &Follower{set: s, id: id, dir: filepath.Join(config.Dir, e.Name())}
-		err = readSealed(f.dir, followFileName, &f.file)
+		err = readChecksummed(f.dir, followFileName, &f.file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -97,7 +97,7 @@ func Open(config Config) (*Set, error) {
 			return nil, fmt.Errorf("%w: remove it, and follow the group again", err)
 		}
 		for name, v := range map[string]any{namesFileName: &f.names, pinsFileName: &f.pins} {
-			if err := readCached(f.dir, name, v); err != nil {
+			if err := readCacheFile(f.dir, name, v); err != nil {
 				config.Log.Warn("the cache of a followed group is lost", "group", f.file.Name, "err", err)
 			}
 		}
@@ -161,7 +161,7 @@ func (s *Set) Add(f *Follower) error {
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return err
 	}
-	if err := errors.Join(writeSealed(f.dir, followFileName, f.file), node.SyncDir(s.config.Dir)); err != nil {
+	if err := errors.Join(writeChecksummed(f.dir, followFileName, f.file), node.SyncDir(s.config.Dir)); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -251,5 +251,5 @@ func (f *Follower) writeFile(name string, v any) error {
 	if f.set.Get(f.id) != f {
 		return nil
 	}
-	return writeSealed(f.dir, name, v)
+	return writeChecksummed(f.dir, name, v)
 }

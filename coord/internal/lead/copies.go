@@ -26,7 +26,7 @@ func (l *Leader) Accept(n *raftnode.Node, from pinset.Peer, r wire.Request) (wir
 			err = wire.Denied("this peer is not a member of the group")
 			return
 		}
-		changes = findChanges(s, from, p)
+		changes = findReplicaChanges(s, from, p)
 		changes.gone = append(changes.gone, l.findReleasable(s, from, p.Spare)...)
 	})
 	if err != nil {
@@ -51,7 +51,7 @@ type reportChanges struct {
 	claims     []content.ID // replicas that failed a proof, and that the member claims to have again
 }
 
-func findChanges(s *pinset.State, from pinset.Peer, p *wire.Report) (changes reportChanges) {
+func findReplicaChanges(s *pinset.State, from pinset.Peer, p *wire.Report) (changes reportChanges) {
 	for _, id := range p.Held {
 		pin, pinned := s.Pin(id)
 		switch {
@@ -113,15 +113,15 @@ func (l *Leader) commitReports(ctx context.Context, n *raftnode.Node) error {
 	var tasks errgroup.Group
 	tasks.SetLimit(proposalsMax)
 	for p, changes := range list {
-		for _, c := range l.commandsFor(p, changes) {
+		for _, c := range l.replicaCommandsFor(p, changes) {
 			tasks.Go(func() error { return l.proposeCommand(ctx, n, c) })
 		}
 	}
 	return tasks.Wait()
 }
 
-// commandsFor returns the commands that commit changes of a member's replicas, each with at most CopiesMax IDs.
-func (l *Leader) commandsFor(of pinset.Peer, changes copyChanges) (list []*pinset.Copies) {
+// replicaCommandsFor returns the commands that commit changes of a member's replicas, each with at most CopiesMax IDs.
+func (l *Leader) replicaCommandsFor(of pinset.Peer, changes copyChanges) (list []*pinset.Copies) {
 	ids := map[copyChange][]content.ID{}
 	for id, c := range changes {
 		ids[c] = append(ids[c], id)

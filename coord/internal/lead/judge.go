@@ -38,7 +38,7 @@ func (l *Leader) Judge(ctx context.Context, n *raftnode.Node) error {
 			}
 		case <-tick:
 			if n.Leads() {
-				l.judgeMembers(ctx, n, since)
+				l.recheckDistrusted(ctx, n, since)
 			} else {
 				clear(since)
 			}
@@ -63,7 +63,7 @@ func (l *Leader) judgeCopy(ctx context.Context, n *raftnode.Node, s suspicion) {
 	err := l.Member.Prove(ctx, state, s.peer, s.id)
 	switch {
 	case err == nil && s.peer == l.Self:
-		l.letOthersJudge(ctx, n)
+		l.handOverForJudging(ctx, n)
 	case err == nil && s.claim:
 		l.reports.addChange(s.peer, s.id, proven)
 	case errors.Is(err, share.ErrUnproven) && !s.claim:
@@ -73,9 +73,9 @@ func (l *Leader) judgeCopy(ctx context.Context, n *raftnode.Node, s suspicion) {
 	}
 }
 
-// letOthersJudge hands over leadership after this member has repaired a replica that had failed a proof. Only another
-// voter can confirm the repair, and only the leader checks replicas.
-func (l *Leader) letOthersJudge(ctx context.Context, n *raftnode.Node) {
+// handOverForJudging hands over leadership after this member has repaired a replica that had failed a proof. Only
+// another voter can confirm the repair, and only the leader checks replicas.
+func (l *Leader) handOverForJudging(ctx context.Context, n *raftnode.Node) {
 	if !n.OtherVoters() || time.Since(l.handedOver) < judgedAgain {
 		return
 	}
@@ -100,7 +100,7 @@ func (l *Leader) judgeMember(ctx context.Context, n *raftnode.Node, state *pinse
 			l.reports.addChange(p, id, unproven)
 		}
 	}
-	if !mustDistrust(asked, failed, unprovenOf(state, p)) {
+	if !mustDistrust(asked, failed, countUnproven(state, p)) {
 		return
 	}
 	l.Log.Warn("a member failed most proofs: none of its replicas counts", "peer", p)
@@ -114,7 +114,7 @@ func mustDistrust(asked, failed, before int) bool {
 	return asked >= 2 && 2*failed > asked || failed == asked && 1+failed+before >= judgeMore
 }
 
-func unprovenOf(state *pinset.State, p pinset.Peer) (n int) {
+func countUnproven(state *pinset.State, p pinset.Peer) (n int) {
 	for pin := range state.Pins(content.ID{}) {
 		if slices.Contains(pin.Unproven, p) {
 			if n++; n == judgeMore {
@@ -125,9 +125,9 @@ func unprovenOf(state *pinset.State, p pinset.Peer) (n int) {
 	return n
 }
 
-// judgeMembers checks distrusted members again. A member is trusted again if it proves all replicas that it
+// recheckDistrusted checks distrusted members again. A member is trusted again if it proves all replicas that it
 // is asked for.
-func (l *Leader) judgeMembers(ctx context.Context, n *raftnode.Node, since map[pinset.Peer]time.Time) {
+func (l *Leader) recheckDistrusted(ctx context.Context, n *raftnode.Node, since map[pinset.Peer]time.Time) {
 	state := n.FSM.Clone()
 	for _, x := range state.Members() {
 		if !x.Unproven {

@@ -68,7 +68,7 @@ type Leader struct {
 	ages       *ages
 	reports    reports
 	suspicions chan suspicion // capacity suspicionsMax; further ones are dropped, and reported again later
-	handedOver time.Time      // used only by Judge: when it last tried to hand over leadership; see letOthersJudge
+	handedOver time.Time      // used only by Judge: when it last tried to hand over leadership; see handOverForJudging
 }
 
 func New(c Config) *Leader {
@@ -105,15 +105,15 @@ func (l *Leader) Run(ctx context.Context, n *raftnode.Node) error {
 			l.reports.beginTerm(term)
 			l.Log.Info("this member leads the group", "term", term)
 		}
-		if err := l.leadOnce(ctx, n, t); err != nil && ctx.Err() == nil {
+		if err := l.doDueWork(ctx, n, t); err != nil && ctx.Err() == nil {
 			l.Log.Debug("the leader's work is postponed", "err", err)
 		}
 	}
 }
 
-// leadOnce does all work of a leader that is due. The next regular check of the group calls it again, also
+// doDueWork does all work of a leader that is due. The next regular check of the group calls it again, also
 // after an error.
-func (l *Leader) leadOnce(ctx context.Context, n *raftnode.Node, t *tenure) error {
+func (l *Leader) doDueWork(ctx context.Context, n *raftnode.Node, t *tenure) error {
 	if err := n.Fence(ctx); err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func PlanFor(v View, p Proposal) Plan {
 	case admins == 0:
 		plan.markUnsafe("the group would be left without an admin, which it does not allow")
 	case p.Role == 0 && len(v.Members) == 2: // one member remains, so do not ask for a second admin
-	case v.adminsUp(p.Peer) == 0:
+	case v.countAdminsUp(p.Peer) == 0:
 		plan.markUnsafe("no admin would be left that answers")
 	case admins == 1 && v.Up[p.Peer] && !plan.removesSpareVoter(v, p):
 		plan.markUnsafe("one admin would be left, one disk away from needing the recovery key")
@@ -95,9 +95,9 @@ func (plan *Plan) removesSpareVoter(v View, p Proposal) bool {
 	return p.Role == 0 && i >= 0 && v.Members[i].Vote == pinset.Voter && plan.After.CanLose() > 0 && plan.After.CanLose() >= plan.Before.CanLose()
 }
 
-// adminsUp returns how many admins other than the given one may be online. Admins that are not members count
+// countAdminsUp returns how many admins other than the given one may be online. Admins that are not members count
 // as online.
-func (v View) adminsUp(except pinset.Peer) int {
+func (v View) countAdminsUp(except pinset.Peer) int {
 	up := v.Admins
 	for _, m := range v.Members {
 		if m.Roles.Has(pinset.RoleAdmin) && (m.Peer == except || !v.Up[m.Peer]) {

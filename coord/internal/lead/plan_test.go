@@ -112,7 +112,7 @@ func TestNewVotesKeepTheCountOdd(t *testing.T) {
 			got += string(p)
 		}
 		if got != c.want {
-			t.Errorf("promotions(%s, at once %v) = %q, want %q", c.members, c.atOnce, got, c.want)
+			t.Errorf("learnersToPromote(%s, at once %v) = %q, want %q", c.members, c.atOnce, got, c.want)
 		}
 	}
 }

@@ -28,9 +28,11 @@ const (
 )
 
 // firstReportMax returns the time limit for the first report to a new leader. Members send it immediately.
-func firstReportMax(grace time.Duration) time.Duration { return min(suspectAfter(grace), reportLag) }
+func firstReportMax(grace time.Duration) time.Duration {
+	return min(suspicionTimeout(grace), reportLag)
+}
 
-func suspectAfter(grace time.Duration) time.Duration {
+func suspicionTimeout(grace time.Duration) time.Duration {
 	return min(suspectMax, max(grace/3, 800*time.Millisecond))
 }
 
@@ -120,7 +122,7 @@ func (r *reports) silenceOf(p pinset.Peer, grace time.Duration) (silent time.Dur
 	}
 	r.grace = grace
 	at, reported := r.heard[p]
-	suspectAt := suspectAfter(grace)
+	suspectAt := suspicionTimeout(grace)
 	if !reported {
 		suspectAt = firstReportMax(grace)
 		if at, reported = r.awaited[p]; !reported {
@@ -147,7 +149,7 @@ func (r *reports) reportedRecently(p pinset.Peer, grace time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	at, reported := r.heard[p]
-	return reported && !r.lost[p] && now.Sub(at) < suspectAfter(grace)
+	return reported && !r.lost[p] && now.Sub(at) < suspicionTimeout(grace)
 }
 
 // storeReport stores a member's report. It drops changes beyond copiesPendingMax.

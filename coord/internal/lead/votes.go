@@ -23,7 +23,7 @@ func (l *Leader) reconcileRaftConfig(ctx context.Context, n *raftnode.Node) erro
 	for {
 		var members []pinset.Member
 		n.FSM.View(func(s *pinset.State) { members = s.Members() })
-		c, p, found := nextChange(members, n.Servers())
+		c, p, found := nextConfigChange(members, n.Servers())
 		if !found {
 			return nil
 		}
@@ -40,9 +40,9 @@ func (l *Leader) reconcileRaftConfig(ctx context.Context, n *raftnode.Node) erro
 	}
 }
 
-// nextChange returns the next change to Raft's configuration. Removals come first, so that a removed voter
+// nextConfigChange returns the next change to Raft's configuration. Removals come first, so that a removed voter
 // does not count for the majority when a new one is added.
-func nextChange(members []pinset.Member, servers []raftnode.Server) (raftnode.Change, pinset.Peer, bool) {
+func nextConfigChange(members []pinset.Member, servers []raftnode.Server) (raftnode.Change, pinset.Peer, bool) {
 	for _, s := range servers {
 		if !slices.ContainsFunc(members, func(x pinset.Member) bool { return x.Peer == s.ID }) {
 			return raftnode.Remove, s.ID, true

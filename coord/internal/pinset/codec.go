@@ -279,15 +279,15 @@ func decodePayload(b []byte, c Command) error {
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(again, b) || !valuesInRange(b) {
+	if !bytes.Equal(again, b) || !hasValuesInRange(b) {
 		return errSpelling
 	}
 	return nil
 }
 
-// valuesInRange returns false if canonical JSON has a null, a number with more digits than IntMax, or a
+// hasValuesInRange returns false if canonical JSON has a null, a number with more digits than IntMax, or a
 // negative number except ExpectAny. No version writes such values.
-func valuesInRange(b []byte) bool {
+func hasValuesInRange(b []byte) bool {
 	for i := 0; i < len(b); i++ {
 		switch c := b[i]; {
 		case c == '"': // skip the text

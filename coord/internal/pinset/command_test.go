@@ -99,7 +99,7 @@ func TestDecodeCommandRefuses(t *testing.T) {
 	}
 	next := bytes.Clone(good)
 	next[0]++
-	binary.BigEndian.PutUint32(next[2:], frameSum(next))
+	binary.BigEndian.PutUint32(next[2:], frameChecksum(next))
 	if _, err := DecodeCommand(next); !errors.Is(err, ErrUnknownCommand) || !strings.Contains(err.Error(), "version 2, this build knows version 1") {
 		t.Errorf("the next version is %v, want %v", err, ErrUnknownCommand)
 	}

@@ -132,7 +132,7 @@ func inclusionProbabilities(got, rates []uint64, most int, classes []levelClass)
 		reached := uint64(0)
 		for i := range left {
 			distributionWithout(others, rung, left, i)
-			now := fewerThanCopies(others, classes)
+			now := fractionStoredNow(others, classes)
 			got[i] += mulFractions(before[i]-left[i], (now+was[i])/2)
 			was[i] = now
 			reached = max(reached, now)
@@ -186,10 +186,10 @@ func distributionWithout(others, rung, left []uint64, i int) {
 	}
 }
 
-// fewerThanCopies returns the fraction of the content that a member stores if its simulated clock rings now.
+// fractionStoredNow returns the fraction of the content that a member stores if its simulated clock rings now.
 // Content with n replicas is stored by the n members whose clocks ring first. So the member stores it if
 // fewer than n other clocks have already rung. others[k] is the probability that k other clocks have rung.
-func fewerThanCopies(others []uint64, classes []levelClass) (fraction uint64) {
+func fractionStoredNow(others []uint64, classes []levelClass) (fraction uint64) {
 	sum, k := uint64(0), 0
 	for _, c := range classes { // sorted by copies
 		for ; k < c.copies; k++ {

@@ -45,7 +45,7 @@ func (s *State) leavesNoAdmin(p Peer, roles Roles) bool {
 	return s.admins == 1 && s.isAdmin(p) && !roles.Has(RoleAdmin)
 }
 
-func (s *State) rolesFull(p Peer) bool {
+func (s *State) isGrantTableFull(p Peer) bool {
 	return s.grants.length >= PeersMax && s.grantedRoles(p) == 0
 }
 
@@ -73,7 +73,7 @@ func (c *SetMember) applyTo(s *State) (outcome, string) {
 		return refusedOutcome(Denied, needsAdmin), ""
 	case c.Roles != nil && s.leavesNoAdmin(c.Peer, *c.Roles):
 		return refusedOutcome(Denied, lastAdmin), ""
-	case c.Roles != nil && *c.Roles > 0 && s.rolesFull(c.Peer):
+	case c.Roles != nil && *c.Roles > 0 && s.isGrantTableFull(c.Peer):
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
 	m := Member{Peer: c.Peer, Vote: Learner, By: c.By, At: c.At, Index: s.applied}
@@ -167,7 +167,7 @@ func (c *Grant) applyTo(s *State) (outcome, string) {
 		return refusedOutcome(Denied, needsAdmin), ""
 	case before.Has(c.Role):
 		return refusedOutcome(Exists, roleGranted), ""
-	case s.rolesFull(c.Peer):
+	case s.isGrantTableFull(c.Peer):
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
 	s.setGranted(c.Peer, before|c.Role)
@@ -234,7 +234,7 @@ func (s *State) mayJoin(c *Join) (*Token, outcome) {
 		return nil, refusedOutcome(Exists, isMember)
 	case s.members.length >= MembersMax:
 		return nil, refusedOutcome(Invalid, tooManyMembers)
-	case s.rolesFull(c.By):
+	case s.isGrantTableFull(c.By):
 		return nil, refusedOutcome(Invalid, tooManyPeers)
 	}
 	return t, done
@@ -289,7 +289,7 @@ func (c *Epoch) applyTo(s *State) (outcome, string) {
 		return outcome{code: Conflict, reason: otherEpoch, current: s.group.Epoch}, ""
 	case c.Admin == "" && !s.keepsAdmin(c):
 		return refusedOutcome(Denied, lastAdmin), ""
-	case c.Admin != "" && s.rolesFull(c.Admin):
+	case c.Admin != "" && s.isGrantTableFull(c.Admin):
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
 	g := *s.group

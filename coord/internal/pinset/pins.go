@@ -101,7 +101,7 @@ func (s *State) mayPin(c *SetPin, old *pin, bound *name) outcome {
 	case c.Name != "" && bound == nil && !c.Expect.matchesIndex(0):
 		return refusedOutcome(Conflict, boundOtherwise)
 	case bound != nil && !c.Expect.matchesIndex(bound.index):
-		return s.refuseBound(bound)
+		return s.nameConflictOutcome(bound)
 	case c.Name == "" && old == nil && !c.Expect.matchesIndex(0):
 		return refusedOutcome(Conflict, pinnedOtherwise)
 	case c.Name == "" && old != nil && !c.Expect.matchesIndex(old.index):
@@ -118,7 +118,7 @@ func (s *State) mayPin(c *SetPin, old *pin, bound *name) outcome {
 	return done
 }
 
-func (s *State) refuseBound(n *name) outcome {
+func (s *State) nameConflictOutcome(n *name) outcome {
 	b := s.bindingOf(n)
 	return outcome{code: Conflict, reason: boundOtherwise, current: b.Index, binding: &b}
 }
@@ -239,7 +239,7 @@ func (c *Unpin) applyTo(s *State) (outcome, string) {
 		return refusedOutcome(NotFound, nameUnbound), ""
 	}
 	if !c.Expect.matchesIndex(n.index) {
-		return s.refuseBound(n), ""
+		return s.nameConflictOutcome(n), ""
 	}
 	s.unbindName(n, &c.Header)
 	s.releaseName(n)

@@ -230,11 +230,11 @@ func (p *Plan) appendPins(pins []agedPin) {
 // all pins are placed again. So do not call Update for each single change if there are many.
 func (p *Plan) Update(s *State) *Plan {
 	members := s.plannedMembers()
-	if !slices.EqualFunc(p.planned, members, samePlace) {
+	if !slices.EqualFunc(p.planned, members, plansAlike) {
 		return NewPlan(s)
 	}
 	gone, came := diffTables(&p.state.pins, &s.pins)
-	gone, came = withoutUnmoved(p.state, s, gone, came)
+	gone, came = dropPlanNeutralPins(p.state, s, gone, came)
 	u := *p
 	u.state, u.planned = s, members
 	if len(gone)+len(came) == 0 {
@@ -284,14 +284,14 @@ func (p *Plan) rewindTo(first int, gone []*pin) (stay []agedPin) {
 	return stay
 }
 
-// samePlace reports whether the plan stays the same when a member's record changes from a to b.
-func samePlace(a, b Member) bool {
+// plansAlike reports whether the plan stays the same when a member's record changes from a to b.
+func plansAlike(a, b Member) bool {
 	return a.Peer == b.Peer && a.Capacity == b.Capacity && a.Zone == b.Zone
 }
 
-// withoutUnmoved removes from both lists the pins whose change does not affect the plan. The list gone has
+// dropPlanNeutralPins removes from both lists the pins whose change does not affect the plan. The list gone has
 // the old versions of changed pins, and the list came has the new ones.
-func withoutUnmoved(was, is *State, gone, came []*pin) (_, _ []*pin) {
+func dropPlanNeutralPins(was, is *State, gone, came []*pin) (_, _ []*pin) {
 	before := map[content.ID]*pin{}
 	for _, x := range gone {
 		before[x.id()] = x

@@ -55,9 +55,9 @@ const (
 	rejoinRoom    = 4 << 10
 )
 
-// createRecord creates a record file with its first record. After a crash, a temporary file may remain, which
+// createRecordFile creates a record file with its first record. After a crash, a temporary file may remain, which
 // the next call overwrites.
-func createRecord(path string, kind byte, room int64, payload []byte) (err error) {
+func createRecordFile(path string, kind byte, room int64, payload []byte) (err error) {
 	one, err := encodeCopy(kind, room, 1, payload)
 	if err != nil {
 		return err
@@ -68,10 +68,10 @@ func createRecord(path string, kind byte, room int64, payload []byte) (err error
 	return writeFile(path, whole)
 }
 
-// openRecord opens a record file, which has two copies of a record, and returns the newest valid copy. If one
+// openRecordFile opens a record file, which has two copies of a record, and returns the newest valid copy. If one
 // copy is invalid or older, it is first overwritten with the other one. Otherwise a crash during the next
 // write could leave no valid copy.
-func openRecord(path string, kind byte, room int64, c Config) (*recordFile, []byte, error) {
+func openRecordFile(path string, kind byte, room int64, c Config) (*recordFile, []byte, error) {
 	f, err := osfile.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return nil, nil, err

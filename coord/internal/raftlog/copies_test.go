@@ -11,11 +11,11 @@ import (
 func TestCopiesSurviveACrashAtEveryByte(t *testing.T) {
 	c, _ := small.withDefaults()
 	path := filepath.Join(t.TempDir(), watermarkName)
-	if err := createRecord(path, kindWatermark, watermarkRoom, encodeWatermark(41)); err != nil {
+	if err := createRecordFile(path, kindWatermark, watermarkRoom, encodeWatermark(41)); err != nil {
 		t.Fatal(err)
 	}
 	older, _ := os.ReadFile(path)
-	f, _, err := openRecord(path, kindWatermark, watermarkRoom, c)
+	f, _, err := openRecordFile(path, kindWatermark, watermarkRoom, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestDamagedCopyIsRepaired(t *testing.T) {
 	t.Parallel()
 	c, _ := small.withDefaults()
 	path := filepath.Join(t.TempDir(), watermarkName)
-	if err := createRecord(path, kindWatermark, watermarkRoom, encodeWatermark(41)); err != nil {
+	if err := createRecordFile(path, kindWatermark, watermarkRoom, encodeWatermark(41)); err != nil {
 		t.Fatal(err)
 	}
 	for bit := range 8 * (copyHeader + 8) {
@@ -64,7 +64,7 @@ func TestDamagedCopyIsRepaired(t *testing.T) {
 			if err := os.WriteFile(path, whole, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			f, payload, err := openRecord(path, kindWatermark, watermarkRoom, c)
+			f, payload, err := openRecordFile(path, kindWatermark, watermarkRoom, c)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -81,7 +81,7 @@ func TestDamagedCopyIsRepaired(t *testing.T) {
 	whole, _ := os.ReadFile(path)
 	whole[0], whole[watermarkRoom] = 0, 0
 	os.WriteFile(path, whole, 0o600)
-	if _, _, err := openRecord(path, kindWatermark, watermarkRoom, c); err == nil {
+	if _, _, err := openRecordFile(path, kindWatermark, watermarkRoom, c); err == nil {
 		t.Error("both copies damaged: no error")
 	}
 }

@@ -324,7 +324,7 @@ func (l *Log) Synced() uint64 { return l.synced.Load() }
 // copied, and because Raft does not read it. The seal is added when entries are encoded (codec.Encode) and
 // removed when they are decoded. Raft, other members and the state machine never see it.
 //
-// Open uses place to distinguish an interrupted batch from damage, see laterBatch.
+// Open uses place to distinguish an interrupted batch from damage, see findLaterBatch.
 const sealSize = 8
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -264,7 +264,7 @@ func (l *Log) openFiles(dir string, snapshots *Snapshots) error {
 		return &known
 	}
 	l.synced.Store(last)
-	if err := l.dropReplaced(newest, first, last); err != nil {
+	if err := l.dropReplacedLog(newest, first, last); err != nil {
 		return err
 	}
 	l.startSyncing()
@@ -310,10 +310,10 @@ func createMemberFiles(dir string, c Config, snapshots *Snapshots) error {
 	default:
 		disableCopyOnWrite(dir)
 		disableCopyOnWrite(filepath.Join(dir, logDir))
-		if err := syncDir(filepath.Dir(dir)); err != nil { // sync the entry of dir in its parent; createRecord syncs the entries in dir
+		if err := syncDir(filepath.Dir(dir)); err != nil { // sync the entry of dir in its parent; createRecordFile syncs the entries in dir
 			return err
 		}
-		if err := createRecord(markPath, kindWatermark, watermarkRoom, encodeWatermark(0)); err != nil {
+		if err := createRecordFile(markPath, kindWatermark, watermarkRoom, encodeWatermark(0)); err != nil {
 			return err
 		}
 	}
@@ -324,13 +324,13 @@ func createMemberFiles(dir string, c Config, snapshots *Snapshots) error {
 	if len(segments) > 0 || mark > 0 || newest.ID != "" {
 		return &DamagedError{Reason: "state is missing", Last: newest.Index, Watermark: mark}
 	}
-	return createRecord(statePath, kindState, stateRoom, encodeState(stateRecord{}))
+	return createRecordFile(statePath, kindState, stateRoom, encodeState(stateRecord{}))
 }
 
-// dropReplaced deletes a log that was replaced by a snapshot, if a crash has prevented the deletion.
+// dropReplacedLog deletes a log that was replaced by a snapshot, if a crash has prevented the deletion.
 // Otherwise Raft would use both the log and the snapshot, and then fail to append, because the log must have
 // no gaps. The deleted entries are either in the snapshot or contradict it, so no committed entry is lost.
-func (l *Log) dropReplaced(snapshot raft.SnapshotMeta, first, last uint64) error {
+func (l *Log) dropReplacedLog(snapshot raft.SnapshotMeta, first, last uint64) error {
 	if last == 0 || snapshot.Index < first {
 		return nil // the snapshot is older than this log
 	}

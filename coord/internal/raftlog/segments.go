@@ -161,7 +161,7 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 	rest := b[t.end:]
 	t.torn = len(bytes.TrimLeft(rest, "\x00")) > 0
 	if t.torn {
-		if later := laterBatch(rest, info.BaseIndex+t.entries); later > 0 {
+		if later := findLaterBatch(rest, info.BaseIndex+t.entries); later > 0 {
 			return t, fmt.Errorf("entry %d is not readable, and entry %d, written after it was acknowledged, is there",
 				info.BaseIndex+t.entries, later)
 		}
@@ -169,10 +169,10 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 	return t, nil
 }
 
-// laterBatch looks for a valid entry that follows an incomplete batch, and returns its log index, or 0 if
+// findLaterBatch looks for a valid entry that follows an incomplete batch, and returns its log index, or 0 if
 // there is none. The argument b begins with the incomplete batch, and next is the log index of its first
 // entry.
-func laterBatch(b []byte, next uint64) uint64 {
+func findLaterBatch(b []byte, next uint64) uint64 {
 	for at := 0; at+frameHeader < len(b); at += frameHeader {
 		if b[at] != frameEntry {
 			continue

@@ -42,7 +42,7 @@ type state struct {
 var _ types.MetaStore = (*state)(nil)
 
 func openState(path string, c Config, fail func(error)) (*state, error) {
-	f, payload, err := openRecord(path, kindState, stateRoom, c)
+	f, payload, err := openRecordFile(path, kindState, stateRoom, c)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func decodeWatermark(payload []byte) (uint64, error) {
 }
 
 func openWatermark(dir string, c Config) (*recordFile, uint64, error) {
-	f, payload, err := openRecord(filepath.Join(dir, watermarkName), kindWatermark, watermarkRoom, c)
+	f, payload, err := openRecordFile(filepath.Join(dir, watermarkName), kindWatermark, watermarkRoom, c)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -170,7 +170,7 @@ func Wipe(dir string, r Rejoin) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := createRecord(filepath.Join(dir, rejoinName), kindRejoin, rejoinRoom, payload); err != nil {
+	if err := createRecordFile(filepath.Join(dir, rejoinName), kindRejoin, rejoinRoom, payload); err != nil {
 		return err
 	}
 	for _, name := range []string{logDir, snapshotsDir, watermarkName} {

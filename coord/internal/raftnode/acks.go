@@ -56,7 +56,7 @@ type ack struct {
 }
 
 func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	boundCommit(args, t.synced())
+	capCommitIndex(args, t.synced())
 	sent := time.Now()
 	if isHeartbeat(args) && t.heardRecently(id, args.Term, sent) {
 		resp.Term, resp.Success = args.Term, true
@@ -92,13 +92,13 @@ func (t *ackCarrier) AppendEntriesPipeline(id raft.ServerID, target raft.ServerA
 	return &quietPipeline{AppendPipeline: p, acks: t, id: id, to: target}, nil
 }
 
-// boundCommit limits the commit index in a message to the entries that are on the leader's disk and that the
+// capCommitIndex limits the commit index in a message to the entries that are on the leader's disk and that the
 // message covers. In Raft's dissertation, the follower limits the commit index to the last entry in the
 // message (§3.5, figure 3.1). But hashicorp/raft v1.8.0 limits it to the end of the follower's log. That log
 // may have more entries from an older leader, which would be committed by mistake. Or it may have lost
 // entries after a failed write, and then the follower panics. This can happen if a message was delayed and
 // its commit index is beyond its entries.
-func boundCommit(args *raft.AppendEntriesRequest, synced uint64) {
+func capCommitIndex(args *raft.AppendEntriesRequest, synced uint64) {
 	last := args.PrevLogEntry
 	if n := len(args.Entries); n > 0 {
 		last = args.Entries[n-1].Index

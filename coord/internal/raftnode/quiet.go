@@ -59,10 +59,10 @@ type quietPipeline struct {
 
 // AppendEntries may return a nil future, because its only caller ignores the future.
 func (p *quietPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	boundCommit(args, p.acks.synced())
+	capCommitIndex(args, p.acks.synced())
 	news := p.acks.recordSent(p.id, p.to, args)
 	idle := args.LeaderCommitIndex == args.PrevLogEntry // otherwise answers are on their way, and the caller must handle them
-	if again := p.sent.Add(p.acks.commitInterval); !news && time.Now().Before(again) && !(idle && p.acks.staysIdle(args.PrevLogEntry, again)) {
+	if again := p.sent.Add(p.acks.commitInterval); !news && time.Now().Before(again) && !(idle && p.acks.awaitIdleUntil(args.PrevLogEntry, again)) {
 		if p.acks.isHandingOver() {
 			time.Sleep(time.Millisecond) // during the transfer, Raft calls this method in a loop
 		}
@@ -72,10 +72,10 @@ func (p *quietPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raf
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// staysIdle waits until the given time and returns true. If this leader has stored an entry after the one with
+// awaitIdleUntil waits until the given time and returns true. If this leader has stored an entry after the one with
 // this index, or if its role changes or is about to change, it returns false immediately. Without this wait, Raft would call
 // AppendEntries again after 50 to 100 ms.
-func (t *ackCarrier) staysIdle(index uint64, until time.Time) bool {
+func (t *ackCarrier) awaitIdleUntil(index uint64, until time.Time) bool {
 	t.mu.Lock()
 	next, busy := t.changed.Next(), t.stored > index || t.handing > 0
 	t.mu.Unlock()
@@ -93,16 +93,16 @@ func (t *ackCarrier) staysIdle(index uint64, until time.Time) bool {
 	return false
 }
 
-// entryStored ends the waits of staysIdle, because this member has stored the entry with this index.
-func (t *ackCarrier) entryStored(index uint64) {
+// onEntryStored ends the waits of awaitIdleUntil, because this member has stored the entry with this index.
+func (t *ackCarrier) onEntryStored(index uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.stored = index
 	t.changed.Ring()
 }
 
-// beginHandOver ends the waits of staysIdle until end is called. During a transfer of the leadership, Raft waits for
-// its senders.
+// beginHandOver ends the waits of awaitIdleUntil until end is called. During a transfer of the leadership, Raft waits
+// for its senders.
 func (t *ackCarrier) beginHandOver() (end func()) {
 	change := func(by int) {
 		t.mu.Lock()
@@ -120,7 +120,7 @@ func (t *ackCarrier) isHandingOver() bool {
 	return t.handing > 0
 }
 
-// roleObserver ends the waits of staysIdle when the role of this member changes, so that a former leader stops
+// roleObserver ends the waits of awaitIdleUntil when the role of this member changes, so that a former leader stops
 // sending heartbeats immediately.
 func (t *ackCarrier) roleObserver() *raft.Observer {
 	return raft.NewObserver(nil, false, func(o *raft.Observation) bool {
@@ -173,7 +173,7 @@ func (t *ackCarrier) sendCommit(id raft.ServerID, to raft.ServerAddress, m *sent
 	t.mu.Lock()
 	args := m.last
 	args.LeaderCommitIndex = r.CommitIndex()
-	boundCommit(&args, t.synced())
+	capCommitIndex(&args, t.synced())
 	over := r.State() != raft.Leader || r.CurrentTerm() != args.Term
 	switch {
 	case over || m.commit == args.PrevLogEntry:

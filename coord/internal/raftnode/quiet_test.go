@@ -97,7 +97,7 @@ func TestPipelineDelaysOldCommitIndex(t *testing.T) {
 			time.Sleep(c.pause)
 			before, began := inner.count, time.Now()
 			if c.stored > 0 {
-				time.AfterFunc(time.Millisecond, func() { a.entryStored(c.stored) })
+				time.AfterFunc(time.Millisecond, func() { a.onEntryStored(c.stored) })
 			}
 			if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 1, Entries: c.entries, PrevLogEntry: c.prev, LeaderCommitIndex: c.commit}, new(raft.AppendEntriesResponse)); err != nil {
 				t.Fatal(err)

@@ -14,7 +14,7 @@
 //
 // Begin reading with Open. hashicorp/raft v1.8.0 guarantees less than Raft's dissertation in two cases, which
 // are corrected here: how a leader checks that it still leads (acks.go), and which entries it reports as
-// committed (boundCommit). log.go lets a leader send entries while its own disk still writes them.
+// committed (capCommitIndex). log.go lets a leader send entries while its own disk still writes them.
 package raftnode
 
 import (
@@ -140,7 +140,7 @@ func Open(c Config) (*Node, error) {
 	n.FSM = NewFSM(c.Group)
 	n.FSM.committed, n.FSM.onMembers, n.FSM.durable = log.SetCommitted, c.OnMembers, log.AwaitSynced
 	config := raftConfig(c)
-	own := &leaderLog{replacedLog: replacedLog{log, snapshots, n.ended}, stored: n.acks.entryStored}
+	own := &leaderLog{replacedLog: replacedLog{log, snapshots, n.ended}, stored: n.acks.onEntryStored}
 	n.acks.raft = &own.raft
 	recent, err := raft.NewLogCache(RecentLogs, own)
 	n.recent = recent

@@ -29,17 +29,17 @@ func (n *Node) CaughtUp() bool {
 		return true
 	}
 	last := n.CommitIndex()
-	if last == 0 || n.FSM.View(nil) < n.lastCommand(last) { // the commit index is 0 until a leader sends it
+	if last == 0 || n.FSM.View(nil) < n.lastCommandIndex(last) { // the commit index is 0 until a leader sends it
 		return false
 	}
 	n.caughtUp.Store(true)
 	return true
 }
 
-// lastCommand returns the index of the last command at or before the given index, or 0 if a snapshot has
+// lastCommandIndex returns the index of the last command at or before the given index, or 0 if a snapshot has
 // replaced that part of the log. It is needed because Raft's own applied index increases before the FSM has
 // applied the entries, and the FSM does not get all entries.
-func (n *Node) lastCommand(index uint64) uint64 {
+func (n *Node) lastCommandIndex(index uint64) uint64 {
 	for l := (raft.Log{}); index > 0; index-- {
 		if n.Log.GetLog(index, &l) != nil {
 			return 0
@@ -61,7 +61,7 @@ func (n *Node) AwaitIndex(ctx context.Context, index uint64) error {
 			return err
 		}
 	}
-	return n.FSM.Wait(ctx, n.lastCommand(index))
+	return n.FSM.Wait(ctx, n.lastCommandIndex(index))
 }
 
 // LastEntry returns the term and index of the log's last entry.

@@ -147,7 +147,7 @@ func Read(dir string, id GroupID) (f File, repaired, err error) {
 		return f, nil, err
 	case errors.Is(err, errVersion) && errors.Is(copyErr, errVersion):
 		return f, nil, err
-	case isLost(err) && isLost(copyErr):
+	case isDamagedOrMissing(err) && isDamagedOrMissing(copyErr):
 		return f, nil, fmt.Errorf("%w (%w)", ErrUnreadable, err)
 	}
 	return f, nil, errors.Join(err, copyErr)
@@ -165,8 +165,8 @@ var (
 	errVersion     = errors.New("use a newer p2pshare")
 )
 
-// isLost reports whether a file is damaged or missing. A permission error does not count.
-func isLost(err error) bool {
+// isDamagedOrMissing reports whether a file is damaged or missing. A permission error does not count.
+func isDamagedOrMissing(err error) bool {
 	return errors.Is(err, errDamagedFile) || errors.Is(err, fs.ErrNotExist)
 }
 

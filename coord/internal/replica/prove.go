@@ -89,16 +89,16 @@ func SomeCopies(state *pinset.State, p pinset.Peer, n int) (ids []content.ID) {
 		for i := range from {
 			from[i] = byte(rand.Uint32())
 		}
-		if id, ok := copyAfter(state, p, from); ok && !slices.Contains(ids, id) {
+		if id, ok := nextReplicaOf(state, p, from); ok && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// copyAfter returns the ID of a replica that the member p has. It searches the pins from the given ID to the
+// nextReplicaOf returns the ID of a replica that the member p has. It searches the pins from the given ID to the
 // end of the list, and then from the beginning. It gives up after pinsSearchedMax pins.
-func copyAfter(state *pinset.State, p pinset.Peer, from content.ID) (content.ID, bool) {
+func nextReplicaOf(state *pinset.State, p pinset.Peer, from content.ID) (content.ID, bool) {
 	looked := 0
 	for _, after := range []content.ID{from, {}} {
 		for pin := range state.Pins(after) {

@@ -64,7 +64,7 @@ func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now 
 	if len(r.queue) == 0 && len(ids) <= len(r.unpinned) && now.Sub(r.released) < releaseAgain && !r.mustDiscard() {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
-	r.released, r.room = now, r.Copies.shareRoom(r.findRoom(), now)
+	r.released, r.room = now, r.Copies.mergeSpaceNeeds(r.checkSpaceNeed(), now)
 	for _, id := range ids {
 		if ctx.Err() != nil {
 			return
@@ -119,7 +119,7 @@ func (r *Replicator) unpinnedAt(id content.ID, now time.Time) time.Time {
 	}
 	at := now
 	for _, p := range r.Copies.PurposesOf(id) {
-		if lookup, named := r.lookupOf(p); named {
+		if lookup, named := r.pinnedNameOf(p); named {
 			if h := r.State.History(lookup); len(h) > 0 && h[0].ID != id {
 				at = time.UnixMilli(h[0].At)
 			}
@@ -170,7 +170,7 @@ func (r *Replicator) isDiscarded(id content.ID) bool {
 // hasNewVersion reports whether a name of some unpinned content now refers to another one.
 func (r *Replicator) hasNewVersion(id content.ID) bool {
 	return slices.ContainsFunc(r.Copies.PurposesOf(id), func(p Purpose) bool {
-		b, bound := r.boundTo(p)
+		b, bound := r.currentBindingOf(p)
 		return bound && b.ID != id
 	})
 }
@@ -180,7 +180,7 @@ func (r *Replicator) hasNewVersion(id content.ID) bool {
 // there is none, isSafelyReplaced returns true.
 func (r *Replicator) isSafelyReplaced(id content.ID, now time.Time) bool {
 	for _, p := range r.Copies.PurposesOf(id) {
-		b, bound := r.boundTo(p)
+		b, bound := r.currentBindingOf(p)
 		if !bound || b.ID == id {
 			continue
 		}
@@ -193,18 +193,18 @@ func (r *Replicator) isSafelyReplaced(id content.ID, now time.Time) bool {
 	return true
 }
 
-// boundTo returns the present binding of the name under which a replica was pinned. It returns false if
+// currentBindingOf returns the present binding of the name under which a replica was pinned. It returns false if
 // another group pinned it, or if the name was removed later.
-func (r *Replicator) boundTo(p Purpose) (b pinset.Binding, bound bool) {
-	lookup, named := r.lookupOf(p)
+func (r *Replicator) currentBindingOf(p Purpose) (b pinset.Binding, bound bool) {
+	lookup, named := r.pinnedNameOf(p)
 	if !named {
 		return b, false
 	}
 	return r.State.Resolve(lookup)
 }
 
-// lookupOf returns the name under which a replica was pinned in this group.
-func (r *Replicator) lookupOf(p Purpose) (lookup string, named bool) {
+// pinnedNameOf returns the name under which a replica was pinned in this group.
+func (r *Replicator) pinnedNameOf(p Purpose) (lookup string, named bool) {
 	_, name, _ := strings.Cut(p.Name, "/")
 	if p.Group != r.Group || name == "" {
 		return "", false
@@ -222,7 +222,7 @@ const (
 	roomNeeded      // a download has failed because space was missing, or one of the next would
 )
 
-func (r *Replicator) findRoom() room {
+func (r *Replicator) checkSpaceNeed() room {
 	if r.HasProblem(wire.ProblemRoom) {
 		return roomNeeded
 	}
@@ -241,9 +241,9 @@ func (r *Replicator) findRoom() room {
 	return roomEnough
 }
 
-// shareRoom returns roomNeeded if any group of this peer has recently needed space, because all groups use the same
-// store.
-func (cs *Inventory) shareRoom(found room, now time.Time) room {
+// mergeSpaceNeeds returns roomNeeded if any group of this peer has recently needed space, because all groups use the
+// same store.
+func (cs *Inventory) mergeSpaceNeeds(found room, now time.Time) room {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if found == roomNeeded {

@@ -97,7 +97,7 @@ type Replicator struct {
 	// unpinned is the time when this member noticed that a stored replica is not pinned.
 	unpinned  map[content.ID]time.Time
 	regretted bool      // this member has looked for unpinned replicas since it started
-	room      room      // see findRoom
+	room      room      // see checkSpaceNeed
 	released  time.Time // time of the last check for replicas to delete
 	plan      *pinset.Plan
 	queue     []content.ID // content to download now

@@ -75,7 +75,7 @@ func (r *Replicator) sendHeartbeats(ctx context.Context) error {
 			grace = s.Grace()
 			_, member = s.Member(r.Self)
 		})
-		every := heartbeatOf(grace)
+		every := heartbeatInterval(grace)
 		leader, term := r.Raft.Leader(), r.Raft.Term()
 		if member && leader != "" && (term != reportedTerm || r.sinceReport() >= every) && !r.Copies.Away() && r.sendReport(ctx, leader, wire.Report{}) {
 			reportedTerm = term
@@ -124,9 +124,9 @@ func (r *Replicator) Accuse(a wire.Accusation) {
 	r.Nudge()
 }
 
-// heartbeatOf returns the longest time between two reports. A member is suspected to be offline after about
+// heartbeatInterval returns the longest time between two reports. A member is suspected to be offline after about
 // three missing reports.
-func heartbeatOf(grace time.Duration) time.Duration {
+func heartbeatInterval(grace time.Duration) time.Duration {
 	return min(max(grace/9, 200*time.Millisecond), 10*time.Second)
 }
 

@@ -55,7 +55,7 @@ func TestUntriedDownloadsStartFirst(t *testing.T) {
 	}
 	list := retries{tries: map[content.ID]try{ids[0]: after(-1), ids[1]: after(1), ids[2]: after(-9), ids[4]: after(0)}}
 	if got, want := list.dueContent(ids, now), []content.ID{ids[3], ids[5], ids[2], ids[0], ids[4]}; !slices.Equal(got, want) {
-		t.Errorf("due = %v, want %v", got, want)
+		t.Errorf("dueContent = %v, want %v", got, want)
 	}
 	list.recordSuccess(ids[3], now) // it never failed, so it says nothing about the others
 	if got := len(list.dueContent(ids[:3], now)); got != 2 {

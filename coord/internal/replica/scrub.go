@@ -76,7 +76,7 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 			}
 			continue
 		}
-		if err := r.scrubOne(ctx, id, urgent, period); err != nil && ctx.Err() == nil {
+		if err := r.scrubReplica(ctx, id, urgent, period); err != nil && ctx.Err() == nil {
 			r.Log.Warn("verifying a replica failed", "id", id, "err", err)
 			again[id] = time.Now().Add(scrubRetry)
 		} else {
@@ -104,7 +104,7 @@ func (r *Replicator) nextScrub(period time.Duration, again map[content.ID]time.T
 	return id, false, false
 }
 
-func (r *Replicator) scrubOne(ctx context.Context, id content.ID, urgent bool, period time.Duration) error {
+func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent bool, period time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, scrubWait)
 	defer cancel()
 	o := share.ScrubOptions{}

@@ -64,7 +64,7 @@ type Inventory struct {
 	purposes map[content.ID][]Purpose // guarded by mu
 	// superseded are replicas of old versions that stay until the new versions are replicated.
 	superseded   map[content.ID]bool // guarded by mu
-	roomNeededAt time.Time           // guarded by mu: see shareRoom
+	roomNeededAt time.Time           // guarded by mu: see mergeSpaceNeeds
 }
 
 func NewInventory(store Store, self peer.ID, bytesPerSecond int64, log *slog.Logger) *Inventory {

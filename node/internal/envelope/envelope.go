@@ -130,7 +130,7 @@ func Decode(data []byte) (Envelope, error) {
 	if len(data) > Max {
 		return Envelope{}, fmt.Errorf("%w: %d bytes, more than %d", ErrBad, len(data), Max)
 	}
-	if j, ok := splitEncoded(data); ok {
+	if j, ok := splitCanonicalJSON(data); ok {
 		if e, err := j.decode(); err == nil {
 			return e, nil
 		}
@@ -142,11 +142,11 @@ func Decode(data []byte) (Envelope, error) {
 	return j.decode()
 }
 
-// splitEncoded returns the fields of an envelope in the form that Encode returns. It takes a small part of the
+// splitCanonicalJSON returns the fields of an envelope in the form that Encode returns. It takes a small part of the
 // time of a JSON parser. The catalog decodes an envelope whenever it reads a share. If data has another form,
-// splitEncoded returns false, or fields that envelopeJSON.decode refuses, because it accepts no character that
+// splitCanonicalJSON returns false, or fields that envelopeJSON.decode refuses, because it accepts no character that
 // JSON would escape.
-func splitEncoded(data []byte) (j envelopeJSON, ok bool) {
+func splitCanonicalJSON(data []byte) (j envelopeJSON, ok bool) {
 	rest, ok := strings.CutPrefix(string(data), `{"sender":"`)
 	if ok {
 		j.Sender, rest, ok = strings.Cut(rest, `","content":"`)

@@ -76,7 +76,7 @@ func DecodeStrict(data []byte, v any) error {
 func checkStrict(data []byte, t reflect.Type) error {
 	s := jsonScan{data: data}
 	if !utf8.Valid(data) {
-		return s.errorf(validPrefix(data), "invalid UTF-8")
+		return s.errorf(validUTF8Len(data), "invalid UTF-8")
 	}
 	// encoding/json checks the syntax, so that the scan below does not have to.
 	if !json.Valid(data) {
@@ -91,8 +91,8 @@ func checkStrict(data []byte, t reflect.Type) error {
 	return s.scanValue(t, 0)
 }
 
-// validPrefix returns the length of data's longest prefix that is valid UTF-8.
-func validPrefix(data []byte) int {
+// validUTF8Len returns the length of data's longest prefix that is valid UTF-8.
+func validUTF8Len(data []byte) int {
 	n := 0
 	for n < len(data) {
 		r, size := utf8.DecodeRune(data[n:])
@@ -186,7 +186,7 @@ func (s *jsonScan) scanObject(t reflect.Type, depth int) error {
 		field, known := fields[key] // try the exact key first, because folding a key takes longer
 		folded := field.folded
 		if !known {
-			folded = jsonFold(key)
+			folded = foldJSONKey(key)
 			field, known = fields[folded]
 		}
 		if old, ok := seen.add(folded, key); ok && old == key {
@@ -275,13 +275,13 @@ func (s *jsonScan) skipString() (escaped bool, err error) {
 		if s.data[s.pos] != 'u' {
 			continue
 		}
-		unit := s.hex4(s.pos + 1)
+		unit := s.parseHex4(s.pos + 1)
 		s.pos += 4
 		if !utf16.IsSurrogate(unit) {
 			continue
 		}
 		if s.data[s.pos+1] != '\\' || s.data[s.pos+2] != 'u' ||
-			utf16.DecodeRune(unit, s.hex4(s.pos+3)) == unicode.ReplacementChar {
+			utf16.DecodeRune(unit, s.parseHex4(s.pos+3)) == unicode.ReplacementChar {
 			return false, s.errorf(at, "half of a surrogate pair")
 		}
 		s.pos += 6
@@ -290,7 +290,7 @@ func (s *jsonScan) skipString() (escaped bool, err error) {
 	return escaped, nil
 }
 
-func (s *jsonScan) hex4(pos int) rune {
+func (s *jsonScan) parseHex4(pos int) rune {
 	n, _ := strconv.ParseUint(string(s.data[pos:pos+4]), 16, 16)
 	return rune(n)
 }
@@ -302,10 +302,10 @@ func quoteKey(key string) string {
 	return strconv.QuoteToASCII(key)
 }
 
-// jsonFold returns the same string for all keys that encoding/json considers the same field name. It uses the
+// foldJSONKey returns the same string for all keys that encoding/json considers the same field name. It uses the
 // same folding as that package: the smallest rune that differs only by case. So K and the Kelvin sign are the
 // same.
-func jsonFold(key string) string {
+func foldJSONKey(key string) string {
 	return strings.Map(func(r rune) rune {
 		for {
 			next := unicode.SimpleFold(r)
@@ -350,7 +350,7 @@ type jsonField struct {
 var jsonFieldsCache sync.Map
 
 // jsonFields returns the JSON fields of t and its embedded structs. The map has each field twice: under its
-// name, and under the result of jsonFold for this name.
+// name, and under the result of foldJSONKey for this name.
 func jsonFields(t reflect.Type) map[string]jsonField {
 	if cached, ok := jsonFieldsCache.Load(t); ok {
 		return cached.(map[string]jsonField)
@@ -388,7 +388,7 @@ func addJSONFields(fields map[string]jsonField, t reflect.Type, outer []reflect.
 		if name == "" {
 			name = f.Name
 		}
-		folded := jsonFold(name)
+		folded := foldJSONKey(name)
 		if old, ok := fields[folded]; ok {
 			panic(fmt.Sprintf("node: DecodeStrict into %s: JSON fields %q and %q can't be told apart", t, old.name, name))
 		}

@@ -156,7 +156,7 @@ func readFormat(dir string) (int, error) {
 	path := filepath.Join(dir, formatFile)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return 0, checkNew(dir)
+		return 0, checkUsableAsHome(dir)
 	}
 	if err != nil {
 		return 0, homeError(dir, err)
@@ -171,10 +171,10 @@ func readFormat(dir string) (int, error) {
 	return format, nil
 }
 
-// checkNew refuses a directory that is used for something else, for example the user's documents. It allows
+// checkUsableAsHome refuses a directory that is used for something else, for example the user's documents. It allows
 // files that the user or the system may create before the first start, such as the mount point of the disk for
 // replicas, and the remains of an interrupted first start.
-func checkNew(dir string) error {
+func checkUsableAsHome(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return homeError(dir, err)

@@ -168,7 +168,7 @@ func Key(key mh.Multihash) mh.Multihash {
 // Run enters the DHT, and stays in it until ctx ends.
 func (p *Client) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	for _, task := range []func(context.Context){p.stayJoined, p.awaitEntry, p.trimConns, p.keepSavingPeers} {
+	for _, task := range []func(context.Context){p.stayJoined, p.awaitJoined, p.trimConns, p.keepSavingPeers} {
 		g.Go(func() error {
 			task(ctx)
 			return nil
@@ -180,8 +180,8 @@ func (p *Client) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// awaitEntry waits until lookups can begin, and then closes p.entered.
-func (p *Client) awaitEntry(ctx context.Context) {
+// awaitJoined waits until lookups can begin, and then closes p.entered.
+func (p *Client) awaitJoined(ctx context.Context) {
 	var late <-chan time.Time
 	for p.dht.RoutingTable().Size() < tableEnough {
 		select {

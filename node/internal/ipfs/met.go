@@ -43,7 +43,7 @@ func (p *Client) loadSavedPeers() []peer.AddrInfo {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		p.Log.Warn("read the peers that were met", "err", err)
 	}
-	if err != nil || !slices.Equal(kept.Entries, entryIDs(p.Entries)) {
+	if err != nil || !slices.Equal(kept.Entries, bootstrapIDs(p.Entries)) {
 		return nil
 	}
 	var addrs []ma.Multiaddr
@@ -74,7 +74,7 @@ func readSavedPeers(path string) (kept metPeers, err error) {
 	return kept, json.Unmarshal(data, &kept)
 }
 
-func entryIDs(entries []peer.AddrInfo) []string {
+func bootstrapIDs(entries []peer.AddrInfo) []string {
 	var ids []string
 	for _, e := range entries {
 		ids = append(ids, e.ID.String())
@@ -98,7 +98,7 @@ func (p *Client) keepSavingPeers(ctx context.Context) {
 
 // savePeers stores a random selection of the peers in the routing table.
 func (p *Client) savePeers() error {
-	kept := metPeers{Entries: entryIDs(p.Entries)}
+	kept := metPeers{Entries: bootstrapIDs(p.Entries)}
 	table := p.dht.RoutingTable().ListPeers()
 	rand.Shuffle(len(table), func(i, j int) { table[i], table[j] = table[j], table[i] })
 	count := 0

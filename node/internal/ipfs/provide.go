@@ -86,14 +86,14 @@ func (p *Client) KeepProviding(keys []mh.Multihash) error {
 	if p == nil || p.announcer == nil || len(keys) == 0 {
 		return nil
 	}
-	return p.announcer.addKeys(publicKeys(keys))
+	return p.announcer.addKeys(toIPFSKeys(keys))
 }
 
 func (p *Client) StopProviding(keys []mh.Multihash) error {
 	if p == nil || p.announcer == nil || len(keys) == 0 {
 		return nil
 	}
-	return p.announcer.removeKeys(publicKeys(keys))
+	return p.announcer.removeKeys(toIPFSKeys(keys))
 }
 
 // ResetProviding replaces all keys that were passed to KeepProviding. keys yields the newest last; nil: there are none.
@@ -107,7 +107,7 @@ func (p *Client) ResetProviding(ctx context.Context, keys iter.Seq[mh.Multihash]
 	return p.announcer.resetKeys(ctx, keys)
 }
 
-func publicKeys(keys []mh.Multihash) []mh.Multihash {
+func toIPFSKeys(keys []mh.Multihash) []mh.Multihash {
 	hashed := make([]mh.Multihash, len(keys))
 	for i, k := range keys {
 		hashed[i] = Key(k)

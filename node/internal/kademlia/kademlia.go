@@ -137,7 +137,7 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		dht.Validator(validators),
 		dht.MaxRecordAge(valueAge),
 		dht.ProviderManagerOpts(records.ProvideValidity(recordAge), records.ProviderAddrTTL(providerAddrAge)),
-		dht.OnRequestHook(r.noteProvider),
+		dht.OnRequestHook(r.storeProviderAddrs),
 		dht.BootstrapPeersFunc(c.Entries),
 	}
 	r.Dual, err = dual.New(r.Host,
@@ -237,9 +237,9 @@ func isWANPeer(d any, p peer.ID) bool {
 	})
 }
 
-// noteProvider stores the addresses of a peer that announces itself to this server. It removes very long ones from the
-// request, which kad-dht would otherwise keep in memory.
-func (r *DHT) noteProvider(ctx context.Context, s network.Stream, request *pb.Message) {
+// storeProviderAddrs stores the addresses of a peer that announces itself to this server. It removes very long ones
+// from the request, which kad-dht would otherwise keep in memory.
+func (r *DHT) storeProviderAddrs(ctx context.Context, s network.Stream, request *pb.Message) {
 	if request.GetType() != pb.Message_ADD_PROVIDER {
 		return
 	}

@@ -44,7 +44,7 @@ func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPCo
 	if err != nil {
 		return nil, err
 	}
-	own, err := listenOwn(network, port)
+	own, err := listenUnshared(network, port)
 	if err != nil {
 		return nil, errors.Join(err, shared.Close())
 	}
@@ -68,9 +68,9 @@ func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPCo
 	return f, nil
 }
 
-// listenOwn opens a socket for this process only, on one of the ports after the group's port, or on any other
+// listenUnshared opens a socket for this process only, on one of the ports after the group's port, or on any other
 // port if all of these are taken.
-func listenOwn(network string, port int) (*net.UDPConn, error) {
+func listenUnshared(network string, port int) (*net.UDPConn, error) {
 	for p := port + 1; p <= port+ownPorts && p <= 65535; p++ {
 		if c, err := listenUDP(network, p, false); err == nil {
 			return c, nil

@@ -241,8 +241,8 @@ func (n *Checker) NoteUse(c network.Conn) {
 	}
 }
 
-// takeUsed returns the connections that had a request since the last call.
-func (n *Checker) takeUsed() map[network.Conn]bool {
+// takeUsedConns returns the connections that had a request since the last call.
+func (n *Checker) takeUsedConns() map[network.Conn]bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	used := n.used
@@ -257,9 +257,9 @@ func (n *Checker) takeUsed() map[network.Conn]bool {
 // The function keep reports whether the connections to a peer must stay open even if they are idle.
 func (n *Checker) CloseIdle(ctx context.Context, keep func(peer.ID) bool) error {
 	var before []network.Conn
-	n.takeUsed()
+	n.takeUsedConns()
 	for lifecycle.Sleep(ctx, idleLook) == nil {
-		used := n.takeUsed()
+		used := n.takeUsedConns()
 		idle := slices.DeleteFunc(n.host.Network().Conns(), func(c network.Conn) bool {
 			return used[c] || n.isInUse(c) || keep(c.RemotePeer())
 		})

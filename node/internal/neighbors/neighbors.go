@@ -214,7 +214,7 @@ func (l *Network) handleDatagram(d lan.Datagram) {
 		return
 	}
 	if sender == l.self {
-		l.receiveOwn(p, d.From.Addr(), now)
+		l.handleOwnDatagram(p, d.From.Addr(), now)
 		return
 	}
 	h := message{sender: sender, presence: p, from: d.From, link: d.Link.Name, group: d.Group, addrs: addrsOf(p, d),

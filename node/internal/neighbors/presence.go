@@ -251,12 +251,12 @@ const nonceBucket = 10 * time.Second
 // which all peers may echo. Nonces are not stored. They are computed again to check an echo, so that a flood
 // of datagrams can't fill the memory.
 func (l *Network) currentNonce(asked peer.ID, now time.Time) string {
-	return l.nonceAt(asked, l.bucketAt(now))
+	return l.nonceAt(asked, l.nonceBucketAt(now))
 }
 
-// bucketAt returns how many periods of nonceBucket have passed since the start of this process. It does not
+// nonceBucketAt returns how many periods of nonceBucket have passed since the start of this process. It does not
 // use the wall clock, because setting that back would make old echoes valid again.
-func (l *Network) bucketAt(now time.Time) int64 { return int64(now.Sub(l.start) / nonceBucket) }
+func (l *Network) nonceBucketAt(now time.Time) int64 { return int64(now.Sub(l.start) / nonceBucket) }
 
 func (l *Network) nonceAt(asked peer.ID, bucket int64) string {
 	mac := hmac.New(sha256.New, l.secret[:])
@@ -271,7 +271,7 @@ func (l *Network) isFreshEcho(echo string, asked peer.ID, now time.Time) bool {
 	if echo == "" {
 		return false
 	}
-	bucket := l.bucketAt(now)
+	bucket := l.nonceBucketAt(now)
 	return slices.ContainsFunc([]int64{bucket, bucket - 1}, func(b int64) bool {
 		return hmac.Equal([]byte(echo), []byte(echoOf(l.nonceAt(asked, b), l.self)))
 	})
@@ -332,8 +332,8 @@ func (t *twins) detectTwin(p presence, from netip.Addr, start time.Time, boot, c
 	return news
 }
 
-// receiveOwn processes a datagram that is signed with this peer's key, but may come from another process.
-func (l *Network) receiveOwn(p presence, from netip.Addr, now time.Time) {
+// handleOwnDatagram processes a datagram that is signed with this peer's key, but may come from another process.
+func (l *Network) handleOwnDatagram(p presence, from netip.Addr, now time.Time) {
 	if !l.twins.detectTwin(p, from, l.start, l.boot, l.count.Load(), now) {
 		return
 	}

@@ -32,7 +32,7 @@ const (
 	// neighborsMax is the maximum number of neighbors. It is enough for a school.
 	neighborsMax = 512
 	// neighborsPerHost is how many neighbors can have the same IPv4 address, and neighborsPerNetwork how many
-	// can be in the same IPv6 network; see sourceOf. Usually each device has its own address, but a machine
+	// can be in the same IPv6 network; see sourceRangeOf. Usually each device has its own address, but a machine
 	// with containers may run many peers at one address.
 	neighborsPerHost    = 64
 	neighborsPerNetwork = 256
@@ -133,7 +133,7 @@ func (l *Network) Greet() {
 // table contains the neighbors. It does no I/O. The caller locks it.
 type table struct {
 	byID map[peer.ID]*neighbor
-	// These maps count the neighbors at each IP address, and for each source as defined by sourceOf. They
+	// These maps count the neighbors at each IP address, and for each source as defined by sourceRangeOf. They
 	// have no zero entries.
 	byIP     map[netip.Addr]int
 	bySource map[netip.Prefix]int
@@ -302,15 +302,15 @@ func (t *table) updateAddr(k *neighbor, h message) {
 
 func (t *table) countAddr(a netip.Addr) {
 	t.byIP[a]++
-	t.bySource[sourceOf(a)]++
+	t.bySource[sourceRangeOf(a)]++
 }
 
 func (t *table) uncountAddr(a netip.Addr) {
 	if t.byIP[a]--; t.byIP[a] == 0 {
 		delete(t.byIP, a)
 	}
-	if t.bySource[sourceOf(a)]--; t.bySource[sourceOf(a)] == 0 {
-		delete(t.bySource, sourceOf(a))
+	if t.bySource[sourceRangeOf(a)]--; t.bySource[sourceRangeOf(a)] == 0 {
+		delete(t.bySource, sourceRangeOf(a))
 	}
 }
 
@@ -338,7 +338,7 @@ func (t *table) isReplay(h message) bool {
 // hundreds of identities only replaces its own. Among the neighbors of a source, it removes the one that has
 // not provided a requested key for the longest time, and among equals the newest.
 func (t *table) makeRoom(ip netip.Addr, now time.Time) {
-	source, sourceMax := sourceOf(ip), neighborsPerHost
+	source, sourceMax := sourceRangeOf(ip), neighborsPerHost
 	if ip.Is6() {
 		sourceMax = neighborsPerNetwork
 	}
@@ -349,7 +349,7 @@ func (t *table) makeRoom(ip netip.Addr, now time.Time) {
 	most := slices.Max(slices.Collect(maps.Values(t.bySource)))
 	var least *neighbor
 	for _, k := range t.byID {
-		s := sourceOf(k.from.Addr())
+		s := sourceRangeOf(k.from.Addr())
 		if full && s != source || !full && t.bySource[s] < most {
 			continue
 		}
@@ -360,9 +360,9 @@ func (t *table) makeRoom(ip netip.Addr, now time.Time) {
 	t.remove(least, now)
 }
 
-// sourceOf returns the range of addresses that counts as one source: a single IPv4 address, or the network of
+// sourceRangeOf returns the range of addresses that counts as one source: a single IPv4 address, or the network of
 // an IPv6 address, because a machine can use any number of addresses there.
-func sourceOf(a netip.Addr) netip.Prefix {
+func sourceRangeOf(a netip.Addr) netip.Prefix {
 	if a.Is4() {
 		return netip.PrefixFrom(a, 32)
 	}

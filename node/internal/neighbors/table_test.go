@@ -172,10 +172,10 @@ func TestNeighborsExpire(t *testing.T) {
 		t.Errorf("addresses %v on %v, want one on wlan0", got.Addrs, got.Links)
 	}
 	if gone := table.removeExpired(now.Add(2*neighborAge - 1)); len(gone) != 0 {
-		t.Errorf("expire = %v too early", gone)
+		t.Errorf("removeExpired = %v too early", gone)
 	}
 	if gone := table.removeExpired(now.Add(2 * neighborAge)); len(gone) != 1 || len(table.byID) != 0 || len(table.byIP) != 0 {
-		t.Errorf("expire = %v, %d neighbors and %d addresses left, want ann and none", gone, len(table.byID), len(table.byIP))
+		t.Errorf("removeExpired = %v, %d neighbors and %d addresses left, want ann and none", gone, len(table.byID), len(table.byIP))
 	}
 }
 

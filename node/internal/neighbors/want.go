@@ -27,7 +27,7 @@ type want struct {
 // Want asks the local networks for providers of keys; see Node.Want of package node.
 func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return func(yield func(peer.AddrInfo) bool) {
-		w := &want{prefixes: prefixesOf(keys), found: make(chan peer.AddrInfo, foundMax)}
+		w := &want{prefixes: keyPrefixesOf(keys), found: make(chan peer.AddrInfo, foundMax)}
 		if l == nil || len(w.prefixes) == 0 {
 			return
 		}
@@ -72,7 +72,7 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 	}
 }
 
-func prefixesOf(keys []mh.Multihash) []keyPrefix {
+func keyPrefixesOf(keys []mh.Multihash) []keyPrefix {
 	var prefixes []keyPrefix
 	for _, k := range keys[:min(len(keys), wantMax)] {
 		d, err := mh.Decode(k)

@@ -15,7 +15,7 @@ import (
 // Interfaces returns the network interfaces that have an address. It does not use net.Interfaces, because that binds
 // a netlink socket and asks for hardware addresses, and Android refuses both.
 func Interfaces() ([]Interface, error) {
-	replies, err := dumpAddrs()
+	replies, err := dumpNetlinkAddrs()
 	if err != nil {
 		return nil, fmt.Errorf("list network interfaces: %w", err)
 	}
@@ -30,7 +30,7 @@ func Interfaces() ([]Interface, error) {
 			continue
 		}
 		about := (*unix.IfAddrmsg)(unsafe.Pointer(&m.Data[0]))
-		addr := addrIn(&m)
+		addr := addrOfNetlinkMessage(&m)
 		if !addr.IsValid() {
 			continue
 		}
@@ -47,8 +47,8 @@ func Interfaces() ([]Interface, error) {
 	return all, nil
 }
 
-// dumpAddrs returns the kernel's answers to a request for the addresses of all interfaces.
-func dumpAddrs() ([]syscall.NetlinkMessage, error) {
+// dumpNetlinkAddrs returns the kernel's answers to a request for the addresses of all interfaces.
+func dumpNetlinkAddrs() ([]syscall.NetlinkMessage, error) {
 	s, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 	if err != nil {
 		return nil, os.NewSyscallError("socket", err)
@@ -84,9 +84,9 @@ func dumpAddrs() ([]syscall.NetlinkMessage, error) {
 	}
 }
 
-// addrIn returns the address that the kernel reports in m. At a point-to-point interface, IFA_ADDRESS is the address
-// of the other end.
-func addrIn(m *syscall.NetlinkMessage) (addr netip.Addr) {
+// addrOfNetlinkMessage returns the address that the kernel reports in m. At a point-to-point interface, IFA_ADDRESS is
+// the address of the other end.
+func addrOfNetlinkMessage(m *syscall.NetlinkMessage) (addr netip.Addr) {
 	attrs, err := syscall.ParseNetlinkRouteAttr(m)
 	if err != nil {
 		return addr

@@ -182,7 +182,7 @@ func TestRouterNamesItselfOnly(t *testing.T) {
 		"https://192.168.1.1/d": false, "file:///etc/passwd": false, "": false, "http://192.168.1.1@44.0.0.1/": false,
 	} {
 		if u, err := parseGatewayURL(gateway, new(url.URL), at); (err == nil) != ok {
-			t.Errorf("urlAt(%q) = %v, %v", at, u, err)
+			t.Errorf("parseGatewayURL(%q) = %v, %v", at, u, err)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func findUPnP(ctx context.Context, gateway, source netip.Addr) (Router, error) {
 			if err != nil {
 				break // the time for answers is over, or ctx has ended
 			}
-			location := locationIn(answer[:n])
+			location := ssdpLocation(answer[:n])
 			if from.Addr().Unmap() != gateway || location == "" || tried[location] || len(tried) == 8 {
 				continue
 			}
@@ -78,8 +78,8 @@ func findUPnP(ctx context.Context, gateway, source netip.Addr) (Router, error) {
 	return nil, ctx.Err()
 }
 
-// locationIn returns the URL in an SSDP answer, or an empty string.
-func locationIn(answer []byte) string {
+// ssdpLocation returns the URL in an SSDP answer, or an empty string.
+func ssdpLocation(answer []byte) string {
 	r, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(answer)), nil)
 	if err != nil {
 		return ""

@@ -84,7 +84,7 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok {
 				s.recordReport(e.Conn, e.ObservedAddr)
 				if slices.Contains(e.Protocols, relayProtocol) && netaddr.Punchable(e.Conn.RemoteMultiaddr()) {
-					s.handlers.Spawn(func(ctx context.Context) { s.askMissing(ctx) })
+					s.handlers.Spawn(func(ctx context.Context) { s.askForMissingAddrs(ctx) })
 				}
 			}
 		}
@@ -122,7 +122,7 @@ func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
 		s.mu.Lock()
 		heard := s.change.Next()
 		s.mu.Unlock()
-		s.askMissing(ctx)
+		s.askForMissingAddrs(ctx)
 		if addrs := s.knownAddrs(); len(addrs) > 0 {
 			return addrs
 		}
@@ -187,11 +187,11 @@ func (s *observedAddrs) directAddrs() []ma.Multiaddr {
 	return slices.DeleteFunc(h.AllAddrs(), func(a ma.Multiaddr) bool { return !netaddr.Punchable(a) })
 }
 
-func (s *observedAddrs) askMissing(ctx context.Context) {
+func (s *observedAddrs) askForMissingAddrs(ctx context.Context) {
 	var questions sync.WaitGroup
 	for _, transport := range []int{ma.P_TCP, ma.P_UDP} {
 		if !s.hasAddrFor(transport) {
-			questions.Go(func() { s.askOnce(ctx, transport) })
+			questions.Go(func() { s.askRelaysOnce(ctx, transport) })
 		}
 	}
 	questions.Wait()
@@ -219,9 +219,9 @@ func (s *observedAddrs) hasAddrFor(transport int) bool {
 	return time.Since(a.at) < answerAge
 }
 
-// askOnce asks the relays at which address they see this peer, for one transport protocol. If another
+// askRelaysOnce asks the relays at which address they see this peer, for one transport protocol. If another
 // goroutine is already asking, it waits for that goroutine.
-func (s *observedAddrs) askOnce(ctx context.Context, transport int) {
+func (s *observedAddrs) askRelaysOnce(ctx context.Context, transport int) {
 	ctx, cancel := patience.WithTimeout(ctx, askMax)
 	defer cancel()
 	s.mu.Lock()

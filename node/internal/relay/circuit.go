@@ -103,7 +103,7 @@ func (c *circuit) connectTarget(ctx context.Context, to peer.ID) pb.Status {
 	if err != nil {
 		return pb.Status_CONNECTION_FAILED
 	}
-	other, ok := askerOf(s.Conn())
+	other, ok := remotePeerOf(s.Conn())
 	if !ok || r.config.Blocked(to, other.at) {
 		s.Reset()
 		return pb.Status_PERMISSION_DENIED

@@ -108,7 +108,7 @@ func (r *Relay) Serve(ctx context.Context, s network.Stream) error {
 	if err != nil {
 		return err
 	}
-	from, ok := askerOf(s.Conn())
+	from, ok := remotePeerOf(s.Conn())
 	switch {
 	case !ok || r.config.Blocked(from.id, from.at):
 		return writeRefusal(s, pb.Status_PERMISSION_DENIED)
@@ -134,9 +134,9 @@ type asker struct {
 	network netip.Prefix
 }
 
-// askerOf returns the peer at the other end of c. The result ok is false if this peer is itself connected
+// remotePeerOf returns the peer at the other end of c. The result ok is false if this peer is itself connected
 // through a relay.
-func askerOf(c network.Conn) (_ asker, ok bool) {
+func remotePeerOf(c network.Conn) (_ asker, ok bool) {
 	a := c.RemoteMultiaddr()
 	at, ok := netaddr.IPOf(a)
 	return asker{c.RemotePeer(), at, netaddr.NetworkOf(a)}, ok && !netaddr.Relayed(a)

@@ -56,7 +56,7 @@ func (i tlsIdentity) ConfigForPeer(p peer.ID) (*tls.Config, <-chan crypto.PubKey
 	proved := make(chan crypto.PubKey, 1)
 	config.VerifyPeerCertificate = func(certificates [][]byte, _ [][]*x509.Certificate) error {
 		defer close(proved)
-		key, err := provedKey(certificates)
+		key, err := verifyPeerKey(certificates)
 		if err != nil {
 			return err
 		}
@@ -73,8 +73,8 @@ func (i tlsIdentity) ConfigForPeer(p peer.ID) (*tls.Config, <-chan crypto.PubKey
 	return config, proved
 }
 
-// provedKey verifies the other side's certificates, and returns its libp2p key.
-func provedKey(certificates [][]byte) (crypto.PubKey, error) {
+// verifyPeerKey verifies the other side's certificates, and returns its libp2p key.
+func verifyPeerKey(certificates [][]byte) (crypto.PubKey, error) {
 	var chain []*x509.Certificate
 	for _, raw := range certificates {
 		c, err := x509.ParseCertificate(raw)

@@ -91,7 +91,7 @@ func TestHandshakeMessagesAreDroppedLater(t *testing.T) {
 		{data[:5], false},
 	} {
 		if got := isEncrypted(c.packet); got != c.want {
-			t.Errorf("encrypted(%x) = %v, want %v", c.packet, got, c.want)
+			t.Errorf("isEncrypted(%x) = %v, want %v", c.packet, got, c.want)
 		}
 	}
 }

@@ -57,7 +57,7 @@ type stream struct {
 func newStream(c *conn, in *sctp.Stream) *stream {
 	s := &stream{conn: c, sctp: in}
 	in.OnBufferedAmountLow(func() {
-		s.wakeLater()
+		s.wakeWhenDrained()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.drained.Ring()
@@ -142,7 +142,7 @@ func (s *stream) readMessages() {
 // awaitConfirmed waits until the page has confirmed everything that was sent to it. Otherwise it could open and close
 // streams without end, and the answers would fill the memory.
 func (s *stream) awaitConfirmed() {
-	s.wakeLater()
+	s.wakeWhenDrained()
 	for {
 		s.conn.mu.Lock()
 		drained := s.conn.drained.Next()
@@ -295,7 +295,7 @@ func (s *stream) Write(p []byte) (n int, err error) {
 		if err != nil {
 			return n, err
 		}
-		s.wakeLater()
+		s.wakeWhenDrained()
 		n += len(piece)
 	}
 	return n, nil
@@ -325,9 +325,9 @@ func (s *stream) awaitRoom() error {
 	}
 }
 
-// wakeLater makes pion/sctp call the function of OnBufferedAmountLow when the page has received the next
+// wakeWhenDrained makes pion/sctp call the function of OnBufferedAmountLow when the page has received the next
 // wakeStep bytes of this stream. pion only calls it when the amount falls below a threshold.
-func (s *stream) wakeLater() {
+func (s *stream) wakeWhenDrained() {
 	for {
 		now := s.sctp.BufferedAmount()
 		low := now - min(now, wakeStep)
