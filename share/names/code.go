@@ -135,7 +135,7 @@ func ParseCode(text string) (Code, error) {
 		return Code{}, &CodeError{Reason: "a code has three or six words after its number: type all of them"}
 	}
 	wrong := s.words[slices.IndexFunc(s.words, func(w string) bool { return fullCodeWord(w) == "" })]
-	return Code{}, &CodeError{Word: wrong, Near: nearCodeWords(wrong)}
+	return Code{}, &CodeError{Word: wrong, Near: suggestCodeWords(wrong)}
 }
 
 // IsCodeNumber reports whether a code can have this number.
@@ -164,7 +164,7 @@ func CompleteCode(prefix string) []string {
 		}
 	}
 	var completed []string
-	for _, w := range codeWordsFrom(strings.ToLower(prefix[i+1:])) {
+	for _, w := range codeWordsWithPrefix(strings.ToLower(prefix[i+1:])) {
 		completed = append(completed, prefix[:i+1]+w)
 	}
 	return completed
@@ -186,7 +186,7 @@ func scanCode(text string) (s typedCode, ok bool) {
 		return s, false
 	}
 	isWrapper := func(r rune) bool {
-		return unicode.IsSpace(r) || isCodeGap(r) || strings.ContainsRune("\"'`´<>“”„‚‘’«»‹›()[]!?;:$", r)
+		return unicode.IsSpace(r) || isCodeSeparator(r) || strings.ContainsRune("\"'`´<>“”„‚‘’«»‹›()[]!?;:$", r)
 	}
 	text = strings.TrimFunc(lookupForm(text), isWrapper)
 	for _, before := range []string{"p2pshare", "get", "receive", "code"} { // the sender's screen shows the code in this command, and users may type all of it
@@ -196,7 +196,7 @@ func scanCode(text string) (s typedCode, ok bool) {
 	s.number = text[:len(text)-len(rest)]
 	var gaps []string
 	for rest != "" {
-		word := strings.TrimLeftFunc(rest, isCodeGap)
+		word := strings.TrimLeftFunc(rest, isCodeSeparator)
 		gaps = append(gaps, rest[:len(rest)-len(word)])
 		rest = strings.TrimLeftFunc(word, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsMark(r) })
 		if len(rest) == len(word) {
@@ -211,8 +211,8 @@ func scanCode(text string) (s typedCode, ok bool) {
 	return s, s.number != ""
 }
 
-// isCodeGap reports whether people type r between the words of a code.
-func isCodeGap(r rune) bool {
+// isCodeSeparator reports whether people type r between the words of a code.
+func isCodeSeparator(r rune) bool {
 	return unicode.IsSpace(r) || unicode.Is(unicode.Pd, r) || strings.ContainsRune("_.,\u2212", r)
 }
 
@@ -266,24 +266,24 @@ func LooksLikeCode(text string) bool {
 	if len(s.number) == codeDigitsMin-1 { // with one digit missing, it is only a code if the words are correct
 		return len(s.possibleCodes()) > 0
 	}
-	return IsCodeNumber(s.number) && (resembleCodeWords(s.words, codeWordCount, codeWordCount) || resembleCodeWords(s.words, longCodeWordCount, 1) ||
-		len(s.words) == longCodeWordCount-1 && resembleCodeWords(s.words, len(s.words), 1)) // a missing word
+	return IsCodeNumber(s.number) && (resemblesCodeWords(s.words, codeWordCount, codeWordCount) || resemblesCodeWords(s.words, longCodeWordCount, 1) ||
+		len(s.words) == longCodeWordCount-1 && resemblesCodeWords(s.words, len(s.words), 1)) // a missing word
 }
 
-// resembleCodeWords reports whether the typed text can be n code words with a few wrong letters, which may be in
+// resemblesCodeWords reports whether the typed text can be n code words with a few wrong letters, which may be in
 // as many parts of the text as the argument wrong says. A separate word may have up to codeTypos wrong letters,
 // and several words typed without separators may have one in total.
-func resembleCodeWords(typed []string, n, wrong int) bool {
+func resemblesCodeWords(typed []string, n, wrong int) bool {
 	if len(typed) == 0 {
 		return n == 0
 	}
 	for k := 1; k <= n-len(typed)+1; k++ {
 		exact := k == 1 && fullCodeWord(typed[0]) != "" || k > 1 && len(splitCodeWords(typed[0], k)) > 0
-		if exact && resembleCodeWords(typed[1:], n-k, wrong) {
+		if exact && resemblesCodeWords(typed[1:], n-k, wrong) {
 			return true
 		}
 		near := wrong > 0 && !exact && (k == 1 && resemblesCodeWord(typed[0]) || k > 1 && resemblesJoinedWords(typed[0], k))
-		if near && resembleCodeWords(typed[1:], n-k, wrong-1) {
+		if near && resemblesCodeWords(typed[1:], n-k, wrong-1) {
 			return true
 		}
 	}
@@ -347,7 +347,7 @@ func CodeWordNumber(typed string) (i int, ok bool) {
 	return slices.BinarySearch(codeWords(), fullCodeWord(typed))
 }
 
-func codeWordsFrom(prefix string) []string {
+func codeWordsWithPrefix(prefix string) []string {
 	from, _ := slices.BinarySearch(codeWords(), prefix)
 	n := 0
 	for n < len(codeWords())-from && strings.HasPrefix(codeWords()[from+n], prefix) {
@@ -362,7 +362,7 @@ func fullCodeWord(typed string) string {
 	if isCodeWord(typed) {
 		return typed
 	}
-	if matches := codeWordsFrom(typed); len(typed) >= codeWordLenShort && len(matches) == 1 {
+	if matches := codeWordsWithPrefix(typed); len(typed) >= codeWordLenShort && len(matches) == 1 {
 		return matches[0]
 	}
 	return ""
@@ -389,12 +389,12 @@ func splitCodeWords(s string, n int) (ways [][]string) {
 // codeTypos is the maximum number of wrong letters in a recognized code word.
 const codeTypos = 2
 
-// nearCodeWords suggests at most three code words for a mistyped one. These are the words that begin with the
+// suggestCodeWords suggests at most three code words for a mistyped one. These are the words that begin with the
 // typed letters, or else the words that differ in the fewest letters. Words with the same first letter come
 // first.
-func nearCodeWords(typed string) []string {
+func suggestCodeWords(typed string) []string {
 	const countMax = 3
-	if matches := codeWordsFrom(typed); len(matches) > 0 && len(matches) <= countMax {
+	if matches := codeWordsWithPrefix(typed); len(matches) > 0 && len(matches) <= countMax {
 		return slices.Clone(matches)
 	}
 	var near, others []string

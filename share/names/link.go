@@ -146,10 +146,10 @@ var typeset = strings.NewReplacer("\u2014", "--", "\u2010", "-", "\u2011", "-", 
 // softBreak matches a soft line break in a quoted-printable mail (RFC 2045, section 6.7).
 var softBreak = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`=\s+`) })
 
-// pastedLink returns the link in s, which may be pasted from a mail, a chat or a text file. It removes a byte
+// findPastedLink returns the link in s, which may be pasted from a mail, a chat or a text file. It removes a byte
 // order mark, quotes, brackets, line breaks, reply marks, HTML's &amp;, a mail scanner's URL around the link,
 // and punctuation at the end. It can remove all white space, because links have none.
-func pastedLink(s string) (string, bool) {
+func findPastedLink(s string) (string, bool) {
 	if !strings.Contains(strings.ToLower(s), linkScheme[:len(linkScheme)-1]) {
 		return "", false
 	}

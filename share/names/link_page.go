@@ -86,7 +86,7 @@ func decodePeers(sealed string) (peers []peer.AddrInfo, err error) {
 // cutCodeLink returns the code in the page link of an offer, and the part with the peers. If text is not such
 // a link, it returns text unchanged.
 func cutCodeLink(text string) (code, sealed string) {
-	fragment, ok := pastedFragment(text)
+	fragment, ok := findPastedFragment(text)
 	if !ok {
 		return text, ""
 	}
@@ -99,7 +99,7 @@ func cutCodeLink(text string) (code, sealed string) {
 
 // parsePageLink reads the page link of a file or directory. ok is false if s is not such a link.
 func parsePageLink(s string) (w What, ok bool, err error) {
-	fragment, ok := pastedFragment(s)
+	fragment, ok := findPastedFragment(s)
 	if !ok || !strings.HasPrefix(fragment[strings.LastIndexByte(fragment, '/')+1:], letterContent) {
 		return What{}, false, nil
 	}
@@ -110,9 +110,9 @@ func parsePageLink(s string) (w What, ok bool, err error) {
 	return w, true, nil
 }
 
-// pastedFragment returns the part after # of a web address, which may be pasted from a mail, a chat or the
+// findPastedFragment returns the part after # of a web address, which may be pasted from a mail, a chat or the
 // output of a command.
-func pastedFragment(s string) (string, bool) {
+func findPastedFragment(s string) (string, bool) {
 	if len(s) > linkMax || !strings.Contains(s, "://") {
 		return "", false
 	}

@@ -75,7 +75,7 @@ const WhatShownMax = 120
 // stop. Use ParseLiteral for a name that looks like another form. The error matches ErrBadWhat,
 // content.ErrInvalidID or ErrBadName.
 func ParseWhat(s string) (What, error) {
-	if link, ok := pastedLink(s); ok {
+	if link, ok := findPastedLink(s); ok {
 		return parseLink(link)
 	}
 	if w, ok, err := parsePageLink(s); ok {

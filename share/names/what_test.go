@@ -250,7 +250,7 @@ func FuzzParseWhat(f *testing.F) {
 				t.Fatalf("ParseWhat(%q) has the name %q", s, w.Name)
 			}
 		}
-		if _, isLink := pastedLink(s); !isLink {
+		if _, isLink := findPastedLink(s); !isLink {
 			if w.Name == "" == w.ID.IsZero() && w.ID != (content.ID{}) {
 				t.Fatalf("ParseWhat(%q) = %+v, want an ID or a name", s, w)
 			}

@@ -60,9 +60,9 @@ func (r *ReaderAt) ReadAt(p []byte, offset int64) (n int, err error) {
 		length := r.segments.plainLen(index)
 		var got int
 		if skip == 0 && len(p)-n >= length {
-			got, err = length, r.readWhole(p[n:n:n+length], index)
+			got, err = length, r.readWholeSegment(p[n:n:n+length], index)
 		} else {
-			got, err = r.readPart(p[n:], index, skip)
+			got, err = r.readPartOfSegment(p[n:], index, skip)
 		}
 		if err != nil {
 			return n, err
@@ -76,8 +76,8 @@ func (r *ReaderAt) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, nil
 }
 
-// readWhole decrypts a segment directly into the capacity of dst.
-func (r *ReaderAt) readWhole(dst []byte, index int64) error {
+// readWholeSegment decrypts a segment directly into the capacity of dst.
+func (r *ReaderAt) readWholeSegment(dst []byte, index int64) error {
 	s := r.takeBuffer(-1)
 	defer r.putBuffer(s)
 	s.index = -1
@@ -85,7 +85,7 @@ func (r *ReaderAt) readWhole(dst []byte, index int64) error {
 	return err
 }
 
-func (r *ReaderAt) readPart(p []byte, index int64, skip int) (int, error) {
+func (r *ReaderAt) readPartOfSegment(p []byte, index int64, skip int) (int, error) {
 	s := r.takeBuffer(index)
 	defer r.putBuffer(s)
 	if s.index != index {

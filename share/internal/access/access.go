@@ -56,7 +56,7 @@ func (a Asker) Audiences() []catalog.Audience {
 // Any accepts every share. Use it for content that stays on this machine.
 func Any(catalog.Record) bool { return true }
 
-// Everybody() reports whether all peers may download the share r.
+// Everybody reports whether all peers may download the share r.
 func Everybody(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly }
 
 // Own returns the condition for the shares whose files may be used for a download: Everybody if the
@@ -133,7 +133,7 @@ func scopeOf(shares []catalog.Record, allow func(catalog.Record) bool) (scope *r
 // shares them only with this peer.
 func (ru *Rules) Kept(s report.Scope) bool { return s.IsOnlyFor(ru.Node.ID()) }
 
-// Who() describes a scope to the owner of this peer.
+// Who returns a text that tells the owner of this peer which peers a scope allows.
 func (ru *Rules) Who(s report.Scope) string {
 	if ru.Kept(s) {
 		return "you only"

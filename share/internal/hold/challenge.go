@@ -73,7 +73,7 @@ func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
 		if err != nil {
 			return err
 		}
-		if parts = listedIn(data); len(parts) == 0 {
+		if parts = parseListingPart(data); len(parts) == 0 {
 			return nil
 		}
 	}
@@ -112,8 +112,8 @@ func (c *challengeRun) knownParts(id content.ID) ([]catalog.Part, error) {
 	return parts, nil
 }
 
-// listedIn returns the files in data, which is a part of a listing. It skips incomplete lines.
-func listedIn(data []byte) (parts []catalog.Part) {
+// parseListingPart returns the files in data, which is a part of a listing. It skips incomplete lines.
+func parseListingPart(data []byte) (parts []catalog.Part) {
 	for line := range bytes.Lines(data) {
 		if e, err := names.ParseEntry(line); err == nil && e.Kind == names.KindFile {
 			parts = append(parts, catalog.Part{ID: e.ID, PartRecord: catalog.PartRecord{Size: e.Size}})

@@ -8,13 +8,13 @@ import (
 )
 
 func TestPickPartIsByGroups(t *testing.T) {
-	parts := listedIn([]byte("ize\":12}\n" +
+	parts := parseListingPart([]byte("ize\":12}\n" +
 		string(names.AppendEntry(nil, names.Entry{Path: "a", Kind: names.KindFile, ID: content.Root(nil), Size: 1})) +
 		string(names.AppendEntry(nil, names.Entry{Path: "b", Kind: names.KindDir})) +
 		string(names.AppendEntry(nil, names.Entry{Path: "c", Kind: names.KindFile, ID: content.Root(nil), Size: 99 << 18})) +
 		`{"path":"d","ki`))
 	if len(parts) != 2 {
-		t.Fatalf("listedIn = %v, want two files", parts)
+		t.Fatalf("parseListingPart = %v, want two files", parts)
 	}
 	large := 0
 	for range 1000 {

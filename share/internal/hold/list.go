@@ -30,7 +30,7 @@ func (s *Store) Holding(ctx context.Context) iter.Seq2[report.Held, error] {
 	})
 }
 
-// Meant() yields the replica that a content ID or link refers to. For an empty string, it yields all
+// Meant yields the replica that a content ID or link refers to. For an empty string, it yields all
 // replicas.
 func (s *Store) Meant(ctx context.Context, what string) iter.Seq2[report.Held, error] {
 	if what == "" {

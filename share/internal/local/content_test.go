@@ -25,7 +25,7 @@ func TestUndamaged(t *testing.T) {
 	} {
 		runs, more := undamagedRuns(size, test.damaged, test.first, test.n)
 		if got := fmt.Sprint(runs, more); got != test.want {
-			t.Errorf("undamaged(%v, %d, %d) = %s, want %s", test.damaged, test.first, test.n, got, test.want)
+			t.Errorf("undamagedRuns(%v, %d, %d) = %s, want %s", test.damaged, test.first, test.n, got, test.want)
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (s source) Small(ctx context.Context, files []*fetch.SmallFile) (saving.Cop
 		return nil, err
 	}
 	return func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool {
-		h, err := s.files.openFirst(ctx, file.Entry.ID, found[file.Entry.ID], access.Own(s.passedOn), true)
+		h, err := s.files.openFirstAllowed(ctx, file.Entry.ID, found[file.Entry.ID], access.Own(s.passedOn), true)
 		if err != nil {
 			return false
 		}

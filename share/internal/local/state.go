@@ -24,7 +24,7 @@ func (fl *Files) Examine(ctx context.Context, s *report.Share, r catalog.Record)
 	if s.State, err = fl.State(ctx, r); err != nil || r.Kind != names.KindDir || r.Watch != nil || s.State != report.StateShared {
 		return err
 	}
-	changed, err := fl.changedSince(ctx, r)
+	changed, err := fl.findChangedFiles(ctx, r)
 	s.Problems, s.ProblemCount = append(changed.First, r.Problems...), r.ProblemCount+changed.Count
 	s.Problems = s.Problems[:min(len(s.Problems), report.ProblemsMax)]
 	return err
@@ -121,10 +121,10 @@ func (fl *Files) Shares(id content.ID) (bool, error) {
 // changedMax is how many files of a directory Examine checks: 10,000 take about 30 ms.
 const changedMax = 10_000
 
-// changedSince returns which files of a directory were deleted or modified since the directory was added. It
+// findChangedFiles returns which files of a directory were deleted or modified since the directory was added. It
 // checks at most changedMax files. Deleted and modified files are not served, except for the old content of a
 // file that has only grown.
-func (fl *Files) changedSince(ctx context.Context, r catalog.Record) (*report.Problems, error) {
+func (fl *Files) findChangedFiles(ctx context.Context, r catalog.Record) (*report.Problems, error) {
 	files, err := fl.Catalog.FirstFiles(r, changedMax)
 	found := &report.Problems{}
 	for _, f := range files {

@@ -56,7 +56,7 @@ func (Validator) Select(key string, values [][]byte) (int, error) {
 		if err != nil {
 			continue
 		}
-		w, err := openWord(e, time.Now())
+		w, err := openManifestOrWithdrawal(e, time.Now())
 		if err != nil {
 			continue
 		}
@@ -102,7 +102,7 @@ type Word struct {
 	Withdrawn bool
 }
 
-func openWord(e node.Envelope, now time.Time) (Word, error) {
+func openManifestOrWithdrawal(e node.Envelope, now time.Time) (Word, error) {
 	m, err := Open(e, now)
 	if !errors.Is(err, node.ErrBadEnvelope) {
 		return Word{Manifest: m, Envelope: e}, err
@@ -129,7 +129,7 @@ func OpenRecord(publisher peer.ID, digest [sha256.Size]byte, value []byte, now t
 	if !bytes.Equal(e.Encode(), value) {
 		return bad(errors.New("not in the one spelling of its envelope"))
 	}
-	w, err := openWord(e, now)
+	w, err := openManifestOrWithdrawal(e, now)
 	if err != nil {
 		return bad(err)
 	}

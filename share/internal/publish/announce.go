@@ -260,7 +260,7 @@ func (pb *Publisher) keepProviding(shares ...Keys) {
 		all.add(k.First...)
 		all.add(k.Files...)
 		if pb.inIPFS.Load() {
-			ipfs.add(k.ofIPFS()...)
+			ipfs.add(k.ipfsKeys()...)
 		}
 		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
 			all.add(k.Words...)
@@ -527,9 +527,9 @@ func (pb *Publisher) announceShares(ctx context.Context, which func(catalog.Reco
 	return pb.announceEach(ctx, keys)
 }
 
-// announceOne announces a share, unless it was removed. It takes at most announceMax. It is not an error if
+// announceShare announces a share, unless it was removed. It takes at most announceMax. It is not an error if
 // no peer was reached.
-func (pb *Publisher) announceOne(ctx context.Context, key catalog.Key) error {
+func (pb *Publisher) announceShare(ctx context.Context, key catalog.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, announceMax)
 	defer cancel()
 	r, ok, err := pb.Catalog.Share(key)

@@ -61,7 +61,7 @@ func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 				continue
 			}
 			first := []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}
-			for _, key := range (Keys{First: first, publisher: publisherOf(r), name: r.Name}).ofIPFS() {
+			for _, key := range (Keys{First: first, publisher: publisherOf(r), name: r.Name}).ipfsKeys() {
 				if !yield(key) {
 					return
 				}
@@ -83,7 +83,7 @@ func (pb *Publisher) unneededWordKey(k Keys) ([]multihash.Multihash, error) {
 	return []multihash.Multihash{manifest.WordKey(k.publisher, k.name)}, nil
 }
 
-func (k Keys) ofIPFS() []multihash.Multihash {
+func (k Keys) ipfsKeys() []multihash.Multihash {
 	if k.publisher == "" {
 		return k.First
 	}

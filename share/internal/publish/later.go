@@ -112,7 +112,7 @@ func (pb *Publisher) announceEach(ctx context.Context, shares []catalog.Key) err
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(announceParallel)
 	for _, key := range shares {
-		g.Go(func() error { return pb.announceOne(ctx, key) })
+		g.Go(func() error { return pb.announceShare(ctx, key) })
 	}
 	return g.Wait()
 }

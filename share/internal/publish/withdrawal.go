@@ -46,7 +46,7 @@ func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catal
 		if replaced || err != nil {
 			return nil, err
 		}
-		trySignal(pb.withdrawn) // see renewInstead
+		trySignal(pb.withdrawn) // see renewIfStillShared
 		return recorded, nil
 	}
 	p := pendingWithdrawal{LANOnly: changed.Scope.LANOnly && (!known || old.LANOnly)}
@@ -76,10 +76,10 @@ func (pb *Publisher) hasRecordSince(live iter.Seq2[catalog.Record, error], lanOn
 	return false, nil
 }
 
-// renewInstead signs the shares of a withdrawn name again if there are any, so that their records replace the
+// renewIfStillShared signs the shares of a withdrawn name again if there are any, so that their records replace the
 // withdrawal. This is necessary if the newest of several shares with the same name has ended. It returns false if there
 // is no such share, so that the withdrawal must be published.
-func (pb *Publisher) renewInstead(p pendingWithdrawal) (renewed bool, err error) {
+func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err error) {
 	same, err := pb.Catalog.ByName(p.Name.Digest(), catalog.LookupMax)
 	for _, r := range slices.Backward(same) { // the newest share stays the newest
 		if err != nil || pb.recordOf(r) == nil || r.Scope.LANOnly && !p.LANOnly {
@@ -106,7 +106,7 @@ func (pb *Publisher) putWithdrawals(ctx context.Context) error {
 		if len(pb.withdrawn) > 0 {
 			return nil
 		}
-		if renewed, err := pb.renewInstead(p); err != nil {
+		if renewed, err := pb.renewIfStillShared(p); err != nil {
 			return err
 		} else if renewed {
 			continue

@@ -213,11 +213,11 @@ func (c *cache) deleteGroupFiles(victims []cachedGroup) {
 		os.Remove(g.entry.groupPath(g.index))
 	}
 	for _, g := range victims {
-		c.dropEmpty(g.entry)
+		c.dropEntryIfEmpty(g.entry)
 	}
 }
 
-func (c *cache) dropEmpty(e *cacheEntry) {
+func (c *cache) dropEntryIfEmpty(e *cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(e.groups) > 0 || e.users.Load() > 0 || c.entries[e.id] != e {
@@ -264,7 +264,7 @@ func (c *cache) releaseEntry(e *cacheEntry) {
 	idle := c.unloadIdleEntries()
 	c.mu.Unlock()
 	for _, e := range idle {
-		c.dropEmpty(e)
+		c.dropEntryIfEmpty(e)
 	}
 }
 

@@ -83,7 +83,7 @@ func (e *cacheEntry) loadFromDisk() {
 	if known {
 		return
 	}
-	about, o, err := e.readAbout()
+	about, o, err := e.readDescription()
 	if err != nil {
 		return
 	}
@@ -110,7 +110,7 @@ func (e *cacheEntry) ensureTransfer(about aboutCached, size int64, o *content.Ou
 		}
 		e.about.V, e.about.Size = 1, size
 		e.live = &fetch.Transfer{ID: e.id, OnDemand: true}
-		e.live.ServeTo(e.servedTo())
+		e.live.ServeTo(e.allowedScope())
 		e.live.Begin(size, o, cachedFile{e}, have)
 		e.changed.Ring()
 	}
@@ -118,8 +118,8 @@ func (e *cacheEntry) ensureTransfer(about aboutCached, size int64, o *content.Ou
 	return e.live
 }
 
-// servedTo returns which peers may download the content from this peer; nil: none. The caller holds e.mu.
-func (e *cacheEntry) servedTo() *report.Scope {
+// allowedScope returns which peers may download the content from this peer; nil: none. The caller holds e.mu.
+func (e *cacheEntry) allowedScope() *report.Scope {
 	if e.about.Scope == nil {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (e *cacheEntry) restrictTo(scope *report.Scope) {
 	e.about.Scope = report.Both(old, scope)
 	news := scope != nil && (old == nil || *e.about.Scope != *old)
 	if live != nil && news {
-		live.ServeTo(e.servedTo())
+		live.ServeTo(e.allowedScope())
 	}
 	e.mu.Unlock()
 	if !news {
@@ -145,7 +145,7 @@ func (e *cacheEntry) restrictTo(scope *report.Scope) {
 	if live == nil {
 		return // Prepare will write the file "about"
 	}
-	if err := e.writeAbout(live.Outboard()); err != nil {
+	if err := e.writeDescription(live.Outboard()); err != nil {
 		os.Remove(filepath.Join(e.dirPath(), aboutName)) // remove the old file, because it may allow more peers to download the content
 	}
 }
@@ -161,7 +161,7 @@ func (e *cacheEntry) unloadMetadata() {
 	}
 }
 
-func (e *cacheEntry) readAbout() (a aboutCached, o *content.Outboard, err error) {
+func (e *cacheEntry) readDescription() (a aboutCached, o *content.Outboard, err error) {
 	data, err := os.ReadFile(filepath.Join(e.dirPath(), aboutName))
 	if err != nil {
 		return a, nil, err
@@ -185,7 +185,7 @@ func (e *cacheEntry) readAbout() (a aboutCached, o *content.Outboard, err error)
 	return a, o, err
 }
 
-func (e *cacheEntry) writeAbout(o *content.Outboard) error {
+func (e *cacheEntry) writeDescription(o *content.Outboard) error {
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	e.mu.Lock()
@@ -219,7 +219,7 @@ func (e *cacheEntry) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfiel
 	e.about.V, e.about.Size = 1, size
 	about := e.about
 	e.mu.Unlock()
-	if err := e.writeAbout(o); err != nil {
+	if err := e.writeDescription(o); err != nil {
 		return nil, err
 	}
 	return e.ensureTransfer(about, size, o).Have(), nil

@@ -227,7 +227,7 @@ func (op *Opener) openContent(ctx context.Context, m Meant, o Options) (*Reader,
 		return nil, fmt.Errorf("%s is blocked: %w", m.ID, report.ErrRefused)
 	}
 	if m.origin.sealed != nil {
-		return op.openPlain(ctx, m, o)
+		return op.openDecrypted(ctx, m, o)
 	}
 	r := &Reader{opener: op, ctx: ctx, name: m.Name, id: m.ID, index: -1, stallMax: o.stallMax(), origin: m.origin, kind: m.Kind}
 	h, outboard, err := op.openLocal(ctx, m.ID)

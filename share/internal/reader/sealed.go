@@ -39,8 +39,8 @@ func (op *Opener) OpenData(ctx context.Context, h seal.Head, m Meant, o Options)
 	return plain, data, nil
 }
 
-// openPlain opens a sealed file, a file in a sealed directory, or the listing of a sealed directory.
-func (op *Opener) openPlain(ctx context.Context, m Meant, o Options) (*Reader, error) {
+// openDecrypted opens a sealed file, a file in a sealed directory, or the listing of a sealed directory.
+func (op *Opener) openDecrypted(ctx context.Context, m Meant, o Options) (*Reader, error) {
 	s := m.origin.sealed
 	found, err := op.DataOf(ctx, s, m.origin.peers, o)
 	if err != nil {

@@ -125,7 +125,7 @@ func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 	ctx, cancel := context.WithCancel(ctx)
 	crowd := c.opener.Engine.NewCrowd(report.NewMeter(nil, report.PhaseLocal))
 	e.mu.Lock()
-	to := e.servedTo()
+	to := e.allowedScope()
 	crowd.Private, crowd.Patience = e.origin.offered > 0, e.origin.offered
 	e.mu.Unlock()
 	if to != nil && to.To != c.opener.Node.ID() { // other peers will download the content from this one, so use only public sources
@@ -308,7 +308,7 @@ func (e *cacheEntry) updateWanted() {
 // groups for which they wait. The caller holds e.mu.
 func (e *cacheEntry) wantedSpans() (spans []content.Span) {
 	var ahead []content.Span
-	most := e.aheadLimit()
+	most := e.readAheadLimit()
 	for r, index := range e.readers {
 		if index < 0 {
 			continue
@@ -322,8 +322,8 @@ func (e *cacheEntry) wantedSpans() (spans []content.Span) {
 	return append(spans, ahead...)
 }
 
-// aheadLimit returns the maximum read-ahead for one reader. All readers of a cache entry together use only a
+// readAheadLimit returns the maximum read-ahead for one reader. All readers of a cache entry together use only a
 // part of the quota, so that read-ahead data is not removed before it is read.
-func (e *cacheEntry) aheadLimit() int64 {
+func (e *cacheEntry) readAheadLimit() int64 {
 	return max(aheadMin, min(aheadMax, e.cache.quota.Load()/8/content.GroupSize/int64(max(1, len(e.readers)))))
 }

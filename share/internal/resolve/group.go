@@ -67,7 +67,7 @@ func (r *Resolver) Indexed(ctx context.Context, group string, name names.Name) (
 // leader, which takes a second.
 const GroupsMax = 4 * time.Second
 
-func (r *Resolver) findIndexed(ctx context.Context, w names.What, m *report.Meter) ([]Candidate, error) {
+func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Meter) ([]Candidate, error) {
 	if r.index == nil || !r.indexed() {
 		if w.Group != "" {
 			return nil, fmt.Errorf("unknown group %q: %w", names.Escape(w.Group), report.ErrNotFound)

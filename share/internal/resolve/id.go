@@ -52,7 +52,7 @@ func (q *Request) checkForDir(ctx context.Context, c *Candidate, asked map[peer.
 			}
 			asked[s.Peer()] = true
 			other := Candidate{ID: c.ID, Size: -1}
-			if known, _, _ := q.askKindOf(ctx, &other, s); known && other.Kind == names.KindDir {
+			if known, _, _ := q.askSourceForKind(ctx, &other, s); known && other.Kind == names.KindDir {
 				c.Name, c.Kind, c.Envelope = other.Name, names.KindDir, other.Envelope
 				return
 			}
@@ -140,7 +140,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 				continue
 			}
 			asked[s.Peer()] = true
-			known, kind, err := q.askKindOf(ctx, c, s)
+			known, kind, err := q.askSourceForKind(ctx, c, s)
 			switch {
 			case errors.Is(err, network.ErrReset) || errors.Is(err, manifest.ErrBusy):
 				busy = append(busy, s.Peer())
@@ -196,7 +196,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 // kindRounds is how often AskKind asks a source that is busy. Peers of earlier versions then reset the stream.
 const kindRounds = 3
 
-func (q *Request) askKindOf(ctx context.Context, c *Candidate, s fetch.Source) (known bool, held names.Kind, err error) {
+func (q *Request) askSourceForKind(ctx context.Context, c *Candidate, s fetch.Source) (known bool, held names.Kind, err error) {
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
 	end, err := manifest.Ask(ctx, q.resolver.Node, peer.AddrInfo{ID: s.Peer()}, wire.MetaRequest{Op: wire.OpID, ID: c.ID.String()},
@@ -247,7 +247,7 @@ func (q *Request) ManifestOf(ctx context.Context, id content.ID) (e node.Envelop
 			continue
 		}
 		c := Candidate{ID: id, Size: -1}
-		if known, _, _ := q.askKindOf(ctx, &c, s); known && c.Kind == names.KindDir {
+		if known, _, _ := q.askSourceForKind(ctx, &c, s); known && c.Kind == names.KindDir {
 			return c.Envelope
 		}
 	}

@@ -25,9 +25,9 @@ type inquiry struct {
 	err      error // why the publisher did not answer
 }
 
-// askKnown asks the known publishers, and looks for their records of the name in the DHTs, until all have
+// askKnownPublishers asks the known publishers, and looks for their records of the name in the DHTs, until all have
 // answered or ctx ends.
-func (s *search) askKnown(ctx context.Context) {
+func (s *search) askKnownPublishers(ctx context.Context) {
 	var g errgroup.Group
 	g.SetLimit(manifest.AskParallel)
 	for _, p := range s.known {

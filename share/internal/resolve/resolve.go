@@ -81,7 +81,7 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	if f.silent > 0 {
 		q.meter.Note("%d more peers claim this name but did not respond in time", f.silent)
 	}
-	found, err := q.pickOne(ctx, f)
+	found, err := q.applyUserPick(ctx, f)
 	if err != nil {
 		return Candidate{}, err
 	}
@@ -99,9 +99,9 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	return c, q.checkOrigin(c, trust)
 }
 
-// pickOne returns the candidate that the user picked. If the user has not picked one, it returns all
+// applyUserPick returns the candidate that the user picked. If the user has not picked one, it returns all
 // candidates, except those that come from unknown publishers and can't be downloaded.
-func (q *Request) pickOne(ctx context.Context, f *Outcome) ([]Candidate, error) {
+func (q *Request) applyUserPick(ctx context.Context, f *Outcome) ([]Candidate, error) {
 	found := f.Candidates
 	if pick := q.options.Pick; !pick.IsZero() {
 		i := slices.IndexFunc(found, func(c Candidate) bool { return c.ID == pick })

@@ -136,7 +136,7 @@ func (s *search) askLocal() error {
 func (s *search) askAll(ctx context.Context, peers []peer.AddrInfo) {
 	var g sync.WaitGroup
 	for _, p := range peers {
-		g.Go(func() { s.askNamed(ctx, p) })
+		g.Go(func() { s.askNamedPeer(ctx, p) })
 	}
 	g.Go(func() { s.askLAN(&g) })
 	g.Go(func() { s.askDHT(ctx, &g) })
@@ -211,7 +211,7 @@ func (s *search) countUnanswered() (n int) {
 			if q.found && (errors.Is(q.err, context.Canceled) || errors.Is(q.err, context.DeadlineExceeded)) {
 				n++
 			}
-		default: // a request of askKnown that is still running; do not count it
+		default: // a request of askKnownPublishers that is still running; do not count it
 		}
 	}
 	return n
@@ -365,9 +365,9 @@ func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter
 	}
 }
 
-// askNamed is like askPeer, but for a peer that the request names. If the peer's ID can't be found out, that
+// askNamedPeer is like askPeer, but for a peer that the request names. If the peer's ID can't be found out, that
 // counts as a failed dial.
-func (s *search) askNamed(ctx context.Context, p peer.AddrInfo) {
+func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 	p, err := s.resolver.Engine.Learn(ctx, p, s.meter)
 	if err == nil {
 		s.askPeer(ctx, p, false, &s.wide)

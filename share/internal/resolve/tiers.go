@@ -39,7 +39,7 @@ func (f *Outcome) End() {
 }
 
 // tiers is one running search for a name. A tier is a set of sources that are trusted equally, such as all
-// publishers with a petname. All tiers are asked at the same time, and resolveBare considers their answers in
+// publishers with a petname. All tiers are asked at the same time, and resolveBareName considers their answers in
 // the order of trust.
 type tiers struct {
 	resolver *Resolver
@@ -90,7 +90,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	switch {
 	case w.Group != "":
 		t.trust, s.known = report.Trust{}, nil
-		t.indexed, err = r.findIndexed(ctx, w, m)
+		t.indexed, err = r.findInGroups(ctx, w, m)
 		f.work, f.Candidates = nil, t.indexed
 		s.trail.Note("group "+names.Escape(w.Group), func(e *report.Tried) { e.Count, e.Error = len(t.indexed), report.ErrorText(err) })
 		return f, err
@@ -113,7 +113,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 			s.known = append(s.known, choice.Publisher)
 		}
 		t.startAsking(ctx)
-		err = t.resolveBare(ctx, f, choice, chosen)
+		err = t.resolveBareName(ctx, f, choice, chosen)
 	}
 	s.settled.Store(true)
 	s.mu.Lock()
@@ -141,7 +141,7 @@ func (r *tiers) startAsking(ctx context.Context) {
 	windows, freeWindows := r.search.openTimeWindows(bounded)
 	r.tasks.Go(func() {
 		defer close(r.known)
-		r.search.askKnown(bounded)
+		r.search.askKnownPublishers(bounded)
 	})
 	r.tasks.Go(func() {
 		defer func() { freeWindows() }()
@@ -151,7 +151,7 @@ func (r *tiers) startAsking(ctx context.Context) {
 	r.tasks.Go(func() {
 		defer close(r.groups)
 		if r.options.From == "" && !r.options.NoGroups {
-			r.indexed, r.groupErr = r.resolver.findIndexed(ctx, r.what, r.search.meter)
+			r.indexed, r.groupErr = r.resolver.findInGroups(ctx, r.what, r.search.meter)
 			if r.groupErr != nil {
 				r.search.trail.Note("groups", func(e *report.Tried) { e.Error = report.ErrorText(r.groupErr) })
 			}
@@ -232,9 +232,9 @@ func (r *tiers) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
 		Tier: r.trust.Tier(p), held: v.At}, nil
 }
 
-// resolveBare resolves a name without a publisher or group. The most trusted source that knows the name
+// resolveBareName resolves a name without a publisher or group. The most trusted source that knows the name
 // decides.
-func (r *tiers) resolveBare(ctx context.Context, f *Outcome, choice report.Choice, chosen bool) error {
+func (r *tiers) resolveBareName(ctx context.Context, f *Outcome, choice report.Choice, chosen bool) error {
 	<-r.groups
 	if chosen {
 		<-r.known

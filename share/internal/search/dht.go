@@ -105,7 +105,7 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	s.waiting = p.unaskedProviders()
 	s.mu.Unlock()
 	for range manifest.AskParallel {
-		g.Go(func() { s.askWaiting(ctx) })
+		g.Go(func() { s.askWaitingProviders(ctx) })
 	}
 }
 
@@ -209,19 +209,19 @@ func (s *search) lookUpKey(ctx context.Context, key searchKey, all *providers, g
 		s.mu.Unlock()
 		s.meter.Sources(announced)
 		if now {
-			g.Go(func() { s.askCounted(ctx, p, whereDHT) })
+			g.Go(func() { s.askReservedPeer(ctx, p, whereDHT) })
 		}
 	}
 }
 
-func (s *search) askWaiting(ctx context.Context) {
-	for p, ok := s.nextWaiting(); ok; p, ok = s.nextWaiting() {
+func (s *search) askWaitingProviders(ctx context.Context) {
+	for p, ok := s.nextWaitingProvider(); ok; p, ok = s.nextWaitingProvider() {
 		switch {
 		case !s.markAsked(p.ID):
 		case !s.budget.awaitPeer(ctx):
 			s.countSkippedPeer()
 		default:
-			s.askCounted(ctx, p, whereDHT)
+			s.askReservedPeer(ctx, p, whereDHT)
 		}
 	}
 }
@@ -235,9 +235,9 @@ func claimedNetwork(p peer.AddrInfo) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// nextWaiting removes and returns a waiting provider from the network in which the fewest providers were
+// nextWaitingProvider removes and returns a waiting provider from the network in which the fewest providers were
 // asked.
-func (s *search) nextWaiting() (peer.AddrInfo, bool) {
+func (s *search) nextWaitingProvider() (peer.AddrInfo, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiting) == 0 {

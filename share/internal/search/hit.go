@@ -127,8 +127,8 @@ func rankHits(hits []Hit) {
 		words[h.ID] = len(names.WordsOf(h.Name.Lookup()))
 	}
 	like := func(a, b Hit) int {
-		return cmp.Or(cmp.Compare(a.Tier, b.Tier), falseLast(a.Reachable, b.Reachable),
-			falseLast(a.Verified, b.Verified), cmp.Compare(b.Networks, a.Networks))
+		return cmp.Or(cmp.Compare(a.Tier, b.Tier), compareTrueFirst(a.Reachable, b.Reachable),
+			compareTrueFirst(a.Verified, b.Verified), cmp.Compare(b.Networks, a.Networks))
 	}
 	near := func(a, b Hit) int {
 		return cmp.Or(cmp.Compare(words[a.ID], words[b.ID]), cmp.Compare(a.Name.Lookup(), b.Name.Lookup()), bytes.Compare(a.ID[:], b.ID[:]))
@@ -144,7 +144,7 @@ func rankHits(hits []Hit) {
 	}
 }
 
-func falseLast(a, b bool) int {
+func compareTrueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0

@@ -158,7 +158,7 @@ func (s *search) askLocal() error {
 func (s *search) askAll(ctx context.Context) {
 	var g sync.WaitGroup
 	for _, p := range s.options.Peers {
-		g.Go(func() { s.askNamed(ctx, p) })
+		g.Go(func() { s.askNamedPeer(ctx, p) })
 	}
 	g.Go(func() { s.askGroups(ctx) })
 	g.Go(func() { s.askLAN(ctx, &g) })
@@ -166,7 +166,7 @@ func (s *search) askAll(ctx context.Context) {
 	g.Wait()
 }
 
-func (s *search) askNamed(ctx context.Context, p peer.AddrInfo) {
+func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 	p, err := s.searcher.Node.Learn(ctx, p)
 	if err != nil {
 		s.recordFailure(p.ID, err)
@@ -180,7 +180,7 @@ func (s *search) askNamed(ctx context.Context, p peer.AddrInfo) {
 		s.countSkippedPeer()
 		return
 	}
-	s.askCounted(ctx, p, wherePeer)
+	s.askReservedPeer(ctx, p, wherePeer)
 }
 
 func (s *search) askGroups(ctx context.Context) {
@@ -189,13 +189,13 @@ func (s *search) askGroups(ctx context.Context) {
 	}
 	ctx, cancel := patience.WithTimeout(ctx, resolve.GroupsMax)
 	defer cancel()
-	err := s.searcher.Groups(ctx, s.query.Match, s.addIndexed)
+	err := s.searcher.Groups(ctx, s.query.Match, s.addGroupHit)
 	if err != nil {
 		s.trail.Note("groups", func(e *report.Tried) { e.Error = report.ErrorText(err) })
 	}
 }
 
-func (s *search) addIndexed(e resolve.Indexed) {
+func (s *search) addGroupHit(e resolve.Indexed) {
 	s.trail.Note("group "+names.Escape(e.Group), func(t *report.Tried) { t.Count++ })
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -240,7 +240,7 @@ func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 		}
 		count++
 		s.trail.Found(p, report.FoundLAN)
-		g.Go(func() { s.askCounted(ctx, p, whereLAN) })
+		g.Go(func() { s.askReservedPeer(ctx, p, whereLAN) })
 	}
 }
 
@@ -269,8 +269,8 @@ func (s *search) countSkippedPeer() {
 	s.left++
 }
 
-// askCounted waits for a free slot and sends the query to a peer that the budget has already counted.
-func (s *search) askCounted(ctx context.Context, p peer.AddrInfo, where string) {
+// askReservedPeer waits for a free slot and sends the query to a peer that the budget has already counted.
+func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where string) {
 	if s.searcher.Book.Blocked(p.ID, content.ID{}) {
 		s.budget.endDial(false)
 		s.trail.Peer(p.ID, func(e *report.Tried) { e.Error = "it is blocked" })

@@ -63,7 +63,7 @@ func TestWatchConcerns(t *testing.T) {
 	} {
 		r := root{hidden: row.hidden}
 		if got := r.includesPath(filepath.FromSlash(row.rest)); got != row.want {
-			t.Errorf("concerns(%q, hidden %v) = %v", row.rest, row.hidden, got)
+			t.Errorf("includesPath(%q, hidden %v) = %v", row.rest, row.hidden, got)
 		}
 	}
 }
