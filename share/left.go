@@ -186,13 +186,9 @@ func (l leftFiles) leaveAt(ctx context.Context, sent offer.Leaving, note seal.No
 		}
 		sent.Offer.Holder = r.Peer
 		for range codeTries {
-			code := names.NewLongCode()
-			keys := seal.KeysOfCode(code)
-			text, err := note.Seal(keys.Note)
-			if err != nil { // the message has too many characters that JSON escapes
+			if err := sent.SealNote(note); err != nil { // the message has too many characters that JSON escapes
 				return report.Offer{}, fmt.Errorf("%w: %w", err, report.ErrRefused)
 			}
-			sent.Offer.Code, sent.Note, sent.Verifier = code.String(), text, keys.Verifier
 			sent.Offer.Expires = time.Now().Add(life)
 			made, err := l.offers.Leave(ctx, sent)
 			if err == nil || ctx.Err() != nil {

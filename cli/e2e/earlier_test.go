@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node/nodetest"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // earlierVariable is the environment variable with the path of a program of an earlier version, which .ci/mixed-versions
@@ -40,5 +41,44 @@ func TestCodesWorkWithEarlierVersions(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// TestLeftCodesWorkWithEarlierVersions leaves a file at a holder in an IPFS network, for two receivers. They type the
+// short and the long form of the code, if it has both.
+func TestLeftCodesWorkWithEarlierVersions(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "waits for announcements")
+	ipfs := append(slices.Clone(loopback), "--ipfs", "--ipfs-peer", nodetest.IPFS(t))
+	roles := []string{"none"}
+	if os.Getenv(earlierVariable) != "" {
+		roles = []string{"sender", "holder", "receiver"}
+	}
+	for _, old := range roles {
+		t.Run("earlier "+old, func(t *testing.T) {
+			t.Parallel()
+			peers := map[string]*peer{"none": {}}
+			for _, role := range []string{"sender", "holder", "receiver", "other"} {
+				peers[role] = newPeer(t, ipfs...)
+			}
+			peers[old].binary = os.Getenv(earlierVariable)
+			ann, nas := peers["sender"], peers["holder"]
+			nas.runPlain(t, "trust", ann.runPlain(t, "id").events[0].text("peer_id"), "--as", "ann")
+			id := nas.runPlain(t, "id").events[0].text("peer_id")
+			daemon := nas.serve(t, "daemon", "--accept-left", "1M")
+			writeRandom(t, filepath.Join(ann.dir, "photo.jpg"), 10*kib, "photo")
+			send, offered := ann.sender(t, "photo.jpg", "--leave", "1h", "--receivers", "2", "--at", id, "--peer", daemon.addr(t))
+			if code, _ := send.awaitEvents(t); code != 0 {
+				t.Fatalf("send: exit %d\n%s", code, send.stderr)
+			}
+			long := offered.text("code")
+			if hasBoth := old == "none" || old == "receiver"; (strings.Index(long, "-") == 6) != hasBoth {
+				t.Errorf("the code is %s; want six digits: %t", long, hasBoth)
+			}
+			for role, code := range map[string]string{"receiver": long, "other": long[:4] + long[strings.Index(long, "-"):]} {
+				peers[role].must(t, "get", code)
+				same(t, filepath.Join(ann.dir, "photo.jpg"), filepath.Join(peers[role].dir, "photo.jpg"))
+			}
+		})
 	}
 }

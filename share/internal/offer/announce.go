@@ -3,6 +3,7 @@ package offer
 import (
 	"bytes"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -98,10 +99,10 @@ func (d *Desk) announceInIPFS(ctx context.Context, id string) {
 			return
 		}
 	}
-	keys := d.keysInIPFS(id)
-	defer n.StopProviding(keys...)
-	for _, key := range keys {
-		if err := n.KeepProvidingIPFS(key); err != nil {
+	first, later := d.keysInIPFS(id)
+	defer n.StopProviding(slices.Concat(first, later)...)
+	for _, keys := range [][]multihash.Multihash{first, later} {
+		if err := n.KeepProvidingIPFS(keys...); err != nil {
 			d.cfg.Log.Warn("announce a code", "err", err)
 		}
 		if !pause(ctx, numberDelay) {
@@ -111,17 +112,16 @@ func (d *Desk) announceInIPFS(ctx context.Context, id string) {
 	<-ctx.Done()
 }
 
-// keysInIPFS returns the DHT keys under which the code of an open offer is announced in the public IPFS DHT. The second
-// one, if any, is for receivers with earlier versions.
-func (d *Desk) keysInIPFS(id string) (keys []multihash.Multihash) {
-	r, ok := d.rendezvousOf(id)
+// keysInIPFS returns the DHT keys under which the code of an open offer is announced in the public IPFS DHT: at once,
+// and after numberDelay for receivers with earlier versions.
+func (d *Desk) keysInIPFS(id string) (first, later []multihash.Multihash) {
+	for _, r := range d.rendezvousOf(id) {
+		first = append(first, r.Key)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s := d.book.sentBy(id); ok && s != nil {
-		keys = append(keys, r.Key)
-		if !s.HideNumber {
-			keys = append(keys, s.fullCode().Key())
-		}
+	if s := d.book.sentBy(id); first != nil && s != nil && !s.HideNumber {
+		later = append(later, s.fullCode().Key())
 	}
-	return keys
+	return first, later
 }

@@ -58,8 +58,8 @@ type sent struct {
 	HideNumber bool `json:"hide_number,omitempty"`
 	TokenTries int  `json:"token_tries,omitempty"` // how many of the wrong codes in Tries came with the token
 
-	wrong      map[peer.ID]int   // number of wrong codes of each peer since the last start
-	rendezvous *names.Rendezvous // of the code; nil until it is needed; see Desk.rendezvousOf
+	wrong      map[peer.ID]int    // number of wrong codes of each peer since the last start
+	rendezvous []names.Rendezvous // of each code; nil until it is needed; see Desk.rendezvousOf
 
 	clock time.Time // when the offer was made, by the monotonic clock; zero after a restart
 	given time.Time // when a receiver was last seen to download the offer; for a holder that stores the files, when the last bytes arrived
@@ -170,18 +170,29 @@ func (b *book) offered(id string, from peer.ID) *taken {
 func (s *sent) fullCode() names.Code {
 	number, words, _ := strings.Cut(s.Code, "-")
 	if s.Stored != nil {
-		words = s.Stored.Verifier
+		words = s.Stored.forNumber(number).Verifier
 	}
 	return names.Code{Number: number, Words: words}
 }
 
-// hasNumber reports whether the receiver p means the offer with this number or token. Web pages send only the first
-// four digits of a number.
-func (s *sent) hasNumber(number string, p, self peer.ID) bool {
-	if len(number) == names.TokenLen {
-		return s.rendezvous != nil && s.rendezvous.Token(p, self) == number
+// codes returns the codes that open the offer. Only a sealed offer can have two; see LongerCode.
+func (s *sent) codes() []names.Code {
+	code := s.fullCode()
+	if s.Stored == nil || s.Stored.Longer == nil {
+		return []names.Code{code}
 	}
-	return number == numberOf(s.Code) || number == s.fullCode().ShortNumber()
+	return []names.Code{{Number: code.ShortNumber(), Words: s.Stored.Verifier}, code}
+}
+
+// findCode returns the code of the offer that the receiver p means with this number or token. Web pages send only the
+// first four digits of a number.
+func (s *sent) findCode(number string, p, self peer.ID) (_ names.Code, ok bool) {
+	for i, code := range s.codes() {
+		if number == code.Number || number == code.ShortNumber() || i < len(s.rendezvous) && s.rendezvous[i].Token(p, self) == number {
+			return code, true
+		}
+	}
+	return names.Code{}, false
 }
 
 // hasNumber reports whether an offer of this peer has a code with the same first four digits.

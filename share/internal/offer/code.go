@@ -25,13 +25,13 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	if d.cfg.Blocked(p) {
 		return report.ErrRefused
 	}
-	id := ""
+	var id string
+	var code names.Code
 	_, err := Check(s, func(number string) (Opening, error) {
-		var words string
 		var err error
-		id, words, err = d.findByNumber(number, p)
+		id, code, err = d.findByNumber(number, p)
 		byToken := len(number) == names.TokenLen
-		return Opening{Words: words, Judge: func(right bool) (int, error) { return d.checkWords(id, p, right, byToken) }}, err
+		return Opening{Words: code.Words, Judge: func(right bool) (int, error) { return d.checkWords(id, p, right, byToken) }}, err
 	}, d.cfg.Node.ID(), p, rand.Reader)
 	if err != nil {
 		if errors.As(err, new(*WrongWordsError)) {
@@ -45,7 +45,7 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	d.awaitSize(ctx, id)
 	var checking sync.WaitGroup
 	defer checking.Wait()
-	h := d.headOf(ctx, id, &checking)
+	h := d.headOf(ctx, id, code.Number, &checking)
 	if h == nil {
 		return wire.WriteLine(s, message{Error: "it has just ended"})
 	}
@@ -59,7 +59,7 @@ const unchangedMax = 250 * time.Millisecond
 // headOf returns the description of an open offer, or nil if it has ended. If it has a few unchanged files, the
 // description has their IDs, so that the receiver can download them without requesting the items first. The caller
 // must wait for checking after it has sent the description, because a blocked disk may delay the check.
-func (d *Desk) headOf(ctx context.Context, id string, checking *sync.WaitGroup) *head {
+func (d *Desk) headOf(ctx context.Context, id, number string, checking *sync.WaitGroup) *head {
 	d.mu.Lock()
 	s := d.book.sentBy(id)
 	if s == nil || !s.State.Open() {
@@ -70,7 +70,7 @@ func (d *Desk) headOf(ctx context.Context, id string, checking *sync.WaitGroup) 
 	d.mu.Unlock()
 	o.Alias = d.cfg.Node.Alias()
 	if stored != nil {
-		return stored.head(o)
+		return stored.forNumber(number).head(o)
 	}
 	h := headOf(o, time.Now())
 	if o.Hashing || o.Count == 0 || o.Count > report.OfferItemsShown {
@@ -114,22 +114,22 @@ const (
 	awaitCloseBytes = 4096 // limit for what the other side may still send
 )
 
-// findByNumber returns the offer whose code has this number or token, and the words of the code, or the reason why
+// findByNumber returns the offer whose code has this number or token, and the code, or the reason why
 // p can't open it.
-func (d *Desk) findByNumber(number string, p peer.ID) (id, words string, err error) {
+func (d *Desk) findByNumber(number string, p peer.ID) (id string, _ names.Code, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	err = ErrNoCode
 	for _, s := range slices.Backward(d.book.Sent) {
-		switch {
-		case !s.hasNumber(number, p, d.cfg.Node.ID()):
+		switch code, ok := s.findCode(number, p, d.cfg.Node.ID()); {
+		case !ok:
 		case s.answers():
-			return s.ID, s.fullCode().Words, d.refusesCode(s, p, len(number) == names.TokenLen)
+			return s.ID, code, d.refusesCode(s, p, len(number) == names.TokenLen)
 		case s.arrives() && s.State.Open():
 			err = ErrCodeEarly
 		}
 	}
-	return "", "", err
+	return "", names.Code{}, err
 }
 
 // refusesCode returns the reason why p can't open the offer s by its code, or nil. The argument byToken reports whether p

@@ -73,7 +73,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	if code.Long() {
 		keys := seal.KeysOfCode(code)
 		f.code.Words, f.note = keys.Verifier, &keys.Note
-		if _, words, err := d.findByNumber(code.Number, d.cfg.Node.ID()); err == nil && words == f.code.Words {
+		if _, own, err := d.findByNumber(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
 			return report.Offer{}, fmt.Errorf("this peer stores the files of the code for others: use the code on another one: %w", report.ErrRefused)
 		}
 	}

@@ -52,25 +52,26 @@ func (s *sent) countWrong(p peer.ID, byToken bool) {
 	}
 }
 
-// rendezvousOf returns how receivers find an open offer in the public IPFS DHT, or false if the offer has ended. The
-// first call for an offer takes a moment.
-func (d *Desk) rendezvousOf(id string) (r names.Rendezvous, ok bool) {
+// rendezvousOf returns how receivers find an open offer in the public IPFS DHT by each of its codes, or nil if the offer
+// has ended. The first call for an offer takes a moment.
+func (d *Desk) rendezvousOf(id string) []names.Rendezvous {
 	d.mu.Lock()
 	s := d.book.sentBy(id)
 	if s == nil || !s.State.Open() {
 		d.mu.Unlock()
-		return r, false
+		return nil
 	}
-	known, code := s.rendezvous, s.fullCode()
+	known, codes := s.rendezvous, s.codes()
 	d.mu.Unlock()
 	if known == nil {
-		r = code.Rendezvous()
-		known = &r
+		for _, code := range codes {
+			known = append(known, code.Rendezvous())
+		}
 		d.mu.Lock()
 		s.rendezvous = known
 		d.mu.Unlock()
 	}
-	return *known, true
+	return known
 }
 
 // afterWrongCode ends an offer for which nobody can try a code any more. Before that, it prepares the offer for

@@ -82,7 +82,7 @@ func TestGuessesAreLimited(t *testing.T) {
 
 // The number of a code is only announced in the public IPFS DHT if receivers with earlier versions may need it.
 func TestKeysInIPFS(t *testing.T) {
-	for ipfs, want := range map[bool]int{false: 1, true: 2} {
+	for ipfs, want := range map[bool]int{false: 0, true: 1} {
 		n, err := node.New(t.Context(), node.Config{IPFS: ipfs, NoMulticast: true})
 		if err != nil {
 			t.Fatal(err)
@@ -91,8 +91,8 @@ func TestKeysInIPFS(t *testing.T) {
 		d := openDesk(t, n)
 		o, code := makeOffer(t, d)
 		r := code.Rendezvous()
-		if keys := d.keysInIPFS(o.ID); len(keys) != want || string(keys[0]) != string(r.Key) || len(code.Number) != 2+2*want {
-			t.Errorf("with IPFS %t, the code %s has the keys %v, want %d", ipfs, code, keys, want)
+		if first, later := d.keysInIPFS(o.ID); len(first) != 1 || len(later) != want || string(first[0]) != string(r.Key) || len(code.Number) != 4+2*want {
+			t.Errorf("with IPFS %t, the code %s has the keys %v and %v, want 1 and %d", ipfs, code, first, later, want)
 		}
 		for _, number := range []string{code.Number, code.ShortNumber(), r.Token("bob", n.ID())} {
 			if id, _, err := d.findByNumber(number, "bob"); id != o.ID || err != nil {

@@ -1,6 +1,7 @@
 package offer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,27 @@ type stored struct {
 	Note     string             `json:"note"`     // see seal.Note
 	Verifier string             `json:"verifier"` // see seal.CodeKeys
 	Items    []report.OfferItem `json:"items"`    // the encrypted files
+	Longer   *LongerCode        `json:"longer,omitempty"`
+}
+
+// LongerCode is a second code of a sealed offer, with the same words and two more digits. Earlier versions search the
+// public IPFS DHT for the number that their user types, and strangers could try all numbers of four digits. The keys of a
+// code depend on its whole number, and web pages accept only four digits. So each of the two codes has a note.
+type LongerCode struct {
+	Number   string `json:"number"`
+	Verifier string `json:"verifier"`
+	Note     string `json:"sealed,omitempty"` // empty: two notes do not fit into a line, so there is no second code
+}
+
+// twoNotesMax is the maximum length of a note that fits into the request opLeave twice.
+const twoNotesMax = 44 << 10
+
+// forNumber returns what belongs to the code with the given number.
+func (st *stored) forNumber(number string) *stored {
+	if st.Longer == nil || st.Longer.Number != number {
+		return st
+	}
+	return &stored{Note: st.Longer.Note, Verifier: st.Longer.Verifier, Items: st.Items}
 }
 
 // head describes the sealed offer o.
@@ -54,7 +76,7 @@ func (s *sent) message(alias string) message {
 	if s.Stored == nil {
 		return message{Op: opOffer, Offer: headOf(o, time.Now())}
 	}
-	return message{Op: opLeave, Offer: s.Stored.head(o), Number: numberOf(s.Code), Verifier: s.Stored.Verifier, Receivers: s.Left}
+	return message{Op: opLeave, Offer: s.Stored.head(o), Number: s.fullCode().ShortNumber(), Verifier: s.Stored.Verifier, Longer: s.Stored.Longer, Receivers: s.Left}
 }
 
 // lasts reports whether the offer can still be received, here or from its holder.
@@ -166,8 +188,23 @@ type Leaving struct {
 	// Offer has the ID and what the sender's user sees. Holder, Code, Left and Expires are set.
 	Offer          report.Offer
 	Note, Verifier string
+	Longer         *LongerCode        // replaces the number of the code if the holder uses the public IPFS DHT
 	Paths          []string           // of the encrypted files, which are shared only for this offer
 	Items          []report.OfferItem // the encrypted files
+}
+
+// SealNote chooses a new code for the offer, and encrypts its description with it. This takes a moment.
+func (l *Leaving) SealNote(note seal.Note) error {
+	code := names.NewLongCode()
+	longer := code.AddDigits()
+	keys, longerKeys := seal.KeysOfCode(code), seal.KeysOfCode(longer)
+	text, err := note.Seal(keys.Note)
+	longerText, longerErr := note.Seal(longerKeys.Note)
+	l.Offer.Code, l.Note, l.Verifier = code.String(), text, keys.Verifier
+	if l.Longer = (&LongerCode{longer.Number, longerKeys.Verifier, longerText}); len(text) > twoNotesMax {
+		l.Longer = &LongerCode{}
+	}
+	return cmp.Or(err, longerErr)
 }
 
 // errorNumber is the answer to opLeave if the holder has another offer with the same number.
@@ -183,7 +220,7 @@ func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
 	now, o := time.Now(), l.Offer
 	o.From, o.To, o.State, o.Sealed = d.cfg.Node.ID(), o.Holder, report.OfferWaiting, true
 	o.Made, o.Expires = now.UTC().Truncate(time.Second), o.Expires.UTC().Round(0)
-	s := &sent{Offer: o, Paths: l.Paths, Shares: l.Paths, clock: now, Stored: &stored{l.Note, l.Verifier, l.Items}}
+	s := &sent{Offer: o, Paths: l.Paths, Shares: l.Paths, clock: now, Stored: &stored{l.Note, l.Verifier, l.Items, l.Longer}}
 	d.mu.Lock()
 	err := d.enter(s)
 	m := s.message(d.cfg.Node.Alias())
@@ -197,6 +234,9 @@ func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		s.Keep, s.HolderPages = true, validPages(answer.Pages)
+		if l.Longer != nil && l.Longer.Note != "" && answer.Number == l.Longer.Number && s.lasts() {
+			s.Code = answer.Number + strings.TrimPrefix(s.Code, numberOf(s.Code))
+		}
 		d.record() // if it fails, only a restart ends the offer early
 		return s.shown(), nil
 	}
@@ -320,7 +360,7 @@ func (d *Desk) receiveLeft(p peer.ID, m message) message {
 	if m.Offer != nil {
 		if s := d.book.sentBy(m.Offer.ID); s != nil && s.Sealed && s.From == p {
 			d.near.Ring() // p is online, so continue the download
-			return message{State: s.leftState()}
+			return message{State: s.leftState(), Number: s.Code}
 		}
 	}
 	count, size, missing := 0, int64(0), int64(0)
@@ -354,7 +394,7 @@ func (d *Desk) receiveLeft(p peer.ID, m message) message {
 	case d.enter(s) != nil:
 		return message{Error: "its disk is full"}
 	}
-	return message{State: s.leftState()}
+	return message{State: s.leftState(), Number: s.Code}
 }
 
 // storedOffer checks a sealed offer from p.
@@ -366,7 +406,7 @@ func (d *Desk) storedOffer(p peer.ID, m message) (*sent, error) {
 		return nil, err
 	case !o.Sealed:
 		return nil, errors.New("the offer is not sealed")
-	case !names.IsCodeNumber(m.Number) || len(m.Verifier) != seal.VerifierLen || strings.Trim(m.Verifier, "0123456789abcdef") != "":
+	case !isSealedCode(m.Number, m.Verifier):
 		return nil, errors.New("the offer has no code")
 	case m.Offer.Life > StoredLifeMax.Seconds():
 		return nil, errors.New("it stores offers for 30 days at most")
@@ -377,7 +417,17 @@ func (d *Desk) storedOffer(p peer.ID, m message) (*sent, error) {
 	}
 	st := &stored{Note: m.Offer.Sealed, Verifier: m.Verifier, Items: o.Items}
 	o.From, o.Holder, o.Code, o.Left, o.Items = p, d.cfg.Node.ID(), m.Number, m.Receivers, nil
-	return &sent{Offer: o, Stored: st, Keep: true, clock: now}, nil
+	if l := m.Longer; l != nil && l.Note != "" && d.cfg.Node.HasIPFS() {
+		if !isSealedCode(l.Number, l.Verifier) || l.Number == m.Number || (names.Code{Number: l.Number}).ShortNumber() != m.Number || len(l.Note) > twoNotesMax {
+			return nil, errors.New("the longer code does not belong to the offer")
+		}
+		st.Longer, o.Code = l, l.Number
+	}
+	return &sent{Offer: o, Stored: st, Keep: true, HideNumber: m.Longer != nil && st.Longer == nil, clock: now}, nil
+}
+
+func isSealedCode(number, verifier string) bool {
+	return names.IsCodeNumber(number) && len(verifier) == seal.VerifierLen && strings.Trim(verifier, "0123456789abcdef") == ""
 }
 
 // leftState returns the state of an offer that is stored here, for its sender: delivered if this peer has

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -379,4 +381,47 @@ func TestStoreLastsLongerThanItsFiles(t *testing.T) {
 			t.Errorf("the context has ended: %v", err)
 		}
 	})
+}
+
+// A holder announces a number of four digits in the public IPFS DHT only for a sender of an earlier version.
+func TestHolderHidesTheShortNumber(t *testing.T) {
+	longer := LongerCode{Number: "482107", Verifier: strings.Repeat("4b", 32), Note: "efgh"}
+	for why, c := range map[string]struct {
+		ipfs      bool
+		longer    *LongerCode
+		announced string // the number that is announced; "error": the offer is refused
+	}{
+		"two codes":                  {true, &longer, "482107"},
+		"the holder joins later":     {false, &longer, ""},
+		"no room for a second note":  {true, &LongerCode{}, ""},
+		"an earlier sender":          {true, nil, "4821"},
+		"the number of another code": {true, &LongerCode{"555507", longer.Verifier, "efgh"}, "error"},
+		"the same number":            {true, &LongerCode{"4821", longer.Verifier, "efgh"}, "error"},
+		"words":                      {true, &LongerCode{"482107", "guitar", "efgh"}, "error"},
+	} {
+		n, err := node.New(t.Context(), node.Config{IPFS: c.ipfs, NoMulticast: true}) // it does not run, so it dials nothing
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Close()
+		nas := openDesk(t, n)
+		nas.cfg.MayLeave = func(peer.ID) bool { return true }
+		nas.cfg.Room = func() (int64, int64) { return 1000, math.MaxInt64 }
+		m := leaveMessage()
+		m.Longer = c.longer
+		answer := nas.receiveLeft("ann", m)
+		if (answer.Error != "") != (c.announced == "error") || (answer.Number == longer.Number) != (c.announced == longer.Number) {
+			t.Errorf("%s: the answer is %+v", why, answer)
+		}
+		if answer.Error != "" {
+			continue
+		}
+		var want []multihash.Multihash
+		if c.announced != "" {
+			want = append(want, names.Code{Number: c.announced}.Key())
+		}
+		if _, later := nas.keysInIPFS("a1"); !slices.EqualFunc(later, want, slices.Equal) {
+			t.Errorf("%s: the keys %v are announced, want that of %q", why, later, c.announced)
+		}
+	}
 }
