@@ -115,6 +115,7 @@ func (a *app) askForInternet(ctx context.Context, use *session) (agreed bool) {
 // if a setting already decides this. It returns the function that prints the events of the offer, and one that gives the
 // keyboard back.
 func (a *app) offerReach(ctx context.Context, use *session, show *sendPrinter) (on func(api.Event), end func()) {
+	show.hasKeys = false
 	if now, err := use.SwitchIPFS(ctx, control.IPFSRequest{}); err != nil || !now.Ask {
 		return show.on, func() {}
 	}
@@ -127,15 +128,21 @@ func (a *app) offerReach(ctx context.Context, use *session, show *sendPrinter) (
 	ctx, cancel := context.WithCancel(ctx)
 	var mu sync.Mutex // guards show until ctx ends
 	show.hasKeys = true
-	go func() { // ends with the process, because a read from a terminal can't be interrupted
-		for key := make([]byte, 1); ctx.Err() == nil; {
-			if _, err := a.io.In.Read(key); err != nil {
+	if show.keys == nil {
+		show.keys = readKeys(a.io.In)
+	}
+	go func() {
+		for {
+			var key byte
+			select {
+			case key = <-show.keys:
+			case <-ctx.Done():
 				return
 			}
 			mu.Lock()
-			pressed := ctx.Err() == nil && show.invites && (key[0] == 'i' || key[0] == 'I')
+			pressed := ctx.Err() == nil && show.invites && (key == 'i' || key == 'I')
 			if pressed {
-				show.invites = false
+				show.invites, show.joinedIPFS = false, true
 				show.printReach("on this network; looking for servers of the IPFS network")
 			}
 			mu.Unlock()
@@ -161,4 +168,18 @@ func (a *app) offerReach(ctx context.Context, use *session, show *sendPrinter) (
 		cancel()
 		restore()
 	}
+}
+
+// readKeys returns the bytes that the user types. Its goroutine ends with the process, because a read from a terminal
+// can't be interrupted.
+func readKeys(in io.Reader) <-chan byte {
+	keys := make(chan byte)
+	go func() {
+		for key := make([]byte, 1); ; keys <- key[0] {
+			if _, err := in.Read(key); err != nil {
+				return
+			}
+		}
+	}()
+	return keys
 }

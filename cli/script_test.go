@@ -48,7 +48,8 @@ func TestMain(m *testing.M) {
 //	told NAME REGEXP        check that its stdout so far matches
 //	exits CODE ARG…         run p2pshare ARG… and check its exit code
 //	until REGEXP ARG…       repeat p2pshare ARG… until its output matches
-//	capture VAR REGEXP      set $VAR to the match of the first group in stdout
+//	capture VAR REGEXP [NAME]
+//	                        set $VAR to the match of the first group in stdout, or in that of NAME
 //	mkfile NAME SIZE        create a file with random bytes; SIZE is like 3000 or 64M
 //	same FILE FILE          check that two files have the same content
 //	exec without NAME,… ARG…
@@ -340,10 +341,14 @@ func cmdUntil(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func cmdCapture(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 2 {
-		ts.Fatalf("usage: capture VAR REGEXP")
+	if neg || len(args) != 2 && len(args) != 3 {
+		ts.Fatalf("usage: capture VAR REGEXP [NAME]")
 	}
-	m := regexp.MustCompile(args[1]).FindStringSubmatch(ts.ReadFile("stdout"))
+	stdout := ts.ReadFile("stdout")
+	if len(args) == 3 {
+		stdout = named(ts, args[2]).stdout.String()
+	}
+	m := regexp.MustCompile(args[1]).FindStringSubmatch(stdout)
 	if len(m) != 2 {
 		ts.Fatalf("no group of %q matches in stdout", args[1])
 	}

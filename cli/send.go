@@ -117,26 +117,43 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 			return err
 		})
 	}
-	return a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
-		on, end := show.on, func() {}
-		if a.isInteractive() && isTerminal(a.io.Out) && req.To == "" && !req.Leave && use.settings.leavesReachOpen() {
-			on, end = a.offerReach(ctx, use, show)
+	req.Movable = !s.hasPeerFlags()
+	for {
+		var sent *offers.Sent
+		err := a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) (err error) {
+			sent, err = a.sendOffer(ctx, use, req, show)
+			if err == nil && !sent.Moved { // now, because the peer may still have to work for other commands
+				show.printSent(sent)
+			}
+			return err
+		})
+		if err != nil || !sent.Moved {
+			return err
 		}
-		sent, err := use.Send(ctx, req, on)
-		end()
-		show.progress.end()
-		if daemonStopped(err) && show.offered { // do not retry, because a new offer would have another code
-			return fault.Errorf(fault.Failed, "the running peer stopped, and the offer ended with it").WithHint("send it again")
-		}
-		switch {
-		case err != nil:
-		case a.json:
-			a.emit(sent)
-		case sent.Holder != "":
-			a.say("left      everything is there: you can switch this machine off")
-		}
-		return err
-	})
+		a.note("a daemon starts, and continues this offer")
+		req.Resume, req.ResumeLink = sent.ID, show.printed.Link
+		show.offered, show.reach = false, ""
+		awaitReplacement(ctx, s.home)
+	}
+}
+
+// sendOffer makes or resumes an offer, and prints its events until it ends or moves to a daemon.
+func (a *app) sendOffer(ctx context.Context, use *session, req offers.SendRequest, show *sendPrinter) (*offers.Sent, error) {
+	if req.Resume != "" && (show.joinedIPFS || use.settings.ipfs) { // the code must still work where it did
+		use.SwitchIPFS(ctx, control.IPFSRequest{Now: true}) // ignore the error, because the line "reach" shows the result
+	}
+	on, end := show.on, func() {}
+	if a.isInteractive() && isTerminal(a.io.Out) && req.To == "" && !req.Leave && use.settings.leavesReachOpen() {
+		on, end = a.offerReach(ctx, use, show)
+	}
+	req.Movable = req.Movable && use.Hello().Temporary
+	sent, err := use.Send(ctx, req, on)
+	end()
+	show.progress.end()
+	if daemonStopped(err) && show.offered { // do not retry, because a new offer would have another code
+		return nil, fault.Errorf(fault.Failed, "the running peer stopped, and the offer ended with it").WithHint("send it again")
+	}
+	return sent, err
 }
 
 // receiverText shortens the link of a request for files to its code.
@@ -293,6 +310,10 @@ type sendPrinter struct {
 	reach   string // the line that says where the code works, if it is the last one on the terminal
 	hasKeys bool   // the user can press a key; see offerReach
 	invites bool   // the line tells the user to press i
+
+	printed    offers.Offered // the offer as it was printed
+	keys       <-chan byte    // the keys that the user presses; nil until offerReach reads them
+	joinedIPFS bool           // the user has pressed i
 }
 
 func (s *sendPrinter) on(e api.Event) {
@@ -306,7 +327,10 @@ func (s *sendPrinter) on(e api.Event) {
 		offered.WebLink = ""
 	}
 	again := isOffer && s.offered // it was printed when its code began to work
-	s.offered = s.offered || offered != nil
+	moved := offered != nil && s.printed.ID != "" && offered.Link == s.printed.Link && offered.WebLink == s.printed.WebLink
+	if offered != nil {
+		s.offered, s.printed = true, *offered
+	}
 	_, isReach := e.(*offers.Reach)
 	if _, isProgress := e.(*api.Progress); !isReach && !isProgress && !again {
 		s.reach = "" // another line follows it
@@ -324,8 +348,11 @@ func (s *sendPrinter) on(e api.Event) {
 		}
 	case *offers.Offered, *offers.Opened:
 		s.progress.end()
-		if !again {
+		if !again && !moved { // an offer that has moved to a daemon is printed again only if it has other links
 			s.printOffer(offered)
+		}
+		if !again && !a.quiet {
+			s.printFirstReach(offered)
 		}
 	case *offers.Reach:
 		s.invites = false
@@ -381,18 +408,30 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 	for _, line := range offerLines(e, to, end, height, time.Now()) {
 		a.say("%s", line)
 	}
+}
+
+// printFirstReach prints where the code of a new offer works.
+func (s *sendPrinter) printFirstReach(e *offers.Offered) {
 	if e.Reach != "" {
 		s.code = shortCode(e.Code)
 		s.command = getCommand(e.Flags, s.code)
 		text := reachText(e.Reach)
-		if s.invites = s.hasKeys && e.Reach == share.LinkNetwork; s.invites {
+		if s.invites = s.hasKeys && !s.joinedIPFS && e.Reach == share.LinkNetwork; s.invites {
 			text += ". Press i to let people elsewhere get it"
 		}
 		s.printReach(text)
 	}
 	if offline() {
 		s.reach = ""
-		a.note("this machine is on no network: nobody else can download it until it is connected")
+		s.app.note("this machine is on no network: nobody else can download it until it is connected")
+	}
+}
+
+func (s *sendPrinter) printSent(sent *offers.Sent) {
+	if s.app.json {
+		s.app.emit(sent)
+	} else if sent.Holder != "" {
+		s.app.say("left      everything is there: you can switch this machine off")
 	}
 }
 

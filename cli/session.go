@@ -179,13 +179,28 @@ func (a *app) openAlone(ctx context.Context, s *settings, need need) (*ownPeer, 
 // commandSettings lists settings that each command applies itself, even if it uses a daemon.
 var commandSettings = []string{"timeout", "capacity", "partial_ok", "sync"}
 
+// isPeerFlag reports whether a setting was given as a flag, and applies only to a peer that this command starts.
+func (s *settings) isPeerFlag(key string) bool {
+	return s.values[key].isFlag() && !slices.Contains(commandSettings, key) && !(key == "peer" && s.peersInRequest) && !(key == "web_page" && s.pageInRequest)
+}
+
+// hasPeerFlags reports whether a daemon would ignore a flag of this command.
+func (s *settings) hasPeerFlags() bool {
+	for _, row := range settingTable {
+		if row.key != "ipfs" && s.isPeerFlag(row.key) {
+			return true
+		}
+	}
+	return false
+}
+
 // warnIgnored warns about flags that have no effect because the daemon uses its own settings.
 func (a *app) warnIgnored(ctx context.Context, s *settings, running *control.Client) {
 	var flags, lines []string
 	onlyLimits := true
 	for _, row := range settingTable {
 		v := s.values[row.key]
-		if !v.isFlag() || slices.Contains(commandSettings, row.key) || row.key == "peer" && s.peersInRequest || row.key == "web_page" && s.pageInRequest {
+		if !s.isPeerFlag(row.key) {
 			continue
 		}
 		if row.key == "ipfs" {

@@ -302,6 +302,21 @@ func (l *Library) EndOffer(ctx context.Context, id string) error {
 	return ifOpen(l, func() error { return l.offers.End(ctx, id) })
 }
 
+// SuspendOffer lets an open offer that was made without SendOptions.Keep continue in the next process of this peer.
+// The offer ends unless that process calls ResumeOffer within a minute. ErrNotFound: there is no such offer.
+func (l *Library) SuspendOffer(id string) error {
+	return ifOpen(l, func() error { return l.offers.Suspend(id) })
+}
+
+// ResumeOffer continues an offer after SuspendOffer, and returns it. It may have ended meanwhile. ErrNotFound: there is
+// no such suspended offer.
+func (l *Library) ResumeOffer(id string) (report.Offer, error) {
+	if err := l.life.Err(); err != nil {
+		return report.Offer{}, err
+	}
+	return l.offers.Resume(id)
+}
+
 // AcceptOffer accepts an offer in the inbox. Take then downloads it to dir, which is absolute. If always is
 // true, later offers of this sender are accepted automatically. ErrNotFound: there is no such offer.
 func (l *Library) AcceptOffer(id, dir string, always bool) (report.Offer, error) {

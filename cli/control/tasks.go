@@ -67,8 +67,11 @@ func (t *tasks) addTask(task *api.Task) (end func()) {
 func (t *tasks) giveWay() (replaced bool, busy *api.Task) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.Resumes() }); i >= 0 {
+	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.CanMove() }); i >= 0 {
 		return false, t.open[i]
+	}
+	for _, task := range t.open {
+		task.Move()
 	}
 	if len(t.open) > 0 {
 		t.stop()
@@ -79,7 +82,7 @@ func (t *tasks) giveWay() (replaced bool, busy *api.Task) {
 // NextForOthers returns what this peer does for a command that did not start it and can't continue without it, or "".
 // The channel is closed when a task ends. The result is always "" for a daemon, which stops when it is told to.
 func (s *Server) NextForOthers() (what string, changed <-chan struct{}) {
-	if !s.cfg.Temporary {
+	if !s.cfg.Temporary || s.IsReplaced() {
 		return "", nil
 	}
 	s.tasks.mu.Lock()

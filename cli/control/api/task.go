@@ -12,6 +12,9 @@ type Task struct {
 	Own   bool // the command that has started the peer has sent the request
 	Reads bool // the request changes nothing, so it can be repeated
 	about atomic.Pointer[about]
+
+	canMove atomic.Pointer[func() bool] // see AllowMove
+	moved   atomic.Bool
 }
 
 type about struct {
@@ -53,6 +56,27 @@ func DescribeTask(ctx context.Context, what string, resumes bool) {
 		t.Describe(what, resumes)
 	}
 }
+
+// AllowMove lets another peer replace this one during a request whenever canMove returns true, because the command then
+// continues with that peer. Unlike with Task.Resumes, the command can't continue if this peer only stops. The function
+// isMoved reports whether the request ends because of such a replacement.
+func AllowMove(ctx context.Context, canMove func() bool) (isMoved func() bool) {
+	t, ok := ctx.Value(taskKey{}).(*Task)
+	if !ok {
+		return func() bool { return false }
+	}
+	t.canMove.Store(&canMove)
+	return t.moved.Load
+}
+
+// CanMove reports whether the command continues with a peer that replaces this one now.
+func (t *Task) CanMove() bool {
+	canMove := t.canMove.Load()
+	return t.Resumes() || canMove != nil && (*canMove)()
+}
+
+// Move records that another peer replaces this one.
+func (t *Task) Move() { t.moved.Store(true) }
 
 // ownHeader marks the requests of the command that runs the peer in its own process.
 const ownHeader = "P2pshare-Own"

@@ -84,6 +84,12 @@ func (t *linkLoads) has(from netip.Addr) bool {
 	return t.by[from] != nil && t.by[from].told
 }
 
+func (t *linkLoads) hasConns() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.conns) > 0
+}
+
 func (t *linkLoads) whenClosed(remote string, note func(g *linkLoad, confirmed bool)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/cli/language"
 	"github.com/p2pshare/p2pshare/share"
@@ -27,7 +28,16 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	l = s.newLink(o.Expires)
 	l.items, l.text, l.from, l.offer = numbered(o.Items), o.Text, s.Cfg.Alias, o.Offer
 	l.taken = newLinkLoads(max(1, len(o.Items)), o.Taken)
-	if err := l.listen(o.Address, 0); err != nil {
+	port := 0
+	if o.URL != "" {
+		host, token, _ := strings.Cut(strings.TrimPrefix(o.URL, "http://"), "/#")
+		at, err := netip.ParseAddrPort(host)
+		if err != nil || len(token) != len(l.token) {
+			return nil, fault.Errorf(fault.Usage, "that is not the link of an offer")
+		}
+		o.Address, port, l.token = at.Addr().String(), int(at.Port()), token
+	}
+	if err := l.listen(o.Address, port); err != nil {
 		return nil, err
 	}
 	l.listener = l.taken.listen(l.listener)
@@ -152,6 +162,22 @@ func (l *servedLink) tellEnded(w http.ResponseWriter, r *http.Request) {
 // with the token immediately, and serves the link in goroutines of g. A browser that has downloaded
 // everything counts as a receiver.
 func (s *Server) LinkOffered(ctx context.Context, g *errgroup.Group, o share.Offer, address string) (string, error) {
+	return s.linkOffered(ctx, g, o, OfferLink{Address: address})
+}
+
+// ReopenLink is like LinkOffered, but serves the offer at the URL that it had in an earlier process of this peer.
+func (s *Server) ReopenLink(ctx context.Context, g *errgroup.Group, o share.Offer, url string) (string, error) {
+	return s.linkOffered(ctx, g, o, OfferLink{URL: url})
+}
+
+// IsInUse reports whether a browser is connected to the link of an offer.
+func (s *Server) IsInUse(id string) bool {
+	s.served.mu.Lock()
+	defer s.served.mu.Unlock()
+	return slices.ContainsFunc(s.served.list, func(l *servedLink) bool { return l.offer == id && l.taken.hasConns() })
+}
+
+func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Offer, link OfferLink) (string, error) {
 	var items []share.Meant
 	var err error
 	if o.Hashing {
@@ -159,9 +185,10 @@ func (s *Server) LinkOffered(ctx context.Context, g *errgroup.Group, o share.Off
 	} else if items, err = s.itemsOf(ctx, o); err != nil {
 		return "", err
 	}
-	link := OfferLink{Items: items, Offer: o.ID, Text: o.Text, Expires: o.Expires, Address: address, Taken: func(from netip.Addr) {
+	link.Items, link.Offer, link.Text, link.Expires = items, o.ID, o.Text, o.Expires
+	link.Taken = func(from netip.Addr) {
 		s.Cfg.Contents.Library.OfferLoaded(o.ID, from.String()) // fails if the offer has ended, which is harmless
-	}}
+	}
 	l, err := s.OpenOfferLink(link)
 	if err != nil {
 		return "", err

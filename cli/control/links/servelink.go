@@ -332,6 +332,8 @@ type OfferLink struct {
 	// Address is the IP address to listen on. If it is empty, the first private address of this machine is
 	// used.
 	Address string
+	// URL, if set, is that of the link in an earlier process of this peer. It replaces Address.
+	URL string
 	// Taken is called once for each address that has received all Items, or the text if there are no items.
 	// Several calls may run at the same time. They must not wait for RunLink to return.
 	Taken func(from netip.Addr)

@@ -40,6 +40,12 @@ type SendRequest struct {
 	// URL of the web page that opens the offer in any browser; empty: the one in the settings of this peer, if
 	// there is one
 	WebPage string `json:"web_page,omitempty" older:"omit"`
+	// true: a daemon may replace this peer while the offer waits for its first receiver. The event "sent" then has the
+	// field moved. It has no effect over TCP
+	Movable bool `json:"movable,omitempty" older:"omit"`
+	// ID of an offer that has moved: continue it, instead of making a new one. Without that, it ends after a minute
+	Resume     string `json:"resume,omitempty"`
+	ResumeLink string `json:"resume_link,omitempty"` // for Resume: the link that the offer had for browsers on the local network
 }
 
 // Offered describes an offer that this peer has made, or that it has found with a code.
@@ -99,6 +105,7 @@ type Sent struct {
 	Receivers int     `json:"receivers"`        // number of receivers that have downloaded the offer
 	Seconds   float64 `json:"seconds"`          // seconds since the offer was made
 	Holder    peer.ID `json:"holder,omitempty"` // peer that has the offer now, and sends it to the receivers; left out: the receivers have it
+	Moved     bool    `json:"moved,omitempty"`  // true: the offer is still open, and a daemon replaces this peer; see the field resume of the request
 }
 
 // deviceExpire is the default lifetime of an offer to a device, and of one that is left at another peer. The
@@ -121,6 +128,14 @@ func (*Sent) Event() string      { return "sent" }
 func (s *Server) send(
 	ctx context.Context, g *errgroup.Group, r *http.Request, req SendRequest, out *api.Stream,
 ) (api.Event, error) {
+	what := "a text"
+	if len(req.Paths) > 0 {
+		what = share.Escape(filepath.Base(req.Paths[0]))
+	}
+	api.DescribeTask(r.Context(), "sending "+what, false)
+	if req.Resume != "" {
+		return nil, s.resumeOffer(r.Context(), req, out)
+	}
 	options, err := s.parseSend(r.Context(), req, func(text string) {
 		out.Begin(api.ContentTypeLines)
 		out.Note(text)
@@ -131,11 +146,6 @@ func (s *Server) send(
 	if err != nil {
 		return nil, err
 	}
-	what := "a text"
-	if len(req.Paths) > 0 {
-		what = share.Escape(filepath.Base(req.Paths[0]))
-	}
-	api.DescribeTask(r.Context(), "sending "+what, false)
 	req.Detached = req.Detached || api.WantsObject(r) // detach the offer from a client that wants a single JSON object, because it can't follow the events
 	options.Keep = req.Detached
 	out.Begin(api.ContentTypeLines)
@@ -146,24 +156,11 @@ func (s *Server) send(
 		defer served.Wait()
 	}
 	var offered *Offered
-	open := func(o share.Offer) {
-		offered = &Offered{Offer: o}
-		if req.Link {
-			var err error
-			if offered.Link, err = s.cfg.Links.LinkOffered(ctx, g, o, req.Address); err != nil {
-				out.Warn(NoLink + ": " + fault.Of(err).Message)
-			}
-		}
-		offered.WebLink = s.cfg.Links.NewOfferOnPage(ctx, o, req.WebPage, out)
-		if o.Code != "" && !o.Sealed {
-			offered.Reach, offered.Flags = s.cfg.Reach(), s.cfg.Flags()
-		}
-	}
 	early := &earlyNews{server: s, out: out}
 	options.Progress, options.Warn = early.progress, out.Warn
 	if !req.Detached { // a detached offer depends on the connection until its files are hashed, so its code must not be passed on before
 		options.Opened = func(o share.Offer) {
-			open(o)
+			offered = s.describeOffer(ctx, g, o, req, out)
 			out.Send(&Opened{*offered})
 			early.told.Store(&o)
 		}
@@ -176,23 +173,82 @@ func (s *Server) send(
 		out.End(nil, err) // send the error now, because closing the link may take a while
 		return nil, nil
 	}
-	if !req.Detached {
-		defer s.endUnlessLeft(context.WithoutCancel(ctx), offer.ID)
-	}
 	told := offer
 	if before := early.told.Load(); before != nil {
 		told, offered.Offer = *before, offer
 	} else {
-		open(offer)
+		offered = s.describeOffer(ctx, g, offer, req, out)
 	}
 	if req.Detached {
 		return offered, nil
 	}
-	if offer.State.Open() || offer.State == share.OfferLeft { // otherwise it has ended during the hashing, and followOffer returns the reason
+	s.attendOffer(ctx, req, told, offered, out)
+	return nil, nil
+}
+
+// describeOffer opens the links of an offer, and returns the event for the client. The link for the local network is
+// served in goroutines of g until ctx ends.
+func (s *Server) describeOffer(ctx context.Context, g *errgroup.Group, o share.Offer, req SendRequest, out *api.Stream) *Offered {
+	offered := &Offered{Offer: o}
+	var err error
+	if req.ResumeLink != "" {
+		offered.Link, err = s.cfg.Links.ReopenLink(ctx, g, o, req.ResumeLink)
+	}
+	if req.Link && offered.Link == "" {
+		offered.Link, err = s.cfg.Links.LinkOffered(ctx, g, o, req.Address)
+	}
+	if err != nil {
+		out.Warn(NoLink + ": " + fault.Of(err).Message)
+	}
+	offered.WebLink = s.cfg.Links.NewOfferOnPage(ctx, o, req.WebPage, out)
+	if o.Code != "" && !o.Sealed {
+		offered.Reach, offered.Flags = s.cfg.Reach(), s.cfg.Flags()
+	}
+	return offered
+}
+
+// attendOffer reports an offer and its events to the client, which knows it as told, and ends the answer. The offer ends
+// with ctx, unless its holder has everything, or it moves to a daemon.
+func (s *Server) attendOffer(ctx context.Context, req SendRequest, told share.Offer, offered *Offered, out *api.Stream) {
+	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.isUnused(told.ID) })
+	if offered.State.Open() || offered.State == share.OfferLeft { // otherwise it has ended during the hashing, and followOffer returns the reason
 		out.Send(offered)
 	}
-	out.End(s.followOffer(ctx, told, offered.Reach, out.Send)) // send the result now, because the deferred functions above may take a while
-	return nil, nil
+	sent, err := s.followOffer(ctx, told, offered.Reach, out.Send)
+	if err != nil && isMoved() && s.cfg.Library.SuspendOffer(told.ID) == nil {
+		out.Send(&Sent{ID: told.ID, Moved: true})
+		return
+	}
+	defer s.endUnlessLeft(context.WithoutCancel(ctx), told.ID)
+	out.End(sent, err) // send the result first, because ending the offer and its link may take a while
+}
+
+// isUnused reports whether an offer is open, and no receiver has downloaded it or does so now.
+func (s *Server) isUnused(id string) bool {
+	o, _ := s.FindSent(id)
+	return o.State.Open() && !o.Sealed && !s.cfg.Links.IsInUse(id) &&
+		!slices.ContainsFunc(o.Takers, func(t share.OfferTaker) bool { return t.State != share.OfferWaiting })
+}
+
+// resumeOffer continues an offer that has moved from an earlier process of this peer.
+func (s *Server) resumeOffer(ctx context.Context, req SendRequest, out *api.Stream) error {
+	if err := api.CheckPage(req.WebPage); err != nil {
+		return err
+	}
+	o, err := s.cfg.Library.ResumeOffer(req.Resume)
+	if err != nil {
+		return notFound(err, req.Resume)
+	}
+	out.Begin(api.ContentTypeLines)
+	var served errgroup.Group
+	defer served.Wait()
+	told, offered := o, &Offered{Offer: o}
+	told.Takers = nil // a receiver may have come before this request
+	if o.State.Open() {
+		offered = s.describeOffer(ctx, &served, o, req, out)
+	}
+	s.attendOffer(ctx, req, told, offered, out)
+	return nil
 }
 
 // earlyNews reports the progress of an offer whose files are being hashed.

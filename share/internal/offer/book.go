@@ -46,6 +46,8 @@ type sent struct {
 	Paths  []string `json:"paths"`            // absolute
 	Shares []string `json:"shares,omitempty"` // entries of Paths that are shared only because of offers
 	Keep   bool     `json:"keep,omitempty"`   // the offer continues after a restart
+	// Suspended is the time until which the next process of this peer can resume the offer; see Desk.Suspend.
+	Suspended time.Time `json:"suspended,omitzero"`
 	// Former has the peers that have proved the code, and have lost their place to another one; see places.go.
 	Former []report.OfferTaker `json:"former,omitempty"`
 	Stored *stored             `json:"stored,omitempty"` // what the holder of a sealed offer stores; nil: the offer is not sealed, or has ended
@@ -131,7 +133,7 @@ func openBook(dir string) (b *book, damaged string, err error) {
 func (b *book) write(dir string) error {
 	told := book{V: bookVersion, Inbox: b.Inbox, Always: b.Always}
 	for _, s := range b.Sent {
-		if !s.Keep {
+		if !s.Keep && s.Suspended.IsZero() {
 			wordless := *s
 			wordless.Code = numberOf(s.Code)
 			s = &wordless

@@ -269,7 +269,7 @@ func (d *Desk) expired(now time.Time) (ended []string, changed <-chan struct{}, 
 		}
 		switch {
 		case !s.lasts() || s.Hashing: // the lifetime begins after the hashing
-		case s.isStuck(now):
+		case s.isStuck(now), !s.Suspended.IsZero() && now.After(s.Suspended):
 			ended = append(ended, s.ID)
 		case !over(o, s.clock, now):
 			consider(o.Expires)
@@ -321,7 +321,7 @@ func (d *Desk) endEarlier() {
 	d.mu.Lock()
 	var ended []string
 	for _, s := range d.book.Sent {
-		if s.State.Open() && !s.Keep && s.clock.IsZero() {
+		if s.State.Open() && !s.Keep && s.Suspended.IsZero() && s.clock.IsZero() {
 			ended = append(ended, s.ID)
 		}
 	}
@@ -475,6 +475,33 @@ func (d *Desk) End(ctx context.Context, id string) error {
 		return fmt.Errorf("the offer has ended, and stands again after a restart, as that can't be recorded: %w", unsure)
 	}
 	return nil
+}
+
+// suspendedMax is how long a suspended offer waits for Resume.
+const suspendedMax = time.Minute
+
+// Suspend lets an open offer continue after a restart of this peer, if Resume is called within suspendedMax.
+func (d *Desk) Suspend(id string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s := d.book.sentBy(id)
+	if s == nil || !s.State.Open() {
+		return ErrNone
+	}
+	s.Suspended = time.Now().Add(suspendedMax).UTC().Round(0)
+	return d.record()
+}
+
+// Resume reverts Suspend, and returns the offer, which may have ended meanwhile.
+func (d *Desk) Resume(id string) (report.Offer, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s := d.book.sentBy(id)
+	if s == nil || s.Suspended.IsZero() {
+		return report.Offer{}, ErrNone
+	}
+	s.Suspended, s.clock = time.Time{}, time.Now()
+	return s.shown(), d.record()
 }
 
 // finish ends an offer with the given state, or records that its holder has everything, and stops sharing the paths that

@@ -3,7 +3,11 @@ package offer
 import (
 	"bufio"
 	"context"
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -143,6 +147,42 @@ func TestDeliveredStaysDelivered(t *testing.T) {
 		ann.heard(o.ID, "cat", "", report.OfferDelivered)
 		if now := ann.Sent()[0]; now.State != report.OfferDelivered {
 			t.Errorf("the offer is %s, want delivered: %+v", now.State, now.Takers)
+		}
+	})
+}
+
+// A suspended offer keeps its code over a restart, and ends soon if its command does not resume it.
+func TestSuspendedOfferWaitsForItsCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nodetest.New(t, 1)
+		before := openDesk(t, nodes[0])
+		resumed, forgotten, other := makeFilm(t, before), makeFilm(t, before), makeFilm(t, before)
+		if err := errors.Join(before.Suspend(resumed.ID), before.Suspend(forgotten.ID)); err != nil {
+			t.Fatal(err)
+		}
+		ann, err := Open(before.cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer nodetest.Run(t, nodes, func(ctx context.Context) error {
+			ann.Run(ctx)
+			return nil
+		})()
+		time.Sleep(suspendedMax / 2)
+		if now, err := ann.Resume(resumed.ID); err != nil || now.Code != resumed.Code {
+			t.Errorf("Resume = %+v, %v, want the code %s", now, err, resumed.Code)
+		}
+		if _, err := ann.Resume(other.ID); !errors.Is(err, report.ErrNotFound) {
+			t.Errorf("Resume of an offer that was not suspended = %v", err)
+		}
+		time.Sleep(suspendedMax)
+		for _, o := range ann.Sent() {
+			if o.State.Open() != (o.ID == resumed.ID) {
+				t.Errorf("the offer %s is %s, want that only %s is open", o.ID, o.State, resumed.ID)
+			}
+		}
+		if data, _ := os.ReadFile(filepath.Join(ann.cfg.Dir, bookName)); strings.Contains(string(data), resumed.Code) {
+			t.Error("the words of the resumed code stay on the disk")
 		}
 	})
 }
