@@ -29,7 +29,7 @@ func (l *Library) Add(ctx context.Context, path string, o AddOptions) (report.Sh
 }
 
 // AddMany is like Add for several paths, and returns the results in the same order. It is meant for small
-// files. It ignores the options Name, Mirrors and Warn, and Progress counts all paths together. AnnounceMany
+// files. It ignores the options Name, Mirrors, Warn and WarnMessage, and Progress counts all paths together. AnnounceMany
 // announces the shares beyond the local network.
 func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []AddOutcome {
 	ctx, end, err := l.life.Use(ctx)

@@ -158,8 +158,8 @@ func (l leftFiles) seal(ctx context.Context, path, target string, o SendOptions)
 	if err := disk.NoSpace(errors.Join(err, f.Close())); err != nil {
 		return head, item, fmt.Errorf("%s: %w", names.Escape(path), err)
 	}
-	if count > 0 && o.Warn != nil {
-		o.Warn(fmt.Sprintf("%s of %s can't be read, and are left out, such as %s", report.Count(int(count), "file"), names.Escape(path), names.Escape(string(problems[0].Path))))
+	if count > 0 {
+		o.warn("send.unreadable", fmt.Sprintf("%s of %s can't be read, and are left out, such as %s", report.Count(int(count), "file"), names.Escape(path), names.Escape(string(problems[0].Path))))
 	}
 	if old, known, err := l.catalog.ByPath(path); err == nil && known {
 		head.Name = old.Name // as in offers without Leave

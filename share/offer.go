@@ -55,6 +55,8 @@ type SendOptions struct {
 	// Progress, if set, is called from one goroutine at a time while files are read.
 	Progress func(report.Progress)
 	Warn     func(string)
+	// WarnMessage, if set, is called instead of Warn, and also gets the key of the warning.
+	WarnMessage func(report.Message)
 	// Opened, if set, is called with the offer if its files take longer to hash than a moment. The code of the
 	// offer works from then on, so that the user can pass it on, and receivers wait until Send returns. The
 	// offer has the field Hashing set, and the items have no IDs yet. If it has large directories, all sizes
@@ -172,10 +174,10 @@ func (l offeredFiles) share(ctx context.Context, path string, o SendOptions) (it
 	}
 	was, _ := add.OptionsOf(old) // use the same name and excluded files as the earlier share
 	add := AddOptions{Name: was.Name, Hidden: true, Exclude: was.Exclude,
-		Scope: report.Scope{To: l.node.ID()}, Progress: o.Progress, Warn: o.Warn}
+		Scope: report.Scope{To: l.node.ID()}, Progress: o.Progress, Warn: o.Warn, WarnMessage: o.WarnMessage}
 	s, err := l.Add(ctx, path, add)
-	if err == nil && known && !l.Kept(old.Scope) && o.Warn != nil {
-		o.Warn(fmt.Sprintf("%s was shared with %s, and has changed since: it is for the receiver only until you add it again", names.Escape(path), old.Scope.Who()))
+	if err == nil && known && !l.Kept(old.Scope) {
+		o.warn("send.changed", fmt.Sprintf("%s was shared with %s, and has changed since: it is for the receiver only until you add it again", names.Escape(path), old.Scope.Who()))
 	}
 	return itemOf(s), err == nil && !known, err
 }
@@ -198,17 +200,21 @@ func (l offeredFiles) countMissing(ctx context.Context, r catalog.Record) (int64
 	return max(0, now.Files-r.Files), err
 }
 
+func (o SendOptions) warn(key, text string) {
+	add.SendWarning(report.Message{Text: text, Key: key}, o.WarnMessage, o.Warn)
+}
+
 func (l offeredFiles) warnMissing(s report.Share, missing int64, o SendOptions) {
-	if missing > 0 && o.Warn != nil {
-		o.Warn(fmt.Sprintf("%s is already shared without %s, such as hidden ones, so they are not sent; to send everything, stop sharing it first: p2pshare rm \"%[1]s\"",
+	if missing > 0 {
+		o.warn("send.without_hidden", fmt.Sprintf("%s is already shared without %s, such as hidden ones, so they are not sent; to send everything, stop sharing it first: p2pshare rm \"%[1]s\"",
 			names.Escape(s.Path), report.Count(int(missing), "file")))
 	}
 }
 
 // warnPrivate warns if a sent file came from a peer that shares it with some peers only.
 func (l offeredFiles) warnPrivate(path string, item report.OfferItem, o SendOptions) {
-	if scope := l.restriction(path, item.ID); o.Warn != nil && scope != nil {
-		o.Warn(fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.Who(*scope)))
+	if scope := l.restriction(path, item.ID); scope != nil {
+		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.Who(*scope)))
 	}
 }
 
@@ -374,10 +380,10 @@ type ReceiveOptions struct {
 var (
 	// ErrCodeSends is returned by ReceiveCode if the code belongs to a request for files. It matches
 	// ErrRefused.
-	ErrCodeSends = fmt.Errorf("the code is for sending files, not for receiving: %w", report.ErrRefused)
+	ErrCodeSends = report.WithKey(fmt.Errorf("the code is for sending files, not for receiving: %w", report.ErrRefused), "code.for_sending", nil)
 	// ErrCodeReceives is returned by ReceiveCode with ReceiveOptions.Send if the code belongs to an offer. It
 	// matches ErrRefused.
-	ErrCodeReceives = fmt.Errorf("the code is for receiving files, not for sending: %w", report.ErrRefused)
+	ErrCodeReceives = report.WithKey(fmt.Errorf("the code is for receiving files, not for sending: %w", report.ErrRefused), "code.for_receiving", nil)
 )
 
 // ReceiveCode finds the sender that belongs to a code, proves to it that this peer knows the code, and

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -58,11 +59,12 @@ func TestCheckup(t *testing.T) {
 		"group, an election": {examineGroup(&groups.GroupStatus{Group: "a", Voters: 3, VotersUp: 3}), Fail},
 		"group, a twin":      {examineGroup(&groups.GroupStatus{Group: "a", Voters: 3, VotersUp: 3, LedElsewhere: true}), Fail},
 		"group, unreachable": {examineGroup(&groups.GroupStatus{Group: "a", Unreachable: true}), Fail},
-		"group, a problem":   {examineGroup(&groups.GroupStatus{Group: "a", Problem: "bad disk"}), Fail},
+		"group, a problem":   {examineGroup(&groups.GroupStatus{Group: "a", Problem: "bad disk", ProblemKey: "group_halted"}), Fail},
 	} {
 		if row.got.State != row.want || row.got.Message == "" {
 			t.Errorf("%s: %+v, want %s", name, row.got, row.want)
 		}
+		checkKey(t, row.got)
 		if (row.got.Remedy == "") != (row.want == OK) {
 			t.Errorf("%s: %s with the remedy %q", name, row.got.State, row.got.Remedy)
 		}
@@ -75,7 +77,7 @@ func relaysOf(full bool) Finding {
 }
 
 func TestFullRelaysMatterToWhoNeedsThem(t *testing.T) {
-	if f := relaysOf(false); f != (Finding{}) {
+	if f := relaysOf(false); !reflect.DeepEqual(f, Finding{}) {
 		t.Errorf("relays that have room are told of: %+v", f)
 	}
 	for _, reached := range []string{"/ip4/44.0.0.1/tcp/1", "/ip4/44.0.0.1/tcp/1/p2p/12D3KooWPmZov2VC7oq4XnaKCiPJmWvjwhurEGtsjFkrQPAssVG9/p2p-circuit"} {

@@ -35,9 +35,10 @@ type Searched struct {
 	Asked    int      `json:"asked"`    // number of peers that answered
 	Messages int      `json:"messages"` // number of messages that were sent to peers
 	Seconds  float64  `json:"seconds"`
-	Partial  bool     `json:"partial"`         // true: there may be more results
-	Why      []string `json:"why,omitempty"`   // reasons why there may be more results; control characters are escaped
-	First    float64  `json:"first,omitempty"` // seconds until the first result was found
+	Partial  bool     `json:"partial"`            // true: there may be more results
+	Why      []string `json:"why,omitempty"`      // reasons why there may be more results; control characters are escaped
+	WhyKeys  []string `json:"why_keys,omitempty"` // key of each of these reasons, for programs that show their own messages
+	First    float64  `json:"first,omitempty"`    // seconds until the first result was found
 
 	Hits []share.Hit `json:"hits,omitempty"` // results, best first; a stream sends separate lines instead
 	api.Told
@@ -106,7 +107,7 @@ func (s *Server) find(r *http.Request, out *api.Stream) error {
 		return s.explainName(r.Context(), strings.Join(values["q"], " "), err)
 	}
 	out.Send(&Searched{Found: len(found.Hits), Asked: found.Asked, Messages: found.Messages, Seconds: api.Seconds(time.Since(start)),
-		Partial: len(found.Partial) > 0, Why: found.Partial, First: api.Seconds(first)})
+		Partial: len(found.Partial) > 0, Why: found.Partial, WhyKeys: found.PartialKeys, First: api.Seconds(first)})
 	for i, h := range found.Hits {
 		found.Hits[i].Like = share.Name(told.Like(string(h.Name)))
 	}

@@ -28,7 +28,8 @@ type FollowRequest struct {
 // of DELETE /follow.
 type FollowedDir struct {
 	share.Followed
-	Kind string `json:"kind,omitempty"` // kind of Problem, for programs that show their own messages
+	Kind       string `json:"kind,omitempty"`        // kind of Problem, for programs that show their own messages
+	ProblemKey string `json:"problem_key,omitempty"` // key of Problem, for programs that show their own messages
 }
 
 func (*FollowedDir) Event() string { return "followed" }
@@ -36,7 +37,8 @@ func (*FollowedDir) Event() string { return "followed" }
 func newFollowedDir(f share.Followed) *FollowedDir {
 	d := &FollowedDir{Followed: f}
 	if f.Err != nil {
-		d.Kind = fault.Of(f.Err).Kind
+		e := fault.Of(f.Err)
+		d.Kind, d.ProblemKey = e.Kind, e.PlainKey()
 	}
 	return d
 }
@@ -115,7 +117,7 @@ func (s *Server) following() []*FollowedDir {
 // learned the publisher's current version since it started.
 func examineFollowed(list []share.Followed) (findings []Finding) {
 	for _, f := range list {
-		found := Finding{Check: "follow", Subject: share.Escape(f.Dir), State: Warn, Message: f.Problem}
+		found := Finding{Check: "follow", Subject: share.Escape(f.Dir), State: Warn, Message: f.Problem, Key: newFollowedDir(f).ProblemKey}
 		switch {
 		case f.State == share.FollowAsking:
 			found.Remedy = "run p2pshare follow --accept DIR to allow it, or --stop DIR to keep the files as they are"

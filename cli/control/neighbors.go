@@ -40,6 +40,8 @@ type Neighbor struct {
 	Problem string        `json:"problem,omitempty"` // reason why the neighbor did not list its shares
 	Blocked bool          `json:"blocked,omitempty"` // true: the user has blocked the neighbor; POST /names/unblock reverts that
 	Seen    time.Time     `json:"seen"`              // time of the last message from the neighbor
+
+	ProblemKey string `json:"problem_key,omitempty"` // key of Problem, for programs that show their own messages
 }
 
 func (*Neighbor) Event() string { return "neighbor" }
@@ -134,7 +136,7 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 
 func lanError(err error) *fault.Error {
 	if errors.Is(err, node.ErrNoLAN) {
-		return fault.Errorf(fault.Refused, "the local network is switched off for this peer").
+		return fault.Errorf(fault.Refused, "the local network is switched off for this peer").WithKey("doctor.lan_off", nil).
 			WithHint("run it without --no-lan (no_lan in config.toml, P2PSHARE_NO_LAN)")
 	}
 	return fault.Errorf(fault.Failed, "no local network: %s", fault.OneLine(err.Error())).WithHint("p2pshare doctor says what to do")
@@ -283,7 +285,7 @@ func (b *browsing) browse(ctx context.Context, n node.Neighbor, turn int) {
 	defer cancel()
 	shared, err := b.server.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax)
 	if err != nil {
-		line.Problem = problemOf(err)
+		line.Problem, line.ProblemKey = problemOf(err)
 	}
 	line.Shares, line.Blocked = shared.Total, b.server.isBlocked(n.ID)
 	for _, sh := range shared.First {
@@ -331,11 +333,11 @@ func (b *browsing) sorted() []*Neighbor {
 	return all
 }
 
-func problemOf(err error) string {
+func problemOf(err error) (problem, key string) {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, share.ErrUnreachable) {
-		return "does not answer: it has gone, or a firewall there keeps its port closed"
+		return "does not answer: it has gone, or a firewall there keeps its port closed", "neighbor.no_answer"
 	}
-	return fault.OneLine(err.Error())
+	return fault.OneLine(err.Error()), fault.Of(err).PlainKey()
 }
 
 func newNeighbor(n node.Neighbor) *Neighbor {

@@ -148,8 +148,8 @@ func (s *Server) addTogether(ctx context.Context, req AddManyRequest, paths []st
 	var reach share.LinkReach
 	advised := false
 	for i, o := range all {
-		for _, line := range o.Warnings {
-			out.Warn(line)
+		for _, m := range o.Messages {
+			out.WarnMessage(m)
 		}
 		if o.Err != nil {
 			took(paths[i], nil, o.Err)
@@ -190,7 +190,7 @@ func (s *Server) linkTo(ctx context.Context, sh share.Share) (link share.Link, r
 func (s *Server) link(r *http.Request) (*Linked, error) {
 	shares, err := s.cfg.Library.Lookup(r.URL.Query().Get("what"))
 	if err == nil && len(shares) == 0 {
-		err = fault.Errorf(fault.NotFound, "that is not shared here")
+		err = fault.Errorf(fault.NotFound, "that is not shared here").OfKind("not_shared")
 	}
 	if err != nil {
 		return nil, err

@@ -131,6 +131,8 @@ type Watch struct {
 	Scanned time.Time `json:"scanned,omitzero"`  // time at which the last scan ended; left out: none has ended
 	Every   float64   `json:"every_s"`           // longest interval between two scans, in seconds
 	Problem string    `json:"problem,omitempty"` // reason why the share can't be kept up to date; control characters are escaped
+
+	ProblemKey string `json:"problem_key,omitempty"` // key of Problem, for programs that show their own messages
 }
 
 func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api.Event, error) {
@@ -162,7 +164,7 @@ func (s *Server) add(ctx context.Context, req AddRequest, out *api.Stream) (*Add
 	}
 	added, err := s.cfg.Library.Add(ctx, req.Path, share.AddOptions{
 		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
-		Progress: lasting(out.Progress), Warn: out.Warn,
+		Progress: lasting(out.Progress), WarnMessage: out.WarnMessage,
 	})
 	if err != nil {
 		return nil, err
@@ -264,7 +266,13 @@ func (s *Server) watchOf(sh share.Share) *Watch {
 		return nil
 	}
 	w, running := s.cfg.Library.Watching(sh.Path)
-	return &Watch{Running: running, Events: w.Events, Dirs: w.Dirs, Scanned: w.Scanned.UTC(), Every: api.Seconds(w.Every), Problem: w.Problem}
+	key := ""
+	if w.Err != nil {
+		key = fault.Of(w.Err).PlainKey()
+	} else if w.Problem != "" {
+		key = "watch.scanning"
+	}
+	return &Watch{Running: running, Events: w.Events, Dirs: w.Dirs, Scanned: w.Scanned.UTC(), Every: api.Seconds(w.Every), Problem: w.Problem, ProblemKey: key}
 }
 
 func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream) (api.Event, error) {

@@ -68,33 +68,27 @@ func (b *browser) checkErrorTexts() {
 		b.t.Fatal(err)
 	}
 	var said []string
-	if err := b.eval(`import('/ui/words.js').then(({ said, plain, remedy }) => {
+	if err := b.eval(`import('/ui/words.js').then(({ said, saidIn }) => {
 		const { kinds, texts } = `+string(given)+`
-		const all = kinds.map(kind => said({ kind, message: 'x' }) === 'x' ? 'no words for ' + kind + ': p2pshare x' : said({ kind }))
-		for (const text of texts) all.push(plain(text) || '-', said({ message: text }), said({ message: 'It failed', hint: text }), remedy({ check: 'group', subject: 'x', remedy: text }))
+		const all = kinds.map(kind => said({ kind, message: 'x' }).endsWith(': x') ? 'no words for ' + kind + ': p2pshare x' : said({ kind }))
+		for (const text of texts) all.push(saidIn({ problem: text }, 'problem'), said({ message: text }), said({ reason: 'failed', message: 'x', hint: text }), said({ check: 'group', message: 'x', remedy: text }))
 		return all
 	})`, &said); err != nil {
 		b.t.Fatal(err)
 	}
-	all := literals(b.t)
-	const oneAdmin = "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant PEER admin"
-	for _, m := range []struct{ source, message, want string }{
-		{"%s are to come, and %s are free in %s", "130 MiB are to come, and 39 MiB are free in /home/ann/p2pshare", "Not enough space: 136 MB needed, 40.9 MB free."},
-		{"%d bytes are needed, and %d are free: %w", "write film.mkv: 136314880 bytes are needed, and 40894464 are free: no space left", "Not enough space: 136 MB needed, 40.9 MB free."},
-		{"one try is left", "the number 6892 is right, and the words are not: one try is left: refused", "The words don’t match. Check them: 1 try left."},
-		{"no try is left", "the number 6892 is right, and the words are not: no try is left: refused", "The words don’t match. No try is left. Ask for a new code."},
-		{"the same content is also shared with %s through %s", "the same content is also shared with everybody through /home/ann/photo.jpg",
-			"The same file is also in your shares for other people, who can download it there."},
-		{"the publisher has removed more than half of %s", "the publisher has removed more than half of 4 files", "More than half of the files were deleted on the other device."},
-		{"the publisher has gone back to an older version, maybe from a backup", "the publisher has gone back to an older version, maybe from a backup",
-			"The other device has gone back to an older version, perhaps from a backup."},
-		{oneAdmin, oneAdmin, "Only one computer can manage this group. If it is lost, the members can only be changed with the recovery key."},
+	for given, want := range map[string]string{
+		`{ key: 'error.space', kind: 'no_space', values: { needed_bytes: 136314880, free_bytes: 40894464 } }`: "Not enough space: 136 MB needed, 40.9 MB free.",
+		`{ key: 'code.wrong_tries', values: { left: 1 } }`:                                                    "The words don’t match. Check them: 1 try left.",
+		`{ key: 'code.wrong_tries', values: { left: 0 } }`:                                                    "The words don’t match. No try is left. Ask for a new code.",
+		`{ key: 'add.also_shared' }`:                                                                          "The same file is also in your shares for other people, who can download it there.",
+		`{ key: 'followed.most_deleted' }`:                                                                    "More than half of the files were deleted on the other device.",
+		`{ key: 'followed.older' }`:                                                                           "The other device has gone back to an older version, perhaps from a backup.",
+		`{ key: 'group.one_admin' }`:                                                                          "Only one computer can manage this group. If it is lost, the members can only be changed with the recovery key.",
+		`{ key: 'constructor', kind: 'withdrawn' }`:                                                           "This is no longer shared.",
+		`{ reason: 'refused', message: 'it is locked; run p2pshare gc' }`:                                     "This was refused. Details: it is locked",
 	} {
-		if !slices.Contains(all, m.source) {
-			b.t.Errorf("the program says %q no longer: words.js has to know the new text", m.source)
-		}
-		if got := b.text(`import('/ui/words.js').then(({ said }) => said({ reason: 'no_space', message: ` + quoteJS(m.message) + ` }))`); got != m.want {
-			b.t.Errorf("%q is said as %q, want %q", m.message, got, m.want)
+		if got := b.text(`import('/ui/words.js').then(({ said }) => said(` + given + `))`); got != want {
+			b.t.Errorf("%s is said as %q, want %q", given, got, want)
 		}
 	}
 	if len(texts) < 50 || len(said) < 4*len(texts)+50 {

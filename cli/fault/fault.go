@@ -98,6 +98,9 @@ type Error struct {
 	Similar []string `json:"similar,omitempty"`
 
 	Kind string `json:"kind,omitempty"` // more specific than Reason, for programs that show their own messages
+	// key of Message, if it is more specific than Kind. The files in cli/language have a text for each key and kind.
+	Key    string       `json:"key,omitempty"`
+	Values share.Values `json:"values,omitempty"` // the numbers and names for the text of Key; names that end in _bytes are sizes
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -124,6 +127,21 @@ func (e *Error) OfKind(kind string) *Error {
 	return &c
 }
 
+// WithKey returns a copy of e with this key and these values.
+func (e *Error) WithKey(key string, values share.Values) *Error {
+	c := *e
+	c.Key, c.Values = key, values
+	return &c
+}
+
+// PlainKey returns the most specific key of e whose text needs no values, or "".
+func (e *Error) PlainKey() string {
+	if e.Key != "" && len(e.Values) == 0 {
+		return e.Key
+	}
+	return e.Kind
+}
+
 // ErrGone is returned if the daemon stopped before its response was complete, so that it is unknown whether
 // the request was carried out. The caller should connect to a new daemon or start a peer itself, and repeat
 // the request.
@@ -133,7 +151,7 @@ var ErrGone = errors.New("the running peer stopped")
 // match counts, so specific errors must come before the errors that they wrap.
 //
 // Messages and hints are written for a terminal and mention commands. The web interface shows its own texts,
-// which it selects by the kind.
+// which it selects by the key or the kind.
 var causes = []struct {
 	err  error
 	code Code   // Done: use the code of the next entry that matches the error
@@ -251,6 +269,7 @@ func Of(err error) *Error {
 		return e
 	}
 	e = &Error{Message: OneLine(err.Error())}
+	e.Key, e.Values = share.KeyOf(err)
 	if op, rest, _ := strings.Cut(e.Message, " "); slices.Contains([]string{"stat", "lstat", "GetFileAttributesEx", "CreateFile"}, op) { // remove the name of the system call, which does not help the user
 		e.Message = rest
 	}

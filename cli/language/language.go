@@ -2,7 +2,7 @@
 // It has the language's own name, and these sections:
 //
 //	web          the web interface, cli/web
-//	messages     errors, problems and findings of the API, by their keys
+//	messages     errors, warnings, problems and findings of the API, by their keys or kinds
 //	linkPage     the page that opens links, cli/page
 //	serverPages  pages that are made in Go: the login, links for browsers, folders and errors of the gateway
 //

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -142,6 +143,36 @@ func TestEachTextIsUsed(t *testing.T) {
 	for key := range Of("en") {
 		if !strings.Contains(used, `"`+key+`"`) {
 			t.Errorf("no page uses the text %s", key)
+		}
+	}
+}
+
+// TestEachKeyOfTheAPIHasAText finds the keys of messages in the program by the part before their dot. Package
+// fault checks the kinds and reasons of errors, and package control the titles of findings.
+func TestEachKeyOfTheAPIHasAText(t *testing.T) {
+	english := readTexts(t, "en")
+	key := regexp.MustCompile(`"((?:error|code|offer|send|link|add|entry|watch|followed|neighbor|search|group|pin|doctor)\.[a-z_]+)"`)
+	fileName := regexp.MustCompile(`\.(json|html|go|txt|db|key|js)$`)
+	used := map[string]bool{}
+	for _, dir := range []string{"../control", "../fault", "../../share"} {
+		if err := filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+				return err
+			}
+			source, err := os.ReadFile(name)
+			for _, m := range key.FindAllStringSubmatch(string(source), -1) {
+				if used[m[1]] = true; english["messages/"+m[1]] == "" && !fileName.MatchString(m[1]) {
+					t.Errorf("%s has the key %s, which has no text", name, m[1])
+				}
+			}
+			return err
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name := range english {
+		if name, ok := strings.CutPrefix(name, "messages/"); ok && key.MatchString(`"`+name+`"`) && !used[name] {
+			t.Errorf("the program has no message with the key %s", name)
 		}
 	}
 }

@@ -100,6 +100,7 @@ var ErrUnproven = errors.New("has no proof for a replica that it reports")
 type Problem struct {
 	Path    string `json:"path"`              // path inside the shared directory; control characters are escaped
 	Why     string `json:"why"`               // reason why the file has a problem; one line; control characters are escaped
+	Key     string `json:"key,omitempty"`     // key of Why, for programs that show their own messages
 	Kept    bool   `json:"kept,omitempty"`    // true: the earlier version of the file is still shared
 	Pattern bool   `json:"pattern,omitempty"` // true: Path is not a file, but a pattern in an ignore file that matches nothing
 }
@@ -123,9 +124,9 @@ func ProblemOf(local string, err error) Problem {
 		why = named.Err.Error()
 	}
 	if _, rest, ok := strings.Cut(why, "\": "); ok && errors.Is(err, names.ErrBadName) {
-		return Problem{Path: names.Escape(local), Why: "bad name: " + rest} // ParseName has already escaped the name in its error
+		return Problem{Path: names.Escape(local), Why: "bad name: " + rest, Key: ProblemKeyOf(err)} // ParseName has already escaped the name in its error
 	}
-	return Problem{Path: names.Escape(local), Why: names.Escape(why)}
+	return Problem{Path: names.Escape(local), Why: names.Escape(why), Key: ProblemKeyOf(err)}
 }
 
 // ProblemsMax is the maximum length of Share.Problems.

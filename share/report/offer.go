@@ -25,6 +25,8 @@ type Offer struct {
 	Expires time.Time   `json:"expires"`         // time at which the offer expires, by this machine's clock
 	State   OfferState  `json:"state"`
 	Problem string      `json:"problem,omitempty"` // reason why the offer is delayed or has failed
+	// key of Problem, for programs that show their own messages
+	ProblemKey string `json:"problem_key,omitempty"`
 	// only at the sender: true while its files are still being hashed. The items then have no IDs yet, and
 	// receivers wait.
 	Hashing bool `json:"hashing,omitempty"`

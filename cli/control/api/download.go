@@ -91,5 +91,5 @@ func ScopeText(l *share.Library, c share.Scope) string {
 	return c.Who()
 }
 
-var ErrCode = fault.Errorf(fault.Usage, "that looks like a code of p2pshare send, which is not searched for as a name").
+var ErrCode = fault.Errorf(fault.Usage, "that looks like a code of p2pshare send, which is not searched for as a name").WithKey("error.is_code", nil).
 	WithHint("p2pshare get CODE takes it, and POST /api/v1/receive; a name that looks like one is got with --literal")

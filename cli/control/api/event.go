@@ -44,7 +44,9 @@ type Note struct {
 
 // Warning tells the user that something was left out. Control characters are escaped.
 type Warning struct {
-	Message string `json:"message"`
+	Message string       `json:"message"`
+	Key     string       `json:"key,omitempty"`    // key of Message, for programs that show their own messages
+	Values  share.Values `json:"values,omitempty"` // the numbers and names for the text of Key
 }
 
 // Data announces that its line is followed by raw bytes. It occurs only in answers to requests with "stream":

@@ -124,7 +124,13 @@ func (s *Stream) Write(p []byte) (n int, err error) {
 func (s *Stream) Progress(p share.Progress) { s.Send(NewProgress(p)) }
 func (s *Stream) Note(text string)          { s.Send(&Note{Message: text}) }
 func (s *Stream) Tried(t share.Tried)       { s.Send(newSource(t)) }
-func (s *Stream) Warn(text string)          { s.Send(&Warning{Message: text}) }
+
+// Warn sends a warning whose key needs no values.
+func (s *Stream) Warn(key, text string) { s.WarnMessage(share.Message{Text: text, Key: key}) }
+
+func (s *Stream) WarnMessage(m share.Message) {
+	s.Send(&Warning{Message: m.Text, Key: m.Key, Values: m.Values})
+}
 
 // Fail ends the stream with an error.
 func (s *Stream) Fail(err error) {

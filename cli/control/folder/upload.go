@@ -157,7 +157,8 @@ func CheckRoom(size, free int64, dir string) error {
 	if free < 0 || size <= free-UploadSpare {
 		return nil
 	}
-	return fault.Errorf(fault.NoSpace, "%s are to come, and %s are free in %s", gateway.SizeText(size+UploadSpare), gateway.SizeText(free), share.Escape(dir))
+	return fault.Errorf(fault.NoSpace, "%s are to come, and %s are free in %s", gateway.SizeText(size+UploadSpare), gateway.SizeText(free), share.Escape(dir)).
+		WithKey("error.space", share.Values{"needed_bytes": size + UploadSpare, "free_bytes": free})
 }
 
 func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploaded, err error) {
@@ -165,7 +166,7 @@ func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploa
 	case f.Uploading <- struct{}{}:
 		defer func() { <-f.Uploading }()
 	default:
-		return nil, fault.Errorf(fault.Refused, "%d uploads are under way already", UploadsMax).WithHint("wait for one of them to end")
+		return nil, fault.Errorf(fault.Refused, "%d uploads are under way already", UploadsMax).WithHint("wait for one of them to end").WithKey("error.many_uploads", nil)
 	}
 	if f.Path == "" {
 		return nil, errNoFolder

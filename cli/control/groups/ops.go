@@ -82,7 +82,7 @@ func (s *Server) groupOp(ctx context.Context, c *coord.Coord, op string, req Gro
 	done := &GroupDone{Did: known.did, Group: g.Name, ID: g.ID.String(), Peer: req.Peer, Role: req.Role, Everyone: req.Everyone}
 	err = known.do(groupChange{s, c, g, c.Client(g.ID), req, grace}, ctx, done)
 	if errors.Is(err, coord.ErrDenied) && s.groupStatus(ctx, g).NoAdmin {
-		err = fault.Errorf(fault.Refused, "only an admin may do that, and no admin of %q is online", share.Escape(g.Name)).WithHint("%s", NoAdminRemedy)
+		err = fault.Errorf(fault.Refused, "only an admin may do that, and no admin of %q is online", share.Escape(g.Name)).WithKey("group.no_admin", nil).WithHint("%s", NoAdminRemedy)
 	}
 	return done, err
 }
@@ -117,7 +117,7 @@ func (s *Server) joinGroup(ctx context.Context, c *coord.Coord, req GroupRequest
 	}
 	g, err := c.Join(ctx, t, req.Group, o)
 	if _, answered := errors.AsType[*coord.AnswerError](err); answered && errors.Is(err, coord.ErrExists) {
-		return nil, fault.Errorf(fault.Refused, "this peer is a member of the group already, but its data of the group is not on this disk").
+		return nil, fault.Errorf(fault.Refused, "this peer is a member of the group already, but its data of the group is not on this disk").WithKey("error.member_already", nil).
 			WithHint("ask an admin of the group to run p2pshare group remove %s, and then run this command again", s.cfg.Node.ID())
 	}
 	if err != nil {

@@ -44,6 +44,8 @@ type PinLine struct {
 	Absent  []coord.Peer `json:"absent,omitempty"`   // members whose replica does not count, because they are offline or failed a check
 	Unknown []coord.Peer `json:"unknown,omitempty"`  // members that had a replica, and have not reported to the new leader yet
 	Remedy  string       `json:"remedy,omitempty"`   // what the user can do if replicas are missing; one line
+	// key of Remedy, for programs that show their own messages
+	RemedyKey string `json:"remedy_key,omitempty"`
 	// reason why fewer replicas are planned than requested: "members" (too few) or "room" (too little free
 	// space)
 	Lack string `json:"lack,omitempty"`
@@ -143,7 +145,8 @@ func explained(ctx context.Context, cl *coord.Client, pins []coord.Pin, o coord.
 func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage, how pinListing) (lines []PinLine) {
 	h := coord.HealthOf(p, has)
 	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
-		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Remedy: remedy(p, h, how.idle), Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
+		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
+	line.Remedy, line.RemedyKey = remedyWithKey(p, h, how.idle)
 	if p.Replicas == coord.ReplicasAll {
 		line.Replicas, line.All = p.Wanted, true
 	}

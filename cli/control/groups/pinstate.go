@@ -37,11 +37,16 @@ func pinState(h coord.PinHealth) PinState {
 // remedy returns what the user can do for a pin that does not get its replicas automatically. The last
 // argument is true if some member could store replicas but does not.
 func remedy(p coord.Pin, h coord.PinHealth, idle bool) string {
+	text, _ := remedyWithKey(p, h, idle)
+	return text
+}
+
+func remedyWithKey(p coord.Pin, h coord.PinHealth, idle bool) (text, key string) {
 	if h.DiskFull != "" {
-		return "free space on the disk of " + share.Escape(string(h.DiskFull)) + " (replication then continues automatically), or invite another member"
+		return "free space on the disk of " + share.Escape(string(h.DiskFull)) + " (replication then continues automatically), or invite another member", "group.disk_full"
 	}
 	if h.DiskBroken != "" {
-		return "on " + share.Escape(string(h.DiskBroken)) + ", " + repairDisk
+		return "on " + share.Escape(string(h.DiskBroken)) + ", " + repairDisk, "group.disk_broken"
 	}
 	switch h.Health {
 	case coord.HealthLost:
@@ -49,17 +54,17 @@ func remedy(p coord.Pin, h coord.PinHealth, idle bool) string {
 		if slices.ContainsFunc(p.Names, sealed.IsSealed) {
 			again = "pin it again with --sealed"
 		}
-		return "start a member that has a replica, or " + again + " on a machine that has the file"
+		return "start a member that has a replica, or " + again + " on a machine that has the file", "pin.lost"
 	case coord.HealthNoRoom:
 		if p.Lack == "members" && idle {
-			return "on a member that stores no replicas, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage"
+			return "on a member that stores no replicas, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members"
 		}
 		if p.Lack == "members" {
-			return "invite another member: p2pshare group invite --role storage"
+			return "invite another member: p2pshare group invite --role storage", "pin.members"
 		}
-		return "raise a member's capacity: p2pshare group set --capacity SIZE; or remove pins, or invite another member"
+		return "raise a member's capacity: p2pshare group set --capacity SIZE; or remove pins, or invite another member", "pin.room"
 	}
-	return ""
+	return "", ""
 }
 
 // repairDisk is the remedy on a member whose disk fails, is read-only or is not mounted.

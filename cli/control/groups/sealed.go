@@ -138,7 +138,7 @@ func stageError(err error, path string) error {
 	name := share.Escape(filepath.Base(path))
 	switch {
 	case errors.Is(err, sealed.ErrBusy):
-		return fault.Errorf(fault.Refused, "%s is being sealed already", name).WithHint("p2pshare pins shows the progress")
+		return fault.Errorf(fault.Refused, "%s is being sealed already", name).WithKey("error.running", nil).WithHint("p2pshare pins shows the progress")
 	case errors.Is(err, sealed.ErrOtherVersion):
 		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("--replace deletes these copies; to keep both versions, rename this one").OfKind(kindPinConflict)
 	case errors.Is(err, sealed.ErrUnknownReaders):

@@ -35,6 +35,9 @@ type GroupStatus struct {
 	Unreachable bool          `json:"unreachable,omitempty"` // true: no member answers, so the other fields have the last known state
 	NoAdmin     bool          `json:"no_admin,omitempty"`    // true: the group has a leader, but no admin is online, so members can't be invited or removed
 
+	WarningsKeys []string `json:"warnings_keys,omitempty"` // key of each warning, for programs that show their own messages
+	ProblemKey   string   `json:"problem_key,omitempty"`   // key of Problem, for programs that show their own messages
+
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
 }
 
@@ -54,20 +57,22 @@ type GroupMember struct {
 	DiskAway bool `json:"disk_away,omitempty"` // true: the disk with the member's replicas is not mounted, so none of them counts
 
 	DiskBroken bool `json:"disk_broken,omitempty"` // true: the disk with the member's replicas fails or is read-only, so some replicas are missing
+
+	WaitingKey string `json:"waiting_key,omitempty"` // key of Waiting, for programs that show their own messages
 }
 
 // DiskProblem returns what is wrong with the member's disk, and what the user can do. If nothing is wrong,
-// both are empty.
-func (m GroupMember) DiskProblem() (problem, remedy string) {
+// the results are empty.
+func (m GroupMember) DiskProblem() (problem, remedy, key string) {
 	switch {
 	case m.DiskFull:
-		return "the disk of " + string(m.Peer) + " is full", "free space there; replication then continues automatically"
+		return "the disk of " + string(m.Peer) + " is full", "free space there; replication then continues automatically", "group.disk_full"
 	case m.DiskAway:
-		return "the replica disk of " + string(m.Peer) + " is not mounted, so its replicas do not count", "mount it there"
+		return "the replica disk of " + string(m.Peer) + " is not mounted, so its replicas do not count", "mount it there", "group.disk_away"
 	case m.DiskBroken:
-		return "the replica disk of " + string(m.Peer) + " fails or is read-only, so it lacks replicas", "there, " + repairDisk
+		return "the replica disk of " + string(m.Peer) + " fails or is read-only, so it lacks replicas", "there, " + repairDisk, "group.disk_broken"
 	}
-	return "", ""
+	return "", "", ""
 }
 
 // groupWait is how long the members of a group may take to report their state.
@@ -106,7 +111,7 @@ func (s *Server) groupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	stopped := false
 	if member, err := s.cfg.Coord.Find(line.ID); err == nil && !g.Follows && member.Err() != nil {
 		e := fault.Of(member.Err())
-		line.Problem, line.Hint = e.Message, e.Hint
+		line.Problem, line.ProblemKey, line.Hint = e.Message, e.PlainKey(), e.Hint
 		if stopped = errors.Is(member.Err(), coord.ErrDiverged); !stopped {
 			return line
 		}
@@ -117,7 +122,7 @@ func (s *Server) groupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	st, f, err := cl.Status(bounded)
 	if err != nil {
 		if !stopped {
-			line.Problem = fault.Of(err).Message
+			line.Problem, line.ProblemKey = fault.Of(err).Message, fault.Of(err).PlainKey()
 		}
 		return line
 	}
@@ -125,7 +130,7 @@ func (s *Server) groupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	line.Stale, line.Age, line.Open = f.Stale, f.Age.Seconds(), st.Open
 	members, _, err := cl.Members(bounded, coord.ReadOptions{Stale: true})
 	if err != nil {
-		line.Problem = fault.Of(err).Message
+		line.Problem, line.ProblemKey = fault.Of(err).Message, fault.Of(err).PlainKey()
 		return line
 	}
 	polled, cancel := context.WithTimeout(ctx, groupWait)
@@ -137,19 +142,23 @@ func (s *Server) groupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 		line.Leader, line.Unreachable = "", true
 	}
 	if line.LedElsewhere {
-		line.Warnings = append(line.Warnings, LedElsewhereText+"; if this lasts, "+TwinRemedy)
+		line.addWarning("group.led_elsewhere", LedElsewhereText+"; if this lasts, "+TwinRemedy)
 	}
 	if line.Leader == "" && !line.Unreachable && line.VotersUp <= line.Voters/2 {
-		line.Warnings = append(line.Warnings, "start the offline members; "+NewAddresses)
+		line.addWarning("group.no_leader", "start the offline members; "+NewAddresses)
 	}
 	noAdmin := line.noAdmin(st.Admins)
 	line.NoAdmin = noAdmin && line.Leader != ""
 	if line.NoAdmin {
-		line.Warnings = append(line.Warnings, "no admin is online, so members can't be invited or removed; "+NoAdminRemedy)
+		line.addWarning("group.no_admin", "no admin is online, so members can't be invited or removed; "+NoAdminRemedy)
 	} else if st.Admins == 1 && len(members) > 1 && !noAdmin {
-		line.Warnings = append(line.Warnings, "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant PEER admin")
+		line.addWarning("group.one_admin", "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant PEER admin")
 	}
 	return line
+}
+
+func (line *GroupStatus) addWarning(key, text string) {
+	line.Warnings, line.WarningsKeys = append(line.Warnings, text), append(line.WarningsKeys, key)
 }
 
 // LedElsewhereText describes a group with GroupStatus.LedElsewhere. An election can cause this for a moment.
@@ -175,8 +184,11 @@ func (line *GroupStatus) fill(members []coord.Member, answered map[coord.Peer]co
 			own.Applied, up = line.Index, true
 		}
 		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken}
-		if problem, remedy := x.DiskProblem(); problem != "" {
-			line.Warnings = append(line.Warnings, problem+": "+remedy)
+		if problem, remedy, key := x.DiskProblem(); problem != "" {
+			line.addWarning(key, problem+": "+remedy)
+		}
+		if x.Waiting != "" {
+			x.WaitingKey = "group.no_vote"
 		}
 		if up && own.Applied < line.Index {
 			x.Lag = line.Index - own.Applied

@@ -71,7 +71,7 @@ func (s *Server) receive(ctx context.Context, g *errgroup.Group, r *http.Request
 	if req.Offer == "" {
 		offer, err = s.cfg.Offers.Find(ctx, code, options, out.Note)
 	} else if _, active := s.activeOffers.LoadOrStore(req.Offer, true); active {
-		err = fault.Errorf(fault.Refused, "this offer is being got already").WithHint("p2pshare transfers shows how far it is")
+		err = fault.Errorf(fault.Refused, "this offer is being got already").WithKey("error.running", nil).WithHint("p2pshare transfers shows how far it is")
 	} else {
 		defer s.activeOffers.Delete(req.Offer)
 		offer, err = s.cfg.Offers.Accept(offers.InboxRequest{ID: req.Offer, Dir: req.Dir, Always: req.Always})

@@ -188,7 +188,7 @@ func (in *incoming) download(ctx context.Context, o share.Offer) {
 			in.partial[o.From] = true
 		}
 	} else if ctx.Err() == nil {
-		in.out.Warn(fault.Of(err).Message)
+		in.out.Warn(fault.Of(err).PlainKey(), fault.Of(err).Message)
 	}
 	select {
 	case in.stopped <- struct{}{}:

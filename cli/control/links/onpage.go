@@ -65,13 +65,13 @@ func (s *Server) NewOfferOnPage(ctx context.Context, o share.Offer, page string,
 	peers := s.browserAddrs(o)
 	switch {
 	case link == "" && o.Sealed:
-		out.Warn("no link for the web page: browsers can't connect to the device that stores the files")
+		out.Warn("link.none", "no link for the web page: browsers can't connect to the device that stores the files")
 	case link == "":
-		out.Warn("no link for the web page: browsers can't connect to this peer")
+		out.Warn("link.none", "no link for the web page: browsers can't connect to this peer")
 	case !near && o.Sealed && !node.Anywhere(peers[0].Addrs):
-		out.Warn("the link for browsers works only on the network of the device that stores the files")
+		out.Warn("link.only_at_holder", "the link for browsers works only on the network of the device that stores the files")
 	case !near && len(peers) > 0 && !node.Anywhere(peers[0].Addrs):
-		out.Warn("the link for browsers works only on this network; to go further, see p2pshare help internet")
+		out.Warn("link.only_nearby", "the link for browsers works only on this network; to go further, see p2pshare help internet")
 	}
 	return link
 }
@@ -85,7 +85,7 @@ func (s *Server) RequestOnPage(ctx context.Context, g *errgroup.Group, r share.O
 	}
 	served, err := s.LinkOffered(ctx, g, r, address)
 	if err != nil {
-		out.Warn("no link for browsers: " + fault.Of(err).Message)
+		out.Warn("link.none", "no link for browsers: "+fault.Of(err).Message)
 		return ""
 	}
 	return s.NewOfferOnPage(ctx, r, pageAt(served), out)
@@ -131,7 +131,7 @@ func (s *Server) offerOnPage(ctx context.Context, l *servedLink, out *api.Stream
 	library := s.Cfg.Contents.Library
 	o, err := library.Send(ctx, share.SendOptions{Paths: []string{l.path}, Receivers: linkReceivers, Expire: max(time.Second, time.Until(l.expires))})
 	if err != nil {
-		out.Warn("no link for the web page: " + err.Error())
+		out.Warn("link.none", "no link for the web page: "+err.Error())
 		return
 	}
 	s.forPages.Store(o.ID, true)

@@ -124,11 +124,11 @@ func (l *servedLink) listen(address string, port int) error {
 func explainListen(err error, addr netip.Addr, port int) error {
 	switch {
 	case errors.Is(err, errno.AddrInUse):
-		return fault.Errorf(fault.Failed, "port %d of %s is taken by another program", port, addr).WithHint("choose another one")
+		return fault.Errorf(fault.Failed, "port %d of %s is taken by another program", port, addr).WithHint("choose another one").WithKey("error.port_taken", nil)
 	case errors.Is(err, errno.Access):
 		return fault.Errorf(fault.Refused, "port %d needs root or the right to bind it", port).WithHint("choose one from 1024 up")
 	case errors.Is(err, errno.AddrNotAvail):
-		return fault.Errorf(fault.Usage, "%s is not an address of this machine", addr)
+		return fault.Errorf(fault.Usage, "%s is not an address of this machine", addr).WithKey("error.not_own_address", nil)
 	}
 	return err
 }
@@ -272,7 +272,7 @@ func (ls *servedLinks) add(l *servedLink) error {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if len(ls.list) >= LinksMax {
-		return fault.Errorf(fault.Refused, "%d links are served already", LinksMax).WithHint("stop one of them")
+		return fault.Errorf(fault.Refused, "%d links are served already", LinksMax).WithHint("stop one of them").WithKey("error.many_links", nil)
 	}
 	ls.list = append(ls.list, l)
 	return nil

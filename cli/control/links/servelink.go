@@ -188,7 +188,7 @@ func (s *Server) serveLink(
 	s.offerOnPage(r.Context(), l, out)
 	for _, m := range l.items {
 		if scope, err := s.Cfg.Contents.Library.WhoMayHave(m); err == nil && scope != nil && !s.forLinks.has(req) && (scope.To != "" || scope.LANOnly) {
-			out.Warn("it is for " + api.ScopeText(s.Cfg.Contents.Library, *scope) + ", and whoever has this link gets it, too")
+			out.Warn("link.private", "it is for "+api.ScopeText(s.Cfg.Contents.Library, *scope)+", and whoever has this link gets it, too")
 		}
 	}
 	if req.Detached {
@@ -308,7 +308,7 @@ func linkAddress(given string) (netip.Addr, error) {
 	if given != "" {
 		a, err := netip.ParseAddr(given)
 		if err != nil || a.IsUnspecified() {
-			return a, fault.Errorf(fault.Usage, "%q is not an IP address of this machine", given)
+			return a, fault.Errorf(fault.Usage, "%q is not an IP address of this machine", given).WithKey("error.not_own_address", nil)
 		}
 		return a, nil
 	}

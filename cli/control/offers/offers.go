@@ -75,7 +75,7 @@ func (s *Server) endOffer(r *http.Request, req OfferRequest) (api.Event, error) 
 	}
 	err := s.cfg.Library.EndOffer(r.Context(), req.ID)
 	if before.State == share.OfferLeft && errors.Is(err, share.ErrUnreachable) {
-		return nil, fault.Errorf(fault.Unreachable, "the device that stores it can't be reached, so the code still works until %s", Clock(before.Expires, time.Now())).
+		return nil, fault.Errorf(fault.Unreachable, "the device that stores it can't be reached, so the code still works until %s", Clock(before.Expires, time.Now())).WithKey("offer.holder_away", nil).
 			WithHint("run the command again when that device is online, or run it there")
 	}
 	if err != nil {
@@ -93,7 +93,7 @@ func notFound(err error, id string) error {
 	if e := fault.Of(err); e.Code != fault.NotFound {
 		return e
 	}
-	return fault.Errorf(fault.NotFound, "there is no offer %q", share.Escape(id)).WithHint("p2pshare inbox lists what is offered to this device")
+	return fault.Errorf(fault.NotFound, "there is no offer %q", share.Escape(id)).WithKey("error.no_offer", nil).WithHint("p2pshare inbox lists what is offered to this device")
 }
 
 // Lines returns offers together with their links for browsers. It leaves out the offers that belong to a link of

@@ -157,7 +157,7 @@ func (s *Server) send(
 	}
 	var offered *Offered
 	early := &earlyNews{server: s, out: out}
-	options.Progress, options.Warn = early.progress, out.Warn
+	options.Progress, options.WarnMessage = early.progress, out.WarnMessage
 	if !req.Detached { // a detached offer depends on the connection until its files are hashed, so its code must not be passed on before
 		options.Opened = func(o share.Offer) {
 			offered = s.describeOffer(ctx, g, o, req, out)
@@ -198,7 +198,7 @@ func (s *Server) describeOffer(ctx context.Context, g *errgroup.Group, o share.O
 		offered.Link, err = s.cfg.Links.LinkOffered(ctx, g, o, req.Address)
 	}
 	if err != nil {
-		out.Warn(NoLink + ": " + fault.Of(err).Message)
+		out.Warn("link.none", NoLink+": "+fault.Of(err).Message)
 	}
 	offered.WebLink = s.cfg.Links.NewOfferOnPage(ctx, o, req.WebPage, out)
 	if o.Code != "" && !o.Sealed {

@@ -8,7 +8,7 @@ const root = '/api/v1/'
 export class APIError extends Error {
   constructor(line) {
     super(line.message ?? t.notAsExpected)
-    Object.assign(this, { reason: line.reason, kind: line.kind, hint: line.hint, candidates: line.candidates, similar: line.similar })
+    Object.assign(this, { reason: line.reason, kind: line.kind, key: line.key, values: line.values, hint: line.hint, candidates: line.candidates, similar: line.similar })
   }
 }
 

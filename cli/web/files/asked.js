@@ -5,7 +5,7 @@ import { $, act, button, h, keyed, setText, tell } from './dom.js'
 import { t } from './lang.js'
 import { field, picture } from './links.js'
 import { clock, visible } from './text.js'
-import { plain } from './words.js'
+import { said } from './words.js'
 
 let folder = ''
 export function known(now) { folder = now.folder }
@@ -13,7 +13,7 @@ export function known(now) { folder = now.folder }
 export function start() {
   $('ask').addEventListener('click', act(async () => {
     if (!folder) throw new Error(t.noFolderToSave)
-    await post('receive', { ask: true, dir: folder, detached: true }, line => line.event === 'warning' && tell(plain(line.message)))
+    await post('receive', { ask: true, dir: folder, detached: true }, line => line.event === 'warning' && tell(said(line)))
   }))
 }
 

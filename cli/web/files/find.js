@@ -6,7 +6,7 @@ import { follower, publisherOf } from './followed.js'
 import { t } from './lang.js'
 import { petname, size, span, visible, who } from './text.js'
 import { get } from './transfers.js'
-import { plain } from './words.js'
+import { saidIn } from './words.js'
 import * as names from './names.js'
 
 let searching
@@ -33,7 +33,7 @@ async function search(event) {
       later()
     }
     draw()
-    const why = (ended?.why ?? []).map(plain).filter(Boolean).join('; ')
+    const why = saidIn(ended, 'why')
     setText($('find-state'), hits.size
       ? t.foundIn(hits.size, span(ended?.seconds ?? 0)) + (why ? t.maybeMore(why) : '')
       : t.nothingFound + (why ? t.maybeThere(why) : ''))

@@ -5,7 +5,7 @@ import { post, remove } from './api.js'
 import { $, button, h, keyed, setText, tell } from './dom.js'
 import { t } from './lang.js'
 import { among, clock, petname, size, visible, who } from './text.js'
-import { said } from './words.js'
+import { saidIn } from './words.js'
 
 let self // the ID of this device
 export function hello(now) { self = now.peer_id }
@@ -72,7 +72,7 @@ function makeRow(dir) {
       setText(meta, [t.sharedBy(dir.group ? among(source(dir)) : who(dir.publisher)), total ? t.ofTotal(size(done), size(total)) : '',
         ...dir.changed ? [t.files(dir.files), size(dir.size), t.lastChange(clock(dir.changed))] : [], visible(dir.dir)].filter(Boolean).join(' · '))
       problem.className = asks ? 'warn' : 'meta'
-      setText(problem, !dir.problem ? '' : said({ kind: dir.kind, message: dir.problem }) + (asks ? ' ' + t.allowMeans : ''))
+      setText(problem, !dir.problem ? '' : saidIn(dir, 'problem') + (asks ? ' ' + t.allowMeans : ''))
       allow.hidden = !asks
       setText(stop, asks ? t.keepMine : t.stop)
       stop.setAttribute('aria-label', t.onThing(stop.textContent, name))

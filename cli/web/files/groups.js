@@ -6,7 +6,7 @@ import { follower } from './followed.js'
 import { t } from './lang.js'
 import { ago, size, span, visible, who } from './text.js'
 import * as library from './library.js'
-import { plain } from './words.js'
+import { saidIn } from './words.js'
 
 let groups = []
 const pinned = new Map() // pins by group ID
@@ -81,7 +81,7 @@ function makeGroup(g) {
       g = now
       setText(name, '@' + visible(g.group) + (g.follows ? t.followed : ''))
       setText(meta, [t.membersOnline(g.members.filter(m => m.up).length, g.members.length), g.leader ? '' : t.noLeader, g.stale ? t.notCurrent : ''].filter(Boolean).join(' · '))
-      const problems = [g.problem, g.hint, ...(g.warnings ?? [])].map(plain).filter(Boolean).join(' — ')
+      const problems = [saidIn(g, 'problem'), saidIn(g, 'warnings')].filter(Boolean).join(' ')
       setText(wrong, problems)
       wrong.hidden = !problems
       wrong.className = g.problem ? 'bad' : 'warn'
@@ -130,7 +130,7 @@ function makeMember(m) {
     update(m) {
       setText(state, m.up ? t.online : t.offline)
       state.className = m.up ? 'tag ok' : 'tag bad'
-      setText(meta, [mayDo(m.roles.split(',')), m.lag ? t.catchingUp : '', plain(m.waiting)].filter(Boolean).join(' · '))
+      setText(meta, [mayDo(m.roles.split(',')), m.lag ? t.catchingUp : '', saidIn(m, 'waiting')].filter(Boolean).join(' · '))
     },
   }
 }
@@ -169,7 +169,7 @@ function makePin(g, p) {
 }
 
 // need describes what the user can do if a pin has too few copies.
-const need = p => p.lack === 'members' && p.wanted > p.verified ? t.inviteMore(p.wanted - p.verified) : plain(p.remedy)
+const need = p => p.lack === 'members' && p.wanted > p.verified ? t.inviteMore(p.wanted - p.verified) : saidIn(p, 'remedy')
 
 function makeCopy(c) {
   const element = h('li', { class: c.there ? '' : 'gone' })

@@ -7,7 +7,7 @@ import { t } from './lang.js'
 import { isBlocked, petname, setAlias, shortPeer, size, visible } from './text.js'
 import { showInside } from './shares.js'
 import { get } from './transfers.js'
-import { plain } from './words.js'
+import { saidIn } from './words.js'
 import * as names from './names.js'
 
 const here = new Map()
@@ -76,7 +76,7 @@ function makeCard(n) {
       setText(block, blocked ? t.unblock : t.block)
       block.setAttribute('aria-label', blocked ? t.unblockThing(called()) : t.blockThing(called()))
       const own = petname(n.peer) !== undefined && n.name ? t.callsItself(visible(n.name)) : ''
-      setText(meta, [own, blocked ? t.isBlocked : n.problem ? plain(n.problem) || t.doesNotAnswer : t.sharesNewest(n.shares, n.shares > n.first.length && n.first.length)].filter(Boolean).join(' · '))
+      setText(meta, [own, blocked ? t.isBlocked : n.problem ? saidIn(n, 'problem') : t.sharesNewest(n.shares, n.shares > n.first.length && n.first.length)].filter(Boolean).join(' · '))
       meta.classList.toggle('bad', blocked || !!n.problem)
       shares.hidden = blocked || !n.first.length
       show()

@@ -14,6 +14,9 @@ export const lang = [given.language ?? '', ...navigator.languages].map(primary).
 export const locale = navigator.languages.find(tag => primary(tag) === lang) ?? lang
 
 const file = await (await fetch(`/ui/${lang}.json`)).json()
+
+// For words.js: the texts of errors and findings by their keys, and the function that fills them.
+export const { messages } = file
 export const fill = filler(lang)
 
 // t contains the texts. Each is a string, a function that returns one, or a table of strings.

@@ -5,7 +5,7 @@ import { $, act, button, copier, h, keyed, open, opener, setText, show as showDi
 import { t } from './lang.js'
 import * as library from './library.js'
 import { size, until, visible } from './text.js'
-import { plain, said } from './words.js'
+import { said } from './words.js'
 
 let served = []
 
@@ -168,7 +168,7 @@ export function forBrowsers(share, folder, near) {
   }
   const serve = async terms => {
     const before = now
-    put(await post('serve-link', { what: share.id, detached: true, ...terms }, line => line.event === 'warning' && tell(plain(line.message))))
+    put(await post('serve-link', { what: share.id, detached: true, ...terms }, line => line.event === 'warning' && tell(said(line))))
     if (before) await remove('serve-link', { url: before.url }).catch(() => {}) // the link may have expired
   }
   const say = text => place.replaceChildren(h('p', {}, text))

@@ -6,7 +6,7 @@ import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import { anyBrowser } from './links.js'
 import { clock, setAlias, size, visible, who } from './text.js'
-import { plain } from './words.js'
+import { saidIn } from './words.js'
 
 let offers = [] // newest first
 let told // whether the list was received before
@@ -109,7 +109,7 @@ function describe(o, open, taking) {
   return [
     have.length && t.deliveredTo(all(have)),
     taking.length && t.downloading(all(taking), taking.length),
-    o.problem ? visible(plain(o.problem)) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && t.mustAccept
+    o.problem ? visible(saidIn(o, 'problem')) : o.sealed && o.items?.length ? t.leaving : o.to ? !taking.length && t.mustAccept
       : o.left > 0 && t.waitingFor(o.left),
     o.tries && t.wrongCodes(o.tries),
   ].filter(Boolean).join(' · ')

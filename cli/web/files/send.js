@@ -7,7 +7,7 @@ import { lang, t } from './lang.js'
 import { neighbors } from './lan.js'
 import * as names from './names.js'
 import { isBlocked, petname, petnames, size, visible, who } from './text.js'
-import { plain } from './words.js'
+import { said } from './words.js'
 
 let chosen = [] // things from files.js, or {path, name} for files on this computer
 let number = 0
@@ -144,7 +144,7 @@ function offer(to, things, text, row, signal) {
     expire_s: Number(terms.expire.value) || (to ? toDevice : byCode),
     ...(to ? { to } : { receivers: Math.max(1, Math.round(terms.receivers.value)), link: true }) }, line => {
     if (line.event === 'progress') row.at(t.reading, line.done, line.total)
-    if (line.event === 'warning') tell(plain(line.message))
+    if (line.event === 'warning') tell(said(line))
   }, signal)
 }
 

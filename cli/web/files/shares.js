@@ -7,7 +7,7 @@ import { t } from './lang.js'
 import * as library from './library.js'
 import { anyBrowser, close, field, forBrowsers, openLink, peerLink } from './links.js'
 import { ago, size, until, visible, who } from './text.js'
-import { plain } from './words.js'
+import { said, saidIn } from './words.js'
 
 let folder = ''
 
@@ -80,7 +80,7 @@ async function run(things, terms, row, signal) {
         settle(things[0])
       } else if (now.size) {
         await post('shares/many', { paths: [...now.keys()], ...terms }, line => {
-          if (line.event === 'warning') tell(plain(line.message))
+          if (line.event === 'warning') tell(said(line))
           if (line.event === 'outcome') settle(now.get(line.path), line.error)
         }, signal)
       }
@@ -124,7 +124,7 @@ async function sharePath(event) {
 async function add(request, row, signal) {
   const done = await post('shares', request, line => {
     if (line.event === 'progress') row.at(t.reading, line.done, line.total)
-    if (line.event === 'warning') tell(plain(line.message))
+    if (line.event === 'warning') tell(said(line))
   }, signal)
   tell(t.isShared(visible(done.name)))
   justShared(done)
@@ -208,7 +208,7 @@ function makeRow(share) {
       watched.hidden = !watch
       setText(watched, !watch ? '' : watch.problem ? t.notUpToDate : t.upToDate)
       watched.className = watch?.problem ? 'tag warn' : 'tag ok'
-      const wrong = [states[share.state] ?? share.state, plain(watch?.problem)].filter(Boolean).join(' · ')
+      const wrong = [states[share.state] ?? share.state, saidIn(watch, 'problem')].filter(Boolean).join(' · ')
       setText(meta, [share.kind === 'dir' ? t.files(share.files ?? 0) : '', size(share.size),
         limits(share), share.added ? ago(share.added) : '', visible(share.path), reachable && t.openUntil(until(reachable.expires)), wrong].filter(Boolean).join(' · '))
       meta.classList.toggle('bad', wrong !== '')
@@ -233,7 +233,7 @@ function showLeftOut(share) {
   const more = share.problem_count - (share.problems?.length ?? 0)
   show(visible(share.name), h('p', {}, t.notSharedParts),
     h('ul', { class: 'inner', 'aria-label': t.notShared }, (share.problems ?? []).map(p =>
-      h('li', {}, h('bdi', {}, p.path), h('p', { class: 'meta' }, plain(p.why))))),
+      h('li', {}, h('bdi', {}, p.path), h('p', { class: 'meta' }, said(p))))),
     more > 0 && h('p', { class: 'quiet' }, t.moreFiles(more)))
 }
 

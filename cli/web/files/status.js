@@ -4,7 +4,7 @@ import { list, one, post } from './api.js'
 import { $, act, alarm, h, setText, tell } from './dom.js'
 import { t } from './lang.js'
 import { size, span } from './text.js'
-import { plain, remedy } from './words.js'
+import { said, titleOf } from './words.js'
 
 const megabyte = 1e6
 
@@ -63,8 +63,8 @@ async function examine() {
   let problems = 0
   for await (const f of list('doctor')) {
     if (f.state === 'fail') problems++
-    found.push(h('li', {}, h('h3', {}, f.check + ' ' + f.subject, h('span', { class: 'tag ' + (f.untested ? '' : { ok: 'ok', warn: 'warn', fail: 'bad' }[f.state]) }, f.untested ? t.notTested : t.findings[f.state])),
-      h('p', { class: 'meta' }, [plain(f.message), remedy(f)].filter(Boolean).join(' — '))))
+    found.push(h('li', {}, h('h3', {}, titleOf(f), h('span', { class: 'tag ' + (f.untested ? '' : { ok: 'ok', warn: 'warn', fail: 'bad' }[f.state]) }, f.untested ? t.notTested : t.findings[f.state])),
+      h('p', { class: 'meta' }, said(f))))
   }
   rows.replaceChildren(h('li', {}, h('strong', {}, t.problemsFound(problems))), ...found)
 }

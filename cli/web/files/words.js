@@ -1,54 +1,42 @@
-// Converts messages of the API for the web interface. They are written for a terminal, so
-// errors with a known kind get their own text, and parts that mention commands are removed
-// from all other messages.
+// Returns the texts for errors, warnings, problems and findings of the API. The API sends them in
+// English for a terminal, and with keys for the section "messages" of cli/language.
 
-import { t } from './lang.js'
+import { fill, messages } from './lang.js'
 import { size } from './text.js'
+
+const known = key => Object.hasOwn(messages, key) ? messages[key] : undefined
+
+const formatSizes = values => Object.fromEntries(Object.entries(values ?? {})
+  .map(([name, value]) => [name, name.endsWith('_bytes') ? size(value) : value]))
+
+// said returns the text for an error of the API or of this page, a warning, a finding of doctor,
+// or a problem of a file. If there is no text for its key or kind, it returns a general sentence
+// and the English text.
+export function said(what) {
+  if (what instanceof Error && !what.reason) return what.message
+  const text = known(what.key) ?? known(what.kind)
+  if (text) return fill(text, formatSizes(what.values))
+  const sentence = known('reason.' + what.reason) ?? messages[what.reason ? 'reason.failed' : 'other.notice']
+  const detail = withoutCommands(what.message ?? what.why ?? '')
+  return detail ? fill(messages['other.detail'], { sentence, detail }) : sentence
+}
+
+// saidIn is like said for a field of an object, such as "problem", whose key is in "problem_key".
+// If the field is a list, it joins the texts. It returns '' if the field is empty.
+export function saidIn(object, field) {
+  const keys = object?.[field + '_keys'] ?? [object?.[field + '_key']]
+  return [object?.[field] ?? []].flat().filter(Boolean).map((message, i) => said({ key: keys[i], message })).join(' ')
+}
+
+// titleOf returns the heading for a finding of doctor.
+export const titleOf = ({ check, subject }) => fill(known('check.' + check) ?? '{subject}', { subject })
 
 const command = /\bp2pshare [a-z]|(^|[\s(])--[a-z]|config\.toml|P2PSHARE_/
 
-// inPowersOf1000 converts a size in a message, such as 130 MiB or 4096 bytes, to the format
-// of the web interface.
-const inPowersOf1000 = (n, unit) => size(Number(n) * 1024 ** Math.max(0, ' KMGTP'.indexOf(unit[0])))
-
-// Messages that contain a useful number or have no kind, with the functions that return
-// their texts.
-const messages = [
-  [/words are not: (?:(\d+) tries|(one) try)?/, ([, left, last]) => t.wrongWords(last ? 1 : Number(left ?? 0))],
-  [/([\d.]+) (\w+) are (?:to come|needed), and ([\d.]+) (\w+) (?:are )?free/, ([, need, unit, free, unitFree]) =>
-    t.notEnoughSpace(inPowersOf1000(need, unit), inPowersOf1000(free, unitFree))],
-  [/the same content is (now )?also shared with/, () => t.alsoShared],
-  [/^the group has only one admin/, () => t.oneAdmin],
-  [/the publisher has removed more than half of/, () => t.mostDeleted],
-  [/the publisher has gone back to an older version/, () => t.olderVersion],
-  [/^the link for browsers works only on this network/, () => t.linkOnlyNearby],
-  [/^hidden files and directories that are left out: (\d+)/, ([, n]) => t.hiddenLeftOut(n)],
-  [/^it was shared with .* and is now shared with /, () => t.otherPeople],
-]
-
-function known(text) {
-  for (const [pattern, say] of messages) {
-    const match = text?.match(pattern)
-    if (match) return say(match)
-  }
-}
-
-// plain returns a message of the API without the parts that mention commands, flags or
+// withoutCommands returns an English text without the parts that mention commands, flags or
 // settings. It also removes conditions that only introduce such a part, for example "if it
 // is lost: p2pshare group recover".
-export const plain = text => known(text) ?? withoutCommands(text ?? '')
-
 const withoutCommands = text => text.split(/\n|; /).map(clause => {
   const [part, cut] = clause.split(/: (?=p2pshare [a-z]|--)|, (?=or --|p2pshare [a-z])/)
   return cut && /^(only )?(if|for|to) /.test(part) ? '' : part.trim().replace(/^or /, '')
 }).filter(part => part && !command.test(part)).join('; ')
-
-// said returns the text for an error of the API or of this page.
-export function said(error) {
-  if (error instanceof Error && !error.reason) return error.message
-  return known(error.message) ?? t.kinds[error.kind ?? (error.reason === 'no_space' ? 'no_space' : '')] ??
-    ([plain(error.message), plain(error.hint)].filter(Boolean).join('. ') || t.failed)
-}
-
-// remedy returns the remedy for a problem that doctor found.
-export const remedy = finding => plain(finding.remedy) || finding.remedy && (t.remedies[finding.check + ' ' + finding.subject] ?? t.remedies[finding.check]) || ''

@@ -55,6 +55,8 @@ type Options struct {
 	// Warn, if set, is called with a warning about each entry that is left out. The text is safe for a
 	// terminal.
 	Warn func(string)
+	// WarnMessage, if set, is called instead of Warn, and also gets the key of the warning.
+	WarnMessage func(report.Message)
 }
 
 // Add shares the file or directory at path; see Library.Add of package share.
@@ -217,7 +219,7 @@ func (a *addJob) problem(p report.Problem) {
 		return
 	}
 	a.problems.Add(p)
-	a.warnf("%s", p)
+	a.warn(report.Message{Text: p.String(), Key: "add.left_out", Values: report.Values{"path": p.Path}})
 }
 
 // warnedMax is the maximum number of warnings in addJob.warned. The next run may repeat all further warnings.
@@ -347,7 +349,7 @@ func (a *addJob) anew(ctx context.Context, s report.Share, info fs.FileInfo) (re
 		return report.Share{}, errors.Join(err, a.adder.Publisher.DropListing(s))
 	}
 	if old.Key != 0 && old.Name != "" && old.Name != s.Name {
-		a.warnf("its previous name %s is no longer shared", names.Escape(string(old.Name)))
+		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
 	}
 	a.progress.Flush()
 	return s, nil
@@ -365,13 +367,17 @@ func (a *addJob) content(ctx context.Context, s *report.Share, info fs.FileInfo)
 	return cmp.Or(a.refused, err)
 }
 
-// warnf passes a warning to Options.Warn, unless the first run of the job, which only compares the files, has
+func (a *addJob) warnf(key, format string, args ...any) {
+	a.warn(report.Message{Text: fmt.Sprintf(format, args...), Key: key})
+}
+
+// warn passes a warning to the user, unless the first run of the job, which only compares the files, has
 // already done so. It may be called from several goroutines.
-func (a *addJob) warnf(format string, args ...any) {
-	if a.options.Warn == nil {
+func (a *addJob) warn(m report.Message) {
+	if a.options.Warn == nil && a.options.WarnMessage == nil {
 		return
 	}
-	line := fmt.Sprintf(format, args...)
+	line := m.Text
 	a.progress.Exclusive(func() {
 		if a.warned[line] {
 			return
@@ -382,6 +388,15 @@ func (a *addJob) warnf(format string, args ...any) {
 			}
 			a.warned[line] = true
 		}
-		a.options.Warn(line)
+		SendWarning(m, a.options.WarnMessage, a.options.Warn)
 	})
+}
+
+// SendWarning passes m to the first of the two functions that is not nil.
+func SendWarning(m report.Message, warnMessage func(report.Message), warn func(string)) {
+	if warnMessage != nil {
+		warnMessage(m)
+	} else if warn != nil {
+		warn(m.Text)
+	}
 }

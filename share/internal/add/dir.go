@@ -3,6 +3,7 @@ package add
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -250,7 +251,8 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
 	if err == nil && w.HiddenCount > 0 {
-		a.warnf("hidden files and directories that are left out: %d; --hidden includes them", w.HiddenCount)
+		a.warn(report.Message{Text: fmt.Sprintf("hidden files and directories that are left out: %d; --hidden includes them", w.HiddenCount),
+			Key: "add.hidden", Values: report.Values{"n": w.HiddenCount}})
 	}
 	if a.watch != nil {
 		slices.Sort(w.Mounts)

@@ -203,9 +203,9 @@ func (a *addJob) tellFewer(s report.Share, told []catalog.Record) {
 		switch {
 		case covered:
 		case f.by.Path == "":
-			a.warnf("%s is shared with %s, but now also with %s", names.Escape(f.path), a.adder.Access.Who(f.by.Scope), a.adder.Access.Who(s.Scope))
+			a.warnf("add.now_wider", "%s is shared with %s, but now also with %s", names.Escape(f.path), a.adder.Access.Who(f.by.Scope), a.adder.Access.Who(s.Scope))
 		default:
-			a.warnf("%s has the same content as a file shared with %s (%s), but is now also shared with %s",
+			a.warnf("add.now_wider", "%s has the same content as a file shared with %s (%s), but is now also shared with %s",
 				names.Escape(f.path), a.adder.Access.Who(f.by.Scope), names.Escape(f.by.Path), a.adder.Access.Who(s.Scope))
 		}
 	}

@@ -194,7 +194,7 @@ func (a *addJob) hashOnce(ctx context.Context, path string, parallel bool, open 
 		return catalog.HashedFile{}, fmt.Errorf("its disk reports %d bytes, but it has %s: copy it to another disk and share the copy: %w", before.Size, than, report.ErrNotShareable)
 	}
 	if a.only == 0 && (growing || written && changedWithin(before, growthRest)) { // otherwise a program only has it open, such as a database
-		a.warnf("%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
+		a.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
 	}
 	a.named.Add(1)
 	return catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: id, Identity: before.SettledInPlace(written, start)}, Outboard: outboard, Watched: a.watch != nil}, nil

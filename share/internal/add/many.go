@@ -23,10 +23,15 @@ import (
 // Outcome is the result of AddMany for one path.
 type Outcome struct {
 	Share    report.Share
-	Err      error    // error of Add; nil if the path is shared
-	Warnings []string // warnings about this path, each safe for a terminal
+	Err      error            // error of Add; nil if the path is shared
+	Warnings []string         // warnings about this path, each safe for a terminal
+	Messages []report.Message // the same warnings with their keys
 
 	key catalog.Key // key of the share; 0 if it must be looked up by path
+}
+
+func (o *Outcome) addWarning(m report.Message) {
+	o.Warnings, o.Messages = append(o.Warnings, m.Text), append(o.Messages, m)
 }
 
 const (
@@ -36,7 +41,7 @@ const (
 
 // AddMany shares several paths; see Library.AddMany of package share.
 func (ad *Adder) AddMany(ctx context.Context, paths []string, o Options) []Outcome {
-	o.Name, o.Mirrors, o.Warn = "", nil, nil
+	o.Name, o.Mirrors, o.Warn, o.WarnMessage = "", nil, nil, nil
 	all := make([]Outcome, len(paths))
 	var rest []int
 	var err error
@@ -61,7 +66,7 @@ func (ad *Adder) addBeside(ctx context.Context, paths []string, o Options, all [
 	reading := semaphore.NewWeighted(manyBytes)
 	add := func(i int) {
 		o := o
-		o.Warn = func(line string) { all[i].Warnings = append(all[i].Warnings, line) }
+		o.WarnMessage = all[i].addWarning
 		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
 		all[i].Share, all[i].key, all[i].Err = a.add(ctx)
 	}
@@ -156,7 +161,7 @@ func (ad *Adder) addTogether(ctx context.Context, paths []string, o Options, all
 		}
 		all[i].Share, all[i].key = f.Record.Share, f.Record.Key
 		if !f.Alone {
-			works[i].options.Warn = func(line string) { all[i].Warnings = append(all[i].Warnings, line) }
+			works[i].options.WarnMessage = all[i].addWarning
 			works[i].tellScope(f.Record.Share)
 		}
 	}

@@ -132,7 +132,7 @@ func (a *addJob) tellScope(s report.Share) {
 	ad := a.adder
 	who := ad.Access.Who
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
-		a.warnf("it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
+		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
 	}
 	kept := a.alone() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
 	if !kept {
@@ -149,9 +149,9 @@ func (a *addJob) tellScope(s report.Share) {
 	for _, r := range others {
 		switch {
 		case s.Scope.Wider(r.Scope):
-			a.warnf("%s is shared with %s, but the same content is now also shared with %s", names.Escape(r.Path), who(r.Scope), who(s.Scope))
+			a.warnf("add.now_wider", "%s is shared with %s, but the same content is now also shared with %s", names.Escape(r.Path), who(r.Scope), who(s.Scope))
 		case r.Scope.Wider(s.Scope):
-			a.warnf("the same content is also shared with %s through %s", who(r.Scope), names.Escape(r.Path))
+			a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(r.Scope), names.Escape(r.Path))
 		}
 	}
 	a.tellFewer(s, others)
@@ -161,11 +161,11 @@ func (a *addJob) tellMore() {
 	was, _ := OptionsOf(a.previous)
 	for _, pattern := range was.Exclude {
 		if !slices.Contains(a.options.Exclude, pattern) {
-			a.warnf("\"%s\" is no longer excluded", names.Escape(pattern))
+			a.warnf("add.not_excluded", "\"%s\" is no longer excluded", names.Escape(pattern))
 		}
 	}
 	if was.Watch && !a.options.Watch {
-		a.warnf("it is no longer watched for changes")
+		a.warnf("add.not_watched", "it is no longer watched for changes")
 	}
 }
 
@@ -179,7 +179,7 @@ func (a *addJob) tellRemembered(s report.Share) {
 		return
 	}
 	if err == nil && a.previous.Key == 0 {
-		a.warnf("it was shared with %s and is now shared with %s", ad.Access.Who(*known), ad.Access.Who(s.Scope))
+		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", ad.Access.Who(*known), ad.Access.Who(s.Scope))
 	}
 	if err = errors.Join(err, ad.Catalog.Unrestrict(s.Path, s.ID)); err != nil { // only log it, because the path is already shared
 		ad.Log.Warn("reading or removing the previous restriction failed", "path", s.Path, "err", err)

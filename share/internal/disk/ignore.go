@@ -62,7 +62,7 @@ func (w *Walker) readIgnore(base, name string) ([]Pattern, error) {
 		if p.fatal {
 			return nil, fmt.Errorf("%w: %s:%d: %s", report.ErrIgnoreFile, names.Escape(base+name), p.line, p.text)
 		}
-		w.Problem(report.Problem{Path: fmt.Sprintf("%s:%d", names.Escape(base+name), p.line), Why: p.text, Pattern: true})
+		w.Problem(report.Problem{Path: fmt.Sprintf("%s:%d", names.Escape(base+name), p.line), Why: p.text, Key: "entry.pattern", Pattern: true})
 	}
 	return list, nil
 }

@@ -25,7 +25,8 @@ func CheckSpace(f *os.File, need int64) error {
 		return nil // the free space is unknown; writing reports the error
 	}
 	if free := freeOf(&st); need > 0 && free >= 0 && need > free {
-		return fmt.Errorf("%d bytes are needed, and %d are free: %w", need, free, report.ErrNoSpace)
+		err := fmt.Errorf("%d bytes are needed, and %d are free: %w", need, free, report.ErrNoSpace)
+		return report.WithKey(err, "error.space", report.Values{"needed_bytes": need, "free_bytes": free})
 	}
 	return nil
 }

@@ -213,15 +213,15 @@ func (w *Walker) child(in *os.Root, base, name string, ignored *patterns) (Walke
 	case err == nil && w.leftOutElsewhere(local, link, info.IsDir()):
 		return Walked{}, false
 	case link && err != nil && !isTrouble(err):
-		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the directory or to a missing file"})
+		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the directory or to a missing file", Key: "entry.link"})
 		return Walked{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
 		return Walked{}, false
 	case err == nil && w.Skip(local, IdentityOf(info), info.IsDir()):
-		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory"})
+		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory", Key: "data_directory"})
 		return Walked{}, false
 	case err == nil && !info.IsDir() && !osfile.IsRegular(info):
-		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is " + DescribeMode(info.Mode())})
+		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is " + DescribeMode(info.Mode()), Key: "not_shareable"})
 		return Walked{}, false
 	}
 	p, bad := names.ParsePath(local)
@@ -312,7 +312,7 @@ func (w *Walker) dir(dir string, ignored *patterns, chain []Identity) error {
 		if c.Dir {
 			id := IdentityOf(c.Info)
 			if slices.ContainsFunc(chain, id.SameFile) {
-				w.Problem(report.Problem{Path: names.Escape(c.Local), Why: Circle})
+				w.Problem(report.Problem{Path: names.Escape(c.Local), Why: Circle, Key: "entry.circle"})
 				continue
 			}
 			holds, err := w.holds(c.Local, ignored, append(slices.Clip(chain), id))
@@ -356,7 +356,7 @@ func (w *Walker) dir(dir string, ignored *patterns, chain []Identity) error {
 	})
 	for i, f := range order {
 		if other, ok := spelled[f.Path]; ok && other != "" && other != f.Local {
-			w.Problem(report.Problem{Path: names.Escape(f.Local), Why: fmt.Sprintf("its name differs from %s only in Unicode spelling", names.Escape(other))})
+			w.Problem(report.Problem{Path: names.Escape(f.Local), Why: fmt.Sprintf("its name differs from %s only in Unicode spelling", names.Escape(other)), Key: "entry.same_name"})
 			continue
 		} else if ok {
 			spelled[f.Path] = f.Local
@@ -425,7 +425,7 @@ func (w *Walker) holds(dir string, ignored *patterns, chain []Identity) (found b
 		// A directory counts as an entry, unless it is a link to a parent directory.
 		found = !c.Dir || !slices.ContainsFunc(chain, IdentityOf(c.Info).SameFile)
 		if !found {
-			quiet.Problem(report.Problem{Path: names.Escape(c.Local), Why: Circle})
+			quiet.Problem(report.Problem{Path: names.Escape(c.Local), Why: Circle, Key: "entry.circle"})
 		}
 		return !found
 	})

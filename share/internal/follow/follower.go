@@ -382,7 +382,7 @@ func (e *unconfirmedError) Unwrap() error { return e.why }
 func checkConfirmed(f catalog.Followed, since time.Time) error {
 	switch {
 	case f.Withdrawn:
-		return &unconfirmedError{"its publisher does not share it with this peer now", report.ErrNotFound}
+		return report.WithKey(&unconfirmedError{"its publisher does not share it with this peer now", report.ErrNotFound}, "followed.withdrawn", nil)
 	case f.Heard.IsZero():
 		return &unconfirmedError{"its publisher has not answered yet", report.ErrUnreachable}
 	case f.Heard.Before(since):

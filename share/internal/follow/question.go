@@ -38,7 +38,10 @@ func (q *Question) ask(f *catalog.Followed) error {
 	if slices.Contains(f.Accepted, q.key()) {
 		return nil
 	}
-	return q
+	if q.removal {
+		return report.WithKey(q, "followed.most_deleted", nil)
+	}
+	return report.WithKey(q, "followed.older", nil)
 }
 
 // askAboutOlder returns a Question if the publisher has gone back to an older version than the one that is here,

@@ -497,7 +497,7 @@ func (u *Update) attempt(local string, err error) error {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, report.ErrNoSpace) || errors.Is(err, syscall.EROFS) {
 		return err
 	}
-	u.Problems.Add(report.Problem{Path: names.Escape(local), Why: err.Error()})
+	u.Problems.Add(report.Problem{Path: names.Escape(local), Why: err.Error(), Key: report.ProblemKeyOf(err)})
 	return nil
 }
 

@@ -135,15 +135,15 @@ func (fl *Files) findChangedFiles(ctx context.Context, r catalog.Record) (*repor
 		info, err := os.Stat(f.Path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it no longer exists"})
+			found.Add(report.Problem{Path: names.Escape(local), Why: "it no longer exists", Key: "entry.gone"})
 		case err != nil:
 			found.Add(report.ProblemOf(local, err))
 		case f.Identity.MayHaveGrown(disk.IdentityOf(info)) && fl.beginsWithContent(ctx, f):
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it has grown since it was added", Kept: true})
+			found.Add(report.Problem{Path: names.Escape(local), Why: "it has grown since it was added", Key: "entry.changed", Kept: true})
 		case info.Size() != f.Identity.Size || disk.IdentityOf(info).Mtime != f.Identity.Mtime:
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it has changed since it was added"})
+			found.Add(report.Problem{Path: names.Escape(local), Why: "it has changed since it was added", Key: "entry.changed"})
 		case f.Identity.Ctime == disk.CtimeDoubted:
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it may not have been written completely, and is being read again"})
+			found.Add(report.Problem{Path: names.Escape(local), Why: "it may not have been written completely, and is being read again", Key: "entry.read_again"})
 		}
 	}
 	return found, err

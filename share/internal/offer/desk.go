@@ -467,7 +467,7 @@ func (d *Desk) End(ctx context.Context, id string) error {
 	}
 	d.mu.Lock()
 	if s.Untold {
-		s.Problem = "the device that stores it can't be reached yet, so the code may still work"
+		s.Problem, s.ProblemKey = "the device that stores it can't be reached yet, so the code may still work", "offer.holder_away"
 		d.record()
 	}
 	d.mu.Unlock()
@@ -515,7 +515,7 @@ func (d *Desk) finish(id string, state report.OfferState) error {
 		d.mu.Unlock()
 		return nil
 	}
-	s.State, s.Problem, s.Stored, s.Hashing = state, "", nil, false
+	s.State, s.Problem, s.ProblemKey, s.Stored, s.Hashing = state, "", "", nil, false
 	if state == report.OfferLeft {
 		s.Keep = true
 	} else {

@@ -333,8 +333,10 @@ func isRefusal(err error) bool {
 func refusalOf(err error, c names.Code, long bool) error {
 	if wrong, ok := errors.AsType[*WrongWordsError](err); ok {
 		err = fmt.Errorf("the number %s is right, and the words are not", c.Number)
-		if !long { // wrong tries never end a sealed offer
-			err = fmt.Errorf("%w: %s", err, triesLeft(wrong.Left))
+		if long { // wrong tries never end a sealed offer
+			err = report.WithKey(err, "code.wrong", nil)
+		} else {
+			err = report.WithKey(fmt.Errorf("%w: %s", err, triesLeft(wrong.Left)), "code.wrong_tries", report.Values{"left": max(0, min(wrong.Left, triesMax))})
 		}
 	}
 	return fmt.Errorf("%w: %w", err, report.ErrRefused)

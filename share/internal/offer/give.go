@@ -142,13 +142,13 @@ func (d *Desk) told(id string, p peer.ID, answer message, err error) {
 	before := s.Problem
 	switch {
 	case errors.Is(err, errRefused):
-		s.Problem = names.Escape(err.Error())
+		s.Problem, s.ProblemKey = names.Escape(err.Error()), "offer.refused"
 	case errors.Is(err, report.ErrBlocked):
-		s.Problem = "the receiver is blocked"
+		s.Problem, s.ProblemKey = "the receiver is blocked", "offer.blocked"
 	case err != nil:
-		s.Problem = "the receiver can't be reached yet"
+		s.Problem, s.ProblemKey = "the receiver can't be reached yet", "offer.unreachable"
 	default:
-		s.Problem = ""
+		s.Problem, s.ProblemKey = "", ""
 	}
 	if err != nil && s.Problem != before {
 		d.record()
@@ -323,9 +323,10 @@ func (d *Desk) tellItems(ctx context.Context, s network.Stream, p peer.ID, q mes
 // recordMissing records a problem of the offer o if p gets a list in which some items can't be sent any more, so that
 // the sender can put them back.
 func (d *Desk) recordMissing(o *sent, p peer.ID, items []report.OfferItem) {
-	problem := ""
+	problem, key := "", ""
 	if i := slices.IndexFunc(items, func(item report.OfferItem) bool { return item.ID.IsZero() }); i >= 0 && !o.Sealed {
 		problem = names.Escape(string(items[i].Name)) + " can't be read any more, so the receiver does not get it: put it back, and the receiver can try again"
+		key = "offer.unreadable"
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -334,7 +335,7 @@ func (d *Desk) recordMissing(o *sent, p peer.ID, items []report.OfferItem) {
 	}
 	o.incomplete[p] = problem != ""
 	if o.Problem != problem && o.State.Open() {
-		o.Problem = problem
+		o.Problem, o.ProblemKey = problem, key
 		d.record()
 	}
 }

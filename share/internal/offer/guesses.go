@@ -48,7 +48,7 @@ func (s *sent) countWrong(p peer.ID, byToken bool) {
 	if byToken {
 		s.TokenTries++
 	} else if s.Tries-s.TokenTries == guessesMax {
-		s.Problem = problemGuessed
+		s.Problem, s.ProblemKey = problemGuessed, "offer.guessed"
 	}
 }
 

@@ -324,7 +324,7 @@ func (d *Desk) withdraw(ctx context.Context, id string) {
 		if err == nil || over(o, s.clock, time.Now()) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			s.Untold, s.Problem = false, ""
+			s.Untold, s.Problem, s.ProblemKey = false, "", ""
 			d.record()
 			return
 		}
@@ -493,15 +493,15 @@ func (d *Desk) store(ctx context.Context, id string) {
 // notStored logs why the files of a sealed offer could not be downloaded. If the user of this peer can mend it,
 // the list of offers also shows the reason.
 func (d *Desk) notStored(s *sent, err error) {
-	problem, level := "", slog.LevelDebug
+	problem, key, level := "", "", slog.LevelDebug
 	if errors.Is(err, report.ErrNoSpace) {
-		problem, level = "no space left", slog.LevelWarn
+		problem, key, level = "no space left", "no_space", slog.LevelWarn
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.cfg.Log.Log(context.Background(), level, "store a sealed offer", "peer", s.From, "err", err)
 	if s.State.Open() && s.Problem != problem {
-		s.Problem = problem
+		s.Problem, s.ProblemKey = problem, key
 		d.record()
 	}
 }
@@ -547,7 +547,7 @@ func (d *Desk) Stored(id string, paths []string) error {
 	if s == nil || !s.arrives() {
 		return ErrNone
 	}
-	s.Paths, s.Shares, s.Problem = paths, slices.Clone(paths), ""
+	s.Paths, s.Shares, s.Problem, s.ProblemKey = paths, slices.Clone(paths), "", ""
 	err := d.record()
 	if err != nil { // the sender must keep its files until this is stored
 		s.Paths, s.Shares = nil, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/cpace"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // CodeProtocol is the protocol by which a receiver proves that it knows a code.
@@ -22,12 +23,12 @@ const CodeProtocol protocol.ID = "/p2pshare/code/1"
 // receiver also asks other peers.
 var (
 	ErrNoCode      = errors.New("there is no such code here")
-	ErrCodeUsed    = errors.New("the code has been used")
-	ErrCodeExpired = errors.New("the code has expired")
-	ErrCodeTries   = errors.New("there were too many wrong tries")
-	ErrCodeBusy    = errors.New("another device downloads with this code now: it works again if that stops")
+	ErrCodeUsed    = report.WithKey(errors.New("the code has been used"), "code.used", nil)
+	ErrCodeExpired = report.WithKey(errors.New("the code has expired"), "code.expired", nil)
+	ErrCodeTries   = report.WithKey(errors.New("there were too many wrong tries"), "code.locked", nil)
+	ErrCodeBusy    = report.WithKey(errors.New("another device downloads with this code now: it works again if that stops"), "code.busy", nil)
 	// ErrCodeEarly: the peer will have the files of a sealed offer. It also matches ErrNoCode.
-	ErrCodeEarly = fmt.Errorf("%w: its files are still arriving", ErrNoCode)
+	ErrCodeEarly = report.WithKey(fmt.Errorf("%w: its files are still arriving", ErrNoCode), "code.early", nil)
 )
 
 // WrongWordsError is returned if the two sides have different words.
@@ -40,7 +41,7 @@ func (e *WrongWordsError) Error() string { return "the words of the code are wro
 var (
 	// ErrImpostor is returned by Prove if the other peer accepts the receiver's proof, but can't prove that
 	// it knows the words itself.
-	ErrImpostor = errors.New("the peer that answers to the code does not know its words")
+	ErrImpostor = report.WithKey(errors.New("the peer that answers to the code does not know its words"), "code.impostor", nil)
 	// ErrMalformed is matched by the errors for an invalid or unexpected line.
 	ErrMalformed = errors.New("malformed exchange of a code")
 )

@@ -94,7 +94,7 @@ func (t *Tree) leaveOut(e names.Entry, err error) error {
 		why = bad.Reason
 	}
 	t.Missing.Add(e.Size)
-	t.Problems.Add(report.Problem{Path: names.Escape(string(e.Path)), Why: why})
+	t.Problems.Add(report.Problem{Path: names.Escape(string(e.Path)), Why: why, Key: report.ProblemKeyOf(err)})
 	t.job.Meter.Held(e.Size)
 	return nil
 }

@@ -48,6 +48,8 @@ type Result struct {
 	// Partial lists the reasons why there may be more results, as text that can be printed; empty: no such
 	// reason is known.
 	Partial []string
+	// PartialKeys has the key of each of these reasons, as in report.Message.
+	PartialKeys []string
 }
 
 // GroupsFunc calls found() for each name in this peer's groups that match() accepts.
@@ -78,7 +80,8 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (Result
 	}
 	hits := s.rankedHits()
 	s.probeBestHits(whole, hits)
-	result := Result{Hits: s.rankedHits(), Asked: s.report.Asked, Messages: s.budget.sentCount(), Partial: s.whyIncomplete()}
+	result := Result{Hits: s.rankedHits(), Asked: s.report.Asked, Messages: s.budget.sentCount()}
+	result.Partial, result.PartialKeys = s.whyIncomplete()
 	if o.Tried != nil {
 		for _, t := range s.trail.All() {
 			o.Tried(t)
@@ -441,20 +444,24 @@ func (s *search) probeBestHits(ctx context.Context, hits []Hit) {
 	g.Wait()
 }
 
-func (s *search) whyIncomplete() (why []string) {
+func (s *search) whyIncomplete() (why, keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := s.left; n > 0 {
 		why = append(why, report.Count(n, "peer")+" or more with possible matches were not asked")
+		keys = append(keys, "search.not_asked")
 	}
 	if n := s.late; n > 0 {
 		why = append(why, report.Count(n, "peer")+" did not respond")
+		keys = append(keys, "search.no_answer")
 	}
 	if n := s.cut; n > 0 {
 		why = append(why, report.Count(n, "peer")+" had more matches than fit in one response: add a word")
+		keys = append(keys, "search.many")
 	}
 	if s.full {
 		why = append(why, fmt.Sprintf("there are more than %d matches", hitsMax))
+		keys = append(keys, "search.many")
 	}
-	return why
+	return why, keys
 }

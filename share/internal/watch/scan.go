@@ -144,6 +144,7 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, complet
 	w.mu.Lock()
 	another := problem != r.problem
 	r.scanned, r.took, r.visited, r.problem = time.Now(), took, time.Time{}, problem
+	r.err = err
 	r.events, r.dirs = complete && unwatched == nil && err == nil, len(r.in)
 	r.files = result.Share.Files
 	if r.again = (time.Time{}); result.Again > 0 {

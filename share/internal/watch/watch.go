@@ -57,6 +57,7 @@ type Status struct {
 	Scanned time.Time     `json:"scanned"` // when the last scan ended; zero: there was no scan
 	Every   time.Duration `json:"-"`       // longest interval between two scans
 	Problem string        `json:"problem"` // reason for missing notifications or a failed update; one line, safe for a terminal; empty: none
+	Err     error         `json:"-"`       // why the last update failed; nil if Problem is only about notifications
 }
 
 // Change is a successful or failed update of a watched share.
@@ -127,7 +128,8 @@ type root struct {
 	events      bool
 	dirs        int
 	problem     string
-	away        bool // the share, or a part of it, is missing
+	err         error // of the last update
+	away        bool  // the share, or a part of it, is missing
 }
 
 // New returns a watcher that does nothing before Run.
@@ -145,7 +147,7 @@ func (w *Watcher) Status(path string) (_ Status, ok bool) {
 	if !ok {
 		return Status{}, false
 	}
-	return Status{Events: r.events, Dirs: r.dirs, Scanned: laterTime(r.scanned, r.visited), Every: r.scanInterval(), Problem: r.problem}, true
+	return Status{Events: r.events, Dirs: r.dirs, Scanned: laterTime(r.scanned, r.visited), Every: r.scanInterval(), Problem: r.problem, Err: r.err}, true
 }
 
 // Count returns the number of watched shares, and how many of them are scanned regularly because the system
