@@ -41,28 +41,29 @@ func readTree(t *testing.T, dir string) map[string]string {
 
 // makeTree writes a directory with typical difficulties: Unicode names, empty files, empty directories, names
 // that sort around '/'.
-func (p *testPeer) makeTree(t *testing.T, name string, files int) string {
+func makeTree(t *testing.T, parent, name string, files int) string {
 	t.Helper()
+	dir := filepath.Join(parent, name)
 	for i := range files {
-		p.write(t, fmt.Sprintf("%s/d%d/naïve файл %d 日本.txt", name, i%10, i), sharetest.Bytes(i*7, fmt.Sprint(i)))
+		writeBelow(t, filepath.Join(dir, fmt.Sprintf("d%d/naïve файл %d 日本.txt", i%10, i)), sharetest.Bytes(i*7, fmt.Sprint(i)))
 	}
-	p.write(t, name+"/a.txt", []byte("before a/"))
-	p.write(t, name+"/a/b.txt", []byte("inside a/"))
-	p.write(t, name+"/a-b/c", nil)
-	p.write(t, name+"/big.bin", sharetest.Bytes(700_000, "big"))
+	writeBelow(t, filepath.Join(dir, "a.txt"), []byte("before a/"))
+	writeBelow(t, filepath.Join(dir, "a/b.txt"), []byte("inside a/"))
+	writeBelow(t, filepath.Join(dir, "a-b/c"), nil)
+	writeBelow(t, filepath.Join(dir, "big.bin"), sharetest.Bytes(700_000, "big"))
 	for _, d := range []string{"empty", "a0/deep/empty", "a!"} {
-		if err := os.MkdirAll(filepath.Join(p.dir, name, d), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Join(dir, d), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return filepath.Join(p.dir, name)
+	return dir
 }
 
 func TestGetDirectoryBringsTheTree(t *testing.T) {
 	t.Parallel()
 	net := startNetwork(t, 3)
 	sharer, getter, second := net[1], net[2], net[3]
-	root := sharer.makeTree(t, "album", 200)
+	root := makeTree(t, sharer.dir, "album", 200)
 	s := sharer.add(t, root, AddOptions{})
 	got, err := getter.get(t, "album", GetOptions{})
 	if err != nil {
@@ -97,7 +98,7 @@ func TestGetDirectoryKeepsWhatDiffers(t *testing.T) {
 	t.Parallel()
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
-	sharer.add(t, sharer.makeTree(t, "album", 20), AddOptions{})
+	sharer.add(t, makeTree(t, sharer.dir, "album", 20), AddOptions{})
 	getter.write(t, "album/a.txt", []byte("mine"))
 	_, err := getter.get(t, "album", GetOptions{})
 	if !errors.Is(err, report.ErrExists) {
@@ -119,7 +120,7 @@ func TestGetPathTakesOnePartOfADirectory(t *testing.T) {
 	t.Parallel()
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
-	sharer.add(t, sharer.makeTree(t, "album", 20), AddOptions{})
+	sharer.add(t, makeTree(t, sharer.dir, "album", 20), AddOptions{})
 	if _, err := getter.get(t, "album", GetOptions{Path: "a/b.txt"}); err != nil {
 		t.Fatal(err)
 	}

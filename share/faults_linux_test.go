@@ -52,7 +52,7 @@ func TestGetOnAFullDisk(t *testing.T) {
 	// There is enough space at first, and then another program uses it.
 	g := startGate(t, data, 4)
 	get := getter.start(t.Context(), g.film(), GetOptions{})
-	g.wait(t, get)
+	awaitGate(t, g, get)
 	filler := fillDisk(t, getter.dir)
 	g.pass()
 	first := <-get

@@ -125,6 +125,7 @@ var changes = map[string]func(path string, data []byte) error{
 	"swapped for a FIFO":      func(path string, _ []byte) error { return errors.Join(os.Remove(path), sharetest.MakeFIFO(path)) },
 }
 
+// flipped returns a copy of data in which one bit of the byte at this offset differs.
 func flipped(data []byte, at int) []byte {
 	b := bytes.Clone(data)
 	b[at] ^= 1
@@ -213,7 +214,7 @@ func TestTwoGetsOfOneThingFetchItOnce(t *testing.T) {
 	sharer, a, b := net[1], net[2], net[3]
 	data := sharetest.Bytes(4<<20+1, "twice")
 	s := sharer.add(t, sharer.write(t, "film.mp4", data), AddOptions{})
-	root := sharer.makeTree(t, "album", 30)
+	root := makeTree(t, sharer.dir, "album", 30)
 	sharer.add(t, root, AddOptions{})
 	for name, second := range map[string]*testPeer{"one peer": a, "two peers": b} {
 		t.Run(name, func(t *testing.T) {
@@ -301,7 +302,7 @@ func TestGetKeepsWhatAppearsMeanwhile(t *testing.T) {
 			getter.dir = t.TempDir()
 			g := startGate(t, data, 3)
 			get := getter.start(t.Context(), g.film(), GetOptions{Force: test.force})
-			g.wait(t, get)
+			awaitGate(t, g, get)
 			target := getter.write(t, "film.mp4", test.appears)
 			g.pass()
 			if got := <-get; !errors.Is(got.err, test.want) {

@@ -49,6 +49,7 @@ func TestGetDirectoryGoesOnInABrokenOffOne(t *testing.T) {
 	}
 }
 
+// writeBelow writes a file, and creates missing parent directories.
 func writeBelow(t *testing.T, path string, data []byte) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

@@ -19,7 +19,7 @@ func TestGetOfADirectoryThatAnotherHasJustFinished(t *testing.T) {
 	}
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
-	tree := sharer.makeTree(t, "album", 10)
+	tree := makeTree(t, sharer.dir, "album", 10)
 	sharer.add(t, tree, AddOptions{})
 	part := filepath.Join(getter.dir, "..album.p2p-part.p2p-part") // the lock of .album.p2p-part
 	other, err := os.Create(part)

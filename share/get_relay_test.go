@@ -50,6 +50,7 @@ func hostBehind(t *testing.T, relays ...peer.AddrInfo) host.Host {
 	return h
 }
 
+// startRelay runs a helper that relays connections, and uses no DHT.
 func startRelay(t *testing.T, c node.RelayConfig, listen string) *testPeer {
 	t.Helper()
 	r, _ := startPeer(t, node.Config{Role: node.RoleHelper, Relay: c, NoDHT: true, Listen: []ma.Multiaddr{ma.StringCast(listen)}})
@@ -86,6 +87,7 @@ func awaitSlot(t *testing.T, relay peer.AddrInfo, p peer.ID) {
 
 // startRelayed runs a relay, and a peer behind it that shares a file. With hidden, the peer has no address of
 // its own.
+// startRelay runs a helper that relays connections, and uses no DHT.
 func startRelayed(t *testing.T, c node.RelayConfig, bytes int, sharer node.Config, hidden bool) *relayed {
 	t.Helper()
 	relay := startRelay(t, c, "/ip4/127.0.0.1/tcp/0")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -35,6 +36,7 @@ type gate struct {
 // openGate never stops.
 const openGate = 1 << 30
 
+// startGate runs a gate that stops at the span request with the number after.
 func startGate(t *testing.T, data []byte, after int) *gate {
 	t.Helper()
 	g := &gate{reached: make(chan struct{}), open: make(chan struct{})}
@@ -77,6 +79,7 @@ func tellsPublic(_ context.Context, s network.Stream) error {
 	return nil
 }
 
+// pass lets the gate continue.
 func (g *gate) pass() {
 	select {
 	case <-g.open:
@@ -85,13 +88,13 @@ func (g *gate) pass() {
 	}
 }
 
-// wait waits until the gate has stopped, and the download with it.
-func (g *gate) wait(t *testing.T, get <-chan running) {
+// awaitGate waits until the gate has stopped, and with it the download whose result get receives.
+func awaitGate[Result any](t *testing.T, g *gate, get <-chan Result) {
 	t.Helper()
 	select {
 	case <-g.reached:
 	case r := <-get:
-		t.Fatalf("Get has ended before the gate was reached: %+v, %v", r.got, r.err)
+		t.Fatalf("Get has ended before the gate was reached: %v", r)
 	}
 }
 
@@ -106,6 +109,9 @@ type running struct {
 	err error
 }
 
+func (r running) String() string { return fmt.Sprintf("%+v, %v", r.got, r.err) }
+
+// start begins a download that is not shared again, by default to the directory of p.
 func (p *testPeer) start(ctx context.Context, w names.What, o GetOptions) <-chan running {
 	if o.Dir == "" && o.Target == "" {
 		o.Dir = p.dir
@@ -126,7 +132,7 @@ func TestGetGoesOnWhereItWasBrokenOff(t *testing.T) {
 	g := startGate(t, data, 4)
 	ctx, cancel := context.WithCancel(t.Context())
 	get := getter.start(ctx, g.film(), GetOptions{})
-	g.wait(t, get)
+	awaitGate(t, g, get)
 	cancel()
 	first := <-get
 	if !errors.Is(first.err, context.Canceled) {

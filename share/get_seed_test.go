@@ -91,11 +91,11 @@ func TestGetFetchesNothingThatIsShared(t *testing.T) {
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
 	data := sharetest.Bytes(3*content.GroupSize+1, "film")
-	tree := sharer.makeTree(t, "album", 30)
+	tree := makeTree(t, sharer.dir, "album", 30)
 	sharer.write(t, "album/film.mp4", data)
 	sharer.add(t, tree, AddOptions{})
 	sharer.add(t, sharer.write(t, "film.mp4", data), AddOptions{})
-	getter.add(t, getter.makeTree(t, "mine/photos", 20), AddOptions{})
+	getter.add(t, makeTree(t, getter.dir, "mine/photos", 20), AddOptions{})
 	getter.add(t, getter.write(t, "mine/talk.mp4", data), AddOptions{})
 
 	got, err := getter.get(t, "film.mp4", GetOptions{})

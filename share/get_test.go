@@ -25,7 +25,7 @@ func TestTwoGetsOfOneThingMakeOneFile(t *testing.T) {
 	dir := t.TempDir()
 	data := sharetest.Bytes(16<<20, "film")
 	file := sharer.add(t, sharer.write(t, "film.mkv", data), AddOptions{})
-	tree := sharer.add(t, sharer.makeTree(t, "album", 50), AddOptions{})
+	tree := sharer.add(t, makeTree(t, sharer.dir, "album", 50), AddOptions{})
 	for _, s := range []report.Share{file, tree} {
 		link := sharer.lib.Link(s).String()
 		var wg sync.WaitGroup

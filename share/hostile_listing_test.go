@@ -45,6 +45,7 @@ func dirLiar(t *testing.T, name names.Name, listing string) (p peertest.Publishe
 	return p, n, dir.ID
 }
 
+// lineOf returns a line of a listing for a file with any path, also an invalid one.
 func lineOf(path string) string {
 	return `{"path":"` + path + `","kind":"file","id":"` + content.Root([]byte("x")).String() + `","size":1}` + "\n"
 }
@@ -216,7 +217,7 @@ func TestGetDirectoryLeavesNothingOfAnotherBehind(t *testing.T) {
 	t.Parallel()
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
-	root := sharer.makeTree(t, "album", 20)
+	root := makeTree(t, sharer.dir, "album", 20)
 	sharer.add(t, root, AddOptions{})
 	part := ".album.p2p-part/"
 	getter.write(t, part+"a.txt", []byte("of the other"))

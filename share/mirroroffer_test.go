@@ -175,7 +175,7 @@ func TestGetFromMirrorsThatAPersonNames(t *testing.T) {
 		}
 	}
 	sharer, _ := startPeer(t, node.Config{NoDHT: true})
-	tree := sharer.add(t, sharer.makeTree(t, "tree", 3), AddOptions{})
+	tree := sharer.add(t, makeTree(t, sharer.dir, "tree", 3), AddOptions{})
 	if _, err := getter.get(t, sharer.lib.Link(tree).String(), GetOptions{Mirrors: []string{good.URL}}); !errors.Is(err, names.ErrBadMirror) {
 		t.Errorf("Get of a directory with a mirror = %v, want ErrBadMirror", err)
 	}

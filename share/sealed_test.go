@@ -87,7 +87,7 @@ func TestSealedDownloadResumes(t *testing.T) {
 	g := startGate(t, data, 4)
 	ctx, cancel := context.WithCancel(t.Context())
 	get := getter.startSealed(ctx, h, g.id, GetOptions{}, g.AddrInfo())
-	g.wait(t, get)
+	awaitGate(t, g, get)
 	cancel()
 	first := <-get
 	if !errors.Is(first.err, context.Canceled) {
@@ -199,7 +199,7 @@ func TestSealedDownloadFollowsAnother(t *testing.T) {
 	h, data := sealFilm(t, plain)
 	g := startGate(t, data, 4)
 	first := getter.startSealed(t.Context(), h, g.id, GetOptions{}, g.AddrInfo())
-	g.wait(t, first)
+	awaitGate(t, g, first)
 	other := getter.fresh(t)
 	second := other.startSealed(t.Context(), h, g.id, GetOptions{}, g.AddrInfo())
 	g.pass()

@@ -34,7 +34,7 @@ func (p *testPeer) begin(ctx context.Context, w names.What, dir string) (ended <
 				once()
 			}
 		}})
-		result <- running{got, err}
+		result <- running{got: got, err: err}
 	}()
 	return result, moves
 }
