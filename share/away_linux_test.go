@@ -41,7 +41,7 @@ func mustBeEmpty(t *testing.T, dir string) {
 
 func TestReplicasCountWhileTheirDiskIsMounted(t *testing.T) {
 	t.Parallel()
-	disk := mountSmall(t, "8")
+	disk := sharetest.MountSmall(t, "8")
 	sharer, _ := startPeer(t, node.Config{})
 	holder, _ := startPeer(t, node.Config{})
 	store := storeDir(holder.lib)
@@ -81,7 +81,7 @@ func TestReplicasCountWhileTheirDiskIsMounted(t *testing.T) {
 	if _, err := holder.lib.Damaged(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	mountAt(t, mountSmall(t, "8"), store)
+	mountAt(t, sharetest.MountSmall(t, "8"), store)
 	if ids, err := holder.lib.Damaged(t.Context()); err != nil || len(ids) != 1 {
 		t.Errorf("%d replicas are missing on the new disk, %v, want 1", len(ids), err)
 	}
@@ -93,7 +93,7 @@ func TestReplicasCountWhileTheirDiskIsMounted(t *testing.T) {
 
 func TestNothingIsSavedBelowAMountPoint(t *testing.T) {
 	t.Parallel()
-	disk := mountSmall(t, "8")
+	disk := sharetest.MountSmall(t, "8")
 	sharer, _ := startPeer(t, node.Config{})
 	getter, _ := startPeer(t, node.Config{})
 	s := sharer.add(t, sharer.write(t, "a", sharetest.Bytes(300_000, "a")), AddOptions{})

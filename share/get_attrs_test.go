@@ -150,7 +150,7 @@ func TestGetDirectoryWithoutGoodAttributes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if files := readTree(t, got.Path); len(files) != len(times) {
+			if files := sharetest.ReadTree(t, got.Path); len(files) != len(times) {
 				t.Errorf("%d files came, want %d", len(files), len(times))
 			}
 			if !strings.Contains(fmt.Sprint(notes), "times and modes could not be restored") {

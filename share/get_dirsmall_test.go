@@ -28,35 +28,24 @@ func TestGetDirectoryGoesOnInABrokenOffOne(t *testing.T) {
 		part := filepath.Join(getter.dir, ".album.p2p-part", name)
 		switch i % 3 {
 		case 0:
-			writeBelow(t, part, data)
+			sharetest.WriteBelow(t, part, data)
 			continue
 		case 1:
-			writeBelow(t, part, data[:len(data)/2])
+			sharetest.WriteBelow(t, part, data[:len(data)/2])
 		}
 		torn += int64(len(data))
 	}
-	writeBelow(t, filepath.Join(getter.dir, ".album.p2p-part/d1/stranger"), []byte("not in it"))
+	sharetest.WriteBelow(t, filepath.Join(getter.dir, ".album.p2p-part/d1/stranger"), []byte("not in it"))
 	sharer.add(t, filepath.Join(sharer.dir, "album"), AddOptions{})
 	got, err := getter.get(t, "album", GetOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(readTree(t, filepath.Join(sharer.dir, "album")), readTree(t, got.Path)); diff != "" {
+	if diff := cmp.Diff(sharetest.ReadTree(t, filepath.Join(sharer.dir, "album")), sharetest.ReadTree(t, got.Path)); diff != "" {
 		t.Errorf("the tree differs (-shared +got):\n%s", diff)
 	}
 	if fetched := got.BytesFetched - listingSize(t, sharer, got.ID); fetched != torn {
 		t.Errorf("fetched %d bytes of %d, want what was missing: %d", fetched, all, torn)
-	}
-}
-
-// writeBelow writes a file, and creates missing parent directories.
-func writeBelow(t *testing.T, path string, data []byte) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, data, 0o644); err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -76,7 +65,7 @@ func TestGetDirectoryFromTwo(t *testing.T) {
 	if shares[0].ID != shares[1].ID {
 		t.Fatal("the two directories differ")
 	}
-	want := readTree(t, shares[0].Path)
+	want := sharetest.ReadTree(t, shares[0].Path)
 	for i := range 200 {
 		if i%4 < 2 {
 			if err := os.Remove(filepath.Join(net[1+i%2].dir, fmt.Sprintf("album/%d", i))); err != nil {
@@ -89,7 +78,7 @@ func TestGetDirectoryFromTwo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(want, readTree(t, got.Path)); diff != "" {
+	if diff := cmp.Diff(want, sharetest.ReadTree(t, got.Path)); diff != "" {
 		t.Errorf("the tree differs:\n%s", diff)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 )
 
@@ -29,7 +30,7 @@ func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
 		return b
 	}
 	getter, _ := startPeer(t, node.Config{})
-	g := startGate(t, data, openGate)
+	g := peertest.StartGate(t, data, peertest.OpenGate)
 	type files map[string][]byte
 	for name, test := range map[string]struct {
 		target []byte
@@ -62,7 +63,7 @@ func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
 			if test.target != nil {
 				getter.write(t, "film.mp4", test.target)
 			}
-			got := <-getter.start(t.Context(), g.film(), GetOptions{Force: true, NoServe: true, SeedFrom: []string{seeds}})
+			got := <-getter.start(t.Context(), g.Film(), GetOptions{Force: true, NoServe: true, SeedFrom: []string{seeds}})
 			if got.err != nil || got.got.BytesFetched != int64(test.want) {
 				t.Errorf("Get fetched %d bytes, %v, want %d", got.got.BytesFetched, got.err, test.want)
 			}
@@ -70,14 +71,14 @@ func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
 			for name, data := range test.seeds {
 				sharetest.MustHold(t, filepath.Join(seeds, name), data)
 			}
-			if left := partials(t, getter.dir); len(left) > 0 {
+			if left := peertest.Partials(t, getter.dir); len(left) > 0 {
 				t.Errorf("left behind: %v", left)
 			}
 		})
 	}
 	t.Run("no such directory", func(t *testing.T) {
 		getter.dir = t.TempDir()
-		got := <-getter.start(t.Context(), g.film(), GetOptions{SeedFrom: []string{filepath.Join(getter.dir, "none")}})
+		got := <-getter.start(t.Context(), g.Film(), GetOptions{SeedFrom: []string{filepath.Join(getter.dir, "none")}})
 		if !errors.Is(got.err, fs.ErrNotExist) {
 			t.Errorf("Get = %v, want the missing directory told", got.err)
 		}
@@ -91,11 +92,11 @@ func TestGetFetchesNothingThatIsShared(t *testing.T) {
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
 	data := sharetest.Bytes(3*content.GroupSize+1, "film")
-	tree := makeTree(t, sharer.dir, "album", 30)
+	tree := sharetest.MakeTree(t, sharer.dir, "album", 30)
 	sharer.write(t, "album/film.mp4", data)
 	sharer.add(t, tree, AddOptions{})
 	sharer.add(t, sharer.write(t, "film.mp4", data), AddOptions{})
-	getter.add(t, makeTree(t, getter.dir, "mine/photos", 20), AddOptions{})
+	getter.add(t, sharetest.MakeTree(t, getter.dir, "mine/photos", 20), AddOptions{})
 	getter.add(t, getter.write(t, "mine/talk.mp4", data), AddOptions{})
 
 	got, err := getter.get(t, "film.mp4", GetOptions{})
@@ -107,7 +108,7 @@ func TestGetFetchesNothingThatIsShared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(readTree(t, tree), readTree(t, got.Path)); diff != "" {
+	if diff := cmp.Diff(sharetest.ReadTree(t, tree), sharetest.ReadTree(t, got.Path)); diff != "" {
 		t.Errorf("the tree differs (-shared +got):\n%s", diff)
 	}
 	wanted := got.BytesFetched - listingSize(t, sharer, got.ID)
@@ -156,7 +157,7 @@ func TestGetDirectoryFetchesEqualFilesOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(readTree(t, filepath.Join(sharer.dir, "album")), readTree(t, got.Path)); diff != "" {
+	if diff := cmp.Diff(sharetest.ReadTree(t, filepath.Join(sharer.dir, "album")), sharetest.ReadTree(t, got.Path)); diff != "" {
 		t.Errorf("the tree differs (-shared +got):\n%s", diff)
 	}
 	if fetched := got.BytesFetched - listingSize(t, sharer, got.ID); fetched != once {

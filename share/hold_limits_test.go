@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -172,16 +173,16 @@ func TestHoldRefusesWhatIsLargerThanWasSaid(t *testing.T) {
 func TestHoldResumes(t *testing.T) {
 	t.Parallel()
 	data := sharetest.Bytes(6<<20, "resume")
-	g := startGate(t, data, 4)
+	g := peertest.StartGate(t, data, 4)
 	holder, _ := startPeer(t, node.Config{})
 	o := HoldOptions{Size: int64(len(data)), Sources: []peer.AddrInfo{g.AddrInfo()}}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() {
-		_, err := holder.lib.Hold(ctx, g.id, o)
+		_, err := holder.lib.Hold(ctx, g.Content, o)
 		ended <- err
 	}()
-	<-g.reached
+	<-g.Reached
 	if u := holder.lib.Usage(); u.Reserved != int64(len(data)) {
 		t.Errorf("Usage while it comes = %+v, want all reserved", u)
 	}
@@ -193,7 +194,7 @@ func TestHoldResumes(t *testing.T) {
 	if u.Used == 0 || u.Reserved != 0 || len(holder.holding(t)) != 0 {
 		t.Errorf("Usage of what was broken off = %+v, holding %v", u, holder.holding(t))
 	}
-	g.pass()
+	g.Pass()
 	var fetched int64
 	o.Progress = func(p report.Progress) {
 		var sum int64
@@ -202,7 +203,7 @@ func TestHoldResumes(t *testing.T) {
 		}
 		fetched = max(fetched, sum)
 	}
-	holder.hold(t, g.id, o)
+	holder.hold(t, g.Content, o)
 	if fetched+u.Used > int64(len(data))+content.GroupSize {
 		t.Errorf("%d bytes were there, and %d of %d fetched", u.Used, fetched, len(data))
 	}
@@ -261,20 +262,20 @@ func TestHoldsOfOverlappingContentsAtOnce(t *testing.T) {
 func TestHoldersHelpEachOtherWhileItComes(t *testing.T) {
 	t.Parallel()
 	data := sharetest.Bytes(12<<20, "help")
-	g := startGate(t, data, 4)
+	g := peertest.StartGate(t, data, 4)
 	first, _ := startPeer(t, node.Config{})
 	second, _ := startPeer(t, node.Config{})
 	ended := make(chan error, 2)
 	go func() {
-		_, err := first.lib.Hold(t.Context(), g.id, HoldOptions{Size: int64(len(data)), Sources: []peer.AddrInfo{g.AddrInfo()}})
+		_, err := first.lib.Hold(t.Context(), g.Content, HoldOptions{Size: int64(len(data)), Sources: []peer.AddrInfo{g.AddrInfo()}})
 		ended <- err
 	}()
-	<-g.reached
+	<-g.Reached
 	// The second one knows only the first as a source, which has a part of the content.
 	came := make(chan struct{})
 	var once sync.Once
 	go func() {
-		_, err := second.lib.Hold(t.Context(), g.id, HoldOptions{
+		_, err := second.lib.Hold(t.Context(), g.Content, HoldOptions{
 			Size: int64(len(data)), Sources: []peer.AddrInfo{first.AddrInfo()},
 			Progress: func(p report.Progress) {
 				for _, s := range p.Peers {
@@ -286,7 +287,7 @@ func TestHoldersHelpEachOtherWhileItComes(t *testing.T) {
 		ended <- err
 	}()
 	<-came
-	g.pass()
+	g.Pass()
 	if err := errors.Join(<-ended, <-ended); err != nil {
 		t.Fatal(err)
 	}
@@ -333,7 +334,7 @@ func TestAdopt(t *testing.T) {
 	}
 	holder.mustBeInOrder(t)
 	// Editing the share ends its use as a replica.
-	if err := os.WriteFile(path, flipped(data, 5), 0o644); err != nil {
+	if err := os.WriteFile(path, sharetest.Flipped(data, 5), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := holder.lib.Scrub(t.Context(), mine.ID, ScrubOptions{}); !errors.Is(err, report.ErrModified) {

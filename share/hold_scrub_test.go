@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -57,7 +58,7 @@ func TestDamageIsNeverServedAndScrubMendsIt(t *testing.T) {
 			if err == nil || errors.Is(err, report.ErrCorrupt) || len(got.Corrupt) > 0 {
 				t.Errorf("get of a damaged content = %+v, %v, want an error that blames nobody", got, err)
 			}
-			mustHoldOnlyTrueBytes(t, getter.dir, data)
+			peertest.MustHoldOnlyTrueBytes(t, getter.dir, data)
 			if h, ok, err := holder.lib.Held(s.ID); err != nil || !ok || !h.Damaged {
 				t.Errorf("Held after it was asked for = %+v, %v, %v, want it damaged", h, ok, err)
 			}

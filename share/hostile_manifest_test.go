@@ -50,7 +50,7 @@ func TestGetSurvivesEveryLieAboutNames(t *testing.T) {
 			if !slices.Equal(got.Corrupt, liars) {
 				t.Errorf("Corrupt = %v, want %v", got.Corrupt, liars)
 			}
-			if left := readTree(t, getter.dir); left["."] != "/" {
+			if left := sharetest.ReadTree(t, getter.dir); left["."] != "/" {
 				t.Errorf("left behind: %v", left)
 			}
 
@@ -106,7 +106,7 @@ func TestGetNeverPicksOneOfTwoContents(t *testing.T) {
 			t.Errorf("candidates are %v, want %v", ids, want)
 		}
 	}
-	if left := readTree(t, getter.dir); left["."] != "/" {
+	if left := sharetest.ReadTree(t, getter.dir); left["."] != "/" {
 		t.Errorf("left behind: %v", left)
 	}
 

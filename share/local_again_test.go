@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/local"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -68,7 +69,7 @@ func TestUnseenEditIsNeverSent(t *testing.T) {
 		if !errors.As(err, &bad) || !bad.Modified {
 			t.Errorf("Get of the %s file = %v, want the sharer to say that it was modified", name, err)
 		}
-		mustHoldOnlyTrueBytes(t, getter.dir, data)
+		peertest.MustHoldOnlyTrueBytes(t, getter.dir, data)
 		if state, err := sharer.lib.files.State(t.Context(), sharedAt(t, sharer.lib, path)); state != report.StateModified {
 			t.Errorf("the %s file is %s, %v, want %s", name, state, err, report.StateModified)
 		}

@@ -150,7 +150,7 @@ func TestGetOnADiskThatRefusesLate(t *testing.T) {
 			t.Fatalf("the next Get of %s: %v", name, err)
 		}
 		forget(t, disk.dir)
-		if !sameTree(t, filepath.Join(disk.dir, name), filepath.Join(sharer.dir, name)) {
+		if !sharetest.SameTree(t, filepath.Join(disk.dir, name), filepath.Join(sharer.dir, name)) {
 			t.Errorf("%s is called saved, and is damaged on the disk", name)
 		}
 	}

@@ -33,6 +33,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+// startRelay runs a helper that relays connections, and uses no DHT.
+func startRelay(t *testing.T, c node.RelayConfig, listen string) *testPeer {
+	t.Helper()
+	r, _ := startPeer(t, node.Config{Role: node.RoleHelper, Relay: c, NoDHT: true, Listen: []ma.Multiaddr{ma.StringCast(listen)}})
+	return r
+}
+
 func requestFiles(t *testing.T, p *testPeer, o RequestOptions) report.Offer {
 	t.Helper()
 	o.Dir = p.dir
@@ -209,8 +216,8 @@ func TestAWebPageSendsFiles(t *testing.T) {
 			ann, _ := startPeer(t, c)
 			at := ann.AddrInfo()
 			if relayed {
-				awaitSlot(t, relay.AddrInfo(), ann.ID())
-				at.Addrs = []ma.Multiaddr{circuit(relay.AddrInfo())}
+				peertest.AwaitSlot(t, relay.AddrInfo(), ann.ID())
+				at.Addrs = []ma.Multiaddr{peertest.Circuit(relay.AddrInfo())}
 			}
 			r := requestFiles(t, ann, RequestOptions{Max: 2 << 20})
 			data := sharetest.Bytes(1_000_000, "photo")

@@ -48,7 +48,7 @@ func (p *testPeer) startSealed(ctx context.Context, h seal.Head, data content.ID
 func mustHaveFilm(t *testing.T, p *testPeer, plain []byte) {
 	t.Helper()
 	sharetest.MustHold(t, filepath.Join(p.dir, "film.mp4"), plain)
-	if left := partials(t, p.dir); len(left) > 0 {
+	if left := peertest.Partials(t, p.dir); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 	if cached, err := os.ReadDir(filepath.Join(p.Dir(), "cache")); len(cached) > 0 {
@@ -65,9 +65,9 @@ func TestSealedFilesOfAllSizes(t *testing.T) {
 			getter.dir = t.TempDir()
 			plain := sharetest.Bytes(size, "film")
 			h, data := sealFilm(t, plain)
-			g := startGate(t, data, openGate)
+			g := peertest.StartGate(t, data, peertest.OpenGate)
 			var last report.Progress
-			r := <-getter.startSealed(t.Context(), h, g.id, GetOptions{Progress: func(p report.Progress) { last = p }}, g.AddrInfo())
+			r := <-getter.startSealed(t.Context(), h, g.Content, GetOptions{Progress: func(p report.Progress) { last = p }}, g.AddrInfo())
 			if r.err != nil || r.got.ID != h.ID || r.got.Size != int64(size) {
 				t.Fatalf("Get = %+v, %v", r.got, r.err)
 			}
@@ -84,10 +84,10 @@ func TestSealedDownloadResumes(t *testing.T) {
 	getter, _ := startPeer(t, node.Config{})
 	plain := sharetest.Bytes(8<<20+7, "film")
 	h, data := sealFilm(t, plain)
-	g := startGate(t, data, 4)
+	g := peertest.StartGate(t, data, 4)
 	ctx, cancel := context.WithCancel(t.Context())
-	get := getter.startSealed(ctx, h, g.id, GetOptions{}, g.AddrInfo())
-	awaitGate(t, g, get)
+	get := getter.startSealed(ctx, h, g.Content, GetOptions{}, g.AddrInfo())
+	peertest.AwaitGate(t, g, get)
 	cancel()
 	first := <-get
 	if !errors.Is(first.err, context.Canceled) {
@@ -96,8 +96,8 @@ func TestSealedDownloadResumes(t *testing.T) {
 	if first.got.BytesFetched == 0 || first.got.BytesFetched >= int64(len(data)) {
 		t.Errorf("the first Get fetched %d bytes of %d", first.got.BytesFetched, len(data))
 	}
-	g.pass()
-	second := <-getter.startSealed(t.Context(), h, g.id, GetOptions{}, g.AddrInfo())
+	g.Pass()
+	second := <-getter.startSealed(t.Context(), h, g.Content, GetOptions{}, g.AddrInfo())
 	if second.err != nil {
 		t.Fatal(second.err)
 	}
@@ -114,7 +114,7 @@ func TestSealedDownloadKeepsValidSegments(t *testing.T) {
 	clear(plain[2*seal.SegmentLen : 5*seal.SegmentLen])
 	h, data := sealFilm(t, plain)
 	getter, _ := startPeer(t, node.Config{})
-	g := startGate(t, data, openGate)
+	g := peertest.StartGate(t, data, peertest.OpenGate)
 	damaged := bytes.Clone(plain)
 	damaged[3*seal.SegmentLen+9] ^= 1
 	damaged[7*seal.SegmentLen-1] ^= 1
@@ -131,7 +131,7 @@ func TestSealedDownloadKeepsValidSegments(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			getter.dir = t.TempDir()
 			getter.write(t, ".film.mp4.p2p-part", test.part)
-			r := <-getter.startSealed(t.Context(), h, g.id, GetOptions{}, g.AddrInfo())
+			r := <-getter.startSealed(t.Context(), h, g.Content, GetOptions{}, g.AddrInfo())
 			if fetched := (r.got.BytesFetched + content.GroupSize - 1) / content.GroupSize; r.err != nil || fetched != test.want {
 				t.Errorf("Get fetched %d chunk groups, %v, want %d", fetched, r.err, test.want)
 			}
@@ -147,7 +147,7 @@ func TestDamagedSealedByteFromSource(t *testing.T) {
 	plain := sharetest.Bytes(8<<20, "film")
 	h, data := sealFilm(t, plain)
 	l := peertest.NewLiar(t, data, peertest.FlipIn(5, 1000))
-	liar := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: l.Serve, wire.MetaProtocol: tellsPublic})
+	liar := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: l.Serve, wire.MetaProtocol: peertest.TellsPublic})
 
 	r := <-getter.startSealed(t.Context(), h, l.ID, GetOptions{}, liar.AddrInfo())
 	if !errors.Is(r.err, report.ErrCorrupt) || !slices.Contains(r.got.Corrupt, liar.ID()) {
@@ -156,7 +156,7 @@ func TestDamagedSealedByteFromSource(t *testing.T) {
 	if _, err := os.Lstat(filepath.Join(getter.dir, "film.mp4")); !os.IsNotExist(err) {
 		t.Errorf("an incomplete file was saved: %v", err)
 	}
-	honest := startGate(t, data, openGate)
+	honest := peertest.StartGate(t, data, peertest.OpenGate)
 	r = <-getter.startSealed(t.Context(), h, l.ID, GetOptions{}, liar.AddrInfo(), honest.AddrInfo())
 	if r.err != nil {
 		t.Fatal(r.err)
@@ -169,7 +169,7 @@ func TestSealedFileThatIsNotWhatItsOwnerSays(t *testing.T) {
 	t.Parallel()
 	getter, _ := startPeer(t, node.Config{})
 	h, data := sealFilm(t, sharetest.Bytes(3<<20, "film"))
-	g := startGate(t, data, openGate)
+	g := peertest.StartGate(t, data, peertest.OpenGate)
 	otherID, otherKey, otherSize := h, h, h
 	otherID.ID[0] ^= 1
 	otherKey.Key = seal.NewKey()
@@ -178,14 +178,14 @@ func TestSealedFileThatIsNotWhatItsOwnerSays(t *testing.T) {
 		head seal.Head
 		want error
 	}{{otherID, report.ErrCorrupt}, {otherKey, seal.ErrDamaged}, {otherSize, seal.ErrDamaged}} {
-		r := <-getter.startSealed(t.Context(), test.head, g.id, GetOptions{}, g.AddrInfo())
+		r := <-getter.startSealed(t.Context(), test.head, g.Content, GetOptions{}, g.AddrInfo())
 		if !errors.Is(r.err, test.want) || len(r.got.Corrupt) > 0 {
 			t.Errorf("Get = %v, blaming %v; want %v", r.err, r.got.Corrupt, test.want)
 		}
 		if _, err := os.Lstat(filepath.Join(getter.dir, "film.mp4")); !os.IsNotExist(err) {
 			t.Errorf("a wrong file was saved: %v", err)
 		}
-		if left := partials(t, getter.dir); len(left) > 0 {
+		if left := peertest.Partials(t, getter.dir); len(left) > 0 {
 			t.Errorf("left behind: %v", left)
 		}
 	}
@@ -197,12 +197,12 @@ func TestSealedDownloadFollowsAnother(t *testing.T) {
 	getter, _ := startPeer(t, node.Config{})
 	plain := sharetest.Bytes(8<<20+7, "film")
 	h, data := sealFilm(t, plain)
-	g := startGate(t, data, 4)
-	first := getter.startSealed(t.Context(), h, g.id, GetOptions{}, g.AddrInfo())
-	awaitGate(t, g, first)
+	g := peertest.StartGate(t, data, 4)
+	first := getter.startSealed(t.Context(), h, g.Content, GetOptions{}, g.AddrInfo())
+	peertest.AwaitGate(t, g, first)
 	other := getter.fresh(t)
-	second := other.startSealed(t.Context(), h, g.id, GetOptions{}, g.AddrInfo())
-	g.pass()
+	second := other.startSealed(t.Context(), h, g.Content, GetOptions{}, g.AddrInfo())
+	g.Pass()
 	a, b := <-first, <-second
 	if a.err != nil || b.err != nil {
 		t.Fatalf("the downloads return %v and %v", a.err, b.err)

@@ -52,7 +52,7 @@ func mountSilent(t *testing.T, dir string) (end func()) {
 func TestASilentDiskKeepsNobodyBack(t *testing.T) {
 	t.Parallel() // it mostly waits
 	l := openLibrary(t, Config{})
-	far, near := mountSmall(t, "1"), t.TempDir()
+	far, near := sharetest.MountSmall(t, "1"), t.TempDir()
 	sharetest.MakeFiles(t, far, "a", "b")
 	sharetest.MakeFiles(t, near, "known")
 	gone := sharetest.WriteFile(t, far, "film", "far away")

@@ -42,7 +42,7 @@ func TestVerifyFindsWhatTimesHide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(os.WriteFile(path, flipped(data, 1<<20), 0o644), os.Chtimes(path, time.Time{}, info.ModTime())); err != nil {
+	if err := errors.Join(os.WriteFile(path, sharetest.Flipped(data, 1<<20), 0o644), os.Chtimes(path, time.Time{}, info.ModTime())); err != nil {
 		t.Fatal(err)
 	}
 	f, ok, err := holder.lib.catalog.ByPath(path)
@@ -63,7 +63,7 @@ func TestVerifyFindsWhatTimesHide(t *testing.T) {
 	if found, err := verify("mine"); err != nil || len(found) != 1 || found[0].Damaged != 1 || !errors.Is(found[0].Err, report.ErrModified) {
 		t.Errorf("Verify of a file that the disk has changed = %+v, %v", found, err)
 	}
-	sharetest.MustHold(t, path, flipped(data, 1<<20)) // a shared file is not repaired
+	sharetest.MustHold(t, path, sharetest.Flipped(data, 1<<20)) // a shared file is not repaired
 	if _, err := sharer.get(t, mine.ID.String(), GetOptions{Peers: []peer.AddrInfo{holder.AddrInfo()}}); err == nil {
 		t.Error("what was found to be damaged is sent")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -82,6 +83,22 @@ func TestWriteLineFitsReadLine(t *testing.T) {
 	}
 	if back, err := node.DecodeEnvelope(a.Manifest); err != nil || !cmp.Equal(back, e) {
 		t.Errorf("the envelope came back as %+v, %v", back, err)
+	}
+}
+
+// TestSearchVectors ensures that the format of search requests and answers does not change.
+func TestSearchVectors(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"Report 2024": `{"op":"search","query":{"words":["2024","report"]}}`,
+		`"Final Report" -draft -"old one" ext:PDF -ext:tmp size:>=1K size:<=2K`: `{"op":"search","query":{"words":["final","report"],"texts":["final report"],"not":["draft"],"not_texts":["old one"],"ext":["pdf"],"not_ext":["tmp"],"min":1024,"max":2048}}`,
+		"ext:jpg": `{"op":"search","query":{"ext":["jpg"]}}`,
+	} {
+		q := peertest.ParseQuery(t, text)
+		line, err := json.Marshal(wire.MetaRequest{Op: wire.OpSearch, Query: &q})
+		if err != nil || string(line) != want {
+			t.Errorf("%s is asked as\n%s, want\n%s", text, line, want)
+		}
 	}
 }
 

@@ -1,0 +1,120 @@
+package share
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
+	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// TestAFollowerOfAnEditedFileGoesOn: a download of a directory has completed one file, and is blocked at the
+// others. The file is edited meanwhile, and downloaded again.
+func TestAFollowerOfAnEditedFileGoesOn(t *testing.T) {
+	t.Parallel()
+	data := sharetest.Bytes(12*content.GroupSize, "edited")
+	_, o := peertest.HashOf(t, data)
+	g := peertest.StartGate(t, data, peertest.OpenGate)
+	for name, test := range map[string]struct {
+		sources bool
+		ordered bool
+	}{"from others": {sources: true}, "in order": {sources: true, ordered: true}, "from nobody": {}} {
+		t.Run(name, func(t *testing.T) {
+			p, _ := startPeer(t, node.Config{NoDHT: true})
+			edited := slices.Clone(data)
+			edited[3*content.GroupSize] ^= 1
+			file, err := os.Open(p.write(t, "edited.mp4", edited))
+			if err != nil {
+				t.Fatal(err)
+			}
+			have := bitfield.New(12)
+			for i := range have.Len() {
+				have.Set(i)
+			}
+			done := &fetch.Transfer{ID: g.Content}
+			done.ServeTo(&report.Scope{})
+			done.Begin(int64(len(data)), o, file, have)
+			transfers := &p.lib.engine.Transfers
+			transfers.Offer(done)
+			what, options := g.Film(), GetOptions{Dir: t.TempDir()}
+			if !test.sources {
+				what.Peers = nil
+			}
+			var stream bytes.Buffer
+			if test.ordered {
+				options = GetOptions{Output: &stream}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			got, err := p.lib.Get(ctx, what, options)
+			if !test.sources {
+				if err == nil || ctx.Err() != nil {
+					t.Errorf("Get from nobody else = %v, want an error in time", err)
+				}
+				return
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			if test.ordered && !bytes.Equal(stream.Bytes(), data) {
+				t.Error("other bytes were streamed")
+			}
+			if !test.ordered {
+				sharetest.MustHold(t, got.Path, data)
+			}
+			if want := int64(content.GroupSize); !test.ordered && got.BytesFetched != want {
+				t.Errorf("%d bytes were fetched, want the group that was edited: %d", got.BytesFetched, want)
+			}
+			// The blocked one ends, and does not remove the entry of another one.
+			other := &fetch.Transfer{ID: g.Content}
+			transfers.Offer(other)
+			transfers.End(done)
+			if !slices.Contains(transfers.List(), other) {
+				t.Error("the end of one transfer made another one be forgotten")
+			}
+		})
+	}
+}
+
+// TestAGetDoesNotGiveAwayWhatIsScoped: a peer shares a file with one other peer only, and downloads an
+// unknown peer's directory that contains the same file.
+func TestAGetDoesNotGiveAwayWhatIsScoped(t *testing.T) {
+	t.Parallel()
+	secret := sharetest.Bytes(40*content.GroupSize, "secret")
+	small := sharetest.Bytes(1000, "small secret")
+	net := startNetwork(t, 2)
+	owner, friend := net[1], net[2]
+	var ids []content.ID
+	for name, data := range map[string][]byte{"secret": secret, "small": small} {
+		owner.write(t, name, data)
+		s := owner.add(t, filepath.Join(owner.dir, name), AddOptions{Scope: report.Scope{To: friend.ID()}})
+		ids = append(ids, s.ID)
+		friend.write(t, "bait/"+name, data) // a peer that may have it passes it on
+	}
+	friend.add(t, filepath.Join(friend.dir, "bait"), AddOptions{})
+	copied, err := owner.lib.Get(t.Context(), names.What{ID: ids[0]}, GetOptions{Target: filepath.Join(owner.dir, "copy")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, ok, err := owner.lib.catalog.ByPath(copied.Path); err != nil || !ok || !owner.lib.Kept(r.Scope) {
+		t.Errorf("a copy of a file for one peer is for %+v (%v), want for its owner only", r.Scope, err)
+	}
+	got, err := owner.get(t, "bait", GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got.BytesFetched < int64(len(secret)+len(small)) {
+		t.Errorf("%d bytes were fetched: the rest came from what is not everybody's", got.BytesFetched)
+	}
+}

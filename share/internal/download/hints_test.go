@@ -1,0 +1,97 @@
+package download_test
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/test"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
+	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// TestATellerCanNotAimAGetAtAVictim: a source repeatedly reports the maximum number of other sources. They
+// don't exist, and all have the address of one machine that is not a peer.
+func TestATellerCanNotAimAGetAtAVictim(t *testing.T) {
+	t.Parallel() // it mostly waits
+	victim, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var hits atomic.Int64
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for {
+			c, err := victim.Accept()
+			if err != nil {
+				return
+			}
+			hits.Add(1)
+			c.Close()
+		}
+	}()
+	const answers = 4
+	told := make(chan struct{})
+	var asked atomic.Int64
+	size := int64(12 * content.GroupSize)
+	tell := func(_ context.Context, s network.Stream) error {
+		for in := bufio.NewReader(s); ; {
+			line, err := in.ReadBytes('\n')
+			if err != nil {
+				return err
+			}
+			var q wire.MetaRequest
+			if err := json.Unmarshal(line, &q); err != nil || q.Op != wire.OpHaves {
+				wire.WriteLine(s, wire.MetaAnswer{End: true, Error: "unknown"})
+				continue
+			}
+			a := wire.MetaAnswer{End: true, Size: size, All: true}
+			for range wire.PeersMax {
+				id, err := test.RandPeerID()
+				if err != nil {
+					return err
+				}
+				a.Peers = append(a.Peers, wire.Peer{ID: id.String(), Addrs: []string{"/ip4/127.0.0.1/tcp/" + fmt.Sprint(victim.Addr().(*net.TCPAddr).Port)}})
+			}
+			if err := wire.WriteLine(s, a); err != nil {
+				return err
+			}
+			if asked.Add(1) == answers+1 { // the earlier reports were processed
+				close(told)
+			}
+		}
+	}
+	hold := func(*peertest.Liar, uint32, wire.DataRequest) []byte { <-told; return nil }
+	l := peertest.NewLiar(t, sharetest.Bytes(int(size), "victim"), peertest.InSpans(func(l *peertest.Liar, tag uint32, q wire.DataRequest) []byte {
+		if q.First+q.Count == 12 { // the request that proves the size
+			return nil
+		}
+		return hold(l, tag, q)
+	}))
+	liar := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: l.Serve, wire.MetaProtocol: tell})
+	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	w := names.What{ID: l.ID, Peers: []peer.AddrInfo{liar.AddrInfo()}}
+	if _, err := getter.Lib.Get(t.Context(), w, share.GetOptions{Output: io.Discard}); err != nil {
+		t.Fatal(err)
+	}
+	victim.Close()
+	<-ended
+	if n := hits.Load(); n == 0 || n > fetch.HintsOfOneMax {
+		t.Errorf("the victim was dialled %d times, want 1 to %d", n, fetch.HintsOfOneMax)
+	}
+}
