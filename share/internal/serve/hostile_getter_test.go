@@ -2,12 +2,15 @@ package serve_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,11 +43,14 @@ type besieged struct {
 
 func startBesieged(t *testing.T) *besieged {
 	t.Helper()
-	p, stop := librarytest.Start(t, node.Config{})
-	b := &besieged{Peer: p, stop: stop, data: sharetest.Bytes(16<<20, "besieged")}
-	b.id = p.Add(t, p.Write(t, "film.mp4", b.data), share.AddOptions{}).ID
+	b := &besieged{data: sharetest.Bytes(16<<20, "besieged")}
+	// All goroutines of the peer inherit the label, which tells them from those of parallel tests.
+	pprof.Do(t.Context(), pprof.Labels("besieged", t.Name()), func(context.Context) {
+		b.Peer, b.stop = librarytest.Start(t, node.Config{})
+	})
+	b.id = b.Add(t, b.Write(t, "film.mp4", b.data), share.AddOptions{}).ID
 	b.raw = peertest.Start(t, nil, nil)
-	if err := b.raw.Connect(t.Context(), p.AddrInfo()); err != nil {
+	if err := b.raw.Connect(t.Context(), b.AddrInfo()); err != nil {
 		t.Fatal(err)
 	}
 	return b
@@ -80,16 +86,27 @@ func (b *besieged) mustServe(t *testing.T) {
 // serves a stream.
 func (b *besieged) mustEndClean(t *testing.T) {
 	t.Helper()
-	b.stop()
-	var stacks bytes.Buffer
-	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 2); err != nil {
-		t.Fatal(err)
+	if len(b.listGoroutines(t)) == 0 {
+		t.Error("the goroutines of a running peer are not recognised")
 	}
-	for _, s := range strings.Split(stacks.String(), "\n\n") {
-		if strings.Contains(s, "share.(*dataServer)") || strings.Contains(s, "share.(*Library).serve") {
+	b.stop()
+	for _, s := range b.listGoroutines(t) {
+		if strings.Contains(s, reflect.TypeFor[serve.Server]().PkgPath()+".") {
 			t.Errorf("a goroutine is left:\n%s", s)
 		}
 	}
+}
+
+// listGoroutines returns the stacks of the sharing peer's goroutines.
+func (b *besieged) listGoroutines(t *testing.T) []string {
+	t.Helper()
+	var stacks bytes.Buffer
+	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err != nil {
+		t.Fatal(err)
+	}
+	return slices.DeleteFunc(strings.Split(stacks.String(), "\n\n"), func(s string) bool {
+		return !strings.Contains(s, `"besieged":"`+t.Name()+`"`)
+	})
 }
 
 func TestServerRefusesWhatCanNotBeAnswered(t *testing.T) {
