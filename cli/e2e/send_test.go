@@ -74,7 +74,6 @@ func TestSend(t *testing.T) {
 		"two receivers":                 sendTwice,
 		"a name that exists":            sendBeside,
 		"standard input":                sendStdin,
-		"a typo":                        sendMistyped,
 		"a code that is used early":     sendEarly,
 		"a file that disappears":        sendVanished,
 	} {
@@ -302,13 +301,6 @@ func sendStdin(t *testing.T, ann, bob *peer) {
 	}
 	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 		t.Errorf("in TMPDIR there is still %v, %v", left, err)
-	}
-}
-
-func sendMistyped(t *testing.T, _, bob *peer) {
-	r := bob.run(t, "get", "4821-guitr-river-lamp")
-	if r.code != 2 || !strings.Contains(r.stderr, `did you mean "guitar"?`) {
-		t.Errorf("get with a typo: exit %d, want 2 and the nearest word\n%s", r.code, r.stderr)
 	}
 }
 

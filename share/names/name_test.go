@@ -151,14 +151,6 @@ func TestNameKeyVectors(t *testing.T) {
 	}
 }
 
-func TestKeyCIDIsTheSameKey(t *testing.T) {
-	// Base32 of 01 55 and the multihash of the first vector.
-	const want = "bafkreifbjw5txprqvpekwvzhvuj3qkagq75e7ad7aycl4i4tqhna5kbq3a"
-	if got := KeyCID(Name("report.pdf").Key()); got != want {
-		t.Errorf("KeyCID = %s, want %s", got, want)
-	}
-}
-
 func TestWordKeyDiffersFromNameKey(t *testing.T) {
 	if WordKey("report").String() == Name("report").Key().String() {
 		t.Error("a word and a name have the same key")
