@@ -80,6 +80,9 @@ type Manifest struct {
 	// Scope restricts who may download the content, also from peers that have downloaded it. Manifests from
 	// earlier versions lack it even if the share is restricted.
 	Scope Scope `json:"scope,omitzero"`
+	// Watched says whether the publisher shares changes of a directory automatically. It is nil for a file, and in
+	// manifests from earlier versions.
+	Watched *bool `json:"watched,omitempty"`
 }
 
 // Allowed returns who may download the content of m, or nil if that is unknown. It combines the restrictions

@@ -38,9 +38,10 @@ type Listed struct {
 	Name      names.Name `json:"name"` // untrusted text: escape it before showing
 	ID        content.ID `json:"id"`
 	Kind      names.Kind `json:"kind"`
-	Size      int64      `json:"size"`           // bytes; for a directory, the total of its files
-	Publisher peer.ID    `json:"publisher"`      // peer that signed the manifest, which may not be the peer that shares the content
-	Note      string     `json:"note,omitempty"` // the publisher's note, at most 1 KiB; untrusted text: escape it before showing
+	Size      int64      `json:"size"`              // bytes; for a directory, the total of its files
+	Publisher peer.ID    `json:"publisher"`         // peer that signed the manifest, which may not be the peer that shares the content
+	Note      string     `json:"note,omitempty"`    // the publisher's note, at most 1 KiB; untrusted text: escape it before showing
+	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if its publisher shares changes automatically; left out: unknown
 }
 
 // SharesOf implements Library.SharesOf of package share.
@@ -79,7 +80,7 @@ func (r *Searcher) askPage(ctx context.Context, p peer.AddrInfo, b *shareListing
 	}
 	var page []Listed
 	end, err := manifest.Ask(ctx, r.Node, p, wire.MetaRequest{Op: wire.OpList, After: b.cursor}, func(m report.Manifest, _ node.Envelope, _ manifest.Heard) error {
-		page = append(page, Listed{m.Name, m.ID, m.Kind, m.Size, m.Publisher, m.Note})
+		page = append(page, Listed{m.Name, m.ID, m.Kind, m.Size, m.Publisher, m.Note, m.Watched})
 		return nil
 	})
 	if err != nil {

@@ -29,11 +29,12 @@ type Hit struct {
 	// how much the publishers are trusted: 0 for shares of this peer, 1 for names in a group, 2 for
 	// publishers with a petname, 3 for unknown publishers
 	Tier      int        `json:"tier"`
-	Where     []string   `json:"where"`           // where the result was found: "local", "group NAME", "lan", "dht", or "peer" for a peer that the user named
-	Reachable bool       `json:"reachable"`       // true: a peer that has the content has answered, and no download from it has failed since
-	Verified  bool       `json:"verified"`        // true: a part of the content was downloaded and verified, or the content is on this machine
-	Mixed     string     `json:"mixed,omitempty"` // alphabets that are mixed in a word of the name, which may make it look like another name; left out: none
-	Like      names.Name `json:"like,omitempty"`  // other name, in the results or in the trust book, that looks like this one; left out: none
+	Where     []string   `json:"where"`             // where the result was found: "local", "group NAME", "lan", "dht", or "peer" for a peer that the user named
+	Reachable bool       `json:"reachable"`         // true: a peer that has the content has answered, and no download from it has failed since
+	Verified  bool       `json:"verified"`          // true: a part of the content was downloaded and verified, or the content is on this machine
+	Mixed     string     `json:"mixed,omitempty"`   // alphabets that are mixed in a word of the name, which may make it look like another name; left out: none
+	Like      names.Name `json:"like,omitempty"`    // other name, in the results or in the trust book, that looks like this one; left out: none
+	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if one of its publishers shares changes automatically; left out: unknown
 
 	holders  []peer.AddrInfo
 	networks []netip.Prefix
@@ -75,6 +76,9 @@ func (h *Hit) addReport(t peerReport) {
 	h.Tier = min(h.Tier, t.tier)
 	if m.Note != "" && (h.Note == "" || t.tier < h.noteTier) {
 		h.Note, h.noteTier = m.Note, t.tier
+	}
+	if h.Watched == nil || m.Watched != nil && *m.Watched {
+		h.Watched = m.Watched
 	}
 	if len(h.Publishers) < hitPublishersMax {
 		h.Publishers = appendIfNew(h.Publishers, m.Publisher)
