@@ -104,6 +104,8 @@ var settingTable = []setting{
 		"How much a daemon logs. By default it logs nothing, and from info on with -v or log_file."},
 	{"folder", textSetting, "`DIR` where the web interface saves files (default: p2pshare in your home directory)",
 		"Where the web interface saves downloads, unless you choose another place, and where it copies files that you drop on it: a browser does not reveal where a file is on the disk. The directory is made when it is needed."},
+	{"language", textSetting, "show the web interface in the language with this `TAG`, for example fr (default: that of the browser)",
+		"The language of the web interface and its login page: en, de, es or fr. Pages for guests always use the language of their browser, and commands print English."},
 	{"web_page", textSetting, "print links that open in any browser, on the web page at this `URL`",
 		"The address of the page that p2pshare web writes, on your web host. send, serve-link and add --link then print a link that works on every computer and phone, without p2pshare. The files go directly from this peer to the browser, or encrypted through a relay, and never to the web host. Links on the internet need https://."},
 	{"inbox", textSetting, "accept what others send to this device from `WHOM`: ask, trusted, known or off (default ask)",
@@ -157,7 +159,7 @@ func daemonFlags(cmd *cobra.Command) { addFlagsOf(cmd, relayKeys) }
 // allFlags adds the flags for running a daemon and a relay to cmd.
 func allFlags(cmd *cobra.Command) { addFlagsOf(cmd, nil) }
 
-var daemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left"}
+var daemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left", "language"}
 
 func addFlagsOf(cmd *cobra.Command, without []string) {
 	for _, s := range settingTable {
@@ -324,7 +326,7 @@ func readConfig(path string) (map[string][]string, error) {
 		return nil, usage("%s: \\ has a special meaning between \" and \"", share.Escape(path)).WithHint("write %s", line)
 	}
 	if err == nil {
-		_, err = toml.Decode(string(text), &raw)
+		raw, err = decodeTOML(string(text))
 	}
 	if err != nil {
 		return nil, usage("%s: %s", share.Escape(path), fault.OneLine(strings.TrimPrefix(err.Error(), "toml: "))).
@@ -365,13 +367,21 @@ func backslashHint(text string) string {
 	return ""
 }
 
-func checkConfig(text string, on bool) error {
-	var raw map[string]any
+func decodeTOML(text string) (map[string]any, error) {
+	raw := map[string]any{}
 	_, err := toml.Decode(text, &raw)
-	if said, _ := raw["ipfs"].(bool); err != nil || said != on {
-		return fault.Errorf(fault.Failed, "%s can't be changed from here", configName).WithHint("change ipfs in that file with an editor")
-	}
-	return nil
+	return raw, err
+}
+
+// encodeTOMLValue returns a value as it stands after the = of a line.
+func encodeTOMLValue(v any) (string, error) {
+	line, err := toml.Marshal(map[string]any{"v": v})
+	return strings.TrimSpace(strings.TrimPrefix(string(line), "v =")), err
+}
+
+// findSetting returns the row of a key that is in settingTable.
+func findSetting(key string) setting {
+	return settingTable[slices.IndexFunc(settingTable, func(s setting) bool { return s.key == key })]
 }
 
 func settingKeys() []string {

@@ -31,6 +31,7 @@ var defaults = map[string]string{
 	"metrics":     "nowhere",
 	"log_file":    "stderr",
 	"log_level":   "info, with -v or log_file",
+	"language":    "that of the browser",
 	"inbox":       "ask",
 	"accept_left": "none",
 	"timeout":     "never",

@@ -43,24 +43,30 @@ that can't connect directly, 512 KiB a second unless --relay says otherwise.`,
 
 // runDaemon returns nil if the running peer is interrupted, because this is the normal way to stop it.
 func (a *app) runDaemon(cmd *cobra.Command, need need) error {
-	s, err := a.readSettings(cmd)
-	if err != nil {
-		return err
+	return a.runRestartable(cmd, func(ctx context.Context, s *settings, again bool) (bool, error) {
+		return a.runDaemonOnce(ctx, s, need, again)
+	})
+}
+
+func (a *app) runDaemonOnce(ctx context.Context, s *settings, need need, again bool) (up bool, err error) {
+	if again {
+		a.log = nil // its file is closed
 	}
 	closeLog, err := a.openLog(s)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer closeLog()
-	own, err := a.openAlone(cmd.Context(), s, need)
+	own, err := a.openAlone(ctx, s, need)
 	if err != nil {
-		return err
+		return false, err
 	}
-	limitHeapGrowth()
-	removeSpools(os.TempDir())
+	if !again {
+		limitHeapGrowth()
+		removeSpools(os.TempDir())
+	}
 	defer releaseStartMemory()()
-	up := false
-	err = a.runOwn(cmd.Context(), s, own, func(ctx context.Context, use *session) error {
+	err = a.runOwn(ctx, s, own, func(ctx context.Context, use *session) error {
 		ready := use.own.ready()
 		a.printReady(ready)
 		a.noteTakenPort(use.own)
@@ -77,11 +83,11 @@ func (a *app) runDaemon(cmd *cobra.Command, need need) error {
 		a.noteOffers(ctx, s, use.own.library)
 		return nil
 	})
-	if up && err != nil && cmd.Context().Err() != nil {
+	if up && err != nil && ctx.Err() != nil {
 		a.logger().Warn("peer did not stop cleanly", "err", err)
-		return nil
+		return up, nil
 	}
-	return err
+	return up, err
 }
 
 func (a *app) noteTakenPort(p *ownPeer) {

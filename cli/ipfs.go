@@ -2,19 +2,10 @@ package cli
 
 import (
 	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
-	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 func (s *settings) parseIPFSPeers() error {
@@ -47,48 +38,4 @@ func parseIPFSPeer(text string) (ma.Multiaddr, error) {
 			WithHint("ipfs id on that machine prints its addresses in full")
 	}
 	return a, nil
-}
-
-var ipfsLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\s*"?ipfs"?\s*=`) })
-
-// switchIPFS changes the setting ipfs in config.toml, and nothing else in that file. If the argument is nil,
-// it only reads the setting. It returns whether the peer will use the public IPFS network after its next
-// start.
-func (s *settings) switchIPFS(on *bool) (next bool, err error) {
-	if from := s.values["ipfs"].from; from != "default" && from != configName {
-		if on != nil {
-			return s.ipfs, fault.Errorf(fault.Refused, "this peer was started with ipfs from the %s, which overrides %s", from, configName).
-				WithHint("start it without, or change it there")
-		}
-		return s.ipfs, nil
-	}
-	path := filepath.Join(s.home, configName)
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	file, err := readConfig(path)
-	if err != nil {
-		return false, err
-	}
-	next = slices.Equal(file["ipfs"], []string{"true"})
-	if on == nil || *on == next {
-		return next, nil
-	}
-	data, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return next, err
-	}
-	text, err := share.DecodeText(data)
-	if err != nil {
-		return next, err
-	}
-	lines := slices.DeleteFunc(slices.Collect(strings.Lines(string(text))), func(line string) bool { return ipfsLine().MatchString(line) })
-	if *on {
-		lines = slices.Insert(lines, 0, "ipfs = true\n")
-	}
-	changed := strings.Join(lines, "")
-	if err := checkConfig(changed, *on); err != nil {
-		return next, err
-	}
-	return *on, node.WriteFile(path, []byte(changed))
 }

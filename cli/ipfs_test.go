@@ -47,8 +47,8 @@ func TestSwitchIPFSChangesOneLine(t *testing.T) {
 		want string
 	}{
 		{false, before},
-		{true, "ipfs = true\n# mine\nalias = \"ann\"\n"},
-		{false, "# mine\nalias = \"ann\"\n"},
+		{true, "# mine\nipfs = true # for now\nalias = \"ann\"\n"},
+		{false, before},
 	} {
 		next, err := s.switchIPFS(&tt.on)
 		text, _ := os.ReadFile(path)

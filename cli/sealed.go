@@ -206,15 +206,6 @@ func renewLink(old string, group coord.GroupID, link string) (now string, found 
 	return now, found
 }
 
-// recoveryText is the content of a recovery file. A line with the link of each group follows the words.
-const recoveryText = `Recovery phrase for sealed files of p2pshare. It opens all of them, so keep this
-file secret, and away from the machines that it is for. On a new machine:
-
-  p2pshare group restore --sealed --key FILE -o DIR
-
-words: %s
-`
-
 // useRecoveryFile adds the public parts of the recovery phrase in a file to the request. It creates the file if
 // it does not exist.
 func (a *app) useRecoveryFile(ctx context.Context, req *groups.PinRequest, path string) (created bool, err error) {
@@ -236,7 +227,7 @@ func createRecoveryFile(path string, r seal.Recovery) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(f, recoveryText, r.Words())
+	_, err = f.WriteString(groups.FormatRecoveryFile(r))
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		err = errors.Join(err, os.Remove(path)) // the disk may be full
 	}

@@ -125,14 +125,18 @@ func (a *app) copySettings(cmd *cobra.Command, v *service) error {
 		return err
 	}
 	for _, row := range settingTable {
-		set := s.values[row.key]
-		switch {
-		case len(set.texts) == 0:
-			continue
-		case row.kind == secretSetting:
+		if row.kind == secretSetting && len(s.values[row.key].texts) > 0 {
 			a.note("%s is not written into the unit file, which others can read: write %s into %s", row.env(), row.key, share.Escape(filepath.Join(v.home, configName)))
-			continue
-		case row.usage == "": // not a setting of a daemon
+		}
+	}
+	return v.copyOverrides(s)
+}
+
+// copyOverrides gives the service the settings that s has from flags and from the environment.
+func (v *service) copyOverrides(s *settings) error {
+	for _, row := range settingTable {
+		set := s.values[row.key]
+		if len(set.texts) == 0 || set.from == configName || row.usage == "" { // secrets and the settings of other commands have no usage
 			continue
 		}
 		text := strings.Join(set.texts, ",")

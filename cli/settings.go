@@ -58,6 +58,7 @@ type settings struct {
 	logFile        string      // absolute path; empty: stderr
 	logLevel       *slog.Level // nil: depends on -v
 	folder         string      // absolute path where the web interface saves files; empty if it is not set and the user has no home directory
+	language       string      // tag of the web interface's language; empty: that of the browser
 	webPage        string      // URL of the page that opens links in any browser; empty: none
 	pageInRequest  bool        // the command's request contains the page, so a daemon uses it as well
 	inbox          share.InboxPolicy
@@ -65,6 +66,8 @@ type settings struct {
 	partialOK      bool
 	sync           bool
 	timeout        time.Duration // 0: none
+
+	prepareStop func(again bool, port uint16) (stop func(), err error) // see control.Config; set by runRestartable
 }
 
 // check parses the values and sets the other fields.
@@ -87,6 +90,7 @@ func (s *settings) check() error {
 		parseSetting(s, "no_relay", &s.noRelay, parseBool),
 		parseSetting(s, "no_browsers", &s.noBrowsers, parseBool),
 		parseSetting(s, "web_page", &s.webPage, api.ParsePage),
+		parseSetting(s, "language", &s.language, parseLanguage),
 		parseSetting(s, "ipfs", &s.ipfs, parseBool),
 		s.parseIPFSPeers(),
 		parseSetting(s, "lan_port", &s.lanPort, parsePort),

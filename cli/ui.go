@@ -32,40 +32,47 @@ are also saved there, unless you choose another place.`,
 }
 
 func (a *app) runUI(cmd *cobra.Command, browser bool) error {
-	s, err := a.readSettings(cmd)
+	return a.runRestartable(cmd, func(ctx context.Context, s *settings, again bool) (up bool, err error) {
+		err = a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
+			if !again { // after a restart, the open page is still logged in
+				if err := a.openInterface(ctx, use, browser); err != nil {
+					return err
+				}
+			}
+			if use.own == nil {
+				return nil
+			}
+			a.printServing(use.own.ready())
+			a.noteTakenPort(use.own)
+			up = true
+			a.holdPeer(ctx, use.own, "running the web interface", func(ctx context.Context) { <-ctx.Done() })
+			return nil
+		})
+		if up && ctx.Err() != nil {
+			return up, nil
+		}
+		return up, err
+	})
+}
+
+// openInterface prints an address that logs in to the web interface, and opens it if browser is true.
+func (a *app) openInterface(ctx context.Context, use *session, browser bool) error {
+	session, err := use.NewSession(ctx)
 	if err != nil {
 		return err
 	}
-	up := false
-	err = a.withPeer(cmd.Context(), s, needServing, func(ctx context.Context, use *session) error {
-		session, err := use.NewSession(ctx)
-		if err != nil {
-			return err
-		}
-		a.result(session, "%s", session.URL)
-		if session.NetworkURL != "" {
-			a.say("%s on other machines of this network", session.NetworkURL)
-		}
-		opened := browser && a.openBrowser(session.URL)
-		if browser && !opened {
-			a.note("no browser could be started: open that address in one")
-		}
-		if port := localPort(session); port != "" && !opened && !a.json {
-			a.note("only this machine can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
-		}
-		if use.own == nil {
-			return nil
-		}
-		a.printServing(use.own.ready())
-		a.noteTakenPort(use.own)
-		up = true
-		a.holdPeer(ctx, use.own, "running the web interface", func(ctx context.Context) { <-ctx.Done() })
-		return nil
-	})
-	if up && cmd.Context().Err() != nil {
-		return nil
+	a.result(session, "%s", session.URL)
+	if session.NetworkURL != "" {
+		a.say("%s on other machines of this network", session.NetworkURL)
 	}
-	return err
+	opened := browser && a.openBrowser(session.URL)
+	if browser && !opened {
+		a.note("no browser could be started: open that address in one")
+	}
+	if port := localPort(session); port != "" && !opened && !a.json {
+		a.note("only this machine can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
+	}
+	return nil
 }
 
 // localPort returns the port of the web interface if only this machine can open it, otherwise "".
@@ -89,7 +96,7 @@ func (a *app) openBrowser(url string) bool {
 		open = exec.Command("open", url)
 	case runtime.GOOS == "windows":
 		open = exec.Command("rundll32", "url.dll,FileProtocolHandler", url)
-	case a.io.Env("DISPLAY") == "" && a.io.Env("WAYLAND_DISPLAY") == "":
+	case !hasDesktop(a.io.Env):
 		return false // xdg-open would start a text browser in this terminal
 	}
 	return open.Start() == nil

@@ -50,7 +50,7 @@ func (op operation) content(status int, kind string) (as media, ok bool) {
 		as, ok = described().Components.Responses["Refused"].Content[kind]
 	} else if as, ok = op.Lines[kind]; ok {
 		as.EachLine = true
-	} else {
+	} else if as, ok = op.Responses[strconv.Itoa(status)].Content["*/*"]; !ok {
 		as, ok = op.Responses[strconv.Itoa(status)].Content[kind]
 	}
 	return as, ok

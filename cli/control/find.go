@@ -123,7 +123,7 @@ func (s *Server) findBeginnings(ctx context.Context, q share.Query, trust share.
 		if !begins(one.Name, one.Size) || len(hits) == beginningsMax || slices.ContainsFunc(hits, func(h share.Hit) bool { return h.ID == one.ID }) {
 			return
 		}
-		h := share.Hit{ID: one.ID, Name: one.Name, Kind: one.Kind, Size: one.Size, Note: one.Note, Words: q.Words, Publishers: []peer.ID{one.Publisher},
+		h := share.Hit{ID: one.ID, Name: one.Name, Kind: one.Kind, Size: one.Size, Note: one.Note, Watched: one.Watched, Words: q.Words, Publishers: []peer.ID{one.Publisher},
 			Networks: 1, Tier: tier, Where: []string{where}, Reachable: true, Verified: where == "local", Mixed: mixed(string(one.Name))}
 		hits = append(hits, h)
 		found(h)

@@ -63,6 +63,7 @@ type Shared struct {
 	Note string     `json:"note,omitempty"` // note of the publisher; untrusted text: escape it before showing
 	// peer that published the share. The other peer may only have downloaded it.
 	Publisher peer.ID `json:"publisher"`
+	Watched   *bool   `json:"watched,omitempty"` // for a directory: true if its publisher shares changes automatically; left out: unknown
 }
 
 const (
@@ -289,7 +290,7 @@ func (b *browsing) browse(ctx context.Context, n node.Neighbor, turn int) {
 	}
 	line.Shares, line.Blocked = shared.Total, b.server.isBlocked(n.ID)
 	for _, sh := range shared.First {
-		line.First = append(line.First, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: sh.Publisher})
+		line.First = append(line.First, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: sh.Publisher, Watched: sh.Watched})
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

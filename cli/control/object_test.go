@@ -2,6 +2,7 @@ package control
 
 import (
 	"encoding/json"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,7 +23,8 @@ func (l *live) wholes(t *testing.T) {
 		if methods["get"].ID == "" || path == pathEvents {
 			continue
 		}
-		query := map[string]string{pathEntries: "?what=album", pathLink: "?what=album", pathFind: "?q=album&explain=true", pathQR: "?text=x"}[path]
+		query := map[string]string{pathEntries: "?what=album", pathLink: "?what=album", pathFind: "?q=album&explain=true", pathQR: "?text=x",
+			pathFile: "?path=" + url.QueryEscape(filepath.Join(album, "one.sh"))}[path]
 		l.ask(l.client.HTTP, "GET", api.ObjectPrefix+path+query, 200, "")
 		l.ask(l.client.HTTP, "GET", path+query, 200, "", "Accept", "application/json")
 	}

@@ -51,7 +51,7 @@ func (s *Server) servePage(mux *http.ServeMux) {
 				http.SetCookie(w, s.cookie(key, int(sessionLife.Seconds())))
 			}
 			pageHeaders(w.Header(), pagePolicy)
-			w.Write(nameLanguages(index))
+			w.Write(s.nameChosenLanguage(nameLanguages(index)))
 			return
 		}
 		pageHeaders(w.Header(), policy)

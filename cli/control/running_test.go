@@ -30,6 +30,7 @@ type running struct {
 	coord     *coord.Coord  // nil, unless started with startWhole
 	sealed    *sealed.Index // nil if coord is nil
 	server    *Server
+	desk      desk
 }
 
 // startRunning starts a peer that asks the others first.
@@ -67,7 +68,7 @@ func meet(t testing.TB, p *running) {
 
 func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *running {
 	t.Helper()
-	p := &running{home: filepath.Join(t.TempDir(), "home"), dir: t.TempDir()}
+	p := &running{home: filepath.Join(t.TempDir(), "home"), dir: t.TempDir(), desk: desk{make(chan string, 16)}}
 	c.Dir, c.NoDHT, c.Values = p.home, true, share.ValueRecords()
 	if c.Listen == nil {
 		c.Listen = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}
@@ -95,7 +96,8 @@ func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *ru
 		peers = append(peers, o.node.AddrInfo())
 	}
 	p.server, err = Listen(Config{Home: p.home, Node: p.node, Library: p.lib, Coord: p.coord, Sealed: p.sealed, Service: api.ServiceServing, TCP: true,
-		Peers: peers, Folder: filepath.Join(p.dir, "folder"), Page: testPage, Version: "test"})
+		Peers: peers, Folder: filepath.Join(p.dir, "folder"), Page: testPage, Version: "test",
+		Settings: p.desk, PrepareStop: p.desk.prepareStop, ShowFile: p.desk.showFile})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/p2pshare/p2pshare/share"
@@ -35,6 +36,19 @@ func fileHeaders(h http.Header, name share.Name) {
 	h.Set("Content-Type", kind)
 	h.Set("Content-Disposition", disposition+"; "+filename(name))
 	Seal(h, policy)
+}
+
+// ServeFile answers with a file of this machine. It gets the same headers as a shared file, because it may be
+// from another peer.
+func ServeFile(w http.ResponseWriter, r *http.Request, name share.Name, file io.ReadSeeker) {
+	if strings.Count(r.Header.Get("Range"), ",") >= RangesMax {
+		r.Header.Del("Range") // RFC 9110, section 14.2: a server may ignore the header
+	}
+	h := w.Header()
+	fileHeaders(h, name)
+	h.Set("Content-Type", checkedMediaType(h.Get("Content-Type"), file))
+	h.Set("Cache-Control", "no-store")
+	http.ServeContent(&patientWriter{ResponseWriter: w}, r, "", time.Time{}, file)
 }
 
 // Seal sets the headers that prevent a response from acting as a page of the web interface.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
@@ -48,7 +49,16 @@ func (f *Folder) RemoveSentCopies(ctx context.Context) error {
 // SentUnused. The caller must pass the same map to each call, because the map records which copies were
 // shared.
 func (f *Folder) RemoveUnusedCopies(used map[string]bool, now time.Time) {
-	root, err := os.OpenRoot(f.Path)
+	f.mu.Lock()
+	paths := slices.Clone(f.paths)
+	f.mu.Unlock()
+	for _, dir := range paths {
+		f.removeUnusedCopiesIn(dir, used, now)
+	}
+}
+
+func (f *Folder) removeUnusedCopiesIn(dir string, used map[string]bool, now time.Time) {
+	root, err := os.OpenRoot(dir)
 	if err != nil { // the folder does not exist yet, or its disk is not mounted
 		return
 	}
@@ -63,15 +73,16 @@ func (f *Folder) RemoveUnusedCopies(used map[string]bool, now time.Time) {
 			continue
 		}
 		top := filepath.Join(sentDir, e.Name())
-		switch shared, err := f.isAnyShared(filepath.Join(f.Path, top)); {
+		path := filepath.Join(dir, top)
+		switch shared, err := f.isAnyShared(path); {
 		case err != nil:
 		case shared:
-			used[top] = true
-		case used[top] || now.Sub(info.ModTime()) > SentUnused:
+			used[path] = true
+		case used[path] || now.Sub(info.ModTime()) > SentUnused:
 			if err := root.RemoveAll(top); err != nil {
 				f.log.Warn("remove the copy of a sent file", "path", top, "err", err)
 			}
-			delete(used, top)
+			delete(used, path)
 		}
 	}
 	f.batches.removeSentDir(root)

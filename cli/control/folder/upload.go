@@ -6,6 +6,7 @@
 package folder
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -43,18 +44,38 @@ var errNoFolder = fault.Errorf(fault.Refused, "no folder is set for downloads an
 
 // Folder is the directory where a peer saves its user's downloads, and where browsers upload files.
 type Folder struct {
-	Path      string // absolute; empty if there is no folder
 	library   *share.Library
 	log       *slog.Logger
 	Uploading chan struct{} // holds a token for each upload under way
 	batches   batches
 	Unsynced  unsynced
+
+	mu    sync.Mutex
+	paths []string // guarded by mu: the earlier paths of this run, and last the present one
 }
 
 // New returns the folder at path. The directory is created when it is needed.
 func New(path string, l *share.Library, log *slog.Logger) *Folder {
-	return &Folder{Path: path, library: l, log: log, Uploading: make(chan struct{}, UploadsMax),
+	return &Folder{paths: []string{path}, library: l, log: log, Uploading: make(chan struct{}, UploadsMax),
 		Unsynced: unsynced{Paths: map[string]struct{}{}}}
+}
+
+// Path returns the absolute path of the folder. It is empty if there is no folder.
+func (f *Folder) Path() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.paths[len(f.paths)-1]
+}
+
+// pathsMax is how many paths are remembered, so that the copies of sent files are also removed from earlier ones.
+const pathsMax = 8
+
+// SetPath changes where new files are saved. Running transfers stay where they are.
+func (f *Folder) SetPath(path string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.paths = append(slices.DeleteFunc(f.paths, func(old string) bool { return old == path }), path)
+	f.paths = f.paths[max(0, len(f.paths)-pathsMax):]
 }
 
 func (f *Folder) Routes() []api.Route {
@@ -81,11 +102,11 @@ type DropRequest struct {
 // dropUploads answers DELETE /uploads, which a client sends if the user cancels the upload of a directory. It
 // removes the directory with the files that have arrived, unless the directory is shared already.
 func (f *Folder) dropUploads(_ *http.Request, req DropRequest) (api.Event, error) {
-	made := f.batches.forget(req.Batch)
+	dir, made := f.batches.forget(req.Batch)
 	if made == "" {
 		return nil, fault.Errorf(fault.NotFound, "there is no such batch")
 	}
-	path := filepath.Join(f.Path, made)
+	path := filepath.Join(dir, made)
 	_, err := f.library.Lookup(path)
 	if err == nil {
 		err = fault.Errorf(fault.Refused, "%s is shared", share.Escape(path))
@@ -93,7 +114,7 @@ func (f *Folder) dropUploads(_ *http.Request, req DropRequest) (api.Event, error
 	if !errors.Is(err, share.ErrNotShared) {
 		return nil, err
 	}
-	root, err := os.OpenRoot(f.Path)
+	root, err := os.OpenRoot(dir)
 	if err == nil {
 		err = root.RemoveAll(made)
 		f.batches.removeSentDir(root)
@@ -124,7 +145,8 @@ func (b *batches) cleans(now time.Time) bool {
 
 type batch struct {
 	name, dir, root string
-	active          int // number of running uploads
+	folder          string // path of the folder when the batch began
+	active          int    // number of running uploads
 }
 
 // upload answers POST /uploads, whose body is a file that the user has chosen in the web interface. The
@@ -168,22 +190,23 @@ func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploa
 	default:
 		return nil, fault.Errorf(fault.Refused, "%d uploads are under way already", UploadsMax).WithHint("wait for one of them to end").WithKey("error.many_uploads", nil)
 	}
-	if f.Path == "" {
+	dir := cmp.Or(f.batches.findFolder(r.URL.Query().Get("batch")), f.Path())
+	if dir == "" {
 		return nil, errNoFolder
 	}
 	if r.ContentLength < 0 {
 		return nil, fault.Errorf(fault.Usage, "the header Content-Length is needed")
 	}
-	if err := f.Make(f.Path); err != nil {
+	if err := f.Make(dir); err != nil {
 		return nil, err
 	}
-	if err := CheckRoom(r.ContentLength, share.FreeSpace(f.Path), f.Path); err != nil {
+	if err := CheckRoom(r.ContentLength, share.FreeSpace(dir), dir); err != nil {
 		return nil, err
 	}
 	if f.batches.cleans(time.Now()) {
 		f.RemoveTemps()
 	}
-	root, err := os.OpenRoot(f.Path)
+	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -200,10 +223,10 @@ func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploa
 	if err != nil {
 		return nil, err
 	}
-	done = &Uploaded{Path: filepath.Join(f.Path, filepath.FromSlash(final)), Size: r.ContentLength}
+	done = &Uploaded{Path: filepath.Join(dir, filepath.FromSlash(final)), Size: r.ContentLength}
 	done.Root = done.Path
 	if top != "" {
-		done.Root = filepath.Join(f.Path, filepath.FromSlash(top))
+		done.Root = filepath.Join(dir, filepath.FromSlash(top))
 	}
 	if later {
 		f.Unsynced.add(done.Root)
@@ -217,10 +240,10 @@ func (f *Folder) Make(dir string) error {
 	if dir == "" {
 		return nil
 	}
-	if err := f.library.CheckMounted(dir); err != nil || filepath.Clean(dir) != filepath.Clean(f.Path) {
+	if err := f.library.CheckMounted(dir); err != nil || filepath.Clean(dir) != filepath.Clean(f.Path()) {
 		return err
 	}
-	return os.MkdirAll(f.Path, 0o755)
+	return os.MkdirAll(dir, 0o755)
 }
 
 // uploadName returns the path for an upload, and the directory of its batch. Both are relative to the folder.
@@ -243,7 +266,7 @@ func (f *Folder) uploadName(root *os.Root, r *http.Request) (name, top string, e
 	if forSend, _ := strconv.ParseBool(query.Get("for_send")); forSend {
 		dir = path.Join(sentDir, dir)
 	}
-	if top, err = f.batches.dir(root, f.Path, id, dir); err != nil {
+	if top, err = f.batches.dir(root, root.Name(), id, dir); err != nil {
 		return "", "", err
 	}
 	name = path.Join(top, rest)
@@ -267,7 +290,7 @@ func (b *batches) dir(root *os.Root, folder, id, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	b.list = append(b.list, batch{id, name, made, 1})
+	b.list = append(b.list, batch{id, name, made, folder, 1})
 	b.list = b.list[max(0, len(b.list)-batchesMax):]
 	return made, nil
 }
@@ -289,19 +312,20 @@ func mkdirFree(root *os.Root, folder, name string) (made string, err error) {
 // NewDir creates a directory in the folder and returns its absolute path. If the name is taken, the directory
 // is called "photos (2)", for example.
 func (f *Folder) NewDir(name share.Name) (string, error) {
-	if f.Path == "" {
+	dir := f.Path()
+	if dir == "" {
 		return "", errNoFolder
 	}
-	if err := f.Make(f.Path); err != nil {
+	if err := f.Make(dir); err != nil {
 		return "", err
 	}
-	root, err := os.OpenRoot(f.Path)
+	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return "", err
 	}
 	defer root.Close()
-	made, err := mkdirFree(root, f.Path, string(name))
-	return filepath.Join(f.Path, made), err
+	made, err := mkdirFree(root, dir, string(name))
+	return filepath.Join(dir, made), err
 }
 
 // leave records that the upload of a file in dir has ended. The files that the user uploads together are a
@@ -337,15 +361,25 @@ func (b *batches) removeSentDir(folder *os.Root) {
 	folder.Remove(sentDir)
 }
 
-// forget removes a batch from the list and returns its directory, or "" if the batch is unknown.
-func (b *batches) forget(id string) string {
+// forget removes a batch from the list and returns its directory in a folder, or "" if the batch is unknown.
+func (b *batches) forget(id string) (folder, dir string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
 		if known.name == id {
 			b.list = append(b.list[:i:i], b.list[i+1:]...)
-			return known.root
+			return known.folder, known.root
 		}
+	}
+	return "", ""
+}
+
+// findFolder returns the folder in which a batch has begun, so that its files stay together, or "".
+func (b *batches) findFolder(id string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if i := slices.IndexFunc(b.list, func(known batch) bool { return known.name == id }); i >= 0 {
+		return b.list[i].folder
 	}
 	return ""
 }
@@ -356,11 +390,12 @@ const tempAge = time.Hour
 // RemoveTemps removes incomplete uploads that a killed peer has left behind. It keeps recent files, because
 // an upload may still be writing to them.
 func (f *Folder) RemoveTemps() {
-	entries, _ := os.ReadDir(f.Path)
+	dir := f.Path()
+	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		info, err := e.Info()
 		if err == nil && strings.HasPrefix(e.Name(), share.IncomingTemp) && info.Mode().IsRegular() && time.Since(info.ModTime()) > tempAge {
-			os.Remove(filepath.Join(f.Path, e.Name()))
+			os.Remove(filepath.Join(dir, e.Name()))
 		}
 	}
 }

@@ -142,6 +142,7 @@ func (s *Server) Routes() []api.Route {
 		api.On("POST", PathGroups+"/plan", api.Answers(s.planGroup)),
 		api.On("POST", PathGroups+"/{op}", api.Runs(s.changeGroup)),
 		api.On("POST", PathPins, api.Runs(s.addPin)),
+		api.On("POST", PathPhrase, api.Answers(s.createPhrase)),
 		api.On("DELETE", PathPins, api.Answers(s.removePin)),
 		api.On("GET", PathPins, api.Streams(s.listPins)).Listing("pins", ""),
 	}

@@ -34,6 +34,8 @@ type GroupStatus struct {
 	Hint        string        `json:"hint,omitempty"`        // what the user can do about the problem
 	Unreachable bool          `json:"unreachable,omitempty"` // true: no member answers, so the other fields have the last known state
 	NoAdmin     bool          `json:"no_admin,omitempty"`    // true: the group has a leader, but no admin is online, so members can't be invited or removed
+	CanInvite   bool          `json:"can_invite"`            // true: this peer is a member with the role admin
+	CanPin      bool          `json:"can_pin"`               // true: this peer is a member with the role writer
 
 	WarningsKeys []string `json:"warnings_keys,omitempty"` // key of each warning, for programs that show their own messages
 	ProblemKey   string   `json:"problem_key,omitempty"`   // key of Problem, for programs that show their own messages
@@ -184,6 +186,9 @@ func (line *GroupStatus) fill(members []coord.Member, answered map[coord.Peer]co
 			own.Applied, up = line.Index, true
 		}
 		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken}
+		if x.Self {
+			line.CanInvite, line.CanPin = m.Roles.Has(coord.RoleAdmin), m.Roles.Has(coord.RoleWriter) || m.Vote == coord.Voter
+		}
 		if problem, remedy, key := x.DiskProblem(); problem != "" {
 			line.addWarning(key, problem+": "+remedy)
 		}

@@ -40,7 +40,7 @@ func (s *Server) downloadAccepted(ctx context.Context, g *errgroup.Group) error 
 
 // downloadOffer downloads an accepted offer, and retries until it is complete, the offer ends or ctx ends.
 func (s *Server) downloadOffer(ctx context.Context, o share.Offer, options share.TakeOptions) error {
-	t := newOfferDownload(o, cmp.Or(o.Dir, s.cfg.Folder.Path))
+	t := newOfferDownload(o, cmp.Or(o.Dir, s.cfg.Folder.Path()))
 	if err := s.transfers.add(t); err != nil {
 		s.cfg.Log.Warn("an accepted offer can't be got", "peer", o.From, "err", err)
 		return err

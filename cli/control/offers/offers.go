@@ -223,7 +223,7 @@ func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
 	if _, ok := s.FindInbox(req.ID); !ok {
 		return share.Offer{}, notFound(share.ErrNotFound, req.ID)
 	}
-	dir := cmp.Or(req.Dir, s.cfg.Folder.Path)
+	dir := cmp.Or(req.Dir, s.cfg.Folder.Path())
 	if dir == "" {
 		return share.Offer{}, fault.Errorf(fault.Refused, "no folder is set for accepted files").WithHint("name one: folder in config.toml, or --folder DIR").OfKind("no_folder")
 	}

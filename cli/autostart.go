@@ -1,0 +1,202 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"html"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// autostart is the file by which a system starts a daemon when its user logs in. Switching it runs no other
+// program, and neither starts nor stops the running daemon.
+type autostart struct {
+	home string // data directory
+	path string
+	// link is the symbolic link that enables a unit of systemd, as systemctl enable makes it. It is empty for
+	// other systems, where the file alone is enough.
+	link   string
+	quote  func(word string) string // quotes an argument of the command in the file
+	layout string                   // the file, with %s for the command
+	lock   control.SettingLock
+	always bool // a service of the system starts the daemon
+}
+
+const autostartMark = "Written by p2pshare, for its setting to start with the computer."
+
+const desktopEntry = "# " + autostartMark + `
+[Desktop Entry]
+Type=Application
+Name=p2pshare
+Exec=%s
+Terminal=false
+`
+
+const launchAgent = `<?xml version="1.0" encoding="UTF-8"?>
+<!-- ` + autostartMark + ` -->
+<plist version="1.0"><dict>
+  <key>Label</key><string>p2pshare</string>
+  <key>ProgramArguments</key><array>%s</array>
+  <key>RunAtLoad</key><true/>
+</dict></plist>
+`
+
+// startupScript selects UTF-8 before the line with the paths. conhost runs the daemon without a window.
+const startupScript = "@rem " + autostartMark + "\r\n@chcp 65001 >nul\r\n@start \"\" conhost.exe --headless %s\r\n"
+
+// chooseAutostart returns the autostart of a data directory on a system. The system's own services are below
+// the directory root.
+func chooseAutostart(system string, env func(string) string, root, home string) autostart {
+	s, systemFile := autostart{home: home}, ""
+	config := cmp.Or(env("XDG_CONFIG_HOME"), filepath.Join(env("HOME"), ".config"))
+	desktop := autostart{home: home, path: filepath.Join(config, "autostart", "p2pshare.desktop"), quote: quoteForDesktop, layout: desktopEntry}
+	switch {
+	case system == "windows":
+		s.path = filepath.Join(env("AppData"), "Microsoft", "Windows", "Start Menu", "Programs", "Startup", "p2pshare.cmd")
+		s.quote, s.layout = quoteForCmd, startupScript
+	case system == "darwin":
+		s.path, s.quote, s.layout = filepath.Join(env("HOME"), "Library", "LaunchAgents", "p2pshare.plist"), quoteForPlist, launchAgent
+		systemFile = filepath.Join(root, "Library", "LaunchDaemons", "p2pshare.plist")
+	case system == "android":
+	case isPresent(desktop.path):
+		s = desktop
+	case env("XDG_RUNTIME_DIR") != "" && isPresent(filepath.Join(env("XDG_RUNTIME_DIR"), "systemd")): // systemd runs for this user
+		s.path, s.link = filepath.Join(config, "systemd", "user", unitName), filepath.Join(config, "systemd", "user", "default.target.wants", unitName)
+		s.quote = quoteForUnit
+	case hasDesktop(env):
+		s = desktop
+	}
+	unit := filepath.Join(root, systemUnits, "multi-user.target.wants", unitName)
+	text, _ := os.ReadFile(unit) // most machines have no such service
+	switch {
+	case isPresent(systemFile):
+		s.lock, s.always = control.SettingLock{By: control.LockedBySystem, Name: systemFile}, true
+	case strings.Contains(string(text), quoteForUnit(home)):
+		s.lock, s.always = control.SettingLock{By: control.LockedBySystem, Name: unit}, true
+	case !filepath.IsAbs(s.path):
+		s.lock = control.SettingLock{By: control.LockedUnsupported}
+	case isPresent(s.path) && !s.isOwn():
+		s.lock = control.SettingLock{By: control.LockedBySystem, Name: s.path}
+	}
+	return s
+}
+
+func hasDesktop(env func(string) string) bool {
+	return env("DISPLAY") != "" || env("WAYLAND_DISPLAY") != ""
+}
+
+func isPresent(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// isOwn reports whether p2pshare has written the file for this data directory.
+func (s autostart) isOwn() bool {
+	data, _ := os.ReadFile(s.path) // a file that can't be read counts as somebody else's
+	text := string(data)
+	return (strings.HasPrefix(text, unitMark) || strings.Contains(text, autostartMark)) && strings.Contains(text, s.quote(s.home))
+}
+
+func (s autostart) isOn() bool {
+	return s.always || s.lock.By == "" && isPresent(cmp.Or(s.link, s.path))
+}
+
+// switchAutostart switches the autostart on or off. The daemon gets the flags and variables of the running
+// peer, as with p2pshare service install, because they may restrict who can reach it.
+func (a *app) switchAutostart(s autostart, running *settings, on bool) error {
+	if on == s.isOn() {
+		return nil
+	}
+	if s.lock.By != "" {
+		return errLockedBy(s.lock)
+	}
+	if !on { // a unit stays, because it may have settings from p2pshare service install
+		return os.Remove(cmp.Or(s.link, s.path))
+	}
+	program, err := a.programPath()
+	if err != nil {
+		return err
+	}
+	v := service{path: s.path, home: s.home}
+	if err := v.copyOverrides(running); err != nil {
+		return err
+	}
+	return s.enable(program, v)
+}
+
+func (s autostart) enable(program string, v service) error {
+	if s.link != "" {
+		return s.enableUnit(program, v)
+	}
+	words := []string{program, "--home", s.home, "daemon"}
+	for _, set := range v.settings {
+		name, value, _ := strings.Cut(strings.TrimPrefix(set, "P2PSHARE_"), "=")
+		row := findSetting(strings.ToLower(name))
+		values := []string{value}
+		if row.kind == listSetting {
+			values = strings.Split(value, ",")
+		}
+		for _, value := range values {
+			words = append(words, row.flagText()+"="+value)
+		}
+	}
+	for i, word := range words {
+		if _, err := unitWord(word); err != nil {
+			return fmt.Errorf("%s has a control character", share.Escape(word))
+		}
+		words[i] = s.quote(word)
+	}
+	if err := os.MkdirAll(filepath.Dir(s.path), 0o755); err != nil {
+		return err
+	}
+	return writeAtomically(s.path, fmt.Appendf(nil, s.layout, strings.Join(words, " ")), 0o644)
+}
+
+func (s autostart) enableUnit(program string, v service) error {
+	unit, err := v.unit(program)
+	if err != nil {
+		return err
+	}
+	// An existing unit stays if it runs the same command, because it may have other settings.
+	if old, _ := os.ReadFile(s.path); lineOf(string(old), "ExecStart=") != lineOf(unit, "ExecStart=") {
+		if err := v.write(unit); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(s.link), 0o755); err != nil {
+		return err
+	}
+	if err := os.Remove(s.link); err != nil && !errors.Is(err, fs.ErrNotExist) { // it may lead to a unit that was removed
+		return err
+	}
+	return os.Symlink(s.path, s.link)
+}
+
+func quoteForUnit(word string) string {
+	quoted, err := unitWord(word)
+	if err != nil {
+		return "\x00" // no unit contains such a word
+	}
+	return quoted
+}
+
+// quoteForDesktop quotes twice: for the command line, and for the value that contains it.
+//
+// Source: Desktop Entry Specification, "The Exec key".
+func quoteForDesktop(word string) string {
+	return `"` + strings.NewReplacer(`\`, `\\\\`, `"`, `\\"`, "`", "\\\\`", `$`, `\\$`, `%`, `%%`).Replace(word) + `"`
+}
+
+func quoteForPlist(word string) string { return "<string>" + html.EscapeString(word) + "</string>" }
+
+// quoteForCmd doubles backslashes at the end, because they would escape the closing quote.
+func quoteForCmd(word string) string {
+	ending := word[len(strings.TrimRight(word, `\`)):]
+	return `"` + strings.NewReplacer(`%`, `%%`, `"`, `""`).Replace(word) + ending + `"`
+}

@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf16"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// writeConfig changes values in a settings file, and nothing else: comments, the order of the lines, their
+// ends, and the encoding stay. Each value is a string or a bool.
+func writeConfig(path string, values map[string]any) error {
+	if len(values) == 0 {
+		return nil
+	}
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	if _, err := readConfig(path); err != nil {
+		return errNotEditable(path, err)
+	}
+	mode := fs.FileMode(0o600)
+	if info, err := os.Stat(path); err == nil {
+		mode = info.Mode().Perm()
+	}
+	if mode&0o200 == 0 { // replacing the file would work, but its user does not want that
+		return errNotEditable(path, errors.New("it is read-only"))
+	}
+	old, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return errNotEditable(path, err)
+	}
+	now, err := editConfig(old, values)
+	if err == nil && !bytes.Equal(now, old) {
+		err = writeAtomically(path, now, mode)
+	}
+	if err != nil {
+		return errNotEditable(path, err)
+	}
+	return nil
+}
+
+func errNotEditable(path string, why error) error {
+	return fault.Errorf(fault.Failed, "%s can't be changed from here: %s", share.Escape(path), fault.Of(why).Message).
+		WithHint("change that file with an editor").OfKind("config_not_editable")
+}
+
+// editConfig returns the content of a settings file with other values. It checks that the result means
+// exactly that.
+func editConfig(data []byte, values map[string]any) ([]byte, error) {
+	decoded, err := share.DecodeText(data)
+	if err != nil {
+		return nil, err
+	}
+	text := string(decoded)
+	want, err := decodeTOML(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if want[key] == values[key] {
+			continue
+		}
+		literal, err := encodeTOMLValue(values[key])
+		if err != nil {
+			return nil, err
+		}
+		text, want[key] = setConfigValue(text, key, literal), values[key]
+	}
+	if got, err := decodeTOML(text); err != nil || !reflect.DeepEqual(got, want) {
+		return nil, errors.New("the changed file would have other values")
+	}
+	return encodeLike(data, text), nil
+}
+
+// setConfigValue replaces the value of a key in a TOML text, or adds a line with it. The TOML parser decides
+// where a value begins and ends, because strings can contain everything, also lines that look like settings.
+func setConfigValue(text, key, literal string) string {
+	assignment := regexp.MustCompile(`(?m)^[ \t]*["']?` + regexp.QuoteMeta(key) + `["']?[ \t]*=[ \t]*`)
+	for _, at := range assignment.FindAllStringIndex(text, -1) {
+		if _, err := decodeTOML(text[:at[0]]); err != nil {
+			continue // the line is inside another value
+		}
+		for end := at[1]; end <= len(text); end++ {
+			if end < len(text) && !strings.ContainsRune("#\r\n", rune(text[end])) {
+				continue
+			}
+			if _, err := decodeTOML(text[at[0]:end]); err == nil {
+				return text[:at[1]] + literal + text[len(strings.TrimRight(text[:end], " \t")):]
+			}
+		}
+	}
+	lineEnd := "\n"
+	if strings.Contains(text, "\r\n") {
+		lineEnd = "\r\n"
+	}
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += lineEnd
+	}
+	return text + key + " = " + literal + lineEnd
+}
+
+// encodeLike returns text in the encoding that the byte order mark of old names.
+func encodeLike(old []byte, text string) (data []byte) {
+	const mark = "\ufeff"
+	var order binary.AppendByteOrder
+	switch {
+	case bytes.HasPrefix(old, []byte{0xff, 0xfe}):
+		order = binary.LittleEndian
+	case bytes.HasPrefix(old, []byte{0xfe, 0xff}):
+		order = binary.BigEndian
+	case bytes.HasPrefix(old, []byte(mark)):
+		return []byte(mark + text)
+	default:
+		return []byte(text)
+	}
+	for _, unit := range utf16.Encode([]rune(mark + text)) {
+		data = order.AppendUint16(data, unit)
+	}
+	return data
+}

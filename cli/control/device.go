@@ -1,0 +1,141 @@
+package control
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// Device is the answer of GET /device: what a user needs to recognize a peer, and to give it a petname.
+type Device struct {
+	Peer      peer.ID       `json:"peer"`
+	Words     []string      `json:"words"`             // four words that depend only on the peer ID; users compare them with those that the peer shows for itself
+	Name      string        `json:"name"`              // name that the peer gives itself; empty: unknown; untrusted text: escape it before showing
+	Petname   share.Petname `json:"petname,omitempty"` // name that the user has given to the peer
+	Suggested share.Petname `json:"suggested"`         // the petname, or a valid one that is unlike those of other peers; empty: the peer's name is unknown
+	Self      bool          `json:"self,omitempty"`    // true: it is the peer that answers the request
+	Blocked   bool          `json:"blocked,omitempty"` // true: the user has blocked the peer
+}
+
+// describeDevice answers GET /device.
+func (s *Server) describeDevice(r *http.Request) (*Device, error) {
+	trust, err := s.cfg.Library.Trust()
+	if err != nil {
+		return nil, err
+	}
+	p := s.cfg.Node.ID()
+	if text := r.URL.Query().Get("peer"); text != "" {
+		if p, err = trust.ParsePublisher(text); err != nil {
+			return nil, err
+		}
+	}
+	d := &Device{Peer: p, Name: cutLabel(cmp.Or(r.URL.Query().Get("name"), s.findAlias(p))), Petname: trust.Petname(p), Self: p == s.cfg.Node.ID(), Blocked: s.isBlocked(p)}
+	d.Suggested = cmp.Or(d.Petname, suggestPetname(trust, d.Name))
+	s.devices.Lock()
+	defer s.devices.Unlock()
+	d.Words = share.DeviceWords(p)
+	return d, nil
+}
+
+// findAlias returns the name that a peer gives itself on the local network, or "".
+func (s *Server) findAlias(p peer.ID) string {
+	if p == s.cfg.Node.ID() {
+		return s.cfg.Alias
+	}
+	for _, n := range s.cfg.Node.Neighbors() {
+		if n.ID == p {
+			return n.Alias
+		}
+	}
+	return ""
+}
+
+// suggestPetname returns a petname for a peer that calls itself name. It never looks like an existing one,
+// because a stranger may use the name of a friend.
+func suggestPetname(trust share.Trust, name string) share.Petname {
+	name = strings.Trim(strings.Map(func(r rune) rune {
+		if strings.ContainsRune(`#@:/\ `, r) || share.Escape(string(r)) != string(r) {
+			return '-'
+		}
+		return r
+	}, strings.TrimSuffix(name, ".local")), "-.")
+	var taken share.Lookalikes
+	exact := map[string]bool{}
+	for _, f := range trust.Friends {
+		taken.Add(string(f.Name))
+		exact[share.Name(f.Name).Lookup()] = true
+	}
+	for n, text := 2, name; ; n, text = n+1, fmt.Sprintf("%s-%d", name, n) {
+		petname, err := share.ParsePetname(text)
+		if err != nil || !exact[share.Name(petname).Lookup()] && taken.Like(string(petname)) == "" {
+			return petname
+		}
+	}
+}
+
+// labelsName is the file in the data directory with the names of blocked peers and contents, as a JSON object
+// by their IDs. They are not in the trust book, so that earlier versions can still read it.
+const labelsName = "blocked-names.json"
+
+// labelMax is the maximum length of a label in bytes.
+const labelMax = 128
+
+func cutLabel(text string) string { return strings.ToValidUTF8(text[:min(len(text), labelMax)], "") }
+
+func labelKey(e TrustEntry) string {
+	if e.Peer != "" {
+		return e.Peer.String()
+	}
+	return e.ID.String()
+}
+
+// readLabels returns the labels of blocks. A missing or damaged file has none.
+func (s *Server) readLabels() map[string]string {
+	labels := map[string]string{}
+	if f, err := osfile.Open(filepath.Join(s.cfg.Home, labelsName)); err == nil {
+		defer f.Close()
+		var saved map[string]string
+		if json.NewDecoder(io.LimitReader(f, 8*api.BodyMax)).Decode(&saved) == nil {
+			maps.Copy(labels, saved)
+		}
+	}
+	return labels
+}
+
+// saveLabel saves the label of a block, and removes the labels of blocks that have ended.
+func (s *Server) saveLabel(changed TrustEntry) error {
+	s.devices.Lock()
+	defer s.devices.Unlock()
+	trust, err := s.cfg.Library.Trust()
+	if err != nil {
+		return err
+	}
+	old, now := s.readLabels(), map[string]string{}
+	for _, b := range trust.Blocks {
+		key := labelKey(TrustEntry{Peer: b.Peer, ID: b.ID})
+		if key == labelKey(changed) && changed.Label != "" {
+			now[key] = changed.Label
+		} else if old[key] != "" {
+			now[key] = old[key]
+		}
+	}
+	if maps.Equal(old, now) {
+		return nil
+	}
+	data, err := json.Marshal(now)
+	if err != nil {
+		return err
+	}
+	return node.WriteFile(filepath.Join(s.cfg.Home, labelsName), data)
+}

@@ -1,0 +1,49 @@
+package control
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+)
+
+// StopRequest is the body of POST /restart and POST /quit.
+type StopRequest struct{}
+
+// Restarting reports that the peer stops now, and starts again with its saved settings. The address of the API
+// and the sessions stay the same, unless these settings change them.
+type Restarting struct{}
+
+// Quitting reports that the peer stops now.
+type Quitting struct{}
+
+func (*Restarting) Event() string { return "restarting" }
+func (*Quitting) Event() string   { return "quitting" }
+
+// restart answers POST /restart.
+func (s *Server) restart(r *http.Request, _ StopRequest) (api.Event, error) {
+	return &Restarting{}, s.stopAfter(r, true)
+}
+
+// quit answers POST /quit.
+func (s *Server) quit(r *http.Request, _ StopRequest) (api.Event, error) {
+	return &Quitting{}, s.stopAfter(r, false)
+}
+
+// stopAfter stops the peer when r has been answered.
+func (s *Server) stopAfter(r *http.Request, again bool) error {
+	if s.cfg.PrepareStop == nil || s.tcp == nil {
+		return fault.Errorf(fault.Refused, "this peer belongs to a command, and ends with it").OfKind("no_restart")
+	}
+	// A command's own request on the socket would count as work for others.
+	api.DescribeTask(r.Context(), "stopping", true)
+	if what, _ := s.NextForOthers(); what != "" {
+		return fault.Errorf(fault.Refused, "this peer is still %s for a command", what).OfKind("no_restart")
+	}
+	stop, err := s.cfg.PrepareStop(again, reached(s.tcp).Port())
+	if err == nil {
+		context.AfterFunc(r.Context(), stop)
+	}
+	return err
+}
