@@ -112,7 +112,7 @@ cli/manual             <-
 cli                    <- coord/sealed share/seal cli/page cli/control cli/control/api cli/control/groups cli/control/jobs cli/control/links cli/control/offers cli/fault cli/manual cli/web coord share share/content node node/patience node/errno
 cli/p2pshare           <- cli
 cli/release            <- cli share/content
-cli/e2e                <- cli cli/page cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
+cli/e2e                <- cli cli/page cli/manual cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
 `
 
 // osfile is a package that all others may import. It replaces some functions of package os, see

@@ -136,7 +136,7 @@ More help:
 func writeTopics(w io.Writer) {
 	fmt.Fprint(w, "Pages of the manual, shown by p2pshare help PAGE:\n")
 	for _, topic := range manual.Topics() {
-		fmt.Fprintf(w, "  %-13s  %s\n", topic, manual.Title(topic))
+		fmt.Fprintf(w, "  %-14s %s\n", topic, manual.Title(topic))
 	}
 }
 

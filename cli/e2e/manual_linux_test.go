@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/cli/manual"
 )
 
 // TestExamplesOfTheManual types the examples of the README and the manual into shells, one shell for each
@@ -36,10 +38,11 @@ func TestExamplesOfTheManual(t *testing.T) {
 			t.Fatal(err)
 		}
 		examples = slices.DeleteFunc(examples, func(e example) bool { return e.person == "" })
-		if len(examples) == 0 {
+		topic := strings.TrimSuffix(filepath.Base(page), ".md")
+		if len(examples) == 0 || manual.Original(topic) != topic { // a translation has the same examples
 			continue
 		}
-		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
+		t.Run(topic, func(t *testing.T) {
 			t.Parallel()
 			playExamples(t, examples)
 		})

@@ -13,10 +13,14 @@ var pages embed.FS
 
 var topics = strings.Fields(`first-steps sending downloads local-network internet privacy names searching
 	browser running groups copies recovery reference speed embedding protocols protocols-discovery protocols-offers
-	developing`)
+	developing first-steps-fr sending-fr`)
 
 // Topics returns the names of all pages, in the order of the README.
 func Topics() []string { return slices.Clone(topics) }
+
+// Original returns the topic of the English page that a page is a translation of. For an English page, it returns
+// topic.
+func Original(topic string) string { return strings.TrimSuffix(topic, "-fr") }
 
 // Page returns the Markdown text of a topic, or false if there is no such topic.
 func Page(topic string) (string, bool) {

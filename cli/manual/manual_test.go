@@ -1,0 +1,45 @@
+package manual
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestTranslationsFollowTheEnglishPages fails if an English page gets other headings, commands, tables or links,
+// and its translation does not.
+func TestTranslationsFollowTheEnglishPages(t *testing.T) {
+	codeBlock := regexp.MustCompile("(?ms)^```.*?^```")
+	outline := regexp.MustCompile("(?ms)^```.*?^```|^#+ |^\\|")
+	mention := regexp.MustCompile("`[^`]+`|\\]\\([^#)][^)]*\\)")
+	mentions := func(text string) []string {
+		text = strings.ReplaceAll(codeBlock.ReplaceAllString(text, ""), "\n", " ")
+		return mention.FindAllString(strings.ReplaceAll(text, "-fr.md", ".md"), -1)
+	}
+	translations := 0
+	for _, topic := range Topics() {
+		original := Original(topic)
+		if original == topic {
+			continue
+		}
+		translations++
+		page, _ := Page(topic)
+		english, _ := Page(original)
+		if !strings.Contains(page, "model-translated") {
+			t.Errorf("%s.md does not say that it is model-translated", topic)
+		}
+		if got, want := outline.FindAllString(page, -1), outline.FindAllString(english, -1); !slices.Equal(got, want) {
+			t.Errorf("%s.md has these headings, examples and rows:\n%q\n%s.md has:\n%q", topic, got, original, want)
+		}
+		got, want := mentions(page), append(mentions(english), "]("+original+".md)")
+		for _, m := range slices.Concat(got, want) {
+			if slices.Contains(got, m) != slices.Contains(want, m) {
+				t.Errorf("only one of %s.md and %s.md has %s", topic, original, m)
+			}
+		}
+	}
+	if translations < 2 {
+		t.Errorf("found %d translations, want at least 2", translations)
+	}
+}
