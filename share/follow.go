@@ -117,8 +117,5 @@ func (l *Library) Unfollow(dir string) (Followed, error) {
 
 // AcceptFollowed allows the update of dir that waits for the user's decision (FollowAsking).
 func (l *Library) AcceptFollowed(dir string) error {
-	if err := l.life.Err(); err != nil {
-		return err
-	}
-	return l.follower.Accept(realDir(dir))
+	return ifOpen(l, func() error { return l.follower.Accept(realDir(dir)) })
 }

@@ -29,6 +29,14 @@ func ifOpen(l *Library, fn func() error) error {
 	return fn()
 }
 
+// getIfOpen is ifOpen for a function with a result.
+func getIfOpen[T any](l *Library, fn func() (T, error)) (result T, err error) {
+	if err := l.life.Err(); err != nil {
+		return result, err
+	}
+	return fn()
+}
+
 // List yields the shares of this peer in the order in which they were added, each with its current state on
 // the disk. List reads a shared file again if its times have changed. In a shared directory, it only compares
 // the times and sizes of the first 10,000 files. In a watched directory, it checks no files.

@@ -72,12 +72,7 @@ var ErrNoHolder = fmt.Errorf("no peer can store it until it is received: %w", re
 var errOfferLife = fmt.Errorf("an offer stands for a second to a year: %w", report.ErrRefused)
 
 func (o *SendOptions) check(self peer.ID) error {
-	if o.Receivers == 0 {
-		o.Receivers = 1
-	}
-	if o.Expire == 0 {
-		o.Expire = offerLife
-	}
+	o.Receivers, o.Expire = cmp.Or(o.Receivers, 1), cmp.Or(o.Expire, offerLife)
 	switch {
 	case len(o.Paths) == 0 && o.Text == "":
 		return fmt.Errorf("there is nothing to send: %w", report.ErrRefused)
@@ -326,10 +321,7 @@ func (l *Library) ResumeOffer(id string) (report.Offer, error) {
 // AcceptOffer accepts an offer in the inbox. Take then downloads it to dir, which is absolute. If always is
 // true, later offers of this sender are accepted automatically. ErrNotFound: there is no such offer.
 func (l *Library) AcceptOffer(id, dir string, always bool) (report.Offer, error) {
-	if err := l.life.Err(); err != nil {
-		return report.Offer{}, err
-	}
-	return l.offers.Accept(id, dir, always)
+	return getIfOpen(l, func() (report.Offer, error) { return l.offers.Accept(id, dir, always) })
 }
 
 // ReleaseOffer sets an accepted offer in the inbox back to waiting, until it is accepted again or declined.
@@ -455,19 +447,13 @@ func (l *Library) RequestFiles(o RequestOptions) (report.Offer, error) {
 // KeepOffer puts an offer from ReceiveCode into the inbox, as an accepted offer. Take can then download it to
 // dir, which is absolute, at any time, even after a restart.
 func (l *Library) KeepOffer(o report.Offer, dir string) (report.Offer, error) {
-	if err := l.life.Err(); err != nil {
-		return report.Offer{}, err
-	}
-	return l.offers.Keep(o, dir)
+	return getIfOpen(l, func() (report.Offer, error) { return l.offers.Keep(o, dir) })
 }
 
 // OfferedItems returns all items of an open offer of this peer, while Offers returns only the first ones. If the
 // files are still being hashed, it waits. ErrNotFound: there is no such offer.
 func (l *Library) OfferedItems(ctx context.Context, id string) ([]report.OfferItem, error) {
-	if err := l.life.Err(); err != nil {
-		return nil, err
-	}
-	return l.offers.Offered(ctx, id)
+	return getIfOpen(l, func() ([]report.OfferItem, error) { return l.offers.Offered(ctx, id) })
 }
 
 // ResolveReceiver returns the peer that a user means by a petname of the trust book, a peer ID, or the name

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,10 +27,7 @@ var ErrTooLarge = saving.ErrTooLarge
 // Errors: ErrBadName, ErrTooLarge for more than max bytes, ErrNoSpace, ErrNotMounted, ErrRefused for a data
 // directory of p2pshare or if too many numbered names are used, and the errors of the stream.
 func (l *Library) Receive(dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
-	if err := l.life.Err(); err != nil {
-		return "", 0, err
-	}
-	n, err := receivedName(l, dir, name)
+	n, err := l.checkReceived(dir, name)
 	if err != nil {
 		return "", 0, err
 	}
@@ -64,10 +62,7 @@ const receiveSpare = 32 << 20
 // MayReceive returns nil if Receive would accept a file of this name and size now, and otherwise the error
 // that Receive would return.
 func (l *Library) MayReceive(dir, name string, size int64) error {
-	if err := l.life.Err(); err != nil {
-		return err
-	}
-	if _, err := receivedName(l, dir, name); err != nil {
+	if _, err := l.checkReceived(dir, name); err != nil {
 		return err
 	}
 	if free := disk.FreeSpace(dir); free >= 0 && size > free-receiveSpare {
@@ -77,9 +72,10 @@ func (l *Library) MayReceive(dir, name string, size int64) error {
 	return nil
 }
 
-func receivedName(l *Library, dir, name string) (names.Name, error) {
+// checkReceived returns the parsed name if a file with this name may be saved in dir.
+func (l *Library) checkReceived(dir, name string) (names.Name, error) {
 	n, err := names.ParseName(name)
-	if err != nil {
+	if err := cmp.Or(l.life.Err(), err); err != nil {
 		return "", err
 	}
 	if disk.HasPartialName(string(n)) || strings.HasPrefix(string(n), ".") {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"sync"
@@ -66,9 +67,7 @@ func (t *Trail) Peer(p peer.ID, change func(*Tried)) {
 // Found sets Tried.Found for a peer, unless an earlier call has set it.
 func (t *Trail) Found(p peer.AddrInfo, where string) {
 	t.Peer(p.ID, func(e *Tried) {
-		if e.Found == "" {
-			e.Found = where
-		}
+		e.Found = cmp.Or(e.Found, where)
 		if e.Addr == "" && len(p.Addrs) > 0 {
 			e.Addr = p.Addrs[0].String()
 		}
@@ -79,9 +78,7 @@ func (t *Trail) Found(p peer.AddrInfo, where string) {
 func (t *Trail) Reached(n *node.Node, p peer.ID, via node.Via, err error) {
 	t.Peer(p, func(e *Tried) {
 		if err != nil {
-			if e.Error == "" {
-				e.Error = names.Escape(ShortError(err))
-			}
+			e.Error = cmp.Or(e.Error, ErrorText(err))
 			return
 		}
 		e.Error, e.Via = "", via

@@ -76,14 +76,11 @@ func (s *Server) restart(ctx context.Context, g *errgroup.Group, req TransferReq
 func (ts *transfers) failed(id string) (*transfer, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	i := slices.IndexFunc(ts.list, func(t *transfer) bool { return t.id == id })
-	if i < 0 {
-		return nil, fault.Errorf(fault.NotFound, "transfer %q not found", share.Escape(id)).WithHint("to list the transfers: p2pshare transfers")
+	t, err := ts.findByID(id)
+	if err == nil && (t.state != TransferFailed || !t.req.Detached) {
+		return nil, notFailed(id)
 	}
-	if t := ts.list[i]; t.state == TransferFailed && t.req.Detached {
-		return t, nil
-	}
-	return nil, notFailed(id)
+	return t, err
 }
 
 func notFailed(id string) error {
@@ -112,17 +109,6 @@ func (ts *transfers) remember(t *transfer, r recordedTransfer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.failure, t.name, t.content, t.path, t.beside = r.Failed, r.Name, r.Content, r.Path, r.Beside
-}
-
-// changeOrClear pauses, resumes or cancels a transfer. Cancelling a failed transfer removes it from the list
-// and, with req.Remove, also deletes its partial file.
-func (s *Server) changeOrClear(op string, req TransferRequest) (*TransferChanged, error) {
-	old, failed := s.transfers.failed(req.ID)
-	changed, err := s.transfers.change(op, req)
-	if err == nil && req.Remove && failed == nil {
-		s.abandon(old.path)
-	}
-	return changed, err
 }
 
 // abandonCancelled deletes the partial files of t if the user has cancelled t and wants them deleted.

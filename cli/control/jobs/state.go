@@ -87,9 +87,7 @@ func (ts *transfers) add(t *transfer) error {
 	if n, err := strconv.Atoi(t.id); err == nil {
 		ts.last = max(ts.last, n)
 	}
-	if t.state == "" {
-		t.state = TransferRunning
-	}
+	t.state = cmp.Or(t.state, TransferRunning)
 	t.name, t.content, t.path = t.what.Name, t.what.ID, t.req.Target
 	ts.list = append(ts.list, t)
 	return nil
@@ -187,20 +185,27 @@ func (ts *transfers) attempt(ctx context.Context, t *transfer) (context.Context,
 	}
 }
 
+// The caller holds ts.mu.
+func (ts *transfers) findByID(id string) (*transfer, error) {
+	if i := slices.IndexFunc(ts.list, func(t *transfer) bool { return t.id == id }); i >= 0 {
+		return ts.list[i], nil
+	}
+	return nil, fault.Errorf(fault.NotFound, "transfer %q not found", share.Escape(id)).WithHint("to list the transfers: p2pshare transfers")
+}
+
 // change pauses, resumes or cancels the transfer that req names.
 func (ts *transfers) change(op string, req TransferRequest) (*TransferChanged, error) {
 	id := req.ID
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	i := slices.IndexFunc(ts.list, func(t *transfer) bool { return t.id == id })
-	if i < 0 {
-		return nil, fault.Errorf(fault.NotFound, "transfer %q not found", share.Escape(id)).WithHint("to list the transfers: p2pshare transfers")
+	t, err := ts.findByID(id)
+	if err != nil {
+		return nil, err
 	}
-	t := ts.list[i]
 	var cause error
 	switch {
 	case op == "cancel" && !t.active():
-		ts.list = slices.Delete(ts.list, i, i+1)
+		ts.list = slices.DeleteFunc(ts.list, func(other *transfer) bool { return other == t })
 		return &TransferChanged{ID: id, State: TransferCancelled}, nil
 	case !t.active():
 		return nil, fault.Errorf(fault.Usage, "transfer %s has already ended", id)
@@ -276,7 +281,7 @@ func (t *transfer) line() *Transfer {
 	if line.Path == "" && t.req.Dir != "" {
 		line.Path = filepath.Join(t.req.Dir, filepath.Base(string(t.name)))
 	}
-	if !t.active() || t.state == TransferPaused {
+	if t.state != TransferRunning {
 		line.Rate, line.ETA, line.Phase, line.Waits = 0, 0, "", ""
 		for i := range line.Sources {
 			line.Sources[i].Rate = 0

@@ -225,11 +225,9 @@ func (s *Server) background(ctx context.Context, t *transfer, o share.GetOptions
 	}
 	if err != nil {
 		s.cfg.Log.Warn("background download failed", "what", share.Escape(t.req.What), "err", fault.OneLine(err.Error()))
+		err = s.cfg.Explain(ctx, t.what, err)
 	} else {
 		s.cfg.Log.Info("background download complete", "id", got.ID, "bytes", got.BytesFetched, "took", got.Took)
-	}
-	if err != nil {
-		err = s.cfg.Explain(ctx, t.what, err)
 	}
 	s.abandonCancelled(t)
 	s.transfers.end(t, got, err)
@@ -251,17 +249,21 @@ func (s *Server) listTransfers(*http.Request) ([]*Transfer, error) {
 
 // changeTransfer answers POST /transfers/pause, resume, cancel and again. A transfer that is started again
 // runs in a goroutine of g until ctx ends.
-func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op string, req TransferRequest) (api.Event, error) {
+func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op string, req TransferRequest) (changed api.Event, err error) {
 	if req.Remove && op != "cancel" || req.AgainRequest != (AgainRequest{}) && op != "again" {
 		return nil, fault.Errorf(fault.Usage, "the request has a field that %s does not support", share.Escape(op))
 	}
-	change := s.changeOrClear
-	if _, err := s.transfers.failed(req.ID); op == "again" || op == "resume" && err == nil {
-		change = func(string, TransferRequest) (*TransferChanged, error) { return s.restart(ctx, g, req) }
+	old, _ := s.transfers.failed(req.ID) // nil if the transfer has not failed
+	if op == "again" || op == "resume" && old != nil {
+		changed, err = s.restart(ctx, g, req)
+	} else {
+		changed, err = s.transfers.change(op, req)
 	}
-	changed, err := change(op, req)
 	if err != nil {
 		return nil, err
+	}
+	if req.Remove && old != nil { // a running transfer deletes its partial file when it has stopped
+		s.abandon(old.path)
 	}
 	s.record()
 	return changed, nil

@@ -373,6 +373,6 @@ func (t *offerDownload) downloadNumbered(ctx context.Context, i int, item report
 // hasOtherSize reports whether the name of an item with this number belongs to a file of another size. Without this
 // check, a request to the sender would find that out for each number.
 func hasOtherSize(dir string, item report.OfferItem, number int) bool {
-	info, err := os.Lstat(filepath.Join(dir, numberName(Unhidden(string(item.Name)), number)))
+	info, err := os.Lstat(filepath.Join(dir, NumberName(Unhidden(string(item.Name)), number)))
 	return err == nil && item.Kind == names.KindFile && info.Mode().IsRegular() && info.Size() != item.Size
 }

@@ -38,7 +38,9 @@ func (u *Update) download(ctx context.Context) error {
 	defer root.Close()
 	s := &staging{update: u, ctx: ctx, root: root, targets: map[string]*target{}}
 	firsts, copies := map[content.ID]*target{}, map[*target]*target{}
+	need := int64(0)
 	for _, t := range u.targets {
+		need += t.entry.Size
 		if first := firsts[t.entry.ID]; first != nil {
 			copies[t] = first
 		} else {
@@ -52,10 +54,6 @@ func (u *Update) download(ctx context.Context) error {
 	}
 	defer synced.Close()
 	s.synced = synced
-	need := int64(0)
-	for _, t := range u.targets {
-		need += t.entry.Size
-	}
 	u.makeRoom(need)
 	if err := u.Tree.FillStore(ctx, s, root, synced, len(disk.NamesIn(root, ".")) == 0); err != nil {
 		return errors.Join(err, s.place())

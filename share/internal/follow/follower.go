@@ -340,9 +340,7 @@ func (fo *Follower) update(ctx context.Context, j *job, ran time.Duration) error
 			j.progress(p)
 		}
 	})
-	if e := fo.Catalog.PutFollowed(&f); err == nil {
-		err = e
-	}
+	err = cmp.Or(err, fo.Catalog.PutFollowed(&f))
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	j.record = f

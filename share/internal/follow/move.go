@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 )
 
 // moveLocal saves new files by moving local files that have the same content and are no longer needed at
@@ -236,10 +237,7 @@ func (u *Update) moveToOld(local string, own bool) (at string, err error) {
 		return "", disk.NoSpace(err)
 	}
 	for {
-		name := first
-		if n := u.oldDirs[first]; n > 1 {
-			name = disk.Numbered(first, n)
-		}
+		name := download.NumberName(first, u.oldDirs[first])
 		at = path.Join(disk.OldDir, name, local)
 		err = u.Root.MkdirAll(path.Dir(at), 0o700)
 		if err == nil {

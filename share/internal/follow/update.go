@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -115,20 +116,10 @@ func (u *Update) Run(ctx context.Context) (err error) {
 		w.Next = s.id
 		u.batch.put = append(u.batch.put, w)
 	}
-	if err := cmp.Or(u.flush(ctx), u.clearWay(ctx)); err != nil {
-		return err
-	}
-	if err := u.compare(ctx); err != nil {
-		return err
-	}
-	if err := u.intend(ctx); err != nil {
-		return err
-	}
-	if err := u.moveLocal(ctx); err != nil {
-		return err
-	}
-	if err := u.download(ctx); err != nil {
-		return err
+	for _, step := range []func(context.Context) error{u.flush, u.clearWay, u.compare, u.intend, u.moveLocal, u.download} {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
 	for _, s := range u.gone {
 		if err := u.remove(ctx, s); err != nil {
@@ -424,14 +415,14 @@ func (u *Update) nameBeside(local string) string {
 	if ext == base {
 		ext = ""
 	}
-	name := fmt.Sprintf("%s (%s, %s)%s", base[:len(base)-len(ext)], u.Who, u.Now.Format(time.DateOnly), ext)
-	for n := 2; ; n++ {
-		_, err := u.Root.Lstat(dir + name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) || err != nil && !u.isFile[dir+name] && u.written[dir+name] == nil {
-			u.isFile[dir+name] = true
-			return dir + name // this name may be unusable; then saving the file reports the error
+	first := fmt.Sprintf("%s (%s, %s)%s", base[:len(base)-len(ext)], u.Who, u.Now.Format(time.DateOnly), ext)
+	for n := 1; ; n++ {
+		name := dir + download.NumberName(first, n)
+		_, err := u.Root.Lstat(name)
+		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !u.isFile[name] && u.written[name] == nil) {
+			u.isFile[name] = true
+			return name // this name may be unusable; then saving the file reports the error
 		}
-		name = disk.Numbered(fmt.Sprintf("%s (%s, %s)%s", base[:len(base)-len(ext)], u.Who, u.Now.Format(time.DateOnly), ext), n)
 	}
 }
 
