@@ -25,7 +25,7 @@ type AddOutcome = add.Outcome
 // changing, ErrBadName for a name that can't be published, ErrBadNote for an invalid note, and the system's
 // errors for a path that can't be read. After an error the previous share of path remains.
 func (l *Library) Add(ctx context.Context, path string, o AddOptions) (report.Share, error) {
-	return use(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, o) })
+	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, o) })
 }
 
 // AddMany is like Add for several paths, and returns the results in the same order. It is meant for small
@@ -83,5 +83,5 @@ func (l *Library) ShareAgain(ctx context.Context, path string) (s report.Share, 
 // Unchanged is like Refresh, but only reports whether the file or directory is the same as when it was
 // shared.
 func (l *Library) Unchanged(ctx context.Context, path string) (bool, error) {
-	return use(ctx, l, func(ctx context.Context) (bool, error) { return l.adder.Unchanged(ctx, path) })
+	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) { return l.adder.Unchanged(ctx, path) })
 }

@@ -38,7 +38,7 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 		return Followed{}, err
 	}
 	defer end(&err)
-	f := catalog.Followed{Dir: realDir(dir), Name: w.Name, Publisher: w.Publisher, Group: w.Group, Peers: append(w.Peers, o.Peers...)}
+	f := catalog.Followed{Dir: resolveLinks(dir), Name: w.Name, Publisher: w.Publisher, Group: w.Group, Peers: append(w.Peers, o.Peers...)}
 	if !w.ID.IsZero() && len(w.Peers) > 0 { // a link names the peer that made it
 		f.Publisher = w.Peers[0].ID
 	}
@@ -81,14 +81,14 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 	}
 }
 
-// realDir resolves the symbolic links in the path of a directory, which may not exist yet. So the same
+// resolveLinks resolves the symbolic links in the path of a directory, which may not exist yet. So the same
 // directory can't be followed twice under different paths.
-func realDir(dir string) string {
+func resolveLinks(dir string) string {
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		return real
 	}
 	if parent := filepath.Dir(dir); parent != dir {
-		return filepath.Join(realDir(parent), filepath.Base(dir))
+		return filepath.Join(resolveLinks(parent), filepath.Base(dir))
 	}
 	return dir
 }
@@ -110,12 +110,12 @@ func (l *Library) Unfollow(dir string) (Followed, error) {
 	if err := l.life.Err(); err != nil {
 		return Followed{}, err
 	}
-	f, err := l.follower.Remove(realDir(dir))
+	f, err := l.follower.Remove(resolveLinks(dir))
 	f.Petname = l.book.Petname(f.Publisher)
 	return f, err
 }
 
 // AcceptFollowed allows the update of dir that waits for the user's decision (FollowAsking).
 func (l *Library) AcceptFollowed(dir string) error {
-	return ifOpen(l, func() error { return l.follower.Accept(realDir(dir)) })
+	return callIfOpen(l, func() error { return l.follower.Accept(resolveLinks(dir)) })
 }

@@ -26,14 +26,14 @@ import (
 // holder, until the receivers have them. Each offer has a directory with its ID. See package offer, left.go.
 type leftFiles struct{ *Library }
 
-func (l leftFiles) dir() string { return l.files.SealedOffers() }
+func (l leftFiles) sealedDir() string { return l.files.SealedOffers() }
 
-func (l leftFiles) contains(path string) bool {
-	return filepath.Dir(filepath.Dir(path)) == l.dir()
+func (l leftFiles) containsPath(path string) bool {
+	return filepath.Dir(filepath.Dir(path)) == l.sealedDir()
 }
 
-// remove removes an encrypted file, and its directory if it was the last one.
-func (l leftFiles) remove(path string) {
+// removeFile removes an encrypted file, and its directory if it was the last one.
+func (l leftFiles) removeFile(path string) {
 	err := errors.Join(osfile.RemoveAll(path), l.catalog.Unrestrict(path))
 	if err != nil {
 		l.log.Warn("remove an encrypted file", "path", path, "err", err)
@@ -41,38 +41,38 @@ func (l leftFiles) remove(path string) {
 	os.Remove(filepath.Dir(path)) // fails if there are others
 }
 
-// sweep removes the files of all offers that have ended, or were not completely prepared.
-func (l leftFiles) sweep() {
-	entries, _ := os.ReadDir(l.dir()) // most peers have no such directory
+// removeEnded removes the files of all offers that have ended, or were not completely prepared.
+func (l leftFiles) removeEnded() {
+	entries, _ := os.ReadDir(l.sealedDir()) // most peers have no such directory
 	for _, e := range entries {
 		if _, preparing := l.sealing.Load(e.Name()); preparing || l.offers.Needs(e.Name()) {
 			continue
 		}
-		dir := filepath.Join(l.dir(), e.Name())
+		dir := filepath.Join(l.sealedDir(), e.Name())
 		files, _ := os.ReadDir(dir)
 		for _, f := range files {
 			path := filepath.Join(dir, f.Name())
 			if _, err := l.Remove(context.Background(), path); err != nil && !errors.Is(err, report.ErrNotShared) {
 				l.log.Warn("end what was shared for an offer", "path", path, "err", err)
 			}
-			l.remove(path)
+			l.removeFile(path)
 		}
 		os.RemoveAll(dir)
 	}
 }
 
-// room returns how many bytes of sealed offers this peer stores at most, and how many more fit on the disk now.
-func (l leftFiles) room() (most, free int64) {
+// measureRoom returns how many bytes of sealed offers this peer stores at most, and how many more fit on the disk now.
+func (l leftFiles) measureRoom() (most, free int64) {
 	if free = disk.FreeSpace(l.Library.dir); free < 0 { // unknown
 		return l.cfg.AcceptLeft, math.MaxInt64
 	}
 	return l.cfg.AcceptLeft, free - receiveSpare
 }
 
-// store downloads the encrypted files of an offer that another peer leaves here.
-func (l leftFiles) store(ctx context.Context, o report.Offer) error {
-	defer l.sweep() // the offer may have ended during the download
-	dir := filepath.Join(l.dir(), o.ID)
+// storeOffer downloads the encrypted files of an offer that another peer leaves here.
+func (l leftFiles) storeOffer(ctx context.Context, o report.Offer) error {
+	defer l.removeEnded() // the offer may have ended during the download
+	dir := filepath.Join(l.sealedDir(), o.ID)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -80,10 +80,10 @@ func (l leftFiles) store(ctx context.Context, o report.Offer) error {
 	return err
 }
 
-// leave implements Send for SendOptions.Leave.
-func (l leftFiles) leave(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
-	rooms := l.offers.Rooms(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), sealedMin(o.Paths))
-	if err := l.noHolder(rooms, sealedMin(o.Paths)); err != nil {
+// leaveOffer implements Send for SendOptions.Leave.
+func (l leftFiles) leaveOffer(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
+	rooms := l.offers.Rooms(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), minSealedSize(o.Paths))
+	if err := l.checkRooms(rooms, minSealedSize(o.Paths)); err != nil {
 		return report.Offer{}, cmp.Or(ctx.Err(), err)
 	}
 	sent := offer.Leaving{Offer: report.Offer{ID: offer.NewID(), Text: o.Text, Left: o.Receivers}}
@@ -92,16 +92,16 @@ func (l leftFiles) leave(ctx context.Context, o SendOptions) (_ report.Offer, er
 	defer func() {
 		l.sealing.Delete(sent.Offer.ID)
 		if err != nil {
-			l.sweep()
+			l.removeEnded()
 		}
 	}()
 	for i, path := range o.Paths {
-		head, item, err := l.seal(ctx, path, filepath.Join(l.dir(), sent.Offer.ID, strconv.Itoa(i+1)), o)
+		head, item, err := l.sealItem(ctx, path, filepath.Join(l.sealedDir(), sent.Offer.ID, strconv.Itoa(i+1)), o)
 		if err != nil {
 			return report.Offer{}, err
 		}
 		note.Heads = append(note.Heads, head)
-		sent.Paths = append(sent.Paths, filepath.Join(l.dir(), sent.Offer.ID, string(item.Name)))
+		sent.Paths = append(sent.Paths, filepath.Join(l.sealedDir(), sent.Offer.ID, string(item.Name)))
 		sent.Items = append(sent.Items, item)
 		sent.Offer.Items = append(sent.Offer.Items, report.OfferItem{Name: head.Name, Kind: head.Kind, Size: head.Size})
 		sent.Offer.Size += head.Size
@@ -110,9 +110,9 @@ func (l leftFiles) leave(ctx context.Context, o SendOptions) (_ report.Offer, er
 	return l.leaveAt(ctx, sent, note, rooms, o.Expire)
 }
 
-// sealedMin returns the least number of bytes that the sealed files have. Directories are not read, so they
+// minSealedSize returns the least number of bytes that the sealed files have. Directories are not read, so they
 // count as empty.
-func sealedMin(paths []string) (size int64) {
+func minSealedSize(paths []string) (size int64) {
 	for _, path := range paths {
 		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 			size += seal.SealedSize(info.Size())
@@ -123,8 +123,8 @@ func sealedMin(paths []string) (size int64) {
 	return size
 }
 
-// noHolder returns ErrNoHolder with the reason if no peer has enough room.
-func (l leftFiles) noHolder(rooms []offer.Room, size int64) error {
+// checkRooms returns ErrNoHolder with the reason if no peer has enough room.
+func (l leftFiles) checkRooms(rooms []offer.Room, size int64) error {
 	var reasons []string
 	for _, r := range rooms {
 		if r.Err == nil && r.Bytes >= size && r.Bytes > 0 {
@@ -142,8 +142,8 @@ func (l leftFiles) noHolder(rooms []offer.Room, size int64) error {
 	return fmt.Errorf("%w (%s)", ErrNoHolder, strings.Join(reasons, "; "))
 }
 
-// seal encrypts the file or directory at path to the file target, and shares that for the holder only.
-func (l leftFiles) seal(ctx context.Context, path, target string, o SendOptions) (head seal.Head, item report.OfferItem, err error) {
+// sealItem encrypts the file or directory at path to the file target, and shares that for the holder only.
+func (l leftFiles) sealItem(ctx context.Context, path, target string, o SendOptions) (head seal.Head, item report.OfferItem, err error) {
 	if !filepath.IsAbs(path) {
 		return head, item, fmt.Errorf("%s: not an absolute path: %w", names.Escape(path), report.ErrNotShareable)
 	}
@@ -166,7 +166,7 @@ func (l leftFiles) seal(ctx context.Context, path, target string, o SendOptions)
 	}
 	head.Made = time.Now().UTC().Truncate(time.Second)
 	offeredFiles(l).warnPrivate(path, report.OfferItem{ID: head.ID}, o)
-	item, _, err = offeredFiles(l).share(ctx, target, SendOptions{})
+	item, _, err = offeredFiles(l).shareItem(ctx, target, SendOptions{})
 	return head, item, err
 }
 
@@ -179,7 +179,7 @@ func (l leftFiles) leaveAt(ctx context.Context, sent offer.Leaving, note seal.No
 	for _, item := range sent.Items {
 		size += item.Size
 	}
-	refused := l.noHolder(rooms, size)
+	refused := l.checkRooms(rooms, size)
 	for _, r := range rooms {
 		if r.Err != nil || r.Bytes < size {
 			continue

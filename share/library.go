@@ -10,9 +10,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// use() calls fn, and returns its results. Close ends the context of fn, and waits for fn. After Close, use
+// runUntilClose calls fn, and returns its results. Close ends the context of fn, and waits for fn. After Close, it
 // returns ErrClosed.
-func use[T any](ctx context.Context, l *Library, fn func(context.Context) (T, error)) (result T, err error) {
+func runUntilClose[T any](ctx context.Context, l *Library, fn func(context.Context) (T, error)) (result T, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {
 		return result, err
@@ -21,15 +21,15 @@ func use[T any](ctx context.Context, l *Library, fn func(context.Context) (T, er
 	return fn(ctx)
 }
 
-// ifOpen returns the result of fn, or ErrClosed after Close.
-func ifOpen(l *Library, fn func() error) error {
+// callIfOpen returns the result of fn, or ErrClosed after Close.
+func callIfOpen(l *Library, fn func() error) error {
 	if err := l.life.Err(); err != nil {
 		return err
 	}
 	return fn()
 }
 
-// getIfOpen is ifOpen for a function with a result.
+// getIfOpen is callIfOpen for a function with a result.
 func getIfOpen[T any](l *Library, fn func() (T, error)) (result T, err error) {
 	if err := l.life.Err(); err != nil {
 		return result, err
@@ -64,7 +64,7 @@ func (l *Library) ListPage(ctx context.Context, o ListOptions) iter.Seq2[report.
 	return func(yield func(report.Share, error) bool) {
 		selected := 0
 		for r, err := range shares() {
-			if err == nil && (o.Match != nil && !o.Match(r.Name, r.Size) || (leftFiles{l}).contains(r.Path)) {
+			if err == nil && (o.Match != nil && !o.Match(r.Name, r.Size) || (leftFiles{l}).containsPath(r.Path)) {
 				continue
 			}
 			if selected++; err == nil && selected <= o.Offset {
@@ -135,7 +135,7 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 // now. dir is absolute and need not exist. Call CheckMounted before writing to a directory that was chosen
 // earlier.
 func (l *Library) CheckMounted(dir string) error {
-	return ifOpen(l, func() error { return l.mounts.Check(dir) })
+	return callIfOpen(l, func() error { return l.mounts.Check(dir) })
 }
 
 // CheckMounted is like Library.CheckMounted, but needs no open library. home is the data directory. It also

@@ -71,7 +71,7 @@ var ErrNoHolder = fmt.Errorf("no peer can store it until it is received: %w", re
 
 var errOfferLife = fmt.Errorf("an offer stands for a second to a year: %w", report.ErrRefused)
 
-func (o *SendOptions) check(self peer.ID) error {
+func (o *SendOptions) checkOptions(self peer.ID) error {
 	o.Receivers, o.Expire = cmp.Or(o.Receivers, 1), cmp.Or(o.Expire, offerLife)
 	switch {
 	case len(o.Paths) == 0 && o.Text == "":
@@ -110,7 +110,7 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 		return report.Offer{}, err
 	}
 	defer end(&err)
-	if err := o.check(l.node.ID()); err != nil {
+	if err := o.checkOptions(l.node.ID()); err != nil {
 		return report.Offer{}, err
 	}
 	if err := l.book.Usable(); err != nil {
@@ -126,22 +126,22 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 		return again
 	})
 	if o.Leave {
-		return leftFiles{l}.leave(ctx, o)
+		return leftFiles{l}.leaveOffer(ctx, o)
 	}
 	made := report.Offer{To: o.To, Text: o.Text, Left: o.Receivers}
 	if o.To != "" {
 		made.Left = 0
 	}
-	return (&newOffer{offeredFiles: offeredFiles{l}, options: o, offer: made}).make(ctx)
+	return (&newOffer{offeredFiles: offeredFiles{l}, options: o, offer: made}).makeOffer(ctx)
 }
 
 // offeredFiles shares the files of offers, for their receivers only.
 type offeredFiles struct{ *Library }
 
-// share() describes the file or directory at path as an item of an offer. It enters path into the catalog if
+// shareItem describes the file or directory at path as an item of an offer. It enters path into the catalog if
 // path is not shared, or has changed. The result shared is true if path was not shared before this call, and
 // now is. Only the receivers get what is shared for an offer, so it includes hidden files.
-func (l offeredFiles) share(ctx context.Context, path string, o SendOptions) (item report.OfferItem, shared bool, err error) {
+func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions) (item report.OfferItem, shared bool, err error) {
 	if !filepath.IsAbs(path) {
 		return item, false, fmt.Errorf("%s: not an absolute path: %w", names.Escape(path), report.ErrNotShareable)
 	}
@@ -208,14 +208,14 @@ func (l offeredFiles) warnMissing(s report.Share, missing int64, o SendOptions) 
 
 // warnPrivate warns if a sent file came from a peer that shares it with some peers only.
 func (l offeredFiles) warnPrivate(path string, item report.OfferItem, o SendOptions) {
-	if scope := l.restriction(path, item.ID); scope != nil {
+	if scope := l.findRestriction(path, item.ID); scope != nil {
 		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.Who(*scope)))
 	}
 }
 
-// restriction returns the scope with which another peer has shared the file, or nil if it is not restricted. The
+// findRestriction returns the scope with which another peer has shared the file, or nil if it is not restricted. The
 // ID may be zero if it is unknown.
-func (l offeredFiles) restriction(path string, id content.ID) *report.Scope {
+func (l offeredFiles) findRestriction(path string, id content.ID) *report.Scope {
 	told, err := l.catalog.RestrictedFile(path, id)
 	if r, ok, byPath := l.catalog.ByPath(path); told == nil && byPath == nil && ok && !r.Own && l.Kept(r.Scope) {
 		told = &r.Scope
@@ -230,11 +230,11 @@ func itemOf(s report.Share) report.OfferItem {
 	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs}
 }
 
-// items() returns the items of an offer in their current versions, because the files may have been edited
+// describeItems returns the items of an offer in their current versions, because the files may have been edited
 // after Send. An item that can't be sent any more has no ID.
-func (l offeredFiles) items(ctx context.Context, paths []string) (items []report.OfferItem, err error) {
+func (l offeredFiles) describeItems(ctx context.Context, paths []string) (items []report.OfferItem, err error) {
 	for _, path := range paths {
-		item, _, err := l.share(ctx, path, SendOptions{})
+		item, _, err := l.shareItem(ctx, path, SendOptions{})
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -250,9 +250,9 @@ func (l offeredFiles) items(ctx context.Context, paths []string) (items []report
 	return items, nil
 }
 
-// unchanged() returns the same as items() if the paths are files that have not changed since they were hashed.
+// describeUnchanged returns the same as describeItems if the paths are files that have not changed since they were hashed.
 // Otherwise it returns nil at once.
-func (l offeredFiles) unchanged(ctx context.Context, paths []string) (items []report.OfferItem) {
+func (l offeredFiles) describeUnchanged(ctx context.Context, paths []string) (items []report.OfferItem) {
 	for _, path := range paths {
 		r, ok, err := l.catalog.ByPath(path)
 		if err != nil || !ok || r.Kind != names.KindFile {
@@ -266,9 +266,9 @@ func (l offeredFiles) unchanged(ctx context.Context, paths []string) (items []re
 	return items
 }
 
-// release() stops sharing the paths that were shared for an offer only. It skips paths that the user has
+// releasePaths stops sharing the paths that were shared for an offer only. It skips paths that the user has
 // added since.
-func (l offeredFiles) release(paths []string) {
+func (l offeredFiles) releasePaths(paths []string) {
 	l.publisher.Changed() // makes the server check again whether the running uploads are allowed
 	for _, path := range paths {
 		r, ok, err := l.catalog.ByPath(path)
@@ -281,11 +281,11 @@ func (l offeredFiles) release(paths []string) {
 		if err != nil && !errors.Is(err, report.ErrNotShared) {
 			l.log.Warn("end what was shared for an offer", "path", path, "err", err)
 		}
-		if left := leftFiles(l); left.contains(path) {
-			left.remove(path)
+		if left := leftFiles(l); left.containsPath(path) {
+			left.removeFile(path)
 		}
 	}
-	leftFiles(l).sweep() // also removes the files of a sealed offer that has ended before all of them were here
+	leftFiles(l).removeEnded() // also removes the files of a sealed offer that has ended before all of them were here
 }
 
 // Offers returns the offers that this peer has sent: all open ones, and the last ones that have ended.
@@ -300,22 +300,19 @@ func (l *Library) OffersChanged() <-chan struct{} { return l.offers.Changed() }
 // EndOffer ends an offer of this peer, so that it can't be received any more. ErrNotFound: there is no such
 // offer.
 func (l *Library) EndOffer(ctx context.Context, id string) error {
-	return ifOpen(l, func() error { return l.offers.End(ctx, id) })
+	return callIfOpen(l, func() error { return l.offers.End(ctx, id) })
 }
 
 // SuspendOffer lets an open offer that was made without SendOptions.Keep continue in the next process of this peer.
 // The offer ends unless that process calls ResumeOffer within a minute. ErrNotFound: there is no such offer.
 func (l *Library) SuspendOffer(id string) error {
-	return ifOpen(l, func() error { return l.offers.Suspend(id) })
+	return callIfOpen(l, func() error { return l.offers.Suspend(id) })
 }
 
 // ResumeOffer continues an offer after SuspendOffer, and returns it. It may have ended meanwhile. ErrNotFound: there is
 // no such suspended offer.
 func (l *Library) ResumeOffer(id string) (report.Offer, error) {
-	if err := l.life.Err(); err != nil {
-		return report.Offer{}, err
-	}
-	return l.offers.Resume(id)
+	return getIfOpen(l, func() (report.Offer, error) { return l.offers.Resume(id) })
 }
 
 // AcceptOffer accepts an offer in the inbox. Take then downloads it to dir, which is absolute. If always is
@@ -327,13 +324,13 @@ func (l *Library) AcceptOffer(id, dir string, always bool) (report.Offer, error)
 // ReleaseOffer sets an accepted offer in the inbox back to waiting, until it is accepted again or declined.
 // ErrNotFound: there is no such offer.
 func (l *Library) ReleaseOffer(id string) error {
-	return ifOpen(l, func() error { return l.offers.Release(id) })
+	return callIfOpen(l, func() error { return l.offers.Release(id) })
 }
 
 // DeclineOffer declines an open offer in the inbox, or removes an ended offer from the inbox. ErrNotFound:
 // there is no such offer.
 func (l *Library) DeclineOffer(ctx context.Context, id string) error {
-	return ifOpen(l, func() error { return l.offers.Decline(ctx, id) })
+	return callIfOpen(l, func() error { return l.offers.Decline(ctx, id) })
 }
 
 func openOffers(l *Library) (err error) {
@@ -343,9 +340,9 @@ func openOffers(l *Library) (err error) {
 		MayLeave: func(p peer.ID) bool {
 			return l.cfg.AcceptLeft > 0 && (friend(p) || l.cfg.MayLeave != nil && l.cfg.MayLeave(p))
 		},
-		Room: leftFiles{l}.room, Store: leftFiles{l}.store,
+		Room: leftFiles{l}.measureRoom, Store: leftFiles{l}.storeOffer,
 		Blocked: func(p peer.ID) bool { return l.book.Blocked(p, zeroID) },
-		Items:   offeredFiles{l}.items, Unchanged: offeredFiles{l}.unchanged, Release: offeredFiles{l}.release, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
+		Items:   offeredFiles{l}.describeItems, Unchanged: offeredFiles{l}.describeUnchanged, Release: offeredFiles{l}.releasePaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
 	})
 	return err
 }
@@ -353,7 +350,7 @@ func openOffers(l *Library) (err error) {
 // OfferLoaded records that a browser at an IP address has completely downloaded an offer of this peer. The
 // browser counts as one of the receivers, but has no peer ID. ErrNotFound: the offer has ended.
 func (l *Library) OfferLoaded(id, address string) error {
-	return ifOpen(l, func() error { return l.offers.Loaded(id, address) })
+	return callIfOpen(l, func() error { return l.offers.Loaded(id, address) })
 }
 
 // ReceiveOptions are the options of Library.ReceiveCode. The zero value works.

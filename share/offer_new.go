@@ -27,7 +27,7 @@ type newOffer struct {
 	opened  report.Offer // the offer if it was opened early; otherwise its ID is empty
 }
 
-func (n *newOffer) make(ctx context.Context) (report.Offer, error) {
+func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	n.offer.ID = offer.NewID()
 	hashing, stop := context.WithCancel(ctx)
 	defer stop()
@@ -35,11 +35,11 @@ func (n *newOffer) make(ctx context.Context) (report.Offer, error) {
 	if n.options.Opened != nil && n.options.To == "" {
 		opening.Go(func() { n.openEarly(hashing, stop) })
 	}
-	items, err := n.hash(hashing)
+	items, err := n.hashItems(hashing)
 	stop()
 	opening.Wait()
 	if n.opened.ID != "" {
-		return n.complete(ctx, items, err)
+		return n.completeOffer(ctx, items, err)
 	}
 	if err == nil {
 		n.offer.Items, n.offer.Expires = items, time.Now().Add(n.options.Expire)
@@ -52,7 +52,7 @@ func (n *newOffer) make(ctx context.Context) (report.Offer, error) {
 	return n.offer, nil
 }
 
-func (n *newOffer) hash(ctx context.Context) (items []report.OfferItem, err error) {
+func (n *newOffer) hashItems(ctx context.Context) (items []report.OfferItem, err error) {
 	o, done := n.options, int64(0)
 	o.Progress = func(p report.Progress) {
 		n.offers.RecordHashed(n.offer.ID, done+p.Done)
@@ -61,7 +61,7 @@ func (n *newOffer) hash(ctx context.Context) (items []report.OfferItem, err erro
 		}
 	}
 	for _, path := range o.Paths {
-		item, shared, err := n.share(ctx, path, o)
+		item, shared, err := n.shareItem(ctx, path, o)
 		if err != nil {
 			return nil, err
 		}
@@ -83,21 +83,21 @@ func (n *newOffer) openEarly(ctx context.Context, stop func()) {
 	}
 	soon, cancel := patience.WithTimeout(ctx, openAfter)
 	defer cancel()
-	n.open(ctx, soon, stop)
+	n.openAndMeasure(ctx, soon, stop)
 }
 
-// open does the work of openEarly. If the sizes of large directories are not known when the context soon ends, it opens
+// openAndMeasure does the work of openEarly. If the sizes of large directories are not known when the context soon ends, it opens
 // the offer without sizes, and adds them later.
-func (n *newOffer) open(ctx, soon context.Context, stop func()) {
+func (n *newOffer) openAndMeasure(ctx, soon context.Context, stop func()) {
 	for _, path := range n.options.Paths {
-		if n.restriction(path, content.ID{}) != nil { // the user must see the warning before the code
+		if n.findRestriction(path, content.ID{}) != nil { // the user must see the warning before the code
 			return
 		}
 	}
 	early := n.offer
 	early.Hashing, early.Expires = true, time.Now().Add(n.options.Expire)
 	var err error
-	if early.Items, err = n.measure(soon); err != nil || ctx.Err() != nil { // the hashing finds the same error, and Send returns it
+	if early.Items, err = n.measureItems(soon); err != nil || ctx.Err() != nil { // the hashing finds the same error, and Send returns it
 		return
 	}
 	early, err = n.offers.Make(early, n.options.Paths, nil, false)
@@ -110,7 +110,7 @@ func (n *newOffer) open(ctx, soon context.Context, stop func()) {
 	defer measuring.Wait()
 	if early.Size == 0 {
 		measuring.Go(func() {
-			if items, err := n.measure(ctx); err == nil {
+			if items, err := n.measureItems(ctx); err == nil {
 				n.offers.SetSizes(early.ID, items)
 			}
 		})
@@ -119,9 +119,9 @@ func (n *newOffer) open(ctx, soon context.Context, stop func()) {
 	stop()
 }
 
-// measure describes the offered files without reading them, so the items have no IDs. If ctx ends before all files of
+// measureItems describes the offered files without reading them, so the items have no IDs. If ctx ends before all files of
 // the directories are found, all sizes are 0.
-func (n *newOffer) measure(ctx context.Context) (items []report.OfferItem, err error) {
+func (n *newOffer) measureItems(ctx context.Context) (items []report.OfferItem, err error) {
 	for _, path := range n.options.Paths {
 		old, _, err := n.catalog.ByPath(path)
 		if err != nil {
@@ -143,9 +143,9 @@ func (n *newOffer) measure(ctx context.Context) (items []report.OfferItem, err e
 	return items, nil
 }
 
-// complete adds the hashed items to an offer that was opened early. If the hashing has failed with err, it ends
+// completeOffer adds the hashed items to an offer that was opened early. If the hashing has failed with err, it ends
 // the offer.
-func (n *newOffer) complete(ctx context.Context, items []report.OfferItem, err error) (made report.Offer, _ error) {
+func (n *newOffer) completeOffer(ctx context.Context, items []report.OfferItem, err error) (made report.Offer, _ error) {
 	if err == nil {
 		made, err = n.offers.SetItems(n.opened.ID, items, n.fresh, n.options.Expire, n.options.Keep)
 	}

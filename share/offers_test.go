@@ -32,7 +32,7 @@ func TestCodeIsShownBeforeDirectoriesAreWalked(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		n.open(hashing, late, func() {})
+		n.openAndMeasure(hashing, late, func() {})
 	}()
 	early := <-opened
 	if early.Code == "" || !early.Hashing || early.Size != 0 || early.Items[0].Name != "photos" {

@@ -22,7 +22,7 @@ type Peer struct {
 	ended context.Context // ends when a task fails, at Close, and with the context of Start
 	stop  context.CancelFunc
 	parts []Part
-	close func() error // stops the tasks and calls release; a second call only returns the same error
+	close func() error // stops the tasks and calls closeParts; a second call only returns the same error
 
 	unwatch func() bool // prevents the automatic call of close after the tasks have ended
 }
@@ -53,7 +53,7 @@ func Start(ctx context.Context, n node.Config, c Config, parts ...func(*node.Nod
 	p := &Peer{}
 	defer func() {
 		if err != nil {
-			p.release()
+			p.closeParts()
 		}
 	}()
 	if p.Node, err = node.New(ctx, n); err != nil {
@@ -72,19 +72,19 @@ func Start(ctx context.Context, n node.Config, c Config, parts ...func(*node.Nod
 	if err := errors.Join(ctx.Err(), p.Node.Listen()); err != nil {
 		return nil, err
 	}
-	p.run(ctx)
+	p.startTasks(ctx)
 	<-p.Node.Listening()
 	return p, nil
 }
 
-// run() starts the node, the library and the additional services (see Part). If one of them fails, all are
+// startTasks starts the node, the library and the additional services (see Part). If one of them fails, all are
 // closed.
-func (p *Peer) run(ctx context.Context) {
+func (p *Peer) startTasks(ctx context.Context) {
 	ctx, p.stop = context.WithCancel(ctx)
 	p.tasks, p.ended = errgroup.WithContext(ctx)
 	p.close = sync.OnceValue(func() error {
 		p.stop()
-		return errors.Join(p.tasks.Wait(), p.release())
+		return errors.Join(p.tasks.Wait(), p.closeParts())
 	})
 	run := []func(context.Context) error{p.Node.Run, p.Library.Run}
 	for _, part := range p.parts {
@@ -96,7 +96,7 @@ func (p *Peer) run(ctx context.Context) {
 	p.unwatch = context.AfterFunc(p.ended, func() { p.close() })
 }
 
-func (p *Peer) release() error {
+func (p *Peer) closeParts() error {
 	var errs []error
 	for _, part := range slices.Backward(p.parts) {
 		errs = append(errs, part.Close())

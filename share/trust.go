@@ -61,12 +61,12 @@ func (l *Library) TrustName(n names.Name, p peer.ID) (Choice, error) {
 // Untrust removes a publisher's petname, or returns ErrNotInBook if it has none. The user's choices for names
 // remain.
 func (l *Library) Untrust(p peer.ID) error {
-	return ifOpen(l, func() error { return l.book.Untrust(p) })
+	return callIfOpen(l, func() error { return l.book.Untrust(p) })
 }
 
 // Forget removes the user's choice of a publisher for a name, or returns ErrNotInBook if there is none.
 func (l *Library) Forget(n names.Name) error {
-	return ifOpen(l, func() error { return l.book.Forget(n) })
+	return callIfOpen(l, func() error { return l.book.Forget(n) })
 }
 
 // Block blocks either a peer or a content permanently. The other argument must be empty. This peer does not
@@ -87,5 +87,5 @@ func (l *Library) Block(p peer.ID, id content.ID) error {
 
 // Unblock removes a block, or returns ErrNotInBook if there is none.
 func (l *Library) Unblock(p peer.ID, id content.ID) error {
-	return ifOpen(l, func() error { return l.book.Unblock(p, id) })
+	return callIfOpen(l, func() error { return l.book.Unblock(p, id) })
 }

@@ -29,8 +29,8 @@ type Verified struct {
 	Err error
 }
 
-// Verify reads all shares, and all replicas that this peer stores for groups, and calls found() with each
-// result. If what != "", it reads only the shares and replicas with this name, ID, link or absolute path.
+// Verify reads all shares, and all replicas that this peer stores for groups, and passes each result to the
+// function found. If what != "", it reads only the shares and replicas with this name, ID, link or absolute path.
 //
 // It repairs damaged replicas as Scrub does. It never writes to shared files, because they belong to the
 // user. A modified file is no longer served. Verify returns ErrNotShared if this peer has no such content.
@@ -98,7 +98,7 @@ func (l *Library) Collect(ctx context.Context) (c Collected, err error) {
 		return c, err
 	}
 	defer end(&err)
-	leftFiles{l}.sweep()
+	leftFiles{l}.removeEnded()
 	c.Holds, c.Bytes, err = l.store.Collect(ctx)
 	cache, failed := l.opener.ClearCache()
 	c.Cache, c.Bytes = cache, c.Bytes+cache

@@ -98,7 +98,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		if n > 1 {
 			s.addTogether(r.Context(), req, paths[:n], files, out, took)
 		} else {
-			added, err := s.add(r.Context(), req.one(paths[0]), out)
+			added, err := s.sharePath(r.Context(), req.one(paths[0]), out)
 			out.AbortIfCutOff()
 			took(paths[0], added, err)
 		}
@@ -132,7 +132,7 @@ func together(paths []string) map[string]fs.FileInfo {
 // addTogether adds several files, and calls took(path, added, err) for each of them, in order.
 func (s *Server) addTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
-		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: lasting(out.Progress),
+		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: delayProgress(out.Progress),
 		Lstat: func(path string) (fs.FileInfo, error) {
 			if info := files[path]; info != nil {
 				return info, nil

@@ -143,7 +143,7 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 		return nil, err
 	}
 	out.Begin(api.ContentTypeLines)
-	return s.add(r.Context(), req, out)
+	return s.sharePath(r.Context(), req, out)
 }
 
 func relativePath(path string) error {
@@ -154,7 +154,7 @@ func relativePath(path string) error {
 // server returns it to the system immediately. By itself, Go does so minutes later.
 const manyFiles = 10_000
 
-func (s *Server) add(ctx context.Context, req AddRequest, out *api.Stream) (*Added, error) {
+func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream) (*Added, error) {
 	if err := s.folder.Sync(req.Path); err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func (s *Server) add(ctx context.Context, req AddRequest, out *api.Stream) (*Add
 	}
 	added, err := s.cfg.Library.Add(ctx, req.Path, share.AddOptions{
 		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
-		Progress: lasting(out.Progress), WarnMessage: out.WarnMessage,
+		Progress: delayProgress(out.Progress), WarnMessage: out.WarnMessage,
 	})
 	if err != nil {
 		return nil, err
@@ -220,9 +220,9 @@ func newAdded(sh share.Share, announced share.Announced, link string, reach shar
 // quickAdd is how long sharing a file may take before its progress is reported.
 const quickAdd = 100 * time.Millisecond
 
-// lasting returns a function that calls tell, except for files that are shared too quickly for the user to
+// delayProgress returns a function that calls tell, except for files that are shared too quickly for the user to
 // read the progress.
-func lasting(tell func(share.Progress)) func(share.Progress) {
+func delayProgress(tell func(share.Progress)) func(share.Progress) {
 	began := time.Now()
 	return func(p share.Progress) {
 		if p.Done < p.Total || time.Since(began) > quickAdd {

@@ -37,7 +37,7 @@ type Trail struct {
 
 func NewTrail() *Trail { return &Trail{entries: map[string]*Tried{}} }
 
-// Note calls change() with the entry for key, and creates the entry if there is none.
+// Note passes the entry for key to the function change, and creates the entry if there is none.
 func (t *Trail) Note(key string, change func(*Tried)) {
 	if t == nil {
 		return
@@ -93,7 +93,7 @@ func (t *Trail) Failed(p peer.ID, err error) {
 	t.Peer(p, func(e *Tried) { e.Error = ErrorText(err) })
 }
 
-// Told() records that a peer returned a manifest.
+// Told records that a peer returned a manifest.
 func (t *Trail) Told(p peer.ID, issued time.Time) {
 	t.Peer(p, func(e *Tried) {
 		e.Count++

@@ -55,28 +55,28 @@ func (m *Meter) Part() *Meter { return &Meter{parent: m} }
 
 // Begin starts a phase and resets the counts.
 func (m *Meter) Begin(p Phase, total int64) {
-	m.update(func() bool {
+	m.changeAndReport(func() bool {
 		m.current = Progress{Phase: p, Total: total, Sources: m.current.Sources}
 		m.recent = nil
-		m.touch(time.Now())
+		m.recordActivity(time.Now())
 		return true
 	})
 }
 
 // Phase changes the current phase without resetting the counts.
 func (m *Meter) Phase(p Phase) {
-	m.update(func() bool {
+	m.changeAndReport(func() bool {
 		m.current.Waits = ""
-		if !m.enter(p) {
+		if !m.enterPhase(p) {
 			return false
 		}
-		m.touch(time.Now())
+		m.recordActivity(time.Now())
 		return true
 	})
 }
 
 // The caller holds m.mu.
-func (m *Meter) enter(p Phase) (changed bool) {
+func (m *Meter) enterPhase(p Phase) (changed bool) {
 	changed = m.current.Phase != p
 	m.current.Phase = p
 	return changed
@@ -89,21 +89,21 @@ const queuedIdleMin = 2 * time.Second
 // which must be safe for a terminal. The phase ends with the next bytes or the next phase. Queued has no
 // effect while other sources send data.
 func (m *Meter) Queued(waits string) {
-	m.update(func() bool {
+	m.changeAndReport(func() bool {
 		if time.Since(m.lastAdded) < queuedIdleMin {
 			return false
 		}
 		m.current.Waits = waits
-		return m.enter(PhaseQueued)
+		return m.enterPhase(PhaseQueued)
 	})
 }
 
-// Asks() records that a request for data was sent. This starts PhaseFetching, except in PhaseQueued.
+// Asks records that a request for data was sent. This starts PhaseFetching, except in PhaseQueued.
 func (m *Meter) Asks() {
-	m.update(func() bool { return m.current.Phase != PhaseQueued && m.enter(PhaseFetching) })
+	m.changeAndReport(func() bool { return m.current.Phase != PhaseQueued && m.enterPhase(PhaseFetching) })
 }
 
-func (m *Meter) touch(at time.Time) { m.lastActivity.Store(&at) }
+func (m *Meter) recordActivity(at time.Time) { m.lastActivity.Store(&at) }
 
 // Still returns the time since the last activity. It does not wait for a running report.
 func (m *Meter) Still() time.Duration {
@@ -119,19 +119,21 @@ func (m *Meter) Waiting(yes bool) {
 	if !yes {
 		before, after = after, before
 	}
-	m.update(func() bool { return m.current.Phase == before && m.enter(after) })
+	m.changeAndReport(func() bool { return m.current.Phase == before && m.enterPhase(after) })
 }
 
 // Expect adds bytes to the total of the phase.
-func (m *Meter) Expect(bytes int64) { m.update(func() bool { m.current.Total += bytes; return false }) }
+func (m *Meter) Expect(bytes int64) {
+	m.changeAndReport(func() bool { m.current.Total += bytes; return false })
+}
 
 // Add counts transferred or processed bytes.
 func (m *Meter) Add(bytes int64) {
 	fetched := false
-	m.update(func() bool {
+	m.changeAndReport(func() bool {
 		m.current.Done += bytes
 		m.lastAdded = time.Now()
-		m.touch(m.lastAdded)
+		m.recordActivity(m.lastAdded)
 		resumed := m.current.Phase == PhaseQueued || m.current.Phase == PhaseWaiting
 		if resumed {
 			m.current.Phase, m.current.Waits = PhaseFetching, ""
@@ -146,9 +148,9 @@ func (m *Meter) Add(bytes int64) {
 
 // Held counts bytes that were already on the disk. They count for Progress.Done, but not for the rate.
 func (m *Meter) Held(bytes int64) {
-	m.update(func() bool {
+	m.changeAndReport(func() bool {
 		m.current.Done += bytes
-		m.recent.shift(bytes)
+		m.recent.shiftValues(bytes)
 		return false
 	})
 	if m.parent != nil {
@@ -163,16 +165,16 @@ func (m *Meter) Gave(source SourceKey, via node.Via, bytes int64) {
 
 // Asked counts a peer that has answered a search.
 func (m *Meter) Asked() {
-	m.update(func() bool { m.current.Asked++; m.touch(time.Now()); return false })
+	m.changeAndReport(func() bool { m.current.Asked++; m.recordActivity(time.Now()); return false })
 }
 
 func (m *Meter) Sources(n int) {
-	m.update(func() bool { m.current.Sources = n; return false })
+	m.changeAndReport(func() bool { m.current.Sources = n; return false })
 }
 
 // File counts a finished file of a directory.
 func (m *Meter) File(name string) {
-	m.update(func() bool { m.current.Files++; m.current.Name = name; return false })
+	m.changeAndReport(func() bool { m.current.Files++; m.current.Name = name; return false })
 }
 
 const tickInterval = 500 * time.Millisecond
@@ -192,10 +194,10 @@ func (m *Meter) TickUntil(ctx context.Context) {
 }
 
 // Tick reports the progress if the last report is old enough.
-func (m *Meter) Tick() { m.update(func() bool { return false }) }
+func (m *Meter) Tick() { m.changeAndReport(func() bool { return false }) }
 
 // Flush reports the current progress immediately.
-func (m *Meter) Flush() { m.update(func() bool { return true }) }
+func (m *Meter) Flush() { m.changeAndReport(func() bool { return true }) }
 
 // Exclusive runs fn while no progress callback is running.
 func (m *Meter) Exclusive(fn func()) {
@@ -227,9 +229,9 @@ func (m *Meter) NoteOnce(line string) {
 	})
 }
 
-// update() calls change(), which modifies the counts. Then it calls Report if change() has returned true or
-// the last report is old enough.
-func (m *Meter) update(change func() (urgent bool)) {
+// changeAndReport calls the function change, which modifies the counts. Then it calls Report if that function
+// has returned true or the last report is old enough.
+func (m *Meter) changeAndReport(change func() (urgent bool)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	urgent := change()
@@ -241,21 +243,21 @@ func (m *Meter) update(change func() (urgent bool)) {
 		return
 	}
 	m.last = at
-	m.measure(at)
+	m.measureRates(at)
 	now := m.current
-	if now.Phase.searches() {
+	if now.Phase.isSearch() {
 		now.Done = now.Asked
 	}
 	m.Report(now)
 }
 
-func (m *Meter) measure(at time.Time) {
+func (m *Meter) measureRates(at time.Time) {
 	m.current.Total = max(m.current.Total, m.current.Done)
 	m.current.Rate, m.current.ETA = m.recent.Rate(at, m.current.Done), 0
 	if m.current.Rate > 0 {
 		m.current.ETA = time.Duration(float64(m.current.Total-m.current.Done) / float64(m.current.Rate) * float64(time.Second))
 	}
-	m.current.Peers = m.bySource.measure(at)
+	m.current.Peers = m.bySource.measureSources(at)
 }
 
 // ViaMirror marks bytes from an HTTP mirror.
@@ -279,8 +281,8 @@ const (
 	PhaseWriting   Phase = "writing"
 )
 
-// searches() reports whether peers are asked for a name or content in this phase.
-func (p Phase) searches() bool { return p == PhaseGroup || p == PhaseLAN || p == PhaseDHT }
+// isSearch reports whether peers are asked for a name or content in this phase.
+func (p Phase) isSearch() bool { return p == PhaseGroup || p == PhaseLAN || p == PhaseDHT }
 
 // Progress is a snapshot of a long operation. It is reported at most ten times a second and at each change of
 // phase.
@@ -335,9 +337,9 @@ func (w *Window) Rate(at time.Time, done int64) int64 {
 	return int64(float64(done-s[0].done) / took.Seconds())
 }
 
-// shift() adds n to all values in the window, so that an increase of the counter by n does not count for the
+// shiftValues adds n to all values in the window, so that an increase of the counter by n does not count for the
 // rate.
-func (w Window) shift(n int64) {
+func (w Window) shiftValues(n int64) {
 	for i := range w {
 		w[i].done += n
 	}
@@ -378,8 +380,8 @@ func (g *sourceTotals) add(source SourceKey, via node.Via, bytes int64) {
 	s.Bytes += bytes
 }
 
-// measure() returns the current totals and rates, most bytes first.
-func (g sourceTotals) measure(at time.Time) []SourceProgress {
+// measureSources returns the current totals and rates, most bytes first.
+func (g sourceTotals) measureSources(at time.Time) []SourceProgress {
 	list := make([]SourceProgress, 0, len(g))
 	for _, s := range g {
 		s.Rate = s.recent.Rate(at, s.Bytes)

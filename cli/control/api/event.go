@@ -171,7 +171,7 @@ func kindOfLine(line []byte) string {
 // eventStall is how long a client may take to receive one event.
 const eventStall = 30 * time.Second
 
-// Repeat calls tell() immediately and then every d, until tell fails or ctx ends.
+// Repeat calls the function immediately and then every d, until it fails or ctx ends.
 func Repeat(ctx context.Context, d time.Duration, tell func() error) error {
 	tick := time.NewTicker(d)
 	defer tick.Stop()
@@ -187,7 +187,7 @@ func Repeat(ctx context.Context, d time.Duration, tell func() error) error {
 	}
 }
 
-// Changed returns a function that sends the result of now() as an event, if it has changed.
+// Changed returns a function that sends the result of the function now as an event, if it has changed.
 func Changed(out *EventStream, event string, now func() any) func() error {
 	var last []byte
 	return func() error {
@@ -216,12 +216,12 @@ func (e *EventStream) Send(event string, v any) error {
 
 // Write sends an event. Its data must be JSON without line breaks, as Encode returns it.
 func (e *EventStream) Write(event string, data []byte) error {
-	return e.raw(fmt.Appendf(nil, "event: %s\ndata: %s\n\n", event, data))
+	return e.writeRaw(fmt.Appendf(nil, "event: %s\ndata: %s\n\n", event, data))
 }
 
-func (e *EventStream) Heartbeat() error { return e.raw([]byte(":\n\n")) }
+func (e *EventStream) Heartbeat() error { return e.writeRaw([]byte(":\n\n")) }
 
-func (e *EventStream) raw(text []byte) error {
+func (e *EventStream) writeRaw(text []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	control := http.NewResponseController(e.W)

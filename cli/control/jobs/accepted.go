@@ -45,25 +45,25 @@ func (s *Server) downloadOffer(ctx context.Context, o share.Offer, options share
 		s.cfg.Log.Warn("an accepted offer can't be got", "peer", o.From, "err", err)
 		return err
 	}
-	last, err := s.untilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
+	last, err := s.retryUntilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
 		if err := s.cfg.Folder.Make(t.req.Dir); err != nil { // the download will fail, but a later attempt may succeed
 			s.cfg.Log.Warn("make the folder for what others send", "dir", t.req.Dir, "err", err)
 		}
-		return s.take(ctx, t, options)
+		return s.takeOffer(ctx, t, options)
 	})
 	switch {
 	case ctx.Err() != nil:
-		s.transfers.drop(t)
+		s.transfers.dropTransfer(t)
 	case errors.Is(err, errCancelled):
-		s.transfers.drop(t)
+		s.transfers.dropTransfer(t)
 		for _, item := range o.Items {
 			s.abandonCancelled(t, filepath.Join(t.req.Dir, share.Unhidden(string(item.Name))))
 		}
 		s.cfg.Library.DeclineOffer(ctx, o.ID) // fails if the offer has ended, which is harmless
 	case err == nil && o.Count == 0: // a text message is not listed as a transfer
-		s.transfers.drop(t)
+		s.transfers.dropTransfer(t)
 	default:
-		s.transfers.end(t, last, err)
+		s.transfers.recordEnd(t, last, err)
 	}
 	if err == nil {
 		s.cfg.Log.Info("offer taken", "peer", o.From, "bytes", o.Size)
@@ -94,9 +94,9 @@ func offerTitle(o share.Offer) string {
 	return fmt.Sprintf("%s and %d more", o.Items[0].Name, o.Count-1)
 }
 
-// take makes one attempt to download the offer of t. It returns the last file or directory of the offer.
-func (s *Server) take(ctx context.Context, t *transfer, o share.TakeOptions) (last share.Got, err error) {
-	o.Progress = s.transfers.watch(t, share.GetOptions{Progress: o.Progress}).Progress
+// takeOffer makes one attempt to download the offer of t. It returns the last file or directory of the offer.
+func (s *Server) takeOffer(ctx context.Context, t *transfer, o share.TakeOptions) (last share.Got, err error) {
+	o.Progress = s.transfers.trackProgress(t, share.GetOptions{Progress: o.Progress}).Progress
 	if o.Output == nil && o.Target == "" {
 		o.Dir = t.req.Dir
 	}

@@ -45,11 +45,11 @@ func TestACancelledTransferDoesNotWait(t *testing.T) {
 	if err := ts.add(x); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ts.change("cancel", TransferRequest{ID: x.id}); err != nil {
+	if _, err := ts.changeState("cancel", TransferRequest{ID: x.id}); err != nil {
 		t.Fatal(err)
 	}
 	select {
-	case <-ts.waits(x):
+	case <-ts.markWaiting(x):
 	case <-time.After(time.Minute):
 		t.Error("it waits for those who have it")
 	}
@@ -63,11 +63,11 @@ func TestAFailedTransferIsTakenUpOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	first, second := &transfer{id: old.id, req: old.req}, &transfer{id: old.id, req: old.req}
-	if err := ts.replace(old, first); err != nil {
+	if err := ts.replaceFailed(old, first); err != nil {
 		t.Error(err)
 	}
-	if err := ts.replace(old, second); err == nil || len(ts.lines()) != 1 {
-		t.Errorf("a second time it is %v, and there are %d", err, len(ts.lines()))
+	if err := ts.replaceFailed(old, second); err == nil || len(ts.describeAll()) != 1 {
+		t.Errorf("a second time it is %v, and there are %d", err, len(ts.describeAll()))
 	}
 }
 
@@ -82,8 +82,8 @@ func TestWhatWasGivenUpGoesThoughThePeerStops(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	x := &transfer{req: GetRequest{Detached: true}, saving: path, cut: true, remove: true}
-	if err := jobs.background(ctx, x, share.GetOptions{}); err != nil {
+	x := &transfer{req: GetRequest{Detached: true}, saving: path, cancelled: true, remove: true}
+	if err := jobs.runInBackground(ctx, x, share.GetOptions{}); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Lstat(part); !os.IsNotExist(err) {
@@ -103,12 +103,12 @@ func TestATransferThatCannotGoOnIsNotForgotten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next.resume(t.Context(), new(errgroup.Group))
-	list := next.transfers.lines()
+	next.resumeRecorded(t.Context(), new(errgroup.Group))
+	list := next.transfers.describeAll()
 	if len(list) != 1 || list[0].ID != "7" || list[0].State != TransferFailed || !list[0].Again || list[0].Problem == "" {
 		t.Errorf("the list is %+v, want it as one that has failed", list)
 	}
-	if recorded := next.transfers.recorded(); len(recorded) != 1 {
+	if recorded := next.transfers.listRecords(); len(recorded) != 1 {
 		t.Errorf("%d are recorded for the peer after that, want it", len(recorded))
 	}
 }
@@ -121,10 +121,10 @@ func TestFailedDownloadIsListedAfterARestart(t *testing.T) {
 	if err := jobs.transfers.add(failed); err != nil {
 		t.Fatal(err)
 	}
-	jobs.transfers.end(failed, share.Got{Path: filepath.Join(failed.req.Dir, "talk.mp4")}, fault.Errorf(fault.Refused, "it is there").OfKind("exists"))
-	jobs.record()
-	next.resume(t.Context(), new(errgroup.Group))
-	if diff := cmp.Diff(jobs.transfers.lines(), next.transfers.lines()); diff != "" || next.transfers.lines()[0].Beside == "" {
+	jobs.transfers.recordEnd(failed, share.Got{Path: filepath.Join(failed.req.Dir, "talk.mp4")}, fault.Errorf(fault.Refused, "it is there").OfKind("exists"))
+	jobs.saveRecords()
+	next.resumeRecorded(t.Context(), new(errgroup.Group))
+	if diff := cmp.Diff(jobs.transfers.describeAll(), next.transfers.describeAll()); diff != "" || next.transfers.describeAll()[0].Beside == "" {
 		t.Errorf("after a restart (-before +after):\n%s", diff)
 	}
 }
@@ -132,12 +132,12 @@ func TestFailedDownloadIsListedAfterARestart(t *testing.T) {
 // TestDownloadIsRetriedUntilItIsComplete simulates sources that go offline after the download has started.
 func TestDownloadIsRetriedUntilItIsComplete(t *testing.T) {
 	jobs, _ := newOfflineJobs(t)
-	x := &transfer{req: GetRequest{Detached: true}, begun: true}
+	x := &transfer{req: GetRequest{Detached: true}, hasData: true}
 	if err := jobs.transfers.add(x); err != nil {
 		t.Fatal(err)
 	}
 	attempts := 0
-	_, err := jobs.untilDone(t.Context(), x, func(context.Context) (share.Got, error) {
+	_, err := jobs.retryUntilDone(t.Context(), x, func(context.Context) (share.Got, error) {
 		if attempts++; attempts == 1 {
 			return share.Got{}, share.ErrUnreachable
 		}
@@ -147,7 +147,7 @@ func TestDownloadIsRetriedUntilItIsComplete(t *testing.T) {
 		t.Errorf("%d attempts end with %v, want 2 and success", attempts, err)
 	}
 	denied := errors.New("disk full")
-	if _, err := jobs.untilDone(t.Context(), x, func(context.Context) (share.Got, error) { return share.Got{}, denied }); err != denied {
+	if _, err := jobs.retryUntilDone(t.Context(), x, func(context.Context) (share.Got, error) { return share.Got{}, denied }); err != denied {
 		t.Errorf("a download that can't succeed ends with %v, want %v", err, denied)
 	}
 }

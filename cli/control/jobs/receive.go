@@ -38,8 +38,8 @@ type ReceiveRequest struct {
 	AskRequest
 }
 
-// receive answers POST /receive. It finds the sender by the code, reports the offer, and downloads it.
-func (s *Server) receive(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
+// receiveFiles answers POST /receive. It finds the sender by the code, reports the offer, and downloads it.
+func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
 	code, options, err := s.parseReceive(req)
 	if err == nil {
 		err = s.cfg.Folder.Make(req.Dir)
@@ -62,7 +62,7 @@ func (s *Server) receive(ctx context.Context, g *errgroup.Group, r *http.Request
 	out.Begin(contentType)
 	options.Progress = out.Progress
 	if req.Ask {
-		return s.ask(ctx, g, r, req, out)
+		return s.askForFiles(ctx, g, r, req, out)
 	}
 	ctx, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
@@ -102,7 +102,7 @@ func (s *Server) receive(ctx context.Context, g *errgroup.Group, r *http.Request
 }
 
 func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.ReceiveOptions, err error) {
-	if err := req.AskRequest.check(req); err != nil {
+	if err := req.AskRequest.checkFields(req); err != nil {
 		return code, o, err
 	}
 	switch {
@@ -140,12 +140,12 @@ func (s *Server) receiveOffer(ctx context.Context, out *api.Stream, req ReceiveR
 	if err := s.transfers.add(t); err != nil {
 		return err
 	}
-	defer s.transfers.drop(t)
+	defer s.transfers.dropTransfer(t)
 	options := share.TakeOptions{Target: req.Target, Force: req.Force, Sync: req.Sync, Progress: out.Progress, Note: out.Note,
 		Taken: func(g share.Got) { out.Send(api.NewDone(g)) }}
 	if req.Stream {
 		options.Output = out
 	}
-	_, err := s.transfers.run(ctx, t, func(ctx context.Context) (share.Got, error) { return s.take(ctx, t, options) })
+	_, err := s.transfers.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) { return s.takeOffer(ctx, t, options) })
 	return err
 }

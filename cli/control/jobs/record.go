@@ -38,15 +38,15 @@ type recordedTransfer struct {
 	Beside  string       `json:"beside,omitempty"`
 }
 
-// recorded returns the transfers to record for the next run of this peer.
-func (ts *transfers) recorded() []recordedTransfer {
+// listRecords returns the transfers to record for the next run of this peer.
+func (ts *transfers) listRecords() []recordedTransfer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	list := []recordedTransfer{}
 	for _, t := range ts.list {
 		switch {
-		case !t.req.Detached || t.cut:
-		case t.active():
+		case !t.req.Detached || t.cancelled:
+		case t.isActive():
 			list = append(list, recordedTransfer{ID: t.id, Paused: t.state == TransferPaused, Request: t.req, Path: t.saving})
 		case t.state == TransferFailed:
 			list = append(list, recordedTransfer{ID: t.id, Request: t.req, Failed: t.failure,
@@ -56,15 +56,15 @@ func (ts *transfers) recorded() []recordedTransfer {
 	return list
 }
 
-// record saves the list of background transfers, unless s.cfg.Serves is false. It only logs errors, because
+// saveRecords saves the list of background transfers, unless s.cfg.Serves is false. It only logs errors, because
 // the transfers continue anyway.
-func (s *Server) record() {
+func (s *Server) saveRecords() {
 	if !s.cfg.Serves {
 		return
 	}
 	s.recording.Lock()
 	defer s.recording.Unlock()
-	line, err := json.Marshal(s.transfers.recorded())
+	line, err := json.Marshal(s.transfers.listRecords())
 	if err == nil {
 		err = node.WriteFile(filepath.Join(s.cfg.Home, transfersName), append(line, '\n'))
 	}
@@ -86,19 +86,19 @@ func readRecord(path string) (list []recordedTransfer, err error) {
 	return list, err
 }
 
-// resume continues the background transfers of an earlier run. Those that were paused stay paused.
-func (s *Server) resume(ctx context.Context, g *errgroup.Group) {
+// resumeRecorded continues the background transfers of an earlier run. Those that were paused stay paused.
+func (s *Server) resumeRecorded(ctx context.Context, g *errgroup.Group) {
 	list, err := readRecord(filepath.Join(s.cfg.Home, transfersName))
 	if err != nil {
 		s.cfg.Log.Warn("reading the list of background transfers failed", "err", err)
 	}
 	for _, r := range list {
-		t := &transfer{req: r.Request, id: r.ID, state: TransferRunning, begun: true, saving: r.Path}
+		t := &transfer{req: r.Request, id: r.ID, state: TransferRunning, hasData: true, saving: r.Path}
 		if r.Paused {
 			t.state = TransferPaused
 		}
 		if r.Failed != nil {
-			s.transfers.remember(t, r)
+			s.transfers.restoreFailed(t, r)
 			continue
 		}
 		what, options, err := s.parseGet(r.Request)
@@ -109,9 +109,9 @@ func (s *Server) resume(ctx context.Context, g *errgroup.Group) {
 		if err != nil {
 			s.cfg.Log.Warn("background download not resumed", "err", fault.OneLine(err.Error()))
 			r.Failed = fault.Of(err)
-			s.transfers.remember(t, r)
+			s.transfers.restoreFailed(t, r)
 			continue
 		}
-		g.Go(func() error { return s.background(ctx, t, options) })
+		g.Go(func() error { return s.runInBackground(ctx, t, options) })
 	}
 }

@@ -26,7 +26,7 @@ type AskRequest struct {
 	Address string  `json:"address,omitempty"`  // with Ask: IP address of this machine at which it serves the page; empty: its first private address
 }
 
-func (r AskRequest) check(all ReceiveRequest) error {
+func (r AskRequest) checkFields(all ReceiveRequest) error {
 	expire := time.Duration(r.Expire * float64(time.Second))
 	switch {
 	case !r.Ask && r != AskRequest{}:
@@ -55,10 +55,10 @@ type incoming struct {
 	received api.Received
 }
 
-// ask makes a code for others, and downloads what they send until the request ends. With req.Detached it
+// askForFiles makes a code for others, and downloads what they send until the request ends. With req.Detached it
 // returns immediately, and downloadAccepted does the rest. The page for browsers is then served in goroutines of
 // g until ctx ends.
-func (s *Server) ask(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
+func (s *Server) askForFiles(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
 	req.Detached = req.Detached || api.WantsObject(r) // a client that wants a single JSON object would get the code too late
 	request, err := s.cfg.Library.RequestFiles(share.RequestOptions{Dir: req.Dir, Max: req.Max, Senders: req.Senders,
 		Expire: time.Duration(req.Expire * float64(time.Second)), Keep: req.Detached})
@@ -78,7 +78,7 @@ func (s *Server) ask(ctx context.Context, g *errgroup.Group, r *http.Request, re
 	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
 	in := &incoming{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}}
 	in.received.Path = req.Dir
-	state, err := in.run(ctx)
+	state, err := in.followRequest(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -88,8 +88,8 @@ func (s *Server) ask(ctx context.Context, g *errgroup.Group, r *http.Request, re
 	return &in.received, nil
 }
 
-// run returns the state in which the request has ended, when all downloads have stopped.
-func (in *incoming) run(ctx context.Context) (share.OfferState, error) {
+// followRequest returns the state in which the request has ended, when all downloads have stopped.
+func (in *incoming) followRequest(ctx context.Context) (share.OfferState, error) {
 	var g errgroup.Group
 	defer g.Wait()
 	downloading, cancel := context.WithCancel(ctx)
@@ -114,9 +114,9 @@ func (in *incoming) run(ctx context.Context) (share.OfferState, error) {
 			}
 			problems[o.ID] = o.Problem
 			if _, active := in.activeOffers.LoadOrStore(o.ID, true); !active {
-				in.begin(o)
+				in.beginDownload(o)
 				g.Go(func() error {
-					in.download(downloading, o)
+					in.runDownload(downloading, o)
 					return nil
 				})
 			}
@@ -127,7 +127,7 @@ func (in *incoming) run(ctx context.Context) (share.OfferState, error) {
 			if now.State != share.OfferLocked && now.State != share.OfferDelivered {
 				cancel()
 			}
-			if in.running() == 0 {
+			if in.countRunning() == 0 {
 				return now.State, nil
 			}
 		} else if in.hasRest(now) {
@@ -142,7 +142,7 @@ func (in *incoming) run(ctx context.Context) (share.OfferState, error) {
 	}
 }
 
-func (in *incoming) running() int {
+func (in *incoming) countRunning() int {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return len(in.progress)
@@ -156,20 +156,20 @@ func (in *incoming) hasRest(request share.Offer) bool {
 	return len(in.partial) > 0 && len(in.progress) == 0 && request.Left == 0 && !slices.ContainsFunc(request.Takers, missing)
 }
 
-func (in *incoming) begin(o share.Offer) {
+func (in *incoming) beginDownload(o share.Offer) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.progress[o.ID] = share.Progress{}
 	in.out.Send(&offers.Offered{Offer: o})
 }
 
-// download downloads an offer for the request. If the client of the API or the request ends first, the offer
+// runDownload downloads an offer for the request. If the client of the API or the request ends first, the offer
 // waits in the inbox.
-func (in *incoming) download(ctx context.Context, o share.Offer) {
+func (in *incoming) runDownload(ctx context.Context, o share.Offer) {
 	defer in.activeOffers.Delete(o.ID)
 	partial := false
 	err := in.downloadOffer(ctx, o, share.TakeOptions{
-		Progress: func(p share.Progress) { in.moved(o.ID, p) },
+		Progress: func(p share.Progress) { in.reportProgress(o.ID, p) },
 		Note:     in.out.Note,
 		Taken: func(g share.Got) {
 			partial = partial || g.ProblemCount > 0
@@ -192,12 +192,12 @@ func (in *incoming) download(ctx context.Context, o share.Offer) {
 	}
 	select {
 	case in.stopped <- struct{}{}:
-	default: // run has not received the last signal yet, and will see both changes
+	default: // followRequest has not received the last signal yet, and will see both changes
 	}
 }
 
-// moved reports the progress of all running downloads together.
-func (in *incoming) moved(id string, p share.Progress) {
+// reportProgress reports the progress of all running downloads together.
+func (in *incoming) reportProgress(id string, p share.Progress) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.progress[id] = p

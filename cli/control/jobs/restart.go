@@ -28,7 +28,7 @@ type AgainRequest struct {
 	Pick         content.ID `json:"pick,omitzero"`           // only for POST /transfers/again: ID of the content to download, if the name refers to several
 }
 
-func (a AgainRequest) change(r GetRequest) GetRequest {
+func (a AgainRequest) applyTo(r GetRequest) GetRequest {
 	r.Force, r.Any, r.AcceptChange = r.Force || a.Force, r.Any || a.Any, r.AcceptChange || a.AcceptChange
 	if a.Dir != "" {
 		r.Dir, r.Target = a.Dir, ""
@@ -42,15 +42,15 @@ func (a AgainRequest) change(r GetRequest) GetRequest {
 	return r
 }
 
-func (s *Server) restart(ctx context.Context, g *errgroup.Group, req TransferRequest) (*TransferChanged, error) {
-	old, err := s.transfers.failed(req.ID)
+func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req TransferRequest) (*TransferChanged, error) {
+	old, err := s.transfers.findFailed(req.ID)
 	if err != nil {
 		return nil, err
 	}
 	s.transfers.mu.Lock()
-	left := cmp.Or(old.saving, old.line().Path)
+	left := cmp.Or(old.saving, old.describeTransfer().Path)
 	s.transfers.mu.Unlock()
-	t := &transfer{id: old.id, req: req.AgainRequest.change(old.req)}
+	t := &transfer{id: old.id, req: req.AgainRequest.applyTo(old.req)}
 	var options share.GetOptions
 	if t.what, options, err = s.parseGet(t.req); err != nil {
 		return nil, err
@@ -58,22 +58,22 @@ func (s *Server) restart(ctx context.Context, g *errgroup.Group, req TransferReq
 	if err := s.cfg.Folder.Make(t.req.Dir); err != nil {
 		return nil, err
 	}
-	if err := s.transfers.replace(old, t); err != nil {
+	if err := s.transfers.replaceFailed(old, t); err != nil {
 		return nil, err
 	}
-	g.Go(func() error { return s.background(ctx, t, options) })
+	g.Go(func() error { return s.runInBackground(ctx, t, options) })
 	if filepath.Clean(cmp.Or(t.req.Dir, filepath.Dir(t.req.Target))) != filepath.Dir(left) { // what has arrived may fill the other disk
 		g.Go(func() error {
-			s.abandon(left)
+			s.removePartial(left)
 			return nil
 		})
 	}
 	return &TransferChanged{ID: t.id, State: TransferRunning}, nil
 }
 
-// failed() returns the transfer with this ID, or an error if it is not a failed transfer that can be started
+// findFailed returns the transfer with this ID, or an error if it is not a failed transfer that can be started
 // again.
-func (ts *transfers) failed(id string) (*transfer, error) {
+func (ts *transfers) findFailed(id string) (*transfer, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t, err := ts.findByID(id)
@@ -87,21 +87,21 @@ func notFailed(id string) error {
 	return fault.Errorf(fault.Usage, "transfer %s can't be retried: it is not a failed background transfer", id)
 }
 
-// replace puts a transfer in the place of one that has failed. It returns an error if the user has removed or
+// replaceFailed puts a transfer in the place of one that has failed. It returns an error if the user has removed or
 // restarted the failed transfer in the meantime.
-func (ts *transfers) replace(old, t *transfer) error {
+func (ts *transfers) replaceFailed(old, t *transfer) error {
 	if err := ts.add(t); err != nil {
 		return err
 	}
-	if !ts.drop(old) {
-		ts.drop(t)
+	if !ts.dropTransfer(old) {
+		ts.dropTransfer(t)
 		return notFailed(old.id)
 	}
 	return nil
 }
 
-// remember adds a transfer that failed in an earlier run.
-func (ts *transfers) remember(t *transfer, r recordedTransfer) {
+// restoreFailed adds a transfer that failed in an earlier run.
+func (ts *transfers) restoreFailed(t *transfer, r recordedTransfer) {
 	t.state = TransferFailed
 	if ts.add(t) != nil {
 		return
@@ -116,7 +116,7 @@ func (ts *transfers) remember(t *transfer, r recordedTransfer) {
 // abandonCancelled uses the target of the last attempt, which may have been made before a restart.
 func (s *Server) abandonCancelled(t *transfer, paths ...string) bool {
 	s.transfers.mu.Lock()
-	remove, last := t.remove, cmp.Or(t.saving, t.line().Path)
+	remove, last := t.remove, cmp.Or(t.saving, t.describeTransfer().Path)
 	s.transfers.mu.Unlock()
 	if !remove {
 		return false
@@ -125,13 +125,13 @@ func (s *Server) abandonCancelled(t *transfer, paths ...string) bool {
 		paths = []string{last}
 	}
 	for _, path := range paths {
-		s.abandon(path)
+		s.removePartial(path)
 	}
 	return true
 }
 
-// abandon deletes the partial file of a download to path.
-func (s *Server) abandon(path string) {
+// removePartial deletes the partial file of a download to path.
+func (s *Server) removePartial(path string) {
 	if path == "" {
 		return
 	}
@@ -154,16 +154,16 @@ const (
 	offerRetryMax = time.Minute
 )
 
-// untilDone calls attempt(ctx) until the call succeeds, ctx ends, or a retry can't help.
-func (s *Server) untilDone(ctx context.Context, t *transfer, attempt func(context.Context) (share.Got, error)) (share.Got, error) {
+// retryUntilDone repeats the attempt until it succeeds, ctx ends, or a retry can't help.
+func (s *Server) retryUntilDone(ctx context.Context, t *transfer, attempt func(context.Context) (share.Got, error)) (share.Got, error) {
 	longest := retryMax
 	if t.offer.ID != "" {
 		longest = offerRetryMax
 	}
 	for wait := retryMin; ; wait = min(2*wait, longest) {
 		moved := s.cfg.Node.Moved()
-		got, err := s.transfers.run(ctx, t, attempt)
-		if err == nil || ctx.Err() != nil || !s.retries(t, err) || !s.awaitRetry(ctx, t, err, wait, moved) {
+		got, err := s.transfers.runPausable(ctx, t, attempt)
+		if err == nil || ctx.Err() != nil || !s.shouldRetry(t, err) || !s.awaitRetry(ctx, t, err, wait, moved) {
 			return got, err
 		}
 		select {
@@ -178,13 +178,13 @@ func (s *Server) untilDone(ctx context.Context, t *transfer, attempt func(contex
 // earlier if this machine moves to another network or a user changes t. If the offer changes, it returns
 // early too, but not before retryMin. The result is false if there must not be another attempt.
 func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait time.Duration, moved <-chan struct{}) bool {
-	asked, soonest, latest := s.transfers.waits(t), time.After(retryMin), time.After(wait)
+	asked, soonest, latest := s.transfers.markWaiting(t), time.After(retryMin), time.After(wait)
 	for news := false; !news || soonest != nil; {
 		var changed <-chan struct{}
 		if t.offer.ID != "" {
 			changed = s.cfg.Library.OffersChanged()
 		}
-		if !s.retries(t, err) {
+		if !s.shouldRetry(t, err) {
 			return false
 		}
 		select {
@@ -205,20 +205,20 @@ func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait ti
 	return true
 }
 
-// waits marks the transfer t as waiting for its sources. The returned channel is closed when the user pauses,
+// markWaiting marks the transfer t as waiting for its sources. The returned channel is closed when the user pauses,
 // resumes or cancels t, or immediately if t was already cancelled.
-func (ts *transfers) waits(t *transfer) (changed <-chan struct{}) {
+func (ts *transfers) markWaiting(t *transfer) (changed <-chan struct{}) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.progress.Phase, t.progress.Rate, t.progress.ETA = share.PhaseWaiting, 0, 0
 	changed = t.changed.Next()
-	if t.cut {
+	if t.cancelled {
 		t.changed.Ring()
 	}
 	return changed
 }
 
-func (s *Server) retries(t *transfer, err error) bool {
+func (s *Server) shouldRetry(t *transfer, err error) bool {
 	if t.offer.ID != "" {
 		o, ok := s.cfg.Offers.FindInbox(t.offer.ID)
 		return ok && o.State == share.OfferAccepted && !errors.Is(err, errCancelled)
@@ -226,5 +226,5 @@ func (s *Server) retries(t *transfer, err error) bool {
 	s.transfers.mu.Lock()
 	defer s.transfers.mu.Unlock()
 	offline := []fault.Code{fault.Unreachable, fault.NoAnswer, fault.NotFound}
-	return t.begun && slices.Contains(offline, fault.Of(err).Code) && !errors.Is(err, share.ErrWithdrawn)
+	return t.hasData && slices.Contains(offline, fault.Of(err).Code) && !errors.Is(err, share.ErrWithdrawn)
 }

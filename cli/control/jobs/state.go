@@ -35,19 +35,19 @@ type transfer struct {
 	offer share.Offer // the offer to download; its ID is empty if t does not download an offer
 
 	// Guarded by transfers.mu.
-	state    TransferState
-	progress share.Progress
-	name     share.Name
-	content  content.ID
-	path     string
-	failure  *fault.Error
-	stop     context.CancelCauseFunc // cancels the current attempt; nil before the first one
-	changed  node.Bell               // rings when the user pauses, resumes or cancels the transfer
-	cut      bool                    // the user has cancelled the transfer
-	begun    bool                    // some data has arrived
-	remove   bool                    // the user also wants the partial file deleted
-	beside   string                  // see Transfer.Beside
-	saving   string                  // path at which the last attempt saved the download; empty: nothing was saved yet
+	state     TransferState
+	progress  share.Progress
+	name      share.Name
+	content   content.ID
+	path      string
+	failure   *fault.Error
+	stop      context.CancelCauseFunc // cancels the current attempt; nil before the first one
+	changed   node.Bell               // rings when the user pauses, resumes or cancels the transfer
+	cancelled bool                    // the user has cancelled the transfer
+	hasData   bool                    // some data has arrived
+	remove    bool                    // the user also wants the partial file deleted
+	beside    string                  // see Transfer.Beside
+	saving    string                  // path at which the last attempt saved the download; empty: nothing was saved yet
 }
 
 var (
@@ -72,7 +72,7 @@ func (ts *transfers) add(t *transfer) error {
 	defer ts.mu.Unlock()
 	background := 0
 	for _, other := range ts.list {
-		if other.req.Detached && other.active() {
+		if other.req.Detached && other.isActive() {
 			background++
 		}
 	}
@@ -93,9 +93,9 @@ func (ts *transfers) add(t *transfer) error {
 	return nil
 }
 
-func (t *transfer) active() bool { return t.state == TransferRunning || t.state == TransferPaused }
+func (t *transfer) isActive() bool { return t.state == TransferRunning || t.state == TransferPaused }
 
-func (ts *transfers) drop(t *transfer) bool {
+func (ts *transfers) dropTransfer(t *transfer) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	before := len(ts.list)
@@ -103,7 +103,7 @@ func (ts *transfers) drop(t *transfer) bool {
 	return len(ts.list) < before
 }
 
-func (ts *transfers) end(t *transfer, got share.Got, err error) {
+func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.state, t.path = TransferDone, cmp.Or(got.Path, t.saving)
@@ -118,24 +118,24 @@ func (ts *transfers) end(t *transfer, got share.Got, err error) {
 	}
 	ended := 0
 	for _, other := range slices.Backward(ts.list) {
-		if !other.active() {
+		if !other.isActive() {
 			ended++
-			other.cut = other.cut || ended > endedMax
+			other.cancelled = other.cancelled || ended > endedMax
 		}
 	}
-	ts.list = slices.DeleteFunc(ts.list, func(other *transfer) bool { return !other.active() && other.cut })
+	ts.list = slices.DeleteFunc(ts.list, func(other *transfer) bool { return !other.isActive() && other.cancelled })
 }
 
-// run downloads t by calling get(ctx). If the user pauses t, run waits until t is resumed, and calls get
+// runPausable downloads t by the function get. If the user pauses t, it waits until t is resumed, and calls get
 // again. It returns when the download ends for another reason, when t is cancelled, or when ctx ends.
-func (ts *transfers) run(ctx context.Context, t *transfer, get func(context.Context) (share.Got, error)) (share.Got, error) {
+func (ts *transfers) runPausable(ctx context.Context, t *transfer, get func(context.Context) (share.Got, error)) (share.Got, error) {
 	for {
-		attempt, end, err := ts.attempt(ctx, t)
+		attempt, end, err := ts.beginAttempt(ctx, t)
 		if err != nil {
 			return share.Got{}, err
 		}
 		got, err := get(attempt)
-		ts.savedAt(t, got.Path)
+		ts.recordPath(t, got.Path)
 		cause := context.Cause(attempt)
 		end(nil)
 		switch {
@@ -150,9 +150,9 @@ func (ts *transfers) run(ctx context.Context, t *transfer, get func(context.Cont
 	}
 }
 
-// savedAt records the path to which an attempt has saved the download, and reports whether the path has
+// recordPath records the path to which an attempt has saved the download, and reports whether the path has
 // changed.
-func (ts *transfers) savedAt(t *transfer, path string) bool {
+func (ts *transfers) recordPath(t *transfer, path string) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if path == "" || path == t.saving {
@@ -162,19 +162,19 @@ func (ts *transfers) savedAt(t *transfer, path string) bool {
 	return true
 }
 
-// attempt waits while t is paused, and returns the context for the next attempt.
-func (ts *transfers) attempt(ctx context.Context, t *transfer) (context.Context, context.CancelCauseFunc, error) {
+// beginAttempt waits while t is paused, and returns the context for the next attempt.
+func (ts *transfers) beginAttempt(ctx context.Context, t *transfer) (context.Context, context.CancelCauseFunc, error) {
 	for {
 		ts.mu.Lock()
-		state, cut, changed := t.state, t.cut, t.changed.Next()
-		if state == TransferRunning && !cut {
+		state, cancelled, changed := t.state, t.cancelled, t.changed.Next()
+		if state == TransferRunning && !cancelled {
 			ctx, stop := context.WithCancelCause(ctx)
 			t.stop = stop
 			ts.mu.Unlock()
 			return ctx, stop, nil
 		}
 		ts.mu.Unlock()
-		if cut {
+		if cancelled {
 			return nil, nil, errCancelled
 		}
 		select {
@@ -193,8 +193,8 @@ func (ts *transfers) findByID(id string) (*transfer, error) {
 	return nil, fault.Errorf(fault.NotFound, "transfer %q not found", share.Escape(id)).WithHint("to list the transfers: p2pshare transfers")
 }
 
-// change pauses, resumes or cancels the transfer that req names.
-func (ts *transfers) change(op string, req TransferRequest) (*TransferChanged, error) {
+// changeState pauses, resumes or cancels the transfer that req names.
+func (ts *transfers) changeState(op string, req TransferRequest) (*TransferChanged, error) {
 	id := req.ID
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -204,13 +204,13 @@ func (ts *transfers) change(op string, req TransferRequest) (*TransferChanged, e
 	}
 	var cause error
 	switch {
-	case op == "cancel" && !t.active():
+	case op == "cancel" && !t.isActive():
 		ts.list = slices.DeleteFunc(ts.list, func(other *transfer) bool { return other == t })
 		return &TransferChanged{ID: id, State: TransferCancelled}, nil
-	case !t.active():
+	case !t.isActive():
 		return nil, fault.Errorf(fault.Usage, "transfer %s has already ended", id)
 	case op == "cancel":
-		t.cut, t.remove, cause = true, req.Remove, errCancelled
+		t.cancelled, t.remove, cause = true, req.Remove, errCancelled
 	case op == "pause" && t.req.Stream:
 		return nil, fault.Errorf(fault.Refused, "transfer %s is a stream and can't be paused", id).
 			WithHint("stop the program that reads it, or cancel the transfer")
@@ -227,19 +227,19 @@ func (ts *transfers) change(op string, req TransferRequest) (*TransferChanged, e
 	t.progress.Rate, t.progress.ETA = 0, 0
 	t.changed.Ring()
 	changed := &TransferChanged{ID: id, State: t.state}
-	if t.cut {
+	if t.cancelled {
 		changed.State = TransferCancelled
 	}
 	return changed, nil
 }
 
-// watch() returns o with callbacks that record the state of the download in t.
-func (ts *transfers) watch(t *transfer, o share.GetOptions) share.GetOptions {
+// trackProgress returns o with callbacks that record the state of the download in t.
+func (ts *transfers) trackProgress(t *transfer, o share.GetOptions) share.GetOptions {
 	tell := o.Progress
 	o.Progress = func(p share.Progress) {
 		ts.mu.Lock()
 		t.progress = p
-		t.begun = t.begun || p.Phase == share.PhaseFetching && p.Done > 0
+		t.hasData = t.hasData || p.Phase == share.PhaseFetching && p.Done > 0
 		ts.mu.Unlock()
 		if tell != nil {
 			tell(p)
@@ -253,19 +253,19 @@ func (ts *transfers) watch(t *transfer, o share.GetOptions) share.GetOptions {
 	return o
 }
 
-// lines returns all transfers in the order in which they were started.
-func (ts *transfers) lines() []*Transfer {
+// describeAll returns all transfers in the order in which they were started.
+func (ts *transfers) describeAll() []*Transfer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	list := []*Transfer{}
 	for _, t := range ts.list {
-		list = append(list, t.line())
+		list = append(list, t.describeTransfer())
 	}
 	return list
 }
 
 // The caller holds transfers.mu.
-func (t *transfer) line() *Transfer {
+func (t *transfer) describeTransfer() *Transfer {
 	p := t.progress
 	switch p.Phase {
 	case share.PhaseGroup, share.PhaseLAN, share.PhaseDHT, share.PhasePreparing:

@@ -140,8 +140,8 @@ func (s *Server) addTransfer(
 		if err := s.transfers.add(t); err != nil {
 			return nil, err
 		}
-		s.record()
-		g.Go(func() error { return s.background(ctx, t, options) })
+		s.saveRecords()
+		g.Go(func() error { return s.runInBackground(ctx, t, options) })
 		return &Accepted{ID: t.id, What: req.What}, nil
 	}
 	contentType := api.ContentTypeLines
@@ -156,11 +156,11 @@ func (s *Server) addTransfer(
 	if err := s.transfers.add(t); err != nil {
 		return nil, err
 	}
-	defer s.transfers.drop(t)
+	defer s.transfers.dropTransfer(t)
 	whole, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
-	got, err := s.transfers.run(whole, t, func(ctx context.Context) (share.Got, error) {
-		return s.cfg.Library.Get(ctx, what, s.transfers.watch(t, options))
+	got, err := s.transfers.runPausable(whole, t, func(ctx context.Context) (share.Got, error) {
+		return s.cfg.Library.Get(ctx, what, s.transfers.trackProgress(t, options))
 	})
 	if s.abandonCancelled(t) && errors.Is(err, errCancelled) {
 		err = errGivenUp
@@ -208,14 +208,14 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 	return what, o, err
 }
 
-// background runs a detached transfer. If ctx ends first, the transfer stays recorded, and the next run of
+// runInBackground runs a detached transfer. If ctx ends first, the transfer stays recorded, and the next run of
 // the peer resumes it.
-func (s *Server) background(ctx context.Context, t *transfer, o share.GetOptions) error {
+func (s *Server) runInBackground(ctx context.Context, t *transfer, o share.GetOptions) error {
 	o.Patience = backgroundPatience
-	got, err := s.untilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
-		got, err := s.cfg.Library.Get(ctx, t.what, s.transfers.watch(t, o))
-		if err != nil && s.transfers.savedAt(t, got.Path) {
-			s.record() // save the path, so that the partial file can be deleted if the user cancels the transfer after a restart
+	got, err := s.retryUntilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
+		got, err := s.cfg.Library.Get(ctx, t.what, s.transfers.trackProgress(t, o))
+		if err != nil && s.transfers.recordPath(t, got.Path) {
+			s.saveRecords() // save the path, so that the partial file can be deleted if the user cancels the transfer after a restart
 		}
 		return got, err
 	})
@@ -230,15 +230,15 @@ func (s *Server) background(ctx context.Context, t *transfer, o share.GetOptions
 		s.cfg.Log.Info("background download complete", "id", got.ID, "bytes", got.BytesFetched, "took", got.Took)
 	}
 	s.abandonCancelled(t)
-	s.transfers.end(t, got, err)
-	s.record()
+	s.transfers.recordEnd(t, got, err)
+	s.saveRecords()
 	return nil
 }
 
 // listTransfers answers GET /transfers with the downloads, in the order in which they were started, and then
 // the uploads.
 func (s *Server) listTransfers(*http.Request) ([]*Transfer, error) {
-	lines := s.transfers.lines()
+	lines := s.transfers.describeAll()
 	uploads, err := s.cfg.Library.Uploads()
 	for _, u := range uploads {
 		lines = append(lines, &Transfer{Direction: DirectionUp, Name: string(u.Name), Content: u.ID,
@@ -253,19 +253,19 @@ func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op strin
 	if req.Remove && op != "cancel" || req.AgainRequest != (AgainRequest{}) && op != "again" {
 		return nil, fault.Errorf(fault.Usage, "the request has a field that %s does not support", share.Escape(op))
 	}
-	old, _ := s.transfers.failed(req.ID) // nil if the transfer has not failed
+	old, _ := s.transfers.findFailed(req.ID) // nil if the transfer has not failed
 	if op == "again" || op == "resume" && old != nil {
-		changed, err = s.restart(ctx, g, req)
+		changed, err = s.restartTransfer(ctx, g, req)
 	} else {
-		changed, err = s.transfers.change(op, req)
+		changed, err = s.transfers.changeState(op, req)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if req.Remove && old != nil { // a running transfer deletes its partial file when it has stopped
-		s.abandon(old.path)
+		s.removePartial(old.path)
 	}
-	s.record()
+	s.saveRecords()
 	return changed, nil
 }
 
@@ -283,14 +283,14 @@ func (s *Server) Moving() any {
 	all, _ := s.listTransfers(nil) // ignore an error, because the next event will have the uploads
 	m := &Moving{Transfers: all}
 	if n := len(m.Transfers); n > movingMax {
-		slices.SortStableFunc(m.Transfers, func(a, b *Transfer) int { return a.worth() - b.worth() })
+		slices.SortStableFunc(m.Transfers, func(a, b *Transfer) int { return a.sortRank() - b.sortRank() })
 		m.Transfers, m.More = m.Transfers[:movingMax], n-movingMax
 	}
 	return m
 }
 
-// worth() returns the sort key: active and failed transfers come first, completed ones last.
-func (t *Transfer) worth() int {
+// sortRank returns the sort key: active and failed transfers come first, completed ones last.
+func (t *Transfer) sortRank() int {
 	switch {
 	case t.State == TransferDone:
 		return 2
@@ -336,7 +336,7 @@ func New(cfg Config) *Server { return &Server{cfg: cfg} }
 // uses goroutines of g, and returns immediately.
 func (s *Server) Run(ctx context.Context, g *errgroup.Group) {
 	if s.cfg.Serves {
-		s.resume(ctx, g)
+		s.resumeRecorded(ctx, g)
 		g.Go(func() error { return s.downloadAccepted(ctx, g) })
 	}
 }
@@ -352,7 +352,7 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 			return s.changeTransfer(ctx, g, r.PathValue("op"), req)
 		})),
 		api.On("POST", PathReceive, api.Runs(func(r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
-			return s.receive(ctx, g, r, req, out)
+			return s.receiveFiles(ctx, g, r, req, out)
 		})).Listing("saved", "done").Later("offered"),
 	}
 }

@@ -73,7 +73,7 @@ func (d *Download) saveTree(ctx context.Context, c resolve.Candidate, list *list
 // content. It recognizes such a directory because all entries of the directory are also in the content's
 // listing.
 func (d *Download) noteNested(at target, list *listing.File) {
-	if d.options.Target == "" || at.path == filepath.Clean(d.options.Target) || at.exists() {
+	if d.options.Target == "" || at.path == filepath.Clean(d.options.Target) || at.isTaken() {
 		return
 	}
 	others := map[string]bool{}

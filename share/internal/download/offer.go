@@ -52,7 +52,7 @@ func (dl *Downloader) Take(ctx context.Context, o report.Offer, options TakeOpti
 	}
 	options.Dir = cmp.Or(options.Dir, o.Dir)
 	t := &offerDownload{Downloader: dl, offer: o, options: options, sender: dl.Book.DisplayName(o.From, alias)}
-	err := t.run(ctx)
+	err := t.downloadOffer(ctx)
 	if err != nil && ctx.Err() == nil { // the offer stays accepted, and Inbox shows why the download failed
 		dl.Offers.Took(o, report.OfferAccepted, failureReason(err))
 	}
@@ -71,7 +71,7 @@ func failureReason(err error) string {
 	return names.Escape(err.Error())
 }
 
-func (t *offerDownload) run(ctx context.Context) error {
+func (t *offerDownload) downloadOffer(ctx context.Context) error {
 	o := t.offer
 	t.items = offer.Listed(o)
 	listed := t.items != nil

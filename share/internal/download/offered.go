@@ -86,7 +86,7 @@ func (o offered) SaveDir(ctx context.Context, c resolve.Candidate, list *listing
 		return err
 	}
 	defer at.close()
-	if !o.options.Force && at.exists() && o.Catalog.SavedAs(at.path, at.name, c.ID) != catalog.SameCopy {
+	if !o.options.Force && at.isTaken() && o.Catalog.SavedAs(at.path, at.name, c.ID) != catalog.SameCopy {
 		return fmt.Errorf("%s: %w", names.Escape(at.path), report.ErrExists)
 	}
 	if err := o.Offers.AdmitEntries(o.item.Offer, t.Created); err != nil {

@@ -162,7 +162,7 @@ func FreeBeside(path string) string {
 	return ""
 }
 
-func (at target) exists() bool {
+func (at target) isTaken() bool {
 	_, err := os.Lstat(at.path)
 	return err == nil
 }

@@ -21,9 +21,9 @@ import (
 // replace others. It contains no user data. A later update resumes from the files in it.
 const stagingDir = ".new"
 
-// download gets the files that the update still needs. It saves them in the staging directory, in batches,
+// downloadMissing gets the files that the update still needs. It saves them in the staging directory, in batches,
 // and moves each file to its path when it is on the disk.
-func (u *Update) download(ctx context.Context) error {
+func (u *Update) downloadMissing(ctx context.Context) error {
 	if len(u.targets) == 0 {
 		return nil
 	}
@@ -56,19 +56,19 @@ func (u *Update) download(ctx context.Context) error {
 	s.synced = synced
 	u.makeRoom(need)
 	if err := u.Tree.FillStore(ctx, s, root, synced, len(disk.NamesIn(root, ".")) == 0); err != nil {
-		return errors.Join(err, s.place())
+		return errors.Join(err, s.placeFiles())
 	}
-	if err := s.place(); err != nil {
+	if err := s.placeFiles(); err != nil {
 		return err
 	}
 	for _, t := range u.targets {
 		if from := copies[t]; from != nil {
-			if err := cmp.Or(ctx.Err(), u.attempt(t.local, s.copy(ctx, from, t))); err != nil {
+			if err := cmp.Or(ctx.Err(), u.collectProblem(t.local, s.copyFile(ctx, from, t))); err != nil {
 				return err
 			}
 		}
 	}
-	if err := s.place(); err != nil {
+	if err := s.placeFiles(); err != nil {
 		return err
 	}
 	if u.Tree.Problems.Count+u.Problems.Count > 0 {
@@ -118,8 +118,8 @@ func stagedName(t *target) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// copy saves a file whose content was just saved as another file of the directory.
-func (s *staging) copy(ctx context.Context, from, to *target) error {
+// copyFile saves a file whose content was just saved as another file of the directory.
+func (s *staging) copyFile(ctx context.Context, from, to *target) error {
 	saved := from.identity != disk.Identity{} // otherwise the other file is complete, but could not be moved to its target
 	original, info, err := disk.OpenShared(func(flag int) (*os.File, error) {
 		if saved {
@@ -180,11 +180,11 @@ func (s *staging) Saved(name string, f catalog.HashedFile) error {
 	if !full {
 		return nil
 	}
-	return s.place()
+	return s.placeFiles()
 }
 
-// place() moves the complete files to their targets.
-func (s *staging) place() error {
+// placeFiles moves the complete files to their targets.
+func (s *staging) placeFiles() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.whole) == 0 {
@@ -195,11 +195,11 @@ func (s *staging) place() error {
 	}
 	for _, f := range s.whole {
 		t := s.targets[f.name]
-		err := s.update.put(s.ctx, path.Join(disk.OldDir, stagingDir, f.name), t, f.Outboard, catalog.Written)
-		if err := s.update.attempt(t.local, err); err != nil {
+		err := s.update.placeFile(s.ctx, path.Join(disk.OldDir, stagingDir, f.name), t, f.Outboard, catalog.Written)
+		if err := s.update.collectProblem(t.local, err); err != nil {
 			return err
 		}
 	}
 	s.whole, s.bytes = nil, 0
-	return s.update.flush(s.ctx)
+	return s.update.flushBatch(s.ctx)
 }

@@ -32,7 +32,7 @@ func TestCopiesAreSavedTogether(t *testing.T) {
 	}
 	s := &staging{update: &Update{Root: root}, ctx: t.Context(), root: root, synced: synced, targets: map[string]*target{}}
 	for i := range 100 {
-		if err := s.copy(t.Context(), first, &target{local: fmt.Sprint(i), entry: first.entry}); err != nil {
+		if err := s.copyFile(t.Context(), first, &target{local: fmt.Sprint(i), entry: first.entry}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -25,7 +25,7 @@ func TestEditedFileWithRestoredTimesStays(t *testing.T) {
 	settable := disk.Identity{Size: 9, Mtime: 7e9, Ctime: 7e9} // as exFAT has it
 	u := &Update{Root: root, written: map[string]*catalog.FollowedFile{}, isFile: map[string]bool{}}
 	s := &source{path: "safe.hc", at: "safe.hc", id: published, found: settable}
-	if err := u.remove(t.Context(), s); err != nil || s.at != s.path {
+	if err := u.removeFile(t.Context(), s); err != nil || s.at != s.path {
 		t.Errorf("the edited file was moved to %s (%v)", s.at, err)
 	}
 	if len(u.batch.gone) != 1 {
@@ -59,15 +59,15 @@ func TestFileFromTheFutureIsReadOnce(t *testing.T) {
 	defer root.Close()
 	id := content.Root([]byte("film"))
 	u := &Update{Root: root, written: map[string]*catalog.FollowedFile{"film": {Next: id}}}
-	first, err := u.look(t.Context(), "film", 4, id)
+	first, err := u.examineFile(t.Context(), "film", 4, id)
 	for err == nil && first.identity.Ctime == disk.CtimeUnknown { // the file is so new that an edit might not change its ctime
-		first, err = u.look(t.Context(), "film", 4, id)
+		first, err = u.examineFile(t.Context(), "film", 4, id)
 	}
 	if err != nil || first.read.IsZero() || first.id != id {
 		t.Fatalf("the first look finds %+v (%v)", first, err)
 	}
 	u.written["film"] = &catalog.FollowedFile{ID: id, Identity: first.identity}
-	if second, err := u.look(t.Context(), "film", 4, id); err != nil || !second.read.IsZero() || !second.exactly {
+	if second, err := u.examineFile(t.Context(), "film", 4, id); err != nil || !second.read.IsZero() || !second.exactly {
 		t.Errorf("the second look reads the file again: %+v (%v)", second, err)
 	}
 }

@@ -95,12 +95,12 @@ const peersMax = 16
 
 func newJob(f catalog.Followed) *job {
 	j := &job{wake: make(chan struct{}, 1), record: f}
-	j.describe(report.FollowUpdating, nil)
+	j.setStatus(report.FollowUpdating, nil)
 	return j
 }
 
 // The caller holds Follower.mu.
-func (j *job) describe(s report.FollowState, problem error) {
+func (j *job) setStatus(s report.FollowState, problem error) {
 	f, text := j.record, ""
 	if problem != nil {
 		text = names.Escape(report.ShortError(problem))
@@ -135,7 +135,7 @@ func (fo *Follower) Changed() <-chan struct{} {
 }
 
 // The caller holds mu.
-func (fo *Follower) find(dir string) *job {
+func (fo *Follower) findJob(dir string) *job {
 	for _, j := range fo.jobs {
 		if j.record.Dir == dir {
 			return j
@@ -153,7 +153,7 @@ func (fo *Follower) Add(f catalog.Followed) error {
 		r := j.record
 		switch {
 		case r.Dir == f.Dir && r.Name.Lookup() == f.Name.Lookup() && r.Publisher == f.Publisher && r.Group == f.Group:
-			j.describe(report.FollowUpdating, nil)
+			j.setStatus(report.FollowUpdating, nil)
 			if len(f.Peers) > 0 {
 				j.peers = f.Peers
 			}
@@ -186,7 +186,7 @@ func isBelow(path, dir string) bool {
 // followed.
 func (fo *Follower) Remove(dir string) (report.Followed, error) {
 	fo.mu.Lock()
-	j := fo.find(dir)
+	j := fo.findJob(dir)
 	if j == nil {
 		fo.mu.Unlock()
 		return report.Followed{}, notFollowed(dir)
@@ -210,7 +210,7 @@ func notFollowed(dir string) error {
 // not called after Progress has returned.
 func (fo *Follower) Progress(dir string, fn func(report.Progress)) {
 	fo.mu.Lock()
-	j := fo.find(dir)
+	j := fo.findJob(dir)
 	fo.mu.Unlock()
 	if j != nil {
 		j.reporting.Lock()
@@ -223,7 +223,7 @@ func (fo *Follower) Progress(dir string, fn func(report.Progress)) {
 func (fo *Follower) Accept(dir string) error {
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
-	j := fo.find(dir)
+	j := fo.findJob(dir)
 	if j == nil {
 		return notFollowed(dir)
 	}
@@ -231,7 +231,7 @@ func (fo *Follower) Accept(dir string) error {
 		return fmt.Errorf("%s: there is nothing to accept: %w", names.Escape(dir), report.ErrRefused)
 	}
 	j.accepted, j.question = j.question, nil
-	j.describe(report.FollowUpdating, nil)
+	j.setStatus(report.FollowUpdating, nil)
 	fo.changed.Ring()
 	j.wakeUp()
 	return nil
@@ -247,7 +247,7 @@ func (fo *Follower) Run(ctx context.Context) error {
 		g.Go(func() error {
 			defer close(j.done)
 			defer end()
-			fo.follow(ctx, j)
+			fo.runJob(ctx, j)
 			return nil
 		})
 	}
@@ -286,11 +286,11 @@ func (fo *Follower) watchNeighbors(ctx context.Context) {
 	}
 }
 
-// follow keeps one directory up to date until ctx ends.
-func (fo *Follower) follow(ctx context.Context, j *job) {
+// runJob keeps one directory up to date until ctx ends.
+func (fo *Follower) runJob(ctx context.Context, j *job) {
 	retry, began := retryMin, time.Now()
 	for ctx.Err() == nil {
-		err := fo.update(ctx, j, time.Since(began))
+		err := fo.updateOnce(ctx, j, time.Since(began))
 		began = time.Now()
 		next, most := searchEvery, retryHere
 		if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) || errors.Is(err, saving.ErrPartial) {
@@ -301,13 +301,13 @@ func (fo *Follower) follow(ctx context.Context, j *job) {
 		} else {
 			retry = retryMin
 		}
-		fo.await(ctx, j, next)
+		fo.awaitNews(ctx, j, next)
 	}
 }
 
-// update brings a directory up to date once. The last argument is the time since the previous call for this
+// updateOnce brings a directory up to date once. The last argument is the time since the previous call for this
 // directory.
-func (fo *Follower) update(ctx context.Context, j *job, ran time.Duration) error {
+func (fo *Follower) updateOnce(ctx context.Context, j *job, ran time.Duration) error {
 	fo.mu.Lock()
 	f := j.record
 	if j.accepted != nil {
@@ -327,7 +327,7 @@ func (fo *Follower) update(ctx context.Context, j *job, ran time.Duration) error
 		fo.mu.Lock()
 		if !begun { // there is a new version
 			begun = true
-			j.describe(report.FollowUpdating, nil)
+			j.setStatus(report.FollowUpdating, nil)
 			fo.changed.Ring()
 		}
 		if p.Phase == report.PhaseFetching {
@@ -359,7 +359,7 @@ func (fo *Follower) update(ctx context.Context, j *job, ran time.Duration) error
 	} else {
 		problem = checkConfirmed(f, start)
 	}
-	j.describe(state, problem)
+	j.setStatus(state, problem)
 	j.status.Problems, j.status.ProblemCount = got.Problems, got.ProblemCount
 	fo.changed.Ring()
 	return err
@@ -389,8 +389,8 @@ func checkConfirmed(f catalog.Followed, since time.Time) error {
 	return nil
 }
 
-// await waits until the publisher of a directory has a new version, or the given time has passed.
-func (fo *Follower) await(ctx context.Context, j *job, most time.Duration) {
+// awaitNews waits until the publisher of a directory has a new version, or the given time has passed.
+func (fo *Follower) awaitNews(ctx context.Context, j *job, most time.Duration) {
 	due, news := time.NewTimer(most), time.NewTicker(newsEvery)
 	defer due.Stop()
 	defer news.Stop()
@@ -404,16 +404,16 @@ func (fo *Follower) await(ctx context.Context, j *job, most time.Duration) {
 			return
 		case <-news.C:
 			news, heard := fo.CheckNews(ctx, j.record)
-			if news || heard && fo.confirm(j) {
+			if news || heard && fo.recordConfirmation(j) {
 				return
 			}
 		}
 	}
 }
 
-// confirm records that the publisher has just confirmed the version of a directory. It returns true if the
+// recordConfirmation records that the publisher has just confirmed the version of a directory. It returns true if the
 // status reports that the publisher had not done so.
-func (fo *Follower) confirm(j *job) bool {
+func (fo *Follower) recordConfirmation(j *job) bool {
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	j.status.Checked = time.Now()

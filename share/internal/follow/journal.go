@@ -118,7 +118,7 @@ func (u *Update) checkRecords(ctx context.Context) error {
 	case !slices.ContainsFunc(slices.Collect(maps.Values(before)), u.isInPlace): // otherwise the user has only deleted the journal
 		u.written = u.doubtRecords(before, catalog.PerhapsUsers)
 	}
-	u.Record.Journal = catalog.JournalMark{} // so that flush does not append to the old journal
+	u.Record.Journal = catalog.JournalMark{} // so that flushBatch does not append to the old journal
 	if err := u.replaceRecords(ctx, before); err != nil {
 		u.Record.Journal = known // so that the next update corrects the records again
 		return err
@@ -133,7 +133,7 @@ func (u *Update) replaceRecords(ctx context.Context, before map[string]*catalog.
 		if old := before[w.Path]; old == nil || *old != *w {
 			u.batch.put = append(u.batch.put, *w)
 		}
-		if err := u.flushFull(ctx); err != nil {
+		if err := u.flushIfFull(ctx); err != nil {
 			return err
 		}
 	}
@@ -142,7 +142,7 @@ func (u *Update) replaceRecords(ctx context.Context, before map[string]*catalog.
 			u.batch.gone = append(u.batch.gone, path)
 		}
 	}
-	return u.flush(ctx)
+	return u.flushBatch(ctx)
 }
 
 // doubtRecords returns records for a directory that may not be the one in which the files were written. Missing

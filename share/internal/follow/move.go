@@ -27,7 +27,7 @@ func (u *Update) moveLocal(ctx context.Context) error {
 	for _, path := range slices.Sorted(maps.Keys(u.leaving)) {
 		s := u.leaving[path]
 		if s.path != path {
-			continue // see respelled
+			continue // see findRespelled
 		}
 		free[s.id] = append(free[s.id], s)
 	}
@@ -45,14 +45,14 @@ func (u *Update) moveLocal(ctx context.Context) error {
 			err = errBusy // the file was deleted here in the meantime
 		}
 		if err == nil {
-			err = u.put(ctx, s.at, t, nil, s.origin)
+			err = u.placeFile(ctx, s.at, t, nil, s.origin)
 		}
 		if errors.Is(err, errBusy) {
 			downloads = append(downloads, t)
-		} else if err = cmp.Or(ctx.Err(), u.attempt(t.local, err), u.flushFull(ctx)); err != nil {
+		} else if err = cmp.Or(ctx.Err(), u.collectProblem(t.local, err), u.flushIfFull(ctx)); err != nil {
 			return err
 		}
-		u.emptied(path.Dir(s.path))
+		u.removeEmptyDirs(path.Dir(s.path))
 	}
 	u.targets = downloads
 	return nil
@@ -62,9 +62,9 @@ func (u *Update) moveLocal(ctx context.Context) error {
 // as edited.
 var errBusy = errors.New("it was changed here during the update")
 
-// put moves a complete file to its target. If there is an old file at the target, put first moves it to the
+// placeFile moves a complete file to its target. If there is an old file at the target, it first moves it to the
 // directory for old versions, and gives its permissions to the new file.
-func (u *Update) put(ctx context.Context, from string, t *target, outboard *content.Outboard, origin catalog.Origin) error {
+func (u *Update) placeFile(ctx context.Context, from string, t *target, outboard *content.Outboard, origin catalog.Origin) error {
 	var old *disk.Replaced
 	if s := u.leaving[t.local]; s != nil {
 		if err := u.checkUnedited(ctx, s); err != nil {
@@ -78,7 +78,7 @@ func (u *Update) put(ctx context.Context, from string, t *target, outboard *cont
 	if err := u.makeDir(path.Dir(t.local)); err != nil {
 		return err
 	}
-	before, err := u.dress(from, t, old)
+	before, err := u.applyAttrs(from, t, old)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (u *Update) put(ctx context.Context, from string, t *target, outboard *cont
 	if !sameData(now, before) {
 		return errBusy
 	}
-	u.done(t, now, outboard, origin)
+	u.recordSaved(t, now, outboard, origin)
 	return nil
 }
 
@@ -106,10 +106,10 @@ func sameData(now, before disk.Identity) bool {
 	return now.Ino == before.Ino && now.Size == before.Size && now.Mtime == before.Mtime
 }
 
-// dress sets the times and permissions of a file before it is moved to its target. The modification time and
-// the executable bit are the publisher's. The other permissions are those of the file that is replaced. dress
+// applyAttrs sets the times and permissions of a file before it is moved to its target. The modification time and
+// the executable bit are the publisher's. The other permissions are those of the file that is replaced. It
 // returns the file's identity.
-func (u *Update) dress(name string, t *target, old *disk.Replaced) (disk.Identity, error) {
+func (u *Update) applyAttrs(name string, t *target, old *disk.Replaced) (disk.Identity, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return u.Root.OpenFile(name, flag, 0) })
 	if err != nil {
 		return disk.Identity{}, err
@@ -136,23 +136,23 @@ func (u *Update) dress(name string, t *target, old *disk.Replaced) (disk.Identit
 	return disk.IdentityOf(info), nil
 }
 
-// remove() moves a file to the old versions, because the publisher no longer has it. It does nothing if the
+// removeFile moves a file to the old versions, because the publisher no longer has it. It does nothing if the
 // file is no longer at its path. If the user has edited the file, it stays.
-func (u *Update) remove(ctx context.Context, s *source) error {
+func (u *Update) removeFile(ctx context.Context, s *source) error {
 	if err := u.checkUnedited(ctx, s); errors.Is(err, errBusy) {
 		u.batch.gone = append(u.batch.gone, s.path)
-		return u.flushFull(ctx)
+		return u.flushIfFull(ctx)
 	} else if err != nil {
-		return u.attempt(s.path, err)
+		return u.collectProblem(s.path, err)
 	}
 	if err := u.setAside(s); err != nil {
-		return u.attempt(s.path, err)
+		return u.collectProblem(s.path, err)
 	}
-	u.emptied(path.Dir(s.path))
+	u.removeEmptyDirs(path.Dir(s.path))
 	if !u.isFile[s.path] && u.modes[s.path] == 0 {
 		u.batch.gone = append(u.batch.gone, s.path)
 	}
-	return u.flushFull(ctx)
+	return u.flushIfFull(ctx)
 }
 
 // readAgainAfter is how long the result of reading a file is valid, on disks where its times do not prove that
@@ -261,9 +261,9 @@ func (u *Update) moveToOld(local string, own bool) (at string, err error) {
 	}
 }
 
-// emptied removes dir and its parent directories if they have become empty, unless the publisher's version
+// removeEmptyDirs removes dir and its parent directories if they have become empty, unless the publisher's version
 // also contains them.
-func (u *Update) emptied(dir string) {
+func (u *Update) removeEmptyDirs(dir string) {
 	for u.modes[dir] == 0 && disk.RemoveDir(u.Root, dir) == nil {
 		dir = path.Dir(dir)
 	}

@@ -73,7 +73,7 @@ func TestDressSetsTheExactTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	got, err := (&Update{Root: root}).dress("a", to, nil)
+	got, err := (&Update{Root: root}).applyAttrs("a", to, nil)
 	if err != nil || got.Mtime != published.UnixNano() {
 		t.Errorf("the file has the time %v (%v), want %v", time.Unix(0, got.Mtime), err, published)
 	}

@@ -22,20 +22,20 @@ type Question struct {
 func (q *Question) Error() string { return q.Text }
 
 // Accept records in f that the user has agreed to the update.
-func (q *Question) Accept(f *catalog.Followed) { f.Accepted = append(f.Accepted, q.key()) }
+func (q *Question) Accept(f *catalog.Followed) { f.Accepted = append(f.Accepted, q.recordKey()) }
 
-// key identifies the question in catalog.Followed.Accepted. The number of files in the text is not a part of it,
+// recordKey identifies the question in catalog.Followed.Accepted. The number of files in the text is not a part of it,
 // because new files arrive while the question is open.
-func (q *Question) key() string {
+func (q *Question) recordKey() string {
 	if q.removal {
 		return q.Version.Hex() + " removal"
 	}
 	return q.Version.Hex() + " " + q.Text
 }
 
-// ask returns the question, or nil if the user has accepted it.
-func (q *Question) ask(f *catalog.Followed) error {
-	if slices.Contains(f.Accepted, q.key()) {
+// askUnlessAccepted returns the question, or nil if the user has accepted it.
+func (q *Question) askUnlessAccepted(f *catalog.Followed) error {
+	if slices.Contains(f.Accepted, q.recordKey()) {
 		return nil
 	}
 	if q.removal {
@@ -51,13 +51,13 @@ func askAboutOlder(f *catalog.Followed, m report.Manifest) error {
 	if m.Since == 0 || m.Since >= f.Since && !edited {
 		return nil
 	}
-	return (&Question{Version: m.ID, Text: "the publisher has gone back to an older version, maybe from a backup"}).ask(f)
+	return (&Question{Version: m.ID, Text: "the publisher has gone back to an older version, maybe from a backup"}).askUnlessAccepted(f)
 }
 
-// question returns a Question if more than half of the files would disappear. It compares with the largest
+// askAboutRemoval returns a Question if more than half of the files would disappear. It compares with the largest
 // number of files during the last day, because a publisher may remove a directory in several steps. Files that
 // were replaced by as many others do not count.
-func (u *Update) question() error {
+func (u *Update) askAboutRemoval() error {
 	f := u.Record
 	if age := u.Now.Sub(f.MostAt); u.had > f.Most || age < 0 || age > 24*time.Hour {
 		f.Most, f.MostAt = u.had, u.Now
@@ -66,7 +66,7 @@ func (u *Update) question() error {
 		return nil
 	}
 	text := fmt.Sprintf("the publisher has removed more than half of %s", report.Count(f.Most, "file"))
-	err := (&Question{Version: u.Tree.ID, Text: text, removal: true}).ask(f)
+	err := (&Question{Version: u.Tree.ID, Text: text, removal: true}).askUnlessAccepted(f)
 	if err == nil {
 		f.Most, f.MostAt = u.has, u.Now
 	}

@@ -96,10 +96,10 @@ type source struct {
 // A crash at any moment loses nothing. Before a file is replaced, its record names the new content. Files
 // that are replaced or removed are moved to [disk.OldDir].
 func (u *Update) Run(ctx context.Context) (err error) {
-	if err := u.read(ctx); err != nil {
+	if err := u.readVersions(ctx); err != nil {
 		return err
 	}
-	asked := u.question()
+	asked := u.askAboutRemoval()
 	if asked != nil {
 		u.keepLost()
 	}
@@ -116,22 +116,22 @@ func (u *Update) Run(ctx context.Context) (err error) {
 		w.Next = s.id
 		u.batch.put = append(u.batch.put, w)
 	}
-	for _, step := range []func(context.Context) error{u.flush, u.clearWay, u.compare, u.intend, u.moveLocal, u.download} {
+	for _, step := range []func(context.Context) error{u.flushBatch, u.clearWay, u.compareFiles, u.recordIntent, u.moveLocal, u.downloadMissing} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
 	for _, s := range u.gone {
-		if err := u.remove(ctx, s); err != nil {
+		if err := u.removeFile(ctx, s); err != nil {
 			return err
 		}
 	}
-	return cmp.Or(u.flush(ctx), asked)
+	return cmp.Or(u.flushBatch(ctx), asked)
 }
 
-// read loads the records of the files that earlier updates saved, and the list of the publisher's files. It
+// readVersions loads the records of the files that earlier updates saved, and the list of the publisher's files. It
 // then finds the files that the publisher has removed.
-func (u *Update) read(ctx context.Context) error {
+func (u *Update) readVersions(ctx context.Context) error {
 	u.written, u.isFile, u.ids = map[string]*catalog.FollowedFile{}, map[string]bool{}, map[content.ID]bool{}
 	u.changed, u.oldDirs = map[string]bool{}, map[string]int{}
 	if u.Record.Old == nil {
@@ -176,7 +176,7 @@ func (u *Update) read(ctx context.Context) error {
 		if w.Beside != "" || u.isFile[local] && !w.Dir || w.Dir && u.modes[local] != 0 {
 			continue
 		}
-		if err := u.release(ctx, w); err != nil {
+		if err := u.releaseFile(ctx, w); err != nil {
 			return err
 		}
 	}
@@ -214,28 +214,28 @@ func (u *Update) readRecords(ctx context.Context) error {
 	return err
 }
 
-// release is called for a file that the publisher no longer has. It adds the file to u.gone, unless the user
+// releaseFile is called for a file that the publisher no longer has. It adds the file to u.gone, unless the user
 // has edited or deleted the file here.
-func (u *Update) release(ctx context.Context, w *catalog.FollowedFile) error {
-	found, err := u.look(ctx, w.Path, -1, w.ID) // before the file is moved away, remove calls checkUnedited
+func (u *Update) releaseFile(ctx context.Context, w *catalog.FollowedFile) error {
+	found, err := u.examineFile(ctx, w.Path, -1, w.ID) // before the file is moved away, removeFile calls checkUnedited
 	if err != nil {
-		return u.attempt(w.Path, err)
+		return u.collectProblem(w.Path, err)
 	}
 	if found.untouched && w.Origin != catalog.Users {
-		u.gone = append(u.gone, u.leave(w.Path, found))
+		u.gone = append(u.gone, u.markLeaving(w.Path, found))
 		return nil
 	}
 	if dir := path.Dir(w.Path); w.Dir {
-		u.emptied(w.Path)
+		u.removeEmptyDirs(w.Path)
 	} else if !found.exists {
-		u.emptied(dir)
+		u.removeEmptyDirs(dir)
 	}
 	u.batch.gone = append(u.batch.gone, w.Path)
 	return nil
 }
 
-// leave() records that the file at a local path will be replaced or removed.
-func (u *Update) leave(local string, found present) *source {
+// markLeaving records that the file at a local path will be replaced or removed.
+func (u *Update) markLeaving(local string, found present) *source {
 	s := &source{path: local, at: local, id: found.id, found: found.identity, read: found.read, origin: found.origin}
 	u.leaving[local] = s
 	return s
@@ -253,14 +253,14 @@ type present struct {
 	outboard  *content.Outboard
 }
 
-// look returns what is at a local path. To save time, it does not read a file whose times and size are the
+// examineFile returns what is at a local path. To save time, it does not read a file whose times and size are the
 // same as when this peer last wrote it. It also does not read a file if its size shows that it has neither
 // the content that was last written there nor the wanted content. The parameters size and wanted are the size
 // and the ID of the wanted content.
 //
 // On some disks, programs can restore all times of a file that they have edited, as VeraCrypt does. There,
-// look reads a file before another content replaces it.
-func (u *Update) look(ctx context.Context, local string, size int64, wanted content.ID) (p present, err error) {
+// it reads a file before another content replaces it.
+func (u *Update) examineFile(ctx context.Context, local string, size int64, wanted content.ID) (p present, err error) {
 	info, err := u.Root.Lstat(local)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return p, nil
@@ -314,7 +314,7 @@ func (u *Update) clearWay(ctx context.Context) error {
 			blocks = u.isFile[dir]
 		}
 		if blocks {
-			if err := u.remove(ctx, s); err != nil {
+			if err := u.removeFile(ctx, s); err != nil {
 				return err
 			}
 		}
@@ -322,20 +322,20 @@ func (u *Update) clearWay(ctx context.Context) error {
 	return nil
 }
 
-// compare finds out which files must be written, and where.
-func (u *Update) compare(ctx context.Context) error {
+// compareFiles finds out which files must be written, and where.
+func (u *Update) compareFiles(ctx context.Context) error {
 	beside := map[string][]*catalog.FollowedFile{} // files that were saved beside an edited file, by the path of the edited file
 	for _, w := range u.written {
 		if w.Beside != "" && !u.isFile[w.Path] {
 			beside[w.Beside] = append(beside[w.Beside], w)
 		}
 	}
-	all, respelled := u.targets, u.respelled()
+	all, respelled := u.targets, u.findRespelled()
 	u.targets = nil
 	for _, t := range all {
 		if t.entry.Kind == names.KindDir {
 			if w := u.written[t.local]; w == nil || !w.Dir { // otherwise the directory exists, or the user has deleted it
-				if err := u.attempt(t.local, u.makeDir(t.local)); err != nil {
+				if err := u.collectProblem(t.local, u.makeDir(t.local)); err != nil {
 					return err
 				}
 				u.batch.put = append(u.batch.put, catalog.FollowedFile{Path: t.local, Dir: true})
@@ -347,14 +347,14 @@ func (u *Update) compare(ctx context.Context) error {
 			u.targets = append(u.targets, t)
 			continue
 		}
-		found, err := u.look(ctx, t.local, t.entry.Size, t.entry.ID)
+		found, err := u.examineFile(ctx, t.local, t.entry.Size, t.entry.ID)
 		if err != nil {
-			if err = u.attempt(t.local, err); err != nil {
+			if err = u.collectProblem(t.local, err); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := u.flushFull(ctx); err != nil {
+		if err := u.flushIfFull(ctx); err != nil {
 			return err
 		}
 		w := u.written[t.local]
@@ -362,18 +362,18 @@ func (u *Update) compare(ctx context.Context) error {
 		same := w != nil && w.ID == t.entry.ID && w.Next.IsZero() // the publisher still has the version that was last written here
 		switch {
 		case found.exists && found.id == t.entry.ID && found.exactly && (w.Executable != t.entry.Executable || w.Time != t.attrs.Mtime):
-			u.leave(t.local, found) // only the file's attributes have changed, so moveLocal saves the file again with the new attributes
+			u.markLeaving(t.local, found) // only the file's attributes have changed, so moveLocal saves the file again with the new attributes
 			u.targets = append(u.targets, t)
 		case found.exists && found.id == t.entry.ID:
 			if !found.untouched {
 				found.origin = u.originOf(t)
 			}
-			u.done(t, found.identity, found.outboard, found.origin)
+			u.recordSaved(t, found.identity, found.outboard, found.origin)
 		case same: // edited or deleted here
 		case !found.exists || found.untouched:
 			u.targets = append(u.targets, t)
 			if found.exists {
-				u.leave(t.local, found)
+				u.markLeaving(t.local, found)
 			}
 		case copied >= 0: // this version was already saved beside the edited file
 			beside[t.local] = slices.Delete(beside[t.local], copied, copied+1)
@@ -386,17 +386,17 @@ func (u *Update) compare(ctx context.Context) error {
 		}
 	}
 	for _, w := range slices.Concat(slices.Collect(maps.Values(beside))...) { // w was saved beside a file that the user had edited; now the edited file is gone, or there is a newer version than w
-		if err := u.release(ctx, w); err != nil {
+		if err := u.releaseFile(ctx, w); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// respelled returns the files that the publisher no longer has, by their lower-case paths. The publisher may
+// findRespelled returns the files that the publisher no longer has, by their lower-case paths. The publisher may
 // still have such a file under a path that differs only in case. The result is nil if the disk distinguishes
 // case.
-func (u *Update) respelled() map[string]*source {
+func (u *Update) findRespelled() map[string]*source {
 	if !u.System.FoldCase {
 		return nil
 	}
@@ -426,9 +426,9 @@ func (u *Update) nameBeside(local string) string {
 	}
 }
 
-// intend records which content each file is about to get. After a crash, a file with this content is then not
+// recordIntent records which content each file is about to get. After a crash, a file with this content is then not
 // mistaken for one that the user has edited.
-func (u *Update) intend(ctx context.Context) error {
+func (u *Update) recordIntent(ctx context.Context) error {
 	for _, t := range u.targets {
 		next := catalog.FollowedFile{Path: t.local}
 		if w := u.written[t.local]; w != nil {
@@ -439,37 +439,37 @@ func (u *Update) intend(ctx context.Context) error {
 		}
 		next.Next, next.Beside, next.Dir = t.entry.ID, t.beside, false
 		u.batch.put = append(u.batch.put, next)
-		if err := u.flushFull(ctx); err != nil {
+		if err := u.flushIfFull(ctx); err != nil {
 			return err
 		}
 	}
-	return u.flush(ctx)
+	return u.flushBatch(ctx)
 }
 
 // originOf returns who has written a file that was already at the target, with the publisher's content. An
 // earlier download may have saved it.
 func (u *Update) originOf(t *target) catalog.Origin {
 	if u.Earlier != 0 {
-		if f, ok, err := u.Catalog.File(u.Earlier, u.absolute(t.local)); err == nil && ok && f.ID == t.entry.ID {
+		if f, ok, err := u.Catalog.File(u.Earlier, u.absolutePath(t.local)); err == nil && ok && f.ID == t.entry.ID {
 			return catalog.PerhapsUsers
 		}
 	}
 	return catalog.Users
 }
 
-func (u *Update) absolute(local string) string {
+func (u *Update) absolutePath(local string) string {
 	return filepath.Join(u.Record.Dir, filepath.FromSlash(local))
 }
 
-// done() records that a local file now has the publisher's version. See catalog.FollowedFile.Own for the last
+// recordSaved records that a local file now has the publisher's version. See catalog.FollowedFile.Own for the last
 // argument.
-func (u *Update) done(t *target, identity disk.Identity, outboard *content.Outboard, origin catalog.Origin) {
+func (u *Update) recordSaved(t *target, identity disk.Identity, outboard *content.Outboard, origin catalog.Origin) {
 	w := catalog.FollowedFile{Path: t.local, ID: t.entry.ID, Identity: identity, Beside: t.beside, Origin: origin,
 		Executable: t.entry.Executable, Time: t.attrs.Mtime}
 	if old := u.written[t.local]; old == nil || *old != w {
 		u.batch.put = append(u.batch.put, w)
 	}
-	shared := catalog.HashedFile{Path: u.absolute(t.local), Record: catalog.FileRecord{ID: t.entry.ID, Identity: identity}, Outboard: outboard}
+	shared := catalog.HashedFile{Path: u.absolutePath(t.local), Record: catalog.FileRecord{ID: t.entry.ID, Identity: identity}, Outboard: outboard}
 	if u.Changed != nil {
 		u.Shared = append(u.Shared, shared)
 	} else {
@@ -479,9 +479,9 @@ func (u *Update) done(t *target, identity disk.Identity, outboard *content.Outbo
 	u.Meter.File(string(t.entry.Path))
 }
 
-// attempt adds an error to the problems, so that the update continues with the other files. It returns errors
+// collectProblem adds an error to the problems, so that the update continues with the other files. It returns errors
 // that concern all files.
-func (u *Update) attempt(local string, err error) error {
+func (u *Update) collectProblem(local string, err error) error {
 	if err != nil {
 		err = saving.Explain(local, cmp.Or(saving.LinkAbove(u.Root, local), err))
 	}
@@ -499,15 +499,15 @@ type records struct {
 	shared []catalog.HashedFile
 }
 
-func (u *Update) flushFull(ctx context.Context) error {
+func (u *Update) flushIfFull(ctx context.Context) error {
 	if len(u.batch.put)+len(u.batch.gone)+len(u.batch.shared) < 2*catalog.BatchMax {
 		return nil
 	}
-	return u.flush(ctx)
+	return u.flushBatch(ctx)
 }
 
-// flush waits until all changes are on the disk, and then records them in the catalog.
-func (u *Update) flush(ctx context.Context) error {
+// flushBatch waits until all changes are on the disk, and then records them in the catalog.
+func (u *Update) flushBatch(ctx context.Context) error {
 	b := u.batch
 	u.batch = records{}
 	if len(u.changed) >= changedMax {
@@ -526,11 +526,11 @@ func (u *Update) flush(ctx context.Context) error {
 	if err := u.Catalog.ChangeFollowedFiles(u.Record.Key, b.put, b.gone); err != nil {
 		return err
 	}
-	return u.share(ctx, b.shared)
+	return u.shareFiles(ctx, b.shared)
 }
 
-// share() records files in the catalog, so that other peers can download them from here.
-func (u *Update) share(ctx context.Context, files []catalog.HashedFile) error {
+// shareFiles records files in the catalog, so that other peers can download them from here.
+func (u *Update) shareFiles(ctx context.Context, files []catalog.HashedFile) error {
 	if u.Key == 0 || len(files) == 0 {
 		return nil
 	}
