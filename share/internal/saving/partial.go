@@ -55,6 +55,9 @@ type partial struct {
 	fresh   bool // the file was empty when it was opened
 	zeroed  bool // parts that were not written yet contain zeros
 	written atomic.Int64
+	// writing is held during each write. The system also allows only one at a time, but Linux lets the
+	// other thread spin meanwhile, which takes as much processor time as the write.
+	writing sync.Mutex
 
 	large       bool           // the data need not stay in the system's cache; see disk.FillsCache
 	readBack    atomic.Int64   // time of the last read by other downloads or other peers, in nanoseconds since 1970; 0: none
@@ -284,6 +287,8 @@ func (p *partial) Write(index int64, data []byte) error {
 }
 
 func (p *partial) writeAt(data []byte, at int64) error {
+	p.writing.Lock()
+	defer p.writing.Unlock()
 	var err error
 	if p.zeroed || disk.IsHole(p.file, at, at+int64(len(data))) {
 		err = disk.WriteSparse(p.file, data, at)
