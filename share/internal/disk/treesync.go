@@ -1,11 +1,13 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"runtime"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -16,6 +18,10 @@ import (
 // file.
 const syncTreeFrom = 16
 
+// earlySyncEvery is the number of written files after which the file system is synced in the background. The
+// disk then works while further files arrive, and little is left for Sync.
+const earlySyncEvery = 512
+
 // TreeSync makes sure that the files written below one directory are on the disk. It must be opened before
 // the first file is written, because Linux reports a failed write only to descriptors that were open at that
 // time.
@@ -23,6 +29,11 @@ type TreeSync struct {
 	root  *os.Root
 	dir   *os.File // root as an open file; nil if this user may not read it
 	whole bool     // true if a single call syncs the whole file system and returns all write errors
+
+	written atomic.Int64 // number of calls of Written
+	// early has the first error of the syncs in the background, or nil. It is empty while one runs. The error
+	// must be kept for Sync, because Linux reports it only once to each descriptor.
+	early chan error
 }
 
 // OpenTreeSync returns a TreeSync for a directory. files is the number of files that will be written to the
@@ -35,15 +46,31 @@ func OpenTreeSync(root *os.Root, files int64) (*TreeSync, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &TreeSync{root, dir, files >= syncTreeFrom && syncsAll(dir)}, nil
+	t := &TreeSync{root: root, dir: dir, whole: files >= syncTreeFrom && syncsAll(dir), early: make(chan error, 1)}
+	t.early <- nil
+	return t, nil
 }
 
 // Written() must be called for each file after its last byte was written, with the descriptor that wrote it.
 func (t *TreeSync) Written(f *os.File) error {
-	if t.whole {
-		return nil
+	if !t.whole {
+		return syncError(syncOne(f))
 	}
-	return syncError(syncOne(f))
+	if t.written.Add(1)%earlySyncEvery == 0 {
+		select {
+		case err := <-t.early:
+			go func() { t.early <- cmp.Or(err, syncAll(t.dir)) }() // Sync and Close wait for it
+		default:
+		}
+	}
+	return nil
+}
+
+// awaitEarlySync waits for a sync in the background, and returns the first error of all of them.
+func (t *TreeSync) awaitEarlySync() error {
+	err := <-t.early
+	t.early <- err
+	return err
 }
 
 // Together is like Written, but for several files that are still open and get their final names later. When
@@ -64,7 +91,7 @@ func (t *TreeSync) Together(ctx context.Context, files []*os.File) error {
 func (t *TreeSync) Sync() error {
 	switch {
 	case t.whole:
-		if err := syncAll(t.root, t.dir); err != nil {
+		if err := cmp.Or(syncAll(t.dir), t.awaitEarlySync(), findWriteError(t.root)); err != nil {
 			return syncError(&fs.PathError{Op: "sync", Path: t.root.Name(), Err: err})
 		}
 		return nil
@@ -76,6 +103,7 @@ func (t *TreeSync) Sync() error {
 
 func (t *TreeSync) Close() {
 	if t.dir != nil {
+		t.awaitEarlySync() // only Sync reports errors
 		t.dir.Close()
 	}
 }

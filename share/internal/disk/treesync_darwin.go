@@ -12,4 +12,6 @@ func syncsAll(*os.File) bool { return false }
 // directory, once for all files.
 func syncOne(f *os.File) error { return unix.Fsync(int(f.Fd())) }
 
-func syncAll(*os.Root, *os.File) error { return nil }
+func syncAll(*os.File) error { return nil }
+
+func findWriteError(*os.Root) error { return nil }

@@ -22,11 +22,13 @@ func syncsAll(dir *os.File) bool {
 
 func syncOne(f *os.File) error { return f.Sync() }
 
-// syncAll writes all pending data of the file system that contains root to the disk. The argument dir is the
-// same directory, opened as a file.
-func syncAll(root *os.Root, dir *os.File) error {
-	if err := unix.Syncfs(int(dir.Fd())); err != nil || syncfsReports() {
-		return err
+// syncAll writes all pending data of the file system that contains dir to the disk.
+func syncAll(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
+
+// findWriteError returns the error of a failed write below root, on kernels where syncAll does not report it.
+func findWriteError(root *os.Root) error {
+	if syncfsReports() {
+		return nil
 	}
 	return fs.WalkDir(root.FS(), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {

@@ -8,4 +8,6 @@ func syncsAll(*os.File) bool { return false }
 
 func syncOne(f *os.File) error { return f.Sync() }
 
-func syncAll(*os.Root, *os.File) error { return nil }
+func syncAll(*os.File) error { return nil }
+
+func findWriteError(*os.Root) error { return nil }

@@ -19,10 +19,11 @@ import (
 // has left it with invalid content, so createWhole replaces it.
 func createWhole(in *os.Root, base string, f *fetch.SmallFile, data []byte, on *disk.TreeSync) (now disk.Identity, err error) {
 	mode := f.Attrs.FileMode(f.Entry.Executable)
-	file, err := in.OpenFile(base, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	const flag = os.O_WRONLY | os.O_CREATE | os.O_EXCL | disk.OpenNonblock // otherwise Go sets and clears that flag, in four system calls
+	file, err := in.OpenFile(base, flag, mode)
 	if errors.Is(err, fs.ErrExist) {
 		if err = in.Remove(base); err == nil {
-			file, err = in.OpenFile(base, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+			file, err = in.OpenFile(base, flag, mode)
 		}
 	}
 	if err != nil {
