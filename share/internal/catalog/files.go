@@ -117,7 +117,11 @@ func dropOutboard(tx *bbolt.Tx, id content.ID) error {
 	return nil
 }
 
+// File returns the record of a file in a share. No share has the key 0.
 func (c *Catalog) File(key Key, path string) (FileRecord, bool, error) {
+	if key == 0 { // saves a transaction for each file of a new share
+		return FileRecord{}, false, nil
+	}
 	f, ok, err := files.get(c.db, append(key.Bytes(), path...))
 	return f.FileRecord, ok, err
 }
