@@ -58,25 +58,38 @@ func rowAddMany(x *trial) {
 }
 
 func rowMany(x *trial) {
+	x.needs("sync")
 	root := filepath.Join(x.TempDir(), "tree")
 	bytes := writeSmallFiles(x, root, x.scaled(10_000, 300))
 	from := startRsync(x, "", "127.0.0.1", root)
 	ann := x.share(root)
 	// The files are deleted only at the end: see BenchmarkTransfer.
 	out := x.TempDir()
+	var synced values
+	var getter, provider usageSum
 	took := x.contest(bytes,
 		contender{"p2pshare get", func(round int) time.Duration {
 			to := filepath.Join(out, fmt.Sprint("ours", round))
+			x.prepareWrite(bytes)
+			before := ann.process.cpu(x)
 			r := x.run(newPeer(x, loopback...), "get", link(ann), "-o", to)
+			getter.add(r.cpu, 0)
+			provider.add(ann.process.cpu(x)-before, 0)
 			if round == 0 {
 				sameTree(x, root, to)
 			}
 			return r.took
 		}},
 		contender{"rsync -a", func(round int) time.Duration {
-			return x.tool("rsync", "-a", from, filepath.Join(out, fmt.Sprint("rsync", round)))
+			x.prepareWrite(bytes)
+			d := x.tool("rsync", "-a", from, filepath.Join(out, fmt.Sprint("rsync", round)))
+			synced = append(synced, (d + x.tool("sync", "-f", out)).Seconds())
+			return d
 		}})
-	x.atMost("time by rsync's", took["p2pshare get"].median()/took["rsync -a"].median(), 1.3, "×")
+	x.note("getter", "%s", getter.describe(bytes))
+	x.note("provider", "%s", provider.describe(bytes))
+	x.compareTimes(took, "p2pshare get", "rsync -a", 1.3)
+	x.compareSynced(took["p2pshare get"], "rsync -a; sync -f", synced)
 }
 
 func rowTiny(x *trial) {

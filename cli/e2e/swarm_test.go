@@ -1,12 +1,15 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // shareWithMany shares a file from n daemons.
@@ -80,51 +83,95 @@ func rowFourLimited(x *trial) {
 
 const crowdSize = 8
 
-func rowCrowd(x *trial) { x.flashCrowd() }
-
-func rowCrowdLimited(x *trial) {
-	x.needsFlag("daemon", "--max-up")
-	x.flashCrowd("--max-up", "100MB")
-}
-
-// flashCrowd lets many daemons download the same file at the same time. They know only a bootstrap peer and a
-// link. Each run uses a new file and new daemons.
-func (x *trial) flashCrowd(limits ...string) {
-	size := x.scaled(256*mib, 8*mib)
-	boot := newPeer(x, loopback...).serve(x, "bootstrap")
-	flags := append([]string{"--bootstrap", boot.addr(x)}, loopback...)
-	origin := newPeer(x, flags...)
-	serving := origin.serve(x, append([]string{"daemon"}, limits...)...)
-
-	made := 0
-	run := func(getters int) (time.Duration, int64) {
-		made++
-		name := fmt.Sprintf("film%d.mkv", made)
-		writeRandom(x, filepath.Join(origin.dir, name), size, name)
-		what := origin.must(x, "add", name).text("link")
-		before := serving.sent(x)
-		took := x.getAtOnce(getters, what, filepath.Join(origin.dir, name), flags)
-		return took, serving.sent(x) - before
-	}
+// rowCrowd compares downloads from an origin that is not the bottleneck with those from a web server.
+func rowCrowd(x *trial) {
+	x.needs("sync")
+	c := x.startCrowd()
+	const name = "web.mkv"
+	writeRandom(x, filepath.Join(c.origin.dir, name), c.size, name)
+	web := startWebServer(x, "", c.origin.dir)
 	var sent values
 	took := x.contest(0,
-		contender{"one getter", func(int) time.Duration { took, _ := run(1); return took }},
 		contender{"eight getters, the last", func(int) time.Duration {
-			took, n := run(crowdSize)
-			sent = append(sent, float64(n)/float64(size))
+			took, part := c.download(crowdSize)
+			sent = append(sent, part)
+			return took
+		}},
+		contender{"eight curl, https; sync", func(int) time.Duration {
+			dir := x.TempDir()
+			defer os.RemoveAll(dir)
+			return x.runAtOnce(crowdSize, c.size, func(i int) error {
+				to := filepath.Join(dir, fmt.Sprint(i))
+				curl := web.curl("https", name, to)
+				return errors.Join(commandIn(x.Context(), "", curl...).Run(), commandIn(x.Context(), "", "sync", to).Run())
+			})
+		}})
+	x.note("the origin sends, of the file", "%.4g ×", sent.median())
+	x.compareTimes(took, "eight getters, the last", "eight curl, https; sync", 1)
+}
+
+// rowCrowdLimited measures how well the downloading peers help each other if the origin is the bottleneck.
+func rowCrowdLimited(x *trial) {
+	x.needsFlag("daemon", "--max-up")
+	c := x.startCrowd("--max-up", "100MB")
+	var sent values
+	took := x.contest(0,
+		contender{"one getter", func(int) time.Duration { took, _ := c.download(1); return took }},
+		contender{"eight getters, the last", func(int) time.Duration {
+			took, part := c.download(crowdSize)
+			sent = append(sent, part)
 			return took
 		}})
 	x.atMost("the origin sends, of the file", sent.median(), 2, "×")
-	if len(limits) > 0 {
-		x.atMost("time by that of one", took["eight getters, the last"].median()/took["one getter"].median(), 3, "×")
-	} else {
-		x.atMost("time", took["eight getters, the last"].median(), 3.5, "s")
+	x.compareTimes(took, "eight getters, the last", "one getter", 3)
+}
+
+// flashCrowd is an origin from which many daemons download the same file at the same time. They know only a
+// bootstrap peer and a link.
+type flashCrowd struct {
+	x       *trial
+	size    int64
+	origin  *peer
+	serving *process
+	files   int // number of files so far
+}
+
+func (x *trial) startCrowd(limits ...string) *flashCrowd {
+	boot := newPeer(x, loopback...).serve(x, "bootstrap")
+	origin := newPeer(x, append([]string{"--bootstrap", boot.addr(x)}, loopback...)...)
+	return &flashCrowd{x: x, size: x.scaled(256*mib, 8*mib), origin: origin, serving: origin.serve(x, append([]string{"daemon"}, limits...)...)}
+}
+
+// download lets new daemons download a new file. It also returns how many times the origin has sent the file.
+func (c *flashCrowd) download(getters int) (took time.Duration, sent float64) {
+	c.files++
+	name := fmt.Sprintf("film%d.mkv", c.files)
+	path := filepath.Join(c.origin.dir, name)
+	writeRandom(c.x, path, c.size, name)
+	what := c.origin.must(c.x, "add", name).text("link")
+	before := c.serving.sent(c.x)
+	took = c.x.getAtOnce(getters, c.size, what, path, c.origin.flags)
+	return took, float64(c.serving.sent(c.x)-before) / float64(c.size)
+}
+
+// runAtOnce runs n downloads of this size at the same time, and returns the time until the last one has ended.
+func (x *trial) runAtOnce(n int, size int64, download func(i int) error) time.Duration {
+	x.Helper()
+	x.prepareWrite(int64(n) * size)
+	var g errgroup.Group
+	began := time.Now()
+	for i := range n {
+		g.Go(func() error { return download(i) })
 	}
+	if err := g.Wait(); err != nil {
+		x.Fatal(err)
+	}
+	return time.Since(began)
 }
 
 // getAtOnce lets n new daemons download a file at the same time, and returns the time until the last one had
 // it.
-func (x *trial) getAtOnce(n int, what, path string, flags []string) time.Duration {
+func (x *trial) getAtOnce(n int, size int64, what, path string, flags []string) time.Duration {
 	x.Helper()
 	var peers []*peer
 	var daemons []*process
@@ -132,21 +179,13 @@ func (x *trial) getAtOnce(n int, what, path string, flags []string) time.Duratio
 		p := newPeer(x, flags...)
 		peers, daemons = append(peers, p), append(daemons, p.serve(x, "daemon"))
 	}
-	errs := make([]error, n)
-	var wg sync.WaitGroup
-	began := time.Now()
-	for i, p := range peers {
-		wg.Go(func() {
-			_, errs[i] = watch(p.command(x.Context(), "get", what, "-o", filepath.Join(p.dir, "got")), func(event) {})
-		})
-	}
-	wg.Wait()
-	took := time.Since(began)
-	for i, err := range errs {
-		if err != nil {
-			x.Fatalf("getter %d: %v\nits daemon: %s", i, err, daemons[i].stderr)
+	took := x.runAtOnce(n, size, func(i int) error {
+		p := peers[i]
+		if _, err := watch(p.command(x.Context(), "get", what, "-o", filepath.Join(p.dir, "got")), func(event) {}); err != nil {
+			return fmt.Errorf("getter %d: %w\nits daemon: %s", i, err, daemons[i].stderr)
 		}
-	}
+		return nil
+	})
 	endAll(x, syscall.SIGTERM, daemons...)
 	for _, p := range peers {
 		to := filepath.Join(p.dir, "got")

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -63,12 +64,13 @@ var rows = []struct {
 //
 // To run a single row, use for example -bench Transfer/add. With -v each row is also printed when it is
 // complete. Files are created below $TMPDIR, up to 25 GiB. They should fit into the page cache, except for
-// the row "large".
+// the row "large". With -args -no-avx512, no program uses AVX-512, as on most laptops.
 //
 // Output files are deleted only at the end of a row, except for single large files. On ext4 without a
 // journal, creating files soon after deleting many takes ten times as long, which would affect the next
 // program.
 func BenchmarkTransfer(b *testing.B) {
+	processor := chooseInstructions(b)
 	var all []*trial
 	for _, row := range rows {
 		done := len(all)
@@ -84,6 +86,7 @@ func BenchmarkTransfer(b *testing.B) {
 		}
 	}
 	printTable(os.Stdout, all)
+	fmt.Println(processor)
 }
 
 // TestTransfer runs each row of BenchmarkTransfer once with small files. It checks the results but not the
@@ -304,6 +307,35 @@ func (x *trial) tool(args ...string) time.Duration {
 		x.Fatalf("%s: %v\n%.2000s", strings.Join(args, " "), err, out)
 	}
 	return time.Since(began)
+}
+
+// prepareWrite gives each program the same conditions for writing this number of bytes. It writes out the
+// data of earlier programs. It also uses and frees as much memory, because a virtual machine returns free memory
+// to its host. Getting it back can take longer than the download, and would hit the programs by chance.
+func (x *trial) prepareWrite(bytes int64) {
+	x.Helper()
+	if !x.full {
+		return
+	}
+	x.tool("sync")
+	memory := make([]byte, bytes+bytes/4)
+	for i := 0; i < len(memory); i += os.Getpagesize() {
+		memory[i] = 1
+	}
+	debug.FreeOSMemory()
+}
+
+// compareTimes checks that our median is at most limit times that of another contender.
+func (x *trial) compareTimes(took map[string]values, ours, other string, limit float64) {
+	x.Helper()
+	x.atMost("time by that of "+other, took[ours].median()/took[other].median(), limit, "×")
+}
+
+// compareSynced checks that we are not slower than another program followed by a wait for the disk.
+func (x *trial) compareSynced(ours values, other string, synced values) {
+	x.Helper()
+	x.note(other, "%s", synced.seconds(0))
+	x.atMost("time by that of "+other, ours.median()/synced.median(), 1, "×")
 }
 
 // needs skips a row if its tools are not installed.

@@ -47,6 +47,7 @@ func rowAdd(x *trial) {
 	size := x.scaled(gib, 8*mib)
 	path := filepath.Join(x.TempDir(), "film.mkv")
 	writeRandom(x, path, size, "film")
+	x.prepareWrite(0)
 	var id string
 	took := x.contest(size,
 		contender{"p2pshare add", func(int) time.Duration {
@@ -58,7 +59,7 @@ func rowAdd(x *trial) {
 			return x.tool("b3sum", "--num-threads", "2", path)
 		}})
 	x.checkID(path, id)
-	x.atLeast("rate by b3sum's", took["b3sum"].median()/took["p2pshare add"].median(), 0.95, "×")
+	x.compareTimes(took, "p2pshare add", "b3sum", 1)
 }
 
 // checkID compares an ID with the output of b3sum.
@@ -70,6 +71,7 @@ func (x *trial) checkID(path, id string) {
 }
 
 func rowGet(x *trial) {
+	x.needs("sync")
 	size := x.scaled(gib, 8*mib)
 	path := filepath.Join(x.TempDir(), "film.mkv")
 	writeRandom(x, path, size, "film")
@@ -92,9 +94,11 @@ func rowGet(x *trial) {
 		return r.took
 	}
 	out := func(name string, round int) string { return filepath.Join(bob.dir, fmt.Sprint(name, round)) }
+	var synced values
 	took := x.contest(size,
 		contender{"p2pshare get", func(round int) time.Duration {
 			to := out("ours", round)
+			x.prepareWrite(size)
 			d := get(to)
 			if round == 0 {
 				same(x, path, to)
@@ -103,14 +107,17 @@ func rowGet(x *trial) {
 			return d
 		}},
 		contender{"curl -o, https", func(round int) time.Duration {
-			d := x.tool(web.curl("https", "film.mkv", out("https", round))...)
-			x.remove(out("https", round))
+			to := out("https", round)
+			defer x.remove(to)
+			x.prepareWrite(size)
+			d := x.tool(web.curl("https", "film.mkv", to)...)
+			synced = append(synced, (d + x.tool("sync", to)).Seconds())
 			return d
 		}},
 		contender{"curl -o, http", func(round int) time.Duration {
-			d := x.tool(web.curl("http", "film.mkv", out("http", round))...)
-			x.remove(out("http", round))
-			return d
+			defer x.remove(out("http", round))
+			x.prepareWrite(size)
+			return x.tool(web.curl("http", "film.mkv", out("http", round))...)
 		}},
 		contender{"p2pshare get, /dev/null", func(int) time.Duration { return get(os.DevNull) }},
 		contender{"curl -o, https, /dev/null", func(int) time.Duration {
@@ -119,9 +126,9 @@ func rowGet(x *trial) {
 		contender{"sendfile, to nowhere", func(int) time.Duration { return sendfile(x, path) }})
 	x.note("getter, to a file", "%s", getter.describe(size))
 	x.note("provider, to a file", "%s", provider.describe(size))
-	x.atLeast("to a file: rate by curl's, https", took["curl -o, https"].median()/took["p2pshare get"].median(), 1, "×")
-	x.atLeast("to /dev/null: rate by curl's, https",
-		took["curl -o, https, /dev/null"].median()/took["p2pshare get, /dev/null"].median(), 0.85, "×")
+	x.compareTimes(took, "p2pshare get", "curl -o, https", 1.3)
+	x.compareSynced(took["p2pshare get"], "curl -o, https; sync", synced)
+	x.compareTimes(took, "p2pshare get, /dev/null", "curl -o, https, /dev/null", 1.1)
 	x.atMost("RSS of the getter", float64(getter.memory)/mib, 80, "MiB")
 	x.atMost("RSS of the provider", float64(ann.process.memoryPeak(x))/mib, 80, "MiB")
 }
