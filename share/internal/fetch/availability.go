@@ -45,6 +45,12 @@ func (f *Fetch) asksHaves() bool {
 func (p *participant) watchHaves(ctx context.Context) {
 	ask := &havesStream{engine: p.fetch.Crowd.engine, peer: p.remote.id}
 	defer ask.close()
+	var reserve []peer.AddrInfo // peers that were not dialled because the source is fast
+	defer func() {
+		if done, _, _, _ := p.fetch.status(); !done && p.fetch.Dials.Err() == nil { // the source is lost, and these peers may have the rest
+			p.fetch.Crowd.offerHints(p.fetch.Dials, reserve, p.remote)
+		}
+	}()
 	for asked, empty := 0, 0; ; asked++ {
 		h, err := ask.haves(ctx, p.fetch.ID, p.fetch.Size)
 		var wait time.Duration
@@ -68,7 +74,10 @@ func (p *participant) watchHaves(ctx context.Context) {
 		default:
 			empty = 0
 			p.setHeld(h)
-			p.fetch.Crowd.offerHints(p.fetch.Dials, h.peers, p.remote)
+			if reserve = h.peers; !h.all || !p.remote.checkFast(h.peers) {
+				p.fetch.Crowd.offerHints(p.fetch.Dials, h.peers, p.remote)
+				reserve = nil
+			}
 			if wait = havesInterval; h.all && asked > 0 {
 				wait = havesIntervalComplete
 			}

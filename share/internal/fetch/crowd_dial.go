@@ -67,7 +67,7 @@ func (c *Crowd) offerUnknown(ctx context.Context, p peer.AddrInfo) {
 // number of such peers is limited.
 func (c *Crowd) offerAsker(ctx context.Context, p peer.ID) {
 	c.mu.Lock()
-	admit := !c.seen[p] && c.askerCount < askersMax
+	admit := !c.seen[p] && c.askerCount < askersMax && !slices.ContainsFunc(c.live, isFastSource)
 	if admit {
 		c.askerCount++
 	}

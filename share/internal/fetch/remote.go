@@ -51,6 +51,7 @@ type Remote struct {
 	bulkOpening       int            // guarded by mu: number of bulk connections that are being opened, and will be used
 	replaced          int            // guarded by mu: how often replace() has ended all other connections
 	flow              flow           // guarded by mu
+	speed             speedCheck     // guarded by mu
 	adjusting         bool           // guarded by mu: adjustWidth is running
 	requestMin        int            // guarded by mu: minimum number of chunk groups to request so that no connection is idle; 0: no minimum
 }
