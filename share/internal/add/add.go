@@ -15,6 +15,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -131,7 +132,7 @@ func (a *addJob) tryOnce(ctx context.Context) (*addJob, report.Share, error) {
 		return a, report.Share{}, err
 	}
 	begin := func(compare bool) (report.Share, error) {
-		a = &addJob{adder: a.adder, path: a.path, options: a.options, only: a.only, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter,
+		a = &addJob{adder: a.adder, path: a.path, options: a.options, only: a.only, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter, movedID: a.movedID,
 			compare: compare, reading: a.reading, warned: a.warned, progress: report.NewMeter(a.options.Progress, report.PhaseHashing)}
 		if compare {
 			a.known, a.previous = &known, known.Share
@@ -190,6 +191,8 @@ type addJob struct {
 	// seq is the sequence number of the share from which the options were read, or 0 if the caller has given
 	// them. The job fails if the number has changed, because the options may then be outdated.
 	seq int64
+	// movedID is the content that the path must have; zero: any. See AddMoved.
+	movedID content.ID
 	// editedUnlisted makes a share unlisted if its content has changed: peers then find it only by its exact
 	// name or ID.
 	editedUnlisted bool
@@ -306,6 +309,9 @@ func (a *addJob) findPrevious(info fs.FileInfo) (err error) {
 	if !a.compare { // otherwise tryOnce has just read the previous share
 		a.previous, _, err = a.adder.Catalog.ByPath(a.path)
 	}
+	if !a.movedID.IsZero() && a.previous.Key != 0 {
+		return catalog.ErrReplaced
+	}
 	if err != nil || a.only == 0 {
 		return err
 	}
@@ -325,7 +331,7 @@ func (a *addJob) anew(ctx context.Context, s report.Share, info fs.FileInfo) (re
 	}
 	err := a.content(ctx, &s, info)
 	if err == nil {
-		err = ctx.Err() // the hashing of small files does not check whether ctx has ended
+		err = cmp.Or(ctx.Err(), a.checkMoved(s)) // the hashing of small files does not check whether ctx has ended
 	}
 	old := a.previous
 	if err == nil && a.only != 0 && a.key != 0 && s.ID == old.ID && s.Attrs == old.Attrs && a.named.Load()+a.found.Load() == 0 {

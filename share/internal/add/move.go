@@ -1,0 +1,33 @@
+package add
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// AddMoved shares path with the options of old, a share whose files were moved there. It returns
+// report.ErrModified if the content differs, because the user has never chosen to share that, and
+// catalog.ErrReplaced if path is shared already. The caller removes old.
+func (ad *Adder) AddMoved(ctx context.Context, old catalog.Record, path string) (report.Share, error) {
+	o, _ := OptionsOf(old) // if the options are unknown and matter, the content differs
+	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).add(ctx)
+	return s, err
+}
+
+// checkMoved returns an error if a job of AddMoved must not publish s.
+func (a *addJob) checkMoved(s report.Share) error {
+	if a.movedID.IsZero() {
+		return nil
+	}
+	if s.ID != a.movedID {
+		return fmt.Errorf("it has other content than the share that was movedID: %w", report.ErrModified)
+	}
+	_, shared, err := a.adder.Catalog.ByPath(a.path)
+	if err == nil && shared { // the user has added it while it was read
+		return catalog.ErrReplaced
+	}
+	return err
+}

@@ -1,0 +1,67 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+)
+
+// MoveShares follows files that were moved from the directory from to the directory to. Both paths are
+// absolute. Each missing share that this peer has published below from is shared again at the same place
+// below to, with the same options, if it has exactly the same content there. The result absent counts the
+// shares that exist in neither place.
+func (l *Library) MoveShares(ctx context.Context, from, to string) (absent int, err error) {
+	ctx, end, err := l.life.Use(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer end(&err)
+	for r, err := range l.catalog.Shares() {
+		if err != nil {
+			return absent, err
+		}
+		inner, err := filepath.Rel(from, r.Path)
+		if err != nil || !filepath.IsLocal(inner) || !r.Own || l.Kept(r.Scope) || !isAbsent(r.Path) {
+			continue
+		}
+		path := filepath.Join(to, inner)
+		if isAbsent(path) {
+			absent++
+		} else if err := l.moveShare(ctx, r, path); ctx.Err() != nil {
+			return absent, ctx.Err()
+		} else if err != nil {
+			l.log.Warn("a share stays missing", "path", r.Path, "err", err)
+		}
+	}
+	return absent, nil
+}
+
+func isAbsent(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+func (l *Library) moveShare(ctx context.Context, old catalog.Record, path string) error {
+	if _, err := l.adder.AddMoved(ctx, old, path); err != nil {
+		return err
+	}
+	if _, err := l.Remove(ctx, old.Path); err != nil {
+		return err
+	}
+	return l.publisher.AnnounceLater(path)
+}
+
+// AddOptionsOf returns the options with which an absolute path is shared. The result known is false if it is not
+// shared, or if they were not recorded.
+func (l *Library) AddOptionsOf(path string) (o AddOptions, known bool) {
+	r, shared, err := l.catalog.ByPath(path)
+	if err != nil || !shared {
+		return o, false
+	}
+	return add.OptionsOf(r)
+}
