@@ -175,7 +175,7 @@ func TestGatewayKeepsFilesFromActing(t *testing.T) {
 		{"a.xml", "", "attachment"},
 		{"a.xhtml", "", "attachment"},
 		{"a.js", "", "attachment"},
-		{"a.pdf", "application/pdf", "attachment"},
+		{"a.pdf", "application/pdf", "inline"},
 		{"a", "application/octet-stream", "attachment"},
 		{"a.png", "image/png", "inline"},
 		{"a.mp4", "video/mp4", "inline"},

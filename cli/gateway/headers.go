@@ -59,11 +59,12 @@ func Seal(h http.Header, policy string) {
 	h.Set("Referrer-Policy", "no-referrer")
 }
 
-// inlineTypes lists the media types that browsers display and that can't contain scripts or links. All other
-// files are downloaded, in particular HTML, SVG, XML and scripts.
+// inlineTypes lists the media types that browsers display and that can't run scripts in a page. Browsers
+// show a PDF in a viewer with an origin of its own, also under policyFile. All other files are downloaded, in
+// particular HTML, SVG, XML and scripts.
 var inlineTypes = map[string]bool{
 	"image/png": true, "image/jpeg": true, "image/gif": true, "image/webp": true, "image/avif": true, "image/bmp": true,
-	"text/plain": true,
+	"text/plain": true, "application/pdf": true,
 }
 
 // Shows reports whether a browser displays or plays a file with this name.
