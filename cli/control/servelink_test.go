@@ -286,6 +286,37 @@ func TestLinkIsForSendingAlone(t *testing.T) {
 	}
 }
 
+func TestLinkEndsWithItsShare(t *testing.T) {
+	t.Parallel()
+	p := startRunning(t)
+	byPath, byID := p.add(t, "a.txt", []byte("a")), p.add(t, "b.txt", []byte("b"))
+	for what, path := range map[string]string{byPath.Path: byPath.Path, byID.ID.String(): byID.Path} {
+		var b *browser
+		_, err := connect(t, p.home).ServeLink(t.Context(), links.ServeLinkRequest{What: what, Address: "127.0.0.1"}, func(e api.Event) {
+			if l, ok := e.(*links.ServingLink); ok {
+				b = newBrowser(t, l)
+				b.open(l.URL)
+				must(p.lib.Remove(t.Context(), path))(t)
+			}
+		})
+		if open := p.server.links.Lines(); err != nil || len(open) > 0 {
+			t.Fatalf("after the share: %v, links %+v", err, open)
+		}
+		late, cancel := context.WithTimeout(t.Context(), time.Minute)
+		api.Repeat(late, 5*time.Millisecond, func() error { // until the address answers again
+			if answer, err := b.client.Get(b.base); err == nil {
+				answer.Body.Close()
+				cancel()
+			}
+			return nil
+		})
+		cancel()
+		if status, page, _ := b.do("GET", "/file", "", nil); status != http.StatusGone || !strings.Contains(page, "<h1>This is no longer shared.") {
+			t.Errorf("the link answers %d %s", status, page)
+		}
+	}
+}
+
 func TestLinkExpires(t *testing.T) {
 	t.Parallel()
 	p := startRunning(t)

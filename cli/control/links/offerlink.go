@@ -114,7 +114,7 @@ const (
 	endedConns = 64 // simultaneous connections per link
 )
 
-// AnswerEnded serves a notice at the addresses of ended offers, until ctx ends.
+// AnswerEnded serves a notice at the addresses of ended offers and shares, until ctx ends.
 func (s *Server) AnswerEnded(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(LinksMax)
@@ -140,10 +140,14 @@ func (l *servedLink) answerEnded(ctx context.Context) error {
 	return g.Wait()
 }
 
-// tellEnded tells a browser that the offer has ended. It names the sender only to a browser that has opened
+// tellEnded tells a browser that the offer or the share has ended. It names the sender only to a browser that has opened
 // the link before.
 func (l *servedLink) tellEnded(w http.ResponseWriter, r *http.Request) {
 	if !l.admits(w, r) {
+		return
+	}
+	if l.unshared.Load() {
+		tellGuest(w, r, http.StatusGone, "noLongerShared", "askForIt")
 		return
 	}
 	title, notice, from := "linkEnded", "askForAnother", pageName(l.from)
@@ -214,14 +218,7 @@ func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Off
 		l.stop()
 		return nil
 	})
-	g.Go(func() error {
-		err := s.RunLink(ctx, l)
-		select {
-		case s.ended <- l:
-		default: // there are too many ended links, or this peer is stopping: browsers then get no page which says that the link has ended
-		}
-		return err
-	})
+	g.Go(func() error { return s.RunLink(ctx, l) })
 	return l.Url, nil
 }
 

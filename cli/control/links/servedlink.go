@@ -1,6 +1,7 @@
 package links
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -44,6 +45,9 @@ type servedLink struct {
 	end      func()          // ends a share that was created for the link
 	path     string          // absolute path of the served file or directory; empty: it is on another peer, or there is none
 	mux      http.ServeMux
+
+	ofShare  bool        // the link serves a share of this peer, and ends with it
+	unshared atomic.Bool // that share was removed
 
 	// Set only for the link of an offer; see offerlink.go.
 	offer string // ID of the offer; empty: this is a link of POST /serve-link
@@ -134,12 +138,26 @@ func explainListen(err error, addr netip.Addr, port int) error {
 }
 
 func (l *servedLink) awaitEnd(ctx context.Context) {
-	for left := l.left(); left > 0 && ctx.Err() == nil; left = l.left() {
+	look := linkLook
+	if l.ofShare {
+		look = shareLook
+	}
+	for left := l.left(); left > 0 && ctx.Err() == nil && !l.isUnshared(); left = l.left() {
 		select {
-		case <-time.After(min(left, linkLook)):
+		case <-time.After(min(left, look)):
 		case <-ctx.Done():
 		}
 	}
+}
+
+// isUnshared reports whether the link's share was removed. It stays true even if the user shares the file again.
+func (l *servedLink) isUnshared() bool {
+	if l.ofShare && !l.unshared.Load() {
+		if _, err := l.contents.Library.Lookup(cmp.Or(l.path, l.items[0].ID.String())); errors.Is(err, share.ErrNotShared) {
+			l.unshared.Store(true)
+		}
+	}
+	return l.unshared.Load()
 }
 
 // left returns how long the link still works. The lifetime of an offer begins when its files are hashed.
@@ -156,6 +174,10 @@ func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if l.left() <= 0 { // the machine was asleep when the link expired
 		tellGuest(w, r, http.StatusGone, "linkEnded", "askForAnother")
+		return
+	}
+	if l.isUnshared() {
+		l.tellEnded(w, r)
 		return
 	}
 	l.mux.ServeHTTP(w, r)

@@ -56,7 +56,7 @@ type Config struct {
 type Server struct {
 	Cfg      Config
 	served   servedLinks
-	ended    chan *servedLink // links of offers that have ended
+	ended    chan *servedLink // links whose offer or share has ended
 	forLinks linkShares
 	forPages sync.Map // IDs of the offers that were made for the web page of a link; see offerOnPage
 }
@@ -98,6 +98,8 @@ const (
 	// linkLook is the interval at which the wall clock is checked. A single timer is not enough because
 	// timers stop while the machine sleeps.
 	linkLook = 20 * time.Second
+	// shareLook is the interval at which a link checks whether its share still exists. Each request checks it as well.
+	shareLook = time.Second
 )
 
 // ServeLinkRequest is the body of POST /serve-link. The link is served until it expires, the user stops it,
@@ -201,7 +203,7 @@ func (s *Server) serveLink(
 	return &LinkExpired{URL: l.Url}, s.RunLink(ctx, l)
 }
 
-// RunLink serves l until it expires or is stopped, or ctx ends. l.stop must cancel ctx.
+// RunLink serves l until it expires or is stopped, its share is removed, or ctx ends. l.stop must cancel ctx.
 func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
 	defer s.served.drop(l)
 	defer l.end()
@@ -213,7 +215,14 @@ func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
 		return nil
 	})
 	api.Serve(ctx, g, netutil.LimitListener(api.LimitAddresses(l.listener, linkConnsEach), LinkConns), l)
-	return g.Wait()
+	err := g.Wait()
+	if l.offer != "" || l.unshared.Load() {
+		select {
+		case s.ended <- l:
+		default: // there are too many ended links, or this peer is stopping: browsers then get no page which says that the link has ended
+		}
+	}
+	return err
 }
 
 // stopLink answers DELETE /serve-link. If the request that serves the link is still open, it ends with the
@@ -260,7 +269,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	if meant, end, found, err := s.shareForLink(ctx, req); err != nil {
 		return nil, err
 	} else if found {
-		l.items, l.end = []share.Meant{meant}, end
+		l.items, l.end, l.ofShare = []share.Meant{meant}, end, true
 		if l.path = req.Path; filepath.IsAbs(req.What) {
 			l.path = req.What
 		}
@@ -292,6 +301,8 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	if own, err := s.Cfg.Contents.Library.Lookup(req.What); err == nil && len(own) == 1 && own[0].ID == meant.ID {
 		l.path = own[0].Path
 	}
+	_, err = s.Cfg.Contents.Library.Lookup(meant.ID.String())
+	l.ofShare = err == nil
 	meant.Name = cmp.Or(meant.Name, share.Name(meant.ID.Hex()))
 	l.items = []share.Meant{meant}
 	return l, l.listen(req.Address, req.Port)
