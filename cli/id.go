@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
@@ -12,13 +13,25 @@ import (
 
 func (a *app) idCommand() *cobra.Command {
 	var name string
+	var words bool
 	cmd := &cobra.Command{
-		Use:   "id",
+		Use:   "id [--words [PEER]]",
 		Short: "Print this peer's ID and addresses, or the key of a name",
 		Long: `The addresses have the form that --peer and --bootstrap take. With --name it prints
-the key under which that name is announced; this starts no peer.`,
-		Args: arguments("", 0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+the key under which that name is announced; this starts no peer.
+
+With --words it prints four words that stand for this peer's ID, or for that of PEER.
+They are easier to compare than an ID, and the web interface shows the same ones.`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if words {
+				return arguments("at most one PEER", 0, 1)(cmd, args)
+			}
+			return arguments("", 0, 0)(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if words {
+				return a.usePeer(cmd, needHome, func(_ context.Context, use *session) error { return a.printWords(use, args) })
+			}
 			if cmd.Flags().Changed("name") {
 				return a.printName(name)
 			}
@@ -26,6 +39,7 @@ the key under which that name is announced; this starts no peer.`,
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "print the normalized form and the key of this `NAME`")
+	cmd.Flags().BoolVar(&words, "words", false, "print the four words by which people compare a peer")
 	return cmd
 }
 
@@ -42,7 +56,32 @@ func (a *app) printID(_ context.Context, use *session) error {
 	for _, addr := range hello.Addrs {
 		fmt.Fprintln(a.out, addr)
 	}
+	a.noteWords("to compare this ID, four words are enough: %s", hello.PeerID)
 	return nil
+}
+
+// printWords prints the words of the peer in args, or of this one.
+func (a *app) printWords(use *session, args []string) (err error) {
+	p := use.Hello().PeerID
+	if len(args) > 0 {
+		if p, err = share.ReadTrust(use.settings.home).ParsePublisher(args[0]); err != nil {
+			return err
+		}
+	}
+	words := share.DeviceWords(p)
+	a.result(struct {
+		PeerID peer.ID  `json:"peer_id"`
+		Words  []string `json:"words"`
+	}{p, words}, "%s", strings.Join(words, " "))
+	return nil
+}
+
+// noteWords prints a note with the words of a peer, if a person reads the output. Scripts don't wait for them.
+func (a *app) noteWords(format string, p peer.ID) {
+	if isTerminal(a.io.Out) && !a.quiet {
+		a.out.Flush() // the note belongs below the ID; the command reports an error of the output when it ends
+		a.note(format, strings.Join(share.DeviceWords(p), " "))
+	}
 }
 
 func (a *app) printName(text string) error {

@@ -148,6 +148,9 @@ func (a *app) changeTrust(cmd *cobra.Command, op string, req control.NamesReques
 			return nil
 		}
 		a.say("%s", changedLine(done))
+		if op == "trust" && done.Kind == "petname" {
+			a.noteWords("p2pshare id on that device must show these words: %s", done.Peer)
+		}
 		if done.Mixed != "" {
 			a.note("warning: the name mixes %s letters, and may look like another", done.Mixed)
 		}
