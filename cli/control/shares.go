@@ -120,6 +120,9 @@ type Listed struct {
 	Scope share.Scope `json:"scope,omitzero"` // for a share: who may find and download it; left out: everybody
 	Kept  bool        `json:"kept,omitempty"` // true: no other peer can download the share, for example because its source allowed the download only for this peer
 
+	Hidden  bool     `json:"hidden,omitempty"`  // for a shared directory: true if it includes hidden files
+	Exclude []string `json:"exclude,omitempty"` // for a shared directory: patterns of files and directories that are left out
+
 	api.Problems // only for a share
 }
 
@@ -251,9 +254,13 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		if err != nil {
 			return err
 		}
+		var how share.AddOptions
+		if sh.Kind == share.KindDir {
+			how, _ = s.cfg.Library.AddOptionsOf(sh.Path) // downloaded directories have none
+		}
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
-			Watch: s.watchOf(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), Problems: api.ProblemsOf(sh)})
+			Watch: s.watchOf(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		if out.AbortIfCutOff(); err != nil {
 			return err
 		}

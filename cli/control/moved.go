@@ -1,0 +1,49 @@
+package control
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+)
+
+// homesName is the file in the data directory with the user's home directories, as a JSON array: earlier ones
+// below which shares may still be missing, and the present one.
+const homesName = "user-homes.json"
+
+// homesMax is the maximum number of earlier home directories.
+const homesMax = 4
+
+// followUserHome moves the shares if the user's home directory has another path than in an earlier run, as on a
+// new computer. Files that have not been copied yet are looked for again at the next start.
+func (s *Server) followUserHome(ctx context.Context) {
+	if s.cfg.UserHome == "" {
+		return
+	}
+	path, present := filepath.Join(s.cfg.Home, homesName), filepath.Clean(s.cfg.UserHome)
+	var saved, keep []string
+	if f, err := osfile.Open(path); err == nil {
+		json.NewDecoder(io.LimitReader(f, api.BodyMax)).Decode(&saved) // after an error, the user has to add missing shares again
+		f.Close()
+	}
+	for _, earlier := range saved[max(0, len(saved)-homesMax):] {
+		if earlier == present {
+			continue
+		}
+		if absent, err := s.cfg.Library.MoveShares(ctx, earlier, present); absent > 0 || err != nil {
+			keep = append(keep, earlier)
+		}
+	}
+	if keep = append(keep, present); slices.Equal(keep, saved) {
+		return
+	}
+	data, _ := json.Marshal(keep) // can't fail: these are strings
+	if err := node.WriteFile(path, data); err != nil {
+		s.cfg.Log.Debug("saving the home directory failed", "err", err)
+	}
+}
