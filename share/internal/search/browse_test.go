@@ -260,6 +260,7 @@ func TestSharesOfARealPeer(t *testing.T) {
 	sharer.Write(t, "album/1.jpg", []byte("1"))
 	r := librarytest.Add(t, sharer.Lib, filepath.Join(sharer.Folder, "album"), share.AddOptions{})
 	want = append([]share.Listed{listed("album", r.ID, names.KindDir, 1, sharer.ID())}, want...)
+	want[0].Watched = new(false)
 	if got := sharesOf(asker, 20); !cmp.Equal(got, share.Shared{First: want[:20], Total: files + 3, More: true}) {
 		t.Errorf("the first 20 are %+v", got)
 	}
