@@ -89,7 +89,7 @@ func Run(ctx context.Context, args []string, o IO) int {
 	root := a.root(args...)
 	// Parsing the flags may fail, but --json must apply to that error as well.
 	a.json = slices.Contains(args, "--json")
-	root.SetArgs(withoutWords(root, args))
+	root.SetArgs(append([]string{}, withoutWords(root, args)...)) // for nil, cobra would take those of the process
 	root.SetIn(o.In)
 	root.SetOut(a.out)
 	root.SetErr(o.Err)
