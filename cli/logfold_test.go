@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // An error that occurs three times a second must produce only a few log lines per hour, with the number of
@@ -17,14 +19,14 @@ func TestLogFoldsRepeatedLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		log := slog.New(newFolding(slog.NewTextHandler(&out, nil))).With("group", "office")
-		total := 0
-		for i := range 24 * 3600 * 3 {
+		total, hours := 0, testset.Count(4, 24, 24)
+		for i := range hours * 3600 * 3 {
 			log.Warn("a member can't be reached", "peer", "12D3KooA", "err", fmt.Errorf("dial 10.0.0.1:%d: refused", i))
 			total++
 			time.Sleep(time.Second / 3)
 		}
-		if n := strings.Count(out.String(), "\n"); n > 24*25 {
-			t.Errorf("%d lines a day, want at most 25 an hour", n)
+		if n := strings.Count(out.String(), "\n"); n > hours*25 {
+			t.Errorf("%d lines in %d hours, want at most 25 an hour", n, hours)
 		}
 		time.Sleep(time.Hour)
 		log.Info("it is over")

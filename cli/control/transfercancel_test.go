@@ -33,20 +33,17 @@ func TestCancelWhilePausedLeavesNothing(t *testing.T) {
 		}
 		return len(entries)
 	}
-	for done := int64(0); done == 0; {
-		done = listed(t, "transfers", client.Transfers(t.Context()))[0].Done
-	}
+	awaitThat(t, "data has arrived", func() bool { return listed(t, "transfers", client.Transfers(t.Context()))[0].Done > 0 })
 	must(client.ChangeTransfer(t.Context(), "pause", jobs.TransferRequest{ID: accepted.ID}))(t)
-	for path := ""; path != filepath.Join(dir, "film.mp4"); { // until the attempt has ended and its path is saved
+	awaitThat(t, "the attempt has ended, and its path is saved", func() bool {
 		recorded, err := readRecorded(ann.home)
 		if err != nil || len(recorded) != 1 || left() != 1 {
 			t.Fatalf("recorded: %+v, %v, and %d files are there", recorded, err, left())
 		}
-		path = recorded[0].Path
-	}
+		return recorded[0].Path == filepath.Join(dir, "film.mp4")
+	})
 	must(client.ChangeTransfer(t.Context(), "cancel", jobs.TransferRequest{ID: accepted.ID, Remove: true}))(t)
-	for left() > 0 {
-	}
+	awaitThat(t, "the partial file is deleted", func() bool { return left() == 0 })
 }
 
 // TestCancelledGetTellsWhatStays checks that the error says whether the partial file was kept or deleted.
@@ -64,19 +61,16 @@ func TestCancelledGetTellsWhatStays(t *testing.T) {
 			_, err := client.Get(t.Context(), jobs.GetRequest{What: film.ID.String(), Dir: dir}, nil, func(api.Event) {})
 			ended <- err
 		}()
-		for id := ""; id == ""; {
-			for line, err := range client.Transfers(t.Context()) {
-				if err != nil {
-					t.Fatal(err)
-				}
+		var id string
+		awaitThat(t, "data has arrived", func() bool {
+			for _, line := range listed(t, "transfers", client.Transfers(t.Context())) {
 				if line.Phase == share.PhaseFetching && line.Done > 0 {
 					id = line.ID
 				}
 			}
-			if id != "" {
-				must(client.ChangeTransfer(t.Context(), "cancel", jobs.TransferRequest{ID: id, Remove: remove}))(t)
-			}
-		}
+			return id != ""
+		})
+		must(client.ChangeTransfer(t.Context(), "cancel", jobs.TransferRequest{ID: id, Remove: remove}))(t)
 		var told *fault.Error
 		if err := <-ended; !errors.As(err, &told) || told.Code != fault.Interrupted {
 			t.Fatalf("Get = %v, want it cancelled", err)

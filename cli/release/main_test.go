@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // macOS needs the load command LC_UUID. Each version must have its own.
 func TestMacProgramsHaveAUUID(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds two programs")
-	}
+	testset.Long(t, "compiles the runtime for macOS")
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"go.mod":               "module " + module + "\n\ngo 1.26\n",

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content/internal/wide"
 	"lukechampine.com/blake3"
 )
@@ -78,7 +79,7 @@ func testIDEqualsBlake3OfTheWhole(t *testing.T) {
 	for size := range 3<<10 + 1 {
 		check(size)
 	}
-	for chunks := 3; chunks <= 2*chunksPerGroup+1; chunks++ {
+	for chunks := 3; chunks <= 2*chunksPerGroup+1; chunks += testset.Count(17, 1, 1) {
 		for _, d := range []int{-1, 0, 1} {
 			check(chunks*ChunkSize + d)
 		}

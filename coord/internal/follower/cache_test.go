@@ -52,8 +52,11 @@ func TestResolveUsesTheNewerCache(t *testing.T) {
 
 func TestCacheIsBounded(t *testing.T) {
 	t.Parallel()
-	var k cachedAnswers
-	for i := range cachedNamesMax + 10 {
+	k := cachedAnswers{Names: map[string]cachedName{}}
+	for i := range cachedNamesMax - 10 { // add copies all names each time, which would take seconds
+		k.Names[fmt.Sprint(i)] = cachedName{At: int64(i + 1)}
+	}
+	for i := cachedNamesMax - 10; i < cachedNamesMax+10; i++ {
 		k.add(fmt.Sprint(i), cachedName{At: int64(i + 1)})
 	}
 	if len(k.Names) != cachedNamesMax {

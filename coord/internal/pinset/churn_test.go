@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -342,6 +343,7 @@ func (c *churnSimulation) run(until time.Duration) {
 }
 
 func TestChurn(t *testing.T) {
+	testset.Long(t, "simulates days")
 	start := time.Now()
 	c := newChurned(t, *churnSeed, 20, *churnPins)
 	c.replan()

@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // mountImage creates a file system in a file in dir and mounts it.
 func mountImage(t *testing.T, dir string, size int64, mkfs ...string) string {
 	t.Helper()
+	testset.Long(t, "mounts file systems")
 	image, disk := filepath.Join(dir, "image"), filepath.Join(t.TempDir(), "disk")
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, size), os.Mkdir(disk, 0o700)); err != nil {
 		t.Fatal(err)
@@ -53,6 +56,7 @@ func fillDisk(t *testing.T, disk string) (empty func()) {
 // Thin volumes, server quotas and failing disks may accept a write and reject it later. After the failed
 // fsync, the system still has the written data in memory.
 func TestRefusedWritesAreNotReadFromMemory(t *testing.T) {
+	testset.Long(t, "mounts file systems")
 	below := t.TempDir()
 	if err := syscall.Mount("tmpfs", below, "tmpfs", 0, "size=64m"); err != nil {
 		t.Skipf("needs a small file system, which root may mount: %v", err)

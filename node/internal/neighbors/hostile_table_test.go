@@ -13,6 +13,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/envelope"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // A recorded hello that is sent again from another address must not prevent answers to its signer.
@@ -47,6 +48,7 @@ func TestARelayedDatagramDoesNotMoveANeighbor(t *testing.T) {
 }
 
 func TestContinuousChangesAreAnnounced(t *testing.T) {
+	testset.Long(t, "waits for 6 s")
 	t.Parallel()
 	port := lanPort(t)
 	busy := join(t, port, Config{})
@@ -103,6 +105,7 @@ func TestWantContinuesWhileTheNetworkCloses(t *testing.T) {
 // A neighbor that changes with every datagram is asked again each time, at an address that may be forged. The
 // number of questions must be limited.
 func TestANeighborThatChangesWithoutEndIsNotAskedWithoutEnd(t *testing.T) {
+	testset.Long(t, "waits for 6 s")
 	t.Parallel()
 	port := lanPort(t)
 	victim := join(t, port, Config{Visitor: true})

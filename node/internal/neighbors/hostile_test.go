@@ -18,6 +18,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/envelope"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // attacker is a peer on loopback that can see the group's traffic, and signs arbitrary datagrams with its own
@@ -303,7 +304,7 @@ func TestFloodLeavesNeighborsAlone(t *testing.T) {
 	random := make([]byte, lan.DatagramMax)
 	rand.Read(random)
 	var before = victim.Neighbors()
-	for i := range 100_000 {
+	for i := range testset.Count(20_000, 100_000, 100_000) {
 		switch i % 5 {
 		case 0:
 			eve.send(good)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 )
@@ -39,6 +40,7 @@ func TestRemoveThatIsCutShortGoesOnAtTheNextOpen(t *testing.T) {
 // TestRemovalOfALargeShareWritesFewPages removes a share whose content IDs are spread over the whole bucket
 // "contents". It must not write most pages of that bucket in each transaction.
 func TestRemovalOfALargeShareWritesFewPages(t *testing.T) {
+	testset.Long(t, "stores 40 batches of files")
 	t.Parallel()
 	c := newCatalog(t)
 	c.Unsynced() // pages are counted, not the time
