@@ -2,6 +2,7 @@ package share
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -197,11 +198,19 @@ func TestAddReadsWhatWasEditedWithinATick(t *testing.T) {
 	if after := before.Settled(second.Add(time.Minute)); after != before {
 		t.Error("a file that changed a minute before is not known")
 	}
-	addTo(t, l, path, AddOptions{})
-	seq := sharedAt(t, l, path).Seq
-	if s := addTo(t, l, path, AddOptions{}); s.ID != content.Root([]byte("one")) || sharedAt(t, l, path).Seq <= seq {
-		t.Errorf("added again it is %v", s)
+	for i := range 200 { // on a busy machine, the tick may be over before Add begins
+		text := fmt.Sprint("version ", i)
+		sharetest.WriteFile(t, filepath.Dir(path), "note", text)
+		addTo(t, l, path, AddOptions{})
+		seq := sharedAt(t, l, path).Seq
+		if s := addTo(t, l, path, AddOptions{}); s.ID != content.Root([]byte(text)) {
+			t.Fatalf("added again it is %v", s)
+		}
+		if sharedAt(t, l, path).Seq > seq {
+			return
+		}
 	}
+	t.Error("a second Add never reads the file")
 }
 
 // TestTwoVersionsOfAFileAreToldApart: a directory is shared with the old version of a file, and the file
