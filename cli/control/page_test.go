@@ -18,6 +18,7 @@ func TestLoginPageNamesTheMachine(t *testing.T) {
 		{"", "", "nas.example.org", `<bdi>nas.example.org</bdi>`},
 	} {
 		s := &Server{cfg: Config{Page: os.DirFS("../web/files"), Alias: c.alias}}
+		s.language.Store(new(string))
 		r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		r.Host = c.host
 		r.Header.Set("Accept-Language", c.language)
