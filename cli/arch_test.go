@@ -25,6 +25,7 @@ node/osfile            <-
 node/limit             <-
 node/pace              <- node/limit
 node/patience          <-
+node/retry             <-
 node/testset           <- node/patience
 node/internal/lifecycle <-
 node/internal/netaddr  <-
@@ -118,6 +119,9 @@ cli/e2e                <- cli cli/page cli/manual cli/language cli/control cli/c
 // osfile is a package that all others may import. It replaces some functions of package os, see
 // TestFilesAreOpenedByOsfile.
 const osfile = "node/osfile"
+
+// basics lists the packages that all others may import.
+var basics = []string{osfile, "node/limit", "node/retry"}
 
 // testHelpers lists packages that all tests may import.
 var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest"}
@@ -269,7 +273,7 @@ func TestImportsAreAllowed(t *testing.T) {
 		}
 		for _, imported := range s.imports() {
 			to, ours := strings.CutPrefix(imported, module+"/")
-			if ours && to != osfile && !slices.Contains(allowed, to) {
+			if ours && !slices.Contains(basics, to) && !slices.Contains(allowed, to) {
 				t.Errorf("%s imports %s; %s may import %v", s.path, to, s.pkg, allowed)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -130,14 +131,14 @@ func newLogger(to io.Writer, level slog.Level) *slog.Logger {
 }
 
 func newFolding(h slog.Handler) slog.Handler {
-	return &foldingHandler{h, "", &foldedLines{byKey: map[string]*foldedLine{}, variants: map[string]int{}}}
+	return &foldingHandler{h, "", &foldedLines{byKey: map[string]*foldedLine{}}}
 }
 
 // foldedLines is shared by a handler and the handlers derived from it.
 type foldedLines struct {
 	mu       sync.Mutex             // guards the fields below
 	byKey    map[string]*foldedLine // remembered lines by their key; see keyOf
-	variants map[string]int         // number of remembered lines per message
+	variants limit.Counter[string]  // number of remembered lines per message
 }
 
 // foldedLine is a line that was logged, with its repetitions.
@@ -192,9 +193,7 @@ func (l *foldedLines) add(by *foldingHandler, r slog.Record) (over []foldedLine,
 			over = append(over, *x)
 		}
 		delete(l.byKey, key)
-		if l.variants[x.message]--; l.variants[x.message] == 0 {
-			delete(l.variants, x.message)
-		}
+		l.variants.Leave(x.message)
 	}
 	key := by.attrs + keyOf(r)
 	if l.byKey[key] == nil && l.variants[r.Message] >= foldVariants {
@@ -208,7 +207,7 @@ func (l *foldedLines) add(by *foldingHandler, r slog.Record) (over []foldedLine,
 		return over, false
 	}
 	l.byKey[key] = &foldedLine{by: by, message: r.Message, first: r.Time}
-	l.variants[r.Message]++
+	l.variants.Add(r.Message)
 	return over, true
 }
 

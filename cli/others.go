@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/node/retry"
 )
 
 // finishForOthers waits until no other command needs the peer that this command has started, or until the user
@@ -50,14 +51,10 @@ const replacementMax = 5 * time.Second
 func awaitReplacement(ctx context.Context, home string) {
 	ctx, cancel := context.WithTimeout(ctx, replacementMax)
 	defer cancel()
-	for wait := homeRetryMin; ctx.Err() == nil; wait = min(2*wait, homeRetryMax) {
+	for range retry.Attempts(ctx, homeRetry) {
 		if client, err := control.Connect(ctx, home); err == nil {
 			client.Close()
 			return
-		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -48,12 +49,8 @@ type session struct {
 // starting or stopping, or that runs only for another command.
 const homeWait = 10 * time.Second
 
-// The data directory is checked again at these intervals, because there is no notification when a process
-// releases the lock.
-const (
-	homeRetryMin = 5 * time.Millisecond
-	homeRetryMax = 250 * time.Millisecond
-)
+// homeRetry is how often the data directory is checked, because there is no notification when a process releases the lock.
+var homeRetry = retry.Plan{Min: 5 * time.Millisecond, Max: 250 * time.Millisecond}
 
 const retriesMax = 10
 
@@ -111,10 +108,11 @@ func (a *app) runOwn(ctx context.Context, s *settings, p *ownPeer, fn func(conte
 }
 
 func (a *app) connectOrOpen(ctx context.Context, s *settings, need need) (*session, error) {
-	giveUp := time.NewTimer(homeWait)
-	defer giveUp.Stop()
+	waiting, cancel := context.WithTimeout(ctx, homeWait)
+	defer cancel()
+	var locked error
 	busy := "" // what the running peer has to finish first
-	for wait := homeRetryMin; ; wait = min(2*wait, homeRetryMax) {
+	for range retry.Attempts(waiting, homeRetry) {
 		client, err := control.Connect(ctx, s.home)
 		if err == nil && client.Hello().Service >= need.service {
 			return &session{Client: client, settings: s}, nil
@@ -134,17 +132,12 @@ func (a *app) connectOrOpen(ctx context.Context, s *settings, need need) (*sessi
 		if !errors.Is(err, node.ErrHomeLocked) {
 			return nil, err
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-giveUp.C:
-			if busy != "" {
-				err = fault.Of(err).WithHint("it is still %s: wait until it has ended, or use another data directory with --home DIR", busy)
-			}
-			return nil, err
-		}
+		locked = err
 	}
+	if busy != "" {
+		locked = fault.Of(locked).WithHint("it is still %s: wait until it has ended, or use another data directory with --home DIR", busy)
+	}
+	return nil, cmp.Or(ctx.Err(), locked)
 }
 
 // openAlone opens a peer for a command that must run the only peer of the data directory. It returns an error
@@ -159,10 +152,8 @@ func (a *app) openAlone(ctx context.Context, s *settings, need need) (*ownPeer, 
 			noted = true
 			a.note("this peer starts when process %d, which is still %s, has ended", use.Hello().PID, answer.Busy)
 		}
-		select {
-		case <-time.After(homeRetryMax):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := node.Await(ctx, time.After(homeRetry.Max)); err != nil {
+			return nil, err
 		}
 	}
 	if err != nil {

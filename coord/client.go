@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/retry"
 )
 
 const (
@@ -78,21 +79,16 @@ func (cl *Client) callGroup(ctx context.Context, r wire.Request) (_ wire.Answer,
 	}
 	cl.awaitStart(ctx)
 	maybeDone := false // true if r is a write that a member may have executed
-	result := func(a wire.Answer, err error) (wire.Answer, error) {
-		if r.Seq > 0 && maybeDone && !wire.Decides(err) {
-			err = wire.Unsure(err)
-		}
-		return a, err
-	}
-	for wait := retryWait; ; wait = min(2*wait, retryMax) {
-		a, err := cl.askEachMember(ctx, r, &maybeDone)
-		if !errors.Is(err, ErrNoLeader) {
-			return result(a, err)
-		}
-		if node.Await(ctx, time.After(wait)) != nil {
-			return result(a, err)
+	var a wire.Answer
+	for range retry.Attempts(ctx, retry.Plan{Min: retryWait, Max: retryMax}) {
+		if a, err = cl.askEachMember(ctx, r, &maybeDone); !errors.Is(err, ErrNoLeader) {
+			break
 		}
 	}
+	if r.Seq > 0 && maybeDone && !wire.Decides(err) {
+		err = wire.Unsure(err)
+	}
+	return a, err
 }
 
 // startWait is how long a request waits for this peer to read the group's log after a start. If reading takes

@@ -25,6 +25,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/retry"
 )
 
 // MemberOptions are this peer's settings in a group.
@@ -302,24 +303,23 @@ func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.A
 }
 
 // joinWithRetries sends a join request until a member answers it. Like Client.callGroup, it waits during elections.
-func (c *Coord) joinWithRetries(ctx context.Context, t Token, o MemberOptions, id pinset.Client) (wire.Answer, error) {
+func (c *Coord) joinWithRetries(ctx context.Context, t Token, o MemberOptions, id pinset.Client) (a wire.Answer, err error) {
 	r := wire.Request{Op: wire.OpJoin, Client: id, Seq: 1, Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Addrs: c.ownAddrs()}
 	election, cancel := context.WithTimeout(ctx, callWait)
 	defer cancel()
 	maybeDone := false // true if a member may have accepted the request
-	for wait := retryWait; ; wait = min(2*wait, retryMax) {
-		a, err := c.askEachToJoin(ctx, t, r, &maybeDone)
-		if errors.Is(err, ErrNoLeader) && node.Await(election, time.After(wait)) == nil {
-			continue
+	for range retry.Attempts(election, retry.Plan{Min: retryWait, Max: retryMax}) {
+		if a, err = c.askEachToJoin(ctx, t, r, &maybeDone); !errors.Is(err, ErrNoLeader) {
+			break
 		}
-		if err == nil || errors.Is(err, ErrToken) || errors.Is(err, ErrExists) || errors.Is(err, ErrDenied) {
-			return a, err
-		}
-		if maybeDone {
-			err = wire.Unsure(err)
-		}
-		return wire.Answer{}, fmt.Errorf("join group %s: %w", t.Group.Short(), err)
 	}
+	if err == nil || errors.Is(err, ErrToken) || errors.Is(err, ErrExists) || errors.Is(err, ErrDenied) {
+		return a, err
+	}
+	if maybeDone {
+		err = wire.Unsure(err)
+	}
+	return wire.Answer{}, fmt.Errorf("join group %s: %w", t.Group.Short(), err)
 }
 
 // askEachToJoin asks each member of the invitation once, until one accepts or refuses the request. It sets maybeDone if

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -126,14 +127,14 @@ func (e *entry) run(ctx context.Context, g *errgroup.Group) {
 // resolveDNSAddrs resolves the dnsaddr addresses of bootstrap peers. It tries again until the DNS answers, because
 // this program may start before the network is up.
 func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried func()) []peer.AddrInfo {
-	for backoff := backoffFirst; ; backoff = min(2*backoff, backoffAlone) {
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffAlone, Jitter: true}) {
 		var found []ma.Multiaddr
 		for _, a := range addrs {
 			asking, cancel := context.WithTimeout(ctx, dialWait)
 			answers, err := madns.DefaultResolver.Resolve(asking, a)
 			cancel()
 			if err != nil {
-				e.Log.Debug("bootstrap address does not resolve", "addr", a, "retry", backoff, "err", err)
+				e.Log.Debug("bootstrap address does not resolve", "addr", a, "retry", attempt.Pause, "err", err)
 			}
 			found = append(found, answers...)
 		}
@@ -142,17 +143,18 @@ func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried
 			return peers
 		}
 		tried()
-		if lifecycle.Sleep(ctx, lifecycle.Jitter(backoff)) != nil {
-			return nil
-		}
 	}
+	return nil
 }
 
 // followPeer keeps a connection to a bootstrap peer until ctx ends. The peer may have got a new key, and then has
 // another ID at the same address. In that case, followPeer continues with the new ID. This is safe because anyone
 // can join a DHT, and no member is trusted.
 func (e *entry) followPeer(ctx context.Context, p peer.AddrInfo, tried func()) {
-	for backoff := backoffFirst; p.ID != e.Host.ID(); backoff = min(2*backoff, backoffAlone) {
+	for range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffAlone, Jitter: true}) {
+		if p.ID == e.Host.ID() {
+			return
+		}
 		now := e.keepConnected(ctx, p, tried)
 		if now == "" {
 			return
@@ -161,9 +163,6 @@ func (e *entry) followPeer(ctx context.Context, p peer.AddrInfo, tried func()) {
 		old := p.ID
 		p = peer.AddrInfo{ID: now, Addrs: p.Addrs}
 		e.replacePeer(old, p)
-		if lifecycle.Sleep(ctx, lifecycle.Jitter(backoff)) != nil {
-			return
-		}
 	}
 }
 
@@ -179,9 +178,12 @@ func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()
 	e.Host.Network().Notify(watch)
 	defer e.Host.Network().StopNotify(watch)
 
-	backoff := backoffFirst
-	for ctx.Err() == nil {
-		place := e.Place()
+	var place context.Context
+	moved := func() <-chan struct{} { // on another network, a dial may succeed
+		place = e.Place()
+		return place.Done()
+	}
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffOther, Jitter: true}, moved) {
 		err := e.dialPeer(ctx, p)
 		var other sec.ErrPeerIDMismatch
 		if errors.As(err, &other) {
@@ -191,7 +193,7 @@ func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()
 			tried()
 		}
 		if err != nil {
-			e.Log.Debug("bootstrap peer did not answer", "peer", p.ID, "retry", backoff, "err", err)
+			e.Log.Debug("bootstrap peer did not answer", "peer", p.ID, "retry", attempt.Pause, "err", err)
 		} else {
 			e.Log.Info("connected to bootstrap peer", "peer", p.ID)
 			if e.dht.Knows(p.ID) {
@@ -208,21 +210,12 @@ func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()
 				}
 			}
 			if time.Since(opened) > connSettled {
-				backoff = backoffFirst
+				attempt.Pause, attempt.Next = backoffFirst, 2*backoffFirst
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-place.Done(): // the machine has moved to another network, where a dial may succeed
-			backoff = backoffFirst
-			continue
-		case <-time.After(lifecycle.Jitter(backoff)):
+		if e.dht.Connected() == 0 {
+			attempt.Next = min(attempt.Next, backoffAlone)
 		}
-		backoffMax := backoffAlone
-		if e.dht.Connected() > 0 {
-			backoffMax = backoffOther
-		}
-		backoff = min(2*backoff, backoffMax)
 	}
 	return ""
 }

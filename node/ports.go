@@ -13,6 +13,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/portmap"
+	"github.com/p2pshare/p2pshare/node/retry"
 )
 
 const (
@@ -62,24 +63,16 @@ func (p *ports) run(ctx context.Context, n *Node) error {
 	defer p.close(context.WithoutCancel(ctx))
 	hope := time.AfterFunc(portsHope, p.markSettled)
 	defer hope.Stop()
-	for again := portsAgain; ; {
-		moved := n.Moved()
-		next := portsLease / 3
+	// After a move there may be another router, or the lease has expired while the machine slept.
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: portsAgain, Max: portsAgainMax}, n.Moved) {
 		if err := p.renewMappings(ctx, n); err != nil {
 			n.log.Debug("the router opens no port", "err", err)
-			next, again = again, min(2*again, portsAgainMax)
 		} else {
-			again = portsAgain
+			attempt.Pause, attempt.Next = portsLease/3, portsAgain
 		}
 		p.markSettled()
-		select {
-		case <-time.After(next):
-		case <-moved: // there may be another router, or the lease has expired while the machine slept
-			again = portsAgain
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // renewMappings asks the router to forward a port to each listener. It repeats the request for ports that are already

@@ -11,7 +11,7 @@
 // its share goes to the other flows. If a flow is a whole network, its bandwidth is divided among the peers
 // of the network in the same way.
 //
-// With slots (slots.go), only some flows share the rate at a time.
+// With slots (slots.go), only some flows share the rate at a time. A [Counter] limits numbers instead of rates.
 //
 // Source: Goyal, Vin, Cheng, "Start-time Fair Queuing", SIGCOMM 1996.
 package limit

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/limit"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -59,11 +60,11 @@ type addressLimiter struct {
 	max int
 
 	mu   sync.Mutex
-	open map[netip.Addr]int // guarded by mu
+	open limit.Counter[netip.Addr] // guarded by mu
 }
 
 func LimitAddresses(l net.Listener, max int) net.Listener {
-	return &addressLimiter{Listener: l, max: max, open: map[netip.Addr]int{}}
+	return &addressLimiter{Listener: l, max: max}
 }
 
 func (l *addressLimiter) Accept() (net.Conn, error) {
@@ -83,19 +84,13 @@ func (l *addressLimiter) Accept() (net.Conn, error) {
 func (l *addressLimiter) enter(a netip.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.open[a] >= l.max {
-		return false
-	}
-	l.open[a]++
-	return true
+	return l.open.Enter(a, l.max)
 }
 
 func (l *addressLimiter) leave(a netip.Addr) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.open[a]--; l.open[a] == 0 {
-		delete(l.open, a)
-	}
+	l.open.Leave(a)
 }
 
 type addressConn struct {

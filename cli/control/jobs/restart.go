@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -155,23 +156,20 @@ const (
 )
 
 // retryUntilDone repeats the attempt until it succeeds, ctx ends, or a retry can't help.
-func (s *Server) retryUntilDone(ctx context.Context, t *transfer, attempt func(context.Context) (share.Got, error)) (share.Got, error) {
+func (s *Server) retryUntilDone(ctx context.Context, t *transfer, attempt func(context.Context) (share.Got, error)) (got share.Got, err error) {
 	longest := retryMax
 	if t.offer.ID != "" {
 		longest = offerRetryMax
 	}
-	for wait := retryMin; ; wait = min(2*wait, longest) {
+	for next := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: longest}, s.cfg.Node.Moved) { // on another network, the download may work
 		moved := s.cfg.Node.Moved()
-		got, err := s.transfers.runPausable(ctx, t, attempt)
-		if err == nil || ctx.Err() != nil || !s.shouldRetry(t, err) || !s.awaitRetry(ctx, t, err, wait, moved) {
-			return got, err
+		got, err = s.transfers.runPausable(ctx, t, attempt)
+		if err == nil || ctx.Err() != nil || !s.shouldRetry(t, err) || !s.awaitRetry(ctx, t, err, next.Pause, moved) {
+			break
 		}
-		select {
-		case <-moved: // this machine is on another network, where the download may work
-			wait = retryMin
-		default:
-		}
+		next.Pause = 0
 	}
+	return got, err
 }
 
 // awaitRetry waits for the given time before the next attempt at t, which has failed with err. It returns

@@ -30,6 +30,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -204,20 +205,13 @@ func (p *Client) awaitJoined(ctx context.Context) {
 // routing table has too few peers.
 func (p *Client) stayJoined(ctx context.Context) {
 	tried := sync.OnceFunc(func() { close(p.tried) })
-	for backoff := backoffMin; ctx.Err() == nil; backoff = min(2*backoff, backoffMax) {
-		moved := p.Moved()
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffMin, Max: backoffMax, Jitter: true}, p.Moved) {
 		if p.dht.RoutingTable().Size() < tableEnough {
 			p.joinDHT(ctx)
 		} else {
-			backoff = backoffMax
+			attempt.Pause, attempt.Next = backoffMax, backoffMax
 		}
 		tried()
-		select {
-		case <-time.After(lifecycle.Jitter(backoff)):
-		case <-moved:
-			backoff = backoffMin / 2
-		case <-ctx.Done():
-		}
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/limit"
 )
 
 // addrBook stores the addresses of providers whose records this peer holds. kad-dht stores records on disk
@@ -141,8 +142,8 @@ type diversity struct {
 	connected func(peer.ID) []ma.Multiaddr // returns the addresses of a peer's connections
 
 	mu     sync.Mutex
-	places map[peer.ID][]place // guarded by mu: for each peer in the table, its bucket and networks
-	taken  map[place]int       // guarded by mu: the number of peers in each bucket and network
+	places map[peer.ID][]place  // guarded by mu: for each peer in the table, its bucket and networks
+	taken  limit.Counter[place] // guarded by mu: the number of peers in each bucket and network
 }
 
 type place struct {
@@ -157,7 +158,7 @@ func newDiversity(h host.Host) *diversity {
 		}
 		return addrs
 	}
-	return &diversity{connected: connected, places: map[peer.ID][]place{}, taken: map[place]int{}}
+	return &diversity{connected: connected, places: map[peer.ID][]place{}}
 }
 
 // Allow reports whether a peer may enter the routing table. kad-dht calls it for each of the peer's
@@ -182,7 +183,7 @@ func (d *diversity) Increment(g peerdiversity.PeerGroupInfo) {
 	}
 	d.places[g.Id] = d.placesOf(g)
 	for _, p := range d.places[g.Id] {
-		d.taken[p]++
+		d.taken.Add(p)
 	}
 }
 
@@ -191,9 +192,7 @@ func (d *diversity) Decrement(g peerdiversity.PeerGroupInfo) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range d.places[g.Id] {
-		if d.taken[p]--; d.taken[p] == 0 {
-			delete(d.taken, p)
-		}
+		d.taken.Leave(p)
 	}
 	delete(d.places, g.Id)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/limit"
 )
 
 // Neighbor is a peer on the local network whose presence is verified.
@@ -135,8 +136,8 @@ type table struct {
 	byID map[peer.ID]*neighbor
 	// These maps count the neighbors at each IP address, and for each source as defined by sourceRangeOf. They
 	// have no zero entries.
-	byIP     map[netip.Addr]int
-	bySource map[netip.Prefix]int
+	byIP     limit.Counter[netip.Addr]
+	bySource limit.Counter[netip.Prefix]
 	// gone has the neighbors that have left. Each one is kept until its last datagrams are too old to be
 	// accepted. Otherwise an attacker could repeat these datagrams, and the neighbors would seem to be back.
 	gone map[peer.ID]departed
@@ -189,7 +190,7 @@ const (
 )
 
 func newTable() *table {
-	return &table{byID: map[peer.ID]*neighbor{}, byIP: map[netip.Addr]int{}, bySource: map[netip.Prefix]int{}, gone: map[peer.ID]departed{}}
+	return &table{byID: map[peer.ID]*neighbor{}, gone: map[peer.ID]departed{}}
 }
 
 // applyMessage processes a datagram with a valid signature. It changes the table only for a new datagram of a
@@ -301,17 +302,13 @@ func (t *table) updateAddr(k *neighbor, h message) {
 }
 
 func (t *table) countAddr(a netip.Addr) {
-	t.byIP[a]++
-	t.bySource[sourceRangeOf(a)]++
+	t.byIP.Add(a)
+	t.bySource.Add(sourceRangeOf(a))
 }
 
 func (t *table) uncountAddr(a netip.Addr) {
-	if t.byIP[a]--; t.byIP[a] == 0 {
-		delete(t.byIP, a)
-	}
-	if t.bySource[sourceRangeOf(a)]--; t.bySource[sourceRangeOf(a)] == 0 {
-		delete(t.bySource, sourceRangeOf(a))
-	}
+	t.byIP.Leave(a)
+	t.bySource.Leave(sourceRangeOf(a))
 }
 
 func (t *table) remove(k *neighbor, now time.Time) {

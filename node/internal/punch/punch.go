@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/serving"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
 	"github.com/p2pshare/p2pshare/node/internal/webrtc"
+	"github.com/p2pshare/p2pshare/node/retry"
 )
 
 // # Hole punching
@@ -367,8 +368,10 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 // KeepTrying repeats hole punches, with growing pauses, until one succeeds or ctx ends. A later attempt may
 // succeed because one side has moved to another network, or its router has recovered.
 func (x *Puncher) KeepTrying(ctx context.Context, p peer.ID) {
-	for wait := punchAgain; x.AwaitDirect(ctx, p) != nil && lifecycle.Sleep(ctx, wait) == nil; {
-		wait = min(2*wait, punchAgainMax)
+	for range retry.Attempts(ctx, retry.Plan{Min: punchAgain, Max: punchAgainMax}) {
+		if x.AwaitDirect(ctx, p) == nil {
+			return
+		}
 	}
 }
 

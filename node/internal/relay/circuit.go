@@ -76,7 +76,7 @@ func (r *Relay) countCircuit(from, to peer.ID) pb.Status {
 		return pb.Status_RESOURCE_LIMIT_EXCEEDED
 	}
 	for _, p := range []peer.ID{from, to} {
-		r.circuits[p]++
+		r.circuits.Add(p)
 		r.host.ConnManager().TagPeer(p, "relay-v2-hop", tagCircuit)
 	}
 	return pb.Status_OK
@@ -86,8 +86,7 @@ func (r *Relay) uncountCircuit(ends ...peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range ends {
-		if r.circuits[p]--; r.circuits[p] == 0 {
-			delete(r.circuits, p)
+		if r.circuits.Leave(p) {
 			r.host.ConnManager().UntagPeer(p, "relay-v2-hop")
 		}
 	}

@@ -30,6 +30,7 @@ import (
 	libp2prelay "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/relay"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/util"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/pace"
 )
 
@@ -76,15 +77,15 @@ type Relay struct {
 	watch  *network.NotifyBundle
 
 	mu       sync.Mutex
-	slots    slots           // guarded by mu
-	circuits map[peer.ID]int // guarded by mu: number of circuits of each peer; no zero entries
-	carrying room            // guarded by mu: counts the circuits that carry content
+	slots    slots                  // guarded by mu
+	circuits limit.Counter[peer.ID] // guarded by mu: number of circuits of each peer
+	carrying room                   // guarded by mu: counts the circuits that carry content
 }
 
 // New returns a relay on h. The caller must pass each inbound stream of the protocol to Serve, and finally
 // call Close.
 func New(h host.Host, c Config) *Relay {
-	r := &Relay{host: h, config: c, days: days{most: c.Daily}, slots: newSlots(), circuits: map[peer.ID]int{}, carrying: newRoom(contentCircuitsMax(c.Rate))}
+	r := &Relay{host: h, config: c, days: days{most: c.Daily}, slots: newSlots(), carrying: newRoom(contentCircuitsMax(c.Rate))}
 	r.pacer.SetRate(c.Rate)
 	r.watch = &network.NotifyBundle{DisconnectedF: r.onDisconnect}
 	h.Network().Notify(r.watch)

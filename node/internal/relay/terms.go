@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/pb"
+	"github.com/p2pshare/p2pshare/node/limit"
 )
 
 // terms are the limits of a circuit: the bytes in each direction, and the duration.
@@ -158,10 +159,10 @@ func (d *days) forgetLeastUsed() {
 type room struct {
 	places int
 	taken  int
-	by     map[netip.Prefix]int // no zero entries
+	by     limit.Counter[netip.Prefix]
 }
 
-func newRoom(places int) room { return room{places: places, by: map[netip.Prefix]int{}} }
+func newRoom(places int) room { return room{places: places} }
 
 func (r *room) tryTakePlace(of netip.Prefix) bool {
 	if r.by[of] >= r.places-r.taken {
@@ -174,12 +175,10 @@ func (r *room) tryTakePlace(of netip.Prefix) bool {
 // takePlace assigns a place to a network, without checking the limit.
 func (r *room) takePlace(of netip.Prefix) {
 	r.taken++
-	r.by[of]++
+	r.by.Add(of)
 }
 
 func (r *room) freePlace(of netip.Prefix) {
 	r.taken--
-	if r.by[of]--; r.by[of] == 0 {
-		delete(r.by, of)
-	}
+	r.by.Leave(of)
 }

@@ -24,6 +24,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/serving"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -66,7 +67,7 @@ type Bulk struct {
 	accepts    []transport.GatedMaListener
 
 	mu         sync.Mutex
-	handshakes map[string]int         // guarded by mu: number of inbound handshakes by IP address
+	handshakes limit.Counter[string]  // guarded by mu: number of inbound handshakes by IP address
 	total      int                    // guarded by mu
 	open       map[*BulkConn]struct{} // guarded by mu
 }
@@ -79,7 +80,7 @@ type bulkHandler struct {
 // NewBulk returns the Bulk of a host. key is the host's private key.
 func NewBulk(h host.Host, key crypto.PrivKey, t *Set, s *serving.Handlers, log *slog.Logger) (*Bulk, error) {
 	b := &Bulk{host: h, log: log, serving: s, transports: t,
-		handlers: map[protocol.ID]bulkHandler{}, handshakes: map[string]int{}, open: map[*BulkConn]struct{}{}}
+		handlers: map[protocol.ID]bulkHandler{}, open: map[*BulkConn]struct{}{}}
 	if t.tcp != nil {
 		identity, err := newTLSIdentity(key)
 		if err != nil {
@@ -163,11 +164,10 @@ func (b *Bulk) countHandshake(c net.Conn) (address string, ok bool) {
 	address = tcp.IP.String()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.total >= handshakesMax || b.handshakes[address] >= HandshakesPerAddress {
+	if b.total >= handshakesMax || !b.handshakes.Enter(address, HandshakesPerAddress) {
 		return "", false
 	}
 	b.total++
-	b.handshakes[address]++
 	return address, true
 }
 
@@ -175,9 +175,7 @@ func (b *Bulk) uncountHandshake(address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.total--
-	if b.handshakes[address]--; b.handshakes[address] == 0 {
-		delete(b.handshakes, address)
-	}
+	b.handshakes.Leave(address)
 }
 
 func (b *Bulk) serveInbound(ctx context.Context, c manet.Conn, scope network.ConnManagementScope, shaken func()) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/pion/stun/v3"
 )
 
@@ -130,18 +131,14 @@ const (
 // reports counts the answers to STUN requests within one second.
 type reports struct {
 	since time.Time
-	by    map[netip.Prefix]int
+	by    limit.Counter[netip.Prefix]
 }
 
 func (r *reports) allowReport(to netip.Prefix, now time.Time) bool {
 	if now.Sub(r.since) >= time.Second {
-		*r = reports{now, map[netip.Prefix]int{}}
+		*r = reports{since: now}
 	}
-	if len(r.by) >= reportedMax || r.by[to] >= reportsPerSecond {
-		return false
-	}
-	r.by[to]++
-	return true
+	return len(r.by) < reportedMax && r.by.Enter(to, reportsPerSecond)
 }
 
 // reportAddr answers a STUN request with the address that it has come from.

@@ -10,6 +10,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -78,15 +79,14 @@ func (c *Crowd) Search(ctx context.Context, id content.ID) {
 	c.searched[id] = true
 	again := len(c.searched) <= researchedMax && c.engine.node.HasDHT()
 	c.run(func(done func()) {
-		for wait, tries := SearchAgain, 1; ctx.Err() == nil; wait, tries = min(2*wait, researchInterval), tries+1 {
+		for attempt := range retry.Attempts(ctx, retry.Plan{Min: SearchAgain, Max: researchInterval}) {
 			asked, named := c.searchOnce(ctx, id)
 			if named || !again {
 				return
 			}
-			if !asked || tries == 2 {
+			if !asked || attempt.Number == 2 {
 				done()
 			}
-			node.Await(ctx, time.After(wait))
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
@@ -106,9 +107,7 @@ func (f *File) Discard() {
 	}
 	f.dir.mu.Lock()
 	defer f.dir.mu.Unlock()
-	if f.dir.kept[f.kept]--; f.dir.kept[f.kept] == 0 {
-		delete(f.dir.kept, f.kept)
-	}
+	f.dir.kept.Leave(f.kept)
 }
 
 // Dir stores listings and attributes, each under its content ID. When the last share that uses a file is
@@ -117,12 +116,12 @@ func (f *File) Discard() {
 type Dir struct {
 	path string // directory of the files; created with the first file
 
-	mu   sync.Mutex     // guards kept, and is held while a file is renamed or removed
-	kept map[string]int // path -> number of File values for which Keep was called, but not yet Discard
+	mu   sync.Mutex            // guards kept, and is held while a file is renamed or removed
+	kept limit.Counter[string] // path -> number of File values for which Keep was called, but not yet Discard
 }
 
 // NewDir returns the Dir at path. The directory need not exist.
-func NewDir(path string) *Dir { return &Dir{path: path, kept: map[string]int{}} }
+func NewDir(path string) *Dir { return &Dir{path: path} }
 
 func (d *Dir) Path(id content.ID) string { return filepath.Join(d.path, id.Hex()) }
 
@@ -155,7 +154,7 @@ func (d *Dir) rename(f *File, path string) error {
 	if err := osfile.Rename(f.file.Name(), path); err != nil {
 		return err
 	}
-	d.kept[path]++
+	d.kept.Add(path)
 	f.kept = path
 	return nil
 }

@@ -1,0 +1,31 @@
+package limit
+
+// Counter counts what each peer, address or network has at a time, such as connections. It has no entries with the
+// count 0, so that keys of strangers take no memory after they have left. The zero value is empty.
+type Counter[K comparable] map[K]int
+
+// Enter counts one more for key, unless key has the given maximum already.
+func (c *Counter[K]) Enter(key K, most int) bool {
+	if (*c)[key] >= most {
+		return false
+	}
+	c.Add(key)
+	return true
+}
+
+// Add counts one more for key, without a limit.
+func (c *Counter[K]) Add(key K) {
+	if *c == nil {
+		*c = Counter[K]{}
+	}
+	(*c)[key]++
+}
+
+// Leave counts one less for key, and reports whether that was the last one.
+func (c *Counter[K]) Leave(key K) (last bool) {
+	if (*c)[key]--; (*c)[key] > 0 {
+		return false
+	}
+	delete(*c, key)
+	return true
+}

@@ -1,0 +1,73 @@
+// Package retry repeats attempts that depend on other machines or processes, with growing pauses.
+//
+//	for range retry.Attempts(ctx, retry.Plan{Min: time.Second, Max: time.Minute}, n.Moved) {
+//		if err = dial(ctx); err == nil {
+//			break
+//		}
+//	}
+package retry
+
+import (
+	"context"
+	"iter"
+	"math/rand/v2"
+	"time"
+)
+
+// Plan describes the pauses between attempts. The first is Min, and each further one is twice as long, up to Max.
+type Plan struct {
+	Min, Max time.Duration // without Max, all pauses are Min
+	Tries    int           // maximum number of attempts; 0: any number
+	// Jitter shortens each pause by up to a half at random, so that peers that have lost the same peer do not all dial it
+	// again at the same time.
+	Jitter bool
+}
+
+// Attempt is one turn of the loop. The body of the loop may change the pauses.
+type Attempt struct {
+	Number int           // 1 for the first attempt
+	Pause  time.Duration // after this attempt
+	Next   time.Duration // after the next attempt
+}
+
+// Attempts yields the first attempt at once, and each further one after a pause, until ctx ends. Before each attempt, it
+// gets a channel from each of the functions restarts, of which there may be two. When one of these channels is closed, the
+// pause ends, and the pauses begin again with plan.Min.
+func Attempts(ctx context.Context, plan Plan, restarts ...func() <-chan struct{}) iter.Seq[*Attempt] {
+	return func(yield func(*Attempt) bool) {
+		for a := (Attempt{Next: plan.Min}); ; {
+			a = Attempt{a.Number + 1, a.Next, max(plan.Min, min(2*a.Next, plan.Max))}
+			var restart [2]<-chan struct{}
+			for i, next := range restarts {
+				restart[i] = next()
+			}
+			if !yield(&a) || a.Number == plan.Tries {
+				return
+			}
+			if plan.Jitter {
+				a.Pause = a.Pause/2 + rand.N(a.Pause/2+1)
+			}
+			select {
+			case <-time.After(a.Pause):
+			case <-restart[0]:
+			case <-restart[1]:
+			case <-ctx.Done():
+			}
+			if ctx.Err() != nil {
+				return
+			}
+			if isClosed(restart[0]) || isClosed(restart[1]) {
+				a.Next = plan.Min
+			}
+		}
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
