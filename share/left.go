@@ -23,7 +23,7 @@ import (
 )
 
 // leftFiles are the encrypted files of sealed offers: at the sender, until the holder has them, and at the
-// holder, until the receivers have them. Each offer has a directory with its ID. See package offer, left.go.
+// holder, until the receivers have them. Each offer has a directory with its ID. See package offer, deposit.go.
 type leftFiles struct{ *Library }
 
 func (l leftFiles) sealedDir() string { return l.files.SealedOffers() }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -33,39 +34,27 @@ const (
 // DHT key that begins with prefix. Offers that have ended also match, so that the receiver learns why the
 // code is refused.
 func (d *Desk) Matches(prefix []byte) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, s := range d.book.Sent {
-		if !s.answers() {
-			continue
-		}
-		code := s.fullCode()
-		for _, number := range []string{code.Number, code.ShortNumber()} {
-			key, err := multihash.Decode(names.Code{Number: number}.Key())
-			if err == nil && bytes.HasPrefix(key.Digest, prefix) {
-				return true
-			}
-		}
-	}
-	return false
+	return len(d.selectSent(func(s *sentOffer) bool {
+		return s.asKind().answersCode() && slices.ContainsFunc(listNumberKeys(s.parseCode()), func(key multihash.Multihash) bool {
+			decoded, err := multihash.Decode(key)
+			return err == nil && bytes.HasPrefix(decoded.Digest, prefix)
+		})
+	})) > 0
 }
 
-// announce announces the code of an offer in the DHTs until ctx ends.
-func (d *Desk) announce(ctx context.Context, id string) {
-	o, ok := d.openOffer(id)
-	if !ok { // the offer has just ended
-		return
-	}
+// listNumberKeys returns the DHT keys of the number of a code. Users of earlier versions type all its digits, and others only
+// the first four.
+func listNumberKeys(code names.Code) []multihash.Multihash {
+	return slices.CompactFunc([]multihash.Multihash{code.Key(), names.Code{Number: code.ShortNumber()}.Key()}, slices.Equal)
+}
+
+// announceCode announces the code in the DHTs until ctx ends.
+func (s codedOffer) announceCode(ctx context.Context) {
 	var public sync.WaitGroup
 	defer public.Wait()
-	public.Go(func() { d.announceInIPFS(ctx, id) })
-	n, code := d.cfg.Node, (&sent{Offer: o}).fullCode()
-	keys := []multihash.Multihash{code.Key()} // for earlier versions, whose users type the whole number
-	if short := code.ShortNumber(); short != code.Number {
-		keys = append(keys, names.Code{Number: short}.Key())
-	}
-	for wait := announceSoon; ; {
-		changed := n.NextChange()
+	public.Go(func() { s.announceInIPFS(ctx) })
+	n, keys := s.desk.cfg.Node, listNumberKeys(s.copyOffer().parseCode())
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: announceSoon, Max: announceEvery}, n.NextChange) {
 		bounded, cancel := context.WithTimeout(ctx, announceMax)
 		sent := 0
 		if n.WaitDHT(bounded) {
@@ -74,54 +63,43 @@ func (d *Desk) announce(ctx context.Context, id string) {
 			}
 		}
 		cancel()
-		d.cfg.Log.Debug("a code was announced", "dhts", sent)
-		select {
-		case <-time.After(wait):
-			if sent > 0 {
-				wait = min(2*wait, announceEvery)
-			}
-		case <-changed:
-			wait = announceSoon
-		case <-ctx.Done():
-			return
+		s.desk.cfg.Log.Debug("a code was announced", "dhts", sent)
+		if sent == 0 {
+			attempt.Next = attempt.Pause
 		}
 	}
 }
 
-// announceInIPFS announces the code of an offer in the public IPFS DHT until ctx ends. The node may join this DHT while
-// the offer is open.
-func (d *Desk) announceInIPFS(ctx context.Context, id string) {
-	n := d.cfg.Node
+// announceInIPFS announces the code in the public IPFS DHT until ctx ends. The node may join this DHT while the offer is
+// open.
+func (s codedOffer) announceInIPFS(ctx context.Context) {
+	n := s.desk.cfg.Node
 	for changed := n.NextChange(); !n.HasIPFS(); changed = n.NextChange() {
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if node.Await(ctx, changed) != nil {
 			return
 		}
 	}
-	first, later := d.keysInIPFS(id)
+	first, later := s.listKeysInIPFS()
 	defer n.StopProviding(slices.Concat(first, later)...)
 	for _, keys := range [][]multihash.Multihash{first, later} {
 		if err := n.KeepProvidingIPFS(keys...); err != nil {
-			d.cfg.Log.Warn("announce a code", "err", err)
+			s.desk.cfg.Log.Warn("announce a code", "err", err)
 		}
-		if !pause(ctx, numberDelay) {
+		if node.Await(ctx, time.After(numberDelay)) != nil {
 			return
 		}
 	}
 	<-ctx.Done()
 }
 
-// keysInIPFS returns the DHT keys under which the code of an open offer is announced in the public IPFS DHT: at once,
-// and after numberDelay for receivers with earlier versions.
-func (d *Desk) keysInIPFS(id string) (first, later []multihash.Multihash) {
-	for _, r := range d.rendezvousOf(id) {
+// listKeysInIPFS locks desk.mu, and returns the DHT keys under which the code of an open offer is announced in the public IPFS
+// DHT: at once, and after numberDelay for receivers with earlier versions.
+func (s *sentOffer) listKeysInIPFS() (first, later []multihash.Multihash) {
+	for _, r := range s.computeRendezvous() {
 		first = append(first, r.Key)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if s := d.book.sentBy(id); first != nil && s != nil && !s.HideNumber {
-		later = append(later, s.fullCode().Key())
+	if first != nil && !s.HideNumber {
+		later = append(later, s.copyOffer().parseCode().Key())
 	}
 	return first, later
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +17,44 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+// codedOffer is an offer for the peers that know its code.
+type codedOffer struct{ *sentOffer }
+
+func (s codedOffer) run(ctx context.Context) { s.desk.runWhile(ctx, s.isOpen, s.announceCode) }
+
+func (s codedOffer) answersCode() bool { return true }
+
+func (s codedOffer) applyState(t *report.OfferTaker, state report.OfferState) report.OfferState {
+	if state == report.OfferDelivered && s.incomplete[t.Peer] { // web pages and earlier versions report this although they lack some files
+		state = report.OfferWaiting
+	}
+	if t.State == report.OfferDelivered && state.Open() {
+		return "" // a request that was late, or the receiver downloads the files again
+	}
+	setTakerState(t, state)
+	return s.findEnd()
+}
+
+// parseCode returns the code of the offer. After the end, and at a holder, it has only the number, which is not secret.
+func (s *sentOffer) parseCode() names.Code {
+	number, words, _ := strings.Cut(s.Code, "-")
+	return names.Code{Number: number, Words: words}
+}
+
+// listCodes returns the codes that open the offer. A sealed offer has verifiers in place of the words, and may have two
+// codes; see longerCode.
+func (s *sentOffer) listCodes() []names.Code {
+	code := s.parseCode()
+	switch f := s.Stored; {
+	case f == nil:
+		return []names.Code{code}
+	case f.Longer == nil:
+		return []names.Code{{Number: code.Number, Words: f.Verifier}}
+	default:
+		return []names.Code{{Number: code.ShortNumber(), Words: f.Verifier}, {Number: f.Longer.Number, Words: f.Longer.Verifier}}
+	}
+}
+
 // serveCode lets a receiver prove that it knows a code, and sends it the offer.
 func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	if err := s.SetDeadline(time.Now().Add(proveMax)); err != nil {
@@ -25,80 +64,58 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	if d.cfg.Blocked(p) {
 		return report.ErrRefused
 	}
-	var id string
+	var o *sentOffer
 	var code names.Code
-	_, err := Check(s, func(number string) (Opening, error) {
-		var err error
-		id, code, err = d.findByNumber(number, p)
+	_, err := checkReceiver(s, func(number string) (_ codeCheck, err error) {
+		o, code, err = d.findByNumber(number, p)
 		byToken := len(number) == names.TokenLen
-		return Opening{Words: code.Words, Judge: func(right bool) (int, error) { return d.checkWords(id, p, right, byToken) }}, err
+		return codeCheck{Words: code.Words, Judge: func(right bool) (int, error) { return o.recordProof(p, right, byToken) }}, err
 	}, d.cfg.Node.ID(), p, rand.Reader)
+	if errors.As(err, new(*wrongWordsError)) {
+		o.handleWrongCode(func() { awaitClose(s) })
+	}
+	if isRefusal(err) || errors.Is(err, errNoCode) {
+		return nil // the refusal was already sent; an error would reset the stream, and the other side might never read the refusal
+	}
 	if err != nil {
-		if errors.As(err, new(*WrongWordsError)) {
-			d.afterWrongCode(id, func() { awaitClose(s) })
-		}
-		if isRefusal(err) || errors.Is(err, ErrNoCode) {
-			return nil // the refusal was already sent; an error would reset the stream, and the other side might never read the refusal
-		}
 		return err
 	}
-	d.awaitSize(ctx, id)
+	o.awaitSize(ctx)
 	var checking sync.WaitGroup
 	defer checking.Wait()
-	h := d.headOf(ctx, id, code.Number, &checking)
-	if h == nil {
-		return wire.WriteLine(s, message{Error: "it has just ended"})
-	}
-	return wire.WriteLine(s, message{Offer: h})
+	return wire.WriteLine(s, d.describeOffer(ctx, o.copyOffer(), code.Number, &checking))
 }
 
 // unchangedMax is how long the receiver waits for the check whether the offered files have changed. If the disk is
 // slower, the receiver gets the offer without the IDs of the files.
 const unchangedMax = 250 * time.Millisecond
 
-// headOf returns the description of an open offer, or nil if it has ended. If it has a few unchanged files, the
-// description has their IDs, so that the receiver can download them without requesting the items first. The caller
-// must wait for checking after it has sent the description, because a blocked disk may delay the check.
-func (d *Desk) headOf(ctx context.Context, id, number string, checking *sync.WaitGroup) *head {
-	d.mu.Lock()
-	s := d.book.sentBy(id)
-	if s == nil || !s.State.Open() {
-		d.mu.Unlock()
-		return nil
+// describeOffer returns the last line for a receiver that has proved the code with the given number. If the offer has a few
+// unchanged files, the line has their IDs, so that the receiver can download them without requesting the items first. The
+// caller must wait for checking after it has sent the line, because a blocked disk may delay the check.
+func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, checking *sync.WaitGroup) message {
+	if !o.State.Open() {
+		return message{Error: "it has just ended"}
 	}
-	o, paths, stored := s.Offer, slices.Clone(s.Paths), s.Stored
-	d.mu.Unlock()
-	o.Alias = d.cfg.Node.Alias()
-	if stored != nil {
-		return stored.forNumber(number).head(o)
+	if o.Stored != nil {
+		return message{Offer: o.Stored.newHead(o.Offer, d.cfg.Node.Alias(), number)}
 	}
-	h := headOf(o, time.Now())
+	h := newHead(o.Offer, d.cfg.Node.Alias())
 	if o.Hashing || o.Count == 0 || o.Count > report.OfferItemsShown {
-		return h
+		return message{Offer: h}
 	}
 	ctx, cancel := context.WithTimeout(ctx, unchangedMax)
 	defer cancel()
 	unchanged := make(chan []report.OfferItem, 1)
-	checking.Go(func() { unchanged <- d.cfg.Unchanged(ctx, paths) })
+	checking.Go(func() { unchanged <- d.cfg.Unchanged(ctx, o.Paths) })
 	select {
 	case items := <-unchanged:
 		if len(items) == o.Count {
-			h.Items, h.Size = items, sizeOf(items)
+			h.Items, h.Size = items, sumSizes(items)
 		}
 	case <-ctx.Done():
 	}
-	return h
-}
-
-// openOffer returns an offer of this peer, or false if it has ended.
-func (d *Desk) openOffer(id string) (o report.Offer, ok bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	s := d.book.sentBy(id)
-	if s == nil || !s.State.Open() {
-		return o, false
-	}
-	return s.Offer, true
+	return message{Offer: h}
 }
 
 // awaitClose closes this side of a stream, and waits a moment until the other side has read everything.
@@ -114,70 +131,71 @@ const (
 	awaitCloseBytes = 4096 // limit for what the other side may still send
 )
 
-// findByNumber returns the offer whose code has this number or token, and the code, or the reason why
-// p can't open it.
-func (d *Desk) findByNumber(number string, p peer.ID) (id string, _ names.Code, err error) {
+// findByNumber returns the offer whose code has this number or token, and the code, or the reason why p can't open it.
+// Web pages send only the first four digits of a number.
+func (d *Desk) findByNumber(number string, p peer.ID) (_ *sentOffer, _ names.Code, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	err = ErrNoCode
+	err = errNoCode
 	for _, s := range slices.Backward(d.book.Sent) {
-		switch code, ok := s.findCode(number, p, d.cfg.Node.ID()); {
-		case !ok:
-		case s.answers():
-			return s.ID, code, d.refusesCode(s, p, len(number) == names.TokenLen)
-		case s.arrives() && s.State.Open():
-			err = ErrCodeEarly
+		for i, code := range s.listCodes() {
+			if number != code.Number && number != code.ShortNumber() && (i >= len(s.rendezvous) || number != s.rendezvous[i].Token(p, d.cfg.Node.ID())) {
+				continue
+			}
+			if s.asKind().answersCode() {
+				return s, code, s.checkAdmission(p, len(number) == names.TokenLen)
+			}
+			if _, arrives := s.asKind().(custody); arrives {
+				err = errCodeEarly
+			}
 		}
 	}
-	return "", names.Code{}, err
+	return nil, names.Code{}, err
 }
 
-// refusesCode returns the reason why p can't open the offer s by its code, or nil. The argument byToken reports whether p
-// has sent the token instead of the number. The caller holds d.mu.
-func (d *Desk) refusesCode(s *sent, p peer.ID, byToken bool) error {
+// checkAdmission returns the reason why p can't open the offer by its code, or nil. The argument byToken reports whether p
+// has sent the token instead of the number.
+func (s *sentOffer) checkAdmission(p peer.ID, byToken bool) error {
 	switch {
-	case s.State == report.OfferLocked || s.triesLeft(p, byToken) == 0:
+	case s.State == report.OfferLocked || s.countTriesLeft(p, byToken) == 0:
 		return ErrCodeTries
 	case s.State == report.OfferExpired || s.State == report.OfferEnded:
 		return ErrCodeExpired
 	case !s.State.Open():
-		return ErrCodeUsed
-	case s.admits(p) || s.Left > 0 || d.idleTaker(s) >= 0:
+		return errCodeUsed
+	case s.hasAdmitted(p) || s.Left > 0 || s.findIdleTaker() >= 0:
 		return nil
-	case s.hasOpenReceiver() && !s.isOver():
+	case s.hasOpenReceiver() && !s.hasExpired():
 		return ErrCodeBusy
 	}
-	return ErrCodeUsed
+	return errCodeUsed
 }
 
-// checkWords records whether p knew the words of a code, and returns how many more wrong codes p can try.
-// If p has opened the offer before, it does not count as another receiver.
-func (d *Desk) checkWords(id string, p peer.ID, right, byToken bool) (left int, err error) {
+// recordProof locks desk.mu, and records whether p knew the words of the code. It returns how many more wrong codes p can
+// try. If p has opened the offer before, it does not count as another receiver.
+func (s *sentOffer) recordProof(p peer.ID, right, byToken bool) (left int, err error) {
+	d := s.desk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	s := d.book.sentBy(id)
-	if s == nil {
-		return 0, ErrCodeExpired
-	}
-	if err := d.refusesCode(s, p, byToken); err != nil {
+	if err := s.checkAdmission(p, byToken); err != nil {
 		return 0, err
 	}
 	if !right {
-		s.countWrong(p, byToken)
-		d.record()
-		return s.triesLeft(p, byToken), nil
+		s.countWrongCode(p, byToken)
+		d.saveBook()
+		return s.countTriesLeft(p, byToken), nil
 	}
 	delete(s.incomplete, p)
-	if !s.admits(p) {
-		taker := report.OfferTaker{Peer: p, State: report.OfferAccepted, At: time.Now().UTC().Truncate(time.Second)}
+	if !s.hasAdmitted(p) {
+		taker := report.OfferTaker{Peer: p, State: report.OfferAccepted, At: makeTimestamp()}
 		for _, n := range d.cfg.Node.Neighbors() {
 			if n.ID == p {
 				taker.Alias = names.Escape(n.Alias)
 			}
 		}
-		d.takePlace(s)
+		s.takePlace()
 		s.addTaker(taker)
-		d.record()
+		d.saveBook()
 	}
 	return 0, nil
 }

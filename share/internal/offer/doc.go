@@ -1,14 +1,15 @@
 // Package offer manages offers: sets of files, or a text, that one peer sends to another. A [Desk] creates
-// and receives them. Begin with desk.go.
+// and receives them. Begin with sent.go, which names the five kinds of offers.
 //
-//	book.go                    the file in which offers are stored
-//	announce.go, code.go       the sender announces a code, and checks the words of a receiver
-//	find.go                    the receiver of a code finds the sender, and proves the words
-//	give.go, inbox.go          offers to a peer that is chosen by name: delivery and inbox
-//	left.go                    sealed offers, which wait at a third peer for their receivers
-//	hash.go                    receivers that use a code before the files are hashed
-//	follow.go                  messages during the download, if either side stops it
-//	prove.go                   the exchange in which both sides prove that they know a code
+//	desk.go, book.go           runs the offers, ends expired ones, and stores them in a file
+//	code.go, announce.go       an offer with a code: the sender checks the words of receivers, and announces it
+//	guesses.go, places.go      how many wrong and right codes it accepts
+//	direct.go, inbox.go        an offer to a peer that is chosen by name: delivery and inbox
+//	request.go                 a code with which others send files to this peer
+//	deposit.go, custody.go     a sealed offer at its sender, and at the third peer where it waits for its receivers
+//	serve.go, hash.go          the sender answers its receivers, also before the files are hashed
+//	find.go, ask.go, follow.go the receiver finds the sender of a code, requests the items, and watches the offer
+//	prove.go, lines.go         the lines of the two protocols
 //
 // The package does not transfer the files. They are downloaded by /p2pshare/data/1 like any other content,
 // and Desk.Allows lets the receiver do that.

@@ -6,11 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -54,8 +59,8 @@ type codeSearch struct {
 
 	mu      sync.Mutex // guards the fields below
 	seen    map[peer.ID]bool
-	proved  map[bool]int // number of peers to which the code was proved, with its number and with a token
-	refused error        // the most informative refusal so far
+	proved  limit.Counter[bool] // number of peers to which the code was proved, with its number and with a token
+	refused error               // the most informative refusal so far
 	found   *report.Offer
 	done    context.CancelFunc
 	group   sync.WaitGroup
@@ -64,12 +69,12 @@ type codeSearch struct {
 
 // Find finds the peer that has an offer with the number of this code, proves to it that this peer knows the
 // words, and returns its offer. It sends nothing that could be used later to test guesses of the words. The
-// given peers are asked first. If the local network does not answer immediately, Find calls searching(). The
+// given peers are asked first. If the local network does not answer immediately, Find calls the function searching. The
 // search continues until ctx ends. Then Find returns the refusal that it received, or ErrNotFound.
 func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo, searching func()) (report.Offer, error) {
 	search, cancel := context.WithCancel(ctx)
 	defer cancel()
-	f := &codeSearch{desk: d, code: code, seen: map[peer.ID]bool{d.cfg.Node.ID(): true}, proved: map[bool]int{}, done: cancel, slots: make(chan struct{}, askParallel)}
+	f := &codeSearch{desk: d, code: code, seen: map[peer.ID]bool{d.cfg.Node.ID(): true}, done: cancel, slots: make(chan struct{}, askParallel)}
 	if code.Long() {
 		keys := seal.KeysOfCode(code)
 		f.code.Words, f.note = keys.Verifier, &keys.Note
@@ -78,9 +83,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 		}
 	}
 	f.rendezvous = sync.OnceValue(f.code.Rendezvous)
-	for _, p := range peers {
-		f.askOnce(search, p, false)
-	}
+	f.askPeers(search, slices.Values(peers), false)
 	f.group.Go(func() { f.askNetwork(search) })
 	f.group.Go(func() { f.searchDHTs(search, searching) })
 	<-search.Done()
@@ -101,11 +104,10 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 // askNetwork asks the local network repeatedly, because datagrams get lost, the peers of a busy network
 // answer only some of them, and the sender may just be starting.
 func (f *codeSearch) askNetwork(ctx context.Context) {
-	for wait := searchAgain; ctx.Err() == nil; wait = min(2*wait, searchEvery) {
-		round, cancel := patience.WithTimeout(ctx, wait)
-		for p := range f.desk.cfg.Node.Want(round, f.code.Key()) {
-			f.askOnce(ctx, p, false)
-		}
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: searchAgain, Max: searchEvery}) {
+		round, cancel := patience.WithTimeout(ctx, attempt.Pause)
+		attempt.Pause = 0
+		f.askPeers(ctx, f.desk.cfg.Node.Want(round, f.code.Key()), false)
 		<-round.Done() // without a local network, Want returns immediately, so wait here for the end of the round
 		cancel()
 	}
@@ -113,32 +115,28 @@ func (f *codeSearch) askNetwork(ctx context.Context) {
 
 func (f *codeSearch) searchDHTs(ctx context.Context, searching func()) {
 	n := f.desk.cfg.Node
-	if !pause(ctx, searchAgain/4) { // first wait for the local network, which may answer immediately
+	if node.Await(ctx, time.After(searchAgain/4)) != nil { // first wait for the local network, which may answer immediately
 		return
 	}
 	searching()
+	attempts := retry.Attempts(ctx, retry.Plan{Min: searchAgain, Max: searchEvery}, n.NextChange) // begin again in another network
 	f.group.Go(func() {
-		f.searchOften(ctx, func() {
-			if !n.HasIPFS() {
-				return
+		for range attempts {
+			if n.HasIPFS() {
+				f.askPeers(ctx, n.WatchProvidersIPFS(ctx, f.rendezvous().Key), true)
 			}
-			for p := range n.WatchProvidersIPFS(ctx, f.rendezvous().Key) {
-				f.askOnce(ctx, p, true)
-			}
-		})
+		}
 	})
 	waited := false
-	f.searchOften(ctx, func() {
+	for range attempts {
 		if n.HasIPFS() && !waited {
 			waited = true
 			f.searchOwnDHTs(ctx, numberAfter)
 		}
 		if n.WaitDHT(ctx) {
-			for p := range n.FindProviders(ctx, f.code.Key()) {
-				f.askOnce(ctx, p, false)
-			}
+			f.askPeers(ctx, n.FindProviders(ctx, f.code.Key()), false)
 		}
-	})
+	}
 }
 
 // searchOwnDHTs searches all DHTs except that of IPFS for the number. It returns after the given time.
@@ -146,44 +144,36 @@ func (f *codeSearch) searchOwnDHTs(ctx context.Context, wait time.Duration) {
 	const closest = 20 // servers that store a record
 	bounded, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	for p := range f.desk.cfg.Node.FindProvidersWithin(bounded, f.code.Key(), closest, nil) {
-		f.askOnce(ctx, p, false)
-	}
+	f.askPeers(ctx, f.desk.cfg.Node.FindProvidersWithin(bounded, f.code.Key(), closest, nil), false)
 	<-bounded.Done()
 }
 
-// searchOften repeats a search until ctx ends.
-func (f *codeSearch) searchOften(ctx context.Context, search func()) {
-	for wait := searchAgain; ; wait = min(2*wait, searchEvery) {
-		changed := f.desk.cfg.Node.NextChange()
-		search()
-		select {
-		case <-time.After(wait):
-		case <-changed: // the node has entered another network
-			wait = searchAgain
-		case <-ctx.Done():
-			return
+// askPeers asks each peer that was not asked before whether it has an offer with this code. The argument rendezvous reports
+// whether the peers were found by the rendezvous of the code.
+func (f *codeSearch) askPeers(ctx context.Context, peers iter.Seq[peer.AddrInfo], rendezvous bool) {
+	for p := range peers {
+		if !f.admitPeer(p.ID) {
+			continue
 		}
+		f.group.Go(func() {
+			for range retry.Attempts(ctx, retry.Plan{Min: askAgain, Max: askAgainMax}) {
+				if o, err := f.askInTurn(ctx, p, rendezvous); f.recordResult(p, o, err) {
+					return
+				}
+			}
+		})
 	}
 }
 
-// askOnce asks p whether p has an offer with this code, unless p was asked before. The argument rendezvous reports
-// whether p was found by the rendezvous of the code.
-func (f *codeSearch) askOnce(ctx context.Context, p peer.AddrInfo, rendezvous bool) {
+// admitPeer reports whether p is asked. Its ID is empty if only its address is known.
+func (f *codeSearch) admitPeer(p peer.ID) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.seen[p.ID] && p.ID != "" || len(f.seen) > askedMax || f.desk.cfg.Blocked(p.ID) {
-		return
+	if f.seen[p] && p != "" || len(f.seen) > askedMax || f.desk.cfg.Blocked(p) {
+		return false
 	}
-	f.seen[p.ID] = true
-	f.group.Go(func() {
-		for wait := askAgain; ; wait = min(2*wait, askAgainMax) {
-			o, err := f.askInTurn(ctx, p, rendezvous)
-			if f.answered(p, o, err) || !pause(ctx, wait) {
-				return
-			}
-		}
-	})
+	f.seen[p] = true
+	return true
 }
 
 func (f *codeSearch) askInTurn(ctx context.Context, p peer.AddrInfo, rendezvous bool) (report.Offer, error) {
@@ -195,22 +185,22 @@ func (f *codeSearch) askInTurn(ctx context.Context, p peer.AddrInfo, rendezvous 
 	}
 	if rendezvous {
 		o, err := f.proveCode(ctx, p, true)
-		if errors.Is(err, ErrNoCode) { // the sender has restarted, and has not computed the rendezvous yet
+		if errors.Is(err, errNoCode) { // the sender has restarted, and has not computed the rendezvous yet
 			return f.proveCode(ctx, p, false)
 		}
 		return o, err
 	}
 	o, err := f.proveCode(ctx, p, false)
 	if errors.Is(err, ErrCodeTries) || errors.Is(err, errTooManyHave) { // strangers may have used up the tries for the number
-		if o, errToken := f.proveCode(ctx, p, true); !errors.Is(errToken, ErrNoCode) {
+		if o, errToken := f.proveCode(ctx, p, true); !errors.Is(errToken, errNoCode) {
 			return o, errToken
 		}
 	}
 	return o, err
 }
 
-// answered() stores the result of asking p, and reports whether the result is final.
-func (f *codeSearch) answered(p peer.AddrInfo, o report.Offer, err error) bool {
+// recordResult stores the result of asking p, and reports whether the result is final.
+func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
@@ -222,12 +212,12 @@ func (f *codeSearch) answered(p peer.AddrInfo, o report.Offer, err error) bool {
 		if f.refused == nil {
 			patience.AfterFunc(settleMax, f.done)
 		}
-		if wrong := new(WrongWordsError); f.refused == nil || errors.As(err, &wrong) {
-			f.refused = refusalOf(err, f.code, f.note != nil)
+		if wrong := new(wrongWordsError); f.refused == nil || errors.As(err, &wrong) {
+			f.refused = explainRefusal(err, f.code, f.note != nil)
 		}
 	default:
 		f.desk.cfg.Log.Debug("a peer with the number of a code gives nothing", "peer", p.ID, "err", err)
-		return errors.Is(err, ErrNoCode) && f.note == nil || // a sealed offer may just be on its way to the peer
+		return errors.Is(err, errNoCode) && f.note == nil || // a sealed offer may just be on its way to the peer
 			errors.Is(err, errTooManyHave) || errors.Is(err, report.ErrCorrupt)
 	}
 	return true
@@ -238,7 +228,7 @@ func (f *codeSearch) answered(p peer.AddrInfo, o report.Offer, err error) bool {
 func (f *codeSearch) limitProofs(byToken bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.proved[byToken]++; f.proved[byToken] > provedMax {
+	if !f.proved.Enter(byToken, provedMax) {
 		return errTooManyHave
 	}
 	return nil
@@ -263,34 +253,22 @@ func (a *admissionWriter) Write(p []byte) (int, error) {
 	return a.ReadWriter.Write(p)
 }
 
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // proveCode proves the code to one peer, and returns its offer. With byToken it sends a token instead of the number.
-func (f *codeSearch) proveCode(ctx context.Context, p peer.AddrInfo, byToken bool) (report.Offer, error) {
+func (f *codeSearch) proveCode(ctx context.Context, p peer.AddrInfo, byToken bool) (_ report.Offer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, proveMax)
 	defer cancel()
 	n := f.desk.cfg.Node
 	if p.ID == "" {
-		learnt, err := n.Learn(ctx, p)
-		if err != nil {
+		if p, err = n.Learn(ctx, p); err != nil {
 			return report.Offer{}, err
 		}
-		p = learnt
 	}
 	s, err := n.DialStream(ctx, p, CodeProtocol)
 	if err != nil {
 		return report.Offer{}, err
 	}
 	defer s.Reset()
-	stop := context.AfterFunc(ctx, func() { s.Reset() })
-	defer stop()
+	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	code := f.code
 	if byToken {
 		code.Number = f.rendezvous().Token(n.ID(), p.ID)
@@ -304,45 +282,49 @@ func (f *codeSearch) proveCode(ctx context.Context, p peer.AddrInfo, byToken boo
 	if err != nil {
 		return report.Offer{}, err
 	}
-	if m.Offer == nil {
-		return report.Offer{}, &report.CorruptError{Peer: p.ID, Reason: "it says nothing of what it offers"}
-	}
-	o, err := m.Offer.offer(time.Now())
+	o, err := f.openOffer(p.ID, m.Offer)
 	if err != nil {
 		return report.Offer{}, &report.CorruptError{Peer: p.ID, Reason: err.Error()}
-	}
-	o.From = p.ID
-	if o.Sealed != (f.note != nil) {
-		return report.Offer{}, &report.CorruptError{Peer: p.ID, Reason: "its offer does not belong to the code"}
-	}
-	if o.Sealed {
-		if err := f.desk.openNote(&o, *f.note, m.Offer.Sealed); err != nil {
-			return report.Offer{}, &report.CorruptError{Peer: p.ID, Reason: err.Error()}
-		}
 	}
 	return o, nil // the receiver sends no confirmation, because the sender reads nothing more
 }
 
+// openOffer checks the offer that p has sent after the proof, and decrypts its description if the code is long.
+func (f *codeSearch) openOffer(p peer.ID, h *head) (report.Offer, error) {
+	if h == nil {
+		return report.Offer{}, errors.New("it says nothing of what it offers")
+	}
+	o, err := h.parseOffer()
+	switch o.From = p; {
+	case err != nil:
+	case o.Sealed != (f.note != nil):
+		err = errors.New("its offer does not belong to the code")
+	case o.Sealed:
+		err = f.desk.openNote(&o, *f.note, h.Sealed)
+	}
+	return o, err
+}
+
 // isRefusal reports whether err shows that the peer has, or had, an offer with the number of the code.
 func isRefusal(err error) bool {
-	_, wrong := errors.AsType[*WrongWordsError](err)
-	return wrong || errors.Is(err, ErrImpostor) || errors.Is(err, ErrCodeUsed) || errors.Is(err, ErrCodeExpired) ||
+	_, wrong := errors.AsType[*wrongWordsError](err)
+	return wrong || errors.Is(err, errImpostor) || errors.Is(err, errCodeUsed) || errors.Is(err, ErrCodeExpired) ||
 		errors.Is(err, ErrCodeTries) || errors.Is(err, ErrCodeBusy)
 }
 
-func refusalOf(err error, c names.Code, long bool) error {
-	if wrong, ok := errors.AsType[*WrongWordsError](err); ok {
+func explainRefusal(err error, c names.Code, long bool) error {
+	if wrong, ok := errors.AsType[*wrongWordsError](err); ok {
 		err = fmt.Errorf("the number %s is right, and the words are not", c.Number)
 		if long { // wrong tries never end a sealed offer
 			err = report.WithKey(err, "code.wrong", nil)
 		} else {
-			err = report.WithKey(fmt.Errorf("%w: %s", err, triesLeft(wrong.Left)), "code.wrong_tries", report.Values{"left": max(0, min(wrong.Left, triesMax))})
+			err = report.WithKey(fmt.Errorf("%w: %s", err, describeTries(wrong.Left)), "code.wrong_tries", report.Values{"left": max(0, min(wrong.Left, triesMax))})
 		}
 	}
 	return fmt.Errorf("%w: %w", err, report.ErrRefused)
 }
 
-func triesLeft(left int) string {
+func describeTries(left int) string {
 	switch {
 	case left <= 0:
 		return "no try is left"

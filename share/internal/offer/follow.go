@@ -1,15 +1,14 @@
 package offer
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -40,77 +39,60 @@ var ErrEnded = errors.New("the sender ended the offer")
 func (d *Desk) Follow(ctx context.Context, o report.Offer) (_ context.Context, leave func(complete bool) (ended bool)) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	lasting, hangUp := context.WithCancel(context.WithoutCancel(ctx)) // not cancelled by Ctrl-C, so that this peer can still report that the download stops
-	stopped, done := make(chan struct{}), make(chan struct{})
+	stopped, stop := context.WithCancel(context.Background())
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if d.follow(lasting, o, stopped) {
-			d.withdrawn(o.ID, o.From, report.OfferEnded)
+		if d.watchSender(lasting, stopped, o) {
+			d.recordWithdrawal(o.ID, o.From)
 			cancel(ErrEnded)
 		}
 	}()
 	return ctx, func(complete bool) bool {
+		defer cancel(nil)
+		defer stop()
 		if !complete {
-			close(stopped)
+			stop()
 			late, end := patience.WithTimeout(context.Background(), lastWordMax)
-			select {
-			case <-done:
-			case <-late.Done():
-			}
+			node.Await(late, done)
 			end()
 		}
 		hangUp()
 		<-done
-		ended := errors.Is(context.Cause(ctx), ErrEnded)
-		cancel(nil)
-		return ended
+		return errors.Is(context.Cause(ctx), ErrEnded)
 	}
 }
 
-// follow keeps a stream to the sender of o until the download has stopped, and reports whether the sender has
+// watchSender keeps a stream to the sender of o until the download has stopped, and reports whether the sender has
 // ended the offer during the download.
-func (d *Desk) follow(ctx context.Context, o report.Offer, stopped <-chan struct{}) (ended bool) {
-	for wait := followAgain; ; wait = min(2*wait, followAgainMax) {
+func (d *Desk) watchSender(ctx, stopped context.Context, o report.Offer) (ended bool) {
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: followAgain, Max: followAgainMax}, stopped.Done) {
 		begun := time.Now()
-		state, err := d.followOnce(ctx, o, stopped)
-		if err == nil {
-			return state != report.OfferDelivered
-		}
-		if errors.Is(err, errRefused) {
-			return false // refused by a sender of an earlier version, which does not know this request
+		last := attempt.Number > 1 && stopped.Err() != nil // ask once more after the stop, because the download may have failed because the offer has ended
+		state, err := d.followOffer(ctx, stopped, o.From, o.ID)
+		if err == nil || last || errors.Is(err, errRefused) { // a sender of an earlier version does not know this request
+			return err == nil && state != report.OfferDelivered
 		}
 		if time.Since(begun) > followAgainMax {
-			wait = followAgain
-		}
-		select {
-		case <-time.After(wait):
-		case <-stopped: // ask once more: the download may have failed because the offer has ended
-			state, err := d.followOnce(ctx, o, stopped)
-			return err == nil && state != report.OfferDelivered
-		case <-ctx.Done():
-			return false
+			attempt.Pause, attempt.Next = followAgain, 2*followAgain
 		}
 	}
+	return false
 }
 
-// followOnce opens one stream, and returns the state in which the offer ended. It returns an error if the
-// stream ended before the offer did.
-func (d *Desk) followOnce(ctx context.Context, o report.Offer, stopped <-chan struct{}) (report.OfferState, error) {
-	s, err := d.open(ctx, o.From, message{Op: opFollow, ID: o.ID, Alias: d.cfg.Node.Alias()})
+// followOffer opens one stream to p, and returns the state in which its offer ended. It returns an error if the stream
+// ended before the offer did. When the context stopped ends, it reports that this peer no longer downloads the offer.
+func (d *Desk) followOffer(ctx, stopped context.Context, p peer.ID, id string) (report.OfferState, error) {
+	s, err := d.openRequest(ctx, p, message{Op: opFollow, ID: id, Alias: d.cfg.Node.Alias()})
 	if err != nil {
 		return "", err
 	}
 	defer s.end()
-	over := make(chan struct{})
-	defer close(over)
-	go func() {
-		select {
-		case <-stopped:
-			if wire.WriteLine(s, message{State: report.OfferWaiting}) == nil {
-				s.CloseWrite()
-			}
-		case <-over:
+	defer context.AfterFunc(stopped, func() {
+		if wire.WriteLine(s, message{State: report.OfferWaiting}) == nil {
+			s.CloseWrite()
 		}
-	}()
+	})()
 	for {
 		m, err := readAnswer(s.in)
 		if err == nil && m.State == "" {
@@ -127,107 +109,12 @@ func (d *Desk) followOnce(ctx context.Context, o report.Offer, stopped <-chan st
 func (d *Desk) hasEnded(ctx context.Context, o report.Offer) bool {
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
 	defer cancel()
-	stopped := make(chan struct{})
-	close(stopped)
-	state, err := d.followOnce(ctx, o, stopped)
+	stopped, stop := context.WithCancel(ctx)
+	stop()
+	state, err := d.followOffer(ctx, stopped, o.From, o.ID)
 	if err != nil || state == report.OfferDelivered {
 		return false
 	}
-	d.withdrawn(o.ID, o.From, report.OfferEnded)
+	d.recordWithdrawal(o.ID, o.From)
 	return true
-}
-
-// serveFollower reports the state of an offer to p, which downloads it, until the offer ends or p stops
-// downloading. If p stops first, serveFollower records that.
-func (d *Desk) serveFollower(ctx context.Context, s network.Stream, in *bufio.Reader, p peer.ID, q message) error {
-	d.mu.Lock()
-	o := d.book.sentBy(q.ID)
-	if o == nil || !o.State.Open() || !d.hasPlace(o, p) && !o.mayFollow(p) {
-		state := report.OfferEnded
-		switch {
-		case o != nil && o.mayFollow(p):
-			state = o.followed() // report the final state, because a short download may be complete before this request arrives
-		case o != nil && o.formerIndex(p) >= 0:
-			state = report.OfferWaiting // another peer downloads now, and p can ask again
-		}
-		d.mu.Unlock()
-		return wire.WriteLine(s, message{State: state})
-	}
-	leave := d.attend(o, p)
-	d.mu.Unlock()
-	node.Resting(ctx) // the stream may be closed to make room for another one; then the receiver opens a new one
-	d.heard(q.ID, p, q.Alias, report.OfferAccepted)
-	last, err := d.tellFollower(s, in, o)
-	leave()
-	if last.State == report.OfferWaiting || pause(ctx, returnMax) {
-		d.stopped(o, p)
-	}
-	return err
-}
-
-// tellFollower sends the state of the offer o to a receiver, until the offer has ended or the receiver stops
-// the download. It returns the last message of the receiver, which is empty if the stream broke.
-func (d *Desk) tellFollower(s network.Stream, in *bufio.Reader, o *sent) (last message, err error) {
-	if err := s.SetReadDeadline(time.Time{}); err != nil { // no deadline, because a download may take days
-		return last, err
-	}
-	said := make(chan message, 1)
-	go func() {
-		m, _ := readMessage(in)
-		said <- m
-	}()
-	for told := report.OfferState(""); ; {
-		state, changed := d.stateOf(o)
-		if state != told {
-			if err := tellState(s, state); err != nil {
-				return last, err
-			}
-			told = state
-		}
-		if !state.Open() {
-			if err := errors.Join(s.CloseWrite(), s.SetReadDeadline(time.Now().Add(awaitCloseMax))); err != nil {
-				return last, err
-			}
-			return <-said, nil
-		}
-		select {
-		case <-changed:
-		case last = <-said:
-			if last.State == "" {
-				return last, nil
-			}
-			state, _ = d.stateOf(o) // read the state again, because the offer may have ended meanwhile
-			return last, tellState(s, state)
-		}
-	}
-}
-
-// stateOf returns the state of o for a receiver that downloads it. The channel is closed at the next change.
-func (d *Desk) stateOf(o *sent) (report.OfferState, <-chan struct{}) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if o.State.Open() {
-		return report.OfferAccepted, d.changed.Next()
-	}
-	return o.followed(), d.changed.Next()
-}
-
-func tellState(s network.Stream, state report.OfferState) error {
-	if err := s.SetWriteDeadline(time.Now().Add(exchangeMax)); err != nil {
-		return err
-	}
-	return wire.WriteLine(s, message{State: state})
-}
-
-// stopped records that p no longer downloads the offer o, unless p has another stream.
-func (d *Desk) stopped(o *sent, p peer.ID) {
-	d.mu.Lock()
-	stopped := o.followers[p] == 0
-	for _, t := range o.Takers {
-		stopped = stopped && (t.Peer != p || t.State == report.OfferAccepted)
-	}
-	d.mu.Unlock()
-	if stopped {
-		d.heard(o.ID, p, "", report.OfferWaiting)
-	}
 }

@@ -22,9 +22,9 @@ const (
 // problemGuessed is shown to the user when nobody can use the number of an offer any more.
 const problemGuessed = "too many wrong codes were tried: the code now works only for p2pshare itself, and not in browsers or for earlier versions"
 
-// triesLeft returns how many more wrong codes p can try for the offer s. The argument byToken reports whether p knows
-// the token of the code. The caller holds d.mu.
-func (s *sent) triesLeft(p peer.ID, byToken bool) int {
+// countTriesLeft returns how many more wrong codes p can try for the offer s. The argument byToken reports whether p knows
+// the token of the code.
+func (s *sentOffer) countTriesLeft(p peer.ID, byToken bool) int {
 	if s.Sealed {
 		return triesMax
 	}
@@ -35,15 +35,12 @@ func (s *sent) triesLeft(p peer.ID, byToken bool) int {
 	return max(0, min(triesMax-s.wrong[p], guessesMax-guesses))
 }
 
-// countWrong records that p has tried a wrong code. The caller holds d.mu.
-func (s *sent) countWrong(p peer.ID, byToken bool) {
+// countWrongCode records that p has tried a wrong code.
+func (s *sentOffer) countWrongCode(p peer.ID, byToken bool) {
 	if s.Sealed {
 		return
 	}
-	if s.wrong == nil {
-		s.wrong = map[peer.ID]int{}
-	}
-	s.wrong[p]++
+	s.wrong.Add(p)
 	s.Tries++
 	if byToken {
 		s.TokenTries++
@@ -52,35 +49,30 @@ func (s *sent) countWrong(p peer.ID, byToken bool) {
 	}
 }
 
-// rendezvousOf returns how receivers find an open offer in the public IPFS DHT by each of its codes, or nil if the offer
-// has ended. The first call for an offer takes a moment.
-func (d *Desk) rendezvousOf(id string) []names.Rendezvous {
-	d.mu.Lock()
-	s := d.book.sentBy(id)
-	if s == nil || !s.State.Open() {
-		d.mu.Unlock()
+// computeRendezvous locks desk.mu, and returns how receivers find the offer in the public IPFS DHT by each of its codes, or nil
+// if the offer has ended. The first call takes a moment.
+func (s *sentOffer) computeRendezvous() (all []names.Rendezvous) {
+	now := s.copyOffer()
+	if !now.State.Open() {
 		return nil
 	}
-	known, codes := s.rendezvous, s.codes()
-	d.mu.Unlock()
-	if known == nil {
-		for _, code := range codes {
-			known = append(known, code.Rendezvous())
+	if all = now.rendezvous; all == nil {
+		for _, code := range now.listCodes() {
+			all = append(all, code.Rendezvous())
 		}
-		d.mu.Lock()
-		s.rendezvous = known
-		d.mu.Unlock()
 	}
-	return known
+	s.desk.mu.Lock()
+	defer s.desk.mu.Unlock()
+	s.rendezvous = all
+	return all
 }
 
-// afterWrongCode ends an offer for which nobody can try a code any more. Before that, it prepares the offer for
+// handleWrongCode locks desk.mu, and ends the offer if nobody can try a code any more. Before that, it prepares the offer for
 // receivers that use the token because strangers have used up the tries for the number.
-func (d *Desk) afterWrongCode(id string, answered func()) {
-	if o, ok := d.openOffer(id); ok && o.Tries >= 2*guessesMax {
-		answered()
-		d.finish(id, report.OfferLocked)
-		return
+func (s *sentOffer) handleWrongCode(awaitAnswered func()) {
+	if s.copyOffer().Tries >= 2*guessesMax {
+		awaitAnswered()
+		s.finishOffer(report.OfferLocked)
 	}
-	d.rendezvousOf(id)
+	s.computeRendezvous()
 }

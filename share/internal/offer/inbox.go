@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 const (
@@ -27,8 +27,7 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	if h == nil {
 		return message{Error: "no offer"}
 	}
-	now := time.Now()
-	o, err := h.offer(now)
+	o, err := h.parseOffer()
 	if err == nil && (o.Receive || o.Sealed) {
 		err = errors.New("it is opened by its code")
 	}
@@ -39,47 +38,50 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	friend := d.cfg.Friend(p)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	friend = friend || slices.Contains(d.book.Always, p)
+	always := slices.Contains(d.book.Always, p)
 	answer := message{Alias: d.cfg.Node.Alias()}
-	if t := d.book.offered(o.ID, p); t != nil {
+	if t := d.book.findInInbox(o.ID, p); t != nil {
 		if t.State.Open() {
-			t.Expires, t.clock = o.Expires, now
+			t.Expires, t.clock = o.Expires, time.Now()
 		}
 		answer.State = t.State
 		d.changed.Ring() // wake downloads that wait for this sender, which is online now
 		return answer
 	}
-	if d.book.offered(o.ID, "") != nil { // users name an offer by its ID
+	if d.book.findInInbox(o.ID, "") != nil { // users name an offer by its ID
 		return message{Error: "the ID is in use"}
 	}
-	refusal, r := "", d.requestOf(p)
-	if r != nil {
-		refusal = d.acceptFor(r, &o)
-	} else {
-		refusal = d.refusal(p, friend)
-	}
-	if refusal != "" {
-		return message{Error: refusal}
-	}
-	if r != nil {
-		// accepted for a request; the sender is told when a text has arrived, too
-	} else if slices.Contains(d.book.Always, p) || friend && (d.cfg.Policy == report.InboxTrusted || d.cfg.Policy == report.InboxKnown) {
+	refusal := ""
+	if r, ok := d.findRequest(p); ok {
+		refusal = r.acceptOffer(&o) // the sender is told later when a text has arrived, too
+	} else if refusal = d.checkInbox(p, friend || always); always || friend && (d.cfg.Policy == report.InboxTrusted || d.cfg.Policy == report.InboxKnown) {
 		o.State = report.OfferAccepted
 		if o.Count == 0 { // the text has arrived with the offer
 			o.State = report.OfferDelivered
 		}
 	}
-	d.book.Inbox = append(d.book.Inbox, &taken{Offer: o, clock: now})
-	if d.record() != nil {
-		d.book.Inbox = d.book.Inbox[:len(d.book.Inbox)-1]
+	if refusal != "" {
+		return message{Error: refusal}
+	}
+	if d.addToInbox(&inboxOffer{Offer: o}) != nil {
 		return message{Error: "the disk of the receiver is full"}
 	}
 	answer.State = o.State
 	return answer
 }
 
-// The caller holds d.mu.
-func (d *Desk) refusal(p peer.ID, friend bool) string {
+// addToInbox records a new offer to this peer. The caller holds d.mu.
+func (d *Desk) addToInbox(t *inboxOffer) error {
+	t.clock, d.book.Inbox = time.Now(), append(d.book.Inbox, t)
+	err := d.saveBook()
+	if err != nil {
+		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(other *inboxOffer) bool { return other == t })
+	}
+	return err
+}
+
+// checkInbox returns the reason why the inbox takes no offer of p, or "". The caller holds d.mu.
+func (d *Desk) checkInbox(p peer.ID, friend bool) string {
 	if d.cfg.Policy == report.InboxOff {
 		return "it takes no offers"
 	}
@@ -105,23 +107,29 @@ func (d *Desk) refusal(p peer.ID, friend bool) string {
 	return ""
 }
 
-// withdrawn() marks an offer in the inbox, or a sealed offer that is stored here, as ended if its sender p has
-// ended it.
-func (d *Desk) withdrawn(id string, p peer.ID, state report.OfferState) {
-	if state != report.OfferEnded {
-		return
-	}
+// Inbox returns the offers to this peer, the oldest first. It leaves out open offers of blocked peers.
+func (d *Desk) Inbox() (all []report.Offer) {
 	d.mu.Lock()
-	s := d.book.sentBy(id)
-	if s != nil && s.Sealed && s.To == "" && s.From == p {
-		d.mu.Unlock()
-		d.finish(id, state)
-		return
-	}
 	defer d.mu.Unlock()
-	if t := d.book.offered(id, p); t != nil && t.State.Open() {
+	for _, t := range d.book.Inbox {
+		if !t.Off && !(t.State.Open() && d.cfg.Blocked(t.From)) {
+			all = append(all, t.Offer)
+		}
+	}
+	return all
+}
+
+// recordWithdrawal ends an offer in the inbox, or a sealed offer that is stored here, because its sender p has ended it.
+func (d *Desk) recordWithdrawal(id string, p peer.ID) {
+	d.mu.Lock()
+	c, stored := d.findCustody(id, p)
+	if t := d.book.findInInbox(id, p); !stored && t != nil && t.State.Open() {
 		t.State = report.OfferEnded
-		d.record()
+		d.saveBook()
+	}
+	d.mu.Unlock()
+	if stored {
+		c.finishOffer(report.OfferEnded)
 	}
 }
 
@@ -130,37 +138,37 @@ func (d *Desk) withdrawn(id string, p peer.ID, state report.OfferState) {
 func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t := d.book.offered(id, "")
+	t := d.book.findInInbox(id, "")
 	if t == nil || !t.State.Open() {
-		return report.Offer{}, ErrNone
+		return report.Offer{}, errNoOffer
 	}
 	t.State, t.Dir, t.Problem = report.OfferAccepted, dir, ""
 	if always && !slices.Contains(d.book.Always, t.From) {
 		d.book.Always = append(d.book.Always, t.From)
 	}
-	return t.Offer, d.record()
+	return t.Offer, d.saveBook()
 }
 
 // Release sets an accepted offer back to waiting.
 func (d *Desk) Release(id string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t := d.book.offered(id, "")
+	t := d.book.findInInbox(id, "")
 	if t == nil || t.State != report.OfferAccepted {
-		return ErrNone
+		return errNoOffer
 	}
 	t.State = report.OfferWaiting
-	return d.record()
+	return d.saveBook()
 }
 
 // Decline declines an open offer, or removes an ended one from the inbox. If the sender of an open offer
 // can't be notified now, it is notified when it sends the offer again.
 func (d *Desk) Decline(ctx context.Context, id string) error {
 	d.mu.Lock()
-	t := d.book.offered(id, "")
+	t := d.book.findInInbox(id, "")
 	if t == nil || t.Off {
 		d.mu.Unlock()
-		return ErrNone
+		return errNoOffer
 	}
 	open := t.State.Open()
 	switch {
@@ -169,22 +177,15 @@ func (d *Desk) Decline(ctx context.Context, id string) error {
 	case t.State == report.OfferDeclined:
 		t.Off = true
 	default:
-		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(other *taken) bool { return other == t })
+		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(other *inboxOffer) bool { return other == t })
 	}
-	o, err := t.Offer, d.record()
+	o, err := t.Offer, d.saveBook()
 	d.mu.Unlock()
 	if open {
-		ctx, cancel := patience.WithTimeout(ctx, tellMax)
-		defer cancel()
-		if err := d.Tell(ctx, o, report.OfferDeclined); err != nil {
-			d.cfg.Log.Debug("tell that an offer is declined", "peer", o.From, "err", err)
-		}
+		d.Refuse(ctx, o)
 	}
 	return err
 }
-
-// tellMax limits how long a user has to wait until another peer is notified.
-const tellMax = 3 * time.Second
 
 // Met returns the peers with this alias that have exchanged an offer with this peer, in either direction.
 // With it, the user can name a peer by its alias even if the peer is offline.
@@ -210,32 +211,30 @@ func (d *Desk) Met(alias string) (peers []peer.ID) {
 // Took records whether an offer in the inbox was downloaded. The argument state is OfferAccepted or
 // OfferDelivered. If the download is not complete yet, the argument problem is the reason.
 func (d *Desk) Took(o report.Offer, state report.OfferState, problem string) error {
-	complete, err := d.took(o, state, problem)
-	if complete != "" {
-		d.finish(complete, report.OfferDelivered)
-	}
-	return err
-}
-
-// took also returns the ID of the request that is complete with this offer.
-func (d *Desk) took(o report.Offer, state report.OfferState, problem string) (complete string, err error) {
+	var r *sentOffer // the request for which the offer was accepted
+	var end report.OfferState
 	d.mu.Lock()
-	defer d.mu.Unlock()
+	defer func() {
+		if d.mu.Unlock(); end != "" {
+			r.finishOffer(end)
+		}
+	}()
 	if state == report.OfferDelivered {
-		delete(d.notes, noteKey(o))
+		delete(d.notes, makeNoteKey(o))
 	}
-	t := d.book.offered(o.ID, o.From)
+	t := d.book.findInInbox(o.ID, o.From)
 	if t == nil || t.State == state && t.Problem == problem {
-		return "", nil
+		return nil
 	}
 	late := t.State == report.OfferEnded && state == report.OfferDelivered // the sender has ended it after the last byte
 	if t.State != report.OfferAccepted && !late {
-		return "", fmt.Errorf("no such offer: it is %s", t.State)
+		return fmt.Errorf("no such offer: it is %s", t.State)
 	}
-	if t.State, t.Problem = state, problem; state == report.OfferDelivered {
-		complete = d.gave(t)
+	t.State, t.Problem = state, problem
+	if r = d.book.findSent(t.Request); r != nil && state == report.OfferDelivered {
+		end = r.recordArrival(t.From)
 	}
-	return complete, d.record()
+	return d.saveBook()
 }
 
 // Keep adds an offer to the inbox, and accepts it; see Accept. The caller has received the offer from Find.
@@ -243,61 +242,56 @@ func (d *Desk) took(o report.Offer, state report.OfferState, problem string) (co
 func (d *Desk) Keep(o report.Offer, dir string) (report.Offer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if t := d.book.offered(o.ID, o.From); t != nil {
+	if t := d.book.findInInbox(o.ID, o.From); t != nil {
 		return t.Offer, nil
 	}
 	o.State, o.Dir = report.OfferAccepted, dir
-	kept := &taken{Offer: o, Note: d.notes[noteKey(o)], clock: time.Now()}
-	d.book.Inbox = append(d.book.Inbox, kept)
-	if err := d.record(); err != nil {
-		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(t *taken) bool { return t == kept })
+	if err := d.addToInbox(&inboxOffer{Offer: o, Note: d.notes[makeNoteKey(o)]}); err != nil {
 		return report.Offer{}, err
 	}
 	return o, nil
 }
 
-// Offered returns all items of an open offer of this peer, as they are on the disk now. If they are still being
-// hashed, it waits. It returns ErrNone if there is no such offer.
-func (d *Desk) Offered(ctx context.Context, id string) ([]report.OfferItem, error) {
-	d.await(ctx, func() bool {
-		s := d.book.sentBy(id)
-		return s == nil || !s.Hashing
-	})
-	d.mu.Lock()
-	s := d.book.sentBy(id)
-	if s == nil || !s.State.Open() {
-		d.mu.Unlock()
-		return nil, ErrNone
-	}
-	if s.Sealed { // the files at Paths are encrypted
-		defer d.mu.Unlock()
-		return slices.Clone(s.Items), nil
-	}
-	paths := slices.Clone(s.Paths)
-	d.mu.Unlock()
-	return d.cfg.Items(ctx, paths)
+// note is the sealed description of an offer, with the key that opens it.
+type note struct {
+	Text string `json:"text"`
+	Key  []byte `json:"key"`
 }
 
-// Loaded records that the browser at the given address has downloaded a whole offer of this peer. The browser
-// counts as one receiver. Peers that already download the offer by its code can complete that.
-func (d *Desk) Loaded(id, address string) error {
+// openNote replaces the description of a sealed offer by that of the plain files, and stores the keys for
+// Desk.Note.
+func (d *Desk) openNote(o *report.Offer, key seal.Key, text string) error {
+	opened, err := seal.OpenNote(key, text)
+	if err != nil {
+		return err
+	}
+	if len(opened.Heads) != o.Count || len(opened.Alias) > aliasMax || len(opened.Text) > report.OfferTextMax {
+		return seal.ErrBadNote
+	}
+	o.Alias, o.Text, o.Holder, o.Items, o.Size = opened.Alias, opened.Text, o.From, nil, 0
+	for _, h := range opened.Heads {
+		o.Items = append(o.Items, report.OfferItem{Name: h.Name, Kind: h.Kind, Size: h.Size})
+		o.Size += h.Size
+	}
 	d.mu.Lock()
-	s := d.book.sentBy(id)
-	if s == nil || !s.State.Open() {
-		d.mu.Unlock()
-		return ErrNone
-	}
-	d.takePlace(s) // without a place, the browser has downloaded the offer in addition to the other receivers
-	s.Takers = append(s.Takers, report.OfferTaker{Alias: address, State: report.OfferDelivered, At: time.Now().UTC().Truncate(time.Second)})
-	over := s.Left == 0 && !s.hasOpenReceiver()
-	d.record()
-	d.mu.Unlock()
-	if over {
-		d.finish(id, report.OfferDelivered)
-	}
+	defer d.mu.Unlock()
+	d.notes[makeNoteKey(*o)] = &note{text, key[:]}
 	return nil
 }
 
-func (s *sent) hasOpenReceiver() bool {
-	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State.Open() })
+func makeNoteKey(o report.Offer) string { return string(o.From) + o.ID }
+
+// Note returns the description of a sealed offer that Find has returned, also after a restart if the offer is
+// in the inbox.
+func (d *Desk) Note(o report.Offer) (seal.Note, error) {
+	d.mu.Lock()
+	n := d.notes[makeNoteKey(o)]
+	if t := d.book.findInInbox(o.ID, o.From); n == nil && t != nil {
+		n = t.Note
+	}
+	d.mu.Unlock()
+	if n == nil {
+		return seal.Note{}, fmt.Errorf("the keys of the offer are unknown: enter its code again: %w", report.ErrNotFound)
+	}
+	return seal.OpenNote(seal.Key(n.Key), n.Text)
 }

@@ -17,7 +17,7 @@ func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 		nodes := nodetest.New(t, 2)
 		ann, bob := nodes[0].ID(), openDesk(t, nodes[1])
 		defer nodetest.Run(t, nodes)()
-		h := headOf(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, time.Now())
+		h := newHead(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, "")
 		if answer := bob.receiveOffer(ann, h); answer.State != report.OfferWaiting {
 			t.Fatalf("an offer is answered by %+v", answer)
 		}
@@ -42,7 +42,7 @@ func TestNobodyOffersWithTheIDOfAnother(t *testing.T) {
 		ann, eve, bob := nodes[0].ID(), nodes[2].ID(), openDesk(t, nodes[1])
 		defer nodetest.Run(t, nodes)()
 		offer := func(p peer.ID) message {
-			return bob.receiveOffer(p, headOf(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, time.Now()))
+			return bob.receiveOffer(p, newHead(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, ""))
 		}
 		if first, again, other := offer(ann), offer(ann), offer(eve); first.Error != "" || again.Error != "" || other.Error == "" || len(bob.Inbox()) != 1 {
 			t.Errorf("the answers are %+v, %+v and %+v", first, again, other)
@@ -57,11 +57,11 @@ func TestOfferThatEndsAfterItsLastByteIsDelivered(t *testing.T) {
 		nodes := nodetest.New(t, 2)
 		ann, bob := nodes[0].ID(), openDesk(t, nodes[1])
 		defer nodetest.Run(t, nodes)()
-		bob.receiveOffer(ann, headOf(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, time.Now()))
+		bob.receiveOffer(ann, newHead(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, ""))
 		if _, err := bob.Accept("a1", t.TempDir(), false); err != nil {
 			t.Fatal(err)
 		}
-		bob.withdrawn("a1", ann, report.OfferEnded)
+		bob.recordWithdrawal("a1", ann)
 		if err := bob.Took(bob.Inbox()[0], report.OfferDelivered, ""); err != nil || bob.Inbox()[0].State != report.OfferDelivered {
 			t.Errorf("Took = %v, and the inbox has %+v", err, bob.Inbox())
 		}

@@ -2,6 +2,7 @@ package offer
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -49,7 +50,7 @@ type message struct {
 	Room      int64  `json:"room,omitempty"`      // in the answer: number of bytes that the peer can store
 	// If it is set, the holder does not announce Number in the public IPFS DHT. Its answer has Longer.Number in Number
 	// if it accepts that code.
-	Longer *LongerCode `json:"longer,omitempty"`
+	Longer *longerCode `json:"longer,omitempty"`
 	// in the answer after an offer: addresses at which web pages reach the peer
 	Pages []string `json:"pages,omitempty"`
 }
@@ -79,25 +80,27 @@ type head struct {
 	Sealed string `json:"sealed,omitempty"` // for a sealed offer: its seal.Note
 }
 
-func headOf(o report.Offer, now time.Time) *head {
+// newHead describes an offer of this peer, whose name is alias.
+func newHead(o report.Offer, alias string) *head {
+	now := time.Now()
 	if o.Hashing { // its lifetime has not begun
 		now = o.Made
 	}
+	h := &head{ID: o.ID, Alias: alias, Text: o.Text, Life: o.Expires.Sub(now).Seconds(), Count: o.Count, Size: o.Size}
 	if o.Receive {
-		h := &head{ID: o.ID, Alias: o.Alias, Text: requestText, Life: o.Expires.Sub(now).Seconds(), Receive: true}
-		if o.Max > 0 {
-			h.Max = max(1, o.Max-o.Size)
-		}
-		return h
+		h.Text, h.Receive, h.Count, h.Size = requestText, true, 0, 0
 	}
-	items := make([]report.OfferItem, 0, len(o.Items))
+	if o.Max > 0 {
+		h.Max = max(1, o.Max-o.Size)
+	}
 	for _, item := range o.Items[:min(len(o.Items), report.OfferItemsShown)] {
-		items = append(items, report.OfferItem{Name: item.Name, Kind: item.Kind, Size: item.Size})
+		h.Items = append(h.Items, report.OfferItem{Name: item.Name, Kind: item.Kind, Size: item.Size})
 	}
-	return &head{ID: o.ID, Alias: o.Alias, Text: o.Text, Life: o.Expires.Sub(now).Seconds(), Count: o.Count, Size: o.Size, Items: items}
+	return h
 }
 
-func (h *head) offer(now time.Time) (report.Offer, error) {
+// parseOffer checks the description of an offer that has just arrived.
+func (h *head) parseOffer() (report.Offer, error) {
 	fault := ""
 	switch {
 	case h.ID == "" || len(h.ID) > idMax || strings.Trim(h.ID, "0123456789abcdefghijklmnopqrstuvwxyz") != "":
@@ -118,18 +121,16 @@ func (h *head) offer(now time.Time) (report.Offer, error) {
 		fault = "nothing is in it"
 	}
 	for _, item := range h.Items {
-		if fault == "" {
-			fault = faultOf(item)
-		}
+		fault = cmp.Or(fault, findFault(item))
 	}
 	if fault != "" {
 		return report.Offer{}, fmt.Errorf("the offer can't be understood: %s", fault)
 	}
 	return report.Offer{ID: h.ID, Sealed: h.Sealed != "", Alias: h.Alias, Text: h.Text, Items: h.Items, Count: h.Count, Size: h.Size, Receive: h.Receive, Max: h.Max,
-		Made: now.UTC().Truncate(time.Second), Expires: now.Add(time.Duration(h.Life * float64(time.Second))).UTC().Round(0), State: report.OfferWaiting}, nil
+		Made: makeTimestamp(), Expires: time.Now().Add(time.Duration(h.Life * float64(time.Second))).UTC().Round(0), State: report.OfferWaiting}, nil
 }
 
-func faultOf(item report.OfferItem) string {
+func findFault(item report.OfferItem) string {
 	name, err := names.ParseName(string(item.Name))
 	switch {
 	case err != nil:

@@ -2,7 +2,6 @@ package offer
 
 import (
 	"slices"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -10,20 +9,20 @@ import (
 
 // Only a delivery uses up a code. A peer that proves the code gets one of the places of the offer, and is then in
 // Takers. While it transfers nothing, another peer that proves the code can take its place. This happens if a user
-// types the code on the wrong computer, or looks at a link on a phone first. The first peer moves to sent.Former. When
+// types the code on the wrong computer, or looks at a link on a phone first. The first peer moves to the list Former. When
 // it begins to transfer, it gets a place again in the same way, without proving the code again.
 
-// formerMax is the maximum length of sent.Former. Peers that are no longer in the list must prove the code again.
+// formerMax is the maximum length of the list Former. Peers that are no longer in the list must prove the code again.
 const formerMax = 32
 
-// takePlace uses a free place of the offer s, or that of a peer that transfers nothing now. It returns false if there
-// is none. The caller holds d.mu.
-func (d *Desk) takePlace(s *sent) bool {
+// takePlace uses a free place of the offer, or that of a peer that transfers nothing now. It returns false if there
+// is none.
+func (s *sentOffer) takePlace() bool {
 	if s.Left > 0 {
 		s.Left--
 		return true
 	}
-	i := d.idleTaker(s)
+	i := s.findIdleTaker()
 	if i < 0 {
 		return false
 	}
@@ -34,49 +33,89 @@ func (d *Desk) takePlace(s *sent) bool {
 }
 
 // addTaker adds a peer that has a place of the offer to the receivers.
-func (s *sent) addTaker(t report.OfferTaker) {
+func (s *sentOffer) addTaker(t report.OfferTaker) {
 	same := func(other report.OfferTaker) bool { return other.Peer == t.Peer }
 	s.Former = slices.DeleteFunc(s.Former, same)
 	s.Takers = append(slices.DeleteFunc(s.Takers, same), t)
 }
 
-// idleTaker returns the index of a peer in s.Takers that has proved the code, but transfers nothing now, or -1. The
-// caller holds d.mu.
-func (d *Desk) idleTaker(s *sent) int {
-	if s.To != "" || s.isOver() {
+// findIdleTaker returns the index of a peer in s.Takers that has proved the code, but transfers nothing now, or -1.
+func (s *sentOffer) findIdleTaker() int {
+	if s.To != "" || s.hasExpired() {
 		return -1
 	}
 	return slices.IndexFunc(s.Takers, func(t report.OfferTaker) bool {
-		return t.Peer != "" && t.State.Open() && s.followers[t.Peer] == 0 && !d.cfg.Giving(t.Peer) && !d.isSending(s, t.Peer)
+		return t.Peer != "" && t.State.Open() && s.followers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && s.countOpenOffers(t.Peer) == 0
 	})
 }
 
-// isSending reports whether p has an open offer for the request r. The caller holds d.mu.
-func (d *Desk) isSending(r *sent, p peer.ID) bool {
-	return r.Receive && slices.ContainsFunc(d.book.Inbox, func(o *taken) bool { return o.Request == r.ID && o.From == p && o.State.Open() })
+func findPeer(list []report.OfferTaker, p peer.ID) *report.OfferTaker {
+	if i := slices.IndexFunc(list, func(t report.OfferTaker) bool { return t.Peer == p }); i >= 0 {
+		return &list[i]
+	}
+	return nil
 }
 
-// formerIndex returns the index of p in s.Former, or -1.
-func (s *sent) formerIndex(p peer.ID) int {
-	return slices.IndexFunc(s.Former, func(t report.OfferTaker) bool { return t.Peer == p })
+// findTaker returns the entry of p in s.Takers, or nil.
+func (s *sentOffer) findTaker(p peer.ID) *report.OfferTaker { return findPeer(s.Takers, p) }
+
+func (s *sentOffer) isFor(p peer.ID) bool { return s.To == p && p != "" || s.findTaker(p) != nil }
+
+// hasAdmitted reports whether p has proved the code of the offer or request, and still uses it.
+func (s *sentOffer) hasAdmitted(p peer.ID) bool {
+	return s.isFor(p) && !(s.Receive && s.findTaker(p).State == report.OfferDeclined)
 }
 
-// hasPlace reports whether p may download the offer s, or send files for the request s. If p has lost its place to a
-// peer that transfers nothing now, p gets it back. The caller holds d.mu.
-func (d *Desk) hasPlace(s *sent, p peer.ID) bool {
-	i := s.formerIndex(p)
-	if s.isFor(p) || i < 0 || !s.State.Open() {
+// claimPlace reports whether p may download the offer, or send files for the request. If p has lost its place to a
+// peer that transfers nothing now, p gets it back.
+func (s *sentOffer) claimPlace(p peer.ID) bool {
+	former := findPeer(s.Former, p)
+	if s.isFor(p) || former == nil || !s.State.Open() {
 		return s.isFor(p)
 	}
-	t := s.Former[i]
-	if !d.takePlace(s) {
+	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp()}
+	if !s.takePlace() {
 		return false
 	}
-	t.State, t.At = report.OfferAccepted, time.Now().UTC().Truncate(time.Second)
 	s.addTaker(t)
-	d.record()
+	s.desk.saveBook()
 	return true
 }
 
-// isOver reports whether the offer has expired, so that only downloads that have begun continue.
-func (s *sent) isOver() bool { return !s.Hashing && over(s.Offer, s.clock, time.Now()) }
+// Allows reports whether p may download the share at path because it was offered to p.
+func (d *Desk) Allows(path string, p peer.ID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.claimPlace(p) })
+}
+
+func (s *sentOffer) hasOpenReceiver() bool {
+	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State.Open() })
+}
+
+// findEnd returns the state in which an offer or request with a code ends because all its places are used up, or "".
+func (s *sentOffer) findEnd() report.OfferState {
+	switch {
+	case s.Left > 0 || s.hasOpenReceiver():
+		return ""
+	case slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State == report.OfferDelivered }):
+		return report.OfferDelivered
+	}
+	return report.OfferDeclined
+}
+
+// Loaded records that the browser at the given address has downloaded a whole offer of this peer. The browser
+// counts as one receiver. Peers that already download the offer by its code can complete that.
+func (d *Desk) Loaded(id, address string) error {
+	s := d.findSent(id)
+	if s == nil || !d.checkState(s.isOpen) {
+		return errNoOffer
+	}
+	s.changeOffer(func() report.OfferState {
+		s.takePlace() // without a place, the browser has downloaded the offer in addition to the other receivers
+		s.Takers = append(s.Takers, report.OfferTaker{Alias: address, State: report.OfferDelivered, At: makeTimestamp()})
+		d.saveBook()
+		return s.findEnd()
+	})
+	return nil
+}

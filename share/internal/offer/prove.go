@@ -2,6 +2,7 @@ package offer
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,85 +23,82 @@ const CodeProtocol protocol.ID = "/p2pshare/code/1"
 // Reasons why a sender refuses a code. Any peer can pretend to have the offer and refuse the code, so a
 // receiver also asks other peers.
 var (
-	ErrNoCode      = errors.New("there is no such code here")
-	ErrCodeUsed    = report.WithKey(errors.New("the code has been used"), "code.used", nil)
+	errNoCode      = errors.New("there is no such code here")
+	errCodeUsed    = report.WithKey(errors.New("the code has been used"), "code.used", nil)
 	ErrCodeExpired = report.WithKey(errors.New("the code has expired"), "code.expired", nil)
 	ErrCodeTries   = report.WithKey(errors.New("there were too many wrong tries"), "code.locked", nil)
 	ErrCodeBusy    = report.WithKey(errors.New("another device downloads with this code now: it works again if that stops"), "code.busy", nil)
-	// ErrCodeEarly: the peer will have the files of a sealed offer. It also matches ErrNoCode.
-	ErrCodeEarly = report.WithKey(fmt.Errorf("%w: its files are still arriving", ErrNoCode), "code.early", nil)
+	// errCodeEarly: the peer will have the files of a sealed offer. It also matches errNoCode.
+	errCodeEarly = report.WithKey(fmt.Errorf("%w: its files are still arriving", errNoCode), "code.early", nil)
 )
 
-// WrongWordsError is returned if the two sides have different words.
-type WrongWordsError struct {
+// wrongWordsError is returned if the two sides have different words.
+type wrongWordsError struct {
 	Left int // number of wrong codes that are still allowed, according to the sender
 }
 
-func (e *WrongWordsError) Error() string { return "the words of the code are wrong" }
+func (e *wrongWordsError) Error() string { return "the words of the code are wrong" }
 
 var (
-	// ErrImpostor is returned by Prove if the other peer accepts the receiver's proof, but can't prove that
+	// errImpostor is returned by Prove if the other peer accepts the receiver's proof, but can't prove that
 	// it knows the words itself.
-	ErrImpostor = report.WithKey(errors.New("the peer that answers to the code does not know its words"), "code.impostor", nil)
-	// ErrMalformed is matched by the errors for an invalid or unexpected line.
-	ErrMalformed = errors.New("malformed exchange of a code")
+	errImpostor = report.WithKey(errors.New("the peer that answers to the code does not know its words"), "code.impostor", nil)
+	// errMalformed is matched by the errors for an invalid or unexpected line.
+	errMalformed = errors.New("malformed exchange of a code")
 )
 
 // Prove runs the receiver's side of the protocol. The other peer claims to have the offer with the number of
 // the code c. Both peers prove to each other that they know the words of c. The caller reads the rest of the
 // stream from the returned reader, which may have buffered some of it. The caller sets deadlines on s, and
-// resets s after an error. The error is one of the refusals above, a [*WrongWordsError], [ErrImpostor],
-// [ErrMalformed], or an error of s. Prove reads its nonce and then its secret from random, and then another secret
+// resets s after an error. The error is one of the refusals above, a *wrongWordsError, errImpostor,
+// errMalformed, or an error of s. Prove reads its nonce and then its secret from random, and then another secret
 // if the sender does not accept a share in the first line.
 func Prove(s io.ReadWriter, c names.Code, self, remote peer.ID, random io.Reader) (*bufio.Reader, error) {
 	nonce := make([]byte, nonceLen)
 	if _, err := io.ReadFull(random, nonce); err != nil {
 		return nil, err
 	}
-	t := newTalk(s)
-	x, err := cpace.Initiate(inputs(c, self, remote, nonce, nil), random)
+	t := newCodeStream(s)
+	x, err := cpace.Initiate(makeInputs(c, self, remote, nonce, nil), random)
 	if err != nil {
 		return nil, err
 	}
-	told, err := t.request(line{Number: c.Number, Nonce: nonce, Share: x.Share()})
+	told, err := t.askSender(line{Number: c.Number, Nonce: nonce, Share: x.Share()})
 	if err != nil {
 		return nil, err
 	}
 	if len(told.Share) == 0 { // the sender ignores the share in the first line, and has sent a nonce
 		if len(told.Nonce) != nonceLen {
-			return nil, fmt.Errorf("%w: no nonce", ErrMalformed)
+			return nil, fmt.Errorf("%w: no nonce", errMalformed)
 		}
-		if x, err = cpace.Initiate(inputs(c, self, remote, nonce, told.Nonce), random); err != nil {
+		if x, err = cpace.Initiate(makeInputs(c, self, remote, nonce, told.Nonce), random); err != nil {
 			return nil, err
 		}
-		if told, err = t.request(line{Share: x.Share()}); err != nil {
+		if told, err = t.askSender(line{Share: x.Share()}); err != nil {
 			return nil, err
 		}
 	}
 	keys, err := x.Finish(told.Share)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
+		return nil, fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	if told, err = t.request(line{Confirm: keys.Confirmation()}); err != nil {
+	if told, err = t.askSender(line{Confirm: keys.Confirmation()}); err != nil {
 		return nil, err
 	}
 	if !keys.Confirms(told.Confirm) {
-		return nil, ErrImpostor
+		return nil, errImpostor
 	}
 	return t.r, nil
 }
 
-// request is like ask(), but returns a refusal by the sender as an error.
-func (t talk) request(l line) (line, error) {
-	told, err := t.ask(l)
-	if err == nil {
-		err = told.refused()
-	}
-	return told, err
+// askSender is like exchangeLines, but returns a refusal by the sender as an error.
+func (t codeStream) askSender(l line) (line, error) {
+	told, err := t.exchangeLines(l)
+	return told, cmp.Or(err, told.parseRefusal())
 }
 
-// Opening has what a sender needs to check a receiver that has sent the number of a code.
-type Opening struct {
+// codeCheck has what a sender needs to check a receiver that has sent the number of a code.
+type codeCheck struct {
 	Words string // the secret words of the code
 
 	// Judge is called once for each confirmation that a receiver sends. The argument right is true if the
@@ -112,25 +110,25 @@ type Opening struct {
 	Judge func(right bool) (left int, refusal error)
 }
 
-// Check lets the other peer prove that it knows the words of a code of this peer. Then this peer proves the
-// same. The function open returns the Opening for the number at the beginning of a code, or one of the
+// checkReceiver lets the other peer prove that it knows the words of a code of this peer. Then this peer proves the
+// same. The function open returns the codeCheck for the number at the beginning of a code, or one of the
 // refusals above. The caller reads the rest of the stream from the returned reader. The caller sets deadlines
-// on s, and closes s after an error. The error is the refusal that was sent, a [*WrongWordsError],
-// [ErrMalformed], or an error of s. If s fails, Opening.Judge may already have accepted the receiver,
-// although the receiver did not get the answer and has to try again. Check reads its secret from random, and
+// on s, and closes s after an error. The error is the refusal that was sent, a *wrongWordsError,
+// errMalformed, or an error of s. If s fails, codeCheck.Judge may already have accepted the receiver,
+// although the receiver did not get the answer and has to try again. It reads its secret from random, and
 // before it a nonce if the receiver's first line has no share.
-func Check(s io.ReadWriter, open func(number string) (Opening, error), self, remote peer.ID, random io.Reader) (*bufio.Reader, error) {
-	t := newTalk(s)
-	asked, err := t.hear()
+func checkReceiver(s io.ReadWriter, open func(number string) (codeCheck, error), self, remote peer.ID, random io.Reader) (*bufio.Reader, error) {
+	t := newCodeStream(s)
+	asked, err := t.readLine()
 	if err != nil {
 		return nil, err
 	}
 	if len(asked.Nonce) != nonceLen {
-		return nil, fmt.Errorf("%w: no nonce", ErrMalformed)
+		return nil, fmt.Errorf("%w: no nonce", errMalformed)
 	}
 	o, refusal := open(asked.Number)
 	if refusal != nil {
-		return nil, errors.Join(refusal, t.say(refusalLine(refusal)))
+		return nil, errors.Join(refusal, t.writeLine(encodeRefusal(refusal)))
 	}
 	var nonce []byte
 	told := asked
@@ -139,40 +137,34 @@ func Check(s io.ReadWriter, open func(number string) (Opening, error), self, rem
 		if _, err := io.ReadFull(random, nonce); err != nil {
 			return nil, err
 		}
-		if told, err = t.ask(line{Nonce: nonce}); err != nil {
+		if told, err = t.exchangeLines(line{Nonce: nonce}); err != nil {
 			return nil, err
 		}
 	}
 	c := names.Code{Number: asked.Number, Words: o.Words}
-	x, err := cpace.Respond(inputs(c, remote, self, asked.Nonce, nonce), random)
+	x, err := cpace.Respond(makeInputs(c, remote, self, asked.Nonce, nonce), random)
 	if err != nil {
 		return nil, err
 	}
 	keys, err := x.Finish(told.Share)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
+		return nil, fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	if told, err = t.ask(line{Share: x.Share()}); err != nil {
+	if told, err = t.exchangeLines(line{Share: x.Share()}); err != nil {
 		return nil, err
 	}
 	if len(told.Confirm) != cpace.ConfirmationLen {
-		return nil, fmt.Errorf("%w: no confirmation", ErrMalformed)
+		return nil, fmt.Errorf("%w: no confirmation", errMalformed)
 	}
-	return t.answer(keys, o, keys.Confirms(told.Confirm))
-}
-
-func (t talk) answer(keys *cpace.Keys, o Opening, right bool) (*bufio.Reader, error) {
+	right := keys.Confirms(told.Confirm)
 	left, refusal := o.Judge(right)
-	if refusal != nil {
-		return nil, errors.Join(refusal, t.say(refusalLine(refusal)))
+	switch {
+	case refusal != nil:
+		return nil, errors.Join(refusal, t.writeLine(encodeRefusal(refusal)))
+	case !right:
+		return nil, errors.Join(&wrongWordsError{Left: left}, t.writeLine(line{Error: codeWrong, Left: left}))
 	}
-	if !right {
-		return nil, errors.Join(&WrongWordsError{Left: left}, t.say(line{Error: codeWrong, Left: left}))
-	}
-	if err := t.say(line{Confirm: keys.Confirmation()}); err != nil {
-		return nil, err
-	}
-	return t.r, nil
+	return t.r, t.writeLine(line{Confirm: keys.Confirmation()})
 }
 
 // Limits of the exchange, in bytes.
@@ -200,33 +192,33 @@ var refusals = []struct {
 	code string
 	err  error
 }{
-	{"used", ErrCodeUsed},
+	{"used", errCodeUsed},
 	{"expired", ErrCodeExpired},
 	{"tries", ErrCodeTries},
 	{"busy", ErrCodeBusy},
-	{"early", ErrCodeEarly},
+	{"early", errCodeEarly},
 }
 
 // codeNone is the value of line.Error for all other refusals.
 const codeNone = "none"
 
-// refused() returns the error that a sender reports with l, or nil.
-func (l line) refused() error {
+// parseRefusal returns the error that a sender reports with l, or nil.
+func (l line) parseRefusal() error {
 	switch l.Error {
 	case "":
 		return nil
 	case codeWrong:
-		return &WrongWordsError{Left: max(l.Left, 0)}
+		return &wrongWordsError{Left: max(l.Left, 0)}
 	}
 	for _, r := range refusals {
 		if r.code == l.Error {
 			return r.err
 		}
 	}
-	return ErrNoCode
+	return errNoCode
 }
 
-func refusalLine(why error) line {
+func encodeRefusal(why error) line {
 	for _, r := range refusals {
 		if errors.Is(why, r.err) {
 			return line{Error: r.code}
@@ -235,14 +227,14 @@ func refusalLine(why error) line {
 	return line{Error: codeNone}
 }
 
-type talk struct {
+type codeStream struct {
 	r *bufio.Reader
 	w io.Writer
 }
 
-func newTalk(s io.ReadWriter) talk { return talk{bufio.NewReaderSize(s, lineMax), s} }
+func newCodeStream(s io.ReadWriter) codeStream { return codeStream{bufio.NewReaderSize(s, lineMax), s} }
 
-func (t talk) say(l line) error {
+func (t codeStream) writeLine(l line) error {
 	b, err := json.Marshal(l)
 	if err != nil {
 		return err
@@ -251,11 +243,11 @@ func (t talk) say(l line) error {
 	return err
 }
 
-func (t talk) hear() (line, error) {
+func (t codeStream) readLine() (line, error) {
 	b, err := t.r.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):
-		return line{}, fmt.Errorf("%w: a line of more than %d bytes", ErrMalformed, lineMax)
+		return line{}, fmt.Errorf("%w: a line of more than %d bytes", errMalformed, lineMax)
 	case errors.Is(err, io.EOF):
 		return line{}, io.ErrUnexpectedEOF
 	case err != nil:
@@ -267,22 +259,22 @@ func (t talk) hear() (line, error) {
 func decodeLine(b []byte) (line, error) {
 	var l line
 	if err := node.DecodeStrict(b, &l); err != nil {
-		return line{}, fmt.Errorf("%w: %w", ErrMalformed, err)
+		return line{}, fmt.Errorf("%w: %w", errMalformed, err)
 	}
 	return l, nil
 }
 
-func (t talk) ask(l line) (line, error) {
-	if err := t.say(l); err != nil {
+func (t codeStream) exchangeLines(l line) (line, error) {
+	if err := t.writeLine(l); err != nil {
 		return line{}, err
 	}
-	return t.hear()
+	return t.readLine()
 }
 
-// inputs returns the inputs of CPace, which must be the same at the sender and the receiver. senderNonce is nil if
+// makeInputs returns the inputs of CPace, which must be the same at the sender and the receiver. senderNonce is nil if
 // the receiver's first line has its share.
 // cli/manual/protocols-offers.md describes their format.
-func inputs(c names.Code, receiver, sender peer.ID, receiverNonce, senderNonce []byte) cpace.Inputs {
+func makeInputs(c names.Code, receiver, sender peer.ID, receiverNonce, senderNonce []byte) cpace.Inputs {
 	channel := []string{string(CodeProtocol), c.Number, receiver.String(), sender.String()}
 	return cpace.Inputs{
 		Password:  []byte(c.Words),

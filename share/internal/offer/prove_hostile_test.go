@@ -65,17 +65,17 @@ func (r *record) suspects(t *testing.T) (found []string) {
 // share in the receiver's first line.
 func (r *record) pretendSender(t *testing.T, s io.ReadWriter, guess string, steps bool) {
 	receiver, sender := peers(t)
-	talk := newTalk(s)
+	talk := newCodeStream(s)
 	var nonce []byte
 	if steps {
 		nonce = make([]byte, nonceLen)
 	}
-	asked, err := talk.hear()
+	asked, err := talk.readLine()
 	if err != nil {
 		t.Error(err)
 		return
 	}
-	r.begin, r.in = cpace.Respond, inputs(names.Code{Number: asked.Number, Words: guess}, receiver, sender, asked.Nonce, nonce)
+	r.begin, r.in = cpace.Respond, makeInputs(names.Code{Number: asked.Number, Words: guess}, receiver, sender, asked.Nonce, nonce)
 	x, err := r.begin(r.in, bytes.NewReader(r.secret))
 	if err != nil {
 		t.Error(err)
@@ -87,7 +87,7 @@ func (r *record) pretendSender(t *testing.T, s io.ReadWriter, guess string, step
 		says = append([]line{{Nonce: nonce}}, says...)
 	}
 	for _, say := range says {
-		heard, err := talk.ask(say)
+		heard, err := talk.exchangeLines(say)
 		if err != nil {
 			t.Error(err)
 		}
@@ -99,9 +99,9 @@ func (r *record) pretendSender(t *testing.T, s io.ReadWriter, guess string, step
 // line has no share.
 func (r *record) pretendReceiver(t *testing.T, s io.ReadWriter, guess string, steps bool) {
 	receiver, sender := peers(t)
-	talk, nonce := newTalk(s), make([]byte, nonceLen)
+	talk, nonce := newCodeStream(s), make([]byte, nonceLen)
 	ask := func(l line) line {
-		heard, err := talk.ask(l)
+		heard, err := talk.exchangeLines(l)
 		if err != nil {
 			t.Error(err)
 		}
@@ -114,7 +114,7 @@ func (r *record) pretendReceiver(t *testing.T, s io.ReadWriter, guess string, st
 		theirs = ask(first).Nonce
 		first = line{}
 	}
-	r.begin, r.in = cpace.Initiate, inputs(names.Code{Number: lamp.Number, Words: guess}, receiver, sender, nonce, theirs)
+	r.begin, r.in = cpace.Initiate, makeInputs(names.Code{Number: lamp.Number, Words: guess}, receiver, sender, nonce, theirs)
 	x, err := r.begin(r.in, bytes.NewReader(r.secret))
 	if err != nil {
 		t.Error(err)
@@ -164,7 +164,7 @@ func TestAnImpostorHasOneGuess(t *testing.T) {
 					close(done)
 				}()
 				d := &door{code: code}
-				_, err := Check(far, d.open, sender, receiver, rand.Reader)
+				_, err := checkReceiver(far, d.open, sender, receiver, rand.Reader)
 				<-done
 				if got := asReceiver.suspects(t); !slices.Equal(got, want) || (err == nil) != (guess == words) || d.right+d.wrong != 1 {
 					t.Errorf("the words are %s: a false receiver that guessed %s suspects %q, want %q; Check = %v", words, guess, got, want, err)
@@ -185,12 +185,12 @@ func TestAnExchangeCannotBePassedOn(t *testing.T) {
 	near, far := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		_, err := Check(far, (&door{code: lamp}).open, sender, middle, rand.Reader)
+		_, err := checkReceiver(far, (&door{code: lamp}).open, sender, middle, rand.Reader)
 		done <- err
 	}()
 	_, proved := Prove(near, lamp, receiver, middle, rand.Reader)
 	checked := <-done
-	var wrong *WrongWordsError
+	var wrong *wrongWordsError
 	if !errors.As(proved, &wrong) || !errors.As(checked, &wrong) {
 		t.Errorf("Prove = %v, Check = %v; want wrong words on both sides", proved, checked)
 	}
@@ -201,8 +201,8 @@ type echo struct{ bytes.Buffer }
 
 func TestAReceiverIsNotConvincedByItsOwnLines(t *testing.T) {
 	receiver, sender := peers(t)
-	if _, err := Prove(&echo{}, lamp, receiver, sender, rand.Reader); !errors.Is(err, ErrMalformed) {
-		t.Errorf("Prove to an echo = %v, want ErrMalformed", err)
+	if _, err := Prove(&echo{}, lamp, receiver, sender, rand.Reader); !errors.Is(err, errMalformed) {
+		t.Errorf("Prove to an echo = %v, want errMalformed", err)
 	}
 }
 
@@ -237,7 +237,7 @@ func TestBadLinesEndTheExchange(t *testing.T) {
 		"another field":     `{"hello":1}` + "\n",
 	}
 	refused := func(err error) bool {
-		return errors.Is(err, ErrMalformed) || errors.Is(err, io.ErrUnexpectedEOF)
+		return errors.Is(err, errMalformed) || errors.Is(err, io.ErrUnexpectedEOF)
 	}
 	for what, said := range bad {
 		for _, before := range []string{"", nonce} {
@@ -247,21 +247,21 @@ func TestBadLinesEndTheExchange(t *testing.T) {
 		}
 		for _, before := range []string{"", hello, hello + share, early} {
 			d := &door{code: lamp}
-			if _, err := Check(half{strings.NewReader(before + said), io.Discard}, d.open, sender, receiver, rand.Reader); !refused(err) || d.right+d.wrong > 0 {
+			if _, err := checkReceiver(half{strings.NewReader(before + said), io.Discard}, d.open, sender, receiver, rand.Reader); !refused(err) || d.right+d.wrong > 0 {
 				t.Errorf("Check, told %q and %s: %v, judged %d times", before, what, err, d.right+d.wrong)
 			}
 		}
 	}
-	if _, err := Check(half{strings.NewReader(share + hello), io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) {
+	if _, err := checkReceiver(half{strings.NewReader(share + hello), io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) {
 		t.Errorf("Check of lines in another order = %v", err)
 	}
 	for _, said := range []string{nonce + share + nonce, share + nonce} {
-		if _, err := Prove(half{strings.NewReader(said), io.Discard}, lamp, receiver, sender, rand.Reader); err != ErrImpostor {
-			t.Errorf("Prove to a sender that confirms nothing = %v, want ErrImpostor", err)
+		if _, err := Prove(half{strings.NewReader(said), io.Discard}, lamp, receiver, sender, rand.Reader); err != errImpostor {
+			t.Errorf("Prove to a sender that confirms nothing = %v, want errImpostor", err)
 		}
 	}
 	long := &counted{Reader: endless{}}
-	if _, err := Check(half{long, io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) || long.n > lineMax {
+	if _, err := checkReceiver(half{long, io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) || long.n > lineMax {
 		t.Errorf("of an endless line Check reads %d bytes and returns %v", long.n, err)
 	}
 }
@@ -274,21 +274,21 @@ func FuzzDecodeLine(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		l, err := decodeLine(b)
 		if err != nil {
-			if !errors.Is(err, ErrMalformed) {
-				t.Errorf("decodeLine(%q) = %v, want ErrMalformed", b, err)
+			if !errors.Is(err, errMalformed) {
+				t.Errorf("decodeLine(%q) = %v, want errMalformed", b, err)
 			}
 			return
 		}
 		var out bytes.Buffer
-		if err := (talk{w: &out}).say(l); err != nil {
+		if err := (codeStream{w: &out}).writeLine(l); err != nil {
 			t.Fatal(err)
 		}
 		again, err := decodeLine(out.Bytes())
 		if err != nil || again.Number != l.Number || !bytes.Equal(again.Share, l.Share) || again.Error != l.Error || again.Left != l.Left {
 			t.Errorf("%q is %+v, then %+v, %v", b, l, again, err)
 		}
-		var wrong *WrongWordsError
-		if err := l.refused(); (err != nil) != (l.Error != "") || errors.As(err, &wrong) && wrong.Left < 0 {
+		var wrong *wrongWordsError
+		if err := l.parseRefusal(); (err != nil) != (l.Error != "") || errors.As(err, &wrong) && wrong.Left < 0 {
 			t.Errorf("%+v refuses with %v", l, err)
 		}
 	})

@@ -26,11 +26,11 @@ type door struct {
 	refusal      error // returned by Judge
 }
 
-func (d *door) open(number string) (Opening, error) {
+func (d *door) open(number string) (codeCheck, error) {
 	if number != d.code.Number {
-		return Opening{}, ErrNoCode
+		return codeCheck{}, errNoCode
 	}
-	return Opening{Words: d.code.Words, Judge: func(right bool) (int, error) {
+	return codeCheck{Words: d.code.Words, Judge: func(right bool) (int, error) {
 		if right {
 			d.right++
 		} else {
@@ -41,13 +41,13 @@ func (d *door) open(number string) (Opening, error) {
 }
 
 // meet connects a receiver that has a code and a sender by a pipe.
-func meet(t *testing.T, typed names.Code, open func(string) (Opening, error)) (proved, checked error) {
+func meet(t *testing.T, typed names.Code, open func(string) (codeCheck, error)) (proved, checked error) {
 	t.Helper()
 	receiver, sender := peers(t)
 	near, far := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		_, err := Check(far, open, sender, receiver, rand.Reader)
+		_, err := checkReceiver(far, open, sender, receiver, rand.Reader)
 		far.Close()
 		done <- err
 	}()
@@ -68,7 +68,7 @@ func TestEachWrongWordIsRefused(t *testing.T) {
 	for _, words := range []string{"piano-river-lamp", "guitar-rival-lamp", "guitar-river-lab", "river-guitar-lamp", "guitar-river", ""} {
 		d := &door{code: lamp}
 		proved, checked := meet(t, names.Code{Number: lamp.Number, Words: words}, d.open)
-		var told, found *WrongWordsError
+		var told, found *wrongWordsError
 		if !errors.As(proved, &told) || told.Left != 2 || !errors.As(checked, &found) || found.Left != 2 || d.wrong != 1 || d.right != 0 {
 			t.Errorf("%q: Prove = %v, Check = %v, judged wrong %d times; want one wrong try and 2 left", words, proved, checked, d.wrong)
 		}
@@ -77,7 +77,7 @@ func TestEachWrongWordIsRefused(t *testing.T) {
 
 func TestRefusalsReachTheReceiver(t *testing.T) {
 	for _, r := range refusals {
-		refuse := func(string) (Opening, error) { return Opening{}, fmt.Errorf("said with more: %w", r.err) }
+		refuse := func(string) (codeCheck, error) { return codeCheck{}, fmt.Errorf("said with more: %w", r.err) }
 		if proved, checked := meet(t, lamp, refuse); !errors.Is(proved, r.err) || !errors.Is(checked, r.err) {
 			t.Errorf("a code refused as %s: Prove = %v, Check = %v", r.code, proved, checked)
 		}
@@ -89,10 +89,10 @@ func TestRefusalsReachTheReceiver(t *testing.T) {
 			}
 		}
 	}
-	if proved, _ := meet(t, lamp, func(string) (Opening, error) { return Opening{}, errors.New("secret of the sender") }); proved != ErrNoCode {
-		t.Errorf("refused for another reason: Prove = %v, want ErrNoCode", proved)
+	if proved, _ := meet(t, lamp, func(string) (codeCheck, error) { return codeCheck{}, errors.New("secret of the sender") }); proved != errNoCode {
+		t.Errorf("refused for another reason: Prove = %v, want errNoCode", proved)
 	}
-	if err := (line{Error: "of a later version"}).refused(); err != ErrNoCode {
-		t.Errorf("an unknown refusal is %v, want ErrNoCode", err)
+	if err := (line{Error: "of a later version"}).parseRefusal(); err != errNoCode {
+		t.Errorf("an unknown refusal is %v, want errNoCode", err)
 	}
 }

@@ -16,12 +16,12 @@ import (
 func TestEarlierVersionsSeeNoRequests(t *testing.T) {
 	dir, made := t.TempDir(), time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC)
 	self, _ := peers(t)
-	b := &book{V: bookVersion, Sent: []*sent{
+	b := &book{V: bookVersion, Sent: []*sentOffer{
 		{Offer: report.Offer{ID: "a", From: self, Made: made}},
 		{Offer: report.Offer{ID: "b", From: self, Made: made.Add(time.Second), Receive: true, Max: 5, Dir: "/in"}},
 		{Offer: report.Offer{ID: "c", From: self, Made: made.Add(time.Minute)}},
 	}}
-	if err := b.write(dir); err != nil {
+	if err := b.writeFile(dir); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(filepath.Join(dir, bookName))

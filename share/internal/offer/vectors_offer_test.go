@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -94,7 +93,7 @@ func TestVectorsOfOffers(t *testing.T) {
 			if m.Offer == nil {
 				continue
 			}
-			if _, err := m.Offer.offer(time.Now()); err != nil {
+			if _, err := m.Offer.parseOffer(); err != nil {
 				t.Errorf("%s: %v", line, err)
 			}
 		}
@@ -102,7 +101,7 @@ func TestVectorsOfOffers(t *testing.T) {
 	vectors.Bad = append(vectors.Bad, changed("it asks for files and has some", func(h *head) { h.Receive = true }),
 		changed("it is sealed and has a plain text", func(h *head) { h.Sealed = "dHdlbHZlIGJ5dGVz" }))
 	for _, b := range vectors.Bad {
-		if _, err := read(`{"op":"offer","offer":` + b.Offer + `}`).Offer.offer(time.Now()); err == nil {
+		if _, err := read(`{"op":"offer","offer":` + b.Offer + `}`).Offer.parseOffer(); err == nil {
 			t.Errorf("%s: it was taken", b.Why)
 		}
 	}

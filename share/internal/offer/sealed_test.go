@@ -37,7 +37,7 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 		leave := func(change func(*message)) message {
 			m := leaveMessage()
 			change(&m)
-			return nas.receiveLeft(ann, m)
+			return nas.receiveSealed(ann, m)
 		}
 		for why, change := range map[string]func(*message){
 			"not sealed":           func(m *message) { m.Offer.Sealed, m.Offer.Text = "", "plain" },
@@ -64,19 +64,19 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 				t.Fatalf("a valid offer: %+v", answer)
 			}
 		}
-		if _, _, err := nas.findByNumber(leaveMessage().Number, eve); !errors.Is(err, ErrCodeEarly) || refusalLine(err).Error != "early" {
+		if _, _, err := nas.findByNumber(leaveMessage().Number, eve); !errors.Is(err, errCodeEarly) || encodeRefusal(err).Error != "early" {
 			t.Errorf("the code of an offer whose files are arriving: %v", err)
 		}
 		if answer := leave(func(m *message) { m.Offer.ID, m.Offer.Size, m.Offer.Items[0].Size = "a2", 5, 5 }); answer.Error != errorNumber {
 			t.Errorf("the same number: %+v", answer)
 		}
-		if answer := nas.receiveLeft(ann, message{Op: opLeave}); answer.Room != 400 {
+		if answer := nas.receiveSealed(ann, message{Op: opLeave}); answer.Room != 400 {
 			t.Errorf("the room is %+v, want 400", answer)
 		}
-		if answer := nas.receiveLeft(eve, message{Op: opLeave}); answer.Error == "" {
+		if answer := nas.receiveSealed(eve, message{Op: opLeave}); answer.Error == "" {
 			t.Errorf("a stranger is told %+v", answer)
 		}
-		if nas.withdrawn("a1", eve, report.OfferEnded); !nas.Needs("a1") {
+		if nas.recordWithdrawal("a1", eve); !nas.Needs("a1") {
 			t.Error("a stranger ends the offer")
 		}
 		if nas.Matches(nil) {
@@ -92,21 +92,21 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 			t.Errorf("the code is not answered when the files are here: %v", err)
 		}
 		for range 2 * triesMax {
-			if left, err := nas.checkWords("a1", eve, false, false); left < 1 || err != nil {
+			if left, err := nas.findSent("a1").recordProof(eve, false, false); left < 1 || err != nil {
 				t.Errorf("after a wrong code, %d tries are left, %v", left, err)
 			}
 		}
 		if answer := leave(same); answer.State != report.OfferDelivered {
 			t.Errorf("the sender is told %+v", answer)
 		}
-		if nas.book, _, _ = openBook(nas.cfg.Dir); len(nas.book.Sent) != 1 || nas.book.Sent[0].Stored.Verifier == "" { // restart the peer
+		if nas, _ = Open(nas.cfg); len(nas.book.Sent) != 1 || nas.book.Sent[0].Stored.Verifier == "" { // restart the peer
 			t.Errorf("after a restart the holder has %+v", nas.book.Sent)
 		}
 		time.Sleep(time.Hour)
-		if ended, _, _ := nas.expired(time.Now()); len(ended) != 1 {
-			t.Errorf("after an hour %q have expired", ended)
+		if ended, _ := nas.findExpired(time.Now()); len(ended) != 1 {
+			t.Errorf("after an hour %d offers have expired", len(ended))
 		}
-		nas.finish("a1", report.OfferExpired)
+		nas.findSent("a1").finishOffer(report.OfferExpired)
 		if answer := leave(same); answer.State != report.OfferExpired {
 			t.Errorf("the sender of an expired offer is told %+v", answer)
 		}
@@ -127,7 +127,7 @@ func storeWith(t *testing.T, n *node.Node, store func(context.Context, report.Of
 	nas.cfg.Store = store
 	m := leaveMessage()
 	m.Offer.Life = 3 * 24 * 3600
-	if answer := nas.receiveLeft("ann", m); answer.State != report.OfferAccepted {
+	if answer := nas.receiveSealed("ann", m); answer.State != report.OfferAccepted {
 		t.Fatalf("the offer is answered with %+v", answer)
 	}
 	return nas
@@ -167,7 +167,7 @@ func TestStoredOfferNeedsProgress(t *testing.T) {
 		nas := storeWith(t, nodetest.New(t, 1)[0], nil)
 		hours := 0
 		for bytes := int64(0); ; hours++ {
-			if ended, _, _ := nas.expired(time.Now()); len(ended) > 0 {
+			if ended, _ := nas.findExpired(time.Now()); len(ended) > 0 {
 				break
 			}
 			bytes = min(bytes+1, 5)
@@ -230,7 +230,7 @@ func TestHolderLearnsTheEndLater(t *testing.T) {
 		})
 		nas := nodes[1].ID()
 		o := report.Offer{ID: "a1", To: nas, Holder: nas, Sealed: true, State: report.OfferAccepted, Expires: time.Now().Add(time.Hour)}
-		if err := ann.enter(&sent{Offer: o, Keep: true}); err != nil {
+		if err := ann.addSent(&sentOffer{Offer: o, Keep: true}); err != nil {
 			t.Fatal(err)
 		}
 		defer nodetest.Run(t, nodes, func(ctx context.Context) error {
@@ -256,10 +256,10 @@ func TestSenderLearnsThatItsOfferHasExpired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ann := openDesk(t, nodetest.New(t, 1)[0])
 		o := report.Offer{ID: "a1", To: "nas", Holder: "nas", Sealed: true, State: report.OfferAccepted, Expires: time.Now().Add(time.Hour)}
-		if err := ann.enter(&sent{Offer: o}); err != nil {
+		if err := ann.addSent(&sentOffer{Offer: o}); err != nil {
 			t.Fatal(err)
 		}
-		ann.heard("a1", "nas", "", report.OfferExpired)
+		ann.findSent("a1").recordState("nas", "", report.OfferExpired)
 		if got := ann.Sent()[0].State; got != report.OfferExpired {
 			t.Errorf("the state is %s", got)
 		}
@@ -268,7 +268,7 @@ func TestSenderLearnsThatItsOfferHasExpired(t *testing.T) {
 
 // The holder can't choose the name of a sender that has none.
 func TestNameOfTheSenderIsSealed(t *testing.T) {
-	d, key := &Desk{}, seal.Key{1}
+	d, key := &Desk{notes: map[string]*note{}}, seal.Key{1}
 	text, err := (&seal.Note{Text: "hello"}).Seal(key)
 	if err != nil {
 		t.Fatal(err)
@@ -349,7 +349,7 @@ func TestLeaveNeedsAnUnusedNumber(t *testing.T) {
 		}
 		l := Leaving{Note: "abcd", Verifier: strings.Repeat("3a", 32),
 			Offer: report.Offer{ID: NewID(), Holder: nodes[1].ID(), Left: 1, Expires: time.Now().Add(time.Hour)}}
-		l.Offer.Code = numberOf(own.Code) + "-a-b-c-d-e-f"
+		l.Offer.Code = own.Code[:4] + "-a-b-c-d-e-f"
 		if _, err := ann.Leave(t.Context(), l); !errors.Is(err, ErrNumberUsed) || len(ann.Sent()) > 0 {
 			t.Errorf("the same number: %v, and the sender has %+v", err, ann.Sent())
 		}
@@ -385,19 +385,19 @@ func TestStoreLastsLongerThanItsFiles(t *testing.T) {
 
 // A holder announces a number of four digits in the public IPFS DHT only for a sender of an earlier version.
 func TestHolderHidesTheShortNumber(t *testing.T) {
-	longer := LongerCode{Number: "482107", Verifier: strings.Repeat("4b", 32), Note: "efgh"}
+	longer := longerCode{Number: "482107", Verifier: strings.Repeat("4b", 32), Note: "efgh"}
 	for why, c := range map[string]struct {
 		ipfs      bool
-		longer    *LongerCode
+		longer    *longerCode
 		announced string // the number that is announced; "error": the offer is refused
 	}{
 		"two codes":                  {true, &longer, "482107"},
 		"the holder joins later":     {false, &longer, ""},
-		"no room for a second note":  {true, &LongerCode{}, ""},
+		"no room for a second note":  {true, &longerCode{}, ""},
 		"an earlier sender":          {true, nil, "4821"},
-		"the number of another code": {true, &LongerCode{"555507", longer.Verifier, "efgh"}, "error"},
-		"the same number":            {true, &LongerCode{"4821", longer.Verifier, "efgh"}, "error"},
-		"words":                      {true, &LongerCode{"482107", "guitar", "efgh"}, "error"},
+		"the number of another code": {true, &longerCode{"555507", longer.Verifier, "efgh"}, "error"},
+		"the same number":            {true, &longerCode{"4821", longer.Verifier, "efgh"}, "error"},
+		"words":                      {true, &longerCode{"482107", "guitar", "efgh"}, "error"},
 	} {
 		n, err := node.New(t.Context(), node.Config{IPFS: c.ipfs, NoMulticast: true}) // it does not run, so it dials nothing
 		if err != nil {
@@ -409,7 +409,7 @@ func TestHolderHidesTheShortNumber(t *testing.T) {
 		nas.cfg.Room = func() (int64, int64) { return 1000, math.MaxInt64 }
 		m := leaveMessage()
 		m.Longer = c.longer
-		answer := nas.receiveLeft("ann", m)
+		answer := nas.receiveSealed("ann", m)
 		if (answer.Error != "") != (c.announced == "error") || (answer.Number == longer.Number) != (c.announced == longer.Number) {
 			t.Errorf("%s: the answer is %+v", why, answer)
 		}
@@ -420,7 +420,7 @@ func TestHolderHidesTheShortNumber(t *testing.T) {
 		if c.announced != "" {
 			want = append(want, names.Code{Number: c.announced}.Key())
 		}
-		if _, later := nas.keysInIPFS("a1"); !slices.EqualFunc(later, want, slices.Equal) {
+		if _, later := nas.findSent("a1").listKeysInIPFS(); !slices.EqualFunc(later, want, slices.Equal) {
 			t.Errorf("%s: the keys %v are announced, want that of %q", why, later, c.announced)
 		}
 	}

@@ -1,0 +1,231 @@
+package offer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
+)
+
+const (
+	// storedMax is how many sealed offers this peer stores at a time.
+	storedMax = 100
+	// receiversMax is the maximum number of receivers of one sealed offer.
+	receiversMax = 10_000
+	// StoredLifeMax is how long a sealed offer can be stored, and idleMax how long its holder waits for the next
+	// bytes from the sender.
+	StoredLifeMax = 30 * 24 * time.Hour
+	idleMax       = 24 * time.Hour
+)
+
+// custody is a sealed offer at its holder. The field From is the sender.
+type custody struct{ codedOffer }
+
+// findCustody returns the sealed offer with this ID that p has left here. The caller holds d.mu.
+func (d *Desk) findCustody(id string, p peer.ID) (_ custody, ok bool) {
+	if s := d.book.findSent(id); s != nil && s.From == p {
+		c, ok := s.asKind().(custody)
+		return c, ok
+	}
+	return custody{}, false
+}
+
+func (s custody) run(ctx context.Context) {
+	if s.desk.checkState(s.lacksFiles) {
+		s.desk.runWhile(ctx, s.isOpen, s.downloadFiles) // not only while it lacks files, because the sender must learn that they are here
+		if now := s.copyOffer(); !now.State.Open() {    // tell the sender, which otherwise learns it later
+			s.desk.notifyPeer(context.WithoutCancel(ctx), s.From, s.desk.newReport(s.ID, custody{codedOffer{now}}.getStateForSender()))
+		}
+		s.desk.ringBell(&s.desk.changed) // unneeded files have been removed
+	}
+	s.codedOffer.run(ctx)
+}
+
+// lacksFiles reports whether the offer is open, and this peer does not have all its files yet.
+func (s custody) lacksFiles() bool { return s.Stored != nil && len(s.Paths) < len(s.Stored.Items) }
+
+func (s custody) answersCode() bool { return !s.lacksFiles() }
+
+// isAbandoned reports whether nothing has arrived for idleMax, so that the offer takes up room for that long only.
+func (s custody) isAbandoned(now time.Time) bool {
+	if s.lacksFiles() && s.given.IsZero() {
+		s.given = now
+	}
+	return s.lacksFiles() && now.Sub(s.given) >= idleMax
+}
+
+// getStateForSender returns the state of the offer for its sender: delivered if this peer has everything.
+func (s custody) getStateForSender() report.OfferState {
+	switch {
+	case s.lacksFiles():
+		return report.OfferAccepted
+	case s.State.Open():
+		return report.OfferDelivered
+	case s.State == report.OfferDelivered || s.State == report.OfferExpired:
+		return s.State
+	}
+	return report.OfferDeclined
+}
+
+// confirmOffer returns the answer to the request opLeave that has delivered the offer.
+func (s custody) confirmOffer() message {
+	return message{State: s.getStateForSender(), Number: s.Code}
+}
+
+// downloadFiles downloads the files from the sender, and tries again until it has them. If the user of this peer can
+// remove the reason of a failure, the list of offers shows it.
+func (s custody) downloadFiles(ctx context.Context) {
+	d := s.desk
+	for range d.keepTrying(ctx) {
+		err := d.cfg.Store(ctx, s.copyOffer().Offer)
+		if errors.Is(err, report.ErrRefused) { // the sender breaks its promise, so don't try again
+			s.finishOffer(report.OfferDeclined)
+		}
+		if ctx.Err() != nil || !d.checkState(s.lacksFiles) {
+			return
+		}
+		problem, key, level := "", "", slog.LevelDebug
+		if errors.Is(err, report.ErrNoSpace) {
+			problem, key, level = "no space left", "no_space", slog.LevelWarn
+		}
+		d.cfg.Log.Log(ctx, level, "store a sealed offer", "peer", s.From, "err", err)
+		s.setProblem(problem, key)
+	}
+}
+
+// receiveSealed answers the request opLeave of p. Without an offer, the answer is how much p can leave here.
+func (d *Desk) receiveSealed(p peer.ID, m message) message {
+	may := d.cfg.MayLeave(p)
+	most, free := d.cfg.Room() // before d.mu is locked, because the disk may be slow
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if m.Offer != nil {
+		if c, ok := d.findCustody(m.Offer.ID, p); ok {
+			d.near.Ring() // p is online, so continue the download
+			return c.confirmOffer()
+		}
+	}
+	count, size, missing := 0, int64(0), int64(0)
+	for _, s := range d.book.Sent {
+		if c, ok := s.asKind().(custody); ok && s.State.Open() {
+			count, size = count+1, size+s.Size
+			if c.lacksFiles() {
+				missing += s.Size
+			}
+		}
+	}
+	room := max(0, min(most-size, free-missing))
+	switch {
+	case !may:
+		return message{Error: "it stores nothing for this peer"}
+	case count >= storedMax:
+		return message{Error: fmt.Sprintf("it stores %d offers already", count)}
+	case m.Offer == nil:
+		return message{Room: room}
+	}
+	s, err := d.parseCustody(p, m)
+	switch {
+	case err != nil:
+		return message{Error: err.Error()}
+	case s.Size > room:
+		return message{Error: fmt.Sprintf("it has room for %d bytes only", room)}
+	case d.book.findSent(s.ID) != nil:
+		return message{Error: "the ID is in use"}
+	case d.book.hasNumber(s.parseCode()):
+		return message{Error: errorNumber}
+	case d.addSent(s) != nil:
+		return message{Error: "its disk is full"}
+	}
+	return custody{codedOffer{s}}.confirmOffer()
+}
+
+// parseCustody returns the record of a sealed offer from p, or an error if the offer is invalid.
+func (d *Desk) parseCustody(p peer.ID, m message) (*sentOffer, error) {
+	o, err := m.Offer.parseOffer()
+	switch {
+	case err != nil:
+		return nil, err
+	case !o.Sealed:
+		return nil, errors.New("the offer is not sealed")
+	case !isSealedCode(m.Number, m.Verifier):
+		return nil, errors.New("the offer has no code")
+	case m.Offer.Life > StoredLifeMax.Seconds():
+		return nil, errors.New("it stores offers for 30 days at most")
+	case m.Receivers < 1 || m.Receivers > receiversMax:
+		return nil, fmt.Errorf("%d receivers are not possible", m.Receivers)
+	case sumSizes(o.Items) != o.Size || slices.ContainsFunc(o.Items, func(item report.OfferItem) bool { return item.Kind != names.KindFile }):
+		return nil, errors.New("the sealed files have another size")
+	}
+	st := &sealedFiles{Note: m.Offer.Sealed, Verifier: m.Verifier, Items: o.Items}
+	o.From, o.Holder, o.Code, o.Left, o.Items = p, d.cfg.Node.ID(), m.Number, m.Receivers, nil
+	if l := m.Longer; l != nil && l.Note != "" && d.cfg.Node.HasIPFS() {
+		if !isSealedCode(l.Number, l.Verifier) || l.Number == m.Number || (names.Code{Number: l.Number}).ShortNumber() != m.Number || len(l.Note) > twoNotesMax {
+			return nil, errors.New("the longer code does not belong to the offer")
+		}
+		st.Longer, o.Code = l, l.Number
+	}
+	return &sentOffer{Offer: o, Stored: st, Keep: true, HideNumber: m.Longer != nil && st.Longer == nil, clock: time.Now()}, nil
+}
+
+func isSealedCode(number, verifier string) bool {
+	return names.IsCodeNumber(number) && len(verifier) == seal.VerifierLen && strings.Trim(verifier, "0123456789abcdef") == ""
+}
+
+// useArriving calls fn with a sealed offer whose files this peer still downloads, and with d.mu locked. It returns
+// errNoOffer if there is none.
+func (d *Desk) useArriving(id string, fn func(custody) error) error {
+	return d.useOpenOffer(id, func(s *sentOffer) error {
+		if c, ok := s.asKind().(custody); ok && c.lacksFiles() {
+			return fn(c)
+		}
+		return errNoOffer
+	})
+}
+
+// Arrived records how many bytes of a sealed offer are here, so that it does not end for lack of progress.
+func (d *Desk) Arrived(id string, bytes int64) {
+	d.useArriving(id, func(s custody) error {
+		if bytes > s.arrived {
+			s.arrived, s.given = bytes, time.Now()
+		}
+		return nil
+	})
+}
+
+// AdmitStored returns an error if the items of a sealed offer are not those that its sender has announced.
+func (d *Desk) AdmitStored(id string, items []report.OfferItem) error {
+	same := func(a, b report.OfferItem) bool { return a.Name == b.Name && a.Kind == b.Kind && a.Size == b.Size }
+	return d.useArriving(id, func(s custody) error {
+		if !slices.EqualFunc(items, s.Stored.Items, same) {
+			return fmt.Errorf("the sealed files are not those that were announced: %w", report.ErrRefused)
+		}
+		return nil
+	})
+}
+
+// Stored records that all files of a sealed offer are here, so that its code works from now on.
+func (d *Desk) Stored(id string, paths []string) error {
+	return d.useArriving(id, func(s custody) error {
+		s.Paths, s.Shares, s.Problem, s.ProblemKey = paths, slices.Clone(paths), "", ""
+		err := d.saveBook()
+		if err != nil { // the sender must keep its files until this is stored
+			s.Paths, s.Shares = nil, nil
+			d.allowed = d.book.indexPaths()
+		}
+		return err
+	})
+}
+
+// Needs reports whether the files of a sealed offer are still needed on this disk.
+func (d *Desk) Needs(id string) bool {
+	s := d.findSent(id)
+	return s != nil && s.Sealed && d.checkState(s.isOpen)
+}

@@ -1,0 +1,279 @@
+package offer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
+)
+
+// A sealed offer has three peers. The sender encrypts the files, and offers them to the holder with the request
+// opLeave. The holder accepts automatically, and downloads the files like any other offer. When it reports them
+// as delivered, the offer has the state left at the sender. Then the holder offers the files on, under the same
+// ID, with the number and the verifier of the sender's code. The receiver opens them with the words. The sender
+// follows the offer at the holder to learn its end.
+
+// deposit is a sealed offer at its sender. The field To is the holder.
+type deposit struct{ directOffer }
+
+// sealedFiles is what the holder of a sealed offer has.
+type sealedFiles struct {
+	Note     string             `json:"note"`     // see seal.Note
+	Verifier string             `json:"verifier"` // see seal.CodeKeys
+	Items    []report.OfferItem `json:"items"`    // the encrypted files
+	Longer   *longerCode        `json:"longer,omitempty"`
+}
+
+// longerCode is a second code of a sealed offer, with the same words and two more digits. Earlier versions search the
+// public IPFS DHT for the number that their user types, and strangers could try all numbers of four digits. The keys of a
+// code depend on its whole number, and web pages accept only four digits. So each of the two codes has a note.
+type longerCode struct {
+	Number   string `json:"number"`
+	Verifier string `json:"verifier"`
+	Note     string `json:"sealed,omitempty"` // empty: two notes do not fit into a line, so there is no second code
+}
+
+// twoNotesMax is the maximum length of a note that fits into the request opLeave twice.
+const twoNotesMax = 44 << 10
+
+// newHead describes the sealed offer o to a peer that has the code with the given number.
+func (f *sealedFiles) newHead(o report.Offer, alias, number string) *head {
+	h := newHead(report.Offer{ID: o.ID, Items: f.Items, Count: len(f.Items), Size: sumSizes(f.Items), Expires: o.Expires}, alias)
+	if h.Sealed = f.Note; f.Longer != nil && f.Longer.Number == number {
+		h.Sealed = f.Longer.Note
+	}
+	return h
+}
+
+func (s deposit) run(ctx context.Context) {
+	s.pushOffer(ctx, s.newRequest)
+	s.desk.runWhile(ctx, func() bool { return s.State == report.OfferLeft }, s.watchHolder)
+	s.desk.runWhile(ctx, func() bool { return s.Untold }, s.withdrawOffer)
+}
+
+// newRequest locks desk.mu, and returns the request that delivers the offer to its holder. It is empty if the offer has
+// just ended.
+func (s deposit) newRequest() message {
+	now := s.copyOffer()
+	f, number := now.Stored, now.parseCode().ShortNumber()
+	if f == nil {
+		return message{}
+	}
+	return message{Op: opLeave, Offer: f.newHead(now.Offer, s.desk.cfg.Node.Alias(), number), Number: number, Verifier: f.Verifier, Longer: f.Longer, Receivers: now.Left}
+}
+
+func (s deposit) applyState(t *report.OfferTaker, state report.OfferState) report.OfferState {
+	if end := s.directOffer.applyState(t, state); end != report.OfferDelivered {
+		return end
+	}
+	return report.OfferLeft
+}
+
+func (s deposit) showOffer() report.Offer {
+	o := s.Offer
+	o.To, o.Takers = "", nil // the sender does not know the receivers
+	return o
+}
+
+// watchHolder waits until the holder reports how the offer has ended.
+func (s deposit) watchHolder(ctx context.Context) {
+	for attempt := range s.desk.keepTrying(ctx) {
+		begun := time.Now()
+		state, err := s.desk.followOffer(ctx, context.Background(), s.Holder, s.ID)
+		if err == nil {
+			if !s.isValidReport(state) {
+				state = report.OfferEnded
+			}
+			s.finishOffer(state)
+			return
+		}
+		if time.Since(begun) > pushMin { // the stream has lasted, so the holder is online
+			attempt.Pause, attempt.Next = pushMin, 2*pushMin
+		}
+	}
+}
+
+// endEarly fails if the holder has everything and can't be reached, because receivers could still use the code.
+func (s deposit) endEarly(ctx context.Context) error {
+	d := s.desk
+	if d.checkState(func() bool { s.Untold = s.Untold || s.State.Open(); return s.Untold }) {
+		err := s.sentOffer.endEarly(ctx)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if s.Untold {
+			s.Problem, s.ProblemKey = "the device that stores it can't be reached yet, so the code may still work", "offer.holder_away"
+			d.saveBook()
+		}
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
+	defer cancel()
+	if _, err := d.askPatiently(ctx, s.Holder, s.newEndRequest()); err != nil {
+		return fmt.Errorf("the peer that stores the offer can't be reached, so the code still works: %w", errors.Join(report.ErrUnreachable, err))
+	}
+	return s.finishOffer(report.OfferEnded)
+}
+
+// withdrawOffer tells the holder that the sender has ended the offer. It tries this until the offer expires,
+// because the holder may have everything without the sender knowing it, and its code would still work.
+func (s deposit) withdrawOffer(ctx context.Context) {
+	d := s.desk
+	for range d.keepTrying(ctx) {
+		if _, err := d.askPeer(ctx, s.Holder, s.newEndRequest()); err == nil || d.checkState(s.hasExpired) {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			s.Untold, s.Problem, s.ProblemKey = false, "", ""
+			d.saveBook()
+			return
+		}
+	}
+}
+
+// Room is the answer of a peer that was asked whether it stores sealed offers.
+type Room struct {
+	Peer  peer.ID
+	Bytes int64 // 0: none
+	Err   error
+}
+
+// Problem returns the reason why the peer can't store size bytes.
+func (r Room) Problem(size int64) string {
+	if r.Err == nil {
+		return fmt.Sprintf("it has room for %d bytes, and %d are needed", r.Bytes, size)
+	}
+	if !errors.Is(r.Err, errRefused) {
+		return "it can't be reached now"
+	}
+	reason := strings.TrimPrefix(r.Err.Error(), errRefused.Error()+": ")
+	if reason == errorUnknownOp {
+		reason = "its version of p2pshare is too old"
+	}
+	return reason
+}
+
+const (
+	roomMax    = 10 * time.Second // timeout for the question, including the dial
+	roomSettle = time.Second      // wait for better peers after the first that has enough room
+	// roomParallel is how many peers are dialled at the same time. Most of them may be offline.
+	roomParallel = 32
+)
+
+// Rooms asks peers how many bytes of sealed offers they can store now. It returns the answers in the order of
+// the peers. It waits only briefly for others when a peer has enough room.
+func (d *Desk) Rooms(ctx context.Context, peers []peer.ID, enough int64) []Room {
+	ctx, cancel := context.WithTimeout(ctx, roomMax)
+	defer cancel()
+	rooms := make([]Room, len(peers))
+	var asked sync.WaitGroup
+	slots := make(chan struct{}, roomParallel)
+	for i, p := range peers {
+		rooms[i] = Room{Peer: p, Err: report.ErrUnreachable}
+		asked.Go(func() {
+			if !d.cfg.Node.Connected(p) { // it may be offline, and must not delay the others
+				slots <- struct{}{}
+				defer func() { <-slots }()
+			}
+			answer, err := d.askPatiently(ctx, p, message{Op: opLeave})
+			if ctx.Err() == nil {
+				rooms[i] = Room{Peer: p, Bytes: max(0, answer.Room), Err: err}
+			}
+			if err == nil && answer.Room >= enough {
+				time.AfterFunc(roomSettle, cancel)
+			}
+		})
+	}
+	asked.Wait()
+	return rooms
+}
+
+// Leaving is a sealed offer that Leave gives to its holder.
+type Leaving struct {
+	// Offer has the ID and what the sender's user sees. Holder, Code, Left and Expires are set.
+	Offer          report.Offer
+	Note, Verifier string
+	Longer         *longerCode        // replaces the number of the code if the holder uses the public IPFS DHT
+	Paths          []string           // of the encrypted files, which are shared only for this offer
+	Items          []report.OfferItem // the encrypted files
+}
+
+// SealNote chooses a new code for the offer, and encrypts its description with it. This takes a moment.
+func (l *Leaving) SealNote(note seal.Note) error {
+	code := names.NewLongCode()
+	longer := code.AddDigits()
+	keys, longerKeys := seal.KeysOfCode(code), seal.KeysOfCode(longer)
+	text, err := note.Seal(keys.Note)
+	longerText, longerErr := note.Seal(longerKeys.Note)
+	l.Offer.Code, l.Note, l.Verifier = code.String(), text, keys.Verifier
+	if l.Longer = (&longerCode{longer.Number, longerKeys.Verifier, longerText}); len(text) > twoNotesMax {
+		l.Longer = &longerCode{}
+	}
+	return cmp.Or(err, longerErr)
+}
+
+// errorNumber is the answer to opLeave if the holder has another offer with the same number.
+const errorNumber = "number"
+
+// ErrNumberUsed is returned by Leave if the holder has an offer with the same number in its code.
+var ErrNumberUsed = errors.New("the number of the code is in use")
+
+// Leave creates a sealed offer, and returns when its holder has accepted it. Run then delivers the files, also
+// after a restart, because the holder may already have everything. After an error there is no offer, and the
+// caller can try another code or another holder.
+func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
+	s := deposit{directOffer{d.newSentOffer(l.Offer, l.Paths, l.Paths)}}
+	s.To, s.Sealed, s.Stored = s.Holder, true, &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
+	m := s.newRequest() // now, because Run may deliver the offer as soon as it is in the book
+	d.mu.Lock()
+	err := d.addSent(s.sentOffer)
+	d.mu.Unlock()
+	if err != nil {
+		return report.Offer{}, err
+	}
+	answer, err := d.askPeer(ctx, s.Holder, m)
+	if err == nil {
+		s.recordAnswer(answer, nil)
+	} else if answer.Error == errorNumber {
+		err = ErrNumberUsed
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil {
+		s.removeFromBook()
+		return report.Offer{}, errors.Join(err, d.saveBook())
+	}
+	s.Keep, s.HolderPages = true, filterPages(answer.Pages)
+	if l.Longer != nil && l.Longer.Note != "" && answer.Number == l.Longer.Number && s.canBeReceived() {
+		s.Code = names.Code{Number: answer.Number, Words: s.parseCode().Words}.String()
+	}
+	d.saveBook() // if it fails, only a restart ends the offer early
+	return s.showOffer(), nil
+}
+
+const (
+	pagesMax    = 4   // number of addresses of a holder in a link
+	pageAddrMax = 250 // bytes of one address; with a relay, an address has about 150
+)
+
+// filterPages returns the addresses in the answer of a holder that a web page can dial. A page has no DHT to find the
+// holder, so the sender puts them into the link.
+func filterPages(told []string) (pages []string) {
+	for _, text := range told[:min(len(told), pagesMax)] {
+		a, err := ma.NewMultiaddr(text)
+		if err != nil || len(a.Bytes()) > pageAddrMax {
+			continue
+		}
+		if _, err := a.ValueForProtocol(ma.P_CERTHASH); err == nil {
+			pages = append(pages, a.String())
+		}
+	}
+	return pages
+}

@@ -1,0 +1,71 @@
+package offer
+
+import (
+	"context"
+	"errors"
+
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// directOffer is an offer to one peer, which is in the field To.
+type directOffer struct{ *sentOffer }
+
+func (s directOffer) run(ctx context.Context) { s.pushOffer(ctx, s.newRequest) }
+
+func (s directOffer) answersCode() bool { return false }
+
+// newRequest locks desk.mu, and returns the request that delivers the offer to its receiver.
+func (s directOffer) newRequest() message {
+	return message{Op: opOffer, Offer: newHead(s.copyOffer().Offer, s.desk.cfg.Node.Alias())}
+}
+
+// pushOffer sends the offer to its receiver again and again while it is open, because the receiver may be offline.
+func (s directOffer) pushOffer(ctx context.Context, newRequest func() message) {
+	s.desk.runWhile(ctx, s.isOpen, func(ctx context.Context) {
+		for range s.desk.keepTrying(ctx) {
+			m := newRequest()
+			if m.Offer == nil || m.Offer.Life <= 0 { // after it has expired, the offer stays open only for a download that has begun
+				continue
+			}
+			if answer, err := s.desk.askPeer(ctx, s.To, m); ctx.Err() == nil {
+				s.recordAnswer(answer, err)
+			}
+		}
+	})
+}
+
+// recordAnswer locks desk.mu, and stores the answer of the receiver to the offer.
+func (s directOffer) recordAnswer(answer message, err error) {
+	switch {
+	case errors.Is(err, errRefused):
+		s.setProblem(names.Escape(err.Error()), "offer.refused")
+	case errors.Is(err, report.ErrBlocked):
+		s.setProblem("the receiver is blocked", "offer.blocked")
+	case err != nil:
+		s.setProblem("the receiver can't be reached yet", "offer.unreachable")
+	default:
+		s.setProblem("", "")
+		s.recordState(s.To, answer.Alias, answer.State)
+	}
+}
+
+func (s directOffer) applyState(t *report.OfferTaker, state report.OfferState) report.OfferState {
+	if setTakerState(t, state); !state.Open() {
+		return state
+	}
+	s.State = state
+	return ""
+}
+
+// endEarly also notifies a receiver that has the offer in its inbox, and does not download it now.
+func (s directOffer) endEarly(ctx context.Context) error {
+	if s.desk.checkState(func() bool { t := s.findTaker(s.To); return t != nil && t.State.Open() && s.followers[s.To] == 0 }) {
+		defer s.desk.notifyPeer(ctx, s.To, s.newEndRequest())
+	}
+	return s.sentOffer.endEarly(ctx)
+}
+
+func (s directOffer) newEndRequest() message {
+	return message{Op: opTell, ID: s.ID, State: report.OfferEnded}
+}

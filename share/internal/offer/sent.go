@@ -1,0 +1,366 @@
+package offer
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/limit"
+	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// sentOffer is an offer or a request from this peer, as the book stores it. It has what all kinds have in common. Its
+// fields are guarded by desk.mu. Methods that lock it say so; the others are called with it.
+type sentOffer struct {
+	report.Offer
+	Paths  []string `json:"paths"`            // absolute
+	Shares []string `json:"shares,omitempty"` // entries of Paths that are shared only because of offers
+	Keep   bool     `json:"keep,omitempty"`   // the offer continues after a restart
+	// Suspended is the time until which the next process of this peer can resume the offer; see Desk.Suspend.
+	Suspended time.Time `json:"suspended,omitzero"`
+	// Former has the peers that have proved the code, and have lost their place to another one; see places.go.
+	Former []report.OfferTaker `json:"former,omitempty"`
+	Stored *sealedFiles        `json:"stored,omitempty"` // what the holder of a sealed offer stores; nil: the offer is not sealed, or has ended
+
+	Entries int  `json:"entries,omitempty"` // of a request: number of files and directories in the directories that were sent
+	Untold  bool `json:"untold,omitempty"`  // the sender has ended the sealed offer, and its holder may not know it
+
+	// HideNumber: the number of the code is not announced in the public IPFS DHT, because the code was made while this
+	// peer did not use it.
+	HideNumber bool `json:"hide_number,omitempty"`
+	TokenTries int  `json:"token_tries,omitempty"` // how many of the wrong codes in Tries came with the token
+
+	desk       *Desk
+	started    bool                   // Desk.Run has called kind.run
+	wrong      limit.Counter[peer.ID] // number of wrong codes of each peer since the last start
+	rendezvous []names.Rendezvous     // of each code; nil until it is needed; see computeRendezvous
+
+	clock time.Time // when the offer was made, by the monotonic clock; zero after a restart
+	given time.Time // when a receiver was last seen to download the offer; for a holder that stores the files, when the last bytes arrived
+
+	hashed int64              // while Hashing is set: number of hashed bytes
+	items  []report.OfferItem // all items, for the receivers that have waited for the hashing
+
+	arrived int64 // at the holder of a sealed offer: number of bytes that are here
+
+	arriving int // for a request: number of running downloads
+
+	incomplete map[peer.ID]bool // receivers whose last list of the items had some that can't be sent; see recordMissing
+
+	followers limit.Counter[peer.ID] // number of open streams of each receiver that downloads the offer; see Follow
+}
+
+// kind is what differs between the five kinds of offers. Each embeds *sentOffer, whose methods are the defaults.
+//
+//	codedOffer    waits for receivers that know its code
+//	directOffer   is delivered to the inbox of one peer
+//	request       waits for senders that know its code
+//	deposit       is sealed, and this peer leaves it at a holder
+//	custody       is sealed, and this peer is its holder
+//
+// Only run and endEarly are called without desk.mu.
+type kind interface {
+	// run does the work that the offer needs, until it needs none any more, or until ctx ends.
+	run(ctx context.Context)
+	// endEarly ends the offer because the user wants it.
+	endEarly(ctx context.Context) error
+	// applyState changes the offer after the receiver t has reported a state. It returns the state in which the offer
+	// ends, if it does.
+	applyState(t *report.OfferTaker, state report.OfferState) (end report.OfferState)
+	// answersCode reports whether this peer checks the code of the offer, or reports why the offer has ended.
+	answersCode() bool
+	// isAbandoned reports whether the offer must end before it expires.
+	isAbandoned(now time.Time) bool
+	// showOffer returns the offer for the user.
+	showOffer() report.Offer
+}
+
+// asKind returns the offer as its kind, which never changes.
+func (s *sentOffer) asKind() kind {
+	switch {
+	case s.Receive:
+		return request{codedOffer{s}}
+	case s.Sealed && s.To != "":
+		return deposit{directOffer{s}}
+	case s.Sealed:
+		return custody{codedOffer{s}}
+	case s.To != "":
+		return directOffer{s}
+	}
+	return codedOffer{s}
+}
+
+// copyOffer locks desk.mu, and returns the current values. The caller must not use their maps and Takers.
+func (s *sentOffer) copyOffer() *sentOffer {
+	s.desk.mu.Lock()
+	defer s.desk.mu.Unlock()
+	now := *s
+	return &now
+}
+
+func (s *sentOffer) isOpen() bool { return s.State.Open() }
+
+// canBeReceived reports whether the offer is open, here or at its holder.
+func (s *sentOffer) canBeReceived() bool { return s.State.Open() || s.State == report.OfferLeft }
+
+// hasExpired reports whether the time of the offer is over, so that only downloads that have begun continue.
+func (s *sentOffer) hasExpired() bool { return !s.Hashing && hasPassed(s.Expires, s.clock, time.Now()) }
+
+// isLeftOver reports whether the offer is from an earlier process, and was not meant to continue after a restart.
+func (s *sentOffer) isLeftOver() bool {
+	return s.State.Open() && !s.Keep && s.Suspended.IsZero() && s.clock.IsZero()
+}
+
+func (s *sentOffer) isAbandoned(now time.Time) bool {
+	return !s.Suspended.IsZero() && now.After(s.Suspended)
+}
+
+// isDownloading reports whether a receiver that has accepted the offer is downloading it, or was a moment ago.
+// A download that has begun before the offer expired may be completed.
+func (s *sentOffer) isDownloading(now time.Time) bool {
+	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool {
+		if t.State == report.OfferAccepted && (s.desk.cfg.Giving(t.Peer) || s.arriving > 0) {
+			s.given = now
+		}
+		return t.State == report.OfferAccepted && (now.Sub(s.given) < takenPause || now.Sub(t.At) < takenPause)
+	})
+}
+
+func (s *sentOffer) showOffer() report.Offer {
+	o := s.Offer
+	o.Takers = slices.Clone(o.Takers)
+	return o
+}
+
+// Sent returns the offers from this peer, the oldest first.
+func (d *Desk) Sent() (all []report.Offer) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range d.book.Sent {
+		o := s.asKind().showOffer()
+		if o.Left == 0 && !o.Receive && o.State.Open() && s.findIdleTaker() >= 0 {
+			o.Left = 1 // the code still works for another peer
+		}
+		all = append(all, o)
+	}
+	return all
+}
+
+// NewID returns a random ID for an offer, with 80 bits.
+func NewID() string { return strings.ToLower(rand.Text()[:16]) }
+
+// Make creates an offer of the files at paths. The caller has set the fields Text, Items, Left and Expires of
+// o, and also the field To if the offer is for one peer. The argument shares has the paths that are shared
+// only because of offers. For a request, the caller has set the fields Receive, Dir, Max, Left and Expires.
+//
+// If the field Hashing is set, the items have no IDs yet, and receivers wait until the caller has called SetItems.
+func (d *Desk) Make(o report.Offer, paths, shares []string, keep bool) (report.Offer, error) {
+	s := d.newSentOffer(o, paths, shares)
+	s.Keep, s.HideNumber = keep, !d.cfg.Node.HasIPFS()
+	s.setItems(o.Items)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for s.To == "" && (s.Code == "" || d.book.hasNumber(s.parseCode())) { // receivers find an offer by its number
+		code := names.NewCode()
+		if !s.HideNumber {
+			code = code.AddDigits()
+		}
+		s.Code = code.String()
+	}
+	return s.Offer, d.addSent(s)
+}
+
+func (d *Desk) newSentOffer(o report.Offer, paths, shares []string) *sentOffer {
+	o.ID, o.From, o.State = cmp.Or(o.ID, NewID()), d.cfg.Node.ID(), report.OfferWaiting
+	o.Made, o.Expires = makeTimestamp(), o.Expires.UTC().Round(0)
+	return &sentOffer{Offer: o, Paths: paths, Shares: shares, desk: d, clock: time.Now()}
+}
+
+func (s *sentOffer) setItems(items []report.OfferItem) {
+	s.Count, s.Size, s.Items = len(items), sumSizes(items), items[:min(len(items), report.OfferItemsShown)]
+}
+
+func sumSizes(items []report.OfferItem) (size int64) {
+	for _, item := range items {
+		size += item.Size
+	}
+	return size
+}
+
+// addSent records a new offer. The caller holds d.mu.
+func (d *Desk) addSent(s *sentOffer) error {
+	s.desk, d.book.Sent = d, append(d.book.Sent, s)
+	if err := d.saveBook(); err != nil {
+		s.removeFromBook()
+		return fmt.Errorf("record the offer: %w", err)
+	}
+	return nil
+}
+
+// removeFromBook removes an offer that the user has never seen.
+func (s *sentOffer) removeFromBook() {
+	b := s.desk.book
+	s.State = report.OfferEnded // ends kind.run
+	b.Sent = slices.DeleteFunc(b.Sent, func(other *sentOffer) bool { return other == s })
+	s.desk.allowed = b.indexPaths()
+}
+
+// recordState locks desk.mu, and stores the state of the offer as its receiver p has reported it.
+func (s *sentOffer) recordState(p peer.ID, alias string, state report.OfferState) {
+	s.changeOffer(func() (end report.OfferState) {
+		if !s.State.Open() || !s.isFor(p) && !(state == report.OfferDelivered && s.claimPlace(p)) || !s.isValidReport(state) {
+			return ""
+		}
+		if s.findTaker(p) == nil {
+			s.Takers = append(s.Takers, report.OfferTaker{Peer: p})
+		}
+		t := s.findTaker(p)
+		before := *t
+		t.Alias = cmp.Or(names.Escape(alias[:min(len(alias), aliasMax)]), t.Alias)
+		if end = s.asKind().applyState(t, state); end == "" && *t != before {
+			s.desk.saveBook()
+		}
+		return end
+	})
+}
+
+// isValidReport reports whether a receiver may report this state. Only a holder reports that an offer has expired.
+func (s *sentOffer) isValidReport(state report.OfferState) bool {
+	_, isDeposit := s.asKind().(deposit)
+	return state.Open() || state == report.OfferDelivered || state == report.OfferDeclined || isDeposit && state == report.OfferExpired
+}
+
+func setTakerState(t *report.OfferTaker, state report.OfferState) {
+	if t.State != state {
+		t.State, t.At = state, makeTimestamp()
+	}
+}
+
+// setProblem locks desk.mu, and records why the offer is delayed, if it is still open.
+func (s *sentOffer) setProblem(problem, key string) {
+	s.desk.mu.Lock()
+	defer s.desk.mu.Unlock()
+	if s.State.Open() && s.Problem != problem {
+		s.Problem, s.ProblemKey = problem, key
+		s.desk.saveBook()
+	}
+}
+
+// changeOffer locks desk.mu and calls change. If that returns a state, the offer then ends with it.
+func (s *sentOffer) changeOffer(change func() (end report.OfferState)) {
+	s.desk.mu.Lock()
+	end := change()
+	s.desk.mu.Unlock()
+	if end != "" {
+		s.finishOffer(end)
+	}
+}
+
+// End ends an offer of this peer, so that it can't be received any more. It notifies the receivers that are
+// downloading the offer, or have it in their inbox, and waits at most tellMax for their confirmations.
+func (d *Desk) End(ctx context.Context, id string) error {
+	if s := d.findSent(id); s != nil && d.checkState(s.canBeReceived) {
+		return s.asKind().endEarly(ctx)
+	}
+	return errNoOffer
+}
+
+func (s *sentOffer) endEarly(ctx context.Context) error {
+	err := s.finishOffer(report.OfferEnded)
+	ctx, cancel := patience.WithTimeout(ctx, tellMax)
+	defer cancel()
+	s.desk.awaitState(ctx, func() bool { return len(s.followers) == 0 && !s.Untold }) // wait until the receivers, or the holder, know that the offer has ended
+	if err != nil {
+		return fmt.Errorf("the offer has ended, and stands again after a restart, as that can't be recorded: %w", err)
+	}
+	return nil
+}
+
+// finishOffer locks desk.mu, and ends the offer with the given state, or records that its holder has everything. It stops sharing
+// the paths that were shared only for this offer. It returns an error if the end can't be stored, because the offer is then
+// open again after a restart.
+func (s *sentOffer) finishOffer(state report.OfferState) error {
+	d := s.desk
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if paths := s.Shares; s.Sealed && len(paths) > 0 { // remove the encrypted files first, because the user relies on the next state, and this process may exit right after it
+		s.Shares = nil
+		d.releasePaths(paths)
+	}
+	if !s.canBeReceived() {
+		return nil
+	}
+	s.State, s.Problem, s.ProblemKey, s.Stored, s.Hashing = state, "", "", nil, false
+	if state == report.OfferLeft {
+		s.Keep = true
+	} else {
+		s.Code = s.parseCode().Number
+	}
+	d.allowed = d.book.indexPaths()
+	unneeded := d.handOverPaths(s.Shares)
+	s.Paths, s.Shares, s.items, s.Former = nil, nil, nil, nil
+	err := d.saveBook()
+	d.releasePaths(unneeded)
+	d.changed.Ring()
+	if !s.Keep { // ignore the error, because the offer ends with this process anyway
+		return nil
+	}
+	return err
+}
+
+// releasePaths stops sharing paths. The caller holds d.mu, which is unlocked meanwhile.
+func (d *Desk) releasePaths(paths []string) {
+	d.mu.Unlock()
+	defer d.mu.Lock()
+	d.cfg.Release(paths)
+}
+
+// handOverPaths gives paths that were shared only for one offer to other open offers that need them, and returns the
+// rest. The caller holds d.mu.
+func (d *Desk) handOverPaths(paths []string) (unneeded []string) {
+	for _, p := range paths {
+		if others := d.allowed[p]; len(others) > 0 {
+			others[0].Shares = append(others[0].Shares, p) // stops sharing the path when it ends
+		} else {
+			unneeded = append(unneeded, p)
+		}
+	}
+	return unneeded
+}
+
+// StopSharing stops sharing paths that were shared for an offer that was not made, or that has ended meanwhile.
+func (d *Desk) StopSharing(paths []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.releasePaths(d.handOverPaths(paths))
+}
+
+// suspendedMax is how long a suspended offer waits for Resume.
+const suspendedMax = time.Minute
+
+// Suspend lets an open offer continue after a restart of this peer, if Resume is called within suspendedMax.
+func (d *Desk) Suspend(id string) error {
+	return d.useOpenOffer(id, func(s *sentOffer) error {
+		s.Suspended = time.Now().Add(suspendedMax).UTC().Round(0)
+		return d.saveBook()
+	})
+}
+
+// Resume reverts Suspend, and returns the offer, which may have ended meanwhile.
+func (d *Desk) Resume(id string) (report.Offer, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s := d.book.findSent(id)
+	if s == nil || s.Suspended.IsZero() {
+		return report.Offer{}, errNoOffer
+	}
+	s.Suspended, s.clock = time.Time{}, time.Now()
+	return s.showOffer(), d.saveBook()
+}

@@ -1,0 +1,242 @@
+package offer
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// errorUnknownOp is the answer to requests that a peer does not support.
+const errorUnknownOp = "unknown op"
+
+func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
+	if err := s.SetDeadline(time.Now().Add(exchangeMax)); err != nil {
+		return err
+	}
+	p := s.Conn().RemotePeer()
+	in := wire.NewLineReader(s)
+	q, err := readMessage(in)
+	if err != nil {
+		return err
+	}
+	if d.cfg.Blocked(p) {
+		return wire.WriteLine(s, message{Error: "refused"})
+	}
+	o := d.findSent(q.ID)
+	switch q.Op {
+	case opOffer:
+		return wire.WriteLine(s, d.receiveOffer(p, q.Offer))
+	case opTake:
+		if o == nil {
+			return wire.WriteLine(s, message{Error: errorOver})
+		}
+		return o.serveItems(ctx, s, p, q)
+	case opTell:
+		// Answer before recording that the offer has arrived, because this process may exit right after
+		// that. Meanwhile p may close its other streams, and must not be recorded as stopped.
+		d.mu.Lock()
+		if o != nil && o.mayFollow(p) {
+			defer o.addFollower(p)()
+		}
+		d.mu.Unlock()
+		err := wire.WriteLine(s, message{End: true})
+		awaitClose(s)
+		if q.State == report.OfferEnded {
+			d.recordWithdrawal(q.ID, p)
+		} else if o != nil {
+			o.recordState(p, q.Alias, q.State)
+		}
+		return err
+	case opFollow:
+		if o == nil {
+			return wire.WriteLine(s, message{State: report.OfferEnded})
+		}
+		return o.serveFollower(ctx, s, in, p, q)
+	case opLeave:
+		answer := d.receiveSealed(p, q)
+		if q.Offer != nil && answer.Error == "" {
+			for _, self := range d.cfg.Node.BrowserAddrs() { // the sender can't learn these addresses from others
+				for _, a := range self.Addrs {
+					answer.Pages = append(answer.Pages, a.String())
+				}
+			}
+		}
+		return wire.WriteLine(s, answer)
+	}
+	return wire.WriteLine(s, message{Error: errorUnknownOp})
+}
+
+// sendLine writes a line of an answer that may last longer than exchangeMax as a whole.
+func sendLine(s network.Stream, m message) error {
+	return errors.Join(s.SetWriteDeadline(time.Now().Add(exchangeMax)), wire.WriteLine(s, m))
+}
+
+// errorOver is the answer to requests for an offer that has ended, or that the peer may not receive.
+const errorOver = "no such offer, or it is over"
+
+// serveItems locks desk.mu, and answers with all items of the offer, as they are on the disk now, if p may receive it.
+func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p peer.ID, q message) (err error) {
+	d := s.desk
+	d.mu.Lock()
+	if !s.State.Open() || !s.claimPlace(p) {
+		refusal := errorOver
+		if findPeer(s.Former, p) != nil {
+			refusal = ErrCodeBusy.Error()
+		}
+		d.mu.Unlock()
+		return wire.WriteLine(stream, message{Error: refusal})
+	}
+	paths, leave := s.Paths, (func())(nil)
+	if s.Hashing {
+		leave = s.addFollower(p)
+	}
+	d.mu.Unlock()
+	s.recordState(p, q.Alias, report.OfferAccepted)
+	var items []report.OfferItem
+	if leave != nil { // many receivers may wait, so don't check the files again for each of them
+		items, err = s.awaitHash(ctx, stream, q.Progress)
+		if leave(); items == nil {
+			s.recordStop(p)
+			return err
+		}
+	} else if items, err = d.cfg.Items(ctx, paths); err != nil {
+		d.cfg.Log.Warn("the offered files can't be sent", "err", err)
+		return wire.WriteLine(stream, message{Error: "the offered files no longer exist"})
+	}
+	s.recordMissing(p, items)
+	out := bufio.NewWriter(stream)
+	for _, item := range items {
+		if err := errors.Join(stream.SetDeadline(time.Now().Add(exchangeMax)), wire.WriteLine(out, message{Item: &item})); err != nil {
+			return err
+		}
+	}
+	return errors.Join(wire.WriteLine(out, message{End: true}), out.Flush())
+}
+
+// recordMissing locks desk.mu, and records a problem if p gets a list in which some items can't be sent any more, so that
+// the sender can put them back.
+func (s *sentOffer) recordMissing(p peer.ID, items []report.OfferItem) {
+	problem, key := "", ""
+	if i := slices.IndexFunc(items, lacksID); i >= 0 && !s.Sealed {
+		problem = names.Escape(string(items[i].Name)) + " can't be read any more, so the receiver does not get it: put it back, and the receiver can try again"
+		key = "offer.unreadable"
+	}
+	s.setProblem(problem, key)
+	s.desk.mu.Lock()
+	defer s.desk.mu.Unlock()
+	if s.incomplete == nil {
+		s.incomplete = map[peer.ID]bool{}
+	}
+	s.incomplete[p] = problem != ""
+}
+
+func lacksID(item report.OfferItem) bool { return item.ID.IsZero() }
+
+// mayFollow reports whether p may learn the state of the offer: a receiver, or the sender of a sealed offer.
+func (s *sentOffer) mayFollow(p peer.ID) bool { return s.isFor(p) || s.From == p }
+
+// addFollower records that p waits for news of the offer, so that End waits until p has received them. The function leave
+// locks desk.mu.
+func (s *sentOffer) addFollower(p peer.ID) (leave func()) {
+	d := s.desk
+	s.followers.Add(p)
+	return func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		s.followers.Leave(p)
+		d.changed.Ring()
+	}
+}
+
+// serveFollower locks desk.mu, and reports the state of the offer to p, which downloads it, until the offer ends or p stops
+// downloading. If p stops first, serveFollower records that.
+func (s *sentOffer) serveFollower(ctx context.Context, stream network.Stream, in *bufio.Reader, p peer.ID, q message) error {
+	s.desk.mu.Lock()
+	state := report.OfferEnded
+	switch {
+	case s.State.Open() && s.claimPlace(p) || s.mayFollow(p):
+		state = s.getStateForFollower() // also a final state, because a short download may be complete before this request arrives
+	case findPeer(s.Former, p) != nil:
+		state = report.OfferWaiting // another peer downloads now, and p can ask again
+	}
+	if state != report.OfferAccepted {
+		s.desk.mu.Unlock()
+		return wire.WriteLine(stream, message{State: state})
+	}
+	leave := s.addFollower(p)
+	s.desk.mu.Unlock()
+	node.Resting(ctx) // the stream may be closed to make room for another one; then the receiver opens a new one
+	s.recordState(p, q.Alias, report.OfferAccepted)
+	last, err := s.sendStates(stream, in)
+	leave()
+	if last.State == report.OfferWaiting || node.Await(ctx, time.After(returnMax)) == nil {
+		s.recordStop(p)
+	}
+	return err
+}
+
+// getStateForFollower returns the state of the offer for a receiver that downloads it.
+func (s *sentOffer) getStateForFollower() report.OfferState {
+	switch {
+	case s.State.Open():
+		return report.OfferAccepted
+	case s.State == report.OfferLeft:
+		return report.OfferDelivered
+	}
+	return s.State
+}
+
+// sendStates locks desk.mu, and sends the state of the offer to a receiver, until the offer has ended or the receiver stops
+// the download. It returns the last message of the receiver, which is empty if the stream broke.
+func (s *sentOffer) sendStates(stream network.Stream, in *bufio.Reader) (last message, err error) {
+	if err := stream.SetReadDeadline(time.Time{}); err != nil { // no deadline, because a download may take days
+		return last, err
+	}
+	said := make(chan message, 1)
+	go func() {
+		m, _ := readMessage(in)
+		said <- m
+	}()
+	for told := report.OfferState(""); ; {
+		changed := s.desk.Changed()
+		state := s.copyOffer().getStateForFollower()
+		if state != told || last.State != "" {
+			if err := sendLine(stream, message{State: state}); err != nil || last.State != "" {
+				return last, err
+			}
+			told = state
+		}
+		if !state.Open() {
+			if err := errors.Join(stream.CloseWrite(), stream.SetReadDeadline(time.Now().Add(awaitCloseMax))); err != nil {
+				return last, err
+			}
+			return <-said, nil
+		}
+		select {
+		case <-changed:
+		case last = <-said: // answer once more, because the offer may have ended meanwhile
+			if last.State == "" {
+				return last, nil
+			}
+		}
+	}
+}
+
+// recordStop locks desk.mu, and records that p no longer downloads the offer, unless p has another stream.
+func (s *sentOffer) recordStop(p peer.ID) {
+	if s.desk.checkState(func() bool {
+		t := s.findTaker(p)
+		return s.followers[p] == 0 && (t == nil || t.State == report.OfferAccepted)
+	}) {
+		s.recordState(p, "", report.OfferWaiting)
+	}
+}
