@@ -54,7 +54,7 @@ func (s *Server) followOffer(ctx context.Context, told share.Offer, reach share.
 			tell(&Reach{reach, s.cfg.Flags()})
 		}
 		if uploads, err := s.cfg.Library.Uploads(); err == nil { // ignore an error, because the next check will report the progress
-			p, stalled := sent.look(withHolder(now), uploads, time.Now())
+			p, stalled := sent.measureProgress(withHolder(now), uploads, time.Now())
 			if p.Total > 0 && (p.Done != last.Done || p.Phase != last.Phase) {
 				last = p
 				tell(p)
@@ -95,7 +95,7 @@ func AskEnd(state share.OfferState) error {
 	return fault.Errorf(fault.Interrupted, "the request has ended, and nobody has sent anything")
 }
 
-// withHolder returns an offer for deliveries.look. A sealed offer has no receivers here, but its holder downloads
+// withHolder returns an offer for deliveries.measureProgress. A sealed offer has no receivers here, but its holder downloads
 // it.
 func withHolder(o share.Offer) share.Offer {
 	if o.Sealed {
@@ -217,9 +217,9 @@ type delivery struct {
 	stalled bool      // no data was sent for sendingStall
 }
 
-// look returns the progress of an offer, and the receivers that have stalled since the last call. The phase
+// measureProgress returns the progress of an offer, and the receivers that have stalled since the last call. The phase
 // is share.PhaseWaiting while all receivers are stalled.
-func (ds deliveries) look(o share.Offer, uploads []share.Upload, now time.Time) (p *api.Progress, stalled []share.OfferTaker) {
+func (ds deliveries) measureProgress(o share.Offer, uploads []share.Upload, now time.Time) (p *api.Progress, stalled []share.OfferTaker) {
 	p = &api.Progress{Phase: share.PhaseWaiting}
 	for _, t := range o.Takers {
 		d := ds[t.Peer]

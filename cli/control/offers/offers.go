@@ -2,7 +2,7 @@
 // open until all its receivers have downloaded it, until it expires, or until its sender ends it. Package
 // share keeps the offers and serves them. Package jobs downloads the accepted offers.
 //
-// Begin reading at Server.send; follow.go reports to the sender how far the receivers are.
+// Begin reading at Server.sendOffer; follow.go reports to the sender how far the receivers are.
 package offers
 
 import (
@@ -150,7 +150,7 @@ func New(cfg Config) *Server { return &Server{cfg} }
 func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 	return []api.Route{
 		api.On("POST", PathSend, api.Runs(func(r *http.Request, req SendRequest, out *api.Stream) (api.Event, error) {
-			return s.send(ctx, g, r, req, out)
+			return s.sendOffer(ctx, g, r, req, out)
 		})),
 		api.On("GET", PathOffers, api.Lists(s.listOffers)).Listing("offers", ""),
 		api.On("POST", PathOffers, api.Answers(func(_ *http.Request, req OfferRequest) (api.Event, error) { return s.linkOffer(ctx, g, req) })),
@@ -243,12 +243,16 @@ func (s *Server) Asked(ctx context.Context, g *errgroup.Group, r share.Offer, pa
 }
 
 // FindSent finds an offer or a request for files by this peer.
-func (s *Server) FindSent(id string) (share.Offer, bool) { return find(s.cfg.Library.Offers(), id) }
+func (s *Server) FindSent(id string) (share.Offer, bool) {
+	return findOffer(s.cfg.Library.Offers(), id)
+}
 
 // FindInbox finds an offer to this peer.
-func (s *Server) FindInbox(id string) (share.Offer, bool) { return find(s.cfg.Library.Inbox(), id) }
+func (s *Server) FindInbox(id string) (share.Offer, bool) {
+	return findOffer(s.cfg.Library.Inbox(), id)
+}
 
-func find(offers []share.Offer, id string) (share.Offer, bool) {
+func findOffer(offers []share.Offer, id string) (share.Offer, bool) {
 	for _, o := range offers {
 		if o.ID == id {
 			return o, true

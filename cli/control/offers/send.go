@@ -124,8 +124,8 @@ func (*Delivered) Event() string { return "delivered" }
 func (*Declined) Event() string  { return "declined" }
 func (*Sent) Event() string      { return "sent" }
 
-// send answers POST /send. The link of a detached offer is served in goroutines of g until ctx ends.
-func (s *Server) send(
+// sendOffer answers POST /send. The link of a detached offer is served in goroutines of g until ctx ends.
+func (s *Server) sendOffer(
 	ctx context.Context, g *errgroup.Group, r *http.Request, req SendRequest, out *api.Stream,
 ) (api.Event, error) {
 	what := "a text"
@@ -157,7 +157,7 @@ func (s *Server) send(
 	}
 	var offered *Offered
 	early := &earlyNews{server: s, out: out}
-	options.Progress, options.WarnMessage = early.progress, out.WarnMessage
+	options.Progress, options.WarnMessage = early.reportProgress, out.WarnMessage
 	if !req.Detached { // a detached offer depends on the connection until its files are hashed, so its code must not be passed on before
 		options.Opened = func(o share.Offer) {
 			offered = s.describeOffer(ctx, g, o, req, out)
@@ -258,8 +258,8 @@ type earlyNews struct {
 	told   atomic.Pointer[share.Offer] // the offer as the client knows it; nil: its code does not work yet
 }
 
-// progress also reports wrong codes, because followOffer begins only after the hashing.
-func (n *earlyNews) progress(p share.Progress) {
+// reportProgress also reports wrong codes, because followOffer begins only after the hashing.
+func (n *earlyNews) reportProgress(p share.Progress) {
 	n.out.Progress(p)
 	if before := n.told.Load(); before != nil {
 		now, _ := n.server.FindSent(before.ID)
@@ -322,16 +322,16 @@ func (s *Server) parseSend(ctx context.Context, req SendRequest, note func(strin
 	o = share.SendOptions{Paths: req.Paths, Text: req.Text, Receivers: req.Receivers, Expire: expire, Keep: req.Detached, Leave: req.Leave}
 	switch {
 	case req.To != "":
-		o.To, err = s.receiver(ctx, req.To, note)
+		o.To, err = s.findReceiver(ctx, req.To, note)
 	case req.Leave:
-		o.LeaveAt, err = s.holders(ctx, req.At)
+		o.LeaveAt, err = s.listHolders(ctx, req.At)
 	}
 	return o, err
 }
 
-// holders returns the peers that may store a sealed offer, in the order in which they are asked: the one that the
+// listHolders returns the peers that may store a sealed offer, in the order in which they are asked: the one that the
 // user has named, or else the peers with a petname, and then the members of this peer's groups.
-func (s *Server) holders(ctx context.Context, at string) ([]peer.ID, error) {
+func (s *Server) listHolders(ctx context.Context, at string) ([]peer.ID, error) {
 	s.meetOthers(ctx)
 	if at != "" {
 		p, err := s.FindDevice(ctx, at)
@@ -341,7 +341,7 @@ func (s *Server) holders(ctx context.Context, at string) ([]peer.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	return candidates(s.cfg.Self, trust.Friends, s.cfg.Members(ctx)), nil
+	return listCandidates(s.cfg.Self, trust.Friends, s.cfg.Members(ctx)), nil
 }
 
 // meetOthers waits until this peer can find others by their IDs, because it may have just started.
@@ -350,7 +350,7 @@ func (s *Server) meetOthers(ctx context.Context) {
 	s.cfg.EnterNetwork(ctx)
 }
 
-func candidates(self peer.ID, friends []share.Friend, members []peer.ID) (all []peer.ID) {
+func listCandidates(self peer.ID, friends []share.Friend, members []peer.ID) (all []peer.ID) {
 	for _, friend := range friends {
 		if friend.Peer != self {
 			all = append(all, friend.Peer)
@@ -364,8 +364,8 @@ func candidates(self peer.ID, friends []share.Friend, members []peer.ID) (all []
 	return all
 }
 
-// receiver finds the peer that the user has named. The name may also be the code of a request for files.
-func (s *Server) receiver(ctx context.Context, name string, note func(string)) (peer.ID, error) {
+// findReceiver finds the peer that the user has named. The name may also be the code of a request for files.
+func (s *Server) findReceiver(ctx context.Context, name string, note func(string)) (peer.ID, error) {
 	_, err := s.cfg.Library.ResolveReceiver(name)
 	if link, noCode := share.ParseCodeLink(name); errors.Is(err, share.ErrNotFound) && noCode == nil {
 		request, err := s.Find(ctx, link.Code, share.ReceiveOptions{Peers: slices.Concat(link.Peers, s.cfg.Peers), Send: true}, note)
