@@ -110,17 +110,17 @@ func scanFolder(dir string, files bool, after string, most int) (keys []entryKey
 		if strings.HasPrefix(e.Name(), ".") || !utf8.ValidString(e.Name()) {
 			continue
 		}
-		mode := e.Type()
-		if mode&(fs.ModeSymlink|fs.ModeIrregular) != 0 { // junctions of Windows are irregular
+		isDir, isFile := e.IsDir(), e.Type().IsRegular()
+		if e.Type()&(fs.ModeSymlink|fs.ModeIrregular) != 0 { // on Windows, junctions and the files of OneDrive are irregular
 			if info, err := os.Stat(filepath.Join(dir, e.Name())); err == nil {
-				mode = info.Mode()
+				isDir, isFile = info.IsDir(), osfile.IsRegular(info)
 			}
 		}
 		key := newEntryKey("f", e.Name())
-		if mode.IsDir() {
+		if isDir {
 			key.kind = "d"
 		}
-		if (mode.IsDir() || files && mode.IsRegular()) && key.compare(last) > 0 {
+		if (isDir || files && isFile) && key.compare(last) > 0 {
 			keys = append(keys, key)
 		}
 	}
@@ -172,12 +172,16 @@ func checkLocalPath(path string) (clean string, info fs.FileInfo, err error) {
 	}
 	clean = filepath.Clean(path)
 	if isInDataDirectory(findExisting(clean)) {
-		return "", nil, fault.Errorf(fault.Refused, "%s is in a data directory of p2pshare", share.Escape(clean)).OfKind("data_directory")
+		return "", nil, refuseDataDirectory(clean)
 	}
 	if info, err = os.Stat(clean); err != nil {
 		return "", nil, explainLocal(clean, err)
 	}
 	return clean, info, nil
+}
+
+func refuseDataDirectory(path string) error {
+	return fault.Errorf(fault.Refused, "%s is in a data directory of p2pshare", share.Escape(path)).OfKind("data_directory")
 }
 
 func explainLocal(path string, err error) error {
@@ -200,12 +204,14 @@ func findExisting(path string) string {
 	return path
 }
 
-// isInDataDirectory reports whether an existing path is in the data directory of any peer, after following
-// symbolic links.
+// isInDataDirectory reports whether an existing path is in the data directory of any peer, before or after
+// following symbolic links. A link may lead into a data directory, and its files may be links to other places.
 func isInDataDirectory(path string) bool {
-	if real, err := filepath.EvalSymlinks(path); err == nil { // Windows can't resolve paths on some disks
-		path = real
-	}
+	real, err := filepath.EvalSymlinks(path) // Windows can't resolve paths on some disks
+	return isBelowDataDirectory(path) || err == nil && real != path && isBelowDataDirectory(real)
+}
+
+func isBelowDataDirectory(path string) bool {
 	for ; !node.IsHome(path); path = filepath.Dir(path) {
 		if path == filepath.Dir(path) {
 			return false

@@ -1,9 +1,12 @@
 package control
 
 import (
+	"io/fs"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -47,8 +50,12 @@ func isLocalClient(r *http.Request) bool {
 // openFile answers GET /file with a file of this machine, such as a received one that is not shared.
 func (s *Server) openFile(w http.ResponseWriter, r *http.Request) {
 	path, info, err := checkLocalPath(r.URL.Query().Get("path"))
-	if err == nil && !info.Mode().IsRegular() { // opening a pipe would wait for a writer
+	switch {
+	case err != nil:
+	case !osfile.IsRegular(info): // opening a pipe would wait for a writer
 		err = fault.Errorf(fault.Usage, "%s is not a file", share.Escape(path))
+	case s.isOwnFile(info):
+		err = refuseDataDirectory(path)
 	}
 	if err != nil {
 		api.WriteError(w, err)
@@ -61,4 +68,14 @@ func (s *Server) openFile(w http.ResponseWriter, r *http.Request) {
 	}
 	defer f.Close()
 	gateway.ServeFile(w, r, share.Name(filepath.Base(path)), f)
+}
+
+// isOwnFile reports whether an entry of this peer's data directory is the same file, through a hard link or a
+// symbolic one. Such files can't be shared either. It also returns true if the data directory can't be read.
+func (s *Server) isOwnFile(info fs.FileInfo) bool {
+	entries, err := os.ReadDir(s.cfg.Home)
+	return err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		own, err := os.Stat(filepath.Join(s.cfg.Home, e.Name()))
+		return err == nil && os.SameFile(own, info)
+	})
 }

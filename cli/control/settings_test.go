@@ -147,6 +147,12 @@ func (l *live) localFiles(t *testing.T) {
 	if isLink, _ := os.Readlink(filepath.Join(dir, "token")); isLink != "" {
 		l.wantKind(t, "data_directory", pathFile+at(dir, "token"), 403, nil)
 	}
+	if outside := filepath.Join(dir, ".hidden"); os.Symlink(outside, filepath.Join(l.ann.home, "moved")) == nil {
+		l.wantKind(t, "data_directory", pathFile+at(l.ann.home, "moved", "x"), 403, nil)
+	}
+	if os.Link(filepath.Join(l.ann.home, tokenName), filepath.Join(dir, ".token")) == nil {
+		l.wantKind(t, "data_directory", pathFile+at(dir, ".token"), 403, nil)
+	}
 	l.wantKind(t, "", pathFile+at(dir), 400, nil)
 	l.ask(l.client.HTTP, "GET", pathFile+at(dir, "a.txt"), 200, "")
 	answer, body, _ := l.ann.get(t, "GET", pathFile+at(dir, "page.html"))
