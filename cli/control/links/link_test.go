@@ -1,6 +1,7 @@
 package links
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -38,6 +39,24 @@ func TestLinkOnPort80(t *testing.T) {
 		r.Host = host
 		if l.ServeHTTP(w, r); w.Code != want {
 			t.Errorf("Host %s: %d, want %d", host, w.Code, want)
+		}
+	}
+}
+
+// TestEndedLinkFreesAChosenPort checks that the notice about a removed share occupies only a random port.
+func TestEndedLinkFreesAChosenPort(t *testing.T) {
+	for chosen, notices := range map[int]int{0: 1, 8080: 0} {
+		s := &Server{ended: make(chan *servedLink, 1)}
+		l := s.newLink(time.Now().Add(time.Hour))
+		if err := l.listen("127.0.0.1", 0); err != nil {
+			t.Fatal(err)
+		}
+		l.req.Port = chosen
+		l.unshared.Store(true)
+		ctx, stop := context.WithCancel(t.Context())
+		l.stop = stop
+		if err := s.RunLink(ctx, l); err != nil || len(s.ended) != notices {
+			t.Errorf("with the port %d: %d notices (%v), want %d", chosen, len(s.ended), err, notices)
 		}
 	}
 }

@@ -140,8 +140,8 @@ func (l *servedLink) answerEnded(ctx context.Context) error {
 	return g.Wait()
 }
 
-// tellEnded tells a browser that the offer or the share has ended. It names the sender only to a browser that has opened
-// the link before.
+// tellEnded tells a browser that the offer or the share has ended. It names the sender only to a browser
+// that has opened the link before.
 func (l *servedLink) tellEnded(w http.ResponseWriter, r *http.Request) {
 	if !l.admits(w, r) {
 		return
