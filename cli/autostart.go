@@ -116,7 +116,7 @@ func (a *app) switchAutostart(s autostart, running *settings, on bool) error {
 	if s.lock.By != "" {
 		return errLockedBy(s.lock)
 	}
-	if !on { // a unit stays, because it may have settings from p2pshare service install
+	if !on { // a unit is only disabled, because it may be running this daemon
 		return os.Remove(cmp.Or(s.link, s.path))
 	}
 	program, err := a.programPath()
@@ -163,11 +163,9 @@ func (s autostart) enableUnit(program string, v service) error {
 	if err != nil {
 		return err
 	}
-	// An existing unit stays if it runs the same command, because it may have other settings.
-	if old, _ := os.ReadFile(s.path); lineOf(string(old), "ExecStart=") != lineOf(unit, "ExecStart=") {
-		if err := v.write(unit); err != nil {
-			return err
-		}
+	// An existing unit is replaced, because its settings may let more people reach the peer than they do now.
+	if err := v.write(unit); err != nil {
+		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(s.link), 0o755); err != nil {
 		return err

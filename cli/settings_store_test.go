@@ -71,6 +71,10 @@ func TestAutostartOfEachSystem(t *testing.T) {
 		if err := new(app).switchAutostart(find(home), nil, false); err != nil || find(home).isOn() || isPresent(filepath.Join(me, tt.file)) {
 			t.Errorf("%s is not switched off: %v", tt.file, err)
 		}
+		err = s.enable("/my bin/p2p", service{path: s.path, home: home})
+		if text, _ = os.ReadFile(s.path); err != nil || strings.Contains(string(text), "a:1") {
+			t.Errorf("%s: %v, and it has settings of an earlier peer:\n%s", tt.file, err, text)
+		}
 	}
 	root := t.TempDir()
 	bare := func(key string) string { return map[string]string{"HOME": root}[key] }
