@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -257,6 +258,31 @@ func TestFollowAsksThePublisher(t *testing.T) {
 	if !record.Withdrawn || !record.Heard.Equal(f.record.Heard) || err != nil && !errors.Is(err, ErrNotFound) {
 		t.Errorf("after the end of the share: heard at %v, withdrawn %v (%v)", record.Heard, record.Withdrawn, err)
 	}
+}
+
+// TestFollowSavesNoFileInPlaceOfTheDirectory replaces the publisher's directory by a file after an update has
+// found the directory. A download reports its first progress before it searches again.
+func TestFollowSavesNoFileInPlaceOfTheDirectory(t *testing.T) {
+	f := startFollowing(t)
+	working := t.TempDir()
+	t.Chdir(working)
+	f.write(f.from, tree{"a": "a1"})
+	dir := addTo(t, f.ann.lib, f.from, AddOptions{})
+	replace := sync.OnceValue(func() error {
+		err := errors.Join(os.RemoveAll(f.from), os.WriteFile(f.from, []byte("a file"), 0o644))
+		if err == nil {
+			_, err = f.ann.lib.Add(t.Context(), f.from, AddOptions{})
+		}
+		return err
+	})
+	got, err := f.bob.lib.follower.UpdateDir(t.Context(), &f.record, 0, func(report.Progress) { replace() })
+	if replace() != nil || f.record.Tried != dir.ID || got.Kind != KindFile {
+		t.Fatalf("the directory was not replaced during the update (%v): %+v, %v", replace(), got, err)
+	}
+	if saved, _ := os.ReadDir(working); len(saved) > 0 || !errors.Is(err, ErrRefused) {
+		t.Errorf("the update returns %v, and the working directory has %v", err, saved)
+	}
+	f.holds(tree{})
 }
 
 // TestFollowEachOther follows a publisher who has a copy of the share in which the files would be saved.
