@@ -23,7 +23,7 @@ func (a *addJob) checkMoved(s report.Share) error {
 		return nil
 	}
 	if s.ID != a.movedID {
-		return fmt.Errorf("it has other content than the share that was movedID: %w", report.ErrModified)
+		return fmt.Errorf("it has other content than the share that was moved: %w", report.ErrModified)
 	}
 	_, shared, err := a.adder.Catalog.ByPath(a.path)
 	if err == nil && shared { // the user has added it while it was read
