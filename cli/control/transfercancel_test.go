@@ -63,7 +63,10 @@ func TestCancelledGetTellsWhatStays(t *testing.T) {
 		}()
 		var id string
 		awaitThat(t, "data has arrived", func() bool {
-			for _, line := range listed(t, "transfers", client.Transfers(t.Context())) {
+			for line, err := range client.Transfers(t.Context()) {
+				if err != nil {
+					t.Fatal(err)
+				}
 				if line.Phase == share.PhaseFetching && line.Done > 0 {
 					id = line.ID
 				}
