@@ -76,27 +76,34 @@ func sendFar(t *testing.T, net *nodetest.SimulatedIPFS, count int, delay time.Du
 	for _, close := range closes {
 		close()
 	}
-	slices.Sort(took)
 	return took
 }
 
 func TestCodeWorksInALargeNetwork(t *testing.T) {
 	testset.Long(t, "simulates hundreds of servers")
-	checkFar(t, testset.Count(300, 300, 2000), testset.Count(5, 5, 100))
+	checkFar(t, testset.Count(300, 300, 2000), testset.Count(1, 1, 20), 5)
 }
 
-func TestCodeWorksInASmallNetwork(t *testing.T) { checkFar(t, 30, 1) }
+func TestCodeWorksInASmallNetwork(t *testing.T) { checkFar(t, 30, 1, 1) }
 
-func checkFar(t *testing.T, servers, count int) {
+// checkFar lets pairs of peers send a text in each of several random networks. All peers of a network run until its end, so
+// many pairs in one network would take much longer.
+func checkFar(t *testing.T, servers, networks, pairs int) {
 	for _, delay := range []time.Duration{2 * time.Second, time.Minute} {
-		synctest.Test(t, func(t *testing.T) {
-			net := nodetest.SimulateIPFS(t, servers, 1)
-			defer net.Close()
-			took := sendFar(t, net, count, delay)
-			t.Logf("code typed %s after it appeared: median %s, 95 %% within %s, slowest %s", delay, took[count/2], took[(count*95-1)/100], took[count-1])
-			if most := took[(count*95-1)/100]; most > farMax {
-				t.Errorf("95 of 100 receivers have waited up to %s, want %s", most, farMax)
-			}
-		})
+		var took []time.Duration
+		for seed := range networks {
+			synctest.Test(t, func(t *testing.T) {
+				net := nodetest.SimulateIPFS(t, servers, uint64(seed+1))
+				defer net.Close()
+				took = append(took, sendFar(t, net, pairs, delay)...)
+			})
+		}
+		slices.Sort(took)
+		count := len(took)
+		most := took[(count*95-1)/100]
+		t.Logf("%d codes typed %s after they appeared: median %s, 95 %% within %s, slowest %s", count, delay, took[count/2], most, took[count-1])
+		if most > farMax {
+			t.Errorf("95 of 100 receivers have waited up to %s, want %s", most, farMax)
+		}
 	}
 }
