@@ -152,7 +152,7 @@ func rootID(top guts.Node) ID {
 //
 // The stack has the chaining values of the merged subtrees, the largest first. Like the carry of a binary
 // counter, push merges two subtrees of the same size. It does so only when the next subtree arrives: if none
-// arrives, the parent of the two may be the topmost node, and top() must return the node itself, not its
+// arrives, the parent of the two may be the topmost node, and topNode must return the node itself, not its
 // chaining value.
 //
 // Invariant after push: the stack's depth is bits.OnesCount64(count-1) + 1.
@@ -175,8 +175,8 @@ func (t *tree) push(cv [8]uint32) {
 	t.count++
 }
 
-// top() returns the topmost parent. At least two subtrees must have been pushed.
-func (t *tree) top() guts.Node {
+// topNode returns the topmost parent. At least two subtrees must have been pushed.
+func (t *tree) topNode() guts.Node {
 	i := t.depth - 2
 	node := guts.ParentNode(t.stack[i], t.stack[i+1], &guts.IV, 0)
 	for i--; i >= 0; i-- {
@@ -185,12 +185,12 @@ func (t *tree) top() guts.Node {
 	return node
 }
 
-// cv() returns the common chaining value of all subtrees. There must be at least one.
-func (t *tree) cv() CV {
+// chainingValue returns the common chaining value of all subtrees. There must be at least one.
+func (t *tree) chainingValue() CV {
 	if t.depth == 1 {
 		return CV(bytesOf(t.stack[0]))
 	}
-	return CV(bytesOf(guts.ChainingValue(t.top())))
+	return CV(bytesOf(guts.ChainingValue(t.topNode())))
 }
 
 func bytesOf(words [8]uint32) (b [32]byte) {

@@ -96,21 +96,21 @@ func Parse(s string) (ID, error) {
 		return id, nil
 	}
 	if len(digits) != len(s) {
-		return ID{}, invalid(s, "b3: needs 64 hex digits after it")
+		return ID{}, invalidIDError(s, "b3: needs 64 hex digits after it")
 	}
 	if len(s) > textMax {
-		return ID{}, invalid(s, "too long")
+		return ID{}, invalidIDError(s, "too long")
 	}
 	c, err := cid.Decode(s)
 	if err != nil {
-		return ID{}, invalid(s, "neither hex nor a CID")
+		return ID{}, invalidIDError(s, "neither hex nor a CID")
 	}
 	if c.Type() != cid.Raw {
-		return ID{}, invalid(s, "a CID of another codec than raw")
+		return ID{}, invalidIDError(s, "a CID of another codec than raw")
 	}
 	id, err := FromMultihash(c.Hash())
 	if err != nil {
-		return ID{}, invalid(s, "a CID of another hash than BLAKE3-256")
+		return ID{}, invalidIDError(s, "a CID of another hash than BLAKE3-256")
 	}
 	return id, nil
 }
@@ -125,7 +125,7 @@ func fromHex(digits string) (id ID, ok bool) {
 	return id, true
 }
 
-func invalid(s, reason string) error {
+func invalidIDError(s, reason string) error {
 	return fmt.Errorf("%.80q is %w: %s; want b3: and 64 hex digits, or a CIDv1 of raw bytes and BLAKE3-256 (bafkr4i…)", s, ErrInvalidID, reason)
 }
 

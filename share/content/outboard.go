@@ -69,13 +69,13 @@ func (o *Outboard) groupCV(index int64, data []byte) CV {
 // only one group, the result of Root. SetGroup handles both cases. Set panics if index is outside the
 // outboard.
 func (o *Outboard) Set(index int64, cv CV) {
-	copy(o.entry(index), cv[:])
+	copy(o.entryAt(index), cv[:])
 }
 
 // CV returns the entry at index. It panics if index is outside the outboard.
-func (o *Outboard) CV(index int64) CV { return CV(o.entry(index)) }
+func (o *Outboard) CV(index int64) CV { return CV(o.entryAt(index)) }
 
-func (o *Outboard) entry(index int64) []byte {
+func (o *Outboard) entryAt(index int64) []byte {
 	if index < 0 || index >= o.Groups() {
 		panic(fmt.Sprintf("content: entry %d of an outboard of %d", index, o.Groups()))
 	}
@@ -92,7 +92,7 @@ func (o *Outboard) ID() ID {
 	for i := range o.Groups() {
 		t.push(wordsOf(o.CV(i)))
 	}
-	return rootID(t.top())
+	return rootID(t.topNode())
 }
 
 // Segments returns one chaining value for each segment, computed from those of the groups. This is the first
@@ -110,7 +110,7 @@ func (o *Outboard) Segments() []CV {
 		for g := span.First; g < span.End(); g++ {
 			t.push(wordsOf(o.CV(g)))
 		}
-		segs[i] = t.cv()
+		segs[i] = t.chainingValue()
 	}
 	return segs
 }

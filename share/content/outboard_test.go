@@ -52,7 +52,7 @@ func TestTreeMergesAsDefined(t *testing.T) {
 	for n := int64(1); n <= 300; n++ {
 		list := cvs(o, Span{0, n})
 		tr := treeOf(list)
-		if got, want := tr.cv(), recursiveCV(list); got != want {
+		if got, want := tr.chainingValue(), recursiveCV(list); got != want {
 			t.Fatalf("tree of %d = %x, want %x", n, got, want)
 		}
 	}

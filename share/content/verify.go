@@ -70,7 +70,7 @@ func VerifySegments(id ID, size int64, segs []CV) error {
 		return fmt.Errorf("list of %d segments, want %d for a content of %d: %w", len(segs), count, size, ErrCorrupt)
 	}
 	t := treeOf(segs)
-	if rootID(t.top()) != id {
+	if rootID(t.topNode()) != id {
 		return fmt.Errorf("list of %d segments: %w", len(segs), ErrCorrupt)
 	}
 	return nil
@@ -94,7 +94,7 @@ func VerifySegment(size, seg int64, want CV, groups []CV) error {
 		return fmt.Errorf("segment %d of %d groups, want %d: %w", seg, len(groups), n, ErrCorrupt)
 	}
 	t := treeOf(groups)
-	if t.cv() != want {
+	if t.chainingValue() != want {
 		return fmt.Errorf("segment %d: %w", seg, ErrCorrupt)
 	}
 	return nil

@@ -128,7 +128,7 @@ func halfGroupCV(data []byte, index int64) CV {
 		node := groupNode(data[i:i+ChunkSize], uint64(i/ChunkSize))
 		t.push(guts.ChainingValue(node))
 	}
-	return t.cv()
+	return t.chainingValue()
 }
 
 // Content of one group has no list, so the attacker can only send another size.

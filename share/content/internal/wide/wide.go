@@ -28,8 +28,8 @@ const (
 	blockSize = 64
 )
 
-// lanes returns how many chunks or parents k computes at a time.
-func (k Kernel) lanes() int { return [...]int{1, 4, 8, 16}[k] }
+// laneCount returns how many chunks or parents k computes at a time.
+func (k Kernel) laneCount() int { return [...]int{1, 4, 8, 16}[k] }
 
 func (k Kernel) String() string { return [...]string{"portable", "NEON", "AVX2", "AVX512"}[k] }
 
@@ -41,9 +41,9 @@ func (k Kernel) Chunks(cvs [][8]uint32, data []byte, counter uint64) int {
 	if k == Portable {
 		return chunksPortable(cvs, data, counter)
 	}
-	count, lanes := 0, k.lanes()
+	count, lanes := 0, k.laneCount()
 	for ; len(data) >= lanes*chunkSize; data = data[lanes*chunkSize:] {
-		k.chunks(cvs[count:], &data[0], counter+uint64(count), 0, 0, 0)
+		k.hashChunks(cvs[count:], &data[0], counter+uint64(count), 0, 0, 0)
 		count += lanes
 	}
 	if len(data) == 0 {
@@ -52,7 +52,7 @@ func (k Kernel) Chunks(cvs [][8]uint32, data []byte, counter uint64) int {
 	var padded [MaxLanes * chunkSize]byte
 	copy(padded[:], data)
 	last := len(data) - 1
-	k.chunks(cvs[count:], &padded[0], counter+uint64(count),
+	k.hashChunks(cvs[count:], &padded[0], counter+uint64(count),
 		1<<(last/chunkSize), uint64(last%chunkSize/blockSize), uint64(last%blockSize+1))
 	return count + last/chunkSize + 1
 }
@@ -62,11 +62,11 @@ func (k Kernel) Chunks(cvs [][8]uint32, data []byte, counter uint64) int {
 // cvs needs room for at least 2*MaxLanes more values after count, which are overwritten.
 func (k Kernel) Parents(cvs [][8]uint32, count int) int {
 	odd := cvs[count-1]
-	for i := 0; i+1 < count; i += 2 * k.lanes() {
+	for i := 0; i+1 < count; i += 2 * k.laneCount() {
 		if k == Portable {
 			cvs[i/2] = guts.ChainingValue(guts.ParentNode(cvs[i], cvs[i+1], &guts.IV, 0))
 		} else {
-			k.parents(cvs[i/2:], cvs[i:])
+			k.hashParents(cvs[i/2:], cvs[i:])
 		}
 	}
 	if count%2 != 0 {

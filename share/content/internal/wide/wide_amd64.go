@@ -17,7 +17,7 @@ func Supported() []Kernel {
 	return kernels
 }
 
-func (k Kernel) chunks(cvs [][8]uint32, data *byte, counter, lastLane, lastBlock, lastLen uint64) {
+func (k Kernel) hashChunks(cvs [][8]uint32, data *byte, counter, lastLane, lastBlock, lastLen uint64) {
 	switch k {
 	case AVX512:
 		chunksAVX512((*[16][8]uint32)(cvs), data, counter, lastLane, lastBlock, lastLen)
@@ -28,7 +28,7 @@ func (k Kernel) chunks(cvs [][8]uint32, data *byte, counter, lastLane, lastBlock
 	}
 }
 
-func (k Kernel) parents(cvs, children [][8]uint32) {
+func (k Kernel) hashParents(cvs, children [][8]uint32) {
 	switch k {
 	case AVX512:
 		parentsAVX512((*[16][8]uint32)(cvs), (*[32][8]uint32)(children))

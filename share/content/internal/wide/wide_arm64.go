@@ -16,14 +16,14 @@ func chunksNEON(cvs *[4][8]uint32, data *byte, counter, lastLane, lastBlock, las
 //go:noescape
 func parentsNEON(cvs *[4][8]uint32, children *[8][8]uint32)
 
-func (k Kernel) chunks(cvs [][8]uint32, data *byte, counter, lastLane, lastBlock, lastLen uint64) {
+func (k Kernel) hashChunks(cvs [][8]uint32, data *byte, counter, lastLane, lastBlock, lastLen uint64) {
 	if k != NEON {
 		panic("wide: unsupported kernel")
 	}
 	chunksNEON((*[4][8]uint32)(cvs), data, counter, lastLane, lastBlock, lastLen)
 }
 
-func (k Kernel) parents(cvs, children [][8]uint32) {
+func (k Kernel) hashParents(cvs, children [][8]uint32) {
 	if k != NEON {
 		panic("wide: unsupported kernel")
 	}

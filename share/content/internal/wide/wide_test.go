@@ -51,7 +51,7 @@ func TestSupportedKernels(t *testing.T) {
 
 func TestChunksOfEveryLength(t *testing.T) {
 	forEachKernel(t, func(t *testing.T, k Kernel) {
-		data := randomBytes(1, k.lanes()*chunkSize+70)
+		data := randomBytes(1, k.laneCount()*chunkSize+70)
 		for n := 1; n <= len(data); n++ {
 			checkChunks(t, k, data[len(data)-n:], 16)
 		}
