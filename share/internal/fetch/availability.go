@@ -47,12 +47,12 @@ func (p *participant) watchHaves(ctx context.Context) {
 	defer ask.close()
 	var reserve []peer.AddrInfo // peers that were not dialled because the source is fast
 	defer func() {
-		if done, _, _, _ := p.fetch.status(); !done && p.fetch.Dials.Err() == nil { // the source is lost, and these peers may have the rest
+		if done, _, _, _ := p.fetch.sourceStatus(); !done && p.fetch.Dials.Err() == nil { // the source is lost, and these peers may have the rest
 			p.fetch.Crowd.offerHints(p.fetch.Dials, reserve, p.remote)
 		}
 	}()
 	for asked, empty := 0, 0; ; asked++ {
-		h, err := ask.haves(ctx, p.fetch.ID, p.fetch.Size)
+		h, err := ask.askHaves(ctx, p.fetch.ID, p.fetch.Size)
 		var wait time.Duration
 		switch {
 		case ctx.Err() != nil:
@@ -62,18 +62,18 @@ func (p *participant) watchHaves(ctx context.Context) {
 				p.cancel()
 				return
 			}
-			p.setHeld(havesAnswer{})
+			p.recordHaves(havesAnswer{})
 			wait = havesInterval << (empty - 1)
 		case errors.Is(err, wire.ErrMalformed):
-			p.fetch.Crowd.Drop(p.source, p.remote.corrupt(p.fetch.ID, "its list of available data is invalid"))
+			p.fetch.Crowd.Drop(p.source, p.remote.corruptError(p.fetch.ID, "its list of available data is invalid"))
 			p.cancel()
 			return
 		case err != nil:
-			p.setHeld(havesAnswer{all: true, size: p.fetch.Size})
+			p.recordHaves(havesAnswer{all: true, size: p.fetch.Size})
 			return // the source may not support wire.OpHaves; its answers to data requests will show what it has
 		default:
 			empty = 0
-			p.setHeld(h)
+			p.recordHaves(h)
 			if reserve = h.peers; !h.all || !p.remote.checkFast(h.peers) {
 				p.fetch.Crowd.offerHints(p.fetch.Dials, h.peers, p.remote)
 				reserve = nil
@@ -92,7 +92,7 @@ func (p *participant) watchHaves(ctx context.Context) {
 	}
 }
 
-func (p *participant) setHeld(h havesAnswer) {
+func (p *participant) recordHaves(h havesAnswer) {
 	f := p.fetch
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -113,7 +113,7 @@ func (p *participant) setHeld(h havesAnswer) {
 	}
 	if after := f.download.HeldBy(p.number); after != before {
 		if after > before {
-			f.lastNews = f.now()
+			f.lastNews = f.elapsedTime()
 		}
 		f.progress.Ring()
 	}
@@ -141,10 +141,10 @@ func (s *havesStream) close() {
 	}
 }
 
-// haves() asks which chunk groups of id the peer has, in as many requests as needed. If the peer reports
+// askHaves asks which chunk groups of id the peer has, in as many requests as needed. If the peer reports
 // another size, the result has no groups. It returns ErrNotHeld if the peer does not have the content, and
 // wire.ErrMalformed for an invalid answer.
-func (s *havesStream) haves(ctx context.Context, id content.ID, size int64) (h havesAnswer, err error) {
+func (s *havesStream) askHaves(ctx context.Context, id content.ID, size int64) (h havesAnswer, err error) {
 	ctx, cancel := patience.WithTimeout(ctx, havesTimeout)
 	defer cancel()
 	if s.stream == nil {
@@ -157,11 +157,11 @@ func (s *havesStream) haves(ctx context.Context, id content.ID, size int64) (h h
 	stop := context.AfterFunc(ctx, func() { s.stream.Reset() })
 	defer stop()
 	for first := int64(0); ; {
-		a, err := s.ask(wire.MetaRequest{Op: wire.OpHaves, ID: id.String(), First: first})
+		a, err := s.sendRequest(wire.MetaRequest{Op: wire.OpHaves, ID: id.String(), First: first})
 		if err != nil {
 			return h, err
 		}
-		more, err := h.add(a, first)
+		more, err := h.mergeAnswer(a, first)
 		if err != nil || more == 0 {
 			return h, err
 		}
@@ -173,7 +173,7 @@ func (s *havesStream) haves(ctx context.Context, id content.ID, size int64) (h h
 	}
 }
 
-func (s *havesStream) ask(q wire.MetaRequest) (wire.MetaAnswer, error) {
+func (s *havesStream) sendRequest(q wire.MetaRequest) (wire.MetaAnswer, error) {
 	if err := wire.WriteLine(s.stream, q); err != nil {
 		return wire.MetaAnswer{}, err
 	}
@@ -193,9 +193,9 @@ func (s *havesStream) ask(q wire.MetaRequest) (wire.MetaAnswer, error) {
 	return a, nil
 }
 
-// add merges an answer into h. The parameter first is the chunk group at which the request began. The result
+// mergeAnswer merges an answer into h. The parameter first is the chunk group at which the request began. The result
 // is the first group of the next request, or 0 if no more requests are needed.
-func (h *havesAnswer) add(a wire.MetaAnswer, first int64) (more int64, err error) {
+func (h *havesAnswer) mergeAnswer(a wire.MetaAnswer, first int64) (more int64, err error) {
 	if a.Size < 0 || a.Size > content.SizeMax || len(a.Haves) > wire.HavesMax || len(a.Peers) > wire.PeersMax {
 		return 0, wire.ErrMalformed
 	}

@@ -43,12 +43,12 @@ func TestHavesAreChecked(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			var h havesAnswer
-			more, err := h.add(tt.answer, tt.first)
+			more, err := h.mergeAnswer(tt.answer, tt.first)
 			if tt.bad != (err != nil) {
-				t.Fatalf("add = %v, want an error: %t", err, tt.bad)
+				t.Fatalf("mergeAnswer = %v, want an error: %t", err, tt.bad)
 			}
 			if err == nil && (more != tt.more || !cmp.Equal(h.spans, tt.spans)) {
-				t.Errorf("add = %d, %v, want %d, %v", more, h.spans, tt.more, tt.spans)
+				t.Errorf("mergeAnswer = %d, %v, want %d, %v", more, h.spans, tt.more, tt.spans)
 			}
 		})
 	}

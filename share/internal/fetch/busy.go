@@ -26,7 +26,7 @@ var errBusyTooLong = fmt.Errorf("it has been busy for %s: %w", busyMax, report.E
 
 func retryDelay(s Source, err error) time.Duration {
 	if m, ok := s.(*mirror); ok {
-		return m.rest()
+		return m.remainingPause()
 	}
 	rest := BusyRetry
 	if said := new(BusyError); errors.As(err, &said) && said.After > 0 {
@@ -44,9 +44,9 @@ func (c *Crowd) reportBusy(s Source, rest time.Duration) {
 	c.Meter.Queued(fmt.Sprintf("%s is busy; next attempt in %.0f s", who, math.Ceil(rest.Seconds())))
 }
 
-func (f *Fetch) proveWhenFree(ctx context.Context, s Source) (*proof, error) {
+func (f *Fetch) getProofWhenFree(ctx context.Context, s Source) (*proof, error) {
 	for begun := time.Now(); ; {
-		p, err := f.prove(ctx, s)
+		p, err := f.getSizeProof(ctx, s)
 		switch {
 		case !errors.Is(err, ErrBusy):
 			return p, err
@@ -62,9 +62,9 @@ func (f *Fetch) proveWhenFree(ctx context.Context, s Source) (*proof, error) {
 	}
 }
 
-// busy() handles a "busy" answer: it waits, and meanwhile dials peers that were not needed before. It reports
+// handleBusy handles a "busy" answer: it waits, and meanwhile dials peers that were not needed before. It reports
 // whether to ask the source again.
-func (p *participant) busy(ctx context.Context, err error) (again bool) {
+func (p *participant) handleBusy(ctx context.Context, err error) (again bool) {
 	f, rest := p.fetch, retryDelay(p.source, err)
 	f.mu.Lock()
 	if p.busySince.IsZero() {
@@ -78,7 +78,7 @@ func (p *participant) busy(ctx context.Context, err error) (again bool) {
 		return false
 	}
 	if f.Crowd.engine != nil { // the engine dials the peers; it is nil only in tests
-		f.Crowd.dialSpares(f.Dials)
+		f.Crowd.dialSparePeers(f.Dials)
 	}
 	f.Crowd.reportBusy(p.source, rest)
 	node.Await(ctx, time.After(rest))
@@ -99,9 +99,9 @@ func (s *SmallFetch) pauseSource(p pipeline, f *SmallFile, err error) (rest time
 		src.pausedUntil = now.Add(rest)
 	}
 	if now.Sub(src.busySince) < busyMax { // ask p for f again, unless p has been busy for busyMax; then the download of f can fail
-		f.untry(p)
+		f.allowRetryAt(p)
 	}
-	s.queue.failed(f)
+	s.queue.requeueFailed(f)
 	s.wakeAll()
 	return rest
 }

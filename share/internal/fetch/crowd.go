@@ -138,9 +138,9 @@ func (c *Crowd) Members() (live []Source, more bool, changed <-chan struct{}) {
 	return slices.Clone(c.live), c.pending > 0, c.changed.Next()
 }
 
-// run starts fn, which searches for sources or dials them. The download expects more sources until fn calls
+// startPending starts fn, which searches for sources or dials them. The download expects more sources until fn calls
 // done or returns. The caller holds c.mu.
-func (c *Crowd) run(fn func(done func())) {
+func (c *Crowd) startPending(fn func(done func())) {
 	c.pending++
 	c.group.Go(func() {
 		done := sync.OnceFunc(c.endPending)
@@ -156,7 +156,7 @@ func (c *Crowd) endPending() {
 	c.changed.Ring()
 }
 
-func (c *Crowd) demote(s Source) {
+func (c *Crowd) moveToEnd(s Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if i := slices.Index(c.live, s); i >= 0 {

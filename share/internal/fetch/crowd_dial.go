@@ -38,19 +38,19 @@ const (
 // of the download.
 func (c *Crowd) Offer(ctx context.Context, p peer.AddrInfo) {
 	if p.ID == "" {
-		c.offerUnknown(ctx, p)
+		c.offerUnidentifiedPeer(ctx, p)
 		return
 	}
-	c.offer(ctx, p, false)
+	c.offerPeer(ctx, p, false)
 }
 
-func (c *Crowd) offerUnknown(ctx context.Context, p peer.AddrInfo) {
+func (c *Crowd) offerUnidentifiedPeer(ctx context.Context, p peer.AddrInfo) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return
 	}
-	c.run(func(func()) {
+	c.startPending(func(func()) {
 		p, err := c.engine.Learn(ctx, p, c.Meter)
 		if err == nil {
 			c.Offer(ctx, p)
@@ -63,9 +63,9 @@ func (c *Crowd) offerUnknown(ctx context.Context, p peer.AddrInfo) {
 	})
 }
 
-// offerAsker is like Offer, but for a peer that has asked this peer for the content. Any peer can ask, so the
+// offerRequestingPeer is like Offer, but for a peer that has asked this peer for the content. Any peer can ask, so the
 // number of such peers is limited.
-func (c *Crowd) offerAsker(ctx context.Context, p peer.ID) {
+func (c *Crowd) offerRequestingPeer(ctx context.Context, p peer.ID) {
 	c.mu.Lock()
 	admit := !c.seen[p] && c.askerCount < askersMax && !slices.ContainsFunc(c.live, isFastSource)
 	if admit {
@@ -81,8 +81,8 @@ func (c *Crowd) offerAsker(ctx context.Context, p peer.ID) {
 // the same content.
 const askersMax = 16
 
-// offer starts a goroutine that dials p when a slot is free, unless there are enough sources by then.
-func (c *Crowd) offer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
+// offerPeer starts a goroutine that dials p when a slot is free, unless there are enough sources by then.
+func (c *Crowd) offerPeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	head := time.Until(c.othersFrom)
@@ -111,7 +111,7 @@ func (c *Crowd) offer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 		}
 	}
 	d.tried++
-	c.run(func(done func()) {
+	c.startPending(func(done func()) {
 		if head > 0 && !neighbor && !node.IsLocal(p) {
 			if node.Await(ctx, time.After(head)) != nil {
 				return
@@ -119,7 +119,7 @@ func (c *Crowd) offer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 		}
 		r := c.dialInTurn(ctx, p, neighbor, d.slots)
 		done()
-		c.maintain(ctx, p, r)
+		c.keepConnected(ctx, p, r)
 	})
 }
 
@@ -134,8 +134,8 @@ func (c *Crowd) dialInTurn(ctx context.Context, p peer.AddrInfo, neighbor bool, 
 		}
 		var r *Remote
 		var err error
-		if !c.keepSpare(p, neighbor) {
-			r, err = c.dial(ctx, p, false)
+		if !c.keepAsSparePeer(p, neighbor) {
+			r, err = c.dialSource(ctx, p, false)
 		}
 		<-slots
 		if !errors.Is(err, node.ErrSlow) || time.Since(begun) > busyMax {
@@ -154,20 +154,20 @@ func (c *Crowd) dialInTurn(ctx context.Context, p peer.AddrInfo, neighbor bool, 
 // link may be outdated, while the user or the DHT may know a newer address. The caller holds c.mu.
 func (c *Crowd) hasNewAddr(p peer.AddrInfo) bool {
 	at := c.addrsOf[p.ID]
-	return len(at) > 0 && len(at) < addrsMax && !c.has(p.ID) &&
+	return len(at) > 0 && len(at) < addrsMax && !c.hasSource(p.ID) &&
 		slices.ContainsFunc(p.Addrs, func(a ma.Multiaddr) bool { return !ma.Contains(at, a) })
 }
 
 // addrsMax is the maximum number of addresses at which one peer is dialled.
 const addrsMax = 32
 
-// has() reports whether p is a source. The caller holds c.mu.
-func (c *Crowd) has(p peer.ID) bool {
+// hasSource reports whether p is a source. The caller holds c.mu.
+func (c *Crowd) hasSource(p peer.ID) bool {
 	return slices.ContainsFunc(c.live, func(s Source) bool { return s.Peer() == p && s.Via() != report.ViaLocal })
 }
 
-// keepSpare stores p for later if there are enough sources. It returns false if p must be dialled now.
-func (c *Crowd) keepSpare(p peer.AddrInfo, neighbor bool) bool {
+// keepAsSparePeer stores p for later if there are enough sources. It returns false if p must be dialled now.
+func (c *Crowd) keepAsSparePeer(p peer.AddrInfo, neighbor bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	room := SourcesMax + len(c.mirrors) // mirrors do not take the place of a peer
@@ -181,10 +181,10 @@ func (c *Crowd) keepSpare(p peer.AddrInfo, neighbor bool) bool {
 	return true
 }
 
-// dialSpares dials up to SourcesMax of the peers that keepSpare has stored, and reports whether there were
+// dialSparePeers dials up to SourcesMax of the peers that keepAsSparePeer has stored, and reports whether there were
 // any. It is called when the current sources are busy or have nothing useful, because useless peers may have
 // taken all SourcesMax places.
-func (c *Crowd) dialSpares(ctx context.Context) bool {
+func (c *Crowd) dialSparePeers(ctx context.Context) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := min(len(c.spares), SourcesMax)
@@ -192,19 +192,19 @@ func (c *Crowd) dialSpares(ctx context.Context) bool {
 		return false
 	}
 	for _, p := range c.spares[:n] {
-		c.run(func(done func()) {
-			r, _ := c.dial(ctx, p, false)
+		c.startPending(func(done func()) {
+			r, _ := c.dialSource(ctx, p, false)
 			done()
-			c.maintain(ctx, p, r)
+			c.keepConnected(ctx, p, r)
 		})
 	}
 	c.spares = c.spares[n:]
 	return true
 }
 
-// dial connects to a peer and adds it to the sources. On failure it records and returns the error. The
+// dialSource connects to a peer and adds it to the sources. On failure it records and returns the error. The
 // parameter known is true if the peer was a useful source before.
-func (c *Crowd) dial(ctx context.Context, p peer.AddrInfo, known bool) (*Remote, error) {
+func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*Remote, error) {
 	bounded, cancel := patience.WithTimeout(ctx, DialMax)
 	defer cancel()
 	err := c.engine.node.Connect(bounded, p)
@@ -213,7 +213,7 @@ func (c *Crowd) dial(ctx context.Context, p peer.AddrInfo, known bool) (*Remote,
 		r, err = c.engine.OpenRemote(ctx, p.ID, c.Pace)
 	}
 	if err == nil {
-		r.lanes, r.wasUseful, r.removed = c.lanesEach, known, make(chan struct{})
+		r.lanes, r.wasUseful, r.removed = c.lanesPerSource, known, make(chan struct{})
 		if c.engine.node.Speaks(p.ID, wire.PassedOnProtocol) {
 			r.passedOn, r.refused = c.passesOn, func() { c.restricted.Store(true) }
 		}
@@ -225,15 +225,15 @@ func (c *Crowd) dial(ctx context.Context, p peer.AddrInfo, known bool) (*Remote,
 	count, expected := 0, int64(0)
 	defer func() {
 		if count > 0 {
-			r.expect(ctx, expected) // called after c.mu is unlocked, because it calls lanesEach
-			c.Meter.Sources(count)  // called after c.mu is unlocked, because it may wait for the function that receives progress reports
+			r.widenIfWorthwhile(ctx, expected) // called after c.mu is unlocked, because it calls lanesPerSource
+			c.Meter.Sources(count)             // called after c.mu is unlocked, because it may wait for the function that receives progress reports
 		}
 	}()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.has(p.ID) { // another dial has reached the peer meanwhile, at another address
+	if c.hasSource(p.ID) { // another dial has reached the peer meanwhile, at another address
 		if err == nil {
-			r.reset()
+			r.cancelAll()
 			c.dropped = append(c.dropped, r)
 		}
 		return nil, nil
@@ -261,9 +261,9 @@ func (c *Crowd) dial(ctx context.Context, p peer.AddrInfo, known bool) (*Remote,
 	return r, nil
 }
 
-// lanesEach returns how many bulk connections to open to each source. With several sources, one is enough to
+// lanesPerSource returns how many bulk connections to open to each source. With several sources, one is enough to
 // keep all processors busy.
-func (c *Crowd) lanesEach() int {
+func (c *Crowd) lanesPerSource() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.live) > 3 { // at least three sources in addition to this peer's own files

@@ -16,12 +16,12 @@ import (
 // Drop records and reports a *report.CorruptError even if another request has already removed the source.
 func (c *Crowd) Drop(s Source, err error) {
 	if bad := report.Lie(err); bad != nil && c.engine != nil && s.Via() != report.ViaLocal {
-		c.engine.Distrusted.add(bad)
+		c.engine.Distrusted.addFault(bad)
 		c.Meter.NoteOnce(fmt.Sprintf("%s is no longer used as a source: %s", bad.Peer, names.Escape(bad.Reason)))
 	}
-	if c.remove(s, err) {
+	if c.removeSource(s, err) {
 		if r, ok := s.(*Remote); ok {
-			r.reset() // not Close, because Close waits for the reading goroutine, which may be the caller
+			r.cancelAll() // not Close, because Close waits for the reading goroutine, which may be the caller
 		}
 	}
 	if m, ok := s.(*mirror); ok {
@@ -29,8 +29,8 @@ func (c *Crowd) Drop(s Source, err error) {
 	}
 }
 
-// remove returns false if the source was already removed.
-func (c *Crowd) remove(s Source, err error) (removed bool) {
+// removeSource returns false if the source was already removed.
+func (c *Crowd) removeSource(s Source, err error) (removed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var bad *report.CorruptError
@@ -50,7 +50,7 @@ func (c *Crowd) remove(s Source, err error) (removed bool) {
 	if r, ok := s.(*Remote); ok {
 		c.dropped = append(c.dropped, r)
 		if r.toRedial = c.shouldRedial(r, err); r.toRedial {
-			c.pending++ // until redial() calls endPending
+			c.pending++ // until redialSource calls endPending
 		}
 		if r.removed != nil {
 			close(r.removed)
@@ -64,13 +64,13 @@ func (c *Crowd) remove(s Source, err error) (removed bool) {
 // it keeps the source, because the source's other files may be correct. It reports whether the source is
 // still in use.
 func (c *Crowd) handleFault(s Source, err error) (asked bool) {
-	bad := contentFault(err)
+	bad := asSingleFileFault(err)
 	if bad == nil {
 		c.Drop(s, err)
 		return false
 	}
 	if bad.Stale && c.engine != nil {
-		c.engine.Distrusted.add(bad)
+		c.engine.Distrusted.addFault(bad)
 		c.Meter.NoteOnce(fmt.Sprintf("%s is no longer used as a source for this file: %s", bad.Peer, names.Escape(bad.Reason)))
 	}
 	c.mu.Lock()
@@ -128,8 +128,8 @@ func (c *Crowd) recordFault(bad *report.CorruptError) {
 	}
 }
 
-// avoids reports whether s recently sent wrong data for id, and must not be asked for it.
-func (c *Crowd) avoids(s Source, id content.ID) bool {
+// mustAvoid reports whether s recently sent wrong data for id, and must not be asked for it.
+func (c *Crowd) mustAvoid(s Source, id content.ID) bool {
 	if c.engine == nil || s.Via() == report.ViaLocal || s.Via() == report.ViaMirror {
 		return false
 	}
@@ -154,19 +154,19 @@ func (c *Crowd) finalError(ctx context.Context, id content.ID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, bad := range c.corrupt {
-		if bad.ID == id || contentFault(bad) == nil { // if the fault is not limited to one content, it also affects id
+		if bad.ID == id || asSingleFileFault(bad) == nil { // if the fault is not limited to one content, it also affects id
 			return bad
 		}
 	}
 	for _, bad := range c.earlierFaults {
-		if c.failedDials == 0 && (bad.ID == id || contentFault(bad) == nil) {
+		if c.failedDials == 0 && (bad.ID == id || asSingleFileFault(bad) == nil) {
 			return fmt.Errorf("not used as a source again: %w", bad)
 		}
 	}
 	switch {
 	case c.tooMuchWrong != nil:
 		return c.tooMuchWrong
-	case c.onlyMirrors(id):
+	case c.hasMirrorWithoutOutboard(id):
 		return fmt.Errorf("%s: %w", id, errOnlyMirrors)
 	case c.failedDials > 0:
 		return fmt.Errorf("%s: %w: %w", id, report.ErrUnreachable, c.dialErr)

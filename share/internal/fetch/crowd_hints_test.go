@@ -68,7 +68,7 @@ func TestHintsAreLimited(t *testing.T) {
 				for _, a := range p.addrs {
 					addrs = append(addrs, ma.StringCast(a))
 				}
-				if got := s.admit(p.teller, p.peer, addrs); len(got) != p.want {
+				if got := s.admitAddrs(p.teller, p.peer, addrs); len(got) != p.want {
 					t.Errorf("hint from %s for %s at %v: admitted %v, want %d addresses", p.teller, p.peer, addrs, got, p.want)
 				}
 			}

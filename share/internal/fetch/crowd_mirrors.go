@@ -35,8 +35,8 @@ func (c *Crowd) offerMirror(ctx context.Context, m *mirror) {
 	}
 	m.notify = c.Meter.NoteOnce
 	c.mirrors = append(c.mirrors, m)
-	c.run(func(func()) {
-		if err := m.openWhenFree(ctx, c.waitFor); err == nil {
+	c.startPending(func(func()) {
+		if err := m.openWhenFree(ctx, c.waitForMirror); err == nil {
 			c.addMirror(m)
 		} else if ctx.Err() == nil {
 			c.Drop(m, err)
@@ -44,16 +44,16 @@ func (c *Crowd) offerMirror(ctx context.Context, m *mirror) {
 	})
 }
 
-// waitFor calls rest(), which sleeps while m is busy. If m can only be used with an outboard from a peer, m
+// waitForMirror calls rest(), which sleeps while m is busy. If m can only be used with an outboard from a peer, m
 // does not count as a possible source while it is busy. The download then fails if there is no other source.
-func (c *Crowd) waitFor(m *mirror, rest func()) {
+func (c *Crowd) waitForMirror(m *mirror, rest func()) {
 	if !m.needsTree {
 		rest()
 		return
 	}
 	c.mu.Lock()
 	c.failedDials++
-	c.dialErr = report.Worse(c.dialErr, fmt.Errorf("mirror %s: %w", m.name(), ErrBusy))
+	c.dialErr = report.Worse(c.dialErr, fmt.Errorf("mirror %s: %w", m.displayURL(), ErrBusy))
 	c.pending--
 	c.changed.Ring()
 	c.mu.Unlock()
@@ -84,15 +84,15 @@ func (c *Crowd) closeMirror(m *mirror, err error) {
 	} else {
 		c.mu.Lock()
 		c.failedDials++
-		c.dialErr = fmt.Errorf("mirror %s: %w", m.name(), err)
+		c.dialErr = fmt.Errorf("mirror %s: %w", m.displayURL(), err)
 		c.mu.Unlock()
 	}
-	c.Meter.NoteOnce(fmt.Sprintf("mirror %s is no longer used: %s", m.name(), names.Escape(reason)))
+	c.Meter.NoteOnce(fmt.Sprintf("mirror %s is no longer used: %s", m.displayURL(), names.Escape(reason)))
 }
 
-// onlyMirrors reports whether there is a mirror of id that can't be used because the outboard is missing. The
-// caller holds c.mu.
-func (c *Crowd) onlyMirrors(id content.ID) bool {
+// hasMirrorWithoutOutboard reports whether there is a mirror of id that can't be used because the outboard is missing.
+// The caller holds c.mu.
+func (c *Crowd) hasMirrorWithoutOutboard(id content.ID) bool {
 	return slices.ContainsFunc(c.live, func(s Source) bool {
 		m, ok := s.(*mirror)
 		return ok && m.id == id && m.total > content.GroupSize

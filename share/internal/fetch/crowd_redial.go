@@ -36,23 +36,23 @@ const (
 
 var errSilent = fmt.Errorf("it no longer responds: %w", report.ErrUnreachable)
 
-// maintain redials a connected source when the connection breaks, until the source is dropped permanently or
+// keepConnected redials a connected source when the connection breaks, until the source is dropped permanently or
 // ctx ends. r is nil if the peer was not reached.
-func (c *Crowd) maintain(ctx context.Context, p peer.AddrInfo, r *Remote) {
+func (c *Crowd) keepConnected(ctx context.Context, p peer.AddrInfo, r *Remote) {
 	for gave := time.Now(); r != nil; {
-		missed := c.watch(ctx, r)
-		if r.answered() {
+		missed := c.awaitDropped(ctx, r)
+		if r.hasAnswered() {
 			gave = time.Now()
 		}
 		if !missed {
 			return
 		}
-		r = c.redial(ctx, p, gave)
+		r = c.redialSource(ctx, p, gave)
 	}
 }
 
-// watch() waits until r is dropped and reports whether to redial it. It drops r if the user blocks the peer.
-func (c *Crowd) watch(ctx context.Context, r *Remote) (missed bool) {
+// awaitDropped waits until r is dropped and reports whether to redial it. It drops r if the user blocks the peer.
+func (c *Crowd) awaitDropped(ctx context.Context, r *Remote) (missed bool) {
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
 	var tested time.Time
@@ -91,7 +91,7 @@ func (c *Crowd) watch(ctx context.Context, r *Remote) (missed bool) {
 // shouldRedial reports whether to redial a source after err. This is the case if the source was useful and
 // only the connection broke. The caller holds c.mu.
 func (c *Crowd) shouldRedial(r *Remote, err error) bool {
-	if c.closed || c.Patience <= 0 || !r.wasUseful && !r.answered() {
+	if c.closed || c.Patience <= 0 || !r.wasUseful && !r.hasAnswered() {
 		return false
 	}
 	for _, said := range []error{report.ErrCorrupt, report.ErrRefused, ErrAnswered, errBusyTooLong, context.Canceled} {
@@ -102,9 +102,9 @@ func (c *Crowd) shouldRedial(r *Remote, err error) bool {
 	return true
 }
 
-// redial dials an offline source until it is reached. It returns nil when it gives up. The last argument is
+// redialSource dials an offline source until it is reached. It returns nil when it gives up. The last argument is
 // the time when the source last sent data.
-func (c *Crowd) redial(ctx context.Context, p peer.AddrInfo, gave time.Time) *Remote {
+func (c *Crowd) redialSource(ctx context.Context, p peer.AddrInfo, gave time.Time) *Remote {
 	defer c.endPending()
 	late := time.AfterFunc(waitNoticeAfter, func() { c.reportWaiting(p.ID, nil) }) // tells the user that the download waits, even if the first dial takes long
 	defer late.Stop()
@@ -125,7 +125,7 @@ func (c *Crowd) redial(ctx context.Context, p peer.AddrInfo, gave time.Time) *Re
 			}
 		}
 		c.engine.node.Refresh(ctx, p.ID)
-		if r, _ := c.dial(ctx, p, true); r != nil {
+		if r, _ := c.dialSource(ctx, p, true); r != nil {
 			return r
 		}
 		if ctx.Err() != nil || time.Since(gave) > c.Patience || c.engine.blocked(p.ID) || c.isLive(p.ID) { // isLive: another dial has reached the peer
@@ -138,7 +138,7 @@ func (c *Crowd) redial(ctx context.Context, p peer.AddrInfo, gave time.Time) *Re
 func (c *Crowd) isLive(p peer.ID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.has(p)
+	return c.hasSource(p)
 }
 
 // r may be nil.
@@ -182,9 +182,9 @@ func (c *Crowd) retrySources(ctx context.Context) {
 			case <-ctx.Done():
 				return
 			}
-			r, _ := c.dial(ctx, p, false)
+			r, _ := c.dialSource(ctx, p, false)
 			<-c.farDials.slots
-			c.maintain(ctx, p, r)
+			c.keepConnected(ctx, p, r)
 		})
 	}
 	c.unreached = nil

@@ -33,9 +33,9 @@ const (
 	researchedMax    = 16
 )
 
-// seekMore starts a search for more sources of id. It returns false if nothing is left to try.
-func (c *Crowd) seekMore(ctx context.Context, id content.ID) bool {
-	if c.dialSpares(ctx) {
+// seekMoreSources starts a search for more sources of id. It returns false if nothing is left to try.
+func (c *Crowd) seekMoreSources(ctx context.Context, id content.ID) bool {
+	if c.dialSparePeers(ctx) {
 		return true
 	}
 	c.mu.Lock()
@@ -59,10 +59,10 @@ func (c *Crowd) Listen(ctx context.Context, id content.ID) {
 	}
 	c.listening[id] = true
 	c.othersFrom = time.Now().Add(lanHead)
-	c.run(func(done func()) {
+	c.startPending(func(done func()) {
 		patience.AfterFunc(LANSearchMax, done)
 		for p := range c.engine.node.Want(ctx, id.Multihash()) {
-			c.offer(ctx, p, true)
+			c.offerPeer(ctx, p, true)
 		}
 	})
 }
@@ -78,7 +78,7 @@ func (c *Crowd) Search(ctx context.Context, id content.ID) {
 	}
 	c.searched[id] = true
 	again := len(c.searched) <= researchedMax && c.engine.node.HasDHT()
-	c.run(func(done func()) {
+	c.startPending(func(done func()) {
 		for attempt := range retry.Attempts(ctx, retry.Plan{Min: SearchAgain, Max: researchInterval}) {
 			asked, named := c.searchOnce(ctx, id)
 			if named || !again {
@@ -138,7 +138,7 @@ func (c *Crowd) admitHint(by peer.ID, p peer.AddrInfo) []ma.Multiaddr {
 	if c.seen[p.ID] {
 		return nil
 	}
-	addrs := c.hints.admit(by, p.ID, p.Addrs)
+	addrs := c.hints.admitAddrs(by, p.ID, p.Addrs)
 	if len(addrs) > 0 {
 		c.hinted[p.ID] = true
 	}
@@ -153,15 +153,15 @@ type hints struct {
 	at    map[netip.Prefix]peer.ID // which peer was reported at each IPv4 address or IPv6 network
 }
 
-// admit() counts a peer p that a source has reported. It returns the addresses of p that may be dialled, or
+// admitAddrs counts a peer p that a source has reported. It returns the addresses of p that may be dialled, or
 // nil if a limit is reached or another peer was reported at the same addresses.
-func (t *hints) admit(by peer.ID, p peer.ID, addrs []ma.Multiaddr) (admitted []ma.Multiaddr) {
+func (t *hints) admitAddrs(by peer.ID, p peer.ID, addrs []ma.Multiaddr) (admitted []ma.Multiaddr) {
 	if t.count == hintsMax || t.by[by] == HintsOfOneMax {
 		return nil
 	}
 	var hosts []netip.Prefix
 	for _, a := range addrs {
-		host, ok := hostOf(a)
+		host, ok := machinePrefixOf(a)
 		if !ok {
 			continue
 		}
@@ -190,9 +190,9 @@ func (t *hints) admit(by peer.ID, p peer.ID, addrs []ma.Multiaddr) (admitted []m
 	return admitted
 }
 
-// hostOf returns an IP prefix that identifies a machine: an IPv4 address, or an IPv6 /64 network, because a
+// machinePrefixOf returns an IP prefix that identifies a machine: an IPv4 address, or an IPv6 /64 network, because a
 // machine can use any address in its /64 network.
-func hostOf(a ma.Multiaddr) (netip.Prefix, bool) {
+func machinePrefixOf(a ma.Multiaddr) (netip.Prefix, bool) {
 	ip, ok := node.IPOf(a)
 	if !ok {
 		return netip.Prefix{}, false

@@ -76,7 +76,7 @@ func TestRateLimitIsNoSilence(t *testing.T) {
 		all.SetRate(LimitMin)
 		own.SetRate(1 << 10) // the waits for this limit take longest
 		ours, theirs := peertest.NewPipe()
-		r := NewRemote("other", paceDown(node.StreamOf(ours), &all, &own), nil)
+		r := NewRemote("other", paceDownload(node.StreamOf(ours), &all, &own), nil)
 		go l.Answer(theirs)
 		asked := make(chan error, 1)
 		go func() {

@@ -43,7 +43,7 @@ func newDistrusted() Distrusted {
 	return Distrusted{byPeer: map[peer.ID]fault{}, byContent: map[peerContent]fault{}}
 }
 
-func (l *Distrusted) add(bad *report.CorruptError) {
+func (l *Distrusted) addFault(bad *report.CorruptError) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lies++
@@ -59,7 +59,7 @@ func (l *Distrusted) add(bad *report.CorruptError) {
 // putFault adds a fault. If the map is full, the new fault replaces an expired or an arbitrary one.
 func putFault[K comparable](m map[K]fault, k K, f fault) {
 	if len(m) >= distrustedMax {
-		dropFaults(m)
+		dropExpiredFaults(m)
 	}
 	if len(m) >= distrustedMax {
 		for other := range m {
@@ -70,7 +70,7 @@ func putFault[K comparable](m map[K]fault, k K, f fault) {
 	m[k] = f
 }
 
-func dropFaults[K comparable](m map[K]fault) {
+func dropExpiredFaults[K comparable](m map[K]fault) {
 	now := time.Now()
 	for k, f := range m {
 		if !f.until.After(now) {
@@ -97,13 +97,13 @@ func (l *Distrusted) Fault(p peer.ID, id content.ID) *report.CorruptError {
 func (l *Distrusted) Count() (lies, peers int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	dropFaults(l.byPeer)
+	dropExpiredFaults(l.byPeer)
 	return l.lies, int64(len(l.byPeer))
 }
 
-// contentFault returns the CorruptError in err if only one file of a peer is wrong: it was modified, or the
+// asSingleFileFault returns the CorruptError in err if only one file of a peer is wrong: it was modified, or the
 // data does not match the ID. The peer's other files may be correct.
-func contentFault(err error) *report.CorruptError {
+func asSingleFileFault(err error) *report.CorruptError {
 	var bad *report.CorruptError
 	if errors.As(err, &bad) && bad.Peer != "" && (bad.Modified || bad.Stale) {
 		return bad

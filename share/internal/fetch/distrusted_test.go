@@ -15,8 +15,8 @@ import (
 func TestFaultsExpire(t *testing.T) {
 	l := newDistrusted()
 	a, b := content.Root([]byte("a")), content.Root([]byte("b"))
-	l.add(&report.CorruptError{ID: a, Peer: "stale", Stale: true})
-	l.add(&report.CorruptError{ID: a, Peer: "liar"})
+	l.addFault(&report.CorruptError{ID: a, Peer: "stale", Stale: true})
+	l.addFault(&report.CorruptError{ID: a, Peer: "liar"})
 	for p, want := range map[peer.ID][2]bool{"stale": {true, false}, "liar": {true, true}, "other": {}} {
 		if got := [2]bool{l.Fault(p, a) != nil, l.Fault(p, b) != nil}; got != want {
 			t.Errorf("%s is avoided for a, b: %v, want %v", p, got, want)

@@ -28,9 +28,9 @@ const (
 	newsTimeout = 20 * time.Second
 )
 
-// drive keeps all sources busy with the requests that the picker chooses, until the content is complete.
+// driveSources keeps all sources busy with the requests that the picker chooses, until the content is complete.
 // opener is the source that has proved the size, or nil.
-func (f *Fetch) drive(run context.Context, opener Source) error {
+func (f *Fetch) driveSources(run context.Context, opener Source) error {
 	ctx, cancel := context.WithCancel(run)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
@@ -42,16 +42,16 @@ func (f *Fetch) drive(run context.Context, opener Source) error {
 		for _, s := range live {
 			if !active[s] {
 				active[s] = true
-				if !f.Crowd.avoids(s, f.ID) {
+				if !f.Crowd.mustAvoid(s, f.ID) {
 					f.addSource(ctx, g, s, s == opener)
 				}
 			}
 		}
-		done, useful, hope, progress := f.status()
+		done, useful, hope, progress := f.sourceStatus()
 		if done {
 			break
 		}
-		if !useful && !more && !f.Crowd.seekMore(f.Dials, f.ID) && !hope {
+		if !useful && !more && !f.Crowd.seekMoreSources(f.Dials, f.ID) && !hope {
 			cancel()
 			if err := ignoreCancelled(g.Wait()); err != nil {
 				return err // the goroutines ended because a write to the sink failed
@@ -63,7 +63,7 @@ func (f *Fetch) drive(run context.Context, opener Source) error {
 		case <-progress:
 		case <-tick.C:
 			f.mu.Lock()
-			f.withdraw()
+			f.cancelUnneeded()
 			for _, p := range f.participants {
 				p.keepBusy()
 			}
@@ -71,19 +71,19 @@ func (f *Fetch) drive(run context.Context, opener Source) error {
 			f.mu.Unlock()
 		case <-ctx.Done():
 			err := g.Wait()
-			if done, _, _, _ := f.status(); done { // the last chunk group arrived at the same time
-				return f.written(err)
+			if done, _, _, _ := f.sourceStatus(); done { // the last chunk group arrived at the same time
+				return f.completionError(err)
 			}
 			return cmp.Or(err, context.Cause(ctx))
 		}
 	}
 	cancel() // cancel duplicate requests
-	return f.written(g.Wait())
+	return f.completionError(g.Wait())
 }
 
-// written returns the error of a download whose chunk groups have all arrived. The argument err is the first error of
-// the goroutines.
-func (f *Fetch) written(err error) error {
+// completionError returns the error of a download whose chunk groups have all arrived. The argument err is the first
+// error of the goroutines.
+func (f *Fetch) completionError(err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.sinkErr != nil {
@@ -99,15 +99,15 @@ func ignoreCancelled(err error) error {
 	return err
 }
 
-// status() reports whether the download is complete, whether any source has chunk groups that this peer
+// sourceStatus reports whether the download is complete, whether any source has chunk groups that this peer
 // needs, and whether a source may soon get such groups.
-func (f *Fetch) status() (done, useful, hope bool, progress <-chan struct{}) {
+func (f *Fetch) sourceStatus() (done, useful, hope bool, progress <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range f.participants {
 		useful = useful || f.download.Useful(p.number)
 	}
-	hope = len(f.participants) > 0 && f.now()-f.lastNews < newsTimeout
+	hope = len(f.participants) > 0 && f.elapsedTime()-f.lastNews < newsTimeout
 	return f.download.Done(), useful, hope, f.progress.Next()
 }
 
@@ -129,9 +129,9 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	case proved:
 		join = f.download.JoinGuessed
 	}
-	join(p.number, tagOf(s.Peer()))
+	join(p.number, peerTag(s.Peer()))
 	if p.remote != nil && p.remote.wasUseful { // the peer has reconnected and will report its chunk groups soon, so restart newsTimeout
-		f.lastNews = f.now()
+		f.lastNews = f.elapsedTime()
 	}
 	f.mu.Unlock()
 
@@ -142,11 +142,11 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	}
 	workers := 0              // guarded by f.mu
 	p.startWorkers = func() { // the caller holds f.mu; must not be called after all workers have ended
-		for ; workers < requestsOf(s); workers++ {
+		for ; workers < maxRequestsFor(s); workers++ {
 			left.Add(1)
 			g.Go(func() error {
 				defer left.Done()
-				return p.work(ctx)
+				return p.runRequests(ctx)
 			})
 		}
 	}
@@ -165,9 +165,9 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	})
 }
 
-// tagOf returns a number for a peer. Downloading peers use these numbers to divide the content among
+// peerTag returns a number for a peer. Downloading peers use these numbers to divide the content among
 // themselves.
-func tagOf(p peer.ID) uint64 {
+func peerTag(p peer.ID) uint64 {
 	id := content.Root([]byte(p))
 	return binary.BigEndian.Uint64(id[:])
 }
@@ -197,18 +197,18 @@ func (p *participant) keepBusy() {
 // chunk groups. Some of them answer requests that were sent before the report.
 const refusedMax = 64
 
-// work() requests one range of chunk groups after another from the source. It returns an error only if the
+// runRequests requests one range of chunk groups after another from the source. It returns an error only if the
 // whole download must end.
-func (p *participant) work(ctx context.Context) error {
+func (p *participant) runRequests(ctx context.Context) error {
 	f := p.fetch
 	for {
 		f.mu.Lock()
-		span, ok := f.download.Next(p.number, f.now())
+		span, ok := f.download.Next(p.number, f.elapsedTime())
 		done, progress, sinkErr := f.download.Done(), f.progress.Next(), f.sinkErr
 		f.mu.Unlock()
 		switch {
-		case ok: // even if ctx has ended, request() must return the range to the picker
-			if again, err := p.request(ctx, span); !again {
+		case ok: // even if ctx has ended, requestSpan must return the range to the picker
+			if again, err := p.requestSpan(ctx, span); !again {
 				return err
 			}
 			continue
@@ -222,8 +222,8 @@ func (p *participant) work(ctx context.Context) error {
 	}
 }
 
-// request() requests one range of chunk groups and reports whether to continue with this source.
-func (p *participant) request(ctx context.Context, span content.Span) (again bool, fatal error) {
+// requestSpan requests one range of chunk groups and reports whether to continue with this source.
+func (p *participant) requestSpan(ctx context.Context, span content.Span) (again bool, fatal error) {
 	f, r := p.fetch, picker.Request{Source: p.number, Span: span}
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -234,7 +234,7 @@ func (p *participant) request(ctx context.Context, span content.Span) (again boo
 		if err := f.Verify(f.Outboard, p.source, index, data); err != nil {
 			return err
 		}
-		if err := f.accept(p.source, p.number, index, data); err != nil {
+		if err := f.acceptGroup(p.source, p.number, index, data); err != nil {
 			return err
 		}
 		f.mu.Lock()
@@ -244,11 +244,11 @@ func (p *participant) request(ctx context.Context, span content.Span) (again boo
 		p.startWorkers()
 		return nil
 	})
-	return p.settle(ctx, r, err, asking.Err() != nil)
+	return p.finishRequest(ctx, r, err, asking.Err() != nil)
 }
 
-// settle() records the result of a request and reports whether to continue with this source.
-func (p *participant) settle(ctx context.Context, r picker.Request, err error, cancelled bool) (again bool, fatal error) {
+// finishRequest records the result of a request and reports whether to continue with this source.
+func (p *participant) finishRequest(ctx context.Context, r picker.Request, err error, cancelled bool) (again bool, fatal error) {
 	f := p.fetch
 	f.mu.Lock()
 	delete(f.cancels, r)
@@ -272,7 +272,7 @@ func (p *participant) settle(ctx context.Context, r picker.Request, err error, c
 	case err == nil:
 		return true, nil
 	case errors.Is(err, ErrBusy):
-		return p.busy(ctx, err), nil
+		return p.handleBusy(ctx, err), nil
 	case errors.Is(err, ErrNotHeld) && p.remote != nil && refused < refusedMax:
 		node.TrySend(p.lacks, struct{}{})
 		return true, nil

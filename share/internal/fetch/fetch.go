@@ -93,16 +93,16 @@ type Fetch struct {
 func (f *Fetch) Run(ctx context.Context) (int64, error) {
 	f.begun, f.Dials = time.Now(), cmp.Or(f.Dials, ctx)
 	if f.OnDemand { // package reader itself reads from other downloads, so f need not follow them
-		return f.Size, f.lead(ctx)
+		return f.Size, f.downloadFromSources(ctx)
 	}
 	for {
 		t := f.leadOrFollow(ctx)
 		if t == nil {
-			err := f.lead(ctx)
+			err := f.downloadFromSources(ctx)
 			f.endTransfer(err)
 			return f.Size, err
 		}
-		whole, err := f.follow(ctx, t)
+		whole, err := f.copyFromDownload(ctx, t)
 		t.Release()
 		if whole || err != nil {
 			return f.Size, err
@@ -110,37 +110,37 @@ func (f *Fetch) Run(ctx context.Context) (int64, error) {
 	}
 }
 
-// lead() downloads the content from the sources. Meanwhile, other downloads may copy from f.
-func (f *Fetch) lead(ctx context.Context) error {
+// downloadFromSources downloads the content from the sources. Meanwhile, other downloads may copy from f.
+func (f *Fetch) downloadFromSources(ctx context.Context) error {
 	f.participants = map[Source]*participant{}
 	f.cancels = map[picker.Request]context.CancelFunc{}
 	if f.Have != nil { // keep the chunk groups copied from another download
-		if err := f.begin(); err != nil {
+		if err := f.startPicker(); err != nil {
 			return err
 		}
-		return f.drive(ctx, nil)
+		return f.driveSources(ctx, nil)
 	}
-	opener, first, err := f.open(ctx)
+	opener, first, err := f.openWithProof(ctx)
 	if err != nil {
 		return err
 	}
-	if err := f.prepare(); err != nil {
+	if err := f.prepareSink(); err != nil {
 		return err
 	}
-	if err := f.begin(); err != nil {
+	if err := f.startPicker(); err != nil {
 		return err
 	}
 	// Write the chunk group that proved the size, so that it is not requested again.
 	last := f.Have.Len() - 1
 	if !f.Have.Has(last) && (f.Window == 0 || last == 0) {
-		if err := f.accept(opener, 0, last, first); err != nil {
+		if err := f.acceptGroup(opener, 0, last, first); err != nil {
 			return err
 		}
 	}
-	return f.drive(ctx, opener)
+	return f.driveSources(ctx, opener)
 }
 
-func (f *Fetch) prepare() (err error) {
+func (f *Fetch) prepareSink() (err error) {
 	if f.Have, err = f.Sink.Prepare(f.Size, f.Outboard); err != nil {
 		return err
 	}
@@ -154,23 +154,23 @@ func (f *Fetch) prepare() (err error) {
 	return nil
 }
 
-// begin creates the picker and lets other downloads copy the chunk groups.
-func (f *Fetch) begin() error {
+// startPicker creates the picker and lets other downloads copy the chunk groups.
+func (f *Fetch) startPicker() error {
 	c := picker.Config{Window: f.Window, OnDemand: f.OnDemand, Seed: rand.Uint64()}
 	if f.Crowd.engine != nil {
-		c.Self = tagOf(f.Crowd.engine.node.ID())
+		c.Self = peerTag(f.Crowd.engine.node.ID())
 	}
 	f.download = picker.New(f.Have, c)
-	f.lastNews = f.now() // sources have not reported their chunk groups yet, so newsTimeout starts now
+	f.lastNews = f.elapsedTime() // sources have not reported their chunk groups yet, so newsTimeout starts now
 	if f.Opened != nil {
 		f.Opened()
 	}
 	return f.publishGroups()
 }
 
-// withdraw cancels requests that are no longer needed. The caller holds f.mu.
-func (f *Fetch) withdraw() {
-	for _, r := range f.download.Pointless(f.now()) {
+// cancelUnneeded cancels requests that are no longer needed. The caller holds f.mu.
+func (f *Fetch) cancelUnneeded() {
+	for _, r := range f.download.Pointless(f.elapsedTime()) {
 		if cancel := f.cancels[r]; cancel != nil {
 			cancel()
 		}
@@ -183,7 +183,7 @@ func (f *Fetch) Focus(spans []content.Span) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.download.Focus(spans)
-	f.withdraw()
+	f.cancelUnneeded()
 	f.progress.Ring()
 }
 
@@ -194,16 +194,16 @@ func (f *Fetch) Lost(index int64) {
 	f.download.Lost(index)
 }
 
-func (f *Fetch) now() time.Duration { return time.Since(f.begun) }
+func (f *Fetch) elapsedTime() time.Duration { return time.Since(f.begun) }
 
-func (f *Fetch) accept(s Source, number picker.Source, index int64, data []byte) error {
+func (f *Fetch) acceptGroup(s Source, number picker.Source, index int64, data []byte) error {
 	f.mu.Lock()
 	fresh := false
 	if f.sinkErr == nil {
-		f.lastNews = f.now()
+		f.lastNews = f.elapsedTime()
 		fresh = f.download.Arrived(number, index, f.lastNews)
 	}
-	f.withdraw()
+	f.cancelUnneeded()
 	err := f.sinkErr
 	f.mu.Unlock()
 	if !fresh {
@@ -287,19 +287,19 @@ var ErrAnswered = errors.New("peer responded")
 // NotHeldText is the error text in the answer to wire.OpHaves for content that the peer does not have.
 const NotHeldText = "not held here"
 
-func requestsOf(s Source) int {
+func maxRequestsFor(s Source) int {
 	switch s := s.(type) {
 	case *mirror:
 		return 1 // a mirror has one connection; further requests would only reserve chunk groups that other sources could send
 	case *Remote:
-		return max(requestsPerSource, s.depth())
+		return max(requestsPerSource, s.requestsInFlight())
 	}
 	return requestsPerSource
 }
 
-func blame(s Source, id content.ID, reason string) error {
+func blameSource(s Source, id content.ID, reason string) error {
 	if m, ok := s.(*mirror); ok {
-		return m.blame(reason)
+		return m.verificationError(reason)
 	}
 	return &report.CorruptError{ID: id, Peer: s.Peer(), Reason: reason, Stale: true}
 }

@@ -33,7 +33,7 @@ func (f *Fetch) leadOrFollow(ctx context.Context) (follow *Transfer) {
 	if t := ts.byID[f.ID]; t != nil && t != f.abandoned {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if (!t.OnDemand || f.Have == nil) && !(f.Crowd.unscoped.Load() && t.scoped()) {
+		if (!t.OnDemand || f.Have == nil) && !(f.Crowd.unscoped.Load() && t.isRestricted()) {
 			t.users++
 			return t
 		} // otherwise the transfer t has no data that f still needs, or f is not allowed to use it
@@ -45,8 +45,8 @@ func (f *Fetch) leadOrFollow(ctx context.Context) (follow *Transfer) {
 	return nil
 }
 
-// scoped() reports whether access to the content of t is restricted. The caller holds t.mu.
-func (t *Transfer) scoped() bool {
+// isRestricted reports whether access to the content of t is restricted. The caller holds t.mu.
+func (t *Transfer) isRestricted() bool {
 	if t.crowd != nil {
 		return t.crowd.Scoped.Load()
 	}
@@ -76,10 +76,10 @@ func (f *Fetch) endTransfer(err error) {
 	f.Crowd.engine.Transfers.End(f.live)
 }
 
-// follow() copies the content from t, another download of this peer. It returns false if the missing chunk
+// copyFromDownload copies the content from t, another download of this peer. It returns false if the missing chunk
 // groups must come from other peers, because t ended early, made no progress, or another program has changed
 // the file of t. After such a change, no other download copies from t either.
-func (f *Fetch) follow(ctx context.Context, t *Transfer) (whole bool, err error) {
+func (f *Fetch) copyFromDownload(ctx context.Context, t *Transfer) (whole bool, err error) {
 	f.Meter.Phase(report.PhaseFetching)
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
@@ -88,11 +88,11 @@ func (f *Fetch) follow(ctx context.Context, t *Transfer) (whole bool, err error)
 		begun, over, changed := t.file != nil, t.ended, t.changed.Next()
 		t.mu.Unlock()
 		if begun {
-			if err := f.join(t); err != nil {
+			if err := f.joinTransfer(t); err != nil {
 				return false, err
 			}
 			complete := t.Whole()
-			if err := f.copyFrom(ctx, t, buf); err != nil {
+			if err := f.copyGroupsFrom(ctx, t, buf); err != nil {
 				return false, err
 			}
 			if f.Have.Count() == f.Have.Len() {
@@ -102,7 +102,7 @@ func (f *Fetch) follow(ctx context.Context, t *Transfer) (whole bool, err error)
 				return false, nil
 			}
 			if complete {
-				f.Crowd.engine.Transfers.forget(t)
+				f.Crowd.engine.Transfers.forgetTransfer(t)
 				return false, nil
 			}
 		}
@@ -127,25 +127,25 @@ func (t *Transfer) isPreparing(begun bool) bool {
 	return !begun && t.crowd != nil && t.crowd.Meter.Still() < followTimeout
 }
 
-// join copies the verified size and outboard of the transfer t to f, and prepares the sink of f.
-func (f *Fetch) join(t *Transfer) error {
+// joinTransfer copies the verified size and outboard of the transfer t to f, and prepares the sink of f.
+func (f *Fetch) joinTransfer(t *Transfer) error {
 	if f.Have != nil {
 		return nil
 	}
 	if f.Size >= 0 && f.Size != t.size {
 		return fmt.Errorf("%w: a file's size is not what it says", names.ErrBadListing)
 	}
-	if err := f.admit(t.size); err != nil {
+	if err := f.admitSize(t.size); err != nil {
 		return err
 	}
 	f.Size, f.Outboard = t.size, t.outboard
-	return f.prepare()
+	return f.prepareSink()
 }
 
-// copyFrom copies the chunk groups that t has and f lacks, in order. If f.Window is set, copyFrom stops at
+// copyGroupsFrom copies the chunk groups that t has and f lacks, in order. If f.Window is set, copyGroupsFrom stops at
 // the first group that neither t nor f has.
-func (f *Fetch) copyFrom(ctx context.Context, t *Transfer, buf *[content.GroupSize]byte) error {
-	for i := t.next(0, f.Have); i < f.Have.Len() && ctx.Err() == nil; i = t.next(i+1, f.Have) {
+func (f *Fetch) copyGroupsFrom(ctx context.Context, t *Transfer, buf *[content.GroupSize]byte) error {
+	for i := t.nextUseful(0, f.Have); i < f.Have.Len() && ctx.Err() == nil; i = t.nextUseful(i+1, f.Have) {
 		if f.Window > 0 && i != f.Have.NextClear(0) {
 			return nil
 		}

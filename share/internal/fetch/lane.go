@@ -67,7 +67,7 @@ func newLane(s node.Stream) *lane {
 	l := &lane{stream: s, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
 	go func() { // close() ends this goroutine and waits for it
 		defer close(l.done)
-		l.fail(l.read())
+		l.failPending(l.readFrames())
 	}()
 	return l
 }
@@ -77,12 +77,12 @@ func (l *lane) close() {
 	<-l.done
 }
 
-func (l *lane) read() error {
+func (l *lane) readFrames() error {
 	by := &l.in
 	in := bufio.NewReaderSize(by, 32<<10)
 	var buf []byte // starts small, because a peer without the content sends only short answers
 	for {
-		if err := l.await(in, by); err != nil {
+		if err := l.awaitFrame(in, by); err != nil {
 			return err
 		}
 		h, err := wire.ReadHeader(in, wire.AnswerMax)
@@ -100,18 +100,18 @@ func (l *lane) read() error {
 		if err != nil {
 			return err
 		}
-		if err := l.deliver(h.Tag, a); err != nil {
+		if err := l.deliverFrame(h.Tag, a); err != nil {
 			return err
 		}
-		if l.isOver() {
+		if l.isDrained() {
 			return errRetired
 		}
 	}
 }
 
-// await waits for the first byte of a frame, for at most answerStall. Time without a pending request does not
+// awaitFrame waits for the first byte of a frame, for at most answerStall. Time without a pending request does not
 // count.
-func (l *lane) await(in *bufio.Reader, by *patientReader) error {
+func (l *lane) awaitFrame(in *bufio.Reader, by *patientReader) error {
 	for by.until = time.Now().Add(answerStall); ; {
 		_, err := in.Peek(1)
 		if err == nil {
@@ -147,9 +147,9 @@ func (l *lane) waitsSince() time.Time {
 	return time.Now()
 }
 
-// deliver passes a frame to its request. It drops frames of cancelled requests. A frame without a request is
+// deliverFrame passes a frame to its request. It drops frames of cancelled requests. A frame without a request is
 // an error, because otherwise a peer could keep the connection open forever by sending such frames.
-func (l *lane) deliver(tag uint32, a wire.DataAnswer) error {
+func (l *lane) deliverFrame(tag uint32, a wire.DataAnswer) error {
 	l.mu.Lock()
 	q := l.pending[tag]
 	if q != nil && !q.sent.IsZero() {
@@ -174,31 +174,31 @@ func (l *lane) deliver(tag uint32, a wire.DataAnswer) error {
 		return nil
 	}
 	if a.Kind == wire.FrameError {
-		l.finish(q, l.answerError(a))
+		l.finishRequest(q, l.answerError(a))
 		return nil
 	}
 	err := q.onData(a)
 	if err != nil {
 		q.dead = true
-		l.finish(q, err)
+		l.finishRequest(q, err)
 	} else if a.Kind != wire.FrameData {
-		l.finish(q, nil)
+		l.finishRequest(q, nil)
 	}
 	return nil
 }
 
-// brokeWith reports whether err, the result of a request, comes from a broken connection and not from the
+// isBrokenBy reports whether err, the result of a request, comes from a broken connection and not from the
 // peer's answer.
-func (l *lane) brokeWith(err error) bool {
+func (l *lane) isBrokenBy(err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return err != nil && err == l.failed && !errors.Is(err, report.ErrCorrupt)
 }
 
-func (l *lane) isBroken() bool { return l.failure() != nil }
+func (l *lane) isBroken() bool { return l.streamError() != nil }
 
-// failure returns the error that ended the stream, or nil.
-func (l *lane) failure() error {
+// streamError returns the error that ended the stream, or nil.
+func (l *lane) streamError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.failed
@@ -211,10 +211,10 @@ func (l *lane) roundTrip() time.Duration {
 	return l.rtt
 }
 
-// finish passes the result to the goroutine that waits for the request, or to q.ended. Call it with q.mu
+// finishRequest passes the result to the goroutine that waits for the request, or to q.ended. Call it with q.mu
 // held.
-func (l *lane) finish(q *request, err error) {
-	l.forget(q)
+func (l *lane) finishRequest(q *request, err error) {
+	l.forgetRequest(q)
 	if q.ended != nil {
 		q.ended(err)
 		return
@@ -222,15 +222,15 @@ func (l *lane) finish(q *request, err error) {
 	q.result <- err
 }
 
-// forget() no longer counts the answer to q as pending. The caller holds q.mu.
-func (l *lane) forget(q *request) {
+// forgetRequest no longer counts the answer to q as pending. The caller holds q.mu.
+func (l *lane) forgetRequest(q *request) {
 	l.pendingBytes.Add(-q.bytes)
 	q.bytes = 0
 }
 
 func (l *lane) answerError(a wire.DataAnswer) error {
 	switch a.Code {
-	case wire.CodeCancelled: // only retire() cancels requests whose callers still wait
+	case wire.CodeCancelled: // only drainAndClose cancels requests whose callers still wait
 		if l.isRetired() {
 			return errRetired
 		}
@@ -249,8 +249,8 @@ func (l *lane) answerError(a wire.DataAnswer) error {
 	return fmt.Errorf("%w: error %d \"%s\"", ErrAnswered, a.Code, names.Escape(a.Text))
 }
 
-// fail ends all pending requests with the error that ended the stream.
-func (l *lane) fail(err error) {
+// failPending ends all pending requests with the error that ended the stream.
+func (l *lane) failPending(err error) {
 	switch {
 	case err == nil || errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
@@ -267,16 +267,16 @@ func (l *lane) fail(err error) {
 		q.mu.Lock()
 		if !q.dead {
 			q.dead = true
-			l.finish(q, err)
+			l.finishRequest(q, err)
 		}
 		q.mu.Unlock()
 	}
 }
 
-// ask sends a request and waits until it is answered, onData fails, the stream fails, or ctx ends. onData is
-// not called after ask() has returned.
-func (l *lane) ask(ctx context.Context, q wire.DataRequest, onData func(wire.DataAnswer) error) error {
-	err := l.exchange(ctx, q, onData)
+// askAndWait sends a request and waits until it is answered, onData fails, the stream fails, or ctx ends. onData is
+// not called after askAndWait has returned.
+func (l *lane) askAndWait(ctx context.Context, q wire.DataRequest, onData func(wire.DataAnswer) error) error {
+	err := l.exchangeFrames(ctx, q, onData)
 	var bad *report.CorruptError
 	if errors.As(err, &bad) && bad.ID.IsZero() { // an error of the stream, not of this answer: add the content ID
 		return &report.CorruptError{ID: q.ID, Peer: bad.Peer, Reason: bad.Reason, Modified: bad.Modified}
@@ -284,30 +284,30 @@ func (l *lane) ask(ctx context.Context, q wire.DataRequest, onData func(wire.Dat
 	return err
 }
 
-// exchange does the work of ask, but does not add the content ID to errors of the stream.
-func (l *lane) exchange(ctx context.Context, q wire.DataRequest, onData func(wire.DataAnswer) error) error {
+// exchangeFrames does the work of askAndWait, but does not add the content ID to errors of the stream.
+func (l *lane) exchangeFrames(ctx context.Context, q wire.DataRequest, onData func(wire.DataAnswer) error) error {
 	// Each value or chunk group may have its own frame, followed by an error frame.
 	p := &request{onData: onData, frames: max(1, q.Count) + 1, bytes: 32 * q.Count, sent: time.Now(), result: make(chan error, 1)}
 	if q.Kind == wire.FrameSpan {
 		p.span, p.bytes = true, q.Count*content.GroupSize
 	}
 	asked := []*request{p}
-	first, err := l.register(asked)
+	first, err := l.registerRequests(asked)
 	if err != nil {
 		return err
 	}
-	l.write(q.Append(make([]byte, 0, wire.HeaderLen+wire.RequestMax), first))
+	l.writeFrames(q.Append(make([]byte, 0, wire.HeaderLen+wire.RequestMax), first))
 	select {
 	case err := <-p.result:
 		return err
 	case <-ctx.Done():
-		l.cancel(asked, first)
+		l.cancelRequests(asked, first)
 		return ctx.Err()
 	}
 }
 
-// register adds requests to l.pending. They get consecutive tags, beginning with first.
-func (l *lane) register(asked []*request) (first uint32, err error) {
+// registerRequests adds requests to l.pending. They get consecutive tags, beginning with first.
+func (l *lane) registerRequests(asked []*request) (first uint32, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.failed != nil {
@@ -325,14 +325,14 @@ func (l *lane) register(asked []*request) (first uint32, err error) {
 	return first, nil
 }
 
-// cancel cancels the unanswered requests here and at the peer. After cancel has returned, the callbacks of
-// these requests are not called any more.
-func (l *lane) cancel(asked []*request, first uint32) {
+// cancelRequests cancels the unanswered requests here and at the peer. After cancelRequests has returned, the callbacks
+// of these requests are not called any more.
+func (l *lane) cancelRequests(asked []*request, first uint32) {
 	var frames []byte
 	for i, q := range asked {
 		q.mu.Lock()
 		q.dead = true // a late answer is ignored; until it arrives, the request stays in l.pending
-		l.forget(q)
+		l.forgetRequest(q)
 		q.mu.Unlock()
 		tag := first + uint32(i)
 		l.mu.Lock()
@@ -343,13 +343,13 @@ func (l *lane) cancel(asked []*request, first uint32) {
 		}
 	}
 	if len(frames) > 0 {
-		l.write(frames)
+		l.writeFrames(frames)
 	}
 }
 
-// write sends complete frames. If that fails, it resets the stream. This ends the reading goroutine, which
+// writeFrames sends complete frames. If that fails, it resets the stream. This ends the reading goroutine, which
 // ends all requests with the actual error.
-func (l *lane) write(frames []byte) {
+func (l *lane) writeFrames(frames []byte) {
 	l.writing.Lock()
 	err := l.stream.SetWriteDeadline(time.Now().Add(RequestWrite))
 	if err == nil {
@@ -372,7 +372,7 @@ func (l *lane) askSmall(files []*SmallFile, passedOn bool, answer smallAnswer) (
 	for i, f := range files {
 		asked[i] = l.smallRequest(f, answer)
 	}
-	first, err := l.register(asked)
+	first, err := l.registerRequests(asked)
 	if err != nil {
 		for _, f := range files {
 			answer(f, nil, err)
@@ -383,8 +383,8 @@ func (l *lane) askSmall(files []*SmallFile, passedOn bool, answer smallAnswer) (
 	for i, f := range files {
 		frames = wire.DataRequest{Kind: wire.FrameSpan, ID: f.Entry.ID, Count: 1, PassedOn: passedOn}.Append(frames, first+uint32(i))
 	}
-	l.write(frames)
-	return func() { l.cancel(asked, first) }
+	l.writeFrames(frames)
+	return func() { l.cancelRequests(asked, first) }
 }
 
 func (l *lane) smallRequest(f *SmallFile, answer smallAnswer) *request {
@@ -449,7 +449,7 @@ func (p *patientReader) Read(b []byte) (int, error) {
 		p.lastRead.Store(int64(time.Since(p.begun)))
 		p.readFrom.Store(0)
 	}
-	p.until = p.until.Add(hold(p.stream, n) + time.Duration(n)*time.Second/rateMin)
+	p.until = p.until.Add(awaitRateLimit(p.stream, n) + time.Duration(n)*time.Second/rateMin)
 	if most := time.Now().Add(answerStall); p.until.After(most) {
 		p.until = most
 	}

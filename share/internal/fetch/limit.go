@@ -27,9 +27,9 @@ func (l *Limiter) Moved() int64 { return l.moved.Load() }
 // Admit reports whether p may request this number of bytes now.
 func (l *Limiter) Admit(p peer.ID, bytes int) bool { return l.Pacer.Admit(string(p), bytes) }
 
-// wait waits until p may transfer this number of bytes (at most l.Piece), or until done is closed. It returns
+// awaitTurn waits until p may transfer this number of bytes (at most l.Piece), or until done is closed. It returns
 // how long it waited.
-func (l *Limiter) wait(done <-chan struct{}, p peer.ID, bytes int) time.Duration {
+func (l *Limiter) awaitTurn(done <-chan struct{}, p peer.ID, bytes int) time.Duration {
 	return l.Wait(done, string(p), "", bytes)
 }
 
@@ -38,7 +38,7 @@ func (l *Limiter) wait(done <-chan struct{}, p peer.ID, bytes int) time.Duration
 type pacedStream struct {
 	node.Stream
 	up   *Limiter   // nil: no limit
-	down []*Limiter // limits that the caller of Read applies with hold
+	down []*Limiter // limits that the caller of Read applies with awaitRateLimit
 
 	ended func() // closes the channel done; may be called twice
 	done  chan struct{}
@@ -49,19 +49,19 @@ type pacedStream struct {
 // PaceUp limits the rate of writes to s until ctx ends. Call stop after using the stream, to free its memory
 // even if ctx never ends.
 func (l *Limiter) PaceUp(ctx context.Context, s node.Stream) (paced node.Stream, stop func() bool) {
-	p := newPaced(s)
+	p := newPacedStream(s)
 	p.up = l
 	return p, context.AfterFunc(ctx, p.ended)
 }
 
-// paceDown limits the rate of reads from s until the returned stream is reset.
-func paceDown(s node.Stream, limits ...*Limiter) *pacedStream {
-	p := newPaced(s)
+// paceDownload limits the rate of reads from s until the returned stream is reset.
+func paceDownload(s node.Stream, limits ...*Limiter) *pacedStream {
+	p := newPacedStream(s)
 	p.down = limits
 	return p
 }
 
-func newPaced(s node.Stream) *pacedStream {
+func newPacedStream(s node.Stream) *pacedStream {
 	done := make(chan struct{})
 	return &pacedStream{Stream: s, done: done, ended: sync.OnceFunc(func() { close(done) })}
 }
@@ -76,7 +76,7 @@ func (p *pacedStream) SetWriteDeadline(t time.Time) error {
 	return p.Stream.SetWriteDeadline(t)
 }
 
-// Read reads at most as many bytes as hold accepts.
+// Read reads at most as many bytes as awaitRateLimit accepts.
 func (p *pacedStream) Read(b []byte) (int, error) {
 	for _, l := range p.down {
 		if l.Limits() {
@@ -86,8 +86,8 @@ func (p *pacedStream) Read(b []byte) (int, error) {
 	return p.Stream.Read(b)
 }
 
-// hold waits until the rate limits of s allow the n bytes that were just read. It returns how long it waited.
-func hold(s node.Stream, n int) (waited time.Duration) {
+// awaitRateLimit waits until the rate limits of s allow the n bytes that were just read. It returns how long it waited.
+func awaitRateLimit(s node.Stream, n int) (waited time.Duration) {
 	p, ok := s.(*pacedStream)
 	if !ok || n == 0 {
 		return 0
@@ -95,7 +95,7 @@ func hold(s node.Stream, n int) (waited time.Duration) {
 	for _, l := range p.down {
 		l.moved.Add(int64(n))
 		if l.Limits() {
-			waited += l.wait(p.done, p.Peer(), n)
+			waited += l.awaitTurn(p.done, p.Peer(), n)
 		}
 	}
 	return waited
@@ -111,7 +111,7 @@ func (p *pacedStream) Write(b []byte) (written int, err error) {
 		piece := b[written:]
 		if p.up.Limits() {
 			piece = piece[:min(len(piece), p.up.Piece())]
-			if waited := p.up.wait(p.done, p.Peer(), len(piece)); waited > 0 && !p.writeBy.IsZero() {
+			if waited := p.up.awaitTurn(p.done, p.Peer(), len(piece)); waited > 0 && !p.writeBy.IsZero() {
 				p.SetWriteDeadline(p.writeBy.Add(waited))
 			}
 		}

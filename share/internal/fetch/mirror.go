@@ -41,7 +41,7 @@ type mirror struct {
 	stall     time.Duration // maximum time to wait for the headers, and for each chunk group
 	pause     time.Duration // delay before the first retry
 	needsTree bool          // the file is probably larger than one chunk group, so an outboard is needed
-	total     int64         // size of the file as reported by the server, or -1; set by open
+	total     int64         // size of the file as reported by the server, or -1; set by probeSize
 	usedBytes atomic.Int64  // number of bytes received and used
 	down      *Limiter      // limits the rate of reads; nil: no limit
 	notify    func(string)  // receives messages for the user; may be nil
@@ -70,14 +70,14 @@ func (m *mirror) Via() node.Via { return report.ViaMirror }
 
 func (m *mirror) Close() {
 	m.turn <- struct{}{}
-	m.sequential.end()
+	m.sequential.closeResponse()
 	<-m.turn
 	m.client.CloseIdleConnections()
 }
 
-// acquire waits until no other request to the mirror is running, or ctx ends. If it returns nil, the caller
+// acquireTurn waits until no other request to the mirror is running, or ctx ends. If it returns nil, the caller
 // must release m.turn after its request.
-func (m *mirror) acquire(ctx context.Context) error {
+func (m *mirror) acquireTurn(ctx context.Context) error {
 	select {
 	case m.turn <- struct{}{}:
 		return nil
@@ -86,36 +86,36 @@ func (m *mirror) acquire(ctx context.Context) error {
 	}
 }
 
-// open() requests the first byte to check that the mirror is usable and to get the size of its file. It
-// returns ErrBusy if it should be called again after the time that rest() returns.
-func (m *mirror) open(ctx context.Context) error {
-	if err := m.acquire(ctx); err != nil {
+// probeSize requests the first byte to check that the mirror is usable and to get the size of its file. It
+// returns ErrBusy if it should be called again after the time that remainingPause returns.
+func (m *mirror) probeSize(ctx context.Context) error {
+	if err := m.acquireTurn(ctx); err != nil {
 		return err
 	}
 	defer func() { <-m.turn }()
-	return m.persist(ctx, func() (moved bool, err error) {
-		err = m.ask(ctx, 0, 1, func(a *mirrorAnswer) error {
+	return m.tryWithRetry(ctx, func() (moved bool, err error) {
+		err = m.requestBytes(ctx, 0, 1, func(a *mirrorAnswer) error {
 			if m.total = a.total; m.total >= 0 {
-				return a.read(make([]byte, 1))
+				return a.readFull(make([]byte, 1))
 			}
-			m.total, err = m.sequential.measure(a)
+			m.total, err = m.sequential.measureSize(a)
 			return err
 		})
 		return err == nil, err
 	})
 }
 
-// openWhenFree calls m.open again and again until the mirror is no longer busy. Between two attempts it calls
+// openWhenFree calls m.probeSize again and again until the mirror is no longer busy. Between two attempts it calls
 // waitFor, and passes a function that sleeps until the next attempt.
 func (m *mirror) openWhenFree(ctx context.Context, waitFor func(m *mirror, rest func())) error {
 	for {
 		bounded, cancel := context.WithTimeoutCause(ctx, DialMax, errMirrorStalls)
-		err := m.open(bounded)
+		err := m.probeSize(bounded)
 		cancel()
 		if !errors.Is(err, ErrBusy) {
 			return err
 		}
-		waitFor(m, func() { node.Await(ctx, time.After(m.rest())) })
+		waitFor(m, func() { node.Await(ctx, time.After(m.remainingPause())) })
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -139,7 +139,7 @@ func (m *mirror) Span(ctx context.Context, id content.ID, size int64, span conte
 	if id != m.id {
 		return ErrNotHeld
 	}
-	if err := m.acquire(ctx); err != nil {
+	if err := m.acquireTurn(ctx); err != nil {
 		return err
 	}
 	defer func() { <-m.turn }()
@@ -148,16 +148,16 @@ func (m *mirror) Span(ctx context.Context, id content.ID, size int64, span conte
 	case m.sequential != nil: // probably an error page, so do not report corrupt data
 		return fmt.Errorf("it sent %d bytes, but the file has %d", m.total, size)
 	default:
-		return m.corrupt("its file has %d bytes instead of %d", m.total, size)
+		return m.corruptError("its file has %d bytes instead of %d", m.total, size)
 	}
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	next := span.First
-	return m.persist(ctx, func() (moved bool, err error) {
+	return m.tryWithRetry(ctx, func() (moved bool, err error) {
 		for begun := next; next < span.End(); begun = next {
-			err := m.groups(ctx, size, &next, span.End(), buf, fn)
+			err := m.fetchGroups(ctx, size, &next, span.End(), buf, fn)
 			if err == nil && next == begun {
-				err = m.corrupt("it sent less data than requested")
+				err = m.corruptError("it sent less data than requested")
 			}
 			if moved = moved || next > begun; err != nil {
 				return moved, err
@@ -167,20 +167,20 @@ func (m *mirror) Span(ctx context.Context, id content.ID, size int64, span conte
 	})
 }
 
-// groups() requests the chunk groups from *next up to end, and increments *next after each group that fn has
+// fetchGroups requests the chunk groups from *next up to end, and increments *next after each group that fn has
 // accepted. A mirror may send fewer groups than requested.
-func (m *mirror) groups(ctx context.Context, size int64, next *int64, end int64, buf *[content.GroupSize]byte, fn func(int64, []byte) error) error {
+func (m *mirror) fetchGroups(ctx context.Context, size int64, next *int64, end int64, buf *[content.GroupSize]byte, fn func(int64, []byte) error) error {
 	first := *next * content.GroupSize
-	return m.ask(ctx, first, min(end*content.GroupSize, size)-first, func(a *mirrorAnswer) error {
+	return m.requestBytes(ctx, first, min(end*content.GroupSize, size)-first, func(a *mirrorAnswer) error {
 		if a.total >= 0 && a.total != size {
-			return m.corrupt("the size of its file changed from %d to %d bytes", size, a.total)
+			return m.corruptError("the size of its file changed from %d to %d bytes", size, a.total)
 		}
 		for left := a.length; *next < end; *next++ {
 			data := buf[:content.GroupLen(size, *next)]
 			if left -= int64(len(data)); left < 0 {
 				return nil
 			}
-			if err := a.read(data); err != nil {
+			if err := a.readFull(data); err != nil {
 				return err
 			}
 			if err := fn(*next, data); err != nil {
@@ -196,17 +196,17 @@ type handlerError struct{ error }
 
 func (e handlerError) Unwrap() error { return e.error }
 
-// blame returns the error for data that failed verification. If the server's headers have shown a new version
-// of the file, the error says so. A new version alone is no error, because a server may consist of several
+// verificationError returns the error for data that failed verification. If the server's headers have shown a new
+// version of the file, the error says so. A new version alone is no error, because a server may consist of several
 // machines with different version headers.
-func (m *mirror) blame(reason string) error {
+func (m *mirror) verificationError(reason string) error {
 	if m.changed {
 		reason = "its file has changed: " + reason
 	}
-	return m.corrupt("%s", reason)
+	return m.corruptError("%s", reason)
 }
 
-func (m *mirror) corrupt(format string, args ...any) error {
+func (m *mirror) corruptError(format string, args ...any) error {
 	return &report.CorruptError{ID: m.id, Mirror: m.url, Reason: fmt.Sprintf(format, args...)}
 }
 
@@ -248,13 +248,13 @@ func parseContentRange(s string) (r contentRange, ok bool) {
 // withMissingSetup adds a hint to err if this machine has no CA certificates or no DNS configuration, as in
 // many minimal containers.
 func withMissingSetup(err error) error {
-	if lack := missingSetup(err, runtime.GOOS, "/etc/resolv.conf", x509.SystemCertPool); lack != "" {
+	if lack := explainMissingSetup(err, runtime.GOOS, "/etc/resolv.conf", x509.SystemCertPool); lack != "" {
 		return fmt.Errorf("%w: %s", err, lack)
 	}
 	return err
 }
 
-func missingSetup(err error, system, resolvers string, authorities func() (*x509.CertPool, error)) string {
+func explainMissingSetup(err error, system, resolvers string, authorities func() (*x509.CertPool, error)) string {
 	var unresolved *net.DNSError
 	switch {
 	case system == "windows" || system == "darwin": // these systems do not store certificates and DNS servers in files

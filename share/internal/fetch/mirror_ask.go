@@ -32,8 +32,8 @@ type mirrorAnswer struct {
 	of  *mirror
 }
 
-// read() fills data. Time spent waiting for the rate limit does not count as a delay of the mirror.
-func (a *mirrorAnswer) read(data []byte) error {
+// readFull fills data. Time spent waiting for the rate limit does not count as a delay of the mirror.
+func (a *mirrorAnswer) readFull(data []byte) error {
 	left := a.stall // remaining time to fill the whole slice
 	for len(data) > 0 {
 		piece := data
@@ -53,7 +53,7 @@ func (a *mirrorAnswer) read(data []byte) error {
 		}
 		left = max(left-time.Since(begun), 1)
 		if limited {
-			a.of.down.wait(a.ctx.Done(), peer.ID(a.of.url), len(piece))
+			a.of.down.awaitTurn(a.ctx.Done(), peer.ID(a.of.url), len(piece))
 		}
 		data = data[len(piece):]
 	}
@@ -63,9 +63,9 @@ func (a *mirrorAnswer) read(data []byte) error {
 // errMirrorStalls is the context's cause when a timer has cancelled a request.
 var errMirrorStalls = errors.New("it did not send the requested data")
 
-// ask requests a range of bytes. It calls fn with the response if the headers announce exactly this range or
+// requestBytes requests a range of bytes. It calls fn with the response if the headers announce exactly this range or
 // the beginning of it. The caller holds m.turn.
-func (m *mirror) ask(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
+func (m *mirror) requestBytes(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
 	if m.sequential == nil {
 		err := m.askRange(ctx, first, length, fn)
 		if !errors.Is(err, errNoRanges) {
@@ -81,12 +81,12 @@ func (m *mirror) askRange(ctx context.Context, first, length int64, fn func(*mir
 	defer cancel(nil)
 	timer := time.AfterFunc(m.stall, func() { cancel(errMirrorStalls) })
 	defer timer.Stop()
-	r, err := m.exchange(asked, first, length)
+	r, err := m.sendWithGzipFallback(asked, first, length)
 	if err == nil {
 		defer r.Body.Close()
 		timer.Stop()
 		a := &mirrorAnswer{body: r.Body, stall: m.stall, timer: timer, ctx: asked, of: m}
-		if a.total, a.length, err = m.check(r, first, length); err == nil {
+		if a.total, a.length, err = m.checkHeaders(r, first, length); err == nil {
 			err = fn(a)
 		}
 	}
@@ -111,15 +111,15 @@ func requestError(ctx, asked context.Context, err error) error {
 	return err
 }
 
-// exchange sends a request. If the server may have stored the file with gzip, exchange repeats the request
-// and accepts gzip.
-func (m *mirror) exchange(ctx context.Context, first, length int64) (*http.Response, error) {
-	r, err := m.send(ctx, m.encoding, first, length)
+// sendWithGzipFallback sends a request. If the server may have stored the file with gzip, sendWithGzipFallback repeats
+// the request and accepts gzip.
+func (m *mirror) sendWithGzipFallback(ctx context.Context, first, length int64) (*http.Response, error) {
+	r, err := m.sendRequest(ctx, m.encoding, first, length)
 	if err != nil || m.encoding != asStored || r.StatusCode != http.StatusOK && r.StatusCode != http.StatusNotAcceptable {
 		return r, err
 	}
 	r.Body.Close() // the next request needs the only connection that the transport permits
-	stored, err := m.send(ctx, asStoredGzip, first, length)
+	stored, err := m.sendRequest(ctx, asStoredGzip, first, length)
 	if err != nil {
 		return nil, err
 	}
@@ -131,9 +131,9 @@ func (m *mirror) exchange(ctx context.Context, first, length int64) (*http.Respo
 	return r, nil
 }
 
-// send() requests a part of the file, or the whole file if length is 0. It always uses the mirror's own URL,
+// sendRequest requests a part of the file, or the whole file if length is 0. It always uses the mirror's own URL,
 // because the target of a redirect may expire within minutes.
-func (m *mirror) send(ctx context.Context, encoding string, first, length int64) (*http.Response, error) {
+func (m *mirror) sendRequest(ctx context.Context, encoding string, first, length int64) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, m.url, nil)
 	if err != nil {
 		return nil, err
@@ -146,11 +146,11 @@ func (m *mirror) send(ctx context.Context, encoding string, first, length int64)
 	return m.client.Do(q)
 }
 
-// check validates the headers of a response. It returns the size of the complete file, or -1, and how many of
+// checkHeaders validates the headers of a response. It returns the size of the complete file, or -1, and how many of
 // the requested bytes follow. A status other than 206 does not prove that the mirror is bad, because many
 // servers support no ranges, and the file may have been deleted. A Content-Encoding does not prove it either,
 // because servers use it for files such as .tar.gz that are sent as they are stored.
-func (m *mirror) check(r *http.Response, first, length int64) (total, follows int64, err error) {
+func (m *mirror) checkHeaders(r *http.Response, first, length int64) (total, follows int64, err error) {
 	switch r.StatusCode {
 	case http.StatusPartialContent:
 		version := r.Header.Get("ETag") + r.Header.Get("Last-Modified")
@@ -159,22 +159,22 @@ func (m *mirror) check(r *http.Response, first, length int64) (total, follows in
 	case http.StatusOK:
 		return 0, 0, errNoRanges
 	default:
-		return 0, 0, statusOf(r, m.url)
+		return 0, 0, statusErrorOf(r, m.url)
 	}
 	values := r.Header.Values("Content-Range")
 	if len(values) != 1 {
-		return 0, 0, m.corrupt("it sent %d Content-Range headers", len(values))
+		return 0, 0, m.corruptError("it sent %d Content-Range headers", len(values))
 	}
 	got, ok := parseContentRange(values[0])
 	if !ok || got.first != first || got.last > first+length-1 {
-		return 0, 0, m.corrupt("it sent another range than requested")
+		return 0, 0, m.corruptError("it sent another range than requested")
 	}
 	follows = got.last - first + 1
 	if r.ContentLength >= 0 && r.ContentLength != follows {
 		if e := r.Header.Get("Content-Encoding"); e != "" && e != asStored {
-			return 0, 0, m.corrupt("it sent compressed data, although uncompressed data was requested")
+			return 0, 0, m.corruptError("it sent compressed data, although uncompressed data was requested")
 		}
-		return 0, 0, m.corrupt("it sent %d bytes instead of %d", r.ContentLength, follows)
+		return 0, 0, m.corruptError("it sent %d bytes instead of %d", r.ContentLength, follows)
 	}
 	return got.total, follows, nil
 }
@@ -188,6 +188,6 @@ type statusError struct {
 
 func (e *statusError) Error() string { return fmt.Sprintf("it responded with status %d", e.code) }
 
-func statusOf(r *http.Response, asked string) error {
+func statusErrorOf(r *http.Response, asked string) error {
 	return &statusError{r.StatusCode, r.Request.URL.String() != asked, retryAfter(r.Header, time.Now())}
 }

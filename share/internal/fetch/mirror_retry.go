@@ -36,16 +36,16 @@ type failures struct {
 	until    time.Time // time of the next attempt
 }
 
-func (m *mirror) rest() time.Duration {
+func (m *mirror) remainingPause() time.Duration {
 	m.turn <- struct{}{}
 	defer func() { <-m.turn }()
 	return max(0, time.Until(m.failures.until))
 }
 
-// persist calls try(), which sends a request and reports whether any data arrived. If the connection broke,
+// tryWithRetry calls try(), which sends a request and reports whether any data arrived. If the connection broke,
 // it repeats the call once. It returns ErrBusy if the mirror should be asked again later. The caller holds
 // m.turn.
-func (m *mirror) persist(ctx context.Context, try func() (moved bool, err error)) error {
+func (m *mirror) tryWithRetry(ctx context.Context, try func() (moved bool, err error)) error {
 	if time.Until(m.failures.until) > 0 {
 		return ErrBusy
 	}
@@ -63,7 +63,7 @@ func (m *mirror) persist(ctx context.Context, try func() (moved bool, err error)
 		case ctx.Err() != nil && context.Cause(ctx) != errMirrorStalls:
 			return ctx.Err()
 		}
-		pause, final := m.failures.add(err, time.Now(), m.pause)
+		pause, final := m.failures.recordFailure(err, time.Now(), m.pause)
 		if final != nil {
 			return final
 		}
@@ -74,10 +74,10 @@ func (m *mirror) persist(ctx context.Context, try func() (moved bool, err error)
 	}
 }
 
-// add records a failure. It returns the time until the next attempt, or an error if the mirror should no
+// recordFailure records a failure. It returns the time until the next attempt, or an error if the mirror should no
 // longer be used. The parameter first is the delay after the first failure.
-func (t *failures) add(err error, now time.Time, first time.Duration) (pause time.Duration, final error) {
-	kind, after := classify(err)
+func (t *failures) recordFailure(err error, now time.Time, first time.Duration) (pause time.Duration, final error) {
+	kind, after := classifyFailure(err)
 	if t.count++; t.count == 1 {
 		t.since = now
 	}
@@ -116,8 +116,8 @@ const (
 	failureTemporary             // any other temporary failure
 )
 
-// classify returns the kind of a failure and the delay that the mirror has asked for, if any.
-func classify(err error) (kind failureKind, after time.Duration) {
+// classifyFailure returns the kind of a failure and the delay that the mirror has asked for, if any.
+func classifyFailure(err error) (kind failureKind, after time.Duration) {
 	var status *statusError
 	var bad *report.CorruptError
 	var dns *net.DNSError
@@ -176,11 +176,11 @@ func (m *mirror) reportPause(err error, pause time.Duration) {
 	if m.notify == nil {
 		return
 	}
-	if kind, _ := classify(err); kind == failureBusy {
-		m.notify(fmt.Sprintf("mirror %s is busy; next attempt in %s", m.name(), pauseText(pause)))
+	if kind, _ := classifyFailure(err); kind == failureBusy {
+		m.notify(fmt.Sprintf("mirror %s is busy; next attempt in %s", m.displayURL(), pauseText(pause)))
 		return
 	}
-	m.notify(fmt.Sprintf("mirror %s failed; next attempt in %s: %s", m.name(), pauseText(pause), names.Escape(withMissingSetup(err).Error())))
+	m.notify(fmt.Sprintf("mirror %s failed; next attempt in %s: %s", m.displayURL(), pauseText(pause), names.Escape(withMissingSetup(err).Error())))
 }
 
 func pauseText(d time.Duration) string {
@@ -190,5 +190,5 @@ func pauseText(d time.Duration) string {
 	return fmt.Sprintf("%d min", int(d.Round(time.Minute)/time.Minute))
 }
 
-// name returns the mirror's URL for messages. It shortens long URLs, which are usually signed.
-func (m *mirror) name() string { return names.EscapeCut(m.url, 200) }
+// displayURL returns the mirror's URL for messages. It shortens long URLs, which are usually signed.
+func (m *mirror) displayURL() string { return names.EscapeCut(m.url, 200) }

@@ -191,7 +191,7 @@ func TestOtherSourcesDeliverWhileMirrorIsPaused(t *testing.T) {
 			}
 			peertest.HonestMirror(data)(w, r)
 		})
-		if err := m.open(t.Context()); err != nil {
+		if err := m.probeSize(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		sink, begun := &peertest.Memory{}, time.Now()
@@ -326,11 +326,11 @@ func TestMirrorWithHTTP2(t *testing.T) {
 	defer s.Close()
 	m := mirrorAt(t, s.URL, id, true)
 	m.client.Transport.(*http.Transport).TLSClientConfig.RootCAs = s.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-	if err := m.open(t.Context()); err != nil || m.total != 1000 {
-		t.Errorf("open = %v, %d bytes", err, m.total)
+	if err := m.probeSize(t.Context()); err != nil || m.total != 1000 {
+		t.Errorf("probeSize = %v, %d bytes", err, m.total)
 	}
 	stranger := mirrorAt(t, s.URL, id, true) // this client does not trust the certificate
-	if err := stranger.open(t.Context()); err == nil || errors.Is(err, ErrBusy) {
+	if err := stranger.probeSize(t.Context()); err == nil || errors.Is(err, ErrBusy) {
 		t.Errorf("open of a server without a valid certificate = %v, want a permanent failure", err)
 	}
 }
@@ -344,7 +344,7 @@ func TestSmallFileWithoutRanges(t *testing.T) {
 			http.NewResponseController(w).Flush()
 			w.Write(data)
 		})
-		if err := m.open(t.Context()); err != nil {
+		if err := m.probeSize(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		sink := &peertest.Memory{}

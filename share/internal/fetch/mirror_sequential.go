@@ -31,7 +31,7 @@ func (w *sequentialFile) Read(data []byte) (int, error) {
 	return n, err
 }
 
-func (w *sequentialFile) end() {
+func (w *sequentialFile) closeResponse() {
 	if w == nil || w.answer == nil {
 		return
 	}
@@ -41,11 +41,11 @@ func (w *sequentialFile) end() {
 	*w = sequentialFile{}
 }
 
-// askSequential is like ask, but for a server without range support.
+// askSequential is like requestBytes, but for a server without range support.
 func (m *mirror) askSequential(ctx context.Context, first int64, fn func(*mirrorAnswer) error) error {
 	w := m.sequential
 	if w.answer == nil || w.at > first {
-		w.end()
+		w.closeResponse()
 		if err := m.openSequential(ctx); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (m *mirror) askSequential(ctx context.Context, first int64, fn func(*mirror
 	cancel := w.cancel
 	within := context.AfterFunc(ctx, func() { cancel(ctx.Err()) })
 	w.answer.ctx = ctx
-	err := w.skip(first)
+	err := w.skipTo(first)
 	if err == nil {
 		err = fn(w.answer)
 	}
@@ -61,7 +61,7 @@ func (m *mirror) askSequential(ctx context.Context, first int64, fn func(*mirror
 		err = errMirrorStalls
 	}
 	if !within() || err != nil {
-		w.end()
+		w.closeResponse()
 	}
 	return requestError(ctx, context.Background(), err)
 }
@@ -72,11 +72,11 @@ func (m *mirror) openSequential(ctx context.Context) error {
 	asked, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	within := context.AfterFunc(ctx, func() { cancel(ctx.Err()) })
 	timer := time.AfterFunc(m.stall, func() { cancel(errMirrorStalls) })
-	r, err := m.send(asked, m.encoding, 0, 0)
+	r, err := m.sendRequest(asked, m.encoding, 0, 0)
 	timer.Stop()
 	if err == nil && r.StatusCode != http.StatusOK {
 		r.Body.Close()
-		err = statusOf(r, m.url)
+		err = statusErrorOf(r, m.url)
 	}
 	if err != nil {
 		within()
@@ -87,29 +87,29 @@ func (m *mirror) openSequential(ctx context.Context) error {
 	*m.sequential = sequentialFile{body: r.Body, cancel: cancel}
 	m.sequential.answer = &mirrorAnswer{total: r.ContentLength, length: 1 << 62, body: m.sequential, stall: m.stall, timer: timer, of: m}
 	if !within() { // ctx has ended
-		m.sequential.end()
+		m.sequential.closeResponse()
 		return ctx.Err()
 	}
 	return nil
 }
 
-func (w *sequentialFile) skip(to int64) error {
+func (w *sequentialFile) skipTo(to int64) error {
 	junk := make([]byte, min(to-w.at, content.GroupSize))
 	for w.at < to {
-		if err := w.answer.read(junk[:min(to-w.at, int64(len(junk)))]); err != nil {
+		if err := w.answer.readFull(junk[:min(to-w.at, int64(len(junk)))]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// measure returns the size of a file of at most one chunk group, or -1 for a larger one. w is nil if the
+// measureSize returns the size of a file of at most one chunk group, or -1 for a larger one. w is nil if the
 // server supports ranges but did not report the size.
-func (w *sequentialFile) measure(a *mirrorAnswer) (int64, error) {
+func (w *sequentialFile) measureSize(a *mirrorAnswer) (int64, error) {
 	if w == nil {
-		return -1, a.read(make([]byte, 1))
+		return -1, a.readFull(make([]byte, 1))
 	}
-	err := a.read(make([]byte, content.GroupSize+1))
+	err := a.readFull(make([]byte, content.GroupSize+1))
 	if w.ended && w.at > 0 {
 		return w.at, nil
 	}

@@ -48,7 +48,7 @@ func (s treeSource) Span(ctx context.Context, id content.ID, size int64, span co
 func openedMirror(t *testing.T, url string, id content.ID) *mirror {
 	t.Helper()
 	m := mirrorAt(t, url, id, true)
-	if err := m.open(t.Context()); err != nil {
+	if err := m.probeSize(t.Context()); err != nil {
 		t.Fatalf("open: %v", err)
 	}
 	return m
@@ -337,7 +337,7 @@ func BenchmarkMirror(b *testing.B) {
 	}
 	m := newMirror(u, id, true)
 	defer m.Close()
-	if err := m.open(b.Context()); err != nil {
+	if err := m.probeSize(b.Context()); err != nil {
 		b.Fatal(err)
 	}
 	b.SetBytes(size)

@@ -39,13 +39,13 @@ type proveResult struct {
 
 // Open gets Size and Outboard from the first source that can prove them.
 func (f *Fetch) Open(ctx context.Context) error {
-	_, _, err := f.open(ctx)
+	_, _, err := f.openWithProof(ctx)
 	return err
 }
 
-// open does the work of Open. It has two more results: the source that has proved the size, and the last
+// openWithProof does the work of Open. It has two more results: the source that has proved the size, and the last
 // chunk group. It asks one source after another, and several at a time if one is slow.
-func (f *Fetch) open(ctx context.Context) (Source, []byte, error) {
+func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	within, cancel := context.WithCancel(ctx)
@@ -58,7 +58,7 @@ func (f *Fetch) open(ctx context.Context) (Source, []byte, error) {
 	defer hedge.Stop()
 	running, due := 0, true
 	for {
-		s, more, change := f.untried(tried)
+		s, more, change := f.nextUntried(tried)
 		switch {
 		case !due || running == proversMax:
 			change = nil
@@ -67,11 +67,11 @@ func (f *Fetch) open(ctx context.Context) (Source, []byte, error) {
 			running, due = running+1, false
 			hedge.Reset(firstAnswerMax)
 			asking.Go(func() {
-				p, err := f.proveWhenFree(within, s)
+				p, err := f.getProofWhenFree(within, s)
 				results <- proveResult{s, p, err}
 			})
 			continue
-		case !more && f.Crowd.seekMore(cmp.Or(f.Dials, ctx), f.ID):
+		case !more && f.Crowd.seekMoreSources(cmp.Or(f.Dials, ctx), f.ID):
 			continue
 		case !more && running == 0 && refused != nil:
 			return nil, nil, refused
@@ -98,7 +98,7 @@ func (f *Fetch) open(ctx context.Context) (Source, []byte, error) {
 			}
 		case <-hedge.C:
 			if running > 0 {
-				f.Crowd.demote(last)
+				f.Crowd.moveToEnd(last)
 			}
 			due = true
 		case <-change:
@@ -108,11 +108,11 @@ func (f *Fetch) open(ctx context.Context) (Source, []byte, error) {
 	}
 }
 
-// untried() returns a source that was not tried yet, or nil, and whether more sources may be added.
-func (f *Fetch) untried(tried map[Source]bool) (s Source, more bool, change <-chan struct{}) {
+// nextUntried returns a source that was not tried yet, or nil, and whether more sources may be added.
+func (f *Fetch) nextUntried(tried map[Source]bool) (s Source, more bool, change <-chan struct{}) {
 	live, more, change := f.Crowd.Members()
 	for _, s := range live {
-		if !tried[s] && !f.Crowd.avoids(s, f.ID) {
+		if !tried[s] && !f.Crowd.mustAvoid(s, f.ID) {
 			return s, more, change
 		}
 	}
@@ -124,11 +124,11 @@ type sizeError struct{ error }
 
 func (e sizeError) Unwrap() error { return e.error }
 
-// prove gets a proof from s for the size in the listing or, if that is unknown, for the size that s reports.
+// getSizeProof gets a proof from s for the size in the listing or, if that is unknown, for the size that s reports.
 // If s can only prove a different size, the listing is wrong.
-func (f *Fetch) prove(ctx context.Context, s Source) (*proof, error) {
+func (f *Fetch) getSizeProof(ctx context.Context, s Source) (*proof, error) {
 	if f.Size < 0 {
-		return f.proveReported(ctx, s)
+		return f.getProofOfReportedSize(ctx, s)
 	}
 	p, err := f.proveSize(ctx, s, f.Size)
 	if err == nil || ctx.Err() != nil || errors.Is(err, ErrNotHeld) || errors.As(err, new(sizeError)) {
@@ -147,15 +147,15 @@ func (f *Fetch) prove(ctx context.Context, s Source) (*proof, error) {
 	return nil, sizeError{fmt.Errorf("%w: a file's size is not what it says", names.ErrBadListing)}
 }
 
-// proveReported gets a proof for the size that s reports. If f.Hint is set, it also requests a proof for the
+// getProofOfReportedSize gets a proof for the size that s reports. If f.Hint is set, it also requests a proof for the
 // size in f.Hint at the same time, which saves a round trip. A wrong hint is not the source's fault.
-func (f *Fetch) proveReported(ctx context.Context, s Source) (*proof, error) {
+func (f *Fetch) getProofOfReportedSize(ctx context.Context, s Source) (*proof, error) {
 	hinted, cancel := context.WithCancel(ctx)
 	var p *proof
 	var proving sync.WaitGroup
 	defer proving.Wait()
 	defer cancel()
-	if f.Hint > 0 && f.admit(f.Hint) == nil {
+	if f.Hint > 0 && f.admitSize(f.Hint) == nil {
 		proving.Go(func() { p, _ = f.proveSize(hinted, s, f.Hint) })
 	}
 	size, err := s.Size(ctx, f.ID)
@@ -171,7 +171,7 @@ func (f *Fetch) proveReported(ctx context.Context, s Source) (*proof, error) {
 	return f.proveSize(ctx, s, size)
 }
 
-func (f *Fetch) admit(size int64) error {
+func (f *Fetch) admitSize(size int64) error {
 	if size > SizeMax {
 		return sizeError{fmt.Errorf("%s: the given size of %d bytes exceeds the maximum of %d: %w", f.ID, size, int64(SizeMax), report.ErrRefused)}
 	}
@@ -186,9 +186,9 @@ func (f *Fetch) admit(size int64) error {
 // proveSize lets s prove the size of the content, with the outboard and the last chunk group. Without the
 // last group, a shorter outboard with the same root would look valid.
 func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, error) {
-	if err := f.admit(size); err != nil {
+	if err := f.admitSize(size); err != nil {
 		if f.Size < 0 && size <= SizeMax {
-			if lie := f.proveEnd(ctx, s, size); lie != nil {
+			if lie := f.demandProofOfRefusedSize(ctx, s, size); lie != nil {
 				return nil, lie
 			}
 		}
@@ -226,7 +226,7 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 
 // Corrupt returns the error for a source that sent data that does not match the ID.
 func (f *Fetch) Corrupt(s Source, reason string) error {
-	return blame(s, f.ID, reason)
+	return blameSource(s, f.ID, reason)
 }
 
 // Verify checks a chunk group against the outboard, or against the ID if o is nil.
@@ -254,7 +254,7 @@ func (f *Fetch) FetchOutboard(ctx context.Context, s Source, size int64) (*conte
 		}
 		return o, nil
 	}
-	top, err := f.fetchTop(ctx, s, size)
+	top, err := f.fetchSegmentCVs(ctx, s, size)
 	if err != nil {
 		return nil, err
 	}
@@ -272,8 +272,8 @@ func (f *Fetch) FetchOutboard(ctx context.Context, s Source, size int64) (*conte
 	return o, nil
 }
 
-// fetchTop gets and verifies the chaining values of all segments.
-func (f *Fetch) fetchTop(ctx context.Context, s Source, size int64) ([]content.CV, error) {
+// fetchSegmentCVs gets and verifies the chaining values of all segments.
+func (f *Fetch) fetchSegmentCVs(ctx context.Context, s Source, size int64) ([]content.CV, error) {
 	all := content.Span{Count: content.SegmentCount(size)}
 	return f.fetchCVs(ctx, s, 1, all, "the outboard's top level", func(top []content.CV) error {
 		return content.VerifySegments(f.ID, size, top)
@@ -305,16 +305,16 @@ func (f *Fetch) fetchCVs(ctx context.Context, s Source, level byte, span content
 	return cvs, nil
 }
 
-// proveEnd makes s prove a size that the sink has refused. Otherwise any source could block a download by
-// claiming 1 TiB for a small file. proveEnd downloads the last chunk group and the part of the outboard that
-// verifies this group, and discards them. This takes less than 1 MiB for content above 64 GiB, and up to 9
-// MiB for smaller content.
-func (f *Fetch) proveEnd(ctx context.Context, s Source, size int64) error {
+// demandProofOfRefusedSize makes s prove a size that the sink has refused. Otherwise any source could block a download
+// by claiming 1 TiB for a small file. demandProofOfRefusedSize downloads the last chunk group and the part of the
+// outboard that verifies this group, and discards them. This takes less than 1 MiB for content above 64 GiB, and up to
+// 9 MiB for smaller content.
+func (f *Fetch) demandProofOfRefusedSize(ctx context.Context, s Source, size int64) error {
 	last := content.GroupCount(size) - 1
 	var want content.CV
 	switch {
 	case content.TwoLevel(size):
-		top, err := f.fetchTop(ctx, s, size)
+		top, err := f.fetchSegmentCVs(ctx, s, size)
 		if err != nil {
 			return err
 		}

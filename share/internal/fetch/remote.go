@@ -46,13 +46,13 @@ type Remote struct {
 	receivedAtRenewal int64          // guarded by mu: number of bytes received before the main connection was last renewed
 	renewedInRow      int            // guarded by mu: number of renewals since data arrived
 	renewedEarly      bool           // guarded by mu: a lost connection was replaced before any data arrived
-	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see turnedAway
+	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see wasTurnedAway
 	atLimit           bool           // guarded by mu: the last connection was reset because the peer was at its stream limit
 	bulkOpening       int            // guarded by mu: number of bulk connections that are being opened, and will be used
-	replaced          int            // guarded by mu: how often replace() has ended all other connections
+	replaced          int            // guarded by mu: how often replaceMain has ended all other connections
 	flow              flow           // guarded by mu
 	speed             speedCheck     // guarded by mu
-	adjusting         bool           // guarded by mu: adjustWidth is running
+	adjusting         bool           // guarded by mu: adjustLaneCount is running
 	requestMin        int            // guarded by mu: minimum number of chunk groups to request so that no connection is idle; 0: no minimum
 }
 
@@ -73,7 +73,7 @@ func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Rem
 	if pace != nil {
 		limits = append(limits, pace)
 	}
-	paced := func(s node.Stream) node.Stream { return paceDown(s, limits...) }
+	paced := func(s node.Stream) node.Stream { return paceDownload(s, limits...) }
 	w := &streamOpener{node: e.node, to: p, paced: paced, reopening: make(chan struct{}, 1)}
 	l, err := w.openRetrying(ctx, p)
 	if err != nil {
@@ -109,10 +109,10 @@ func (r *Remote) Via() node.Via {
 
 func (r *Remote) Size(ctx context.Context, id content.ID) (int64, error) {
 	var size int64
-	err := r.try(ctx, r.controlLane, func(l *lane) error {
-		return l.ask(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id, PassedOn: r.isPassedOn()}, func(a wire.DataAnswer) error {
+	err := r.tryOnLane(ctx, r.controlLane, func(l *lane) error {
+		return l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id, PassedOn: r.isPassedOn()}, func(a wire.DataAnswer) error {
 			if a.Kind != wire.FrameSize {
-				return r.corrupt(id, "unexpected response to a request for the size")
+				return r.corruptError(id, "unexpected response to a request for the size")
 			}
 			size = a.Size
 			return nil
@@ -131,16 +131,16 @@ func (r *Remote) Values(ctx context.Context, id content.ID, level byte, first, c
 		from := len(got)
 		want := from + int(32*n)
 		q := wire.DataRequest{Kind: wire.FrameOutboard, ID: id, Level: level, First: first, Count: n, PassedOn: r.isPassedOn()}
-		err := r.try(ctx, r.controlLane, func(l *lane) error {
+		err := r.tryOnLane(ctx, r.controlLane, func(l *lane) error {
 			got = got[:from]
-			return l.ask(ctx, q, func(a wire.DataAnswer) error {
+			return l.askAndWait(ctx, q, func(a wire.DataAnswer) error {
 				if a.Kind == wire.FrameSize || a.Index != first+int64(len(got)-from)/32 ||
 					len(a.Data)%32 != 0 || len(a.Data) == 0 || len(got)+len(a.Data) > want {
-					return r.corrupt(id, "received unrequested chaining values")
+					return r.corruptError(id, "received unrequested chaining values")
 				}
 				got = append(got, a.Data...)
 				if a.Kind == wire.FrameLast && len(got) < want {
-					return r.corrupt(id, "chaining values are missing")
+					return r.corruptError(id, "chaining values are missing")
 				}
 				return nil
 			})
@@ -155,14 +155,14 @@ func (r *Remote) Values(ctx context.Context, id content.ID, level byte, first, c
 
 func (r *Remote) Span(ctx context.Context, id content.ID, size int64, span content.Span, fn func(int64, []byte) error) error {
 	next := span.First
-	return r.try(ctx, r.spanLane, func(l *lane) error {
+	return r.tryOnLane(ctx, r.spanLane, func(l *lane) error {
 		q := wire.DataRequest{Kind: wire.FrameSpan, ID: id, First: next, Count: span.End() - next, PassedOn: r.isPassedOn()}
-		return l.ask(ctx, q, func(a wire.DataAnswer) error {
+		return l.askAndWait(ctx, q, func(a wire.DataAnswer) error {
 			switch {
 			case a.Kind == wire.FrameSize || a.Index != next || next >= span.End():
-				return r.corrupt(id, "received unrequested chunk groups")
+				return r.corruptError(id, "received unrequested chunk groups")
 			case a.Kind == wire.FrameLast && next != span.End()-1:
-				return r.corrupt(id, "chunk groups are missing")
+				return r.corruptError(id, "chunk groups are missing")
 			}
 			next++
 			r.countReceived(ctx, id, int64(len(a.Data)))
@@ -173,13 +173,13 @@ func (r *Remote) Span(ctx context.Context, id content.ID, size int64, span conte
 
 func (r *Remote) isPassedOn() bool { return r.passedOn != nil && r.passedOn() }
 
-func (r *Remote) corrupt(id content.ID, format string, args ...any) error {
+func (r *Remote) corruptError(id content.ID, format string, args ...any) error {
 	return &report.CorruptError{ID: id, Peer: r.id, Reason: fmt.Sprintf(format, args...)}
 }
 
-// try() calls pick() to choose a connection and do() to send a request on it. If the connection breaks, it
+// tryOnLane calls pick() to choose a connection and do() to send a request on it. If the connection breaks, it
 // repeats both calls. It returns the last error of do(), or ErrBusy if the peer is at its stream limit.
-func (r *Remote) try(ctx context.Context, pick func() *lane, do func(*lane) error) error {
+func (r *Remote) tryOnLane(ctx context.Context, pick func() *lane, do func(*lane) error) error {
 	for {
 		l := pick()
 		err := do(l)
@@ -187,10 +187,10 @@ func (r *Remote) try(ctx context.Context, pick func() *lane, do func(*lane) erro
 			r.refused()
 		}
 		switch {
-		case ctx.Err() != nil, !l.brokeWith(err) && !errors.Is(err, errRetired):
+		case ctx.Err() != nil, !l.isBrokenBy(err) && !errors.Is(err, errRetired):
 			return err
-		case !r.removeLane(l) && !r.renew(ctx, l):
-			if r.turnedAway(l) {
+		case !r.removeLane(l) && !r.renewMain(ctx, l):
+			if r.wasTurnedAway(l) {
 				return ErrBusy
 			}
 			return err
@@ -230,7 +230,7 @@ func (r *Remote) spanLane() *lane {
 	return slices.MinFunc(r.bulk, func(a, b *lane) int { return int(a.pendingBytes.Load() - b.pendingBytes.Load()) })
 }
 
-func (r *Remote) answered() bool {
+func (r *Remote) hasAnswered() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.received > 0 || r.main.roundTrip() > 0
@@ -257,9 +257,9 @@ func (r *Remote) silentFor() time.Duration {
 func (r *Remote) countReceived(ctx context.Context, id content.ID, bytes int64) {
 	r.mu.Lock()
 	r.received += bytes
-	r.flow.add(bytes, time.Now())
+	r.flow.addBytes(bytes, time.Now())
 	much := r.received >= r.widenFrom && (r.wasUseful || r.received >= bulkMin) // wasUseful: the source has already sent much data over an earlier connection
-	r.startAdjusting(ctx, id)
+	r.startAdjustingLanes(ctx, id)
 	r.mu.Unlock()
 	if much {
 		r.Widen(ctx, id)
@@ -271,7 +271,7 @@ func (r *Remote) countReceived(ctx context.Context, id content.ID, bytes int64) 
 func (r *Remote) bulkThreshold() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if trip := r.rtt(); trip >= farRTT || trip == 0 && r.main.stream.Via() != node.ViaLAN {
+	if trip := r.minRoundTrip(); trip >= farRTT || trip == 0 && r.main.stream.Via() != node.ViaLAN {
 		return bulkMinFar
 	}
 	return bulkMin
@@ -320,7 +320,7 @@ func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
 	l := newLane(s)
 	ctx, cancel := context.WithTimeout(ctx, RequestWrite)
 	defer cancel()
-	err = l.ask(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })
+	err = l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })
 	if err != nil && !errors.Is(err, ErrNotHeld) {
 		l.close()
 		return nil
@@ -328,8 +328,8 @@ func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
 	return l
 }
 
-// reset() cancels all requests without waiting.
-func (r *Remote) reset() {
+// cancelAll cancels all requests without waiting.
+func (r *Remote) cancelAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed = true
@@ -344,7 +344,7 @@ func (r *Remote) reset() {
 
 // Close cancels all requests and waits until all goroutines of r have ended.
 func (r *Remote) Close() {
-	r.reset()
+	r.cancelAll()
 	r.opening.Wait()
 	r.main.close()
 	for _, l := range slices.Concat(r.bulk, r.broken) {
@@ -352,10 +352,10 @@ func (r *Remote) Close() {
 	}
 }
 
-// depth returns how many requests, each for a range of chunk groups, may be pending at the source. They cover
-// twice the amount of data that is in transit on the path. If bulk connections are open, requests that are
+// requestsInFlight returns how many requests, each for a range of chunk groups, may be pending at the source. They
+// cover twice the amount of data that is in transit on the path. If bulk connections are open, requests that are
 // still pending on the libp2p stream are added.
-func (r *Remote) depth() int {
+func (r *Remote) requestsInFlight() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	trip := r.main.roundTrip()
@@ -368,7 +368,7 @@ func (r *Remote) depth() int {
 			trip = min(trip, t)
 		}
 	}
-	return max(min(spansMax, depth+r.flow.depth(trip)), r.requestMin)
+	return max(min(spansMax, depth+r.flow.requestsInFlight(trip)), r.requestMin)
 }
 
 // flow measures the rate of received data.
@@ -390,7 +390,7 @@ const (
 	spansMin, spansMax = 4, 32
 )
 
-func (f *flow) add(bytes int64, now time.Time) {
+func (f *flow) addBytes(bytes int64, now time.Time) {
 	if f.bytes += bytes; f.since.IsZero() {
 		f.since, f.bytes = now, 0
 	}
@@ -400,9 +400,9 @@ func (f *flow) add(bytes int64, now time.Time) {
 	}
 }
 
-// depth returns how many ranges of chunk groups to request at a time: twice the bandwidth-delay product. If
+// requestsInFlight returns how many ranges of chunk groups to request at a time: twice the bandwidth-delay product. If
 // more requests increase the measured rate, the next result is larger.
-func (f *flow) depth(roundTrip time.Duration) int {
+func (f *flow) requestsInFlight(roundTrip time.Duration) int {
 	underWay := cmp.Or(f.rate, flowFirst) * roundTrip.Seconds()
 	return max(spansMin, min(spansMax, int(2*underWay/spanBytes)+1))
 }

@@ -20,10 +20,10 @@ import (
 // to it works, this counts as a refusal.
 const turnedAwayMax = 5
 
-// turnedAway reports whether l was lost because the peer is at its stream limit. If so, the next request
+// wasTurnedAway reports whether l was lost because the peer is at its stream limit. If so, the next request
 // opens a new stream.
-func (r *Remote) turnedAway(l *lane) bool {
-	if r.opener == nil || l.stream.Via() == node.ViaRelay || !l.resetAtOnce() || !r.opener.node.Connected(r.id) {
+func (r *Remote) wasTurnedAway(l *lane) bool {
+	if r.opener == nil || l.stream.Via() == node.ViaRelay || !l.wasResetAtOnce() || !r.opener.node.Connected(r.id) {
 		return false
 	}
 	others := r.opener.node.StreamsTo(r.id, wire.DataProtocol)
@@ -39,15 +39,15 @@ func (r *Remote) turnedAway(l *lane) bool {
 	return r.atLimit
 }
 
-func (l *lane) resetAtOnce() bool {
+func (l *lane) wasResetAtOnce() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return isReset(l.failed) && l.in.lastRead.Load() == 0
 }
 
-// closedWhenIdle reports whether the peer closed the stream of l while no request was pending, to make room
+// wasClosedWhenIdle reports whether the peer closed the stream of l while no request was pending, to make room
 // for other streams.
-func (l *lane) closedWhenIdle() bool {
+func (l *lane) wasClosedWhenIdle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.wasIdle && l.in.lastRead.Load() > 0
@@ -61,7 +61,7 @@ func isReset(err error) bool {
 // openRetrying opens a stream and retries if the peer is at its stream limit.
 func (w *streamOpener) openRetrying(ctx context.Context, p peer.ID) (l *lane, err error) {
 	for tries := 0; ; tries++ {
-		l, err = w.open(ctx, node.OpenOptions{})
+		l, err = w.openBestLane(ctx, node.OpenOptions{})
 		if !isReset(err) || tries == turnedAwayMax || !w.node.Connected(p) {
 			return l, err
 		}

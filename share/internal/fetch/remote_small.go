@@ -19,7 +19,7 @@ func (r *Remote) isLost() bool { return r.controlLane().isBroken() }
 //
 // The returned function cancels the requests. Once it has returned, answer is not called any more.
 func (r *Remote) askSmall(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func()) {
-	if err := r.try(ctx, r.controlLane, (*lane).failure); err != nil { // no connection is left, and none can be opened
+	if err := r.tryOnLane(ctx, r.controlLane, (*lane).streamError); err != nil { // no connection is left, and none can be opened
 		for _, f := range files {
 			answer(f, nil, err)
 		}
@@ -27,11 +27,11 @@ func (r *Remote) askSmall(ctx context.Context, files []*SmallFile, answer smallA
 	}
 	passedOn := r.isPassedOn()
 	var cancels []func()
-	for l, assigned := range r.spread(files) {
+	for l, assigned := range r.spreadOverLanes(files) {
 		cancels = append(cancels, l.askSmall(assigned, passedOn, func(f *SmallFile, data []byte, err error) {
 			if err == nil {
 				r.countReceived(ctx, f.Entry.ID, int64(len(data)))
-			} else if l.brokeWith(err) {
+			} else if l.isBrokenBy(err) {
 				r.removeLane(l)
 				err = errRetired
 			}
@@ -45,9 +45,9 @@ func (r *Remote) askSmall(ctx context.Context, files []*SmallFile, answer smallA
 	}
 }
 
-// spread assigns files to the bulk connections, or to the main connection if there are none. Each gets about the
-// same amount of pending data.
-func (r *Remote) spread(files []*SmallFile) map[*lane][]*SmallFile {
+// spreadOverLanes assigns files to the bulk connections, or to the main connection if there are none. Each gets about
+// the same amount of pending data.
+func (r *Remote) spreadOverLanes(files []*SmallFile) map[*lane][]*SmallFile {
 	r.mu.Lock()
 	lanes := slices.Clone(r.bulk)
 	if len(lanes) == 0 {
@@ -76,12 +76,12 @@ func (c *Crowd) Expect(ctx context.Context, bytes int64) {
 	c.mu.Unlock()
 	for _, s := range live {
 		if r, ok := s.(*Remote); ok {
-			r.expect(ctx, bytes)
+			r.widenIfWorthwhile(ctx, bytes)
 		}
 	}
 }
 
-func (r *Remote) expect(ctx context.Context, bytes int64) {
+func (r *Remote) widenIfWorthwhile(ctx context.Context, bytes int64) {
 	if bytes >= r.bulkThreshold() {
 		r.Widen(ctx, content.ID{})
 	}

@@ -53,13 +53,13 @@ func TestSmallFilesGoToTheLeastBusyConnections(t *testing.T) {
 	for _, f := range made {
 		f.Entry.Size = 100
 	}
-	if got := r.spread(made[:3]); len(got[main]) != 3 {
+	if got := r.spreadOverLanes(made[:3]); len(got[main]) != 3 {
 		t.Errorf("the main connection gets %v of 3 files without bulk connections", got[main])
 	}
 	r.bulk = []*lane{{}, {}, {}}
 	r.bulk[0].pendingBytes.Store(700)
 	r.bulk[1].pendingBytes.Store(200)
-	got := r.spread(made)
+	got := r.spreadOverLanes(made)
 	for i, want := range []int{0, 4, 6} { // then the others have 600 pending bytes each
 		if n := len(got[r.bulk[i]]); n != want {
 			t.Errorf("connection %d gets %d files, want %d", i, n, want)
@@ -115,7 +115,7 @@ func TestManyTinyFilesDoNotRetireTheirConnection(t *testing.T) {
 		}
 		busy.askSmall(made, false, func(*SmallFile, []byte, error) {})
 		r := &Remote{bulk: []*lane{{}, busy}}
-		if got := r.retireBusiest(rate); got != want {
+		if got := r.retireBusiestLane(rate); got != want {
 			t.Errorf("a connection with 100 pending files of %d bytes is retired: %v, want %v", size, got, want)
 		}
 		busy.close()
@@ -129,7 +129,7 @@ func TestRetiredConnectionsCancelSmallFiles(t *testing.T) {
 	defer l.close()
 	go func() {
 		l.askSmall(files(1), false, func(*SmallFile, []byte, error) {})
-		l.retire()
+		l.drainAndClose()
 		near.Reset()
 	}()
 	for _, want := range []wire.FrameType{wire.FrameSpan, wire.FrameCancel} {

@@ -31,7 +31,7 @@ func openSource(t *testing.T, n *node.Node) *Remote {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.Close)
-	r.adjusting = true // prevents a call of adjustWidth, because a busy machine looks like a long line
+	r.adjusting = true // prevents a call of adjustLaneCount, because a busy machine looks like a long line
 	return r
 }
 
@@ -148,7 +148,7 @@ func TestBulkConnectionsAreOpenedAfterReplacement(t *testing.T) {
 	defer r.Close()
 	r.Widen(t.Context(), content.ID{})
 	old := r.main
-	if !r.replace(t.Context(), old, newLane(node.StreamOf(second))) || !r.replace(t.Context(), old, newLane(node.StreamOf(third))) {
+	if !r.replaceMain(t.Context(), old, newLane(node.StreamOf(second))) || !r.replaceMain(t.Context(), old, newLane(node.StreamOf(third))) {
 		t.Error("there is no usable connection after the replacement")
 	}
 	close(replaced)
@@ -158,7 +158,7 @@ func TestBulkConnectionsAreOpenedAfterReplacement(t *testing.T) {
 	}
 }
 
-// While Widen opens bulk connections, adjustWidth may want to have as many.
+// While Widen opens bulk connections, adjustLaneCount may want to have as many.
 func TestOpeningConnectionsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := peertest.NewLiar(t, []byte("data"), peertest.NoLie)
@@ -262,9 +262,9 @@ func TestDepthFollowsRateAndRoundTrip(t *testing.T) {
 	} {
 		var f flow
 		start := time.Now()
-		f.add(0, start)
-		f.add(int64(test.rate*1e6/10), start.Add(100*time.Millisecond))
-		if got := f.depth(test.roundTrip); got != test.want {
+		f.addBytes(0, start)
+		f.addBytes(int64(test.rate*1e6/10), start.Add(100*time.Millisecond))
+		if got := f.requestsInFlight(test.roundTrip); got != test.want {
 			t.Errorf("depth at %.0f MB/s and %s = %d, want %d", test.rate, test.roundTrip, got, test.want)
 		}
 	}

@@ -36,9 +36,9 @@ type streamOpener struct {
 	reopening chan struct{} // capacity 1; full while a lost connection is being replaced
 }
 
-// begin waits until no other goroutine replaces a lost connection. It returns false if ctx ends first. Otherwise the
-// caller must call end.
-func (w *streamOpener) begin(ctx context.Context) bool {
+// lockReopening waits until no other goroutine replaces a lost connection. It returns false if ctx ends first.
+// Otherwise the caller must call unlockReopening.
+func (w *streamOpener) lockReopening(ctx context.Context) bool {
 	select {
 	case w.reopening <- struct{}{}:
 		return true
@@ -47,22 +47,22 @@ func (w *streamOpener) begin(ctx context.Context) bool {
 	}
 }
 
-func (w *streamOpener) end() { <-w.reopening }
+func (w *streamOpener) unlockReopening() { <-w.reopening }
 
-// reopen connects to the peer again after lost was lost, and opens a stream.
-func (w *streamOpener) reopen(ctx context.Context, lost *lane, o node.OpenOptions) (*lane, error) {
+// reopenLane connects to the peer again after lost was lost, and opens a stream.
+func (w *streamOpener) reopenLane(ctx context.Context, lost *lane, o node.OpenOptions) (*lane, error) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	if err := w.node.Connect(ctx, peer.AddrInfo{ID: w.to, Addrs: lost.addrs}); err != nil {
 		return nil, err
 	}
-	return w.open(ctx, o)
+	return w.openBestLane(ctx, o)
 }
 
-// open() returns a stream over the best available connection. Whether the peer accepts file data through a
-// relay is only known from its first answer. If the peer does not answer, open() tries a direct connection.
-func (w *streamOpener) open(ctx context.Context, o node.OpenOptions) (*lane, error) {
-	if l := w.openNear(ctx); l != nil {
+// openBestLane returns a stream over the best available connection. Whether the peer accepts file data through a
+// relay is only known from its first answer. If the peer does not answer, openBestLane tries a direct connection.
+func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*lane, error) {
+	if l := w.openOverLAN(ctx); l != nil {
 		return l, nil
 	}
 	s, err := w.node.OpenContent(ctx, w.to, wire.DataProtocol, o)
@@ -74,7 +74,7 @@ func (w *streamOpener) open(ctx context.Context, o node.OpenOptions) (*lane, err
 	if l.stream.Via() != node.ViaRelay {
 		return l, nil
 	}
-	if l.answers(ctx, relayAnswerMax) {
+	if l.respondsWithin(ctx, relayAnswerMax) {
 		return l, nil
 	}
 	l.close()
@@ -84,25 +84,25 @@ func (w *streamOpener) open(ctx context.Context, o node.OpenOptions) (*lane, err
 	return newLane(w.paced(node.StreamOf(s))), nil
 }
 
-// openNear returns a stream over the local network, or nil. The peer may have joined the local network while
+// openOverLAN returns a stream over the local network, or nil. The peer may have joined the local network while
 // it is connected over the internet.
-func (w *streamOpener) openNear(ctx context.Context) *lane {
+func (w *streamOpener) openOverLAN(ctx context.Context) *lane {
 	s, err := w.node.OpenNear(ctx, w.to, wire.DataProtocol)
 	if err != nil {
 		return nil
 	}
 	l := newLane(w.paced(s))
-	if !l.answers(ctx, relayAnswerMax) { // only an answer shows that the peer has accepted the stream
+	if !l.respondsWithin(ctx, relayAnswerMax) { // only an answer shows that the peer has accepted the stream
 		l.close()
 		return nil
 	}
 	return l
 }
 
-func (l *lane) answers(ctx context.Context, within time.Duration) bool {
+func (l *lane) respondsWithin(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	l.ask(ctx, wire.DataRequest{Kind: wire.FrameInfo}, func(wire.DataAnswer) error { return nil })
+	l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo}, func(wire.DataAnswer) error { return nil })
 	return ctx.Err() == nil && !l.isBroken()
 }
 
@@ -114,12 +114,12 @@ func (r *Remote) setMain(ctx context.Context, l *lane) {
 		return // a connection over the local network is already the best one
 	}
 	ctx = r.ownContext(ctx)
-	r.opening.Go(func() { r.upgrade(ctx, l) })
+	r.opening.Go(func() { r.upgradeConn(ctx, l) })
 }
 
-// upgrade waits until the peer can be reached over a better connection than l, and replaces l. It ends when l
+// upgradeConn waits until the peer can be reached over a better connection than l, and replaces l. It ends when l
 // is closed.
-func (r *Remote) upgrade(ctx context.Context, l *lane) {
+func (r *Remote) upgradeConn(ctx context.Context, l *lane) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.opening.Go(func() {
@@ -131,20 +131,20 @@ func (r *Remote) upgrade(ctx context.Context, l *lane) {
 	})
 	for r.opener.node.AwaitBetter(ctx, l.stream) == nil {
 		opening, done := context.WithTimeout(ctx, openTimeout)
-		better, err := r.opener.open(opening, node.OpenOptions{})
+		better, err := r.opener.openBestLane(opening, node.OpenOptions{})
 		done()
 		if err == nil && better.stream.Via() == l.stream.Via() { // no better connection could be opened
 			better.close()
-		} else if err == nil && r.replace(ctx, l, better) {
+		} else if err == nil && r.replaceMain(ctx, l, better) {
 			return
 		}
 		node.Await(ctx, time.After(upgradeRetry))
 	}
 }
 
-// replace() makes l the main connection, and closes all other connections after their pending answers. If old was
+// replaceMain makes l the main connection, and closes all other connections after their pending answers. If old was
 // already replaced, it closes l. It reports whether there is a usable main connection.
-func (r *Remote) replace(ctx context.Context, old, l *lane) bool {
+func (r *Remote) replaceMain(ctx context.Context, old, l *lane) bool {
 	r.mu.Lock()
 	if r.closed || r.main != old {
 		usable := !r.closed
@@ -159,12 +159,12 @@ func (r *Remote) replace(ctx context.Context, old, l *lane) bool {
 	r.setMain(ctx, l)
 	r.mu.Unlock()
 	for _, o := range retired {
-		o.retire()
+		o.drainAndClose()
 	}
 	return true
 }
 
-// renew opens a new main connection after the last one was lost, in these cases:
+// renewMain opens a new main connection after the last one was lost, in these cases:
 //   - A relay closed the connection, and data arrived since the last renewal.
 //   - No data has arrived at all. This is accepted once, because if two hole punches
 //     succeed at the same time, one of the connections is closed.
@@ -172,26 +172,26 @@ func (r *Remote) replace(ctx context.Context, old, l *lane) bool {
 //     not even that it is busy, it may close turnedAwayMax connections.
 //
 // It reports whether there is another main connection than lost.
-func (r *Remote) renew(ctx context.Context, lost *lane) bool {
-	if r.opener == nil || !r.opener.begin(ctx) {
+func (r *Remote) renewMain(ctx context.Context, lost *lane) bool {
+	if r.opener == nil || !r.opener.lockReopening(ctx) {
 		return false
 	}
-	defer r.opener.end()
+	defer r.opener.unlockReopening()
 	if r.mayRenew(lost) {
-		if l, err := r.opener.reopen(ctx, lost, node.OpenOptions{Relay: true}); err == nil {
+		if l, err := r.opener.reopenLane(ctx, lost, node.OpenOptions{Relay: true}); err == nil {
 			r.mu.Lock()
 			r.receivedAtRenewal = r.received
 			r.renewedInRow++
 			r.mu.Unlock()
-			r.replace(ctx, lost, l)
+			r.replaceMain(ctx, lost, l)
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.closed && r.main != lost // even if no connection could be opened, upgrade may have replaced lost
+	return !r.closed && r.main != lost // even if no connection could be opened, upgradeConn may have replaced lost
 }
 
-// mayRenew reports whether one of the cases of renew applies.
+// mayRenew reports whether one of the cases of renewMain applies.
 func (r *Remote) mayRenew(lost *lane) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -203,14 +203,14 @@ func (r *Remote) mayRenew(lost *lane) bool {
 	if r.received > r.receivedAtRenewal {
 		r.renewedInRow = 0
 	}
-	again := r.atLimit || lost.closedWhenIdle() && (lost.busy.Load() || r.renewedInRow < turnedAwayMax)
+	again := r.atLimit || lost.wasClosedWhenIdle() && (lost.busy.Load() || r.renewedInRow < turnedAwayMax)
 	r.renewedEarly, r.atLimit = r.renewedEarly || early, false
 	return early || came || again
 }
 
-// retire asks the peer to end all pending answers early, and then closes the connection. The missing chunk
+// drainAndClose asks the peer to end all pending answers early, and then closes the connection. The missing chunk
 // groups are requested on another connection.
-func (l *lane) retire() {
+func (l *lane) drainAndClose() {
 	var frames []byte
 	l.mu.Lock()
 	l.retired = true
@@ -224,7 +224,7 @@ func (l *lane) retire() {
 	if over {
 		l.stream.Reset()
 	} else if len(frames) > 0 {
-		l.write(frames)
+		l.writeFrames(frames)
 	}
 }
 
@@ -234,7 +234,7 @@ func (l *lane) isRetired() bool {
 	return l.retired
 }
 
-func (l *lane) isOver() bool {
+func (l *lane) isDrained() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.retired && len(l.pending) == 0

@@ -21,7 +21,7 @@ const (
 	congestedFraction = 4
 	congestedMin      = 12 * time.Millisecond
 	// If the busiest connection needs more than relieveAfter for its pending data while another one is idle,
-	// the busiest one is closed, and the others request its data: see retireBusiest.
+	// the busiest one is closed, and the others request its data: see retireBusiestLane.
 	relieveAfter = 5 * time.Second
 	// probeTimeout is the time limit for the answer to a small request.
 	probeTimeout = 3 * time.Second
@@ -30,20 +30,20 @@ const (
 	groupsPerLane = 2
 )
 
-// startAdjusting starts to adjust the number of bulk connections, if the round trip is long enough to matter.
+// startAdjustingLanes starts to adjust the number of bulk connections, if the round trip is long enough to matter.
 // The caller holds r.mu.
-func (r *Remote) startAdjusting(ctx context.Context, id content.ID) {
-	if r.adjusting || r.closed || len(r.bulk) == 0 || r.rtt() < farRTT {
+func (r *Remote) startAdjustingLanes(ctx context.Context, id content.ID) {
+	if r.adjusting || r.closed || len(r.bulk) == 0 || r.minRoundTrip() < farRTT {
 		return
 	}
 	r.adjusting = true
 	r.setRequestMin(r.flow.rate, len(r.bulk))
 	ctx = r.ownContext(ctx)
-	r.opening.Go(func() { r.adjustWidth(ctx, id) })
+	r.opening.Go(func() { r.adjustLaneCount(ctx, id) })
 }
 
-// rtt returns the shortest round trip to r, or 0. The caller holds r.mu.
-func (r *Remote) rtt() time.Duration {
+// minRoundTrip returns the shortest round trip to r, or 0. The caller holds r.mu.
+func (r *Remote) minRoundTrip() time.Duration {
 	trip := r.main.roundTrip()
 	for _, l := range r.bulk {
 		if t := l.roundTrip(); t > 0 && (trip == 0 || t < trip) {
@@ -53,15 +53,15 @@ func (r *Remote) rtt() time.Duration {
 	return trip
 }
 
-// adjustWidth adds and removes bulk connections while data arrives. The type width decides how many
+// adjustLaneCount adds and removes bulk connections while data arrives. The type width decides how many
 // connections there should be.
-func (r *Remote) adjustWidth(ctx context.Context, id content.ID) {
+func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 	r.mu.Lock()
 	w := width{least: r.lanesPlanned, most: lanesMax, lanes: len(r.bulk)}
 	if r.lanesPlanned < BulkLanes {
 		w.most = lanesMaxShared
 	}
-	every := min(max(lookRTTs*r.rtt(), lookMin), lookMax)
+	every := min(max(lookRTTs*r.minRoundTrip(), lookMin), lookMax)
 	r.mu.Unlock()
 	defer func() {
 		r.mu.Lock()
@@ -90,10 +90,10 @@ func (r *Remote) adjustWidth(ctx context.Context, id content.ID) {
 		}
 		if idle++; !g.idle {
 			idle = 0
-		} else if known && g.rate > 0 && r.retireBusiest(g.rate) {
+		} else if known && g.rate > 0 && r.retireBusiestLane(g.rate) {
 			r.setLanes(ctx, id, g.lanes)
 		}
-		n := w.look(g)
+		n := w.chooseLanes(g)
 		changes := n != g.lanes && !g.idle
 		if changes {
 			r.setLanes(ctx, id, n)
@@ -110,17 +110,17 @@ func (r *Remote) adjustWidth(ctx context.Context, id content.ID) {
 // reopenMain reopens the main connection if it was lost while bulk connections still work, for example after
 // a network failure. Without a libp2p connection to the peer, no more bulk connections can be opened.
 func (r *Remote) reopenMain(ctx context.Context) {
-	if r.opener == nil || !r.opener.begin(ctx) {
+	if r.opener == nil || !r.opener.lockReopening(ctx) {
 		return
 	}
-	defer r.opener.end()
+	defer r.opener.unlockReopening()
 	r.mu.Lock()
 	lost := r.main
 	r.mu.Unlock()
 	if !lost.isBroken() {
 		return
 	}
-	l, err := r.opener.reopen(ctx, lost, node.OpenOptions{})
+	l, err := r.opener.reopenLane(ctx, lost, node.OpenOptions{})
 	if err != nil {
 		return
 	}
@@ -151,11 +151,11 @@ func (r *Remote) laneStatus() (lanes int, idle bool) {
 	return len(r.bulk), slices.ContainsFunc(r.bulk, func(l *lane) bool { return l.pendingBytes.Load() == 0 })
 }
 
-// retireBusiest is called while a bulk connection is idle, for example because it has just replaced a lost
-// one. If the pending answers on the busiest connection would take longer than relieveAfter, retireBusiest
+// retireBusiestLane is called while a bulk connection is idle, for example because it has just replaced a lost
+// one. If the pending answers on the busiest connection would take longer than relieveAfter, retireBusiestLane
 // asks the peer to end them early, and then closes the connection. The remaining chunk groups are requested
-// on the other connections. retireBusiest reports whether it has closed a connection.
-func (r *Remote) retireBusiest(rate float64) bool {
+// on the other connections. retireBusiestLane reports whether it has closed a connection.
+func (r *Remote) retireBusiestLane(rate float64) bool {
 	r.mu.Lock()
 	var most *lane
 	for _, l := range r.bulk {
@@ -170,7 +170,7 @@ func (r *Remote) retireBusiest(rate float64) bool {
 	r.bulk = slices.DeleteFunc(r.bulk, func(l *lane) bool { return l == most })
 	r.broken = append(r.broken, most)
 	r.mu.Unlock()
-	most.retire()
+	most.drainAndClose()
 	return true
 }
 
@@ -179,13 +179,13 @@ func (r *Remote) retireBusiest(rate float64) bool {
 // or a busy machine. The second result is false if there is no answer.
 func (r *Remote) isCongested(ctx context.Context, id content.ID) (full, known bool) {
 	r.mu.Lock()
-	trip, main := r.rtt(), r.main
+	trip, main := r.minRoundTrip(), r.main
 	r.mu.Unlock()
 	ctx, cancel := patience.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	for range 3 {
 		asked := time.Now()
-		main.ask(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })
+		main.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id}, func(wire.DataAnswer) error { return nil })
 		if ctx.Err() != nil || main.isBroken() {
 			return false, false
 		}
@@ -207,7 +207,7 @@ func (r *Remote) setLanes(ctx context.Context, id content.ID, n int) {
 	r.bulkOpening += more
 	r.mu.Unlock()
 	for _, l := range retired {
-		l.retire()
+		l.drainAndClose()
 	}
 	var opening sync.WaitGroup
 	defer opening.Wait()
@@ -216,8 +216,8 @@ func (r *Remote) setLanes(ctx context.Context, id content.ID, n int) {
 	}
 }
 
-// addLane adds a bulk connection that setLanes has opened. It closes the connection if replace() has been called since
-// then, because the connection may use the previous path to the peer. l is nil if no connection could be opened.
+// addLane adds a bulk connection that setLanes has opened. It closes the connection if replaceMain has been called
+// since then, because the connection may use the previous path to the peer. l is nil if no connection could be opened.
 func (r *Remote) addLane(l *lane, replaced int) {
 	r.mu.Lock()
 	current := r.replaced == replaced

@@ -45,7 +45,7 @@ type SmallFetch struct {
 	mu      sync.Mutex
 	queue   smallQueue              // guarded by mu
 	bytes   int64                   // guarded by mu: total size of all files that were added
-	sources map[Source]*smallSource // guarded by mu; the entry for nil has only the channel that wakes ask()
+	sources map[Source]*smallSource // guarded by mu; the entry for nil has only the channel that wakes runSources
 }
 
 // smallSource is the state of a source of small files. It is guarded by SmallFetch.mu.
@@ -131,32 +131,32 @@ func (s *SmallFetch) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	asking, finish := context.WithCancel(ctx) // ends when no more files are missing
 	for worker := range SmallWorkers() {
-		g.Go(func() error { return s.work(ctx, asking, g, worker) })
+		g.Go(func() error { return s.runWorker(ctx, asking, g, worker) })
 	}
 	g.Go(func() error {
 		defer finish()
-		return s.ask(ctx)
+		return s.runSources(ctx)
 	})
 	return g.Wait()
 }
 
-// ask starts a goroutine for each source. It calls Lost with files that no source has.
-func (s *SmallFetch) ask(ctx context.Context) error {
+// runSources starts a goroutine for each source. It calls Lost with files that no source has.
+func (s *SmallFetch) runSources(ctx context.Context) error {
 	sources, cancel := context.WithCancel(ctx)
 	var g sync.WaitGroup
 	defer g.Wait()
 	defer cancel()
 	for {
 		live, more, change := s.crowd.Members()
-		able := s.pipelines(live, func(p pipeline, src *smallSource) {
+		able := s.pipelineSources(live, func(p pipeline, src *smallSource) {
 			g.Go(func() { s.keepBusy(sources, p, src) })
 		})
 		var lost []*SmallFile
 		s.mu.Lock()
 		if len(able) > 0 || !more {
-			lost = s.queue.giveUp(able)
+			lost = s.queue.takeUnavailable(able)
 		}
-		finished, wake := s.queue.finished(), s.sources[nil].wake
+		finished, wake := s.queue.isFinished(), s.sources[nil].wake
 		s.mu.Unlock()
 		for _, f := range lost {
 			<-s.room
@@ -179,9 +179,9 @@ func (s *SmallFetch) ask(ctx context.Context) error {
 	}
 }
 
-// pipelines returns those of the given sources that implement pipeline. It calls the function begin for each
+// pipelineSources returns those of the given sources that implement pipeline. It calls the function begin for each
 // new source.
-func (s *SmallFetch) pipelines(live []Source, begin func(p pipeline, src *smallSource)) (able []Source) {
+func (s *SmallFetch) pipelineSources(live []Source, begin func(p pipeline, src *smallSource)) (able []Source) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range live {
@@ -216,7 +216,7 @@ func (s *SmallFetch) keepBusy(ctx context.Context, p pipeline, src *smallSource)
 			if lost {
 				n = 1 // other sources can send the rest while p is connected again
 			}
-			files = s.queue.assign(p, n, owed == 0)
+			files = s.queue.assignFiles(p, n, owed == 0)
 			src.pending += len(files)
 		}
 		s.mu.Unlock()
@@ -226,7 +226,7 @@ func (s *SmallFetch) keepBusy(ctx context.Context, p pipeline, src *smallSource)
 		}
 		if len(files) > 0 {
 			pending = slices.DeleteFunc(pending, func(b *smallBatch) bool { return b.pending.Load() == 0 })
-			pending = append(pending, s.request(ctx, p, files))
+			pending = append(pending, s.requestFiles(ctx, p, files))
 			window = min(2*window, smallWindowMax)
 			continue
 		}
@@ -249,26 +249,26 @@ type smallBatch struct {
 	pending atomic.Int64 // number of requests whose answers are not processed yet
 }
 
-func (s *SmallFetch) request(ctx context.Context, p pipeline, files []*SmallFile) *smallBatch {
+func (s *SmallFetch) requestFiles(ctx context.Context, p pipeline, files []*SmallFile) *smallBatch {
 	s.crowd.Meter.Asks()
 	b := &smallBatch{}
 	b.pending.Store(int64(len(files)))
 	b.cancel = p.askSmall(ctx, files, func(f *SmallFile, data []byte, err error) {
 		defer b.pending.Add(-1)
-		s.answered(ctx, p, f, data, err)
+		s.handleAnswer(ctx, p, f, data, err)
 	})
 	return b
 }
 
-// answered() passes an answer from the stream's reader to a worker.
-func (s *SmallFetch) answered(ctx context.Context, p pipeline, f *SmallFile, data []byte, err error) {
+// handleAnswer passes an answer from the stream's reader to a worker.
+func (s *SmallFetch) handleAnswer(ctx context.Context, p pipeline, f *SmallFile, data []byte, err error) {
 	if err == nil && len(data) > content.GroupSize {
 		err = &report.CorruptError{ID: f.Entry.ID, Peer: p.Peer(), Reason: "chunk group 0 is too large", Stale: true}
 	}
 	if err != nil && ctx.Err() == nil {
-		s.refused(p, f, err)
+		s.requeueRefused(p, f, err)
 	}
-	s.settle(p)
+	s.countAnswer(p)
 	if err != nil {
 		return
 	}
@@ -280,8 +280,8 @@ func (s *SmallFetch) answered(ctx context.Context, p pipeline, f *SmallFile, dat
 	}
 }
 
-// settle() counts an answer and wakes p's goroutine when it is time to send more requests.
-func (s *SmallFetch) settle(p pipeline) {
+// countAnswer counts an answer and wakes p's goroutine when it is time to send more requests.
+func (s *SmallFetch) countAnswer(p pipeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	src := s.sources[p]
@@ -291,8 +291,8 @@ func (s *SmallFetch) settle(p pipeline) {
 	}
 }
 
-// refused() puts f back into the queue after p failed to send it.
-func (s *SmallFetch) refused(p pipeline, f *SmallFile, err error) {
+// requeueRefused puts f back into the queue after p failed to send it.
+func (s *SmallFetch) requeueRefused(p pipeline, f *SmallFile, err error) {
 	if errors.Is(err, ErrBusy) {
 		if rest := s.pauseSource(p, f, err); rest > 0 {
 			s.crowd.reportBusy(p, rest)
@@ -306,24 +306,24 @@ func (s *SmallFetch) refused(p pipeline, f *SmallFile, err error) {
 	src := s.sources[p]
 	src.useless = src.useless || useless
 	if lost {
-		f.untry(p)
+		f.allowRetryAt(p)
 	}
-	s.queue.failed(f)
+	s.queue.requeueFailed(f)
 	s.wakeAll()
 }
 
-func (s *SmallFetch) work(ctx, asking context.Context, g *errgroup.Group, worker int) error {
+func (s *SmallFetch) runWorker(ctx, asking context.Context, g *errgroup.Group, worker int) error {
 	for {
 		select {
 		case a := <-s.arrivals:
 			if content.VerifyData(a.file.Entry.ID, a.buf[:a.size]) != nil {
 				disk.GroupBuffers.Put(a.buf)
-				s.expectAnswer(a.source)
+				s.countAsPending(a.source)
 				// A worker must not wait for a source, because the source's answers wait for the workers.
-				g.Go(func() error { return s.judge(asking, a.source, a.file) })
+				g.Go(func() error { return s.blameSourceOrListing(asking, a.source, a.file) })
 				continue
 			}
-			err := s.accept(ctx, worker, a)
+			err := s.saveVerified(ctx, worker, a)
 			disk.GroupBuffers.Put(a.buf)
 			if err != nil {
 				return err
@@ -334,15 +334,15 @@ func (s *SmallFetch) work(ctx, asking context.Context, g *errgroup.Group, worker
 	}
 }
 
-// expectAnswer() counts a file that is being judged as pending, which limits the number of such files.
-func (s *SmallFetch) expectAnswer(p pipeline) {
+// countAsPending counts a file that is being judged as pending, which limits the number of such files.
+func (s *SmallFetch) countAsPending(p pipeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sources[p].pending++
 }
 
-// accept saves a verified file.
-func (s *SmallFetch) accept(ctx context.Context, worker int, a smallArrival) error {
+// saveVerified saves a verified file.
+func (s *SmallFetch) saveVerified(ctx context.Context, worker int, a smallArrival) error {
 	data := a.buf[:a.size]
 	if int64(len(data)) != a.file.Entry.Size {
 		return report.ErrSizeInListing
@@ -350,8 +350,8 @@ func (s *SmallFetch) accept(ctx context.Context, worker int, a smallArrival) err
 	s.mu.Lock()
 	src := s.sources[a.source]
 	src.busySince, src.pausedUntil = time.Time{}, time.Time{}
-	first := s.queue.arrived(a.file)
-	if s.queue.finished() {
+	first := s.queue.markArrived(a.file)
+	if s.queue.isFinished() {
 		s.wakeAll()
 	}
 	s.mu.Unlock()
@@ -363,19 +363,19 @@ func (s *SmallFetch) accept(ctx context.Context, worker int, a smallArrival) err
 	return s.Save(ctx, worker, a.file, data)
 }
 
-// judge finds out whether p or the size in the listing is wrong, after data from p failed verification. If p
-// sends correct data this time, judge passes it to a worker.
-func (s *SmallFetch) judge(ctx context.Context, p pipeline, file *SmallFile) error {
-	defer s.settle(p)
+// blameSourceOrListing finds out whether p or the size in the listing is wrong, after data from p failed verification.
+// If p sends correct data this time, blameSourceOrListing passes it to a worker.
+func (s *SmallFetch) blameSourceOrListing(ctx context.Context, p pipeline, file *SmallFile) error {
+	defer s.countAnswer(p)
 	f := &Fetch{Crowd: s.crowd, Meter: s.crowd.Meter, ID: file.Entry.ID, Size: file.Entry.Size}
-	proved, err := f.prove(ctx, p)
+	proved, err := f.getSizeProof(ctx, p)
 	switch {
 	case ctx.Err() != nil:
 		return nil // the download has ended, or another source has sent the file
 	case errors.As(err, new(sizeError)):
 		return err
 	case err != nil:
-		s.refused(p, file, err)
+		s.requeueRefused(p, file, err)
 		return nil
 	}
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
@@ -412,8 +412,8 @@ type SmallFile struct {
 	done    bool
 }
 
-// untry() allows another request for f to s.
-func (f *SmallFile) untry(s Source) {
+// allowRetryAt allows another request for f to s.
+func (f *SmallFile) allowRetryAt(s Source) {
 	f.tried = slices.DeleteFunc(f.tried, func(o Source) bool { return o == s })
 }
 
@@ -426,8 +426,8 @@ func (q *smallQueue) put(f *SmallFile) {
 	q.remaining++
 }
 
-// assign returns up to n files to request from s now. idle means that s has no pending requests.
-func (q *smallQueue) assign(s Source, n int, idle bool) []*SmallFile {
+// assignFiles returns up to n files to request from s now. idle means that s has no pending requests.
+func (q *smallQueue) assignFiles(s Source, n int, idle bool) []*SmallFile {
 	var taken []*SmallFile
 	pick := func(f *SmallFile) bool {
 		if len(taken) == n || slices.Contains(f.tried, s) {
@@ -453,14 +453,14 @@ func (q *smallQueue) assign(s Source, n int, idle bool) []*SmallFile {
 	return taken
 }
 
-// failed() returns a file to the queue if no other source may still send it.
-func (q *smallQueue) failed(f *SmallFile) {
+// requeueFailed returns a file to the queue if no other source may still send it.
+func (q *smallQueue) requeueFailed(f *SmallFile) {
 	if f.pending--; f.pending == 0 && !f.done {
 		q.waiting = append(q.waiting, f)
 	}
 }
 
-func (q *smallQueue) arrived(f *SmallFile) (first bool) {
+func (q *smallQueue) markArrived(f *SmallFile) (first bool) {
 	f.pending--
 	if f.done {
 		return false
@@ -470,9 +470,9 @@ func (q *smallQueue) arrived(f *SmallFile) (first bool) {
 	return true
 }
 
-// giveUp removes and returns the waiting files that can't be downloaded, because each of the given sources
+// takeUnavailable removes and returns the waiting files that can't be downloaded, because each of the given sources
 // was already asked for them.
-func (q *smallQueue) giveUp(live []Source) (lost []*SmallFile) {
+func (q *smallQueue) takeUnavailable(live []Source) (lost []*SmallFile) {
 	q.waiting = slices.DeleteFunc(q.waiting, func(f *SmallFile) bool {
 		for _, s := range live {
 			if !slices.Contains(f.tried, s) {
@@ -489,4 +489,4 @@ func (q *smallQueue) giveUp(live []Source) (lost []*SmallFile) {
 	return lost
 }
 
-func (q *smallQueue) finished() bool { return q.sealed && q.remaining == 0 }
+func (q *smallQueue) isFinished() bool { return q.sealed && q.remaining == 0 }

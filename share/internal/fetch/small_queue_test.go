@@ -29,13 +29,13 @@ func TestSmallQueueAsksForEachFileOnce(t *testing.T) {
 	made := files(5)
 	a, b := &madeSource{id: "a"}, &madeSource{id: "b"}
 	q := queueOf(false, made...)
-	if got := q.assign(a, 3, true); !slices.Equal(got, made[:3]) {
+	if got := q.assignFiles(a, 3, true); !slices.Equal(got, made[:3]) {
 		t.Errorf("a is asked for %d files, want the first 3", len(got))
 	}
-	if got := q.assign(b, 3, true); !slices.Equal(got, made[3:]) {
+	if got := q.assignFiles(b, 3, true); !slices.Equal(got, made[3:]) {
 		t.Errorf("b is asked for %d files, want the other 2", len(got))
 	}
-	if got := q.assign(b, 3, true); len(got) > 0 {
+	if got := q.assignFiles(b, 3, true); len(got) > 0 {
 		t.Errorf("b is asked for %d more while others may come, want none", len(got))
 	}
 }
@@ -44,20 +44,20 @@ func TestSmallQueueReassignsFailedFiles(t *testing.T) {
 	made := files(1)
 	a, b := &madeSource{id: "a"}, &madeSource{id: "b"}
 	q := queueOf(true, made...)
-	q.assign(a, 1, true)
-	q.failed(made[0])
-	if got := q.assign(a, 1, true); len(got) > 0 {
+	q.assignFiles(a, 1, true)
+	q.requeueFailed(made[0])
+	if got := q.assignFiles(a, 1, true); len(got) > 0 {
 		t.Error("a is asked again for what it can't give")
 	}
-	if lost := q.giveUp([]Source{a, b}); len(lost) > 0 {
+	if lost := q.takeUnavailable([]Source{a, b}); len(lost) > 0 {
 		t.Error("a file is given up before b was asked")
 	}
-	if got := q.assign(b, 1, true); len(got) != 1 {
+	if got := q.assignFiles(b, 1, true); len(got) != 1 {
 		t.Fatal("b is not asked for what a can't give")
 	}
-	q.failed(made[0])
-	if lost := q.giveUp([]Source{a, b}); !slices.Equal(lost, made) || !q.finished() {
-		t.Errorf("given up: %d files, finished %v, want 1 and true", len(lost), q.finished())
+	q.requeueFailed(made[0])
+	if lost := q.takeUnavailable([]Source{a, b}); !slices.Equal(lost, made) || !q.isFinished() {
+		t.Errorf("given up: %d files, finished %v, want 1 and true", len(lost), q.isFinished())
 	}
 }
 
@@ -65,22 +65,22 @@ func TestSmallQueueReassignsPendingFilesAtTheEnd(t *testing.T) {
 	made := files(40)
 	slow, fast, third := &madeSource{id: "slow"}, &madeSource{id: "fast"}, &madeSource{id: "third"}
 	q := queueOf(true, made...)
-	q.assign(slow, 40, true)
-	if got := q.assign(fast, 10, false); len(got) > 0 {
+	q.assignFiles(slow, 40, true)
+	if got := q.assignFiles(fast, 10, false); len(got) > 0 {
 		t.Errorf("a source that owes files takes over %d", len(got))
 	}
-	over := q.assign(fast, 100, true)
+	over := q.assignFiles(fast, 100, true)
 	if len(over) != takenOverMax || over[0] != made[39] {
 		t.Fatalf("an idle source takes over %d files from %s on, want %d from the last", len(over), over[0].Local, takenOverMax)
 	}
 	for range 3 {
-		for _, f := range q.assign(third, 100, true) {
+		for _, f := range q.assignFiles(third, 100, true) {
 			if slices.Contains(over, f) {
 				t.Fatalf("file %s is asked of three sources at once", f.Local)
 			}
 		}
 	}
-	if !q.arrived(made[39]) || q.arrived(made[39]) {
+	if !q.markArrived(made[39]) || q.markArrived(made[39]) {
 		t.Error("a file counts once, when it comes first")
 	}
 }
@@ -102,7 +102,7 @@ func TestSmallQueueEndsWhateverTheSourcesDo(t *testing.T) {
 		}
 		ended := map[*SmallFile]int{}
 		next := 0
-		for step := 0; !q.finished(); step++ {
+		for step := 0; !q.isFinished(); step++ {
 			if step > 100_000 {
 				t.Fatalf("seed %d: no end, %d files are undone", seed, q.remaining)
 			}
@@ -113,22 +113,22 @@ func TestSmallQueueEndsWhateverTheSourcesDo(t *testing.T) {
 			q.sealed = next == len(made)
 			if step == 2000 && silent != nil { // its request times out
 				for _, f := range owes[silent] {
-					q.failed(f)
+					q.requeueFailed(f)
 				}
 				sources, silent = sources[1:], nil
 			}
 			s := sources[rng.IntN(len(sources))]
-			owes[s] = append(owes[s], q.assign(s, 1+rng.IntN(8), len(owes[s]) == 0)...)
+			owes[s] = append(owes[s], q.assignFiles(s, 1+rng.IntN(8), len(owes[s]) == 0)...)
 			if s != silent && len(owes[s]) > 0 {
 				f := owes[s][0]
 				owes[s] = owes[s][1:]
 				if rng.IntN(4) == 0 {
-					q.failed(f)
-				} else if q.arrived(f) {
+					q.requeueFailed(f)
+				} else if q.markArrived(f) {
 					ended[f]++
 				}
 			}
-			for _, f := range q.giveUp(sources) {
+			for _, f := range q.takeUnavailable(sources) {
 				ended[f]++
 			}
 		}

@@ -98,7 +98,7 @@ func (ts *Transfers) End(t *Transfer) {
 	if t == nil {
 		return
 	}
-	ts.forget(t)
+	ts.forgetTransfer(t)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = true
@@ -106,7 +106,7 @@ func (ts *Transfers) End(t *Transfer) {
 	t.closeUnused()
 }
 
-func (ts *Transfers) forget(t *Transfer) {
+func (ts *Transfers) forgetTransfer(t *Transfer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if ts.byID[t.ID] == t { // otherwise another Transfer has replaced t
@@ -179,7 +179,7 @@ func (t *Transfer) Wrote(index int64) {
 	t.changed.Ring()
 }
 
-// Lost() records that a chunk group is no longer in the file.
+// Lost records that a chunk group is no longer in the file.
 func (t *Transfer) Lost(index int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -222,9 +222,9 @@ func (t *Transfer) Ranges(first int64, n int) (runs [][2]int64, more int64) {
 	return runs, 0
 }
 
-// next() returns the first chunk group from i on that is in the file, but not in the given bitfield. If there
+// nextUseful returns the first chunk group from i on that is in the file, but not in the given bitfield. If there
 // is none, it returns the bitfield's length.
-func (t *Transfer) next(i int64, have *bitfield.Bitfield) int64 {
+func (t *Transfer) nextUseful(i int64, have *bitfield.Bitfield) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return bitfield.Next(i, have.Len(), t.have, have)
@@ -254,7 +254,7 @@ func (t *Transfer) Read(index int64, buf *[content.GroupSize]byte) ([]byte, erro
 // parts to send.
 func (t *Transfer) OfferAsker(p peer.ID) {
 	if t.crowd != nil {
-		t.crowd.offerAsker(t.get, p)
+		t.crowd.offerRequestingPeer(t.get, p)
 	}
 }
 

@@ -52,8 +52,8 @@ func rateOf(src *source) float64 {
 	return guessedRate
 }
 
-// allowance returns how many chunk groups may be requested from a source at a time.
-func (d *Download) allowance(src *source) int64 {
+// requestAllowance returns how many chunk groups may be requested from a source at a time.
+func (d *Download) requestAllowance(src *source) int64 {
 	if src.guessed {
 		return guessedPendingMax
 	}
@@ -69,12 +69,12 @@ func (d *Download) allowance(src *source) int64 {
 func (d *Download) spanLength(src *source) int64 {
 	share := d.Missing() / int64(4*max(1, len(d.sources)))
 	parts := max(spanParts, src.lanes)
-	part := (d.allowance(src) + parts - 1) / parts
+	part := (d.requestAllowance(src) + parts - 1) / parts
 	return max(1, min(d.config.SpanMax, share, part))
 }
 
-// patience() returns how long a source with pending requests may be silent.
-func patience(src *source) time.Duration {
+// silenceLimit returns how long a source with pending requests may be silent.
+func silenceLimit(src *source) time.Duration {
 	r := src.rate.perSecond()
 	if r == 0 {
 		return silenceMin
@@ -87,22 +87,22 @@ func patience(src *source) time.Duration {
 func (d *Download) findStalled(now time.Duration) {
 	for _, s := range d.order {
 		src := d.sources[s]
-		if src.pending == 0 || src.stalled || now-src.since < patience(src) {
+		if src.pending == 0 || src.stalled || now-src.since < silenceLimit(src) {
 			continue
 		}
 		src.stalled = true
 		for _, o := range d.pending {
 			if o.source == s && !o.lapsed {
 				o.lapsed = true
-				d.release(o.span)
+				d.releaseSpan(o.span)
 			}
 		}
 	}
 }
 
-// end() returns the first chunk group beyond the window, that is, the end of the groups that may be requested
+// windowEnd returns the first chunk group beyond the window, that is, the end of the groups that may be requested
 // now.
-func (d *Download) end() int64 {
+func (d *Download) windowEnd() int64 {
 	d.firstMissing = d.have.NextClear(d.firstMissing)
 	if d.config.Window == 0 {
 		return d.have.Len()
@@ -110,13 +110,13 @@ func (d *Download) end() int64 {
 	return min(d.have.Len(), d.firstMissing+d.config.Window)
 }
 
-// pick returns the next chunk groups to request from s, at most as many as room allows. It leaves out groups
+// pickSpan returns the next chunk groups to request from s, at most as many as room allows. It leaves out groups
 // that are already requested.
-func (d *Download) pick(s Source, src *source, room int64) (content.Span, bool) {
+func (d *Download) pickSpan(s Source, src *source, room int64) (content.Span, bool) {
 	if d.config.OnDemand {
 		return d.pickFocused(s, src, room)
 	}
-	end := d.end()
+	end := d.windowEnd()
 	if d.firstMissing == end {
 		return content.Span{}, false
 	}
@@ -129,18 +129,18 @@ func (d *Download) pick(s Source, src *source, room int64) (content.Span, bool) 
 			first = d.nextRequestable(src, d.firstMissing, end, s)
 		}
 	default:
-		first = d.rarest(s, src, end)
+		first = d.rarestGroup(s, src, end)
 	}
 	if first >= end {
 		return content.Span{}, false
 	}
 	if src.holds == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isOwnBlock(first)) {
-		room = min(room, max(1, d.allowance(src)/othersPart)-src.pending)
+		room = min(room, max(1, d.requestAllowance(src)/othersPart)-src.pending)
 	}
 	if room < 1 {
 		return content.Span{}, false
 	}
-	span := d.extend(s, src, first, end, room)
+	span := d.extendSpan(s, src, first, end, room)
 	d.cursor = span.End()
 	return span, true
 }
@@ -155,11 +155,11 @@ func (d *Download) nextRequestable(src *source, i, end int64, s Source) int64 {
 	}
 }
 
-// rarest() returns a chunk group that can be requested from s and that few other sources have. It first
+// rarestGroup returns a chunk group that can be requested from s and that few other sources have. It first
 // checks the group that follows the last request in the same block, and returns this group if none can be
 // rarer. Otherwise it examines several blocks, starting at a random place, and returns the first of the
 // rarest groups.
-func (d *Download) rarest(s Source, src *source, end int64) int64 {
+func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
 	best, least := end, 2*256
 	perfect := 0
 	if src.holds != nil {
@@ -170,12 +170,12 @@ func (d *Download) rarest(s Source, src *source, end int64) int64 {
 		if src.holds == nil && !d.isOwnBlock(i) {
 			bad++
 		}
-		if bad < least && !d.leaveToPartial(src, i) {
+		if bad < least && !d.prefersPartialSource(src, i) {
 			best, least = i, bad
 		}
 		return least <= perfect
 	}
-	block := d.block()
+	block := d.blockLength()
 	if src.at >= 0 && src.at < end && src.at%block != 0 {
 		if i := d.nextRequestable(src, src.at, min(end, src.at/block*block+block), s); i < min(end, src.at/block*block+block) && consider(i) {
 			return best
@@ -200,9 +200,9 @@ func (d *Download) rarest(s Source, src *source, end int64) int64 {
 	return best
 }
 
-// block() returns the length of the aligned blocks that are divided among the downloading peers. A block has
+// blockLength returns the length of the aligned blocks that are divided among the downloading peers. A block has
 // the maximum length of a request, or less if the content is small.
-func (d *Download) block() int64 {
+func (d *Download) blockLength() int64 {
 	if d.partial == 0 {
 		return d.config.SpanMax
 	}
@@ -215,47 +215,47 @@ func (d *Download) block() int64 {
 //
 // Source: Thaler and Ravishankar 1998, rendezvous hashing.
 func (d *Download) isOwnBlock(i int64) bool {
-	block := uint64(i / d.block())
-	mine := mix(d.config.Self, block)
+	block := uint64(i / d.blockLength())
+	mine := mixBits(d.config.Self, block)
 	for _, s := range d.order {
-		if p := d.sources[s]; p.holds != nil && mix(p.tag, block) > mine {
+		if p := d.sources[s]; p.holds != nil && mixBits(p.tag, block) > mine {
 			return false
 		}
 	}
 	return true
 }
 
-// mix returns a hash of two numbers. Source: Steele et al. 2014, SplitMix64's finalizer.
-func mix(a, b uint64) uint64 {
+// mixBits returns a hash of two numbers. Source: Steele et al. 2014, SplitMix64's finalizer.
+func mixBits(a, b uint64) uint64 {
 	x := a + (b+1)*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
 }
 
-// leaveToPartial reports whether to request chunk group i from another source than src. It returns true if
+// prefersPartialSource reports whether to request chunk group i from another source than src. It returns true if
 // src has all groups, and a source that has only some groups can accept the request now.
-func (d *Download) leaveToPartial(src *source, i int64) bool {
+func (d *Download) prefersPartialSource(src *source, i int64) bool {
 	if src.holds != nil || d.partialCount[i] == 0 {
 		return false
 	}
 	for _, s := range d.order {
 		p := d.sources[s]
-		if p.holds != nil && p.holds.Has(i) && !p.stalled && p.pending < d.allowance(p) && !d.hasPending(s, i) {
+		if p.holds != nil && p.holds.Has(i) && !p.stalled && p.pending < d.requestAllowance(p) && !d.hasPending(s, i) {
 			return true
 		}
 	}
 	return false
 }
 
-// extend returns a range of chunk groups in one block that are as rare as the given group. room is the
+// extendSpan returns a range of chunk groups in one block that are as rare as the given group. room is the
 // maximum number of groups.
-func (d *Download) extend(s Source, src *source, first, end, room int64) content.Span {
+func (d *Download) extendSpan(s Source, src *source, first, end, room int64) content.Span {
 	same := func(i int64) bool {
 		return d.partialCount[i] == d.partialCount[first] && d.nextRequestable(src, i, i+1, s) == i
 	}
-	block := first / d.block() * d.block()
-	limit := min(end, block+d.block())
+	block := first / d.blockLength() * d.blockLength()
+	limit := min(end, block+d.blockLength())
 	from := first
 	for from > max(block, d.firstMissing) && same(from-1) {
 		from--
@@ -285,16 +285,16 @@ const gainMin = 50 * time.Millisecond
 func (d *Download) requestAgain(s Source, src *source, room int64, now time.Duration) (content.Span, bool) {
 	var best content.Span
 	latest := 0.0
-	end := d.end()
+	end := d.windowEnd()
 	for _, o := range d.pending {
-		if o.source == s || d.config.OnDemand && !d.focused(o.span) {
+		if o.source == s || d.config.OnDemand && !d.isFocused(o.span) {
 			continue
 		}
 		due := d.secondsUntilDone(o, now)
 		if due <= latest {
 			continue
 		}
-		if span, ok := d.tail(s, src, o.span, min(room, d.groupsGained(src, due)), end); ok {
+		if span, ok := d.missingTail(s, src, o.span, min(room, d.groupsGained(src, due)), end); ok {
 			best, latest = span, due
 		}
 	}
@@ -342,10 +342,10 @@ func (d *Download) groupsGained(src *source, due float64) int64 {
 	return int64(due/2*rateOf(src)) - src.pending
 }
 
-// tail() finds missing chunk groups in span that may be requested from s, although another source was asked
+// missingTail finds missing chunk groups in span that may be requested from s, although another source was asked
 // for them first. It returns the last run of such groups before the group with the index end, but at most n
 // groups.
-func (d *Download) tail(s Source, src *source, span content.Span, n, end int64) (content.Span, bool) {
+func (d *Download) missingTail(s Source, src *source, span content.Span, n, end int64) (content.Span, bool) {
 	var run content.Span
 	for i := min(span.End(), end) - 1; i >= span.First && run.Count < n; i-- {
 		ok := !d.have.Has(i) && (src.holds == nil || src.holds.Has(i)) && d.mayRequestAgain(s, i)
@@ -412,15 +412,15 @@ func (d *Download) pickFocused(s Source, src *source, room int64) (content.Span,
 	return content.Span{}, false
 }
 
-func (d *Download) focused(span content.Span) bool {
+func (d *Download) isFocused(span content.Span) bool {
 	return slices.ContainsFunc(d.focus, func(f content.Span) bool {
 		return f.First < span.End() && span.First < f.End()
 	})
 }
 
-// usefulNow reports whether src has a wanted chunk group that this peer still lacks. It also returns true if
+// isUsefulNow reports whether src has a wanted chunk group that this peer still lacks. It also returns true if
 // no wanted chunk group is missing, so that no other sources are searched.
-func (d *Download) usefulNow(src *source) bool {
+func (d *Download) isUsefulNow(src *source) bool {
 	missing := false
 	for _, f := range d.focus {
 		from, end := max(0, f.First), min(f.End(), d.have.Len())

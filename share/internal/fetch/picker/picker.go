@@ -133,12 +133,12 @@ func (d *Download) Missing() int64 { return d.have.Len() - d.have.Count() }
 // Join adds a source that has all chunk groups. It has no effect if the source was already added or was
 // expelled. tag is a number that identifies the source on all downloading peers. They use it to agree on
 // which peer requests which block first; see isOwnBlock.
-func (d *Download) Join(s Source, tag uint64) { d.join(s, tag, nil) }
+func (d *Download) Join(s Source, tag uint64) { d.addSource(s, tag, nil) }
 
 // JoinPartial adds a source whose chunk groups are not known yet; see Join.
-func (d *Download) JoinPartial(s Source, tag uint64) { d.join(s, tag, bitfield.New(d.have.Len())) }
+func (d *Download) JoinPartial(s Source, tag uint64) { d.addSource(s, tag, bitfield.New(d.have.Len())) }
 
-func (d *Download) join(s Source, tag uint64, holds *bitfield.Bitfield) {
+func (d *Download) addSource(s Source, tag uint64, holds *bitfield.Bitfield) {
 	if d.sources[s] != nil || d.expelled[s] {
 		return
 	}
@@ -153,7 +153,7 @@ func (d *Download) join(s Source, tag uint64, holds *bitfield.Bitfield) {
 // JoinGuessed adds a source that probably has all chunk groups and will soon report its chunk groups through
 // Holds, HoldsAll or Lacks. Until then, it is asked for few groups.
 func (d *Download) JoinGuessed(s Source, tag uint64) {
-	d.join(s, tag, nil)
+	d.addSource(s, tag, nil)
 	if src := d.sources[s]; src != nil {
 		src.guessed = true
 	}
@@ -176,7 +176,7 @@ func (d *Download) Expel(s Source) {
 	d.expelled[s] = true
 }
 
-// Holds() records that a partial source has these chunk groups.
+// Holds records that a partial source has these chunk groups.
 func (d *Download) Holds(s Source, span content.Span) {
 	src := d.sources[s]
 	if src == nil || src.holds == nil {
@@ -248,7 +248,7 @@ func (d *Download) HeldBy(s Source) int64 {
 func (d *Download) Useful(s Source) bool {
 	src := d.sources[s]
 	if src != nil && d.config.OnDemand {
-		return d.usefulNow(src)
+		return d.isUsefulNow(src)
 	}
 	return src != nil && bitfield.Next(0, d.have.Len(), src.holds, d.have) < d.have.Len()
 }
@@ -262,11 +262,11 @@ func (d *Download) Next(s Source, now time.Duration) (content.Span, bool) {
 	if src == nil || src.stalled {
 		return content.Span{}, false
 	}
-	room := min(d.spanLength(src), d.allowance(src)-src.pending)
+	room := min(d.spanLength(src), d.requestAllowance(src)-src.pending)
 	if room < 1 {
 		return content.Span{}, false
 	}
-	span, ok := d.pick(s, src, room)
+	span, ok := d.pickSpan(s, src, room)
 	if !ok {
 		span, ok = d.requestAgain(s, src, room, now)
 	}
@@ -288,7 +288,7 @@ func (d *Download) Next(s Source, now time.Duration) (content.Span, bool) {
 // Arrived marks a chunk group as received from s and verified. It reports whether the group is new.
 func (d *Download) Arrived(s Source, group int64, now time.Duration) (fresh bool) {
 	if src := d.sources[s]; src != nil {
-		src.rate.add(1, now-src.since)
+		src.rate.addSample(1, now-src.since)
 		src.since, src.stalled = now, false
 	}
 	return d.have.Set(group)
@@ -310,13 +310,13 @@ func (d *Download) Settled(s Source, span content.Span) {
 		}
 	}
 	if !o.lapsed {
-		d.release(span)
+		d.releaseSpan(span)
 	}
 }
 
-// release marks the chunk groups of a range as not requested, except those that are also requested from
+// releaseSpan marks the chunk groups of a range as not requested, except those that are also requested from
 // another source.
-func (d *Download) release(span content.Span) {
+func (d *Download) releaseSpan(span content.Span) {
 	for i := span.First; i < span.End(); i++ {
 		d.asked.Clear(i)
 	}
@@ -341,7 +341,7 @@ type Request struct {
 func (d *Download) Pointless(now time.Duration) (requests []Request) {
 	for _, o := range d.pending {
 		if o.returned || bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End() && !d.isSurplus(o, now) &&
-			(!d.config.OnDemand || d.focused(o.span)) {
+			(!d.config.OnDemand || d.isFocused(o.span)) {
 			continue
 		}
 		o.returned = true
@@ -366,7 +366,7 @@ type rate struct {
 	groups, seconds float64
 }
 
-func (r *rate) add(groups float64, took time.Duration) {
+func (r *rate) addSample(groups float64, took time.Duration) {
 	fade := math.Exp(-took.Seconds() / rateMemory.Seconds())
 	r.groups = r.groups*fade + groups
 	r.seconds = r.seconds*fade + took.Seconds()

@@ -87,7 +87,7 @@ func TestWindowLimitsRequestsAndKeepsOrder(t *testing.T) {
 	}
 	d.Arrived(0, 0, 0)
 	d.Arrived(0, 1, 0)
-	if end := d.end(); end != 8 {
+	if end := d.windowEnd(); end != 8 {
 		t.Errorf("the window ends at %d after two groups, want 8", end)
 	}
 }

@@ -138,10 +138,10 @@ func (n *network) step(s *simulated) {
 // check verifies the invariants for one request.
 func (n *network) check(s *simulated, span content.Span) {
 	d := n.d
-	if span.Count < 1 || span.Count > d.config.SpanMax || span.First < 0 || span.End() > d.end() {
-		n.t.Fatalf("%v: span %v is too long, or outside 0…%d", n.now, span, d.end())
+	if span.Count < 1 || span.Count > d.config.SpanMax || span.First < 0 || span.End() > d.windowEnd() {
+		n.t.Fatalf("%v: span %v is too long, or outside 0…%d", n.now, span, d.windowEnd())
 	}
-	unowed := d.nextRequestable(d.sources[s.number], d.firstMissing, d.end(), s.number) < d.end()
+	unowed := d.nextRequestable(d.sources[s.number], d.firstMissing, d.windowEnd(), s.number) < d.windowEnd()
 	for g := span.First; g < span.End(); g++ {
 		alive := 0
 		for _, o := range n.all {
