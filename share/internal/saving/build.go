@@ -30,7 +30,7 @@ func (t *Tree) run(ctx context.Context) error {
 	info, err := t.parent.Lstat(t.base)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(t.include) == 0:
-		return t.build(ctx)
+		return t.buildBeside(ctx)
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return err
@@ -49,20 +49,20 @@ func (t *Tree) run(ctx context.Context) error {
 	defer t.disk.Close()
 	if !t.job.Replace {
 		if err := t.forEachFile(ctx, t.Size, func(ctx context.Context, e names.Entry, local string) error {
-			return t.check(ctx, root, e, local)
+			return t.checkNoConflict(ctx, root, e, local)
 		}); err != nil {
 			return err
 		}
 	}
-	if err := t.fill(ctx, root); err != nil {
+	if err := t.fillDir(ctx, root); err != nil {
 		return err
 	}
 	t.job.Meter.Phase(report.PhaseWriting)
 	return explainError(t.Target, t.disk.Sync()) // also sync existing files, because the program that wrote them may not have done so
 }
 
-// build creates the directory under a temporary name beside the target, and renames it when it is complete.
-func (t *Tree) build(ctx context.Context) error {
+// buildBeside creates the directory under a temporary name beside the target, and renames it when it is complete.
+func (t *Tree) buildBeside(ctx context.Context) error {
 	temp := tempName(t.parent, t.base)
 	if err := refuseUnexpected(t.parent, temp, fs.FileMode.IsDir); err != nil {
 		return err
@@ -75,10 +75,10 @@ func (t *Tree) build(ctx context.Context) error {
 		return explainError(t.Target, disk.NoSpace(err))
 	}
 	if _, err := t.parent.Lstat(t.base); err == nil { // another download has completed the directory in the meantime
-		lock.discard()
+		lock.removeAndClose()
 		return t.run(ctx)
 	}
-	defer lock.discard()
+	defer lock.removeAndClose()
 	return t.buildLocked(ctx, temp, lock.file)
 }
 
@@ -98,29 +98,29 @@ func (t *Tree) buildLocked(ctx context.Context, temp string, lock *os.File) erro
 	}
 	defer t.disk.Close()
 	if !t.fresh {
-		if err := t.prune(ctx, root); err != nil {
+		if err := t.pruneStrays(ctx, root); err != nil {
 			return err
 		}
-	} else if t.job.Seeds == nil && !t.duplicates.any() { // check the free space, unless data may be copied from local files, because a copy may share disk space with its original
+	} else if t.job.Seeds == nil && !t.duplicates.hasRepeated() { // check the free space, unless data may be copied from local files, because a copy may share disk space with its original
 		if err := disk.CheckSpace(lock, t.Size); err != nil {
 			t.parent.Remove(temp) // it is empty
 			return err
 		}
 	}
-	if err := t.fill(ctx, root); err != nil {
+	if err := t.fillDir(ctx, root); err != nil {
 		return err
 	}
 	if t.Problems.Count > 0 && t.Problems.Count == t.Files {
-		if holdsBytes(root) {
-			return t.errNoneSaved() // the next download resumes from the partial data
+		if hasData(root) {
+			return t.noneSavedError() // the next download resumes from the partial data
 		}
-		return errors.Join(t.errNoneSaved(), t.parent.RemoveAll(temp))
+		return errors.Join(t.noneSavedError(), t.parent.RemoveAll(temp))
 	}
 	t.job.Meter.Phase(report.PhaseWriting)
 	if err := t.disk.Sync(); err != nil {
 		return explainError(t.Target, err)
 	}
-	mode, err := disk.NewDirMode(t.parent, ".", t.mode())
+	mode, err := disk.NewDirMode(t.parent, ".", t.dirMode())
 	if err != nil {
 		return explainError(t.Target, err)
 	}
@@ -138,8 +138,8 @@ func (t *Tree) buildLocked(ctx context.Context, temp string, lock *os.File) erro
 	return disk.SyncRoot(t.parent, ".")
 }
 
-// holdsBytes reports whether any file in root has data, or may have data that can't be read.
-func holdsBytes(root *os.Root) (some bool) {
+// hasData reports whether any file in root has data, or may have data that can't be read.
+func hasData(root *os.Root) (some bool) {
 	err := fs.WalkDir(root.FS(), ".", func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
@@ -157,7 +157,7 @@ func (t *Tree) forEachFile(ctx context.Context, total int64, fn func(ctx context
 	t.job.Meter.Begin(report.PhaseVerifying, total)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(filesParallel)
-	failed := t.wanted(func(e names.Entry, local string) error {
+	failed := t.forEachWanted(func(e names.Entry, local string) error {
 		g.Go(func() error { return fn(ctx, e, local) })
 		return ctx.Err()
 	})

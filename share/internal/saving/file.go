@@ -47,17 +47,17 @@ type File struct {
 }
 
 // Run saves the file unless it already exists. It syncs the data to the disk, except in a new directory,
-// whose files Tree.build syncs together. The caller syncs the directory entry.
-func (s *File) Run(ctx context.Context) error { return explainError(s.Name, s.save(ctx)) }
+// whose files Tree.buildBeside syncs together. The caller syncs the directory entry.
+func (s *File) Run(ctx context.Context) error { return explainError(s.Name, s.saveFile(ctx)) }
 
-func (s *File) save(ctx context.Context) error {
+func (s *File) saveFile(ctx context.Context) error {
 	for {
-		if same, err := s.compare(ctx); same || err != nil {
+		if same, err := s.compareTarget(ctx); same || err != nil {
 			return err
 		}
 		p, err := openPartial(ctx, s.Root, s.Name, s.Meter)
 		if err == nil {
-			err = s.fetch(ctx, p)
+			err = s.fetchInto(ctx, p)
 		}
 		if !errors.Is(err, fs.ErrExist) {
 			return err
@@ -66,18 +66,18 @@ func (s *File) save(ctx context.Context) error {
 	}
 }
 
-// mode returns the mode for the new file. 0 means the mode of the file that it replaces or, if there is none,
+// newMode returns the mode for the new file. 0 means the mode of the file that it replaces or, if there is none,
 // the default mode.
-func (s *File) mode() fs.FileMode {
+func (s *File) newMode() fs.FileMode {
 	if s.tree != nil {
 		return s.attrs.FileMode(s.exec)
 	}
 	return 0
 }
 
-// compare compares the target with the wanted file. It returns true if they are equal, false if the target is
+// compareTarget compares the target with the wanted file. It returns true if they are equal, false if the target is
 // missing or may be replaced, and ErrExists if it must not be replaced.
-func (s *File) compare(ctx context.Context) (same bool, err error) {
+func (s *File) compareTarget(ctx context.Context) (same bool, err error) {
 	info, err := s.Root.Lstat(s.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -137,20 +137,20 @@ func (s *File) hasContent(ctx context.Context, info fs.FileInfo) (bool, error) {
 	return true, nil
 }
 
-// fetch completes the partial file p and moves it to the target. After an error, p is kept for the next
+// fetchInto completes the partial file p and moves it to the target. After an error, p is kept for the next
 // download unless it is empty.
-func (s *File) fetch(ctx context.Context, p *partial) error {
+func (s *File) fetchInto(ctx context.Context, p *partial) error {
 	p.room = s.Room
 	if s.tree != nil && !s.tree.inPlace {
 		p.tree, p.reading = s.tree.disk, &s.tree.reading
 	}
-	p.mode, p.attrs = s.mode(), s.attrs
+	p.mode, p.attrs = s.newMode(), s.attrs
 	p.local = &localGroups{target: s, ctx: ctx}
-	seeded, err := s.fromSeed(ctx, p)
+	seeded, err := s.copyFromSeed(ctx, p)
 	switch {
 	case err != nil || seeded:
 	case s.Sealed != nil:
-		err = s.unseal(ctx, p)
+		err = s.unsealInto(ctx, p)
 	case s.Job.Plain != nil:
 		err = s.copyPlain(ctx, p)
 	default:
@@ -162,10 +162,10 @@ func (s *File) fetch(ctx context.Context, p *partial) error {
 	p.local.close() // it may have opened the file that p replaces, which some disks refuse on Windows
 	if err == nil {
 		s.Meter.Phase(report.PhaseWriting)
-		err = s.finish(ctx, p)
+		err = s.moveToTarget(ctx, p)
 	}
 	if err == nil && s.Already {
-		p.discard()
+		p.removeAndClose()
 		return nil
 	}
 	if err == nil {
@@ -175,22 +175,22 @@ func (s *File) fetch(ctx context.Context, p *partial) error {
 		}
 	}
 	if err != nil && p.fresh && p.written.Load() == 0 {
-		p.discard()
+		p.removeAndClose()
 		return err
 	}
 	p.close()
 	return err
 }
 
-// fromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.
-func (s *File) fromSeed(ctx context.Context, p *partial) (bool, error) {
+// copyFromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.
+func (s *File) copyFromSeed(ctx context.Context, p *partial) (bool, error) {
 	size := max(s.Size, s.Hint)
 	if s.Job.Seeds == nil || size < 1 || size > content.GroupSize {
 		return false, nil
 	}
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
-	if !s.Job.Seeds.read(ctx, s.ID, size, buf) || content.VerifyData(s.ID, buf[:size]) != nil {
+	if !s.Job.Seeds.readSmall(ctx, s.ID, size, buf) || content.VerifyData(s.ID, buf[:size]) != nil {
 		return false, ctx.Err()
 	}
 	if err := p.file.Truncate(size); err != nil {
@@ -204,15 +204,15 @@ func (s *File) fromSeed(ctx context.Context, p *partial) (bool, error) {
 	return true, nil
 }
 
-// finish moves p to the target. If another file was created at the target during the download and Replace is
-// false, finish keeps that file, and returns an error if its content differs.
-func (s *File) finish(ctx context.Context, p *partial) error {
+// moveToTarget moves p to the target. If another file was created at the target during the download and Replace is
+// false, moveToTarget keeps that file, and returns an error if its content differs.
+func (s *File) moveToTarget(ctx context.Context, p *partial) error {
 	for {
-		err := p.finish(s.Replace)
+		err := p.finishAndRename(s.Replace)
 		if !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		if same, err := s.compare(ctx); same || err != nil {
+		if same, err := s.compareTarget(ctx); same || err != nil {
 			return err
 		}
 	}

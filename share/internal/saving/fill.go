@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-func (t *Tree) fill(ctx context.Context, root *os.Root) error {
+func (t *Tree) fillDir(ctx context.Context, root *os.Root) error {
 	if t.job.Catalog != nil {
 		key, err := t.job.Catalog.Begin(t.Target)
 		if err = disk.NoSpace(err); err != nil && !errors.Is(err, report.ErrNoSpace) {
@@ -45,7 +45,7 @@ func (t *Tree) fill(ctx context.Context, root *os.Root) error {
 	})
 	g.Go(func() error {
 		defer close(t.records)
-		if err := newFiller(t, root, false).run(ctx); err != nil || !t.duplicates.any() {
+		if err := newFiller(t, root, false).run(ctx); err != nil || !t.duplicates.hasRepeated() {
 			return err
 		}
 		return newFiller(t, root, true).run(ctx)
@@ -68,7 +68,7 @@ func (t *Tree) FillStore(ctx context.Context, store Store, root *os.Root, on *di
 	return newFiller(t, root, false).run(ctx)
 }
 
-func (t *Tree) saved(ctx context.Context, local string, f catalog.HashedFile, already bool) error {
+func (t *Tree) recordSaved(ctx context.Context, local string, f catalog.HashedFile, already bool) error {
 	if t.store != nil {
 		return t.store.Saved(local, f)
 	}
@@ -131,7 +131,7 @@ func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 		individual: make(chan struct{}, filesParallel),
 		checking:   make(chan struct{}, fetch.SmallWorkers()),
 	}
-	f.names = nameQueue{disk: t.disk, renamed: f.renamed}
+	f.names = nameQueue{disk: t.disk, renamed: f.finishRename}
 	f.small.Save = f.saveSmall
 	f.small.Lost = func(file *fetch.SmallFile) error { return f.startLarge(file) }
 	return f
@@ -139,7 +139,7 @@ func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 
 func (f *filler) run(ctx context.Context) error {
 	defer func() {
-		f.names.end()
+		f.names.discardWaiting()
 		for i := range f.dirs {
 			f.dirs[i].close()
 		}
@@ -151,7 +151,7 @@ func (f *filler) run(ctx context.Context) error {
 		defer close(saved)
 		return f.small.Run(ctx)
 	})
-	f.group.Go(func() error { return f.names.until(ctx, saved, f.startLarge) })
+	f.group.Go(func() error { return f.names.renameUntil(ctx, saved, f.startLarge) })
 	f.group.Go(func() error {
 		checks, ctx := errgroup.WithContext(ctx)
 		err := f.sortEntries(ctx, checks)
@@ -194,26 +194,26 @@ func (f *filler) sortEntries(ctx context.Context, checks *errgroup.Group) error 
 			return attrs.DirMode(names.Path(above))
 		}
 	}
-	err := f.tree.wanted(func(e names.Entry, local string) error {
+	err := f.tree.forEachWanted(func(e names.Entry, local string) error {
 		own := attrs.Of(e.Path)
 		if !f.secondPass && !strings.HasSuffix("/"+string(e.Path), "/"+local) && local != "." {
-			f.tree.rename(e.Path, local)
+			f.tree.noteRenamed(e.Path, local)
 		}
 		if e.Kind == names.KindDir {
 			if f.secondPass {
 				return nil // the directory was created in the first pass
 			}
-			if err := f.made.make(local, modes(e.Path, local)); err != nil {
-				return f.tree.leaveOut(e, err)
+			if err := f.made.makeAll(local, modes(e.Path, local)); err != nil {
+				return f.tree.leaveOutFile(e, err)
 			}
 			return nil
 		}
-		twin := f.tree.duplicates.of(e, local)
+		twin := f.tree.duplicates.firstCopyOf(e, local)
 		if f.secondPass != (twin != "") {
 			return ctx.Err()
 		}
-		if err := f.made.make(path.Dir(local), modes(e.Path, local)); err != nil {
-			return f.tree.leaveOut(e, err)
+		if err := f.made.makeAll(path.Dir(local), modes(e.Path, local)); err != nil {
+			return f.tree.leaveOutFile(e, err)
 		}
 		file := &fetch.SmallFile{Entry: e, Local: local, Twin: twin, Attrs: own}
 		if e.Size > content.GroupSize {
@@ -241,27 +241,27 @@ func (f *filler) saveLarge(ctx context.Context, file *fetch.SmallFile) error {
 		defer func() { <-f.individual }()
 		t := f.tree
 		t.job.Meter.Phase(report.PhaseFetching)
-		s := t.file(f.root, file.Entry, file.Local)
+		s := t.newFile(f.root, file.Entry, file.Local)
 		s.duplicate, s.attrs = file.Twin, file.Attrs
 		if err := s.Run(ctx); errors.Is(err, report.ErrCorrupt) && !AboutOne(err) {
 			return fmt.Errorf("%s: %w", names.Escape(string(file.Entry.Path)), err)
 		} else if err != nil {
-			return t.leaveOut(file.Entry, err)
+			return t.leaveOutFile(file.Entry, err)
 		}
 		if s.Already {
 			t.job.Meter.Held(s.Size)
 		}
-		return f.done(ctx, file, s.Hashed(""), s.Already)
+		return f.finishFile(ctx, file, s.Hashed(""), s.Already)
 	})
 	return nil
 }
 
-func (f *filler) done(ctx context.Context, file *fetch.SmallFile, h catalog.HashedFile, already bool) error {
+func (f *filler) finishFile(ctx context.Context, file *fetch.SmallFile, h catalog.HashedFile, already bool) error {
 	f.tree.job.Meter.File(string(file.Entry.Path))
 	if !already && !file.Attrs.HasTime(h.Record.Identity) {
 		f.tree.wrongTimes.Add(1)
 	}
-	return f.tree.saved(ctx, file.Local, h, already)
+	return f.tree.recordSaved(ctx, file.Local, h, already)
 }
 
 // saveLocal saves small files from data on this machine and adds the others to the download.
@@ -270,9 +270,9 @@ func (f *filler) saveLocal(ctx context.Context, files []*fetch.SmallFile) error 
 	defer dir.close()
 	var missing []*fetch.SmallFile
 	for _, file := range files {
-		there, err := f.exists(ctx, file)
+		there, err := f.recordIfComplete(ctx, file)
 		if err != nil {
-			if err = f.tree.leaveOut(file.Entry, err); err != nil {
+			if err = f.tree.leaveOutFile(file.Entry, err); err != nil {
 				return err
 			}
 			continue
@@ -287,12 +287,12 @@ func (f *filler) saveLocal(ctx context.Context, files []*fetch.SmallFile) error 
 			missing = append(missing, file)
 		}
 	}
-	for _, from := range []func(context.Context, []*fetch.SmallFile) (Copier, error){f.fromDuplicates, f.tree.job.Here.Small, f.fromSeeds} {
+	for _, from := range []func(context.Context, []*fetch.SmallFile) (Copier, error){f.duplicateCopier, f.tree.job.Here.Small, f.seedCopier} {
 		read, err := from(ctx, missing)
 		if err != nil {
 			return err
 		}
-		if missing, err = f.copy(ctx, &dir, missing, read); err != nil {
+		if missing, err = f.copyFiles(ctx, &dir, missing, read); err != nil {
 			return err
 		}
 	}
@@ -302,14 +302,14 @@ func (f *filler) saveLocal(ctx context.Context, files []*fetch.SmallFile) error 
 	return f.small.Put(ctx, missing)
 }
 
-// exists() reports whether a complete file already exists. If so, it records the file.
-func (f *filler) exists(ctx context.Context, file *fetch.SmallFile) (bool, error) {
+// recordIfComplete reports whether a complete file already exists. If so, it records the file.
+func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (bool, error) {
 	if f.tree.fresh {
 		return false, nil
 	}
-	s := f.tree.file(f.root, file.Entry, file.Local)
-	s.justRead = f.tree.inPlace && !f.tree.job.Replace // in this case, Tree.check has just read the file
-	same, err := s.compare(ctx)
+	s := f.tree.newFile(f.root, file.Entry, file.Local)
+	s.justRead = f.tree.inPlace && !f.tree.job.Replace // in this case, Tree.checkNoConflict has just read the file
+	same, err := s.compareTarget(ctx)
 	if err != nil || !same {
 		return false, err
 	}
@@ -317,19 +317,19 @@ func (f *filler) exists(ctx context.Context, file *fetch.SmallFile) (bool, error
 		removeAbandoned(f.root, file.Local)
 	}
 	f.tree.job.Meter.Held(s.Size)
-	return true, f.done(ctx, file, s.Hashed(""), true)
+	return true, f.finishFile(ctx, file, s.Hashed(""), true)
 }
 
 func (f *filler) saveEmpty(ctx context.Context, dir *openDir, file *fetch.SmallFile) error {
 	if content.VerifyData(file.Entry.ID, nil) != nil {
 		return report.ErrSizeInListing
 	}
-	return f.saveIn(ctx, dir, file, nil)
+	return f.saveInDir(ctx, dir, file, nil)
 }
 
-// copy() calls read() for each file, saves the files whose data is right, and returns the others. If read is
+// copyFiles calls read() for each file, saves the files whose data is right, and returns the others. If read is
 // nil, it returns all files.
-func (f *filler) copy(ctx context.Context, dir *openDir, files []*fetch.SmallFile, read Copier) (missing []*fetch.SmallFile, err error) {
+func (f *filler) copyFiles(ctx context.Context, dir *openDir, files []*fetch.SmallFile, read Copier) (missing []*fetch.SmallFile, err error) {
 	if read == nil {
 		return files, nil
 	}
@@ -346,15 +346,15 @@ func (f *filler) copy(ctx context.Context, dir *openDir, files []*fetch.SmallFil
 			continue
 		}
 		f.tree.job.countCopied(file.Entry.Size)
-		if err := f.saveIn(ctx, dir, file, data); err != nil {
+		if err := f.saveInDir(ctx, dir, file, data); err != nil {
 			return nil, err
 		}
 	}
 	return missing, nil
 }
 
-// fromDuplicates returns a function that copies a file from its duplicate, which the first pass has saved.
-func (f *filler) fromDuplicates(context.Context, []*fetch.SmallFile) (Copier, error) {
+// duplicateCopier returns a function that copies a file from its duplicate, which the first pass has saved.
+func (f *filler) duplicateCopier(context.Context, []*fetch.SmallFile) (Copier, error) {
 	if !f.secondPass {
 		return nil, nil
 	}
@@ -370,44 +370,44 @@ func (f *filler) fromDuplicates(context.Context, []*fetch.SmallFile) (Copier, er
 	}, nil
 }
 
-func (f *filler) fromSeeds(ctx context.Context, _ []*fetch.SmallFile) (Copier, error) {
+func (f *filler) seedCopier(ctx context.Context, _ []*fetch.SmallFile) (Copier, error) {
 	s := f.tree.job.Seeds
 	if s == nil {
 		return nil, nil
 	}
 	return func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool {
-		return s.read(ctx, file.Entry.ID, file.Entry.Size, buf)
+		return s.readSmall(ctx, file.Entry.ID, file.Entry.Size, buf)
 	}, nil
 }
 
 func (f *filler) saveSmall(ctx context.Context, worker int, file *fetch.SmallFile, data []byte) error {
-	return f.saveIn(ctx, &f.dirs[worker], file, data)
+	return f.saveInDir(ctx, &f.dirs[worker], file, data)
 }
 
-func (f *filler) saveIn(ctx context.Context, dir *openDir, file *fetch.SmallFile, data []byte) error {
+func (f *filler) saveInDir(ctx context.Context, dir *openDir, file *fetch.SmallFile, data []byte) error {
 	parent, base := path.Split(file.Local)
 	in, err := dir.open(f.root, path.Clean(parent))
 	if err != nil {
-		return f.tree.leaveOut(file.Entry, err)
+		return f.tree.leaveOutFile(file.Entry, err)
 	}
 	if f.tree.inPlace {
-		return f.saveInUse(ctx, file, data, f.tree.job.Replace)
+		return f.saveInExistingDir(ctx, file, data, f.tree.job.Replace)
 	}
-	identity, err := createWhole(in, base, file, data, f.tree.disk)
+	identity, err := createSmallFile(in, base, file, data, f.tree.disk)
 	if err == nil {
 		f.tree.job.Meter.Add(int64(len(data)))
 	}
-	return f.renamed(ctx, file, identity, err)
+	return f.finishRename(ctx, file, identity, err)
 }
 
-// renamed() is called after an attempt to rename a small file to its final name.
-func (f *filler) renamed(ctx context.Context, file *fetch.SmallFile, identity disk.Identity, err error) error {
+// finishRename is called after an attempt to rename a small file to its final name.
+func (f *filler) finishRename(ctx context.Context, file *fetch.SmallFile, identity disk.Identity, err error) error {
 	if errors.Is(err, fs.ErrExist) {
 		f.names.compareLater(file) // another file was created at the target in the meantime
 		return nil
 	}
 	if err != nil {
-		return f.tree.leaveOut(file.Entry, err)
+		return f.tree.leaveOutFile(file.Entry, err)
 	}
-	return f.done(ctx, file, catalog.HashedFile{Record: catalog.FileRecord{ID: file.Entry.ID, Identity: identity}}, false)
+	return f.finishFile(ctx, file, catalog.HashedFile{Record: catalog.FileRecord{ID: file.Entry.ID, Identity: identity}}, false)
 }

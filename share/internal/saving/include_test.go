@@ -27,7 +27,7 @@ func TestIncludesMatch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := in.match(names.Path(tt.path), false); got != tt.want {
+		if got := in.matchPath(names.Path(tt.path), false); got != tt.want {
 			t.Errorf("%q matches %q = %v, want %v", tt.glob, tt.path, got, tt.want)
 		}
 	}

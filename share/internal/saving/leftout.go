@@ -76,12 +76,12 @@ func AboutOne(err error) bool {
 	return errors.As(err, &words)
 }
 
-// leaveOut records that a file can't be saved, so that the download can continue with the other files. It
+// leaveOutFile records that a file can't be saved, so that the download can continue with the other files. It
 // returns the error if it also affects other files.
-func (t *Tree) leaveOut(e names.Entry, err error) error {
+func (t *Tree) leaveOutFile(e names.Entry, err error) error {
 	err = explainError(string(e.Path), err)
 	if t.store != nil && !t.SkipBad || !AboutOne(err) && !t.isMissing(err) {
-		return t.addDirectory(err)
+		return t.addDirToError(err)
 	}
 	why := err.Error()
 	var words *saveError
@@ -123,7 +123,7 @@ func (t *Tree) Partial() error {
 	return fmt.Errorf("%s: %w: %s: %s, and %d more", names.Escape(t.Target), ErrPartial, first.Path, first.Why, t.Problems.Count-1)
 }
 
-func (t *Tree) errNoneSaved() error {
+func (t *Tree) noneSavedError() error {
 	first := t.Problems.First[0]
 	return fmt.Errorf("%s: none of its files can be saved: %s: %s", names.Escape(t.Target), first.Path, first.Why)
 }

@@ -52,13 +52,13 @@ func (n *nameQueue) add(ctx context.Context, u stagedFile) error {
 	if !full {
 		return nil
 	}
-	return n.flush(ctx)
+	return n.renameWaiting(ctx)
 }
 
-// until() renames the waiting files every stagedDelay until done is closed. After that, it calls saveLarge
+// renameUntil renames the waiting files every stagedDelay until done is closed. After that, it calls saveLarge
 // for each file whose target already exists. The workers that save small files must not do this: saveLarge
 // may wait for other downloads, and no stream is read while all workers wait.
-func (n *nameQueue) until(ctx context.Context, done <-chan struct{}, saveLarge func(*fetch.SmallFile) error) error {
+func (n *nameQueue) renameUntil(ctx context.Context, done <-chan struct{}, saveLarge func(*fetch.SmallFile) error) error {
 	tick := time.NewTicker(stagedDelay)
 	defer tick.Stop()
 	for more := true; more; {
@@ -70,7 +70,7 @@ func (n *nameQueue) until(ctx context.Context, done <-chan struct{}, saveLarge f
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := n.flush(ctx); err != nil {
+		if err := n.renameWaiting(ctx); err != nil {
 			return err
 		}
 	}
@@ -93,14 +93,14 @@ func (n *nameQueue) compareLater(file *fetch.SmallFile) {
 	n.taken = append(n.taken, file)
 }
 
-func (n *nameQueue) flush(ctx context.Context) error {
+func (n *nameQueue) renameWaiting(ctx context.Context) error {
 	n.flushing.Lock()
 	defer n.flushing.Unlock()
 	all := n.takeWaiting()
 	if len(all) == 0 {
 		return nil
 	}
-	defer func() { drop(all) }()
+	defer func() { discardAll(all) }()
 	files := make([]*os.File, len(all))
 	for i, u := range all {
 		files[i] = u.partial.file
@@ -111,7 +111,7 @@ func (n *nameQueue) flush(ctx context.Context) error {
 	for len(all) > 0 {
 		u := all[0]
 		all = all[1:]
-		now, err := u.rename()
+		now, err := u.renameToTarget()
 		if err := n.renamed(ctx, u.file, now, err); err != nil {
 			return err
 		}
@@ -119,10 +119,10 @@ func (n *nameQueue) flush(ctx context.Context) error {
 	return nil
 }
 
-// If a file was created at the target in the meantime, rename returns fs.ErrExist.
-func (u stagedFile) rename() (now disk.Identity, err error) {
-	if err := u.move(u.replace); err != nil {
-		u.discard()
+// If a file was created at the target in the meantime, renameToTarget returns fs.ErrExist.
+func (u stagedFile) renameToTarget() (now disk.Identity, err error) {
+	if err := u.moveToTarget(u.replace); err != nil {
+		u.removeAndClose()
 		if errors.Is(err, fs.ErrNotExist) { // without file locks, another download may have removed the partial file, so compare the target later
 			err = fs.ErrExist
 		}
@@ -144,28 +144,28 @@ func (n *nameQueue) takeWaiting() []stagedFile {
 	return all
 }
 
-// end() removes the partial files that were not renamed.
-func (n *nameQueue) end() { drop(n.takeWaiting()) }
+// discardWaiting removes the partial files that were not renamed.
+func (n *nameQueue) discardWaiting() { discardAll(n.takeWaiting()) }
 
-func drop(all []stagedFile) {
+func discardAll(all []stagedFile) {
 	for _, u := range all {
-		u.discard()
+		u.removeAndClose()
 	}
 }
 
-// saveInUse writes a partial file to an existing directory. The nameQueue renames it later.
-func (f *filler) saveInUse(ctx context.Context, file *fetch.SmallFile, data []byte, replace bool) error {
-	p, err := stage(f.root, file, data, replace, &f.names.modes)
+// saveInExistingDir writes a partial file to an existing directory. The nameQueue renames it later.
+func (f *filler) saveInExistingDir(ctx context.Context, file *fetch.SmallFile, data []byte, replace bool) error {
+	p, err := stageFile(f.root, file, data, replace, &f.names.modes)
 	if err != nil {
-		return f.renamed(ctx, file, disk.Identity{}, err)
+		return f.finishRename(ctx, file, disk.Identity{}, err)
 	}
 	f.tree.job.Meter.Add(int64(len(data)))
 	return f.names.add(ctx, stagedFile{p, file, replace})
 }
 
-// stage() writes a partial file beside its target in an existing directory. It returns fs.ErrExist if another
+// stageFile writes a partial file beside its target in an existing directory. It returns fs.ErrExist if another
 // download is using the partial file, or if the target exists and must not be replaced.
-func stage(root *os.Root, f *fetch.SmallFile, data []byte, replace bool, modes *modeCache) (*partial, error) {
+func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace bool, modes *modeCache) (*partial, error) {
 	p := &partial{root: root, name: f.Local, temp: tempName(root, f.Local), mode: f.Attrs.FileMode(f.Entry.Executable), attrs: f.Attrs, modes: modes}
 	made := p.mode
 	if !p.targetExists() {
@@ -189,10 +189,10 @@ func stage(root *os.Root, f *fetch.SmallFile, data []byte, replace bool, modes *
 		return nil, err
 	}
 	if err = writeWhole(p.file, data); err == nil {
-		err = p.ready(replace)
+		err = p.setModeAndTime(replace)
 	}
 	if err != nil {
-		p.discard()
+		p.removeAndClose()
 		return nil, err
 	}
 	return p, nil

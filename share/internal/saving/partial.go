@@ -129,7 +129,7 @@ func openPartial(ctx context.Context, root *os.Root, name string, m *report.Mete
 				p.file, p.fresh, p.zeroed = f, mine.Size() == 0, mine.Size() == 0
 				return p, nil
 			}
-			// After a crash in move(), the partial file and the target may be the same file under two names.
+			// After a crash in moveToTarget, the partial file and the target may be the same file under two names.
 			// Writing to the partial file would then change the target. The same is true on disks that remove
 			// an open file only when the last download that waits here has closed it.
 			err = root.Remove(p.temp)
@@ -202,13 +202,13 @@ func (p *partial) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfield, 
 	have := bitfield.New(content.GroupCount(size))
 	if o != nil {
 		p.meter.Begin(report.PhaseVerifying, min(size, info.Size()))
-		if have, err = p.verify(size, content.GroupSize, func(i int64, data []byte) bool { return o.VerifyGroup(i, data) == nil }); err != nil {
+		if have, err = p.findIntactParts(size, content.GroupSize, func(i int64, data []byte) bool { return o.VerifyGroup(i, data) == nil }); err != nil {
 			return nil, err
 		}
 	}
 	if p.local != nil && o != nil {
 		p.meter.Begin(report.PhaseVerifying, size)
-		if err := p.local.fill(p, size, o, have); err != nil {
+		if err := p.local.fillMissing(p, size, o, have); err != nil {
 			return nil, err
 		}
 	}
@@ -223,21 +223,21 @@ func (p *partial) Proof(size int64, o *content.Outboard) ([]byte, error) {
 	if p.local == nil {
 		return nil, nil
 	}
-	return p.local.last(size, o)
+	return p.local.findLastGroup(size, o)
 }
 
-// cancelled returns an error if the download was cancelled. The methods of fetch.Sink have no context.
-func (p *partial) cancelled() error {
+// cancelError returns an error if the download was cancelled. The methods of fetch.Sink have no context.
+func (p *partial) cancelError() error {
 	if p.local == nil {
 		return nil
 	}
 	return p.local.ctx.Err()
 }
 
-// verify reads the partial file in parts of the given length, such as chunk groups, and returns those for
+// findIntactParts reads the partial file in parts of the given length, such as chunk groups, and returns those for
 // which the function right returns true. It only reads a hole of a sparse file if the content may have zeros
 // there.
-func (p *partial) verify(size, length int64, right func(i int64, data []byte) bool) (*bitfield.Bitfield, error) {
+func (p *partial) findIntactParts(size, length int64, right func(i int64, data []byte) bool) (*bitfield.Bitfield, error) {
 	have := bitfield.New((size + length - 1) / length)
 	written := bitfield.New(have.Len())
 	disk.Forget(p.file) // drop cached pages that the disk may have failed to write
@@ -259,7 +259,7 @@ func (p *partial) verify(size, length int64, right func(i int64, data []byte) bo
 			buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 			defer disk.GroupBuffers.Put(buf)
 			for i := next.Add(1) - 1; i < have.Len(); i = next.Add(1) - 1 {
-				if err := p.cancelled(); err != nil {
+				if err := p.cancelError(); err != nil {
 					return err
 				}
 				n := min(length, size-i*length)
@@ -300,7 +300,7 @@ func (p *partial) writeAt(data []byte, at int64) error {
 	}
 	n := int64(len(data))
 	if wrote := p.written.Add(n); wrote/writebackEvery > (wrote-n)/writebackEvery && p.writeback.TryLock() {
-		uncache := p.uncaches(time.Now())
+		uncache := p.shouldDropCache(time.Now())
 		p.writingBack.Go(func() {
 			defer p.writeback.Unlock()
 			disk.StartWriteback(p.file, uncache)
@@ -317,15 +317,15 @@ const writebackEvery = 32 << 20
 // read from the partial file, because more such reads probably follow.
 const cachedAfterRead = time.Minute
 
-// uncaches reports whether data that is on the disk is removed from the system's cache.
-func (p *partial) uncaches(now time.Time) bool {
+// shouldDropCache reports whether data that is on the disk is removed from the system's cache.
+func (p *partial) shouldDropCache(now time.Time) bool {
 	return p.large && now.Sub(time.Unix(0, p.readBack.Load())) > cachedAfterRead
 }
 
-// finish renames the partial file to the target. If replace is false and a file was created there in the
+// finishAndRename renames the partial file to the target. If replace is false and a file was created there in the
 // meantime, it returns fs.ErrExist.
-func (p *partial) finish(replace bool) error {
-	if err := p.ready(replace); err != nil {
+func (p *partial) finishAndRename(replace bool) error {
+	if err := p.setModeAndTime(replace); err != nil {
 		return err
 	}
 	sync := disk.SyncOpen
@@ -334,7 +334,7 @@ func (p *partial) finish(replace bool) error {
 	}
 	err := sync(p.file)
 	if err == nil {
-		err = p.move(replace)
+		err = p.moveToTarget(replace)
 	}
 	if err != nil {
 		return errors.Join(err, disk.SetMode(p.file, 0o600)) // the partial file stays, but only its owner may read it
@@ -342,9 +342,9 @@ func (p *partial) finish(replace bool) error {
 	return nil
 }
 
-// ready() sets the final mode and time of the file.
-func (p *partial) ready(replace bool) error {
-	if err := p.publish(replace); err != nil {
+// setModeAndTime sets the final mode and time of the file.
+func (p *partial) setModeAndTime(replace bool) error {
+	if err := p.setFinalMode(replace); err != nil {
 		return err
 	}
 	p.attrs.SetTime(p.root, p.temp)
@@ -356,9 +356,9 @@ func (p *partial) targetExists() bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// publish sets the final mode of the file: the mode of a new file in this directory, or the mode of the
+// setFinalMode sets the final mode of the file: the mode of a new file in this directory, or the mode of the
 // replaced file.
-func (p *partial) publish(replace bool) error {
+func (p *partial) setFinalMode(replace bool) error {
 	if p.finalMode {
 		return nil
 	}
@@ -386,22 +386,22 @@ func (p *partial) publish(replace bool) error {
 	return disk.SetMode(p.file, mode)
 }
 
-// move renames the partial file to the target. If replace is false, it never overwrites the target.
-func (p *partial) move(replace bool) error {
+// moveToTarget renames the partial file to the target. If replace is false, it never overwrites the target.
+func (p *partial) moveToTarget(replace bool) error {
 	if !replace {
 		return disk.RenameNew(p.root, p.temp, p.name)
 	}
 	err := osfile.RenameIn(p.root, p.temp, p.name)
 	if errors.Is(err, fs.ErrExist) {
-		return p.swap()
+		return p.swapWithTarget()
 	}
 	return err
 }
 
-// swap replaces the target on systems where a rename can't do that. It renames the old file, and then the
+// swapWithTarget replaces the target on systems where a rename can't do that. It renames the old file, and then the
 // partial file to the target. If the second rename fails, it restores the old file. After a crash between the
 // two renames, the old file remains as .NAME.old.p2p-part.
-func (p *partial) swap() error {
+func (p *partial) swapWithTarget() error {
 	info, err := p.root.Lstat(p.name)
 	if err != nil {
 		return err
@@ -411,7 +411,7 @@ func (p *partial) swap() error {
 	}
 	aside := tempName(p.root, p.name+".old")
 	if err := osfile.RenameIn(p.root, p.name, aside); err != nil {
-		return fmt.Errorf("replace %s: %s", names.Escape(p.name), names.Escape(err.Error())) // must not match fs.ErrExist, because finish would then compare the files and try again
+		return fmt.Errorf("replace %s: %s", names.Escape(p.name), names.Escape(err.Error())) // must not match fs.ErrExist, because File.moveToTarget would then compare the files and try again
 	}
 	if err := osfile.RenameIn(p.root, p.temp, p.name); err != nil {
 		return errors.Join(err, osfile.RenameIn(p.root, aside, p.name))
@@ -425,14 +425,14 @@ func (p *partial) close() {
 	p.file.Close()
 }
 
-// clear empties the partial file, so that File.fetch discards it.
-func (p *partial) clear() error {
+// truncateToEmpty empties the partial file, so that File.fetchInto discards it.
+func (p *partial) truncateToEmpty() error {
 	p.fresh = true
 	p.written.Store(0)
 	return p.file.Truncate(0)
 }
 
-func (p *partial) discard() {
+func (p *partial) removeAndClose() {
 	p.root.Remove(p.temp)
 	p.close()
 }

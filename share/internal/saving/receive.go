@@ -39,10 +39,10 @@ type Received struct {
 // example "talk (2).mp4". The file gets its name when it is complete, so a crash leaves only a temporary
 // file, see ReceivedTemp.
 func Receive(root *os.Root, sys disk.System, r Received, in io.Reader) (saved string, size int64, err error) {
-	p := &partial{root: root, name: numbered(sys, r.Path, 1)}
+	p := &partial{root: root, name: numberedName(sys, r.Path, 1)}
 	named := func(try func() error) error {
 		for i := 1; i <= receiveNames; i++ {
-			p.name = numbered(sys, r.Path, i)
+			p.name = numberedName(sys, r.Path, i)
 			if err := try(); !errors.Is(err, fs.ErrExist) {
 				return err
 			}
@@ -50,11 +50,11 @@ func Receive(root *os.Root, sys disk.System, r Received, in io.Reader) (saved st
 		return fmt.Errorf("%s: %d files with this name already exist: %w", names.Escape(path.Base(string(r.Path))), receiveNames, report.ErrRefused)
 	}
 	if r.Size < 0 || r.Size > receiveStep { // check before a long upload whether this disk supports the name
-		if err := named(func() error { return tryName(root, p.name) }); err != nil {
+		if err := named(func() error { return checkCreatable(root, p.name) }); err != nil {
 			return "", 0, disk.NoSpace(err)
 		}
 	}
-	// The name is random, so that moveToFree can't rename the file of another upload.
+	// The name is random, so that moveToFreeName can't rename the file of another upload.
 	p.temp = ReceivedTemp + " " + rand.Text() + disk.PartialSuffix
 	if p.file, err = root.OpenFile(p.temp, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
 		return "", 0, disk.NoSpace(err)
@@ -63,16 +63,16 @@ func Receive(root *os.Root, sys disk.System, r Received, in io.Reader) (saved st
 		err = fmt.Errorf("only %d of %d bytes arrived", size, r.Size)
 	}
 	if err == nil {
-		err = p.ready(false)
+		err = p.setModeAndTime(false)
 	}
 	if err == nil && !r.Unsynced {
 		err = disk.SyncOpen(p.file)
 	}
 	if err == nil {
-		err = named(p.moveToFree)
+		err = named(p.moveToFreeName)
 	}
 	if err != nil {
-		p.discard()
+		p.removeAndClose()
 		return "", 0, err
 	}
 	p.close()
@@ -82,9 +82,9 @@ func Receive(root *os.Root, sys disk.System, r Received, in io.Reader) (saved st
 	return p.name, size, disk.SyncRoot(root, path.Dir(p.name))
 }
 
-// moveToFree renames the temporary file to p.name if that name is free. Without hard links, it reserves the
+// moveToFreeName renames the temporary file to p.name if that name is free. Without hard links, it reserves the
 // name first, because another upload may try the same one.
-func (p *partial) moveToFree() error {
+func (p *partial) moveToFreeName() error {
 	err := p.root.Link(p.temp, p.name)
 	if err == nil {
 		return p.root.Remove(p.temp)
@@ -97,13 +97,13 @@ func (p *partial) moveToFree() error {
 		return err
 	}
 	f.Close()
-	if err := p.move(true); err != nil {
+	if err := p.moveToTarget(true); err != nil {
 		return errors.Join(err, p.root.Remove(p.name))
 	}
 	return nil
 }
 
-func tryName(root *os.Root, name string) error {
+func checkCreatable(root *os.Root, name string) error {
 	f, err := root.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -131,8 +131,8 @@ func receiveBytes(f *os.File, in io.Reader, max int64) (size int64, err error) {
 	}
 }
 
-// numbered() returns p with a file name that sys supports. If number is 2 or more, it is added to the name.
-func numbered(sys disk.System, p names.Path, number int) string {
+// numberedName returns p with a file name that sys supports. If number is 2 or more, it is added to the name.
+func numberedName(sys disk.System, p names.Path, number int) string {
 	dir, base := path.Split(string(p))
 	if number > 1 {
 		base = disk.Numbered(base, number)

@@ -36,10 +36,10 @@ type unsealer struct {
 	missing  []atomic.Int32    // for each chunk group of the plain file, how many segments with a part of it are missing
 }
 
-// unseal downloads s.Sealed, and decrypts it into p. If the result is wrong, another program may have changed p in
-// the meantime, so unseal verifies it once more. If it is still wrong, the owner has sealed other bytes, and p is
+// unsealInto downloads s.Sealed, and decrypts it into p. If the result is wrong, another program may have changed p in
+// the meantime, so unsealInto verifies it once more. If it is still wrong, the owner has sealed other bytes, and p is
 // useless.
-func (s *File) unseal(ctx context.Context, p *partial) error {
+func (s *File) unsealInto(ctx context.Context, p *partial) error {
 	head := s.Sealed.Head
 	for range 2 {
 		u := &unsealer{partial: p, size: s.Size, segments: head.Segments()}
@@ -58,7 +58,7 @@ func (s *File) unseal(ctx context.Context, p *partial) error {
 			return nil
 		}
 	}
-	return errors.Join(fmt.Errorf("its sealed replica has other bytes than its owner says: %w", report.ErrCorrupt), p.clear())
+	return errors.Join(fmt.Errorf("its sealed replica has other bytes than its owner says: %w", report.ErrCorrupt), p.truncateToEmpty())
 }
 
 // segmentCount returns the number of segments that have bytes of a file, and not only padding.
@@ -74,9 +74,9 @@ func (u *unsealer) groupsOf(segment int64) func(yield func(group int64) bool) {
 	}
 }
 
-// plan allocates what is needed to hash the plain file. Call it only after the size was proved, because the memory
-// depends on it.
-func (u *unsealer) plan() {
+// allocateHashes allocates what is needed to hash the plain file. Call it only after the size was proved, because the
+// memory depends on it.
+func (u *unsealer) allocateHashes() {
 	u.outboard = content.NewOutboard(u.size)
 	u.missing = make([]atomic.Int32, u.outboard.Groups())
 	for i := range segmentCount(u.size) {
@@ -96,11 +96,11 @@ func (u *unsealer) Admit(int64) error { return u.partial.Admit(u.size) }
 // encrypted file shows which segments an interrupted download has left in the partial file.
 func (u *unsealer) Prepare(dataSize int64, o *content.Outboard) (*bitfield.Bitfield, error) {
 	p := u.partial
-	u.plan()
+	u.allocateHashes()
 	have := bitfield.New(content.GroupCount(dataSize))
 	if o != nil && (!p.fresh || p.written.Load() > 0) {
 		p.meter.Begin(report.PhaseVerifying, u.size)
-		found, err := p.verify(u.size, seal.SegmentLen, func(i int64, data []byte) bool {
+		found, err := p.findIntactParts(u.size, seal.SegmentLen, func(i int64, data []byte) bool {
 			buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 			defer disk.GroupBuffers.Put(buf)
 			return o.VerifyGroup(i, u.segments.Seal(buf[:0], data, i)) == nil
@@ -119,7 +119,7 @@ func (u *unsealer) Prepare(dataSize int64, o *content.Outboard) (*bitfield.Bitfi
 		return nil, err
 	}
 	p.meter.Begin(report.PhaseFetching, u.size)
-	if err := u.hashFound(have); err != nil {
+	if err := u.hashExistingSegments(have); err != nil {
 		return nil, err
 	}
 	for i := segmentCount(u.size); i < have.Len(); i++ {
@@ -128,17 +128,17 @@ func (u *unsealer) Prepare(dataSize int64, o *content.Outboard) (*bitfield.Bitfi
 	return have, nil
 }
 
-// hashFound hashes the segments that the partial file already has.
-func (u *unsealer) hashFound(have *bitfield.Bitfield) error {
+// hashExistingSegments hashes the segments that the partial file already has.
+func (u *unsealer) hashExistingSegments(have *bitfield.Bitfield) error {
 	var g errgroup.Group
 	g.SetLimit(fetch.SmallWorkers())
 	for i := have.NextSet(0); i < have.Len(); i = have.NextSet(i + 1) {
-		if err := u.partial.cancelled(); err != nil {
+		if err := u.partial.cancelError(); err != nil {
 			return errors.Join(err, g.Wait())
 		}
 		g.Go(func() error {
 			u.partial.meter.Held(min(seal.SegmentLen, u.size-i*seal.SegmentLen))
-			return u.arrived(i)
+			return u.hashCompleted(i)
 		})
 	}
 	return g.Wait()
@@ -161,11 +161,11 @@ func (u *unsealer) Write(index int64, data []byte) error {
 		return err
 	}
 	u.partial.meter.Add(int64(len(plain)))
-	return u.arrived(index)
+	return u.hashCompleted(index)
 }
 
-// arrived hashes the chunk groups of the plain file that this segment has completed.
-func (u *unsealer) arrived(segment int64) error {
+// hashCompleted hashes the chunk groups of the plain file that this segment has completed.
+func (u *unsealer) hashCompleted(segment int64) error {
 	for g := range u.groupsOf(segment) {
 		if u.missing[g].Add(-1) > 0 {
 			continue

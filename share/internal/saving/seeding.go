@@ -26,9 +26,9 @@ type localGroups struct {
 	files []*os.File // guarded by mu: local files that may contain parts of the wanted content; nil until opened
 }
 
-// open opens the files that may have matching chunk groups. size is the expected size of the content. The
+// openCandidates opens the files that may have matching chunk groups. size is the expected size of the content. The
 // most likely files come first.
-func (s *localGroups) open(size int64) ([]*os.File, error) {
+func (s *localGroups) openCandidates(size int64) ([]*os.File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.files != nil {
@@ -47,7 +47,7 @@ func (s *localGroups) open(size int64) ([]*os.File, error) {
 	if v.duplicate != "" {
 		add(seedFile{v.Root, v.duplicate}.open())
 	}
-	similar, err := v.Job.Seeds.similar(s.ctx, v.Path, size)
+	similar, err := v.Job.Seeds.similarFiles(s.ctx, v.Path, size)
 	for _, seed := range similar {
 		add(seed.open())
 	}
@@ -60,9 +60,9 @@ func (s *localGroups) close() {
 	}
 }
 
-// last() returns the last chunk group, which proves the size, or nil if no file has it.
-func (s *localGroups) last(size int64, o *content.Outboard) ([]byte, error) {
-	files, err := s.open(size)
+// findLastGroup returns the last chunk group, which proves the size, or nil if no file has it.
+func (s *localGroups) findLastGroup(size int64, o *content.Outboard) ([]byte, error) {
+	files, err := s.openCandidates(size)
 	if err != nil {
 		return nil, err
 	}
@@ -77,9 +77,9 @@ func (s *localGroups) last(size int64, o *content.Outboard) ([]byte, error) {
 	return nil, nil
 }
 
-// fill copies missing chunk groups from local files to p, and marks them in the bitfield.
-func (s *localGroups) fill(p *partial, size int64, o *content.Outboard, have *bitfield.Bitfield) error {
-	files, err := s.open(size)
+// fillMissing copies missing chunk groups from local files to p, and marks them in the bitfield.
+func (s *localGroups) fillMissing(p *partial, size int64, o *content.Outboard, have *bitfield.Bitfield) error {
+	files, err := s.openCandidates(size)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (s *localGroups) fill(p *partial, size int64, o *content.Outboard, have *bi
 		if have.Count() == have.Len() {
 			return nil
 		}
-		copied, err := s.copy(p, f, size, o, have)
+		copied, err := s.copyMatching(p, f, size, o, have)
 		if err != nil {
 			return err
 		}
@@ -98,9 +98,9 @@ func (s *localGroups) fill(p *partial, size int64, o *content.Outboard, have *bi
 	return nil
 }
 
-// copy fills the partial file p with chunk groups of a local file, the argument from. If p is empty and the
+// copyMatching fills the partial file p with chunk groups of a local file, the argument from. If p is empty and the
 // file system supports clones, p first becomes a clone of the local file.
-func (s *localGroups) copy(p *partial, from *os.File, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
+func (s *localGroups) copyMatching(p *partial, from *os.File, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
 	cloned := p.fresh && have.Count() == 0 && disk.CloneFile(p.file, from)
 	if cloned {
 		p.zeroed, from = false, p.file // the clone is unaffected by later changes to the original

@@ -102,9 +102,9 @@ func (s *Seeds) Close() {
 	}
 }
 
-// find() indexes the directories on the first call. It skips links and unreadable files, because a missing
+// indexDirs indexes the directories on the first call. It skips links and unreadable files, because a missing
 // seed only costs a download.
-func (s *Seeds) find(ctx context.Context) error {
+func (s *Seeds) indexDirs(ctx context.Context) error {
 	s.walk.Do(func() {
 		s.bySize, s.byName = map[int64]*seedSize{}, map[string][]seedFile{}
 		files := 0
@@ -123,7 +123,7 @@ func (s *Seeds) find(ctx context.Context) error {
 					return fs.SkipAll
 				}
 				if info, err := d.Info(); err == nil && info.Size() > 0 {
-					s.add(seedFile{root, filepath.FromSlash(p)}, info.Size())
+					s.addFile(seedFile{root, filepath.FromSlash(p)}, info.Size())
 				}
 				return nil
 			})
@@ -135,7 +135,7 @@ func (s *Seeds) find(ctx context.Context) error {
 	return s.err
 }
 
-func (s *Seeds) add(f seedFile, size int64) {
+func (s *Seeds) addFile(f seedFile, size int64) {
 	z := s.bySize[size]
 	if z == nil {
 		z = new(seedSize)
@@ -146,13 +146,13 @@ func (s *Seeds) add(f seedFile, size int64) {
 	s.byName[base] = append(s.byName[base], f)
 }
 
-// withID returns a file in the seed directories (Seeds.dirs) that had this content ID when it was hashed. The
+// findByID returns a file in the seed directories (Seeds.dirs) that had this content ID when it was hashed. The
 // first call for a size hashes all files of that size.
-func (s *Seeds) withID(ctx context.Context, id content.ID, size int64) (f seedFile, ok bool, err error) {
+func (s *Seeds) findByID(ctx context.Context, id content.ID, size int64) (f seedFile, ok bool, err error) {
 	if s == nil {
 		return f, false, nil
 	}
-	if err := s.find(ctx); err != nil {
+	if err := s.indexDirs(ctx); err != nil {
 		return f, false, err
 	}
 	z := s.bySize[size]
@@ -181,13 +181,13 @@ func hashSeed(ctx context.Context, seed seedFile, size int64) (content.ID, error
 	return id, err
 }
 
-// similar() returns files that may be other versions of the content: those with the same path, the same name
+// similarFiles returns files that may be other versions of the content: those with the same path, the same name
 // or the same size.
-func (s *Seeds) similar(ctx context.Context, at names.Path, size int64) ([]seedFile, error) {
+func (s *Seeds) similarFiles(ctx context.Context, at names.Path, size int64) ([]seedFile, error) {
 	if s == nil {
 		return nil, nil
 	}
-	if err := s.find(ctx); err != nil {
+	if err := s.indexDirs(ctx); err != nil {
 		return nil, err
 	}
 	var found []seedFile
@@ -214,10 +214,10 @@ func (s *Seeds) similar(ctx context.Context, at names.Path, size int64) ([]seedF
 	return found, nil
 }
 
-// read reads the content with this ID, which has at most one chunk group, into buf. It returns false if no
+// readSmall reads the content with this ID, which has at most one chunk group, into buf. It returns false if no
 // seed file has it.
-func (s *Seeds) read(ctx context.Context, id content.ID, size int64, buf *[content.GroupSize]byte) bool {
-	seed, ok, err := s.withID(ctx, id, size)
+func (s *Seeds) readSmall(ctx context.Context, id content.ID, size int64, buf *[content.GroupSize]byte) bool {
+	seed, ok, err := s.findByID(ctx, id, size)
 	if !ok || err != nil {
 		return false
 	}
@@ -230,10 +230,10 @@ func (s *Seeds) read(ctx context.Context, id content.ID, size int64, buf *[conte
 }
 
 // duplicates finds files with the same content in a listing, so that equal files are downloaded once and then
-// copied. Call add() for every entry, then settle(). After that, it only needs memory for IDs that occur more
-// than once. It is not safe for concurrent use.
+// copied. Call the method add for every entry, then findRepeated. After that, it only needs memory for IDs that occur
+// more than once. It is not safe for concurrent use.
 type duplicates struct {
-	seen     []uint64            // the first 8 bytes of the ID of each file; nil after settle()
+	seen     []uint64            // the first 8 bytes of the ID of each file; nil after findRepeated
 	repeated map[uint64]struct{} // the first 8 bytes of each ID that occurs more than once
 	first    map[content.ID]string
 }
@@ -250,7 +250,7 @@ func (t *duplicates) add(e names.Entry) {
 	}
 }
 
-func (t *duplicates) settle() {
+func (t *duplicates) findRepeated() {
 	slices.Sort(t.seen)
 	t.repeated, t.first = map[uint64]struct{}{}, map[content.ID]string{}
 	for i := 1; i < len(t.seen) && len(t.repeated) < duplicatesMax; i++ {
@@ -261,12 +261,12 @@ func (t *duplicates) settle() {
 	t.seen = nil
 }
 
-func (t *duplicates) any() bool { return len(t.repeated) > 0 }
+func (t *duplicates) hasRepeated() bool { return len(t.repeated) > 0 }
 
-// of() returns the local path of the first file with the same content as e, or "" if e is that file or has no
+// firstCopyOf returns the local path of the first file with the same content as e, or "" if e is that file or has no
 // duplicate. local is the path of e. Call the method for each file in the order of the listing. Later calls
 // for the same file return the same result.
-func (t *duplicates) of(e names.Entry, local string) string {
+func (t *duplicates) firstCopyOf(e names.Entry, local string) string {
 	if _, ok := t.repeated[idPrefix(e.ID)]; !ok || e.Size == 0 {
 		return ""
 	}

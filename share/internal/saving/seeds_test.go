@@ -51,7 +51,7 @@ func TestSeedsStayInTheirDirectory(t *testing.T) {
 			// These paths do not exist, so a file with the same name or size is returned.
 			"out/film.mp4": "inside", "relative/film.mp4": "inside", "single.mp4": "inside", "../outside/film.mp4": "inside",
 		} {
-			found, err := s.similar(t.Context(), at, int64(len(want)))
+			found, err := s.similarFiles(t.Context(), at, int64(len(want)))
 			if err != nil || len(found) == 0 {
 				t.Fatalf("like(%s) = %v, %v, want a file", at, found, err)
 			}
@@ -68,7 +68,7 @@ func TestSeedsStayInTheirDirectory(t *testing.T) {
 				}
 			}
 		}
-		if _, ok, err := s.withID(t.Context(), content.Root([]byte("secret")), 6); ok || err != nil {
+		if _, ok, err := s.findByID(t.Context(), content.Root([]byte("secret")), 6); ok || err != nil {
 			t.Errorf("a file outside is a seed: %v, %v", ok, err)
 		}
 	}
@@ -79,7 +79,7 @@ func TestSeedsStayInTheirDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := content.Root([]byte("a song"))
-	seed, ok, err := s.withID(t.Context(), id, 6)
+	seed, ok, err := s.findByID(t.Context(), id, 6)
 	if !ok || err != nil {
 		t.Fatalf("whole = %v, %v, want the song", ok, err)
 	}
@@ -92,7 +92,7 @@ func TestSeedsStayInTheirDirectory(t *testing.T) {
 		f.Close()
 		t.Error("a directory that became a link out of the seeds was followed")
 	}
-	if s.read(t.Context(), id, 6, new([content.GroupSize]byte)) {
+	if s.readSmall(t.Context(), id, 6, new([content.GroupSize]byte)) {
 		t.Error("a seed was read that lies outside by now")
 	}
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// createWhole writes a small file in a directory that is being built. If the file exists, an earlier download
-// has left it with invalid content, so createWhole replaces it.
-func createWhole(in *os.Root, base string, f *fetch.SmallFile, data []byte, on *disk.TreeSync) (now disk.Identity, err error) {
+// createSmallFile writes a small file in a directory that is being built. If the file exists, an earlier download
+// has left it with invalid content, so createSmallFile replaces it.
+func createSmallFile(in *os.Root, base string, f *fetch.SmallFile, data []byte, on *disk.TreeSync) (now disk.Identity, err error) {
 	mode := f.Attrs.FileMode(f.Entry.Executable)
 	const flag = os.O_WRONLY | os.O_CREATE | os.O_EXCL | disk.OpenNonblock // otherwise Go sets and clears that flag, in four system calls
 	file, err := in.OpenFile(base, flag, mode)
@@ -96,9 +96,9 @@ type dirMaker struct {
 	last string
 }
 
-// make creates dir and its missing parents. The function mode chooses the permissions of each directory,
+// makeAll creates dir and its missing parents. The function mode chooses the permissions of each directory,
 // which the system may restrict further.
-func (m *dirMaker) make(dir string, mode func(dir string) fs.FileMode) error {
+func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error {
 	if dir == "." {
 		return nil
 	}

@@ -84,11 +84,11 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 		if err != nil {
 			return nil, err
 		}
-		if _, ok := t.within(e); !ok {
+		if _, ok := t.wantedPath(e); !ok {
 			continue
 		}
 		found = true
-		t.Created += created(last, e.Path)
+		t.Created += countNewEntries(last, e.Path)
 		last = e.Path
 		if disk.HasPartialName(string(e.Path)) {
 			return nil, fmt.Errorf("%w: %q is the name of an unfinished file", names.ErrBadListing, names.Escape(string(e.Path)))
@@ -108,13 +108,13 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 	if !found {
 		return nil, fmt.Errorf("it does not contain %q: %w", names.Escape(string(t.sub)), report.ErrNotFound)
 	}
-	t.duplicates.settle()
+	t.duplicates.findRepeated()
 	return t, nil
 }
 
-// created returns how many files and directories the entry at path adds to the disk after the entry at last. Most
-// directories have no entry of their own.
-func created(last, path names.Path) int {
+// countNewEntries returns how many files and directories the entry at path adds to the disk after the entry at last.
+// Most directories have no entry of their own.
+func countNewEntries(last, path names.Path) int {
 	shared := 0 // length of the path of the last directory that both have
 	for i := range min(len(last), len(path)) {
 		if last[i] != path[i] {
@@ -133,16 +133,16 @@ func (t *Tree) Contents() (ids []content.ID, err error) {
 		if err != nil || len(ids) == catalog.RestrictedFiles {
 			return ids, err
 		}
-		if _, ok := t.within(e); ok && e.Kind == names.KindFile {
+		if _, ok := t.wantedPath(e); ok && e.Kind == names.KindFile {
 			ids = append(ids, e.ID)
 		}
 	}
 	return ids, nil
 }
 
-// within() reports whether the user wants the entry e, and returns its path relative to the wanted part of
+// wantedPath reports whether the user wants the entry e, and returns its path relative to the wanted part of
 // the directory.
-func (t *Tree) within(e names.Entry) (names.Path, bool) {
+func (t *Tree) wantedPath(e names.Entry) (names.Path, bool) {
 	rest, ok := e.Path, true
 	if e.Path == t.sub {
 		rest = "." // the wanted part is an empty directory
@@ -151,10 +151,10 @@ func (t *Tree) within(e names.Entry) (names.Path, bool) {
 		below, ok = strings.CutPrefix(string(e.Path), string(t.sub)+"/")
 		rest = names.Path(below)
 	}
-	return rest, ok && t.include.match(rest, e.Kind == names.KindDir)
+	return rest, ok && t.include.matchPath(rest, e.Kind == names.KindDir)
 }
 
-func (t *Tree) mode() fs.FileMode {
+func (t *Tree) dirMode() fs.FileMode {
 	if t.Attrs == nil {
 		return 0o777
 	}
@@ -168,8 +168,8 @@ func (t *Tree) setRoot(root *os.Root, files int64) (err error) {
 	return err
 }
 
-// wanted() calls fn with every wanted entry and its local path, in order. It stops at the first error.
-func (t *Tree) wanted(fn func(e names.Entry, local string) error) error {
+// forEachWanted calls fn with every wanted entry and its local path, in order. It stops at the first error.
+func (t *Tree) forEachWanted(fn func(e names.Entry, local string) error) error {
 	if t.store != nil {
 		return t.store.Wanted(fn)
 	}
@@ -185,7 +185,7 @@ func (t *Tree) wanted(fn func(e names.Entry, local string) error) error {
 		if err != nil {
 			return err
 		}
-		rel, ok := t.within(e)
+		rel, ok := t.wantedPath(e)
 		if !ok {
 			continue
 		}
@@ -221,16 +221,16 @@ func (t *Tree) existingNames(p names.Path, dir string) []string {
 	return disk.NamesIn(t.root, path.Join(".", path.Join(parts[below:]...)))
 }
 
-// prune removes files from a partial directory that do not belong there. The directory may come from an
+// pruneStrays removes files from a partial directory that do not belong there. The directory may come from an
 // earlier download of another directory with the same name, and other programs may have put links into it.
-func (t *Tree) prune(ctx context.Context, root *os.Root) error {
+func (t *Tree) pruneStrays(ctx context.Context, root *os.Root) error {
 	inside, err := fs.ReadDir(root.FS(), ".")
 	if err != nil || len(inside) == 0 {
 		return err
 	}
 	isDir := map[[sha256.Size]byte]bool{} // keyed by the hash of the path, to save memory if there are millions of entries
 	add := func(local string, dir bool) { isDir[sha256.Sum256([]byte(local))] = dir }
-	err = t.wanted(func(e names.Entry, local string) error {
+	err = t.forEachWanted(func(e names.Entry, local string) error {
 		add(local, e.Kind == names.KindDir)
 		if e.Kind == names.KindFile {
 			add(partialName(local), false)
@@ -261,27 +261,27 @@ func (t *Tree) prune(ctx context.Context, root *os.Root) error {
 	})
 }
 
-// check returns an error if the file that will be written already exists with other content.
-func (t *Tree) check(ctx context.Context, root *os.Root, e names.Entry, local string) error {
+// checkNoConflict returns an error if the file that will be written already exists with other content.
+func (t *Tree) checkNoConflict(ctx context.Context, root *os.Root, e names.Entry, local string) error {
 	if e.Kind != names.KindFile {
 		return nil
 	}
-	s := t.file(root, e, local)
-	_, err := s.compare(ctx)
+	s := t.newFile(root, e, local)
+	_, err := s.compareTarget(ctx)
 	if err = explainError(string(e.Path), err); !errors.Is(err, report.ErrExists) && AboutOne(err) {
 		return nil // not fatal for the download: it will skip this file
 	}
-	return t.addDirectory(err)
+	return t.addDirToError(err)
 }
 
-func (t *Tree) addDirectory(err error) error {
+func (t *Tree) addDirToError(err error) error {
 	if errors.Is(err, report.ErrExists) {
 		return fmt.Errorf("in %s: %w", names.Escape(t.Target), err)
 	}
 	return err
 }
 
-func (t *Tree) file(root *os.Root, e names.Entry, local string) *File {
+func (t *Tree) newFile(root *os.Root, e names.Entry, local string) *File {
 	return &File{
 		Job: t.job, Root: root, Name: local, ID: e.ID, Size: e.Size,
 		tree: t, exec: e.Executable, Meter: t.job.Meter.Part(), Replace: t.job.Replace || !t.inPlace,
@@ -289,9 +289,9 @@ func (t *Tree) file(root *os.Root, e names.Entry, local string) *File {
 	}
 }
 
-// rename counts an entry whose name on this disk differs from the name in the listing. It tells the user
+// noteRenamed counts an entry whose name on this disk differs from the name in the listing. It tells the user
 // about the first one.
-func (t *Tree) rename(p names.Path, local string) {
+func (t *Tree) noteRenamed(p names.Path, local string) {
 	if t.renamed++; t.renamed == 1 && t.store == nil {
 		t.job.Note("this disk does not support some of its names: for example, %s was saved as %s", names.Escape(string(p)), names.Escape(local))
 	}
@@ -321,7 +321,7 @@ func CheckIncludes(globs []string) error {
 	return err
 }
 
-func (in includes) match(p names.Path, dir bool) bool {
+func (in includes) matchPath(p names.Path, dir bool) bool {
 	if len(in) == 0 {
 		return true
 	}
@@ -339,7 +339,7 @@ func (in includes) match(p names.Path, dir bool) bool {
 // target if it already exists, or if patterns select only some of its files, so that a later download can add
 // more.
 func (t *Tree) openInPlace() (*os.Root, error) {
-	if err := t.parent.Mkdir(t.base, t.mode()); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := t.parent.Mkdir(t.base, t.dirMode()); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, disk.NoSpace(err)
 	}
 	return t.parent.OpenRoot(t.base)

@@ -12,11 +12,11 @@ func TestLargeDownloadLeavesTheCache(t *testing.T) {
 	if _, err := p.Prepare(1<<20, nil); err != nil {
 		t.Fatal(err)
 	}
-	if p.uncaches(time.Now()) {
+	if p.shouldDropCache(time.Now()) {
 		t.Error("a download of 1 MiB is removed from the cache")
 	}
 	p.large = true
-	if !p.uncaches(time.Now()) {
+	if !p.shouldDropCache(time.Now()) {
 		t.Error("a large download stays in the cache")
 	}
 	f, err := p.Reopen()
@@ -27,10 +27,10 @@ func TestLargeDownloadLeavesTheCache(t *testing.T) {
 	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
 		t.Fatal(err)
 	}
-	if p.uncaches(time.Now()) {
+	if p.shouldDropCache(time.Now()) {
 		t.Error("a download from which others read is removed from the cache")
 	}
-	if !p.uncaches(time.Now().Add(2 * cachedAfterRead)) {
+	if !p.shouldDropCache(time.Now().Add(2 * cachedAfterRead)) {
 		t.Error("a large download stays in the cache long after the last read")
 	}
 	if disk.FillsCache(1 << 20) {
