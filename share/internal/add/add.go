@@ -63,12 +63,12 @@ type Options struct {
 // Add shares the file or directory at path; see Library.Add of package share.
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
-	s, _, err := (&addJob{adder: ad, path: path, options: o}).add(ctx)
+	s, _, err := (&addJob{adder: ad, path: path, options: o}).runForUser(ctx)
 	return s, err
 }
 
-// add() runs the job for the user. It also returns the key of the share if its record was kept, otherwise 0.
-func (a *addJob) add(ctx context.Context) (_ report.Share, kept catalog.Key, err error) {
+// runForUser runs the job for the user. It also returns the key of the share if its record was kept, otherwise 0.
+func (a *addJob) runForUser(ctx context.Context) (_ report.Share, kept catalog.Key, err error) {
 	if a.path == "" {
 		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
 	}
@@ -80,11 +80,11 @@ func (a *addJob) add(ctx context.Context) (_ report.Share, kept catalog.Key, err
 		return report.Share{}, 0, err
 	}
 	a.path = a.adder.Catalog.SpellPath(a.path)
-	a, s, err := a.tries(ctx)
+	a, s, err := a.runWithRetries(ctx)
 	if err != nil {
 		return s, 0, err
 	}
-	a.tellScope(s)
+	a.warnScopeChanged(s)
 	if a.options.Watch || a.previous.Watch != nil {
 		a.adder.Watcher.Reload()
 	}
@@ -114,9 +114,9 @@ func (a *addJob) checkRequest() error {
 	return nil
 }
 
-// tries() runs the job, and runs it again if an ignore file changes during a run. It returns the job of the
+// runWithRetries runs the job, and runs it again if an ignore file changes during a run. It returns the job of the
 // last run, and its result.
-func (a *addJob) tries(ctx context.Context) (*addJob, report.Share, error) {
+func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, error) {
 	for try := 1; ; try++ {
 		last, s, err := a.tryOnce(ctx)
 		if !errors.Is(err, disk.ErrIgnoreChanged) || try == ignoreTries || ctx.Err() != nil {
@@ -137,7 +137,7 @@ func (a *addJob) tryOnce(ctx context.Context) (*addJob, report.Share, error) {
 		if compare {
 			a.known, a.previous = &known, known.Share
 		}
-		return a.run(ctx)
+		return a.readAndShare(ctx)
 	}
 	s, err := begin(known.Share.Key != 0)
 	if errors.Is(err, catalog.ErrChanged) && a.compare {
@@ -215,9 +215,9 @@ type addJob struct {
 	linked   bool              // true if the walk has followed a symbolic link to a directory in the share
 }
 
-// problem() records an entry that is not shared, and warns about it. It may be called from several
+// reportProblem records an entry that is not shared, and warns about it. It may be called from several
 // goroutines.
-func (a *addJob) problem(p report.Problem) {
+func (a *addJob) reportProblem(p report.Problem) {
 	if p.Why == disk.Circle {
 		return
 	}
@@ -228,13 +228,13 @@ func (a *addJob) problem(p report.Problem) {
 // warnedMax is the maximum number of warnings in addJob.warned. The next run may repeat all further warnings.
 const warnedMax = 1000
 
-// run() reads the file or directory at a.path, and shares it in place of the previous share of this path.
-func (a *addJob) run(ctx context.Context) (report.Share, error) {
+// readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.
+func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if a.options.Watch {
 		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano(),
 			HowAdded: catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude}}
 	}
-	s, info, err := a.describe()
+	s, info, err := a.describeShare()
 	if err != nil {
 		return report.Share{}, err
 	}
@@ -242,10 +242,10 @@ func (a *addJob) run(ctx context.Context) (report.Share, error) {
 		return report.Share{}, err
 	}
 	if a.options.Narrow {
-		if why, err := a.meantAt(a.path); err != nil {
+		if why, err := a.restrictionAt(a.path); err != nil {
 			return report.Share{}, err
 		} else if why != nil {
-			a.withhold(a.path, why)
+			a.withholdEntry(a.path, why)
 			return report.Share{}, a.refused
 		}
 	}
@@ -263,14 +263,14 @@ func (a *addJob) run(ctx context.Context) (report.Share, error) {
 		return a.reviseShare(ctx, s)
 	}
 	if a.compare {
-		return a.again(ctx, s, info)
+		return a.republishUnchanged(ctx, s, info)
 	}
-	return a.anew(ctx, s, info)
+	return a.hashAndPublish(ctx, s, info)
 }
 
-// describe() returns the share without its content ID and size. It returns an error if the path can't be
+// describeShare returns the share without its content ID and size. It returns an error if the path can't be
 // shared.
-func (a *addJob) describe() (s report.Share, info fs.FileInfo, err error) {
+func (a *addJob) describeShare() (s report.Share, info fs.FileInfo, err error) {
 	s = report.Share{
 		Path: a.path, Kind: names.KindFile, Files: 1,
 		State: report.StateShared, Scope: a.options.Scope, Added: time.Now().UTC().Truncate(time.Second),
@@ -302,7 +302,7 @@ func (a *addJob) describe() (s report.Share, info fs.FileInfo, err error) {
 	if err := names.CheckMirrors(s.Kind, a.options.Mirrors); err != nil {
 		return s, nil, err
 	}
-	return s, info, a.refuseHome(plain)
+	return s, info, a.refuseDataDir(plain)
 }
 
 func (a *addJob) findPrevious(info fs.FileInfo) (err error) {
@@ -321,15 +321,15 @@ func (a *addJob) findPrevious(info fs.FileInfo) (err error) {
 	return a.adder.Catalog.CheckAway(a.previous, info)
 }
 
-// anew() hashes the files that the catalog does not know, and publishes the share.
-func (a *addJob) anew(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
+// hashAndPublish hashes the files that the catalog does not know, and publishes the share.
+func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
 	if info.IsDir() { // a single file needs no key yet, because it is recorded together with its share
 		var err error
 		if a.key, err = a.adder.Catalog.Begin(a.path); err != nil {
 			return report.Share{}, err
 		}
 	}
-	err := a.content(ctx, &s, info)
+	err := a.hashContent(ctx, &s, info)
 	if err == nil {
 		err = cmp.Or(ctx.Err(), a.checkMoved(s)) // the hashing of small files does not check whether ctx has ended
 	}
@@ -339,13 +339,13 @@ func (a *addJob) anew(ctx context.Context, s report.Share, info fs.FileInfo) (re
 		if err := a.adder.Remove(a.key); err != nil {
 			return report.Share{}, err
 		}
-		return a.unchanged(s)
+		return a.unchangedResult(s)
 	}
 	if a.editedUnlisted && s.ID != old.ID {
 		s.Scope.Unlisted, s.Mirrors = true, nil // remove the mirrors, because they have the previous content
 	}
 	if err == nil {
-		r := catalog.Record{Share: s, Watch: a.watch, How: a.how(s), Key: a.key, Instead: a.only, InsteadSeq: a.seq}
+		r := catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: a.key, Instead: a.only, InsteadSeq: a.seq}
 		err = a.adder.Publisher.Publish(old, r, a.batch...)
 	}
 	if err != nil {
@@ -361,14 +361,14 @@ func (a *addJob) anew(ctx context.Context, s report.Share, info fs.FileInfo) (re
 	return s, nil
 }
 
-// content() hashes the file or directory at a.path, and sets the content ID and the size of s.
-func (a *addJob) content(ctx context.Context, s *report.Share, info fs.FileInfo) (err error) {
+// hashContent hashes the file or directory at a.path, and sets the content ID and the size of s.
+func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileInfo) (err error) {
 	if s.Kind == names.KindDir {
-		err = a.dir(ctx, s)
+		err = a.hashDir(ctx, s)
 		s.Problems, s.ProblemCount = a.problems.First, a.problems.Count
 	} else {
 		a.progress.Expect(info.Size())
-		err = a.file(ctx, s, info)
+		err = a.hashSingleFile(ctx, s, info)
 	}
 	return cmp.Or(a.refused, err)
 }

@@ -20,21 +20,21 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// again() publishes s with the content of the earlier share at the same path. It reads only the directories,
+// republishUnchanged publishes s with the content of the earlier share at the same path. It reads only the directories,
 // and keeps the records of the files. If a file has changed, it returns catalog.ErrChanged.
-func (a *addJob) again(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
+func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
 	ad, old := a.adder, a.previous
 	// If the share was not watched before, the inodes of its files must be recorded now.
 	if old.Key == 0 || old.Kind != s.Kind || old.Name != s.Name || a.watch != nil && old.Watch == nil {
 		return report.Share{}, catalog.ErrChanged
 	}
 	// If another share with this name is newer, this share must be recorded anew to become the newest.
-	if a.only == 0 && !a.alone() {
+	if a.only == 0 && !a.wasAlone() {
 		if newest, err := ad.Catalog.NewestOf(s.Name.Digest()); err != nil || newest != old.Key {
 			return report.Share{}, cmp.Or(err, catalog.ErrChanged)
 		}
 	}
-	if err := a.content(ctx, &s, info); err != nil {
+	if err := a.hashContent(ctx, &s, info); err != nil {
 		return report.Share{}, err
 	}
 	// Each file was recognised by its path. If the number of files is the same, none is missing.
@@ -45,9 +45,9 @@ func (a *addJob) again(ctx context.Context, s report.Share, info fs.FileInfo) (r
 		return report.Share{}, err
 	}
 	if a.only != 0 {
-		return a.unchanged(s)
+		return a.unchangedResult(s)
 	}
-	r := catalog.Record{Share: s, Stage: catalog.StageLive, Watch: a.watch, How: a.how(s), Key: old.Key}
+	r := catalog.Record{Share: s, Stage: catalog.StageLive, Watch: a.watch, How: a.optionsToRecord(s), Key: old.Key}
 	s, err := ad.Publisher.Republish(r, old)
 	if err != nil {
 		return report.Share{}, err
@@ -56,13 +56,13 @@ func (a *addJob) again(ctx context.Context, s report.Share, info fs.FileInfo) (r
 	return s, nil
 }
 
-// alone() reports whether the job compares a share that was alone in the catalog; see catalog.Known.
-func (a *addJob) alone() bool { return a.known != nil && a.known.Alone }
+// wasAlone reports whether the job compares a share that was alone in the catalog; see catalog.Known.
+func (a *addJob) wasAlone() bool { return a.known != nil && a.known.Alone }
 
-// sameListing returns the ID of list. It returns catalog.ErrChanged if the previous share has another
+// checkSameListing returns the ID of list. It returns catalog.ErrChanged if the previous share has another
 // listing, or if the stored file with that listing is damaged or missing. It accepts a stored file whose
 // inode or times have changed, for example because it was restored from a backup.
-func (a *addJob) sameListing(ctx context.Context, list *listing.File) (content.ID, error) {
+func (a *addJob) checkSameListing(ctx context.Context, list *listing.File) (content.ID, error) {
 	id, _, err := list.Hash(ctx)
 	if err != nil {
 		return id, err
@@ -93,13 +93,13 @@ const (
 	slowLine = 128 << 10
 )
 
-// growing() returns the previous version of a growing file if that version must stay shared for now, because
+// versionBeforeGrowth returns the previous version of a growing file if that version must stay shared for now, because
 // downloads of it may still be running.
-func (a *addJob) growing(ctx context.Context, path string, now disk.Identity) (h catalog.HashedFile, ok bool) {
+func (a *addJob) versionBeforeGrowth(ctx context.Context, path string, now disk.Identity) (h catalog.HashedFile, ok bool) {
 	if a.only == 0 || a.watch == nil || time.Since(time.Unix(0, now.Mtime)) > growthRest {
 		return h, false
 	}
-	was, ok := a.onlyGrew(ctx, path, now)
+	was, ok := a.previousIfOnlyGrown(ctx, path, now)
 	lasts := min(time.Duration(was.Identity.Size/slowLine)*time.Second, watch.Interval)
 	if !ok || time.Since(time.Unix(0, was.Identity.Mtime)) > lasts {
 		return h, false
@@ -108,9 +108,9 @@ func (a *addJob) growing(ctx context.Context, path string, now disk.Identity) (h
 	return catalog.HashedFile{Path: path, Record: was, Watched: true}, true
 }
 
-// onlyGrew returns the previous record of a file if the file has only grown since then, by data appended at
+// previousIfOnlyGrown returns the previous record of a file if the file has only grown since then, by data appended at
 // its end.
-func (a *addJob) onlyGrew(ctx context.Context, path string, now disk.Identity) (was catalog.FileRecord, ok bool) {
+func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.Identity) (was catalog.FileRecord, ok bool) {
 	ad := a.adder
 	was, ok, err := ad.Catalog.File(a.previous.Key, path)
 	if err != nil || !ok || was.Modified || !was.Identity.MayHaveGrown(now) {
@@ -131,14 +131,14 @@ func (a *addJob) mayGrow(ctx context.Context, path string, now disk.Identity) bo
 	if a.only == 0 {
 		return true
 	}
-	_, ok := a.onlyGrew(ctx, path, now)
+	_, ok := a.previousIfOnlyGrown(ctx, path, now)
 	return ok
 }
 
-// mounted() records the disk that is mounted at a path in a watched directory. It returns an error if the
+// recordMount records the disk that is mounted at a path in a watched directory. It returns an error if the
 // earlier disk was replaced by one without the shared files, because the user has not asked to share the new
 // disk.
-func (a *addJob) mounted(local string) error {
+func (a *addJob) recordMount(local string) error {
 	at := filepath.Join(a.path, filepath.FromSlash(local))
 	info, err := os.Stat(at)
 	if err != nil {
@@ -172,14 +172,14 @@ func (a *addJob) mounted(local string) error {
 // A file that was moved within a watched share, or from another watched share, is not read again: it is
 // recognised by its inode.
 
-// moved() returns the record of the file at path if the file was at another path before. Its device, inode,
+// findMovedFile returns the record of the file at path if the file was at another path before. Its device, inode,
 // size and modification time must be unchanged. A new file can match as well, because inode numbers are
 // reused. So the file must also have been created before the last scan of its old path, or its ctime must be
 // unchanged, as for files in a moved directory.
 //
-// If the ctime has changed, a program may have edited the file and restored its modification time. So moved()
+// If the ctime has changed, a program may have edited the file and restored its modification time. So findMovedFile
 // reads the data, or samples of it, unless the system's notifications show that the file was not edited.
-func (a *addJob) moved(ctx context.Context, path string, info fs.FileInfo, open func(flag int) (*os.File, error)) (catalog.HashedFile, bool, error) {
+func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInfo, open func(flag int) (*os.File, error)) (catalog.HashedFile, bool, error) {
 	now, looked := disk.IdentityOf(info), time.Now()
 	if a.watch == nil || a.compare || now.Ino == 0 {
 		return catalog.HashedFile{}, false, nil

@@ -43,8 +43,8 @@ const queueMax = 512
 // parallelFrom is the size from which a file is hashed by all processors together.
 const parallelFrom = 16 << 20
 
-// dir() walks, hashes and lists the directory at a.path concurrently.
-func (a *addJob) dir(ctx context.Context, s *report.Share) error {
+// hashDir walks, hashes and lists the directory at a.path concurrently.
+func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	root, err := os.OpenRoot(a.path)
 	if err != nil {
 		return err
@@ -65,17 +65,17 @@ func (a *addJob) dir(ctx context.Context, s *report.Share) error {
 		return err
 	}
 	if a.compare {
-		if s.ID, err = a.sameListing(ctx, list); err == nil && attrs.Size() > 0 {
-			s.Attrs, err = a.sameListing(ctx, attrs)
+		if s.ID, err = a.checkSameListing(ctx, list); err == nil && attrs.Size() > 0 {
+			s.Attrs, err = a.checkSameListing(ctx, attrs)
 		}
 		return err
 	}
-	if s.ID, err = a.keep(ctx, list); err == nil && attrs.Size() > 0 {
-		s.Attrs, err = a.keep(ctx, attrs)
+	if s.ID, err = a.storeListing(ctx, list); err == nil && attrs.Size() > 0 {
+		s.Attrs, err = a.storeListing(ctx, attrs)
 	}
 	// The listing and the attributes must be recorded before Discard, because after that, listings without a
 	// record may be removed.
-	return errors.Join(err, a.flush())
+	return errors.Join(err, a.flushBatch())
 }
 
 // listFiles writes the listing and the attributes of the directory root.
@@ -108,7 +108,7 @@ func (a *addJob) listFiles(ctx context.Context, s *report.Share, root *os.Root, 
 	}
 	g.Go(func() error {
 		for j := range ordered {
-			if err := a.list(working, s, list, attrs, j); err != nil {
+			if err := a.listEntry(working, s, list, attrs, j); err != nil {
 				return err
 			}
 		}
@@ -117,16 +117,16 @@ func (a *addJob) listFiles(ctx context.Context, s *report.Share, root *os.Root, 
 	if err := errors.Join(g.Wait(), attrs.EndAttrs()); err != nil {
 		return err
 	}
-	return a.ignoresStand(ctx, root)
+	return a.checkIgnoresUnchanged(ctx, root)
 }
 
-// keep() stores a listing, or attributes, and records it with the next batch.
-func (a *addJob) keep(ctx context.Context, f *listing.File) (content.ID, error) {
+// storeListing stores a listing, or attributes, and records it with the next batch.
+func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID, error) {
 	h, err := f.Keep(ctx)
 	if err != nil {
 		return content.ID{}, err
 	}
-	return h.Record.ID, a.put(h)
+	return h.Record.ID, a.addToBatch(h)
 }
 
 // hashEntry returns the record of one file of the directory. If the catalog has a record of the unchanged
@@ -134,28 +134,28 @@ func (a *addJob) keep(ctx context.Context, f *listing.File) (content.ID, error) 
 func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.Walked) (catalog.HashedFile, error) {
 	path := filepath.Join(a.path, filepath.FromSlash(e.Local))
 	now := disk.IdentityOf(e.Info)
-	h, known, err := a.knownStill(ctx, path, now)
+	h, known, err := a.verifiedUnchangedFile(ctx, path, now)
 	if !known && err == nil {
-		h, known = a.growing(ctx, path, now)
+		h, known = a.versionBeforeGrowth(ctx, path, now)
 	}
 	if !known && err == nil {
-		err = a.meant(path, now, nil)
+		err = a.checkRestriction(path, now, nil)
 	}
 	if known || err != nil {
 		a.progress.Add(now.Size)
 		return h, err
 	}
 	open := func(flag int) (*os.File, error) { return files.open(e, flag) }
-	h, found, err := a.moved(ctx, path, e.Info, open)
+	h, found, err := a.findMovedFile(ctx, path, e.Info, open)
 	if found || err != nil {
 		a.progress.Add(now.Size)
 	} else {
-		h, err = a.hash(ctx, path, e.Info.Size() >= parallelFrom, open)
+		h, err = a.hashWithRetries(ctx, path, e.Info.Size() >= parallelFrom, open)
 	}
 	if err != nil {
 		return h, err
 	}
-	if err := a.meant(path, now, &h); err != nil {
+	if err := a.checkRestriction(path, now, &h); err != nil {
 		if found {
 			a.found.Add(-1)
 		} else {
@@ -202,11 +202,11 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 			a.earlier.close()
 		}
 	}()
-	w, err := a.walker(root)
+	w, err := a.newWalker(root)
 	if err != nil {
 		return err
 	}
-	w.Problem, w.Ignores = a.problem, a.ignores
+	w.Problem, w.Ignores = a.reportProblem, a.ignores
 	w.Visit = func(e disk.Walked) error {
 		j := treeJob{e, make(chan treeResult, 1)}
 		if e.Dir {
@@ -227,7 +227,7 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 		}
 	}
 	if a.only != 0 {
-		w.Keep = func(l disk.Lost) (bool, error) { return a.asEarlier(ctx, ordered, l) }
+		w.Keep = func(l disk.Lost) (bool, error) { return a.keepEarlierEntries(ctx, ordered, l) }
 	}
 	if a.limits != nil {
 		w.Only = func(dir string) []string { return a.limits.names[dir] }
@@ -235,8 +235,8 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 	if a.enter != nil {
 		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
 	}
-	if a.narrow() {
-		w.Meant = a.meantDir
+	if a.omitsRestricted() {
+		w.Meant = a.checkDirRestriction
 	}
 	if a.only != 0 && a.previous.Watch != nil {
 		w.Mounted = a.previous.Watch.Mounts
@@ -246,7 +246,7 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 		if a.only != 0 && a.previous.Watch != nil {
 			maps.Copy(a.watch.MountIDs, a.previous.Watch.MountIDs)
 		}
-		w.Disk = a.mounted
+		w.Disk = a.recordMount
 	}
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
@@ -261,9 +261,9 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 	return err
 }
 
-// list() waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
+// listEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
 // changing, the listing keeps the previous version of the file or leaves it out. The other files are shared.
-func (a *addJob) list(ctx context.Context, s *report.Share, list, attrs *listing.File, j treeJob) error {
+func (a *addJob) listEntry(ctx context.Context, s *report.Share, list, attrs *listing.File, j treeJob) error {
 	var r treeResult
 	select {
 	case r = <-j.result:
@@ -284,8 +284,8 @@ func (a *addJob) list(ctx context.Context, s *report.Share, list, attrs *listing
 			return nil
 		}
 		p := report.ProblemOf(j.entry.Local, r.err)
-		r.file, p.Kept = a.busy(j, r.err)
-		a.problem(p)
+		r.file, p.Kept = a.previousIfBusy(j, r.err)
+		a.reportProblem(p)
 		if !p.Kept {
 			return nil
 		}
@@ -310,7 +310,7 @@ func (a *addJob) listFile(s *report.Share, list, attrs *listing.File, e names.En
 		s.Files++
 		a.progress.File(string(e.Path))
 		if h.Path != "" {
-			if err := a.put(h); err != nil {
+			if err := a.addToBatch(h); err != nil {
 				return err
 			}
 		}
@@ -336,8 +336,8 @@ const (
 	ignoreTries = 5
 )
 
-// ignoresStand returns disk.ErrIgnoreChanged if an ignore file has changed since it was read.
-func (a *addJob) ignoresStand(ctx context.Context, root *os.Root) error {
+// checkIgnoresUnchanged returns disk.ErrIgnoreChanged if an ignore file has changed since it was read.
+func (a *addJob) checkIgnoresUnchanged(ctx context.Context, root *os.Root) error {
 	if a.watch != nil {
 		a.watch.Ignores = maps.Clone(a.ignores.Sizes)
 	}
@@ -368,7 +368,7 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	} else {
 		o, _ := OptionsOf(r)
 		o.Progress = progress
-		a, s, err = (&addJob{adder: ad, path: path, only: r.Key, seq: r.Seq, enter: enter, options: o}).tries(ctx)
+		a, s, err = (&addJob{adder: ad, path: path, only: r.Key, seq: r.Seq, enter: enter, options: o}).runWithRetries(ctx)
 	}
 	if err != nil {
 		return result, err

@@ -39,10 +39,10 @@ func (a *addJob) openEarlier() (*earlier, error) {
 		e.files, e.attrs = append(e.files, attrs), listing.WalkAttrs(attrs)
 	}
 	e.next, e.stop = iter.Pull2(list.Entries())
-	return e, e.advance()
+	return e, e.readNextEntry()
 }
 
-func (e *earlier) advance() error {
+func (e *earlier) readNextEntry() error {
 	at, err, ok := e.next()
 	if !ok {
 		at = names.Entry{}
@@ -59,35 +59,35 @@ func (e *earlier) close() {
 	}
 }
 
-// of() returns the entries that the previous listing has for l, a file or directory that can't be read now.
+// entriesOf returns the entries that the previous listing has for l, a file or directory that can't be read now.
 // The calls must be in the order of the paths.
-func (e *earlier) of(l disk.Lost) (entries []names.Entry, err error) {
+func (e *earlier) entriesOf(l disk.Lost) (entries []names.Entry, err error) {
 	from := string(l.Path)
 	if l.Dir {
 		from += "/"
 	}
 	for err == nil && e.at.Path != "" && string(e.at.Path) < from {
-		err = e.advance()
+		err = e.readNextEntry()
 	}
 	for err == nil && (e.at.Path == l.Path && !l.Dir || l.Dir && strings.HasPrefix(string(e.at.Path), from)) {
 		if !l.LeavesOut(e.at) {
 			entries = append(entries, e.at)
 		}
-		err = e.advance()
+		err = e.readNextEntry()
 	}
 	return entries, err
 }
 
-// asEarlier handles a file or directory that can't be read now. The new listing gets its entries from the
-// previous version of the share. asEarlier returns false if the previous version has none.
-func (a *addJob) asEarlier(ctx context.Context, ordered chan<- treeJob, l disk.Lost) (bool, error) {
+// keepEarlierEntries handles a file or directory that can't be read now. The new listing gets its entries from the
+// previous version of the share. keepEarlierEntries returns false if the previous version has none.
+func (a *addJob) keepEarlierEntries(ctx context.Context, ordered chan<- treeJob, l disk.Lost) (bool, error) {
 	if a.earlier == nil {
 		var err error
 		if a.earlier, err = a.openEarlier(); err != nil {
 			return false, err
 		}
 	}
-	entries, err := a.earlier.of(l)
+	entries, err := a.earlier.entriesOf(l)
 	if err != nil {
 		return false, err
 	}
@@ -121,9 +121,9 @@ func (a *addJob) earlierFile(p names.Path) (catalog.HashedFile, error) {
 	return catalog.HashedFile{}, nil
 }
 
-// busy() returns the previous record of a file that can't be hashed because of err. It returns false if the
+// previousIfBusy returns the previous record of a file that can't be hashed because of err. It returns false if the
 // file must be left out instead.
-func (a *addJob) busy(j treeJob, err error) (catalog.HashedFile, bool) {
+func (a *addJob) previousIfBusy(j treeJob, err error) (catalog.HashedFile, bool) {
 	path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
 	forFewer := new(forFewerError) // matches the error for a restricted file, which must be left out
 	if a.only == 0 || errors.Is(err, report.ErrNotShareable) || errors.As(err, &forFewer) {
@@ -133,9 +133,9 @@ func (a *addJob) busy(j treeJob, err error) (catalog.HashedFile, bool) {
 	return catalog.HashedFile{Path: path, Record: record, Watched: a.watch != nil}, ok && err == nil
 }
 
-// unchanged() returns the result of a scan that has found no change: the previous share, with the problems
+// unchangedResult returns the result of a scan that has found no change: the previous share, with the problems
 // that the new scan has found.
-func (a *addJob) unchanged(s report.Share) (report.Share, error) {
+func (a *addJob) unchangedResult(s report.Share) (report.Share, error) {
 	a.same = true
 	a.progress.Flush()
 	old := a.previous

@@ -25,9 +25,9 @@ func (e *forFewerError) Error() string {
 	return fmt.Sprintf("it is shared with %s until you add it separately", e.who)
 }
 
-// withhold returns the given error, so that the job leaves out the entry at path. With Options.Narrow,
-// withhold also makes the whole job fail.
-func (a *addJob) withhold(path string, why *forFewerError) error {
+// withholdEntry returns the given error, so that the job leaves out the entry at path. With Options.Narrow,
+// withholdEntry also makes the whole job fail.
+func (a *addJob) withholdEntry(path string, why *forFewerError) error {
 	what := "it"
 	if path != a.path {
 		local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
@@ -59,21 +59,21 @@ type fewer struct {
 // share.
 const fewerMax = 10
 
-// narrow() reports whether the job leaves out restricted files.
-func (a *addJob) narrow() bool { return a.only != 0 || a.options.Narrow }
+// omitsRestricted reports whether the job leaves out restricted files.
+func (a *addJob) omitsRestricted() bool { return a.only != 0 || a.options.Narrow }
 
-func (a *addJob) scope() report.Scope {
+func (a *addJob) effectiveScope() report.Scope {
 	scope := a.options.Scope
 	scope.Unlisted = scope.Unlisted || a.editedUnlisted
 	return scope
 }
 
-// meant() checks whether the new or modified file at path is restricted to fewer people than the share. h is
+// checkRestriction checks whether the new or modified file at path is restricted to fewer people than the share. h is
 // the hashed file, or nil if the file was not hashed yet. If the file must be left out, the error is a
 // forFewerError.
-func (a *addJob) meant(path string, now disk.Identity, h *catalog.HashedFile) error {
+func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.HashedFile) error {
 	ad := a.adder
-	if h == nil && !a.narrow() || now.Size == 0 {
+	if h == nil && !a.omitsRestricted() || now.Size == 0 {
 		return nil
 	}
 	was, known, err := ad.Catalog.File(a.previous.Key, path)
@@ -81,14 +81,14 @@ func (a *addJob) meant(path string, now disk.Identity, h *catalog.HashedFile) er
 		return err
 	}
 	if h == nil { // the file was not hashed yet, so first check whether its path is restricted
-		meantAt := a.meantAt
+		meantAt := a.restrictionAt
 		if known { // the user may have edited the file, so ignore its old restriction, and check only for a restricted download that is replacing it
-			meantAt = a.arrivesAt
+			meantAt = a.downloadRestrictionAt
 		}
 		if why, err := meantAt(path); err != nil {
 			return err
 		} else if why != nil {
-			return a.withhold(path, why)
+			return a.withholdEntry(path, why)
 		}
 		id, ok := ad.withheld.get(path, now)
 		if !ok {
@@ -100,11 +100,11 @@ func (a *addJob) meant(path string, now disk.Identity, h *catalog.HashedFile) er
 	if known {
 		at = ""
 	}
-	by, err := a.fewerHave(at, now, h.Record.ID)
+	by, err := a.checkAudience(at, now, h.Record.ID)
 	switch {
 	case by == nil || err != nil:
 		return err
-	case !a.narrow():
+	case !a.omitsRestricted():
 		a.progress.Exclusive(func() {
 			if len(a.fewer) < fewerMax {
 				a.fewer = append(a.fewer, fewer{path, *by})
@@ -113,20 +113,20 @@ func (a *addJob) meant(path string, now disk.Identity, h *catalog.HashedFile) er
 		return nil
 	}
 	ad.withheld.put(path, now, h.Record.ID)
-	return a.withhold(path, &forFewerError{ad.Access.Who(by.Scope)})
+	return a.withholdEntry(path, &forFewerError{ad.Access.Who(by.Scope)})
 }
 
-// fewerHave checks whether the new share would offer a file to more people than before. If another share
-// offers the same file to fewer people, fewerHave returns that other share. If only a restriction of the file
+// checkAudience checks whether the new share would offer a file to more people than before. If another share
+// offers the same file to fewer people, checkAudience returns that other share. If only a restriction of the file
 // or of its path is recorded, the result has the recorded scope and no path. Otherwise the result is nil.
-func (a *addJob) fewerHave(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
+func (a *addJob) checkAudience(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
 	ad := a.adder
 	files, shares, err := ad.Catalog.Files(id)
 	if err != nil {
 		return nil, err
 	}
 	for i, r := range shares {
-		if !a.scope().Wider(r.Scope) {
+		if !a.effectiveScope().Wider(r.Scope) {
 			return nil, nil // through the share r, the same people can already download the file
 		}
 		// Many directories may have a copy of the same file, such as a licence. So the restriction of a
@@ -140,15 +140,15 @@ func (a *addJob) fewerHave(path string, now disk.Identity, id content.ID) (by *c
 		return by, nil
 	}
 	known, err := ad.Catalog.RestrictedFile(path, id)
-	if err != nil || known == nil || !a.scope().Wider(*known) {
+	if err != nil || known == nil || !a.effectiveScope().Wider(*known) {
 		return nil, err
 	}
 	return &catalog.Record{Share: report.Share{Scope: *known}}, nil
 }
 
-// meantAt returns a *forFewerError if the file or directory at path is restricted to fewer people than the
+// restrictionAt returns a *forFewerError if the file or directory at path is restricted to fewer people than the
 // new share, otherwise nil.
-func (a *addJob) meantAt(path string) (*forFewerError, error) {
+func (a *addJob) restrictionAt(path string) (*forFewerError, error) {
 	known, err := a.adder.Catalog.RestrictedAt(path)
 	if err != nil {
 		return nil, err
@@ -160,25 +160,25 @@ func (a *addJob) meantAt(path string) (*forFewerError, error) {
 	if ok {
 		known = &r.Scope
 	}
-	if known != nil && a.scope().Wider(*known) {
+	if known != nil && a.effectiveScope().Wider(*known) {
 		return &forFewerError{a.adder.Access.Who(*known)}, nil
 	}
-	return a.arrivesAt(path)
+	return a.downloadRestrictionAt(path)
 }
 
-// arrivesAt is like meantAt, but considers only downloads that are being saved at path.
-func (a *addJob) arrivesAt(path string) (*forFewerError, error) {
-	if scope, comes := a.adder.Access.Arrives(path, a.scope()); comes {
+// downloadRestrictionAt is like restrictionAt, but considers only downloads that are being saved at path.
+func (a *addJob) downloadRestrictionAt(path string) (*forFewerError, error) {
+	if scope, comes := a.adder.Access.Arrives(path, a.effectiveScope()); comes {
 		return &forFewerError{a.adder.Access.Who(scope)}, nil
 	}
 	return nil, nil
 }
 
-// meantDir checks whether a directory that the walk has found is restricted to fewer people than the share.
+// checkDirRestriction checks whether a directory that the walk has found is restricted to fewer people than the share.
 // If the directory must be left out, the error is a forFewerError.
-func (a *addJob) meantDir(local string) error {
+func (a *addJob) checkDirRestriction(local string) error {
 	path := filepath.Join(a.path, filepath.FromSlash(local))
-	why, err := a.meantAt(path)
+	why, err := a.restrictionAt(path)
 	if why == nil || err != nil {
 		return err
 	}
@@ -188,13 +188,13 @@ func (a *addJob) meantDir(local string) error {
 		}
 		break
 	}
-	return a.withhold(path, why)
+	return a.withholdEntry(path, why)
 }
 
-// tellFewer warns about the files in a.fewer: they were restricted to fewer people before, and more people
+// warnNoLongerRestricted warns about the files in a.fewer: they were restricted to fewer people before, and more people
 // can download them now. It skips files inside the shares in the argument told, because the user was already
 // warned about these shares.
-func (a *addJob) tellFewer(s report.Share, told []catalog.Record) {
+func (a *addJob) warnNoLongerRestricted(s report.Share, told []catalog.Record) {
 	for _, f := range a.fewer {
 		covered := false
 		for _, r := range told {

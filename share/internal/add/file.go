@@ -19,10 +19,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// file() hashes the single file at a.path. If the catalog has a record of the unchanged file, it does not open
+// hashSingleFile hashes the single file at a.path. If the catalog has a record of the unchanged file, it does not open
 // the file.
-func (a *addJob) file(ctx context.Context, s *report.Share, info fs.FileInfo) error {
-	if now := disk.IdentityOf(info); !now.Settable() && !a.isOwn(now) { // for a settable identity, hash() also compares a part of the data
+func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.FileInfo) error {
+	if now := disk.IdentityOf(info); !now.Settable() && !a.isInDataDir(now) { // for a settable identity, hashWithRetries also compares a part of the data
 		h, ok, err := a.unchangedFile(a.path, now)
 		if err != nil {
 			return err
@@ -30,7 +30,7 @@ func (a *addJob) file(ctx context.Context, s *report.Share, info fs.FileInfo) er
 		if ok {
 			a.progress.Add(now.Size)
 			s.ID, s.Size = h.Record.ID, now.Size
-			return a.put(h)
+			return a.addToBatch(h)
 		}
 	}
 	end, err := a.beginReading(ctx, info.Size())
@@ -43,23 +43,23 @@ func (a *addJob) file(ctx context.Context, s *report.Share, info fs.FileInfo) er
 		if err != nil {
 			return err
 		}
-		if h, ok := a.growing(ctx, a.path, now); ok {
+		if h, ok := a.versionBeforeGrowth(ctx, a.path, now); ok {
 			s.ID, s.Size = h.Record.ID, h.Record.Identity.Size
-			return a.put(h)
+			return a.addToBatch(h)
 		}
-		if err := a.meant(a.path, now, nil); err != nil {
+		if err := a.checkRestriction(a.path, now, nil); err != nil {
 			return err
 		}
 	}
-	h, err := a.hash(ctx, a.path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(a.path, flag, 0) })
-	if err == nil && a.narrow() {
-		err = a.meant(a.path, h.Record.Identity, &h)
+	h, err := a.hashWithRetries(ctx, a.path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(a.path, flag, 0) })
+	if err == nil && a.omitsRestricted() {
+		err = a.checkRestriction(a.path, h.Record.Identity, &h)
 	}
 	if err != nil {
 		return err
 	}
 	s.ID, s.Size = h.Record.ID, h.Record.Identity.Size
-	return a.put(h)
+	return a.addToBatch(h)
 }
 
 // unchangedFile returns the record of the file at path, if its identity is still the recorded one.
@@ -80,10 +80,10 @@ func (a *addJob) unchangedFile(path string, identity disk.Identity) (h catalog.H
 	return catalog.HashedFile{Path: path, Record: was, Watched: a.watch != nil}, true, nil
 }
 
-// knownStill is like unchangedFile, but also looks for changes that the identity of a file does not show. Such
-// changes are possible on a disk where programs can restore all times of a file. To find them, a scan relies
+// verifiedUnchangedFile is like unchangedFile, but also looks for changes that the identity of a file does not show.
+// Such changes are possible on a disk where programs can restore all times of a file. To find them, a scan relies
 // on the system's notifications, and other jobs usually read a part of the file.
-func (a *addJob) knownStill(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
+func (a *addJob) verifiedUnchangedFile(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
 	h, ok, err := a.unchangedFile(path, now)
 	if !ok || err != nil || !now.Settable() {
 		return h, ok, err
@@ -107,9 +107,9 @@ func (a *addJob) knownStill(ctx context.Context, path string, now disk.Identity)
 	return h, err == nil, ctx.Err()
 }
 
-// stands() returns the record of a file if only its ctime has changed, but not its data. Otherwise it returns
-// catalog.ErrChanged.
-func (a *addJob) stands(ctx context.Context, path string, file *os.File, now disk.Identity) (catalog.HashedFile, error) {
+// recordIfOnlyCtimeChanged returns the record of a file if only its ctime has changed, but not its data. Otherwise it
+// returns catalog.ErrChanged.
+func (a *addJob) recordIfOnlyCtimeChanged(ctx context.Context, path string, file *os.File, now disk.Identity) (catalog.HashedFile, error) {
 	f, ok, err := a.adder.Catalog.File(a.previous.Key, path)
 	if err != nil {
 		return catalog.HashedFile{}, err
@@ -119,7 +119,7 @@ func (a *addJob) stands(ctx context.Context, path string, file *os.File, now dis
 	}
 	h := catalog.File{FileRecord: f, Path: path, Share: a.previous.Key}
 	switch {
-	case f.Identity == now: // knownStill has doubted the identity, because programs can restore it on this disk
+	case f.Identity == now: // verifiedUnchangedFile has doubted the identity, because programs can restore it on this disk
 		err = a.adder.Files.Compare(ctx, &h, file, now, local.AllGroups(now.Size))
 	case f.Identity.Ctime == disk.CtimeUnknown:
 		err = a.adder.Files.LookAgain(ctx, &h, file, now, local.AllGroups(now.Size), true)
@@ -133,10 +133,10 @@ func (a *addJob) stands(ctx context.Context, path string, file *os.File, now dis
 	return catalog.HashedFile{Path: path, Record: h.FileRecord, Watched: a.watch != nil}, err
 }
 
-// hashTries is the maximum number of times that hash() reads a file that changes while it is being read.
+// hashTries is the maximum number of times that hashWithRetries reads a file that changes while it is being read.
 const hashTries = 3
 
-func (a *addJob) hash(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
+func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	for try := 1; ; try++ {
 		h, err := a.hashOnce(ctx, path, parallel, open)
 		if err == nil || try == hashTries || a.only != 0 || !errors.Is(err, report.ErrModified) { // a scan does not hash the file again, because the next scan will
@@ -152,10 +152,10 @@ func (a *addJob) hashOnce(ctx context.Context, path string, parallel bool, open 
 	}
 	defer f.Close()
 	before := disk.IdentityOf(info)
-	if a.isOwn(disk.AddNumber(before, f)) {
+	if a.isInDataDir(disk.AddNumber(before, f)) {
 		return catalog.HashedFile{}, fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
-	if h, ok, err := a.knownStill(ctx, path, before); ok || err != nil {
+	if h, ok, err := a.verifiedUnchangedFile(ctx, path, before); ok || err != nil {
 		a.progress.Add(before.Size)
 		return h, err
 	}
@@ -163,7 +163,7 @@ func (a *addJob) hashOnce(ctx context.Context, path string, parallel bool, open 
 		return catalog.HashedFile{}, catalog.ErrChanged // the next run hashes the file
 	}
 	if a.compare {
-		return a.stands(ctx, path, f, before)
+		return a.recordIfOnlyCtimeChanged(ctx, path, f, before)
 	}
 	start, written := time.Now(), disk.HasWriter(f)
 	if written && a.isIncomplete(ctx, path, before) {
@@ -185,7 +185,7 @@ func (a *addJob) hashOnce(ctx context.Context, path string, parallel bool, open 
 		return catalog.HashedFile{}, err
 	}
 	switch now := disk.IdentityOf(after); {
-	case now != before && !shorter && before.MayHaveGrown(now) && a.mayGrow(ctx, path, before) && holdsStill(f, id, before.Size, outboard):
+	case now != before && !shorter && before.MayHaveGrown(now) && a.mayGrow(ctx, path, before) && stillBeginsWith(f, id, before.Size, outboard):
 		growing = true
 	case now != before:
 		return catalog.HashedFile{}, fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
@@ -209,7 +209,7 @@ const newFileRest = time.Minute
 
 // isIncomplete reports whether a scan must not share the present version of a file that a program has open for
 // writing, because the program has changed it recently. A file that has only grown is shared, because its
-// previous version was also a part of it; see growing.
+// previous version was also a part of it; see versionBeforeGrowth.
 func (a *addJob) isIncomplete(ctx context.Context, path string, now disk.Identity) bool {
 	if a.only == 0 || a.watch == nil {
 		return false
@@ -221,7 +221,7 @@ func (a *addJob) isIncomplete(ctx context.Context, path string, now disk.Identit
 	if !changedWithin(now, rest) {
 		return false
 	}
-	_, grew := a.onlyGrew(ctx, path, now)
+	_, grew := a.previousIfOnlyGrown(ctx, path, now)
 	return !grew
 }
 
@@ -229,8 +229,8 @@ func changedWithin(f disk.Identity, last time.Duration) bool {
 	return time.Since(time.Unix(0, cmp.Or(f.Ctime, f.Mtime))) <= last
 }
 
-// holdsStill reports whether r still begins with the data that was just hashed. It checks only samples.
-func holdsStill(r io.ReaderAt, id content.ID, size int64, o *content.Outboard) bool {
+// stillBeginsWith reports whether r still begins with the data that was just hashed. It checks only samples.
+func stillBeginsWith(r io.ReaderAt, id content.ID, size int64, o *content.Outboard) bool {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	for i := range local.Sampled(size) {
@@ -252,7 +252,7 @@ const (
 	batchBytes = 8 << 20
 )
 
-func (a *addJob) put(h catalog.HashedFile) error {
+func (a *addJob) addToBatch(h catalog.HashedFile) error {
 	if a.compare {
 		return nil // this run only compares, so the existing records stay
 	}
@@ -261,10 +261,10 @@ func (a *addJob) put(h catalog.HashedFile) error {
 	if a.limits != nil || len(a.batch) < min(max(catalog.BatchMax, a.recorded/batchPart), batchMost) && a.batchBytes < batchBytes {
 		return nil
 	}
-	return a.flush()
+	return a.flushBatch()
 }
 
-func (a *addJob) flush() error {
+func (a *addJob) flushBatch() error {
 	if len(a.batch) == 0 {
 		return nil
 	}

@@ -23,9 +23,9 @@ type ownFiles struct {
 	till    time.Time
 }
 
-// refuseHome follows symbolic links in a.path, and returns ErrNotShareable if the result is in a data
+// refuseDataDir follows symbolic links in a.path, and returns ErrNotShareable if the result is in a data
 // directory. The parameter plain is true if a.path itself is a regular file, and not a link to one.
-func (a *addJob) refuseHome(plain bool) error {
+func (a *addJob) refuseDataDir(plain bool) error {
 	known := a.adder.own.Load()
 	if known == nil || time.Now().After(known.till) {
 		files, err := a.adder.homeFiles()
@@ -39,7 +39,7 @@ func (a *addJob) refuseHome(plain bool) error {
 	if plain && known.outside == dir {
 		return nil // dir is known to be outside the data directory; hashOnce still refuses a hard link to a file inside it
 	}
-	inside, err := disk.InsideHome(a.path, a.isOwn)
+	inside, err := disk.InsideHome(a.path, a.isInDataDir)
 	if err == nil && inside && !a.adder.Files.Temporary(a.path) {
 		err = fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
@@ -74,9 +74,9 @@ func (ad *Adder) homeFiles() ([]disk.Identity, error) {
 	return own, nil
 }
 
-// isOwn reports whether an existing file is in this peer's data directory. It reads the data directory again
+// isInDataDir reports whether an existing file is in this peer's data directory. It reads the data directory again
 // to be sure, because a new file may have the inode number of a deleted one.
-func (a *addJob) isOwn(id disk.Identity) bool {
+func (a *addJob) isInDataDir(id disk.Identity) bool {
 	if !slices.ContainsFunc(a.own, id.SameFile) {
 		return false
 	}

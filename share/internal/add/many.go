@@ -54,13 +54,13 @@ func (ad *Adder) AddMany(ctx context.Context, paths []string, o Options) []Outco
 			rest = append(rest, i)
 		}
 	}
-	ad.addBeside(ctx, paths, o, all, rest)
+	ad.addConcurrently(ctx, paths, o, all, rest)
 	return all
 }
 
-// addBeside adds the paths with the given indices as Add does, several at a time. Paths with the same base name
+// addConcurrently adds the paths with the given indices as Add does, several at a time. Paths with the same base name
 // are added one after the other.
-func (ad *Adder) addBeside(ctx context.Context, paths []string, o Options, all []Outcome, which []int) {
+func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options, all []Outcome, which []int) {
 	o.Progress = nil // progress would start again with each path
 	o.Lstat = nil    // the file may have changed since the caller called os.Lstat
 	reading := semaphore.NewWeighted(manyBytes)
@@ -68,24 +68,24 @@ func (ad *Adder) addBeside(ctx context.Context, paths []string, o Options, all [
 		o := o
 		o.WarnMessage = all[i].addWarning
 		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
-		all[i].Share, all[i].key, all[i].Err = a.add(ctx)
+		all[i].Share, all[i].key, all[i].Err = a.runForUser(ctx)
 	}
 	busy, first := map[string]bool{}, 0
 	for at, i := range which {
 		name := filepath.Base(paths[i])
 		if busy[name] {
-			each(which[first:at], manyAtOnce, add)
+			forEachParallel(which[first:at], manyAtOnce, add)
 			first = at
 			clear(busy)
 		}
 		busy[name] = true
 	}
-	each(which[first:], manyAtOnce, add)
+	forEachParallel(which[first:], manyAtOnce, add)
 }
 
-// each calls do for each element of which, from several goroutines. Each goroutine handles many elements,
+// forEachParallel calls do for each element of which, from several goroutines. Each goroutine handles many elements,
 // because the stack of a new goroutine must first grow.
-func each(which []int, goroutines int, do func(int)) {
+func forEachParallel(which []int, goroutines int, do func(int)) {
 	var next atomic.Int64
 	var g sync.WaitGroup
 	for range min(goroutines, len(which)) {
@@ -126,14 +126,14 @@ func (ad *Adder) addTogether(ctx context.Context, paths []string, o Options, all
 			shared = append(shared, i)
 		}
 	}
-	goroutines := 2 * runtime.GOMAXPROCS(0) // more than processors, because some wait for the disk
-	each(shared, goroutines, func(i int) {  // before the new files are hashed, because that may take long
+	goroutines := 2 * runtime.GOMAXPROCS(0)           // more than processors, because some wait for the disk
+	forEachParallel(shared, goroutines, func(i int) { // before the new files are hashed, because that may take long
 		a := &addJob{adder: ad, path: paths[i], options: o}
 		if ctx.Err() == nil && a.isUnchanged(&known[i]) {
 			all[i].Share, all[i].key = known[i].Share.Share, known[i].Share.Key
 		}
 	})
-	each(fresh, goroutines, func(i int) {
+	forEachParallel(fresh, goroutines, func(i int) {
 		if ctx.Err() == nil {
 			works[i] = &addJob{adder: ad, path: paths[i], options: o, progress: meter}
 			files[i] = works[i].newFile(ctx)
@@ -162,7 +162,7 @@ func (ad *Adder) addTogether(ctx context.Context, paths []string, o Options, all
 		all[i].Share, all[i].key = f.Record.Share, f.Record.Key
 		if !f.Alone {
 			works[i].options.WarnMessage = all[i].addWarning
-			works[i].tellScope(f.Record.Share)
+			works[i].warnScopeChanged(f.Record.Share)
 		}
 	}
 	meter.Flush()
@@ -200,13 +200,13 @@ func (a *addJob) isUnchanged(k *catalog.Known) bool {
 	if a.checkRequest() != nil {
 		return false
 	}
-	s, info, err := a.describe()
+	s, info, err := a.describeShare()
 	if err != nil || s.Kind != names.KindFile || s.Name != k.Share.Name {
 		return false
 	}
 	now := disk.IdentityOf(info)
 	h, ok, err := a.unchangedFile(a.path, now)
-	if err != nil || !ok || now.Settable() || a.isOwn(now) {
+	if err != nil || !ok || now.Settable() || a.isInDataDir(now) {
 		return false
 	}
 	s.ID, s.Size = h.Record.ID, now.Size
@@ -219,12 +219,12 @@ func (a *addJob) newFile(ctx context.Context) *catalog.NewFile {
 	if a.checkRequest() != nil {
 		return nil
 	}
-	s, info, err := a.describe()
+	s, info, err := a.describeShare()
 	if err != nil || info.IsDir() || info.Size() > manyBytes/2 {
 		return nil
 	}
 	a.progress.Expect(info.Size())
-	if err := a.file(ctx, &s, info); err != nil || len(a.batch) != 1 {
+	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.batch) != 1 {
 		return nil
 	}
 	return &catalog.NewFile{Record: catalog.Record{Share: s}, File: a.batch[0]}

@@ -15,7 +15,7 @@ import (
 // It uses only the fields Name, Hidden and Exclude of the options. The size is approximate if files change.
 func (ad *Adder) Measure(ctx context.Context, path string, o Options) (report.Share, error) {
 	a := &addJob{adder: ad, path: path, options: o}
-	s, info, err := a.describe()
+	s, info, err := a.describeShare()
 	if err != nil || s.Kind == names.KindFile {
 		if err == nil {
 			s.Size = info.Size()
@@ -27,7 +27,7 @@ func (ad *Adder) Measure(ctx context.Context, path string, o Options) (report.Sh
 		return s, err
 	}
 	defer root.Close()
-	w, err := a.walker(root)
+	w, err := a.newWalker(root)
 	if err != nil {
 		return s, err
 	}
@@ -42,14 +42,14 @@ func (ad *Adder) Measure(ctx context.Context, path string, o Options) (report.Sh
 	return s, w.Walk(ctx)
 }
 
-// walker returns a Walker for the entries of the directory at a.path that are shared. The caller sets the
+// newWalker returns a Walker for the entries of the directory at a.path that are shared. The caller sets the
 // other fields.
-func (a *addJob) walker(root *os.Root) (*disk.Walker, error) {
+func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 	excluded, err := disk.ReadPatterns(a.options.Exclude)
 	return &disk.Walker{
 		Root: root, Hidden: a.options.Hidden, Exclude: excluded,
 		Skip: func(local string, id disk.Identity, dir bool) bool {
-			return a.isOwn(id) || a.options.Watch && !dir && isTemporary(local) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
+			return a.isInDataDir(id) || a.options.Watch && !dir && isTemporary(local) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
 		},
 	}, err
 }

@@ -27,9 +27,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// how() returns the options to record for a directory. It returns nil for a file, and for a watched share,
+// optionsToRecord returns the options to record for a directory. It returns nil for a file, and for a watched share,
 // because its catalog.WatchRecord already has the options.
-func (a *addJob) how(s report.Share) *catalog.HowAdded {
+func (a *addJob) optionsToRecord(s report.Share) *catalog.HowAdded {
 	if s.Kind != names.KindDir || a.watch != nil {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s repor
 		}
 		return r.Share, false, err
 	}
-	a, s, err := (&addJob{adder: ad, path: path, only: r.Key, seq: r.Seq, editedUnlisted: unlist && r.Watch == nil, options: o}).tries(ctx)
+	a, s, err := (&addJob{adder: ad, path: path, only: r.Key, seq: r.Seq, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
 	if errors.Is(err, catalog.ErrReplaced) { // the user has added the path again in the meantime, so begin with the new share
 		return ad.Refresh(ctx, path, unlist)
 	}
@@ -75,7 +75,7 @@ func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error)
 		return ad.Files.Whole(ctx, r)
 	}
 	a := &addJob{adder: ad, path: path, previous: r, only: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
-	_, err = a.run(ctx)
+	_, err = a.readAndShare(ctx)
 	if errors.Is(err, catalog.ErrChanged) || errors.Is(err, catalog.ErrReplaced) || errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -123,22 +123,22 @@ func New(c Config) *Adder { return &Adder{Config: c} }
 // AddOnce is like Add, but does not retry if a file changes in the meantime. It reports its progress to
 // meter.
 func (ad *Adder) AddOnce(ctx context.Context, path string, o Options, meter *report.Meter) (report.Share, error) {
-	return (&addJob{adder: ad, path: path, options: o, progress: meter}).run(ctx)
+	return (&addJob{adder: ad, path: path, options: o, progress: meter}).readAndShare(ctx)
 }
 
-// tellScope warns if people can now download files of s that they could not download before. It also warns if
+// warnScopeChanged warns if people can now download files of s that they could not download before. It also warns if
 // s is restricted, but other people can still download the same files through another share.
-func (a *addJob) tellScope(s report.Share) {
+func (a *addJob) warnScopeChanged(s report.Share) {
 	ad := a.adder
 	who := ad.Access.Who
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
 	}
-	kept := a.alone() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
+	kept := a.wasAlone() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
 	if !kept {
-		a.tellRemembered(s)
+		a.warnEarlierRestriction(s)
 	}
-	a.tellMore()
+	a.warnOptionsDropped()
 	if kept {
 		return
 	}
@@ -154,10 +154,10 @@ func (a *addJob) tellScope(s report.Share) {
 			a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(r.Scope), names.Escape(r.Path))
 		}
 	}
-	a.tellFewer(s, others)
+	a.warnNoLongerRestricted(s, others)
 }
 
-func (a *addJob) tellMore() {
+func (a *addJob) warnOptionsDropped() {
 	was, _ := OptionsOf(a.previous)
 	for _, pattern := range was.Exclude {
 		if !slices.Contains(a.options.Exclude, pattern) {
@@ -169,10 +169,10 @@ func (a *addJob) tellMore() {
 	}
 }
 
-// tellRemembered compares s with the restriction that the catalog may have recorded for the same file or
-// directory before it was shared, for example during a download. If the scope of s is wider, tellRemembered
+// warnEarlierRestriction compares s with the restriction that the catalog may have recorded for the same file or
+// directory before it was shared, for example during a download. If the scope of s is wider, warnEarlierRestriction
 // warns the user and deletes the restriction, because the scope of s replaces it.
-func (a *addJob) tellRemembered(s report.Share) {
+func (a *addJob) warnEarlierRestriction(s report.Share) {
 	ad := a.adder
 	known, err := ad.Catalog.RestrictedFile(s.Path, s.ID)
 	if err == nil && (known == nil || !s.Scope.Wider(*known)) {

@@ -136,8 +136,8 @@ func (a *addJob) reviseShare(ctx context.Context, s report.Share) (report.Share,
 	if err := files[3].PatchAttrs(attrs, files[1], a.limits.lines); err != nil {
 		return s, err
 	}
-	if s.ID, err = a.keep(ctx, files[2]); err == nil && files[3].Size() > 0 {
-		s.Attrs, err = a.keep(ctx, files[3])
+	if s.ID, err = a.storeListing(ctx, files[2]); err == nil && files[3].Size() > 0 {
+		s.Attrs, err = a.storeListing(ctx, files[3])
 	}
 	if err != nil {
 		return s, err
@@ -160,7 +160,7 @@ func (ad *Adder) scanFiles(ctx context.Context, r catalog.Record, files []string
 	if err != nil {
 		return a, r.Share, err
 	}
-	s, err := a.run(ctx)
+	s, err := a.readAndShare(ctx)
 	if err != nil && !errors.Is(err, catalog.ErrReplaced) && !errors.Is(err, catalog.ErrAway) && ctx.Err() == nil {
 		ad.Log.Debug("scanning single files of a watched share failed", "path", r.Path, "err", err)
 		err = watch.ErrWhole

@@ -119,7 +119,7 @@ func (c *Catalog) FirstFiles(r Record, most int) (files []File, err error) {
 
 // DeviceOf returns the device number that is recorded for the first file of r, or 0 if r has no files.
 func (c *Catalog) DeviceOf(r Record) (uint64, error) {
-	return view(c.db, func(tx *bbolt.Tx) (uint64, error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (uint64, error) {
 		k, v := tx.Bucket(bucketFiles).Cursor().Seek(append(r.Key.Bytes(), r.Path...))
 		if !bytes.HasPrefix(k, append(r.Key.Bytes(), r.Path...)) {
 			return 0, nil

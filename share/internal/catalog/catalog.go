@@ -83,12 +83,12 @@ func Open(path string) (_ *Catalog, err error) {
 			err = &DamagedError{path, err}
 		}
 	}()
-	if err := checkWhole(path); err != nil {
+	if err := checkNotTruncated(path); err != nil {
 		return nil, fmt.Errorf("open catalog %s: %w", path, err)
 	}
 	// NoFreelistSync is not set, so bbolt writes its list of free pages with each change. Without this list,
 	// bbolt.Open would read the whole file, which takes 0.7 s for a million files.
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockWait, FreelistType: bbolt.FreelistMapType, InitialMmapSize: mapped()})
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockWait, FreelistType: bbolt.FreelistMapType, InitialMmapSize: initialMapSize()})
 	if err != nil {
 		return nil, fmt.Errorf("open catalog %s: %w", path, err)
 	}
@@ -101,17 +101,17 @@ func Open(path string) (_ *Catalog, err error) {
 				return err
 			}
 		}
-		return errors.Join(makeWords(tx), makeListed(tx))
+		return errors.Join(makeWordIndex(tx), makeListedIndex(tx))
 	})
 	var misplaced []listingAt
 	if err == nil {
-		misplaced, err = c.clear(ListingDir(filepath.Dir(path)))
+		misplaced, err = c.clearUnfinished(ListingDir(filepath.Dir(path)))
 	}
 	if err == nil {
 		err = c.moveListings(misplaced)
 	}
 	if err == nil {
-		err = c.doubt()
+		err = c.markUnsyncedForReread()
 	}
 	if err == nil {
 		err = c.clearListings(ListingDir(filepath.Dir(path)))
@@ -122,9 +122,9 @@ func Open(path string) (_ *Catalog, err error) {
 	return c, nil
 }
 
-// mapped returns the initial size of the memory map. It is large, because when the file outgrows its map,
+// initialMapSize returns the initial size of the memory map. It is large, because when the file outgrows its map,
 // writers must wait for readers. On Windows it is 0, because the file would become as large as the map.
-func mapped() int {
+func initialMapSize() int {
 	if runtime.GOOS == "windows" {
 		return 0
 	}
@@ -135,9 +135,9 @@ func mapped() int {
 // lock.
 const lockWait = 2 * time.Second
 
-// checkWhole returns an error if the file at path is truncated, because bbolt maps it into memory, and the
+// checkNotTruncated returns an error if the file at path is truncated, because bbolt maps it into memory, and the
 // system kills a process that reads a map beyond the end of the file.
-func checkWhole(path string) error {
+func checkNotTruncated(path string) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil // Open creates the file
@@ -161,9 +161,9 @@ func checkWhole(path string) error {
 // Close closes the file. All changes are on the disk already.
 func (c *Catalog) Close() error { return c.db.Close() }
 
-// clear deletes the shares that a crash has left partly added or partly removed. It also returns the listings
+// clearUnfinished deletes the shares that a crash has left partly added or partly removed. It also returns the listings
 // whose recorded path is not in the directory dir.
-func (c *Catalog) clear(dir string) (misplaced []listingAt, err error) {
+func (c *Catalog) clearUnfinished(dir string) (misplaced []listingAt, err error) {
 	var stale []Key
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(bucketShares).ForEach(func(k, v []byte) error {
@@ -212,7 +212,7 @@ func (c *Catalog) Unsynced() { c.db.NoSync = true }
 
 // Writes returns the number of write transactions. It is for tests.
 func (c *Catalog) Writes() (int, error) {
-	return view(c.db, func(tx *bbolt.Tx) (int, error) { return tx.ID(), nil })
+	return viewResult(c.db, func(tx *bbolt.Tx) (int, error) { return tx.ID(), nil })
 }
 
 // PagesWritten returns the number of pages that write transactions have allocated. It is for tests.
@@ -224,7 +224,7 @@ func (c *Catalog) PagesWritten() int64 {
 // Sizes returns the number of records in each bucket that is not empty, except bucketWithdrawals. Tests use
 // it to check that no record is left behind.
 func (c *Catalog) Sizes() (map[string]int, error) {
-	return view(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
 		sizes := map[string]int{}
 		return sizes, tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
 			return b.ForEach(func(k, v []byte) error {
@@ -237,9 +237,9 @@ func (c *Catalog) Sizes() (map[string]int, error) {
 	})
 }
 
-// entries() yields the keys that begin with prefix, and their values. The bucket must not be changed during
+// entriesWithPrefix yields the keys that begin with prefix, and their values. The bucket must not be changed during
 // the iteration.
-func entries(b *bbolt.Bucket, prefix []byte) iter.Seq2[[]byte, []byte] {
+func entriesWithPrefix(b *bbolt.Bucket, prefix []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
 		cursor := b.Cursor()
 		k, v := cursor.Seek(prefix)
@@ -251,7 +251,7 @@ func entries(b *bbolt.Bucket, prefix []byte) iter.Seq2[[]byte, []byte] {
 
 func deletePrefix(b *bbolt.Bucket, prefix []byte) error {
 	var keys [][]byte // collected before the first deletion, because a deletion invalidates the cursor
-	for k := range entries(b, prefix) {
+	for k := range entriesWithPrefix(b, prefix) {
 		keys = append(keys, bytes.Clone(k))
 	}
 	for _, k := range keys {
@@ -300,11 +300,11 @@ type database struct {
 }
 
 func (d database) View(fn func(*bbolt.Tx) error) error {
-	return d.guard(func() error { return d.DB.View(fn) })
+	return d.runGuarded(func() error { return d.DB.View(fn) })
 }
 
 func (d database) Update(fn func(*bbolt.Tx) error) error {
-	return d.guard(func() error {
+	return d.runGuarded(func() error {
 		return d.DB.Update(func(tx *bbolt.Tx) error {
 			// AllocSize is the number of bytes by which the file grows. bbolt's default of 16 MiB is too much
 			// for a small file. bbolt does not notice that a file is small, because it looks at the size of
@@ -315,7 +315,7 @@ func (d database) Update(fn func(*bbolt.Tx) error) error {
 	})
 }
 
-func closed(err error) error {
+func translateClosed(err error) error {
 	if errors.Is(err, bbolterrors.ErrDatabaseNotOpen) {
 		return node.ErrClosed
 	}
@@ -340,9 +340,9 @@ type commits struct {
 	waiting []*change // guarded by mu
 }
 
-// update makes a change, together with the changes of other callers, and returns when the change is on the
+// updateBatched makes a change, together with the changes of other callers, and returns when the change is on the
 // disk. If the change of another caller fails, fn is called again, so fn must set all its results each time.
-func (c *Catalog) update(fn func(*bbolt.Tx) error) error {
+func (c *Catalog) updateBatched(fn func(*bbolt.Tx) error) error {
 	own := &change{fn, make(chan error, 1)}
 	c.commits.mu.Lock()
 	c.commits.waiting = append(c.commits.waiting, own)
@@ -357,13 +357,13 @@ func (c *Catalog) update(fn func(*bbolt.Tx) error) error {
 	group := c.commits.waiting
 	c.commits.waiting = nil
 	c.commits.mu.Unlock()
-	c.commit(group)
+	c.commitChanges(group)
 	return <-own.done
 }
 
-// commit makes the given changes in one transaction. A change that fails is left out, and only its caller
+// commitChanges makes the given changes in one transaction. A change that fails is left out, and only its caller
 // gets the error.
-func (c *Catalog) commit(group []*change) {
+func (c *Catalog) commitChanges(group []*change) {
 	for len(group) > 0 {
 		failed := -1
 		err := c.db.Update(func(tx *bbolt.Tx) error {
@@ -405,7 +405,7 @@ var (
 	followedFiles = table[FollowedFile]{bucketFollowedFiles, decodeFollowedFile}
 )
 
-func (t table[V]) in(tx *bbolt.Tx, key []byte) (record V, ok bool, err error) {
+func (t table[V]) getInTx(tx *bbolt.Tx, key []byte) (record V, ok bool, err error) {
 	v := tx.Bucket(t.bucket).Get(key)
 	if v == nil {
 		return record, false, nil
@@ -416,7 +416,7 @@ func (t table[V]) in(tx *bbolt.Tx, key []byte) (record V, ok bool, err error) {
 
 func (t table[V]) get(db database, key []byte) (record V, ok bool, err error) {
 	err = db.View(func(tx *bbolt.Tx) error {
-		record, ok, err = t.in(tx, key)
+		record, ok, err = t.getInTx(tx, key)
 		return err
 	})
 	return record, ok, err
@@ -426,9 +426,9 @@ func (t table[V]) get(db database, key []byte) (record V, ok bool, err error) {
 // bbolt can't reuse pages while one is open.
 const PageMax = 256
 
-// all() yields the records whose keys begin with prefix, in the order of their keys or backwards. The
+// iterateRecords yields the records whose keys begin with prefix, in the order of their keys or backwards. The
 // iteration begins at the given key. No transaction is open while the caller handles a record.
-func (t table[V]) all(db database, prefix, at []byte, backwards bool) iter.Seq2[V, error] {
+func (t table[V]) iterateRecords(db database, prefix, at []byte, backwards bool) iter.Seq2[V, error] {
 	step := (*bbolt.Cursor).Next
 	if backwards {
 		step = (*bbolt.Cursor).Prev
@@ -468,7 +468,7 @@ func (t table[V]) all(db database, prefix, at []byte, backwards bool) iter.Seq2[
 	}
 }
 
-func view[T any](db database, fn func(*bbolt.Tx) (T, error)) (result T, err error) {
+func viewResult[T any](db database, fn func(*bbolt.Tx) (T, error)) (result T, err error) {
 	err = db.View(func(tx *bbolt.Tx) error {
 		result, err = fn(tx)
 		return err

@@ -21,7 +21,7 @@ func TestChangesThatComeTogetherAreOneTransaction(t *testing.T) {
 	started, goOn := make(chan struct{}), make(chan struct{})
 	var g sync.WaitGroup
 	g.Go(func() {
-		c.update(func(*bbolt.Tx) error {
+		c.updateBatched(func(*bbolt.Tx) error {
 			close(started)
 			<-goOn
 			return nil
@@ -34,7 +34,7 @@ func TestChangesThatComeTogetherAreOneTransaction(t *testing.T) {
 	for i := range callers {
 		g.Go(func() {
 			if i == 7 {
-				errs[i] = c.update(func(*bbolt.Tx) error { return failed })
+				errs[i] = c.updateBatched(func(*bbolt.Tx) error { return failed })
 				return
 			}
 			r := Record{Share: report.Share{Path: filepath.Join("/", fmt.Sprint(i)), Name: names.Name(fmt.Sprint(i)), ID: content.ID{byte(i)}, Kind: names.KindFile}}

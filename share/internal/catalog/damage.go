@@ -28,7 +28,7 @@ const (
 // AddDamage records that a chunk group (256 KiB) of a file in the replica store is damaged.
 func (h Holds) AddDamage(id content.ID, group int64) error {
 	key := binary.BigEndian.AppendUint64(bytes.Clone(id[:]), uint64(group))
-	known, err := view(h.db, func(tx *bbolt.Tx) (bool, error) {
+	known, err := viewResult(h.db, func(tx *bbolt.Tx) (bool, error) {
 		k, _ := tx.Bucket(bucketDamaged).Cursor().Seek(key)
 		return bytes.Equal(k, key), nil
 	})
@@ -36,12 +36,12 @@ func (h Holds) AddDamage(id content.ID, group int64) error {
 		return err // the damage is already recorded, so repeated requests of other peers cause no write
 	}
 	return h.db.Update(func(tx *bbolt.Tx) error {
-		if _, ok, err := stored.in(tx, id[:]); !ok || err != nil {
+		if _, ok, err := stored.getInTx(tx, id[:]); !ok || err != nil {
 			return err
 		}
 		damaged := tx.Bucket(bucketDamaged)
 		n := 0
-		for range entries(damaged, id[:]) {
+		for range entriesWithPrefix(damaged, id[:]) {
 			n++
 		}
 		if n >= damageMax {
@@ -55,7 +55,7 @@ func (h Holds) AddDamage(id content.ID, group int64) error {
 // bitfield good. It replaces the earlier damage records of the file.
 func (h Holds) SetDamage(id content.ID, good *bitfield.Bitfield) error {
 	return h.db.Update(func(tx *bbolt.Tx) error {
-		if _, ok, err := stored.in(tx, id[:]); !ok || err != nil {
+		if _, ok, err := stored.getInTx(tx, id[:]); !ok || err != nil {
 			return err
 		}
 		if err := clearDamage(tx, id); err != nil {
@@ -80,8 +80,8 @@ func (h Holds) ClearDamage(id content.ID) error {
 // DamageOf returns the numbers of the damaged chunk groups of a file in the replica store, in ascending
 // order.
 func (h Holds) DamageOf(id content.ID) ([]int64, error) {
-	return view(h.db, func(tx *bbolt.Tx) (groups []int64, _ error) {
-		for k := range entries(tx.Bucket(bucketDamaged), id[:]) {
+	return viewResult(h.db, func(tx *bbolt.Tx) (groups []int64, _ error) {
+		for k := range entriesWithPrefix(tx.Bucket(bucketDamaged), id[:]) {
 			groups = append(groups, int64(binary.BigEndian.Uint64(k[32:])))
 		}
 		return groups, nil
@@ -90,7 +90,7 @@ func (h Holds) DamageOf(id content.ID) ([]int64, error) {
 
 // Damaged returns the IDs of the damaged files in the replica store, in ascending order.
 func (h Holds) Damaged() ([]content.ID, error) {
-	return view(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
+	return viewResult(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
 		cursor := tx.Bucket(bucketDamaged).Cursor()
 		for k, _ := cursor.First(); len(k) == 40 && len(ids) < damagedMax; {
 			id := content.ID(k[:32])
@@ -114,9 +114,9 @@ func (h Holds) IsDamaged(hold content.ID, kind names.Kind, damaged []content.ID)
 		_, yes := slices.BinarySearchFunc(damaged, hold, func(a, b content.ID) int { return bytes.Compare(a[:], b[:]) })
 		return yes, nil
 	}
-	return view(h.db, func(tx *bbolt.Tx) (bool, error) {
+	return viewResult(h.db, func(tx *bbolt.Tx) (bool, error) {
 		for _, id := range damaged {
-			if p, _, err := parts.in(tx, partKey(hold, id)); p.There || err != nil {
+			if p, _, err := parts.getInTx(tx, partKey(hold, id)); p.There || err != nil {
 				return p.There, err
 			}
 		}
@@ -128,9 +128,9 @@ func (h Holds) IsDamaged(hold content.ID, kind names.Kind, damaged []content.ID)
 // versions wrote it.
 var bucketUnsynced = []byte("unsynced")
 
-// doubt() marks the files of the shares in bucketUnsynced to be read again before they are served, and
+// markUnsyncedForReread marks the files of the shares in bucketUnsynced to be read again before they are served, and
 // deletes the bucket.
-func (c *Catalog) doubt() error {
+func (c *Catalog) markUnsyncedForReread() error {
 	var keys []Key
 	err := c.db.View(func(tx *bbolt.Tx) error {
 		b := tx.Bucket(bucketUnsynced)
@@ -143,7 +143,7 @@ func (c *Catalog) doubt() error {
 		})
 	})
 	for _, key := range keys {
-		err = errors.Join(err, c.doubtFiles(key))
+		err = errors.Join(err, c.markFilesForReread(key))
 	}
 	if err != nil || len(keys) == 0 {
 		return err
@@ -160,7 +160,7 @@ func (c *Catalog) Saved(share, key Key, files []HashedFile) error {
 		}
 		files = append(files, HashedFile{Path: f.Path, Record: f.FileRecord})
 	}
-	err := c.update(func(tx *bbolt.Tx) error {
+	err := c.updateBatched(func(tx *bbolt.Tx) error {
 		for _, f := range files {
 			at := append(share.Bytes(), f.Path...)
 			v := tx.Bucket(bucketFiles).Get(at)
@@ -184,8 +184,8 @@ func (c *Catalog) Saved(share, key Key, files []HashedFile) error {
 	return c.Remove(key)
 }
 
-// doubtFiles marks the files of a share to be read again.
-func (c *Catalog) doubtFiles(key Key) error {
+// markFilesForReread marks the files of a share to be read again.
+func (c *Catalog) markFilesForReread(key Key) error {
 	var files []File
 	flush := func() error {
 		err := c.db.Update(func(tx *bbolt.Tx) error {

@@ -73,9 +73,9 @@ func (c *Catalog) Damaged() <-chan struct{} { return c.db.damage.signal }
 // Damage returns a *DamagedError if a damaged page was found.
 func (c *Catalog) Damage() error { return c.db.damage.get() }
 
-// guard runs a transaction. At a damaged page, bbolt panics or reads from an invalid address. guard then returns
-// an error, and runs no more transactions, because they could spread the damage.
-func (d database) guard(transaction func() error) (err error) {
+// runGuarded runs a transaction. At a damaged page, bbolt panics or reads from an invalid address. runGuarded then
+// returns an error, and runs no more transactions, because they could spread the damage.
+func (d database) runGuarded(transaction func() error) (err error) {
 	if err := d.damage.get(); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (d database) guard(transaction func() error) (err error) {
 		}
 		err = d.damage.err
 	}()
-	return closed(transaction())
+	return translateClosed(transaction())
 }
 
 // isDamagedPage reports whether the panic r comes from a damaged page, and not from a mistake in our code: it is

@@ -23,10 +23,10 @@ func hasFile(tx *bbolt.Tx, id content.ID) bool {
 	return bytes.HasPrefix(k, id[:])
 }
 
-// hasOnce reports whether the catalog has exactly one file with this content ID.
-func hasOnce(tx *bbolt.Tx, id content.ID) bool {
+// hasExactlyOneFile reports whether the catalog has exactly one file with this content ID.
+func hasExactlyOneFile(tx *bbolt.Tx, id content.ID) bool {
 	n := 0
-	for range entries(tx.Bucket(bucketContents), id[:]) {
+	for range entriesWithPrefix(tx.Bucket(bucketContents), id[:]) {
 		if n++; n > 1 {
 			break
 		}
@@ -37,7 +37,7 @@ func hasOnce(tx *bbolt.Tx, id content.ID) bool {
 // Has reports whether any share contains a file with this content ID, including shares that are still being
 // added or removed.
 func (c *Catalog) Has(id content.ID) (bool, error) {
-	return view(c.db, func(tx *bbolt.Tx) (bool, error) { return hasFile(tx, id), nil })
+	return viewResult(c.db, func(tx *bbolt.Tx) (bool, error) { return hasFile(tx, id), nil })
 }
 
 // ErrOutboardGone is returned if the recorded outboard (hash tree) of a file was removed in the meantime,
@@ -159,7 +159,7 @@ func (c *Catalog) Files(id content.ID) ([]File, []Record, error) {
 // order of their paths.
 func (c *Catalog) ContentsOfShare(key Key, fn func(id content.ID, size int64)) error {
 	return c.db.View(func(tx *bbolt.Tx) error {
-		for _, v := range entries(tx.Bucket(bucketFiles), key.Bytes()) {
+		for _, v := range entriesWithPrefix(tx.Bucket(bucketFiles), key.Bytes()) {
 			f, err := decodeFileRecord(v)
 			if err != nil {
 				return err
@@ -206,7 +206,7 @@ func (c *Catalog) FilesOfShare(key Key) iter.Seq2[File, error] { return c.FilesF
 
 // FilesFrom is like FilesOfShare, but begins at a path.
 func (c *Catalog) FilesFrom(key Key, path string) iter.Seq2[File, error] {
-	return files.all(c.db, key.Bytes(), append(key.Bytes(), path...), false)
+	return files.iterateRecords(c.db, key.Bytes(), append(key.Bytes(), path...), false)
 }
 
 // inodeTries limits the number of records that are read for one inode. Each share and path of a file has its
@@ -242,11 +242,11 @@ type Inode struct {
 // ByInode returns up to inodeTries records of files that have the inode of f, in all completely added shares.
 func (c *Catalog) ByInode(f disk.Identity) ([]Inode, error) {
 	prefix := inodeKey(f, 0, "")[:16]
-	return view(c.db, func(tx *bbolt.Tx) (found []Inode, _ error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (found []Inode, _ error) {
 		cursor := tx.Bucket(bucketInodes).Cursor()
 		for k, _ := cursor.Seek(prefix); bytes.HasPrefix(k, prefix) && len(found) < inodeTries; k, _ = cursor.Next() {
 			v := tx.Bucket(bucketFiles).Get(k[16:])
-			r, ok, err := shares.in(tx, k[16:24])
+			r, ok, err := shares.getInTx(tx, k[16:24])
 			if err != nil {
 				return nil, err
 			}
@@ -274,13 +274,13 @@ type Holders struct {
 // the shares takes most of the time for the small files of a directory. IDs without a file are not in the
 // result.
 func (c *Catalog) FilesOf(ids []content.ID) (map[content.ID]Holders, error) {
-	return view(c.db, func(tx *bbolt.Tx) (map[content.ID]Holders, error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (map[content.ID]Holders, error) {
 		found, shares := map[content.ID]Holders{}, liveShares{tx, map[Key]*Record{}}
 		for _, id := range ids {
 			if _, again := found[id]; again {
 				continue
 			}
-			l, err := shares.locate(id)
+			l, err := shares.locateContent(id)
 			if err != nil {
 				return nil, err
 			}
@@ -301,7 +301,7 @@ func (s *liveShares) get(key Key) (*Record, error) {
 	if r, ok := s.read[key]; ok {
 		return r, nil
 	}
-	r, ok, err := shares.in(s.tx, key.Bytes())
+	r, ok, err := shares.getInTx(s.tx, key.Bytes())
 	if err != nil {
 		return nil, err
 	}
@@ -312,7 +312,7 @@ func (s *liveShares) get(key Key) (*Record, error) {
 	return s.read[key], nil
 }
 
-func (s *liveShares) locate(id content.ID) (l Holders, err error) {
+func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
 	cursor := s.tx.Bucket(bucketContents).Cursor()
 	files := s.tx.Bucket(bucketFiles)
 	k, _ := cursor.Seek(id[:])

@@ -14,15 +14,17 @@ import (
 )
 
 // Shares yields the live shares, which are those that were added completely, in the order they were added.
-func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.live(nil, false) }
+func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.liveSharesFrom(nil, false) }
 
 // Newest yields the shares that are completely added (live), newest first.
-func (c *Catalog) Newest() iter.Seq2[Record, error] { return c.live(NewestShare.Bytes(), true) }
+func (c *Catalog) Newest() iter.Seq2[Record, error] {
+	return c.liveSharesFrom(NewestShare.Bytes(), true)
+}
 
-// live() yields the shares that are neither being added nor being removed, beginning at the given key.
-func (c *Catalog) live(at []byte, backwards bool) iter.Seq2[Record, error] {
+// liveSharesFrom yields the shares that are neither being added nor being removed, beginning at the given key.
+func (c *Catalog) liveSharesFrom(at []byte, backwards bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		for r, err := range shares.all(c.db, nil, at, backwards) {
+		for r, err := range shares.iterateRecords(c.db, nil, at, backwards) {
 			if (err != nil || r.Stage == StageLive) && !yield(r, err) {
 				return
 			}
@@ -30,11 +32,11 @@ func (c *Catalog) live(at []byte, backwards bool) iter.Seq2[Record, error] {
 	}
 }
 
-// indexed() returns completely added (live) shares whose key in an index bucket begins with prefix, newest
+// sharesByKey returns completely added (live) shares whose key in an index bucket begins with prefix, newest
 // first. The argument max limits their number.
-func (c *Catalog) indexed(bucket, prefix []byte, max int) ([]Record, error) {
-	return view(c.db, func(tx *bbolt.Tx) (found []Record, _ error) {
-		for r, err := range liveIn(tx, bucket, prefix) {
+func (c *Catalog) sharesByKey(bucket, prefix []byte, max int) ([]Record, error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (found []Record, _ error) {
+		for r, err := range liveSharesInTx(tx, bucket, prefix) {
 			if err != nil {
 				return nil, err
 			}
@@ -46,11 +48,11 @@ func (c *Catalog) indexed(bucket, prefix []byte, max int) ([]Record, error) {
 	})
 }
 
-// liveIn yields the shares that indexed() returns, in a transaction.
-func liveIn(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record, error] {
+// liveSharesInTx yields the shares that sharesByKey returns, in a transaction.
+func liveSharesInTx(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for key := range newestKeys(tx.Bucket(bucket), prefix) {
-			r, ok, err := shares.in(tx, key)
+			r, ok, err := shares.getInTx(tx, key)
 			if (err != nil || ok && r.Stage == StageLive) && !yield(r, err) {
 				return
 			}
@@ -77,7 +79,7 @@ func newestKeys(b *bbolt.Bucket, prefix []byte) iter.Seq[[]byte] {
 // Matches reports whether a completely added share has a name or word whose digest begins with prefix, or a
 // file whose content ID begins with it. It considers only shares for which allow returns true.
 func (c *Catalog) Matches(prefix []byte, allow func(Record) bool) (bool, error) {
-	return view(c.db, func(tx *bbolt.Tx) (bool, error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (bool, error) {
 		for _, bucket := range [][]byte{bucketNames, bucketContents, bucketWords} {
 			cursor := tx.Bucket(bucket).Cursor()
 			k, _ := cursor.Seek(prefix)
@@ -86,7 +88,7 @@ func (c *Catalog) Matches(prefix []byte, allow func(Record) bool) (bool, error) 
 					break
 				}
 				share := Key(binary.BigEndian.Uint64(k[32:]))
-				r, ok, err := shares.in(tx, share.Bytes())
+				r, ok, err := shares.getInTx(tx, share.Bytes())
 				if err != nil {
 					return false, err
 				}
@@ -106,15 +108,15 @@ const LookupMax = 1000
 // ByName returns up to max shares whose name has this digest, newest first. It ignores shares that are still
 // being added or removed.
 func (c *Catalog) ByName(digest [32]byte, max int) ([]Record, error) {
-	return c.indexed(bucketNames, digest[:], max)
+	return c.sharesByKey(bucketNames, digest[:], max)
 }
 
 // NewestOf returns the key of the newest share whose name has this digest, or 0 if there is none.
 func (c *Catalog) NewestOf(digest [32]byte) (Key, error) {
-	return view(c.db, func(tx *bbolt.Tx) (Key, error) { return newestOf(tx, digest), nil })
+	return viewResult(c.db, func(tx *bbolt.Tx) (Key, error) { return newestShareNamed(tx, digest), nil })
 }
 
-func newestOf(tx *bbolt.Tx, digest [32]byte) Key {
+func newestShareNamed(tx *bbolt.Tx, digest [32]byte) Key {
 	for key := range newestKeys(tx.Bucket(bucketNames), digest[:]) {
 		return Key(binary.BigEndian.Uint64(key))
 	}
@@ -124,7 +126,7 @@ func newestOf(tx *bbolt.Tx, digest [32]byte) Key {
 // ByID returns up to max live shares with this content ID, newest first. For files in shared directories see
 // Files.
 func (c *Catalog) ByID(id content.ID, max int) ([]Record, error) {
-	return c.indexed(bucketIDs, id[:], max)
+	return c.sharesByKey(bucketIDs, id[:], max)
 }
 
 // ByPath returns the share of the file or directory at path. It ignores shares that are still being added or
@@ -135,7 +137,7 @@ func (c *Catalog) ByPath(path string) (r Record, ok bool, err error) {
 		if k == nil {
 			return nil
 		}
-		r, ok, err = shares.in(tx, k)
+		r, ok, err = shares.getInTx(tx, k)
 		return err
 	})
 	return r, ok, err
@@ -180,8 +182,8 @@ func (c *Catalog) Share(key Key) (r Record, ok bool, err error) {
 }
 
 func (c *Catalog) Count() (int64, error) {
-	return view(c.db, func(tx *bbolt.Tx) (n int64, _ error) {
-		for range entries(tx.Bucket(bucketPaths), nil) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (n int64, _ error) {
+		for range entriesWithPrefix(tx.Bucket(bucketPaths), nil) {
 			n++
 		}
 		return n, nil

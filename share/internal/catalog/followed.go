@@ -127,7 +127,9 @@ func decodeFollowedFile(k, v []byte) (f FollowedFile, err error) {
 }
 
 // Followed yields the followed directories in the order in which they were added.
-func (c *Catalog) Followed() iter.Seq2[Followed, error] { return followed.all(c.db, nil, nil, false) }
+func (c *Catalog) Followed() iter.Seq2[Followed, error] {
+	return followed.iterateRecords(c.db, nil, nil, false)
+}
 
 // PutFollowed records a followed directory. If it has no key, PutFollowed assigns one.
 func (c *Catalog) PutFollowed(f *Followed) error {
@@ -173,7 +175,7 @@ func (c *Catalog) RemoveFollowed(key Key) error {
 
 // FollowedFiles yields the records of the files in a followed directory, sorted by path.
 func (c *Catalog) FollowedFiles(key Key) iter.Seq2[FollowedFile, error] {
-	return followedFiles.all(c.db, key.Bytes(), key.Bytes(), false)
+	return followedFiles.iterateRecords(c.db, key.Bytes(), key.Bytes(), false)
 }
 
 // FollowedFile returns the record of the file at a local path in a followed directory.

@@ -18,7 +18,7 @@ import (
 // requested replicas, and the files in the store. See bucketHolds for the buckets.
 type Holds struct{ db database }
 
-func getUsed(tx *bbolt.Tx) (Charge, error) {
+func getUsedSpace(tx *bbolt.Tx) (Charge, error) {
 	v := tx.Bucket(bucketStore).Get(keyUsed)
 	if v == nil {
 		return Charge{}, nil
@@ -29,8 +29,8 @@ func getUsed(tx *bbolt.Tx) (Charge, error) {
 	return Charge{int64(binary.BigEndian.Uint64(v)), int64(binary.BigEndian.Uint64(v[8:]))}, nil
 }
 
-func addUsed(tx *bbolt.Tx, c Charge) error {
-	used, err := getUsed(tx)
+func addUsedSpace(tx *bbolt.Tx, c Charge) error {
+	used, err := getUsedSpace(tx)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func decodeHold(k, v []byte) (Hold, error) {
 }
 
 // All yields the replicas in the order of their IDs.
-func (h Holds) All() iter.Seq2[Hold, error] { return holds.all(h.db, nil, nil, false) }
+func (h Holds) All() iter.Seq2[Hold, error] { return holds.iterateRecords(h.db, nil, nil, false) }
 
 // Stored is the record of a file in the replica store, with its content ID.
 type Stored struct {
@@ -91,7 +91,9 @@ func (h Holds) Stored(id content.ID) (StoredRecord, bool, error) {
 }
 
 // AllStored yields the files in the replica store in the order of their IDs.
-func (h Holds) AllStored() iter.Seq2[Stored, error] { return stored.all(h.db, nil, nil, false) }
+func (h Holds) AllStored() iter.Seq2[Stored, error] {
+	return stored.iterateRecords(h.db, nil, nil, false)
+}
 
 // Part is the record of one file of a replica, with its content ID.
 type Part struct {
@@ -109,14 +111,14 @@ func decodePart(k, v []byte) (Part, error) {
 
 // PartsFrom yields the files of a replica in the order of their IDs, and skips IDs below the given one.
 func (h Holds) PartsFrom(hold, from content.ID) iter.Seq2[Part, error] {
-	return parts.all(h.db, hold[:], partKey(hold, from), false)
+	return parts.iterateRecords(h.db, hold[:], partKey(hold, from), false)
 }
 
 // AddParts adds files to a replica. It returns the total size of the files that are not in the store yet.
 func (h Holds) AddParts(hold content.ID, parts []Part) (missing Charge, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
 		missing = Charge{}
-		r, ok, err := holds.in(tx, hold[:])
+		r, ok, err := holds.getInTx(tx, hold[:])
 		if err != nil || !ok {
 			return errors.Join(err, errors.New("catalog: no such hold"))
 		}
@@ -137,14 +139,14 @@ func (h Holds) AddParts(hold content.ID, parts []Part) (missing Charge, err erro
 // addPart adds a file to the replica r, and reports whether the file is already in the store.
 func addPart(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (there bool, err error) {
 	key := partKey(hold, p.ID)
-	known, ok, err := parts.in(tx, key)
+	known, ok, err := parts.getInTx(tx, key)
 	if ok && known.Size != p.Size {
 		err = report.ErrSizeInListing
 	}
 	if err != nil || known.There {
 		return true, err
 	}
-	s, there, err := stored.in(tx, p.ID[:])
+	s, there, err := stored.getInTx(tx, p.ID[:])
 	if err != nil {
 		return false, err
 	}
@@ -165,7 +167,7 @@ func addPart(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (there bool, 
 func (h Holds) PutStored(hold content.ID, files []HashedFile, change func(*HoldRecord)) (used Charge, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
 		used = Charge{}
-		r, ok, err := holds.in(tx, hold[:])
+		r, ok, err := holds.getInTx(tx, hold[:])
 		if err != nil || !ok {
 			return errors.Join(err, errors.New("catalog: no such hold"))
 		}
@@ -180,7 +182,7 @@ func (h Holds) PutStored(hold content.ID, files []HashedFile, change func(*HoldR
 			}
 		}
 		change(&r.HoldRecord)
-		return errors.Join(putHold(tx, hold, r.HoldRecord), addUsed(tx, used))
+		return errors.Join(putHold(tx, hold, r.HoldRecord), addUsedSpace(tx, used))
 	})
 	return used, err
 }
@@ -188,7 +190,7 @@ func (h Holds) PutStored(hold content.ID, files []HashedFile, change func(*HoldR
 // putStoredFile records a file in the store, if it is new. The caller must then add it to a replica.
 func putStoredFile(tx *bbolt.Tx, f HashedFile) (Charge, error) {
 	id, size := f.Record.ID, f.Record.Identity.Size
-	if _, known, err := stored.in(tx, id[:]); known || err != nil {
+	if _, known, err := stored.getInTx(tx, id[:]); known || err != nil {
 		return Charge{}, err
 	}
 	if err := putOutboard(tx, f); err != nil {
@@ -205,7 +207,7 @@ func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, mo
 		gone, freed, more = nil, Charge{}, false
 		parts := tx.Bucket(bucketParts)
 		var keys [][]byte
-		for k, v := range entries(parts, hold[:]) {
+		for k, v := range entriesWithPrefix(parts, hold[:]) {
 			if len(keys) == BatchMax {
 				more = true
 				break
@@ -232,7 +234,7 @@ func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, mo
 				return err
 			}
 		}
-		return errors.Join(putRemoved(tx, gone), addUsed(tx, Charge{}.Minus(freed)))
+		return errors.Join(markFilesRemoved(tx, gone), addUsedSpace(tx, Charge{}.Minus(freed)))
 	})
 	return gone, freed, more, err
 }
@@ -240,7 +242,7 @@ func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, mo
 // unrefStored records that a replica no longer needs a file in the store. If it was the last replica with
 // this file, unrefStored removes the record of the file.
 func unrefStored(tx *bbolt.Tx, id content.ID) (last bool, err error) {
-	s, ok, err := stored.in(tx, id[:])
+	s, ok, err := stored.getInTx(tx, id[:])
 	if err != nil || !ok {
 		return false, err
 	}
@@ -261,13 +263,13 @@ func (h Holds) Forget(id content.ID, removed []content.ID) error {
 	})
 }
 
-func (h Holds) Used() (Charge, error) { return view(h.db, getUsed) }
+func (h Holds) Used() (Charge, error) { return viewResult(h.db, getUsedSpace) }
 
 func (h Holds) Parts(hold content.ID) iter.Seq2[Part, error] { return h.PartsFrom(hold, content.ID{}) }
 
 // StoresPrefix reports whether the store has a file whose content ID begins with prefix.
 func (h Holds) StoresPrefix(prefix []byte) (bool, error) {
-	return view(h.db, func(tx *bbolt.Tx) (bool, error) {
+	return viewResult(h.db, func(tx *bbolt.Tx) (bool, error) {
 		k, _ := tx.Bucket(bucketStored).Cursor().Seek(prefix)
 		return bytes.HasPrefix(k, prefix), nil
 	})
@@ -276,7 +278,7 @@ func (h Holds) StoresPrefix(prefix []byte) (bool, error) {
 // SetVerified records the time at which a replica was verified, if the replica is still complete.
 func (h Holds) SetVerified(id content.ID, at time.Time) error {
 	return h.db.Update(func(tx *bbolt.Tx) error {
-		r, ok, err := holds.in(tx, id[:])
+		r, ok, err := holds.getInTx(tx, id[:])
 		if err != nil || !ok || r.Stage != HoldWhole {
 			return err
 		}
@@ -288,7 +290,7 @@ func (h Holds) SetVerified(id content.ID, at time.Time) error {
 // ReplaceOutboard replaces the damaged outboard (hash tree) of a file, if the file is still in the store.
 func (h Holds) ReplaceOutboard(id content.ID, o *content.Outboard) error {
 	return h.db.Update(func(tx *bbolt.Tx) error {
-		if _, ok, err := stored.in(tx, id[:]); err != nil || !ok {
+		if _, ok, err := stored.getInTx(tx, id[:]); err != nil || !ok {
 			return err
 		}
 		return putOutboard(tx, HashedFile{Record: FileRecord{ID: id, Identity: disk.Identity{Size: o.Size()}}, Outboard: o})
@@ -340,7 +342,9 @@ func (h Holds) SetHeldFor(put, drop []report.HeldFor) error {
 }
 
 // HeldFor yields a record for each replica and each owner that needs it, in the order of content IDs.
-func (h Holds) HeldFor() iter.Seq2[report.HeldFor, error] { return heldFor.all(h.db, nil, nil, false) }
+func (h Holds) HeldFor() iter.Seq2[report.HeldFor, error] {
+	return heldFor.iterateRecords(h.db, nil, nil, false)
+}
 
 // ForgetHeldFor deletes the records of all owners of a replica.
 func (h Holds) ForgetHeldFor(id content.ID) error {

@@ -35,9 +35,9 @@ func audiencesOf(s report.Scope) []Audience {
 	return all
 }
 
-// prefix returns the beginning of the audience's keys in the index. It is never the beginning of another
+// keyPrefix returns the beginning of the audience's keys in the index. It is never the beginning of another
 // audience's keys.
-func (a Audience) prefix() []byte {
+func (a Audience) keyPrefix() []byte {
 	b := []byte{0}
 	if a.LAN {
 		b[0] = 1
@@ -49,7 +49,7 @@ func (a Audience) prefix() []byte {
 // listedKeys returns the keys of a share in the index, one for each audience.
 func listedKeys(r Record) (keys [][]byte) {
 	for _, a := range audiencesOf(r.Scope) {
-		keys = append(keys, append(a.prefix(), r.Key.Bytes()...))
+		keys = append(keys, append(a.keyPrefix(), r.Key.Bytes()...))
 	}
 	return keys
 }
@@ -64,7 +64,7 @@ func listShare(tx *bbolt.Tx, r Record) error {
 			return err
 		}
 	}
-	return postWords(tx, r)
+	return indexWords(tx, r)
 }
 
 func unlistShare(tx *bbolt.Tx, r Record) error {
@@ -73,10 +73,10 @@ func unlistShare(tx *bbolt.Tx, r Record) error {
 			return err
 		}
 	}
-	return unpostWords(tx, r)
+	return unindexWords(tx, r)
 }
 
-func makeListed(tx *bbolt.Tx) error { return makeIndex(tx, bucketListed, listShare) }
+func makeListedIndex(tx *bbolt.Tx) error { return makeIndex(tx, bucketListed, listShare) }
 
 // makeIndex creates the bucket of an index, which catalogs of the first versions lack, and adds all live
 // shares.
@@ -107,7 +107,7 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 		cursor := tx.Bucket(bucketListed).Cursor()
 		var newest []byte
 		for _, a := range to {
-			prefix := a.prefix()
+			prefix := a.keyPrefix()
 			k, _ := cursor.Seek(append(prefix, before.Bytes()...))
 			if k == nil {
 				k, _ = cursor.Last()
@@ -121,7 +121,7 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 		if newest == nil {
 			return nil
 		}
-		r, _, err = shares.in(tx, newest)
+		r, _, err = shares.getInTx(tx, newest)
 		r.Key, ok = Key(binary.BigEndian.Uint64(newest)), err == nil
 		return err
 	})
@@ -131,10 +131,10 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 // CountListed returns the number of shares that are listed for the given audiences at time now, up to max. It
 // reads only keys and expiry dates, so that counting 10,000 shares takes a quarter of a millisecond.
 func (c *Catalog) CountListed(to []Audience, now time.Time, max int) (int, error) {
-	return view(c.db, func(tx *bbolt.Tx) (n int, _ error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (n int, _ error) {
 		cursor := tx.Bucket(bucketListed).Cursor()
 		for _, a := range to {
-			prefix := a.prefix()
+			prefix := a.keyPrefix()
 			for k, v := cursor.Seek(prefix); n < max && bytes.HasPrefix(k, prefix); k, v = cursor.Next() {
 				if int64(binary.BigEndian.Uint64(v)) >= now.Unix() {
 					n++
@@ -166,7 +166,7 @@ func misplacedListings(tx *bbolt.Tx, r Record, dir string) (all []listingAt) {
 			continue
 		}
 		prefix := contentKey(id, r.Key, "")
-		for k := range entries(tx.Bucket(bucketContents), prefix) {
+		for k := range entriesWithPrefix(tx.Bucket(bucketContents), prefix) {
 			if old := string(k[len(prefix):]); filepath.Base(old) == id.Hex() && filepath.Base(filepath.Dir(old)) == filepath.Base(dir) {
 				all = append(all, listingAt{r.Key, id, old, now})
 				break

@@ -11,20 +11,20 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// decodePlain decodes the record of a single file that was added without options. Most records are of this
+// decodeSimpleRecord decodes the record of a single file that was added without options. Most records are of this
 // kind, and json.Unmarshal takes several times as long for them. ok is false if v differs in any way from what
 // json.Marshal writes for such a record.
-func decodePlain(v []byte) (r Record, ok bool) {
+func decodeSimpleRecord(v []byte) (r Record, ok bool) {
 	p := plainJSON{rest: v}
-	name := p.text(`{"name":"`)
-	id := p.text(`","id":"`)
-	r.Size = p.number(`","kind":"file","size":`, ',')
-	path := p.text(`,"files":1,"path":"`)
-	added := p.text(`","state":"shared","scope":{},"added":"`)
-	envelope := p.upTo(`","stage":"live","envelope":`, '}')
-	r.Seq = p.number(`},"own":true,"seq":`, ',')
-	expires := p.text(`,"expires":"`)
-	r.Since = p.number(`","since":`, '}')
+	name := p.readString(`{"name":"`)
+	id := p.readString(`","id":"`)
+	r.Size = p.readNumber(`","kind":"file","size":`, ',')
+	path := p.readString(`,"files":1,"path":"`)
+	added := p.readString(`","state":"shared","scope":{},"added":"`)
+	envelope := p.readUpTo(`","stage":"live","envelope":`, '}')
+	r.Seq = p.readNumber(`},"own":true,"seq":`, ',')
+	expires := p.readString(`,"expires":"`)
+	r.Since = p.readNumber(`","since":`, '}')
 	if p.failed || len(p.rest) != 1 {
 		return Record{}, false
 	}
@@ -44,8 +44,8 @@ type plainJSON struct {
 	failed bool
 }
 
-// upTo skips the text before, which must come next, and returns the text from there to the next byte end.
-func (p *plainJSON) upTo(before string, end byte) []byte {
+// readUpTo skips the text before, which must come next, and returns the text from there to the next byte end.
+func (p *plainJSON) readUpTo(before string, end byte) []byte {
 	rest, found := bytes.CutPrefix(p.rest, []byte(before))
 	n := bytes.IndexByte(rest, end)
 	if !found || n < 0 {
@@ -56,15 +56,15 @@ func (p *plainJSON) upTo(before string, end byte) []byte {
 	return rest[:n]
 }
 
-// text returns the content of a string. It fails if the string has escapes or is invalid.
-func (p *plainJSON) text(before string) []byte {
-	s := p.upTo(before, '"')
+// readString returns the content of a string. It fails if the string has escapes or is invalid.
+func (p *plainJSON) readString(before string) []byte {
+	s := p.readUpTo(before, '"')
 	p.failed = p.failed || !utf8.Valid(s) || slices.ContainsFunc(s, func(b byte) bool { return b < ' ' || b == '\\' })
 	return s
 }
 
-func (p *plainJSON) number(before string, end byte) int64 {
-	digits := string(p.upTo(before, end))
+func (p *plainJSON) readNumber(before string, end byte) int64 {
+	digits := string(p.readUpTo(before, end))
 	n, err := strconv.ParseInt(digits, 10, 64)
 	p.failed = p.failed || err != nil || strconv.FormatInt(n, 10) != digits // JSON allows neither +5 nor 05
 	return n

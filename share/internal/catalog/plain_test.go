@@ -34,11 +34,11 @@ func TestPlainRecordsAreDecodedAsJSON(t *testing.T) {
 		if got, err := decodeShare(Key(7).Bytes(), v); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("with another %s, decodeShare returns\n%+v, %v, want\n%+v", field, got, err, want)
 		}
-		if _, ok := decodePlain(v); !ok && field == "" {
+		if _, ok := decodeSimpleRecord(v); !ok && field == "" {
 			t.Errorf("decodePlain refuses %s", v)
 		}
 		for n := range v {
-			if _, ok := decodePlain(v[:n]); ok {
+			if _, ok := decodeSimpleRecord(v[:n]); ok {
 				t.Errorf("decodePlain accepts the truncated record %s", v[:n])
 			}
 		}
@@ -64,8 +64,8 @@ func TestPlainRecordsAreDecodedAsJSON(t *testing.T) {
 	}
 	for before, after := range map[string]string{`"size":5`: `"size":+5`, `"seq":6`: `"seq":06`, `"a ü.txt"`: "\"a\t\"", `/b/`: "/\xff/"} {
 		damaged := strings.Replace(string(v), before, after, 1)
-		if r, ok := decodePlain([]byte(damaged)); ok || damaged == string(v) {
-			t.Errorf("decodePlain(%q) = %+v", damaged, r)
+		if r, ok := decodeSimpleRecord([]byte(damaged)); ok || damaged == string(v) {
+			t.Errorf("decodeSimpleRecord(%q) = %+v", damaged, r)
 		}
 	}
 	plain.Envelope = nil

@@ -143,8 +143,8 @@ const withdrawalsMax = 10_000
 var bucketWithdrawals = []byte("withdrawals")
 
 // Withdraw returns the withdrawal that must be recorded for a name after a share of that name was added, changed
-// or removed; nil: none. changed is the new share, or the previous record of the share. live yields the present
-// shares of the name, newest first. recorded is the withdrawal so far, or nil.
+// or removed; nil: none. changed is the new share, or the previous record of the share. liveSharesFrom yields the
+// present shares of the name, newest first. recorded is the withdrawal so far, or nil.
 type Withdraw func(changed Record, live iter.Seq2[Record, error], recorded []byte) ([]byte, error)
 
 // updateWithdrawal calls c.Withdraw. It runs in the transaction that changes the share, so that a crash can't leave
@@ -159,7 +159,7 @@ func (c *Catalog) updateWithdrawal(tx *bbolt.Tx, changed Record) error {
 	if b != nil {
 		recorded = b.Get(name[:])
 	}
-	data, err := c.Withdraw(changed, liveIn(tx, bucketNames, name[:]), recorded)
+	data, err := c.Withdraw(changed, liveSharesInTx(tx, bucketNames, name[:]), recorded)
 	switch {
 	case err != nil || bytes.Equal(data, recorded):
 		return err
@@ -197,7 +197,7 @@ func (c *Catalog) PruneWithdrawals(stands func(data []byte) bool) error {
 }
 
 func (c *Catalog) Withdrawal(name [32]byte) ([]byte, error) {
-	return view(c.db, func(tx *bbolt.Tx) (data []byte, _ error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (data []byte, _ error) {
 		if b := tx.Bucket(bucketWithdrawals); b != nil {
 			data = bytes.Clone(b.Get(name[:]))
 		}
@@ -245,9 +245,9 @@ func (c *Catalog) SweptPairs(max int) (pairs []names.WordPair, err error) {
 
 // NeedsPair reports whether the sweep, the regular announcement in the DHT, must include a word pair.
 func (c *Catalog) NeedsPair(p names.WordPair) (bool, error) {
-	return view(c.db, func(tx *bbolt.Tx) (needed bool, err error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (needed bool, err error) {
 		j := joining{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
-		err = j.join(p[:], nil, func(r Record) bool {
+		err = j.forEachMatch(p[:], nil, func(r Record) bool {
 			needed = slices.Contains(r.SweptPairs(), p)
 			return !needed
 		})

@@ -21,7 +21,7 @@ func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID
 	err = h.db.Update(func(tx *bbolt.Tx) error {
 		recorded, used = nil, Charge{}
 		for _, f := range files {
-			r, free, err := recoverable(tx, f.Record.ID)
+			r, free, err := checkRecoverable(tx, f.Record.ID)
 			if err != nil {
 				return err
 			}
@@ -35,7 +35,7 @@ func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID
 			}
 			recorded, used = append(recorded, f.Record.ID), used.Plus(added)
 		}
-		return addUsed(tx, used)
+		return addUsedSpace(tx, used)
 	})
 	return recorded, used, err
 }
@@ -47,7 +47,7 @@ func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error]
 	missing := errors.New("a file of the directory is missing")
 	err = h.db.Update(func(tx *bbolt.Tx) error {
 		id := list.Record.ID
-		r, free, err := recoverable(tx, id)
+		r, free, err := checkRecoverable(tx, id)
 		if err != nil || !free {
 			return errors.Join(err, missing)
 		}
@@ -67,7 +67,7 @@ func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error]
 			}
 			r.Size, r.Files = r.Size+e.Size, r.Files+1
 		}
-		return errors.Join(putHold(tx, id, r), addUsed(tx, used))
+		return errors.Join(putHold(tx, id, r), addUsedSpace(tx, used))
 	})
 	if errors.Is(err, missing) {
 		return false, Charge{}, nil
@@ -75,16 +75,16 @@ func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error]
 	return err == nil, used, err
 }
 
-// recoverable reports whether a file without a record can become a replica. It also returns the record of an
+// checkRecoverable reports whether a file without a record can become a replica. It also returns the record of an
 // incomplete replica with this ID.
-func recoverable(tx *bbolt.Tx, id content.ID) (r HoldRecord, free bool, err error) {
-	if _, there, err := stored.in(tx, id[:]); there || err != nil {
+func checkRecoverable(tx *bbolt.Tx, id content.ID) (r HoldRecord, free bool, err error) {
+	if _, there, err := stored.getInTx(tx, id[:]); there || err != nil {
 		return r, false, err
 	}
 	if b := tx.Bucket(bucketRemoved); b != nil && b.Get(id[:]) != nil {
 		return r, false, nil
 	}
-	hold, _, err := holds.in(tx, id[:])
+	hold, _, err := holds.getInTx(tx, id[:])
 	return hold.HoldRecord, !hold.Adopted && hold.Stage != HoldDropping, err
 }
 
@@ -110,11 +110,11 @@ func (h Holds) MergeRecovered(ids []content.ID) (merged int64, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
 		merged = 0
 		for _, id := range ids {
-			r, ok, err := holds.in(tx, id[:])
+			r, ok, err := holds.getInTx(tx, id[:])
 			if err != nil {
 				return err
 			}
-			s, _, err := stored.in(tx, id[:])
+			s, _, err := stored.getInTx(tx, id[:])
 			if err != nil {
 				return err
 			}
@@ -138,7 +138,7 @@ func (h Holds) MergeRecovered(ids []content.ID) (merged int64, err error) {
 // written.
 var bucketRemoved = []byte("removed")
 
-func putRemoved(tx *bbolt.Tx, ids []content.ID) error {
+func markFilesRemoved(tx *bbolt.Tx, ids []content.ID) error {
 	b, err := tx.CreateBucketIfNotExists(bucketRemoved)
 	for _, id := range ids {
 		err = errors.Join(err, b.Put(id[:], nil))
@@ -148,7 +148,7 @@ func putRemoved(tx *bbolt.Tx, ids []content.ID) error {
 
 // Removed returns the files whose record was removed, and which may still be in the store.
 func (h Holds) Removed() ([]content.ID, error) {
-	return view(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
+	return viewResult(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
 		b := tx.Bucket(bucketRemoved)
 		if b == nil {
 			return nil, nil

@@ -47,7 +47,7 @@ func Repair(path string) (r Repaired, err error) {
 	}
 	defer c.Close()
 	c.Unsynced()
-	if r, err = c.salvage(path); err != nil {
+	if r, err = c.salvageFrom(path); err != nil {
 		return r, fmt.Errorf("repair %s: %w", path, err)
 	}
 	if err := errors.Join(c.db.Sync(), c.Close()); err != nil {
@@ -66,8 +66,8 @@ func Repair(path string) (r Repaired, err error) {
 	return r, errors.Join(osfile.Rename(filepath.Join(dir, "catalog.db"), path), node.SyncDir(filepath.Dir(path)))
 }
 
-// salvage copies the readable records of the damaged catalog at path to the new catalog c.
-func (c *Catalog) salvage(path string) (r Repaired, err error) {
+// salvageFrom copies the readable records of the damaged catalog at path to the new catalog c.
+func (c *Catalog) salvageFrom(path string) (r Repaired, err error) {
 	var old *bbolt.DB
 	readUntilDamage(func() {
 		old, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockWait, ReadOnly: true})
@@ -101,8 +101,8 @@ type salvage struct {
 // gap is a range of keys whose records can't be read: those after after, and before before. nil: no limit.
 type gap struct{ after, before []byte }
 
-// overlaps reports whether a record whose key begins with prefix may be missing.
-func (g gap) overlaps(prefix []byte) bool {
+// overlapsPrefix reports whether a record whose key begins with prefix may be missing.
+func (g gap) overlapsPrefix(prefix []byte) bool {
 	return (bytes.HasPrefix(g.after, prefix) || bytes.Compare(prefix, g.after) > 0) && (g.before == nil || bytes.Compare(prefix, g.before) < 0)
 }
 
@@ -121,10 +121,10 @@ func readUntilDamage(fn func()) (damaged bool) {
 	return false
 }
 
-// read calls fn for each readable record of a bucket: first forward up to the first damaged page, then backward
+// readBucket calls fn for each readable record of a bucket: first forward up to the first damaged page, then backward
 // from the end. So a single damaged page costs only its own records. It returns the sequence number of the
 // bucket, or 0 if it can't be read.
-func (s *salvage) read(bucket []byte, fn func(k, v []byte) error) (sequence uint64, err error) {
+func (s *salvage) readBucket(bucket []byte, fn func(k, v []byte) error) (sequence uint64, err error) {
 	var last, first []byte // the keys beside the gap
 	exists, failed := false, error(nil)
 	visit := func(k, v []byte) bool {
@@ -164,8 +164,8 @@ func (s *salvage) read(bucket []byte, fn func(k, v []byte) error) (sequence uint
 	return sequence, failed
 }
 
-// write returns a function that records changes in large transactions, and one that records the rest.
-func (s *salvage) write() (add func(change func(*bbolt.Tx) error) error, flush func() error) {
+// newBatchWriter returns a function that records changes in large transactions, and one that records the rest.
+func (s *salvage) newBatchWriter() (add func(change func(*bbolt.Tx) error) error, flush func() error) {
 	var batch []func(*bbolt.Tx) error
 	flush = func() error {
 		err := s.c.db.Update(func(tx *bbolt.Tx) error {
@@ -188,9 +188,9 @@ func (s *salvage) write() (add func(change func(*bbolt.Tx) error) error, flush f
 }
 
 func (s *salvage) copyBucket(name []byte) error {
-	add, flush := s.write()
+	add, flush := s.newBatchWriter()
 	some := false
-	sequence, err := s.read(name, func(k, v []byte) error {
+	sequence, err := s.readBucket(name, func(k, v []byte) error {
 		some = true
 		return add(func(tx *bbolt.Tx) error {
 			b, err := tx.CreateBucketIfNotExists(name)
@@ -238,7 +238,7 @@ func (s *salvage) checkHolds() (whole bool, err error) {
 // copyShares adds the shares whose records are complete to the new catalog.
 func (s *salvage) copyShares(r *Repaired) error {
 	found := map[Key]Record{}
-	sequence, err := s.read(bucketShares, func(k, v []byte) error {
+	sequence, err := s.readBucket(bucketShares, func(k, v []byte) error {
 		if x, err := decodeShare(k, v); err == nil && x.Stage == StageLive {
 			found[x.Key] = x
 		}
@@ -248,17 +248,17 @@ func (s *salvage) copyShares(r *Repaired) error {
 		return err
 	}
 	lost := map[Key]string{}
-	if _, err := s.read(bucketPaths, func(path, k []byte) error {
-		if _, ok := found[shareOf(k)]; !ok {
-			lost[shareOf(k)] = string(path)
+	if _, err := s.readBucket(bucketPaths, func(path, k []byte) error {
+		if _, ok := found[shareKeyIn(k)]; !ok {
+			lost[shareKeyIn(k)] = string(path)
 		}
 		return nil
 	}); err != nil {
 		return err
 	}
 	single := map[Key]bool{} // shares of one file whose record was read
-	if _, err := s.read(bucketFiles, func(k, v []byte) error {
-		key := shareOf(k)
+	if _, err := s.readBucket(bucketFiles, func(k, v []byte) error {
+		key := shareKeyIn(k)
 		f, err := decodeFile(k, v)
 		if x, ok := found[key]; ok && (err != nil || !s.hasOutboard(f)) {
 			lost[key] = x.Path
@@ -271,12 +271,12 @@ func (s *salvage) copyShares(r *Repaired) error {
 	}
 	if g, damaged := s.gaps[string(bucketFiles)]; damaged {
 		for key, x := range found {
-			if !single[key] && g.overlaps(key.Bytes()) {
+			if !single[key] && g.overlapsPrefix(key.Bytes()) {
 				lost[key] = x.Path
 			}
 		}
 	}
-	add, flush := s.write()
+	add, flush := s.newBatchWriter()
 	for key, x := range found {
 		if _, gone := lost[key]; gone {
 			continue
@@ -287,7 +287,7 @@ func (s *salvage) copyShares(r *Repaired) error {
 			return err
 		}
 	}
-	if _, err := s.read(bucketFiles, func(k, v []byte) error {
+	if _, err := s.readBucket(bucketFiles, func(k, v []byte) error {
 		f, err := decodeFile(k, v)
 		x, ok := found[f.Share]
 		if _, gone := lost[f.Share]; gone || !ok || err != nil {
@@ -317,8 +317,8 @@ func (s *salvage) copyShares(r *Repaired) error {
 	return nil
 }
 
-// shareOf returns the key of a share at the beginning of k; 0: k is too short.
-func shareOf(k []byte) Key {
+// shareKeyIn returns the key of a share at the beginning of k; 0: k is too short.
+func shareKeyIn(k []byte) Key {
 	if len(k) < 8 {
 		return 0
 	}

@@ -24,12 +24,12 @@ const (
 	RestrictedFiles = 10_000
 )
 
-func restrictedPath(path string) []byte {
+func restrictionKeyOfPath(path string) []byte {
 	digest := sha256.Sum256([]byte(path))
 	return append([]byte("path"), digest[:]...)
 }
 
-func restrictedID(id content.ID) []byte { return append([]byte("id"), id[:]...) }
+func restrictionKeyOfID(id content.ID) []byte { return append([]byte("id"), id[:]...) }
 
 // Restrict records a scope for the file or directory at path, and for the files with these content IDs. If
 // path is empty, it records the scope only for the content IDs.
@@ -52,7 +52,7 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 			return putBounded(b, key, data, restrictedMax)
 		}
 		if path != "" {
-			if err := put(restrictedPath(path), &scope); err != nil {
+			if err := put(restrictionKeyOfPath(path), &scope); err != nil {
 				return err
 			}
 		}
@@ -60,11 +60,11 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 			if id == content.Root(nil) {
 				continue // all empty files have the same ID, so the scope would apply to each of them
 			}
-			old, err := decodeScope(b.Get(restrictedID(id)))
+			old, err := decodeScope(b.Get(restrictionKeyOfID(id)))
 			if err != nil {
 				return err
 			}
-			if err := put(restrictedID(id), report.Both(&scope, old)); err != nil {
+			if err := put(restrictionKeyOfID(id), report.Both(&scope, old)); err != nil {
 				return err
 			}
 		}
@@ -74,24 +74,24 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 
 // RestrictedAt returns the recorded scope of path, or nil if there is none.
 func (c *Catalog) RestrictedAt(path string) (*report.Scope, error) {
-	return c.restricted(func() [][]byte { return [][]byte{restrictedPath(path)} })
+	return c.recordedRestriction(func() [][]byte { return [][]byte{restrictionKeyOfPath(path)} })
 }
 
 // Restricted returns the recorded scope of a content ID, or nil if there is none.
 func (c *Catalog) Restricted(id content.ID) (*report.Scope, error) {
-	return c.restricted(func() [][]byte { return [][]byte{restrictedID(id)} })
+	return c.recordedRestriction(func() [][]byte { return [][]byte{restrictionKeyOfID(id)} })
 }
 
 // RestrictedFile returns the scope recorded for the path or the content ID of a file, or nil if there is
 // none. If both have a scope, the restrictions of both apply.
 func (c *Catalog) RestrictedFile(path string, id content.ID) (*report.Scope, error) {
-	return c.restricted(func() [][]byte { return [][]byte{restrictedPath(path), restrictedID(id)} })
+	return c.recordedRestriction(func() [][]byte { return [][]byte{restrictionKeyOfPath(path), restrictionKeyOfID(id)} })
 }
 
-// restricted() combines the scopes that are recorded for the keys into one that satisfies all of them. It
+// recordedRestriction combines the scopes that are recorded for the keys into one that satisfies all of them. It
 // returns nil if there are none. It calls keys() only if the catalog has recorded any scopes, to save time,
-// because restricted is called for each added file.
-func (c *Catalog) restricted(keys func() [][]byte) (scope *report.Scope, err error) {
+// because recordedRestriction is called for each added file.
+func (c *Catalog) recordedRestriction(keys func() [][]byte) (scope *report.Scope, err error) {
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		b := tx.Bucket(bucketRestricted)
 		if b == nil {
@@ -119,11 +119,11 @@ func decodeScope(data []byte) (*report.Scope, error) {
 
 // Unrestrict deletes the recorded scopes of path and of these content IDs.
 func (c *Catalog) Unrestrict(path string, ids ...content.ID) error {
-	keys := [][]byte{restrictedPath(path)}
+	keys := [][]byte{restrictionKeyOfPath(path)}
 	for _, id := range ids {
-		keys = append(keys, restrictedID(id))
+		keys = append(keys, restrictionKeyOfID(id))
 	}
-	known, err := c.restricted(func() [][]byte { return keys })
+	known, err := c.recordedRestriction(func() [][]byte { return keys })
 	if err != nil || known == nil { // usually no scope is recorded, so nothing is written
 		return err
 	}

@@ -42,7 +42,7 @@ func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped
 func deleteFiles(tx *bbolt.Tx, key Key, paths []string) (deleted []FileRecord, err error) {
 	for _, path := range paths {
 		k := append(key.Bytes(), path...)
-		f, ok, err := files.in(tx, k)
+		f, ok, err := files.getInTx(tx, k)
 		if err == nil && ok {
 			err = errors.Join(tx.Bucket(bucketFiles).Delete(k), tx.Bucket(bucketContents).Delete(contentKey(f.ID, key, path)),
 				tx.Bucket(bucketInodes).Delete(inodeKey(f.Identity, key, path)))

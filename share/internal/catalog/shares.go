@@ -26,7 +26,7 @@ var ErrChanged = errors.New("changed since it was added")
 var ErrReplaced = errors.New("replaced in the meantime")
 
 func decodeShare(k, v []byte) (Record, error) {
-	r, ok := decodePlain(v)
+	r, ok := decodeSimpleRecord(v)
 	if !ok {
 		if err := json.Unmarshal(v, &r); err != nil {
 			return r, fmt.Errorf("catalog: share record %x: %w", k, err)
@@ -77,7 +77,7 @@ func (c *Catalog) Finish(r *Record, rest ...HashedFile) error {
 func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 	r.Stage = StageLive
 	given := r.Key
-	err = c.update(func(tx *bbolt.Tx) error {
+	err = c.updateBatched(func(tx *bbolt.Tx) error {
 		if given == 0 {
 			n, err := tx.Bucket(bucketShares).NextSequence()
 			if err != nil {
@@ -90,7 +90,7 @@ func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 				return err
 			}
 		}
-		previous, err := endPrevious(tx, *r)
+		previous, err := endPreviousShare(tx, *r)
 		if err != nil {
 			return err
 		}
@@ -103,9 +103,9 @@ func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 	return old, err
 }
 
-// endPrevious sets the stage of the share that r replaces to "removing", and returns its record. The key of the
+// endPreviousShare sets the stage of the share that r replaces to "removing", and returns its record. The key of the
 // result is 0 if r replaces no share.
-func endPrevious(tx *bbolt.Tx, r Record) (previous Record, err error) {
+func endPreviousShare(tx *bbolt.Tx, r Record) (previous Record, err error) {
 	k := tx.Bucket(bucketPaths).Get([]byte(r.Path))
 	if r.Instead != 0 && !bytes.Equal(k, r.Instead.Bytes()) {
 		return previous, ErrReplaced
@@ -113,7 +113,7 @@ func endPrevious(tx *bbolt.Tx, r Record) (previous Record, err error) {
 	if k == nil {
 		return previous, nil
 	}
-	previous, ok, err := shares.in(tx, k)
+	previous, ok, err := shares.getInTx(tx, k)
 	if err == nil && r.InsteadSeq != 0 && previous.Seq != r.InsteadSeq {
 		err = ErrReplaced
 	}
@@ -135,13 +135,13 @@ func indexShare(tx *bbolt.Tx, r Record) error {
 
 // Update replaces the record of a share that is not being added or removed. Its name, content ID and path
 // must not change. If the share was removed since r was read, Update does nothing.
-func (c *Catalog) Update(r Record) error { return c.replace(r, nil) }
+func (c *Catalog) Update(r Record) error { return c.replaceShare(r, nil) }
 
 // Renew is like Update, but for a share that is added again with the same content. It returns ErrChanged if
 // the share was removed.
-func (c *Catalog) Renew(r Record) error { return c.replace(r, ErrChanged) }
+func (c *Catalog) Renew(r Record) error { return c.replaceShare(r, ErrChanged) }
 
-func (c *Catalog) replace(r Record, removed error) error {
+func (c *Catalog) replaceShare(r Record, removed error) error {
 	return c.changeLive(r.Key, removed, func(tx *bbolt.Tx, now Record) error {
 		return errors.Join(unlistShare(tx, now), putShare(tx, r), listShare(tx, r), c.updateWithdrawal(tx, now))
 	})
@@ -159,8 +159,8 @@ func (c *Catalog) Amend(key Key, change func(*Record)) error {
 // changeLive calls change with the record of a share. If the share was removed, changeLive returns the error
 // that was passed as the argument removed.
 func (c *Catalog) changeLive(key Key, removed error, change func(tx *bbolt.Tx, now Record) error) error {
-	return c.update(func(tx *bbolt.Tx) error {
-		now, ok, err := shares.in(tx, key.Bytes())
+	return c.updateBatched(func(tx *bbolt.Tx) error {
+		now, ok, err := shares.getInTx(tx, key.Bytes())
 		if err != nil {
 			return err
 		}
@@ -193,9 +193,9 @@ func (c *Catalog) Remove(key Key) error { return c.RemoveUntil(context.Backgroun
 func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 	batch, tried := BatchMax, false // tried: removeContents was called
 	for more := true; more; more = more && ctx.Err() == nil {
-		err := c.update(func(tx *bbolt.Tx) error {
+		err := c.updateBatched(func(tx *bbolt.Tx) error {
 			more = false
-			r, ok, err := shares.in(tx, key.Bytes())
+			r, ok, err := shares.getInTx(tx, key.Bytes())
 			if err != nil || !ok {
 				return err
 			}
@@ -252,7 +252,7 @@ func (c *Catalog) removeContents(ctx context.Context, key Key) (complete bool, e
 			return false, nil
 		}
 		var next []byte
-		err := c.update(func(tx *bbolt.Tx) error {
+		err := c.updateBatched(func(tx *bbolt.Tx) error {
 			next, complete = nil, true
 			contents := tx.Bucket(bucketContents)
 			var own [][]byte
@@ -293,7 +293,7 @@ func removeFiles(tx *bbolt.Tx, key Key, max int) (more bool, err error) {
 	var gone [][]byte
 	ids := map[content.ID]bool{}
 	outboards := 0
-	for k, v := range entries(files, key.Bytes()) {
+	for k, v := range entriesWithPrefix(files, key.Bytes()) {
 		if len(gone) == max || outboards == BatchMax {
 			more = true
 			break
@@ -347,7 +347,7 @@ func (f *NewFile) Encode() (err error) {
 	return err
 }
 
-func isNew(tx *bbolt.Tx, path string, name names.Name) bool {
+func isNewPathAndName(tx *bbolt.Tx, path string, name names.Name) bool {
 	digest := name.Digest()
 	if tx.Bucket(bucketPaths).Get([]byte(path)) != nil {
 		return false
@@ -366,9 +366,9 @@ func isWithdrawn(tx *bbolt.Tx, name [32]byte) bool {
 // AddNew adds the shares whose path and name are new to the catalog, in one transaction, and sets the field
 // Added of their files. The caller must have called Encode for each file.
 func (c *Catalog) AddNew(files []*NewFile) error {
-	return c.update(func(tx *bbolt.Tx) error {
+	return c.updateBatched(func(tx *bbolt.Tx) error {
 		for _, f := range files {
-			f.Added = isNew(tx, f.Record.Path, f.Record.Name)
+			f.Added = isNewPathAndName(tx, f.Record.Path, f.Record.Name)
 			f.Alone = tx.Bucket(bucketRestricted) == nil && !hasFile(tx, f.File.Record.ID)
 		}
 		for _, f := range files {
@@ -403,36 +403,36 @@ type Known struct {
 
 // Known reads in one transaction what is needed to add a path, which may be shared already.
 func (c *Catalog) Known(path string) (Known, error) {
-	return view(c.db, func(tx *bbolt.Tx) (Known, error) { return knownAt(tx, path) })
+	return viewResult(c.db, func(tx *bbolt.Tx) (Known, error) { return knownShareAt(tx, path) })
 }
 
 // KnownAll is like Known for several paths with their names.
 func (c *Catalog) KnownAll(paths []string, of []names.Name) ([]Known, error) {
-	return view(c.db, func(tx *bbolt.Tx) ([]Known, error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) ([]Known, error) {
 		all := make([]Known, len(paths))
 		for i, path := range paths {
 			var err error
-			if all[i], err = knownAt(tx, path); err != nil {
+			if all[i], err = knownShareAt(tx, path); err != nil {
 				return nil, err
 			}
-			all[i].New = all[i].Share.Key == 0 && isNew(tx, path, of[i])
+			all[i].New = all[i].Share.Key == 0 && isNewPathAndName(tx, path, of[i])
 		}
 		return all, nil
 	})
 }
 
-func knownAt(tx *bbolt.Tx, path string) (Known, error) {
+func knownShareAt(tx *bbolt.Tx, path string) (Known, error) {
 	key := tx.Bucket(bucketPaths).Get([]byte(path))
 	if key == nil {
 		return Known{}, nil
 	}
-	r, ok, err := shares.in(tx, key)
+	r, ok, err := shares.getInTx(tx, key)
 	if err != nil || !ok || r.Kind != names.KindFile {
 		return Known{Share: r}, err
 	}
-	file, _, err := files.in(tx, append(r.Key.Bytes(), path...))
+	file, _, err := files.getInTx(tx, append(r.Key.Bytes(), path...))
 	name := r.Name.Digest()
-	alone := tx.Bucket(bucketRestricted) == nil && !isWithdrawn(tx, name) && newestOf(tx, name) == r.Key && hasOnce(tx, r.ID)
+	alone := tx.Bucket(bucketRestricted) == nil && !isWithdrawn(tx, name) && newestShareNamed(tx, name) == r.Key && hasExactlyOneFile(tx, r.ID)
 	return Known{Share: r, File: file.FileRecord, Alone: alone}, err
 }
 
@@ -442,7 +442,7 @@ const overlappingMax = 100
 // with the same content ID, directories that contain s, and shares inside s.
 func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 	if s.Kind == names.KindFile {
-		alone, err := view(c.db, func(tx *bbolt.Tx) (bool, error) { return hasOnce(tx, s.ID), nil })
+		alone, err := viewResult(c.db, func(tx *bbolt.Tx) (bool, error) { return hasExactlyOneFile(tx, s.ID), nil })
 		if alone || err != nil {
 			return nil, err // only s has the file
 		}
@@ -471,7 +471,7 @@ func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 			if !has(mine.Key, string(p)) {
 				continue
 			}
-			r, ok, err := shares.in(tx, k)
+			r, ok, err := shares.getInTx(tx, k)
 			if err != nil {
 				return err
 			}
@@ -481,7 +481,7 @@ func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 		}
 		for dir := filepath.Dir(s.Path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 			if k := paths.Get([]byte(dir)); k != nil {
-				r, ok, err := shares.in(tx, k)
+				r, ok, err := shares.getInTx(tx, k)
 				if err != nil {
 					return err
 				}

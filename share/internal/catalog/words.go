@@ -38,7 +38,7 @@ const (
 // posting is one entry of the index of words.
 type posting struct {
 	announced bool
-	audiences []byte // the results of Audience.prefix, one after the other
+	audiences []byte // the results of Audience.keyPrefix, one after the other
 }
 
 func (p posting) encode() []byte {
@@ -56,10 +56,10 @@ func decodePosting(v []byte) (p posting) {
 	return posting{announced: v[0] == 1, audiences: v[1:]}
 }
 
-// swept() reports whether the word is announced regularly in the DHT (the sweep) for this share.
-func (p posting) swept() bool { return p.announced && len(p.audiences) > 0 && p.audiences[0] == 0 }
+// isSwept reports whether the word is announced regularly in the DHT (the sweep) for this share.
+func (p posting) isSwept() bool { return p.announced && len(p.audiences) > 0 && p.audiences[0] == 0 }
 
-// isFor reports whether one of the posting's audiences is in this list of results of Audience.prefix.
+// isFor reports whether one of the posting's audiences is in this list of results of Audience.keyPrefix.
 func (p posting) isFor(allowed [][]byte) bool {
 	for rest := p.audiences; len(rest) >= 3; {
 		end := min(3+int(binary.BigEndian.Uint16(rest[1:])), len(rest))
@@ -71,7 +71,7 @@ func (p posting) isFor(allowed [][]byte) bool {
 	return false
 }
 
-func postWords(tx *bbolt.Tx, r Record) error {
+func indexWords(tx *bbolt.Tx, r Record) error {
 	if !r.Listable() {
 		return nil
 	}
@@ -82,7 +82,7 @@ func postWords(tx *bbolt.Tx, r Record) error {
 	}
 	p := posting{announced: true}
 	for _, a := range audiencesOf(r.Scope) {
-		p.audiences = append(p.audiences, a.prefix()...)
+		p.audiences = append(p.audiences, a.keyPrefix()...)
 	}
 	for i, w := range words {
 		p.announced = i < WordsPerName && !r.Kept
@@ -94,7 +94,7 @@ func postWords(tx *bbolt.Tx, r Record) error {
 	return nil
 }
 
-func unpostWords(tx *bbolt.Tx, r Record) error {
+func unindexWords(tx *bbolt.Tx, r Record) error {
 	for _, w := range names.IndexWords(r.Name.Lookup()) {
 		d := names.WordDigest(w)
 		if err := tx.Bucket(bucketWords).Delete(append(d[:], r.Key.Bytes()...)); err != nil {
@@ -104,7 +104,7 @@ func unpostWords(tx *bbolt.Tx, r Record) error {
 	return nil
 }
 
-func makeWords(tx *bbolt.Tx) error { return makeIndex(tx, bucketWords, postWords) }
+func makeWordIndex(tx *bbolt.Tx) error { return makeIndex(tx, bucketWords, indexWords) }
 
 func countPostings(cursor *bbolt.Cursor, digest [32]byte) (n int) {
 	for k, _ := cursor.Seek(digest[:]); n < wordCountMax && bytes.HasPrefix(k, digest[:]); k, _ = cursor.Next() {
@@ -115,7 +115,7 @@ func countPostings(cursor *bbolt.Cursor, digest [32]byte) (n int) {
 
 // CountWords returns for each word how many shares have it, up to wordCountMax.
 func (c *Catalog) CountWords(words []string) (map[string]int, error) {
-	return view(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
 		counts, cursor := map[string]int{}, tx.Bucket(bucketWords).Cursor()
 		for _, w := range words {
 			counts[w] = countPostings(cursor, names.WordDigest(w))
@@ -129,11 +129,11 @@ func (c *Catalog) WordKeysOf(r Record) ([]multihash.Multihash, error) {
 	if !r.Listable() || !r.Swept() {
 		return nil, nil
 	}
-	return view(c.db, func(tx *bbolt.Tx) (keys []multihash.Multihash, _ error) {
+	return viewResult(c.db, func(tx *bbolt.Tx) (keys []multihash.Multihash, _ error) {
 		bucket := tx.Bucket(bucketWords)
 		for _, w := range names.IndexWords(r.Name.Lookup()) {
 			d := names.WordDigest(w)
-			if decodePosting(bucket.Get(append(d[:], r.Key.Bytes()...))).swept() {
+			if decodePosting(bucket.Get(append(d[:], r.Key.Bytes()...))).isSwept() {
 				keys = append(keys, names.KeyOf(d))
 			}
 		}
@@ -144,9 +144,9 @@ func (c *Catalog) WordKeysOf(r Record) ([]multihash.Multihash, error) {
 // NeedsWord reports whether the sweep, the regular announcement in the DHT, must include the word with this
 // digest.
 func (c *Catalog) NeedsWord(digest [32]byte) (bool, error) {
-	return view(c.db, func(tx *bbolt.Tx) (bool, error) {
-		for _, v := range entries(tx.Bucket(bucketWords), digest[:]) {
-			if decodePosting(v).swept() {
+	return viewResult(c.db, func(tx *bbolt.Tx) (bool, error) {
+		for _, v := range entriesWithPrefix(tx.Bucket(bucketWords), digest[:]) {
+			if decodePosting(v).isSwept() {
 				return true, nil
 			}
 		}
@@ -167,13 +167,13 @@ func (c *Catalog) SweptWords(max int) (keys []multihash.Multihash, err error) {
 				kept.Offer(content.ID(last), -shares)
 			}
 		}
-		for k, v := range entries(tx.Bucket(bucketWords), nil) {
+		for k, v := range entriesWithPrefix(tx.Bucket(bucketWords), nil) {
 			if digest := [32]byte(k); digest != last {
 				offer()
 				last, shares, swept = digest, 0, false
 			}
 			shares++
-			swept = swept || decodePosting(v).swept()
+			swept = swept || decodePosting(v).isSwept()
 		}
 		offer()
 		return nil
@@ -197,12 +197,12 @@ const (
 func (c *Catalog) SearchShares(q names.Query, to []Audience, now time.Time, max int) (found []Record, more bool, err error) {
 	var allowed [][]byte
 	for _, a := range to {
-		allowed = append(allowed, a.prefix())
+		allowed = append(allowed, a.keyPrefix())
 	}
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		j := joining{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
 		for _, words := range q.KeyWords() {
-			err := j.join(words, allowed, func(r Record) bool {
+			err := j.forEachMatch(words, allowed, func(r Record) bool {
 				if !r.Listable() || !r.Expires.After(now) || !q.Match(r.Name, r.Size) {
 					return true
 				}
@@ -232,8 +232,8 @@ type joining struct {
 	seen  map[Key]bool
 }
 
-// join calls fn with each share whose name has all the words, newest first, until fn returns false.
-func (j *joining) join(words []string, allowed [][]byte, fn func(Record) bool) error {
+// forEachMatch calls fn with each share whose name has all the words, newest first, until fn returns false.
+func (j *joining) forEachMatch(words []string, allowed [][]byte, fn func(Record) bool) error {
 	cursors := make([]wordCursor, len(words))
 	for i, w := range words {
 		cursors[i] = wordCursor{digest: names.WordDigest(w), Cursor: j.tx.Bucket(bucketWords).Cursor()}
@@ -255,7 +255,7 @@ func (j *joining) join(words []string, allowed [][]byte, fn func(Record) bool) e
 		agreed = 0
 		if !j.seen[key] && (allowed == nil || decodePosting(value).isFor(allowed)) {
 			j.looks--
-			r, live, err := shares.in(j.tx, key.Bytes())
+			r, live, err := shares.getInTx(j.tx, key.Bytes())
 			if err != nil {
 				return err
 			}
