@@ -194,7 +194,7 @@ func (a Attrs) SetTime(root *os.Root, name string) {
 		return
 	}
 	if t := a.Time(); t.Year() < 1700 || t.Year() > 2260 { // outside the range of nanoseconds in an int64
-		setFarTime(root, name, t)
+		setOutOfRangeTime(root, name, t)
 	} else {
 		root.Chtimes(name, time.Now(), t) // the access time is set as well, because exFAT under FUSE sets both times or none
 	}
@@ -254,7 +254,7 @@ func removeOldProbes(root *os.Root, entries []string) {
 			continue
 		}
 		if info, err := root.Lstat(name); err == nil && (info.IsDir() || info.Size() == 0) && time.Since(info.ModTime()) > time.Hour {
-			root.Remove(name) // fails if it is a directory with files
+			root.Remove(name) // ignore the error: a directory with files must stay
 		}
 	}
 }
@@ -272,7 +272,7 @@ func SetMode(f *os.File, mode fs.FileMode) error {
 // RefusesModes reports whether err means that a disk does not support modes, or does not let this user set
 // them.
 func RefusesModes(err error) bool {
-	return errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrInvalid) || isInvalid(err)
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrInvalid) || isUnsupportedCall(err)
 }
 
 // DescribeMode describes the type of a file, such as "a directory" or "a FIFO".

@@ -88,9 +88,9 @@ func (f Identity) Like(g Identity) Identity {
 	return f
 }
 
-// witness returns the time that changes with each modification: the ctime, or the mtime if the system has no
+// lastChangeTime returns the time that changes with each modification: the ctime, or the mtime if the system has no
 // ctimes.
-func (f Identity) witness() int64 {
+func (f Identity) lastChangeTime() int64 {
 	if f.Ctime != 0 {
 		return f.Ctime
 	}
@@ -103,10 +103,10 @@ func (f Identity) Settable() bool {
 	return f.Ctime == 0 || f.Ctime == f.Mtime && f.Ctime%int64(10*time.Millisecond) == 0
 }
 
-// tick returns a duration that is longer than the time precision of the file's disk. It guesses the precision
+// timePrecision returns a duration that is longer than the time precision of the file's disk. It guesses the precision
 // from the file's own time.
-func (f Identity) tick() time.Duration {
-	if f.witness()%int64(time.Second) == 0 {
+func (f Identity) timePrecision() time.Duration {
+	if f.lastChangeTime()%int64(time.Second) == 0 {
 		return coarseTick
 	}
 	return ClockTick
@@ -117,7 +117,7 @@ func (f Identity) tick() time.Duration {
 // sets CtimeUnknown, so that the file is hashed again next time. It does the same if one of the times is
 // ahead of the clock.
 func (f Identity) Settled(start time.Time) Identity {
-	if max(f.Mtime, f.Ctime) > start.Add(-f.tick()).UnixNano() {
+	if max(f.Mtime, f.Ctime) > start.Add(-f.timePrecision()).UnixNano() {
 		f.Ctime = CtimeUnknown
 	}
 	return f
@@ -134,7 +134,7 @@ const mappedFor = 2 * time.Minute
 // larger than ReadWholeMax. This is needed for disks in memory, where the times of a file may not change when
 // a program writes to it.
 func (f Identity) SettledInPlace(written bool, start time.Time) Identity {
-	at, from := f.witness(), start.Add(-f.tick())
+	at, from := f.lastChangeTime(), start.Add(-f.timePrecision())
 	if written {
 		from = start.Add(-mappedFor)
 	}

@@ -27,10 +27,10 @@ const ignoreMax = 4 << 20
 // IsIgnoreFile reports whether name is IgnoreFile, in upper or lower case.
 func IsIgnoreFile(name string) bool { return strings.EqualFold(name, IgnoreFile) }
 
-// ignoredIn returns the ignore patterns that apply in a directory: those of its parent directories, and those
+// ignorePatternsIn returns the ignore patterns that apply in a directory: those of its parent directories, and those
 // of its own ignore file. base is the path of the directory, empty or with a trailing slash, and names lists
 // its entries.
-func (w *Walker) ignoredIn(in *os.Root, base string, names []string, ignored *patterns) (*patterns, error) {
+func (w *Walker) ignorePatternsIn(in *os.Root, base string, names []string, ignored *patterns) (*patterns, error) {
 	found := false
 	for _, name := range names {
 		if IsIgnoreFile(name) {
@@ -42,11 +42,11 @@ func (w *Walker) ignoredIn(in *os.Root, base string, names []string, ignored *pa
 		}
 	}
 	if !found {
-		w.Ignores.note(base+IgnoreFile, false, nil)
+		w.Ignores.recordHash(base+IgnoreFile, false, nil)
 	}
 	if (ignored != nil || w.excluded != nil) && foldsCase(in, names) {
 		// From now on, w.excluded ignores case everywhere, even in directories on other disks.
-		ignored, w.excluded = ignored.folding(), w.excluded.folding()
+		ignored, w.excluded = ignored.ignoringCase(), w.excluded.ignoringCase()
 	}
 	return ignored, nil
 }
@@ -56,7 +56,7 @@ func (w *Walker) readIgnore(base, name string) ([]Pattern, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", report.ErrIgnoreFile, names.Escape(base+name), err)
 	}
-	w.Ignores.note(base+name, true, text)
+	w.Ignores.recordHash(base+name, true, text)
 	list, problems := parseIgnore(text)
 	for _, p := range problems {
 		if p.fatal {
@@ -152,8 +152,8 @@ func NewIgnoreFiles() *IgnoreFiles {
 	return &IgnoreFiles{texts: map[string][sha256.Size]byte{}, Sizes: map[string]int64{}}
 }
 
-// note() stores the hash of an ignore file, or that there is none at this path.
-func (r *IgnoreFiles) note(local string, there bool, text []byte) {
+// recordHash stores the hash of an ignore file, or that there is none at this path.
+func (r *IgnoreFiles) recordHash(local string, there bool, text []byte) {
 	if r == nil {
 		return
 	}
@@ -255,40 +255,40 @@ func (x *patternIndex) add(p Pattern, at int) {
 	if x.starts == nil {
 		x.starts, x.ends = map[string][]int{}, map[string][]int{}
 	}
-	keys, key := x.starts, strings.Map(oneCase, p.start)
-	if end := strings.Map(oneCase, string(last)); len(end) > len(key) {
+	keys, key := x.starts, strings.Map(foldRune, p.start)
+	if end := strings.Map(foldRune, string(last)); len(end) > len(key) {
 		keys, key = x.ends, end
 	}
 	keys[key] = append(keys[key], at)
 	x.longest = max(x.longest, len(key))
 }
 
-// leaveOut reports whether the patterns exclude an entry. The entry's path must be in NFC.
-func (s *patterns) leaveOut(local string, dir bool) bool {
+// excludesPath reports whether the patterns exclude an entry. The entry's path must be in NFC.
+func (s *patterns) excludesPath(local string, dir bool) bool {
 	for ; s != nil; s = s.around {
 		rel, below := strings.CutPrefix(local, s.base)
 		if !below {
 			continue
 		}
-		last := s.last(&s.byName, path.Base(rel), dir, -1)
-		if last = s.last(&s.byPath, rel, dir, last); last >= 0 {
+		last := s.lastMatch(&s.byName, path.Base(rel), dir, -1)
+		if last = s.lastMatch(&s.byPath, rel, dir, last); last >= 0 {
 			return !s.list[last].keep
 		}
 	}
 	return false
 }
 
-// last() returns the position of the last pattern in x that matches text. It tries only patterns at positions
+// lastMatch returns the position of the last pattern in x that matches text. It tries only patterns at positions
 // above the argument after, and returns that argument if none of them matches.
-func (s *patterns) last(x *patternIndex, text string, dir bool, after int) int {
+func (s *patterns) lastMatch(x *patternIndex, text string, dir bool, after int) int {
 	if x.starts == nil {
 		return after
 	}
-	key := strings.Map(oneCase, text)
+	key := strings.Map(foldRune, text)
 	for n := range min(len(key), x.longest) + 1 {
 		for _, found := range [...][]int{x.starts[key[:n]], x.ends[key[len(key)-n:]]} {
 			for i := len(found) - 1; i >= 0 && found[i] > after; i-- {
-				if s.list[found[i]].matches(text, dir, s.fold) {
+				if s.list[found[i]].matchesText(text, dir, s.fold) {
 					after = found[i]
 				}
 			}
@@ -297,11 +297,11 @@ func (s *patterns) last(x *patternIndex, text string, dir bool, after int) int {
 	return after
 }
 
-func (s *patterns) folding() *patterns {
+func (s *patterns) ignoringCase() *patterns {
 	if s == nil || s.fold {
 		return s
 	}
 	folding := *s
-	folding.fold, folding.around = true, s.around.folding()
+	folding.fold, folding.around = true, s.around.ignoringCase()
 	return &folding
 }

@@ -19,8 +19,8 @@ func TestIgnoresReadTellWhatIsAnother(t *testing.T) {
 	}
 	defer root.Close()
 	read := NewIgnoreFiles()
-	read.note(IgnoreFile, true, []byte("*.key\n"))
-	read.note("sub/"+IgnoreFile, false, nil)
+	read.recordHash(IgnoreFile, true, []byte("*.key\n"))
+	read.recordHash("sub/"+IgnoreFile, false, nil)
 	sharetest.WriteFile(t, dir, IgnoreFile, "*.key\n")
 	if err := read.CheckUnchanged(t.Context(), root); err != nil {
 		t.Errorf("as they were: %v", err)

@@ -22,11 +22,11 @@ type linkedDirs struct {
 // HasLinkedDirs reports whether the last walk has reached directories through symbolic links.
 func (w *Walker) HasLinkedDirs() bool { return len(w.linked.at) > 0 }
 
-// repeats reports whether to skip the symbolic link at a path. If the packages of one project link to each
+// isRepeatedLink reports whether to skip the symbolic link at a path. If the packages of one project link to each
 // other, the number of paths through their links grows exponentially. So a link below another link is skipped
 // if the walk also reaches the link's target without links. A link below two or more links is also skipped if
 // the walk has already followed another such link to the same target.
-func (w *Walker) repeats(local string) bool {
+func (w *Walker) isRepeatedLink(local string) bool {
 	above := 0
 	for dir := path.Dir(local); dir != "."; dir = path.Dir(dir) {
 		if _, ok := w.linked.at[dir]; ok {
@@ -37,7 +37,7 @@ func (w *Walker) repeats(local string) bool {
 	if above == 0 || real == "" {
 		return false
 	}
-	if elsewhere := w.sharesAt(real); elsewhere || above == 1 {
+	if elsewhere := w.reachesDirectly(real); elsewhere || above == 1 {
 		return elsewhere
 	}
 	been := w.linked.deep[real]
@@ -45,16 +45,16 @@ func (w *Walker) repeats(local string) bool {
 	return been
 }
 
-// sharesAt reports whether the walk also reaches a directory by its real path, without following links. The
+// reachesDirectly reports whether the walk also reaches a directory by its real path, without following links. The
 // caller has checked that no pattern excludes the directory.
-func (w *Walker) sharesAt(real string) bool {
+func (w *Walker) reachesDirectly(real string) bool {
 	_, err := names.ParsePath(real)
 	return err == nil && (w.Hidden || !strings.HasPrefix(real, ".") && !strings.Contains(real, "/."))
 }
 
-// leftOutElsewhere reports whether patterns exclude an entry by its real path. The real path differs from the
+// isExcludedByRealPath reports whether patterns exclude an entry by its real path. The real path differs from the
 // path in the parameter local if the entry is a link, or is below one.
-func (w *Walker) leftOutElsewhere(local string, link, dir bool) bool {
+func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
 	real := ""
 	if link {
 		real = w.realPath(local)
@@ -77,9 +77,9 @@ func (w *Walker) leftOutElsewhere(local string, link, dir bool) bool {
 		if end += next; next < 0 {
 			end = len(real)
 		}
-		ignored, err := w.ignoredAt(path.Dir(real[:end]))
+		ignored, err := w.ignorePatternsAt(path.Dir(real[:end]))
 		seen, isDir := names.NFC(real[:end]), dir || end < len(real)
-		if err != nil || w.leavesOut(seen, isDir, ignored) {
+		if err != nil || w.isExcluded(seen, isDir, ignored) {
 			return true // err is not reported here, because the walk reports it when it reaches that directory
 		}
 	}
@@ -104,8 +104,8 @@ func (w *Walker) realPath(local string) string {
 	return filepath.ToSlash(real)
 }
 
-// ignoredAt returns the ignore patterns that apply in the directory dir, which must not be a link.
-func (w *Walker) ignoredAt(dir string) (*patterns, error) {
+// ignorePatternsAt returns the ignore patterns that apply in the directory dir, which must not be a link.
+func (w *Walker) ignorePatternsAt(dir string) (*patterns, error) {
 	if list, ok := w.linked.ignored[dir]; ok {
 		return list, nil
 	}
@@ -113,7 +113,7 @@ func (w *Walker) ignoredAt(dir string) (*patterns, error) {
 	base := ""
 	if dir != "." {
 		var err error
-		if around, err = w.ignoredAt(path.Dir(dir)); err != nil {
+		if around, err = w.ignorePatternsAt(path.Dir(dir)); err != nil {
 			return nil, err
 		}
 		base = dir + "/"
@@ -125,7 +125,7 @@ func (w *Walker) ignoredAt(dir string) (*patterns, error) {
 	defer in.Close()
 	quiet := *w // report no problems here, because the walk reports them when it reaches dir
 	quiet.Problem = func(report.Problem) {}
-	list, err := quiet.ignoredIn(in, base, entryNames(in, "."), around)
+	list, err := quiet.ignorePatternsIn(in, base, entryNames(in, "."), around)
 	if err != nil {
 		return nil, err
 	}

@@ -38,10 +38,10 @@ func TestPatternsIgnoreCaseWhereTheDiskDoes(t *testing.T) {
 	}
 	list := newPatterns("", lines, nil)
 	for name, want := range map[string]bool{"secret.key": true, "PRIVATE": true, "Bx": true, "dX": false, "Open.Key": false, "other": false} {
-		if list.folding().leaveOut(name, true) != want {
+		if list.ignoringCase().excludesPath(name, true) != want {
 			t.Errorf("on a disk that ignores case, %s is left out: %v", name, !want)
 		}
-		if list.leaveOut(name, true) {
+		if list.excludesPath(name, true) {
 			t.Errorf("on another one, %s is left out", name)
 		}
 	}

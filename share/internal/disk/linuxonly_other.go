@@ -22,5 +22,5 @@ func FillsCache(int64) bool { return false }
 
 func HasWriter(*os.File) bool { return false }
 
-// compact returns info.
-func compact(info fs.FileInfo) fs.FileInfo { return info }
+// compactInfo returns info.
+func compactInfo(info fs.FileInfo) fs.FileInfo { return info }

@@ -68,7 +68,7 @@ func (l *Localizer) Path(p names.Path) (local string, renamed bool, err error) {
 	}
 	if l.Last == "" {
 		l.dirs = l.dirs[:0]
-		l.enter("", "")
+		l.enterDir("", "")
 	}
 	l.Last = p
 
@@ -82,16 +82,16 @@ func (l *Localizer) Path(p names.Path) (local string, renamed bool, err error) {
 	l.dirs = l.dirs[:depth]
 	for _, dir := range above[depth-1:] {
 		parent := &l.dirs[len(l.dirs)-1]
-		l.enter(dir, parent.local+parent.take(l.sys, dir)+"/")
+		l.enterDir(dir, parent.local+parent.takeName(l.sys, dir)+"/")
 	}
 	dir := &l.dirs[len(l.dirs)-1]
-	local = dir.local + dir.take(l.sys, name)
+	local = dir.local + dir.takeName(l.sys, name)
 	return local, local != string(p), nil
 }
 
-// enter adds a directory to l.dirs. The argument name is its name in the listing, and local its path on this
+// enterDir adds a directory to l.dirs. The argument name is its name in the listing, and local its path on this
 // machine.
-func (l *Localizer) enter(name, local string) {
+func (l *Localizer) enterDir(name, local string) {
 	d := localDir{name: name, local: local, taken: map[siblingKey]struct{}{}, next: map[siblingKey]int{}}
 	if l.There != nil && l.sys.FoldCase && !l.sys.respells {
 		d.own, d.ownKeys = map[string]struct{}{}, map[siblingKey]struct{}{}
@@ -102,20 +102,20 @@ func (l *Localizer) enter(name, local string) {
 	l.dirs = append(l.dirs, d)
 }
 
-// take() returns an unused local name for a new entry of the directory, and marks it as used.
-func (d *localDir) take(sys System, name string) string {
+// takeName returns an unused local name for a new entry of the directory, and marks it as used.
+func (d *localDir) takeName(sys System, name string) string {
 	local, _ := sys.Name(names.Name(name))
 	key := keyOfSibling(local)
-	if d.has(key, local) {
-		local, key = d.numbered(local)
+	if d.hasCollision(key, local) {
+		local, key = d.numberedName(local)
 	}
 	d.taken[key] = struct{}{}
 	return local
 }
 
-// has() reports whether the given local name collides with the name of an earlier sibling, or with a
+// hasCollision reports whether the given local name collides with the name of an earlier sibling, or with a
 // differently spelled name of an existing entry. Two names collide if some file systems treat them as equal.
-func (d *localDir) has(key siblingKey, local string) bool {
+func (d *localDir) hasCollision(key siblingKey, local string) bool {
 	if _, taken := d.taken[key]; taken {
 		return true
 	}
@@ -139,14 +139,14 @@ func splitForNumber(name string) (stem, ext string) {
 	return cutBytes(stem, names.NameBytesMax-len(ext)-numberBytesMax), ext
 }
 
-// numbered returns name with the first free number, for example "README (2).md".
-func (d *localDir) numbered(name string) (string, siblingKey) {
+// numberedName returns name with the first free number, for example "README (2).md".
+func (d *localDir) numberedName(name string) (string, siblingKey) {
 	stem, ext := splitForNumber(name)
 	counter := keyOfSibling(stem + "/" + ext) // the '/' makes this key differ from the key of any name
 	for i := max(d.next[counter], 2); ; i++ {
 		local := fmt.Sprintf("%s (%d)%s", stem, i, ext)
 		key := keyOfSibling(local)
-		if !d.has(key, local) {
+		if !d.hasCollision(key, local) {
 			d.next[counter] = i + 1
 			return local, key
 		}

@@ -17,7 +17,7 @@ func TryLock(f *os.File) (bool, error) {
 		return true, nil
 	case errors.Is(err, unix.EWOULDBLOCK):
 		return false, nil
-	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, unix.ENOLCK), isInvalid(err), errors.Is(err, unix.EBADF):
+	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, unix.ENOLCK), isUnsupportedCall(err), errors.Is(err, unix.EBADF):
 		return true, nil // the file system does not support locks, so continue without one
 	}
 	return false, err

@@ -41,18 +41,18 @@ func NewMounts(home string) *Mounts {
 // Check returns report.ErrNotMounted if dir is at or below a recorded mount point where no disk is mounted
 // now. Otherwise it records the mount point of dir. dir need not exist.
 func (m *Mounts) Check(dir string) error {
-	known, real, mounted := m.read(), realPath(dir), mountPoints(mountInfo, 4)
+	known, real, mounted := m.readList(), realPath(dir), mountPoints(mountInfo, 4)
 	for _, at := range known {
 		if !isWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted, at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
 			continue
 		}
 		if isWithin(at, m.home) && IsGone(at) { // the user must have deleted this mount point in the data directory, so it is no longer expected
-			m.change(func(list []string) []string {
+			m.editList(func(list []string) []string {
 				return slices.DeleteFunc(list, func(line string) bool { return line == at })
 			})
 			continue
 		}
-		return notMounted(dir, at, m.file)
+		return notMountedError(dir, at, m.file)
 	}
 	at := mountPoint(real, mounted)
 	if at == "" || slices.Contains(known, at) || isWithin(m.home, at) || strings.ContainsAny(at, "\r\n") {
@@ -61,18 +61,18 @@ func (m *Mounts) Check(dir string) error {
 	if isWithin(realPath(os.TempDir()), at) { // do not record the disk of the temporary directory, which may be in memory
 		return nil
 	}
-	m.remember(at)
+	m.rememberMount(at)
 	return nil
 }
 
-func notMounted(dir, at, list string) error {
+func notMountedError(dir, at, list string) error {
 	return fmt.Errorf("%s: %w at %s, which is listed in %s", names.Escape(dir), report.ErrNotMounted, names.Escape(at), names.Escape(list))
 }
 
-// remember records a mount point, unless another goroutine has already done so. If there are too many, it
+// rememberMount records a mount point, unless another goroutine has already done so. If there are too many, it
 // removes the oldest one. This may happen if each daily backup has its own mount point.
-func (m *Mounts) remember(at string) {
-	m.change(func(list []string) []string {
+func (m *Mounts) rememberMount(at string) {
+	m.editList(func(list []string) []string {
 		if slices.Contains(list, at) {
 			return list
 		}
@@ -80,7 +80,7 @@ func (m *Mounts) remember(at string) {
 	})
 }
 
-func (m *Mounts) read() (list []string) {
+func (m *Mounts) readList() (list []string) {
 	data, _ := os.ReadFile(m.file) // if the file is missing, no mount points are recorded
 	for line := range strings.Lines(string(data)) {
 		if line = strings.TrimRight(line, "\r\n"); line != "" {
@@ -90,13 +90,13 @@ func (m *Mounts) read() (list []string) {
 	return list
 }
 
-// change rewrites the text file with the mount points. It ignores errors, because they must not keep the user
+// editList rewrites the text file with the mount points. It ignores errors, because they must not keep the user
 // from saving files.
-func (m *Mounts) change(edit func([]string) []string) {
+func (m *Mounts) editList(edit func([]string) []string) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	text := ""
-	for _, line := range edit(m.read()) {
+	for _, line := range edit(m.readList()) {
 		text += line + "\n"
 	}
 	_ = node.WriteFile(m.file, []byte(text))
@@ -175,7 +175,7 @@ func CheckHome(dir string) error {
 		return nil
 	}
 	if at := missingMount(dir, fstab, mountInfo); at != "" {
-		return notMounted(dir, at, fstab)
+		return notMountedError(dir, at, fstab)
 	}
 	return nil
 }

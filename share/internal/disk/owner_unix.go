@@ -26,9 +26,9 @@ func ownerOf(info fs.FileInfo) fileOwner {
 	return fileOwner{user: int(st.Uid), group: int(st.Gid), known: true}
 }
 
-// hand() gives f this owner and group, as far as the system allows it. It reports whether f has the group
+// applyTo gives f this owner and group, as far as the system allows it. It reports whether f has the group
 // afterwards.
-func (o fileOwner) hand(f *os.File) bool {
+func (o fileOwner) applyTo(f *os.File) bool {
 	info, err := f.Stat()
 	if err != nil || !o.known {
 		return false
@@ -40,11 +40,11 @@ func (o fileOwner) hand(f *os.File) bool {
 	return is.group == o.group || f.Chown(-1, o.group) == nil
 }
 
-// isInvalid reports whether err means that the disk does not support a call.
-func isInvalid(err error) bool { return errors.Is(err, syscall.EINVAL) }
+// isUnsupportedCall reports whether err means that the disk does not support a call.
+func isUnsupportedCall(err error) bool { return errors.Is(err, syscall.EINVAL) }
 
-// setFarTime sets a time outside the range of os.Root.Chtimes. It ignores errors.
-func setFarTime(root *os.Root, name string, t time.Time) {
+// setOutOfRangeTime sets a time outside the range of os.Root.Chtimes. It ignores errors.
+func setOutOfRangeTime(root *os.Root, name string, t time.Time) {
 	dir, err := root.Open(path.Dir(name))
 	if err != nil {
 		return

@@ -14,12 +14,12 @@ type fileOwner struct{}
 
 func ownerOf(fs.FileInfo) fileOwner { return fileOwner{} }
 
-func (fileOwner) hand(*os.File) bool { return true }
+func (fileOwner) applyTo(*os.File) bool { return true }
 
-// isInvalid reports whether err means that the disk does not support a call.
-func isInvalid(err error) bool {
+// isUnsupportedCall reports whether err means that the disk does not support a call.
+func isUnsupportedCall(err error) bool {
 	return errors.Is(err, windows.ERROR_INVALID_PARAMETER) || errors.Is(err, windows.ERROR_INVALID_FUNCTION)
 }
 
-// setFarTime does nothing, so the file keeps its current time.
-func setFarTime(*os.Root, string, time.Time) {}
+// setOutOfRangeTime does nothing, so the file keeps its current time.
+func setOutOfRangeTime(*os.Root, string, time.Time) {}

@@ -197,19 +197,19 @@ var namedRunes = map[string]func(rune) bool{
 	"xdigit": func(r rune) bool { return unicode.Is(unicode.ASCII_Hex_Digit, r) },
 }
 
-func (t token) matches(r rune, fold bool) bool {
-	if t.means(r) {
+func (t token) matchesRune(r rune, fold bool) bool {
+	if t.matchesExactly(r) {
 		return true
 	}
 	for other := unicode.SimpleFold(r); fold && other != r; other = unicode.SimpleFold(other) {
-		if t.means(other) {
+		if t.matchesExactly(other) {
 			return true
 		}
 	}
 	return false
 }
 
-func (t token) means(r rune) bool {
+func (t token) matchesExactly(r rune) bool {
 	switch t.kind {
 	case tokenRune:
 		return r == t.is
@@ -228,12 +228,12 @@ func (p Pattern) Matches(local string, dir bool) bool {
 	if p.deep {
 		local = path.Base(local)
 	}
-	return p.matches(local, dir, false)
+	return p.matchesText(local, dir, false)
 }
 
-// matches reports whether p matches text, which is a name if p.deep is true, and otherwise a path. If fold is
+// matchesText reports whether p matches text, which is a name if p.deep is true, and otherwise a path. If fold is
 // true, it ignores case.
-func (p Pattern) matches(text string, dir, fold bool) bool {
+func (p Pattern) matchesText(text string, dir, fold bool) bool {
 	rest, ok := strings.CutPrefix(text, p.start)
 	if !ok && fold {
 		rest, ok = cutFold(text, p.start)
@@ -245,7 +245,7 @@ func (p Pattern) matches(text string, dir, fold bool) bool {
 func cutFold(text, start string) (rest string, ok bool) {
 	for _, want := range start {
 		r, n := utf8.DecodeRuneInString(text)
-		if n == 0 || oneCase(r) != oneCase(want) {
+		if n == 0 || foldRune(r) != foldRune(want) {
 			return text, false
 		}
 		text = text[n:]
@@ -253,8 +253,8 @@ func cutFold(text, start string) (rest string, ok bool) {
 	return text, true
 }
 
-// oneCase returns the same character for all characters that differ only in case.
-func oneCase(r rune) rune {
+// foldRune returns the same character for all characters that differ only in case.
+func foldRune(r rune) rune {
 	for {
 		next := unicode.SimpleFold(r)
 		if next <= r { // after the highest of the equal characters, SimpleFold returns the lowest
@@ -285,7 +285,7 @@ func matchTokens(tokens []token, text string, fold bool) bool {
 				star = -1
 				continue
 			default:
-				if r, n := utf8.DecodeRuneInString(text[at:]); n > 0 && t.matches(r, fold) {
+				if r, n := utf8.DecodeRuneInString(text[at:]); n > 0 && t.matchesRune(r, fold) {
 					i, at = i+1, at+n
 					continue
 				}

@@ -55,11 +55,11 @@ func readGitTable(t *testing.T) (cases []gitCase) {
 func (list *patterns) leavesOut(p string) bool {
 	file, dir := strings.CutSuffix(p, "/")
 	for at := range file {
-		if file[at] == '/' && list.leaveOut(file[:at], true) {
+		if file[at] == '/' && list.excludesPath(file[:at], true) {
 			return true
 		}
 	}
-	return list.leaveOut(file, dir)
+	return list.excludesPath(file, dir)
 }
 
 func TestPatternsMeanWhatGitTakesThemFor(t *testing.T) {
@@ -195,7 +195,7 @@ func TestPatternsLeaveOutWhatTheyDid(t *testing.T) {
 			t.Errorf("%q: %v", glob, err)
 		}
 		for _, name := range names {
-			if did, err := path.Match(glob, name); err == nil && did && !newPatterns("", list, nil).leaveOut(name, false) {
+			if did, err := path.Match(glob, name); err == nil && did && !newPatterns("", list, nil).excludesPath(name, false) {
 				t.Errorf("%q does not leave out %q any more", glob, name)
 			}
 		}
@@ -228,6 +228,6 @@ func FuzzPattern(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text, name string) {
 		list, _ := ReadPattern(text)
-		newPatterns("", list, nil).leaveOut(name, true)
+		newPatterns("", list, nil).excludesPath(name, true)
 	})
 }

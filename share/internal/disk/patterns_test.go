@@ -24,7 +24,7 @@ func TestALargeIgnoreFileCostsLittle(t *testing.T) {
 	list, began := newPatterns("", lines, nil), time.Now()
 	for i := range 2_000 {
 		for name, want := range map[string]bool{"old-%d/x.tmp": true, "a/name-%d": true, "a/b-%d.log": true, "build/a/out-%d": true, "other-%d": false} {
-			if name = fmt.Sprintf(name, i); list.leaveOut(name, false) != want {
+			if name = fmt.Sprintf(name, i); list.excludesPath(name, false) != want {
 				t.Errorf("%s is left out: %v", name, !want)
 			}
 		}

@@ -62,11 +62,11 @@ type question struct {
 // unknown.
 func (s *Silence) Begin(dev uint64, path string, limit time.Duration) (end func(), err error) {
 	disk := s.placeOf(dev, path)
-	if !s.await(disk, limit) {
+	if !s.awaitResponse(disk, limit) {
 		return nil, ErrSilent
 	}
 	q := &question{time.Now(), make(chan struct{})}
-	late := time.AfterFunc(limit, func() { s.note(disk, q) })
+	late := time.AfterFunc(limit, func() { s.recordLateCall(disk, q) })
 	return func() {
 		late.Stop()
 		close(q.over)
@@ -100,9 +100,9 @@ func (s *Silence) Stat(dev uint64, path string, limit time.Duration) (fs.FileInf
 	}
 }
 
-// await reports whether a disk responds, as far as this is known. If an earlier call to the disk is late,
-// await waits until that call returns or has taken longer than limit.
-func (s *Silence) await(disk place, limit time.Duration) bool {
+// awaitResponse reports whether a disk responds, as far as this is known. If an earlier call to the disk is late,
+// awaitResponse waits until that call returns or has taken longer than limit.
+func (s *Silence) awaitResponse(disk place, limit time.Duration) bool {
 	s.mu.Lock()
 	q := s.disks[disk]
 	s.mu.Unlock()
@@ -122,9 +122,9 @@ func (s *Silence) await(disk place, limit time.Duration) bool {
 	}
 }
 
-// note() records in s.disks that a call to a disk takes too long. It removes the record when the call
+// recordLateCall records in s.disks that a call to a disk takes too long. It removes the record when the call
 // returns.
-func (s *Silence) note(disk place, q *question) {
+func (s *Silence) recordLateCall(disk place, q *question) {
 	s.mu.Lock()
 	if s.disks[disk] != nil {
 		s.mu.Unlock()

@@ -55,18 +55,18 @@ func Unreserved(name string) string {
 		name = kept + strings.Repeat("_", len(name)-len(kept))
 	}
 	base, _, _ := strings.Cut(name, ".")
-	if deviceName(base) || shortName(name) {
+	if isDeviceName(base) || isShortName(name) {
 		rest := cutBytes(name[len(base):], names.NameBytesMax-len(base)-1)
 		name = base + "_" + strings.TrimRight(rest, ". ") // the cut text may end in a dot or a space
 	}
 	return name
 }
 
-// deviceName reports whether Windows opens a device for base, the part of a name before its first dot.
+// isDeviceName reports whether Windows opens a device for base, the part of a name before its first dot.
 // Windows ignores spaces after base.
 //
 // Source: Microsoft, "Naming Files, Paths, and Namespaces"; CONIN$ and CONOUT$ from "CreateFile, consoles".
-func deviceName(base string) bool {
+func isDeviceName(base string) bool {
 	base = strings.ToUpper(strings.TrimRight(base, " "))
 	switch base {
 	case "CON", "PRN", "AUX", "NUL", "CONIN$", "CONOUT$":
@@ -79,10 +79,10 @@ func deviceName(base string) bool {
 	return found && utf8.RuneCountInString(port) == 1 && strings.Contains("0123456789¹²³", port)
 }
 
-// shortName reports whether a name looks like an alias that NTFS and FAT create for a long name: up to 8
+// isShortName reports whether a name looks like an alias that NTFS and FAT create for a long name: up to 8
 // characters with ~ and a number at the end, and an extension of up to 3. Such a name may open a sibling with
 // a quite different name.
-func shortName(name string) bool {
+func isShortName(name string) bool {
 	base, ext, _ := strings.Cut(name, ".")
 	if len(base) > 8 || len(ext) > 3 {
 		return false
@@ -121,7 +121,7 @@ func (sys System) On(root *os.Root) System {
 		return err == nil
 	}
 	sys.FoldCase = sys.FoldCase || there(strings.Map(unicode.ToLower, name))
-	sys.reserved = sys.reserved || there(name+".") || !holdsName(root, strings.Replace(name, "-", ": ?", 1))
+	sys.reserved = sys.reserved || there(name+".") || !allowsName(root, strings.Replace(name, "-", ": ?", 1))
 	entries := NamesIn(root, ".")
 	sys.respells = sys.respells || !slices.Contains(entries, name)
 	removeOldProbes(root, entries)
@@ -129,9 +129,9 @@ func (sys System) On(root *os.Root) System {
 	return sys
 }
 
-// holdsName reports whether a file in root can have this name. It must not be used on Windows, where some
+// allowsName reports whether a file in root can have this name. It must not be used on Windows, where some
 // names are devices.
-func holdsName(root *os.Root, name string) bool {
+func allowsName(root *os.Root, name string) bool {
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return false

@@ -51,7 +51,8 @@ func OpenTreeSync(root *os.Root, files int64) (*TreeSync, error) {
 	return t, nil
 }
 
-// Written() must be called for each file after its last byte was written, with the descriptor that wrote it.
+// Written records that a file is complete. Call it for each file after its last byte was written, with the
+// descriptor that wrote it.
 func (t *TreeSync) Written(f *os.File) error {
 	if !t.whole {
 		return syncError(syncOne(f))
@@ -98,7 +99,7 @@ func (t *TreeSync) Sync() error {
 	case t.dir == nil || runtime.GOOS == "windows": // Windows can't sync directories
 		return nil
 	}
-	return syncNames(t.dir)
+	return syncDirEntries(t.dir)
 }
 
 func (t *TreeSync) Close() {
@@ -109,7 +110,7 @@ func (t *TreeSync) Close() {
 }
 
 func syncError(err error) error {
-	if isInvalid(err) || errors.Is(err, errors.ErrUnsupported) {
+	if isUnsupportedCall(err) || errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
 	return NoSpace(err)
@@ -128,12 +129,12 @@ func SyncRoot(root *os.Root, dir string) error {
 		return err
 	}
 	defer d.Close()
-	return syncNames(d)
+	return syncDirEntries(d)
 }
 
-// syncNames makes the entries of an open directory durable. Some network disks and shared folders of virtual
+// syncDirEntries makes the entries of an open directory durable. Some network disks and shared folders of virtual
 // machines return EIO because they do not support this. On a local disk, EIO is a real failure.
-func syncNames(dir *os.File) error {
+func syncDirEntries(dir *os.File) error {
 	err := dir.Sync()
 	if errors.Is(err, syscall.EIO) && isBlockDevice(dir) {
 		return err

@@ -65,18 +65,18 @@ type Walker struct {
 }
 
 // The path local must be in NFC.
-func (w *Walker) leavesOut(local string, dir bool, ignored *patterns) bool {
-	return w.excluded.leaveOut(local, dir) || ignored.leaveOut(local, dir)
+func (w *Walker) isExcluded(local string, dir bool, ignored *patterns) bool {
+	return w.excluded.excludesPath(local, dir) || ignored.excludesPath(local, dir)
 }
 
 const mountsMax = 100
 
 var errUnmounted = errors.New("its disk is no longer mounted")
 
-// mount adds a directory, given by its path, to w.Mounts if a disk is mounted there now, or was at the
-// previous walk. The second argument is true if the directory and its parent are on different disks. mount
+// recordMount adds a directory, given by its path, to w.Mounts if a disk is mounted there now, or was at the
+// previous walk. The second argument is true if the directory and its parent are on different disks. recordMount
 // returns an error if the disk is missing or was replaced.
-func (w *Walker) mount(local string, other bool) error {
+func (w *Walker) recordMount(local string, other bool) error {
 	was := slices.Contains(w.Mounted, local)
 	if (other || was) && len(w.Mounts) < mountsMax {
 		w.Mounts = append(w.Mounts, local)
@@ -94,17 +94,17 @@ func (w *Walker) mount(local string, other bool) error {
 	return nil
 }
 
-// unmounted returns the mount points in dir that have disappeared together with their disk. The last argument
+// vanishedMounts returns the mount points in dir that have disappeared together with their disk. The last argument
 // lists the entries that still exist.
-func (w *Walker) unmounted(dir string, ignored *patterns, there []*Walked) (gone []*Walked) {
+func (w *Walker) vanishedMounts(dir string, ignored *patterns, there []*Walked) (gone []*Walked) {
 	for _, local := range w.Mounted {
 		if path.Dir(local) != dir || slices.ContainsFunc(there, func(e *Walked) bool { return e.Local == local }) {
 			continue
 		}
 		seen := names.NFC(local)
 		p, err := names.ParsePath(local)
-		if err == nil && !w.leavesOut(seen, true, ignored) {
-			gone = append(gone, &Walked{Local: local, Path: p, trouble: w.mount(local, false)})
+		if err == nil && !w.isExcluded(seen, true, ignored) {
+			gone = append(gone, &Walked{Local: local, Path: p, trouble: w.recordMount(local, false)})
 		}
 	}
 	return gone
@@ -118,9 +118,9 @@ type Lost struct {
 	leaveOut func(p names.Path, dir bool) bool
 }
 
-// children calls each() for every entry of the directory dir ("." or "a/b") that belongs to the share, in any
+// forEachChild calls each() for every entry of the directory dir ("." or "a/b") that belongs to the share, in any
 // order. It stops when each() returns false. It returns the ignore patterns that apply in dir.
-func (w *Walker) children(dir string, ignored *patterns, each func(Walked) bool) (*patterns, error) {
+func (w *Walker) forEachChild(dir string, ignored *patterns, each func(Walked) bool) (*patterns, error) {
 	if w.Enter != nil {
 		w.Enter(dir)
 	}
@@ -139,14 +139,14 @@ func (w *Walker) children(dir string, ignored *patterns, each func(Walked) bool)
 	if dir != "." {
 		base = dir + "/"
 	}
-	if ignored, err = w.ignoredIn(in, base, names, ignored); err != nil {
+	if ignored, err = w.ignorePatternsIn(in, base, names, ignored); err != nil {
 		return nil, err
 	}
 	for _, name := range names {
 		if err := w.ctx.Err(); err != nil {
 			return nil, err
 		}
-		if c, ok := w.child(in, base, name, ignored); ok && !each(c) {
+		if c, ok := w.examineChild(in, base, name, ignored); ok && !each(c) {
 			break
 		}
 	}
@@ -168,8 +168,8 @@ func (w *Walker) namesIn(in *os.Root, dir string) ([]string, error) {
 	return d.Readdirnames(-1) // ReadDir would also read the file information of each entry
 }
 
-// stat follows links, but never out of the root.
-func (w *Walker) stat(in *os.Root, base, name string) (info fs.FileInfo, link bool, err error) {
+// statInRoot follows links, but never out of the root.
+func (w *Walker) statInRoot(in *os.Root, base, name string) (info fs.FileInfo, link bool, err error) {
 	info, err = in.Lstat(name)
 	if err == nil && !w.Hidden && osfile.IsHidden(info) {
 		return nil, false, errHidden
@@ -185,34 +185,34 @@ func (w *Walker) stat(in *os.Root, base, name string) (info fs.FileInfo, link bo
 // name is "Icon" and a carriage return; each folder of Dropbox and Google Drive has one.
 func isHidden(name string) bool { return strings.HasPrefix(name, ".") || name == "Icon\r" }
 
-// isOwn reports whether this program has created an entry with this name for itself, for example for the copies of sent
-// files in the folder of the web interface.
-func isOwn(name string) bool {
+// isOwnFileName reports whether this program has created an entry with this name for itself, for example for the copies
+// of sent files in the folder of the web interface.
+func isOwnFileName(name string) bool {
 	return IsIgnoreFile(name) || HasPartialName(name) || strings.HasPrefix(name, ".p2pshare-")
 }
 
-// child decides whether to share one directory entry. It reports a problem if the entry is left out for a
+// examineChild decides whether to share one directory entry. It reports a problem if the entry is left out for a
 // reason that the user did not choose.
-func (w *Walker) child(in *os.Root, base, name string, ignored *patterns) (Walked, bool) {
+func (w *Walker) examineChild(in *os.Root, base, name string, ignored *patterns) (Walked, bool) {
 	local := base + name
 	seen := names.NFC(local)
 	switch {
-	case isOwn(name):
+	case isOwnFileName(name):
 		return Walked{}, false
 	case !w.Hidden && isHidden(name):
 		w.countHidden(seen, ignored)
 		return Walked{}, false
 	}
-	info, link, err := w.stat(in, base, name)
+	info, link, err := w.statInRoot(in, base, name)
 	switch {
 	case err == errHidden:
 		w.countHidden(seen, ignored)
 		return Walked{}, false
-	case err == nil && w.leavesOut(seen, info.IsDir(), ignored), err != nil && (w.leavesOut(seen, false, ignored) || w.leavesOut(seen, true, ignored)):
+	case err == nil && w.isExcluded(seen, info.IsDir(), ignored), err != nil && (w.isExcluded(seen, false, ignored) || w.isExcluded(seen, true, ignored)):
 		return Walked{}, false
-	case err == nil && w.leftOutElsewhere(local, link, info.IsDir()):
+	case err == nil && w.isExcludedByRealPath(local, link, info.IsDir()):
 		return Walked{}, false
-	case link && err != nil && !isTrouble(err):
+	case link && err != nil && !mayBeTemporary(err):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the directory or to a missing file", Key: "entry.link"})
 		return Walked{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
@@ -235,18 +235,18 @@ func (w *Walker) child(in *os.Root, base, name string, ignored *patterns) (Walke
 	if err != nil {
 		return Walked{Local: local, Path: p, trouble: err}, true
 	}
-	return Walked{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compact(info)}, true
+	return Walked{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compactInfo(info)}, true
 }
 
 func (w *Walker) countHidden(local string, ignored *patterns) {
-	if !w.leavesOut(local, false, ignored) && !w.leavesOut(local, true, ignored) {
+	if !w.isExcluded(local, false, ignored) && !w.isExcluded(local, true, ignored) {
 		w.HiddenCount++
 	}
 }
 
-// isTrouble reports whether err is a disk or permission error, which may be temporary. Errors about the
+// mayBeTemporary reports whether err is a disk or permission error, which may be temporary. Errors about the
 // target of a link do not count.
-func isTrouble(err error) bool {
+func mayBeTemporary(err error) bool {
 	var number syscall.Errno
 	return errors.As(err, &number) && !errors.Is(err, fs.ErrNotExist) && number != syscall.ENOTDIR && number != syscall.ELOOP
 }
@@ -260,7 +260,7 @@ func (w *Walker) Walk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = w.dir(".", nil, []Identity{IdentityOf(info)})
+	err = w.walkDir(".", nil, []Identity{IdentityOf(info)})
 	var closed *closedDir
 	if errors.As(err, &closed) {
 		return closed.err
@@ -283,25 +283,25 @@ type closedDir struct{ err error }
 
 func (e *closedDir) Error() string { return e.err.Error() }
 
-func (w *Walker) ends(err error) bool {
+func (w *Walker) endsWalk(err error) bool {
 	return w.ctx.Err() != nil || errors.Is(err, report.ErrIgnoreFile)
 }
 
-// dir visits one directory. The argument chain contains this directory and its parent directories, because a
+// walkDir visits one directory. The argument chain contains this directory and its parent directories, because a
 // symbolic link to one of them would cause an endless walk.
-func (w *Walker) dir(dir string, ignored *patterns, chain []Identity) error {
+func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error {
 	var entries []*Walked // allocated one by one, so that the memory of each is free after its visit
-	ignored, err := w.children(dir, ignored, func(c Walked) bool {
+	ignored, err := w.forEachChild(dir, ignored, func(c Walked) bool {
 		entries = append(entries, &c)
 		return true
 	})
-	if err != nil && w.ends(err) {
+	if err != nil && w.endsWalk(err) {
 		return err
 	}
 	if err != nil {
 		return &closedDir{err}
 	}
-	entries = append(entries, w.unmounted(dir, ignored, entries)...)
+	entries = append(entries, w.vanishedMounts(dir, ignored, entries)...)
 	order := make([]found, 0, len(entries))
 	spelled := map[names.Path]string{} // paths for which an entry has another spelling on the disk; each with the entry that is shared
 	for _, c := range entries {
@@ -315,14 +315,14 @@ func (w *Walker) dir(dir string, ignored *patterns, chain []Identity) error {
 				w.Problem(report.Problem{Path: names.Escape(c.Local), Why: Circle, Key: "entry.circle"})
 				continue
 			}
-			holds, err := w.holds(c.Local, ignored, append(slices.Clip(chain), id))
+			holds, err := w.hasSharedEntry(c.Local, ignored, append(slices.Clip(chain), id))
 			if away := error(nil); !c.Link {
-				if away = w.mount(c.Local, id.Dev != chain[len(chain)-1].Dev); away != nil && err == nil {
+				if away = w.recordMount(c.Local, id.Dev != chain[len(chain)-1].Dev); away != nil && err == nil {
 					err = away
 				}
 			}
 			switch {
-			case err != nil && w.ends(err):
+			case err != nil && w.endsWalk(err):
 				return err
 			case err != nil:
 				f.trouble = err
@@ -365,14 +365,14 @@ func (w *Walker) dir(dir string, ignored *patterns, chain []Identity) error {
 		case f.Passing:
 			err = w.Visit(*f.Walked)
 		case f.trouble != nil:
-			err = w.lose(f, ignored)
-		case f.Dir && !f.empty && f.Link && w.repeats(f.Local):
+			err = w.handleUnreadable(f, ignored)
+		case f.Dir && !f.empty && f.Link && w.isRepeatedLink(f.Local):
 		case f.Dir && !f.empty:
-			err = w.dir(f.Local, ignored, append(slices.Clip(chain), IdentityOf(f.Info)))
+			err = w.walkDir(f.Local, ignored, append(slices.Clip(chain), IdentityOf(f.Info)))
 			var closed *closedDir
 			if errors.As(err, &closed) {
 				f.trouble, f.kept, f.last = closed.err, new(bool), true
-				err = w.lose(f, ignored)
+				err = w.handleUnreadable(f, ignored)
 			}
 		default:
 			err = w.Visit(*f.Walked)
@@ -385,17 +385,17 @@ func (w *Walker) dir(dir string, ignored *patterns, chain []Identity) error {
 	return nil
 }
 
-// lose handles an entry that can't be read. If the previous version of the share had entries at this path,
-// they stay shared. If it is unknown whether f is a directory or a file, lose is called twice, because the
+// handleUnreadable handles an entry that can't be read. If the previous version of the share had entries at this path,
+// they stay shared. If it is unknown whether f is a directory or a file, handleUnreadable is called twice, because the
 // listing sorts directories and files differently.
-func (w *Walker) lose(f found, ignored *patterns) error {
+func (w *Walker) handleUnreadable(f found, ignored *patterns) error {
 	if errors.Is(f.trouble, fs.ErrNotExist) {
 		return nil // deleted in the meantime
 	}
 	if w.Keep != nil {
 		kept, err := w.Keep(Lost{Path: f.Path, Dir: f.last, leaveOut: func(p names.Path, dir bool) bool {
 			name := path.Base(string(p))
-			return !w.Hidden && isHidden(name) || IsIgnoreFile(name) || w.leavesOut(string(p), dir, ignored)
+			return !w.Hidden && isHidden(name) || IsIgnoreFile(name) || w.isExcluded(string(p), dir, ignored)
 		}})
 		if err != nil {
 			return err
@@ -414,14 +414,14 @@ func (w *Walker) lose(f found, ignored *patterns) error {
 // share has all files without the link.
 const Circle = "the symbolic link points to a parent directory"
 
-// holds reports whether a walk would visit at least one entry of dir. If not, dir is shared as an empty
+// hasSharedEntry reports whether a walk would visit at least one entry of dir. If not, dir is shared as an empty
 // directory, and the problems of its entries are reported to w.Problem.
-func (w *Walker) holds(dir string, ignored *patterns, chain []Identity) (found bool, err error) {
+func (w *Walker) hasSharedEntry(dir string, ignored *patterns, chain []Identity) (found bool, err error) {
 	var problems []report.Problem
 	quiet := *w
 	quiet.Only = nil
 	quiet.Problem = func(p report.Problem) { problems = append(problems, p) }
-	_, err = quiet.children(dir, ignored, func(c Walked) bool {
+	_, err = quiet.forEachChild(dir, ignored, func(c Walked) bool {
 		// A directory counts as an entry, unless it is a link to a parent directory.
 		found = !c.Dir || !slices.ContainsFunc(chain, IdentityOf(c.Info).SameFile)
 		if !found {

@@ -18,7 +18,8 @@ func (f *File) BeginAttrs(root disk.Attrs) { f.root = root }
 // EndAttrs must be called after the last WriteAttrs.
 func (f *File) EndAttrs() error { return f.writeRoot("") }
 
-// WriteAttrs writes a line of attributes, if it is valid.
+// WriteAttrs writes the attributes of one entry. It skips an entry without a path, one whose time or mode is
+// out of range, and a second entry with the same path.
 func (f *File) WriteAttrs(a disk.Attrs) error {
 	if a.Path == "" || !a.Fits() {
 		return nil

@@ -22,17 +22,17 @@ const scanMax = 4 * names.ListingLineMax
 // Find searches in the sorted lines, so it reads only a small part of a large listing, and does not notice
 // every mistake that names.ReadListing would.
 func Find(r io.ReadSeeker, size int64, p names.Path) (e names.Entry, found bool, err error) {
-	if e, err = firstFrom(r, size, string(p)); err != nil || e.Path == p {
+	if e, err = firstEntryFrom(r, size, string(p)); err != nil || e.Path == p {
 		return e, err == nil, err
 	}
 	inside := string(p) + "/" // other entries may sort before it, such as "a.txt" before "a/b"
-	e, err = firstFrom(r, size, inside)
+	e, err = firstEntryFrom(r, size, inside)
 	return e, err == nil && strings.HasPrefix(string(e.Path), inside), err
 }
 
-// firstFrom returns the first entry whose path is p or sorts after it. It returns an empty entry if there is
+// firstEntryFrom returns the first entry whose path is p or sorts after it. It returns an empty entry if there is
 // none.
-func firstFrom(r io.ReadSeeker, size int64, p string) (names.Entry, error) {
+func firstEntryFrom(r io.ReadSeeker, size int64, p string) (names.Entry, error) {
 	for e, err := range entriesFrom(r, size, p) {
 		return e, err
 	}
@@ -68,7 +68,7 @@ func Within(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry, 
 		return entriesFrom(r, size, "")
 	}
 	return func(yield func(names.Entry, error) bool) {
-		e, err := firstFrom(r, size, string(dir))
+		e, err := firstEntryFrom(r, size, string(dir))
 		if err != nil || e.Path == dir { // an empty directory
 			yield(e, err)
 			return

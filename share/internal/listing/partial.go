@@ -23,7 +23,7 @@ type Download struct {
 
 	partial *fetch.Fetch  // downloads the parts that Find reads
 	ended   chan struct{} // closed when partial has ended
-	err     error         // error of partial; written before ended is closed
+	err     error         // result of the download in the field partial; read it only after ended is closed
 
 	arrived chan struct{} // has a value after a chunk group has arrived; capacity 1
 
@@ -82,7 +82,7 @@ func (d *Download) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	index := d.at / content.GroupSize
-	if err := d.await(index); err != nil {
+	if err := d.awaitGroup(index); err != nil {
 		return 0, err
 	}
 	left := index*content.GroupSize + int64(content.GroupLen(d.partial.Size, index)) - d.at
@@ -91,7 +91,7 @@ func (d *Download) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (d *Download) await(index int64) error {
+func (d *Download) awaitGroup(index int64) error {
 	for asked := false; ; asked = true {
 		d.mu.Lock()
 		there := d.have.Has(index)

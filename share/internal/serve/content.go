@@ -38,8 +38,8 @@ var errReading = &refusal{wire.CodeBusy, "busy: the file was written to, and is 
 
 func (r *refusal) Error() string { return r.text }
 
-func (d *dataServer) answer(ctx context.Context, q taggedRequest) error {
-	if d.cancelled(q.tag) {
+func (d *dataServer) answerRequest(ctx context.Context, q taggedRequest) error {
+	if d.isCancelled(q.tag) {
 		return &refusal{wire.CodeCancelled, "cancelled"}
 	}
 	if d.passedOn != q.PassedOn {
@@ -52,7 +52,7 @@ func (d *dataServer) answer(ctx context.Context, q taggedRequest) error {
 	}
 	switch q.Kind {
 	case wire.FrameInfo:
-		return d.frame(wire.FrameSize, q.tag, binary.BigEndian.AppendUint64(nil, uint64(size)), nil)
+		return d.queueFrame(wire.FrameSize, q.tag, binary.BigEndian.AppendUint64(nil, uint64(size)), nil)
 	case wire.FrameOutboard:
 		return d.answerOutboard(q, size)
 	default:
@@ -60,9 +60,9 @@ func (d *dataServer) answer(ctx context.Context, q taggedRequest) error {
 	}
 }
 
-// may() reports whether the peer may download a share. If the peer will pass the content on, the share must
+// mayDownload reports whether the peer may download a share. If the peer will pass the content on, the share must
 // be public.
-func (d *dataServer) may(r catalog.Record) bool {
+func (d *dataServer) mayDownload(r catalog.Record) bool {
 	return d.allow(r) && access.Own(d.passedOn)(r)
 }
 
@@ -79,7 +79,7 @@ func (d *dataServer) openContent(ctx context.Context, id content.ID) (size int64
 	now := d.server.Publisher.Revision()
 	same := d.id == id && d.revision == now
 	if d.content != nil && same && d.content.Current() {
-		if t, ok := d.content.(local.Download); !ok || access.AllowsTransfer(t.Transfer, d.may) {
+		if t, ok := d.content.(local.Download); !ok || access.AllowsTransfer(t.Transfer, d.mayDownload) {
 			return d.content.Size(), nil
 		}
 	}
@@ -87,18 +87,18 @@ func (d *dataServer) openContent(ctx context.Context, id content.ID) (size int64
 	if d.revision != now {
 		d.revision, d.found = now, nil
 	}
-	if t := d.server.Access.Serving(id, d.may); t != nil {
+	if t := d.server.Access.Serving(id, d.mayDownload); t != nil {
 		d.content, d.id = local.Download{Transfer: t}, id
 		return t.Size(), nil
 	}
 	if d.server.Visitor {
 		return 0, errNotHeld
 	}
-	found, err := d.locate(id)
+	found, err := d.locateContent(id)
 	if err != nil {
 		return 0, &refusal{wire.CodeInternal, "can't be looked up"}
 	}
-	h, err := d.server.Files.OpenForPeer(ctx, id, found, d.may)
+	h, err := d.server.Files.OpenForPeer(ctx, id, found, d.mayDownload)
 	switch {
 	case errors.Is(err, local.ErrRereading):
 		return 0, errReading
@@ -117,9 +117,9 @@ func (d *dataServer) openContent(ctx context.Context, id content.ID) (size int64
 	return h.Size(), nil
 }
 
-// locate returns the files and shares that have the content with this ID. The first call looks up all
+// locateContent returns the files and shares that have the content with this ID. The first call looks up all
 // contents of the batch.
-func (d *dataServer) locate(id content.ID) (catalog.Holders, error) {
+func (d *dataServer) locateContent(id content.ID) (catalog.Holders, error) {
 	if d.found == nil {
 		ids := make([]content.ID, len(d.batch))
 		for i, q := range d.batch {
@@ -164,7 +164,7 @@ func (d *dataServer) answerOutboard(q taggedRequest, size int64) error {
 		if n == len(values) {
 			kind = wire.FrameLast
 		}
-		if err := d.frame(kind, q.tag, binary.BigEndian.AppendUint64(nil, uint64(first)), values[:n]); err != nil {
+		if err := d.queueFrame(kind, q.tag, binary.BigEndian.AppendUint64(nil, uint64(first)), values[:n]); err != nil {
 			return err
 		}
 		if kind == wire.FrameLast {
@@ -185,7 +185,7 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 		return errBusy
 	}
 	for i := span.First; i < span.End(); i++ {
-		if d.cancelled(q.tag) {
+		if d.isCancelled(q.tag) {
 			return &refusal{wire.CodeCancelled, "cancelled"}
 		}
 		if i > span.First { // check again, because the peer may have lost access to the content
@@ -193,7 +193,7 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 				return err
 			}
 		}
-		if err := d.room(wire.HeaderLen + wire.AnswerMax); err != nil {
+		if err := d.makeRoom(wire.HeaderLen + wire.AnswerMax); err != nil {
 			return err
 		}
 		// Read the chunk group directly into its frame. If that fails, the next frame overwrites the
@@ -206,13 +206,13 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 		kind := wire.FrameData
 		if i == span.End()-1 {
 			kind = wire.FrameLast
-			d.answered(q.tag)
+			d.releaseTag(q.tag)
 		}
 		b := wire.AppendHeader(d.out[:d.used], kind, q.tag, 8+n)
 		binary.BigEndian.PutUint64(d.out[len(b):], uint64(i))
 		d.used += head + n
-		d.server.uploads.sent(d.stream.Peer(), d.id, n)
-		d.server.uploads.servingReports.sent(d.stream.Peer(), d.stream.Via(), d.id, n)
+		d.server.uploads.countSent(d.stream.Peer(), d.id, n)
+		d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), d.id, n)
 	}
 	return nil
 }

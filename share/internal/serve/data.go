@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// dataServer answers one data stream: read() puts the requests into a bounded queue, and answerAll() answers
+// dataServer answers one data stream: readRequests puts the requests into a bounded queue, and answerAll() answers
 // them in order. Only a cancellation takes effect immediately.
 type dataServer struct {
 	server *Server
@@ -38,7 +38,7 @@ type dataServer struct {
 	passedOn bool  // true if the peer will share the content with other peers
 
 	batch []taggedRequest
-	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locate
+	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locateContent
 
 	out  *[serveBatch]byte // buffer for the frames of the next write; nil while there are none
 	used int               // number of bytes in the buffer out
@@ -56,21 +56,21 @@ var serveBatches = sync.Pool{New: func() any { return new([serveBatch]byte) }}
 
 // ServeData answers the requests of a data stream until it ends.
 func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
-	s.uploads.begin(stream.Peer(), stream.Via())
-	defer s.uploads.end(stream.Peer())
+	s.uploads.beginStream(stream.Peer(), stream.Via())
+	defer s.uploads.endStream(stream.Peer())
 	stream, stop := s.Limit.PaceUp(ctx, stream)
 	defer stop()
 	d := &dataServer{
 		server: s, stream: stream, allow: s.Access.MayDownload(access.Asker{ID: stream.Peer(), Via: stream.Via()}),
 		queue: make(chan taggedRequest, wire.RequestsOpenMax), open: map[uint32]bool{},
 	}
-	d.wroteAt(time.Now())
-	defer d.release()
+	d.recordWrite(time.Now())
+	defer d.releaseBuffer()
 	defer d.closeContent()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		defer close(d.queue)
-		err := d.read(ctx)
+		err := d.readRequests(ctx)
 		if err != nil {
 			stream.Reset() // ends answerAll()
 		}
@@ -79,20 +79,20 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	g.Go(func() error {
 		err := d.answerAll(ctx)
 		if err != nil {
-			stream.Reset() // ends read()
+			stream.Reset() // ends readRequests
 		}
 		return err
 	})
 	return g.Wait()
 }
 
-// read receives requests until the stream ends. While the queue is full, it stops reading, so that the peer
+// readRequests receives requests until the stream ends. While the queue is full, it stops reading, so that the peer
 // has to wait.
-func (d *dataServer) read(ctx context.Context) error {
+func (d *dataServer) readRequests(ctx context.Context) error {
 	in := bufio.NewReader(d.stream)
 	buf := make([]byte, wire.RequestMax)
 	for {
-		if err := d.await(in); errors.Is(err, io.EOF) {
+		if err := d.awaitRequest(in); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
@@ -105,7 +105,7 @@ func (d *dataServer) read(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !d.accept(h.Tag, q.Kind) {
+		if !d.acceptRequest(h.Tag, q.Kind) {
 			return fmt.Errorf("%w: tag %d is in use", wire.ErrMalformed, h.Tag)
 		}
 		if q.Kind == wire.FrameCancel {
@@ -119,10 +119,10 @@ func (d *dataServer) read(ctx context.Context) error {
 	}
 }
 
-// await waits for the first byte of a request, and sets the deadline for the rest of the request. There is no
+// awaitRequest waits for the first byte of a request, and sets the deadline for the rest of the request. There is no
 // timeout while a request is unanswered or an answer is being sent, because sending to a slow peer can take
 // minutes.
-func (d *dataServer) await(in *bufio.Reader) error {
+func (d *dataServer) awaitRequest(in *bufio.Reader) error {
 	for deadline := time.Now().Add(DataIdle); ; {
 		if err := d.stream.SetReadDeadline(deadline); err != nil {
 			return err
@@ -135,7 +135,7 @@ func (d *dataServer) await(in *bufio.Reader) error {
 			return err
 		}
 		now := time.Now()
-		if deadline = now.Add(DataIdle); d.unanswered() == 0 && !d.sending.Load() {
+		if deadline = now.Add(DataIdle); d.countUnanswered() == 0 && !d.sending.Load() {
 			if deadline = d.sent.Load().Add(DataIdle); !deadline.After(now) {
 				return err
 			}
@@ -143,14 +143,14 @@ func (d *dataServer) await(in *bufio.Reader) error {
 	}
 }
 
-func (d *dataServer) unanswered() int {
+func (d *dataServer) countUnanswered() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.open)
 }
 
-// accept() records a request, or the cancellation of one. It returns false for a tag that is in use.
-func (d *dataServer) accept(tag uint32, kind wire.FrameType) bool {
+// acceptRequest records a request, or the cancellation of one. It returns false for a tag that is in use.
+func (d *dataServer) acceptRequest(tag uint32, kind wire.FrameType) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	_, known := d.open[tag]
@@ -167,13 +167,13 @@ func (d *dataServer) accept(tag uint32, kind wire.FrameType) bool {
 	return true
 }
 
-func (d *dataServer) cancelled(tag uint32) bool {
+func (d *dataServer) isCancelled(tag uint32) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.open[tag]
 }
 
-func (d *dataServer) answered(tag uint32) {
+func (d *dataServer) releaseTag(tag uint32) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.open, tag)
@@ -190,9 +190,9 @@ func (d *dataServer) answerAll(ctx context.Context) error {
 		}
 		d.found = nil
 		for _, q := range d.batch {
-			err := d.answer(ctx, q)
+			err := d.answerRequest(ctx, q)
 			if refused, ok := errors.AsType[*refusal](err); ok {
-				err = d.frame(wire.FrameError, q.tag, []byte{byte(refused.code)}, []byte(refused.text))
+				err = d.queueFrame(wire.FrameError, q.tag, []byte{byte(refused.code)}, []byte(refused.text))
 			}
 			if err != nil {
 				return err
@@ -225,7 +225,7 @@ func (d *dataServer) nextBatch(ctx context.Context) (batch []taggedRequest, err 
 		if err := d.flush(); err != nil {
 			return nil, err
 		}
-		d.release()
+		d.releaseBuffer()
 		asked := node.Resting(ctx)
 		q, ok := <-d.queue
 		asked()
@@ -237,21 +237,21 @@ func (d *dataServer) nextBatch(ctx context.Context) (batch []taggedRequest, err 
 	return batch, nil
 }
 
-// frame() adds a frame to the next write. Before it adds the last frame of a request, it releases the
+// queueFrame adds a frame to the next write. Before it adds the last frame of a request, it releases the
 // request's tag, because the peer may use the tag again immediately.
-func (d *dataServer) frame(kind wire.FrameType, tag uint32, head, body []byte) error {
+func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []byte) error {
 	if kind != wire.FrameData {
-		d.answered(tag)
+		d.releaseTag(tag)
 	}
 	n := wire.HeaderLen + len(head) + len(body)
-	if err := d.room(n); err != nil {
+	if err := d.makeRoom(n); err != nil {
 		return err
 	}
 	if kind == wire.FrameError || kind == wire.FrameSize {
 		d.server.Limit.Admit(d.stream.Peer(), len(head)+len(body)) // small answers count towards the upload limit, but are never refused
 	}
 	if kind != wire.FrameError {
-		d.server.uploads.sent(d.stream.Peer(), d.id, len(body))
+		d.server.uploads.countSent(d.stream.Peer(), d.id, len(body))
 	}
 	b := wire.AppendHeader(d.out[:d.used], kind, tag, len(head)+len(body))
 	b = append(b, head...)
@@ -260,7 +260,7 @@ func (d *dataServer) frame(kind wire.FrameType, tag uint32, head, body []byte) e
 	return nil
 }
 
-func (d *dataServer) room(n int) error {
+func (d *dataServer) makeRoom(n int) error {
 	if d.out == nil {
 		d.out = serveBatches.Get().(*[serveBatch]byte)
 	}
@@ -279,16 +279,16 @@ func (d *dataServer) flush() error {
 	}
 	d.sending.Store(true)
 	_, err := d.stream.Write(d.out[:d.used])
-	d.wroteAt(time.Now())
+	d.recordWrite(time.Now())
 	d.sending.Store(false)
 	d.used = 0
 	return err
 }
 
-func (d *dataServer) wroteAt(now time.Time) { d.sent.Store(&now) }
+func (d *dataServer) recordWrite(now time.Time) { d.sent.Store(&now) }
 
-// release() frees the buffer, because an idle stream needs none.
-func (d *dataServer) release() {
+// releaseBuffer frees the buffer, because an idle stream needs none.
+func (d *dataServer) releaseBuffer() {
 	if d.out != nil {
 		serveBatches.Put(d.out)
 		d.out = nil

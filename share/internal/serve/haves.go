@@ -24,7 +24,7 @@ func (s *Server) answerHaves(ctx context.Context, w io.Writer, q wire.MetaReques
 	if err != nil || q.First < 0 {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "malformed content ID or first"})
 	}
-	c, err := s.openHaves(ctx, id, from)
+	c, err := s.openForHavesRequest(ctx, id, from)
 	switch {
 	case errors.Is(err, local.ErrRereading):
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: errReading.text})
@@ -42,7 +42,7 @@ func (s *Server) answerHaves(ctx context.Context, w io.Writer, q wire.MetaReques
 	if scope, err := s.Access.ScopeFor(id, from); err != nil || scope == nil || scope.To != "" {
 		return errors.Join(err, wire.WriteLine(w, a)) // do not reveal which other peers may have the content
 	}
-	for _, p := range s.asking.note(id, from.ID, time.Now()) {
+	for _, p := range s.asking.recordAsker(id, from.ID, time.Now()) {
 		addrs := s.Node.AddrsFor(from.ID, p)
 		if len(addrs) == 0 {
 			continue
@@ -69,9 +69,9 @@ func (s *Server) Askers(id content.ID) (peers []peer.ID) {
 	return peers
 }
 
-// openHaves opens content if the requesting peer may download it. The caller then reports which parts this
+// openForHavesRequest opens content if the requesting peer may download it. The caller then reports which parts this
 // peer has.
-func (s *Server) openHaves(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
+func (s *Server) openForHavesRequest(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
 	if t := s.Access.Serving(id, from.Allows); t != nil {
 		return local.Download{Transfer: t}, nil
 	}
@@ -107,8 +107,8 @@ type askedAt struct {
 	at   time.Time
 }
 
-// note() records p, and returns the other peers that have recently asked for id, the latest first.
-func (l *lately) note(id content.ID, p peer.ID, now time.Time) (others []peer.ID) {
+// recordAsker records p, and returns the other peers that have recently asked for id, the latest first.
+func (l *lately) recordAsker(id content.ID, p peer.ID, now time.Time) (others []peer.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := slices.DeleteFunc(l.byID[id], func(a askedAt) bool { return a.peer == p || now.Sub(a.at) > recentFor })

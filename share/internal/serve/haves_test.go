@@ -13,16 +13,16 @@ func TestWhoAskedLatelyIsForgotten(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	id := content.Root(nil)
 	for i := range recentAskersMax + 3 {
-		l.note(id, peer.ID(rune('a'+i)), now)
+		l.recordAsker(id, peer.ID(rune('a'+i)), now)
 	}
-	if others := l.note(id, "me", now); len(others) != recentAskersMax || others[0] != peer.ID(rune('a'+recentAskersMax+2)) {
+	if others := l.recordAsker(id, "me", now); len(others) != recentAskersMax || others[0] != peer.ID(rune('a'+recentAskersMax+2)) {
 		t.Errorf("%d others are remembered, latest %q; want %d and the last", len(others), others[0], recentAskersMax)
 	}
-	if others := l.note(id, "me", now.Add(recentFor+1)); len(others) != 0 {
+	if others := l.recordAsker(id, "me", now.Add(recentFor+1)); len(others) != 0 {
 		t.Errorf("after %v %v are remembered", recentFor, others)
 	}
 	for i := range 2 * recentContentsMax {
-		l.note(content.Root([]byte{byte(i), byte(i >> 8)}), "me", now.Add(time.Duration(i)))
+		l.recordAsker(content.Root([]byte{byte(i), byte(i >> 8)}), "me", now.Add(time.Duration(i)))
 	}
 	if len(l.byID) != recentContentsMax {
 		t.Errorf("%d contents are remembered, want %d", len(l.byID), recentContentsMax)

@@ -43,11 +43,11 @@ func (s *Server) answerList(ctx context.Context, w io.Writer, after string, from
 	before := catalog.NewestShare
 	if after != "" {
 		var ok bool
-		if before, ok = s.cursors.parse(after); !ok {
+		if before, ok = s.cursors.parseCursor(after); !ok {
 			return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "unknown cursor"})
 		}
 	}
-	return s.lists.answer(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from) })
+	return s.lists.answerInTurn(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from) })
 }
 
 // writePage writes one page of the list: the shares that were added before the share with the given key, the
@@ -69,7 +69,7 @@ func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker) e
 			break
 		}
 		if shown == wire.MetaManifestsMax || looked == ListLooksMax {
-			end.Next = s.cursors.format(before)
+			end.Next = s.cursors.formatCursor(before)
 			break
 		}
 		before = r.Key
@@ -100,14 +100,14 @@ func newCursors() cursors {
 	return cursors{block}
 }
 
-func (c cursors) format(k catalog.Key) string {
+func (c cursors) formatCursor(k catalog.Key) string {
 	b := append(k.Bytes(), make([]byte, 8)...)
 	c.Encrypt(b, b)
 	return hex.EncodeToString(b)
 }
 
-// parse decrypts a cursor. ok is false if the cursor was not made by format().
-func (c cursors) parse(s string) (k catalog.Key, ok bool) {
+// parseCursor decrypts a cursor. ok is false if the cursor was not made by formatCursor.
+func (c cursors) parseCursor(s string) (k catalog.Key, ok bool) {
 	var b [aes.BlockSize]byte
 	if len(s) != hex.EncodedLen(len(b)) {
 		return 0, false
@@ -129,9 +129,9 @@ func newTurns() turns {
 	return t
 }
 
-// run waits for its turn and calls fn. It returns false without calling fn if its turn does not come within
+// runInTurn waits for its turn and calls fn. It returns false without calling fn if its turn does not come within
 // listWait, or if ctx ends first.
-func (t turns) run(ctx context.Context, fn func()) bool {
+func (t turns) runInTurn(ctx context.Context, fn func()) bool {
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
 	var next time.Time
@@ -152,12 +152,12 @@ func (t turns) run(ctx context.Context, fn func()) bool {
 	return true
 }
 
-// answer waits for its turn, calls write(), and sends the output of write(). If the turn does not come in
+// answerInTurn waits for its turn, calls write(), and sends the output of write(). If the turn does not come in
 // time, it sends the error "busy" instead.
-func (t turns) answer(ctx context.Context, w io.Writer, write func(io.Writer) error) error {
+func (t turns) answerInTurn(ctx context.Context, w io.Writer, write func(io.Writer) error) error {
 	var answer bytes.Buffer
 	var err error
-	if !t.run(ctx, func() { err = write(&answer) }) {
+	if !t.runInTurn(ctx, func() { err = write(&answer) }) {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "busy: ask again later"})
 	}
 	if err != nil {
@@ -176,10 +176,10 @@ func (s *Server) answerSearch(ctx context.Context, w io.Writer, q *names.Query, 
 	if err := q.Check(); err != nil {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: err.Error()})
 	}
-	return s.searches.answer(ctx, w, func(found io.Writer) error { return s.writeFound(found, *q, from) })
+	return s.searches.answerInTurn(ctx, w, func(found io.Writer) error { return s.writeSearchResults(found, *q, from) })
 }
 
-func (s *Server) writeFound(w io.Writer, q names.Query, from access.Asker) error {
+func (s *Server) writeSearchResults(w io.Writer, q names.Query, from access.Asker) error {
 	found, more, err := s.Catalog.SearchShares(q, from.Audiences(), time.Now(), wire.MetaManifestsMax)
 	if err != nil {
 		return err

@@ -27,26 +27,26 @@ import (
 
 func TestCursorsRefuseWhatTheyHaveNotGiven(t *testing.T) {
 	ours, other := newCursors(), newCursors()
-	good := ours.format(5)
+	good := ours.formatCursor(5)
 	for _, after := range []string{
 		" ", "0", "x", strings.Repeat("0", 32), strings.Repeat("f", 32), strings.Repeat("g", 32), strings.Repeat("0", 33), strings.Repeat("0", 64),
 		good[:31], good + "0", good[2:], " " + good[:31], strings.Repeat("é", 16), "\x00" + good[1:], strings.Repeat("9", 90_000),
-		other.format(5), "5", "-1", "18446744073709551615", fmt.Sprintf("%016x", 5), good[16:] + good[:16],
+		other.formatCursor(5), "5", "-1", "18446744073709551615", fmt.Sprintf("%016x", 5), good[16:] + good[:16],
 	} {
-		if k, ok := ours.parse(after); ok {
+		if k, ok := ours.parseCursor(after); ok {
 			t.Errorf("%.40q is taken for %d", after, k)
 		}
 	}
 	for i := range len(good) { // each digit of a valid one
 		b := []byte(good)
 		b[i] = map[bool]byte{true: '1', false: '0'}[b[i] == '0']
-		if _, ok := ours.parse(string(b)); ok {
+		if _, ok := ours.parseCursor(string(b)); ok {
 			t.Errorf("%s changed to %s is taken", good, b)
 		}
 	}
 	for _, k := range []catalog.Key{0, 1, 5, 1 << 40, catalog.NewestShare} {
-		s := ours.format(k)
-		if got, ok := ours.parse(s); !ok || got != k || len(s) > wire.CursorMax {
+		s := ours.formatCursor(k)
+		if got, ok := ours.parseCursor(s); !ok || got != k || len(s) > wire.CursorMax {
 			t.Errorf("%d comes back from %s as %d, %v", k, s, got, ok)
 		}
 	}
@@ -63,7 +63,7 @@ func TestTurnsRestFourTimesAsLongAsTheyTake(t *testing.T) {
 		for range 8 { // number of streams of one peer
 			wg.Go(func() {
 				for time.Since(start) < time.Minute {
-					ok := turns.run(t.Context(), func() {
+					ok := turns.runInTurn(t.Context(), func() {
 						if !mu.TryLock() {
 							t.Error("two at a time")
 							return
@@ -90,25 +90,25 @@ func TestTurnsAreNotWaitedForForever(t *testing.T) {
 		turns := newTurns()
 		hung := make(chan struct{})
 		var wg sync.WaitGroup
-		wg.Go(func() { turns.run(t.Context(), func() { <-hung }) })
+		wg.Go(func() { turns.runInTurn(t.Context(), func() { <-hung }) })
 		synctest.Wait()
 		start := time.Now()
-		if turns.run(t.Context(), func() {}) || time.Since(start) != listWait {
+		if turns.runInTurn(t.Context(), func() {}) || time.Since(start) != listWait {
 			t.Errorf("a turn while another hangs, or refused after %s, want %s", time.Since(start), listWait)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if turns.run(ctx, func() {}) {
+		if turns.runInTurn(ctx, func() {}) {
 			t.Error("a turn after the end")
 		}
 		close(hung)
 		wg.Wait()
 		// The pause after a turn is limited, and still applies if a caller gives up during it.
 		start = time.Now()
-		if turns.run(ctx, func() {}) {
+		if turns.runInTurn(ctx, func() {}) {
 			t.Error("a turn after the end")
 		}
-		if !turns.run(t.Context(), func() {}) || time.Since(start) != listRestMax {
+		if !turns.runInTurn(t.Context(), func() {}) || time.Since(start) != listRestMax {
 			t.Errorf("the next turn came after %s, want %s", time.Since(start), listRestMax)
 		}
 	})

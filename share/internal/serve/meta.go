@@ -58,7 +58,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	case q.Op == wire.OpSearch:
 		return s.answerSearch(ctx, w, q.Query, from)
 	}
-	records, err := s.asked(q)
+	records, err := s.requestedShares(q)
 	if err != nil {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: err.Error()})
 	}
@@ -84,7 +84,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	return wire.WriteLine(w, end)
 }
 
-func (s *Server) asked(q wire.MetaRequest) ([]catalog.Record, error) {
+func (s *Server) requestedShares(q wire.MetaRequest) ([]catalog.Record, error) {
 	switch q.Op {
 	case wire.OpName:
 		raw, err := hex.DecodeString(q.Key)

@@ -32,11 +32,11 @@ func TestAskedRefuses(t *testing.T) {
 		{Op: wire.OpName, Key: "1114" + strings.Repeat("00", 20)}, {Op: wire.OpName, Key: "1210" + strings.Repeat("00", 16)},
 		{Op: wire.OpID}, {Op: wire.OpID, ID: "b3:"}, {Op: wire.OpID, ID: "1220" + strings.Repeat("00", 32)},
 	} {
-		if r, err := l.asked(q); err == nil {
-			t.Errorf("asked(%+v) = %v, want an error", q, r)
+		if r, err := l.requestedShares(q); err == nil {
+			t.Errorf("requestedShares(%+v) = %v, want an error", q, r)
 		}
 	}
-	if _, err := l.asked(wire.MetaRequest{Op: wire.OpName, Key: fmt.Sprintf("%x", []byte(names.Name("a").Key()))}); err != nil {
+	if _, err := l.requestedShares(wire.MetaRequest{Op: wire.OpName, Key: fmt.Sprintf("%x", []byte(names.Name("a").Key()))}); err != nil {
 		t.Errorf("asked for a name nobody has: %v", err)
 	}
 }
@@ -57,7 +57,7 @@ func FuzzMetaRequest(f *testing.F) {
 	f.Add([]byte(`{"op":"search","query":null}`))
 	l := emptyServer(f)
 	stranger := access.Asker{ID: sharetest.ID(f, sharetest.Key(f, 8)), Via: node.ViaLAN}
-	f.Add([]byte(`{"op":"list","after":"` + l.cursors.format(7) + `"}`))
+	f.Add([]byte(`{"op":"list","after":"` + l.cursors.formatCursor(7) + `"}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		line, err := wire.ReadLine(wire.NewLineReader(bytes.NewReader(append(data, '\n'))))
 		if err != nil {
@@ -74,7 +74,7 @@ func FuzzMetaRequest(f *testing.F) {
 		if again, err := wire.DecodeMetaRequest(encoded); err != nil || !cmp.Equal(again, q, cmpopts.EquateEmpty()) {
 			t.Fatalf("%q reads as %+v, and that again as %+v, %v", line, q, again, err)
 		}
-		if found, _ := l.asked(q); len(found) != 0 {
+		if found, _ := l.requestedShares(q); len(found) != 0 {
 			t.Fatalf("an empty catalog answers %q with %v", line, found)
 		}
 		var out bytes.Buffer

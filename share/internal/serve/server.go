@@ -97,8 +97,8 @@ const (
 
 // Handle registers the handlers of the protocols with the node.
 func (s *Server) Handle() {
-	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: busyMeta}, s.serveMeta)
-	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: busyData}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
+	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
+	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
 	s.Node.Handle(wire.PassedOnProtocol, node.HandlerConfig{}, func(context.Context, network.Stream) error { return report.ErrRefused })
 }
 
@@ -122,13 +122,13 @@ func (s *Server) Matches(who peer.ID, prefix []byte) bool {
 const (
 	// busyAgain is the time after which a refused peer should ask again.
 	busyAgain = 4 * time.Second
-	// busyQuiet is how long busyData waits for another request after the first one.
+	// busyQuiet is how long answerDataBusy waits for another request after the first one.
 	busyQuiet = 100 * time.Millisecond
 )
 
-// busyData answers a data stream for which there is no free slot. It answers each request with the error
+// answerDataBusy answers a data stream for which there is no free slot. It answers each request with the error
 // "busy", until no more requests arrive. It returns an error if the stream has ended.
-func busyData(_ context.Context, s network.Stream) error {
+func answerDataBusy(_ context.Context, s network.Stream) error {
 	buf := make([]byte, wire.RequestMax)
 	var first [1]byte
 	for wait := DataIdle; ; wait = busyQuiet {
@@ -158,9 +158,9 @@ func busyData(_ context.Context, s network.Stream) error {
 	}
 }
 
-// busyMeta answers a meta stream, which is used for manifests and lists, if there is no free slot for it. It
+// answerMetaBusy answers a meta stream, which is used for manifests and lists, if there is no free slot for it. It
 // answers one request with the error "busy", because a peer only sends one at a time.
-func busyMeta(_ context.Context, s network.Stream) error {
+func answerMetaBusy(_ context.Context, s network.Stream) error {
 	if err := s.SetDeadline(time.Now().Add(metaIdle)); err != nil {
 		return err
 	}

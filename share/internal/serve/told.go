@@ -43,7 +43,7 @@ type servingReports struct {
 
 	mu   sync.Mutex
 	open map[servingKey]*servingReport // guarded by mu
-	news chan struct{}                 // wakes run() when a download has begun or ended; capacity 1
+	news chan struct{}                 // wakes the method run when a download has begun or ended; capacity 1
 }
 
 type servingKey struct {
@@ -58,7 +58,7 @@ type servingReport struct {
 	left bool      // the peer has closed its streams
 }
 
-// newServingReports returns nil if fn is nil. sent() and leave() then do nothing.
+// newServingReports returns nil if fn is nil. countSent and markPeerGone then do nothing.
 func newServingReports(fn func(Serving)) *servingReports {
 	if fn == nil {
 		return nil
@@ -66,7 +66,7 @@ func newServingReports(fn func(Serving)) *servingReports {
 	return &servingReports{fn: fn, open: map[servingKey]*servingReport{}, news: make(chan struct{}, 1)}
 }
 
-func (t *servingReports) sent(p peer.ID, via node.Via, id content.ID, bytes int) {
+func (t *servingReports) countSent(p peer.ID, via node.Via, id content.ID, bytes int) {
 	if t == nil {
 		return
 	}
@@ -80,14 +80,14 @@ func (t *servingReports) sent(p peer.ID, via node.Via, id content.ID, bytes int)
 		}
 		s = &servingReport{Serving: Serving{Peer: p, Via: via, ID: id, Began: now}}
 		t.open[servingKey{p, id}] = s
-		t.wake()
+		t.reportNow()
 	}
 	s.Bytes += int64(bytes)
 	s.last, s.left = now, false
 }
 
-// leave() records that a peer has closed its last stream.
-func (t *servingReports) leave(p peer.ID) {
+// markPeerGone records that a peer has closed its last stream.
+func (t *servingReports) markPeerGone(p peer.ID) {
 	if t == nil {
 		return
 	}
@@ -98,11 +98,11 @@ func (t *servingReports) leave(p peer.ID) {
 			s.left = true
 		}
 	}
-	t.wake()
+	t.reportNow()
 }
 
-// wake() makes run() report immediately. The caller holds mu.
-func (t *servingReports) wake() {
+// reportNow makes run() report immediately. The caller holds mu.
+func (t *servingReports) reportNow() {
 	select {
 	case t.news <- struct{}{}:
 	default: // a signal is already waiting
@@ -118,16 +118,16 @@ func (t *servingReports) run(ctx context.Context, l *Server) error {
 		case <-t.news:
 		case <-tick.C:
 		case <-ctx.Done():
-			t.tell(l, func(*servingReport) bool { return true })
+			t.reportChanged(l, func(*servingReport) bool { return true })
 			return nil
 		}
-		t.tell(l, func(s *servingReport) bool { return s.left || time.Since(s.last) >= servingIdle })
+		t.reportChanged(l, func(s *servingReport) bool { return s.left || time.Since(s.last) >= servingIdle })
 	}
 }
 
-// tell() calls Config.Serving for each download that has changed. ended() reports whether a download has
+// reportChanged calls Config.Serving for each download that has changed. ended() reports whether a download has
 // ended.
-func (t *servingReports) tell(l *Server, ended func(*servingReport) bool) {
+func (t *servingReports) reportChanged(l *Server, ended func(*servingReport) bool) {
 	t.mu.Lock()
 	var changed []Serving
 	for key, s := range t.open {
@@ -148,13 +148,13 @@ func (t *servingReports) tell(l *Server, ended func(*servingReport) bool) {
 			called[s.ID], _ = l.Catalog.NameOf(s.ID)
 		}
 		s.Name = called[s.ID]
-		t.call(l, s)
+		t.callServing(l, s)
 	}
 }
 
-// call() calls Config.Serving. If this function panics, call() only logs the panic, like net/http does for
+// callServing calls Config.Serving. If this function panics, callServing only logs the panic, like net/http does for
 // its handlers.
-func (t *servingReports) call(l *Server, s Serving) {
+func (t *servingReports) callServing(l *Server, s Serving) {
 	defer func() {
 		if r := recover(); r != nil {
 			l.Log.Error("Config.Serving panics", "err", fmt.Sprint(r), "peer", s.Peer, "id", s.ID)

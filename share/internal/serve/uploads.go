@@ -49,8 +49,8 @@ type upload struct {
 	sent    map[content.ID]bool
 }
 
-// begin() records that a stream to p was opened, and end() records that it was closed.
-func (u *uploads) begin(p peer.ID, via node.Via) {
+// beginStream records that a stream to p was opened, and endStream records that it was closed.
+func (u *uploads) beginStream(p peer.ID, via node.Via) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.byPeer[p] == nil {
@@ -60,7 +60,7 @@ func (u *uploads) begin(p peer.ID, via node.Via) {
 	u.byPeer[p].Via = via
 }
 
-func (u *uploads) end(p peer.ID) {
+func (u *uploads) endStream(p peer.ID) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	to := u.byPeer[p]
@@ -68,7 +68,7 @@ func (u *uploads) end(p peer.ID) {
 		return
 	}
 	delete(u.byPeer, p)
-	u.servingReports.leave(p)
+	u.servingReports.markPeerGone(p)
 	if to.Bytes > 0 {
 		u.ended = append(u.ended, to.Upload)
 		u.ended = u.ended[max(0, len(u.ended)-endedMax):]
@@ -83,9 +83,9 @@ func (u *uploads) takeEnded() []Upload {
 	return ended
 }
 
-// sent() counts bytes that were sent to p, which has a stream open. The parameter id is the ID of the content
+// countSent counts bytes that were sent to p, which has a stream open. The parameter id is the ID of the content
 // to which they belong.
-func (u *uploads) sent(p peer.ID, id content.ID, bytes int) {
+func (u *uploads) countSent(p peer.ID, id content.ID, bytes int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	to := u.byPeer[p]
@@ -102,10 +102,10 @@ func (u *uploads) sent(p peer.ID, id content.ID, bytes int) {
 }
 
 // Uploads returns the running uploads, the largest first.
-func (s *Server) Uploads() ([]Upload, error) { return s.named(s.uploads.list(time.Now())) }
+func (s *Server) Uploads() ([]Upload, error) { return s.withNames(s.uploads.listRunning(time.Now())) }
 
 // EndedUploads returns the uploads that have ended since the last call, 100 at most.
-func (s *Server) EndedUploads() ([]Upload, error) { return s.named(s.uploads.takeEnded()) }
+func (s *Server) EndedUploads() ([]Upload, error) { return s.withNames(s.uploads.takeEnded()) }
 
 // UploadsTo reports whether p has a data stream open.
 func (s *Server) UploadsTo(p peer.ID) bool {
@@ -121,7 +121,7 @@ func (s *Server) CountUploads() int64 {
 	return int64(len(s.uploads.byPeer))
 }
 
-func (s *Server) named(list []Upload) ([]Upload, error) {
+func (s *Server) withNames(list []Upload) ([]Upload, error) {
 	for i := range list {
 		var err error
 		if list[i].Name, err = s.Catalog.NameOf(list[i].ID); err != nil {
@@ -131,7 +131,7 @@ func (s *Server) named(list []Upload) ([]Upload, error) {
 	return list, nil
 }
 
-func (u *uploads) list(now time.Time) []Upload {
+func (u *uploads) listRunning(now time.Time) []Upload {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	var list []Upload
