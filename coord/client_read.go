@@ -361,11 +361,11 @@ func (c *Coord) resolveInGroup(ctx context.Context, k Known, name share.Name) (s
 		return share.Indexed{}, err
 	}
 	return share.Indexed{Group: k.Name, Name: n, ID: b.ID, Kind: share.Kind(b.Kind.String()), Size: b.Size,
-		LogIndex: b.Index, Stale: f.Stale, Age: f.Age, Holders: cl.likelySources(b.By), By: peerOf(b.By)}, nil
+		LogIndex: b.Index, Stale: f.Stale, Age: f.Age, Holders: cl.likelySources(b.By), By: decodeMemberID(b.By)}, nil
 }
 
-// peerOf returns the ID of a member, or "" if it is invalid.
-func peerOf(p Peer) peer.ID {
+// decodeMemberID returns the ID of a member, or "" if it is invalid.
+func decodeMemberID(p Peer) peer.ID {
 	id, _ := peer.Decode(string(p))
 	return id
 }
@@ -409,7 +409,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 					continue
 				}
 				found(share.Indexed{Group: k.Name, Name: name, ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size,
-					LogIndex: p.Index, Stale: true, Age: page.Age, Holders: cl.likelySources(p.By), By: peerOf(p.By)})
+					LogIndex: p.Index, Stale: true, Age: page.Age, Holders: cl.likelySources(p.By), By: decodeMemberID(p.By)})
 			}
 		}
 		if page.Cut {

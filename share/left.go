@@ -38,7 +38,7 @@ func (l leftFiles) removeFile(path string) {
 	if err != nil {
 		l.log.Warn("remove an encrypted file", "path", path, "err", err)
 	}
-	os.Remove(filepath.Dir(path)) // fails if there are others
+	os.Remove(filepath.Dir(path)) // ignore the error: the directory must stay if it has other files
 }
 
 // removeEnded removes the files of all offers that have ended, or were not completely prepared.

@@ -158,6 +158,6 @@ func (n *newOffer) completeOffer(ctx context.Context, items []report.OfferItem, 
 			return o, nil
 		}
 	}
-	n.offers.End(context.WithoutCancel(ctx), n.opened.ID) // fails if the offer has ended already
+	n.offers.End(context.WithoutCancel(ctx), n.opened.ID) // ignore the error: the offer may have ended already
 	return report.Offer{}, err
 }

@@ -27,8 +27,8 @@ const (
 	suspectMax = 90 * time.Second
 )
 
-// firstReportMax returns the time limit for the first report to a new leader. Members send it immediately.
-func firstReportMax(grace time.Duration) time.Duration {
+// firstReportTimeout returns the time limit for the first report to a new leader. Members send it immediately.
+func firstReportTimeout(grace time.Duration) time.Duration {
 	return min(suspicionTimeout(grace), reportLag)
 }
 
@@ -124,7 +124,7 @@ func (r *reports) silenceOf(p pinset.Peer, grace time.Duration) (silent time.Dur
 	at, reported := r.heard[p]
 	suspectAt := suspicionTimeout(grace)
 	if !reported {
-		suspectAt = firstReportMax(grace)
+		suspectAt = firstReportTimeout(grace)
 		if at, reported = r.awaited[p]; !reported {
 			at = now
 			if r.membersSeen {

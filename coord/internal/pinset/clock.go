@@ -17,7 +17,7 @@ type clocks struct {
 	seeds   []uint64 // for each member: the seed for its random numbers
 	periods []uint64 // for each member: average time until its clock rings; only the ratios matter
 	levels  []level
-	mix     []class // for each replication factor: its fraction of all bytes when these clocks were made; see mixOf
+	mix     []class // for each replication factor: its fraction of all bytes when these clocks were made; see replicationMixOf
 }
 
 // mixParts is the precision of a mix, which says how the stored bytes are divided among the replication
@@ -31,9 +31,9 @@ func seedOf(p Peer) uint64 {
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// mixOf returns for each replication factor its fraction of all bytes, in units of 1/mixParts. It omits
+// replicationMixOf returns for each replication factor its fraction of all bytes, in units of 1/mixParts. It omits
 // fractions that are rounded to 0.
-func mixOf(classes []class) (mix []class) {
+func replicationMixOf(classes []class) (mix []class) {
 	var sum uint64
 	for _, c := range classes {
 		sum += c.bytes

@@ -104,9 +104,9 @@ func (w *placer) beginEntry(at int) {
 
 // updateClocks adds new clocks, which choose the members for each content (see clock.go), to the plan if the
 // distribution of the content over the replication factors has changed noticeably since the last clocks were
-// made (see mixOf).
+// made (see replicationMixOf).
 func (w *placer) updateClocks(at int) {
-	mix := mixOf(w.classes)
+	mix := replicationMixOf(w.classes)
 	if len(mix) == 0 {
 		return // nothing is placed yet; the method placePin makes the first clocks (see clock.go)
 	}
@@ -278,7 +278,7 @@ func fillLevels(capacities []int64, classes []class) (levels []level) {
 		for end := first + 1; end <= len(capacities); end++ {
 			capacity += uint64(capacities[end-1])
 			share := room(end) - room(first)
-			if best.end == 0 || lessRatio(share, capacity, best.share, bestCapacity) {
+			if best.end == 0 || isRatioLess(share, capacity, best.share, bestCapacity) {
 				best.end, best.share, bestCapacity = end, share, capacity
 			}
 		}
@@ -288,8 +288,8 @@ func fillLevels(capacities []int64, classes []class) (levels []level) {
 	return levels
 }
 
-// lessRatio reports whether a/b < c/d.
-func lessRatio(a, b, c, d uint64) bool {
+// isRatioLess reports whether a/b < c/d.
+func isRatioLess(a, b, c, d uint64) bool {
 	hi, lo := bits.Mul64(a, d)
 	hi2, lo2 := bits.Mul64(c, b)
 	return cmp.Or(cmp.Compare(hi, hi2), cmp.Compare(lo, lo2)) < 0

@@ -125,7 +125,7 @@ func (c *Crowd) fillTables() {
 			if j == i {
 				continue
 			}
-			at := commonBits(places[i], places[j])
+			at := commonPrefixLen(places[i], places[j])
 			if known[at]++; known[at] <= bucketSize {
 				d.RoutingTable().TryAddPeer(c.servers[j], false, false)
 			}
@@ -133,7 +133,7 @@ func (c *Crowd) fillTables() {
 	}
 }
 
-func commonBits(a, b kb.ID) int {
+func commonPrefixLen(a, b kb.ID) int {
 	for i := range a {
 		if x := a[i] ^ b[i]; x != 0 {
 			return 8*i + bits.LeadingZeros8(x)

@@ -31,7 +31,7 @@ type Link struct {
 
 // Joined returns nil if the link's IPv4 group is joined, or its IPv6 group if v6 is true. Otherwise it
 // returns the reason why not.
-func (l Link) Joined(v6 bool) error { return *l.joinState(v6) }
+func (l Link) Joined(v6 bool) error { return *l.joinErrorField(v6) }
 
 // OnLink reports whether an address can belong to a machine on this link.
 func (l Link) OnLink(a netip.Addr) bool {
@@ -68,7 +68,7 @@ func (l Link) sourceAddr(v6 bool) netip.Addr {
 	return netip.Addr{}
 }
 
-func (l *Link) joinState(v6 bool) *error {
+func (l *Link) joinErrorField(v6 bool) *error {
 	if v6 {
 		return &l.join6
 	}

@@ -315,7 +315,7 @@ func (b *Beacon) rescanInterfaces() {
 // failed join is repeated at the next check. If the argument again is true, a successful join is repeated,
 // too.
 func (b *Beacon) updateMembership(l *Link, f *family, again bool) {
-	state := l.joinState(f.isIPv6())
+	state := l.joinErrorField(f.isIPv6())
 	if *state == nil && again {
 		f.group.leaveGroup(&net.Interface{Index: l.Index, Name: l.Name})
 		*state = errNotTried

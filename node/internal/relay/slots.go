@@ -75,7 +75,7 @@ func (r *Relay) reserveSlot(s network.Stream, from asker) pb.Status {
 	}
 	r.host.ConnManager().TagPeer(from.id, "relay-reservation", tagSlot)
 	until := time.Now().Add(slotTime)
-	terms := r.termsOf()
+	terms := r.circuitLimitsFor()
 	m := &pb.HopMessage{Reservation: r.signReservation(from.id, until), Limit: terms.limitMessage()}
 	if err := writeStatus(s, m, pb.Status_OK); err != nil {
 		s.Reset() // the peer keeps its reservation, and can request the answer again

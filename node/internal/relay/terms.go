@@ -36,9 +36,9 @@ const (
 // arranging hole punches.
 var plain = terms{bytes: 512 << 10, lasts: 2 * time.Minute, buffer: 4 << 10}
 
-// termsOf returns the limits of a circuit, which depend on how many bytes the networks of its peers may still
+// circuitLimitsFor returns the limits of a circuit, which depend on how many bytes the networks of its peers may still
 // use today.
-func (r *Relay) termsOf(ends ...asker) terms {
+func (r *Relay) circuitLimitsFor(ends ...asker) terms {
 	if r.config.Rate == 0 {
 		return plain
 	}
@@ -57,7 +57,7 @@ func (r *Relay) termsOf(ends ...asker) terms {
 
 // grantTerms returns the limits of a new circuit. The caller must call done when the circuit ends.
 func (r *Relay) grantTerms(ctx context.Context, from, to asker) (t terms, done func()) {
-	t = r.termsOf(from, to)
+	t = r.circuitLimitsFor(from, to)
 	if !t.content || !r.config.Ours(ctx, from.id) || !r.config.Ours(ctx, to.id) {
 		return plain, func() {}
 	}

@@ -75,7 +75,7 @@ func (u *Update) downloadMissing(ctx context.Context) error {
 		return nil // the next update resumes the missing files
 	}
 	err = u.Root.RemoveAll(dir)
-	disk.RemoveDir(u.Root, disk.OldDir) // fails if there are old versions
+	disk.RemoveDir(u.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
 	return err
 }
 

@@ -46,7 +46,7 @@ func StartBulk(t *testing.T, b *BulkServer) *node.Node {
 		}
 		return fn(s)
 	}
-	return run(t, node.Config{NoDHT: true}, func(n *node.Node) {
+	return runNode(t, node.Config{NoDHT: true}, func(n *node.Node) {
 		n.HandleBulk(wire.DataProtocol, node.HandlerConfig{}, node.HandlerConfig{}, serve)
 	})
 }
@@ -58,7 +58,7 @@ type Handlers map[protocol.ID]func(context.Context, network.Stream) error
 // node has joined their DHT.
 func Start(t *testing.T, bootstrap []peer.AddrInfo, hs Handlers) *node.Node {
 	t.Helper()
-	n := run(t, node.Config{Bootstrap: bootstrap}, func(n *node.Node) {
+	n := runNode(t, node.Config{Bootstrap: bootstrap}, func(n *node.Node) {
 		for proto, h := range hs {
 			n.Handle(proto, node.HandlerConfig{}, h)
 		}
@@ -69,8 +69,8 @@ func Start(t *testing.T, bootstrap []peer.AddrInfo, hs Handlers) *node.Node {
 	return n
 }
 
-// run runs a node on loopback until the test ends. handle registers its protocols.
-func run(t *testing.T, c node.Config, handle func(*node.Node)) *node.Node {
+// runNode runs a node on loopback until the test ends. handle registers its protocols.
+func runNode(t *testing.T, c node.Config, handle func(*node.Node)) *node.Node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	c.Listen, c.NoMulticast = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}, true

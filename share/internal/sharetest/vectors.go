@@ -23,8 +23,8 @@ func Vectors(t *testing.T, file string, v any) {
 	if err := e.Encode(v); err != nil {
 		t.Fatal(err)
 	}
-	got := escaped(text.String())
-	path := filepath.Join(root(t), "cli", "manual", "vectors", file)
+	got := escapeNonASCII(text.String())
+	path := filepath.Join(moduleRoot(t), "cli", "manual", "vectors", file)
 	if *Update {
 		if err := os.WriteFile(path, []byte(got), 0o666); err != nil {
 			t.Fatal(err)
@@ -47,7 +47,7 @@ func Vectors(t *testing.T, file string, v any) {
 	t.Fatalf("%s has more lines than the code says", path)
 }
 
-func escaped(text string) string {
+func escapeNonASCII(text string) string {
 	var b strings.Builder
 	for _, r := range text {
 		switch {
@@ -63,7 +63,7 @@ func escaped(text string) string {
 	return b.String()
 }
 
-func root(t *testing.T) string {
+func moduleRoot(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
 	for err == nil {
