@@ -42,24 +42,24 @@ deleted, others get the new version under the same name. This takes seconds wher
 the system reports changes. The daemon keeps watching, also after a restart, until
 you add the path without --watch, or remove it.`,
 		Example: "  p2pshare add talk.mp4\n  p2pshare add --name holiday --exclude '*.tmp' ~/pictures/2024\n  p2pshare add --watch ~/papers",
-		Args:    arguments("at least one PATH", 1, -1),
+		Args:    expectArgs("at least one PATH", 1, -1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return a.runAdd(cmd, args, f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
 	flags.BoolVar(&f.exit, "exit", false, "record the files and return; a daemon shares them later")
 	flags.BoolVar(&f.Hidden, "hidden", false, "include hidden files and directories")
-	listFlag(cmd, &f.Exclude, "exclude", "leave out entries that match this `GLOB` (repeatable)")
-	listFlag(cmd, &f.Mirrors, "mirror", "tell others that this `URL` also has the file (repeatable)")
+	addListFlag(cmd, &f.Exclude, "exclude", "leave out entries that match this `GLOB` (repeatable)")
+	addListFlag(cmd, &f.Mirrors, "mirror", "tell others that this `URL` also has the file (repeatable)")
 	flags.StringVar(&f.Note, "note", "", "one line of `TEXT` that others see beside the name")
 	flags.BoolVar(&f.Scope.LANOnly, "lan-only", false, "announce and serve on the local network only")
-	listFlag(cmd, &f.To, "to", "share only with `WHO`: a petname, a device on this network, or a peer ID (repeatable)")
+	addListFlag(cmd, &f.To, "to", "share only with `WHO`: a petname, a device on this network, or a peer ID (repeatable)")
 	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
 	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")
 	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
 	cmd.RegisterFlagCompletionFunc("to", a.completePetnames)
-	partialFlag(cmd)
-	networkFlags(cmd)
+	addPartialFlag(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -76,19 +76,19 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 	if err := f.limitToPeople(cmd, share.ReadTrust(s.home)); err != nil {
 		return err
 	}
-	requests, err := f.requests(cmd, paths)
+	requests, err := f.makeRequests(cmd, paths)
 	if err != nil {
 		return err
 	}
 	if f.link {
 		if s.webPage == "" {
-			return usageOf(cmd, "--link needs a web page that opens links").WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
+			return usageErrorOf(cmd, "--link needs a web page that opens links").WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
 		}
 		for i := range requests {
 			requests[i].WebPage = s.pageForLinks()
 		}
 	}
-	a.noteTrust(s.home)
+	a.noteBrokenTrustBook(s.home)
 	need := needServing
 	if f.exit {
 		need = needHome
@@ -99,7 +99,7 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 			return err
 		}
 		if use.own == nil && use.Hello().Temporary && !f.exit {
-			a.note("shared until process %d ends; to keep sharing, run p2pshare daemon", use.Hello().PID)
+			a.printNote("shared until process %d ends; to keep sharing, run p2pshare daemon", use.Hello().PID)
 		}
 		if use.own == nil || f.exit {
 			return nil
@@ -107,7 +107,7 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 		if err := a.noteOtherShares(ctx, use, paths); err != nil {
 			return err
 		}
-		a.printServing(use.own.ready())
+		a.printServing(use.own.readyEvent())
 		serving = true
 		a.holdPeer(ctx, use.own, "sharing", func(ctx context.Context) { a.printServingEvents(ctx, s, use.own) })
 		return nil
@@ -129,7 +129,7 @@ const (
 func (a *app) noteOtherShares(ctx context.Context, use *session, paths []string) error {
 	added := map[string]bool{}
 	for _, path := range paths {
-		if abs, err := absolute(path); err == nil {
+		if abs, err := absolutePath(path); err == nil {
 			added[abs] = true
 		}
 	}
@@ -159,7 +159,7 @@ func (a *app) noteOtherShares(ctx context.Context, use *session, paths []string)
 	case others > len(named):
 		text += fmt.Sprintf(" and %d more", others-len(named))
 	}
-	a.note("this peer also shares what was added earlier: %s; p2pshare ls lists it, and p2pshare rm NAME stops sharing it", text)
+	a.printNote("this peer also shares what was added earlier: %s; p2pshare ls lists it, and p2pshare rm NAME stops sharing it", text)
 	return nil
 }
 
@@ -167,13 +167,13 @@ func (a *app) noteOtherShares(ctx context.Context, use *session, paths []string)
 // among the devices on its network.
 func (f *addFlags) limitToPeople(cmd *cobra.Command, trust share.Trust) error {
 	if len(f.To) > share.SharePeopleMax {
-		return usageOf(cmd, "--to is given %d times; a share can be for at most %d people", len(f.To), share.SharePeopleMax)
+		return usageErrorOf(cmd, "--to is given %d times; a share can be for at most %d people", len(f.To), share.SharePeopleMax)
 	}
 	var known []peer.ID
 	var others []string
 	for _, who := range f.To {
 		if who == "" {
-			return usageOf(cmd, "--to is empty")
+			return usageErrorOf(cmd, "--to is empty")
 		}
 		if p, err := trust.ParsePublisher(who); err == nil {
 			known = append(known, p)
@@ -185,22 +185,22 @@ func (f *addFlags) limitToPeople(cmd *cobra.Command, trust share.Trust) error {
 	return nil
 }
 
-func (f *addFlags) requests(cmd *cobra.Command, paths []string) ([]control.AddRequest, error) {
+func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.AddRequest, error) {
 	if cmd.Flags().Changed("name") {
 		if len(paths) > 1 {
-			return nil, usageOf(cmd, "--name needs exactly one PATH, not %d", len(paths))
+			return nil, usageErrorOf(cmd, "--name needs exactly one PATH, not %d", len(paths))
 		}
 		if _, err := share.ParseName(f.Name); err != nil {
 			return nil, err
 		}
 	}
 	if len(f.Mirrors) > 0 && len(paths) > 1 {
-		return nil, usageOf(cmd, "--mirror needs exactly one PATH, not %d", len(paths))
+		return nil, usageErrorOf(cmd, "--mirror needs exactly one PATH, not %d", len(paths))
 	}
 	if err := checkMirrors(cmd, f.Mirrors, share.ParseMirror); err != nil {
 		return nil, err
 	}
-	if err := checkWords(cmd, paths); err != nil {
+	if err := checkUnquotedPath(cmd, paths); err != nil {
 		return nil, err
 	}
 	if _, err := share.ParseNote(f.Note); err != nil {
@@ -210,11 +210,11 @@ func (f *addFlags) requests(cmd *cobra.Command, paths []string) ([]control.AddRe
 	var here workingDir
 	for _, path := range paths {
 		if path == "" {
-			return nil, usageOf(cmd, "an empty PATH")
+			return nil, usageErrorOf(cmd, "an empty PATH")
 		}
 		req := f.AddRequest
 		var err error
-		if req.Path, err = here.absolute(path); err != nil {
+		if req.Path, err = here.absolutePath(path); err != nil {
 			return nil, err
 		}
 		requests = append(requests, req)
@@ -224,11 +224,11 @@ func (f *addFlags) requests(cmd *cobra.Command, paths []string) ([]control.AddRe
 
 func checkMirrors(cmd *cobra.Command, mirrors []string, parse func(string) (*url.URL, error)) error {
 	if len(mirrors) > share.MirrorsMax {
-		return usageOf(cmd, "--mirror is given %d times; at most %d are allowed", len(mirrors), share.MirrorsMax)
+		return usageErrorOf(cmd, "--mirror is given %d times; at most %d are allowed", len(mirrors), share.MirrorsMax)
 	}
 	for _, s := range mirrors {
 		if _, err := parse(s); err != nil {
-			return usageOf(cmd, "--mirror %s: %v", share.Escape(s), err)
+			return usageErrorOf(cmd, "--mirror %s: %v", share.Escape(s), err)
 		}
 	}
 	return nil
@@ -238,7 +238,7 @@ func checkMirrors(cmd *cobra.Command, mirrors []string, parse func(string) (*url
 // command can continue with another peer if this one stops. It reports the error of a single path and returns
 // only errors that affect the remaining paths as well.
 func (a *app) addAll(ctx context.Context, s *settings, use *session, pending *[]control.AddRequest) error {
-	ctx, cancel := deadline(ctx, s.timeout)
+	ctx, cancel := withOptionalTimeout(ctx, s.timeout)
 	defer cancel()
 	if len(*pending) > 1 {
 		if err := a.addMany(ctx, s, use, pending); !errors.Is(err, api.ErrNotOffered) {
@@ -247,8 +247,8 @@ func (a *app) addAll(ctx context.Context, s *settings, use *session, pending *[]
 	}
 	for len(*pending) > 0 {
 		show := a.newProgress()
-		added, err := use.Add(ctx, (*pending)[0], show.on)
-		show.end()
+		added, err := use.Add(ctx, (*pending)[0], show.printEvent)
+		show.eraseBar()
 		if err := a.reportAdded(ctx, s, (*pending)[0], added, err); err != nil {
 			return err
 		}
@@ -264,16 +264,16 @@ func (a *app) reportAdded(ctx context.Context, s *settings, req control.AddReque
 	case err == nil:
 		a.printAdded(added, req.WebPage != "", share.ReadTrust(s.home))
 		if added.Count > 0 {
-			a.partial(s, share.Escape(req.Path), added.Problems, "leave out files with --exclude GLOB, or in a .p2pignore file")
+			a.reportPartial(s, share.Escape(req.Path), added.Problems, "leave out files with --exclude GLOB, or in a .p2pignore file")
 		}
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case daemonStopped(err):
+	case isDaemonStopped(err):
 		return err
 	case req.Name == "" && len(req.Mirrors) == 0:
-		a.report(hintForPath(req.Path, withHint(err, "share it under another name with --name NAME", fault.Usage)))
+		a.reportError(hintForPath(req.Path, withHint(err, "share it under another name with --name NAME", fault.Usage)))
 	default:
-		a.report(err)
+		a.reportError(err)
 	}
 	return nil
 }
@@ -281,11 +281,11 @@ func (a *app) reportAdded(ctx context.Context, s *settings, req control.AddReque
 // printAdded prints a new share. The argument link is true if the user asked for a link for browsers.
 func (a *app) printAdded(e *control.Added, link bool, trust share.Trust) {
 	if a.json {
-		a.emit(e)
+		a.emitJSON(e)
 		return
 	}
 	text := fmt.Sprintf("added  %s  %s  %s\nfor    %s\nlink   %s", share.Escape(string(e.Name)), e.ID, describeSize(e.Kind, e.Size, e.Files),
-		e.Scope.WhoNamed(nameInFull(trust)), share.Escape(e.Link))
+		e.Scope.WhoNamed(fullNameFunc(trust)), share.Escape(e.Link))
 	if link && e.WebLink != "" {
 		text += "\nbrowser  " + e.WebLink
 	}
@@ -297,38 +297,40 @@ func (a *app) printAdded(e *control.Added, link bool, trust share.Trust) {
 	case e.Reach == share.LinkNetwork:
 		text += "\nreach  on this network"
 	}
-	a.say("%s", text)
+	a.printInfo("%s", text)
 	if link && e.WebLink == "" {
-		a.note("no link for the web page: browsers can't download this from here now")
+		a.printNote("no link for the web page: browsers can't download this from here now")
 	}
 	if scripts := share.MixedScripts(string(e.Name)); scripts != nil {
-		a.note("warning: the name mixes %s letters; others see a warning that it may imitate another name", strings.Join(scripts, ", "))
+		a.printNote("warning: the name mixes %s letters; others see a warning that it may imitate another name", strings.Join(scripts, ", "))
 	}
 }
 
 func (a *app) printChanged(e *control.Changed) {
 	switch {
 	case a.json:
-		a.emit(e)
+		a.emitJSON(e)
 	case e.Problem != "":
-		a.note("%s was not updated: %s", share.Escape(string(e.Name)), e.Problem)
+		a.printNote("%s was not updated: %s", share.Escape(string(e.Name)), e.Problem)
 	default:
 		if e.ID != e.Was {
-			a.say("changed  %s  %s  %s, %s read", share.Escape(string(e.Name)), e.ID, describeSize(e.Kind, e.Size, e.Files), size(e.Hashed))
+			a.printInfo("changed  %s  %s  %s, %s read", share.Escape(string(e.Name)), e.ID, describeSize(e.Kind, e.Size, e.Files), sizeText(e.Hashed))
 		}
 		if e.Count > 0 {
-			a.note("%s: %s", share.Escape(string(e.Name)), problemsText(e.Problems, problemsShown))
+			a.printNote("%s: %s", share.Escape(string(e.Name)), problemsText(e.Problems, problemsShown))
 		}
 	}
 }
 
-func (a *app) printServing(r *control.Ready) { a.result(r, "serving as %s until Ctrl-C", r.PeerID) }
+func (a *app) printServing(r *control.Ready) {
+	a.printResult(r, "serving as %s until Ctrl-C", r.PeerID)
+}
 
 func describeSize(kind share.Kind, bytes, files int64) string {
 	if kind == share.KindDir {
-		return size(bytes) + " in " + plural(int(files), "file")
+		return sizeText(bytes) + " in " + plural(int(files), "file")
 	}
-	return size(bytes)
+	return sizeText(bytes)
 }
 
 // addMany adds all pending paths together, and removes each from pending when it is done. The elements of
@@ -342,7 +344,7 @@ func (a *app) addMany(ctx context.Context, s *settings, use *session, pending *[
 		req.Paths = append(req.Paths, r.Path)
 	}
 	show := a.newProgress()
-	defer func() { a.more = false; a.out.Flush(); show.end() }()
+	defer func() { a.more = false; a.out.Flush(); show.eraseBar() }()
 	var failed error // an error that affects the remaining paths as well
 	var added func(line []byte, more bool)
 	if a.json {
@@ -361,9 +363,9 @@ func (a *app) addMany(ctx context.Context, s *settings, use *session, pending *[
 		switch {
 		case failed != nil || len(*pending) == 0:
 		case !ok:
-			show.on(e)
+			show.printEvent(e)
 		default:
-			show.end()
+			show.eraseBar()
 			var err error
 			if o.Error != nil {
 				err = o.Error

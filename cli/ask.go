@@ -22,38 +22,38 @@ func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
 	if err != nil {
 		return err
 	}
-	req, err := f.request(cmd)
+	req, err := f.makeRequest(cmd)
 	if err != nil {
 		return s.explainMissing(f.output, err)
 	}
 	if req.Dir == "" {
-		return usageOf(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
+		return usageErrorOf(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
 	}
 	req.AskRequest = f.AskRequest
 	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.pageForLinks()
 	if req.Max, err = parseSize(f.max); err != nil {
-		return usageOf(cmd, "--max %q is not a size", f.max)
+		return usageErrorOf(cmd, "--max %q is not a size", f.max)
 	}
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	show := &askPrinter{app: a, settings: s, progress: a.newProgress(), trust: share.ReadTrust(s.home), detached: f.background}
 	if f.background {
 		return a.withDaemon(ctx, s, func(client *control.Client) error {
-			made, err := client.ReceiveDetached(ctx, req, show.on)
+			made, err := client.ReceiveDetached(ctx, req, show.printEvent)
 			if err == nil {
-				show.on(made)
+				show.printEvent(made)
 			}
 			return err
 		})
 	}
 	return a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
-		received, err := use.Receive(ctx, req, nil, show.on)
-		show.progress.end()
-		if daemonStopped(err) && show.asked { // do not retry, because a new request would have another code
+		received, err := use.Receive(ctx, req, nil, show.printEvent)
+		show.progress.eraseBar()
+		if isDaemonStopped(err) && show.asked { // do not retry, because a new request would have another code
 			return fault.Errorf(fault.Failed, "the running peer stopped, and the code ended with it").WithHint("run the command again")
 		}
 		if err == nil && a.json {
-			a.emit(received)
+			a.emitJSON(received)
 		}
 		return err
 	})
@@ -62,13 +62,13 @@ func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
 func (f *receiveFlags) checkAsk(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) > 0:
-		return usageOf(cmd, "--link makes a code of its own, so leave out %q", args[0])
+		return usageErrorOf(cmd, "--link makes a code of its own, so leave out %q", args[0])
 	case f.force:
-		return usageOf(cmd, "--link and --force exclude each other: what others send replaces nothing")
+		return usageErrorOf(cmd, "--link and --force exclude each other: what others send replaces nothing")
 	case f.Senders < 1:
-		return usageOf(cmd, "--senders must be at least 1")
+		return usageErrorOf(cmd, "--senders must be at least 1")
 	case f.expire < time.Second:
-		return usageOf(cmd, "--expire %s is too short", f.expire)
+		return usageErrorOf(cmd, "--expire %s is too short", f.expire)
 	}
 	return nil
 }
@@ -84,35 +84,35 @@ type askPrinter struct {
 	asked    bool // the code was printed
 }
 
-func (p *askPrinter) on(e api.Event) {
+func (p *askPrinter) printEvent(e api.Event) {
 	a := p.app
 	if done, ok := e.(*api.Done); ok && done.Count > 0 {
-		defer a.partial(p.settings, share.Escape(done.Path), done.Problems, "all others are saved")
+		defer a.reportPartial(p.settings, share.Escape(done.Path), done.Problems, "all others are saved")
 	}
 	made, isOffer := e.(*offers.Offered)
 	p.asked = p.asked || isOffer
 	if a.json {
 		if !a.quiet || isOffer && made.Receive {
-			a.emit(e)
+			a.emitJSON(e)
 		}
 		return
 	}
 	switch e := e.(type) {
 	case *offers.Offered:
-		p.progress.end()
+		p.progress.eraseBar()
 		if e.Receive {
 			p.printRequest(e)
 			return
 		}
-		a.say("%s sends %s", who(p.trust, e.From, e.Alias), offerText(e.Offer))
+		a.printInfo("%s sends %s", nameWithID(p.trust, e.From, e.Alias), offerText(e.Offer))
 		a.printText(e.Text)
 	case *offers.WrongCode:
-		p.progress.line(wrongCodeLine(e))
+		p.progress.printLine(wrongCodeLine(e))
 	case *api.Done:
-		p.progress.end()
+		p.progress.eraseBar()
 		a.printSaved(e, false)
 	default:
-		p.progress.on(e)
+		p.progress.printEvent(e)
 	}
 }
 
@@ -128,10 +128,10 @@ func (p *askPrinter) printRequest(e *offers.Offered) {
 		end = "p2pshare inbox end " + e.ID
 	}
 	for _, line := range askLines(e, end, terminalHeight(a.io.Out), time.Now()) {
-		a.say("%s", line)
+		a.printInfo("%s", line)
 	}
 	if offline() {
-		a.note("this machine is on no network: nobody can send anything until it is connected")
+		a.printNote("this machine is on no network: nobody can send anything until it is connected")
 	}
 }
 

@@ -127,10 +127,10 @@ func (a *app) switchAutostart(s autostart, running *settings, on bool) error {
 	if err := v.copyOverrides(running); err != nil {
 		return err
 	}
-	return s.enable(program, v)
+	return s.enableAtLogin(program, v)
 }
 
-func (s autostart) enable(program string, v service) error {
+func (s autostart) enableAtLogin(program string, v service) error {
 	if s.link != "" {
 		return s.enableUnit(program, v)
 	}
@@ -147,7 +147,7 @@ func (s autostart) enable(program string, v service) error {
 		}
 	}
 	for i, word := range words {
-		if _, err := unitWord(word); err != nil {
+		if _, err := quoteUnitWord(word); err != nil {
 			return fmt.Errorf("%s has a control character", share.Escape(word))
 		}
 		words[i] = s.quote(word)
@@ -159,12 +159,12 @@ func (s autostart) enable(program string, v service) error {
 }
 
 func (s autostart) enableUnit(program string, v service) error {
-	unit, err := v.unit(program)
+	unit, err := v.unitText(program)
 	if err != nil {
 		return err
 	}
 	// An existing unit is replaced, because its settings may let more people reach the peer than they do now.
-	if err := v.write(unit); err != nil {
+	if err := v.writeUnit(unit); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(s.link), 0o755); err != nil {
@@ -177,7 +177,7 @@ func (s autostart) enableUnit(program string, v service) error {
 }
 
 func quoteForUnit(word string) string {
-	quoted, err := unitWord(word)
+	quoted, err := quoteUnitWord(word)
 	if err != nil {
 		return "\x00" // no unit contains such a word
 	}

@@ -22,18 +22,18 @@ func (a *app) runReceiveOffers(cmd *cobra.Command, f receiveFlags) error {
 	if err != nil {
 		return err
 	}
-	req, err := f.request(cmd)
+	req, err := f.makeRequest(cmd)
 	if err != nil {
 		return err
 	}
 	req.Sync = s.sync
 	if f.background {
-		return usageOf(cmd, "--background needs a CODE; a daemon receives what is sent to this device automatically")
+		return usageErrorOf(cmd, "--background needs a CODE; a daemon receives what is sent to this device automatically")
 	}
 	if req.Stream || req.Target != "" {
-		return usageOf(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
+		return usageErrorOf(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
 	}
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	w := &offerReceiver{app: a, settings: s, request: req, yes: f.yes, states: map[string]share.OfferState{}}
 	if !f.yes && a.isInteractive() {
@@ -43,7 +43,7 @@ func (a *app) runReceiveOffers(cmd *cobra.Command, f receiveFlags) error {
 		s.inbox = share.InboxAsk
 	}
 	return a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
-		a.note("waiting for what is sent to %s, until Ctrl-C", nameOf(share.Trust{}, use.Hello().PeerID, s.alias))
+		a.printNote("waiting for what is sent to %s, until Ctrl-C", peerDisplayName(share.Trust{}, use.Hello().PeerID, s.alias))
 		return w.run(ctx, use)
 	})
 }
@@ -70,19 +70,19 @@ func (w *offerReceiver) run(ctx context.Context, use *session) error {
 		w.states[o.ID] = o.State
 		switch {
 		case o.State == share.OfferWaiting && before == "":
-			err = w.answer(ctx, use, o)
+			err = w.answerOffer(ctx, use, o)
 		case o.State == share.OfferAccepted && before == "": // accepted automatically, or by an earlier command
-			w.app.note("%s is accepted, and goes to %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.folder)))
+			w.app.printNote("%s is accepted, and goes to %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.folder)))
 		case o.State == share.OfferDelivered && before == share.OfferAccepted:
 			w.printDelivered(o)
 		}
-		if ctx.Err() != nil || daemonStopped(err) {
+		if ctx.Err() != nil || isDaemonStopped(err) {
 			return err
 		}
 		if err != nil {
-			w.app.report(err) // continue, because other offers may arrive
+			w.app.reportError(err) // continue, because other offers may arrive
 		}
-		if done, err := w.done(ctx, use); done || err != nil {
+		if done, err := w.isDone(ctx, use); done || err != nil {
 			return err
 		}
 	}
@@ -91,13 +91,13 @@ func (w *offerReceiver) run(ctx context.Context, use *session) error {
 
 func (w *offerReceiver) printDelivered(o share.Offer) {
 	w.received = true
-	w.app.result(&offers.OfferChanged{Offer: o}, "saved     %s in %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.folder)))
+	w.app.printResult(&offers.OfferChanged{Offer: o}, "saved     %s in %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.folder)))
 	w.app.printText(o.Text)
 }
 
-// done reports whether the command can end: an offer was received, no download is pending, and no new offer
+// isDone reports whether the command can end: an offer was received, no download is pending, and no new offer
 // waits for an answer.
-func (w *offerReceiver) done(ctx context.Context, use *session) (bool, error) {
+func (w *offerReceiver) isDone(ctx context.Context, use *session) (bool, error) {
 	if !w.received {
 		return false, nil
 	}
@@ -112,21 +112,21 @@ func (w *offerReceiver) done(ctx context.Context, use *session) (bool, error) {
 	return true, nil
 }
 
-// answer() asks the user whether to accept an offer, then downloads or declines it.
-func (w *offerReceiver) answer(ctx context.Context, use *session, o share.Offer) error {
+// answerOffer asks the user whether to accept an offer, then downloads or declines it.
+func (w *offerReceiver) answerOffer(ctx context.Context, use *session, o share.Offer) error {
 	a := w.app
 	if a.json {
-		a.emit(&offers.OfferChanged{Offer: o})
+		a.emitJSON(&offers.OfferChanged{Offer: o})
 	} else {
-		fmt.Fprintf(a.io.Err, "%s sends %s%s\n", who(share.ReadTrust(w.settings.home), o.From, o.Alias), offerText(o), noteText(o.Text))
+		fmt.Fprintf(a.io.Err, "%s sends %s%s\n", nameWithID(share.ReadTrust(w.settings.home), o.From, o.Alias), offerText(o), noteText(o.Text))
 	}
 	always := false
 	if !w.yes {
 		if w.in == nil {
-			a.note("to accept it, run p2pshare inbox accept %s, or use --yes", o.ID)
+			a.printNote("to accept it, run p2pshare inbox accept %s, or use --yes", o.ID)
 			return nil
 		}
-		answer, err := a.ask(ctx, w.in, "accept? [y/N/a] ")
+		answer, err := a.askUser(ctx, w.in, "accept? [y/N/a] ")
 		if errors.Is(err, io.EOF) {
 			return fault.Errorf(fault.Interrupted, "nobody answers")
 		}

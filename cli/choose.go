@@ -16,9 +16,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// choose lets the user pick one of the candidates of an ambiguous name. It returns err unchanged if there is
+// chooseCandidate lets the user pick one of the candidates of an ambiguous name. It returns err unchanged if there is
 // nothing to choose from, or if it can't ask the user: in a pipe, with --json or with -q.
-func (a *app) choose(ctx context.Context, err error) (pick content.ID, _ error) {
+func (a *app) chooseCandidate(ctx context.Context, err error) (pick content.ID, _ error) {
 	if err == nil || !a.isInteractive() {
 		return pick, err
 	}
@@ -36,7 +36,7 @@ func (a *app) choose(ctx context.Context, err error) (pick content.ID, _ error) 
 	asked.Candidates = nil // already printed
 	in := bufio.NewReaderSize(io.LimitReader(a.io.In, answersMax*answerMax), answerMax)
 	for range answersMax {
-		answer, err := a.ask(ctx, in, fmt.Sprintf("which one? [1-%d, or nothing for none] ", len(shown)))
+		answer, err := a.askUser(ctx, in, fmt.Sprintf("which one? [1-%d, or nothing for none] ", len(shown)))
 		n, notNumber := strconv.Atoi(answer)
 		switch {
 		case ctx.Err() != nil:
@@ -53,9 +53,9 @@ func (a *app) choose(ctx context.Context, err error) (pick content.ID, _ error) 
 // answerMax is the maximum length of an answer in bytes.
 const answerMax, answersMax = 64, 3
 
-// ask prints a question and reads a line. If ctx ends first, the reading goroutine stays blocked on the
+// askUser prints a question and reads a line. If ctx ends first, the reading goroutine stays blocked on the
 // terminal, which is fine because the process then exits.
-func (a *app) ask(ctx context.Context, in *bufio.Reader, question string) (string, error) {
+func (a *app) askUser(ctx context.Context, in *bufio.Reader, question string) (string, error) {
 	fmt.Fprint(a.io.Err, question)
 	type result struct {
 		line []byte
@@ -88,7 +88,7 @@ const (
 // candidateTable lists the candidates of an ambiguous name. Package share has sorted them by trust, then by
 // reachability, and then by the number of their publishers' networks.
 func candidateTable(candidates []share.Candidate) string {
-	return alignRows(candidateRows(candidates)) + notShown(candidates)
+	return alignRows(candidateRows(candidates)) + moreCandidatesText(candidates)
 }
 
 // candidateMenu returns candidateTable with a number before each candidate, or a list with several lines per
@@ -105,10 +105,10 @@ func candidateMenu(candidates []share.Candidate, columns int) string {
 	table := alignRows(rows)
 	for line := range strings.Lines(table) {
 		if width := columnsOf(strings.TrimSuffix(line, "\n")); columns > 0 && width > columns {
-			return candidateList(rows[1:]) + notShown(candidates)
+			return candidateList(rows[1:]) + moreCandidatesText(candidates)
 		}
 	}
-	return table + notShown(candidates)
+	return table + moreCandidatesText(candidates)
 }
 
 func candidateList(rows [][]string) string {
@@ -134,20 +134,20 @@ func candidateRows(candidates []share.Candidate) [][]string {
 			reach += "; mixes " + c.Mixed
 		}
 		if c.Like != "" {
-			reach += "; " + looksLike(string(c.Like))
+			reach += "; " + lookalikeWarning(string(c.Like))
 		}
 		reach += noteText(c.Note)
 		seen := ""
 		if !c.FirstSeen.IsZero() {
 			seen = c.FirstSeen.Local().Format(time.DateTime)
 		}
-		rows = append(rows, []string{clip(share.Escape(string(c.Name)), candidateNameMax) + "#" + c.ID.Short(), knownSize(c.Size),
-			tierText[min(max(c.Tier, 0), len(tierText)-1)], claimedBy(c), seen, reach})
+		rows = append(rows, []string{clipToColumns(share.Escape(string(c.Name)), candidateNameMax) + "#" + c.ID.Short(), sizeOrUnknownText(c.Size),
+			tierText[min(max(c.Tier, 0), len(tierText)-1)], publishersText(c), seen, reach})
 	}
 	return rows
 }
 
-func notShown(candidates []share.Candidate) string {
+func moreCandidatesText(candidates []share.Candidate) string {
 	if more := len(candidates) - candidatesShownMax; more > 0 {
 		return fmt.Sprintf("  and %d more: --json lists all\n", more)
 	}
@@ -158,15 +158,15 @@ func notShown(candidates []share.Candidate) string {
 // source.
 var tierText = []string{"chosen", "group", "petname", "stranger"}
 
-func knownSize(n int64) string {
+func sizeOrUnknownText(n int64) string {
 	if n < 0 {
 		return "?"
 	}
-	return size(n)
+	return sizeText(n)
 }
 
-// claimedBy describes the publishers of a candidate. Publishers from the same network count as one.
-func claimedBy(c share.Candidate) string {
+// publishersText describes the publishers of a candidate. Publishers from the same network count as one.
+func publishersText(c share.Candidate) string {
 	switch n := len(c.Publishers); {
 	case c.Group != "":
 		return "group " + share.Escape(c.Group)
@@ -220,10 +220,10 @@ func sourceLine(e *api.Source) string {
 		add("named %d", e.Count)
 	}
 	if e.Age > 0 {
-		add("signed %s ago", span(e.Age))
+		add("signed %s ago", spanText(e.Age))
 	}
 	if e.Bytes > 0 {
-		add("sent %s", size(e.Bytes))
+		add("sent %s", sizeText(e.Bytes))
 	}
 	if e.Error != "" {
 		add("error: %s", e.Error)

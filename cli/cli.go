@@ -43,9 +43,9 @@ type IO struct {
 }
 
 // Main runs p2pshare with the process's arguments and streams, and returns its exit code. The first signal of
-// endSignals stops the command gracefully; the second kills the process.
+// terminationSignals stops the command gracefully; the second kills the process.
 func Main() int {
-	ctx, stop := signal.NotifyContext(context.Background(), endSignals()...)
+	ctx, stop := signal.NotifyContext(context.Background(), terminationSignals()...)
 	defer stop()
 	context.AfterFunc(ctx, func() {
 		signal.Ignore(syscall.SIGHUP) // a closed terminal may cause two SIGHUPs, and the second one would kill the process
@@ -72,8 +72,8 @@ func runDoubleClicked(ctx context.Context, std IO) int {
 	return code
 }
 
-// endSignals returns the signals that end a command. Under nohup, SIGHUP is ignored.
-func endSignals() []os.Signal {
+// terminationSignals returns the signals that end a command. Under nohup, SIGHUP is ignored.
+func terminationSignals() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
 		signals = append(signals, syscall.SIGHUP)
@@ -84,27 +84,27 @@ func endSignals() []os.Signal {
 // Run runs one command and returns its exit code. If ctx ends first, it returns the exit code of an
 // interrupt. Run changes the process-wide logging of libp2p, so it is not safe for concurrent use.
 func Run(ctx context.Context, args []string, o IO) int {
-	args = withGet(args)
+	args = insertGetCommand(args)
 	a := &app{io: o, out: bufio.NewWriter(o.Out)}
-	root := a.root(args...)
+	root := a.rootCommand(args...)
 	// Parsing the flags may fail, but --json must apply to that error as well.
 	a.json = slices.Contains(args, "--json")
-	root.SetArgs(append([]string{}, withoutWords(root, args)...)) // for nil, cobra would take those of the process
+	root.SetArgs(append([]string{}, rewriteExcludedWords(root, args)...)) // for nil, cobra would take those of the process
 	root.SetIn(o.In)
 	root.SetOut(a.out)
 	root.SetErr(o.Err)
-	err := checkText(args)
+	err := checkArgsAreUTF8(args)
 	if err == nil {
 		err = root.ExecuteContext(ctx)
 	}
 	if ctx.Err() != nil && err != nil {
-		err = interrupted(err)
+		err = asInterrupted(err)
 	}
 	if err != nil {
-		a.report(err)
+		a.reportError(err)
 	}
 	if err := a.out.Flush(); err != nil && a.code == fault.Done {
-		a.report(err)
+		a.reportError(err)
 	}
 	return int(a.code)
 }
@@ -122,20 +122,20 @@ type app struct {
 	json    bool
 	quiet   bool
 	verbose int
-	log     *slog.Logger // set if a daemon has the setting log_file or log_level; nil: see the method logger
+	log     *slog.Logger // set if a daemon has the setting log_file or log_level; nil: see the method ownLogger
 
 	code fault.Code // exit code, from the first reported error
 }
 
-// root returns the root command with the subcommands that args may need, or with all of them if there are no
+// rootCommand returns the root command with the subcommands that args may need, or with all of them if there are no
 // args.
-func (a *app) root(args ...string) *cobra.Command {
+func (a *app) rootCommand(args ...string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "p2pshare",
 		Short: "Share files between peers, found by name and verified",
 		Long: `p2pshare shares files and directories between peers. They are found by name or
 content ID, fetched from whoever has them, and every byte is verified.`,
-		Version: version(),
+		Version: programVersion(),
 		Args:    unknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.verbose > 0 { // -v without a command prints the version, as in other programs
@@ -157,11 +157,11 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 	flags.BoolVarP(&a.quiet, "quiet", "q", false, "print only errors; with --json only final lines")
 	flags.CountVarP(&a.verbose, "verbose", "v", "log to stderr, with `(-vv)` in more detail")
 	flags.String("timeout", "", "give up after this `DURATION`, for example 90s or 5m")
-	leadingFlags(root)
+	addLeadingFlags(root)
 	root.SetFlagErrorFunc(flagError)
 	root.SetVersionTemplate("p2pshare {{.Version}}\n")
 
-	one := singleCommand(root, args)
+	one := commandNameIn(root, args)
 	for _, c := range commandTable() {
 		if one == "" || one == c.name {
 			root.AddCommand(c.make(a))
@@ -172,17 +172,17 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 		a.completeArguments(root)
 	}
 	if len(args) > 0 && args[0] == cobra.ShellCompRequestCmd {
-		eachCommand(root, plainUsages)
+		eachCommand(root, stripUsageBackquotes)
 	}
 	return root
 }
 
-// checkText refuses arguments that are not valid UTF-8, because share names must be UTF-8, and paths are sent
+// checkArgsAreUTF8 refuses arguments that are not valid UTF-8, because share names must be UTF-8, and paths are sent
 // to the daemon as JSON.
-func checkText(args []string) error {
+func checkArgsAreUTF8(args []string) error {
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
-			return usage("the argument \"%s\" is not valid UTF-8", share.Escape(arg))
+			return usageError("the argument \"%s\" is not valid UTF-8", share.Escape(arg))
 		}
 	}
 	return nil
@@ -196,7 +196,7 @@ var targetFlags = []string{"from", "to", "at", "group", "path", "key"}
 func checkTargetFlags(cmd *cobra.Command) error {
 	for _, name := range targetFlags {
 		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && f.Value.String() == "" {
-			return usageOf(cmd, "--%s is empty", name)
+			return usageErrorOf(cmd, "--%s is empty", name)
 		}
 	}
 	return nil
@@ -212,9 +212,9 @@ func (a *app) silenceLibraries() {
 	gologshim.SetDefaultHandler(handler)
 }
 
-// logger returns the logger for our own packages. It discards everything unless the user sets -v, log_file or
+// ownLogger returns the logger for our own packages. It discards everything unless the user sets -v, log_file or
 // log_level.
-func (a *app) logger() *slog.Logger {
+func (a *app) ownLogger() *slog.Logger {
 	switch {
 	case a.log != nil:
 	case a.verbose == 0:
@@ -233,7 +233,7 @@ func (a *app) logLevel() slog.Level {
 	return slog.LevelInfo
 }
 
-func deadline(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+func withOptionalTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	if d == 0 {
 		return context.WithCancel(ctx)
 	}
@@ -284,7 +284,7 @@ func commandTable() []commandRow {
 		{"repair", (*app).repairCommand},
 		{"config", (*app).configCommand},
 		{"completion", (*app).completionCommand},
-		{"__bash", (*app).bashCommand},
+		{"__bash", (*app).bashCompleteCommand},
 		{"man", (*app).manCommand},
 		{"service", (*app).serviceCommand},
 		{"version", (*app).versionCommand},
@@ -295,11 +295,11 @@ func isCommand(name string) bool {
 	return slices.ContainsFunc(commandTable(), func(c commandRow) bool { return c.name == name })
 }
 
-// singleCommand returns the name of the command in args. Run then creates only this one, because creating all
+// commandNameIn returns the name of the command in args. Run then creates only this one, because creating all
 // commands with their flags takes longer than many commands run. It returns "" if Run needs all commands: to
 // list them, to suggest one for a misspelt name, or for man, which describes them. It also returns "" if another
 // flag than a global one in its long form, such as --json or --home DIR, is in front of the command.
-func singleCommand(root *cobra.Command, args []string) string {
+func commandNameIn(root *cobra.Command, args []string) string {
 	for i := 0; i < len(args); i++ {
 		flag, ok := strings.CutPrefix(args[i], "--")
 		if !ok {
@@ -322,7 +322,7 @@ func singleCommand(root *cobra.Command, args []string) string {
 // stamped is the version of a release, set by the linker. See package release.
 var stamped string
 
-func version() string {
+func programVersion() string {
 	if stamped != "" {
 		return stamped
 	}
@@ -340,18 +340,18 @@ func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Args:  arguments("", 0, 0),
+		Args:  expectArgs("", 0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			if a.json {
-				a.emit(struct {
+				a.emitJSON(struct {
 					Version string `json:"version"`
 					Go      string `json:"go"`
 					OS      string `json:"os"`
 					Arch    string `json:"arch"`
-				}{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
+				}{programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
 				return nil
 			}
-			fmt.Fprintf(a.out, "p2pshare %s %s %s/%s\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			fmt.Fprintf(a.out, "p2pshare %s %s %s/%s\n", programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 			return nil
 		},
 	}

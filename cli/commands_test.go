@@ -15,7 +15,7 @@ import (
 func TestSingleCommandBehavesLikeAllCommands(t *testing.T) {
 	for _, row := range commandTable() {
 		args := []string{"--json", "--home", t.TempDir(), row.name}
-		one := new(app).root(args...)
+		one := new(app).rootCommand(args...)
 		if made := len(one.Commands()); (made == 1) != (row.name != "man") {
 			t.Errorf("%s: %d commands are made", row.name, made)
 		}
@@ -38,13 +38,13 @@ func TestSingleCommandBehavesLikeAllCommands(t *testing.T) {
 				}
 				return fmt.Sprint(err, hint, out.String())
 			}
-			if got, want := output(new(app).root(args...)), output(new(app).root()); got != want {
+			if got, want := output(new(app).rootCommand(args...)), output(new(app).rootCommand()); got != want {
 				t.Errorf("%s %s: %q, want %q", row.name, more, got, want)
 			}
 		}
 	}
 	for _, args := range [][]string{nil, {"help", "get"}, {"gte", "x"}, {"--peer", "get", "add"}, {"-q", "get"}} {
-		if made := len(new(app).root(args...).Commands()); made < len(commandTable()) {
+		if made := len(new(app).rootCommand(args...).Commands()); made < len(commandTable()) {
 			t.Errorf("%q: %d commands are made, want all", args, made)
 		}
 	}

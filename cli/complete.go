@@ -37,45 +37,45 @@ func (a *app) completeArguments(root *cobra.Command) {
 		files bool // the argument can also be a path
 		list  []completer
 	}{
-		"get":            {list: []completer{pinnedNames, neighborShares}}, // a neighbor that does not answer takes the rest of the time
-		"rm":             {list: []completer{ownShares}},
-		"ls":             {list: []completer{ownDirectories, neighborShares}},
-		"verify":         {list: []completer{ownShares}},
-		"serve-link":     {files: true, list: []completer{ownShares}},
-		"pin":            {files: true, list: []completer{ownShares, neighborShares}},
-		"unpin":          {list: []completer{pinnedNames}},
-		"trust":          {list: []completer{neighborPeers}},
-		"untrust":        {list: []completer{trustEntries("petname")}},
-		"forget":         {list: []completer{trustEntries("choice")}},
-		"block":          {list: []completer{neighborPeers}},
-		"unblock":        {list: []completer{trustEntries("block")}},
-		"group unfollow": {list: []completer{groupNames}},
-		"group grant":    {list: []completer{memberPeers}},
-		"group revoke":   {list: []completer{memberPeers}},
-		"group remove":   {list: []completer{memberPeers}},
+		"get":            {list: []completer{completePinnedNames, completeNeighborShares}}, // a neighbor that does not answer takes the rest of the time
+		"rm":             {list: []completer{completeOwnShares}},
+		"ls":             {list: []completer{completeOwnDirs, completeNeighborShares}},
+		"verify":         {list: []completer{completeOwnShares}},
+		"serve-link":     {files: true, list: []completer{completeOwnShares}},
+		"pin":            {files: true, list: []completer{completeOwnShares, completeNeighborShares}},
+		"unpin":          {list: []completer{completePinnedNames}},
+		"trust":          {list: []completer{completeNeighborPeers}},
+		"untrust":        {list: []completer{trustEntryCompleter("petname")}},
+		"forget":         {list: []completer{trustEntryCompleter("choice")}},
+		"block":          {list: []completer{completeNeighborPeers}},
+		"unblock":        {list: []completer{trustEntryCompleter("block")}},
+		"group unfollow": {list: []completer{completeGroupNames}},
+		"group grant":    {list: []completer{completeMemberPeers}},
+		"group revoke":   {list: []completer{completeMemberPeers}},
+		"group remove":   {list: []completer{completeMemberPeers}},
 
-		"transfers pause":  {list: []completer{transferIDs}},
-		"transfers resume": {list: []completer{transferIDs}},
-		"transfers cancel": {list: []completer{transferIDs}},
-		"inbox accept":     {list: []completer{inboxIDs}},
-		"inbox decline":    {list: []completer{inboxIDs}},
-		"inbox end":        {list: []completer{offerIDs}},
+		"transfers pause":  {list: []completer{completeTransferIDs}},
+		"transfers resume": {list: []completer{completeTransferIDs}},
+		"transfers cancel": {list: []completer{completeTransferIDs}},
+		"inbox accept":     {list: []completer{completeInboxIDs}},
+		"inbox decline":    {list: []completer{completeInboxIDs}},
+		"inbox end":        {list: []completer{completeOfferIDs}},
 	} {
 		cmd, _, err := root.Find(strings.Fields(path))
 		if err != nil {
 			panic(err) // a command was renamed, but not in this table
 		}
-		cmd.ValidArgsFunction = a.complete(of.files, cmd.ValidArgsFunction, of.list...)
+		cmd.ValidArgsFunction = a.completionFunc(of.files, cmd.ValidArgsFunction, of.list...)
 	}
 	eachCommand(root, func(cmd *cobra.Command) {
 		if cmd.Flags().Lookup("group") != nil {
-			cmd.RegisterFlagCompletionFunc("group", a.complete(false, nil, groupNames))
+			cmd.RegisterFlagCompletionFunc("group", a.completionFunc(false, nil, completeGroupNames))
 		}
 	})
 	for path, words := range map[string]func() []string{
 		"config": func() []string { return append([]string{"home"}, settingKeys()...) },
-		"help":   func() []string { return append(namesOf(root), manual.Topics()...) },
-		"man":    func() []string { return namesOf(root) },
+		"help":   func() []string { return append(subcommandNames(root), manual.Topics()...) },
+		"man":    func() []string { return subcommandNames(root) },
 	} {
 		if cmd, _, err := root.Find([]string{path}); err == nil && cmd != root {
 			cmd.ValidArgsFunction = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -92,16 +92,16 @@ func eachCommand(cmd *cobra.Command, fn func(*cobra.Command)) {
 	}
 }
 
-// plainUsages removes backquotes from flag descriptions, because shells would print them.
-func plainUsages(cmd *cobra.Command) {
+// stripUsageBackquotes removes backquotes from flag descriptions, because shells would print them.
+func stripUsageBackquotes(cmd *cobra.Command) {
 	for _, flags := range []*pflag.FlagSet{cmd.Flags(), cmd.PersistentFlags()} {
 		flags.VisitAll(func(f *pflag.Flag) { _, f.Usage = pflag.UnquoteUsage(f) })
 	}
 }
 
-// complete returns a completion function. It uses the suggestions of the given cobra function, if there are
+// completionFunc returns a completion function. It uses the suggestions of the given cobra function, if there are
 // any, and otherwise those of the completers. If files is true, the shell also suggests paths.
-func (a *app) complete(files bool, first cobra.CompletionFunc, list ...completer) cobra.CompletionFunc {
+func (a *app) completionFunc(files bool, first cobra.CompletionFunc, list ...completer) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		directive := cobra.ShellCompDirectiveNoFileComp
 		if files || strings.ContainsAny(typed, `/\`) { // the user is typing a path
@@ -151,64 +151,64 @@ func forEachLine[T any](lines iter.Seq2[T, error], fn func(T)) {
 	}
 }
 
-// nameOr returns the first argument. If the first argument begins with -, it returns the second one, because
-// a command would parse the first one as a flag.
-func nameOr(name, other string) string {
+// nameUnlessFlagLike returns the first argument. If the first argument begins with -, it returns the second one,
+// because a command would parse the first one as a flag.
+func nameUnlessFlagLike(name, other string) string {
 	if strings.HasPrefix(name, "-") {
 		return other
 	}
 	return name
 }
 
-func ownShares(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Shares(ctx), func(l control.Listed) { add(nameOr(l.Name, l.Path), size(l.Size)) })
+func completeOwnShares(ctx context.Context, c *control.Client, add func(text, about string)) {
+	forEachLine(c.Shares(ctx), func(l control.Listed) { add(nameUnlessFlagLike(l.Name, l.Path), sizeText(l.Size)) })
 }
 
-func ownDirectories(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeOwnDirs(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.Shares(ctx), func(l control.Listed) {
 		if l.Kind == share.KindDir {
-			add(nameOr(l.Name, l.ID.String()), size(l.Size))
+			add(nameUnlessFlagLike(l.Name, l.ID.String()), sizeText(l.Size))
 		}
 	})
 }
 
-func neighborShares(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeNeighborShares(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) {
 		for _, s := range n.First {
-			add(nameOr(s.Name, s.ID.String()), size(s.Size)+", "+aliasText(n.Name))
+			add(nameUnlessFlagLike(s.Name, s.ID.String()), sizeText(s.Size)+", "+aliasText(n.Name))
 		}
 	})
 }
 
-func neighborPeers(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeNeighborPeers(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) { add(n.Peer.String(), aliasText(n.Name)) })
 }
 
-func pinnedNames(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Pins(ctx, url.Values{"stale": {"true"}}), func(p groups.PinLine) { add(nameOr(p.Name, p.ID.String()), size(p.Size)+", pinned") })
+func completePinnedNames(ctx context.Context, c *control.Client, add func(text, about string)) {
+	forEachLine(c.Pins(ctx, url.Values{"stale": {"true"}}), func(p groups.PinLine) { add(nameUnlessFlagLike(p.Name, p.ID.String()), sizeText(p.Size)+", pinned") })
 }
 
-func groupNames(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeGroupNames(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.Groups(ctx, ""), func(g groups.GroupStatus) { add(g.Group, "") })
 }
 
-func memberPeers(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeMemberPeers(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.GroupMembers(ctx, url.Values{"stale": {"true"}}), func(m groups.MemberLine) { add(string(m.Peer), "") })
 }
 
-func transferIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeTransferIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.Transfers(ctx), func(t jobs.Transfer) { add(t.ID, t.Name) })
 }
 
-func inboxIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeInboxIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.Inbox(ctx, false), func(o share.Offer) { add(o.ID, o.Alias) })
 }
 
-func offerIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
+func completeOfferIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
 	forEachLine(c.Offers(ctx), func(o share.Offer) { add(o.ID, string(o.State)) })
 }
 
-func trustEntries(kind string) completer {
+func trustEntryCompleter(kind string) completer {
 	return func(ctx context.Context, c *control.Client, add func(text, about string)) {
 		forEachLine(c.Names(ctx), func(e control.TrustEntry) {
 			switch {
@@ -231,14 +231,14 @@ func (a *app) completionCommand() *cobra.Command {
 		Use:                   "completion bash|zsh|fish|powershell",
 		Short:                 "Print a completion script for a shell",
 		Example:               "  source <(p2pshare completion bash)\n  p2pshare completion fish > ~/.config/fish/completions/p2pshare.fish",
-		Args:                  arguments("one of bash, zsh, fish, powershell", 1, 1),
+		Args:                  expectArgs("one of bash, zsh, fish, powershell", 1, 1),
 		ValidArgs:             []string{"bash", "zsh", "fish", "powershell"},
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Contains(cmd.ValidArgs, args[0]) {
 				return writeCompletion(a.out, cmd.Root(), args[0])
 			}
-			return usageOf(cmd, "no completion for the shell %q", args[0])
+			return usageErrorOf(cmd, "no completion for the shell %q", args[0])
 		},
 	}
 }

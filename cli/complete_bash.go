@@ -28,9 +28,9 @@ _p2pshare() {
 complete -o bashdefault -o default -F _p2pshare p2pshare
 `
 
-// bashCommand returns the command that the script bashCompletion runs. It prints "files" or "words", then one
+// bashCompleteCommand returns the command that the script bashCompletion runs. It prints "files" or "words", then one
 // suggestion per line.
-func (a *app) bashCommand() *cobra.Command {
+func (a *app) bashCompleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "__bash POINT LINE BREAKS",
 		Hidden: true,
@@ -50,7 +50,7 @@ func (a *app) bashCommand() *cobra.Command {
 				return nil
 			}
 			var out bytes.Buffer
-			root := a.root()
+			root := a.rootCommand()
 			root.SetArgs(append([]string{cobra.ShellCompNoDescRequestCmd}, append(words[1:], last.text)...))
 			root.SetOut(&out)
 			root.SetErr(new(bytes.Buffer))
@@ -65,7 +65,7 @@ func (a *app) bashCommand() *cobra.Command {
 			}
 			fmt.Fprintln(a.out, mode)
 			for _, text := range found[:len(found)-1] {
-				if rest, ok := last.complete(text); ok {
+				if rest, ok := last.completionFor(text); ok {
 					fmt.Fprintln(a.out, rest)
 				}
 			}
@@ -82,9 +82,9 @@ type shellWord struct {
 	quote  byte   // the open quote, or 0
 }
 
-// complete returns the part of a suggestion that bash inserts, quoted like the word at the cursor. It returns
+// completionFor returns the part of a suggestion that bash inserts, quoted like the word at the cursor. It returns
 // false if the suggestion does not begin with the typed text.
-func (w shellWord) complete(text string) (string, bool) {
+func (w shellWord) completionFor(text string) (string, bool) {
 	rest, ok := strings.CutPrefix(text, w.prefix)
 	if !ok || !strings.HasPrefix(text, w.text) {
 		return "", false
@@ -93,12 +93,12 @@ func (w shellWord) complete(text string) (string, bool) {
 	case '\'':
 		return strings.ReplaceAll(rest, "'", `'\''`), true
 	case '"':
-		return escapeAny(rest, "\"\\$`"), true
+		return backslashEscape(rest, "\"\\$`"), true
 	}
-	return escapeAny(rest, " \t\"'\\$`&|;<>()[]{}*?!#~"), true
+	return backslashEscape(rest, " \t\"'\\$`&|;<>()[]{}*?!#~"), true
 }
 
-func escapeAny(text, special string) string {
+func backslashEscape(text, special string) string {
 	var b strings.Builder
 	for _, r := range text {
 		if strings.ContainsRune(special, r) {

@@ -40,7 +40,7 @@ const (
 )
 
 // settingTable lists the settings in display order. --timeout is a global flag. The flags of the other
-// settings are added to commands by networkFlags, daemonFlags and allFlags.
+// settings are added to commands by addNetworkFlags, addDaemonFlags and addDaemonAndRelayFlags.
 var settingTable = []setting{
 	{"listen", listSetting, "listen on this `MULTIADDR` (repeatable; default: all interfaces)",
 		"The addresses on which other peers reach this one. By default it listens on all interfaces, for TCP and QUIC on one port, which is chosen at the first start and then kept. With port 0 the port is chosen at each start. With a loopback address only this machine reaches the peer."},
@@ -120,44 +120,44 @@ var settingTable = []setting{
 		"After this time a command gives up. What it has done so far is kept. The default is 0, which means never."},
 }
 
-func (s setting) flag() string { return strings.ReplaceAll(s.key, "_", "-") }
+func (s setting) flagName() string { return strings.ReplaceAll(s.key, "_", "-") }
 
 func (s setting) flagText() string {
 	if s.kind == secretSetting {
 		return ""
 	}
-	return "--" + s.flag()
+	return "--" + s.flagName()
 }
 
-func (s setting) env() string { return "P2PSHARE_" + strings.ToUpper(s.key) }
+func (s setting) envName() string { return "P2PSHARE_" + strings.ToUpper(s.key) }
 
-// networkFlags adds the flags for running a peer. The help of cmd shows only the common ones.
-func networkFlags(cmd *cobra.Command) {
+// addNetworkFlags adds the flags for running a peer. The help of cmd shows only the common ones.
+func addNetworkFlags(cmd *cobra.Command) {
 	addFlagsOf(cmd, slices.Concat(daemonKeys, relayKeys))
 	markSettingsRare(cmd, "bootstrap", "peer", "ipfs")
 }
 
 func markSettingsRare(cmd *cobra.Command, except ...string) {
 	for _, s := range settingTable {
-		if f := cmd.Flags().Lookup(s.flag()); f != nil && f.Usage == s.usage && !slices.Contains(except, s.key) {
+		if f := cmd.Flags().Lookup(s.flagName()); f != nil && f.Usage == s.usage && !slices.Contains(except, s.key) {
 			markRare(cmd, f.Name)
 		}
 	}
 }
 
-func partialFlag(cmd *cobra.Command) {
+func addPartialFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("partial-ok", false, "exit with 0 instead of 12 if only some files failed")
 }
 
-func syncFlag(cmd *cobra.Command) {
+func addSyncFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("sync", false, "no effect: downloads are always written to the disk")
 }
 
-// daemonFlags adds the flags for running a daemon to cmd, without the flags for a relay.
-func daemonFlags(cmd *cobra.Command) { addFlagsOf(cmd, relayKeys) }
+// addDaemonFlags adds the flags for running a daemon to cmd, without the flags for a relay.
+func addDaemonFlags(cmd *cobra.Command) { addFlagsOf(cmd, relayKeys) }
 
-// allFlags adds the flags for running a daemon and a relay to cmd.
-func allFlags(cmd *cobra.Command) { addFlagsOf(cmd, nil) }
+// addDaemonAndRelayFlags adds the flags for running a daemon and a relay to cmd.
+func addDaemonAndRelayFlags(cmd *cobra.Command) { addFlagsOf(cmd, nil) }
 
 var daemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left", "language"}
 
@@ -166,22 +166,22 @@ func addFlagsOf(cmd *cobra.Command, without []string) {
 		switch {
 		case s.usage == "" || slices.Contains(without, s.key):
 		case s.kind == listSetting:
-			listFlag(cmd, new([]string), s.flag(), s.usage)
+			addListFlag(cmd, new([]string), s.flagName(), s.usage)
 		case s.kind == boolSetting:
-			cmd.Flags().Bool(s.flag(), false, s.usage)
+			cmd.Flags().Bool(s.flagName(), false, s.usage)
 		default:
-			cmd.Flags().String(s.flag(), "", s.usage)
+			cmd.Flags().String(s.flagName(), "", s.usage)
 		}
 	}
 }
 
-// leadingFlags adds to root, as hidden flags, the flags that take no value. Otherwise cobra would treat
+// addLeadingFlags adds to root, as hidden flags, the flags that take no value. Otherwise cobra would treat
 // "daemon" in "p2pshare --ipfs daemon" as the value of --ipfs, not as the command.
-func leadingFlags(root *cobra.Command) {
+func addLeadingFlags(root *cobra.Command) {
 	for _, s := range settingTable {
 		if s.kind == boolSetting && s.usage != "" {
-			root.Flags().Bool(s.flag(), false, s.usage)
-			root.Flags().Lookup(s.flag()).Hidden = true
+			root.Flags().Bool(s.flagName(), false, s.usage)
+			root.Flags().Lookup(s.flagName()).Hidden = true
 		}
 	}
 }
@@ -191,7 +191,7 @@ type value struct {
 	from  string   // "flag --x", "environment P2PSHARE_X", "config.toml" or "default"
 }
 
-func (v value) text() string { return strings.Join(v.texts, ",") }
+func (v value) joinedText() string { return strings.Join(v.texts, ",") }
 
 func (v value) isFlag() bool { return strings.HasPrefix(v.from, "flag") }
 
@@ -203,26 +203,26 @@ func (a *app) readSettings(cmd *cobra.Command) (*settings, error) {
 	if s.values["home"], err = a.findHome(cmd); err != nil {
 		return nil, err
 	}
-	s.home = s.values["home"].text()
+	s.home = s.values["home"].joinedText()
 	file, err := readConfig(filepath.Join(s.home, configName))
 	if err != nil {
 		return nil, err
 	}
 	for _, row := range settingTable {
-		s.values[row.key] = a.pick(cmd, row, file)
+		s.values[row.key] = a.pickSetting(cmd, row, file)
 	}
 	s.hideSecrets()
 	for _, key := range pathKeys {
 		for _, text := range s.values[key].texts {
 			if _, err := a.expandHome(text); err != nil {
-				return nil, s.invalid(key, text, err)
+				return nil, s.invalidValueError(key, text, err)
 			}
 		}
 	}
-	if s.folder, err = a.findFolder(s.values["folder"].text()); err != nil {
+	if s.folder, err = a.findFolder(s.values["folder"].joinedText()); err != nil {
 		return nil, err
 	}
-	return s, s.check()
+	return s, s.parseValues()
 }
 
 // findFolder returns the absolute path where the web interface saves files. The default is p2pshare in the
@@ -239,11 +239,11 @@ func (a *app) findFolder(text string) (string, error) {
 }
 
 func (a *app) findHome(cmd *cobra.Command) (value, error) {
-	v := a.pick(cmd, setting{key: "home"}, nil)
-	if _, err := a.expandHome(v.text()); err != nil {
+	v := a.pickSetting(cmd, setting{key: "home"}, nil)
+	if _, err := a.expandHome(v.joinedText()); err != nil {
 		return v, err
 	}
-	if v.text() == "" {
+	if v.joinedText() == "" {
 		data := a.io.Env("XDG_DATA_HOME")
 		if runtime.GOOS == "windows" {
 			data = cmp.Or(data, a.io.Env("LocalAppData"))
@@ -251,19 +251,19 @@ func (a *app) findHome(cmd *cobra.Command) (value, error) {
 			data = filepath.Join(home, ".local", "share")
 		}
 		if data == "" {
-			return v, usage("the home directory is unknown").WithHint("name a data directory with --home DIR or P2PSHARE_HOME")
+			return v, usageError("the home directory is unknown").WithHint("name a data directory with --home DIR or P2PSHARE_HOME")
 		}
 		v.texts = []string{filepath.Join(data, "p2pshare")}
 	}
-	abs, err := filepath.Abs(v.text())
+	abs, err := filepath.Abs(v.joinedText())
 	v.texts = []string{abs}
 	return v, err
 }
 
 var pathKeys = []string{"home", "folder", "log_file", "api_token_file"}
 
-// pick reads a setting from the first source that has it, and expands a leading ~ in paths.
-func (a *app) pick(cmd *cobra.Command, row setting, file map[string][]string) value {
+// pickSetting reads a setting from the first source that has it, and expands a leading ~ in paths.
+func (a *app) pickSetting(cmd *cobra.Command, row setting, file map[string][]string) value {
 	v := a.pickText(cmd, row, file)
 	if slices.Contains(pathKeys, row.key) {
 		for i, text := range v.texts {
@@ -276,19 +276,19 @@ func (a *app) pick(cmd *cobra.Command, row setting, file map[string][]string) va
 }
 
 func (a *app) pickText(cmd *cobra.Command, row setting, file map[string][]string) value {
-	if f := cmd.Flags().Lookup(row.flag()); f != nil && f.Changed {
+	if f := cmd.Flags().Lookup(row.flagName()); f != nil && f.Changed {
 		texts := []string{f.Value.String()}
 		if l, ok := f.Value.(*list); ok {
 			texts = *l
 		}
-		return value{nonEmpty(texts), "flag --" + row.flag()}
+		return value{nonEmpty(texts), "flag --" + row.flagName()}
 	}
-	if text := a.io.Env(row.env()); text != "" {
+	if text := a.io.Env(row.envName()); text != "" {
 		texts := []string{text}
 		if row.kind == listSetting {
 			texts = strings.Split(text, ",")
 		}
-		return value{nonEmpty(texts), "environment " + row.env()}
+		return value{nonEmpty(texts), "environment " + row.envName()}
 	}
 	if texts, ok := file[row.key]; ok {
 		return value{nonEmpty(texts), configName}
@@ -314,7 +314,7 @@ func readConfig(path string) (map[string][]string, error) {
 		return nil, nil
 	}
 	if err == nil && info.Size() > configMax {
-		return nil, usage("%s has more than %d bytes", share.Escape(path), configMax)
+		return nil, usageError("%s has more than %d bytes", share.Escape(path), configMax)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -323,25 +323,25 @@ func readConfig(path string) (map[string][]string, error) {
 	var raw map[string]any
 	text, err := share.DecodeText(data)
 	if line := backslashHint(string(text)); line != "" {
-		return nil, usage("%s: \\ has a special meaning between \" and \"", share.Escape(path)).WithHint("write %s", line)
+		return nil, usageError("%s: \\ has a special meaning between \" and \"", share.Escape(path)).WithHint("write %s", line)
 	}
 	if err == nil {
 		raw, err = decodeTOML(string(text))
 	}
 	if err != nil {
-		return nil, usage("%s: %s", share.Escape(path), fault.OneLine(strings.TrimPrefix(err.Error(), "toml: "))).
+		return nil, usageError("%s: %s", share.Escape(path), fault.OneLine(strings.TrimPrefix(err.Error(), "toml: "))).
 			WithHint("correct the file, or remove it")
 	}
 	file := map[string][]string{}
 	for key, v := range raw {
 		i := slices.IndexFunc(settingTable, func(s setting) bool { return s.key == key })
 		if i < 0 {
-			return nil, usage("%s: unknown key %q", share.Escape(path), key).
+			return nil, usageError("%s: unknown key %q", share.Escape(path), key).
 				WithHint("known keys are %s", strings.Join(settingKeys(), ", "))
 		}
-		texts, ok := settingTable[i].kind.texts(v)
+		texts, ok := settingTable[i].kind.textsOf(v)
 		if !ok {
-			return nil, usage("%s: %s must be %s", share.Escape(path), key, settingTable[i].kind)
+			return nil, usageError("%s: %s must be %s", share.Escape(path), key, settingTable[i].kind)
 		}
 		file[key] = texts
 	}
@@ -396,10 +396,10 @@ func (k settingKind) String() string {
 	return [...]string{"a string", "true or false", "an array of strings", "a string"}[k]
 }
 
-// texts() converts a decoded TOML value to the form of value.texts. It returns false if the value has the
+// textsOf converts a decoded TOML value to the form of value.texts. It returns false if the value has the
 // wrong type for the setting. Quotes are optional for a number, and brackets for a list, as in an environment
 // variable.
-func (k settingKind) texts(v any) (texts []string, ok bool) {
+func (k settingKind) textsOf(v any) (texts []string, ok bool) {
 	switch v := v.(type) {
 	case string:
 		if k == listSetting {
@@ -433,7 +433,7 @@ func (a *app) configCommand() *cobra.Command {
 from config.toml in the data directory. Without any of them it has its default. With
 KEYs the command explains these settings; with -q it prints only their values.`,
 		Example: "  p2pshare config\n  p2pshare config max_up scrub",
-		Args:    arguments("KEYs of settings", 0, -1),
+		Args:    expectArgs("KEYs of settings", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 && slices.Contains([]string{"set", "get", "show"}, args[0]) { // accept these words, because git config has them
 				if args = args[1:]; len(args) == 2 {
@@ -474,35 +474,35 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 			return nil
 		},
 	}
-	allFlags(cmd)
+	addDaemonAndRelayFlags(cmd)
 	markSettingsRare(cmd)
 	return cmd
 }
 
 func (a *app) explainSetting(row setting, s *settings) {
 	if a.json {
-		a.emitLine(struct {
+		a.bufferJSON(struct {
 			Key   string `json:"key"`
 			Kind  string `json:"kind"`
 			About string `json:"about"`
 			Flag  string `json:"flag,omitempty"`
 			Env   string `json:"env"`
-		}{row.key, row.kind.String(), row.about, row.flagText(), row.env()})
+		}{row.key, row.kind.String(), row.about, row.flagText(), row.envName()})
 		return
 	}
 	a.printSetting(row, s)
-	for _, line := range wrap(row.about, 76) {
+	for _, line := range wrapText(row.about, 76) {
 		fmt.Fprintf(a.out, "    %s\n", line)
 	}
-	elsewhere := row.env()
+	elsewhere := row.envName()
 	if flag := row.flagText(); flag != "" {
 		elsewhere = flag + ", or " + elsewhere
 	}
 	fmt.Fprintf(a.out, "    In %s it is %s; else %s.\n", configName, row.kind, elsewhere)
 }
 
-// wrap() breaks text into lines of at most width columns. A longer word gets a line of its own.
-func wrap(text string, width int) (lines []string) {
+// wrapText breaks text into lines of at most width columns. A longer word gets a line of its own.
+func wrapText(text string, width int) (lines []string) {
 	line := ""
 	for _, word := range strings.Fields(text) {
 		if line != "" && columnsOf(line)+1+columnsOf(word) > width {
@@ -528,7 +528,7 @@ func (a *app) printSetting(row setting, s *settings) {
 		Value   any    `json:"value"`
 		From    string `json:"from"`
 		Default string `json:"default,omitempty"` // set only for a text setting without a value
-	}{row.key, v.text(), v.from, ""}
+	}{row.key, v.joinedText(), v.from, ""}
 	if row.kind == textSetting && len(v.texts) == 0 {
 		line.Default = s.effectiveText(row)
 	}
@@ -536,7 +536,7 @@ func (a *app) printSetting(row setting, s *settings) {
 	case listSetting:
 		line.Value = append([]string{}, v.texts...)
 	case boolSetting:
-		line.Value = v.text() == "true" || v.text() == "1"
+		line.Value = v.joinedText() == "true" || v.joinedText() == "1"
 	}
-	a.emitLine(line)
+	a.bufferJSON(line)
 }

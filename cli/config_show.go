@@ -62,9 +62,9 @@ func configKey(cmd *cobra.Command, text string) (string, error) {
 	case known && !sets:
 		return key, nil
 	case known:
-		return "", usageOf(cmd, "config shows settings and does not change them").WithHint("%s", settingHint(key, value))
+		return "", usageErrorOf(cmd, "config shows settings and does not change them").WithHint("%s", settingHint(key, value))
 	}
-	e := usageOf(cmd, "unknown key %q", text)
+	e := usageErrorOf(cmd, "unknown key %q", text)
 	if near := fault.Nearest(key, keys); len(near) > 0 {
 		return "", e.WithHint("did you mean %s?", strings.Join(near, " or "))
 	}
@@ -99,6 +99,6 @@ func configLine(row setting, texts []string) string {
 
 func (a *app) noteConfigFile(s *settings) {
 	if !a.json {
-		a.note("to keep a setting, write it into %s, for example max_up = \"10M\"; p2pshare config KEY explains one", share.Escape(filepath.Join(s.home, configName)))
+		a.printNote("to keep a setting, write it into %s, for example max_up = \"10M\"; p2pshare config KEY explains one", share.Escape(filepath.Join(s.home, configName)))
 	}
 }

@@ -28,7 +28,7 @@ func readSettingsWith(t *testing.T, file string, env map[string]string, args ...
 	cmd := &cobra.Command{Use: "test"}
 	cmd.Flags().String("home", home, "")
 	cmd.Flags().String("timeout", "", "")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	if err := cmd.ParseFlags(append([]string{"--home", home}, args...)); err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestPathSettingsExpandHome(t *testing.T) {
 		}
 	}
 	s, err := readSettingsWith(t, `log_file = "~/log"`, env("P2PSHARE_API_TOKEN_FILE", "~/token"), "--home=~/data")
-	if err != nil || s.logFile != "" || s.home != filepath.Join(me, "data") || s.values["api_token_file"].text() != filepath.Join(me, "token") {
+	if err != nil || s.logFile != "" || s.home != filepath.Join(me, "data") || s.values["api_token_file"].joinedText() != filepath.Join(me, "token") {
 		t.Errorf("%+v, %v", s, err)
 	}
 	for _, file := range []string{`folder = "~no-such-user/x"`, `log_file = "~no-such-user/x"`} {
@@ -196,8 +196,8 @@ func TestHomeDefault(t *testing.T) {
 	for _, tt := range tests {
 		a := &app{io: IO{Env: func(key string) string { return tt.env[key] }}}
 		got, err := a.findHome(&cobra.Command{})
-		if err != nil || got.text() != filepath.FromSlash(tt.want) {
-			t.Errorf("findHome with %v = %q, %v, want %q", tt.env, got.text(), err, tt.want)
+		if err != nil || got.joinedText() != filepath.FromSlash(tt.want) {
+			t.Errorf("findHome with %v = %q, %v, want %q", tt.env, got.joinedText(), err, tt.want)
 		}
 	}
 }

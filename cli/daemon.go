@@ -19,10 +19,10 @@ func (a *app) daemonCommand() *cobra.Command {
 		Short: "Run a peer until it is stopped",
 		Long: `It runs until Ctrl-C or SIGTERM. It serves your shares, keeps them announced, and does
 the work of all other commands with the same data directory (--home).`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.runDaemon(cmd, needDaemon) },
 	}
-	daemonFlags(cmd)
+	addDaemonFlags(cmd)
 	return cmd
 }
 
@@ -34,10 +34,10 @@ func (a *app) bootstrapCommand() *cobra.Command {
 can be reached. Others name it with --bootstrap. It also carries files between peers
 that can't connect directly, 512 KiB a second unless --relay says otherwise.`,
 		Example: "  p2pshare bootstrap --listen /ip4/0.0.0.0/tcp/4001\n  p2pshare bootstrap --relay 10M --relay-daily 20G",
-		Args:    arguments("", 0, 0),
+		Args:    expectArgs("", 0, 0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runDaemon(cmd, needHelper) },
 	}
-	allFlags(cmd)
+	addDaemonAndRelayFlags(cmd)
 	return cmd
 }
 
@@ -57,7 +57,7 @@ func (a *app) runDaemonOnce(ctx context.Context, s *settings, need need, again b
 		return false, err
 	}
 	defer closeLog()
-	own, err := a.openAlone(ctx, s, need)
+	own, err := a.openExclusivePeer(ctx, s, need)
 	if err != nil {
 		return false, err
 	}
@@ -66,25 +66,25 @@ func (a *app) runDaemonOnce(ctx context.Context, s *settings, need need, again b
 		removeSpools(os.TempDir())
 	}
 	defer releaseStartMemory()()
-	err = a.runOwn(ctx, s, own, func(ctx context.Context, use *session) error {
-		ready := use.own.ready()
+	err = a.runOwnPeer(ctx, s, own, func(ctx context.Context, use *session) error {
+		ready := use.own.readyEvent()
 		a.printReady(ready)
 		a.noteTakenPort(use.own)
 		a.noteOpenAPI(s, use.own)
 		if need == needHelper && use.own.node.HasDHT() {
-			a.noteReach(ready)
+			a.noteIfAddrsPrivate(ready)
 		}
 		if err := use.own.node.LANStatus().Err; err != nil && !errors.Is(err, node.ErrNoLAN) {
-			a.note("the local network can't be used, see p2pshare doctor: %s", fault.OneLine(err.Error()))
+			a.printNote("the local network can't be used, see p2pshare doctor: %s", fault.OneLine(err.Error()))
 		}
-		a.noteTrust(s.home)
+		a.noteBrokenTrustBook(s.home)
 		up = true
 		a.notifySystemd("READY=1")
 		a.noteOffers(ctx, s, use.own.library)
 		return nil
 	})
 	if up && err != nil && ctx.Err() != nil {
-		a.logger().Warn("peer did not stop cleanly", "err", err)
+		a.ownLogger().Warn("peer did not stop cleanly", "err", err)
 		return up, nil
 	}
 	return up, err
@@ -92,34 +92,34 @@ func (a *app) runDaemonOnce(ctx context.Context, s *settings, need need, again b
 
 func (a *app) noteTakenPort(p *ownPeer) {
 	if port := p.control.TakenPort(); port != 0 {
-		a.note("another program uses port %d, so the web interface and the API are at %s for this run; bookmarks and drives with the old address work again when that port is free", port, p.control.URL())
+		a.printNote("another program uses port %d, so the web interface and the API are at %s for this run; bookmarks and drives with the old address work again when that port is free", port, p.control.URL())
 	}
 }
 
-func (a *app) noteReach(r *control.Ready) {
+func (a *app) noteIfAddrsPrivate(r *control.Ready) {
 	for _, addr := range r.Addrs {
 		m, err := ma.NewMultiaddr(addr)
 		if ip, ok := node.IPOf(m); err != nil || !ok || !ip.IsPrivate() {
 			return
 		}
 	}
-	a.note("these addresses are private: if this machine also has a public one, for example in a cloud, others must use that instead")
+	a.printNote("these addresses are private: if this machine also has a public one, for example in a cloud, others must use that instead")
 }
 
 func (a *app) printReady(r *control.Ready) {
 	if a.json {
-		a.emit(r)
+		a.emitJSON(r)
 		return
 	}
-	a.say("ready  %s", r.PeerID)
+	a.printInfo("ready  %s", r.PeerID)
 	for _, addr := range r.Addrs {
-		a.say("addr   %s", addr)
+		a.printInfo("addr   %s", addr)
 	}
 	if r.API != "" {
-		a.say("api    %s", r.API)
+		a.printInfo("api    %s", r.API)
 	}
 	if r.Metrics != "" {
-		a.say("stats  %s", r.Metrics)
+		a.printInfo("stats  %s", r.Metrics)
 	}
 }
 
@@ -136,6 +136,6 @@ func (a *app) notifySystemd(state string) {
 		_, err = c.Write([]byte(state))
 	}
 	if err != nil {
-		a.logger().Warn("notifying systemd failed", "err", err)
+		a.ownLogger().Warn("notifying systemd failed", "err", err)
 	}
 }

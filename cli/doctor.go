@@ -17,10 +17,10 @@ func (a *app) doctorCommand() *cobra.Command {
 the DHT, the NAT, the disk, the clock, watched shares, and the groups. Each problem
 is listed with a remedy. A ? marks what was not tested. The exit code is 1 if a check
 fails.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.usePeer(cmd, needNetwork, a.printFindings) },
 	}
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -34,7 +34,7 @@ func (a *app) printFindings(ctx context.Context, use *session) error {
 			failed++
 		}
 		if a.json {
-			a.emitLine(f)
+			a.bufferJSON(f)
 			continue
 		}
 		state := string(f.State)

@@ -13,13 +13,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// usage returns the error for an invalid command line or setting, with exit code 2.
-func usage(format string, args ...any) *fault.Error {
+// usageError returns the error for an invalid command line or setting, with exit code 2.
+func usageError(format string, args ...any) *fault.Error {
 	return fault.Errorf(fault.Usage, format, args...).WithHint("p2pshare help")
 }
 
-func usageOf(cmd *cobra.Command, format string, args ...any) *fault.Error {
-	e := usage(format, args...)
+func usageErrorOf(cmd *cobra.Command, format string, args ...any) *fault.Error {
+	e := usageError(format, args...)
 	e.Message = fault.OneLine(e.Message)
 	if cmd.HasParent() {
 		return e.WithHint("p2pshare help %s", strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" "))
@@ -27,17 +27,17 @@ func usageOf(cmd *cobra.Command, format string, args ...any) *fault.Error {
 	return e
 }
 
-// arguments returns a function that checks whether a command has between min and max arguments. A negative
+// expectArgs returns a function that checks whether a command has between min and max arguments. A negative
 // max means any number. Error messages describe the expected arguments with the text in form.
-func arguments(form string, min, max int) cobra.PositionalArgs {
+func expectArgs(form string, min, max int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) < min:
-			return usageOf(cmd, "%s needs %s", cmd.Name(), form)
+			return usageErrorOf(cmd, "%s needs %s", cmd.Name(), form)
 		case max == 0 && len(args) > 0:
-			return usageOf(cmd, "%s takes no argument, not %q", cmd.Name(), args[0])
+			return usageErrorOf(cmd, "%s takes no argument, not %q", cmd.Name(), args[0])
 		case max > 0 && len(args) > max:
-			e := usageOf(cmd, "%s takes %s, and %q is one too many", cmd.Name(), form, args[max])
+			e := usageErrorOf(cmd, "%s takes %s, and %q is one too many", cmd.Name(), form, args[max])
 			if max == 1 && (strings.HasSuffix(form, "WHAT") || strings.HasSuffix(form, " NAME")) {
 				return e.WithHint("one at a time; a name with spaces needs quotes: %s %s", cmd.CommandPath(), quoteForShell(strings.Join(args, " ")))
 			}
@@ -47,9 +47,9 @@ func arguments(form string, min, max int) cobra.PositionalArgs {
 	}
 }
 
-// interrupted() converts the error that a command returned after Ctrl-C to "interrupted", unless the error
+// asInterrupted converts the error that a command returned after Ctrl-C to "interrupted", unless the error
 // contains more information.
-func interrupted(err error) error {
+func asInterrupted(err error) error {
 	e := fault.Of(err)
 	if errors.Is(err, coord.ErrUnsure) && e.Code == fault.Interrupted {
 		return e
@@ -60,13 +60,13 @@ func interrupted(err error) error {
 	return e
 }
 
-func (a *app) report(err error) {
+func (a *app) reportError(err error) {
 	e := hintIfOffline(fault.Of(err))
 	if a.code == fault.Done || a.code == fault.Partial {
 		a.code = e.Code
 	}
 	if a.json {
-		a.emit(e.OfKind("")) // omit the kind of the error, which only the web interface needs
+		a.emitJSON(e.OfKind("")) // omit the kind of the error, which only the web interface needs
 	}
 	fmt.Fprintf(a.io.Err, "p2pshare: %s\n", e.Message)
 	if len(e.Candidates) > 0 {
@@ -77,9 +77,9 @@ func (a *app) report(err error) {
 	}
 }
 
-// partial reports that some files failed, also with -q, and sets the exit code unless there was an error.
+// reportPartial reports that some files failed, also with -q, and sets the exit code unless there was an error.
 // With --json the result already contains the problems, so nothing is added to stdout.
-func (a *app) partial(s *settings, what string, p api.Problems, hint string) {
+func (a *app) reportPartial(s *settings, what string, p api.Problems, hint string) {
 	fmt.Fprintf(a.io.Err, "p2pshare: %s: %s\n", what, problemsText(p, problemsShown))
 	if s.partialOK {
 		return
@@ -110,4 +110,4 @@ func withHint(err error, hint string, codes ...fault.Code) error {
 	return err
 }
 
-func daemonStopped(err error) bool { return errors.Is(err, fault.ErrGone) }
+func isDaemonStopped(err error) bool { return errors.Is(err, fault.ErrGone) }

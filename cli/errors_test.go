@@ -22,8 +22,8 @@ func testApp() (a *app, out, err *strings.Builder) {
 
 func TestReport(t *testing.T) {
 	a, out, err := testApp()
-	a.report(fault.Errorf(fault.NotFound, "first").WithHint("one\ntwo"))
-	a.report(errors.New("second"))
+	a.reportError(fault.Errorf(fault.NotFound, "first").WithHint("one\ntwo"))
+	a.reportError(errors.New("second"))
 	if a.code != fault.NotFound {
 		t.Errorf("code = %d, want that of the first error", a.code)
 	}
@@ -35,7 +35,7 @@ func TestReport(t *testing.T) {
 func TestReportJSON(t *testing.T) {
 	a, out, err := testApp()
 	a.json = true
-	a.report(fmt.Errorf("%q: %w", "x", share.ErrExists))
+	a.reportError(fmt.Errorf("%q: %w", "x", share.ErrExists))
 	want := `{"event":"error","code":9,"reason":"refused","message":"\"x\": target exists with other content","hint":"save elsewhere with -o PATH, or replace it with --force"}` + "\n"
 	if out.String() != want || !strings.HasPrefix(err.String(), "p2pshare: ") {
 		t.Errorf("stdout = %s stderr = %s, want %s and the same for people", out, err, want)
@@ -44,7 +44,7 @@ func TestReportJSON(t *testing.T) {
 
 func TestReportShowsCandidates(t *testing.T) {
 	a, _, err := testApp()
-	a.report(&share.AmbiguousError{Name: "x\x1b", Candidates: []share.Candidate{
+	a.reportError(&share.AmbiguousError{Name: "x\x1b", Candidates: []share.Candidate{
 		{ID: content.ID{0xab}, Name: "x\x1b", Size: 2048, Publishers: []peer.ID{"p"}, Tier: 3, Reachable: true, Networks: 1},
 		{ID: content.ID{0xcd}, Name: "x\x1b", Publishers: []peer.ID{"p", "q"}, Tier: 3, Networks: 2},
 		{ID: content.ID{0xef}, Name: "x\x1b", Publishers: []peer.ID{"p", "q", "r"}, Tier: 3, Networks: 1, Mixed: "Latin, Greek"},
@@ -73,8 +73,8 @@ func TestInterruptHidesErrorsThatItCaused(t *testing.T) {
 		{context.DeadlineExceeded, fault.Interrupted},
 		{share.ErrExists, fault.Refused},
 	} {
-		if got := fault.Of(interrupted(tt.err)).Code; got != tt.want {
-			t.Errorf("interrupted(%v) has code %d, want %d", tt.err, got, tt.want)
+		if got := fault.Of(asInterrupted(tt.err)).Code; got != tt.want {
+			t.Errorf("asInterrupted(%v) has code %d, want %d", tt.err, got, tt.want)
 		}
 	}
 }

@@ -34,7 +34,7 @@ shared directories are not searched.
 A search asks a limited number of peers for a few seconds. It prints "partial" if
 there may be more results.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
-		Args:    arguments("a WORD", 1, -1),
+		Args:    expectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req := control.FindRequest{Query: queryParts(args, without), Explain: explain}
 			if _, err := share.ParseQuery(req.Query...); err != nil {
@@ -44,9 +44,9 @@ there may be more results.`,
 		},
 	}
 	flags := cmd.Flags()
-	listFlag(cmd, &without, "without", "leave out names with this `WORD`, like -WORD (repeatable)")
+	addListFlag(cmd, &without, "without", "leave out names with this `WORD`, like -WORD (repeatable)")
 	flags.BoolVar(&explain, "explain", false, "print one line for each source that was tried")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -73,9 +73,9 @@ func queryParts(args, without []string) []string {
 	return parts
 }
 
-// withoutWords replaces each -WORD in the arguments of find by --without=WORD, because cobra would parse it
+// rewriteExcludedWords replaces each -WORD in the arguments of find by --without=WORD, because cobra would parse it
 // as short flags. Arguments that consist only of existing short flags, such as -v and -qv, remain.
-func withoutWords(root *cobra.Command, args []string) []string {
+func rewriteExcludedWords(root *cobra.Command, args []string) []string {
 	cmd, _, err := root.Find(args)
 	if err != nil || cmd.Name() != "find" {
 		return args
@@ -104,13 +104,13 @@ func (a *app) runFind(cmd *cobra.Command, req control.FindRequest) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	req.Peers = s.peersToAsk()
 	return a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
 		live := &searchPrinter{progress: a.newProgress()}
-		err := printLines(a, use.Find(ctx, req, live.on), "", hitLine)
-		live.end()
+		err := printLines(a, use.Find(ctx, req, live.printEvent), "", hitLine)
+		live.eraseAll()
 		return err
 	})
 }
@@ -124,29 +124,29 @@ type searchPrinter struct {
 	drawn    int // number of lines that the list takes on the terminal
 }
 
-func (f *searchPrinter) on(e api.Event) {
+func (f *searchPrinter) printEvent(e api.Event) {
 	a := f.progress.app
 	switch e := e.(type) {
 	case *control.Found:
-		f.found(e)
+		f.showHit(e)
 	case *control.Searched:
-		f.end()
+		f.eraseAll()
 		if a.json && !a.quiet {
-			a.emit(e)
+			a.emitJSON(e)
 		}
 		if !a.json && !a.quiet {
 			for _, why := range e.Why {
-				a.note("partial: %s", why)
+				a.printNote("partial: %s", why)
 			}
 		}
 	default:
-		f.clear()
-		f.progress.on(e)
-		f.draw()
+		f.eraseList()
+		f.progress.printEvent(e)
+		f.drawList()
 	}
 }
 
-func (f *searchPrinter) found(e *control.Found) {
+func (f *searchPrinter) showHit(e *control.Found) {
 	a := f.progress.app
 	i := slices.IndexFunc(f.hits, func(h share.Hit) bool { return h.ID == e.ID })
 	known := i >= 0
@@ -158,42 +158,42 @@ func (f *searchPrinter) found(e *control.Found) {
 	switch {
 	case a.quiet:
 	case a.json:
-		a.emit(e)
+		a.emitJSON(e)
 	case f.progress.width != nil:
-		f.clear()
-		f.draw()
+		f.eraseList()
+		f.drawList()
 	case !known:
 		fmt.Fprintf(a.io.Err, "+ %s\n", hitLine(e.Hit))
 	}
 }
 
-// draw prints the list, starting at the cursor's line.
-func (f *searchPrinter) draw() {
+// drawList prints the list, starting at the cursor's line.
+func (f *searchPrinter) drawList() {
 	a := f.progress.app
 	if f.progress.width == nil || a.quiet || a.json || len(f.hits) == 0 {
 		return
 	}
-	f.progress.end()
+	f.progress.eraseBar()
 	width := max(f.progress.width()-1, 20)
 	shown := f.hits[max(0, len(f.hits)-hitsShown):]
 	for _, h := range shown {
-		fmt.Fprintf(a.io.Err, "%s\n", clip(hitLine(h), width))
+		fmt.Fprintf(a.io.Err, "%s\n", clipToColumns(hitLine(h), width))
 	}
 	fmt.Fprintf(a.io.Err, "%s found so far\n", plural(len(f.hits), "content"))
 	f.drawn = len(shown) + 1
 }
 
-func (f *searchPrinter) clear() {
+func (f *searchPrinter) eraseList() {
 	if f.drawn > 0 {
-		f.progress.end()
+		f.progress.eraseBar()
 		fmt.Fprintf(f.progress.app.io.Err, "\x1b[%dA\r\x1b[J", f.drawn)
 		f.drawn = 0
 	}
 }
 
-func (f *searchPrinter) end() {
-	f.clear()
-	f.progress.end()
+func (f *searchPrinter) eraseAll() {
+	f.eraseList()
+	f.progress.eraseBar()
 }
 
 func hitLine(h share.Hit) string {
@@ -201,7 +201,7 @@ func hitLine(h share.Hit) string {
 	for i, w := range h.Where {
 		where[i] = share.Escape(w)
 	}
-	line := fmt.Sprintf("%9s  %s  %s  %s", knownSize(h.Size), h.ID.Short(), nameText(h.Name, h.Kind), strings.Join(where, ", "))
+	line := fmt.Sprintf("%9s  %s  %s  %s", sizeOrUnknownText(h.Size), h.ID.Short(), nameText(h.Name, h.Kind), strings.Join(where, ", "))
 	if n := len(h.Publishers); n > 0 {
 		line += ", " + plural(n, "publisher")
 		if h.Networks > 0 && h.Networks < n {
@@ -219,7 +219,7 @@ func hitLine(h share.Hit) string {
 		line += ", mixes " + h.Mixed
 	}
 	if h.Like != "" {
-		line += ", " + looksLike(string(h.Like))
+		line += ", " + lookalikeWarning(string(h.Like))
 	}
 	line += noteText(h.Note)
 	return line

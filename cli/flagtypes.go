@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// spanFlag adds a duration flag that also accepts days and weeks.
-func spanFlag(cmd *cobra.Command, to *time.Duration, name, usage string) {
+// addSpanFlag adds a duration flag that also accepts days and weeks.
+func addSpanFlag(cmd *cobra.Command, to *time.Duration, name, usage string) {
 	cmd.Flags().Func(name, usage, func(text string) (err error) {
 		*to, err = parseSpan(text)
 		return err
@@ -55,8 +55,8 @@ func parseSpan(text string) (time.Duration, error) {
 	return total + d, nil
 }
 
-// capacityFlag adds the flag --capacity for the space that a member offers to its group, in bytes.
-func capacityFlag(cmd *cobra.Command, to *int64, usage string) {
+// addCapacityFlag adds the flag --capacity for the space that a member offers to its group, in bytes.
+func addCapacityFlag(cmd *cobra.Command, to *int64, usage string) {
 	cmd.Flags().Func("capacity", usage, func(text string) (err error) {
 		if n, ok := parseBytes(strings.TrimSpace(text)); ok && n == 0 {
 			return errors.New("a capacity must be more than 0; to keep no copies, use --no-store")
@@ -66,7 +66,7 @@ func capacityFlag(cmd *cobra.Command, to *int64, usage string) {
 	})
 }
 
-func ifSet[T any](cmd *cobra.Command, flag string, value *T) *T {
+func valueIfFlagSet[T any](cmd *cobra.Command, flag string, value *T) *T {
 	if cmd.Flags().Changed(flag) {
 		return value
 	}
@@ -120,7 +120,7 @@ func parseBytes(text string) (n float64, ok bool) {
 // flag as CSV and so took a tenth of the start time of a short command.
 type list []string
 
-func listFlag(cmd *cobra.Command, to *[]string, name, usage string) {
+func addListFlag(cmd *cobra.Command, to *[]string, name, usage string) {
 	cmd.Flags().Var((*list)(to), name, usage)
 }
 

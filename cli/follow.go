@@ -31,13 +31,13 @@ Ctrl-C.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case stop && accept:
-				return usageOf(cmd, "--stop and --accept exclude each other")
+				return usageErrorOf(cmd, "--stop and --accept exclude each other")
 			case stop || accept:
-				return arguments("one DIR", 1, 1)(cmd, args)
+				return expectArgs("one DIR", 1, 1)(cmd, args)
 			case len(args) == 1:
-				return usageOf(cmd, "follow needs WHAT and DIR, and got only %q", args[0]).WithHint("p2pshare follow ann/photos ~/ann-photos")
+				return usageErrorOf(cmd, "follow needs WHAT and DIR, and got only %q", args[0]).WithHint("p2pshare follow ann/photos ~/ann-photos")
 			}
-			return arguments("WHAT and DIR", 0, 2)(cmd, args)
+			return expectArgs("WHAT and DIR", 0, 2)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -45,7 +45,7 @@ Ctrl-C.`,
 			}
 			dir, err := a.expandHome(args[len(args)-1])
 			if err == nil {
-				dir, err = absolute(dir)
+				dir, err = absolutePath(dir)
 			}
 			if err != nil {
 				return err
@@ -54,7 +54,7 @@ Ctrl-C.`,
 				return a.usePeer(cmd, needHome, func(ctx context.Context, use *session) error {
 					f, err := use.Unfollow(ctx, dir)
 					if err == nil && a.printFollowed(f.Followed) {
-						a.note("%s is not followed any more; its files stay", share.Escape(dir))
+						a.printNote("%s is not followed any more; its files stay", share.Escape(dir))
 					}
 					return err
 				})
@@ -64,7 +64,7 @@ Ctrl-C.`,
 	}
 	cmd.Flags().BoolVar(&stop, "stop", false, "stop following DIR, and keep its files")
 	cmd.Flags().BoolVar(&accept, "accept", false, "allow the change about which the state of DIR asks")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -74,13 +74,13 @@ func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
 		return err
 	}
 	req.Peers = s.peersToAsk()
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	serving := false
 	err = a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
 		progress := a.newProgress()
-		f, err := use.Follow(ctx, req, progress.on)
-		progress.end()
+		f, err := use.Follow(ctx, req, progress.printEvent)
+		progress.eraseBar()
 		if err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
 			return nil
 		}
 		serving = true
-		a.note("following until Ctrl-C; with p2pshare daemon it continues in the background")
+		a.printNote("following until Ctrl-C; with p2pshare daemon it continues in the background")
 		a.holdPeer(ctx, use.own, "following a directory", func(ctx context.Context) { a.printFollowing(ctx, use.own.library) })
 		return ctx.Err()
 	})
@@ -129,13 +129,13 @@ func (a *app) listFollowed(ctx context.Context, use *session) error {
 		}
 		none = false
 		if a.json {
-			a.emitLine(f)
+			a.bufferJSON(f)
 		} else {
-			a.say("%s", followedText(f))
+			a.printInfo("%s", followedText(f))
 		}
 	}
 	if none {
-		a.note("no directory is followed; p2pshare follow PUBLISHER/NAME DIR begins")
+		a.printNote("no directory is followed; p2pshare follow PUBLISHER/NAME DIR begins")
 	}
 	return nil
 }
@@ -143,12 +143,12 @@ func (a *app) listFollowed(ctx context.Context, use *session) error {
 // printFollowed prints the state of a followed directory. It returns false with --json.
 func (a *app) printFollowed(f share.Followed) bool {
 	if a.json {
-		a.emit(&control.FollowedDir{Followed: f})
+		a.emitJSON(&control.FollowedDir{Followed: f})
 		return false
 	}
-	a.say("%s", followedText(f))
+	a.printInfo("%s", followedText(f))
 	for _, p := range f.Problems {
-		a.note("%s: %s", p.Path, p.Why)
+		a.printNote("%s: %s", p.Path, p.Why)
 	}
 	return true
 }

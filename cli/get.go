@@ -27,10 +27,10 @@ type getFlags struct {
 	background bool
 }
 
-// withGet inserts the command get if the only argument is a code that p2pshare send has printed, as in
+// insertGetCommand inserts the command get if the only argument is a code that p2pshare send has printed, as in
 // p2pshare 4821-guitar-river-lamp. If there is a command already, or a file with that name exists, the arguments
 // stay unchanged.
-func withGet(args []string) []string {
+func insertGetCommand(args []string) []string {
 	isFlag := func(arg string) bool { return strings.HasPrefix(arg, "-") }
 	begin := 0
 	for begin < len(args) && isFlag(args[begin]) {
@@ -54,14 +54,14 @@ func withGet(args []string) []string {
 	return slices.Concat(args[:begin], []string{"get"}, args[begin:])
 }
 
-// oneWhat accepts one argument, or the words of a code that p2pshare send has printed. On a terminal the
+// checkGetArgs accepts one argument, or the words of a code that p2pshare send has printed. On a terminal the
 // argument may be missing, because askCode asks for it.
-func (a *app) oneWhat(cmd *cobra.Command, args []string) error {
+func (a *app) checkGetArgs(cmd *cobra.Command, args []string) error {
 	literal, _ := cmd.Flags().GetBool("literal")
 	if len(args) > 1 && !literal && share.LooksLikeCode(strings.Join(args, " ")) || len(args) == 0 && a.isInteractive() {
 		return nil
 	}
-	return arguments("one WHAT", 1, 1)(cmd, args)
+	return expectArgs("one WHAT", 1, 1)(cmd, args)
 }
 
 func (a *app) isInteractive() bool {
@@ -72,12 +72,12 @@ func (a *app) isInteractive() bool {
 const typedMax = 8 << 10
 
 func (a *app) askCode(cmd *cobra.Command) ([]string, error) {
-	typed, _ := a.ask(cmd.Context(), bufio.NewReaderSize(a.io.In, typedMax), "code: ")
+	typed, _ := a.askUser(cmd.Context(), bufio.NewReaderSize(a.io.In, typedMax), "code: ")
 	switch {
 	case cmd.Context().Err() != nil:
 		return nil, cmd.Context().Err()
 	case typed == "":
-		return nil, arguments("one WHAT", 1, 1)(cmd, nil)
+		return nil, expectArgs("one WHAT", 1, 1)(cmd, nil)
 	}
 	return []string{typed}, nil
 }
@@ -112,7 +112,7 @@ it, the copy is completed, and with --force updated.
 If some files of a directory can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,
 		Example: "  p2pshare get talk.mp4\n  p2pshare get talk.mp4 -o - | mpv -\n  p2pshare get photos --path 2024/01.jpg",
-		Args:    a.oneWhat,
+		Args:    a.checkGetArgs,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 0 {
 				if args, err = a.askCode(cmd); err != nil {
@@ -129,23 +129,23 @@ and the exit code is 12.`,
 	flags := cmd.Flags()
 	flags.StringVarP(&f.output, "output", "o", "", "save as this `PATH`, or inside it if it is a directory; - is stdout")
 	flags.BoolVar(&f.Force, "force", false, "replace a different file")
-	listFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
+	addListFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
 	flags.StringVar(&f.From, "from", "", "accept only files of this `PEER`: a peer ID or a petname")
 	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the directory")
-	listFlag(cmd, &f.Include, "include", "download only files in the directory that match this `GLOB` (repeatable)")
+	addListFlag(cmd, &f.Include, "include", "download only files in the directory that match this `GLOB` (repeatable)")
 	flags.BoolVar(&f.Strict, "strict", false, "refuse a name that only strangers publish")
 	flags.BoolVar(&f.Any, "any", false, "ask strangers if the group or the trusted publisher of a name can't be reached")
 	flags.BoolVar(&f.AcceptChange, "accept-change", false, "accept that a group or trusted publisher now means another file by this name")
 	flags.BoolVar(&f.Explain, "explain", false, "print one line for each source that was tried")
-	listFlag(cmd, &f.Mirrors, "mirror", "also download from this `URL` of the file (repeatable)")
+	addListFlag(cmd, &f.Mirrors, "mirror", "also download from this `URL` of the file (repeatable)")
 	flags.BoolVar(&f.AnyMirrors, "mirrors", false, "also download from mirrors that only strangers name")
 	flags.BoolVar(&f.NoServe, "no-serve", false, "do not share the download from the daemon")
 	flags.BoolVar(&f.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
-	syncFlag(cmd)
-	partialFlag(cmd)
+	addSyncFlag(cmd)
+	addPartialFlag(cmd)
 	flags.BoolVar(&f.background, "background", false, "let the daemon download it, and return at once")
 	markRare(cmd, "seed-from", "mirror", "mirrors", "literal", "sync", "partial-ok")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -154,7 +154,7 @@ func (a *app) runGet(cmd *cobra.Command, what string, f getFlags) error {
 	if err != nil {
 		return err
 	}
-	req, err := f.request(cmd, share.ReadTrust(s.home), what)
+	req, err := f.makeRequest(cmd, share.ReadTrust(s.home), what)
 	if err != nil {
 		return s.explainMissing(f.output, err)
 	}
@@ -165,15 +165,15 @@ func (a *app) runGet(cmd *cobra.Command, what string, f getFlags) error {
 		req.Timeout, timeout = timeout.Seconds(), timeout+explainMax
 	}
 	attempt := func() error {
-		ctx, cancel := deadline(cmd.Context(), timeout)
+		ctx, cancel := withOptionalTimeout(cmd.Context(), timeout)
 		defer cancel()
 		if f.background {
 			return a.getDetached(ctx, s, req)
 		}
-		return a.withPeer(ctx, s, needNetwork, a.getOnce(s, req))
+		return a.withPeer(ctx, s, needNetwork, a.newDownloadAttempt(s, req))
 	}
 	err = attempt()
-	if req.Pick, err = a.choose(cmd.Context(), err); err == nil && !req.Pick.IsZero() {
+	if req.Pick, err = a.chooseCandidate(cmd.Context(), err); err == nil && !req.Pick.IsZero() {
 		err = attempt() // the second attempt has a new timeout, because choosing takes time
 	}
 	if isPartOfCode(what) && !f.Literal {
@@ -194,18 +194,18 @@ func isPartOfCode(text string) bool {
 // explainMax is the extra time after --timeout for the output of --explain.
 const explainMax = 2 * time.Second
 
-func (f *getFlags) request(cmd *cobra.Command, trust share.Trust, what string) (jobs.GetRequest, error) {
+func (f *getFlags) makeRequest(cmd *cobra.Command, trust share.Trust, what string) (jobs.GetRequest, error) {
 	req := f.GetRequest
 	req.What = what
-	if err := checkWhat(cmd, trust, what, f.Literal); err != nil {
+	if err := checkNameLinkOrID(cmd, trust, what, f.Literal); err != nil {
 		return req, err
 	}
 	if _, err := trust.ParsePublisher(f.From); err != nil && f.From != "" {
-		return req, usageOf(cmd, "--from %q is no peer ID, and no petname of the trust book", f.From).
+		return req, usageErrorOf(cmd, "--from %q is no peer ID, and no petname of the trust book", f.From).
 			WithHint("a peer ID looks like 12D3Koo…, with 52 characters; p2pshare trust PEER --as NAME gives it a petname")
 	}
 	if err := share.CheckIncludes(f.Include); err != nil {
-		return req, usageOf(cmd, "--%s", err)
+		return req, usageErrorOf(cmd, "--%s", err)
 	}
 	if f.Path != "" {
 		if _, err := share.ParsePath(f.Path); err != nil {
@@ -213,12 +213,12 @@ func (f *getFlags) request(cmd *cobra.Command, trust share.Trust, what string) (
 		}
 	}
 	for _, dir := range f.seedFrom {
-		abs, err := absolute(dir)
+		abs, err := absolutePath(dir)
 		if err != nil {
 			return req, err
 		}
 		if info, err := os.Stat(abs); err != nil || !info.IsDir() {
-			return req, usageOf(cmd, "--seed-from %q is not a directory", dir)
+			return req, usageErrorOf(cmd, "--seed-from %q is not a directory", dir)
 		}
 		req.SeedFrom = append(req.SeedFrom, abs)
 	}
@@ -229,43 +229,43 @@ func (f *getFlags) request(cmd *cobra.Command, trust share.Trust, what string) (
 	switch f.output {
 	case toStdout:
 		if f.background {
-			return req, usageOf(cmd, "-o - and --background exclude each other")
+			return req, usageErrorOf(cmd, "-o - and --background exclude each other")
 		}
 		req.Stream = true
 	case "":
-		req.Dir, err = absolute(".")
+		req.Dir, err = absolutePath(".")
 	default:
-		req.Target, err = f.target(cmd)
+		req.Target, err = f.targetPath(cmd)
 	}
 	return req, err
 }
 
-// target returns the absolute path of -o.
-func (f *getFlags) target(cmd *cobra.Command) (string, error) {
+// targetPath returns the absolute path of -o.
+func (f *getFlags) targetPath(cmd *cobra.Command) (string, error) {
 	if f.output != "" && os.IsPathSeparator(f.output[len(f.output)-1]) {
 		if info, err := os.Stat(f.output); err != nil || !info.IsDir() {
 			mkdir := "mkdir -p"
 			if runtime.GOOS == "windows" {
 				mkdir = "mkdir" // also makes the directories above
 			}
-			return "", usageOf(cmd, "-o %q is not a directory", f.output).WithHint("make it first: %s %s", mkdir, quoteForShell(f.output))
+			return "", usageErrorOf(cmd, "-o %q is not a directory", f.output).WithHint("make it first: %s %s", mkdir, quoteForShell(f.output))
 		}
 	}
-	return absolute(f.output)
+	return absolutePath(f.output)
 }
 
-// getOnce returns a function that runs one download attempt. If the daemon stops during a download, another
+// newDownloadAttempt returns a function that runs one download attempt. If the daemon stops during a download, another
 // attempt resumes from the partial file. A stream can be resumed only if it was requested by content ID,
 // because a name might now mean other content. The bytes that were already written are then skipped.
-func (a *app) getOnce(s *settings, req jobs.GetRequest) func(context.Context, *session) error {
+func (a *app) newDownloadAttempt(s *settings, req jobs.GetRequest) func(context.Context, *session) error {
 	out := &resumingWriter{w: a.io.Out}
 	return func(ctx context.Context, use *session) error {
-		out.restart()
+		out.skipWritten()
 		show := a.newProgress()
 		show.bytes = req.Stream
-		got, err := use.Get(ctx, req, out, show.on)
-		show.end()
-		if daemonStopped(err) && out.written > 0 && !requestsByID(req) {
+		got, err := use.Get(ctx, req, out, show.printEvent)
+		show.eraseBar()
+		if isDaemonStopped(err) && out.written > 0 && !isRequestByID(req) {
 			return fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").
 				WithHint("run the same command again; a download by b3:HASH would have continued")
 		}
@@ -274,13 +274,13 @@ func (a *app) getOnce(s *settings, req jobs.GetRequest) func(context.Context, *s
 		}
 		a.printDownload(req, got, use.Hello().Service == api.ServiceServing)
 		if got.Count > 0 {
-			a.partial(s, share.Escape(got.Path), got.Problems, "the other files are saved; run the same command again to retry these")
+			a.reportPartial(s, share.Escape(got.Path), got.Problems, "the other files are saved; run the same command again to retry these")
 		}
 		return nil
 	}
 }
 
-func requestsByID(req jobs.GetRequest) bool {
+func isRequestByID(req jobs.GetRequest) bool {
 	what, err := api.ParseWhat(req.What, req.Literal)
 	return err == nil && !what.ID.IsZero()
 }
@@ -294,7 +294,7 @@ func (a *app) getDetached(ctx context.Context, s *settings, req jobs.GetRequest)
 	if err != nil {
 		return err
 	}
-	a.result(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
+	a.printResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
 	return nil
 }
 
@@ -304,14 +304,14 @@ func (a *app) printDownload(req jobs.GetRequest, d *api.Done, daemon bool) {
 	if req.Stream || a.json || d.Count > 0 { // a partial directory has another ID and is not re-shared
 		return
 	}
-	a.say("verified  %s", d.ID)
+	a.printInfo("verified  %s", d.ID)
 	switch {
 	case d.Kept:
-		a.say("kept      for you only; p2pshare add %s shares it with everybody", share.Escape(relative(d.Path)))
+		a.printInfo("kept      for you only; p2pshare add %s shares it with everybody", share.Escape(relativePath(d.Path)))
 	case d.Shared != nil:
-		a.say("shared    with %s", d.Shared.Who())
+		a.printInfo("shared    with %s", d.Shared.Who())
 	case !daemon || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
-		a.say("unshared  others can't download it from you")
+		a.printInfo("unshared  others can't download it from you")
 	}
 }
 
@@ -319,7 +319,7 @@ func (a *app) printDownload(req jobs.GetRequest, d *api.Done, daemon bool) {
 func (a *app) printSaved(d *api.Done, stream bool) {
 	switch {
 	case !stream:
-		a.result(d, "%s", downloadLine(d, share.Escape(relative(d.Path))))
+		a.printResult(d, "%s", downloadLine(d, share.Escape(relativePath(d.Path))))
 	case !a.quiet && !a.json:
 		fmt.Fprintln(a.io.Err, downloadLine(d, share.Escape(string(d.Name))))
 	}
@@ -333,8 +333,8 @@ func downloadLine(d *api.Done, where string) string {
 	if d.Path == toStdout {
 		verb = "streamed  "
 	}
-	line := verb + where + "  " + describeSize(d.Kind, d.Size, d.Files) + " in " + span(d.Seconds)
-	if rate := speed(d.BytesFetched, d.Seconds); rate != "" {
+	line := verb + where + "  " + describeSize(d.Kind, d.Size, d.Files) + " in " + spanText(d.Seconds)
+	if rate := speedText(d.BytesFetched, d.Seconds); rate != "" {
 		line += " (" + rate + ")"
 	}
 	if len(d.Sources) > 0 {
@@ -360,10 +360,10 @@ func describeSources(sources []share.SourceStat) string {
 	case peers+mirrors == 0:
 		return "this machine"
 	case mirrors == 0:
-		return peersVia(peers, relayed)
+		return peersViaText(peers, relayed)
 	case peers == 0:
 		return plural(mirrors, "mirror")
 	default:
-		return peersVia(peers, relayed) + " and " + plural(mirrors, "mirror")
+		return peersViaText(peers, relayed) + " and " + plural(mirrors, "mirror")
 	}
 }

@@ -38,8 +38,8 @@ func TestCodeAloneIsDownloaded(t *testing.T) {
 		"rm 4821-guitar-river-lamp":                         "rm 4821-guitar-river-lamp",
 		"":                                                  "",
 	} {
-		if got := strings.Join(withGet(strings.Fields(args)), " "); got != want {
-			t.Errorf("withGet(%s) = %s, want %s", args, got, want)
+		if got := strings.Join(insertGetCommand(strings.Fields(args)), " "); got != want {
+			t.Errorf("insertGetCommand(%s) = %s, want %s", args, got, want)
 		}
 	}
 }

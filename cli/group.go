@@ -37,19 +37,19 @@ pinned. The members that vote must keep running: p2pshare daemon.`,
 	return cmd
 }
 
-func groupFlag(cmd *cobra.Command, group *string) {
+func addGroupFlag(cmd *cobra.Command, group *string) {
 	cmd.Flags().StringVar(group, "group", "", "local `NAME` of the group, if this peer is in several")
 }
 
-func memberFlags(cmd *cobra.Command, req *groups.GroupRequest) {
+func addMemberFlags(cmd *cobra.Command, req *groups.GroupRequest) {
 	cmd.Flags().StringVar(&req.Zone, "zone", "", "`ZONE` of this peer, for example a building: members of one zone may fail together")
 	cmd.Flags().BoolVar(&req.NoStore, "no-store", false, "keep no copies")
-	capacityFlag(cmd, &req.Capacity, "keep at most `SIZE` of copies, for example 500M or 20G (default: the setting capacity)")
+	addCapacityFlag(cmd, &req.Capacity, "keep at most `SIZE` of copies, for example 500M or 20G (default: the setting capacity)")
 	cmd.Flags().BoolVar(&req.Adopt, "adopt", false, "count the files that this peer shares as copies")
 }
 
-func graceFlag(cmd *cobra.Command, grace *time.Duration) {
-	spanFlag(cmd, grace, "grace", "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)")
+func addGraceFlag(cmd *cobra.Command, grace *time.Duration) {
+	addSpanFlag(cmd, grace, "grace", "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)")
 }
 
 func (a *app) groupCreateCommand() *cobra.Command {
@@ -60,14 +60,14 @@ func (a *app) groupCreateCommand() *cobra.Command {
 		Short: "Create a group with this peer as its admin and first voter",
 		Long: `It prints a recovery key once, and stores it nowhere: write it down, and keep it
 away from the members' disks.`,
-		Args: arguments("a NAME", 1, 1),
+		Args: expectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Group, req.Grace = args[0], grace.Seconds()
 			return a.changeGroup(cmd, "create", req)
 		},
 	}
-	memberFlags(cmd, &req)
-	graceFlag(cmd, &grace)
+	addMemberFlags(cmd, &req)
+	addGraceFlag(cmd, &grace)
 	return cmd
 }
 
@@ -79,18 +79,18 @@ func (a *app) groupJoinCommand() *cobra.Command {
 		Long: `The peer joins without a vote. A voter gets its vote when it has caught up and the
 number of votes stays odd: 1, 3 or 5. With an invitation made by invite --force it
 does not wait for that.`,
-		Args: arguments("a TOKEN", 1, 1),
+		Args: expectArgs("a TOKEN", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args[0] = strings.TrimSpace(strings.TrimPrefix(args[0], "\ufeff")) // some editors add a byte order mark
 			if _, err := coord.ParseToken(args[0]); err != nil {
-				return usageOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
+				return usageErrorOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
 			}
 			req.Token = args[0]
 			return a.changeGroup(cmd, "join", req)
 		},
 	}
 	cmd.Flags().StringVar(&req.Group, "as", "", "local `NAME` of the group, instead of its own")
-	memberFlags(cmd, &req)
+	addMemberFlags(cmd, &req)
 	return cmd
 }
 
@@ -100,10 +100,10 @@ func (a *app) groupInviteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "invite",
 		Short: "Create an invitation that works once",
-		Args:  arguments("", 0, 0),
+		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if ttl <= 0 {
-				return usageOf(cmd, "--ttl must be more than 0")
+				return usageErrorOf(cmd, "--ttl must be more than 0")
 			}
 			req.TTL = ttl.Seconds()
 			return a.changeGroup(cmd, "invite", req)
@@ -112,8 +112,8 @@ func (a *app) groupInviteCommand() *cobra.Command {
 	cmd.Flags().StringVar(&req.Role, "role", "voter", "`ROLE` of the peer that joins: voter, storage, writer or reader")
 	cmd.Flags().BoolVar(&req.Force, "force", false, "give a voter its vote even if that makes an even number of votes")
 	ttl = groups.InvitationLife
-	spanFlag(cmd, &ttl, "ttl", "the invitation expires after this `SPAN`, for example 12h or 3d (default 24h)")
-	groupFlag(cmd, &req.Group)
+	addSpanFlag(cmd, &ttl, "ttl", "the invitation expires after this `SPAN`, for example 12h or 3d (default 24h)")
+	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
 
@@ -124,7 +124,7 @@ func (a *app) groupOpCommand(op, args, short string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   strings.TrimSpace(op + " " + args),
 		Short: short,
-		Args:  arguments(strings.ReplaceAll(args, " ", " and "), count, count),
+		Args:  expectArgs(strings.ReplaceAll(args, " ", " and "), count, count),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if req.Everyone = count > 1 && args[0] == everyone; count > 0 && !req.Everyone {
 				p, err := memberArgument(cmd, args[0])
@@ -142,7 +142,7 @@ func (a *app) groupOpCommand(op, args, short string) *cobra.Command {
 	if count > 1 {
 		cmd.Long = "PEER is a peer ID, or everyone for the role reader."
 	}
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	if op != "grant" {
 		cmd.Flags().BoolVar(&req.Force, "force", false, "do it even if it endangers the group: see p2pshare group plan")
 	}
@@ -155,7 +155,7 @@ const everyone = "everyone"
 func memberArgument(cmd *cobra.Command, text string) (peer.ID, error) {
 	p, err := share.ParsePeerID(text)
 	if err != nil {
-		return "", usageOf(cmd, "%q is not a peer ID", text).WithHint("p2pshare group members lists them")
+		return "", usageErrorOf(cmd, "%q is not a peer ID", text).WithHint("p2pshare group members lists them")
 	}
 	return p, nil
 }
@@ -164,17 +164,17 @@ func (a *app) changeGroup(cmd *cobra.Command, op string, req groups.GroupRequest
 	return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 		done, err := use.ChangeGroup(ctx, op, req)
 		if err != nil {
-			return withoutRetry(err, "p2pshare group status")
+			return asUnretryable(err, "p2pshare group status")
 		}
 		a.printGroupDone(done)
 		return nil
 	})
 }
 
-// withoutRetry replaces the error of a daemon that stopped before it answered. The change may have been made
+// asUnretryable replaces the error of a daemon that stopped before it answered. The change may have been made
 // already, and the command does not retry after the new error.
-func withoutRetry(err error, look string) error {
-	if daemonStopped(err) {
+func asUnretryable(err error, look string) error {
+	if isDaemonStopped(err) {
 		return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("%s shows whether it was done", look)
 	}
 	return err
@@ -182,47 +182,47 @@ func withoutRetry(err error, look string) error {
 
 func (a *app) printGroupDone(d *groups.GroupDone) {
 	if a.json {
-		a.emit(d)
+		a.emitJSON(d)
 		return
 	}
 	name := share.Escape(d.Group)
 	switch {
 	case d.Backup != nil:
-		a.say("%s", backupLine(d.Did, d.Backup))
+		a.printInfo("%s", backupLine(d.Did, d.Backup))
 	case d.Left != nil:
-		a.say("%-9s  %s  %s", d.Did, name, d.ID)
+		a.printInfo("%-9s  %s  %s", d.Did, name, d.ID)
 		if d.Left.Contents > 0 {
-			a.note("%s still needed a copy here", plural(d.Left.Contents, "content"))
+			a.printNote("%s still needed a copy here", plural(d.Left.Contents, "content"))
 		}
 	case d.Epoch > 0:
-		a.say("%-9s  %s  %s, epoch %d", d.Did, name, d.ID, d.Epoch)
+		a.printInfo("%-9s  %s  %s, epoch %d", d.Did, name, d.ID, d.Epoch)
 	case d.Token != "":
-		a.say("invitation to %s as %s, which works once, until %s:", name, d.Role, d.Expires.Local().Format("2006-01-02 15:04"))
+		a.printInfo("invitation to %s as %s, which works once, until %s:", name, d.Role, d.Expires.Local().Format("2006-01-02 15:04"))
 		fmt.Fprintln(a.out, d.Token)
 	case d.RecoveryKey != "":
-		a.say("created    %s  %s", name, d.ID)
+		a.printInfo("created    %s  %s", name, d.ID)
 		if a.quiet { // this is the only time that it is printed
 			fmt.Fprintln(a.out, d.RecoveryKey)
 		}
-		a.say("recovery   %s", d.RecoveryKey)
-		a.note("the recovery key is stored nowhere: write it down, and keep it away from the members' disks")
-		a.note("the recovery key is needed if the disk of the only admin fails; when another peer has joined, make it an admin too: p2pshare group grant PEER admin")
+		a.printInfo("recovery   %s", d.RecoveryKey)
+		a.printNote("the recovery key is stored nowhere: write it down, and keep it away from the members' disks")
+		a.printNote("the recovery key is needed if the disk of the only admin fails; when another peer has joined, make it an admin too: p2pshare group grant PEER admin")
 	case d.Link != "":
 		fmt.Fprintln(a.out, d.Link)
 	case d.Everyone:
-		a.say("%-9s  %s  everyone", d.Did, d.Role)
+		a.printInfo("%-9s  %s  everyone", d.Did, d.Role)
 	case d.Role != "":
-		a.say("%-9s  %s  %s", d.Did, d.Role, d.Peer)
+		a.printInfo("%-9s  %s  %s", d.Did, d.Role, d.Peer)
 	case d.Peer != "":
-		a.say("%-9s  %s", d.Did, d.Peer)
+		a.printInfo("%-9s  %s", d.Did, d.Peer)
 	default:
-		a.say("%-9s  %s  %s", d.Did, name, d.ID)
+		a.printInfo("%-9s  %s  %s", d.Did, name, d.ID)
 	}
 	if d.Warning != "" {
-		a.note("warning: %s", d.Warning)
+		a.printNote("warning: %s", d.Warning)
 	}
 	if d.Copies > 0 {
-		a.note("this peer still has and serves %s of the group, %s: p2pshare gc lists them", copiesText(d.Copies), size(d.CopiesSize))
+		a.printNote("this peer still has and serves %s of the group, %s: p2pshare gc lists them", copiesText(d.Copies), sizeText(d.CopiesSize))
 	}
 }
 
@@ -239,24 +239,24 @@ func (a *app) groupSetCommand() *cobra.Command {
 are this peer's own: its capacity, its zone, and whether it keeps copies. Copies
 that it is to keep no longer are first made on other members.`,
 		Example: "  p2pshare group set --grace 1h\n  p2pshare group set --capacity 200G",
-		Args:    arguments("", 0, 0),
+		Args:    expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			req.Grace, req.Member = grace.Seconds(), &groups.MemberRequest{
-				Capacity: ifSet(cmd, "capacity", &capacity),
-				Zone:     ifSet(cmd, "zone", &zone),
-				NoStore:  ifSet(cmd, "no-store", &noStore),
-				Adopt:    ifSet(cmd, "adopt", &adopt),
+				Capacity: valueIfFlagSet(cmd, "capacity", &capacity),
+				Zone:     valueIfFlagSet(cmd, "zone", &zone),
+				NoStore:  valueIfFlagSet(cmd, "no-store", &noStore),
+				Adopt:    valueIfFlagSet(cmd, "adopt", &adopt),
 			}
 			return a.changeGroup(cmd, "set", req)
 		},
 	}
-	graceFlag(cmd, &grace)
+	addGraceFlag(cmd, &grace)
 	flags := cmd.Flags()
-	capacityFlag(cmd, &capacity, "keep at most `SIZE` of copies here, for example 500M or 20G; also ends --no-store")
+	addCapacityFlag(cmd, &capacity, "keep at most `SIZE` of copies here, for example 500M or 20G; also ends --no-store")
 	flags.StringVar(&zone, "zone", "", "`ZONE` of this peer, for example a building: members of one zone may fail together")
 	flags.BoolVar(&noStore, "no-store", false, "keep no copies here; --no-store=false keeps copies again")
 	flags.BoolVar(&adopt, "adopt", false, "count the files that this peer shares as copies; --adopt=false ends that")
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
 
@@ -268,7 +268,7 @@ func (a *app) groupLeaveCommand() *cobra.Command {
 		Long: `With --drain other members first copy what this peer keeps, and the command shows
 what remains. After Ctrl-C, run the same command to continue, or
 p2pshare group set --no-store=false to stay.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !req.Drain {
 				return a.changeGroup(cmd, "leave", req)
@@ -285,7 +285,7 @@ p2pshare group set --no-store=false to stay.`,
 	}
 	cmd.Flags().BoolVar(&req.Drain, "drain", false, "first let other members copy what this peer keeps")
 	cmd.Flags().BoolVar(&req.Force, "force", false, "do it even if it endangers the group: see p2pshare group plan")
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
 
@@ -293,13 +293,13 @@ func (a *app) printDraining(d *groups.Drained) {
 	switch {
 	case a.quiet:
 	case a.json:
-		a.emit(d)
+		a.emitJSON(d)
 	case d.Contents == 0:
-		a.note("other members have all copies that are here")
+		a.printNote("other members have all copies that are here")
 	case d.Short == d.Contents:
-		a.note("no other member has room for %s, %s", plural(d.Contents, "content"), size(d.Bytes))
+		a.printNote("no other member has room for %s, %s", plural(d.Contents, "content"), sizeText(d.Bytes))
 	default:
-		a.note("%s, %s, still to be copied to other members", plural(d.Contents, "content"), size(d.Bytes))
+		a.printNote("%s, %s, still to be copied to other members", plural(d.Contents, "content"), sizeText(d.Bytes))
 	}
 }
 
@@ -311,10 +311,10 @@ func (a *app) groupLinkCommand() *cobra.Command {
 		Long: `The link contains the group's ID and the addresses of some members. It is no secret
 and gives no access: only members and peers with a role can read the group, until
 p2pshare group grant everyone reader.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.changeGroup(cmd, "link", req) },
 	}
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
 
@@ -325,10 +325,10 @@ func (a *app) groupFollowCommand() *cobra.Command {
 		Short: "Read a group without being a member",
 		Long: `A follower sees the group's names, its pins and its state. If no member answers, it
 shows the last known state with its age. With the role writer it can also pin.`,
-		Args: arguments("a LINK", 1, 1),
+		Args: expectArgs("a LINK", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := coord.ParseLink(args[0]); err != nil {
-				return usageOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
+				return usageErrorOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
 			}
 			req.Link = args[0]
 			return a.changeGroup(cmd, "follow", req)
@@ -342,7 +342,7 @@ func (a *app) groupUnfollowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "unfollow NAME",
 		Short: "Stop following a group",
-		Args:  arguments("a NAME", 1, 1),
+		Args:  expectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.changeGroup(cmd, "unfollow", groups.GroupRequest{Group: args[0]})
 		},

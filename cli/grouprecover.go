@@ -45,7 +45,7 @@ recovery key on the leader.
 Members that are not reached are excluded: they are refused when they return, and
 can be invited again. If they were only disconnected, they may have continued
 without this peer. Their changes since then are lost when they meet it.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			if req.Key, err = a.readKey(keyFile); err != nil {
@@ -65,19 +65,19 @@ without this peer. Their changes since then are lost when they meet it.`,
 				}
 				done, err := use.ChangeGroup(ctx, "recover", req)
 				if err != nil {
-					return withoutRetry(err, "p2pshare group status")
+					return asUnretryable(err, "p2pshare group status")
 				}
 				a.printGroupDone(done)
 				if survey.Diverged != "" && done.Epoch == survey.Epoch {
-					a.note("changes to members, roles and settings since then are not restored: check p2pshare group members")
+					a.printNote("changes to members, roles and settings since then are not restored: check p2pshare group members")
 					return nil
 				}
-				a.note("members that are not in epoch %d are refused; p2pshare group invite lets them join again", done.Epoch)
+				a.printNote("members that are not in epoch %d are refused; p2pshare group invite lets them join again", done.Epoch)
 				return nil
 			})
 		},
 	}
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	cmd.Flags().StringVar(&keyFile, "key", "", "read the recovery key from `FILE`; - is standard input")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	cmd.Flags().BoolVar(&req.Force, "force", false, "continue even if another member's log is longer")
@@ -109,7 +109,7 @@ func (a *app) confirmRecovery(cmd *cobra.Command, s groups.GroupSurvey, req grou
 		return nil
 	}
 	if !isTerminal(a.io.In) {
-		return usageOf(cmd, "this command asks first, and standard input is no terminal").WithHint("read what it prints, and run it again with --yes")
+		return usageErrorOf(cmd, "this command asks first, and standard input is no terminal").WithHint("read what it prints, and run it again with --yes")
 	}
 	fmt.Fprintf(a.io.Err, "begin epoch %d of %s with this peer as only voter? Type the group's name: ", s.Epoch+1, name)
 	answer, err := bufio.NewReader(io.LimitReader(a.io.In, 1<<10)).ReadString('\n')
@@ -175,15 +175,15 @@ func (a *app) groupBackupCommand() *cobra.Command {
 		Long: `The backup contains everything that the group has agreed on, with a checksum and
 this peer's signature. Without a quorum it contains what this member knows. There
 is no secret in it, but whoever can read it can read all names.`,
-		Args: arguments("a FILE", 1, 1),
+		Args: expectArgs("a FILE", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.File, err = absolute(args[0]); err != nil {
+			if req.File, err = absolutePath(args[0]); err != nil {
 				return err
 			}
 			return a.changeGroup(cmd, "backup", req)
 		},
 	}
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	cmd.Flags().BoolVar(&req.Force, "force", false, "replace FILE")
 	return cmd
 }
@@ -192,7 +192,7 @@ func (a *app) groupVerifyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check a backup, and show what it contains",
-		Args:  arguments("a FILE", 1, 1),
+		Args:  expectArgs("a FILE", 1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			in, err := osfile.Open(args[0])
 			if err != nil {
@@ -234,16 +234,16 @@ FILE is the group's link. The group does not change. One member with copies is e
 				sealed.force = req.Force
 				return a.restoreSealed(cmd, sealed, keyFile, args)
 			}
-			if err := arguments("a FILE", 1, 1)(cmd, args); err != nil {
+			if err := expectArgs("a FILE", 1, 1)(cmd, args); err != nil {
 				return err
 			}
 			if sealed.check || sealed.dir != "" {
-				return usageOf(cmd, "--check and -o need --sealed")
+				return usageErrorOf(cmd, "--check and -o need --sealed")
 			}
 			if req.Key, err = a.readKey(keyFile); err != nil {
 				return err
 			}
-			if req.File, err = absolute(args[0]); err != nil {
+			if req.File, err = absolutePath(args[0]); err != nil {
 				return err
 			}
 			return a.changeGroup(cmd, "restore", req)
@@ -252,8 +252,8 @@ FILE is the group's link. The group does not change. One member with copies is e
 	cmd.Flags().BoolVar(&req.Force, "force", false, "restore even if the group still works: it ends, and its changes since the backup are lost; with --sealed: replace different files")
 	cmd.Flags().StringVar(&req.Group, "as", "", "local `NAME` of the group, instead of its own")
 	cmd.Flags().StringVar(&keyFile, "key", "", "read the recovery key from `FILE`; - is standard input")
-	sealed.flags(cmd)
-	networkFlags(cmd)
+	sealed.addFlagsTo(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 

@@ -19,14 +19,14 @@ func (a *app) groupStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show each group: its leader, its members, and how many may fail",
-		Args:  arguments("", 0, 0),
+		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.Groups(ctx, group), "this peer is in no group; create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN", groupText)
 			})
 		},
 	}
-	groupFlag(cmd, &group)
+	addGroupFlag(cmd, &group)
 	return cmd
 }
 
@@ -94,34 +94,34 @@ func staleText(age float64) string {
 	if age < 0 {
 		return "this is the last known state"
 	}
-	return "this is the last known state, from " + span(age) + " ago"
+	return "this is the last known state, from " + spanText(age) + " ago"
 }
 
-func freshFlags(cmd *cobra.Command) {
+func addFreshnessFlags(cmd *cobra.Command) {
 	cmd.Flags().Bool("stale", false, "show what this member knows, without asking the others")
 	cmd.Flags().Bool("fresh", false, "show only what the group confirms; exit code 5 without a quorum")
 }
 
-func freshQuery(cmd *cobra.Command, query url.Values) error {
+func addFreshnessToQuery(cmd *cobra.Command, query url.Values) error {
 	for _, name := range []string{"stale", "fresh"} {
 		if on, _ := cmd.Flags().GetBool(name); on {
 			query.Set(name, "true")
 		}
 	}
 	if query.Has("stale") && query.Has("fresh") {
-		return usageOf(cmd, "--stale and --fresh exclude each other")
+		return usageErrorOf(cmd, "--stale and --fresh exclude each other")
 	}
 	return nil
 }
 
-// staleNote returns a function that prints a note the first time that it gets an outdated answer (stale). It
+// newStaleNoter returns a function that prints a note the first time that it gets an outdated answer (stale). It
 // prints nothing if the user set --stale.
-func (a *app) staleNote(query url.Values) func(stale bool, age float64) {
+func (a *app) newStaleNoter(query url.Values) func(stale bool, age float64) {
 	noted := query.Has("stale")
 	return func(stale bool, age float64) {
 		if stale && !noted {
 			noted = true
-			a.note("the group does not answer: %s", staleText(age))
+			a.printNote("the group does not answer: %s", staleText(age))
 		}
 	}
 }
@@ -133,13 +133,13 @@ func (a *app) groupMembersCommand() *cobra.Command {
 		Short: "List the members, with votes, roles, capacity and addresses",
 		Long: `It also shows who admitted each member, and at which log index. Without a quorum it
 prints a note and the last known state.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"group": {group}}
-			if err := freshQuery(cmd, query); err != nil {
+			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
 			}
-			note := a.staleNote(query)
+			note := a.newStaleNoter(query)
 			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.GroupMembers(ctx, query), "", func(m groups.MemberLine) string {
 					note(m.Stale, m.Age)
@@ -148,8 +148,8 @@ prints a note and the last known state.`,
 			})
 		},
 	}
-	groupFlag(cmd, &group)
-	freshFlags(cmd)
+	addGroupFlag(cmd, &group)
+	addFreshnessFlags(cmd)
 	return cmd
 }
 
@@ -167,7 +167,7 @@ func memberText(m groups.MemberLine) string {
 	case m.NoStore:
 		b.WriteString("  no copies")
 	case m.Capacity > 0:
-		fmt.Fprintf(&b, "  %s of %s planned", size(m.Planned), size(m.Capacity))
+		fmt.Fprintf(&b, "  %s of %s planned", sizeText(m.Planned), sizeText(m.Capacity))
 	}
 	switch {
 	case m.Unproven:
@@ -199,21 +199,21 @@ func (a *app) groupLogCommand() *cobra.Command {
 		Short: "Show the changes made in the group, newest last",
 		Long: `Each line has the log index, the time on the leader's clock, the peer that made the
 change, and the change. The group keeps the last 10,000 changes.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
-				return usageOf(cmd, "--limit must not be negative")
+				return usageErrorOf(cmd, "--limit must not be negative")
 			}
 			query := url.Values{"group": {group}, "since": {strconv.FormatUint(since, 10)}, "limit": {strconv.Itoa(limit)}}
-			if err := freshQuery(cmd, query); err != nil {
+			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
 			}
-			note := a.staleNote(query)
+			note := a.newStaleNoter(query)
 			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.GroupLog(ctx, query), "", func(c groups.ChangeLine) string {
 					note(c.Stale, -1)
 					if c.Earlier {
-						a.note("there are earlier changes: --limit 0 shows all that the group keeps")
+						a.printNote("there are earlier changes: --limit 0 shows all that the group keeps")
 					}
 					return changeText(c)
 				})
@@ -222,8 +222,8 @@ change, and the change. The group keeps the last 10,000 changes.`,
 	}
 	cmd.Flags().Uint64Var(&since, "since", 0, "show only changes after this log `INDEX`")
 	cmd.Flags().IntVar(&limit, "limit", 100, "show the last `N` changes; 0 for all")
-	groupFlag(cmd, &group)
-	freshFlags(cmd)
+	addGroupFlag(cmd, &group)
+	addFreshnessFlags(cmd)
 	return cmd
 }
 
@@ -257,7 +257,7 @@ func (a *app) planOpCommand(use, short string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: short,
-		Args:  arguments(strings.Join(form, " and "), len(form), len(form)),
+		Args:  expectArgs(strings.Join(form, " and "), len(form), len(form)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			for i, word := range form {
 				if word == "ROLE" {
@@ -279,13 +279,13 @@ func (a *app) planOpCommand(use, short string) *cobra.Command {
 	if op == "invite" {
 		cmd.Flags().BoolVar(&req.Force, "force", false, "the voter gets its vote even if that makes an even number")
 	}
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
 
 func (a *app) printPlan(p *groups.PlanDone) {
 	if a.json {
-		a.emit(p)
+		a.emitJSON(p)
 		return
 	}
 	fmt.Fprintf(a.out, "now        %s\n", quorumText(p.Before))

@@ -57,7 +57,7 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
 	}
 	if cmd.Long != "" {
-		fmt.Fprint(w, "\n"+reflow(cmd.Long))
+		fmt.Fprint(w, "\n"+reflowText(cmd.Long))
 	}
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprint(w, "\nCommands:\n")
@@ -69,14 +69,14 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	}
 	global := cmd.Root().PersistentFlags()
 	var flags []*pflag.Flag
-	for _, f := range append(flagsOf(cmd.LocalFlags()), flagsOf(cmd.InheritedFlags())...) {
+	for _, f := range append(listFlagsOf(cmd.LocalFlags()), listFlagsOf(cmd.InheritedFlags())...) {
 		if global.Lookup(f.Name) != f && (all || f.Annotations[rareFlag] == nil) {
 			flags = append(flags, f)
 		}
 	}
 	writeFlags(w, "Flags", flags)
 	if all {
-		writeFlags(w, "Global flags", flagsOf(global))
+		writeFlags(w, "Global flags", listFlagsOf(global))
 		return
 	}
 	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
@@ -86,12 +86,12 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	}
 }
 
-// reflow wraps paragraphs at helpColumns. Paragraphs with an indented line stay unchanged.
-func reflow(text string) string {
+// reflowText wraps paragraphs at helpColumns. Paragraphs with an indented line stay unchanged.
+func reflowText(text string) string {
 	paragraphs := strings.Split(text, "\n\n")
 	for i, p := range paragraphs {
 		if !strings.HasPrefix(p, " ") && !strings.Contains(p, "\n ") {
-			paragraphs[i] = strings.Join(wrap(p, helpColumns), "\n")
+			paragraphs[i] = strings.Join(wrapText(p, helpColumns), "\n")
 		}
 	}
 	return strings.Join(paragraphs, "\n\n") + "\n"
@@ -114,7 +114,7 @@ func writeCommands(w io.Writer, root *cobra.Command, all bool) {
 	}
 	root.InitDefaultHelpFlag()
 	root.InitDefaultVersionFlag()
-	writeFlags(w, "Global flags", append(flagsOf(root.PersistentFlags()), root.Flags().Lookup("help"), root.Flags().Lookup("version")))
+	writeFlags(w, "Global flags", append(listFlagsOf(root.PersistentFlags()), root.Flags().Lookup("help"), root.Flags().Lookup("version")))
 	if !all {
 		fmt.Fprint(w, `
 More help:
@@ -150,10 +150,10 @@ p2pshare config KEY explains a setting. A flag overrides the environment
 (P2PSHARE_MAX_UP=10M), and that overrides config.toml.
 `)
 	cmd := &cobra.Command{}
-	allFlags(cmd)
+	addDaemonAndRelayFlags(cmd)
 	cmd.Flags().SortFlags = false
 	var daemon, relay, others []*pflag.Flag
-	for _, f := range flagsOf(cmd.Flags()) {
+	for _, f := range listFlagsOf(cmd.Flags()) {
 		switch key := strings.ReplaceAll(f.Name, "-", "_"); {
 		case slices.Contains(daemonKeys, key):
 			daemon = append(daemon, f)
@@ -179,7 +179,7 @@ func writeFlags(w io.Writer, title string, flags []*pflag.Flag) {
 	}
 }
 
-func flagsOf(set *pflag.FlagSet) (flags []*pflag.Flag) {
+func listFlagsOf(set *pflag.FlagSet) (flags []*pflag.Flag) {
 	set.VisitAll(func(f *pflag.Flag) { flags = append(flags, f) })
 	return flags
 }
@@ -225,7 +225,7 @@ func (a *app) helpCommand() *cobra.Command {
 		Example: "  p2pshare help get\n  p2pshare help first-steps",
 		Long: `Without arguments it lists all commands. p2pshare help manual lists the pages of
 the manual, and p2pshare help settings the settings of a peer.`,
-		Args: arguments("[COMMAND [SUBCOMMAND]]", 0, 2),
+		Args: expectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && !cmd.Parent().HasParent() {
 				switch args[0] {

@@ -14,7 +14,7 @@ import (
 
 // TestHelpListsEachCommandOnce parses the help as scripts do.
 func TestHelpListsEachCommandOnce(t *testing.T) {
-	root := new(app).root()
+	root := new(app).rootCommand()
 	root.InitDefaultHelpCmd() // Execute does this as well
 	var help strings.Builder
 	writeHelp(&help, root, false)
@@ -24,7 +24,7 @@ func TestHelpListsEachCommandOnce(t *testing.T) {
 	for _, line := range regexp.MustCompile(`(?m)^  [a-z][a-z-]*`).FindAllString(text, -1) {
 		listed[strings.TrimSpace(line)]++
 	}
-	for _, name := range append(namesOf(root), "help") {
+	for _, name := range append(subcommandNames(root), "help") {
 		if listed[name] != 1 {
 			t.Errorf("%s is listed %d times", name, listed[name])
 		}
@@ -63,7 +63,7 @@ func TestFirstScreenFitsASmallTerminal(t *testing.T) {
 func TestHelpFitsEightyColumns(t *testing.T) {
 	texts := map[string]string{"": runHelp(t), "help --all": runHelp(t, "help", "--all"), "help manual": runHelp(t, "help", "manual"),
 		"help settings": runHelp(t, "help", "settings")}
-	eachCommand(new(app).root(), func(cmd *cobra.Command) {
+	eachCommand(new(app).rootCommand(), func(cmd *cobra.Command) {
 		if cmd.HasParent() && !cmd.Hidden {
 			var help strings.Builder
 			writeHelp(&help, cmd, true)
@@ -105,7 +105,7 @@ func TestFlagsOfEarlierProgramsAreAccepted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root := new(app).root()
+	root := new(app).rootCommand()
 	root.InitDefaultHelpCmd()
 	checked := 0
 	for line := range strings.Lines(string(list)) {

@@ -50,11 +50,11 @@ func renderBlock(source []string, columns int) (block, rest []string) {
 		return block, source[min(end+1, len(source)):]
 	}
 	if title := strings.TrimLeft(first, "#"); title != first {
-		text, underline := inlineText(strings.TrimSpace(title)), "-"
+		text, underline := renderInlineText(strings.TrimSpace(title)), "-"
 		if strings.HasPrefix(first, "# ") {
 			underline = "="
 		}
-		return append(wrap(text, columns), strings.Repeat(underline, min(columnsOf(text), columns))), source[1:]
+		return append(wrapText(text, columns), strings.Repeat(underline, min(columnsOf(text), columns))), source[1:]
 	}
 	if listMark(first) != "" {
 		return renderList(source, columns)
@@ -64,10 +64,10 @@ func renderBlock(source []string, columns int) (block, rest []string) {
 		end++
 	}
 	if end > 1 && strings.HasPrefix(source[1], "|--") {
-		return table(tableRows(source[:end]), columns), source[end:]
+		return renderTable(parseTableRows(source[:end]), columns), source[end:]
 	}
-	if text := inlineText(strings.Join(source[:end], " ")); text != "" { // the text is empty if the paragraph has only an image
-		block = wrap(text, columns)
+	if text := renderInlineText(strings.Join(source[:end], " ")); text != "" { // the text is empty if the paragraph has only an image
+		block = wrapText(text, columns)
 	}
 	return block, source[max(end, 1):]
 }
@@ -113,12 +113,12 @@ func renderList(source []string, columns int) (block, rest []string) {
 			block = append(block, "")
 		}
 		lines := renderBlocks(item, columns-len(marks[i]), spaced)
-		block = append(block, indent(lines, marks[i], strings.Repeat(" ", len(marks[i])))...)
+		block = append(block, indentLines(lines, marks[i], strings.Repeat(" ", len(marks[i])))...)
 	}
 	return block, source
 }
 
-func indent(lines []string, first, others string) []string {
+func indentLines(lines []string, first, others string) []string {
 	for i, line := range lines {
 		if i > 0 {
 			first = others
@@ -128,8 +128,8 @@ func indent(lines []string, first, others string) []string {
 	return lines
 }
 
-// inlineText returns the text of a paragraph or table cell without markup. Code stays in backquotes.
-func inlineText(markdown string) string {
+// renderInlineText returns the text of a paragraph or table cell without markup. Code stays in backquotes.
+func renderInlineText(markdown string) string {
 	var b strings.Builder
 	for markdown != "" {
 		i := strings.IndexAny(markdown, "`*[!\\&")
@@ -137,15 +137,15 @@ func inlineText(markdown string) string {
 			break
 		}
 		b.WriteString(markdown[:i])
-		text, rest := inlineSpan(markdown[i:])
+		text, rest := renderInlineSpan(markdown[i:])
 		b.WriteString(text)
 		markdown = rest
 	}
 	return b.String() + markdown
 }
 
-// inlineSpan converts the markup at the beginning of markdown, and returns the text after it.
-func inlineSpan(markdown string) (text, rest string) {
+// renderInlineSpan converts the markup at the beginning of markdown, and returns the text after it.
+func renderInlineSpan(markdown string) (text, rest string) {
 	first, after := markdown[:1], markdown[1:]
 	switch first {
 	case "`":
@@ -158,7 +158,7 @@ func inlineSpan(markdown string) (text, rest string) {
 	case "[":
 		label, rest, found := strings.Cut(after, "](")
 		if to, rest, closed := strings.Cut(rest, ")"); found && closed && !strings.Contains(label, "]") {
-			return inlineText(label) + linkTarget(to), rest
+			return renderInlineText(label) + linkTarget(to), rest
 		}
 	case "!":
 		if strings.HasPrefix(after, "[") {
@@ -171,7 +171,7 @@ func inlineSpan(markdown string) (text, rest string) {
 			mark = "**"
 		}
 		if text, rest, found := strings.Cut(markdown[len(mark):], mark); found && !strings.HasPrefix(text, " ") {
-			return inlineText(text), rest
+			return renderInlineText(text), rest
 		}
 	case "\\":
 		if after != "" {
@@ -201,8 +201,8 @@ func linkTarget(to string) string {
 // cellMin is the minimum width of a table cell that is wrapped.
 const cellMin = 14
 
-// tableRows returns the cells of a table. Its second line separates the header.
-func tableRows(lines []string) (rows [][]string) {
+// parseTableRows returns the cells of a table. Its second line separates the header.
+func parseTableRows(lines []string) (rows [][]string) {
 	for i, line := range lines {
 		if i == 1 {
 			continue
@@ -210,19 +210,19 @@ func tableRows(lines []string) (rows [][]string) {
 		line = strings.ReplaceAll(strings.TrimSpace(line), `\|`, noBreakSpace)
 		var cells []string
 		for cell := range strings.SplitSeq(strings.TrimSuffix(strings.TrimPrefix(line, "|"), "|"), "|") {
-			cells = append(cells, inlineText(strings.ReplaceAll(strings.TrimSpace(cell), noBreakSpace, "|")))
+			cells = append(cells, renderInlineText(strings.ReplaceAll(strings.TrimSpace(cell), noBreakSpace, "|")))
 		}
 		rows = append(rows, cells)
 	}
 	return rows
 }
 
-// table renders a table with wrapped cells. If the columns would be too narrow, it renders each row as a
+// renderTable renders a table with wrapped cells. If the columns would be too narrow, it renders each row as a
 // list.
-func table(rows [][]string, columns int) (lines []string) {
+func renderTable(rows [][]string, columns int) (lines []string) {
 	widths := cellWidths(rows, columns)
 	if widths == nil {
-		return tableAsList(rows, columns)
+		return renderTableAsList(rows, columns)
 	}
 	spaced := slices.ContainsFunc(rows[1:], func(row []string) bool { return columnsOf(row[0]) > widths[0] })
 	for i, row := range rows {
@@ -232,7 +232,7 @@ func table(rows [][]string, columns int) (lines []string) {
 		if i > 1 && spaced {
 			lines = append(lines, "")
 		}
-		lines = append(lines, tableRow(row, widths)...)
+		lines = append(lines, renderTableRow(row, widths)...)
 		if i == 0 {
 			var rule []string
 			for _, w := range widths {
@@ -275,10 +275,10 @@ func cellWidths(rows [][]string, columns int) []int {
 	return widths
 }
 
-func tableRow(row []string, widths []int) (lines []string) {
+func renderTableRow(row []string, widths []int) (lines []string) {
 	cells, height := make([][]string, len(row)), 0
 	for i, cell := range row {
-		cells[i] = wrap(cell, widths[i])
+		cells[i] = wrapText(cell, widths[i])
 		height = max(height, len(cells[i]))
 	}
 	for y := range height {
@@ -295,13 +295,13 @@ func tableRow(row []string, widths []int) (lines []string) {
 	return lines
 }
 
-// tableAsList renders each row as its first cell, with the other cells and their headers indented below it.
-func tableAsList(rows [][]string, columns int) (lines []string) {
+// renderTableAsList renders each row as its first cell, with the other cells and their headers indented below it.
+func renderTableAsList(rows [][]string, columns int) (lines []string) {
 	for i, row := range rows[1:] {
 		if i > 0 {
 			lines = append(lines, "")
 		}
-		lines = append(lines, wrap(row[0], columns)...)
+		lines = append(lines, wrapText(row[0], columns)...)
 		for j, cell := range row[1:] {
 			if cell == "" {
 				continue
@@ -309,7 +309,7 @@ func tableAsList(rows [][]string, columns int) (lines []string) {
 			if header := rows[0][j+1]; header != "" {
 				cell = header + ": " + cell
 			}
-			lines = append(lines, indent(wrap(cell, columns-4), "  ", "    ")...)
+			lines = append(lines, indentLines(wrapText(cell, columns-4), "  ", "    ")...)
 		}
 	}
 	return lines

@@ -21,9 +21,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// checkWhat checks the name, link or ID that the user has given. If it is invalid, or has a petname that is
+// checkNameLinkOrID checks the name, link or ID that the user has given. If it is invalid, or has a petname that is
 // not in the trust book, the error has a hint.
-func checkWhat(cmd *cobra.Command, trust share.Trust, what string, literal bool) error {
+func checkNameLinkOrID(cmd *cobra.Command, trust share.Trust, what string, literal bool) error {
 	parsed, err := api.ParseWhat(what, literal)
 	if err == nil {
 		err = trust.Knows(parsed)
@@ -50,10 +50,10 @@ func checkWhat(cmd *cobra.Command, trust share.Trust, what string, literal bool)
 
 const petnameHint = "p2pshare trust PEER --as PETNAME gives a publisher a name of your own, for PETNAME/NAME"
 
-// checkWords returns an error if several arguments, joined by spaces, are the path of an existing file,
+// checkUnquotedPath returns an error if several arguments, joined by spaces, are the path of an existing file,
 // because the user probably forgot to quote it.
-func checkWords(cmd *cobra.Command, paths []string) error {
-	exists := existing(paths)
+func checkUnquotedPath(cmd *cobra.Command, paths []string) error {
+	exists := newExistsCheck(paths)
 	for i := 0; i+1 < len(paths); i++ {
 		if exists(paths[i]) {
 			continue
@@ -61,7 +61,7 @@ func checkWords(cmd *cobra.Command, paths []string) error {
 		for j := i + 2; j <= min(len(paths), i+wordsMax); j++ {
 			whole := strings.Join(paths[i:j], " ")
 			if _, err := os.Lstat(whole); err == nil {
-				return usageOf(cmd, "there is no %q, but there is %q", paths[i], whole).
+				return usageErrorOf(cmd, "there is no %q, but there is %q", paths[i], whole).
 					WithHint("a path with spaces needs quotes: %s %s", cmd.CommandPath(), quoteForShell(whole))
 			}
 		}
@@ -69,9 +69,9 @@ func checkWords(cmd *cobra.Command, paths []string) error {
 	return nil
 }
 
-// existing returns a function that reports whether a path exists. If there are many paths, it first reads the
+// newExistsCheck returns a function that reports whether a path exists. If there are many paths, it first reads the
 // directory that contains the first one, because a shell pattern usually names files of one directory.
-func existing(paths []string) func(path string) bool {
+func newExistsCheck(paths []string) func(path string) bool {
 	dir, listed := "", map[string]bool{}
 	if len(paths) >= wordsMax {
 		dir = filepath.Dir(paths[0])
@@ -129,7 +129,7 @@ func hintForPath(path string, err error) error {
 	if len(near) == 0 {
 		return err
 	}
-	return withHint(err, "did you mean "+quoteForShell(relative(filepath.Join(filepath.Dir(path), near[0])))+"?", fault.Failed)
+	return withHint(err, "did you mean "+quoteForShell(relativePath(filepath.Join(filepath.Dir(path), near[0])))+"?", fault.Failed)
 }
 
 // hintForShare adds a hint to the error for an argument that names no share: a share with a similar name, or
@@ -255,7 +255,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	e := usage("there is no command %q", args[0])
+	e := usageError("there is no command %q", args[0])
 	if hint := hintForWord(cmd, args[0]); hint != "" {
 		return e.WithHint("%s", hint)
 	}
@@ -290,7 +290,7 @@ func hintForWord(cmd *cobra.Command, word string) string {
 			return hint
 		}
 	}
-	if near := fault.Nearest(lower, namesOf(cmd)); len(near) > 0 {
+	if near := fault.Nearest(lower, subcommandNames(cmd)); len(near) > 0 {
 		return "did you mean " + strings.Join(near, " or ") + "?"
 	}
 	return ""
@@ -307,11 +307,11 @@ func hintForArgument(word string) string {
 	return ""
 }
 
-func quoteForShell(text string) string { return quoteFor(runtime.GOOS, share.Escape(text)) }
+func quoteForShell(text string) string { return quoteForOS(runtime.GOOS, share.Escape(text)) }
 
-// quoteFor returns text as one word for the shells of an operating system. cmd.exe and PowerShell have only double
+// quoteForOS returns text as one word for the shells of an operating system. cmd.exe and PowerShell have only double
 // quotes in common.
-func quoteFor(goos, text string) string {
+func quoteForOS(goos, text string) string {
 	special, windows := "_-./:,+=@%", goos == "windows"
 	if windows {
 		special = `_-./:+=\`
@@ -336,7 +336,7 @@ var unneededFlags = map[string]struct{ flags, why string }{
 }
 
 func flagError(cmd *cobra.Command, err error) error {
-	e := usageOf(cmd, "%s", err)
+	e := usageErrorOf(cmd, "%s", err)
 	if text := err.Error(); strings.Contains(text, "missing unit in duration") || strings.Contains(text, errSpan.Error()) {
 		return e.WithHint("write a time with its unit, for example 90s, 5m or 24h")
 	}
@@ -371,7 +371,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	return e
 }
 
-func namesOf(cmd *cobra.Command) (names []string) {
+func subcommandNames(cmd *cobra.Command) (names []string) {
 	for _, c := range cmd.Commands() {
 		if c.IsAvailableCommand() {
 			names = append(names, c.Name())

@@ -155,7 +155,7 @@ func TestCommandsEscapeHostileNames(t *testing.T) {
 			t.Errorf("%s takes %s, and is not tried with hostile names", name, takes)
 		}
 	}
-	walk((&app{}).root())
+	walk((&app{}).rootCommand())
 }
 
 // controlsTerminal reports whether a character could control a terminal.

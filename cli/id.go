@@ -24,9 +24,9 @@ With --words it prints four words that stand for this peer's ID, or for that of 
 They are easier to compare than an ID, and the web interface shows the same ones.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if words {
-				return arguments("at most one PEER", 0, 1)(cmd, args)
+				return expectArgs("at most one PEER", 0, 1)(cmd, args)
 			}
-			return arguments("", 0, 0)(cmd, args)
+			return expectArgs("", 0, 0)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if words {
@@ -46,7 +46,7 @@ They are easier to compare than an ID, and the web interface shows the same ones
 func (a *app) printID(_ context.Context, use *session) error {
 	hello := use.Hello()
 	if a.json {
-		a.emit(struct {
+		a.emitJSON(struct {
 			PeerID peer.ID  `json:"peer_id"`
 			Addrs  []string `json:"addrs"`
 		}{hello.PeerID, hello.Addrs})
@@ -69,7 +69,7 @@ func (a *app) printWords(use *session, args []string) (err error) {
 		}
 	}
 	words := share.DeviceWords(p)
-	a.result(struct {
+	a.printResult(struct {
 		PeerID peer.ID  `json:"peer_id"`
 		Words  []string `json:"words"`
 	}{p, words}, "%s", strings.Join(words, " "))
@@ -80,7 +80,7 @@ func (a *app) printWords(use *session, args []string) (err error) {
 func (a *app) noteWords(format string, p peer.ID) {
 	if isTerminal(a.io.Out) && !a.quiet {
 		a.out.Flush() // the note belongs below the ID; the command reports an error of the output when it ends
-		a.note(format, strings.Join(share.DeviceWords(p), " "))
+		a.printNote(format, strings.Join(share.DeviceWords(p), " "))
 	}
 }
 
@@ -92,7 +92,7 @@ func (a *app) printName(text string) error {
 	key := hex.EncodeToString(name.Key())
 	cid := share.KeyCID(name.Key())
 	if a.json {
-		a.emit(struct {
+		a.emitJSON(struct {
 			Name   share.Name `json:"name"`
 			Lookup string     `json:"lookup"`
 			Key    string     `json:"key"`

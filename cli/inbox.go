@@ -39,7 +39,7 @@ accepted or refused automatically.`,
 	acceptCmd := &cobra.Command{
 		Use:   "accept [ID…]",
 		Short: "Accept offers; without an ID, the only one that waits",
-		Args:  arguments("IDs", 0, -1),
+		Args:  expectArgs("IDs", 0, -1),
 		RunE:  func(cmd *cobra.Command, ids []string) error { return a.runInboxAccept(cmd, ids, accept) },
 	}
 	acceptCmd.Flags().StringVarP(&accept.Dir, "output", "o", "", "save in this `DIR` (default: that of the setting folder)")
@@ -47,7 +47,7 @@ accepted or refused automatically.`,
 	cmd.AddCommand(acceptCmd, &cobra.Command{
 		Use:   "decline ID…",
 		Short: "Decline offers, or remove ended ones from the list",
-		Args:  arguments("at least one ID", 1, -1),
+		Args:  expectArgs("at least one ID", 1, -1),
 		RunE: func(cmd *cobra.Command, ids []string) error {
 			return a.changeOffers(cmd, needHome, ids, func(ctx context.Context, use *session, id string) (*offers.OfferChanged, error) {
 				return use.ChangeInbox(ctx, "decline", offers.InboxRequest{ID: id})
@@ -56,7 +56,7 @@ accepted or refused automatically.`,
 	}, &cobra.Command{
 		Use:   "end ID…",
 		Short: "Cancel offers that were sent from here or left here",
-		Args:  arguments("at least one ID", 1, -1),
+		Args:  expectArgs("at least one ID", 1, -1),
 		RunE: func(cmd *cobra.Command, ids []string) error {
 			// another peer may have to delete what was left there
 			return a.changeOffers(cmd, needNetwork, ids, func(ctx context.Context, use *session, id string) (*offers.OfferChanged, error) {
@@ -76,7 +76,7 @@ func (a *app) noteOffers(ctx context.Context, s *settings, library *share.Librar
 				continue
 			}
 			if waiting[o.ID] = true; !noted[o.ID] {
-				a.note("%s sends %s; to accept it, run p2pshare inbox accept %s", who(share.ReadTrust(s.home), o.From, o.Alias), offerText(o), o.ID)
+				a.printNote("%s sends %s; to accept it, run p2pshare inbox accept %s", nameWithID(share.ReadTrust(s.home), o.From, o.Alias), offerText(o), o.ID)
 			}
 		}
 		noted = waiting
@@ -90,7 +90,7 @@ func (a *app) noteOffers(ctx context.Context, s *settings, library *share.Librar
 
 func (a *app) runInboxAccept(cmd *cobra.Command, ids []string, req offers.InboxRequest) (err error) {
 	if req.Dir != "" {
-		if req.Dir, err = absolute(req.Dir); err != nil {
+		if req.Dir, err = absolutePath(req.Dir); err != nil {
 			return err
 		}
 	}
@@ -101,7 +101,7 @@ func (a *app) runInboxAccept(cmd *cobra.Command, ids []string, req offers.InboxR
 			return nil, err
 		}
 		if use.own != nil {
-			a.note("it is downloaded while a peer runs: start p2pshare daemon, or p2pshare receive")
+			a.printNote("it is downloaded while a peer runs: start p2pshare daemon, or p2pshare receive")
 		}
 		a.printText(changed.Text)
 		return changed, nil
@@ -121,7 +121,7 @@ func (a *app) changeOffers(cmd *cobra.Command, need need, ids []string, change f
 			}
 		}
 		if len(ids) == 0 {
-			id, err := onlyWaiting(known, use.Hello().PeerID)
+			id, err := onlyWaitingOffer(known, use.Hello().PeerID)
 			if err != nil {
 				return err
 			}
@@ -129,23 +129,23 @@ func (a *app) changeOffers(cmd *cobra.Command, need need, ids []string, change f
 		}
 		for _, id := range ids {
 			if id == "" { // an unset shell variable causes an empty ID, which would match every offer
-				a.report(usageOf(cmd, "an empty ID"))
+				a.reportError(usageErrorOf(cmd, "an empty ID"))
 				continue
 			}
 			changed, err := change(ctx, use, completeID(known, id))
 			switch {
-			case err != nil && (ctx.Err() != nil || daemonStopped(err)):
+			case err != nil && (ctx.Err() != nil || isDaemonStopped(err)):
 				return err
 			case err != nil:
-				a.report(err) // continue with the other offers
+				a.reportError(err) // continue with the other offers
 			case a.json:
-				a.emit(changed)
+				a.emitJSON(changed)
 			case changed.State == share.OfferAccepted && changed.Count > 0:
-				a.say("accepted  %s, into %s", offerText(changed.Offer), share.Escape(changed.Dir))
+				a.printInfo("accepted  %s, into %s", offerText(changed.Offer), share.Escape(changed.Dir))
 			default:
-				a.say("%-8s  %s", changed.State, offerText(changed.Offer))
+				a.printInfo("%-8s  %s", changed.State, offerText(changed.Offer))
 				if changed.State == share.OfferEnded && changed.Problem != "" {
-					a.note("warning: %s", fault.OneLine(changed.Problem))
+					a.printNote("warning: %s", fault.OneLine(changed.Problem))
 				}
 			}
 		}
@@ -153,7 +153,7 @@ func (a *app) changeOffers(cmd *cobra.Command, need need, ids []string, change f
 	})
 }
 
-func onlyWaiting(known []share.Offer, self peer.ID) (id string, err error) {
+func onlyWaitingOffer(known []share.Offer, self peer.ID) (id string, err error) {
 	for _, o := range known {
 		if o.State != share.OfferWaiting || o.From == self {
 			continue
@@ -194,24 +194,24 @@ func (a *app) printOffers(trust share.Trust, list func(func(share.Offer, error) 
 		}
 		empty = false
 		if a.json {
-			a.emitLine(o)
+			a.bufferJSON(o)
 		} else {
 			fmt.Fprintln(a.out, line(trust, o))
 		}
 	}
 	if empty {
-		a.say("%s", none)
+		a.printInfo("%s", none)
 	}
 	return nil
 }
 
 func inboxLine(trust share.Trust, o share.Offer) string {
-	return offerLine(o) + "  from " + senderOf(trust, o) + offerAfter(o)
+	return offerLine(o) + "  from " + senderOf(trust, o) + offerSuffix(o)
 }
 
 func sentLine(trust share.Trust, o share.Offer) string {
 	if o.Sealed {
-		return offerLine(o) + sealedText(trust, o) + offerAfter(o)
+		return offerLine(o) + sealedText(trust, o) + offerSuffix(o)
 	}
 	var to []string
 	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
@@ -221,7 +221,7 @@ func sentLine(trust share.Trust, o share.Offer) string {
 		if t.Peer == "" { // received in a browser
 			to = append(to, t.Alias)
 		} else {
-			to = append(to, who(trust, t.Peer, t.Alias))
+			to = append(to, nameWithID(trust, t.Peer, t.Alias))
 		}
 	}
 	if more := len(o.Takers) - takersShown; more > 0 {
@@ -229,7 +229,7 @@ func sentLine(trust share.Trust, o share.Offer) string {
 	}
 	switch {
 	case o.To != "" && to == nil:
-		to = append(to, who(trust, o.To, ""))
+		to = append(to, nameWithID(trust, o.To, ""))
 	case o.Code != "" && (to == nil || o.Left > 0):
 		to = append(to, o.Code)
 	}
@@ -237,23 +237,23 @@ func sentLine(trust share.Trust, o share.Offer) string {
 	if o.Receive {
 		direction = "  from "
 	}
-	return offerLine(o) + direction + strings.Join(to, ", ") + offerAfter(o)
+	return offerLine(o) + direction + strings.Join(to, ", ") + offerSuffix(o)
 }
 
 // sealedText returns where a sealed offer is stored and its code, or for whom this peer stores it.
 func sealedText(trust share.Trust, o share.Offer) string {
-	if storedForOther(o) {
-		return "  for " + who(trust, o.From, o.Alias)
+	if isStoredForOther(o) {
+		return "  for " + nameWithID(trust, o.From, o.Alias)
 	}
-	text := "  at " + who(trust, o.Holder, "")
+	text := "  at " + nameWithID(trust, o.Holder, "")
 	if _, err := share.ParseCode(o.Code); err == nil { // an ended offer has only the number
 		text = "  to " + o.Code + text
 	}
 	return text
 }
 
-// storedForOther reports whether another peer has left an offer here, which this peer can't read.
-func storedForOther(o share.Offer) bool { return o.Sealed && len(o.Items) == 0 && o.Text == "" }
+// isStoredForOther reports whether another peer has left an offer here, which this peer can't read.
+func isStoredForOther(o share.Offer) bool { return o.Sealed && len(o.Items) == 0 && o.Text == "" }
 
 // takersShown limits the number of receivers that are named in one line.
 const takersShown = 3
@@ -262,7 +262,7 @@ func offerLine(o share.Offer) string {
 	return fmt.Sprintf("%s  %-9s  %s", o.ID, o.State, offerText(o))
 }
 
-func offerAfter(o share.Offer) string {
+func offerSuffix(o share.Offer) string {
 	text := ""
 	if o.State.Open() || o.State == share.OfferLeft {
 		text = "  until " + offers.Clock(o.Expires, time.Now())

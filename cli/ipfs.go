@@ -10,13 +10,13 @@ import (
 
 func (s *settings) parseIPFSPeers() error {
 	if s.ipfs && s.noDHT && s.values["ipfs"].isFlag() && s.values["no_dht"].isFlag() {
-		return usage("--ipfs and --no-dht exclude each other")
+		return usageError("--ipfs and --no-dht exclude each other")
 	}
 	v := s.values["ipfs_peer"]
 	if len(v.texts) == 0 && v.from != "default" {
 		// An unset shell variable causes an empty value. Using the built-in peers instead would be wrong,
 		// because the user wanted other ones.
-		return s.invalid("ipfs_peer", "", errors.New("it is empty"))
+		return s.invalidValueError("ipfs_peer", "", errors.New("it is empty"))
 	}
 	var addrs []ma.Multiaddr
 	if err := parseList(s, "ipfs_peer", &addrs, parseIPFSPeer); err != nil {

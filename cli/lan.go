@@ -25,13 +25,13 @@ second.
 If the network blocks multicast, --probe contacts each address of a range, and
 --peer IP:PORT a single peer. p2pshare doctor detects this.`,
 		Example: "  p2pshare lan\n  p2pshare lan --watch\n  p2pshare lan --probe 192.168.1.0/24",
-		Args:    arguments("", 0, 0),
+		Args:    expectArgs("", 0, 0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runLAN(cmd, req) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&req.Watch, "watch", false, "keep running, and show peers that arrive, change or leave")
 	flags.StringVar(&req.Range, "probe", "", "contact each address of this private `CIDR` range, a thousand a second")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -39,20 +39,20 @@ func (a *app) runLAN(cmd *cobra.Command, req control.ProbeRequest) error {
 	if req.Range != "" {
 		r, err := netip.ParsePrefix(req.Range)
 		if err != nil {
-			return usageOf(cmd, "--probe %q is not a range of addresses", req.Range).WithHint("write it like 192.168.1.0/24")
+			return usageErrorOf(cmd, "--probe %q is not a range of addresses", req.Range).WithHint("write it like 192.168.1.0/24")
 		}
 		if err := node.CheckProbe(r); err != nil {
-			return usageOf(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
+			return usageErrorOf(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
 		}
 	}
 	s, err := a.readSettings(cmd)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	if req.Watch {
-		a.note("watching until Ctrl-C")
+		a.printNote("watching until Ctrl-C")
 	}
 	err = a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
 		return a.printNeighbors(use.Neighbors(ctx, req), req.Watch)
@@ -73,15 +73,15 @@ func (a *app) printNeighbors(lines func(func(control.Neighbor, error) bool), wat
 		none = false
 		switch {
 		case a.json && watch:
-			a.emit(&n)
+			a.emitJSON(&n)
 		case a.json:
-			a.emitLine(n)
+			a.bufferJSON(n)
 		default:
 			a.printNeighbor(n, &marks)
 		}
 	}
 	if none && !watch {
-		a.note("no peer on the local network answers; p2pshare doctor finds out why")
+		a.printNote("no peer on the local network answers; p2pshare doctor finds out why")
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (a *app) printNeighbor(n control.Neighbor, marks *nameWarnings) {
 	}
 	fmt.Fprintf(a.out, "%s%s  %s  %s\n", stateMarks[n.State], aliasText(n.Name), n.Peer, what)
 	for _, sh := range n.First {
-		fmt.Fprintf(a.out, "%11s  %s  %s%s\n", size(sh.Size), sh.ID.Short(), nameText(sh.Name, sh.Kind), marks.warningFor(sh.Name)+noteText(sh.Note))
+		fmt.Fprintf(a.out, "%11s  %s  %s%s\n", sizeText(sh.Size), sh.ID.Short(), nameText(sh.Name, sh.Kind), marks.warningFor(sh.Name)+noteText(sh.Note))
 	}
 	if more := n.Shares - len(n.First); more > 0 && len(n.First) > 0 {
 		fmt.Fprintf(a.out, "%11s  and %d more\n", "", more)

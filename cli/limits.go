@@ -21,16 +21,16 @@ The space for copies that this peer keeps for groups is not changed here, becaus
 the groups plan with it: p2pshare group set --capacity changes it permanently.`,
 		Example: "  p2pshare limits\n  p2pshare limits --max-up 2M\n  p2pshare limits --max-up 0 --max-down 10M --cache-max 500M",
 		Args: func(cmd *cobra.Command, args []string) error {
-			return withHint(arguments("", 0, 0)(cmd, args), "p2pshare limits --max-up RATE, --max-down RATE or --cache-max SIZE", fault.Usage)
+			return withHint(expectArgs("", 0, 0)(cmd, args), "p2pshare limits --max-up RATE, --max-down RATE or --cache-max SIZE", fault.Usage)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.readSettings(cmd) // also checks the rates
 			if err != nil {
 				return err
 			}
-			req := control.LimitsRequest{MaxUp: ifSet(cmd, "max-up", &s.maxUp), MaxDown: ifSet(cmd, "max-down", &s.maxDown),
-				CacheMax: ifSet(cmd, "cache-max", &s.cacheMax)}
-			return a.withRunning(cmd, func(ctx context.Context, c *control.Client) error {
+			req := control.LimitsRequest{MaxUp: valueIfFlagSet(cmd, "max-up", &s.maxUp), MaxDown: valueIfFlagSet(cmd, "max-down", &s.maxDown),
+				CacheMax: valueIfFlagSet(cmd, "cache-max", &s.cacheMax)}
+			return a.withRunningDaemon(cmd, func(ctx context.Context, c *control.Client) error {
 				limits, err := c.Limits(ctx, req)
 				if err == nil {
 					a.printLimits(limits)
@@ -47,14 +47,14 @@ the groups plan with it: p2pshare group set --capacity changes it permanently.`,
 
 func (a *app) printLimits(limits *control.Limits) {
 	if a.json {
-		a.emit(limits)
+		a.emitJSON(limits)
 		return
 	}
-	a.say("max_up    %s", limitText(limits.MaxUp))
-	a.say("max_down  %s", limitText(limits.MaxDown))
-	a.say("cache     %s", size(limits.CacheMax))
+	a.printInfo("max_up    %s", limitText(limits.MaxUp))
+	a.printInfo("max_down  %s", limitText(limits.MaxDown))
+	a.printInfo("cache     %s", sizeText(limits.CacheMax))
 	if limits.StoreMax > 0 {
-		a.say("store     %s, by group set --capacity", size(limits.StoreMax))
+		a.printInfo("store     %s, by group set --capacity", sizeText(limits.StoreMax))
 	}
 }
 

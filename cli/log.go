@@ -25,7 +25,7 @@ const logMax = 16 << 20
 func (a *app) openLog(s *settings) (closeLog func() error, err error) {
 	nothing := func() error { return nil }
 	if s.logFile == "" && s.logLevel == nil {
-		return nothing, nil // a.logger() then creates a logger, depending on -v
+		return nothing, nil // a.ownLogger then creates a logger, depending on -v
 	}
 	level := a.logLevel()
 	if s.logLevel != nil {
@@ -127,17 +127,17 @@ type foldingHandler struct {
 }
 
 func newLogger(to io.Writer, level slog.Level) *slog.Logger {
-	return slog.New(newFolding(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level})))
+	return slog.New(newFoldingHandler(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level})))
 }
 
-func newFolding(h slog.Handler) slog.Handler {
+func newFoldingHandler(h slog.Handler) slog.Handler {
 	return &foldingHandler{h, "", &foldedLines{byKey: map[string]*foldedLine{}}}
 }
 
 // foldedLines is shared by a handler and the handlers derived from it.
 type foldedLines struct {
 	mu       sync.Mutex             // guards the fields below
-	byKey    map[string]*foldedLine // remembered lines by their key; see keyOf
+	byKey    map[string]*foldedLine // remembered lines by their key; see foldingKeyOf
 	variants limit.Counter[string]  // number of remembered lines per message
 }
 
@@ -167,7 +167,7 @@ func (f *foldingHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelInfo {
 		return f.Handler.Handle(ctx, r)
 	}
-	over, now := f.lines.add(f, r)
+	over, now := f.lines.countLine(f, r)
 	for _, x := range over {
 		x.lastSkipped.AddAttrs(slog.Int("times", x.skipped))
 		if err := x.by.Handler.Handle(ctx, x.lastSkipped); err != nil {
@@ -180,9 +180,9 @@ func (f *foldingHandler) Handle(ctx context.Context, r slog.Record) error {
 	return f.Handler.Handle(ctx, r)
 }
 
-// add counts a line. It returns the lines whose repetitions must now be logged, and whether to log this line
+// countLine counts a line. It returns the lines whose repetitions must now be logged, and whether to log this line
 // itself.
-func (l *foldedLines) add(by *foldingHandler, r slog.Record) (over []foldedLine, now bool) {
+func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (over []foldedLine, now bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key, x := range l.byKey {
@@ -195,7 +195,7 @@ func (l *foldedLines) add(by *foldingHandler, r slog.Record) (over []foldedLine,
 		delete(l.byKey, key)
 		l.variants.Leave(x.message)
 	}
-	key := by.attrs + keyOf(r)
+	key := by.attrs + foldingKeyOf(r)
 	if l.byKey[key] == nil && l.variants[r.Message] >= foldVariants {
 		key = r.Message // all further lines with this message share one key
 	}
@@ -211,8 +211,8 @@ func (l *foldedLines) add(by *foldingHandler, r slog.Record) (over []foldedLine,
 	return over, true
 }
 
-// keyOf returns the text of a log record without its numbers.
-func keyOf(r slog.Record) string {
+// foldingKeyOf returns the text of a log record without its numbers.
+func foldingKeyOf(r slog.Record) string {
 	var b strings.Builder
 	b.WriteString(r.Level.String() + " " + r.Message)
 	r.Attrs(func(a slog.Attr) bool {

@@ -20,22 +20,22 @@ func (a *app) lsCommand() *cobra.Command {
 		Long: `Without WHAT it lists what this peer shares, and whether the files have changed on
 the disk. With WHAT it lists the files in that directory, which this peer or
 another one shares.`,
-		Args: arguments("at most one WHAT", 0, 1),
+		Args: expectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := a.readSettings(cmd)
 			if err != nil {
 				return err
 			}
-			ctx, cancel := deadline(cmd.Context(), s.timeout)
+			ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 			defer cancel()
 			if len(args) == 0 {
-				a.noteTrust(s.home)
+				a.noteBrokenTrustBook(s.home)
 				return a.withPeer(ctx, s, needHome, func(ctx context.Context, use *session) error {
 					return a.listShares(ctx, use, share.ReadTrust(s.home))
 				})
 			}
 			isName := literal || share.LooksLikeCode(args[0]) // the peer refuses a code if it shares nothing of this name
-			if err := checkWhat(cmd, share.ReadTrust(s.home), args[0], isName); err != nil {
+			if err := checkNameLinkOrID(cmd, share.ReadTrust(s.home), args[0], isName); err != nil {
 				return err
 			}
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.peersToAsk()}
@@ -45,7 +45,7 @@ another one shares.`,
 		},
 	}
 	cmd.Flags().BoolVar(&literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -54,7 +54,7 @@ func (a *app) listShares(ctx context.Context, use *session, trust share.Trust) e
 	listed := false
 	defer func() {
 		if listed && use.own != nil {
-			a.note("no peer is running, so nobody can download this now; p2pshare daemon shares it")
+			a.printNote("no peer is running, so nobody can download this now; p2pshare daemon shares it")
 		}
 	}()
 	return printLines(a, use.Shares(ctx), "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {
@@ -69,7 +69,7 @@ func (a *app) listShares(ctx context.Context, use *session, trust share.Trust) e
 func printLines[T any](a *app, lines iter.Seq2[T, error], none string, format func(T) string) error {
 	printed := false
 	for l, err := range lines {
-		if daemonStopped(err) && printed {
+		if isDaemonStopped(err) && printed {
 			return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("run the same command again")
 		}
 		if err != nil {
@@ -77,25 +77,25 @@ func printLines[T any](a *app, lines iter.Seq2[T, error], none string, format fu
 		}
 		printed = true
 		if a.json {
-			a.emitLine(l)
+			a.bufferJSON(l)
 		} else {
 			fmt.Fprintln(a.out, format(l))
 		}
 	}
 	if !printed && none != "" && !a.json {
-		a.note("%s", none)
+		a.printNote("%s", none)
 	}
 	return nil
 }
 
 func shareLine(l control.Listed, trust share.Trust) string {
-	line := fmt.Sprintf("%9s  %-8s  %s  %s  %s", size(l.Size), l.State, l.ID.Short(), nameText(l.Name, l.Kind), share.Escape(l.Path)) + scopeText(l, trust)
+	line := fmt.Sprintf("%9s  %-8s  %s  %s  %s", sizeText(l.Size), l.State, l.ID.Short(), nameText(l.Name, l.Kind), share.Escape(l.Path)) + scopeText(l, trust)
 	switch w := l.Watch; {
 	case w == nil:
 	case w.Problem != "":
 		line += "  (watched; " + w.Problem + ")"
 	case w.Running && !w.Events && !w.Scanned.IsZero():
-		line += fmt.Sprintf("  (watched; scanned every %s)", span(w.Every))
+		line += fmt.Sprintf("  (watched; scanned every %s)", spanText(w.Every))
 	default:
 		line += "  (watched)"
 	}
@@ -111,7 +111,7 @@ func scopeText(l control.Listed, trust share.Trust) string {
 	case l.Kept:
 		return "  (for you only)"
 	case l.Scope.To != "":
-		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(nameInFull(trust)))
+		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(fullNameFunc(trust)))
 	}
 	if l.Scope.LANOnly {
 		limits = append(limits, "lan only")
@@ -127,7 +127,7 @@ func scopeText(l control.Listed, trust share.Trust) string {
 
 func entryLine(l control.Listed) string {
 	if l.Kind == share.KindDir {
-		return fmt.Sprintf("%9s  %8s  %s/%s", "-", "", share.Escape(l.Path), mixedWarning(l.Path))
+		return fmt.Sprintf("%9s  %8s  %s/%s", "-", "", share.Escape(l.Path), mixedScriptsWarning(l.Path))
 	}
-	return fmt.Sprintf("%9s  %s  %s%s", size(l.Size), l.ID.Short(), share.Escape(l.Path), mixedWarning(l.Path))
+	return fmt.Sprintf("%9s  %s  %s%s", sizeText(l.Size), l.ID.Short(), share.Escape(l.Path), mixedScriptsWarning(l.Path))
 }

@@ -19,10 +19,10 @@ func (a *app) manCommand() *cobra.Command {
 		Long: `The pages are for man(1). With --dir it writes the pages of all commands into an
 existing directory, for example share/man/man1.`,
 		Example: "  p2pshare man get | man -l -\n  p2pshare man --dir ~/.local/share/man/man1",
-		Args:    arguments("[COMMAND [SUBCOMMAND]]", 0, 2),
+		Args:    expectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" && len(args) > 0 {
-				return usageOf(cmd, "--dir writes the pages of all commands")
+				return usageErrorOf(cmd, "--dir writes the pages of all commands")
 			}
 			if dir != "" {
 				return a.writeManPages(cmd.Root(), dir)
@@ -45,12 +45,12 @@ existing directory, for example share/man/man1.`,
 func manName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
 
 func (a *app) writeManPages(root *cobra.Command, dir string) error {
-	for _, cmd := range documented(root) {
+	for _, cmd := range documentedCommands(root) {
 		path := filepath.Join(dir, manName(cmd)+".1")
 		if err := os.WriteFile(path, []byte(manPage(cmd)), 0o644); err != nil {
 			return err
 		}
-		a.say("%s", path)
+		a.printInfo("%s", path)
 	}
 	return nil
 }
@@ -59,43 +59,43 @@ func (a *app) writeManPages(root *cobra.Command, dir string) error {
 func manPage(cmd *cobra.Command) string {
 	cmd.InitDefaultHelpFlag()
 	var b strings.Builder
-	fmt.Fprintf(&b, ".TH %s 1 \"\" \"p2pshare %s\" \"p2pshare\"\n", roffWord(strings.ToUpper(manName(cmd))), roff(cmd.Root().Version))
-	fmt.Fprintf(&b, ".SH NAME\n%s \\- %s\n", roff(manName(cmd)), roff(cmd.Short))
+	fmt.Fprintf(&b, ".TH %s 1 \"\" \"p2pshare %s\" \"p2pshare\"\n", quoteRoffWord(strings.ToUpper(manName(cmd))), escapeRoff(cmd.Root().Version))
+	fmt.Fprintf(&b, ".SH NAME\n%s \\- %s\n", escapeRoff(manName(cmd)), escapeRoff(cmd.Short))
 	use := cmd.UseLine()
 	if !cmd.HasParent() {
 		use = "p2pshare COMMAND [ARGUMENT…] [flags]"
 	}
-	fmt.Fprintf(&b, ".SH SYNOPSIS\n.nf\n%s\n.fi\n", roff(use))
+	fmt.Fprintf(&b, ".SH SYNOPSIS\n.nf\n%s\n.fi\n", escapeRoff(use))
 	if text := cmd.Long; text != "" {
-		fmt.Fprintf(&b, ".SH DESCRIPTION\n%s\n", strings.ReplaceAll(roff(text), "\n\n", "\n.PP\n"))
+		fmt.Fprintf(&b, ".SH DESCRIPTION\n%s\n", strings.ReplaceAll(escapeRoff(text), "\n\n", "\n.PP\n"))
 	}
 	if cmd.HasExample() {
-		fmt.Fprintf(&b, ".SH EXAMPLES\n.nf\n%s\n.fi\n", roff(cmd.Example))
+		fmt.Fprintf(&b, ".SH EXAMPLES\n.nf\n%s\n.fi\n", escapeRoff(cmd.Example))
 	}
 	if cmd.HasAvailableSubCommands() {
 		b.WriteString(".SH COMMANDS\n")
 		for _, sub := range cmd.Commands() {
 			if sub.IsAvailableCommand() {
-				fmt.Fprintf(&b, ".TP\n.B %s\n%s\n", roffWord(sub.Name()), roff(sub.Short))
+				fmt.Fprintf(&b, ".TP\n.B %s\n%s\n", quoteRoffWord(sub.Name()), escapeRoff(sub.Short))
 			}
 		}
 	}
-	roffFlags(&b, "OPTIONS", cmd.NonInheritedFlags())
-	roffFlags(&b, "GLOBAL OPTIONS", cmd.InheritedFlags())
+	writeRoffFlags(&b, "OPTIONS", cmd.NonInheritedFlags())
+	writeRoffFlags(&b, "GLOBAL OPTIONS", cmd.InheritedFlags())
 	b.WriteString(".SH EXIT STATUS\n")
 	for _, c := range fault.Codes {
-		fmt.Fprintf(&b, ".TP\n.B %d\n%s\n", c.Code, roff(c.Meaning))
+		fmt.Fprintf(&b, ".TP\n.B %d\n%s\n", c.Code, escapeRoff(c.Meaning))
 	}
 	b.WriteString(".SH SEE ALSO\n")
 	if cmd.HasParent() {
-		fmt.Fprintf(&b, ".BR %s (1)\n", roffWord(manName(cmd.Parent())))
+		fmt.Fprintf(&b, ".BR %s (1)\n", quoteRoffWord(manName(cmd.Parent())))
 	} else {
-		fmt.Fprintf(&b, "%s\n", roff("p2pshare help COMMAND, and p2pshare man COMMAND."))
+		fmt.Fprintf(&b, "%s\n", escapeRoff("p2pshare help COMMAND, and p2pshare man COMMAND."))
 	}
 	return b.String()
 }
 
-func roffFlags(b *strings.Builder, title string, flags *pflag.FlagSet) {
+func writeRoffFlags(b *strings.Builder, title string, flags *pflag.FlagSet) {
 	if !flags.HasAvailableFlags() {
 		return
 	}
@@ -112,12 +112,12 @@ func roffFlags(b *strings.Builder, title string, flags *pflag.FlagSet) {
 		if kind != "" {
 			name += " " + kind
 		}
-		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", roff(name), roff(usage))
+		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", escapeRoff(name), escapeRoff(usage))
 	})
 }
 
-// roff escapes text, which may have several lines.
-func roff(text string) string {
+// escapeRoff escapes text, which may have several lines.
+func escapeRoff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`).Replace(strings.TrimRight(text, "\n"))
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
@@ -128,7 +128,9 @@ func roff(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-func roffWord(text string) string { return `"` + strings.ReplaceAll(roff(text), `"`, `\(dq`) + `"` }
+func quoteRoffWord(text string) string {
+	return `"` + strings.ReplaceAll(escapeRoff(text), `"`, `\(dq`) + `"`
+}
 
 // shells lists the path of each shell's completion script below a prefix such as /usr/local.
 // PowerShell loads no scripts automatically, so the user's profile must do it.
@@ -143,10 +145,10 @@ var shells = []struct{ name, path string }{
 // program: manual pages, completion scripts and systemd units. The keys of the map are
 // paths below a prefix such as /usr/local.
 func Packaged(version string) (map[string]string, error) {
-	root := (&app{}).root()
+	root := (&app{}).rootCommand()
 	root.Version = version
 	files := map[string]string{}
-	for _, cmd := range documented(root) {
+	for _, cmd := range documentedCommands(root) {
 		files["share/man/man1/"+manName(cmd)+".1"] = manPage(cmd)
 	}
 	for _, shell := range shells {
@@ -160,7 +162,7 @@ func Packaged(version string) (map[string]string, error) {
 		"lib/systemd/user/" + unitName:   {packaged: true},
 		"lib/systemd/system/" + unitName: {packaged: true, system: true, home: systemHome, settings: []string{"P2PSHARE_FOLDER=" + systemFolder}},
 	} {
-		unit, err := v.unit("p2pshare") // systemd finds the program in PATH
+		unit, err := v.unitText("p2pshare") // systemd finds the program in PATH
 		if err != nil {
 			return nil, err
 		}
@@ -169,11 +171,11 @@ func Packaged(version string) (map[string]string, error) {
 	return files, nil
 }
 
-func documented(cmd *cobra.Command) []*cobra.Command {
+func documentedCommands(cmd *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{cmd}
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() {
-			all = append(all, documented(sub)...)
+			all = append(all, documentedCommands(sub)...)
 		}
 	}
 	return all

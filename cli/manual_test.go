@@ -83,7 +83,7 @@ var (
 var othersFlags = map[string]string{"--strip-components": "tar ", "--now": "systemctl ", "--user": "ctl ", "--network": "docker run ", "--ignore-missing": "sha256sum "}
 
 func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
-	root := (&app{out: bufio.NewWriter(&bytes.Buffer{})}).root()
+	root := (&app{out: bufio.NewWriter(&bytes.Buffer{})}).rootCommand()
 	flags := map[string]bool{"--help": true, "--version": true}
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -124,7 +124,7 @@ func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 }
 
 func TestHelpShowsThePagesOfTheManual(t *testing.T) {
-	root := (&app{out: bufio.NewWriter(&bytes.Buffer{})}).root()
+	root := (&app{out: bufio.NewWriter(&bytes.Buffer{})}).rootCommand()
 	for _, topic := range manual.Topics() {
 		if c, _, err := root.Find([]string{topic}); err == nil && c != root {
 			t.Errorf("%s is a command, too: help would hide it", topic)

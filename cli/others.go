@@ -23,7 +23,7 @@ func (a *app) finishForOthers(ctx context.Context, peer *control.Server) {
 	for noted := ""; what != ""; what, changed = peer.NextForOthers() {
 		if what != noted {
 			noted = what
-			a.note("still %s for another command; Ctrl-C ends that too", what)
+			a.printNote("still %s for another command; Ctrl-C ends that too", what)
 		}
 		select {
 		case <-changed:
@@ -40,7 +40,7 @@ func (a *app) holdPeer(ctx context.Context, own *ownPeer, what string, fn func(c
 	fn(ctx)
 	end()
 	if own.control.IsReplaced() {
-		a.note("a daemon starts, and continues this")
+		a.printNote("a daemon starts, and continues this")
 	}
 }
 

@@ -23,8 +23,8 @@ import (
 // printed. Requested data, such as a listing or an ID, is always printed. Text from other peers is escaped by
 // share.Escape.
 
-// say prints a line that confirms an action.
-func (a *app) say(format string, args ...any) {
+// printInfo prints a line that confirms an action.
+func (a *app) printInfo(format string, args ...any) {
 	if a.quiet || a.json {
 		return
 	}
@@ -32,13 +32,13 @@ func (a *app) say(format string, args ...any) {
 	a.flush()
 }
 
-// result prints the result of a command: v with --json, otherwise a line that confirms an action.
-func (a *app) result(v any, format string, args ...any) {
+// printResult prints the result of a command: v with --json, otherwise a line that confirms an action.
+func (a *app) printResult(v any, format string, args ...any) {
 	if a.json {
-		a.emit(v)
+		a.emitJSON(v)
 		return
 	}
-	a.say(format, args...)
+	a.printInfo(format, args...)
 }
 
 func (a *app) flush() {
@@ -47,14 +47,14 @@ func (a *app) flush() {
 	}
 }
 
-// emit prints v as a JSON line and flushes it, because a program may be waiting for it.
-func (a *app) emit(v any) {
-	a.emitLine(v)
+// emitJSON prints v as a JSON line and flushes it, because a program may be waiting for it.
+func (a *app) emitJSON(v any) {
+	a.bufferJSON(v)
 	a.flush()
 }
 
-// emitLine prints v as a JSON line without flushing, for listings.
-func (a *app) emitLine(v any) {
+// bufferJSON prints v as a JSON line without flushing, for listings.
+func (a *app) bufferJSON(v any) {
 	line, err := jsonLine(v)
 	if err != nil { // a bug in this program: one of its types can't be encoded as JSON
 		panic(err)
@@ -107,16 +107,16 @@ func nameText[S ~string](name S, kind share.Kind) string {
 	return share.Escape(string(name))
 }
 
-func size(n int64) string { return control.SizeText(n) }
+func sizeText(n int64) string { return control.SizeText(n) }
 
-func speed(n int64, seconds float64) string {
+func speedText(n int64, seconds float64) string {
 	if seconds < 0.001 || n == 0 {
 		return ""
 	}
-	return size(int64(float64(n)/seconds)) + "/s"
+	return sizeText(int64(float64(n)/seconds)) + "/s"
 }
 
-func span(seconds float64) string {
+func spanText(seconds float64) string {
 	if seconds < 0.9995 {
 		return fmt.Sprintf("%.0f ms", seconds*1000)
 	}
@@ -137,25 +137,25 @@ type nameWarnings struct{ listed share.Lookalikes }
 
 func (m *nameWarnings) warningFor(name string) string {
 	m.listed.Add(name)
-	warning := mixedWarning(name)
+	warning := mixedScriptsWarning(name)
 	if like := m.listed.Like(name); like != "" {
-		warning += "  (warning: " + looksLike(like) + ")"
+		warning += "  (warning: " + lookalikeWarning(like) + ")"
 	}
 	return warning
 }
 
-// looksLike returns a warning that a name looks like another one. The warning includes the scripts of the
+// lookalikeWarning returns a warning that a name looks like another one. The warning includes the scripts of the
 // other name, because the two names may look identical.
-func looksLike(other string) string {
-	s := "looks like " + clip(share.Escape(other), candidateNameMax)
+func lookalikeWarning(other string) string {
+	s := "looks like " + clipToColumns(share.Escape(other), candidateNameMax)
 	if scripts := share.Scripts(other); len(scripts) > 0 {
 		s += " in " + strings.Join(scripts, ", ") + " letters"
 	}
 	return s
 }
 
-// mixedWarning returns a warning if name mixes scripts, because such a name may imitate another one.
-func mixedWarning(name string) string {
+// mixedScriptsWarning returns a warning if name mixes scripts, because such a name may imitate another one.
+func mixedScriptsWarning(name string) string {
 	scripts := share.MixedScripts(name)
 	if scripts == nil {
 		return ""
@@ -190,7 +190,7 @@ func columnsOfRune(r rune) int {
 	return 1
 }
 
-func clip(s string, columnsMax int) string {
+func clipToColumns(s string, columnsMax int) string {
 	if columnsOf(s) <= columnsMax {
 		return s
 	}
@@ -210,7 +210,7 @@ func noteText(note string) string {
 	if note = strings.TrimSpace(note); note == "" {
 		return ""
 	}
-	return `: "` + clip(share.Escape(note), noteColumnsMax) + `"`
+	return `: "` + clipToColumns(share.Escape(note), noteColumnsMax) + `"`
 }
 
 func localTime(text string) string {
@@ -229,7 +229,7 @@ type resumingWriter struct {
 	skip    int64 // number of bytes that this attempt still has to skip, because w already has them
 }
 
-func (r *resumingWriter) restart() { r.skip = r.written }
+func (r *resumingWriter) skipWritten() { r.skip = r.written }
 
 func (r *resumingWriter) Write(p []byte) (int, error) {
 	skipped := int(min(r.skip, int64(len(p))))

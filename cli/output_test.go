@@ -30,8 +30,8 @@ func TestSize(t *testing.T) {
 		0: "0 B", 1: "1 B", 1023: "1023 B", 1024: "1.0 KiB", 1536: "1.5 KiB", 10 << 10: "10 KiB",
 		1<<20 - 1: "1.0 MiB", 1 << 20: "1.0 MiB", 1288490189: "1.2 GiB", 580 << 20: "580 MiB", math.MaxInt64: "8.0 EiB",
 	} {
-		if got := size(n); got != want {
-			t.Errorf("size(%d) = %q, want %q", n, got, want)
+		if got := sizeText(n); got != want {
+			t.Errorf("sizeText(%d) = %q, want %q", n, got, want)
 		}
 	}
 }
@@ -40,8 +40,8 @@ func TestSpan(t *testing.T) {
 	for seconds, want := range map[float64]string{
 		0: "0 ms", 0.051: "51 ms", 1: "1 s", 2.14: "2.1 s", 9.96: "10 s", 59.7: "1 min 00 s", 61: "1 min 01 s", 3600: "1 h 00 min", 5000: "1 h 23 min",
 	} {
-		if got := span(seconds); got != want {
-			t.Errorf("span(%v) = %q, want %q", seconds, got, want)
+		if got := spanText(seconds); got != want {
+			t.Errorf("spanText(%v) = %q, want %q", seconds, got, want)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func TestResumingWriter(t *testing.T) {
 	var out bytes.Buffer
 	w := &resumingWriter{w: &out}
 	for _, attempt := range [][]string{{"abc", "de"}, {"a"}, {"ab", "cdef", "g"}, {"abcdefgh"}} {
-		w.restart()
+		w.skipWritten()
 		for _, part := range attempt {
 			if n, err := w.Write([]byte(part)); n != len(part) || err != nil {
 				t.Errorf("Write(%q) = %d, %v", part, n, err)
@@ -82,7 +82,7 @@ func TestResumingWriter(t *testing.T) {
 	}
 	full := errors.New("full")
 	w = &resumingWriter{w: failing{full}, written: 2}
-	w.restart()
+	w.skipWritten()
 	if n, err := w.Write([]byte("abc")); n != 2 || err != full {
 		t.Errorf("Write to a full disk = %d, %v, want 2, %v", n, err, full)
 	}
@@ -119,8 +119,8 @@ func TestTextIsClippedToColumns(t *testing.T) {
 		if n := columnsOf(test.text); n != test.columns {
 			t.Errorf("%q takes %d columns, want %d", test.text, n, test.columns)
 		}
-		if got := clip(test.text, test.max); got != test.want || columnsOf(got) > test.max {
-			t.Errorf("clip(%q, %d) = %q, want %q", test.text, test.max, got, test.want)
+		if got := clipToColumns(test.text, test.max); got != test.want || columnsOf(got) > test.max {
+			t.Errorf("clipToColumns(%q, %d) = %q, want %q", test.text, test.max, got, test.want)
 		}
 	}
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// absolute makes path absolute. It refuses paths that are not UTF-8, because JSON would change them on the
+// absolutePath makes path absolute. It refuses paths that are not UTF-8, because JSON would change them on the
 // way to the daemon, and another file might have the changed path.
-func absolute(path string) (string, error) {
+func absolutePath(path string) (string, error) {
 	abs, err := filepath.Abs(path)
 	if err == nil && !utf8.ValidString(abs) {
-		return "", usage("the path \"%s\" is not UTF-8", share.Escape(abs)).
+		return "", usageError("the path \"%s\" is not UTF-8", share.Escape(abs)).
 			WithHint("rename that directory, for example with convmv -f latin1 -t utf8, or use another one")
 	}
 	return abs, err
@@ -56,7 +56,7 @@ func (a *app) expandHome(path string) (string, error) {
 		}
 	}
 	if home == "" {
-		return "", usage("the home directory %s is unknown", share.Escape(first)).
+		return "", usageError("the home directory %s is unknown", share.Escape(first)).
 			WithHint("write the whole path, or ./%s for a directory of that name", share.Escape(first))
 	}
 	return home + path[len(first):], nil
@@ -91,7 +91,7 @@ func (a *app) expandFlags(cmd *cobra.Command) (err error) {
 // explainMissing replaces the error for an invalid target by share.ErrNotMounted if the target's disk is not
 // mounted, because the hint to create the directory would then be wrong. Otherwise it returns err.
 func (s *settings) explainMissing(target string, err error) error {
-	path, bad := absolute(target)
+	path, bad := absolutePath(target)
 	if target == "" || target == toStdout || bad != nil {
 		return err
 	}
@@ -102,12 +102,12 @@ func (s *settings) explainMissing(target string, err error) error {
 // thousands of paths. The zero value is ready to use.
 type workingDir struct{ path string }
 
-func (w *workingDir) absolute(path string) (string, error) {
+func (w *workingDir) absolutePath(path string) (string, error) {
 	if !filepath.IsLocal(path) {
-		return absolute(path)
+		return absolutePath(path)
 	}
 	if w.path == "" {
-		here, err := absolute(".")
+		here, err := absolutePath(".")
 		if err != nil {
 			return "", err
 		}
@@ -121,7 +121,7 @@ func (w *workingDir) absolute(path string) (string, error) {
 func absoluteIfPath(what string) (string, error) {
 	slashed := filepath.ToSlash(what)
 	if filepath.IsAbs(what) || slashed != what || strings.HasPrefix(what, "./") || strings.HasPrefix(what, "../") {
-		return absolute(what)
+		return absolutePath(what)
 	}
 	return what, nil
 }
@@ -146,8 +146,8 @@ func expandWildcards(paths []string) (expanded []string) {
 	return expanded
 }
 
-// relative returns path relative to the working directory if it is inside, otherwise unchanged.
-func relative(path string) string {
+// relativePath returns path relative to the working directory if it is inside, otherwise unchanged.
+func relativePath(path string) string {
 	here, _ := os.Getwd()
 	if rel, err := filepath.Rel(here, path); err == nil && filepath.IsLocal(rel) {
 		return rel

@@ -27,7 +27,7 @@ func TestHintsQuoteForTheShellsOfTheSystem(t *testing.T) {
 		{"windows", "my film.mp4", `"my film.mp4"`},
 		{"windows", `C:\Users\ann`, `C:\Users\ann`},
 	} {
-		if got := quoteFor(x.goos, x.text); got != x.want {
+		if got := quoteForOS(x.goos, x.text); got != x.want {
 			t.Errorf("on %s, %s becomes %s, want %s", x.goos, x.text, got, x.want)
 		}
 	}

@@ -49,11 +49,11 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 	if err := share.CheckMounted(s.home, s.home); err != nil {
 		return nil, err
 	}
-	log := a.logger()
+	log := a.ownLogger()
 	offline := need.service == api.ServiceHome
 	var entries []peer.AddrInfo
 	if !offline {
-		entries = a.resolve(ctx, s.bootstrap)
+		entries = a.resolveBootstrap(ctx, s.bootstrap)
 	}
 	serving := need.service == api.ServiceServing
 	var registerer prometheus.Registerer
@@ -68,7 +68,7 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 		NoRelay: s.noRelay, Relay: s.relay, NoBrowsers: s.noBrowsers,
 		IPFS: s.ipfs, IPFSPeers: s.ipfsPeers,
 		LANPort: s.lanPort, Alias: s.alias, Values: share.ValueRecords(),
-		UserAgent: "p2pshare/" + version(), Metrics: registerer, Log: log})
+		UserAgent: "p2pshare/" + programVersion(), Metrics: registerer, Log: log})
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 		Service: need.service, Temporary: !need.stays, TCP: serving, API: s.api, Hosts: s.apiHosts, Token: token, Peers: s.peers,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.pprof,
 		Settings: settingsStore{s, a, need == needHelper}, PrepareStop: s.prepareStop, ShowFile: a.findFileManager(), Language: s.language, DefaultFolder: defaultFolder, UserHome: a.userHome(),
-		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.switchIPFS, AskIPFS: s.leavesReachOpen(), Folder: s.folder, Page: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: version(), Log: log})
+		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.switchIPFS, AskIPFS: s.isReachUnchosen(), Folder: s.folder, Page: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: programVersion(), Log: log})
 	return p, err
 }
 
@@ -204,7 +204,7 @@ func (p *ownPeer) close() error {
 	return errors.Join(errs...)
 }
 
-func (p *ownPeer) ready() *control.Ready {
+func (p *ownPeer) readyEvent() *control.Ready {
 	return &control.Ready{PeerID: p.node.ID(), Addrs: control.FullAddrs(p.node.AddrInfo()), API: p.control.URL(), Metrics: p.control.MetricsURL()}
 }
 
@@ -212,10 +212,10 @@ func (p *ownPeer) ready() *control.Ready {
 // resolved when they are dialed.
 const resolveTimeout = 3 * time.Second
 
-// resolve converts bootstrap addresses to peers, and looks up dnsaddr addresses without a peer ID. If a
+// resolveBootstrap converts bootstrap addresses to peers, and looks up dnsaddr addresses without a peer ID. If a
 // lookup fails, it prints a note and leaves the address to the node, which retries, because the network may
 // not be up yet.
-func (a *app) resolve(ctx context.Context, addrs []ma.Multiaddr) []peer.AddrInfo {
+func (a *app) resolveBootstrap(ctx context.Context, addrs []ma.Multiaddr) []peer.AddrInfo {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	found := make([][]ma.Multiaddr, len(addrs))
@@ -228,7 +228,7 @@ func (a *app) resolve(ctx context.Context, addrs []ma.Multiaddr) []peer.AddrInfo
 		wg.Go(func() {
 			answers, err := madns.DefaultResolver.Resolve(ctx, addr)
 			if err != nil {
-				a.logger().Warn("bootstrap address does not resolve", "addr", addr, "err", err)
+				a.ownLogger().Warn("bootstrap address does not resolve", "addr", addr, "err", err)
 			}
 			for _, answer := range answers {
 				if _, err := answer.ValueForProtocol(ma.P_P2P); err == nil {
@@ -242,7 +242,7 @@ func (a *app) resolve(ctx context.Context, addrs []ma.Multiaddr) []peer.AddrInfo
 	var unknown []peer.AddrInfo
 	for i, answers := range found {
 		if len(answers) == 0 {
-			a.note("the bootstrap address %s does not resolve yet", addrs[i])
+			a.printNote("the bootstrap address %s does not resolve yet", addrs[i])
 			unknown = append(unknown, peer.AddrInfo{Addrs: addrs[i : i+1]})
 		}
 		all = append(all, answers...)

@@ -43,13 +43,13 @@ reported, everything else is pinned, and the exit code is that of the first erro
 With --sealed, members store the file without being able to read it or its name. Only
 this peer, peers named with --reader and the owner of the recovery phrase can open it.`,
 		Example: "  p2pshare pin report.pdf --wait\n  p2pshare pin photos --replicas all --expire 30d\n  p2pshare pin report.pdf --replace\n  p2pshare pin taxes --sealed --recovery-file recovery.txt\n  find . -name '*.pdf' | p2pshare pin -",
-		Args:    arguments("a WHAT", 1, 1),
+		Args:    expectArgs("a WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if req.Copies > 0 {
 				req.Wait = true
 			}
 			if cmd.Flags().Changed("copies") && req.Copies < 1 {
-				return usageOf(cmd, "--copies must be 1 or more")
+				return usageErrorOf(cmd, "--copies must be 1 or more")
 			}
 			if expire > 0 {
 				req.Expires = time.Now().Add(expire).UTC()
@@ -58,17 +58,17 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 			if req.Replicas, err = parseReplicas(cmd, replicas); err != nil {
 				return err
 			}
-			if sealed.given() {
+			if sealed.isGiven() {
 				return a.pinSealed(cmd, req, sealed, args[0])
 			}
 			if args[0] == fromStdin && !req.Literal {
-				return a.pinList(cmd, req)
+				return a.pinFromStdin(cmd, req)
 			}
 			if req, err = pinRequest(req, args[0]); err != nil {
 				return err
 			}
 			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
-				done, err := use.Pin(ctx, req, a.printCopied())
+				done, err := use.Pin(ctx, req, a.newCopyEventPrinter())
 				if err != nil {
 					return err
 				}
@@ -83,10 +83,10 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 	flags.IntVar(&req.Copies, "copies", 0, "wait only until `K` copies are there and verified")
 	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this peer shares as its copy")
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
-	spanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, for example 12h or 30d; if a file has several names, the longest counts")
+	addSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, for example 12h or 30d; if a file has several names, the longest counts")
 	flags.BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
-	groupFlag(cmd, &req.Group)
-	sealed.flags(cmd)
+	addGroupFlag(cmd, &req.Group)
+	sealed.addFlagsTo(cmd)
 	return cmd
 }
 
@@ -95,7 +95,7 @@ func pinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, err er
 		return req, err
 	}
 	if _, here := os.Lstat(req.What); here == nil {
-		req.Path, err = absolute(req.What)
+		req.Path, err = absolutePath(req.What)
 	}
 	return req, err
 }
@@ -108,13 +108,13 @@ func parseReplicas(cmd *cobra.Command, text string) (int, error) {
 	case text == "all":
 		return coord.ReplicasAll, nil
 	case err != nil || n < 1 || n > coord.ReplicasMax:
-		return 0, usageOf(cmd, "--replicas is 1 to %d, or all", coord.ReplicasMax)
+		return 0, usageErrorOf(cmd, "--replicas is 1 to %d, or all", coord.ReplicasMax)
 	default:
 		return n, nil
 	}
 }
 
-func (a *app) printCopied() func(api.Event) {
+func (a *app) newCopyEventPrinter() func(api.Event) {
 	return func(e api.Event) {
 		if s, ok := e.(*groups.Sealed); ok {
 			a.printSealed(s)
@@ -124,7 +124,7 @@ func (a *app) printCopied() func(api.Event) {
 		switch {
 		case !ok || a.quiet:
 		case a.json:
-			a.emit(c)
+			a.emitJSON(c)
 		default:
 			text := stateText(c.PinState)
 			if c.DiskFull != "" {
@@ -132,65 +132,65 @@ func (a *app) printCopied() func(api.Event) {
 			} else if c.DiskBroken != "" {
 				text += ": the disk of " + share.Escape(string(c.DiskBroken)) + " fails, is read-only or is not mounted"
 			}
-			a.note("%s", text)
+			a.printNote("%s", text)
 		}
 	}
 }
 
 func (a *app) printPinned(d *groups.Pinned, waited bool) {
 	if a.json {
-		a.emit(d)
+		a.emitJSON(d)
 		return
 	}
 	again := "--replace"
 	if d.Sealed != nil { // printSealed has printed the rest
 		again, d.Kind = "--sealed --replace", d.Sealed.Kind
 	} else {
-		a.say("pinned  %s  %s  in %s at log index %d", share.Escape(cmp.Or(d.Name, "(no name)")), d.ID, share.Escape(d.Group), d.Index)
+		a.printInfo("pinned  %s  %s  in %s at log index %d", share.Escape(cmp.Or(d.Name, "(no name)")), d.ID, share.Escape(d.Group), d.Index)
 	}
 	switch {
 	case d.Again:
-		a.note("%s was edited, and is now shared in its new version", share.Escape(d.Shared))
+		a.printNote("%s was edited, and is now shared in its new version", share.Escape(d.Shared))
 	case d.Shared != "":
-		a.note("%s is now shared with peers that know its ID", share.Escape(d.Shared))
+		a.printNote("%s is now shared with peers that know its ID", share.Escape(d.Shared))
 	}
 	if d.Unverified != "" {
-		a.note("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
+		a.printNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
 	}
 	if d.Expiry != "" {
-		a.note("%s", d.Expiry)
+		a.printNote("%s", d.Expiry)
 	}
 	if d.Listed {
-		a.note("it was unlisted: everybody who can see the pins of %s now sees its name", share.Escape(d.Group))
+		a.printNote("it was unlisted: everybody who can see the pins of %s now sees its name", share.Escape(d.Group))
 	}
 	if d.LeftOut > 0 {
-		a.note("warning: %d entries could not be shared, and are in no copy: p2pshare ls %s shows which", d.LeftOut, share.Escape(d.Name))
+		a.printNote("warning: %d entries could not be shared, and are in no copy: p2pshare ls %s shows which", d.LeftOut, share.Escape(d.Name))
 	}
 	switch {
 	case d.Edited != "":
-		a.say("copies  %d of %d are verified, of the earlier version", d.Verified, d.Wanted)
-		a.note("%s was changed meanwhile: keep it, and pin it again with %s", share.Escape(d.Edited), again)
+		a.printInfo("copies  %d of %d are verified, of the earlier version", d.Verified, d.Wanted)
+		a.printNote("%s was changed meanwhile: keep it, and pin it again with %s", share.Escape(d.Edited), again)
 	case d.InPlace:
-		a.say("copies  %d of %d are verified; one of them is your own file: keep it", d.Verified, d.Wanted)
+		a.printInfo("copies  %d of %d are verified; one of them is your own file: keep it", d.Verified, d.Wanted)
 	case !d.MayGo && d.Verified >= d.Wanted && d.Wanted > 0:
-		a.say("copies  %d of %d, but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", d.Verified, d.Wanted)
+		a.printInfo("copies  %d of %d, but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", d.Verified, d.Wanted)
 	case (d.Sealed != nil || waited) && !d.MayGo && d.Remedy != "":
-		a.say("copies  %d of %d are verified", d.Verified, d.Wanted)
-		a.note("fewer copies than wanted: %s", share.Escape(d.Remedy))
+		a.printInfo("copies  %d of %d are verified", d.Verified, d.Wanted)
+		a.printNote("fewer copies than wanted: %s", share.Escape(d.Remedy))
 	case (waited || d.MayGo) && d.Kind == share.KindDir:
-		a.say("copies  %d of %d are verified: you can delete your directory, except for files that were left out, such as hidden ones", d.Verified, d.Wanted)
+		a.printInfo("copies  %d of %d are verified: you can delete your directory, except for files that were left out, such as hidden ones", d.Verified, d.Wanted)
 	case waited || d.MayGo:
-		a.say("copies  %d of %d are verified: you can delete your file", d.Verified, d.Wanted)
+		a.printInfo("copies  %d of %d are verified: you can delete your file", d.Verified, d.Wanted)
 	case len(d.Holders) == 0:
-		a.note("no member can keep a copy: %s", share.Escape(cmp.Or(d.Remedy, "p2pshare pins shows why")))
+		a.printNote("no member can keep a copy: %s", share.Escape(cmp.Or(d.Remedy, "p2pshare pins shows why")))
 	default:
 		for _, h := range d.Holders {
-			a.say("holder  %s", share.Escape(string(h)))
+			a.printInfo("holder  %s", share.Escape(string(h)))
 		}
 		if d.Remedy != "" {
-			a.note("fewer copies than wanted: %s", share.Escape(d.Remedy))
+			a.printNote("fewer copies than wanted: %s", share.Escape(d.Remedy))
 		}
-		a.note("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")
+		a.printNote("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")
 	}
 }
 
@@ -204,15 +204,15 @@ the file again, by its ID or its name, brings them back. --now deletes them at o
 
 The command prints which other members have pinned the same file, because they may rely
 on these copies.`,
-		Args: arguments("a WHAT", 1, 1),
+		Args: expectArgs("a WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.What = args[0]
 			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				done, err := use.Unpin(ctx, req)
 				if err != nil {
-					return withoutRetry(err, "p2pshare pins")
+					return asUnretryable(err, "p2pshare pins")
 				}
-				a.result(done, "unpinned  %s  in %s at log index %d", share.Escape(done.What), share.Escape(done.Group), done.Index)
+				a.printResult(done, "unpinned  %s  in %s at log index %d", share.Escape(done.What), share.Escape(done.Group), done.Index)
 				if !a.json {
 					a.noteUnpinned(done, req.Now)
 				}
@@ -222,20 +222,20 @@ on these copies.`,
 	}
 	cmd.Flags().BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	cmd.Flags().BoolVar(&req.Now, "now", false, "delete the copies now, instead of after a day")
-	groupFlag(cmd, &req.Group)
+	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
 
 func (a *app) noteUnpinned(d *groups.Unpinned, now bool) {
 	if d.Others != "" {
-		a.note("also pinned by %s, who may rely on the copies", share.Escape(d.Others))
+		a.printNote("also pinned by %s, who may rely on the copies", share.Escape(d.Others))
 	}
 	switch {
 	case d.ID.IsZero(): // still pinned, or unknown
 	case !now:
-		a.note("members keep their copies for a day if they have space; to pin it again: p2pshare pin %s", d.ID)
+		a.printNote("members keep their copies for a day if they have space; to pin it again: p2pshare pin %s", d.ID)
 	case len(d.Silent) > 0:
-		a.note("%s did not answer: their copies are deleted when they are online again, after a day at the latest", plural(len(d.Silent), "member"))
+		a.printNote("%s did not answer: their copies are deleted when they are online again, after a day at the latest", plural(len(d.Silent), "member"))
 	}
 }
 
@@ -255,19 +255,19 @@ func (a *app) pinsCommand() *cobra.Command {
 
 Without a quorum it prints a note and the last known state. --fresh refuses that,
 and --stale does not ask the other members.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"group": {group}, "explain": {strconv.FormatBool(explain)}}
-			if err := freshQuery(cmd, query); err != nil {
+			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
 			}
-			note, cut := a.staleNote(query), false
+			note, cut := a.newStaleNoter(query), false
 			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.Pins(ctx, query), "nothing is pinned", func(p groups.PinLine) string {
 					note(p.Stale, p.Age)
 					if p.Cut && !cut {
 						cut = true
-						a.note("the list is not complete: a follower keeps only the beginning")
+						a.printNote("the list is not complete: a follower keeps only the beginning")
 					}
 					return pinLine(p)
 				})
@@ -275,8 +275,8 @@ and --stale does not ask the other members.`,
 		},
 	}
 	cmd.Flags().BoolVar(&explain, "explain", false, "show which members keep each copy, which ones are next, and why")
-	groupFlag(cmd, &group)
-	freshFlags(cmd)
+	addGroupFlag(cmd, &group)
+	addFreshnessFlags(cmd)
 	return cmd
 }
 
@@ -290,9 +290,9 @@ func pinLine(p groups.PinLine) string {
 		}
 		name += ")"
 	}
-	fmt.Fprintf(&b, "%9s  %s  %-14s  %s", size(p.Size), p.ID.Short(), stateText(p.PinState), name)
+	fmt.Fprintf(&b, "%9s  %s  %-14s  %s", sizeText(p.Size), p.ID.Short(), stateText(p.PinState), name)
 	if at := verifiedAt(p); !at.IsZero() {
-		fmt.Fprintf(&b, "  (verified %s ago)", span(max(0, time.Since(at).Seconds())))
+		fmt.Fprintf(&b, "  (verified %s ago)", spanText(max(0, time.Since(at).Seconds())))
 	}
 	if p.Remedy != "" {
 		fmt.Fprintf(&b, "\n    hint: %s", share.Escape(p.Remedy))
@@ -316,7 +316,7 @@ func pinLine(p groups.PinLine) string {
 
 func stateText(s groups.PinState) string {
 	if s.Left > 0 {
-		return fmt.Sprintf("%s, %s left", s.State, span(s.Left))
+		return fmt.Sprintf("%s, %s left", s.State, spanText(s.Left))
 	}
 	return s.State
 }
@@ -343,9 +343,9 @@ const (
 	pinBatchMax = 1000     // number of lines that are read before they are pinned
 )
 
-// pinList pins each line of standard input. It reports errors and continues, unless the error affects all
+// pinFromStdin pins each line of standard input. It reports errors and continues, unless the error affects all
 // remaining lines.
-func (a *app) pinList(cmd *cobra.Command, req groups.PinRequest) error {
+func (a *app) pinFromStdin(cmd *cobra.Command, req groups.PinRequest) error {
 	req.Brief = !req.Wait
 	lines := bufio.NewScanner(a.io.In)
 	lines.Buffer(nil, pinLineMax)
@@ -369,7 +369,7 @@ func (a *app) pinList(cmd *cobra.Command, req groups.PinRequest) error {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
-				return t.add(list[i], o.final, o.err)
+				return t.addResult(list[i], o.final, o.err)
 			})
 			if list = list[n:]; err != nil {
 				return err
@@ -377,7 +377,7 @@ func (a *app) pinList(cmd *cobra.Command, req groups.PinRequest) error {
 		}
 		return nil
 	})
-	t.print()
+	t.printTotals()
 	switch {
 	case errors.Is(lines.Err(), bufio.ErrTooLong):
 		return fault.Errorf(fault.Usage, "a line of standard input has more than %d bytes", pinLineMax)
@@ -393,18 +393,18 @@ type pinTally struct {
 	printed        time.Time
 }
 
-// add prints the result of one line. It returns only errors that affect the remaining lines as well.
-func (t *pinTally) add(what string, done *groups.Pinned, err error) error {
+// addResult prints the result of one line. It returns only errors that affect the remaining lines as well.
+func (t *pinTally) addResult(what string, done *groups.Pinned, err error) error {
 	if err == nil {
 		t.pinned++
 		if t.app.json {
-			t.app.emitLine(done)
+			t.app.bufferJSON(done)
 		} else {
-			t.app.say("pinned  %s  %s", share.Escape(done.Name), done.ID)
+			t.app.printInfo("pinned  %s  %s", share.Escape(done.Name), done.ID)
 		}
 	} else {
 		e := fault.Of(err)
-		if e.Code == fault.NoQuorum || daemonStopped(err) {
+		if e.Code == fault.NoQuorum || isDaemonStopped(err) {
 			return err
 		}
 		t.failed++
@@ -413,19 +413,19 @@ func (t *pinTally) add(what string, done *groups.Pinned, err error) error {
 			named.Message = name + ": " + e.Message
 			e = &named
 		}
-		t.app.report(e)
+		t.app.reportError(e)
 	}
 	if time.Since(t.printed) >= lineInterval {
-		t.print()
+		t.printTotals()
 	}
 	return nil
 }
 
-func (t *pinTally) print() {
+func (t *pinTally) printTotals() {
 	t.printed = time.Now()
 	text := fmt.Sprintf("%d pinned", t.pinned)
 	if t.failed > 0 {
 		text += fmt.Sprintf(", %d failed", t.failed)
 	}
-	t.app.note("%s", text)
+	t.app.printNote("%s", text)
 }

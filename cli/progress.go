@@ -67,29 +67,29 @@ func terminalHeight(w any) int {
 	return max(height, screenRows)
 }
 
-func (p *progress) on(e api.Event) {
+func (p *progress) printEvent(e api.Event) {
 	if p.app.quiet {
 		return
 	}
 	if p.app.json {
 		if !p.bytes {
-			p.app.emit(e)
+			p.app.emitJSON(e)
 		}
 		return
 	}
 	switch e := e.(type) {
 	case *api.Progress:
-		p.show(e, time.Now())
+		p.showProgress(e, time.Now())
 	case *api.Source:
-		p.line(sourceLine(e))
+		p.printLine(sourceLine(e))
 	case *api.Note:
-		p.line(noteLine(e.Message))
+		p.printLine(noteLine(e.Message))
 	case *api.Warning:
-		p.line("warning: " + e.Message)
+		p.printLine("warning: " + e.Message)
 	}
 }
 
-func (p *progress) show(e *api.Progress, now time.Time) {
+func (p *progress) showProgress(e *api.Progress, now time.Time) {
 	interval := lineInterval
 	if p.width != nil {
 		interval = barInterval
@@ -107,14 +107,14 @@ func (p *progress) show(e *api.Progress, now time.Time) {
 	p.drawn = true
 }
 
-// line prints one line on stderr, above the bar if there is one.
-func (p *progress) line(text string) {
-	p.end()
+// printLine prints one line on stderr, above the bar if there is one.
+func (p *progress) printLine(text string) {
+	p.eraseBar()
 	fmt.Fprintln(p.app.io.Err, text)
 }
 
-// end removes the progress bar. Call it before printing anything else.
-func (p *progress) end() {
+// eraseBar removes the progress bar. Call it before printing anything else.
+func (p *progress) eraseBar() {
 	if p.drawn {
 		fmt.Fprint(p.app.io.Err, "\r\x1b[K")
 		p.drawn = false
@@ -136,8 +136,8 @@ func queuedText(waits string) string {
 	return "waiting for its turn: " + waits
 }
 
-// fields returns the parts of a progress line, the most important first.
-func fields(e *api.Progress) []string {
+// progressFields returns the parts of a progress line, the most important first.
+func progressFields(e *api.Progress) []string {
 	if e.Phase == share.PhaseQueued {
 		return []string{queuedText(e.Waits)}
 	}
@@ -162,18 +162,18 @@ func fields(e *api.Progress) []string {
 	parts := []string{phase}
 	switch {
 	case e.Total > 0:
-		parts = append(parts, fmt.Sprintf("%3d %%", percent(e)), size(e.Done)+" of "+size(e.Total))
+		parts = append(parts, fmt.Sprintf("%3d %%", percentDone(e)), sizeText(e.Done)+" of "+sizeText(e.Total))
 	case e.Done > 0:
-		parts = append(parts, size(e.Done))
+		parts = append(parts, sizeText(e.Done))
 	}
 	if e.Phase == share.PhaseWaiting {
 		return parts
 	}
 	if e.Rate > 0 {
-		parts = append(parts, size(e.Rate)+"/s")
+		parts = append(parts, sizeText(e.Rate)+"/s")
 	}
 	if e.ETA > 0 {
-		parts = append(parts, span(math.Ceil(e.ETA))+" left")
+		parts = append(parts, spanText(math.Ceil(e.ETA))+" left")
 	}
 	if e.Sources > 0 {
 		parts = append(parts, sourceCountText(e))
@@ -184,8 +184,8 @@ func fields(e *api.Progress) []string {
 	return parts
 }
 
-// percent returns the progress in percent. It rounds down, so 100 means complete.
-func percent(e *api.Progress) int64 {
+// percentDone returns the progress in percent. It rounds down, so 100 means complete.
+func percentDone(e *api.Progress) int64 {
 	if e.Done >= e.Total {
 		return 100
 	}
@@ -193,14 +193,14 @@ func percent(e *api.Progress) int64 {
 }
 
 // plainLine formats progress as a line for a pipe or a file.
-func plainLine(e *api.Progress) string { return strings.Join(fields(e), "  ") }
+func plainLine(e *api.Progress) string { return strings.Join(progressFields(e), "  ") }
 
 const barMin, barMax = 10, 30
 
 // barLine formats progress for a terminal of this width. The line never wraps, because a wrapped line can't
 // be redrawn.
 func barLine(e *api.Progress, width int) string {
-	parts := fields(e)
+	parts := progressFields(e)
 	width-- // some terminals wrap if the last column is used
 	line := parts[0]
 	for _, part := range parts[1:] {
@@ -213,7 +213,7 @@ func barLine(e *api.Progress, width int) string {
 		return string([]rune(line)[:max(width, 0)])
 	}
 	if room := min(width-utf8.RuneCountInString(line)-4, barMax); e.Total > 0 && room >= barMin {
-		full := int(percent(e)) * room / 100
+		full := int(percentDone(e)) * room / 100
 		line += "  [" + strings.Repeat("#", full) + strings.Repeat("-", room-full) + "]"
 	}
 	return line

@@ -52,22 +52,22 @@ func TestBarIsRateLimitedAndRemoved(t *testing.T) {
 	p := &progress{app: &app{io: IO{Err: &err}}, width: func() int { return 80 }}
 	now := time.Unix(1, 0)
 	for range 1000 { // one second of events
-		p.show(fetching, now)
+		p.showProgress(fetching, now)
 		now = now.Add(time.Millisecond)
 	}
 	if got := strings.Count(err.String(), "\r"); got > 10 {
 		t.Errorf("drawn %d times in a second, want at most 10", got)
 	}
-	p.show(&api.Progress{Phase: share.PhaseWriting}, now)
+	p.showProgress(&api.Progress{Phase: share.PhaseWriting}, now)
 	if !strings.Contains(err.String(), "writing") {
 		t.Error("a change of phase is not shown at once")
 	}
-	p.end()
+	p.eraseBar()
 	if !strings.HasSuffix(err.String(), "\r\x1b[K") {
 		t.Errorf("output ends in %q, want the line erased", err.String()[len(err.String())-10:])
 	}
 	drawn := err.Len()
-	p.end()
+	p.eraseBar()
 	if err.Len() != drawn {
 		t.Error("end erases twice")
 	}
@@ -78,10 +78,10 @@ func TestPipeGetsALineForEachPhase(t *testing.T) {
 	p := &progress{app: &app{io: IO{Err: &err}}}
 	now := time.Unix(1, 0)
 	for range 12 { // twelve seconds
-		p.show(fetching, now)
+		p.showProgress(fetching, now)
 		now = now.Add(time.Second)
 	}
-	p.show(&api.Progress{Phase: share.PhaseWriting}, now)
+	p.showProgress(&api.Progress{Phase: share.PhaseWriting}, now)
 	if got := strings.Count(err.String(), "\n"); got != 4 { // at 0, 5 and 10 s, and for the new phase
 		t.Errorf("%d lines, want 4:\n%s", got, err.String())
 	}
@@ -95,9 +95,9 @@ func TestQuietAndJSONProgress(t *testing.T) {
 		a, out, err := testApp()
 		a.json, a.quiet = true, quiet
 		show := a.newProgress()
-		show.on(fetching)
-		show.on(&api.Note{Message: "n"})
-		show.end()
+		show.printEvent(fetching)
+		show.printEvent(&api.Note{Message: "n"})
+		show.eraseBar()
 		want := 2
 		if quiet {
 			want = 0

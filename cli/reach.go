@@ -24,17 +24,17 @@ const (
 	internetSearch = 20 * time.Second
 )
 
-// leavesReachOpen reports whether the user has not chosen how this peer meets others on other networks, so that a
+// isReachUnchosen reports whether the user has not chosen how this peer meets others on other networks, so that a
 // command may ask.
-func (s *settings) leavesReachOpen() bool {
+func (s *settings) isReachUnchosen() bool {
 	return s.values["ipfs"].from == "default" && len(s.bootstrap) == 0 && len(s.peers) == 0 && !s.noDHT
 }
 
 // receiveFromAnywhere downloads the offer with a code. If nobody on the local network answers, and the user has not
 // chosen another way to find peers, it asks whether to search the internet as well. The first search continues meanwhile.
 func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.ReceiveRequest, out io.Writer, show *receivePrinter) (*api.Received, error) {
-	if !a.isInteractive() || !use.settings.leavesReachOpen() {
-		return use.Receive(ctx, req, out, show.on)
+	if !a.isInteractive() || !use.settings.isReachUnchosen() {
+		return use.Receive(ctx, req, out, show.printEvent)
 	}
 	var mu sync.Mutex // guards show and asking
 	asking := false
@@ -53,7 +53,7 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 			return
 		}
 		mu.Lock()
-		show.progress.end()
+		show.progress.eraseBar()
 		asking = true
 		mu.Unlock()
 		agreed := a.askForInternet(searching, use)
@@ -71,7 +71,7 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 		mu.Lock()
 		defer mu.Unlock()
 		if !asking {
-			show.on(e)
+			show.printEvent(e)
 		}
 	}
 	received, err := use.Receive(ctx, req, out, on)
@@ -92,7 +92,7 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 // askForInternet asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. ctx
 // ends when the question is no longer needed.
 func (a *app) askForInternet(ctx context.Context, use *session) (agreed bool) {
-	answer, err := a.ask(ctx, bufio.NewReaderSize(a.io.In, answerMax),
+	answer, err := a.askUser(ctx, bufio.NewReaderSize(a.io.In, answerMax),
 		"Not on this network. Search the internet? Servers of the public IPFS network then see your IP address. [Y/n/always] ")
 	if err != nil {
 		return false
@@ -106,22 +106,22 @@ func (a *app) askForInternet(ctx context.Context, use *session) (agreed bool) {
 		return false
 	}
 	if _, err = use.SwitchIPFS(ctx, req); err != nil {
-		a.note("warning: the internet is not searched: %s", fault.Of(err).Message)
+		a.printNote("warning: the internet is not searched: %s", fault.Of(err).Message)
 	}
 	return err == nil
 }
 
-// offerReach lets the user press i while an offer is open, so that people on other networks can find it. It does nothing
-// if a setting already decides this. It returns the function that prints the events of the offer, and one that gives the
-// keyboard back.
-func (a *app) offerReach(ctx context.Context, use *session, show *sendPrinter) (on func(api.Event), end func()) {
+// offerInternetOnKey lets the user press i while an offer is open, so that people on other networks can find it. It
+// does nothing if a setting already decides this. It returns the function that prints the events of the offer, and one
+// that gives the keyboard back.
+func (a *app) offerInternetOnKey(ctx context.Context, use *session, show *sendPrinter) (on func(api.Event), end func()) {
 	show.hasKeys = false
 	if now, err := use.SwitchIPFS(ctx, control.IPFSRequest{}); err != nil || !now.Ask {
-		return show.on, func() {}
+		return show.printEvent, func() {}
 	}
 	restore, err := readSingleKeys(a.io.In)
 	if err != nil {
-		return show.on, func() {}
+		return show.printEvent, func() {}
 	}
 	restore = sync.OnceFunc(restore)
 	context.AfterFunc(ctx, restore) // at once, because a second Ctrl-C kills the process
@@ -160,7 +160,7 @@ func (a *app) offerReach(ctx context.Context, use *session, show *sendPrinter) (
 	on = func(e api.Event) {
 		mu.Lock()
 		defer mu.Unlock()
-		show.on(e)
+		show.printEvent(e)
 	}
 	return on, func() {
 		mu.Lock()

@@ -51,14 +51,14 @@ What arrives is saved without asking.
 Files are saved in the current directory. If a name is taken by another file, a
 number is added, as in photo (2).jpg; --force replaces that file. A text is printed.`,
 		Example: "  p2pshare receive 4821-guitar-river-lamp\n  p2pshare receive\n  p2pshare receive --link -o ~/Downloads",
-		Args:    arguments("one CODE", 0, -1),
+		Args:    expectArgs("one CODE", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.link {
 				return a.runAsk(cmd, args, f)
 			}
 			for _, name := range askFlags {
 				if cmd.Flags().Changed(name) {
-					return usageOf(cmd, "--%s goes with --link", name)
+					return usageErrorOf(cmd, "--%s goes with --link", name)
 				}
 			}
 			if len(args) > 0 {
@@ -76,13 +76,13 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 	flags.BoolVar(&f.link, "link", false, "print a link with which somebody can send files to you")
 	flags.IntVar(&f.Senders, "senders", 1, "with --link: `NUMBER` of people that may use it")
 	f.expire = time.Hour
-	spanFlag(cmd, &f.expire, "expire", "with --link: end it after this `SPAN`, for example 10m or 3d (default 1h)")
+	addSpanFlag(cmd, &f.expire, "expire", "with --link: end it after this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.StringVar(&f.max, "max", "64G", "with --link: accept files of up to this `SIZE` in all")
 	flags.StringVar(&f.Address, "address", "", "with --link: `IP` address of this machine for browsers (default: its first private one)")
-	syncFlag(cmd)
-	partialFlag(cmd)
+	addSyncFlag(cmd)
+	addPartialFlag(cmd)
 	markRare(cmd, "sync", "partial-ok")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -94,7 +94,7 @@ var flagsNotForCodes = []string{"seed-from", "from", "path", "include", "strict"
 func (a *app) getByCode(cmd *cobra.Command, code string, f getFlags) error {
 	for _, name := range flagsNotForCodes {
 		if cmd.Flags().Changed(name) {
-			return usageOf(cmd, "--%s makes no sense with a code", name).WithHint("to download a file with this name, use --literal")
+			return usageErrorOf(cmd, "--%s makes no sense with a code", name).WithHint("to download a file with this name, use --literal")
 		}
 	}
 	return a.runReceive(cmd, code, receiveFlags{output: f.output, force: f.Force, background: f.background})
@@ -108,20 +108,20 @@ func (a *app) runReceive(cmd *cobra.Command, code string, f receiveFlags) error 
 	if err != nil {
 		return err
 	}
-	req, err := f.request(cmd)
+	req, err := f.makeRequest(cmd)
 	if err != nil {
 		return s.explainMissing(f.output, err)
 	}
 	s.sharesNothing = true
 	req.Code, req.Peers, req.Sync = code, s.peersToAsk(), s.sync
 	if f.background && req.Dir == "" || f.background && f.force {
-		return usageOf(cmd, "--background can't be combined with --force, or with a file as -o")
+		return usageErrorOf(cmd, "--background can't be combined with --force, or with a file as -o")
 	}
 	timeout := s.timeout
 	if timeout > 0 { // the peer applies the timeout itself, so that it can still report whether the sender answered
 		req.Timeout, timeout = timeout.Seconds(), timeout+explainMax
 	}
-	ctx, cancel := deadline(cmd.Context(), timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), timeout)
 	defer cancel()
 	if f.background {
 		return a.withDaemon(ctx, s, func(client *control.Client) error { return a.receiveDetached(ctx, s, client, req) })
@@ -129,17 +129,17 @@ func (a *app) runReceive(cmd *cobra.Command, code string, f receiveFlags) error 
 	return a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.receiveOnce(ctx, s, use, req) })
 }
 
-func (f *receiveFlags) request(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {
+func (f *receiveFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {
 	req.Force = f.force
 	switch {
 	case f.output == toStdout:
 		req.Stream = true
 		return req, nil
 	case f.output == "":
-		req.Dir, err = absolute(".")
+		req.Dir, err = absolutePath(".")
 		return req, err
 	}
-	path, err := (&getFlags{output: f.output}).target(cmd)
+	path, err := (&getFlags{output: f.output}).targetPath(cmd)
 	if err != nil {
 		return req, err
 	}
@@ -156,8 +156,8 @@ func (a *app) receiveOnce(ctx context.Context, s *settings, use *session, req jo
 	show := &receivePrinter{app: a, settings: s, progress: a.newProgress(), stream: req.Stream}
 	show.progress.bytes = req.Stream
 	received, err := a.receiveFromAnywhere(ctx, use, req, out, show)
-	show.progress.end()
-	if daemonStopped(err) && out.written > 0 {
+	show.progress.eraseBar()
+	if isDaemonStopped(err) && out.written > 0 {
 		return fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").WithHint("run the same command again")
 	}
 	if err != nil && !show.offered {
@@ -166,19 +166,19 @@ func (a *app) receiveOnce(ctx context.Context, s *settings, use *session, req jo
 	if err != nil {
 		return withHint(err, "the partial file is kept; run the same command again to resume", fault.Interrupted, fault.Timeout)
 	}
-	show.end(received)
+	show.printReceived(received)
 	return nil
 }
 
 func (a *app) receiveDetached(ctx context.Context, s *settings, client *control.Client, req jobs.ReceiveRequest) error {
 	show := &receivePrinter{app: a, settings: s, progress: a.newProgress()}
-	offered, err := client.ReceiveDetached(ctx, req, show.on)
-	show.progress.end()
+	offered, err := client.ReceiveDetached(ctx, req, show.printEvent)
+	show.progress.eraseBar()
 	if err != nil {
 		return err
 	}
-	if show.on(offered); !a.json {
-		a.say("begun     in the background, into %s; p2pshare transfers shows how far it is", share.Escape(req.Dir))
+	if show.printEvent(offered); !a.json {
+		a.printInfo("begun     in the background, into %s; p2pshare transfers shows how far it is", share.Escape(req.Dir))
 	}
 	a.printText(offered.Text)
 	return nil
@@ -193,24 +193,24 @@ type receivePrinter struct {
 	text     string
 }
 
-func (r *receivePrinter) on(e api.Event) {
+func (r *receivePrinter) printEvent(e api.Event) {
 	a := r.app
 	switch e := e.(type) {
 	case *offers.Offered:
 		r.offered, r.text = true, e.Text
 		if !a.json && !a.quiet {
-			r.progress.line(senderOf(share.ReadTrust(r.settings.home), e.Offer) + " sends " + offerText(e.Offer))
+			r.progress.printLine(senderOf(share.ReadTrust(r.settings.home), e.Offer) + " sends " + offerText(e.Offer))
 			return
 		}
 	case *api.Done:
-		r.progress.end()
+		r.progress.eraseBar()
 		a.printSaved(e, r.stream)
 		if e.Count > 0 {
-			a.partial(r.settings, share.Escape(e.Path), e.Problems, "all others are saved")
+			a.reportPartial(r.settings, share.Escape(e.Path), e.Problems, "all others are saved")
 		}
 		return
 	}
-	r.progress.on(e)
+	r.progress.printEvent(e)
 }
 
 // senderOf returns the name of the sender of an offer to this peer. A sealed offer comes from its holder, and the
@@ -219,17 +219,17 @@ func senderOf(trust share.Trust, o share.Offer) string {
 	if o.Sealed {
 		return cmp.Or(fault.OneLine(o.Alias), "somebody") + " (by way of " + trust.Who(o.Holder) + ")"
 	}
-	return who(trust, o.From, o.Alias)
+	return nameWithID(trust, o.From, o.Alias)
 }
 
-func (r *receivePrinter) end(received *api.Received) {
+func (r *receivePrinter) printReceived(received *api.Received) {
 	a := r.app
 	switch {
 	case r.stream && a.json:
 	case a.json:
-		a.emit(received)
+		a.emitJSON(received)
 	case r.stream && r.text != "":
-		fmt.Fprintln(a.io.Err, textFor(a.io.Err, r.text))
+		fmt.Fprintln(a.io.Err, escapeIfTerminal(a.io.Err, r.text))
 	default:
 		a.printText(r.text)
 	}
@@ -239,14 +239,14 @@ func (r *receivePrinter) end(received *api.Received) {
 // requested data.
 func (a *app) printText(text string) {
 	if text != "" && !a.json {
-		fmt.Fprintln(a.out, textFor(a.io.Out, text))
+		fmt.Fprintln(a.out, escapeIfTerminal(a.io.Out, text))
 		a.out.Flush()
 	}
 }
 
-// textFor returns a received text for printing on w. On a terminal it escapes control characters, but keeps
+// escapeIfTerminal returns a received text for printing on w. On a terminal it escapes control characters, but keeps
 // line breaks and backslashes.
-func textFor(w any, text string) string {
+func escapeIfTerminal(w any, text string) string {
 	if !isTerminal(w) {
 		return text
 	}
@@ -273,7 +273,7 @@ func (a *app) completePetnames(cmd *cobra.Command, _ []string, begun string) (fo
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	for _, friend := range share.ReadTrust(home.text()).Friends {
+	for _, friend := range share.ReadTrust(home.joinedText()).Friends {
 		if strings.HasPrefix(string(friend.Name), begun) {
 			found = append(found, string(friend.Name))
 		}

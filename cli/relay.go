@@ -30,7 +30,7 @@ func (s *settings) parseRelayBlock() error {
 		}
 		network, err := parseNetwork(text)
 		if err != nil {
-			return s.invalid("relay_block", text, err)
+			return s.invalidValueError("relay_block", text, err)
 		}
 		s.relay.BlockedNetworks = append(s.relay.BlockedNetworks, network)
 	}
@@ -49,7 +49,7 @@ func parseNetwork(text string) (netip.Prefix, error) {
 	return network.Masked(), nil
 }
 
-func peersVia(peers, relayed int) string {
+func peersViaText(peers, relayed int) string {
 	text := plural(peers, "peer")
 	switch relayed {
 	case 0:
@@ -72,5 +72,5 @@ func countRelayed(sources []share.SourceProgress) (n int) {
 // sourceCountText describes the sources in a progress line. It may report too few relayed sources, because
 // e.Peers lists only sources that have already sent data.
 func sourceCountText(e *api.Progress) string {
-	return peersVia(e.Sources, min(countRelayed(e.Peers), e.Sources))
+	return peersViaText(e.Sources, min(countRelayed(e.Peers), e.Sources))
 }

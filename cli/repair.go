@@ -17,7 +17,7 @@ func (a *app) repairCommand() *cobra.Command {
 damaged, the daemon stops and says so. This command copies its readable parts into a new
 one, and keeps the damaged file. It lists the files and directories that you have to
 share again. Copies for groups are not lost: the daemon finds and verifies them.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.readSettings(cmd)
 			if err != nil {
@@ -46,18 +46,18 @@ type catalogRepaired struct {
 
 func (a *app) printRepaired(r share.CatalogRepaired) {
 	if a.json {
-		a.emit(catalogRepaired{"repaired", r.Shares, append([]string{}, r.Lost...), r.Kept})
+		a.emitJSON(catalogRepaired{"repaired", r.Shares, append([]string{}, r.Lost...), r.Kept})
 		return
 	}
 	for _, path := range r.Lost {
-		a.say("lost  %s", share.Escape(path))
+		a.printInfo("lost  %s", share.Escape(path))
 	}
-	a.say("the new catalog has %s", plural(int(r.Shares), "share"))
-	a.say("the damaged one is kept as %s", share.Escape(r.Kept))
+	a.printInfo("the new catalog has %s", plural(int(r.Shares), "share"))
+	a.printInfo("the damaged one is kept as %s", share.Escape(r.Kept))
 	if len(r.Lost) > 0 {
-		a.note("share the lost ones again with p2pshare add PATH, and with the same flags as before")
+		a.printNote("share the lost ones again with p2pshare add PATH, and with the same flags as before")
 	}
 	if !r.Replicas {
-		a.note("copies for groups count again when the daemon has verified them")
+		a.printNote("copies for groups count again when the daemon has verified them")
 	}
 }

@@ -36,7 +36,7 @@ func (a *app) runRestartable(cmd *cobra.Command, run runPeerFunc) error {
 		case next != nil:
 			s, earlier = next, same
 		case !up && err != nil && earlier != nil:
-			a.note("warning: the peer keeps its earlier settings, because it can't start with the new ones: %s", fault.Of(err).Message)
+			a.printNote("warning: the peer keeps its earlier settings, because it can't start with the new ones: %s", fault.Of(err).Message)
 			s, earlier = earlier, nil
 		default:
 			return err
@@ -67,7 +67,7 @@ func (r *restarter) prepareStop(again bool, port uint16) (stop func(), err error
 	}
 	same := *r.running
 	same.api = netip.AddrPortFrom(cmp.Or(same.api.Addr(), netip.AddrFrom4([4]byte{127, 0, 0, 1})), port)
-	if again && next.values["api"].text() == same.values["api"].text() {
+	if again && next.values["api"].joinedText() == same.values["api"].joinedText() {
 		next.api = same.api // open pages know this port, which may have been a random one
 	}
 	return func() {

@@ -19,8 +19,10 @@ The name is also withdrawn: peers that ask for it as published by this peer lear
 that it is no longer shared. This takes effect the next time that a peer with this
 data directory is connected to the DHT.`,
 		Example: "  p2pshare rm talk.mp4\n  p2pshare rm ./talk.mp4",
-		Args:    arguments("at least one WHAT", 1, -1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.usePeer(cmd, needHome, a.removeAll(args)) },
+		Args:    expectArgs("at least one WHAT", 1, -1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.usePeer(cmd, needHome, a.newRemoveAttempt(args))
+		},
 	}
 }
 
@@ -28,9 +30,9 @@ data directory is connected to the DHT.`,
 // needs a list of all shares.
 const rmHints = 10
 
-// removeAll returns a function that stops sharing the arguments of rm. It reports errors and continues. If
+// newRemoveAttempt returns a function that stops sharing the arguments of rm. It reports errors and continues. If
 // the daemon stops, a second call continues with the remaining arguments.
-func (a *app) removeAll(whats []string) func(context.Context, *session) error {
+func (a *app) newRemoveAttempt(whats []string) func(context.Context, *session) error {
 	few := len(whats) <= rmHints
 	return func(ctx context.Context, use *session) error {
 		remove := func(ctx context.Context, arg string, on func(api.Event)) (struct{}, error) {
@@ -46,14 +48,14 @@ func (a *app) removeAll(whats []string) func(context.Context, *session) error {
 			if o.err != nil && ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if daemonStopped(o.err) {
+			if isDaemonStopped(o.err) {
 				return o.err
 			}
 			for _, e := range o.events {
 				a.printRemoved(e)
 			}
 			if o.err != nil {
-				a.report(o.err)
+				a.reportError(o.err)
 			}
 			return nil
 		}
@@ -70,6 +72,6 @@ func (a *app) removeAll(whats []string) func(context.Context, *session) error {
 
 func (a *app) printRemoved(e api.Event) {
 	if removed, ok := e.(*control.Removed); ok {
-		a.result(removed, "removed  %s  %s  (the file stays at %s)", share.Escape(string(removed.Name)), removed.ID, share.Escape(removed.Path))
+		a.printResult(removed, "removed  %s  %s  (the file stays at %s)", share.Escape(string(removed.Name)), removed.ID, share.Escape(removed.Path))
 	}
 }

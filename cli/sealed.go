@@ -36,20 +36,20 @@ type sealFlags struct {
 	recoveryFile string
 }
 
-func (f *sealFlags) flags(cmd *cobra.Command) {
+func (f *sealFlags) addFlagsTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.on, "sealed", false, "encrypt it, so that members can't read what they store")
-	listFlag(cmd, &f.readers, "reader", "let only this `PEER` and your own open it: a peer ID or a petname (repeatable: name all readers; none: only your own; default: as before)")
+	addListFlag(cmd, &f.readers, "reader", "let only this `PEER` and your own open it: a peer ID or a petname (repeatable: name all readers; none: only your own; default: as before)")
 	cmd.Flags().StringVar(&f.recoveryFile, "recovery-file", "", "save the recovery phrase for sealed files in `FILE`, or use the one that FILE has")
 }
 
-func (f *sealFlags) given() bool { return f.on || len(f.readers) > 0 || f.recoveryFile != "" }
+func (f *sealFlags) isGiven() bool { return f.on || len(f.readers) > 0 || f.recoveryFile != "" }
 
 // noReader is the value of --reader that removes all readers.
 const noReader = "none"
 
-func (f *sealFlags) parse(cmd *cobra.Command, trust share.Trust) (readers []peer.ID, err error) {
+func (f *sealFlags) parseReaders(cmd *cobra.Command, trust share.Trust) (readers []peer.ID, err error) {
 	if !f.on {
-		return nil, usageOf(cmd, "--reader and --recovery-file need --sealed")
+		return nil, usageErrorOf(cmd, "--reader and --recovery-file need --sealed")
 	}
 	for _, text := range f.readers {
 		if text == noReader && len(f.readers) == 1 {
@@ -57,7 +57,7 @@ func (f *sealFlags) parse(cmd *cobra.Command, trust share.Trust) (readers []peer
 		}
 		p, err := trust.ParsePublisher(text)
 		if err != nil {
-			return nil, usageOf(cmd, "--reader %q is no peer ID, and no petname of the trust book", text).
+			return nil, usageErrorOf(cmd, "--reader %q is no peer ID, and no petname of the trust book", text).
 				WithHint("p2pshare id shows the peer ID of a machine; p2pshare trust PEER --as NAME gives it a petname")
 		}
 		readers = append(readers, p)
@@ -70,14 +70,14 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 	if err != nil {
 		return err
 	}
-	readers, err := f.parse(cmd, share.ReadTrust(s.home))
+	readers, err := f.parseReaders(cmd, share.ReadTrust(s.home))
 	if err != nil {
 		return err
 	}
 	if req.Adopt || req.Literal || what == fromStdin {
-		return usageOf(cmd, "--sealed needs a path, and can't be combined with --adopt or --literal")
+		return usageErrorOf(cmd, "--sealed needs a path, and can't be combined with --adopt or --literal")
 	}
-	if req.Path, err = absolute(what); err == nil {
+	if req.Path, err = absolutePath(what); err == nil {
 		_, err = os.Stat(req.Path)
 	}
 	if err != nil {
@@ -91,12 +91,12 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 				return err
 			}
 		}
-		copied := a.printCopied()
+		copied := a.newCopyEventPrinter()
 		on := func(e api.Event) {
 			begun = true
 			copied(e)
 			if s, ok := e.(*groups.Sealed); ok {
-				a.keepLink(s, f.recoveryFile)
+				a.saveOrPrintGroupLink(s, f.recoveryFile)
 			}
 		}
 		done, err := use.Pin(ctx, req, on)
@@ -137,7 +137,7 @@ func (a *app) pinWithNewKey(ctx context.Context, use *session, req groups.PinReq
 		on(e)
 	})
 	if err != nil && !stored && !errors.Is(err, coord.ErrUnsure) {
-		a.note("warning: this recovery phrase was not stored, so it restores nothing: throw it away")
+		a.printNote("warning: this recovery phrase was not stored, so it restores nothing: throw it away")
 	}
 	if e := fault.Of(err); e != nil && e.Kind == groups.KindOtherOwner { // another command has just printed and stored a key
 		req.Sealed.Owner = nil
@@ -147,26 +147,26 @@ func (a *app) pinWithNewKey(ctx context.Context, use *session, req groups.PinReq
 }
 
 func (a *app) showRecovery(r seal.Recovery) {
-	a.say("recovery phrase for your sealed files, which is not shown again:\n")
+	a.printInfo("recovery phrase for your sealed files, which is not shown again:\n")
 	words := strings.Fields(r.Words())
 	for i := 0; i < len(words); i += 4 {
-		a.say("  %2d %-9s %2d %-9s %2d %-9s %2d %s", i+1, words[i], i+2, words[i+1], i+3, words[i+2], i+4, words[i+3])
+		a.printInfo("  %2d %-9s %2d %-9s %2d %-9s %2d %s", i+1, words[i], i+2, words[i+1], i+3, words[i+2], i+4, words[i+3])
 	}
-	a.say("\nwrite it down, and keep it away from this machine; if an interrupted command has printed another one, this one replaces it\n")
+	a.printInfo("\nwrite it down, and keep it away from this machine; if an interrupted command has printed another one, this one replaces it\n")
 }
 
-// keepLink stores the present link of the group in the recovery file. Without a file, it prints
+// saveOrPrintGroupLink stores the present link of the group in the recovery file. Without a file, it prints
 // the link at the first sealed pin in the group. Without the link, a new machine can't find the group.
-func (a *app) keepLink(s *groups.Sealed, file string) {
+func (a *app) saveOrPrintGroupLink(s *groups.Sealed, file string) {
 	show := s.First
 	if file != "" && file != fromStdin {
 		err := a.addLink(file, s.Link)
 		if show = err != nil; show {
-			a.report(fmt.Errorf("save the link of the group in %s: %w", share.Escape(file), err))
+			a.reportError(fmt.Errorf("save the link of the group in %s: %w", share.Escape(file), err))
 		}
 	}
 	if show {
-		a.say("\nto restore files from %s, you also need its link; keep it with your recovery phrase:\n\n  %s\n", share.Escape(s.Group), s.Link)
+		a.printInfo("\nto restore files from %s, you also need its link; keep it with your recovery phrase:\n\n  %s\n", share.Escape(s.Group), s.Link)
 	}
 }
 
@@ -245,7 +245,7 @@ const recoveryMax = 256 << 10
 func (a *app) readRecovery(ctx context.Context, path string) (r seal.Recovery, links []string, err error) {
 	var text string
 	if path == "-" && isTerminal(a.io.In) {
-		text, err = a.askWords(ctx)
+		text, err = a.askRecoveryWords(ctx)
 	} else {
 		text, err = a.readText(path, recoveryMax)
 	}
@@ -282,12 +282,12 @@ func splitRecovery(text string) (words string, links []string) {
 	return words, links
 }
 
-// askWords reads the words of a recovery phrase from a terminal. They may be on several lines.
-func (a *app) askWords(ctx context.Context) (text string, err error) {
+// askRecoveryWords reads the words of a recovery phrase from a terminal. They may be on several lines.
+func (a *app) askRecoveryWords(ctx context.Context) (text string, err error) {
 	in := bufio.NewReaderSize(a.io.In, typedMax)
 	for n := 0; n < seal.RecoveryWords && err == nil; n = len(seal.SplitWords(text)) {
 		var line string
-		line, err = a.ask(ctx, in, fmt.Sprintf("word %d of %d: ", n+1, seal.RecoveryWords))
+		line, err = a.askUser(ctx, in, fmt.Sprintf("word %d of %d: ", n+1, seal.RecoveryWords))
 		text += line + " "
 	}
 	return text, err
@@ -295,24 +295,24 @@ func (a *app) askWords(ctx context.Context) (text string, err error) {
 
 func (a *app) printSealed(d *groups.Sealed) {
 	if a.json {
-		a.emit(d)
+		a.emitJSON(d)
 		return
 	}
-	a.say("sealed  %s  %s  in %s at log index %d", nameText(d.Sealed.Name, d.Sealed.Kind), d.Sealed.ID, share.Escape(d.Group), d.Index)
+	a.printInfo("sealed  %s  %s  in %s at log index %d", nameText(d.Sealed.Name, d.Sealed.Kind), d.Sealed.ID, share.Escape(d.Group), d.Index)
 	for _, p := range d.Sealed.Readers {
-		a.say("reader  %s", p)
+		a.printInfo("reader  %s", p)
 	}
 	for _, p := range d.Sealed.Removed {
-		a.note("no longer a reader: %s", p)
+		a.printNote("no longer a reader: %s", p)
 	}
 	if d.Sealed.Count > 0 {
-		a.note("warning: not sealed, and in no copy: %s", problemsText(d.Sealed.Problems, problemsShown))
+		a.printNote("warning: not sealed, and in no copy: %s", problemsText(d.Sealed.Problems, problemsShown))
 	}
 	if d.Sealed.Ungranted != "" {
-		a.note("warning: the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)
+		a.printNote("warning: the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)
 	}
 	if !d.Sealed.Readable.IsZero() {
-		a.note("warning: %s is also pinned without --sealed, so members can read those copies; to remove them, run p2pshare unpin %s",
+		a.printNote("warning: %s is also pinned without --sealed, so members can read those copies; to remove them, run p2pshare unpin %s",
 			share.Escape(string(d.Sealed.Name)), d.Sealed.Readable)
 	}
 }
@@ -323,7 +323,7 @@ type sealedRestore struct {
 	dir              string
 }
 
-func (r *sealedRestore) flags(cmd *cobra.Command) {
+func (r *sealedRestore) addFlagsTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.on, "sealed", false, "download your sealed files with their recovery phrase")
 	cmd.Flags().BoolVar(&r.check, "check", false, "with --sealed: download and verify everything, but save nothing")
 	cmd.Flags().StringVarP(&r.dir, "output", "o", "", "with --sealed: save the files in `DIR` (default: the current directory)")
@@ -335,7 +335,7 @@ var ports = regexp.MustCompile(`/(tcp|udp)/\d+`)
 // restoreSealed follows the group as the peer of the recovery phrase, with a temporary data directory.
 func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string, args []string) (err error) {
 	if keyFile == "" {
-		return usageOf(cmd, "--sealed needs --key FILE, or --key - for standard input")
+		return usageErrorOf(cmd, "--sealed needs --key FILE, or --key - for standard input")
 	}
 	r, texts, err := a.readRecovery(cmd.Context(), keyFile)
 	if err != nil {
@@ -348,11 +348,11 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 	for _, text := range texts {
 		link, err := coord.ParseLink(text)
 		if err != nil {
-			return usageOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("give the link as an argument; p2pshare group link prints it at a member")
+			return usageErrorOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("give the link as an argument; p2pshare group link prints it at a member")
 		}
 		links = append(links, link)
 	}
-	if o.dir, err = absolute(o.dir); err != nil {
+	if o.dir, err = absolutePath(o.dir); err != nil {
 		return err
 	}
 	s, err := a.readSettings(cmd)
@@ -368,13 +368,13 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 		s.listen[i] = ma.StringCast(ports.ReplaceAllString(addr.String(), "/$1/0"))
 	}
 	s.announce = nil
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	p, err := a.openPeer(ctx, s, need{service: api.ServiceNetwork, role: node.RolePeer, groups: true})
 	if err != nil {
 		return err
 	}
-	return a.runOwn(ctx, s, p, func(ctx context.Context, use *session) error {
+	return a.runOwnPeer(ctx, s, p, func(ctx context.Context, use *session) error {
 		for i, link := range links {
 			links[i] = groups.AddPeers(ctx, use.own.node, link, s.peers)
 		}
@@ -384,11 +384,11 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 		for _, link := range links {
 			in := o
 			in.dir = filepath.Join(o.dir, link.Name) // two groups may have files with the same name
-			a.say("group  %s", share.Escape(link.Name))
+			a.printInfo("group  %s", share.Escape(link.Name))
 			if err := a.restoreGroup(ctx, use, link, in); ctx.Err() != nil {
 				return err
 			} else if err != nil {
-				a.report(err)
+				a.reportError(err)
 			}
 		}
 		return nil
@@ -457,7 +457,7 @@ func (a *app) restoreAll(ctx context.Context, use *session, k coord.Known, o sea
 	}
 	total := fmt.Sprintf("of %d files and directories", len(all))
 	if unopened != nil {
-		a.report(unopened)
+		a.reportError(unopened)
 		total = "files and directories; some sealed contents of the group can't be opened now, and may be yours"
 	}
 	complete := 0
@@ -466,7 +466,7 @@ func (a *app) restoreAll(ctx context.Context, use *session, k coord.Known, o sea
 			if ctx.Err() != nil {
 				return err
 			}
-			a.report(fault.Of(fmt.Errorf("%s: %w", share.Escape(string(p.Name)), err)))
+			a.reportError(fault.Of(fmt.Errorf("%s: %w", share.Escape(string(p.Name)), err)))
 			continue
 		}
 		complete++
@@ -475,7 +475,7 @@ func (a *app) restoreAll(ctx context.Context, use *session, k coord.Known, o sea
 	if o.check {
 		did = "checked"
 	}
-	a.say("%s  %d %s", did, complete, total)
+	a.printInfo("%s  %d %s", did, complete, total)
 	return nil
 }
 
@@ -484,13 +484,13 @@ func (a *app) restoreOne(ctx context.Context, use *session, p share.Indexed, o s
 		if err := use.own.sealed.Verify(ctx, p, nil); err != nil {
 			return err
 		}
-		a.result(&api.Done{Name: p.Name, ID: p.ID, Kind: p.Kind, Path: toStdout, Size: p.Size, Sources: []share.SourceStat{}},
-			"verified  %s  %s, sealed on %s", nameText(p.Name, p.Kind), size(p.Size), p.Sealed.Head.Made.Local().Format(time.DateOnly))
+		a.printResult(&api.Done{Name: p.Name, ID: p.ID, Kind: p.Kind, Path: toStdout, Size: p.Size, Sources: []share.SourceStat{}},
+			"verified  %s  %s, sealed on %s", nameText(p.Name, p.Kind), sizeText(p.Size), p.Sealed.Head.Made.Local().Format(time.DateOnly))
 		return nil
 	}
 	show := a.newProgress()
-	got, err := use.Get(ctx, jobs.GetRequest{What: share.What{Group: p.Group, Name: p.Name}.String(), Dir: o.dir, Pick: p.ID, Force: o.force, NoServe: true}, nil, show.on)
-	show.end()
+	got, err := use.Get(ctx, jobs.GetRequest{What: share.What{Group: p.Group, Name: p.Name}.String(), Dir: o.dir, Pick: p.ID, Force: o.force, NoServe: true}, nil, show.printEvent)
+	show.eraseBar()
 	if err == nil {
 		a.printSaved(got, false)
 	}

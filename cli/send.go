@@ -58,7 +58,7 @@ With --leave it copies everything, encrypted, to a device that stays on. You can
 switch this one off, and the code still works, for 30 days at most. That device can't
 read the files. Wrong codes do not end such an offer.`,
 		Example: "  p2pshare send photo.jpg\n  p2pshare send --to ann holiday report.pdf\n  p2pshare send film.mp4 --leave 3d\n  tar c . | p2pshare send - --name work.tar\n  p2pshare send --text 'see you at eight'",
-		Args:    arguments("PATHs", 0, -1),
+		Args:    expectArgs("PATHs", 0, -1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return a.runSend(cmd, args, f) },
 	}
 	flags := cmd.Flags()
@@ -67,8 +67,8 @@ read the files. Wrong codes do not end such an offer.`,
 	flags.StringVar(&f.name, "name", "", "`NAME` for standard input (default: stdin)")
 	flags.IntVar(&f.Receivers, "receivers", 1, "`NUMBER` of people that may use the code")
 	f.expire = time.Hour
-	spanFlag(cmd, &f.expire, "expire", "end the offer after this `SPAN`, for example 10m or 3d (default 1h)")
-	spanFlag(cmd, &f.leave, "leave", "leave it at a device that stays on, for this `SPAN`, for example 12h or 3d")
+	addSpanFlag(cmd, &f.expire, "expire", "end the offer after this `SPAN`, for example 10m or 3d (default 1h)")
+	addSpanFlag(cmd, &f.leave, "leave", "leave it at a device that stays on, for this `SPAN`, for example 12h or 3d")
 	flags.StringVar(&f.At, "at", "", "with --leave: leave it at `WHO` (default: a peer with a petname, or a member of a group)")
 	flags.BoolVar(&f.background, "background", false, "let the daemon send it, and return at once")
 	flags.BoolVar(&f.Link, "link", false, "also let browsers on this network download it (default: on a terminal, without --to)")
@@ -77,7 +77,7 @@ read the files. Wrong codes do not end such an offer.`,
 	for _, name := range []string{"to", "at"} {
 		cmd.RegisterFlagCompletionFunc(name, a.completePetnames)
 	}
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -85,7 +85,7 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 	if runtime.GOOS == "windows" {
 		paths = expandWildcards(paths)
 	}
-	if err := f.check(cmd, paths); err != nil {
+	if err := f.checkArgs(cmd, paths); err != nil {
 		return err
 	}
 	s, err := a.readSettings(cmd)
@@ -93,7 +93,7 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 		return err
 	}
 	s.sharesNothing = true
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	req, clean, err := a.sendRequest(ctx, paths, f)
 	defer clean()
@@ -106,13 +106,13 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 	show := &sendPrinter{app: a, progress: a.newProgress(), trust: share.ReadTrust(s.home), to: cmp.Or(receiverText(f.To), f.At), link: f.Link, noLink: f.noLink, detached: f.background}
 	if f.background {
 		return a.withDaemon(ctx, s, func(client *control.Client) error {
-			offered, err := client.SendDetached(ctx, req, show.on)
-			show.progress.end()
+			offered, err := client.SendDetached(ctx, req, show.printEvent)
+			show.progress.eraseBar()
 			if err == nil {
-				show.on(offered)
+				show.printEvent(offered)
 			}
 			if err == nil && f.Leave {
-				a.note("leave this machine on until p2pshare inbox --sent shows it as left")
+				a.printNote("leave this machine on until p2pshare inbox --sent shows it as left")
 			}
 			return err
 		})
@@ -130,7 +130,7 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 		if err != nil || !sent.Moved {
 			return err
 		}
-		a.note("a daemon starts, and continues this offer")
+		a.printNote("a daemon starts, and continues this offer")
 		req.Resume, req.ResumeLink = sent.ID, show.printed.Link
 		show.offered, show.reach = false, ""
 		awaitReplacement(ctx, s.home)
@@ -142,15 +142,15 @@ func (a *app) sendOffer(ctx context.Context, use *session, req offers.SendReques
 	if req.Resume != "" && (show.joinedIPFS || use.settings.ipfs) { // the code must still work where it did
 		use.SwitchIPFS(ctx, control.IPFSRequest{Now: true}) // ignore the error, because the line "reach" shows the result
 	}
-	on, end := show.on, func() {}
-	if a.isInteractive() && isTerminal(a.io.Out) && req.To == "" && !req.Leave && use.settings.leavesReachOpen() {
-		on, end = a.offerReach(ctx, use, show)
+	on, end := show.printEvent, func() {}
+	if a.isInteractive() && isTerminal(a.io.Out) && req.To == "" && !req.Leave && use.settings.isReachUnchosen() {
+		on, end = a.offerInternetOnKey(ctx, use, show)
 	}
 	req.Movable = req.Movable && use.Hello().Temporary
 	sent, err := use.Send(ctx, req, on)
 	end()
-	show.progress.end()
-	if daemonStopped(err) && show.offered { // do not retry, because a new offer would have another code
+	show.progress.eraseBar()
+	if isDaemonStopped(err) && show.offered { // do not retry, because a new offer would have another code
 		return nil, fault.Errorf(fault.Failed, "the running peer stopped, and the offer ended with it").WithHint("send it again")
 	}
 	return sent, err
@@ -164,12 +164,12 @@ func receiverText(to string) string {
 	return to
 }
 
-func (f *sendFlags) check(cmd *cobra.Command, paths []string) error {
+func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
 	stdin := 0
 	for _, path := range paths {
 		switch path {
 		case "":
-			return usageOf(cmd, "an empty PATH")
+			return usageErrorOf(cmd, "an empty PATH")
 		case fromStdin:
 			stdin++
 		}
@@ -177,42 +177,42 @@ func (f *sendFlags) check(cmd *cobra.Command, paths []string) error {
 	f.Leave = cmd.Flags().Changed("leave")
 	switch {
 	case len(paths) == 0 && f.Text == "":
-		return usageOf(cmd, "send needs something to send: a PATH, - for standard input, or --text TEXT")
+		return usageErrorOf(cmd, "send needs something to send: a PATH, - for standard input, or --text TEXT")
 	case stdin > 1:
-		return usageOf(cmd, "standard input can be sent once")
+		return usageErrorOf(cmd, "standard input can be sent once")
 	case stdin > 0 && f.background:
-		return usageOf(cmd, "standard input and --background exclude each other").WithHint("save it in a file, and send that")
+		return usageErrorOf(cmd, "standard input and --background exclude each other").WithHint("save it in a file, and send that")
 	case stdin == 0 && f.name != "":
-		return usageOf(cmd, "--name is for standard input: files are sent under their own names")
+		return usageErrorOf(cmd, "--name is for standard input: files are sent under their own names")
 	case len(f.Text) > share.OfferTextMax:
-		return usageOf(cmd, "a text has at most %s", size(share.OfferTextMax)).WithHint("send it as a file, or from standard input: p2pshare send -")
+		return usageErrorOf(cmd, "a text has at most %s", sizeText(share.OfferTextMax)).WithHint("send it as a file, or from standard input: p2pshare send -")
 	case f.To != "" && f.Receivers != 1:
-		return usageOf(cmd, "--to names the only receiver, so --receivers makes no sense")
+		return usageErrorOf(cmd, "--to names the only receiver, so --receivers makes no sense")
 	case f.To != "" && f.Link:
-		return usageOf(cmd, "--to names the only receiver, and a link is for everybody who has it")
+		return usageErrorOf(cmd, "--to names the only receiver, and a link is for everybody who has it")
 	case f.At != "" && !f.Leave:
-		return usageOf(cmd, "--at goes with --leave SPAN")
+		return usageErrorOf(cmd, "--at goes with --leave SPAN")
 	case f.Leave && f.To != "":
-		return usageOf(cmd, "what --leave leaves is for whoever has the code, so --to makes no sense").WithHint("to name the device that stores it, use --at")
+		return usageErrorOf(cmd, "what --leave leaves is for whoever has the code, so --to makes no sense").WithHint("to name the device that stores it, use --at")
 	case f.Leave && f.Link:
-		return usageOf(cmd, "--link is for files that this machine serves on its network, so it does not go with --leave").
+		return usageErrorOf(cmd, "--link is for files that this machine serves on its network, so it does not go with --leave").
 			WithHint("with the setting web_page, --leave prints a link that opens in any browser; see p2pshare help sending")
 	case f.Leave && cmd.Flags().Changed("expire"):
-		return usageOf(cmd, "--leave already says how long the code works, so --expire makes no sense")
+		return usageErrorOf(cmd, "--leave already says how long the code works, so --expire makes no sense")
 	case f.Leave && f.leave < time.Second:
-		return usageOf(cmd, "--leave %s is too short", f.leave)
+		return usageErrorOf(cmd, "--leave %s is too short", f.leave)
 	case f.Link && f.noLink:
-		return usageOf(cmd, "--link and --no-link exclude each other")
+		return usageErrorOf(cmd, "--link and --no-link exclude each other")
 	case f.Receivers < 1:
-		return usageOf(cmd, "--receivers must be at least 1")
+		return usageErrorOf(cmd, "--receivers must be at least 1")
 	case f.expire < time.Second:
-		return usageOf(cmd, "--expire %s is too short", f.expire)
+		return usageErrorOf(cmd, "--expire %s is too short", f.expire)
 	}
 	if f.name != "" {
 		_, err := share.ParseName(f.name)
 		return err
 	}
-	return checkWords(cmd, paths)
+	return checkUnquotedPath(cmd, paths)
 }
 
 // The returned function deletes the temporary file that has the data from standard input.
@@ -225,8 +225,8 @@ func (a *app) sendRequest(ctx context.Context, paths []string, f sendFlags) (req
 	}
 	for _, path := range paths {
 		if path == fromStdin {
-			path, clean, err = a.spool(ctx, f.name)
-		} else if path, err = absolute(path); err == nil {
+			path, clean, err = a.spoolStdin(ctx, f.name)
+		} else if path, err = absolutePath(path); err == nil {
 			if _, missing := os.Stat(path); missing != nil {
 				name := filepath.Base(path)
 				if err = hintForPath(path, missing); err == missing && len(paths) > 1 && !strings.Contains(name, ".") {
@@ -250,12 +250,12 @@ func (a *app) withDaemon(ctx context.Context, s *settings, fn func(*control.Clie
 		return err
 	}
 	if err != nil || client.Hello().Service < api.ServiceServing {
-		return usage("--background needs a running daemon").WithHint("start one with p2pshare daemon")
+		return usageError("--background needs a running daemon").WithHint("start one with p2pshare daemon")
 	}
 	defer client.Close()
-	a.warnIgnored(ctx, s, client)
+	a.warnIgnoredFlags(ctx, s, client)
 	if client.Hello().Temporary {
-		a.note("this pauses when process %d ends, until a peer runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
+		a.printNote("this pauses when process %d ends, until a peer runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
 	}
 	return fn(client)
 }
@@ -270,8 +270,8 @@ func offerParts(o share.Offer) (what, amount string) {
 	if o.Receive {
 		return "files that others send", ""
 	}
-	if storedForOther(o) {
-		return "encrypted files", ", " + size(o.Size)
+	if isStoredForOther(o) {
+		return "encrypted files", ", " + sizeText(o.Size)
 	}
 	if len(o.Items) == 0 {
 		return "a text", ""
@@ -284,7 +284,7 @@ func offerParts(o share.Offer) (what, amount string) {
 		amount = fmt.Sprintf(" and %d more", more)
 	}
 	if o.Size > 0 || !slices.ContainsFunc(o.Items, func(item share.OfferItem) bool { return item.Kind == share.KindDir }) { // otherwise the size may be unknown
-		amount += ", " + size(o.Size)
+		amount += ", " + sizeText(o.Size)
 		if o.Count > 1 {
 			amount += " in all"
 		}
@@ -308,15 +308,15 @@ type sendPrinter struct {
 	code    string
 	command string // what the receiver has to type, as it was printed
 	reach   string // the line that says where the code works, if it is the last one on the terminal
-	hasKeys bool   // the user can press a key; see offerReach
+	hasKeys bool   // the user can press a key; see offerInternetOnKey
 	invites bool   // the line tells the user to press i
 
 	printed    offers.Offered // the offer as it was printed
-	keys       <-chan byte    // the keys that the user presses; nil until offerReach reads them
+	keys       <-chan byte    // the keys that the user presses; nil until offerInternetOnKey reads them
 	joinedIPFS bool           // the user has pressed i
 }
 
-func (s *sendPrinter) on(e api.Event) {
+func (s *sendPrinter) printEvent(e api.Event) {
 	a := s.app
 	offered, isOffer := e.(*offers.Offered)
 	opened, isEarly := e.(*offers.Opened)
@@ -337,17 +337,17 @@ func (s *sendPrinter) on(e api.Event) {
 	}
 	if a.json {
 		if !isReach && !a.quiet || isOffer {
-			a.emit(e)
+			a.emitJSON(e)
 		}
 		return
 	}
 	switch e := e.(type) {
 	case *api.Warning:
 		if s.link || !strings.HasPrefix(e.Message, offers.NoLink) {
-			s.progress.on(e)
+			s.progress.printEvent(e)
 		}
 	case *offers.Offered, *offers.Opened:
-		s.progress.end()
+		s.progress.eraseBar()
 		if !again && !moved { // an offer that has moved to a daemon is printed again only if it has other links
 			s.printOffer(offered)
 		}
@@ -357,26 +357,26 @@ func (s *sendPrinter) on(e api.Event) {
 	case *offers.Reach:
 		s.invites = false
 		text := reachText(e.Reach)
-		if command := getCommand(e.Flags, s.code); len(e.Flags) > 0 && command != s.command {
+		if command := receiverCommandText(e.Flags, s.code); len(e.Flags) > 0 && command != s.command {
 			text += ", with " + command
 		}
 		s.printReach(text)
 	case *offers.WrongCode:
-		s.progress.line(wrongCodeLine(e))
+		s.progress.printLine(wrongCodeLine(e))
 	case *offers.Taking:
-		s.progress.end()
-		a.say("%s downloads it", nameOf(s.trust, e.Receiver, e.Alias))
+		s.progress.eraseBar()
+		a.printInfo("%s downloads it", peerDisplayName(s.trust, e.Receiver, e.Alias))
 	case *offers.Delivered:
-		s.progress.end()
+		s.progress.eraseBar()
 		if e.Browser != "" {
-			a.say("delivered to a browser at %s", e.Browser)
+			a.printInfo("delivered to a browser at %s", e.Browser)
 			return
 		}
-		a.say("delivered to %s", nameOf(s.trust, e.Receiver, e.Alias))
+		a.printInfo("delivered to %s", peerDisplayName(s.trust, e.Receiver, e.Alias))
 	case *offers.Declined:
-		s.progress.line("declined by " + nameOf(s.trust, e.Receiver, e.Alias))
+		s.progress.printLine("declined by " + peerDisplayName(s.trust, e.Receiver, e.Alias))
 	default:
-		s.progress.on(e)
+		s.progress.printEvent(e)
 	}
 }
 
@@ -397,16 +397,16 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 	to := ""
 	switch {
 	case e.Sealed:
-		to = who(s.trust, e.Holder, s.to)
+		to = nameWithID(s.trust, e.Holder, s.to)
 	case e.Code == "":
-		to = who(s.trust, e.To, s.to)
+		to = nameWithID(s.trust, e.To, s.to)
 	}
 	height := terminalHeight(a.io.Out) - a.noted
 	if e.Reach != "" {
 		height--
 	}
 	for _, line := range offerLines(e, to, end, height, time.Now()) {
-		a.say("%s", line)
+		a.printInfo("%s", line)
 	}
 }
 
@@ -414,7 +414,7 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 func (s *sendPrinter) printFirstReach(e *offers.Offered) {
 	if e.Reach != "" {
 		s.code = shortCode(e.Code)
-		s.command = getCommand(e.Flags, s.code)
+		s.command = receiverCommandText(e.Flags, s.code)
 		text := reachText(e.Reach)
 		if s.invites = s.hasKeys && !s.joinedIPFS && e.Reach == share.LinkNetwork; s.invites {
 			text += ". Press i to let people elsewhere get it"
@@ -423,26 +423,26 @@ func (s *sendPrinter) printFirstReach(e *offers.Offered) {
 	}
 	if offline() {
 		s.reach = ""
-		s.app.note("this machine is on no network: nobody else can download it until it is connected")
+		s.app.printNote("this machine is on no network: nobody else can download it until it is connected")
 	}
 }
 
 func (s *sendPrinter) printSent(sent *offers.Sent) {
 	if s.app.json {
-		s.app.emit(sent)
+		s.app.emitJSON(sent)
 	} else if sent.Holder != "" {
-		s.app.say("left      everything is there: you can switch this machine off")
+		s.app.printInfo("left      everything is there: you can switch this machine off")
 	}
 }
 
 // printReach prints where the code works. It replaces the earlier text if nothing was printed since.
 func (s *sendPrinter) printReach(text string) {
-	s.progress.end()
+	s.progress.eraseBar()
 	line := "reach     " + text
 	if width := s.progress.width; s.reach != "" && width != nil && width() > columnsOf(s.reach) && isTerminal(s.app.io.Out) {
-		s.app.say("\x1b[A\r\x1b[K%s", line)
+		s.app.printInfo("\x1b[A\r\x1b[K%s", line)
 	} else {
-		s.app.say("%s", line)
+		s.app.printInfo("%s", line)
 	}
 	s.reach = line
 }
@@ -464,8 +464,9 @@ func shortCode(text string) string {
 	return code.String()
 }
 
-// getCommand returns the command with which a receiver gets the offer. flags are those that it needs on another network.
-func getCommand(flags []string, code string) string {
+// receiverCommandText returns the command with which a receiver gets the offer. flags are those that it needs
+// on another network.
+func receiverCommandText(flags []string, code string) string {
 	words := []string{"p2pshare"}
 	for _, word := range flags {
 		words = append(words, quoteForShell(word))
@@ -483,7 +484,7 @@ func offerLines(e *offers.Offered, to, end string, height int, now time.Time) []
 	if e.Sealed {
 		verb = "leaves    "
 	}
-	lines := []string{verb + clip(what, screenColumns-len(verb)-len(amount)) + amount}
+	lines := []string{verb + clipToColumns(what, screenColumns-len(verb)-len(amount)) + amount}
 	until := "until     " + offers.Clock(e.Expires, now) + ", or " + end
 	if e.Sealed {
 		lines = append(lines, "at        "+to+", encrypted")
@@ -492,9 +493,9 @@ func offerLines(e *offers.Offered, to, end string, height int, now time.Time) []
 	}
 	short := shortCode(e.Code)
 	gap, code := []string{""}, []string{"    " + short}
-	last := []string{"get it    " + getCommand(e.Flags, short), until}
+	last := []string{"get it    " + receiverCommandText(e.Flags, short), until}
 	if short != e.Code {
-		last = slices.Insert(last, 1, "or        "+getCommand(e.Flags, e.Code)+" with earlier versions")
+		last = slices.Insert(last, 1, "or        "+receiverCommandText(e.Flags, e.Code)+" with earlier versions")
 	}
 	if e.WebLink != "" {
 		last = slices.Insert(last, 1, "browser   "+e.WebLink)
@@ -534,16 +535,16 @@ func wrongCodeLine(e *offers.WrongCode) string {
 	return "somebody tried a wrong code: the right one still works"
 }
 
-// nameOf returns the name of a peer for display: its petname, or else its own alias.
-func nameOf(trust share.Trust, p peer.ID, alias string) string {
+// peerDisplayName returns the name of a peer for display: its petname, or else its own alias.
+func peerDisplayName(trust share.Trust, p peer.ID, alias string) string {
 	if alias == "" || trust.Petname(p) != "" {
 		return trust.Who(p)
 	}
 	return fault.OneLine(alias)
 }
 
-// nameInFull returns a function that names a peer by its petname, or else by its whole ID.
-func nameInFull(trust share.Trust) func(peer.ID) string {
+// fullNameFunc returns a function that names a peer by its petname, or else by its whole ID.
+func fullNameFunc(trust share.Trust) func(peer.ID) string {
 	return func(p peer.ID) string {
 		if name := trust.Petname(p); name != "" {
 			return share.Escape(string(name))
@@ -552,10 +553,10 @@ func nameInFull(trust share.Trust) func(peer.ID) string {
 	}
 }
 
-// who() returns the name of a peer with the start of its ID, so that the user can check which peer it is.
+// nameWithID returns the name of a peer with the start of its ID, so that the user can check which peer it is.
 // Without a name it returns the full ID.
-func who(trust share.Trust, p peer.ID, alias string) string {
-	if name := nameOf(trust, p, alias); name != p.String() && name != share.ShortPeer(p) {
+func nameWithID(trust share.Trust, p peer.ID, alias string) string {
+	if name := peerDisplayName(trust, p, alias); name != p.String() && name != share.ShortPeer(p) {
 		return name + " (" + share.ShortPeer(p) + ")"
 	}
 	return p.String()

@@ -43,7 +43,7 @@ func TestSendPrinter(t *testing.T) {
 		&offers.Delivered{Browser: "192.168.1.7"},
 		&offers.Delivered{Receiver: "x", Alias: "Ann\x1b[31m"},
 	} {
-		s.on(e)
+		s.printEvent(e)
 	}
 	want := "sends     photo.jpg, trip\\u202e/, photo.jpg and 1 more, 10 MiB in all\n\n    4821-guitar-river-lamp\n\n" +
 		"get it    p2pshare --ipfs get 4821-guitar-river-lamp\nuntil     " + until.Format("2006-01-02 15:04") + ", or Ctrl-C\n" +
@@ -110,7 +110,7 @@ func TestOfferFitsASmallTerminal(t *testing.T) {
 // A warning must stay on the terminal, so it counts among the rows that are in use.
 func TestNotesTakeRows(t *testing.T) {
 	a := &app{io: IO{Err: io.Discard}}
-	a.note("warning: %s", strings.Repeat("x", screenColumns))
+	a.printNote("warning: %s", strings.Repeat("x", screenColumns))
 	if a.noted != 2 {
 		t.Errorf("a note of %d columns takes %d rows, want 2", screenColumns+9, a.noted)
 	}
@@ -159,13 +159,13 @@ func TestOfferIDsCanBeShortened(t *testing.T) {
 			t.Errorf("%s means %s, want %s", begun, got, want)
 		}
 	}
-	if id, err := onlyWaiting(known, "me"); id != "abc1" || err != nil {
+	if id, err := onlyWaitingOffer(known, "me"); id != "abc1" || err != nil {
 		t.Errorf("the only one that waits is %q, %v", id, err)
 	}
-	if _, err := onlyWaiting(known, "bob"); fault.Of(err).Code != fault.Ambiguous {
+	if _, err := onlyWaitingOffer(known, "bob"); fault.Of(err).Code != fault.Ambiguous {
 		t.Errorf("of two that wait one is taken: %v", err)
 	}
-	if _, err := onlyWaiting(nil, "me"); fault.Of(err).Code != fault.NotFound {
+	if _, err := onlyWaitingOffer(nil, "me"); fault.Of(err).Code != fault.NotFound {
 		t.Errorf("of none one is taken: %v", err)
 	}
 }
@@ -199,11 +199,11 @@ func TestNohupIsKept(t *testing.T) {
 		return
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // the tests themselves may run under nohup
-	if !slices.Contains(endSignals(), os.Signal(syscall.SIGHUP)) {
+	if !slices.Contains(terminationSignals(), os.Signal(syscall.SIGHUP)) {
 		t.Error("a hangup does not end a command")
 	}
 	signal.Ignore(syscall.SIGHUP)
-	if slices.Contains(endSignals(), os.Signal(syscall.SIGHUP)) {
+	if slices.Contains(terminationSignals(), os.Signal(syscall.SIGHUP)) {
 		t.Error("a hangup ends a command under nohup")
 	}
 }

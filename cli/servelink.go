@@ -38,19 +38,19 @@ network, and is encrypted.
 With --receive people can also send files. They are saved in that directory under
 checked names, and replace nothing. Without WHAT the page only receives files.`,
 		Example: "  p2pshare serve-link talk.mp4\n  p2pshare serve-link --receive ~/Downloads --expire 10m",
-		Args:    arguments("one WHAT", 0, 1),
+		Args:    expectArgs("one WHAT", 0, 1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return a.runServeLink(cmd, append(args, "")[0], f) },
 	}
 	flags := cmd.Flags()
 	f.expire = time.Hour
-	spanFlag(cmd, &f.expire, "expire", "serve it for this `SPAN`, for example 10m or 3d (default 1h)")
+	addSpanFlag(cmd, &f.expire, "expire", "serve it for this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.StringVar(&f.Address, "address", "", "serve at this `IP` address of this machine (default: the one on the local network)")
 	flags.IntVar(&f.Port, "port", 0, "serve at this TCP `PORT` (default: a random one)")
 	flags.StringVar(&f.Receive, "receive", "", "save files that people send in this `DIR`")
 	flags.StringVar(&f.max, "receive-max", "64G", "accept files of up to this `SIZE` each")
 	flags.IntVar(&f.ReceiveFiles, "receive-files", 10_000, "accept up to this `NUMBER` of files")
 	flags.BoolVar(&f.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -59,7 +59,7 @@ func (a *app) runServeLink(cmd *cobra.Command, what string, f serveLinkFlags) er
 	if err != nil {
 		return err
 	}
-	req, err := f.request(cmd, what)
+	req, err := f.makeRequest(cmd, what)
 	if err != nil {
 		return s.explainMissing(f.Receive, err)
 	}
@@ -70,26 +70,26 @@ func (a *app) runServeLink(cmd *cobra.Command, what string, f serveLinkFlags) er
 			return nil // Ctrl-C is the normal end
 		}
 		if err == nil {
-			a.result(end, "the link has expired")
+			a.printResult(end, "the link has expired")
 		}
 		return err
 	})
 }
 
-func (f *serveLinkFlags) request(cmd *cobra.Command, what string) (req links.ServeLinkRequest, err error) {
+func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links.ServeLinkRequest, err error) {
 	req = f.ServeLinkRequest
 	req.What, req.Expire = what, f.expire.Seconds()
 	if what == "" && f.Receive == "" {
-		return req, usageOf(cmd, "serve-link needs WHAT, or --receive DIR for files that others send")
+		return req, usageErrorOf(cmd, "serve-link needs WHAT, or --receive DIR for files that others send")
 	}
 	if f.expire < time.Second {
-		return req, usageOf(cmd, "--expire %s is too short", f.expire)
+		return req, usageErrorOf(cmd, "--expire %s is too short", f.expire)
 	}
 	if f.ReceiveFiles < 1 {
-		return req, usageOf(cmd, "--receive-files must be at least 1")
+		return req, usageErrorOf(cmd, "--receive-files must be at least 1")
 	}
 	if req.ReceiveBytes, err = parseSize(f.max); err != nil {
-		return req, usageOf(cmd, "--receive-max %q is not a size", f.max)
+		return req, usageErrorOf(cmd, "--receive-max %q is not a size", f.max)
 	}
 	if req.What, err = absoluteIfPath(what); err != nil {
 		return req, err
@@ -99,16 +99,16 @@ func (f *serveLinkFlags) request(cmd *cobra.Command, what string) (req links.Ser
 		return req, here
 	}
 	if here == nil && !f.Literal {
-		if req.Path, err = absolute(req.What); err != nil {
+		if req.Path, err = absolutePath(req.What); err != nil {
 			return req, err
 		}
 	}
 	if f.Receive != "" {
-		if req.Receive, err = absolute(f.Receive); err != nil {
+		if req.Receive, err = absolutePath(f.Receive); err != nil {
 			return req, err
 		}
 		if info, err := os.Stat(req.Receive); err != nil || !info.IsDir() {
-			return req, usageOf(cmd, "--receive %q is not a directory", f.Receive)
+			return req, usageErrorOf(cmd, "--receive %q is not a directory", f.Receive)
 		}
 	}
 	return req, nil
@@ -116,30 +116,30 @@ func (f *serveLinkFlags) request(cmd *cobra.Command, what string) (req links.Ser
 
 func (a *app) printLinkEvent(e api.Event) {
 	if a.json {
-		a.emit(e)
+		a.emitJSON(e)
 		return
 	}
 	switch e := e.(type) {
 	case *api.Warning:
-		a.note("%s", e.Message)
+		a.printNote("%s", e.Message)
 	case *links.ServingLink:
 		for _, line := range qrLines(e.URL) {
-			a.say("%s", line)
+			a.printInfo("%s", line)
 		}
-		a.say("link     %s", e.URL)
+		a.printInfo("link     %s", e.URL)
 		if e.WebLink != "" {
-			a.say("browser  %s", e.WebLink)
+			a.printInfo("browser  %s", e.WebLink)
 		}
 		until := e.Expires.Local().Format("2006-01-02 15:04")
 		if !e.ID.IsZero() {
-			a.say("serves   %s until %s", share.Escape(string(e.Name)), until)
+			a.printInfo("serves   %s until %s", share.Escape(string(e.Name)), until)
 		}
 		if e.Receive != "" {
-			a.say("receives files into %s until %s", share.Escape(e.Receive), until)
+			a.printInfo("receives files into %s until %s", share.Escape(e.Receive), until)
 		}
-		a.say("plain HTTP: others on this network can read it")
+		a.printInfo("plain HTTP: others on this network can read it")
 	case *api.Received:
-		a.say("received %s, %s, from %s", share.Escape(e.Path), size(e.Size), e.From)
+		a.printInfo("received %s, %s, from %s", share.Escape(e.Path), sizeText(e.Size), e.From)
 	}
 }
 
@@ -155,14 +155,14 @@ func qrLines(text string) (lines []string) {
 		var b strings.Builder
 		b.WriteString("\x1b[30;107m")
 		for x := -quiet; x < code.Size+quiet; x++ {
-			b.WriteString([]string{" ", "▀", "▄", "█"}[bit(code.Black(x, y))+2*bit(code.Black(x, y+1))])
+			b.WriteString([]string{" ", "▀", "▄", "█"}[boolToInt(code.Black(x, y))+2*boolToInt(code.Black(x, y+1))])
 		}
 		lines = append(lines, b.String()+"\x1b[0m")
 	}
 	return lines
 }
 
-func bit(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}

@@ -67,33 +67,33 @@ func (a *app) serviceUninstallCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "uninstall",
 		Short: "Stop the service, and remove its unit file; the data stays",
-		Args:  arguments("", 0, 0),
+		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := a.serviceOf(cmd)
 			if err != nil {
 				return err
 			}
-			if ours, err := v.ours(); err != nil {
+			if ours, err := v.hasOwnUnit(); err != nil {
 				return err
 			} else if path := a.packagedUnit(cmd.Context(), v); !ours && path != "" {
 				return fault.Errorf(fault.NotFound, "%s belongs to a package, and not to p2pshare service install", share.Escape(path)).
-					WithHint("stop it with systemctl %s", strings.Join(v.args("disable", "--now", unitName), " "))
+					WithHint("stop it with systemctl %s", strings.Join(v.systemctlArgs("disable", "--now", unitName), " "))
 			} else if !ours {
 				return fault.Errorf(fault.NotFound, "no service is installed at %s", share.Escape(v.path))
 			}
 			if !noStart {
-				if err := a.systemctl(cmd.Context(), v, "disable", "--now", unitName); err != nil {
+				if err := a.runSystemctl(cmd.Context(), v, "disable", "--now", unitName); err != nil {
 					return err
 				}
 			}
 			if err := os.Remove(v.path); err != nil {
 				return err
 			}
-			a.sayDone("uninstalled", v)
+			a.printServiceDone("uninstalled", v)
 			if noStart {
 				return nil
 			}
-			return a.systemctl(cmd.Context(), v, "daemon-reload")
+			return a.runSystemctl(cmd.Context(), v, "daemon-reload")
 		},
 	}
 	cmd.Flags().BoolVar(&noStart, "no-stop", false, "remove the unit file, and do not call systemctl")
@@ -104,13 +104,13 @@ func (a *app) serviceStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show whether the service is installed, and whether it runs",
-		Args:  arguments("", 0, 0),
+		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := a.serviceOf(cmd)
 			if err != nil {
 				return err
 			}
-			installed, err := v.ours()
+			installed, err := v.hasOwnUnit()
 			if err != nil {
 				return err
 			}
@@ -121,7 +121,7 @@ func (a *app) serviceStatusCommand() *cobra.Command {
 			if installed {
 				state = a.serviceState(cmd.Context(), v)
 			}
-			a.result(struct {
+			a.printResult(struct {
 				Installed bool   `json:"installed"`
 				Path      string `json:"path"`
 				State     string `json:"state"`
@@ -133,7 +133,7 @@ func (a *app) serviceStatusCommand() *cobra.Command {
 
 // serviceState returns systemd's state of the unit, for example active, inactive or failed.
 func (a *app) serviceState(ctx context.Context, v service) string {
-	out, err := a.systemd(ctx, v, "is-active", unitName).Output()
+	out, err := a.newSystemctl(ctx, v, "is-active", unitName).Output()
 	if word := strings.TrimSpace(string(out)); word != "" && len(word) < 32 {
 		return share.Escape(word)
 	}
@@ -151,7 +151,7 @@ func (a *app) serviceOf(cmd *cobra.Command) (service, error) {
 	v.system, _ = cmd.Flags().GetBool("system")
 	if v.system {
 		v.path, v.home = filepath.Join(systemUnits, unitName), systemHome
-		if a.pick(cmd, setting{key: "home"}, nil).text() == "" {
+		if a.pickSetting(cmd, setting{key: "home"}, nil).joinedText() == "" {
 			return v, nil // the data directory of the installing user is irrelevant
 		}
 	}
@@ -159,12 +159,12 @@ func (a *app) serviceOf(cmd *cobra.Command) (service, error) {
 	if err != nil {
 		return v, err
 	}
-	if v.home = home.text(); v.system {
+	if v.home = home.joinedText(); v.system {
 		return v, nil
 	}
 	config := cmp.Or(a.io.Env("XDG_CONFIG_HOME"), filepath.Join(a.io.Env("HOME"), ".config"))
 	if !filepath.IsAbs(config) {
-		return v, usage("there is no directory for this user's units").WithHint("set HOME, or XDG_CONFIG_HOME")
+		return v, usageError("there is no directory for this user's units").WithHint("set HOME, or XDG_CONFIG_HOME")
 	}
 	v.path = filepath.Join(config, "systemd", "user", unitName)
 	return v, nil
@@ -176,9 +176,9 @@ var withoutSystemd = map[string]string{
 	"linux":   "let the program that starts services here run p2pshare daemon; in a container, run it directly",
 }
 
-// needSystemd returns an error if systemd is not running, as in most containers. It is called before any file
+// requireSystemd returns an error if systemd is not running, as in most containers. It is called before any file
 // is written.
-func (a *app) needSystemd(ctx context.Context) error {
+func (a *app) requireSystemd(ctx context.Context) error {
 	out, err := exec.CommandContext(ctx, "systemctl", "is-system-running").Output()
 	if word := strings.TrimSpace(string(out)); errors.Is(err, exec.ErrNotFound) || word == "offline" {
 		return fault.Errorf(fault.Failed, "systemd does not run here").WithHint("%s", withoutSystemd["linux"])
@@ -189,7 +189,7 @@ func (a *app) needSystemd(ctx context.Context) error {
 // packagedUnit returns the path of the unit file that systemd uses, for example one from a package. It
 // returns "" if the file was written by the command "p2pshare service install".
 func (a *app) packagedUnit(ctx context.Context, v service) string {
-	out, err := a.systemd(ctx, v, "show", "--property=FragmentPath", "--value", unitName).Output()
+	out, err := a.newSystemctl(ctx, v, "show", "--property=FragmentPath", "--value", unitName).Output()
 	path := strings.TrimSpace(string(out))
 	if err != nil || path == v.path || !filepath.IsAbs(path) {
 		return ""
@@ -197,46 +197,46 @@ func (a *app) packagedUnit(ctx context.Context, v service) string {
 	return path
 }
 
-// systemd returns a systemctl command for the service. It sets XDG_RUNTIME_DIR if that is missing, as in a
+// newSystemctl returns a systemctl command for the service. It sets XDG_RUNTIME_DIR if that is missing, as in a
 // shell started by su or sudo, because systemctl needs it to find the user's services.
-func (a *app) systemd(ctx context.Context, v service, args ...string) *exec.Cmd {
-	c := exec.CommandContext(ctx, "systemctl", v.args(args...)...)
+func (a *app) newSystemctl(ctx context.Context, v service, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, "systemctl", v.systemctlArgs(args...)...)
 	if !v.system && a.io.Env("XDG_RUNTIME_DIR") == "" {
 		c.Env = append(os.Environ(), fmt.Sprintf("XDG_RUNTIME_DIR=/run/user/%d", os.Getuid()))
 	}
 	return c
 }
 
-func (v service) args(args ...string) []string {
+func (v service) systemctlArgs(args ...string) []string {
 	if v.system {
 		return args
 	}
 	return append([]string{"--user"}, args...)
 }
 
-func (a *app) systemctl(ctx context.Context, v service, args ...string) error {
-	out, err := a.systemd(ctx, v, args...).CombinedOutput()
+func (a *app) runSystemctl(ctx context.Context, v service, args ...string) error {
+	out, err := a.newSystemctl(ctx, v, args...).CombinedOutput()
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
 	said := cmp.Or(strings.TrimSpace(string(out)), err.Error())
 	e := fault.Errorf(fault.Failed, "systemctl %s: %s", strings.Join(args, " "), fault.OneLine(said))
 	if args[0] == "restart" {
-		return e.WithHint("its log shows why: journalctl %s", strings.Join(v.args("--unit", unitName, "--lines", "20"), " "))
+		return e.WithHint("its log shows why: journalctl %s", strings.Join(v.systemctlArgs("--unit", unitName, "--lines", "20"), " "))
 	}
 	return e.WithHint("with --no-start, or --no-stop, only the unit %s is written or removed", share.Escape(v.path))
 }
 
-func (a *app) sayDone(what string, v service) {
-	a.result(struct {
+func (a *app) printServiceDone(what string, v service) {
+	a.printResult(struct {
 		Event string `json:"event"`
 		Path  string `json:"path"`
 	}{what, v.path}, "%s  %s", what, share.Escape(v.path))
 }
 
-// ours() reports whether the unit file exists. It returns an error if the file was not written by "p2pshare
+// hasOwnUnit reports whether the unit file exists. It returns an error if the file was not written by "p2pshare
 // service install".
-func (v service) ours() (bool, error) {
+func (v service) hasOwnUnit() (bool, error) {
 	data, err := os.ReadFile(v.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -250,8 +250,8 @@ func (v service) ours() (bool, error) {
 	return true, nil
 }
 
-func (v service) write(unit string) error {
-	if _, err := v.ours(); err != nil {
+func (v service) writeUnit(unit string) error {
+	if _, err := v.hasOwnUnit(); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(v.path), 0o755); err != nil {
@@ -297,42 +297,42 @@ PrivateTmp=yes
 RemoveIPC=yes
 `
 
-// unit returns the text of the unit file. See systemd.service(5).
-func (v service) unit(program string) (string, error) {
+// unitText returns the text of the unit file. See systemd.service(5).
+func (v service) unitText(program string) (string, error) {
 	w := unitWriter{}
 	if !v.packaged {
-		w.line(unitMark)
+		w.writeLine(unitMark)
 	}
-	w.line("[Unit]\nDescription=p2pshare, which shares files between peers\nDocumentation=man:p2pshare(1)")
+	w.writeLine("[Unit]\nDescription=p2pshare, which shares files between peers\nDocumentation=man:p2pshare(1)")
 	wanted := "default.target"
 	if v.system {
 		wanted = "multi-user.target"
-		w.line("Wants=network-online.target\nAfter=network-online.target")
+		w.writeLine("Wants=network-online.target\nAfter=network-online.target")
 	}
-	w.line("\n[Service]\nType=notify")
+	w.writeLine("\n[Service]\nType=notify")
 	args := []string{"daemon"}
 	if v.home != "" {
 		args = []string{"--home", v.home, "daemon"}
 	}
-	w.line("ExecStart=" + w.value(program) + " " + w.words(args))
+	w.writeLine("ExecStart=" + w.quoteValue(program) + " " + w.quoteWords(args))
 	for _, set := range v.settings {
-		w.line("Environment=" + w.value(set))
+		w.writeLine("Environment=" + w.quoteValue(set))
 	}
-	w.line("Restart=on-failure\nRestartSec=5\nTimeoutStartSec=5min\nTimeoutStopSec=30")
+	w.writeLine("Restart=on-failure\nRestartSec=5\nTimeoutStartSec=5min\nTimeoutStopSec=30")
 	w.b.WriteString(confined)
 	switch {
 	case v.user != "":
-		w.line("User=" + v.user) // user names can't be quoted here
+		w.writeLine("User=" + v.user) // user names can't be quoted here
 	case v.system:
 		w.b.WriteString(isolated)
 		if len(v.writes) > 0 { // change the owner of these directories at each start, because the dynamic user's ID may change
 			for _, dir := range v.writes {
-				w.line("ReadWritePaths=" + w.value(dir))
+				w.writeLine("ReadWritePaths=" + w.quoteValue(dir))
 			}
-			w.line("ExecStartPre=+chown --recursive --no-dereference --reference=" + systemHome + "/. -- " + w.words(v.writes))
+			w.writeLine("ExecStartPre=+chown --recursive --no-dereference --reference=" + systemHome + "/. -- " + w.quoteWords(v.writes))
 		}
 	}
-	w.line("\n[Install]\nWantedBy=" + wanted)
+	w.writeLine("\n[Install]\nWantedBy=" + wanted)
 	return w.b.String(), w.err
 }
 
@@ -342,28 +342,28 @@ type unitWriter struct {
 	err error
 }
 
-func (w *unitWriter) line(text string) { w.b.WriteString(text + "\n") }
+func (w *unitWriter) writeLine(text string) { w.b.WriteString(text + "\n") }
 
-func (w *unitWriter) words(args []string) string {
+func (w *unitWriter) quoteWords(args []string) string {
 	var quoted []string
 	for _, arg := range args {
-		word, err := unitWord(arg)
+		word, err := quoteUnitWord(arg)
 		w.err = cmp.Or(w.err, err)
 		quoted = append(quoted, word)
 	}
 	return strings.Join(quoted, " ")
 }
 
-// value quotes a value in a unit file. It does not double $, because systemd expands variables only in the
+// quoteValue quotes a value in a unit file. It does not double $, because systemd expands variables only in the
 // arguments of a command.
-func (w *unitWriter) value(text string) string {
-	return strings.ReplaceAll(w.words([]string{text}), "$$", "$")
+func (w *unitWriter) quoteValue(text string) string {
+	return strings.ReplaceAll(w.quoteWords([]string{text}), "$$", "$")
 }
 
-// unitWord quotes one argument of a command line in a unit file.
-func unitWord(word string) (string, error) {
+// quoteUnitWord quotes one argument of a command line in a unit file.
+func quoteUnitWord(word string) (string, error) {
 	if strings.ContainsFunc(word, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return "", usage("%s can't stand in a unit: it has a control character", share.Escape(word))
+		return "", usageError("%s can't stand in a unit: it has a control character", share.Escape(word))
 	}
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, `$`, `$$`).Replace(word) + `"`, nil
 }

@@ -33,7 +33,7 @@ func (a *app) serviceInstallCommand() *cobra.Command {
 environment. Like every daemon it also reads config.toml in its data directory.
 Install it again to change the settings, or after you have replaced the program.`,
 		Example: "  p2pshare service install --ipfs --max-up 10M\n  sudo p2pshare service install --system\n  p2pshare service install --print",
-		Args:    arguments("", 0, 0),
+		Args:    expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := a.serviceOf(cmd)
 			if err != nil {
@@ -50,31 +50,31 @@ Install it again to change the settings, or after you have replaced the program.
 				return err
 			}
 			runs := program
-			if v.system && !usableByAll(program) {
+			if v.system && !isRunnableByAll(program) {
 				runs = systemProgram
 			}
-			unit, err := v.unit(runs)
+			unit, err := v.unitText(runs)
 			if err != nil {
 				return err
 			}
 			if print {
-				a.noteProgram(program, runs)
+				a.noteServiceProgram(program, runs)
 				_, err := a.out.WriteString(unit)
 				return err
 			}
-			return a.install(cmd.Context(), v, program, runs, unit, !noStart)
+			return a.installService(cmd.Context(), v, program, runs, unit, !noStart)
 		},
 	}
 	cmd.Flags().BoolVar(&print, "print", false, "print the unit file, and change nothing")
 	cmd.Flags().BoolVar(&noStart, "no-start", false, "write the unit file, and do not call systemctl")
-	daemonFlags(cmd)
+	addDaemonFlags(cmd)
 	markSettingsRare(cmd, "ipfs", "folder")
 	return cmd
 }
 
-func (a *app) install(ctx context.Context, v service, program, runs, unit string, start bool) error {
+func (a *app) installService(ctx context.Context, v service, program, runs, unit string, start bool) error {
 	if start {
-		if err := a.needSystemd(ctx); err != nil {
+		if err := a.requireSystemd(ctx); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (a *app) install(ctx context.Context, v service, program, runs, unit string
 	if err := v.makeDirs(); err != nil {
 		return err
 	}
-	a.noteReplaced(v, unit)
+	a.noteReplacedService(v, unit)
 	if runs != program {
 		data, err := os.ReadFile(program)
 		if err != nil {
@@ -94,39 +94,39 @@ func (a *app) install(ctx context.Context, v service, program, runs, unit string
 			return err
 		}
 	}
-	a.noteProgram(program, runs)
-	if err := v.write(unit); err != nil {
+	a.noteServiceProgram(program, runs)
+	if err := v.writeUnit(unit); err != nil {
 		return err
 	}
-	a.sayDone("installed", v)
+	a.printServiceDone("installed", v)
 	if !start {
 		return nil
 	}
 	if !v.system {
-		a.linger(ctx)
+		a.enableLinger(ctx)
 	}
-	if err := errors.Join(a.systemctl(ctx, v, "daemon-reload"), a.systemctl(ctx, v, "enable", unitName)); err != nil {
+	if err := errors.Join(a.runSystemctl(ctx, v, "daemon-reload"), a.runSystemctl(ctx, v, "enable", unitName)); err != nil {
 		return err
 	}
-	if pid := a.otherPeer(ctx, v); pid != 0 {
-		a.note("process %d runs a peer with this data directory: the service starts when that process ends", pid)
-		return a.systemctl(ctx, v, "restart", "--no-block", unitName)
+	if pid := a.otherDaemonPID(ctx, v); pid != 0 {
+		a.printNote("process %d runs a peer with this data directory: the service starts when that process ends", pid)
+		return a.runSystemctl(ctx, v, "restart", "--no-block", unitName)
 	}
-	return a.systemctl(ctx, v, "restart", unitName) // also starts a stopped service
+	return a.runSystemctl(ctx, v, "restart", unitName) // also starts a stopped service
 }
 
 func (a *app) copySettings(cmd *cobra.Command, v *service) error {
 	s := &settings{home: v.home, values: map[string]value{}}
 	for _, row := range settingTable {
-		s.values[row.key] = a.pick(cmd, row, nil)
+		s.values[row.key] = a.pickSetting(cmd, row, nil)
 	}
 	s.hideSecrets()
-	if err := s.check(); err != nil {
+	if err := s.parseValues(); err != nil {
 		return err
 	}
 	for _, row := range settingTable {
 		if row.kind == secretSetting && len(s.values[row.key].texts) > 0 {
-			a.note("%s is not written into the unit file, which others can read: write %s into %s", row.env(), row.key, share.Escape(filepath.Join(v.home, configName)))
+			a.printNote("%s is not written into the unit file, which others can read: write %s into %s", row.envName(), row.key, share.Escape(filepath.Join(v.home, configName)))
 		}
 	}
 	return v.copyOverrides(s)
@@ -142,14 +142,14 @@ func (v *service) copyOverrides(s *settings) error {
 		text := strings.Join(set.texts, ",")
 		if slices.Contains(pathKeys, row.key) {
 			var err error
-			if text, err = absolute(text); err != nil {
+			if text, err = absolutePath(text); err != nil {
 				return err
 			}
 		}
 		if row.key == "folder" {
 			v.folder = text
 		}
-		v.settings = append(v.settings, row.env()+"="+text)
+		v.settings = append(v.settings, row.envName()+"="+text)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (v *service) chooseUser() error {
 		return nil
 	}
 	if v.home != systemHome {
-		if uid := nearestOwner(v.home); uid > 0 && !isDynamic(uid) {
+		if uid := ownerOfNearestDir(v.home); uid > 0 && !isDynamicUID(uid) {
 			v.user = strconv.Itoa(uid)
 			if u, err := user.LookupId(v.user); err == nil && plainName().MatchString(u.Username) {
 				v.user = u.Username
@@ -192,12 +192,12 @@ func (v *service) chooseUser() error {
 	return nil
 }
 
-// isDynamic reports whether systemd gives this ID to dynamic users, so that a directory with this owner is from an
+// isDynamicUID reports whether systemd gives this ID to dynamic users, so that a directory with this owner is from an
 // earlier installation of the service.
-func isDynamic(uid int) bool { return uid >= 61184 && uid <= 65519 }
+func isDynamicUID(uid int) bool { return uid >= 61184 && uid <= 65519 }
 
-// nearestOwner returns the ID of the owner of dir or its closest existing parent; 0 is root.
-func nearestOwner(dir string) int {
+// ownerOfNearestDir returns the ID of the owner of dir or its closest existing parent; 0 is root.
+func ownerOfNearestDir(dir string) int {
 	for ; ; dir = filepath.Dir(dir) {
 		if info, err := os.Stat(dir); err == nil {
 			return ownerOf(info)
@@ -237,7 +237,7 @@ func (v service) makeDirs() error {
 // checkOwnable returns an error if dir contains files other than those of a data directory, because the
 // service's user would become their owner.
 func checkOwnable(dir string) error {
-	if isDynamic(nearestOwner(dir)) {
+	if isDynamicUID(ownerOfNearestDir(dir)) {
 		return nil
 	}
 	entries, err := os.ReadDir(dir)
@@ -283,8 +283,8 @@ const systemProgram = "/usr/local/bin/p2pshare"
 // emptied regularly, mounted at login, or not readable by other users.
 var unsuitableDirs = []string{"/home", "/root", "/tmp", "/var/tmp", "/run", "/dev/shm"}
 
-// usableByAll reports whether all users can always run the program at its present path.
-func usableByAll(program string) bool {
+// isRunnableByAll reports whether all users can always run the program at its present path.
+func isRunnableByAll(program string) bool {
 	real, err := filepath.EvalSymlinks(program)
 	if err != nil {
 		return false
@@ -320,29 +320,29 @@ func writeAtomically(path string, data []byte, mode os.FileMode) error {
 	return node.ReplaceFile(path, f)
 }
 
-func (a *app) noteProgram(program, runs string) {
+func (a *app) noteServiceProgram(program, runs string) {
 	switch {
 	case runs != program:
-		a.note("the service runs a copy of this program, %s, because others may not be able to read %s: install it again after an upgrade", runs, share.Escape(program))
+		a.printNote("the service runs a copy of this program, %s, because others may not be able to read %s: install it again after an upgrade", runs, share.Escape(program))
 	case strings.Contains(program, "go-build") || strings.HasPrefix(program, filepath.Clean(os.TempDir())+"/"):
-		a.note("%s is a temporary file: install the program, and then its service", share.Escape(program))
+		a.printNote("%s is a temporary file: install the program, and then its service", share.Escape(program))
 	}
 }
 
-// noteReplaced prints a note if the new unit replaces a service with another data directory.
-func (a *app) noteReplaced(v service, unit string) {
+// noteReplacedService prints a note if the new unit replaces a service with another data directory.
+func (a *app) noteReplacedService(v service, unit string) {
 	old, err := os.ReadFile(v.path)
 	if err != nil {
 		return
 	}
-	_, before, _ := strings.Cut(lineOf(string(old), "ExecStart="), `"--home"`)
-	_, now, _ := strings.Cut(lineOf(unit, "ExecStart="), `"--home"`)
+	_, before, _ := strings.Cut(restOfLineAfter(string(old), "ExecStart="), `"--home"`)
+	_, now, _ := strings.Cut(restOfLineAfter(unit, "ExecStart="), `"--home"`)
 	if before != now && before != "" {
-		a.note("this replaces the service that ran with --home%s", share.Escape(strings.TrimSuffix(before, ` "daemon"`)))
+		a.printNote("this replaces the service that ran with --home%s", share.Escape(strings.TrimSuffix(before, ` "daemon"`)))
 	}
 }
 
-func lineOf(text, start string) string {
+func restOfLineAfter(text, start string) string {
 	for line := range strings.Lines(text) {
 		if rest, ok := strings.CutPrefix(line, start); ok {
 			return strings.TrimSpace(rest)
@@ -354,8 +354,8 @@ func lineOf(text, start string) string {
 // lingerMax is the timeout for loginctl.
 const lingerMax = 10 * time.Second
 
-// linger lets this user's services run without a login.
-func (a *app) linger(ctx context.Context) {
+// enableLinger lets this user's services run without a login.
+func (a *app) enableLinger(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lingerMax)
 	defer cancel()
 	name := strconv.Itoa(os.Getuid())
@@ -363,15 +363,15 @@ func (a *app) linger(ctx context.Context) {
 		name = u.Username
 	}
 	if out, err := exec.CommandContext(ctx, "loginctl", "--no-ask-password", "enable-linger").CombinedOutput(); err != nil {
-		a.note("the service ends when %s logs out, and starts at the next login: to run it always, use sudo loginctl enable-linger %s (%s)",
+		a.printNote("the service ends when %s logs out, and starts at the next login: to run it always, use sudo loginctl enable-linger %s (%s)",
 			share.Escape(name), share.Escape(name), fault.OneLine(strings.TrimSpace(string(out))))
 		return
 	}
-	a.note("it runs from boot on, also when %s is not logged in; loginctl disable-linger ends that", share.Escape(name))
+	a.printNote("it runs from boot on, also when %s is not logged in; loginctl disable-linger ends that", share.Escape(name))
 }
 
-// otherPeer returns the process ID of a daemon that uses the data directory but is not the service, or 0.
-func (a *app) otherPeer(ctx context.Context, v service) (pid int) {
+// otherDaemonPID returns the process ID of a daemon that uses the data directory but is not the service, or 0.
+func (a *app) otherDaemonPID(ctx context.Context, v service) (pid int) {
 	client, err := control.Connect(ctx, v.home)
 	if err != nil {
 		return 0

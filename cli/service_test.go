@@ -18,11 +18,11 @@ func TestUnitWord(t *testing.T) {
 		`/a b/"c"\d`:        `"/a b/\"c\"\\d"`,
 		"/100%/$HOME":       `"/100%%/$$HOME"`,
 	} {
-		if got, err := unitWord(word); err != nil || got != want {
-			t.Errorf("unitWord(%q) = %s, %v, want %s", word, got, err, want)
+		if got, err := quoteUnitWord(word); err != nil || got != want {
+			t.Errorf("quoteUnitWord(%q) = %s, %v, want %s", word, got, err, want)
 		}
 	}
-	if got, err := unitWord("/a\nExecStartPre=/bin/evil"); err == nil {
+	if got, err := quoteUnitWord("/a\nExecStartPre=/bin/evil"); err == nil {
 		t.Errorf("a line break becomes %q", got)
 	}
 }
@@ -40,7 +40,7 @@ func TestUnitsAreVerifiedBySystemd(t *testing.T) {
 		"given":  {home: "/srv/100% $x", system: true, writes: []string{"/srv/100% $x", `/srv/"files"`}},
 		"person": {home: "/home/ann/p2p", system: true, user: "root", settings: []string{`P2PSHARE_ALIAS=Ann's "50%" \ $HOME`}},
 	} {
-		unit, err := v.unit("/bin/true")
+		unit, err := v.unitText("/bin/true")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,12 +105,12 @@ func TestManPages(t *testing.T) {
 			visit(sub)
 		}
 	}
-	visit(a.root())
+	visit(a.rootCommand())
 	if pages < 30 {
 		t.Errorf("%d pages", pages)
 	}
-	if got, want := roff(".x -y it's \\z\n'q"), "\\&.x \\-y it\\(aqs \\ez\n\\(aqq"; got != want {
-		t.Errorf("roff = %q, want %q", got, want)
+	if got, want := escapeRoff(".x -y it's \\z\n'q"), "\\&.x \\-y it\\(aqs \\ez\n\\(aqq"; got != want {
+		t.Errorf("escapeRoff = %q, want %q", got, want)
 	}
 }
 
@@ -143,7 +143,7 @@ func TestSettingsAreExplained(t *testing.T) {
 		if len(row.about) < 40 || !strings.HasSuffix(row.about, ".") {
 			t.Errorf("%s is explained by %q", row.key, row.about)
 		}
-		for _, line := range wrap(row.about, 76) {
+		for _, line := range wrapText(row.about, 76) {
 			if len(line) > 76 {
 				t.Errorf("%s: %q", row.key, line)
 			}

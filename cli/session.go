@@ -60,7 +60,7 @@ func (a *app) usePeer(cmd *cobra.Command, need need, fn func(context.Context, *s
 	if err != nil {
 		return err
 	}
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	return a.withPeer(ctx, s, need, fn)
 }
@@ -76,27 +76,27 @@ func (a *app) withPeer(ctx context.Context, s *settings, need need, fn func(cont
 			return err
 		}
 		if use.own != nil {
-			err = a.runOwn(ctx, s, use.own, fn)
-			if !use.own.control.IsReplaced() || !daemonStopped(err) || ctx.Err() != nil {
+			err = a.runOwnPeer(ctx, s, use.own, fn)
+			if !use.own.control.IsReplaced() || !isDaemonStopped(err) || ctx.Err() != nil {
 				return err
 			}
 			awaitReplacement(ctx, s.home)
 			continue
 		}
-		a.warnIgnored(ctx, s, use.Client)
+		a.warnIgnoredFlags(ctx, s, use.Client)
 		err = fn(ctx, use)
 		use.Close()
-		if !daemonStopped(err) || ctx.Err() != nil {
+		if !isDaemonStopped(err) || ctx.Err() != nil {
 			return err
 		}
 		if hello := use.Hello(); hello.Service > api.ServiceHome { // print no note about an offline peer, which runs only for one short command
-			a.note("the running peer (process %d) stopped; continuing without it", hello.PID)
+			a.printNote("the running peer (process %d) stopped; continuing without it", hello.PID)
 		}
 	}
 	return err
 }
 
-func (a *app) runOwn(ctx context.Context, s *settings, p *ownPeer, fn func(context.Context, *session) error) error {
+func (a *app) runOwnPeer(ctx context.Context, s *settings, p *ownPeer, fn func(context.Context, *session) error) error {
 	return p.run(ctx, func(ctx context.Context) error {
 		client, err := control.ConnectOwn(ctx, s.home)
 		if err != nil {
@@ -140,17 +140,17 @@ func (a *app) connectOrOpen(ctx context.Context, s *settings, need need) (*sessi
 	return nil, cmp.Or(ctx.Err(), locked)
 }
 
-// openAlone opens a peer for a command that must run the only peer of the data directory. It returns an error
+// openExclusivePeer opens a peer for a command that must run the only peer of the data directory. It returns an error
 // immediately if a daemon is running. It replaces a peer that another command has started for itself, as soon as that
 // peer has done what only it can do.
-func (a *app) openAlone(ctx context.Context, s *settings, need need) (*ownPeer, error) {
+func (a *app) openExclusivePeer(ctx context.Context, s *settings, need need) (*ownPeer, error) {
 	use, err := a.connectOrOpen(ctx, s, need)
 	for noted := false; err == nil && use.own == nil && use.Hello().Temporary; use, err = a.connectOrOpen(ctx, s, need) {
 		answer, err := use.Replace(ctx, control.ReplaceRequest{Service: need.service, Stays: need.stays})
 		use.Close()
 		if err == nil && answer.Busy != "" && !noted {
 			noted = true
-			a.note("this peer starts when process %d, which is still %s, has ended", use.Hello().PID, answer.Busy)
+			a.printNote("this peer starts when process %d, which is still %s, has ended", use.Hello().PID, answer.Busy)
 		}
 		if err := node.Await(ctx, time.After(homeRetry.Max)); err != nil {
 			return nil, err
@@ -185,8 +185,8 @@ func (s *settings) hasPeerFlags() bool {
 	return false
 }
 
-// warnIgnored warns about flags that have no effect because the daemon uses its own settings.
-func (a *app) warnIgnored(ctx context.Context, s *settings, running *control.Client) {
+// warnIgnoredFlags warns about flags that have no effect because the daemon uses its own settings.
+func (a *app) warnIgnoredFlags(ctx context.Context, s *settings, running *control.Client) {
 	var flags, lines []string
 	onlyLimits := true
 	for _, row := range settingTable {
@@ -201,7 +201,7 @@ func (a *app) warnIgnored(ctx context.Context, s *settings, running *control.Cli
 			}
 		}
 		onlyLimits = onlyLimits && slices.Contains([]string{"max_up", "max_down"}, row.key)
-		flags, lines = append(flags, "--"+row.flag()), append(lines, configLine(row, v.texts))
+		flags, lines = append(flags, "--"+row.flagName()), append(lines, configLine(row, v.texts))
 	}
 	if a.warned || len(flags) == 0 {
 		return
@@ -211,15 +211,15 @@ func (a *app) warnIgnored(ctx context.Context, s *settings, running *control.Cli
 	if onlyLimits {
 		change = "use p2pshare limits"
 	}
-	a.note("warning: %s ignored: the running peer (process %d) has its own settings; to change them, %s", strings.Join(flags, ", "), running.Hello().PID, change)
+	a.printNote("warning: %s ignored: the running peer (process %d) has its own settings; to change them, %s", strings.Join(flags, ", "), running.Hello().PID, change)
 }
 
-// note() prints a message that is not an error: on stderr or, with --json, as an event.
-func (a *app) note(format string, args ...any) {
+// printNote prints a message that is not an error: on stderr or, with --json, as an event.
+func (a *app) printNote(format string, args ...any) {
 	switch {
 	case a.quiet:
 	case a.json:
-		a.emit(&api.Note{Message: fmt.Sprintf(format, args...)})
+		a.emitJSON(&api.Note{Message: fmt.Sprintf(format, args...)})
 	default:
 		text := noteLine(fmt.Sprintf(format, args...))
 		a.noted += rowsOf([]string{text})
@@ -239,7 +239,7 @@ const secretPlaceholder = "set, and not shown"
 // hideSecrets moves the API token out of s.values, so that code that prints the values can't reveal it.
 func (s *settings) hideSecrets() {
 	v := s.values["api_token"]
-	if s.apiToken = v.text(); s.apiToken != "" {
+	if s.apiToken = v.joinedText(); s.apiToken != "" {
 		v.texts = []string{secretPlaceholder}
 		s.values["api_token"] = v
 	}
@@ -251,17 +251,17 @@ const tokenMaxBytes = 4096
 // tokenFor returns the configured API token if this command runs a daemon, otherwise an empty text. Other
 // commands don't read the token file, because it may be readable only by the daemon's user.
 func (s *settings) tokenFor(need need) (string, error) {
-	file := s.values["api_token_file"].text()
+	file := s.values["api_token_file"].joinedText()
 	if need.service != api.ServiceServing || s.apiToken == "" && file == "" {
 		return "", nil
 	}
 	if s.apiToken != "" && file != "" {
-		return "", usage("api_token (%s) and api_token_file (%s) are both set", s.values["api_token"].from, s.values["api_token_file"].from).
+		return "", usageError("api_token (%s) and api_token_file (%s) are both set", s.values["api_token"].from, s.values["api_token_file"].from).
 			WithHint("keep one of them")
 	}
 	if file == "" {
 		if err := control.CheckToken(s.apiToken); err != nil {
-			return "", usage("api_token (%s): %s", s.values["api_token"].from, err)
+			return "", usageError("api_token (%s): %s", s.values["api_token"].from, err)
 		}
 		return s.apiToken, nil
 	}
@@ -270,7 +270,7 @@ func (s *settings) tokenFor(need need) (string, error) {
 		err = control.CheckToken(token)
 	}
 	if err != nil {
-		return "", s.invalid("api_token_file", file, err)
+		return "", s.invalidValueError("api_token_file", file, err)
 	}
 	return token, nil
 }
@@ -296,9 +296,9 @@ func (a *app) noteOpenAPI(s *settings, p *ownPeer) {
 		return
 	}
 	token := "the token that was set"
-	if s.apiToken == "" && s.values["api_token_file"].text() == "" {
+	if s.apiToken == "" && s.values["api_token_file"].joinedText() == "" {
 		token = "the token in api.token of " + share.Escape(s.home)
 	}
 	address := cmp.Or(p.control.NetworkURL(), fmt.Sprintf("port %d of this machine", at.Port()))
-	a.note("other machines can open %s in a browser and log in with %s; the connection is not encrypted", address, token)
+	a.printNote("other machines can open %s in a browser and log in with %s; the connection is not encrypted", address, token)
 }

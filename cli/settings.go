@@ -70,13 +70,13 @@ type settings struct {
 	prepareStop func(again bool, port uint16) (stop func(), err error) // see control.Config; set by runRestartable
 }
 
-// check parses the values and sets the other fields.
-func (s *settings) check() error {
-	if s.alias = s.values["alias"].text(); s.alias == "" {
+// parseValues parses the values and sets the other fields.
+func (s *settings) parseValues() error {
+	if s.alias = s.values["alias"].joinedText(); s.alias == "" {
 		s.alias, _ = os.Hostname() // the alias stays empty if the host name is unknown
 	}
 	s.inbox = share.InboxAsk
-	s.relay = node.RelayConfig{Rate: relayRate, Daily: relayDaily, Unlisted: s.values["relay"].text() == ""}
+	s.relay = node.RelayConfig{Rate: relayRate, Daily: relayDaily, Unlisted: s.values["relay"].joinedText() == ""}
 	s.peers, _ = share.ParsePeers(s.values["peer"].texts) // ignore the error, because parseList also parses these addresses and returns it
 	return cmp.Or(
 		parseList(s, "listen", &s.listen, parseListen),
@@ -98,12 +98,12 @@ func (s *settings) check() error {
 		parseSetting(s, "max_down", &s.maxDown, parseRate),
 		parseSetting(s, "max_repair", &s.maxRepair, parseRate),
 		parseSetting(s, "relay", &s.relay.Rate, parseRate),
-		parseSetting(s, "relay_daily", &s.relay.Daily, sizeFrom(node.CarriedMin)),
+		parseSetting(s, "relay_daily", &s.relay.Daily, sizeParserWithMin(node.CarriedMin)),
 		s.parseRelayBlock(),
 		parseSetting(s, "scrub", &s.scrub, parseScrub),
-		parseSetting(s, "cache_max", &s.cacheMax, sizeFrom(share.CacheMaxMin)),
+		parseSetting(s, "cache_max", &s.cacheMax, sizeParserWithMin(share.CacheMaxMin)),
 		parseSetting(s, "keep_old", &s.keepOld, parseSpan),
-		parseSetting(s, "capacity", &s.capacity, sizeFrom(1)),
+		parseSetting(s, "capacity", &s.capacity, sizeParserWithMin(1)),
 		parseSetting(s, "api", &s.api, control.ParseAddr),
 		parseSetting(s, "metrics", &s.metrics, control.ParseAddr),
 		parseList(s, "api_host", &s.apiHosts, func(name string) (string, error) { return name, control.CheckHostName(name) }),
@@ -111,7 +111,7 @@ func (s *settings) check() error {
 		parseSetting(s, "log_file", &s.logFile, filepath.Abs),
 		parseSetting(s, "log_level", &s.logLevel, parseLogLevel),
 		parseSetting(s, "inbox", &s.inbox, parseInbox),
-		parseSetting(s, "accept_left", &s.acceptLeft, sizeFrom(1)),
+		parseSetting(s, "accept_left", &s.acceptLeft, sizeParserWithMin(1)),
 		parseSetting(s, "timeout", &s.timeout, parseSpan),
 	)
 }
@@ -119,12 +119,12 @@ func (s *settings) check() error {
 // parseSetting parses the value of a setting and stores it in *field. If the setting has no value, *field
 // stays unchanged.
 func parseSetting[T any](s *settings, key string, field *T, parse func(string) (T, error)) (err error) {
-	text := s.values[key].text()
+	text := s.values[key].joinedText()
 	if text == "" {
 		return nil
 	}
 	if *field, err = parse(text); err != nil {
-		return s.invalid(key, text, err)
+		return s.invalidValueError(key, text, err)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func parseList[T any](s *settings, key string, field *[]T, parse func(string) (T
 	for _, text := range s.values[key].texts {
 		v, err := parse(text)
 		if err != nil {
-			return s.invalid(key, text, err)
+			return s.invalidValueError(key, text, err)
 		}
 		*field = append(*field, v)
 	}
@@ -178,15 +178,15 @@ func parseScrub(text string) (time.Duration, error) {
 	return d, err
 }
 
-// sizeFrom returns a function that parses a size. The size must be 0, or at least the given number of bytes.
-func sizeFrom(least int64) func(string) (int64, error) {
+// sizeParserWithMin returns a function that parses a size. The size must be 0, or at least the given number of bytes.
+func sizeParserWithMin(least int64) func(string) (int64, error) {
 	return func(text string) (int64, error) {
 		if text == "0" {
 			return 0, nil
 		}
 		n, err := parseSize(text)
 		if err == nil && n < least {
-			err = fmt.Errorf("less than %s", size(least))
+			err = fmt.Errorf("less than %s", sizeText(least))
 		}
 		return n, err
 	}
@@ -200,8 +200,8 @@ func parsePort(text string) (int, error) {
 	return port, nil
 }
 
-func (s *settings) invalid(key, text string, reason error) error {
-	e := usage("%s %q (%s): %s", key, text, s.values[key].from, fault.OneLine(reason.Error()))
+func (s *settings) invalidValueError(key, text string, reason error) error {
+	e := usageError("%s %q (%s): %s", key, text, s.values[key].from, fault.OneLine(reason.Error()))
 	e.Hint = cmp.Or(fault.Of(reason).Hint, e.Hint)
 	return e
 }

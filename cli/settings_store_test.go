@@ -60,7 +60,7 @@ func TestAutostartOfEachSystem(t *testing.T) {
 		const home = "/d/100% $&"
 		s := find(home)
 		was := s.isOn()
-		err := s.enable("/my bin/p2p", service{path: s.path, home: home, settings: []string{"P2PSHARE_NO_DHT=true", "P2PSHARE_PEER=a:1,b:2"}})
+		err := s.enableAtLogin("/my bin/p2p", service{path: s.path, home: home, settings: []string{"P2PSHARE_NO_DHT=true", "P2PSHARE_PEER=a:1,b:2"}})
 		text, _ := os.ReadFile(filepath.Join(me, tt.file))
 		if was || err != nil || !find(home).isOn() || !strings.Contains(string(text), tt.want) {
 			t.Errorf("%s: %v, and the file is\n%s\nwant in it: %s", tt.file, err, text, tt.want)
@@ -71,7 +71,7 @@ func TestAutostartOfEachSystem(t *testing.T) {
 		if err := new(app).switchAutostart(find(home), nil, false); err != nil || find(home).isOn() || isPresent(filepath.Join(me, tt.file)) {
 			t.Errorf("%s is not switched off: %v", tt.file, err)
 		}
-		err = s.enable("/my bin/p2p", service{path: s.path, home: home})
+		err = s.enableAtLogin("/my bin/p2p", service{path: s.path, home: home})
 		if text, _ = os.ReadFile(s.path); err != nil || strings.Contains(string(text), "a:1") {
 			t.Errorf("%s: %v, and it has settings of an earlier peer:\n%s", tt.file, err, text)
 		}

@@ -19,16 +19,16 @@ import (
 
 const stdinName = "stdin"
 
-// spool copies standard input to a temporary file, because sending reads the data more than once. clean
+// spoolStdin copies standard input to a temporary file, because sending reads the data more than once. clean
 // deletes the file.
-func (a *app) spool(ctx context.Context, name string) (path string, clean func(), err error) {
+func (a *app) spoolStdin(ctx context.Context, name string) (path string, clean func(), err error) {
 	clean = func() {}
 	if isTerminal(a.io.In) {
 		end := "Ctrl-D"
 		if runtime.GOOS == "windows" {
 			end = "Ctrl-Z and Enter"
 		}
-		a.note("type the text to send, and press %s at the end", end)
+		a.printNote("type the text to send, and press %s at the end", end)
 	}
 	parent := os.TempDir()
 	removeSpools(parent)

@@ -14,7 +14,7 @@ func (a *app) statusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of this peer at a glance",
-		Args:  arguments("", 0, 0),
+		Args:  expectArgs("", 0, 0),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return a.usePeer(cmd, needHome, a.printStatus) },
 	}
 }
@@ -24,13 +24,13 @@ func (a *app) printStatus(ctx context.Context, use *session) error {
 	if err != nil {
 		return err
 	}
-	a.noteTrust(st.Home)
+	a.noteBrokenTrustBook(st.Home)
 	st.Running = use.own == nil
 	if !st.Running {
 		st.PID = 0 // the peer ran only for this command
 	}
 	if a.json {
-		a.emit(st)
+		a.emitJSON(st)
 		return nil
 	}
 	fmt.Fprintf(a.out, "peer     %s\n", st.PeerID)
@@ -47,7 +47,7 @@ func (a *app) printStatus(ctx context.Context, use *session) error {
 	if st.Twin != "" {
 		fmt.Fprintf(a.out, "problem  %s: p2pshare doctor\n", st.Twin)
 	}
-	fmt.Fprintf(a.out, "shares   %d, %s%s\n", st.Shares, size(st.Bytes), problemText(st.ProblemCount))
+	fmt.Fprintf(a.out, "shares   %d, %s%s\n", st.Shares, sizeText(st.Bytes), problemText(st.ProblemCount))
 	if st.Followed > 0 {
 		fmt.Fprintf(a.out, "follows  %s: p2pshare follow\n", plural(st.Followed, "folder"))
 	}
@@ -70,7 +70,7 @@ func runningText(st control.Status) string {
 	if !st.Running {
 		return "no; start one with p2pshare daemon"
 	}
-	text := fmt.Sprintf("process %d, for %s", st.PID, span(time.Since(st.Since).Seconds()))
+	text := fmt.Sprintf("process %d, for %s", st.PID, spanText(time.Since(st.Since).Seconds()))
 	if st.API != "" {
 		text += ", " + st.API
 	}
@@ -78,9 +78,9 @@ func runningText(st control.Status) string {
 }
 
 func storeText(k control.Kept) string {
-	text := size(k.Store)
+	text := sizeText(k.Store)
 	if k.StoreMax > 0 {
-		text += " of " + size(k.StoreMax)
+		text += " of " + sizeText(k.StoreMax)
 	}
 	if k.StoreProblem != "" {
 		text += "; none of it counts: " + k.StoreProblem
@@ -88,16 +88,16 @@ func storeText(k control.Kept) string {
 	return text
 }
 
-func cacheText(k control.Kept) string { return size(k.Cache) + " of " + size(k.CacheMax) }
+func cacheText(k control.Kept) string { return sizeText(k.Cache) + " of " + sizeText(k.CacheMax) }
 
 func (a *app) peersCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "peers",
 		Short: "List the connected peers",
-		Args:  arguments("", 0, 0),
+		Args:  expectArgs("", 0, 0),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return a.usePeer(cmd, needNetwork, a.listPeers) },
 	}
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -111,5 +111,5 @@ func connLine(c control.Conn) string {
 		direction = "in"
 	}
 	return fmt.Sprintf("%s  %-6s  %-3s  %s  for %s  %s", c.Peer, c.Via, direction, c.Addr,
-		span(time.Since(c.Opened).Seconds()), share.Escape(c.Agent))
+		spanText(time.Since(c.Opened).Seconds()), share.Escape(c.Agent))
 }

@@ -28,7 +28,7 @@ paused.`,
 		Example: "  p2pshare get --background talk.mp4\n  p2pshare transfers\n  p2pshare transfers pause 1",
 		Args:    unknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withRunning(cmd, func(ctx context.Context, c *control.Client) error {
+			return a.withRunningDaemon(cmd, func(ctx context.Context, c *control.Client) error {
 				return printLines(a, c.Transfers(ctx), "there are no transfers", transferLine)
 			})
 		},
@@ -45,19 +45,19 @@ func (a *app) transferOpCommand(op, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:   op + " ID…",
 		Short: short,
-		Args:  arguments("at least one ID", 1, -1),
+		Args:  expectArgs("at least one ID", 1, -1),
 		RunE: func(cmd *cobra.Command, ids []string) error {
-			return a.withRunning(cmd, func(ctx context.Context, c *control.Client) error {
+			return a.withRunningDaemon(cmd, func(ctx context.Context, c *control.Client) error {
 				for _, id := range ids {
 					changed, err := c.ChangeTransfer(ctx, op, jobs.TransferRequest{ID: id})
-					if err != nil && (ctx.Err() != nil || daemonStopped(err)) {
+					if err != nil && (ctx.Err() != nil || isDaemonStopped(err)) {
 						return err
 					}
 					if err != nil {
-						a.report(err)
+						a.reportError(err)
 						continue
 					}
-					a.result(changed, "%s  transfer %s", changed.State, changed.ID)
+					a.printResult(changed, "%s  transfer %s", changed.State, changed.ID)
 				}
 				return nil
 			})
@@ -65,14 +65,14 @@ func (a *app) transferOpCommand(op, short string) *cobra.Command {
 	}
 }
 
-// withRunning calls fn with the running daemon. If there is none, it returns an error. It does not start a
+// withRunningDaemon calls fn with the running daemon. If there is none, it returns an error. It does not start a
 // temporary peer as withPeer does, because that peer would have no transfers.
-func (a *app) withRunning(cmd *cobra.Command, fn func(context.Context, *control.Client) error) error {
+func (a *app) withRunningDaemon(cmd *cobra.Command, fn func(context.Context, *control.Client) error) error {
 	s, err := a.readSettings(cmd)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := deadline(cmd.Context(), s.timeout)
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	client, err := control.Connect(ctx, s.home)
 	if errors.Is(err, api.ErrNoPeer) {
@@ -93,11 +93,11 @@ func transferLine(t jobs.Transfer) string {
 		if t.Via == node.ViaRelay {
 			to += " via relay"
 		}
-		return fmt.Sprintf("%4s  up    %-7s  %9s  %11s  %s  to %s", "-", t.State, size(t.Done), rateText(t.Rate), share.Escape(name), to)
+		return fmt.Sprintf("%4s  up    %-7s  %9s  %11s  %s  to %s", "-", t.State, sizeText(t.Done), rateText(t.Rate), share.Escape(name), to)
 	}
 	parts := []string{fmt.Sprintf("%4s  down  %-7s  %9s  %11s  %s", t.ID, t.State, doneText(t), rateText(t.Rate), share.Escape(name))}
 	if t.ETA > 0 {
-		parts = append(parts, span(math.Ceil(t.ETA))+" left")
+		parts = append(parts, spanText(math.Ceil(t.ETA))+" left")
 	}
 	if t.Rate > 0 {
 		parts = append(parts, "from "+sourcesText(t.Sources))
@@ -122,7 +122,7 @@ func sourcesText(sources []share.SourceProgress) string {
 		}
 	}
 	if peers := len(sources) - len(mirrors); peers > 0 || len(mirrors) == 0 {
-		return strings.Join(append([]string{peersVia(peers, countRelayed(sources))}, mirrors...), ", ")
+		return strings.Join(append([]string{peersViaText(peers, countRelayed(sources))}, mirrors...), ", ")
 	}
 	return strings.Join(mirrors, ", ")
 }
@@ -131,12 +131,12 @@ func rateText(rate int64) string {
 	if rate == 0 {
 		return "-"
 	}
-	return size(rate) + "/s"
+	return sizeText(rate) + "/s"
 }
 
 func doneText(t jobs.Transfer) string {
 	if t.Total == 0 {
-		return size(t.Done)
+		return sizeText(t.Done)
 	}
-	return fmt.Sprintf("%d %%", percent(&api.Progress{Done: t.Done, Total: t.Total}))
+	return fmt.Sprintf("%d %%", percentDone(&api.Progress{Done: t.Done, Total: t.Total}))
 }

@@ -31,7 +31,7 @@ others publish. PEER is a peer ID or a petname.
 The trust book is the file trust.txt in the data directory. You can edit it.`,
 		Example: "  p2pshare trust 12D3KooW… --as ann\n  p2pshare get ann/report.pdf\n  p2pshare trust ann/report.pdf",
 		Args: func(cmd *cobra.Command, args []string) error {
-			err := arguments("at most one PEER or PEER/NAME", 0, 1)(cmd, args)
+			err := expectArgs("at most one PEER or PEER/NAME", 0, 1)(cmd, args)
 			if len(args) == 2 { // the user forgot --as
 				return withHint(err, "p2pshare trust PEER --as "+quoteForShell(args[1]), fault.Usage)
 			}
@@ -41,7 +41,7 @@ The trust book is the file trust.txt in the data directory. You can edit it.`,
 			named := cmd.Flags().Changed("as")
 			if len(args) == 0 {
 				if named {
-					return usageOf(cmd, "--as needs a PEER")
+					return usageErrorOf(cmd, "--as needs a PEER")
 				}
 				return a.usePeer(cmd, needHome, a.listTrust)
 			}
@@ -49,9 +49,9 @@ The trust book is the file trust.txt in the data directory. You can edit it.`,
 			req := control.NamesRequest{Who: who, Petname: petname, Name: name}
 			switch {
 			case named == hasName:
-				return usageOf(cmd, "trust needs either PEER --as PETNAME or PEER/NAME")
+				return usageErrorOf(cmd, "trust needs either PEER --as PETNAME or PEER/NAME")
 			case named && petname == "":
-				return usageOf(cmd, "--as needs a petname")
+				return usageErrorOf(cmd, "--as needs a petname")
 			}
 			return a.changeTrust(cmd, "trust", req)
 		},
@@ -66,7 +66,7 @@ func (a *app) untrustCommand() *cobra.Command {
 		Short: "Remove a publisher's petname",
 		Long: `PEER is a peer ID or a petname. Names for which you chose a file of this publisher
 keep their meaning, until p2pshare forget NAME.`,
-		Args: arguments("one PEER", 1, 1),
+		Args: expectArgs("one PEER", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.changeTrust(cmd, "untrust", control.NamesRequest{Who: args[0]})
 		},
@@ -77,7 +77,7 @@ func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "forget NAME",
 		Short: "Forget which file was chosen for a name",
-		Args:  arguments("one NAME", 1, 1),
+		Args:  expectArgs("one NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.changeTrust(cmd, "forget", control.NamesRequest{Name: args[0]})
 		},
@@ -92,7 +92,7 @@ func (a *app) blockCommand() *cobra.Command {
 not trusted and not served. Blocked content is neither downloaded nor served.
 Transfers in progress end.`,
 		Example: "  p2pshare block 12D3KooW…\n  p2pshare block b3:9f3c21ab…",
-		Args:    arguments("one WHAT", 1, 1),
+		Args:    expectArgs("one WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.changeTrust(cmd, "block", control.NamesRequest{What: args[0]})
 		},
@@ -103,16 +103,16 @@ func (a *app) unblockCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "unblock WHAT",
 		Short: "Remove a block",
-		Args:  arguments("one WHAT", 1, 1),
+		Args:  expectArgs("one WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.changeTrust(cmd, "unblock", control.NamesRequest{What: args[0]})
 		},
 	}
 }
 
-func (a *app) noteTrust(home string) {
+func (a *app) noteBrokenTrustBook(home string) {
 	if err := share.CheckTrust(home); errors.Is(err, share.ErrBadBook) {
-		a.note("warning: this peer stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
+		a.printNote("warning: this peer stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
 	}
 }
 
@@ -144,24 +144,24 @@ func (a *app) changeTrust(cmd *cobra.Command, op string, req control.NamesReques
 			return err
 		}
 		if a.json {
-			a.emit(done)
+			a.emitJSON(done)
 			return nil
 		}
-		a.say("%s", changedLine(done))
+		a.printInfo("%s", trustChangeLine(done))
 		if op == "trust" && done.Kind == "petname" {
 			a.noteWords("p2pshare id on that device must show these words: %s", done.Peer)
 		}
 		if done.Mixed != "" {
-			a.note("warning: the name mixes %s letters, and may look like another", done.Mixed)
+			a.printNote("warning: the name mixes %s letters, and may look like another", done.Mixed)
 		}
 		if done.Like != "" {
-			a.note("warning: the name %s", looksLike(done.Like))
+			a.printNote("warning: the name %s", lookalikeWarning(done.Like))
 		}
 		return nil
 	})
 }
 
-func changedLine(d *control.NamesChanged) string {
+func trustChangeLine(d *control.NamesChanged) string {
 	what := d.Peer.String()
 	if d.Peer == "" {
 		what = d.ID.String()
@@ -191,9 +191,9 @@ func trustLine(e control.TrustEntry) string {
 	if e.Since.IsZero() {
 		since = "an unknown time"
 	}
-	warning := mixedWarning(string(e.Petname) + " " + string(e.Name))
+	warning := mixedScriptsWarning(string(e.Petname) + " " + string(e.Name))
 	if e.Like != "" {
-		warning += "  (warning: " + looksLike(e.Like) + ")"
+		warning += "  (warning: " + lookalikeWarning(e.Like) + ")"
 	}
 	switch e.Kind {
 	case "petname":

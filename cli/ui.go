@@ -23,11 +23,11 @@ The printed address logs in one browser, once, within a minute. Files that you d
 on the web interface are copied into the directory of the setting folder. Downloads
 are also saved there, unless you choose another place.`,
 		Example: "  p2pshare ui\n  p2pshare ui --no-browser",
-		Args:    arguments("", 0, 0),
+		Args:    expectArgs("", 0, 0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runUI(cmd, !noBrowser) },
 	}
 	cmd.Flags().BoolVar(&noBrowser, "no-browser", false, "only print the address")
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
@@ -42,7 +42,7 @@ func (a *app) runUI(cmd *cobra.Command, browser bool) error {
 			if use.own == nil {
 				return nil
 			}
-			a.printServing(use.own.ready())
+			a.printServing(use.own.readyEvent())
 			a.noteTakenPort(use.own)
 			up = true
 			a.holdPeer(ctx, use.own, "running the web interface", func(ctx context.Context) { <-ctx.Done() })
@@ -61,16 +61,16 @@ func (a *app) openInterface(ctx context.Context, use *session, browser bool) err
 	if err != nil {
 		return err
 	}
-	a.result(session, "%s", session.URL)
+	a.printResult(session, "%s", session.URL)
 	if session.NetworkURL != "" {
-		a.say("%s on other machines of this network", session.NetworkURL)
+		a.printInfo("%s on other machines of this network", session.NetworkURL)
 	}
 	opened := browser && a.openBrowser(session.URL)
 	if browser && !opened {
-		a.note("no browser could be started: open that address in one")
+		a.printNote("no browser could be started: open that address in one")
 	}
 	if port := localPort(session); port != "" && !opened && !a.json {
-		a.note("only this machine can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
+		a.printNote("only this machine can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
 	}
 	return nil
 }

@@ -45,25 +45,25 @@ func (a *app) printServingEvents(ctx context.Context, s *settings, own *ownPeer)
 	for {
 		select {
 		case <-ctx.Done():
-			g.progress.end()
+			g.progress.eraseBar()
 			return
 		case change := <-changes:
-			g.progress.end()
+			g.progress.eraseBar()
 			a.printChanged(control.NewChanged(change))
 		case <-look.C:
-			if g.emptied() {
-				g.progress.end()
-				a.note("nothing is shared any more: Ctrl-C ends this command")
+			if g.hasBecomeEmpty() {
+				g.progress.eraseBar()
+				a.printNote("nothing is shared any more: Ctrl-C ends this command")
 			}
 			if !a.json && !a.quiet {
-				g.update()
+				g.printChanges()
 			}
 		}
 	}
 }
 
-// emptied reports whether the library has changed since the last call and now has no shares.
-func (g *uploadPrinter) emptied() bool {
+// hasBecomeEmpty reports whether the library has changed since the last call and now has no shares.
+func (g *uploadPrinter) hasBecomeEmpty() bool {
 	now := g.own.library.Revision()
 	if now == g.revision {
 		return false
@@ -73,42 +73,42 @@ func (g *uploadPrinter) emptied() bool {
 	return err == nil && stats.Shares == 0
 }
 
-// update prints the uploads that ended since the last call, and the progress of current ones.
-func (g *uploadPrinter) update() {
+// printChanges prints the uploads that ended since the last call, and the progress of current ones.
+func (g *uploadPrinter) printChanges() {
 	ended, err := g.own.library.EndedUploads()
 	if err != nil {
 		return // the catalog can't be read, so there is nothing to print
 	}
 	for _, u := range ended {
-		g.progress.line("sent     " + g.text(u))
+		g.progress.printLine("sent     " + g.describeUpload(u))
 	}
 	if g.progress.width == nil {
 		return
 	}
 	now, err := g.own.library.Uploads()
 	if err != nil || len(now) == 0 {
-		g.progress.end()
+		g.progress.eraseBar()
 		return
 	}
-	line := "sending  " + g.text(now[0])
+	line := "sending  " + g.describeUpload(now[0])
 	if len(now) > 1 {
-		line = fmt.Sprintf("sending to %s: %s", plural(len(now), "peer"), g.text(now[0]))
+		line = fmt.Sprintf("sending to %s: %s", plural(len(now), "peer"), g.describeUpload(now[0]))
 	}
 	if now[0].Rate > 0 {
-		line += ", " + size(now[0].Rate) + "/s"
+		line += ", " + sizeText(now[0].Rate) + "/s"
 	}
-	fmt.Fprintf(g.app.io.Err, "\r%s\x1b[K", clip(line, g.progress.width()-1))
+	fmt.Fprintf(g.app.io.Err, "\r%s\x1b[K", clipToColumns(line, g.progress.width()-1))
 	g.progress.drawn = true
 }
 
-func (g *uploadPrinter) text(u share.Upload) string {
-	what, much := cmp.Or(share.Escape(string(u.Name)), u.ID.Short()), size(u.Bytes)
+func (g *uploadPrinter) describeUpload(u share.Upload) string {
+	what, much := cmp.Or(share.Escape(string(u.Name)), u.ID.Short()), sizeText(u.Bytes)
 	if u.Contents > 1 {
 		what = "several files" // the peer downloads a directory, or several shares
 	} else if whole, err := g.own.library.Lookup(u.ID.String()); err == nil && len(whole) > 0 && u.Bytes < whole[0].Size {
-		much += " of " + size(whole[0].Size)
+		much += " of " + sizeText(whole[0].Size)
 	}
-	to := who(g.trust, u.Peer, g.aliasOf(u.Peer))
+	to := nameWithID(g.trust, u.Peer, g.aliasOf(u.Peer))
 	if to == u.Peer.String() {
 		to = share.ShortPeer(u.Peer)
 	}

@@ -22,13 +22,13 @@ only WHAT: a name, a content ID, a link, or a path with a slash in it.
 The damaged parts of a copy are downloaded again from other members. Your own files
 are never changed: if a shared file no longer matches, this peer stops serving it.`,
 		Example: "  p2pshare verify\n  p2pshare verify talk.mp4",
-		Args:    arguments("at most one WHAT", 0, 1),
+		Args:    expectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := a.readSettings(cmd)
 			if err != nil {
 				return err
 			}
-			ctx, cancel := deadline(cmd.Context(), s.timeout)
+			ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 			defer cancel()
 			req := control.VerifyRequest{Peers: s.peersToAsk()}
 			if len(args) == 1 {
@@ -36,32 +36,32 @@ are never changed: if a shared file no longer matches, this peer stops serving i
 					return err
 				}
 				if req.What == "" {
-					return usageOf(cmd, "an empty WHAT")
+					return usageErrorOf(cmd, "an empty WHAT")
 				}
 			}
-			return a.withPeer(ctx, s, needNetwork, a.verifyOnce(req))
+			return a.withPeer(ctx, s, needNetwork, a.newVerifyAttempt(req))
 		},
 	}
-	networkFlags(cmd)
+	addNetworkFlags(cmd)
 	return cmd
 }
 
-func (a *app) verifyOnce(req control.VerifyRequest) func(context.Context, *session) error {
+func (a *app) newVerifyAttempt(req control.VerifyRequest) func(context.Context, *session) error {
 	return func(ctx context.Context, use *session) error {
 		show := a.newProgress()
 		done, err := use.Verify(ctx, req, func(e api.Event) {
 			if v, ok := e.(*control.Verified); ok {
-				show.end()
+				show.eraseBar()
 				a.printVerified(v)
 				return
 			}
-			show.on(e)
+			show.printEvent(e)
 		})
-		show.end()
+		show.eraseBar()
 		if err != nil {
 			return hintForShare(ctx, use, req.What, err)
 		}
-		a.result(done, "%s read, in %s: %s", size(done.Read), plural(int(done.Contents), "content"), damageText(done.Damaged, done.Repaired))
+		a.printResult(done, "%s read, in %s: %s", sizeText(done.Read), plural(int(done.Contents), "content"), damageText(done.Damaged, done.Repaired))
 		return nil
 	}
 }
@@ -69,7 +69,7 @@ func (a *app) verifyOnce(req control.VerifyRequest) func(context.Context, *sessi
 func (a *app) printVerified(v *control.Verified) {
 	if a.json {
 		if !a.quiet {
-			a.emit(v)
+			a.emitJSON(v)
 		}
 		return
 	}
@@ -79,12 +79,12 @@ func (a *app) printVerified(v *control.Verified) {
 	}
 	line := fmt.Sprintf("%-9s %s  %s  %s", v.State, name, v.ID, where)
 	if v.State == control.VerifyRepaired {
-		line += fmt.Sprintf("  %s, %s fetched", plural(int(v.Repaired), "chunk group"), size(v.BytesFetched))
+		line += fmt.Sprintf("  %s, %s fetched", plural(int(v.Repaired), "chunk group"), sizeText(v.BytesFetched))
 	}
 	if v.Message != "" {
 		line += "  " + v.Message
 	}
-	a.say("%s", line)
+	a.printInfo("%s", line)
 }
 
 func damageText(damaged, repaired int64) string {
@@ -110,7 +110,7 @@ Copies that no group of this peer needs stay, because they may be the last ones:
 for groups that it has left, and those on a disk that comes from another machine. They
 are listed with their age. p2pshare get b3:ID saves one as a file, joining the group
 makes them count again, and --leftovers deletes them.`,
-		Args: arguments("", 0, 0),
+		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.usePeer(cmd, needStore, func(ctx context.Context, use *session) error {
 				c, err := use.Collect(ctx, req)
@@ -128,7 +128,7 @@ makes them count again, and --leftovers deletes them.`,
 
 func (a *app) printCollected(c *control.Collected) {
 	if a.json {
-		a.emit(c)
+		a.emitJSON(c)
 		return
 	}
 	for _, l := range c.Leftovers {
@@ -143,13 +143,13 @@ func (a *app) printCollected(c *control.Collected) {
 		if !l.Since.IsZero() {
 			age = ageText(time.Since(l.Since))
 		}
-		a.say("%-8s  %9s  %s  %s  here for %s", did, size(l.Size), l.ID, share.Escape(cmp.Or(l.Name, "(no name)")), age)
+		a.printInfo("%-8s  %9s  %s  %s  here for %s", did, sizeText(l.Size), l.ID, share.Escape(cmp.Or(l.Name, "(no name)")), age)
 	}
-	a.say("%s removed", size(c.Bytes))
-	a.say("left: store %s, cache %s", storeText(c.Left), cacheText(c.Left))
+	a.printInfo("%s removed", sizeText(c.Bytes))
+	a.printInfo("left: store %s, cache %s", storeText(c.Left), cacheText(c.Left))
 	if c.LeftoverCount > 0 && !c.Dropped {
-		a.note("%s, %s, that no group of this peer needs; they may be the last ones; p2pshare gc --leftovers deletes them",
-			copiesText(c.LeftoverCount), size(c.LeftoverBytes))
+		a.printNote("%s, %s, that no group of this peer needs; they may be the last ones; p2pshare gc --leftovers deletes them",
+			copiesText(c.LeftoverCount), sizeText(c.LeftoverBytes))
 	}
 }
 
@@ -164,5 +164,5 @@ func ageText(d time.Duration) string {
 	if days := int(d.Hours() / 24); days > 1 {
 		return plural(days, "day")
 	}
-	return span(max(0, d.Seconds()))
+	return spanText(max(0, d.Seconds()))
 }

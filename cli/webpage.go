@@ -29,10 +29,10 @@ part of a link after the #.
 Run the command again after an update of p2pshare. It replaces files in DIR only if
 they are an earlier version of this page.`,
 		Example: "  p2pshare web -o public",
-		Args:    arguments("", 0, 0),
+		Args:    expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output == "" {
-				return usageOf(cmd, "name the directory for the files with -o DIR")
+				return usageErrorOf(cmd, "name the directory for the files with -o DIR")
 			}
 			return a.runWeb(cmd, output, force)
 		},
@@ -47,24 +47,24 @@ func (a *app) runWeb(cmd *cobra.Command, output string, force bool) error {
 	if err != nil {
 		return err
 	}
-	dir, err := absolute(output)
+	dir, err := absolutePath(output)
 	if err != nil {
 		return err
 	}
 	if err := writePage(dir, force); err != nil {
 		return err
 	}
-	config := filepath.Join(home.text(), configName)
+	config := filepath.Join(home.joinedText(), configName)
 	if a.json {
-		a.emit(struct {
+		a.emitJSON(struct {
 			Path   string `json:"path"`
 			Config string `json:"config"`
 		}{dir, config})
 		return nil
 	}
-	a.say("written  %s", share.Escape(dir))
-	a.say("host     copy these files to a web host with https://")
-	a.say("setting  web_page = \"https://YOUR-HOST/\"  in %s", share.Escape(config))
+	a.printInfo("written  %s", share.Escape(dir))
+	a.printInfo("host     copy these files to a web host with https://")
+	a.printInfo("setting  web_page = \"https://YOUR-HOST/\"  in %s", share.Escape(config))
 	return nil
 }
 
