@@ -19,7 +19,7 @@ func TestManyPathsAreFewRequests(t *testing.T) {
 			req.Paths = append(req.Paths, fmt.Sprintf("/%0*d\x01", test.length, i))
 		}
 		var all []string
-		parts := req.parts()
+		parts := req.splitIntoParts()
 		for _, p := range parts {
 			all = append(all, p.Paths...)
 			if body, err := api.Encode(p); err != nil || len(body) > api.BodyMax || len(p.Paths) > AddManyMax || !p.Watch {
@@ -30,7 +30,7 @@ func TestManyPathsAreFewRequests(t *testing.T) {
 			t.Errorf("%d paths of %d bytes: %d requests with %d of them, want %d", test.paths, test.length, len(parts), len(all), test.want)
 		}
 	}
-	if long := (AddManyRequest{Paths: []string{strings.Repeat("\x01", 4096), "b"}}).parts(); len(long) != 1 && len(long) != 2 {
+	if long := (AddManyRequest{Paths: []string{strings.Repeat("\x01", 4096), "b"}}).splitIntoParts(); len(long) != 1 && len(long) != 2 {
 		t.Errorf("%d requests", len(long))
 	}
 }

@@ -79,8 +79,8 @@ const (
 	connectTime = time.Minute
 )
 
-// answer answers GET /answers.
-func (s *Server) answer(r *http.Request) (*Answers, error) {
+// judgeReachAndDisk answers GET /answers.
+func (s *Server) judgeReachAndDisk(r *http.Request) (*Answers, error) {
 	n, since := s.cfg.Node, time.Now().Add(-echoAge)
 	s.awaitEcho(r.Context(), since)
 	far := farState{hasDHT: n.HasDHT(), wanted: n.HasIPFS() || n.BootstrapPeers() > 0,
@@ -138,7 +138,7 @@ type farState struct {
 }
 
 func judgeElsewhere(f farState) ReachAnswer {
-	relayed := slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return !throughRelay(a) })
+	relayed := slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return !isRelayAddr(a) })
 	switch {
 	case !f.hasDHT:
 		return ReachAnswer{State: ReachNo, Why: ReachNoDHT}

@@ -11,7 +11,7 @@ import (
 // files from the other. Other clients are not redirected.
 func TestContentsAreApart(t *testing.T) {
 	hosts := []string{"127.0.0.1:4711", "localhost:4711"}
-	h := keptApart(hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "here") }))
+	h := separateOrigins(hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "here") }))
 	for _, tt := range []struct{ host, path, dest, to string }{
 		{hosts[0], "/b3/00/a%20b?filename=x%26y", "document", "http://localhost:4711/b3/00/a%20b?filename=x%26y"},
 		{hosts[1], "/b3/00", "document", ""},

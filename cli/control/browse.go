@@ -74,7 +74,7 @@ func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	if parent := filepath.Dir(dir); parent != dir {
 		page.Parent = parent
 	}
-	page.fill(keys, cmp.Or(limit, pageDefault))
+	page.addVisibleEntries(keys, cmp.Or(limit, pageDefault))
 	return page, nil
 }
 
@@ -128,8 +128,8 @@ func scanFolder(dir string, files bool, after string, most int) (keys []entryKey
 	return keys, len(entries) > most, nil
 }
 
-// fill adds the first visible entries to the page.
-func (p *FolderPage) fill(keys []entryKey, limit int) {
+// addVisibleEntries adds the first visible entries to the page.
+func (p *FolderPage) addVisibleEntries(keys []entryKey, limit int) {
 	var last entryKey
 	for _, key := range keys {
 		path := filepath.Join(p.Path, key.name)
@@ -168,7 +168,7 @@ func trailOf(dir string) []Place {
 // contain the keys of a peer.
 func checkLocalPath(path string) (clean string, info fs.FileInfo, err error) {
 	if !filepath.IsAbs(path) {
-		return "", nil, relativePath(path)
+		return "", nil, relativePathError(path)
 	}
 	clean = filepath.Clean(path)
 	if isInDataDirectory(findExisting(clean)) {

@@ -20,8 +20,8 @@ import (
 
 const enterMax = 3 * time.Second
 
-// enterBriefly waits a short time for this peer to join the DHT, because it may have just started.
-func (s *Server) enterBriefly(ctx context.Context) {
+// awaitDHTBriefly waits a short time for this peer to join the DHT, because it may have just started.
+func (s *Server) awaitDHTBriefly(ctx context.Context) {
 	if !s.cfg.Node.HasDHT() || s.cfg.Node.BootstrapPeers() == 0 && !s.cfg.Node.HasIPFS() {
 		return
 	}
@@ -67,7 +67,7 @@ func examinePorts(addrs []ma.Multiaddr, role node.Role) Finding {
 }
 
 func ownAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
-	return slices.DeleteFunc(slices.Clone(addrs), throughRelay)
+	return slices.DeleteFunc(slices.Clone(addrs), isRelayAddr)
 }
 
 // examineDHT checks whether this peer can find names and peers beyond the local network.
@@ -123,13 +123,13 @@ func examineNAT(r network.Reachability, dht bool, addrs []ma.Multiaddr, stays bo
 	return f
 }
 
-func throughRelay(a ma.Multiaddr) bool {
+func isRelayAddr(a ma.Multiaddr) bool {
 	_, err := a.ValueForProtocol(ma.P_CIRCUIT)
 	return err == nil
 }
 
 func examineRelays(full bool, addrs []ma.Multiaddr) []Finding {
-	if !full || slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return throughRelay(a) || manet.IsPublicAddr(a) }) {
+	if !full || slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return isRelayAddr(a) || manet.IsPublicAddr(a) }) {
 		return nil
 	}
 	return []Finding{{Check: "nat", Subject: "relays", State: Fail, Key: "doctor.relays_full",

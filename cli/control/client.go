@@ -169,12 +169,12 @@ func (c *Client) ChangeGroup(ctx context.Context, op string, req groups.GroupReq
 	case "link", "backup", "follow", "unfollow": // these operations do not change the group
 		return done, err
 	}
-	return done, doubtful(ctx, err)
+	return done, markUnsure(ctx, err)
 }
 
-// doubtful returns the error of a request to change something. It adds coord.ErrUnsure if the caller or the
+// markUnsure returns the error of a request to change something. It adds coord.ErrUnsure if the caller or the
 // peer stopped before there was an answer, because the change may have been made.
-func doubtful(ctx context.Context, err error) error {
+func markUnsure(ctx context.Context, err error) error {
 	if ended := ctx.Err(); ended != nil && errors.Is(err, ended) || errors.Is(err, fault.ErrGone) {
 		return errors.Join(coord.ErrUnsure, err)
 	}
@@ -234,14 +234,14 @@ func (c *Client) Pin(ctx context.Context, req groups.PinRequest, on func(api.Eve
 		on(e)
 	}, nil)
 	if !pinned {
-		err = doubtful(ctx, err)
+		err = markUnsure(ctx, err)
 	}
 	return done, err
 }
 
 func (c *Client) Unpin(ctx context.Context, req groups.PinRequest) (*groups.Unpinned, error) {
 	done, err := api.Call[*groups.Unpinned](ctx, c.Client, http.MethodDelete, groups.PathPins, req)
-	return done, doubtful(ctx, err)
+	return done, markUnsure(ctx, err)
 }
 
 // Pins lists the pins of a group. The query may have the keys group, stale and fresh.
@@ -293,7 +293,7 @@ const addBytes = api.BodyMax / 8
 // as JSON. This avoids decoding the event and encoding it again.
 func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.Event, more bool), added func(line []byte, more bool)) (*AddedMany, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	sum, parts := &AddedMany{}, req.parts()
+	sum, parts := &AddedMany{}, req.splitIntoParts()
 	var next chan answer // the response to the next request; nil: not sent yet
 	defer func() {
 		cancel()
@@ -305,10 +305,10 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 		asked := next
 		next = nil
 		if asked == nil {
-			asked = c.ask(ctx, part)
+			asked = c.sendAddMany(ctx, part)
 		}
-		if i+1 < len(parts) && !sameNames(part.Paths, parts[i+1].Paths) {
-			next = c.ask(ctx, parts[i+1])
+		if i+1 < len(parts) && !haveCommonBaseName(part.Paths, parts[i+1].Paths) {
+			next = c.sendAddMany(ctx, parts[i+1])
 		}
 		a := <-asked
 		if a.err != nil {
@@ -317,7 +317,7 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 		lines := api.NewLineReader(a.body)
 		if added != nil {
 			lines.Take = func(line []byte) bool {
-				line, ok := addedIn(line)
+				line, ok := addedEventOf(line)
 				if ok {
 					added(line, lines.Buffered() > 0)
 				}
@@ -334,9 +334,9 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 	return sum, nil
 }
 
-// addedIn converts the line of an AddOutcome to that of its event *Added, without decoding it. ok is false for
+// addedEventOf converts the line of an AddOutcome to that of its event *Added, without decoding it. ok is false for
 // an error, and for shares with nested objects, such as a scope or problems.
-func addedIn(outcome []byte) (line []byte, ok bool) {
+func addedEventOf(outcome []byte) (line []byte, ok bool) {
 	rest, ok := bytes.CutPrefix(outcome, []byte(`{"event":"outcome","path":"`))
 	_, fields, found := bytes.Cut(rest, []byte(`","added":{`)) // in the path, quotes are escaped
 	end := bytes.IndexByte(fields, '}')
@@ -358,7 +358,7 @@ func (a answer) close() {
 }
 
 // The returned channel delivers the response when it begins.
-func (c *Client) ask(ctx context.Context, req AddManyRequest) chan answer {
+func (c *Client) sendAddMany(ctx context.Context, req AddManyRequest) chan answer {
 	begun := make(chan answer, 1)
 	go func() {
 		body, err := c.Do(ctx, http.MethodPost, pathAddMany, req)
@@ -367,9 +367,9 @@ func (c *Client) ask(ctx context.Context, req AddManyRequest) chan answer {
 	return begun
 }
 
-// parts() splits r into requests that the peer accepts. The first request is smaller, so that the peer can
+// splitIntoParts splits r into requests that the peer accepts. The first request is smaller, so that the peer can
 // soon begin to write to the catalog. Meanwhile, it reads the files of the second request.
-func (r AddManyRequest) parts() (parts []AddManyRequest) {
+func (r AddManyRequest) splitIntoParts() (parts []AddManyRequest) {
 	for paths := r.Paths; len(paths) > 0; {
 		n, bytes, most := 1, len(paths[0]), min(len(paths), AddManyMax)
 		if len(parts) == 0 {
@@ -385,9 +385,9 @@ func (r AddManyRequest) parts() (parts []AddManyRequest) {
 	return parts
 }
 
-// sameNames reports whether two lists of paths have a base name in common. If they have one, the second list
+// haveCommonBaseName reports whether two lists of paths have a base name in common. If they have one, the second list
 // must be added after the first, because a name refers to the path that was added last.
-func sameNames(a, b []string) bool {
+func haveCommonBaseName(a, b []string) bool {
 	names := map[string]bool{}
 	for _, path := range a {
 		names[filepath.Base(path)] = true

@@ -29,7 +29,7 @@ type SharesChanged struct {
 	Rev int64 `json:"rev"` // number that increases with each change; it starts again when the peer restarts
 }
 
-// events answers GET /events with server-sent events, as the HTML standard defines them:
+// streamEvents answers GET /events with server-sent events, as the HTML standard defines them:
 //
 //	event: hello      data: Hello, the first event
 //	event: transfers  data: Moving
@@ -46,7 +46,7 @@ type SharesChanged struct {
 // nothing that is still valid. Events are not queued. Each one has the state at the time when the client can
 // receive it, so a slow client gets fewer events. A client that takes more than 30 seconds to receive an
 // event is disconnected. A comment line is sent every 15 seconds.
-func (s *Server) events(w http.ResponseWriter, r *http.Request) {
+func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	defer s.watchers.Add(-1)
 	if s.watchers.Add(1) > watchersMax {
 		api.WriteError(w, fault.Errorf(fault.Refused, "%d clients follow the events already", watchersMax).WithHint("close a page of this peer"))
@@ -58,7 +58,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	g, ctx := errgroup.WithContext(r.Context())
 	out := &api.EventStream{W: w}
-	if out.Send("hello", s.hello()) != nil {
+	if out.Send("hello", s.helloEvent()) != nil {
 		return
 	}
 	every := func(d time.Duration, tell func() error) {
@@ -69,18 +69,18 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	for _, tell := range s.groups.Followers(ctx, out) {
 		every(groupsEvery, tell)
 	}
-	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{s.following()} }))
+	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{s.followedDirs()} }))
 	every(linksEvery, api.Changed(out, "links", func() any { return &links.LinksNow{Links: s.links.Lines()} }))
 	every(offersEvery, api.Changed(out, "offers", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Offers())} }))
 	every(offersEvery, api.Changed(out, "inbox", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Inbox())} }))
 	every(heartbeatEvery, out.Heartbeat)
 	if s.cfg.Node.LANStatus().Err == nil {
-		g.Go(func() error { return s.tellNeighbors(ctx, out) })
+		g.Go(func() error { return s.streamNeighbors(ctx, out) })
 	}
 	g.Wait() // ignore errors, because they only mean that the connection has ended
 }
 
-func (s *Server) tellNeighbors(ctx context.Context, out *api.EventStream) error {
+func (s *Server) streamNeighbors(ctx context.Context, out *api.EventStream) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	b := &browsing{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
@@ -88,6 +88,6 @@ func (s *Server) tellNeighbors(ctx context.Context, out *api.EventStream) error 
 			cancel(err)
 		}
 	}}
-	b.follow(ctx, ctx)
+	b.watchNeighbors(ctx, ctx)
 	return context.Cause(ctx)
 }

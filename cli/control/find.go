@@ -47,10 +47,10 @@ type Searched struct {
 func (*Found) Event() string    { return "found" }
 func (*Searched) Event() string { return "searched" }
 
-// find answers GET /find, a search for shares by words. It sends a "found" event for each result as it
+// findShares answers GET /find, a search for shares by words. It sends a "found" event for each result as it
 // arrives, then a "searched" event, and then all results as lines of share.Hit, best first. If the search
 // fails, the last line is an error.
-func (s *Server) find(r *http.Request, out *api.Stream) error {
+func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	values := r.URL.Query()
 	q, err := share.ParseQuery(values["q"]...)
 	if share.LooksLikeCode(strings.Join(values["q"], " ")) {
@@ -69,7 +69,7 @@ func (s *Server) find(r *http.Request, out *api.Stream) error {
 	first := time.Duration(0)
 	trust, err := s.cfg.Library.Trust()
 	if err != nil {
-		return s.explain(err)
+		return s.explainError(err)
 	}
 	told := trust.Lookalikes()
 	var telling sync.Mutex // guards the variables told and first
@@ -124,7 +124,7 @@ func (s *Server) findBeginnings(ctx context.Context, q share.Query, trust share.
 			return
 		}
 		h := share.Hit{ID: one.ID, Name: one.Name, Kind: one.Kind, Size: one.Size, Note: one.Note, Watched: one.Watched, Words: q.Words, Publishers: []peer.ID{one.Publisher},
-			Networks: 1, Tier: tier, Where: []string{where}, Reachable: true, Verified: where == "local", Mixed: mixed(string(one.Name))}
+			Networks: 1, Tier: tier, Where: []string{where}, Reachable: true, Verified: where == "local", Mixed: mixedScriptsText(string(one.Name))}
 		hits = append(hits, h)
 		found(h)
 	}
@@ -133,7 +133,7 @@ func (s *Server) findBeginnings(ctx context.Context, q share.Query, trust share.
 			take(share.Listed{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: s.cfg.Node.ID()}, "local", 0)
 		}
 	}
-	s.lookNearby(ctx, func(one share.Listed) { take(one, "lan", trust.Tier(one.Publisher)) })
+	s.forEachNeighborShare(ctx, func(one share.Listed) { take(one, "lan", trust.Tier(one.Publisher)) })
 	return hits
 }
 

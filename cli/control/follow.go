@@ -48,10 +48,10 @@ type Following struct {
 	Dirs []*FollowedDir `json:"dirs"`
 }
 
-// follow answers POST /follow when the first update has ended, or immediately if the request is detached.
-func (s *Server) follow(r *http.Request, req FollowRequest, out *api.Stream) (api.Event, error) {
+// followDir answers POST /follow when the first update has ended, or immediately if the request is detached.
+func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) (api.Event, error) {
 	if req.Accept {
-		return s.followed(req.Dir, s.cfg.Library.AcceptFollowed(req.Dir))
+		return s.followedEvent(req.Dir, s.cfg.Library.AcceptFollowed(req.Dir))
 	}
 	what, err := share.ParseWhat(req.What)
 	if err != nil {
@@ -74,18 +74,18 @@ func (s *Server) follow(r *http.Request, req FollowRequest, out *api.Stream) (ap
 	f, err := s.cfg.Library.Follow(r.Context(), what, cmp.Or(req.Dir, made), share.FollowOptions{Peers: peers, Detached: req.Detached, Progress: out.Progress})
 	if err != nil {
 		if made != "" {
-			os.Remove(made) // fails if it has files already
+			os.Remove(made) // ignore the error: a directory that already has files must stay
 		}
-		return nil, s.explain(err)
+		return nil, s.explainError(err)
 	}
 	return newFollowedDir(f), nil
 }
 
-func (s *Server) followed(dir string, err error) (api.Event, error) {
+func (s *Server) followedEvent(dir string, err error) (api.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range s.following() {
+	for _, f := range s.followedDirs() {
 		if f.Dir == dir {
 			return f, nil
 		}
@@ -93,8 +93,8 @@ func (s *Server) followed(dir string, err error) (api.Event, error) {
 	return nil, share.ErrNotFollowed
 }
 
-// unfollow answers DELETE /follow.
-func (s *Server) unfollow(_ *http.Request, req FollowRequest) (api.Event, error) {
+// unfollowDir answers DELETE /follow.
+func (s *Server) unfollowDir(_ *http.Request, req FollowRequest) (api.Event, error) {
 	f, err := s.cfg.Library.Unfollow(req.Dir)
 	if err != nil {
 		return nil, err
@@ -103,9 +103,9 @@ func (s *Server) unfollow(_ *http.Request, req FollowRequest) (api.Event, error)
 }
 
 // listFollowed answers GET /follow.
-func (s *Server) listFollowed(*http.Request) ([]*FollowedDir, error) { return s.following(), nil }
+func (s *Server) listFollowed(*http.Request) ([]*FollowedDir, error) { return s.followedDirs(), nil }
 
-func (s *Server) following() []*FollowedDir {
+func (s *Server) followedDirs() []*FollowedDir {
 	dirs := []*FollowedDir{}
 	for _, f := range s.cfg.Library.Following() {
 		dirs = append(dirs, newFollowedDir(f))

@@ -52,7 +52,7 @@ type guard struct {
 }
 
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if e := g.check(r); e != nil {
+	if e := g.checkRequest(r); e != nil {
 		if e.status == http.StatusUnauthorized && gateway.IsDrive(r) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the API's token, as in api.token", charset="UTF-8"`)
 		}
@@ -72,7 +72,7 @@ type refusal struct {
 	status int
 }
 
-func (g *guard) check(r *http.Request) *refusal {
+func (g *guard) checkRequest(r *http.Request) *refusal {
 	if g.hosts != nil {
 		if e := g.checkTCP(r); e != nil {
 			return e
@@ -97,7 +97,7 @@ func isUpload(r *http.Request) bool {
 	return r.Method == http.MethodPost && r.URL.Path == folder.PathUploads
 }
 
-func changes(r *http.Request) bool {
+func isChanging(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, "PROPFIND":
 		return false
@@ -107,7 +107,7 @@ func changes(r *http.Request) bool {
 
 func (g *guard) checkTCP(r *http.Request) *refusal {
 	known := slices.Contains(g.hosts, r.Host)
-	if !known && !g.others.has(r.Host) {
+	if !known && !g.others.hasHost(r.Host) {
 		e := fault.Errorf(fault.Refused, "the Host header must be %s", strings.Join(g.hosts, " or "))
 		if g.others.open {
 			e = fault.Errorf(fault.Refused, "the Host header names no address of this machine, and no name that is known to be its own").
@@ -118,23 +118,23 @@ func (g *guard) checkTCP(r *http.Request) *refusal {
 	if !g.originAllowed(r) || !siteAllowed(r) {
 		return &refusal{fault.Errorf(fault.Refused, "requests from other origins are refused"), http.StatusForbidden}
 	}
-	if g.tokenExempt(r, known) || r.Method == http.MethodPost && r.URL.Path == pathLogin && credential(r, "Code ") != "" {
+	if g.tokenExempt(r, known) || r.Method == http.MethodPost && r.URL.Path == pathLogin && authorizationValue(r, "Code ") != "" {
 		return nil
 	}
 	if token := tokenOf(r); token != "" {
-		if !g.tries.allow(r.RemoteAddr, time.Now()) {
+		if !g.tries.mayTry(r.RemoteAddr, time.Now()) {
 			return &refusal{fault.Errorf(fault.Refused, "too many wrong tokens came from this address").WithHint("wait a minute, and send the right one"), http.StatusTooManyRequests}
 		}
-		if g.token != "" && same(token, g.token) {
+		if g.token != "" && equalSecrets(token, g.token) {
 			return nil
 		}
-		g.tries.wrong(r.RemoteAddr, token, time.Now())
+		g.tries.recordWrongToken(r.RemoteAddr, token, time.Now())
 	}
-	if g.sessions == nil || g.sessions.key(r, g.cookie) == "" {
+	if g.sessions == nil || g.sessions.keyOf(r, g.cookie) == "" {
 		return &refusal{fault.Errorf(fault.Refused, "a bearer token is needed").
 			WithHint("send Authorization: Bearer with the text of %s in the home, or the token that the daemon was given; for a browser: p2pshare ui", tokenName), http.StatusUnauthorized}
 	}
-	if changes(r) && r.Header.Get("Origin") == "" {
+	if isChanging(r) && r.Header.Get("Origin") == "" {
 		return &refusal{fault.Errorf(fault.Refused, "a change by cookie needs the header Origin"), http.StatusForbidden}
 	}
 	if !known && !refererAllowed(r) {
@@ -151,7 +151,7 @@ func (g *guard) tokenExempt(r *http.Request, known bool) bool {
 	if r.Method == http.MethodOptions && r.URL.Path == "/" { // Windows sends no password with it; see gateway.IsDrive
 		return true
 	}
-	return isOpenPage(r) && (r.URL.Path == "/" || known && fromHere(r) && !isForwarded(r))
+	return isOpenPage(r) && (r.URL.Path == "/" || known && isFromThisMachine(r) && !isForwarded(r))
 }
 
 // isForwarded reports whether a request comes from a proxy, which may run on this machine while the client does not.
@@ -209,7 +209,7 @@ func siteAllowed(r *http.Request) bool {
 	case sites[0] == "same-origin":
 		return true
 	case sites[0] == "none":
-		return !changes(r)
+		return !isChanging(r)
 	}
 	return isOpenPage(r) && r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
 }
@@ -238,12 +238,12 @@ func tokenOf(r *http.Request) string {
 	if _, password, ok := r.BasicAuth(); ok && gateway.IsDrive(r) {
 		return password
 	}
-	return credential(r, "Bearer ")
+	return authorizationValue(r, "Bearer ")
 }
 
-// credential returns the value of the header Authorization without the given scheme, or "" if the header has
+// authorizationValue returns the value of the header Authorization without the given scheme, or "" if the header has
 // another scheme.
-func credential(r *http.Request, scheme string) string {
+func authorizationValue(r *http.Request, scheme string) string {
 	if text, ok := strings.CutPrefix(r.Header.Get("Authorization"), scheme); ok {
 		return text
 	}
@@ -271,21 +271,21 @@ type trier struct {
 	free time.Time         // time at which this address may send triesMax wrong tokens again
 }
 
-// allow reports whether another token from this address may be checked.
-func (t *tokenTries) allow(remote string, now time.Time) bool {
+// mayTry reports whether another token from this address may be checked.
+func (t *tokenTries) mayTry(remote string, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known := t.by[networkOf(remote)]
 	return known == nil || known.free.Sub(now) <= (triesMax-1)*tryEvery
 }
 
-func (t *tokenTries) wrong(remote, token string, now time.Time) {
+func (t *tokenTries) recordWrongToken(remote, token string, now time.Time) {
 	from, digest := networkOf(remote), sha256.Sum256([]byte(token))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known := t.by[from]
 	if known == nil {
-		t.forget(now)
+		t.makeRoom(now)
 		known = &trier{free: now}
 		t.by[from] = known
 	}
@@ -298,8 +298,8 @@ func (t *tokenTries) wrong(remote, token string, now time.Time) {
 	known.last, known.free = digest, known.free.Add(tryEvery)
 }
 
-// forget() makes room for one more address. The caller holds t.mu.
-func (t *tokenTries) forget(now time.Time) {
+// makeRoom makes room for one more address. The caller holds t.mu.
+func (t *tokenTries) makeRoom(now time.Time) {
 	if t.by == nil {
 		t.by = map[netip.Prefix]*trier{}
 	}
@@ -337,10 +337,10 @@ const tokenMax = 1024
 
 var tokenForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9a-f]{64}\n?$`) })
 
-// keptToken returns the saved token of a data directory, so that mounted WebDAV drives, open pages and
+// loadOrCreateToken returns the saved token of a data directory, so that mounted WebDAV drives, open pages and
 // configured programs still work after a restart. It creates a new token if there is none, or if other users
 // could read the file.
-func keptToken(home string) (string, error) {
+func loadOrCreateToken(home string) (string, error) {
 	f, err := osfile.Open(filepath.Join(home, tokenName))
 	if err != nil {
 		return newToken(home)

@@ -10,7 +10,7 @@ import (
 
 func TestWrongTokensAreLimited(t *testing.T) {
 	inside := new(sessions)
-	key, _ := inside.login(inside.newCode(time.Now()), time.Now())
+	key, _ := inside.redeemCode(inside.newCode(time.Now()), time.Now())
 	g := &guard{hosts: []string{"127.0.0.1:4711"}, token: "the token", cookie: "p2pshare-test", sessions: inside,
 		next: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	ask := func(from, header, value string, want int) {
@@ -36,7 +36,7 @@ func TestWrongTokensAreLimited(t *testing.T) {
 	ask(guesser, "Cookie", "p2pshare-test="+key, 200)
 
 	now := time.Now()
-	if g.tries.allow(guesser, now) || !g.tries.allow(guesser, now.Add(tryEvery)) {
+	if g.tries.mayTry(guesser, now) || !g.tries.mayTry(guesser, now.Add(tryEvery)) {
 		t.Errorf("after %d wrong tokens the next one should be allowed in %s", triesMax, tryEvery)
 	}
 }
@@ -45,12 +45,12 @@ func TestWrongTokensOfManyAddressesAreForgotten(t *testing.T) {
 	var tries tokenTries
 	now := time.Now()
 	for i := range triersMax + 10 {
-		tries.wrong(fmt.Sprintf("10.0.%d.%d:1", i/256, i%256), "x", now)
+		tries.recordWrongToken(fmt.Sprintf("10.0.%d.%d:1", i/256, i%256), "x", now)
 	}
 	if len(tries.by) != triersMax {
 		t.Errorf("%d addresses are remembered, want %d", len(tries.by), triersMax)
 	}
-	tries.wrong("192.0.2.1:1", "x", now.Add(time.Hour))
+	tries.recordWrongToken("192.0.2.1:1", "x", now.Add(time.Hour))
 	if len(tries.by) != 1 {
 		t.Errorf("an hour later %d addresses are remembered, want 1", len(tries.by))
 	}

@@ -17,10 +17,10 @@ import (
 // peer for the page's own server. So requests must name a host that no such page can have: an IP address, or
 // a name that belongs to this machine.
 
-// hostsOf returns the Host headers, such as 127.0.0.1:4711, with which programs on this machine can reach l.
+// hostHeadersOf returns the Host headers, such as 127.0.0.1:4711, with which programs on this machine can reach l.
 // If l listens on a loopback address, they include localhost.
-func hostsOf(l net.Listener) []string {
-	at := reached(l)
+func hostHeadersOf(l net.Listener) []string {
+	at := localAddrOf(l)
 	hosts := []string{at.String()}
 	if at.Addr() == loopback4 || at.Addr() == netip.IPv6Loopback() {
 		hosts = append(hosts, "localhost:"+strconv.Itoa(int(at.Port())))
@@ -28,8 +28,8 @@ func hostsOf(l net.Listener) []string {
 	return hosts
 }
 
-// reached() returns the address by which programs on this machine reach l.
-func reached(l net.Listener) netip.AddrPort {
+// localAddrOf returns the address by which programs on this machine reach l.
+func localAddrOf(l net.Listener) netip.AddrPort {
 	at := l.Addr().(*net.TCPAddr).AddrPort()
 	if at.Addr().IsUnspecified() { // use 127.0.0.1, because a listener on [::] also accepts IPv4
 		return netip.AddrPortFrom(loopback4, at.Port())
@@ -51,16 +51,16 @@ type otherHosts struct {
 func otherHostsOf(l net.Listener, names []string) otherHosts {
 	o := otherHosts{open: !l.Addr().(*net.TCPAddr).IP.IsLoopback()}
 	for _, name := range names {
-		o.names = append(o.names, plainName(name))
+		o.names = append(o.names, normalizeHostName(name))
 	}
 	if own, err := os.Hostname(); err == nil && o.open {
-		o.names = append(o.names, plainName(own))
+		o.names = append(o.names, normalizeHostName(own))
 	}
 	return o
 }
 
-// has() reports whether a Host header names this machine.
-func (o otherHosts) has(host string) bool {
+// hasHost reports whether a Host header names this machine.
+func (o otherHosts) hasHost(host string) bool {
 	name, _, err := net.SplitHostPort(host)
 	if err != nil { // the host has no port
 		name = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]")
@@ -68,11 +68,11 @@ func (o otherHosts) has(host string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return o.open
 	}
-	name = plainName(name)
+	name = normalizeHostName(name)
 	return slices.Contains(o.names, name) || o.open && api.IsLocalName(name)
 }
 
-func plainName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
+func normalizeHostName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
 
 // CheckHostName returns an error if name is not a plain host name.
 func CheckHostName(name string) error {
@@ -85,7 +85,7 @@ func CheckHostName(name string) error {
 	return nil
 }
 
-func fromHere(r *http.Request) bool {
+func isFromThisMachine(r *http.Request) bool {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return false

@@ -66,7 +66,7 @@ func TestGuardOfAnOpenAPI(t *testing.T) {
 // TestOpenMetrics checks that monitoring programs can use any name of the machine, and get only the metrics.
 func TestOpenMetrics(t *testing.T) {
 	_, s := startOffline(t)
-	h := s.openMetrics([]string{"127.0.0.1:9464"}, otherHosts{open: true})
+	h := s.publicMetricsHandler([]string{"127.0.0.1:9464"}, otherHosts{open: true})
 	const browser = "Accept-Language: en"
 	for _, c := range []struct {
 		path, host string

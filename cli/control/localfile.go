@@ -44,7 +44,7 @@ func isLocalClient(r *http.Request) bool {
 	if _, unix := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr); unix {
 		return true
 	}
-	return fromHere(r) && !isForwarded(r)
+	return isFromThisMachine(r) && !isForwarded(r)
 }
 
 // openFile answers GET /file with a file of this machine, such as a received one that is not shared.

@@ -58,12 +58,12 @@ func (m measures) Collect(out chan<- prometheus.Metric) {
 		put(prometheus.GaugeValue, name, help, value, labels...)
 	}
 	gauge("info", "What runs; always 1.", 1, "version", m.s.cfg.Version, "peer", m.s.cfg.Node.ID().String())
-	m.library(count, gauge)
-	m.network(gauge)
+	m.collectLibrary(count, gauge)
+	m.collectNetwork(gauge)
 	m.s.groups.Measure(gauge)
 }
 
-func (m measures) library(count func(string, string, int64, ...string), gauge func(string, string, float64, ...string)) {
+func (m measures) collectLibrary(count func(string, string, int64, ...string), gauge func(string, string, float64, ...string)) {
 	l := m.s.cfg.Library
 	stats, err := l.Stats()
 	if err != nil {
@@ -107,7 +107,7 @@ func (m measures) library(count func(string, string, int64, ...string), gauge fu
 	}
 }
 
-func (m measures) network(gauge func(string, string, float64, ...string)) {
+func (m measures) collectNetwork(gauge func(string, string, float64, ...string)) {
 	n := m.s.cfg.Node
 	via := map[string]int{"lan": 0, "direct": 0, "relay": 0}
 	for _, c := range n.Conns() {
@@ -132,8 +132,8 @@ func (m measures) network(gauge func(string, string, float64, ...string)) {
 	}
 }
 
-// health answers GET /healthz with status 200 and the text "ok", or with 503 and a line for each problem.
-func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
+// serveHealth answers GET /healthz with status 200 and the text "ok", or with 503 and a line for each problem.
+func (s *Server) serveHealth(w http.ResponseWriter, _ *http.Request) {
 	var wrong []string
 	if _, err := s.cfg.Library.Stats(); err != nil {
 		wrong = append(wrong, "the catalog can't be read: "+fault.OneLine(err.Error()))
@@ -158,12 +158,12 @@ func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, strings.Join(wrong, "\n"))
 }
 
-func (s *Server) operate(mux *http.ServeMux) {
+func (s *Server) handleMonitoring(mux *http.ServeMux) {
 	mux.Handle("GET "+pathMetrics, s.newMetrics())
-	mux.HandleFunc("GET "+pathHealth, s.health)
+	mux.HandleFunc("GET "+pathHealth, s.serveHealth)
 }
 
-func profile(mux *http.ServeMux) {
+func handleProfiling(mux *http.ServeMux) {
 	mux.HandleFunc("GET "+pathPprof, pprof.Index)
 	mux.HandleFunc("GET "+pathPprof+"cmdline", pprof.Cmdline)
 	mux.HandleFunc("GET "+pathPprof+"profile", pprof.Profile)
@@ -171,17 +171,17 @@ func profile(mux *http.ServeMux) {
 	mux.HandleFunc("GET "+pathPprof+"trace", pprof.Trace)
 }
 
-// openMetrics serves only /metrics and /healthz, without a token. Requests must name one of the hosts in the
+// publicMetricsHandler serves only /metrics and /healthz, without a token. Requests must name one of the hosts in the
 // parameters hosts and others.
-func (s *Server) openMetrics(hosts []string, others otherHosts) http.Handler {
+func (s *Server) publicMetricsHandler(hosts []string, others otherHosts) http.Handler {
 	mux := http.NewServeMux()
-	s.operate(mux)
+	s.handleMonitoring(mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Web pages must not read the metrics, for example by DNS rebinding. Monitoring programs may use any
 		// DNS name of this machine. They are recognized because they do not send Accept-Language. A page can
 		// make its browser send an empty value, but can't omit the header.
 		_, browser := r.Header["Accept-Language"]
-		named := slices.Contains(hosts, r.Host) || others.has(r.Host) || others.open && !browser
+		named := slices.Contains(hosts, r.Host) || others.hasHost(r.Host) || others.open && !browser
 		site := r.Header.Get("Sec-Fetch-Site")
 		if !named || r.Header.Get("Origin") != "" || site != "" && site != "none" {
 			http.Error(w, "the Host header must be "+strings.Join(hosts, " or ")+", and no page may ask", http.StatusMisdirectedRequest)

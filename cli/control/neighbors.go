@@ -126,13 +126,13 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 			out.Send(n)
 		}
 	}}
-	b.follow(ctx, listening)
+	b.watchNeighbors(ctx, listening)
 	err := g.Wait()
 	out.AbortIfCutOff()
 	if err != nil {
 		return err
 	}
-	return api.SendLines(out, b.sorted())
+	return api.SendLines(out, b.sortedNeighbors())
 }
 
 func lanError(err error) *fault.Error {
@@ -179,10 +179,10 @@ type browsing struct {
 	turns int                   // number of requests so far
 }
 
-// follow watches the neighbors, and asks new and changed ones for their shares. When the context in the
-// argument listening ends, follow stops watching, and returns as soon as it has asked all neighbors that it
+// watchNeighbors watches the neighbors, and asks new and changed ones for their shares. When the context in the
+// argument listening ends, watchNeighbors stops watching, and returns as soon as it has asked all neighbors that it
 // knows by then. When ctx ends, it returns immediately.
-func (b *browsing) follow(ctx, listening context.Context) {
+func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 	g := new(errgroup.Group)
 	g.SetLimit(browseParallel)
 	var blocks sync.WaitGroup
@@ -195,12 +195,12 @@ func (b *browsing) follow(ctx, listening context.Context) {
 			if ok && before.Rev == n.Rev && before.First.Equal(n.First) && before.Alias == n.Alias {
 				continue
 			}
-			b.ask(ctx, g, n)
+			b.startBrowse(ctx, g, n)
 		}
 		for id := range seen {
 			if !slices.ContainsFunc(now, func(n node.Neighbor) bool { return n.ID == id }) {
 				delete(seen, id)
-				b.left(id)
+				b.markLeft(id)
 			}
 		}
 	}
@@ -220,7 +220,7 @@ func (b *browsing) askAgain(ctx, listening context.Context, g *errgroup.Group) {
 	for {
 		all := true
 		select {
-		case <-b.server.blocks.next():
+		case <-b.server.blocks.nextRing():
 		case <-tick:
 			all = false
 		case <-listening.Done():
@@ -228,7 +228,7 @@ func (b *browsing) askAgain(ctx, listening context.Context, g *errgroup.Group) {
 		}
 		for _, n := range b.server.cfg.Node.Neighbors() {
 			if all || b.hasProblem(n.ID) {
-				b.ask(ctx, g, n)
+				b.startBrowse(ctx, g, n)
 			}
 		}
 	}
@@ -247,7 +247,7 @@ type blockBell struct {
 	bell node.Bell // guarded by mu
 }
 
-func (b *blockBell) next() <-chan struct{} {
+func (b *blockBell) nextRing() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.bell.Next()
@@ -264,29 +264,29 @@ func (s *Server) isBlocked(p peer.ID) bool {
 	return err == nil && slices.ContainsFunc(trust.Blocks, func(b share.Blocked) bool { return b.Peer == p })
 }
 
-// ask asks a neighbor for its shares in a goroutine of g. The results of earlier requests to this neighbor
+// startBrowse asks a neighbor for its shares in a goroutine of g. The results of earlier requests to this neighbor
 // are then ignored.
-func (b *browsing) ask(ctx context.Context, g *errgroup.Group, n node.Neighbor) {
+func (b *browsing) startBrowse(ctx context.Context, g *errgroup.Group, n node.Neighbor) {
 	b.mu.Lock()
 	b.turns++
 	turn := b.turns
 	b.turn[n.ID] = turn
 	b.mu.Unlock()
 	g.Go(func() error {
-		b.browse(ctx, n, turn)
+		b.browseNeighbor(ctx, n, turn)
 		return nil
 	})
 }
 
-// browse asks a neighbor for its shares and reports the result, unless there is a newer request or the
+// browseNeighbor asks a neighbor for its shares and reports the result, unless there is a newer request or the
 // neighbor has left.
-func (b *browsing) browse(ctx context.Context, n node.Neighbor, turn int) {
+func (b *browsing) browseNeighbor(ctx context.Context, n node.Neighbor, turn int) {
 	line := newNeighbor(n)
 	ctx, cancel := context.WithTimeout(ctx, browseMax)
 	defer cancel()
 	shared, err := b.server.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax)
 	if err != nil {
-		line.Problem, line.ProblemKey = problemOf(err)
+		line.Problem, line.ProblemKey = neighborProblemText(err)
 	}
 	line.Shares, line.Blocked = shared.Total, b.server.isBlocked(n.ID)
 	for _, sh := range shared.First {
@@ -307,7 +307,7 @@ func (b *browsing) browse(ctx context.Context, n node.Neighbor, turn int) {
 	b.tell(line)
 }
 
-func (b *browsing) left(id peer.ID) {
+func (b *browsing) markLeft(id peer.ID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.turn, id)
@@ -319,7 +319,7 @@ func (b *browsing) left(id peer.ID) {
 	}
 }
 
-func (b *browsing) sorted() []*Neighbor {
+func (b *browsing) sortedNeighbors() []*Neighbor {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var all []*Neighbor
@@ -334,7 +334,7 @@ func (b *browsing) sorted() []*Neighbor {
 	return all
 }
 
-func problemOf(err error) (problem, key string) {
+func neighborProblemText(err error) (problem, key string) {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, share.ErrUnreachable) {
 		return "does not answer: it has gone, or a firewall there keeps its port closed", "neighbor.no_answer"
 	}

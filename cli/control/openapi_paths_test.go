@@ -267,7 +267,7 @@ func (s *schemas) operation(pattern string, d describedOperation) object {
 
 // listField returns the field of an answer of one object that holds the lines of an operation.
 func listField(pattern string) string {
-	table := new(Server).table(context.Background(), nil)
+	table := new(Server).routeTable(context.Background(), nil)
 	return table[slices.IndexFunc(table, func(r api.Route) bool { return r.Method+" "+r.Path == pattern })].Object.List
 }
 

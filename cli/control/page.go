@@ -42,20 +42,20 @@ var pageTypes = map[string]string{".js": "text/javascript; charset=utf-8", ".css
 func (s *Server) servePage(mux *http.ServeMux) {
 	index, login := s.pageFile("index.html"), s.pageFile("login.html")
 	loginPage := sync.OnceValue(func() *template.Template { return template.Must(template.New("login").Parse(string(login))) })
-	policy := fmt.Sprintf(loginPolicy, digestOf(login, "script"), digestOf(login, "style"))
+	policy := fmt.Sprintf(loginPolicy, cspHashOf(login, "script"), cspHashOf(login, "style"))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
-		if key := s.sessions.key(r, s.cookieName()); key != "" {
-			if s.sessions.renew(key, time.Now()) {
-				http.SetCookie(w, s.cookie(key, int(sessionLife.Seconds())))
+		if key := s.sessions.keyOf(r, s.cookieName()); key != "" {
+			if s.sessions.renewSession(key, time.Now()) {
+				http.SetCookie(w, s.sessionCookie(key, int(sessionLife.Seconds())))
 			}
-			pageHeaders(w.Header(), pagePolicy)
+			setPageHeaders(w.Header(), pagePolicy)
 			w.Write(s.nameChosenLanguage(nameLanguages(index)))
 			return
 		}
-		pageHeaders(w.Header(), policy)
-		loginPage().Execute(w, &loginView{language.Of(r.Header.Get("Accept-Language")), s.machine(r)})
+		setPageHeaders(w.Header(), policy)
+		loginPage().Execute(w, &loginView{language.Of(r.Header.Get("Accept-Language")), s.machineName(r)})
 	})
 	mux.HandleFunc("GET /ui/{file}", func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("file")
@@ -73,7 +73,7 @@ func (s *Server) servePage(mux *http.ServeMux) {
 		h.Set("Content-Type", kind)
 		h.Set("Cache-Control", "no-cache")
 		h.Set("ETag", fmt.Sprintf(`"%x"`, sum[:16]))
-		pageHeaders(h, pagePolicy)
+		setPageHeaders(h, pagePolicy)
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
 	})
 }
@@ -83,8 +83,8 @@ type loginView struct {
 	Machine string
 }
 
-// machine returns the name of this machine that users of other machines see.
-func (s *Server) machine(r *http.Request) string {
+// machineName returns the name of this machine that users of other machines see.
+func (s *Server) machineName(r *http.Request) string {
 	if s.cfg.Alias != "" {
 		return share.Escape(s.cfg.Alias)
 	}
@@ -95,7 +95,7 @@ func (s *Server) machine(r *http.Request) string {
 	return host
 }
 
-func pageHeaders(h http.Header, policy string) {
+func setPageHeaders(h http.Header, policy string) {
 	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
@@ -118,8 +118,8 @@ func nameLanguages(index []byte) []byte {
 	return bytes.Replace(index, []byte("<html "), fmt.Appendf(nil, `<html data-languages="%s" `, template.HTMLEscapeString(string(names))), 1)
 }
 
-// digestOf returns the hash of the page's only <kind> element, in the format of a Content-Security-Policy.
-func digestOf(page []byte, kind string) string {
+// cspHashOf returns the hash of the page's only <kind> element, in the format of a Content-Security-Policy.
+func cspHashOf(page []byte, kind string) string {
 	_, rest, _ := bytes.Cut(page, []byte("<"+kind+">"))
 	text, _, ok := bytes.Cut(rest, []byte("</"+kind+">"))
 	if !ok {
@@ -138,9 +138,9 @@ var openAPIFile []byte
 // openAPIServer is the placeholder in openAPIFile for the URL of this peer.
 const openAPIServer = "http://127.0.0.1:4711"
 
-// openAPI answers GET /openapi.json. It inserts the URL of this peer, so that generated clients connect to
+// serveOpenAPI answers GET /openapi.json. It inserts the URL of this peer, so that generated clients connect to
 // it.
-func (s *Server) openAPI(w http.ResponseWriter, r *http.Request) {
+func (s *Server) serveOpenAPI(w http.ResponseWriter, r *http.Request) {
 	server := s.URL()
 	if _, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok { // over TCP, r.Host is the address by which the client reaches this peer
 		server = "http://" + r.Host

@@ -22,13 +22,13 @@ func TestLoginPageNamesTheMachine(t *testing.T) {
 		r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		r.Host = c.host
 		r.Header.Set("Accept-Language", c.language)
-		s.routes(t.Context(), nil).ServeHTTP(w, r)
+		s.apiHandler(t.Context(), nil).ServeHTTP(w, r)
 		page := w.Body.String()
 		if !regexp.MustCompile(`(?s)` + c.want).MatchString(page) {
 			t.Errorf("the login page of %q in %q lacks %s:\n%s", c.alias, c.language, c.want, page)
 		}
 		for _, part := range []string{"script", "style"} {
-			if digest := digestOf([]byte(page), part); !strings.Contains(w.Header().Get("Content-Security-Policy"), digest) {
+			if digest := cspHashOf([]byte(page), part); !strings.Contains(w.Header().Get("Content-Security-Policy"), digest) {
 				t.Errorf("the policy does not allow the page's %s", part)
 			}
 		}

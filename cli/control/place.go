@@ -77,10 +77,10 @@ func listenTCP(home string, chosen netip.AddrPort) (l net.Listener, taken int, e
 		if l, err = listenAt(port); err == nil {
 			return l, 0, nil
 		}
-		l, err = drawListener()
+		l, err = listenAtRandomPort()
 		return l, port, err
 	}
-	if l, err = drawListener(); err == nil {
+	if l, err = listenAtRandomPort(); err == nil {
 		// Errors are ignored, because the web interface also works with a full disk. The next start then
 		// chooses another port.
 		node.WriteFile(path, []byte(strconv.Itoa(l.Addr().(*net.TCPAddr).Port)+"\n"))
@@ -88,7 +88,7 @@ func listenTCP(home string, chosen netip.AddrPort) (l net.Listener, taken int, e
 	return l, 0, err
 }
 
-func drawListener() (net.Listener, error) {
+func listenAtRandomPort() (net.Listener, error) {
 	for range 100 {
 		if l, err := listenAt(apiPortMin + rand.IntN(apiPortMax-apiPortMin+1)); err == nil {
 			return l, nil
@@ -101,9 +101,9 @@ func listenAt(port int) (net.Listener, error) {
 	return net.Listen("tcp4", netip.AddrPortFrom(loopback4, uint16(port)).String())
 }
 
-// listenBeside opens [::1] at the port of l if l listens on 127.0.0.1, because many browsers first try [::1]
+// listenIPv6Loopback opens [::1] at the port of l if l listens on 127.0.0.1, because many browsers first try [::1]
 // for localhost. It returns nil if that is not possible.
-func listenBeside(l net.Listener) net.Listener {
+func listenIPv6Loopback(l net.Listener) net.Listener {
 	at := l.Addr().(*net.TCPAddr).AddrPort()
 	if at.Addr().Unmap() != loopback4 {
 		return nil

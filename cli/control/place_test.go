@@ -50,7 +50,7 @@ func askAs(t *testing.T, s *Server, path, cookie, token string) int {
 		t.Fatal(err)
 	}
 	if cookie != "" {
-		r.AddCookie(s.cookie(cookie, 1))
+		r.AddCookie(s.sessionCookie(cookie, 1))
 	}
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -70,9 +70,9 @@ func TestAddressAndSessionsStay(t *testing.T) {
 	s, stop := startAgain(t, home)
 	url, token := s.URL(), s.token
 	now := time.Now()
-	in, _ := s.sessions.login(s.sessions.newCode(now), now)
-	left, _ := s.sessions.login(s.sessions.newCode(now), now)
-	s.sessions.end(left)
+	in, _ := s.sessions.redeemCode(s.sessions.newCode(now), now)
+	left, _ := s.sessions.redeemCode(s.sessions.newCode(now), now)
+	s.sessions.endSession(left)
 	stop()
 	for _, name := range []string{tokenName, sessionsName} {
 		if info, err := os.Stat(filepath.Join(home, name)); err != nil || info.Mode().Perm() != 0o600 {
@@ -131,12 +131,12 @@ func TestAddressAndSessionsStay(t *testing.T) {
 
 func TestTokenThatOthersCouldReadIsDrawnAnew(t *testing.T) {
 	home := t.TempDir()
-	first, err := keptToken(home)
+	first, err := loadOrCreateToken(home)
 	if err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(home, tokenName)
-	if again, err := keptToken(home); err != nil || again != first {
+	if again, err := loadOrCreateToken(home); err != nil || again != first {
 		t.Errorf("the token was %s, and is %s, %v", first, again, err)
 	}
 	for what, spoil := range map[string]func() error{
@@ -144,11 +144,11 @@ func TestTokenThatOthersCouldReadIsDrawnAnew(t *testing.T) {
 		"cut off":            func() error { return os.Truncate(path, 10) },
 		"empty":              func() error { return os.Truncate(path, 0) },
 	} {
-		before, _ := keptToken(home)
+		before, _ := loadOrCreateToken(home)
 		if err := spoil(); err != nil {
 			t.Fatal(err)
 		}
-		after, err := keptToken(home)
+		after, err := loadOrCreateToken(home)
 		info, _ := os.Stat(path)
 		if err != nil || after == before || len(after) != 64 || info.Mode().Perm() != 0o600 {
 			t.Errorf("of a token that is %s: %s, %v, mode %v", what, after, err, info.Mode())

@@ -21,13 +21,13 @@ type Quitting struct{}
 func (*Restarting) Event() string { return "restarting" }
 func (*Quitting) Event() string   { return "quitting" }
 
-// restart answers POST /restart.
-func (s *Server) restart(r *http.Request, _ StopRequest) (api.Event, error) {
+// restartDaemon answers POST /restart.
+func (s *Server) restartDaemon(r *http.Request, _ StopRequest) (api.Event, error) {
 	return &Restarting{}, s.stopAfter(r, true)
 }
 
-// quit answers POST /quit.
-func (s *Server) quit(r *http.Request, _ StopRequest) (api.Event, error) {
+// quitDaemon answers POST /quit.
+func (s *Server) quitDaemon(r *http.Request, _ StopRequest) (api.Event, error) {
 	return &Quitting{}, s.stopAfter(r, false)
 }
 
@@ -41,7 +41,7 @@ func (s *Server) stopAfter(r *http.Request, again bool) error {
 	if what, _ := s.NextForOthers(); what != "" {
 		return fault.Errorf(fault.Refused, "this peer is still %s for a command", what).OfKind("no_restart")
 	}
-	stop, err := s.cfg.PrepareStop(again, reached(s.tcp).Port())
+	stop, err := s.cfg.PrepareStop(again, localAddrOf(s.tcp).Port())
 	if err == nil {
 		context.AfterFunc(r.Context(), stop)
 	}

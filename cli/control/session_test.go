@@ -16,30 +16,30 @@ func TestCodesAreGoodOnceAndForAMinute(t *testing.T) {
 	ss := new(sessions)
 	now := time.Now()
 	first, second := ss.newCode(now), ss.newCode(now)
-	if _, ok := ss.login("", now); ok {
+	if _, ok := ss.redeemCode("", now); ok {
 		t.Error("an empty code is good")
 	}
-	key, ok := ss.login(first, now.Add(codeLife))
-	if !ok || ss.find(key, time.Now()) < 0 {
-		t.Errorf("login = %v, has %v, want both", ok, ss.find(key, time.Now()) >= 0)
+	key, ok := ss.redeemCode(first, now.Add(codeLife))
+	if !ok || ss.indexOf(key, time.Now()) < 0 {
+		t.Errorf("redeemCode = %v, has %v, want both", ok, ss.indexOf(key, time.Now()) >= 0)
 	}
-	if _, ok := ss.login(first, now); ok {
+	if _, ok := ss.redeemCode(first, now); ok {
 		t.Error("a code is good twice")
 	}
-	if _, ok := ss.login(second, now.Add(codeLife+1)); ok {
+	if _, ok := ss.redeemCode(second, now.Add(codeLife+1)); ok {
 		t.Error("a code is good after its time")
 	}
-	if _, ok := ss.login(second, now); ok {
+	if _, ok := ss.redeemCode(second, now); ok {
 		t.Error("a code that was tried too late is good still")
 	}
 	third := ss.newCode(now)
 	for range codesMax {
 		ss.newCode(now)
 	}
-	if _, ok := ss.login(third, now); ok {
+	if _, ok := ss.redeemCode(third, now); ok {
 		t.Errorf("a code is good after %d newer ones", codesMax)
 	}
-	if ss.end(key); ss.find(key, time.Now()) >= 0 || ss.find("", time.Now()) >= 0 {
+	if ss.endSession(key); ss.indexOf(key, time.Now()) >= 0 || ss.indexOf("", time.Now()) >= 0 {
 		t.Error("a session goes on after its end")
 	}
 }
@@ -49,10 +49,10 @@ func TestSessionsAreBounded(t *testing.T) {
 	now := time.Now()
 	var keys []string
 	for range sessionsMax + 1 {
-		key, _ := ss.login(ss.newCode(now), now)
+		key, _ := ss.redeemCode(ss.newCode(now), now)
 		keys = append(keys, key)
 	}
-	if ss.find(keys[0], time.Now()) >= 0 || ss.find(keys[1], time.Now()) < 0 || ss.find(keys[sessionsMax], time.Now()) < 0 {
+	if ss.indexOf(keys[0], time.Now()) >= 0 || ss.indexOf(keys[1], time.Now()) < 0 || ss.indexOf(keys[sessionsMax], time.Now()) < 0 {
 		t.Errorf("of %d sessions the oldest should have ended, and no other", len(keys))
 	}
 }
@@ -172,7 +172,7 @@ func TestNothingIsChangedByGET(t *testing.T) {
 	home, _ := startOffline(t)
 	client := connect(t, home)
 	reads := map[string]bool{}
-	table := new(Server).table(t.Context(), nil)
+	table := new(Server).routeTable(t.Context(), nil)
 	for _, r := range table {
 		reads[r.Path] = reads[r.Path] || r.Method == http.MethodGet
 	}

@@ -158,7 +158,7 @@ func (s *Server) checkSettings(req SettingsRequest) error {
 		return nil
 	}
 	if !filepath.IsAbs(*req.Folder) {
-		return relativePath(*req.Folder)
+		return relativePathError(*req.Folder)
 	}
 	*req.Folder = filepath.Clean(*req.Folder)
 	if err := s.checkFolder(*req.Folder); err != nil {

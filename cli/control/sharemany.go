@@ -45,7 +45,7 @@ type AddManyRequest struct {
 	WebPage string `json:"web_page,omitempty" older:"omit"`
 }
 
-func (r AddManyRequest) one(path string) AddRequest {
+func (r AddManyRequest) requestFor(path string) AddRequest {
 	return AddRequest{Path: path, Hidden: r.Hidden, Exclude: r.Exclude, Scope: r.Scope, To: r.To, Note: r.Note, Watch: r.Watch, WebPage: r.WebPage}
 }
 
@@ -73,7 +73,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		return nil, fault.Errorf(fault.Usage, "%d paths, and from 1 to %d are taken", len(req.Paths), AddManyMax)
 	}
 	if i := slices.IndexFunc(req.Paths, func(p string) bool { return !filepath.IsAbs(p) }); i >= 0 {
-		return nil, relativePath(req.Paths[i])
+		return nil, relativePathError(req.Paths[i])
 	}
 	if err := api.CheckPage(req.WebPage); err != nil {
 		return nil, err
@@ -93,12 +93,12 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		out.SendLater(o)
 	}
 	for paths := req.Paths; len(paths) > 0 && r.Context().Err() == nil; {
-		files := together(paths)
+		files := batchablePaths(paths)
 		n := len(files)
 		if n > 1 {
 			s.addTogether(r.Context(), req, paths[:n], files, out, took)
 		} else {
-			added, err := s.sharePath(r.Context(), req.one(paths[0]), out)
+			added, err := s.sharePath(r.Context(), req.requestFor(paths[0]), out)
 			out.AbortIfCutOff()
 			took(paths[0], added, err)
 		}
@@ -109,10 +109,10 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	return &done, nil
 }
 
-// together() returns the first paths that can be added together, each with the result of os.Lstat, or nil if
+// batchablePaths returns the first paths that can be added together, each with the result of os.Lstat, or nil if
 // there was an error. They must be files up to togetherSize. Their names must differ, because a name that
 // occurs twice has to refer to the later file.
-func together(paths []string) map[string]fs.FileInfo {
+func batchablePaths(paths []string) map[string]fs.FileInfo {
 	files, names := map[string]fs.FileInfo{}, map[string]bool{}
 	for _, path := range paths {
 		name := filepath.Base(path)
@@ -186,8 +186,8 @@ func (s *Server) linkTo(ctx context.Context, sh share.Share) (link share.Link, r
 	return s.cfg.Library.LinkWhenReachable(ctx, sh)
 }
 
-// link answers GET /link with the link to the share that the parameter "what" names.
-func (s *Server) link(r *http.Request) (*Linked, error) {
+// getLink answers GET /link with the link to the share that the parameter "what" names.
+func (s *Server) getLink(r *http.Request) (*Linked, error) {
 	shares, err := s.cfg.Library.Lookup(r.URL.Query().Get("what"))
 	if err == nil && len(shares) == 0 {
 		err = fault.Errorf(fault.NotFound, "that is not shared here").OfKind("not_shared")
@@ -205,8 +205,8 @@ const (
 	qrMargin = 4    // in modules (the small squares), as ISO/IEC 18004 requires
 )
 
-// qr answers GET /qr with an SVG image of a text as a QR code.
-func (s *Server) qr(w http.ResponseWriter, r *http.Request) {
+// serveQR answers GET /qr with an SVG image of a text as a QR code.
+func (s *Server) serveQR(w http.ResponseWriter, r *http.Request) {
 	text := r.URL.Query().Get("text")
 	if text == "" || len(text) > qrMax {
 		api.WriteError(w, fault.Errorf(fault.Usage, "a text of 1 to %d bytes is needed", qrMax))

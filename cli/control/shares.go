@@ -140,7 +140,7 @@ type Watch struct {
 
 func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api.Event, error) {
 	if !filepath.IsAbs(req.Path) {
-		return nil, relativePath(req.Path)
+		return nil, relativePathError(req.Path)
 	}
 	if err := api.CheckPage(req.WebPage); err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 	return s.sharePath(r.Context(), req, out)
 }
 
-func relativePath(path string) error {
+func relativePathError(path string) error {
 	return fault.Errorf(fault.Usage, "path %q is not absolute", path).OfKind("relative_path")
 }
 
@@ -161,7 +161,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	if err := s.folder.Sync(req.Path); err != nil {
 		return nil, err
 	}
-	scope, err := s.limitTo(ctx, req.Scope, req.To)
+	scope, err := s.addNamedPeersToScope(ctx, req.Scope, req.To)
 	if err != nil {
 		return nil, err
 	}
@@ -186,8 +186,8 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	return a, nil
 }
 
-// limitTo adds the peers that the user has named to those that may download a share.
-func (s *Server) limitTo(ctx context.Context, scope share.Scope, named []string) (share.Scope, error) {
+// addNamedPeersToScope adds the peers that the user has named to those that may download a share.
+func (s *Server) addNamedPeersToScope(ctx context.Context, scope share.Scope, named []string) (share.Scope, error) {
 	people := scope.People()
 	for _, name := range named {
 		p, err := s.offers.FindDevice(ctx, name)
@@ -330,12 +330,12 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 // web interface. Besides, a browser opens at most six connections to each host name, so that slow films can't
 // block the web interface.
 
-// keptApart serves the web interface and shared files under different host names: the web interface under
+// separateOrigins serves the web interface and shared files under different host names: the web interface under
 // 127.0.0.1, and shared files under localhost. If a browser opens a page in a tab under the wrong host name,
-// keptApart redirects it. It passes on all other requests unchanged: those for parts of a page, and those of
+// separateOrigins redirects it. It passes on all other requests unchanged: those for parts of a page, and those of
 // programs and browsers that do not send Sec-Fetch-Dest. The parameter hosts has the names that the guard
 // accepts.
-func keptApart(hosts []string, next http.Handler) http.Handler {
+func separateOrigins(hosts []string, next http.Handler) http.Handler {
 	if len(hosts) != 2 {
 		return next
 	}

@@ -27,10 +27,10 @@ const socketName = "control.sock"
 // (Linux).
 const socketPathMax = 100
 
-// outsidePlace returns the path of the control socket for a data directory that can't contain it. The socket is named
-// after a hash of the data directory's path. It is in runtimeDir, in tempDir or in /tmp, whichever is the first with a
-// short enough path.
-func outsidePlace(home, runtimeDir, tempDir string, uid int) (path string) {
+// fallbackSocketPath returns the path of the control socket for a data directory that can't contain it. The socket is
+// named after a hash of the data directory's path. It is in runtimeDir, in tempDir or in /tmp, whichever is the first
+// with a short enough path.
+func fallbackSocketPath(home, runtimeDir, tempDir string, uid int) (path string) {
 	private := "p2pshare-" + strconv.Itoa(uid)
 	dirs := []string{filepath.Join(tempDir, private), filepath.Join("/tmp", private)}
 	if runtimeDir != "" {
@@ -58,15 +58,15 @@ func listenSocket(home string) (net.Listener, error) {
 			return l, nil
 		}
 	}
-	path := outsidePlace(home, os.Getenv("XDG_RUNTIME_DIR"), os.TempDir(), os.Getuid())
-	if err := privateDir(filepath.Dir(path)); err != nil {
+	path := fallbackSocketPath(home, os.Getenv("XDG_RUNTIME_DIR"), os.TempDir(), os.Getuid())
+	if err := makePrivateDir(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
 	l, err := openSocket(path)
 	if err != nil {
 		return nil, err
 	}
-	if err := pointTo(path, name); err != nil {
+	if err := linkToSocket(path, name); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
@@ -87,8 +87,8 @@ func openSocket(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// pointTo makes the file called name lead to the socket at path; see dialPath.
-func pointTo(path, name string) error {
+// linkToSocket makes the file called name lead to the socket at path; see dialPath.
+func linkToSocket(path, name string) error {
 	if err := removeStale(name); err != nil {
 		return err
 	}
@@ -105,9 +105,9 @@ func removeStale(path string) error {
 	return nil
 }
 
-// privateDir creates a directory that only this user can access. An existing directory must be private
+// makePrivateDir creates a directory that only this user can access. An existing directory must be private
 // already, because another user may have created it in a temporary directory.
-func privateDir(dir string) error {
+func makePrivateDir(dir string) error {
 	if err := os.Mkdir(dir, 0o700); err == nil || !errors.Is(err, fs.ErrExist) {
 		return err
 	}

@@ -16,11 +16,11 @@ func TestSocketOutsideTheHomeHasAShortPath(t *testing.T) {
 		{"long temporary directory", "", long, "/tmp/p2pshare-7/"},
 		{"all long", long, long, "/tmp/p2pshare-7/"},
 	} {
-		got := outsidePlace(home, tt.runtimeDir, tt.tempDir, 7)
+		got := fallbackSocketPath(home, tt.runtimeDir, tt.tempDir, 7)
 		if !strings.HasPrefix(got, tt.want) || len(got) != len(tt.want)+16+len(".sock") || len(got) > socketPathMax {
 			t.Errorf("%s: outsidePlace = %q, want it in %s", tt.name, got, tt.want)
 		}
-		if got == outsidePlace(home+"b", tt.runtimeDir, tt.tempDir, 7) {
+		if got == fallbackSocketPath(home+"b", tt.runtimeDir, tt.tempDir, 7) {
 			t.Errorf("%s: two homes share the socket %s", tt.name, got)
 		}
 	}
@@ -93,14 +93,14 @@ func TestPrivateDirRefusesWhatOthersCanEnter(t *testing.T) {
 	os.Mkdir(filepath.Join(base, "target"), 0o700)
 	os.Symlink(filepath.Join(base, "target"), link)
 	for _, dir := range []string{open, link} {
-		if err := privateDir(dir); err == nil {
-			t.Errorf("privateDir(%s) = nil, want an error", dir)
+		if err := makePrivateDir(dir); err == nil {
+			t.Errorf("makePrivateDir(%s) = nil, want an error", dir)
 		}
 	}
 	fresh := filepath.Join(base, "fresh")
 	for range 2 { // the first call creates the directory, the second one finds it
-		if err := privateDir(fresh); err != nil {
-			t.Errorf("privateDir(%s) = %v", fresh, err)
+		if err := makePrivateDir(fresh); err != nil {
+			t.Errorf("makePrivateDir(%s) = %v", fresh, err)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func newTasks() *tasks {
 // count as requests of the command that has started the peer, because it shows the web interface.
 func (t *tasks) recordChanges(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if changes(r) {
+		if isChanging(r) {
 			defer t.addTask(&api.Task{Own: true})()
 		}
 		next.ServeHTTP(w, r)
@@ -62,9 +62,9 @@ func (t *tasks) addTask(task *api.Task) (end func()) {
 	}
 }
 
-// giveWay ends this peer if all commands that use it continue with another one. Otherwise it returns a task that does
-// not, or nil if there are no tasks, because the peer is then about to stop.
-func (t *tasks) giveWay() (replaced bool, busy *api.Task) {
+// yieldToOtherPeer ends this peer if all commands that use it continue with another one. Otherwise it returns a task
+// that does not, or nil if there are no tasks, because the peer is then about to stop.
+func (t *tasks) yieldToOtherPeer() (replaced bool, busy *api.Task) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.CanMove() }); i >= 0 {
@@ -129,7 +129,7 @@ func (s *Server) replacePeer(_ *http.Request, req ReplaceRequest) (api.Event, er
 	if !s.cfg.Temporary || req.Service < s.cfg.Service || req.Service == s.cfg.Service && !req.Stays {
 		return &Replaced{}, nil // this peer can do it itself
 	}
-	replaced, busy := s.tasks.giveWay()
+	replaced, busy := s.tasks.yieldToOtherPeer()
 	answer := &Replaced{Replaced: replaced}
 	if busy != nil {
 		answer.Busy = busy.What()

@@ -93,25 +93,25 @@ func (c *Client) Do(ctx context.Context, method, path string, req any) (io.ReadC
 		}
 	}
 	for omitted := false; ; omitted = true {
-		body, err := c.request(ctx, method, path, payload)
+		body, err := c.sendRequest(ctx, method, path, payload)
 		var refused *fault.Error
 		if !errors.As(err, &refused) {
 			return body, err
 		}
-		unknown, ok := unknownIn(refused)
+		unknown, ok := unknownNameIn(refused)
 		if !ok && omitted {
 			return nil, refused.WithHint("%s", strings.TrimPrefix(refused.Hint+"\nthis command can do more with a newer daemon; "+restartHint(c.hello.PID), "\n"))
 		}
 		if !ok {
 			return nil, err
 		}
-		if payload, ok = omit(req, payload, unknown); !ok {
-			return nil, c.refusedByOlder(fmt.Sprintf("%q", unknown))
+		if payload, ok = omitField(req, payload, unknown); !ok {
+			return nil, c.olderPeerError(fmt.Sprintf("%q", unknown))
 		}
 	}
 }
 
-func (c *Client) request(ctx context.Context, method, path string, payload []byte) (io.ReadCloser, error) {
+func (c *Client) sendRequest(ctx context.Context, method, path string, payload []byte) (io.ReadCloser, error) {
 	r, err := http.NewRequestWithContext(ctx, method, "http://p2pshare"+path, bytes.NewReader(payload))
 	if err != nil {
 		return nil, err
@@ -304,7 +304,7 @@ func (s *Service) UnmarshalText(text []byte) error {
 //   - a new field of a request is left out if it has its zero value;
 //   - a field that only improves the answer has the tag `older:"omit"`, and the request is
 //     sent again without it;
-//   - every other refusal of a field, route or operation becomes the error of refusedByOlder.
+//   - every other refusal of a field, route or operation becomes the error of olderPeerError.
 
 // ErrNotOffered is returned if the running peer is of an earlier version that does not support the request.
 var ErrNotOffered = errors.New("the running peer does not support this request")
@@ -315,7 +315,7 @@ func (n notOffered) Error() string        { return n.told.Error() }
 func (n notOffered) Is(target error) bool { return target == ErrNotOffered }
 func (n notOffered) Unwrap() error        { return n.told }
 
-func (c *Client) refusedByOlder(what string) error {
+func (c *Client) olderPeerError(what string) error {
 	version := ""
 	if c.hello.Version != "" {
 		version = " (version " + fault.OneLine(c.hello.Version) + ")"
@@ -328,9 +328,9 @@ func (c *Client) refusedByOlder(what string) error {
 // unknown name follows in quotes. All versions use these texts.
 var refusals = []string{`the body is not as expected: json: unknown field "`, `unknown op "`}
 
-// If a peer has refused a request because it does not know a field or an operation, unknownIn returns the
+// If a peer has refused a request because it does not know a field or an operation, unknownNameIn returns the
 // name of this field or operation.
-func unknownIn(refused *fault.Error) (name string, ok bool) {
+func unknownNameIn(refused *fault.Error) (name string, ok bool) {
 	for _, start := range refusals {
 		if rest, ok := strings.CutPrefix(refused.Message, start); ok {
 			return strings.TrimSuffix(rest, `"`), true
@@ -339,8 +339,8 @@ func unknownIn(refused *fault.Error) (name string, ok bool) {
 	return "", false
 }
 
-// omit removes a field from the body of a request if the field has the tag older:"omit".
-func omit(req any, body []byte, field string) (shorter []byte, ok bool) {
+// omitField removes a field from the body of a request if the field has the tag older:"omit".
+func omitField(req any, body []byte, field string) (shorter []byte, ok bool) {
 	typ := reflect.TypeOf(req)
 	if typ == nil || typ.Kind() != reflect.Struct {
 		return nil, false
@@ -365,7 +365,7 @@ func omit(req any, body []byte, field string) (shorter []byte, ok bool) {
 // runs another version of p2pshare.
 func (c *Client) explainAnswer(answer *http.Response) error {
 	if answer.StatusCode == http.StatusNotFound || answer.StatusCode == http.StatusMethodNotAllowed {
-		return c.refusedByOlder("this command")
+		return c.olderPeerError("this command")
 	}
 	return fault.Errorf(fault.Failed, "the running peer answered %q", answer.Status).
 		WithHint("it may be of another version: %s", restartHint(c.hello.PID))

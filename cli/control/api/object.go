@@ -45,13 +45,13 @@ var toldKinds = map[string]string{"note": "notes", "warning": "warnings", "sourc
 // gets lines.
 func WantsObject(r *http.Request) bool {
 	accept := r.Header.Values("Accept")
-	return quality(accept, "application/json") > quality(accept, ContentTypeLines)
+	return acceptQuality(accept, "application/json") > acceptQuality(accept, ContentTypeLines)
 }
 
-// quality returns how much a client wants a media type, from 0 to 1, according to its Accept headers.
+// acceptQuality returns how much a client wants a media type, from 0 to 1, according to its Accept headers.
 //
 // Source: RFC 9110, section 12.5.1.
-func quality(accept []string, kind string) (q float64) {
+func acceptQuality(accept []string, kind string) (q float64) {
 	closest := 0
 	for part := range strings.SplitSeq(strings.Join(accept, ","), ",") {
 		of, params, err := mime.ParseMediaType(part)
@@ -97,8 +97,8 @@ func (o Object) Handler(handle http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		g := &gatherer{ResponseWriter: w, Object: o, told: map[string][][]byte{}}
-		handle(g, r) // panics if the client has disconnected; then g.end is skipped, because the object can't be sent
-		g.end()
+		handle(g, r) // panics if the client has disconnected; then g.finishObject is skipped, because the object can't be sent
+		g.finishObject()
 	}
 }
 
@@ -141,14 +141,14 @@ func (g *gatherer) Write(p []byte) (int, error) {
 		return g.ResponseWriter.Write(p)
 	}
 	for line := range bytes.Lines(p) {
-		if err := g.take(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
+		if err := g.addLine(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
 			return 0, err
 		}
 	}
 	return len(p), nil
 }
 
-func (g *gatherer) take(line []byte) error {
+func (g *gatherer) addLine(line []byte) error {
 	kind := kindOfLine(line)
 	field := toldKinds[kind]
 	switch {
@@ -165,15 +165,15 @@ func (g *gatherer) take(line []byte) error {
 	case g.List == "" || kind != g.Of:
 		g.last = bytes.Clone(line)
 	default:
-		g.item(line)
+		g.addListItem(line)
 		if g.out.Len() > objectBuffer {
-			return g.send(http.StatusOK)
+			return g.sendBuffered(http.StatusOK)
 		}
 	}
 	return nil
 }
 
-func (g *gatherer) item(line []byte) {
+func (g *gatherer) addListItem(line []byte) {
 	if g.listed == 0 {
 		g.out.WriteString(`{"` + g.List + `":[`)
 	} else {
@@ -183,7 +183,7 @@ func (g *gatherer) item(line []byte) {
 	g.listed++
 }
 
-func (g *gatherer) send(status int) error {
+func (g *gatherer) sendBuffered(status int) error {
 	if !g.sent {
 		g.Header().Set("Content-Type", "application/json")
 		g.ResponseWriter.WriteHeader(status)
@@ -193,7 +193,7 @@ func (g *gatherer) send(status int) error {
 	return err
 }
 
-func (g *gatherer) end() {
+func (g *gatherer) finishObject() {
 	if g.through || !g.sent && g.Header().Get("Content-Type") != ContentTypeLines {
 		return
 	}
@@ -227,7 +227,7 @@ func (g *gatherer) end() {
 	}
 	g.out.Write(bytes.Join(rest, []byte(",")))
 	g.out.WriteString("}\n")
-	g.send(status)
+	g.sendBuffered(status)
 }
 
 // statusOfLine returns the HTTP status for a line with an error. It is at least 400 even for a partial

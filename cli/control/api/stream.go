@@ -65,7 +65,7 @@ func (s *Stream) Begin(contentType string) {
 // Send sends one event. It returns no error because the request's context ends when the connection breaks.
 func (s *Stream) Send(e Event) {
 	if line, err := EncodeEvent(e); err == nil {
-		s.write(line, nil)
+		s.writeWithData(line, nil)
 	}
 }
 
@@ -76,13 +76,13 @@ func (s *Stream) Flush() error {
 }
 
 // SendLater is like Send, but leaves the event in the buffer.
-func (s *Stream) SendLater(e Event) { s.buffer(EncodeEvent(e)) }
+func (s *Stream) SendLater(e Event) { s.bufferLine(EncodeEvent(e)) }
 
 // SendLine writes v as a line of a listing, without the name of an event. The line stays in the buffer,
 // because listings are long and no client waits for a single line.
-func (s *Stream) SendLine(v any) error { return s.buffer(Encode(v)) }
+func (s *Stream) SendLine(v any) error { return s.bufferLine(Encode(v)) }
 
-func (s *Stream) buffer(line []byte, err error) error {
+func (s *Stream) bufferLine(line []byte, err error) error {
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (s *Stream) buffer(line []byte, err error) error {
 	return err
 }
 
-func (s *Stream) write(line, data []byte) error {
+func (s *Stream) writeWithData(line, data []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, err := s.w.Write(append(line, '\n')); err != nil {
@@ -112,7 +112,7 @@ func (s *Stream) Write(p []byte) (n int, err error) {
 		if err != nil {
 			return n, err
 		}
-		if err := s.write(line, frame); err != nil {
+		if err := s.writeWithData(line, frame); err != nil {
 			return n, err
 		}
 		n += len(frame)

@@ -2,7 +2,7 @@
 // files. A browser can't name a file on its disk, so the web interface uploads a copy before it shares or
 // sends it.
 //
-// Begin reading at Folder.upload. sentcopies.go removes the copies that no offer needs any more.
+// Begin reading at Folder.serveUpload. sentcopies.go removes the copies that no offer needs any more.
 package folder
 
 import (
@@ -80,7 +80,7 @@ func (f *Folder) SetPath(path string) {
 
 func (f *Folder) Routes() []api.Route {
 	return []api.Route{
-		api.On("POST", PathUploads, f.upload),
+		api.On("POST", PathUploads, f.serveUpload),
 		api.On("DELETE", PathUploads, api.Answers(f.dropUploads)),
 	}
 }
@@ -102,7 +102,7 @@ type DropRequest struct {
 // dropUploads answers DELETE /uploads, which a client sends if the user cancels the upload of a directory. It
 // removes the directory with the files that have arrived, unless the directory is shared already.
 func (f *Folder) dropUploads(_ *http.Request, req DropRequest) (api.Event, error) {
-	dir, made := f.batches.forget(req.Batch)
+	dir, made := f.batches.forgetBatch(req.Batch)
 	if made == "" {
 		return nil, fault.Errorf(fault.NotFound, "there is no such batch")
 	}
@@ -128,12 +128,12 @@ type batches struct {
 	mu   sync.Mutex
 	list []batch // guarded by mu; at most batchesMax, oldest first
 
-	cleaned time.Time // guarded by mu: time of the last cleanup; see cleans
+	cleaned time.Time // guarded by mu: time of the last cleanup; see isCleanupDue
 }
 
-// cleans() reports whether it is time to call RemoveTemps, which reads the whole folder. After cleans has
+// isCleanupDue reports whether it is time to call RemoveTemps, which reads the whole folder. After it has
 // returned true, it returns false for two minutes.
-func (b *batches) cleans(now time.Time) bool {
+func (b *batches) isCleanupDue(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if now.Sub(b.cleaned) < 2*api.UploadStall {
@@ -149,7 +149,7 @@ type batch struct {
 	active          int    // number of running uploads
 }
 
-// upload answers POST /uploads, whose body is a file that the user has chosen in the web interface. The
+// serveUpload answers POST /uploads, whose body is a file that the user has chosen in the web interface. The
 // browser sends the data of the file but not its path, so the file can't be shared in place. It is saved in
 // the folder instead. An existing file of that name is kept, and the new one is called "talk (2).mp4".
 //
@@ -163,7 +163,7 @@ type batch struct {
 //
 // Each path component must follow the rules for names that other peers send. os.Root keeps the file inside
 // the folder, even if there are symbolic links.
-func (f *Folder) upload(w http.ResponseWriter, r *http.Request) {
+func (f *Folder) serveUpload(w http.ResponseWriter, r *http.Request) {
 	done, err := f.takeUpload(w, r)
 	if err != nil {
 		w.Header().Set("Connection", "close") // necessary because the rest of the body is not read
@@ -203,7 +203,7 @@ func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploa
 	if err := CheckRoom(r.ContentLength, share.FreeSpace(dir), dir); err != nil {
 		return nil, err
 	}
-	if f.batches.cleans(time.Now()) {
+	if f.batches.isCleanupDue(time.Now()) {
 		f.RemoveTemps()
 	}
 	root, err := os.OpenRoot(dir)
@@ -213,7 +213,7 @@ func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploa
 	defer root.Close()
 	name, top, err := f.uploadName(root, r)
 	if top != "" {
-		defer func() { f.batches.leave(root, r.URL.Query().Get("batch"), top, path.Dir(name), err != nil) }()
+		defer func() { f.batches.endUpload(root, r.URL.Query().Get("batch"), top, path.Dir(name), err != nil) }()
 	}
 	if err != nil {
 		return nil, err
@@ -266,15 +266,15 @@ func (f *Folder) uploadName(root *os.Root, r *http.Request) (name, top string, e
 	if forSend, _ := strconv.ParseBool(query.Get("for_send")); forSend {
 		dir = path.Join(sentDir, dir)
 	}
-	if top, err = f.batches.dir(root, root.Name(), id, dir); err != nil {
+	if top, err = f.batches.batchDir(root, root.Name(), id, dir); err != nil {
 		return "", "", err
 	}
 	name = path.Join(top, rest)
 	return name, top, root.MkdirAll(filepath.FromSlash(path.Dir(name)), 0o755)
 }
 
-// dir returns the directory of a batch. It creates the directory for the first file.
-func (b *batches) dir(root *os.Root, folder, id, name string) (string, error) {
+// batchDir returns the directory of a batch. It creates the directory for the first file.
+func (b *batches) batchDir(root *os.Root, folder, id, name string) (string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
@@ -286,7 +286,7 @@ func (b *batches) dir(root *os.Root, folder, id, name string) (string, error) {
 	if err := root.MkdirAll(path.Dir(name), 0o755); err != nil { // also creates sentDir, if the files will be sent
 		return "", err
 	}
-	made, err := mkdirFree(root, folder, name)
+	made, err := mkdirWithFreeName(root, folder, name)
 	if err != nil {
 		return "", err
 	}
@@ -295,9 +295,9 @@ func (b *batches) dir(root *os.Root, folder, id, name string) (string, error) {
 	return made, nil
 }
 
-// mkdirFree creates the directory name in the folder. If the name is taken, it creates "name (2)" or the like,
+// mkdirWithFreeName creates the directory name in the folder. If the name is taken, it creates "name (2)" or the like,
 // and returns that name.
-func mkdirFree(root *os.Root, folder, name string) (made string, err error) {
+func mkdirWithFreeName(root *os.Root, folder, name string) (made string, err error) {
 	made = name
 	for err := root.Mkdir(made, 0o755); err != nil; err = root.Mkdir(made, 0o755) {
 		free := share.FreeBeside(filepath.Join(folder, filepath.FromSlash(name)))
@@ -324,15 +324,15 @@ func (f *Folder) NewDir(name share.Name) (string, error) {
 		return "", err
 	}
 	defer root.Close()
-	made, err := mkdirFree(root, dir, string(name))
+	made, err := mkdirWithFreeName(root, dir, string(name))
 	return filepath.Join(dir, made), err
 }
 
-// leave records that the upload of a file in dir has ended. The files that the user uploads together are a
+// endUpload records that the upload of a file in dir has ended. The files that the user uploads together are a
 // batch; root is their top directory. If the upload has failed and the batch has no other active upload,
-// leave removes the empty directories of the batch. So nothing is left behind if the user closes the page
+// endUpload removes the empty directories of the batch. So nothing is left behind if the user closes the page
 // during the upload of a film.
-func (b *batches) leave(folder *os.Root, id, root, dir string, failed bool) {
+func (b *batches) endUpload(folder *os.Root, id, root, dir string, failed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	i := slices.IndexFunc(b.list, func(known batch) bool { return known.name == id && known.root == root })
@@ -347,7 +347,7 @@ func (b *batches) leave(folder *os.Root, id, root, dir string, failed bool) {
 			if i >= 0 {
 				b.list = slices.Delete(b.list, i, i+1)
 			}
-			folder.Remove(sentDir) // fails if it is not empty
+			folder.Remove(sentDir) // ignore the error: a directory that is not empty must stay
 			return
 		}
 	}
@@ -361,8 +361,8 @@ func (b *batches) removeSentDir(folder *os.Root) {
 	folder.Remove(sentDir)
 }
 
-// forget removes a batch from the list and returns its directory in a folder, or "" if the batch is unknown.
-func (b *batches) forget(id string) (folder, dir string) {
+// forgetBatch removes a batch from the list and returns its directory in a folder, or "" if the batch is unknown.
+func (b *batches) forgetBatch(id string) (folder, dir string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
@@ -428,8 +428,8 @@ func (u *unsynced) add(path string) {
 	u.Paths[path] = struct{}{}
 }
 
-// take removes and returns the uploads that contain one of the paths, or lie inside one of them.
-func (u *unsynced) take(paths []string) (found []string) {
+// takeRelated removes and returns the uploads that contain one of the paths, or lie inside one of them.
+func (u *unsynced) takeRelated(paths []string) (found []string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.Paths) == 0 {
@@ -439,13 +439,13 @@ func (u *unsynced) take(paths []string) (found []string) {
 	for _, path := range paths {
 		path = filepath.Clean(path)
 		asked[path] = struct{}{}
-		if above, ok := findAbove(path, u.Paths); ok {
+		if above, ok := findContainingDir(path, u.Paths); ok {
 			found = append(found, above)
 			delete(u.Paths, above)
 		}
 	}
 	for path := range u.Paths {
-		if _, ok := findAbove(path, asked); ok {
+		if _, ok := findContainingDir(path, asked); ok {
 			found = append(found, path)
 			delete(u.Paths, path)
 		}
@@ -453,8 +453,8 @@ func (u *unsynced) take(paths []string) (found []string) {
 	return found
 }
 
-// findAbove returns the directory in dirs that is path itself or contains it.
-func findAbove(path string, dirs map[string]struct{}) (dir string, ok bool) {
+// findContainingDir returns the directory in dirs that is path itself or contains it.
+func findContainingDir(path string, dirs map[string]struct{}) (dir string, ok bool) {
 	for ; ; path = filepath.Dir(path) {
 		if _, ok := dirs[path]; ok || path == filepath.Dir(path) {
 			return path, ok
@@ -468,7 +468,7 @@ func (f *Folder) Sync(paths ...string) error {
 	var g errgroup.Group
 	g.SetLimit(syncsMax)
 	dirs := map[string]struct{}{}
-	for _, path := range f.Unsynced.take(paths) {
+	for _, path := range f.Unsynced.takeRelated(paths) {
 		dirs[filepath.Dir(path)] = struct{}{}
 		err := filepath.WalkDir(path, func(path string, e fs.DirEntry, err error) error {
 			switch {
@@ -488,7 +488,7 @@ func (f *Folder) Sync(paths ...string) error {
 		}
 	}
 	for dir := range dirs {
-		g.Go(func() error { return unlessGone(node.SyncDir(dir)) })
+		g.Go(func() error { return ignoreNotExist(node.SyncDir(dir)) })
 	}
 	return g.Wait()
 }
@@ -496,20 +496,20 @@ func (f *Folder) Sync(paths ...string) error {
 func syncFile(path string) error {
 	f, err := osfile.OpenFile(path, os.O_WRONLY, 0) // Windows can't sync a file that is open only for reading
 	if err != nil {
-		return unlessGone(err)
+		return ignoreNotExist(err)
 	}
-	return errors.Join(fileSynced(f.Sync()), f.Close())
+	return errors.Join(ignoreSyncUnsupported(f.Sync()), f.Close())
 }
 
-func unlessGone(err error) error {
+func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
 }
 
-// fileSynced returns the error of a file's sync, or nil if the file system does not support syncing.
-func fileSynced(err error) error {
+// ignoreSyncUnsupported returns the error of a file's sync, or nil if the file system does not support syncing.
+func ignoreSyncUnsupported(err error) error {
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}

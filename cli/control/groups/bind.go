@@ -12,11 +12,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// bind pins the content o.ID under the name o.Name. If the name already refers to this content, bind only
-// updates the existing pin. If it refers to another content, bind fails, except in two cases: seen is the log
+// pinName pins the content o.ID under the name o.Name. If the name already refers to this content, pinName only
+// updates the existing pin. If it refers to another content, pinName fails, except in two cases: seen is the log
 // index at which that content was bound, or seen is ExpectAny and replace is true. The parameter sourced is
 // true if this peer shares the content. The result known is true if the name already referred to the content.
-func bind(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, sourced, replace bool) (index uint64, known bool, err error) {
+func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, sourced, replace bool) (index uint64, known bool, err error) {
 	index, err = cl.Pin(ctx, o)
 	var conflict *coord.AnswerError
 	taken := errors.Is(err, coord.ErrConflict) && errors.As(err, &conflict)
@@ -40,7 +40,7 @@ func pinAgain(ctx context.Context, cl *coord.Client, o coord.PinOptions, old coo
 		return old.Index, err
 	}
 	known := o.Source == nil || o.Source.Peer == old.By || slices.Contains(pinnersOf(cl, old.Name, o.ID), o.Source.Peer)
-	if !renew(&o, pins[0], replace) && known {
+	if !adaptToOldPin(&o, pins[0], replace) && known {
 		return old.Index, nil
 	}
 	if !sourced {
@@ -67,9 +67,9 @@ func pinnersOf(cl *coord.Client, name string, id content.ID) (list []coord.Peer)
 	return list
 }
 
-// renew adapts o to an existing pin, and reports whether that pin would change. Unless replace is true, a pin
+// adaptToOldPin adapts o to an existing pin, and reports whether that pin would change. Unless replace is true, a pin
 // never gets fewer replicas or an earlier expiry.
-func renew(o *coord.PinOptions, old coord.Pin, replace bool) bool {
+func adaptToOldPin(o *coord.PinOptions, old coord.Pin, replace bool) bool {
 	var expires time.Time // zero: never
 	if old.Expires != 0 {
 		expires = time.UnixMilli(old.Expires)

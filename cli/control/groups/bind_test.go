@@ -48,7 +48,7 @@ func TestBindReplacesOnlyTheVersionThatWasSeen(t *testing.T) {
 	cl := startGroup(t)
 	bindText := func(text string, seen coord.Expect, replace bool) (coord.Expect, error) {
 		o := coord.PinOptions{Name: "taxes", ID: content.Root([]byte(text)), Kind: coord.KindFile, Size: int64(len(text))}
-		index, _, err := bind(t.Context(), cl, o, seen, true, replace)
+		index, _, err := pinName(t.Context(), cl, o, seen, true, replace)
 		return coord.Expect(index), err
 	}
 	first, err := bindText("1", coord.ExpectNone, false)
@@ -84,11 +84,11 @@ func TestFailedGrantIsReported(t *testing.T) {
 	}
 	stopped, cancel := context.WithCancel(t.Context())
 	cancel()
-	if admitted(stopped, cl, p) {
+	if ensureReader(stopped, cl, p) {
 		t.Error("a peer without a role counts as a reader")
 	}
 	for range 2 {
-		if !admitted(t.Context(), cl, p) {
+		if !ensureReader(t.Context(), cl, p) {
 			t.Error("an admin can't admit a reader")
 		}
 	}
@@ -96,7 +96,7 @@ func TestFailedGrantIsReported(t *testing.T) {
 
 func TestRemedyForLostSealedPin(t *testing.T) {
 	for name, sealed := range map[string]bool{"taxes": false, seal.PinPrefix + strings.Repeat("a", 26): true} {
-		text := remedy(coord.Pin{Names: []string{name}}, coord.PinHealth{Health: coord.HealthLost}, false)
+		text := remedyText(coord.Pin{Names: []string{name}}, coord.PinHealth{Health: coord.HealthLost}, false)
 		if strings.Contains(text, "--sealed") != sealed {
 			t.Errorf("%s: %s", name, text)
 		}

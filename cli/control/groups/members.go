@@ -79,9 +79,9 @@ func (f freshness) errorOf(err error) *fault.Error {
 // about a second.
 const readWait = 4 * time.Second
 
-// best() asks for an answer that the group confirms. If the group is unavailable and f allows it, best()
+// askOrFallBack asks for an answer that the group confirms. If the group is unavailable and f allows it, askOrFallBack
 // returns what this peer knows.
-func best[T any](ctx context.Context, f freshness, ask func(context.Context, coord.ReadOptions) (T, error)) (v T, stale bool, err error) {
+func askOrFallBack[T any](ctx context.Context, f freshness, ask func(context.Context, coord.ReadOptions) (T, error)) (v T, stale bool, err error) {
 	if !f.stale {
 		bounded, cancel := context.WithTimeout(ctx, readWait)
 		defer cancel()
@@ -105,7 +105,7 @@ func (s *Server) listMembers(r *http.Request) (lines []MemberLine, err error) {
 	how := freshnessOf(r)
 	cl := c.Client(g.ID)
 	var age time.Duration
-	members, stale, err := best(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Member, error) {
+	members, stale, err := askOrFallBack(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Member, error) {
 		list, f, err := cl.Members(ctx, o)
 		age = f.Age
 		return list, err
@@ -146,7 +146,7 @@ func (s *Server) listChanges(r *http.Request) (lines []ChangeLine, err error) {
 	}
 	how := freshnessOf(r)
 	cl := c.Client(g.ID)
-	changes, stale, err := best(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Change, error) {
+	changes, stale, err := askOrFallBack(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Change, error) {
 		return lastChanges(ctx, cl, since, limit, o)
 	})
 	if err != nil {
@@ -184,8 +184,8 @@ func lastChanges(ctx context.Context, cl *coord.Client, since uint64, limit int,
 	return list, nil
 }
 
-// drain moves this peer's replicas to other members, and then leaves the group.
-func (s *Server) drain(ctx context.Context, c *coord.Coord, req GroupRequest, out *api.Stream) (api.Event, error) {
+// drainAndLeave moves this peer's replicas to other members, and then leaves the group.
+func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupRequest, out *api.Stream) (api.Event, error) {
 	g, err := pickGroup(c, req.Group)
 	if err != nil {
 		return nil, err

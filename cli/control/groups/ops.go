@@ -23,14 +23,14 @@ var groupOps = map[string]struct {
 	did string
 	do  func(groupChange, context.Context, *GroupDone) error
 }{
-	"unfollow": {"unfollowed", groupChange.unfollow},
-	"set":      {"set", groupChange.set},
-	"link":     {"link", groupChange.link},
-	"invite":   {"invited", groupChange.invite},
-	"leave":    {"left", groupChange.leave},
-	"remove":   {"removed", groupChange.remove},
-	"grant":    {"granted", groupChange.grant},
-	"revoke":   {"revoked", groupChange.revoke},
+	"unfollow": {"unfollowed", groupChange.unfollowGroup},
+	"set":      {"set", groupChange.changeSettings},
+	"link":     {"link", groupChange.getLink},
+	"invite":   {"invited", groupChange.createInvitation},
+	"leave":    {"left", groupChange.leaveGroup},
+	"remove":   {"removed", groupChange.removeMember},
+	"grant":    {"granted", groupChange.grantRole},
+	"revoke":   {"revoked", groupChange.revokeRole},
 }
 
 type groupChange struct {
@@ -65,11 +65,11 @@ func (s *Server) groupOp(ctx context.Context, c *coord.Coord, op string, req Gro
 		o := coord.MemberOptions{Capacity: req.Capacity, Zone: req.Zone, NoStore: req.NoStore, Adopt: req.Adopt, Grace: grace}
 		done, err := enter(ctx, c, req, o)
 		if err == nil {
-			done.Warning = beyondDisk(req.Capacity, s.cfg.Library.Usage())
+			done.Warning = capacityWarning(req.Capacity, s.cfg.Library.Usage())
 		}
 		return done, err
 	case "follow":
-		return s.follow(ctx, c, req)
+		return s.followGroup(ctx, c, req)
 	}
 	g, err := pickKnown(c, req.Group)
 	if err != nil {
@@ -87,15 +87,15 @@ func (s *Server) groupOp(ctx context.Context, c *coord.Coord, op string, req Gro
 	return done, err
 }
 
-// beyondDisk returns a warning if the disk of this peer is smaller than the capacity that it offers to a group.
-func beyondDisk(capacity int64, u share.Usage) string {
+// capacityWarning returns a warning if the disk of this peer is smaller than the capacity that it offers to a group.
+func capacityWarning(capacity int64, u share.Usage) string {
 	if u.Free < 0 || capacity <= u.Free+u.Used {
 		return ""
 	}
-	return fmt.Sprintf("the disk has room for %s of replicas, but the capacity is %s: replicas that do not fit wait for free space", amount(u.Free+u.Used), amount(capacity))
+	return fmt.Sprintf("the disk has room for %s of replicas, but the capacity is %s: replicas that do not fit wait for free space", capacityText(u.Free+u.Used), capacityText(capacity))
 }
 
-func amount(bytes int64) string {
+func capacityText(bytes int64) string {
 	if bytes < 1<<30 {
 		return fmt.Sprintf("%d MiB", bytes>>20)
 	}
@@ -141,7 +141,7 @@ func AddPeers(ctx context.Context, n *node.Node, l coord.Link, peers []peer.Addr
 	return l
 }
 
-func (s *Server) follow(ctx context.Context, c *coord.Coord, req GroupRequest) (*GroupDone, error) {
+func (s *Server) followGroup(ctx context.Context, c *coord.Coord, req GroupRequest) (*GroupDone, error) {
 	l, err := coord.ParseLink(req.Link)
 	if err != nil {
 		return nil, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
@@ -158,7 +158,7 @@ func (s *Server) follow(ctx context.Context, c *coord.Coord, req GroupRequest) (
 	return &GroupDone{Did: "following", Group: k.Name, ID: k.ID.String()}, nil
 }
 
-func (c groupChange) unfollow(_ context.Context, _ *GroupDone) error {
+func (c groupChange) unfollowGroup(_ context.Context, _ *GroupDone) error {
 	if !c.group.Follows {
 		return fault.Errorf(fault.Usage, "this peer is a member of %q", share.Escape(c.group.Name)).WithHint("p2pshare group leave")
 	}
@@ -166,8 +166,8 @@ func (c groupChange) unfollow(_ context.Context, _ *GroupDone) error {
 	return err
 }
 
-// set changes the settings of the group, and those of this peer as a member.
-func (c groupChange) set(ctx context.Context, done *GroupDone) error {
+// changeSettings changes the settings of the group, and those of this peer as a member.
+func (c groupChange) changeSettings(ctx context.Context, done *GroupDone) error {
 	m := c.req.Member
 	if c.grace == 0 && (m == nil || *m == MemberRequest{}) {
 		return fault.Errorf(fault.Usage, "no setting given").WithHint("p2pshare help group set")
@@ -181,7 +181,7 @@ func (c groupChange) set(ctx context.Context, done *GroupDone) error {
 		return nil
 	}
 	if m.Capacity != nil {
-		done.Warning = beyondDisk(*m.Capacity, c.server.cfg.Library.Usage())
+		done.Warning = capacityWarning(*m.Capacity, c.server.cfg.Library.Usage())
 		if m.NoStore == nil && *m.Capacity > 0 { // a user who sets a capacity wants to store replicas, so NoStore becomes false
 			m.NoStore = new(bool)
 		}
@@ -189,7 +189,7 @@ func (c groupChange) set(ctx context.Context, done *GroupDone) error {
 	return c.client.ChangeMember(ctx, coord.MemberChange{Capacity: m.Capacity, Zone: m.Zone, NoStore: m.NoStore, Adopt: m.Adopt})
 }
 
-func (c groupChange) link(ctx context.Context, done *GroupDone) error {
+func (c groupChange) getLink(ctx context.Context, done *GroupDone) error {
 	l, err := c.client.Link(ctx)
 	done.Link = l.String()
 	return err
@@ -198,7 +198,7 @@ func (c groupChange) link(ctx context.Context, done *GroupDone) error {
 // InvitationLife is the default lifetime of an invitation.
 const InvitationLife = 24 * time.Hour
 
-func (c groupChange) invite(ctx context.Context, done *GroupDone) error {
+func (c groupChange) createInvitation(ctx context.Context, done *GroupDone) error {
 	as, err := admissionOf(c.req.Role, c.req.Force)
 	if err != nil {
 		return err
@@ -216,7 +216,7 @@ func (c groupChange) invite(ctx context.Context, done *GroupDone) error {
 	return nil
 }
 
-func (c groupChange) leave(ctx context.Context, done *GroupDone) error {
+func (c groupChange) leaveGroup(ctx context.Context, done *GroupDone) error {
 	if c.group.Follows {
 		return fault.Errorf(fault.Usage, "this peer follows %q but is not a member", share.Escape(c.group.Name)).WithHint("p2pshare group unfollow")
 	}
@@ -231,15 +231,15 @@ func (c groupChange) leave(ctx context.Context, done *GroupDone) error {
 	return err
 }
 
-func (c groupChange) remove(ctx context.Context, _ *GroupDone) error {
+func (c groupChange) removeMember(ctx context.Context, _ *GroupDone) error {
 	if err := c.checkSafe(ctx, "remove", true); err != nil {
 		return err
 	}
 	return c.client.Remove(ctx, c.req.Peer)
 }
 
-func (c groupChange) grant(ctx context.Context, _ *GroupDone) error {
-	role, err := c.role()
+func (c groupChange) grantRole(ctx context.Context, _ *GroupDone) error {
+	role, err := c.parseRole()
 	if err != nil {
 		return err
 	}
@@ -249,13 +249,13 @@ func (c groupChange) grant(ctx context.Context, _ *GroupDone) error {
 	return c.client.Grant(ctx, c.req.Peer, role)
 }
 
-func (c groupChange) revoke(ctx context.Context, _ *GroupDone) error {
+func (c groupChange) revokeRole(ctx context.Context, _ *GroupDone) error {
 	if !c.req.Everyone {
 		if err := c.checkSafe(ctx, "revoke", false); err != nil {
 			return err
 		}
 	}
-	role, err := c.role()
+	role, err := c.parseRole()
 	if err != nil {
 		return err
 	}
@@ -265,7 +265,7 @@ func (c groupChange) revoke(ctx context.Context, _ *GroupDone) error {
 	return c.client.Revoke(ctx, c.req.Peer, role)
 }
 
-func (c groupChange) role() (coord.Roles, error) {
+func (c groupChange) parseRole() (coord.Roles, error) {
 	role, err := roleOf(c.req.Role)
 	if err == nil && c.req.Everyone && role != coord.RoleReader {
 		return 0, fault.Errorf(fault.Usage, "the only role for everyone is reader")

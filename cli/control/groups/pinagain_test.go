@@ -38,7 +38,7 @@ func TestPinnedAgainIsKeptForLongerAndNotForLess(t *testing.T) {
 			old.Expires = at(x.expires).UnixMilli()
 		}
 		o := coord.PinOptions{Replicas: int(x.ask), Expires: at(x.until)}
-		anew := renew(&o, old, x.replace)
+		anew := adaptToOldPin(&o, old, x.replace)
 		if o.Replicas != int(x.replicas2) || !o.Expires.Equal(at(x.expire2)) {
 			t.Errorf("%s: %d copies until %v, want %d until %v", x.name, o.Replicas, o.Expires, x.replicas2, at(x.expire2))
 		}

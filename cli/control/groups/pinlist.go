@@ -77,7 +77,7 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 	}
 	how := freshnessOf(r)
 	explain, _ := strconv.ParseBool(r.URL.Query().Get("explain"))
-	plain := s.sealedIn(r.Context(), g)
+	plain := s.sealedPinsIn(r.Context(), g)
 	out.Begin(api.ContentTypeLines)
 	sent, err := sendPins(r.Context(), c.Client(g.ID), pinListing{ReadOptions: coord.ReadOptions{Stale: how.stale}, explain: explain, sealed: plain}, out)
 	if !sent && how.mayFallBack(err) {
@@ -98,7 +98,7 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 	defer cancel(nil)
 	first := time.AfterFunc(pinsWait, func() { cancel(context.DeadlineExceeded) })
 	defer first.Stop()
-	o.idle = anyIdle(ctx, cl)
+	o.idle = hasIdleMember(ctx, cl)
 	for page, err := range cl.PinPages(ctx, o.ReadOptions) {
 		first.Stop()
 		if err != nil {
@@ -113,7 +113,7 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 			has = cl.Holdings(ctx, pins)
 		}
 		if o.explain && len(pins) > 0 {
-			pins = explained(ctx, cl, pins, o.ReadOptions)
+			pins = withReplacementOrder(ctx, cl, pins, o.ReadOptions)
 		}
 		for _, p := range pins {
 			for _, line := range pinLines(p, has[p.ID], page, o) {
@@ -127,9 +127,9 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 	return sent, nil
 }
 
-// explained() adds to each pin the order in which other members would replace a member that stores a replica.
+// withReplacementOrder adds to each pin the order in which other members would replace a member that stores a replica.
 // If this order is unavailable, it returns the pins unchanged.
-func explained(ctx context.Context, cl *coord.Client, pins []coord.Pin, o coord.ReadOptions) []coord.Pin {
+func withReplacementOrder(ctx context.Context, cl *coord.Client, pins []coord.Pin, o coord.ReadOptions) []coord.Pin {
 	var ids []content.ID
 	for _, p := range pins {
 		ids = append(ids, p.ID)
@@ -159,7 +159,7 @@ func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage,
 		line.Copies = append(line.Copies, x)
 	}
 	if how.explain {
-		line.explain(p, has)
+		line.addPlacement(p, has)
 	}
 	if how.Stale {
 		line.Age = page.Age.Seconds()
@@ -180,8 +180,8 @@ func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage,
 	return lines
 }
 
-// explain adds the members that are planned to store a pin, and why they were chosen.
-func (line *PinLine) explain(p coord.Pin, has map[coord.Peer]coord.Holding) {
+// addPlacement adds the members that are planned to store a pin, and why they were chosen.
+func (line *PinLine) addPlacement(p coord.Pin, has map[coord.Peer]coord.Holding) {
 	for _, peer := range p.Holders {
 		x, answered := has[peer]
 		h := PinHolder{Peer: peer, State: "waiting", Done: x.Done}
@@ -245,14 +245,14 @@ type pinsTold struct {
 	last    []byte
 }
 
-func (f *pinsFollowed) look(ctx context.Context) error {
+func (f *pinsFollowed) checkGroups(ctx context.Context) error {
 	known := map[coord.GroupID]bool{}
 	for _, g := range f.server.cfg.Coord.Known() {
 		known[g.ID] = true
 		if f.told[g.ID] == nil {
 			f.told[g.ID] = &pinsTold{}
 		}
-		if err := f.lookAt(ctx, g, f.told[g.ID]); err != nil {
+		if err := f.checkGroup(ctx, g, f.told[g.ID]); err != nil {
 			return err
 		}
 	}
@@ -264,10 +264,10 @@ func (f *pinsFollowed) look(ctx context.Context) error {
 	return nil
 }
 
-// lookAt sends the pins of one group if they have changed. It returns an error only if the connection to the
+// checkGroup sends the pins of one group if they have changed. It returns an error only if the connection to the
 // client fails. If the group does not answer, the next call tries again, and the event "groups" reports the
 // problem.
-func (f *pinsFollowed) lookAt(ctx context.Context, g coord.Known, told *pinsTold) error {
+func (f *pinsFollowed) checkGroup(ctx context.Context, g coord.Known, told *pinsTold) error {
 	if g.Follows && time.Since(told.asked) < pinsFollowing {
 		return nil
 	}
@@ -283,16 +283,16 @@ func (f *pinsFollowed) lookAt(ctx context.Context, g coord.Known, told *pinsTold
 		if err != nil {
 			return nil
 		}
-		return f.tell(ctx, g, told, st, page)
+		return f.sendIfChanged(ctx, g, told, st, page)
 	}
 	return nil
 }
 
-// tell sends the first pins of a group if the pins or their state have changed.
-func (f *pinsFollowed) tell(ctx context.Context, g coord.Known, told *pinsTold, st coord.Status, page coord.PinPage) error {
+// sendIfChanged sends the first pins of a group if the pins or their state have changed.
+func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *pinsTold, st coord.Status, page coord.PinPage) error {
 	pins := page.Pins[:min(len(page.Pins), pinsShown)]
 	has := f.server.cfg.Coord.Client(g.ID).Holdings(ctx, pins)
-	how := pinListing{sealed: f.server.sealedIn(ctx, g)}
+	how := pinListing{sealed: f.server.sealedPinsIn(ctx, g)}
 	now := &PinsNow{Group: g.Name, ID: g.ID.String(), Pins: []PinLine{}, More: max(0, st.Pins-len(pins))}
 	told.index, told.looked, told.copying = st.Applied, time.Now(), false
 	for _, p := range pins {

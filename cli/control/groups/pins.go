@@ -92,7 +92,7 @@ func (*Pinned) Event() string { return "pinned" }
 func (*Copied) Event() string { return "copied" }
 
 func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.Event, error) {
-	c, err := s.coordination()
+	c, err := s.requireCoord()
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	if req.Sealed != nil {
 		return s.pinSealed(r, c, req, out)
 	}
-	done, pinned, err := s.pin(r.Context(), c, req, coord.ExpectAny)
+	done, pinned, err := s.pinContent(r.Context(), c, req, coord.ExpectAny)
 	if err != nil || !req.Wait {
 		return done, err
 	}
@@ -135,9 +135,9 @@ func clockAhead(r *http.Request, now time.Time) time.Duration {
 	return 0
 }
 
-// pin() pins a share of this peer or, if none matches, the result of a search. The parameter seen is that of
-// bind.
-func (s *Server) pin(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
+// pinContent pins a share of this peer or, if none matches, the result of a search. The parameter seen is that
+// of pinName.
+func (s *Server) pinContent(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
 	g, err := pickKnown(c, req.Group)
 	if err != nil {
 		return nil, nil, err
@@ -152,7 +152,7 @@ func (s *Server) pin(ctx context.Context, c *coord.Coord, req PinRequest, seen c
 	if err != nil {
 		return nil, nil, err
 	}
-	o, err := s.meant(ctx, req)
+	o, err := s.resolvePinTarget(ctx, req)
 	if err != nil && fault.Of(err).Code == fault.NotFound {
 		if again, found := findUnpinned(ctx, c.Client(g.ID), req); found {
 			o, err = toPin{PinOptions: again}, nil
@@ -177,7 +177,7 @@ func (s *Server) pin(ctx context.Context, c *coord.Coord, req PinRequest, seen c
 			expiry = expiryNote(o.PinOptions, pins[0])
 		}
 	}
-	index, known, err := bind(ctx, cl, o.PinOptions, seen, here.path != "", req.Replace)
+	index, known, err := pinName(ctx, cl, o.PinOptions, seen, here.path != "", req.Replace)
 	if err != nil {
 		if here.added && errors.Is(err, coord.ErrDenied) { // a retry can't succeed, so the new share is useless; after other errors the user may try again
 			s.cfg.Library.Remove(ctx, here.path)
@@ -204,9 +204,9 @@ func (s *Server) pin(ctx context.Context, c *coord.Coord, req PinRequest, seen c
 		return done, cl, nil
 	}
 	if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
-		done.fill(pins[0], promised(ctx, cl, pins[0]), pins[0].Lack != "" && anyIdle(ctx, cl))
+		done.setHealth(pins[0], expectedHealth(ctx, cl, pins[0]), pins[0].Lack != "" && hasIdleMember(ctx, cl))
 		if !req.Wait && done.Verified >= done.Wanted {
-			done.prove(ctx, cl, pins[0])
+			done.proveReplicas(ctx, cl, pins[0])
 		}
 	}
 	return done, cl, nil
@@ -215,10 +215,10 @@ func (s *Server) pin(ctx context.Context, c *coord.Coord, req PinRequest, seen c
 // roomWait is how long the holders of a new pin may take to report whether their disks have room for it.
 const roomWait = 500 * time.Millisecond
 
-// promised returns the expected state of a new pin. It asks the members, because the group plans with the
+// expectedHealth returns the expected state of a new pin. It asks the members, because the group plans with the
 // capacity that each member has promised, but a member's disk may have less space,
 // or be broken.
-func promised(ctx context.Context, cl *coord.Client, p coord.Pin) coord.PinHealth {
+func expectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coord.PinHealth {
 	ctx, cancel := context.WithTimeout(ctx, roomWait)
 	defer cancel()
 	if h := coord.HealthOf(p, cl.Holdings(ctx, []coord.Pin{p})[p.ID]); h.DiskFull != "" || h.DiskBroken != "" {
@@ -227,9 +227,9 @@ func promised(ctx context.Context, cl *coord.Client, p coord.Pin) coord.PinHealt
 	return coord.HealthOf(p, nil)
 }
 
-func (d *Pinned) fill(p coord.Pin, h coord.PinHealth, idle bool) {
+func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, idle bool) {
 	d.Holders = append([]coord.Peer{}, p.Holders...)
-	d.State, d.Verified, d.Wanted, d.Remedy = h.String(), h.Verified, h.Wanted, remedy(p, h, idle)
+	d.State, d.Verified, d.Wanted, d.Remedy = h.String(), h.Verified, h.Wanted, remedyText(p, h, idle)
 }
 
 // kindPinConflict is the kind of the error for a name that already refers to another content.

@@ -34,9 +34,9 @@ func pinState(h coord.PinHealth) PinState {
 	return PinState{h.String(), string(h.Health), h.Verified, h.Wanted, h.Done, h.Total, h.Left, h.DiskFull, h.DiskBroken}
 }
 
-// remedy returns what the user can do for a pin that does not get its replicas automatically. The last
+// remedyText returns what the user can do for a pin that does not get its replicas automatically. The last
 // argument is true if some member could store replicas but does not.
-func remedy(p coord.Pin, h coord.PinHealth, idle bool) string {
+func remedyText(p coord.Pin, h coord.PinHealth, idle bool) string {
 	text, _ := remedyWithKey(p, h, idle)
 	return text
 }
@@ -70,8 +70,8 @@ func remedyWithKey(p coord.Pin, h coord.PinHealth, idle bool) (text, key string)
 // repairDisk is the remedy on a member whose disk fails, is read-only or is not mounted.
 const repairDisk = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
 
-// anyIdle reports whether any member stores no replicas, as far as this peer knows.
-func anyIdle(ctx context.Context, cl *coord.Client) bool {
+// hasIdleMember reports whether any member stores no replicas, as far as this peer knows.
+func hasIdleMember(ctx context.Context, cl *coord.Client) bool {
 	members, _, err := cl.Members(ctx, coord.ReadOptions{Stale: true})
 	return err == nil && slices.ContainsFunc(members, func(m coord.Member) bool { return m.NoStore })
 }
@@ -90,9 +90,9 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 	tick := time.NewTicker(copiesPoll)
 	defer tick.Stop()
 	var last PinState
-	var full time.Time // when it became impossible to create more replicas, see stuck; zero: it is still possible
+	var full time.Time // when it became impossible to create more replicas, see isStuck; zero: it is still possible
 	for {
-		p, h, err := lookAtPin(ctx, cl, done.ID)
+		p, h, err := readPinStatus(ctx, cl, done.ID)
 		switch {
 		case err != nil && (!coord.Unavailable(err) || ctx.Err() != nil):
 			return err
@@ -102,8 +102,8 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 				last = now
 			}
 			if want := copies; h.Verified >= max(1, want) && (want > 0 || h.Health == coord.HealthOK) {
-				done.fill(p, h, false)
-				if done.prove(ctx, cl, p) >= cmp.Or(want, h.Wanted) {
+				done.setHealth(p, h, false)
+				if done.proveReplicas(ctx, cl, p) >= cmp.Or(want, h.Wanted) {
 					return nil
 				}
 			}
@@ -111,15 +111,15 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 				return fault.Errorf(fault.NotFound, "the members have lost the copies of %s", share.Escape(string(done.Sealed.Name))).
 					WithHint("run the same command again: it makes new ones")
 			}
-			if !stuck(p, h, copies) {
+			if !isStuck(p, h, copies) {
 				full = time.Time{}
 			} else if full.IsZero() {
 				full = time.Now()
 			}
 			if !full.IsZero() && (len(p.Unproven) == 0 || time.Since(full) > mendWait) {
-				idle := anyIdle(ctx, cl)
-				if fewest := done.fewest(p); copies == 0 && fewest > 0 && copied(p) && done.prove(ctx, cl, p) >= fewest {
-					done.fill(p, h, idle)
+				idle := hasIdleMember(ctx, cl)
+				if fewest := done.enoughReplicas(p); copies == 0 && fewest > 0 && isFullyCopied(p) && done.proveReplicas(ctx, cl, p) >= fewest {
+					done.setHealth(p, h, idle)
 					done.MayGo = false // the user decides whether so few replicas are enough
 					return nil
 				}
@@ -134,8 +134,8 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 	}
 }
 
-// fewest returns how many replicas are enough if no other member can store one. 0: all that the pin requests.
-func (d *Pinned) fewest(p coord.Pin) int {
+// enoughReplicas returns how many replicas are enough if no other member can store one. 0: all that the pin requests.
+func (d *Pinned) enoughReplicas(p coord.Pin) int {
 	switch {
 	case d.Sealed != nil:
 		return 1
@@ -146,7 +146,7 @@ func (d *Pinned) fewest(p coord.Pin) int {
 }
 
 func (d *Pinned) shortageError(p coord.Pin, h coord.PinHealth, idle bool) error {
-	code, why, hint := fault.NoSpace, "no other member has room", remedy(p, h, idle)
+	code, why, hint := fault.NoSpace, "no other member has room", remedyText(p, h, idle)
 	switch {
 	case h.DiskFull != "":
 		why = "the disk of " + share.Escape(string(h.DiskFull)) + " has not enough free space"
@@ -164,16 +164,16 @@ func (d *Pinned) shortageError(p coord.Pin, h coord.PinHealth, idle bool) error 
 	return fault.Errorf(code, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", hint)
 }
 
-// prove asks the members to prove their replicas, so that users can safely delete the local file. It returns
+// proveReplicas asks the members to prove their replicas, so that users can safely delete the local file. It returns
 // the number of members that have proved theirs.
-func (d *Pinned) prove(ctx context.Context, cl *coord.Client, p coord.Pin) int {
+func (d *Pinned) proveReplicas(ctx context.Context, cl *coord.Client, p coord.Pin) int {
 	proved, err := cl.Prove(ctx, p)
 	d.InPlace = proved.InPlace > 0
 	d.MayGo = err == nil && !d.InPlace && proved.Copies >= max(1, min(len(p.Copies), d.Wanted))
 	return proved.Copies
 }
 
-func lookAtPin(ctx context.Context, cl *coord.Client, id content.ID) (p coord.Pin, h coord.PinHealth, err error) {
+func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coord.Pin, h coord.PinHealth, err error) {
 	ctx, cancel := context.WithTimeout(ctx, copiesWait)
 	defer cancel()
 	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, coord.ReadOptions{}, false)
@@ -186,24 +186,24 @@ func lookAtPin(ctx context.Context, cl *coord.Client, id content.ID) (p coord.Pi
 	return pins[0], coord.HealthOf(pins[0], cl.Holdings(ctx, pins)[id]), nil
 }
 
-// stuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is full
+// isStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is full
 // or broken, or if all planned members have their replicas and no other member can store one.
-func stuck(p coord.Pin, h coord.PinHealth, copies int) bool {
+func isStuck(p coord.Pin, h coord.PinHealth, copies int) bool {
 	if h.Health == coord.HealthNoRoom && h.DiskFull != "" || h.DiskBroken != "" && h.Health != coord.HealthCopying && h.Health != coord.HealthUnknown {
 		return true
 	}
 	if h.Health != coord.HealthNoRoom && h.Health != coord.HealthLost || p.Lack == "" || copies > 0 && copies <= len(p.Holders) {
 		return false
 	}
-	return !slices.ContainsFunc(p.Holders, missing(p))
+	return !slices.ContainsFunc(p.Holders, lacksReplica(p))
 }
 
-// missing returns a function that reports whether a member has no verified replica of p.
-func missing(p coord.Pin) func(coord.Peer) bool {
+// lacksReplica returns a function that reports whether a member has no verified replica of p.
+func lacksReplica(p coord.Pin) func(coord.Peer) bool {
 	return func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) }
 }
 
-// copied reports whether all planned members have their replicas, and at least one does.
-func copied(p coord.Pin) bool {
-	return len(p.Copies) > 0 && !slices.ContainsFunc(p.Holders, missing(p))
+// isFullyCopied reports whether all planned members have their replicas, and at least one does.
+func isFullyCopied(p coord.Pin) bool {
+	return len(p.Copies) > 0 && !slices.ContainsFunc(p.Holders, lacksReplica(p))
 }

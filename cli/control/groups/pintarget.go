@@ -20,10 +20,10 @@ type toPin struct {
 	unlisted   bool   // true if peers find the share only by its exact name or ID
 }
 
-func (s *Server) meant(ctx context.Context, req PinRequest) (o toPin, err error) {
+func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (o toPin, err error) {
 	kinds := map[share.Kind]coord.Kind{share.KindFile: coord.KindFile, share.KindDir: coord.KindDir}
-	if here, err := s.hereForPin(req.What); err == nil && len(here) == 1 {
-		if err := s.pinnable(here[0]); err != nil {
+	if here, err := s.localSharesForPin(req.What); err == nil && len(here) == 1 {
+		if err := s.checkPinnable(here[0]); err != nil {
 			return o, err
 		}
 		o.PinOptions = coord.PinOptions{Name: here[0].Name, ID: here[0].ID, Kind: kinds[here[0].Kind], Size: here[0].Size}
@@ -65,29 +65,29 @@ func (s *Server) meant(ctx context.Context, req PinRequest) (o toPin, err error)
 	return o, nil
 }
 
-// hereForPin finds the matching shares of this peer. If they all have the same content, it returns only one,
+// localSharesForPin finds the matching shares of this peer. If they all have the same content, it returns only one,
 // preferably one that everybody may download.
-func (s *Server) hereForPin(what string) ([]share.Share, error) {
+func (s *Server) localSharesForPin(what string) ([]share.Share, error) {
 	here, err := s.cfg.Library.Lookup(what)
 	if err != nil || slices.ContainsFunc(here, func(sh share.Share) bool { return sh.ID != here[0].ID }) {
 		return here, err
 	}
-	if open := slices.IndexFunc(here, func(sh share.Share) bool { return s.pinnable(sh) == nil }); open >= 0 {
+	if open := slices.IndexFunc(here, func(sh share.Share) bool { return s.checkPinnable(sh) == nil }); open >= 0 {
 		return here[open : open+1], nil
 	}
 	return here[:min(1, len(here))], nil
 }
 
-// pinnable returns an error if only some peers may download a share. Members might not be among them, and would
+// checkPinnable returns an error if only some peers may download a share. Members might not be among them, and would
 // serve the share to everybody who knows its ID.
-func (s *Server) pinnable(sh share.Share) error {
+func (s *Server) checkPinnable(sh share.Share) error {
 	if sh.Scope.To == "" && !sh.Scope.LANOnly {
 		return nil
 	}
-	return refuseForFewer(share.Escape(string(sh.Name))+" is shared with "+api.ScopeText(s.cfg.Library, sh.Scope), sh.Path)
+	return restrictedShareError(share.Escape(string(sh.Name))+" is shared with "+api.ScopeText(s.cfg.Library, sh.Scope), sh.Path)
 }
 
-func refuseForFewer(why, path string) error {
+func restrictedShareError(why, path string) error {
 	return fault.Errorf(fault.Refused, "%s, but group members serve pinned files to everybody who has the ID", why).
 		WithHint("to pin it anyway, share it with everybody first: p2pshare add %s", share.Escape(path)).OfKind("pin_for_few")
 }
@@ -147,7 +147,7 @@ func (s *Server) shareForPin(ctx context.Context, req *PinRequest) (pinnedHere, 
 	}
 	added, err := s.cfg.Library.Add(ctx, path, share.AddOptions{Scope: share.Scope{Unlisted: true}, Narrow: true})
 	if errors.Is(err, share.ErrRefused) {
-		err = refuseForFewer(err.Error(), path)
+		err = restrictedShareError(err.Error(), path)
 	}
 	return pinnedHere{path, true, true, added.ProblemCount}, err
 }

@@ -51,7 +51,7 @@ type PlanQuorum struct {
 	CanLose  int `json:"can_lose"`  // number of voters that can fail before the group can't make changes any more
 }
 
-func quorum(q coord.Quorum) PlanQuorum { return PlanQuorum{q.Voters, q.Up, q.CanLose()} }
+func toPlanQuorum(q coord.Quorum) PlanQuorum { return PlanQuorum{q.Voters, q.Up, q.CanLose()} }
 
 // movesWait is the time limit for checking all pins.
 const movesWait = 10 * time.Second
@@ -63,7 +63,7 @@ func (s *Server) planGroup(r *http.Request, req PlanRequest) (api.Event, error) 
 	if err != nil {
 		return nil, err
 	}
-	proposal, err := s.proposal(req)
+	proposal, err := s.parseProposal(req)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (s *Server) planGroup(r *http.Request, req PlanRequest) (api.Event, error) 
 	if err != nil {
 		return nil, err
 	}
-	done := &PlanDone{Group: g.Name, Op: req.Op, Before: quorum(plan.Before), After: quorum(plan.After), NewLeader: plan.NewLeader,
+	done := &PlanDone{Group: g.Name, Op: req.Op, Before: toPlanQuorum(plan.Before), After: toPlanQuorum(plan.After), NewLeader: plan.NewLeader,
 		Unsafe: fault.OneLine(plan.Unsafe)}
 	for _, w := range plan.Warnings {
 		done.Warnings = append(done.Warnings, fault.OneLine(w))
@@ -85,13 +85,13 @@ func (s *Server) planGroup(r *http.Request, req PlanRequest) (api.Event, error) 
 		last, err := cl.LastCopies(bounded, id)
 		if err == nil && last.Contents > 0 {
 			done.Last = last.Contents
-			done.Unsafe = cmp.Or(done.Unsafe, lastText(last))
+			done.Unsafe = cmp.Or(done.Unsafe, lastCopiesText(last))
 		}
 	}
 	return done, ctx.Err()
 }
 
-func (s *Server) proposal(req PlanRequest) (p coord.Proposal, err error) {
+func (s *Server) parseProposal(req PlanRequest) (p coord.Proposal, err error) {
 	switch req.Op {
 	case "leave":
 		p.Peer = coord.Peer(s.cfg.Node.ID().String())
@@ -134,7 +134,7 @@ func admissionOf(text string, force bool) (as coord.Admission, err error) {
 // error if the removed member has the last replica of pinned content. It returns nil if this peer lacks
 // permission for the change, because the group then refuses it.
 func (s *Server) checkSafe(ctx context.Context, cl *coord.Client, req PlanRequest, copies bool) error {
-	proposal, err := s.proposal(req)
+	proposal, err := s.parseProposal(req)
 	if err != nil {
 		return err
 	}
@@ -187,14 +187,14 @@ func checkCopies(ctx context.Context, cl *coord.Client, who coord.Peer, self boo
 	case last.Contents == 0:
 		return nil
 	case self:
-		return fault.Errorf(fault.Refused, "%s: this peer has not left", lastText(last)).
+		return fault.Errorf(fault.Refused, "%s: this peer has not left", lastCopiesText(last)).
 			WithHint("to move the replicas to other members first: p2pshare group leave --drain; to leave anyway: --force (the replicas stay on this disk, and p2pshare gc lists them)")
 	}
-	return fault.Errorf(fault.Refused, "%s: the member was not removed", lastText(last)).
+	return fault.Errorf(fault.Refused, "%s: the member was not removed", lastCopiesText(last)).
 		WithHint("if the member is running, move its replicas to other members first with p2pshare group leave --drain there; to remove it anyway: --force (its replicas stay on its disk, and count again if it rejoins)")
 }
 
-func lastText(last coord.LastCopies) string {
+func lastCopiesText(last coord.LastCopies) string {
 	text := "no other member has a proven replica of " + contentsText(last.Contents)
 	if len(last.Names) == 0 {
 		return text

@@ -42,7 +42,7 @@ type GroupSurvey struct {
 
 // surveyGroup answers GET /groups/survey.
 func (s *Server) surveyGroup(r *http.Request) ([]*GroupSurvey, error) {
-	c, err := s.coordination()
+	c, err := s.requireCoord()
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func recoverOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest)
 		return nil, err
 	}
 	if op == "restore" {
-		return restore(ctx, c, req, key)
+		return restoreBackup(ctx, c, req, key)
 	}
 	g, err := pickGroup(c, req.Group)
 	if err != nil {
@@ -173,7 +173,7 @@ func backUp(ctx context.Context, c *coord.Coord, g *coord.Group, req GroupReques
 	return NewGroupBackup(req.File, b), nil
 }
 
-func restore(ctx context.Context, c *coord.Coord, req GroupRequest, key ed25519.PrivateKey) (*GroupDone, error) {
+func restoreBackup(ctx context.Context, c *coord.Coord, req GroupRequest, key ed25519.PrivateKey) (*GroupDone, error) {
 	in, err := osfile.Open(req.File)
 	if err != nil {
 		return nil, err
@@ -182,7 +182,7 @@ func restore(ctx context.Context, c *coord.Coord, req GroupRequest, key ed25519.
 	restore := c.Restore
 	if !req.Force {
 		restore = c.RestoreEnded
-		if err := checkEnded(ctx, c, in, key); err != nil {
+		if err := checkGroupEnded(ctx, c, in, key); err != nil {
 			return nil, err
 		}
 	}
@@ -193,10 +193,10 @@ func restore(ctx context.Context, c *coord.Coord, req GroupRequest, key ed25519.
 	return &GroupDone{Did: "restored", Group: g.Name(), ID: g.ID().String(), Epoch: g.Epoch()}, nil
 }
 
-// checkEnded returns an error if members of the group are still active or have newer changes, because a restore
+// checkGroupEnded returns an error if members of the group are still active or have newer changes, because a restore
 // would exclude them.
 // It seeks the file back to its start.
-func checkEnded(ctx context.Context, c *coord.Coord, in io.ReadSeeker, key ed25519.PrivateKey) error {
+func checkGroupEnded(ctx context.Context, c *coord.Coord, in io.ReadSeeker, key ed25519.PrivateKey) error {
 	b, err := c.MayRestore(in, key)
 	if err == nil {
 		_, err = in.Seek(0, io.SeekStart)

@@ -112,7 +112,7 @@ func (s *Server) pinSealed(r *http.Request, c *coord.Coord, req PinRequest, out 
 	done.Sealed = &SealedPin{Name: h.Name, ID: h.ID, Kind: h.Kind, Size: h.Size, Readers: h.Readers, Own: true, Removed: staged.Removed}
 	done.Sealed.Problems = api.Problems{First: staged.Problem, Count: staged.LeftOut}
 	done.Shared = "" // the path of the encrypted files, which does not help the user
-	if !admitted(ctx, cl, owner.Peer) {
+	if !ensureReader(ctx, cl, owner.Peer) {
 		done.Sealed.Ungranted = owner.Peer
 	}
 	done.Sealed.Readable = readablePin(ctx, cl, h.Name)
@@ -156,16 +156,16 @@ func (s *Server) pinStaged(ctx context.Context, c *coord.Coord, g coord.Known, r
 	seen := coord.Expect(staged.Pinned.LogIndex)
 	if old := staged.Pinned; staged.Ready {
 		o := coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size, Replicas: req.Replicas, Expires: req.Expires}
-		index, _, err := bind(ctx, cl, o, seen, false, req.Replace)
+		index, _, err := pinName(ctx, cl, o, seen, false, req.Replace)
 		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}, cl, err
 	}
 	req.What, req.Path, req.Sealed = staged.Dir, staged.Dir, nil
-	return s.pin(ctx, c, req, seen)
+	return s.pinContent(ctx, c, req, seen)
 }
 
-// admitted grants the role reader to the peer that restores sealed files, unless it may read the group
+// ensureReader grants the role reader to the peer that restores sealed files, unless it may read the group
 // already. It returns false if only an admin can do that.
-func admitted(ctx context.Context, cl *coord.Client, p peer.ID) bool {
+func ensureReader(ctx context.Context, cl *coord.Client, p peer.ID) bool {
 	if cl.MayRead(p) {
 		return true
 	}
@@ -183,9 +183,9 @@ func readablePin(ctx context.Context, cl *coord.Client, name share.Name) content
 	return b.ID
 }
 
-// sealedIn returns the sealed pins of a group that this peer can open, by the IDs of their sealed
+// sealedPinsIn returns the sealed pins of a group that this peer can open, by the IDs of their sealed
 // directories.
-func (s *Server) sealedIn(ctx context.Context, g coord.Known) map[content.ID]*SealedPin {
+func (s *Server) sealedPinsIn(ctx context.Context, g coord.Known) map[content.ID]*SealedPin {
 	if s.cfg.Sealed == nil {
 		return nil
 	}
@@ -223,5 +223,5 @@ func (s *Server) mayUnstage(ctx context.Context, dir string) bool {
 	if err != nil {
 		return errors.Is(err, coord.ErrRemoved)
 	}
-	return len(pins) == 0 || copied(pins[0])
+	return len(pins) == 0 || isFullyCopied(pins[0])
 }

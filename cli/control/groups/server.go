@@ -126,7 +126,7 @@ type Server struct{ cfg Config }
 
 func New(cfg Config) *Server { return &Server{cfg: cfg} }
 
-func (s *Server) coordination() (*coord.Coord, error) {
+func (s *Server) requireCoord() (*coord.Coord, error) {
 	if s.cfg.Coord == nil || !s.cfg.Serves {
 		return nil, fault.Errorf(fault.Refused, "groups need a running daemon").WithHint("start it with p2pshare daemon")
 	}
@@ -150,15 +150,15 @@ func (s *Server) Routes() []api.Route {
 
 // pickGroup finds a group by its local name. An empty name means the only group.
 func pickGroup(c *coord.Coord, name string) (*coord.Group, error) {
-	return pick(name, c.Find, c.Groups(), "is in")
+	return pickByName(name, c.Find, c.Groups(), "is in")
 }
 
 // pickKnown is like pickGroup, but also finds groups that this peer only follows.
 func pickKnown(c *coord.Coord, name string) (coord.Known, error) {
-	return pick(name, c.FindKnown, c.Known(), "is in or follows")
+	return pickByName(name, c.FindKnown, c.Known(), "is in or follows")
 }
 
-func pick[G any](name string, find func(string) (G, error), all []G, relation string) (g G, err error) {
+func pickByName[G any](name string, find func(string) (G, error), all []G, relation string) (g G, err error) {
 	switch {
 	case name != "":
 		if g, err = find(name); err != nil {
@@ -174,7 +174,7 @@ func pick[G any](name string, find func(string) (G, error), all []G, relation st
 }
 
 func (s *Server) knownGroup(name string) (c *coord.Coord, g coord.Known, err error) {
-	if c, err = s.coordination(); err == nil {
+	if c, err = s.requireCoord(); err == nil {
 		g, err = pickKnown(c, name)
 	}
 	return c, g, err
@@ -182,13 +182,13 @@ func (s *Server) knownGroup(name string) (c *coord.Coord, g coord.Known, err err
 
 // changeGroup answers POST /groups/OP.
 func (s *Server) changeGroup(r *http.Request, req GroupRequest, out *api.Stream) (api.Event, error) {
-	c, err := s.coordination()
+	c, err := s.requireCoord()
 	if err != nil {
 		return nil, err
 	}
 	op := r.PathValue("op")
 	if op == "leave" && req.Drain {
-		return s.drain(r.Context(), c, req, out)
+		return s.drainAndLeave(r.Context(), c, req, out)
 	}
 	return s.groupOp(r.Context(), c, op, req)
 }
@@ -209,7 +209,7 @@ func (s *Server) Followers(ctx context.Context, out *api.EventStream) []func() e
 		return nil
 	}
 	pins := &pinsFollowed{server: s, out: out, told: map[coord.GroupID]*pinsTold{}}
-	return []func() error{s.groupsChanged(ctx, out), func() error { return pins.look(ctx) }}
+	return []func() error{s.groupsChanged(ctx, out), func() error { return pins.checkGroups(ctx) }}
 }
 
 // groupsChanged returns a function that sends the event "groups" if a group has changed. The function checks

@@ -82,7 +82,7 @@ const groupWait = 2 * time.Second
 
 // listGroups answers GET /groups.
 func (s *Server) listGroups(r *http.Request) ([]*GroupStatus, error) {
-	c, err := s.coordination()
+	c, err := s.requireCoord()
 	if err != nil {
 		return nil, err
 	}
@@ -138,8 +138,8 @@ func (s *Server) groupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	polled, cancel := context.WithTimeout(ctx, groupWait)
 	defer cancel()
 	answered := cl.Poll(polled, members)
-	line.fill(members, answered, coord.Peer(s.cfg.Node.ID().String()), stopped)
-	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && knowLeader(members, answered)
+	line.addMembers(members, answered, coord.Peer(s.cfg.Node.ID().String()), stopped)
+	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {
 		line.Leader, line.Unreachable = "", true
 	}
@@ -149,7 +149,7 @@ func (s *Server) groupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	if line.Leader == "" && !line.Unreachable && line.VotersUp <= line.Voters/2 {
 		line.addWarning("group.no_leader", "start the offline members; "+NewAddresses)
 	}
-	noAdmin := line.noAdmin(st.Admins)
+	noAdmin := line.areAllAdminsOffline(st.Admins)
 	line.NoAdmin = noAdmin && line.Leader != ""
 	if line.NoAdmin {
 		line.addWarning("group.no_admin", "no admin is online, so members can't be invited or removed; "+NoAdminRemedy)
@@ -169,15 +169,15 @@ const LedElsewhereText = "the other members have a leader, but this peer has no 
 // TwinRemedy tells the user what to do if two machines run with the same identity.
 const TwinRemedy = "one data directory is a copy of the other: on one of the two machines, stop p2pshare, remove identity.key and the directory groups from the data directory, and start it again"
 
-// knowLeader reports whether a voter has answered that it has a leader. This peer's own answer has none. The
+// anyVoterHasLeader reports whether a voter has answered that it has a leader. This peer's own answer has none. The
 // leader can have this peer's ID, if another machine runs with the same identity.
-func knowLeader(members []coord.Member, answered map[coord.Peer]coord.Status) bool {
+func anyVoterHasLeader(members []coord.Member, answered map[coord.Peer]coord.Status) bool {
 	return slices.ContainsFunc(members, func(m coord.Member) bool { return m.Vote == coord.Voter && answered[m.Peer].Leader != "" })
 }
 
-// fill adds the members, and the state of those that answered. The parameter stopped is true if this peer is
+// addMembers adds the members, and the state of those that answered. The parameter stopped is true if this peer is
 // running but takes no part in the group.
-func (line *GroupStatus) fill(members []coord.Member, answered map[coord.Peer]coord.Status, self coord.Peer, stopped bool) {
+func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.Peer]coord.Status, self coord.Peer, stopped bool) {
 	deciding := 0 // voters that are online and take part in the group
 	for _, m := range members {
 		own, up := answered[m.Peer]
@@ -215,9 +215,9 @@ func (line *GroupStatus) fill(members []coord.Member, answered map[coord.Peer]co
 // NoAdminRemedy tells the user what to do if no admin is online.
 const NoAdminRemedy = "start an admin's peer; if all admins are permanently lost, run on the leader: p2pshare group recover --key FILE, with the recovery key that group create printed"
 
-// noAdmin reports whether all admins are offline. The parameter admins is the number of admins in the group.
-// If some of them are not members, noAdmin returns false, because only members were asked.
-func (line *GroupStatus) noAdmin(admins int) bool {
+// areAllAdminsOffline reports whether all admins are offline. The parameter admins is the number of admins in the
+// group. If some of them are not members, areAllAdminsOffline returns false, because only members were asked.
+func (line *GroupStatus) areAllAdminsOffline(admins int) bool {
 	for _, m := range line.Members {
 		if !m.Roles.Has(coord.RoleAdmin) {
 			continue

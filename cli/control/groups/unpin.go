@@ -51,7 +51,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	done := &Unpinned{Group: g.Name, What: req.What}
 	cl := c.Client(g.ID)
 	if what.Prefix != "" {
-		name, expect, err := s.boundTo(ctx, g, cl, req.What, what)
+		name, expect, err := s.findBoundName(ctx, g, cl, req.What, what)
 		if err != nil {
 			return nil, err
 		}
@@ -83,7 +83,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	if len(pins) > 0 {
 		names = pins[0].Names
 	}
-	done.Others = s.othersText(cl, names, what.ID)
+	done.Others = s.otherPinnersText(cl, names, what.ID)
 	if done.Index, err = cl.UnpinContent(ctx, what.ID, coord.ExpectAny); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (s *Server) unpinName(ctx context.Context, cl *coord.Client, name share.Nam
 	if h := cl.History(string(name)); len(h) > 0 {
 		id = h[0].ID
 	}
-	others := s.othersText(cl, []string{string(name)}, id)
+	others := s.otherPinnersText(cl, []string{string(name)}, id)
 	if done.Index, err = cl.Unpin(ctx, string(name), expect); err != nil || id.IsZero() {
 		return err
 	}
@@ -116,8 +116,8 @@ func completeUnpin(ctx context.Context, cl *coord.Client, id content.ID, now boo
 	return err
 }
 
-// othersText lists the other peers that have pinned a content under these names.
-func (s *Server) othersText(cl *coord.Client, names []string, id content.ID) string {
+// otherPinnersText lists the other peers that have pinned a content under these names.
+func (s *Server) otherPinnersText(cl *coord.Client, names []string, id content.ID) string {
 	var list []string
 	for _, name := range names {
 		for _, p := range pinnersOf(cl, name, id) {
@@ -129,9 +129,9 @@ func (s *Server) othersText(cl *coord.Client, names []string, id content.ID) str
 	return strings.Join(list, ", ")
 }
 
-// boundTo finds the name that a text such as report.pdf#9f3c21ab means: one that ends like this itself, or else the name
-// before the # if it refers to content with this ID.
-func (s *Server) boundTo(ctx context.Context, g coord.Known, cl *coord.Client, text string, what share.What) (share.Name, coord.Expect, error) {
+// findBoundName finds the name that a text such as report.pdf#9f3c21ab means: one that ends like this itself, or else
+// the name before the # if it refers to content with this ID.
+func (s *Server) findBoundName(ctx context.Context, g coord.Known, cl *coord.Client, text string, what share.What) (share.Name, coord.Expect, error) {
 	whole, err := share.ParseName(text)
 	if err != nil {
 		return "", 0, err

@@ -59,7 +59,7 @@ func (s *Server) downloadOffer(ctx context.Context, o share.Offer, options share
 		for _, item := range o.Items {
 			s.abandonCancelled(t, filepath.Join(t.req.Dir, share.Unhidden(string(item.Name))))
 		}
-		s.cfg.Library.DeclineOffer(ctx, o.ID) // fails if the offer has ended, which is harmless
+		s.cfg.Library.DeclineOffer(ctx, o.ID) // ignore the error: the offer may have ended already
 	case err == nil && o.Count == 0: // a text message is not listed as a transfer
 		s.transfers.dropTransfer(t)
 	default:

@@ -176,7 +176,7 @@ func (in *incoming) runDownload(ctx context.Context, o share.Offer) {
 			in.out.Send(api.NewDone(g))
 		},
 	})
-	in.cfg.Library.ReleaseOffer(o.ID) // fails if the offer is complete or has ended
+	in.cfg.Library.ReleaseOffer(o.ID) // ignore the error: the offer may be complete, or may have ended
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	delete(in.progress, o.ID)

@@ -57,10 +57,10 @@ func newLinkLoads(items int, told func(netip.Addr)) *linkLoads {
 	return &linkLoads{items: items, told: told, by: map[netip.Addr]*linkLoad{}, conns: map[string]*confirmedConn{}}
 }
 
-// answer() calls f to answer a request. After the connection has ended, it calls note(g, sent, whole,
+// answerAndRecord calls f to answer a request. After the connection has ended, it calls note(g, sent, whole,
 // confirmed) to record the download. The argument sent is the range that was written. The argument whole is
 // true if f has returned normally, and confirmed is true if the other end has received everything.
-func (t *linkLoads) answer(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note func(g *linkLoad, sent byteRange, whole, confirmed bool)) {
+func (t *linkLoads) answerAndRecord(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note func(g *linkLoad, sent byteRange, whole, confirmed bool)) {
 	if t == nil || r.Method != http.MethodGet {
 		f(w)
 		return
@@ -69,7 +69,7 @@ func (t *linkLoads) answer(w http.ResponseWriter, r *http.Request, f func(http.R
 	counted := &loadWriter{ResponseWriter: w}
 	whole := false
 	defer func() { // deferred because the gateway panics to abort a response
-		if sent, ok := counted.sent(); ok {
+		if sent, ok := counted.sentRange(); ok {
 			t.whenClosed(r.RemoteAddr, func(g *linkLoad, confirmed bool) { note(g, sent, whole, confirmed) })
 		}
 	}()
@@ -77,8 +77,8 @@ func (t *linkLoads) answer(w http.ResponseWriter, r *http.Request, f func(http.R
 	whole = true
 }
 
-// has() reports whether the client at an address has downloaded everything that the link serves.
-func (t *linkLoads) has(from netip.Addr) bool {
+// hasLoadedAll reports whether the client at an address has downloaded everything that the link serves.
+func (t *linkLoads) hasLoadedAll(from netip.Addr) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.by[from] != nil && t.by[from].told
@@ -98,9 +98,9 @@ func (t *linkLoads) whenClosed(remote string, note func(g *linkLoad, confirmed b
 	}
 }
 
-// settle records a download after its connection has ended. If everything has now been downloaded to this
-// address, settle calls t.told.
-func (t *linkLoads) settle(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
+// recordLoad records a download after its connection has ended. If everything has now been downloaded to this
+// address, recordLoad calls t.told.
+func (t *linkLoads) recordLoad(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
 	if t.noteOf(from, note, confirmed) {
 		t.told(from)
 	}
@@ -125,10 +125,10 @@ func (t *linkLoads) noteOf(from netip.Addr, note func(g *linkLoad, confirmed boo
 	return true
 }
 
-// add records that a range of an item was sent. The parameter size is the size of the whole item in bytes.
+// addRange records that a range of an item was sent. The parameter size is the size of the whole item in bytes.
 // Without confirmation it is unknown how much of the range has arrived. If a later request continues inside
 // that range, the client must have the bytes before that point.
-func (i *loadedItem) add(r byteRange, size int64, confirmed bool) {
+func (i *loadedItem) addRange(r byteRange, size int64, confirmed bool) {
 	if !confirmed {
 		i.cut = r
 		return
@@ -173,9 +173,9 @@ func (c *loadWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// sent returns the range of the file that was written. ok is false for errors and for responses with several
+// sentRange returns the range of the file that was written. ok is false for errors and for responses with several
 // ranges.
-func (c *loadWriter) sent() (r byteRange, ok bool) {
+func (c *loadWriter) sentRange() (r byteRange, ok bool) {
 	switch c.status {
 	case 0, http.StatusOK:
 	case http.StatusPartialContent:
@@ -189,8 +189,8 @@ func (c *loadWriter) sent() (r byteRange, ok bool) {
 	return r, true
 }
 
-// listen returns a listener whose connections report what the other end has received.
-func (t *linkLoads) listen(l net.Listener) net.Listener { return &confirmingListener{l, t} }
+// wrapListener returns a listener whose connections report what the other end has received.
+func (t *linkLoads) wrapListener(l net.Listener) net.Listener { return &confirmingListener{l, t} }
 
 type confirmingListener struct {
 	net.Listener
@@ -228,14 +228,14 @@ func (c *confirmedConn) Close() error {
 	c.taken.mu.Unlock()
 	if note := c.note.Swap(nil); note != nil {
 		from, _ := netip.ParseAddrPort(remote)
-		c.taken.settle(from.Addr(), *note, c.confirm())
+		c.taken.recordLoad(from.Addr(), *note, c.closeAndConfirm())
 	}
 	return c.Conn.Close()
 }
 
-// confirm closes this end of the connection, and reports whether the client then closes its end without an
+// closeAndConfirm closes this end of the connection, and reports whether the client then closes its end without an
 // error.
-func (c *confirmedConn) confirm() bool {
+func (c *confirmedConn) closeAndConfirm() bool {
 	half, ok := c.Conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || c.SetReadDeadline(time.Now().Add(confirmMax)) != nil {
 		return false

@@ -25,12 +25,12 @@ const markMax = 64
 // receivedMax is how many received files a link lists.
 const receivedMax = 100
 
-// takes() responds with status 204 if the link accepts a file of this name and size, otherwise with an error.
+// serveAcceptCheck responds with status 204 if the link accepts a file of this name and size, otherwise with an error.
 // If the same file was saved already (see markMax), it responds with the name of the saved file. So if a
 // phone loses its Wi-Fi before it receives the response to an upload, it does not send the file again.
-func (l *servedLink) takes(w http.ResponseWriter, r *http.Request) {
+func (l *servedLink) serveAcceptCheck(w http.ResponseWriter, r *http.Request) {
 	if saved, ok := l.saved.Load(r.URL.Query().Get("mark")); ok {
-		tellSaved(w, http.StatusOK, saved.(string))
+		respondSaved(w, http.StatusOK, saved.(string))
 		return
 	}
 	size, err := strconv.ParseInt(r.URL.Query().Get("size"), 10, 64)
@@ -38,14 +38,14 @@ func (l *servedLink) takes(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "p2pshare: the size is missing", http.StatusBadRequest)
 		return
 	}
-	if err := l.mayTake(r.URL.Query().Get("name"), size); err != nil {
+	if err := l.checkAcceptable(r.URL.Query().Get("name"), size); err != nil {
 		l.refuseFile(w, r, err)
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func (l *servedLink) mayTake(name string, size int64) error {
+func (l *servedLink) checkAcceptable(name string, size int64) error {
 	if size > l.req.ReceiveBytes {
 		return share.ErrTooLarge
 	}
@@ -60,9 +60,9 @@ func (l *servedLink) mayTake(name string, size int64) error {
 
 var errLinkFull = fault.Errorf(fault.Refused, "the link takes no more files")
 
-func (l *servedLink) receiveAlone(w http.ResponseWriter, r *http.Request) {
+func (l *servedLink) receiveRawFile(w http.ResponseWriter, r *http.Request) {
 	name := r.URL.Query().Get("name")
-	err := l.mayTake(name, max(0, r.ContentLength))
+	err := l.checkAcceptable(name, max(0, r.ContentLength))
 	saved := ""
 	if err == nil {
 		saved, err = l.receiveOne(r, name, api.PatientBody(w, r))
@@ -74,17 +74,17 @@ func (l *servedLink) receiveAlone(w http.ResponseWriter, r *http.Request) {
 	if mark := r.URL.Query().Get("mark"); mark != "" && len(mark) <= markMax {
 		l.saved.Store(mark, saved)
 	}
-	tellSaved(w, http.StatusCreated, saved)
+	respondSaved(w, http.StatusCreated, saved)
 }
 
-func tellSaved(w http.ResponseWriter, status int, path string) {
+func respondSaved(w http.ResponseWriter, status int, path string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
-	io.WriteString(w, pageName(filepath.Base(path)))
+	io.WriteString(w, escapeForPage(filepath.Base(path)))
 }
 
-// receive saves the files of a form as they arrive.
-func (l *servedLink) receive(w http.ResponseWriter, r *http.Request) {
+// receiveForm saves the files of a form as they arrive.
+func (l *servedLink) receiveForm(w http.ResponseWriter, r *http.Request) {
 	patient := api.PatientBody(w, r)
 	most := int64(math.MaxInt64)
 	if files := int64(l.req.ReceiveFiles); l.req.ReceiveBytes < (most-api.BodyMax)/files {

@@ -27,7 +27,7 @@ func TestLinkPageIsInTheGuestsLanguage(t *testing.T) {
 		r := httptest.NewRequest("GET", "/", nil)
 		r.Header.Set("Accept-Language", language)
 		var page strings.Builder
-		if err := linkTemplate().Execute(&page, l.view(r)); err != nil {
+		if err := linkTemplate().Execute(&page, l.pageView(r)); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range wants {
@@ -41,7 +41,7 @@ func TestLinkPageIsInTheGuestsLanguage(t *testing.T) {
 		}
 		for _, script := range scripts {
 			sum := sha256.Sum256([]byte(strings.TrimSuffix(strings.TrimPrefix(script, "<script>"), "</script>")))
-			if !strings.Contains(linkPolicy(), "sha256-"+base64.StdEncoding.EncodeToString(sum[:])) {
+			if !strings.Contains(contentSecurityPolicy(), "sha256-"+base64.StdEncoding.EncodeToString(sum[:])) {
 				t.Errorf("the policy does not allow %s", script)
 			}
 		}

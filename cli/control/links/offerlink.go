@@ -26,7 +26,7 @@ import (
 // OpenOfferLink returns an error if this machine has no private address. The offer then works without a link.
 func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	l = s.newLink(o.Expires)
-	l.items, l.text, l.from, l.offer = numbered(o.Items), o.Text, s.Cfg.Alias, o.Offer
+	l.items, l.text, l.from, l.offer = withUniqueNames(o.Items), o.Text, s.Cfg.Alias, o.Offer
 	l.taken = newLinkLoads(max(1, len(o.Items)), o.Taken)
 	port := 0
 	if o.URL != "" {
@@ -37,10 +37,10 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 		}
 		o.Address, port, l.token = at.Addr().String(), int(at.Port()), token
 	}
-	if err := l.listen(o.Address, port); err != nil {
+	if err := l.listenOn(o.Address, port); err != nil {
 		return nil, err
 	}
-	l.listener = l.taken.listen(l.listener)
+	l.listener = l.taken.wrapListener(l.listener)
 	if err := s.served.add(l); err != nil {
 		l.listener.Close()
 		return nil, err
@@ -48,8 +48,8 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	return l, nil
 }
 
-// numbered returns items with unique names. It adds numbers to names that occur more than once.
-func numbered(items []share.Meant) []share.Meant {
+// withUniqueNames returns items with unique names. It adds numbers to names that occur more than once.
+func withUniqueNames(items []share.Meant) []share.Meant {
 	items = slices.Clone(items)
 	numbers := map[share.Name]int{} // for each name in use, the last number that was added to it
 	for i, m := range items {
@@ -64,8 +64,8 @@ func numbered(items []share.Meant) []share.Meant {
 	return items
 }
 
-// file() serves an item by its number. /file serves the first one, which is the only item of most links.
-func (l *servedLink) file(w http.ResponseWriter, r *http.Request) {
+// serveItem serves an item by its number. /file serves the first one, which is the only item of most links.
+func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 	n, base := 0, "/file"
 	var err error
 	if at := r.PathValue("n"); at != "" {
@@ -80,28 +80,28 @@ func (l *servedLink) file(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("look") { // the browser only displays the file, which does not count as a download
 		taken = nil
 	}
-	taken.answer(w, r, func(w http.ResponseWriter) { l.gateway(base).Answer(w, r, m) }, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
+	taken.answerAndRecord(w, r, func(w http.ResponseWriter) { l.newGateway(base).Answer(w, r, m) }, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
 		q := r.URL.Query()
 		switch {
 		case m.Kind != share.KindDir:
-			g.items[n].add(sent, m.Size, confirmed)
+			g.items[n].addRange(sent, m.Size, confirmed)
 		case whole && confirmed && q.Get("format") == "zip" && q.Get("path") == "":
 			g.items[n].whole = true
 		}
 	})
 }
 
-func (l *servedLink) archive(w http.ResponseWriter, r *http.Request) {
+func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
-	l.taken.answer(w, r, func(w http.ResponseWriter) { l.gateway("").AnswerAll(w, r, name, l.items) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+	l.taken.answerAndRecord(w, r, func(w http.ResponseWriter) { l.newGateway("").AnswerAll(w, r, name, l.items) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
 		for n := range g.items {
 			g.items[n].whole = g.items[n].whole || whole && confirmed
 		}
 	})
 }
 
-// gateway serves the files of the link. The argument base is the beginning of the URLs in directory listings.
-func (l *servedLink) gateway(base string) *gateway.Gateway {
+// newGateway serves the files of the link. The argument base is the beginning of the URLs in directory listings.
+func (l *servedLink) newGateway(base string) *gateway.Gateway {
 	c := l.contents
 	c.Base, c.PagePolicy = base, policyLink
 	return gateway.New(c)
@@ -136,30 +136,30 @@ func (l *servedLink) answerEnded(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, endedLife)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
-	api.Serve(ctx, g, netutil.LimitListener(listener, endedConns), http.HandlerFunc(l.tellEnded))
+	api.Serve(ctx, g, netutil.LimitListener(listener, endedConns), http.HandlerFunc(l.respondEnded))
 	return g.Wait()
 }
 
-// tellEnded tells a browser that the offer or the share has ended. It names the sender only to a browser
+// respondEnded tells a browser that the offer or the share has ended. It names the sender only to a browser
 // that has opened the link before.
-func (l *servedLink) tellEnded(w http.ResponseWriter, r *http.Request) {
-	if !l.admits(w, r) {
+func (l *servedLink) respondEnded(w http.ResponseWriter, r *http.Request) {
+	if !l.admitRequest(w, r) {
 		return
 	}
 	if l.unshared.Load() {
-		tellGuest(w, r, http.StatusGone, "noLongerShared", "askForIt")
+		respondWithNotice(w, r, http.StatusGone, "noLongerShared", "askForIt")
 		return
 	}
-	title, notice, from := "linkEnded", "askForAnother", pageName(l.from)
-	if l.opened(r) {
-		if at, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && l.taken.has(at.Addr()) {
+	title, notice, from := "linkEnded", "askForAnother", escapeForPage(l.from)
+	if l.hasCookie(r) {
+		if at, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && l.taken.hasLoadedAll(at.Addr()) {
 			title = "alreadyHave"
 		}
 		if from != "" {
 			notice = "askSender"
 		}
 	}
-	tellGuest(w, r, http.StatusGone, title, notice, "{name}", from)
+	respondWithNotice(w, r, http.StatusGone, title, notice, "{name}", from)
 }
 
 // LinkOffered serves an offer to browsers at an IP address, until the offer or ctx ends. It returns the URL
@@ -191,7 +191,7 @@ func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Off
 	}
 	link.Items, link.Offer, link.Text, link.Expires = items, o.ID, o.Text, o.Expires
 	link.Taken = func(from netip.Addr) {
-		s.Cfg.Contents.Library.OfferLoaded(o.ID, from.String()) // fails if the offer has ended, which is harmless
+		s.Cfg.Contents.Library.OfferLoaded(o.ID, from.String()) // ignore the error: the offer may have ended already
 	}
 	l, err := s.OpenOfferLink(link)
 	if err != nil {
@@ -207,7 +207,7 @@ func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Off
 						l.expires = now.Expires.Round(0)
 					}
 				}
-				l.items = numbered(items)
+				l.items = withUniqueNames(items)
 				l.hashing.Store(false)
 			}
 			return nil
@@ -275,9 +275,9 @@ type linkItem struct {
 // linkItemsShown is how many items the page lists; the archive has all of them.
 const linkItemsShown = 200
 
-func (l *servedLink) view(r *http.Request) *linkView {
+func (l *servedLink) pageView(r *http.Request) *linkView {
 	in := languageOf(r)
-	v := &linkView{Texts: in, Opened: true, Offered: l.offer != "", From: pageName(l.from), Text: l.text, More: max(0, len(l.items)-linkItemsShown),
+	v := &linkView{Texts: in, Opened: true, Offered: l.offer != "", From: escapeForPage(l.from), Text: l.text, More: max(0, len(l.items)-linkItemsShown),
 		Expires: l.expires.Format(in.Say("dayAndTime")),
 		Receive: l.req.Receive != "", Sent: r.URL.Query().Get("sent") != "", Max: l.req.ReceiveBytes, MaxSize: in.Size(l.req.ReceiveBytes)}
 	sum, known, dirs := int64(0), true, false
@@ -288,7 +288,7 @@ func (l *servedLink) view(r *http.Request) *linkView {
 		if n >= linkItemsShown {
 			continue
 		}
-		item := linkItem{Name: pageName(string(m.Name)), Dir: m.Kind == share.KindDir, Shown: m.Kind != share.KindDir && gateway.Shows(m.Name), Path: "/file/" + strconv.Itoa(n)}
+		item := linkItem{Name: escapeForPage(string(m.Name)), Dir: m.Kind == share.KindDir, Shown: m.Kind != share.KindDir && gateway.Shows(m.Name), Path: "/file/" + strconv.Itoa(n)}
 		if m.Size >= 0 {
 			item.Size = in.Size(m.Size)
 		}
@@ -320,16 +320,16 @@ func (l *servedLink) view(r *http.Request) *linkView {
 	return v
 }
 
-// tellGuest answers with a page that has only a title and a notice, given by the keys of their texts. The
+// respondWithNotice answers with a page that has only a title and a notice, given by the keys of their texts. The
 // page's script gets them as plain text.
-func tellGuest(w http.ResponseWriter, r *http.Request, status int, title, notice string, values ...string) {
+func respondWithNotice(w http.ResponseWriter, r *http.Request, status int, title, notice string, values ...string) {
 	in := languageOf(r)
 	title, notice = in.Say(title), in.Say(notice, values...)
 	if r.Method == http.MethodPut || r.URL.Path == "/takes" {
 		http.Error(w, title+" "+notice, status)
 		return
 	}
-	w.Header().Set("Content-Security-Policy", linkPolicy())
+	w.Header().Set("Content-Security-Policy", contentSecurityPolicy())
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
 	linkTemplate().Execute(w, &linkView{Texts: in, Title: title, Notice: notice})

@@ -88,11 +88,11 @@ func (s *Server) RequestOnPage(ctx context.Context, g *errgroup.Group, r share.O
 		out.Warn("link.none", "no link for browsers: "+fault.Of(err).Message)
 		return ""
 	}
-	return s.NewOfferOnPage(ctx, r, pageAt(served), out)
+	return s.NewOfferOnPage(ctx, r, webPageURL(served), out)
 }
 
-// pageAt returns the URL of the web page that this peer serves together with a link for the local network.
-func pageAt(served string) string {
+// webPageURL returns the URL of the web page that this peer serves together with a link for the local network.
+func webPageURL(served string) string {
 	root, _, _ := strings.Cut(served, "#")
 	return root + "page"
 }
@@ -102,7 +102,7 @@ func pageAt(served string) string {
 func (s *Server) OpenRequestOnPage(r share.Offer) string {
 	page := ""
 	if served := s.OfOffer(r.ID); served != "" {
-		page = pageAt(served)
+		page = webPageURL(served)
 	}
 	return s.OfferOnPage(r, page)
 }
@@ -137,7 +137,7 @@ func (s *Server) offerOnPage(ctx context.Context, l *servedLink, out *api.Stream
 	s.forPages.Store(o.ID, true)
 	endShare := l.end
 	l.end = func() {
-		library.EndOffer(context.Background(), o.ID) // fails if the offer has ended already
+		library.EndOffer(context.Background(), o.ID) // ignore the error: the offer may have ended already
 		endShare()
 	}
 	link := s.NewOfferOnPage(ctx, o, l.req.WebPage, out)

@@ -66,7 +66,7 @@ type servedLink struct {
 	saved sync.Map // paths of received files, by the mark with which the web page identifies each file; see markMax
 }
 
-func (l *servedLink) line() *ServingLink {
+func (l *servedLink) servingEvent() *ServingLink {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	line := &ServingLink{URL: l.Url, WebLink: l.webLink, Expires: l.expires.UTC().Truncate(time.Second), Receive: l.req.Receive, Received: l.received, Files: slices.Clone(l.last)}
@@ -76,17 +76,17 @@ func (l *servedLink) line() *ServingLink {
 	return line
 }
 
-// policyLink is the content security policy of all responses, except pages that use linkPolicy.
+// policyLink is the content security policy of all responses, except pages that use contentSecurityPolicy.
 const policyLink = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 //go:embed link.html
 var linkPage string
 
 // linkTemplate returns the template of the page. Browsers run only the script in this template, because
-// linkPolicy contains its digest.
+// contentSecurityPolicy contains its digest.
 var linkTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("link").Parse(linkPage)) })
 
-func linkPolicy() string {
+func contentSecurityPolicy() string {
 	policy := "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; connect-src 'self'; form-action 'self'; base-uri 'none'; " +
 		"frame-ancestors 'none'; script-src"
 	for _, rest := range strings.Split(linkPage, "<script>")[1:] {
@@ -97,7 +97,7 @@ func linkPolicy() string {
 	return policy
 }
 
-func (l *servedLink) listen(address string, port int) error {
+func (l *servedLink) listenOn(address string, port int) error {
 	addr, err := linkAddress(address)
 	if err != nil {
 		return err
@@ -108,19 +108,19 @@ func (l *servedLink) listen(address string, port int) error {
 	l.host = strings.TrimSuffix(l.listener.Addr().String(), ":80") // browsers omit port 80
 	l.Url = "http://" + l.host + "/#" + l.token
 
-	l.mux.HandleFunc("GET /{$}", l.page)
-	l.mux.HandleFunc("POST /open", l.open)
-	l.mux.HandleFunc("GET /file", l.withCookie(l.whenHashed(l.file)))
-	l.mux.HandleFunc("GET /file/{n}", l.withCookie(l.whenHashed(l.file)))
-	l.mux.HandleFunc("GET /all.zip", l.withCookie(l.whenHashed(l.archive)))
-	l.mux.HandleFunc("GET /qr.png", l.withCookie(l.qr))
+	l.mux.HandleFunc("GET /{$}", l.servePage)
+	l.mux.HandleFunc("POST /open", l.redeemToken)
+	l.mux.HandleFunc("GET /file", l.withCookie(l.whenHashed(l.serveItem)))
+	l.mux.HandleFunc("GET /file/{n}", l.withCookie(l.whenHashed(l.serveItem)))
+	l.mux.HandleFunc("GET /all.zip", l.withCookie(l.whenHashed(l.serveArchive)))
+	l.mux.HandleFunc("GET /qr.png", l.withCookie(l.serveQR))
 	if l.offer != "" {
-		l.mux.HandleFunc("GET /page", l.webPage)
+		l.mux.HandleFunc("GET /page", l.serveWebPage)
 	}
 	if l.req.Receive != "" {
-		l.mux.HandleFunc("POST /send", l.withCookie(l.receive))
-		l.mux.HandleFunc("GET /takes", l.withCookie(l.takes))
-		l.mux.HandleFunc("PUT /send", l.withCookie(l.receiveAlone))
+		l.mux.HandleFunc("POST /send", l.withCookie(l.receiveForm))
+		l.mux.HandleFunc("GET /takes", l.withCookie(l.serveAcceptCheck))
+		l.mux.HandleFunc("PUT /send", l.withCookie(l.receiveRawFile))
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (l *servedLink) awaitEnd(ctx context.Context) {
 	if l.ofShare {
 		look = shareLook
 	}
-	for left := l.left(); left > 0 && ctx.Err() == nil && !l.isUnshared(); left = l.left() {
+	for left := l.timeLeft(); left > 0 && ctx.Err() == nil && !l.isUnshared(); left = l.timeLeft() {
 		select {
 		case <-time.After(min(left, look)):
 		case <-ctx.Done():
@@ -160,8 +160,8 @@ func (l *servedLink) isUnshared() bool {
 	return l.unshared.Load()
 }
 
-// left returns how long the link still works. The lifetime of an offer begins when its files are hashed.
-func (l *servedLink) left() time.Duration {
+// timeLeft returns how long the link still works. The lifetime of an offer begins when its files are hashed.
+func (l *servedLink) timeLeft() time.Duration {
 	if l.hashing.Load() {
 		return 365 * 24 * time.Hour
 	}
@@ -169,23 +169,23 @@ func (l *servedLink) left() time.Duration {
 }
 
 func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !l.admits(w, r) {
+	if !l.admitRequest(w, r) {
 		return
 	}
-	if l.left() <= 0 { // the machine was asleep when the link expired
-		tellGuest(w, r, http.StatusGone, "linkEnded", "askForAnother")
+	if l.timeLeft() <= 0 { // the machine was asleep when the link expired
+		respondWithNotice(w, r, http.StatusGone, "linkEnded", "askForAnother")
 		return
 	}
 	if l.isUnshared() {
-		l.tellEnded(w, r)
+		l.respondEnded(w, r)
 		return
 	}
 	l.mux.ServeHTTP(w, r)
 }
 
-// admits reports whether a request is allowed, and answers it if not. It refuses requests for other host
+// admitRequest reports whether a request is allowed, and answers it if not. It refuses requests for other host
 // names, to prevent DNS rebinding, and requests from pages of other origins.
-func (l *servedLink) admits(w http.ResponseWriter, r *http.Request) bool {
+func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) bool {
 	gateway.Seal(w.Header(), policyLink)
 	w.Header().Set("Referrer-Policy", "same-origin") // without this header, browsers do not send the origin of a form
 	w.Header().Set("Cache-Control", "no-store")
@@ -198,40 +198,40 @@ func (l *servedLink) admits(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func equal(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
+func equalSecrets(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
 // cookieName contains the port, because browsers send cookies to all ports of a host.
 func (l *servedLink) cookieName() string {
 	return fmt.Sprintf("p2pshare-link-%d", l.listener.Addr().(*net.TCPAddr).Port)
 }
 
-func (l *servedLink) opened(r *http.Request) bool {
-	return slices.ContainsFunc(r.CookiesNamed(l.cookieName()), func(c *http.Cookie) bool { return equal(c.Value, l.cookie) })
+func (l *servedLink) hasCookie(r *http.Request) bool {
+	return slices.ContainsFunc(r.CookiesNamed(l.cookieName()), func(c *http.Cookie) bool { return equalSecrets(c.Value, l.cookie) })
 }
 
 func (l *servedLink) withCookie(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !l.opened(r) {
-			tellGuest(w, r, http.StatusUnauthorized, "openAgain", "mustBeComplete")
+		if !l.hasCookie(r) {
+			respondWithNotice(w, r, http.StatusUnauthorized, "openAgain", "mustBeComplete")
 			return
 		}
 		h(w, r)
 	}
 }
 
-// page() answers with the page of the link. Without the cookie, it only has the form that opens the link.
-func (l *servedLink) page(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Security-Policy", linkPolicy())
+// servePage answers with the page of the link. Without the cookie, it only has the form that opens the link.
+func (l *servedLink) servePage(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Security-Policy", contentSecurityPolicy())
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	if !l.opened(r) {
+	if !l.hasCookie(r) {
 		linkTemplate().Execute(w, &linkView{Texts: languageOf(r)})
 		return
 	}
-	l.whenHashed(l.itemsPage)(w, r)
+	l.whenHashed(l.serveItemsPage)(w, r)
 }
 
-func (l *servedLink) itemsPage(w http.ResponseWriter, r *http.Request) {
-	l.taken.answer(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, l.view(r)) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+func (l *servedLink) serveItemsPage(w http.ResponseWriter, r *http.Request) {
+	l.taken.answerAndRecord(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, l.pageView(r)) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
 		if len(l.items) == 0 && whole && confirmed { // the offer is only a text, which this page contains
 			g.items[0].whole = true
 		}
@@ -246,35 +246,35 @@ func (l *servedLink) whenHashed(h http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		w.Header().Set("Refresh", "2") // reload the page every two seconds
-		tellGuest(w, r, http.StatusServiceUnavailable, "notReady", "stillReading")
+		respondWithNotice(w, r, http.StatusServiceUnavailable, "notReady", "stillReading")
 	}
 }
 
-// webPage answers with the web page that downloads encrypted and verified data. It needs no cookie, because it
+// serveWebPage answers with the web page that downloads encrypted and verified data. It needs no cookie, because it
 // is the same for everybody. It has its own security policy.
-func (l *servedLink) webPage(w http.ResponseWriter, _ *http.Request) {
+func (l *servedLink) serveWebPage(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Security-Policy", "frame-ancestors 'none'")
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Write(page.HTML())
 }
 
-// open checks the token from the page's script or form, and sets the cookie.
-func (l *servedLink) open(w http.ResponseWriter, r *http.Request) {
+// redeemToken checks the token from the page's script or form, and sets the cookie.
+func (l *servedLink) redeemToken(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4096)
 	code := r.PostFormValue("code")
 	if i := strings.LastIndexByte(code, '#'); i >= 0 { // the whole link was pasted
 		code = code[i+1:]
 	}
-	if !equal(strings.TrimSpace(code), l.token) {
-		tellGuest(w, r, http.StatusForbidden, "wrongCode", "goBack")
+	if !equalSecrets(strings.TrimSpace(code), l.token) {
+		respondWithNotice(w, r, http.StatusForbidden, "wrongCode", "goBack")
 		return
 	}
 	http.SetCookie(w, &http.Cookie{Name: l.cookieName(), Value: l.cookie, Path: "/", HttpOnly: true,
-		SameSite: http.SameSiteStrictMode, MaxAge: int(l.left().Seconds()) + 1})
+		SameSite: http.SameSiteStrictMode, MaxAge: int(l.timeLeft().Seconds()) + 1})
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
-func (l *servedLink) qr(w http.ResponseWriter, _ *http.Request) {
+func (l *servedLink) serveQR(w http.ResponseWriter, _ *http.Request) {
 	code, err := qr.Encode(l.Url, qr.M)
 	if err != nil {
 		http.Error(w, "p2pshare: the QR code could not be made", http.StatusInternalServerError)
@@ -300,17 +300,17 @@ func (ls *servedLinks) add(l *servedLink) error {
 	return nil
 }
 
-func (ls *servedLinks) drop(l *servedLink) {
+func (ls *servedLinks) removeLink(l *servedLink) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.list = slices.DeleteFunc(ls.list, func(x *servedLink) bool { return x == l })
 }
 
-func (ls *servedLinks) stop(url string) bool {
+func (ls *servedLinks) stopByURL(url string) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for i, l := range ls.list {
-		if equal(l.Url, url) {
+		if equalSecrets(l.Url, url) {
 			l.stop()
 			ls.list = slices.Delete(ls.list, i, i+1)
 			return true
@@ -326,7 +326,7 @@ func (s *Server) Lines() []*ServingLink {
 	lines := []*ServingLink{}
 	for _, l := range s.served.list {
 		if l.offer == "" {
-			lines = append(lines, l.line())
+			lines = append(lines, l.servingEvent())
 		}
 	}
 	return lines

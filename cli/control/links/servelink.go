@@ -189,23 +189,23 @@ func (s *Server) serveLink(
 	out.Begin(api.ContentTypeLines)
 	s.offerOnPage(r.Context(), l, out)
 	for _, m := range l.items {
-		if scope, err := s.Cfg.Contents.Library.WhoMayHave(m); err == nil && scope != nil && !s.forLinks.has(req) && (scope.To != "" || scope.LANOnly) {
+		if scope, err := s.Cfg.Contents.Library.WhoMayHave(m); err == nil && scope != nil && !s.forLinks.isOnlyForLink(req) && (scope.To != "" || scope.LANOnly) {
 			out.Warn("link.private", "it is for "+api.ScopeText(s.Cfg.Contents.Library, *scope)+", and whoever has this link gets it, too")
 		}
 	}
 	if req.Detached {
 		l.told = func(api.Event) {} // report no events, because the request ends now; GET /serve-link lists the received files
 		g.Go(func() error { return s.RunLink(ctx, l) })
-		return l.line(), nil
+		return l.servingEvent(), nil
 	}
 	l.told = out.Send
-	out.Send(l.line())
+	out.Send(l.servingEvent())
 	return &LinkExpired{URL: l.Url}, s.RunLink(ctx, l)
 }
 
 // RunLink serves l until it expires or is stopped, its share is removed, or ctx ends. l.stop must cancel ctx.
 func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
-	defer s.served.drop(l)
+	defer s.served.removeLink(l)
 	defer l.end()
 	defer l.stop()
 	g, ctx := errgroup.WithContext(ctx)
@@ -228,17 +228,17 @@ func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
 // stopLink answers DELETE /serve-link. If the request that serves the link is still open, it ends with the
 // event "expired".
 func (s *Server) stopLink(_ *http.Request, req StopLinkRequest) (api.Event, error) {
-	if !s.served.stop(req.URL) {
+	if !s.served.stopByURL(req.URL) {
 		return nil, fault.Errorf(fault.NotFound, "no such link is served")
 	}
 	return &LinkExpired{URL: req.URL}, nil
 }
 
-func (r *ServeLinkRequest) settle() error {
+func (r *ServeLinkRequest) applyDefaults() error {
 	r.Expire = cmp.Or(r.Expire, linkExpireDefault.Seconds())
 	r.ReceiveBytes = cmp.Or(r.ReceiveBytes, linkReceiveBytes)
 	r.ReceiveFiles = cmp.Or(r.ReceiveFiles, linkReceiveFiles)
-	switch expire := r.expire(); {
+	switch expire := r.expireDuration(); {
 	case expire < time.Second || expire > linkExpireMax:
 		return fault.Errorf(fault.Usage, "a link is served for a second to 30 days")
 	case r.Receive != "" && !filepath.IsAbs(r.Receive):
@@ -249,22 +249,22 @@ func (r *ServeLinkRequest) settle() error {
 	return api.CheckPage(r.WebPage)
 }
 
-func (r *ServeLinkRequest) expire() time.Duration {
+func (r *ServeLinkRequest) expireDuration() time.Duration {
 	return time.Duration(r.Expire * float64(time.Second))
 }
 
 func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLink, error) {
-	if err := req.settle(); err != nil {
+	if err := req.applyDefaults(); err != nil {
 		return nil, err
 	}
 	if err := s.Cfg.Folder.Make(req.Receive); err != nil {
 		return nil, err
 	}
-	l := s.newLink(time.Now().Add(req.expire()))
+	l := s.newLink(time.Now().Add(req.expireDuration()))
 	l.req = req
 	if req.What == "" && req.Receive != "" {
 		l.from = s.Cfg.Alias
-		return l, l.listen(req.Address, req.Port)
+		return l, l.listenOn(req.Address, req.Port)
 	}
 	if meant, end, found, err := s.shareForLink(ctx, req); err != nil {
 		return nil, err
@@ -273,7 +273,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 		if l.path = req.Path; filepath.IsAbs(req.What) {
 			l.path = req.What
 		}
-		err := l.listen(req.Address, req.Port)
+		err := l.listenOn(req.Address, req.Port)
 		if err != nil {
 			end()
 		}
@@ -288,7 +288,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 		return nil, err
 	}
 	open := share.OpenOptions{Peers: append(peers, s.Cfg.Contents.Peers...), StallMax: gateway.StallMax}
-	meant, err := l.gateway("/file").Look(ctx, what, open)
+	meant, err := l.newGateway("/file").Look(ctx, what, open)
 	if err != nil {
 		return nil, err
 	}
@@ -305,7 +305,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	l.ofShare = err == nil
 	meant.Name = cmp.Or(meant.Name, share.Name(meant.ID.Hex()))
 	l.items = []share.Meant{meant}
-	return l, l.listen(req.Address, req.Port)
+	return l, l.listenOn(req.Address, req.Port)
 }
 
 func (s *Server) newLink(expires time.Time) *servedLink {
@@ -353,9 +353,9 @@ type OfferLink struct {
 // languageOf returns the texts in the language that a browser prefers.
 func languageOf(r *http.Request) language.Texts { return language.Of(r.Header.Get("Accept-Language")) }
 
-// pageName returns a name for a web page. It keeps joiners and variation selectors inside emoji. Like
+// escapeForPage returns a name for a web page. It keeps joiners and variation selectors inside emoji. Like
 // share.Escape, it escapes control characters and marks that change the writing direction.
-func pageName(name string) string {
+func escapeForPage(name string) string {
 	var b strings.Builder
 	before := rune(0)
 	for i := 0; i < len(name); {

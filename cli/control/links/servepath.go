@@ -28,9 +28,9 @@ type linkShares struct {
 	links map[string]int // guarded by mu: number of links by path
 }
 
-// keep saves the paths in p.links. It ignores errors, because the file is needed only if the peer is killed.
+// savePaths saves the paths in p.links. It ignores errors, because the file is needed only if the peer is killed.
 // The caller holds p.mu.
-func (p *linkShares) keep() {
+func (p *linkShares) savePaths() {
 	if len(p.links) == 0 {
 		os.Remove(p.file)
 		return
@@ -83,7 +83,7 @@ func (s *Server) shareForLink(ctx context.Context, req ServeLinkRequest) (m shar
 		}
 	}
 	var now share.Share
-	if s.forLinks.begin(path, len(known) > 0) {
+	if s.forLinks.countLink(path, len(known) > 0) {
 		end = sync.OnceFunc(func() { s.endLinkShare(path) })
 		now, err = s.Cfg.Contents.Library.Add(ctx, path, share.AddOptions{Scope: share.Scope{To: s.Cfg.Contents.Node.ID()}})
 	} else {
@@ -96,16 +96,16 @@ func (s *Server) shareForLink(ctx context.Context, req ServeLinkRequest) (m shar
 	return share.NewMeant(now.Name, now.ID, now.Kind, now.Size), end, true, nil
 }
 
-// begin counts another link to a path. The argument known is true if the path is already shared. If it is
-// shared for another reason than a link, begin counts nothing and returns false.
-func (p *linkShares) begin(path string, known bool) bool {
+// countLink counts another link to a path. The argument known is true if the path is already shared. If it is
+// shared for another reason than a link, countLink counts nothing and returns false.
+func (p *linkShares) countLink(path string, known bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if known && p.links[path] == 0 {
 		return false
 	}
 	if p.links[path]++; p.links[path] == 1 {
-		p.keep()
+		p.savePaths()
 	}
 	return true
 }
@@ -121,7 +121,7 @@ func (s *Server) endLinkShare(path string) {
 	}
 	s.unshareForLinks(path)
 	delete(p.links, path)
-	p.keep()
+	p.savePaths()
 }
 
 // unshareForLinks ends the share of a path if only this peer has access to it.
@@ -135,8 +135,8 @@ func (s *Server) unshareForLinks(path string) {
 	}
 }
 
-// has reports whether the requested path is shared only because a link serves it.
-func (p *linkShares) has(req ServeLinkRequest) bool {
+// isOnlyForLink reports whether the requested path is shared only because a link serves it.
+func (p *linkShares) isOnlyForLink(req ServeLinkRequest) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.links[req.Path] > 0 || p.links[req.What] > 0

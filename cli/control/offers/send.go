@@ -290,7 +290,7 @@ func (s *Server) explainNoHolder(err error, req SendRequest, asked int) error {
 // offer continues there.
 func (s *Server) endUnlessLeft(ctx context.Context, id string) {
 	if o, _ := s.FindSent(id); o.State != share.OfferLeft {
-		s.cfg.Library.EndOffer(ctx, id) // fails if the offer has ended already
+		s.cfg.Library.EndOffer(ctx, id) // ignore the error: the offer may have ended already
 	}
 }
 
