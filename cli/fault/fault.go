@@ -69,13 +69,13 @@ var Codes = []struct {
 }
 
 // Reason returns the word for this code in JSON.
-func (c Code) Reason() string { return Codes[c.index()].Reason }
+func (c Code) Reason() string { return Codes[c.indexInCodes()].Reason }
 
 // Status returns the HTTP status for a response that consists only of this error.
-func (c Code) Status() int { return Codes[c.index()].status }
+func (c Code) Status() int { return Codes[c.indexInCodes()].status }
 
-// index returns the position of a code in Codes. An unknown code has the position of Failed.
-func (c Code) index() int {
+// indexInCodes returns the position of a code in Codes. An unknown code has the position of Failed.
+func (c Code) indexInCodes() int {
 	for i, row := range Codes {
 		if row.Code == c {
 			return i
@@ -309,7 +309,7 @@ func Of(err error) *Error {
 	case Failed:
 		var locked *node.HomeLockedError
 		if errors.As(err, &locked) {
-			e.Message = inUse(locked)
+			e.Message = lockHolderText(locked)
 		}
 	case Ambiguous:
 		var ambiguous *share.AmbiguousError
@@ -341,7 +341,7 @@ func (e *Error) markUnsure() {
 	e.Hint = hint
 }
 
-func inUse(locked *node.HomeLockedError) string {
+func lockHolderText(locked *node.HomeLockedError) string {
 	if locked.PID == 0 {
 		return fmt.Sprintf("the data directory %q is in use by another process", locked.Dir)
 	}
@@ -368,7 +368,7 @@ func OneLine(text string) string {
 func Nearest(word string, names []string) (near []string) {
 	best := min(2, (len(word)+1)/3)
 	for _, name := range names {
-		d := distance(word, name)
+		d := editDistance(word, name)
 		if len(word) > 2 && strings.HasPrefix(name, word) {
 			d = min(d, 1)
 		}
@@ -383,11 +383,11 @@ func Nearest(word string, names []string) (near []string) {
 	return near
 }
 
-// distance returns the edit distance between a and b: the number of inserted, deleted, changed and swapped
+// editDistance returns the edit distance between a and b: the number of inserted, deleted, changed and swapped
 // letters.
 //
 // Source: the optimal string alignment distance; Boytsov 2011, section 2.2.
-func distance(a, b string) int {
+func editDistance(a, b string) int {
 	rows := make([][]int, len(a)+1)
 	for i := range rows {
 		rows[i] = make([]int, len(b)+1)

@@ -39,7 +39,7 @@ type archiveEntry struct {
 // AnswerAll sends several files and directories as one archive with this name. Each is stored under its own
 // name, and these names must differ.
 func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.Name, all []share.Meant) {
-	leave, ok := g.enter(w, r)
+	leave, ok := g.takeSlot(w, r)
 	if !ok {
 		return
 	}
@@ -48,12 +48,12 @@ func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.N
 	for _, m := range all {
 		contents = append(contents, archiveItem{m, string(m.Name)})
 	}
-	g.archive(w, r, name, contents, g.options())
+	g.serveArchive(w, r, name, contents, g.openOptions())
 }
 
-// archive sends several items as one archive, which archiver creates while sending. A first pass without the
+// serveArchive sends several items as one archive, which archiver creates while sending. A first pass without the
 // file data determines the length of the archive and its ETag, which clients need to resume.
-func (g *Gateway) archive(w http.ResponseWriter, r *http.Request, name share.Name, contents []archiveItem, o share.OpenOptions) {
+func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name share.Name, contents []archiveItem, o share.OpenOptions) {
 	sum := sha256.New()
 	plan := newArchiver(sum)
 	files := 0
@@ -62,15 +62,15 @@ func (g *Gateway) archive(w http.ResponseWriter, r *http.Request, name share.Nam
 			err = fault.Errorf(fault.Refused, "more than %d files are too many for one archive: p2pshare get has no such limit", archiveFiles)
 		}
 		if err == nil {
-			err = plan.outline(p, sum)
+			err = plan.addWithoutData(p, sum)
 		}
 		if err != nil {
-			g.fail(w, r, err)
+			g.serveError(w, r, err)
 			return
 		}
 	}
 	if err := plan.close(); err != nil {
-		g.fail(w, r, err)
+		g.serveError(w, r, err)
 		return
 	}
 	h := w.Header()
@@ -82,7 +82,7 @@ func (g *Gateway) archive(w http.ResponseWriter, r *http.Request, name share.Nam
 		return
 	}
 	h.Set("Content-Type", "application/zip")
-	h.Set("Content-Disposition", "attachment; "+filename(name))
+	h.Set("Content-Disposition", "attachment; "+filenameParams(name))
 	h.Set("Accept-Ranges", "bytes")
 	size := int64(plan.size)
 	from := resumeOffset(r, tag, size)
@@ -98,7 +98,7 @@ func (g *Gateway) archive(w http.ResponseWriter, r *http.Request, name share.Nam
 	out := newArchiver(&skipWriter{to: buffer, skip: from})
 	for p, err := range g.archiveEntries(r, contents, o) {
 		if err == nil {
-			err = g.pack(r, out, p, o)
+			err = g.packEntry(r, out, p, o)
 		}
 		if err != nil {
 			panic(http.ErrAbortHandler) // abort the response, because an archive without its central directory is useless
@@ -169,7 +169,7 @@ func (g *Gateway) itemEntries(r *http.Request, c archiveItem, o share.OpenOption
 		return false
 	}
 	for e, err := range g.cfg.Library.ReadMeant(r.Context(), m, o) {
-		inside := pathIn(m.Path, e.Path)
+		inside := relativeTo(m.Path, e.Path)
 		if c.under != "" {
 			inside = c.under + "/" + inside
 		}
@@ -191,9 +191,9 @@ func (g *Gateway) sizeOf(r *http.Request, m share.Meant, o share.OpenOptions) (i
 	return file.Size(), file.Close()
 }
 
-func (g *Gateway) pack(r *http.Request, out *archiver, p archiveEntry, o share.OpenOptions) error {
+func (g *Gateway) packEntry(r *http.Request, out *archiver, p archiveEntry, o share.OpenOptions) error {
 	if p.entry.Kind == share.KindDir {
-		return out.add(p, nil)
+		return out.addEntry(p, nil)
 	}
 	from, err := g.cfg.Library.OpenMeant(r.Context(), p.meant, o)
 	if err != nil {
@@ -203,5 +203,5 @@ func (g *Gateway) pack(r *http.Request, out *archiver, p archiveEntry, o share.O
 	if from.Size() != p.entry.Size {
 		return io.ErrUnexpectedEOF
 	}
-	return out.file(p, from)
+	return out.addFile(p, from)
 }

@@ -53,9 +53,9 @@ func (a *archiver) write(b []byte) error {
 	return err
 }
 
-// add adds an entry. For a file it calls data(length), which must write length bytes and return the checksum
+// addEntry adds an entry. For a file it calls data(length), which must write length bytes and return the checksum
 // of the file.
-func (a *archiver) add(p archiveEntry, data func(length uint64) (sum uint32, err error)) error {
+func (a *archiver) addEntry(p archiveEntry, data func(length uint64) (sum uint32, err error)) error {
 	name, mode := p.name, uint32(0o100644)<<16
 	var flags, method uint16
 	var size, length uint64
@@ -142,9 +142,9 @@ func (a *archiver) add(p archiveEntry, data func(length uint64) (sum uint32, err
 	return nil
 }
 
-// file() adds a file, which must have the size p.entry.Size.
-func (a *archiver) file(p archiveEntry, from io.Reader) error {
-	return a.add(p, func(uint64) (sum uint32, err error) {
+// addFile adds a file, which must have the size p.entry.Size.
+func (a *archiver) addFile(p archiveEntry, from io.Reader) error {
+	return a.addEntry(p, func(uint64) (sum uint32, err error) {
 		for left := p.entry.Size; ; {
 			n := min(left, storedMax)
 			left -= n
@@ -166,11 +166,11 @@ func (a *archiver) file(p archiveEntry, from io.Reader) error {
 	})
 }
 
-// outline adds an entry without its file data, so that a first pass can compute the length and a hash of the
+// addWithoutData adds an entry without its file data, so that a first pass can compute the length and a hash of the
 // archive. Equal archives have equal hashes. The archiver must be the result of newArchiver(h), so that h
 // also includes the headers.
-func (a *archiver) outline(p archiveEntry, h hash.Hash) error {
-	return a.add(p, func(length uint64) (uint32, error) {
+func (a *archiver) addWithoutData(p archiveEntry, h hash.Hash) error {
+	return a.addEntry(p, func(length uint64) (uint32, error) {
 		h.Write(p.entry.ID[:])
 		a.size += length
 		return 0, nil

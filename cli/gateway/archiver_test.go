@@ -132,11 +132,11 @@ func TestOutlineOfALargeArchive(t *testing.T) {
 	h := crc32.NewIEEE()
 	a := newArchiver(h)
 	entry := share.Entry{Kind: share.KindFile, Size: 5 << 30, ID: content.Root(nil)}
-	if err := a.outline(archiveEntry{name: "large", entry: entry}, h); err != nil {
+	if err := a.addWithoutData(archiveEntry{name: "large", entry: entry}, h); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 1 << 16 {
-		if err := a.outline(archiveEntry{name: strconv.Itoa(i), entry: share.Entry{Kind: share.KindDir}}, h); err != nil {
+		if err := a.addWithoutData(archiveEntry{name: strconv.Itoa(i), entry: share.Entry{Kind: share.KindDir}}, h); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -170,7 +170,7 @@ func TestArchiveIsExactAbove4GiB(t *testing.T) {
 		file("small", 5), file("film", 5<<30), file("long only as it is stored", 1<<32-100), file("behind", 5),
 		{name: "directory behind", entry: share.Entry{Kind: share.KindDir}}, file("film behind", 5<<30),
 	} {
-		if err := a.outline(p, sha256.New()); err != nil {
+		if err := a.addWithoutData(p, sha256.New()); err != nil {
 			t.Fatal(err)
 		}
 	}

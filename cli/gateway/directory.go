@@ -29,12 +29,12 @@ type row struct {
 	entry share.Entry
 }
 
-// page sends the listing of a directory as an HTML page. Its links work without a cookie.
-func (g *Gateway) page(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
+// serveDirPage sends the listing of a directory as an HTML page. Its links work without a cookie.
+func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
 	from, _ := strconv.Atoi(r.URL.Query().Get("from"))
 	var rows []row
 	seen, more := 0, false
-	err := children(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e row) bool {
+	err := forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e row) bool {
 		if seen++; seen <= from {
 			return true
 		}
@@ -46,7 +46,7 @@ func (g *Gateway) page(w http.ResponseWriter, r *http.Request, m share.Meant, o 
 		return true
 	})
 	if err != nil {
-		g.fail(w, r, err)
+		g.serveError(w, r, err)
 		return
 	}
 	h := w.Header()
@@ -57,11 +57,11 @@ func (g *Gateway) page(w http.ResponseWriter, r *http.Request, m share.Meant, o 
 	}
 	in := languageOf(r)
 	view := folderView{Texts: in, Style: template.CSS(g.cfg.Style), Title: share.Escape(cmp.Or(string(m.Name), m.ID.String())),
-		Archive: href(g.directoryURL(m, m.Path, "format=zip")), Above: g.above(m, in.Say("all"))}
+		Archive: hrefAttr(g.directoryURL(m, m.Path, "format=zip")), Above: g.parentLinks(m, in.Say("all"))}
 	timeOf, end := g.cfg.Library.Times(m)
 	defer end()
 	for _, e := range rows {
-		x := folderEntry{Name: share.Escape(e.name), Href: href(g.directoryURL(m, e.path, "")), Dir: e.dir}
+		x := folderEntry{Name: share.Escape(e.name), Href: hrefAttr(g.directoryURL(m, e.path, "")), Dir: e.dir}
 		if !e.dir {
 			x.Size = in.Size(e.size)
 			if at := timeOf(e.path); !at.IsZero() {
@@ -71,7 +71,7 @@ func (g *Gateway) page(w http.ResponseWriter, r *http.Request, m share.Meant, o 
 		view.Entries = append(view.Entries, x)
 	}
 	if more {
-		view.More = href(g.directoryURL(m, m.Path, "from="+strconv.Itoa(from+pageRows)))
+		view.More = hrefAttr(g.directoryURL(m, m.Path, "from="+strconv.Itoa(from+pageRows)))
 	}
 	out := bufio.NewWriter(&patientWriter{ResponseWriter: w})
 	defer out.Flush()
@@ -94,7 +94,7 @@ type folderEntry struct {
 	Dir              bool
 }
 
-func href(url string) template.HTMLAttr {
+func hrefAttr(url string) template.HTMLAttr {
 	return template.HTMLAttr(`href="` + html.EscapeString(url) + `"`)
 }
 
@@ -104,14 +104,14 @@ var folderPage string
 // folderTemplate is parsed when it is first used, because most commands don't need it.
 var folderTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("folder").Parse(folderPage)) })
 
-func (g *Gateway) above(m share.Meant, top string) (all []folderEntry) {
+func (g *Gateway) parentLinks(m share.Meant, top string) (all []folderEntry) {
 	if m.Path == "" {
 		return nil
 	}
-	all = append(all, folderEntry{Name: top, Href: href(g.directoryURL(m, "", ""))})
+	all = append(all, folderEntry{Name: top, Href: hrefAttr(g.directoryURL(m, "", ""))})
 	parts := strings.Split(string(m.Path), "/")
 	for i := 1; i < len(parts); i++ {
-		all = append(all, folderEntry{Name: share.Escape(parts[i-1]), Href: href(g.directoryURL(m, share.Path(strings.Join(parts[:i], "/")), ""))})
+		all = append(all, folderEntry{Name: share.Escape(parts[i-1]), Href: hrefAttr(g.directoryURL(m, share.Path(strings.Join(parts[:i], "/")), ""))})
 	}
 	return all
 }
@@ -130,15 +130,15 @@ func (g *Gateway) directoryURL(m share.Meant, p share.Path, more string) string 
 	return cmp.Or(g.cfg.Base, "/b3/"+m.ID.Hex()) + q
 }
 
-// children calls fn for each entry of one directory, until fn returns false. The argument in is the path of
+// forEachChild calls fn for each entry of one directory, until fn returns false. The argument in is the path of
 // the directory. Each subdirectory is reported once.
-func children(entries iter.Seq2[share.Entry, error], in share.Path, fn func(row) bool) error {
+func forEachChild(entries iter.Seq2[share.Entry, error], in share.Path, fn func(row) bool) error {
 	last := ""
 	for e, err := range entries {
 		if err != nil {
 			return err
 		}
-		name, _, below := strings.Cut(pathIn(in, e.Path), "/")
+		name, _, below := strings.Cut(relativeTo(in, e.Path), "/")
 		if name == "" || below && name == last {
 			continue // skip the directory itself, which has an entry if it is empty, and subdirectories that were already reported
 		}
@@ -152,8 +152,8 @@ func children(entries iter.Seq2[share.Entry, error], in share.Path, fn func(row)
 	return nil
 }
 
-// pathIn returns the path p relative to one of its parent directories. An empty path of the parent directory
+// relativeTo returns the path p relative to one of its parent directories. An empty path of the parent directory
 // means the top, so that the result is p itself.
-func pathIn(in, p share.Path) string {
+func relativeTo(in, p share.Path) string {
 	return strings.TrimPrefix(strings.TrimPrefix(string(p), string(in)), "/")
 }

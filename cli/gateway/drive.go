@@ -91,7 +91,7 @@ func drivePathOf(r *http.Request) string {
 }
 
 func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	leave, ok := d.gateway.enter(w, r)
+	leave, ok := d.gateway.takeSlot(w, r)
 	if !ok {
 		return
 	}
@@ -103,41 +103,41 @@ func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Set("MS-Author-Via", "DAV")
 		h.Set("Allow", driveMethods)
 	case http.MethodGet, http.MethodHead:
-		d.get(w, r)
+		d.serveGet(w, r)
 	case "PROPFIND":
-		d.propfind(w, r)
+		d.servePropfind(w, r)
 	case http.MethodPut, http.MethodPost, http.MethodPatch, http.MethodDelete, "MKCOL", "COPY", "MOVE", "PROPPATCH", "LOCK", "UNLOCK":
 		// Status 405 would be wrong, because the response to MKCOL would then mean that the directory exists.
 		// Source: RFC 4918, section 9.3.1.
-		d.gateway.text(w, r, http.StatusForbidden, "the drive is read-only")
+		d.gateway.serveMessage(w, r, http.StatusForbidden, "the drive is read-only")
 	default:
 		h.Set("Allow", driveMethods)
-		d.gateway.text(w, r, http.StatusMethodNotAllowed, "the drive does not support this method")
+		d.gateway.serveMessage(w, r, http.StatusMethodNotAllowed, "the drive does not support this method")
 	}
 }
 
-func (d *drive) get(w http.ResponseWriter, r *http.Request) {
-	n, err := d.find(r.Context(), drivePathOf(r))
+func (d *drive) serveGet(w http.ResponseWriter, r *http.Request) {
+	n, err := d.findNode(r.Context(), drivePathOf(r))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		d.gateway.text(w, r, http.StatusNotFound, "there is no such file in the drive")
+		d.gateway.serveMessage(w, r, http.StatusNotFound, "there is no such file in the drive")
 	case err != nil:
-		d.gateway.fail(w, r, err)
+		d.gateway.serveError(w, r, err)
 	case n.dir:
 		w.Header().Set("Allow", driveDirMethods)
-		d.gateway.text(w, r, http.StatusMethodNotAllowed, "this is a directory: a WebDAV client lists it")
+		d.gateway.serveMessage(w, r, http.StatusMethodNotAllowed, "this is a directory: a WebDAV client lists it")
 	default:
 		w.Header().Set("Cache-Control", "no-cache")
-		d.gateway.show(w, r, n.meant, d.gateway.options())
+		d.gateway.serveContent(w, r, n.meant, d.gateway.openOptions())
 	}
 }
 
-func (d *drive) root() *driveNode {
+func (d *drive) rootNode() *driveNode {
 	top := []*driveNode{
-		{name: "shares", dir: true, list: d.shares},
-		{name: "lan", dir: true, list: d.neighbors},
-		{name: "group", dir: true, list: d.groups},
-		{name: "publishers", dir: true, list: d.publishers},
+		{name: "shares", dir: true, list: d.listShares},
+		{name: "lan", dir: true, list: d.listNeighbors},
+		{name: "group", dir: true, list: d.listGroups},
+		{name: "publishers", dir: true, list: d.listPublishers},
 	}
 	return &driveNode{name: "/", dir: true, list: func(context.Context) ([]*driveNode, error) { return top, nil }}
 }
@@ -146,7 +146,7 @@ func contentNode(m share.Meant, at time.Time) *driveNode {
 	return &driveNode{name: string(cmp.Or(m.Name, share.Name(m.ID.Hex()))), dir: m.Kind == share.KindDir, size: max(0, m.Size), at: at, meant: m}
 }
 
-func (d *drive) shares(ctx context.Context) (nodes []*driveNode, err error) {
+func (d *drive) listShares(ctx context.Context) (nodes []*driveNode, err error) {
 	for s, err := range d.gateway.cfg.Library.List(ctx) {
 		if err != nil {
 			return nil, err
@@ -160,7 +160,7 @@ func (d *drive) shares(ctx context.Context) (nodes []*driveNode, err error) {
 	return nodes, nil
 }
 
-func (d *drive) neighbors(context.Context) (nodes []*driveNode, err error) {
+func (d *drive) listNeighbors(context.Context) (nodes []*driveNode, err error) {
 	for _, n := range d.gateway.cfg.Node.Neighbors() {
 		id := n.ID.String()
 		name := id
@@ -168,16 +168,16 @@ func (d *drive) neighbors(context.Context) (nodes []*driveNode, err error) {
 			name = n.Alias + " " + id[len(id)-8:]
 		}
 		nodes = append(nodes, &driveNode{name: name, dir: true, at: n.First,
-			list: d.cache("lan/"+id, d.sharesOf(peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}))})
+			list: d.withCache("lan/"+id, d.sharesOf(peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}))})
 	}
 	return nodes, nil
 }
 
-func (d *drive) publishers(context.Context) (nodes []*driveNode, err error) {
+func (d *drive) listPublishers(context.Context) (nodes []*driveNode, err error) {
 	trust, err := d.gateway.cfg.Library.Trust()
 	for _, f := range trust.Friends {
 		nodes = append(nodes, &driveNode{name: string(f.Name), dir: true, at: f.Since,
-			list: d.cache("publishers/"+f.Peer.String(), d.sharesOf(peer.AddrInfo{ID: f.Peer}))})
+			list: d.withCache("publishers/"+f.Peer.String(), d.sharesOf(peer.AddrInfo{ID: f.Peer}))})
 	}
 	return nodes, err
 }
@@ -195,26 +195,26 @@ func (d *drive) sharesOf(p peer.AddrInfo) func(context.Context) ([]*driveNode, e
 	}
 }
 
-func (d *drive) groups(context.Context) (nodes []*driveNode, err error) {
+func (d *drive) listGroups(context.Context) (nodes []*driveNode, err error) {
 	if d.gateway.cfg.Coord == nil {
 		return nil, nil
 	}
 	for _, g := range d.gateway.cfg.Coord.Known() {
-		nodes = append(nodes, &driveNode{name: g.Name, dir: true, list: d.cache("group/"+g.Name, func(ctx context.Context) ([]*driveNode, error) {
-			nodes, err := d.pins(ctx, d.gateway.cfg.Coord.Client(g.ID), coord.ReadOptions{})
+		nodes = append(nodes, &driveNode{name: g.Name, dir: true, list: d.withCache("group/"+g.Name, func(ctx context.Context) ([]*driveNode, error) {
+			nodes, err := d.listPins(ctx, d.gateway.cfg.Coord.Client(g.ID), coord.ReadOptions{})
 			if err != nil {
-				nodes, err = d.pins(ctx, d.gateway.cfg.Coord.Client(g.ID), coord.ReadOptions{Stale: true})
+				nodes, err = d.listPins(ctx, d.gateway.cfg.Coord.Client(g.ID), coord.ReadOptions{Stale: true})
 			}
-			d.unseal(ctx, g.Name, nodes)
+			d.unsealPins(ctx, g.Name, nodes)
 			return nodes, err
 		})})
 	}
 	return nodes, nil
 }
 
-// unseal replaces the sealed pins that this peer can open by their plain files and directories. Those of this
+// unsealPins replaces the sealed pins that this peer can open by their plain files and directories. Those of this
 // peer's owner are first in the list, so that no other pin gets their names in the drive.
-func (d *drive) unseal(ctx context.Context, group string, nodes []*driveNode) {
+func (d *drive) unsealPins(ctx context.Context, group string, nodes []*driveNode) {
 	if d.gateway.cfg.Sealed == nil {
 		return
 	}
@@ -232,7 +232,7 @@ func (d *drive) unseal(ctx context.Context, group string, nodes []*driveNode) {
 	}
 }
 
-func (d *drive) pins(ctx context.Context, c *coord.Client, o coord.ReadOptions) (nodes []*driveNode, err error) {
+func (d *drive) listPins(ctx context.Context, c *coord.Client, o coord.ReadOptions) (nodes []*driveNode, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pinsTimeout)
 	defer cancel()
 	for page, err := range c.PinPages(ctx, o) {
@@ -260,8 +260,8 @@ func (d *drive) pins(ctx context.Context, c *coord.Client, o coord.ReadOptions) 
 	return nodes, nil
 }
 
-// cache returns a function that caches the results of list for listCacheTime.
-func (d *drive) cache(key string, list func(context.Context) ([]*driveNode, error)) func(context.Context) ([]*driveNode, error) {
+// withCache returns a function that caches the results of list for listCacheTime.
+func (d *drive) withCache(key string, list func(context.Context) ([]*driveNode, error)) func(context.Context) ([]*driveNode, error) {
 	return func(ctx context.Context) ([]*driveNode, error) {
 		return d.lists.get(key, func() ([]*driveNode, error) {
 			ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -271,8 +271,8 @@ func (d *drive) cache(key string, list func(context.Context) ([]*driveNode, erro
 	}
 }
 
-func (d *drive) find(ctx context.Context, at string) (*driveNode, error) {
-	n, above := d.root(), "/"
+func (d *drive) findNode(ctx context.Context, at string) (*driveNode, error) {
+	n, above := d.rootNode(), "/"
 	for part := range strings.SplitSeq(strings.Trim(at, "/"), "/") {
 		if part == "" {
 			continue
@@ -280,7 +280,7 @@ func (d *drive) find(ctx context.Context, at string) (*driveNode, error) {
 		if !n.dir {
 			return nil, fs.ErrNotExist
 		}
-		dir, err := d.list(ctx, above, n)
+		dir, err := d.listCached(ctx, above, n)
 		if err != nil {
 			return nil, err
 		}
@@ -292,17 +292,17 @@ func (d *drive) find(ctx context.Context, at string) (*driveNode, error) {
 	return n, nil
 }
 
-// list() caches the listings of shared directories by their path in the drive and their content ID.
-func (d *drive) list(ctx context.Context, at string, n *driveNode) (*driveDir, error) {
+// listCached caches the listings of shared directories by their path in the drive and their content ID.
+func (d *drive) listCached(ctx context.Context, at string, n *driveNode) (*driveDir, error) {
 	if n.list != nil {
 		nodes, err := n.list(ctx)
 		return newDriveDir(nodes), err
 	}
 	key := at + "\x00" + n.meant.ID.Hex()
-	if dir := d.dir(key); dir != nil {
+	if dir := d.cachedDir(key); dir != nil {
 		return dir, nil
 	}
-	nodes, err := d.inside(ctx, n)
+	nodes, err := d.listSharedDir(ctx, n)
 	if err != nil {
 		return nil, err
 	}
@@ -311,11 +311,11 @@ func (d *drive) list(ctx context.Context, at string, n *driveNode) (*driveDir, e
 	return dir, nil
 }
 
-// inside() lists a shared directory.
-func (d *drive) inside(ctx context.Context, n *driveNode) (nodes []*driveNode, err error) {
+// listSharedDir lists a shared directory.
+func (d *drive) listSharedDir(ctx context.Context, n *driveNode) (nodes []*driveNode, err error) {
 	timeOf, end := d.gateway.cfg.Library.Times(n.meant)
 	defer end()
-	err = children(d.gateway.cfg.Library.ReadChildren(ctx, n.meant, d.gateway.options()), n.meant.Path, func(e row) bool {
+	err = forEachChild(d.gateway.cfg.Library.ReadChildren(ctx, n.meant, d.gateway.openOptions()), n.meant.Path, func(e row) bool {
 		child := &driveNode{name: e.name, dir: e.dir, size: e.size, at: n.at}
 		if e.dir {
 			child.meant = n.meant
@@ -366,7 +366,7 @@ func newDriveDir(nodes []*driveNode) *driveDir {
 	return d
 }
 
-func (d *drive) dir(key string) *driveDir {
+func (d *drive) cachedDir(key string) *driveDir {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.dirs[key]

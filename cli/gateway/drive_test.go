@@ -120,7 +120,7 @@ func TestDriveKeepsDirectoriesOfContents(t *testing.T) {
 		d.cacheDir("large", dir(dirCacheMax+1))
 	}
 	d.last.Stop()
-	if len(d.dirs) != 1 || d.dir("a2") == nil || d.dir("large") != nil {
+	if len(d.dirs) != 1 || d.cachedDir("a2") == nil || d.cachedDir("large") != nil {
 		t.Errorf("%d directories are kept, want the last that is not too large", len(d.dirs))
 	}
 }

@@ -26,11 +26,11 @@ var failedPage string
 
 var failedTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("failed").Parse(failedPage)) })
 
-func (g *Gateway) fail(w http.ResponseWriter, r *http.Request, err error) {
-	g.text(w, r, statusOf(err), fault.Of(err).Message)
+func (g *Gateway) serveError(w http.ResponseWriter, r *http.Request, err error) {
+	g.serveMessage(w, r, statusOf(err), fault.Of(err).Message)
 }
 
-func (g *Gateway) text(w http.ResponseWriter, r *http.Request, status int, message string) {
+func (g *Gateway) serveMessage(w http.ResponseWriter, r *http.Request, status int, message string) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	if r.Method != http.MethodGet || r.Header.Get("Sec-Fetch-Dest") != "document" {
@@ -43,7 +43,7 @@ func (g *Gateway) text(w http.ResponseWriter, r *http.Request, status int, messa
 	Seal(h, g.cfg.PagePolicy)
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	view := failedView{Texts: languageOf(r), Style: template.CSS(g.cfg.Style), Title: "notAvailable", Advice: "maybeOffline", Message: message, Again: href(r.URL.RequestURI())}
+	view := failedView{Texts: languageOf(r), Style: template.CSS(g.cfg.Style), Title: "notAvailable", Advice: "maybeOffline", Message: message, Again: hrefAttr(r.URL.RequestURI())}
 	switch status {
 	case http.StatusNotFound:
 		view.Title = "nobodyHasIt"

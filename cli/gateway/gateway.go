@@ -15,7 +15,7 @@
 // response has a sandbox policy without scripts, and file types that could contain scripts or links can only
 // be downloaded: see headers.go.
 //
-// Begin reading at Gateway.answer.
+// Begin reading at Gateway.serveWhat.
 package gateway
 
 import (
@@ -92,9 +92,9 @@ func New(c Config) *Gateway {
 
 // ServeOn registers the handlers for shared content and the WebDAV drive on mux.
 func (g *Gateway) ServeOn(mux *http.ServeMux) {
-	mux.HandleFunc("GET /b3/{hash}", g.byID)
-	mux.HandleFunc("GET /b3/{hash}/{path...}", g.byID)
-	mux.HandleFunc("GET /name/{what...}", g.byName)
+	mux.HandleFunc("GET /b3/{hash}", g.serveByID)
+	mux.HandleFunc("GET /b3/{hash}/{path...}", g.serveByID)
+	mux.HandleFunc("GET /name/{what...}", g.serveByName)
 	d := newDrive(g)
 	mux.Handle(drivePath, d)
 	mux.Handle(drivePath+"/", d)
@@ -102,22 +102,22 @@ func (g *Gateway) ServeOn(mux *http.ServeMux) {
 	mux.Handle("PROPFIND /{$}", d)
 }
 
-func (g *Gateway) byID(w http.ResponseWriter, r *http.Request) {
+func (g *Gateway) serveByID(w http.ResponseWriter, r *http.Request) {
 	id, err := content.Parse(r.PathValue("hash"))
 	if err != nil { // a path with an invalid ID is answered like an unknown path
-		g.text(w, r, http.StatusNotFound, fault.Of(err).Message)
+		g.serveMessage(w, r, http.StatusNotFound, fault.Of(err).Message)
 		return
 	}
 	what := share.What{ID: id}
 	if name, err := share.ParseName(r.URL.Query().Get("filename")); err == nil {
 		what.Name = name
 	}
-	g.answer(w, r, what, r.PathValue("path"))
+	g.serveWhat(w, r, what, r.PathValue("path"))
 }
 
-// byName serves the file or directory that the request names. The name may contain slashes, as in
+// serveByName serves the file or directory that the request names. The name may contain slashes, as in
 // PUBLISHER/NAME or GROUP/NAME, so a path inside a directory must be given as ?path=.
-func (g *Gateway) byName(w http.ResponseWriter, r *http.Request) {
+func (g *Gateway) serveByName(w http.ResponseWriter, r *http.Request) {
 	what, err := share.ParseWhat(r.PathValue("what"))
 	if err == nil && !what.ID.IsZero() {
 		err = fault.Errorf(fault.Usage, "a content ID is asked for as /b3/HASH")
@@ -126,30 +126,30 @@ func (g *Gateway) byName(w http.ResponseWriter, r *http.Request) {
 		err = fault.Errorf(fault.Usage, "that looks like a code of p2pshare send, which is not searched for as a name")
 	}
 	if err != nil {
-		g.fail(w, r, err)
+		g.serveError(w, r, err)
 		return
 	}
-	g.answer(w, r, what, "")
+	g.serveWhat(w, r, what, "")
 }
 
-func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, what share.What, inside string) {
-	leave, ok := g.enter(w, r)
+func (g *Gateway) serveWhat(w http.ResponseWriter, r *http.Request, what share.What, inside string) {
+	leave, ok := g.takeSlot(w, r)
 	if !ok {
 		return
 	}
 	defer leave()
-	o := g.options()
+	o := g.openOptions()
 	inside = cmp.Or(strings.TrimSuffix(inside, "/"), r.URL.Query().Get("path"))
 	if inside != "" {
 		var err error
 		if o.Path, err = share.ParsePath(inside); err != nil {
-			g.fail(w, r, err)
+			g.serveError(w, r, err)
 			return
 		}
 	}
 	m, err := g.Look(r.Context(), what, o)
 	if err != nil {
-		g.fail(w, r, err)
+		g.serveError(w, r, err)
 		return
 	}
 	if what.ID.IsZero() || m.Kind == share.KindDir {
@@ -159,20 +159,20 @@ func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, what share.What
 	} else {
 		w.Header().Set("Cache-Control", "private, max-age=31536000, immutable")
 	}
-	g.show(w, r, m, o)
+	g.serveContent(w, r, m, o)
 }
 
-func (g *Gateway) options() share.OpenOptions {
+func (g *Gateway) openOptions() share.OpenOptions {
 	return share.OpenOptions{Peers: g.cfg.Peers, StallMax: StallMax}
 }
 
-func (g *Gateway) enter(w http.ResponseWriter, r *http.Request) (leave func(), ok bool) {
+func (g *Gateway) takeSlot(w http.ResponseWriter, r *http.Request) (leave func(), ok bool) {
 	select {
 	case g.slots <- struct{}{}:
 		return func() { <-g.slots }, true
 	default:
 		w.Header().Set("Retry-After", "5")
-		g.text(w, r, http.StatusServiceUnavailable, "too many contents are being sent: try again soon")
+		g.serveMessage(w, r, http.StatusServiceUnavailable, "too many contents are being sent: try again soon")
 		return nil, false
 	}
 }
@@ -180,33 +180,33 @@ func (g *Gateway) enter(w http.ResponseWriter, r *http.Request) (leave func(), o
 // Answer serves a result of Look. If the URL has a query parameter "path", Answer serves the file at that
 // path inside the directory.
 func (g *Gateway) Answer(w http.ResponseWriter, r *http.Request, m share.Meant) {
-	leave, ok := g.enter(w, r)
+	leave, ok := g.takeSlot(w, r)
 	if !ok {
 		return
 	}
 	defer leave()
-	o := g.options()
+	o := g.openOptions()
 	if inside := r.URL.Query().Get("path"); inside != "" {
 		p, err := share.ParsePath(inside)
 		if err == nil {
 			m, err = g.cfg.Library.LookIn(r.Context(), m, p, o)
 		}
 		if err != nil {
-			g.fail(w, r, err)
+			g.serveError(w, r, err)
 			return
 		}
 	}
-	g.show(w, r, m, o)
+	g.serveContent(w, r, m, o)
 }
 
-func (g *Gateway) show(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
+func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
 	switch {
 	case m.Kind != share.KindDir:
-		g.file(w, r, m, o)
+		g.serveFile(w, r, m, o)
 	case r.URL.Query().Get("format") == "zip":
-		g.archive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{{meant: m}}, o)
+		g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{{meant: m}}, o)
 	default:
-		g.page(w, r, m, o)
+		g.serveDirPage(w, r, m, o)
 	}
 }
 
@@ -254,33 +254,33 @@ func (c *cache[T]) get(key string, load func() (T, error)) (T, error) {
 	return v, nil
 }
 
-func (g *Gateway) file(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
+func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
 	if !strings.HasPrefix(r.Header.Get("Range"), "bytes=") {
 		r.Header.Del("Range") // RFC 9110, section 14.2: ignore unknown units
 	}
 	if strings.Count(r.Header.Get("Range"), ",") >= RangesMax { // RFC 9110, section 15.5.17: requests with many ranges may be refused
-		g.text(w, r, http.StatusRequestedRangeNotSatisfiable, fmt.Sprintf("more than %d ranges", RangesMax))
+		g.serveMessage(w, r, http.StatusRequestedRangeNotSatisfiable, fmt.Sprintf("more than %d ranges", RangesMax))
 		return
 	}
 	opened, err := g.cfg.Library.OpenMeant(r.Context(), m, o)
 	if err != nil {
-		g.fail(w, r, err)
+		g.serveError(w, r, err)
 		return
 	}
 	defer opened.Close()
 	name := cmp.Or(m.Name, opened.Name(), share.Name(m.ID.Hex()))
 	h := w.Header()
-	fileHeaders(h, name)
+	setFileHeaders(h, name)
 	h.Set("ETag", `"`+m.ID.Hex()+`"`)
 	body := &errorReader{ReadSeeker: opened}
 	if r.Method == http.MethodGet && r.Header.Get("If-None-Match") == "" {
 		// An error before the first byte can still be sent as a status. After that, only closing the
 		// connection can signal it.
-		if err := firstByte(opened, r.Header.Get("Range")); err != nil {
+		if err := awaitFirstByte(opened, r.Header.Get("Range")); err != nil {
 			h.Del("ETag")
 			h.Del("Content-Disposition")
 			h.Set("Cache-Control", "no-store")
-			g.fail(w, r, err)
+			g.serveError(w, r, err)
 			return
 		}
 	}
@@ -293,7 +293,7 @@ func (g *Gateway) file(w http.ResponseWriter, r *http.Request, m share.Meant, o 
 	}
 }
 
-func firstByte(r *share.Reader, header string) error {
+func awaitFirstByte(r *share.Reader, header string) error {
 	at := int64(0)
 	if ranges, ok := strings.CutPrefix(header, "bytes="); ok {
 		first, _, _ := strings.Cut(ranges, ",")

@@ -24,17 +24,17 @@ const (
 	policyPage = "sandbox allow-same-origin allow-downloads; default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 )
 
-func fileHeaders(h http.Header, name share.Name) {
+func setFileHeaders(h http.Header, name share.Name) {
 	kind := cmp.Or(name.Media(), "application/octet-stream")
 	disposition, policy := "attachment", policyFile
-	if inline(kind) {
+	if isInline(kind) {
 		disposition = "inline"
 	}
-	if playable(kind) {
+	if isPlayable(kind) {
 		policy = policyPlayed
 	}
 	h.Set("Content-Type", kind)
-	h.Set("Content-Disposition", disposition+"; "+filename(name))
+	h.Set("Content-Disposition", disposition+"; "+filenameParams(name))
 	Seal(h, policy)
 }
 
@@ -45,7 +45,7 @@ func ServeFile(w http.ResponseWriter, r *http.Request, name share.Name, file io.
 		r.Header.Del("Range") // RFC 9110, section 14.2: a server may ignore the header
 	}
 	h := w.Header()
-	fileHeaders(h, name)
+	setFileHeaders(h, name)
 	h.Set("Content-Type", checkedMediaType(h.Get("Content-Type"), file))
 	h.Set("Cache-Control", "no-store")
 	http.ServeContent(&patientWriter{ResponseWriter: w}, r, "", time.Time{}, file)
@@ -68,26 +68,26 @@ var inlineTypes = map[string]bool{
 }
 
 // Shows reports whether a browser displays or plays a file with this name.
-func Shows(name share.Name) bool { return inline(name.Media()) }
+func Shows(name share.Name) bool { return isInline(name.Media()) }
 
-func inline(kind string) bool {
+func isInline(kind string) bool {
 	base, _, _ := strings.Cut(kind, ";")
-	return inlineTypes[strings.ToLower(strings.TrimSpace(base))] || playable(kind)
+	return inlineTypes[strings.ToLower(strings.TrimSpace(base))] || isPlayable(kind)
 }
 
-// playable reports whether browsers may play this media type. Playlists are excluded, because they make a
+// isPlayable reports whether browsers may play this media type. Playlists are excluded, because they make a
 // player request arbitrary addresses.
-func playable(kind string) bool {
+func isPlayable(kind string) bool {
 	base, _, _ := strings.Cut(kind, ";")
 	major, minor, _ := strings.Cut(strings.ToLower(strings.TrimSpace(base)), "/")
 	return (major == "audio" || major == "video") && !strings.HasSuffix(minor, "xml") && !strings.Contains(minor, "mpegurl")
 }
 
-// filename returns the parameters of Content-Disposition for a file name: in ASCII for old programs, and in
+// filenameParams returns the parameters of Content-Disposition for a file name: in ASCII for old programs, and in
 // UTF-8.
 //
 // Source: RFC 6266, section 4.3, with the encoding of RFC 8187.
-func filename(name share.Name) string {
+func filenameParams(name share.Name) string {
 	plain := strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' || strings.ContainsRune(`"\%`, r) {
 			return '_'

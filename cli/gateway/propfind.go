@@ -32,8 +32,8 @@ type propfind struct {
 // property is a property in the namespace DAV:, with its value as XML.
 type property struct{ name, value string }
 
-// properties returns the WebDAV properties of an entry, without those for locks, which are not supported.
-func (d *drive) properties(name string, n *driveNode) []property {
+// propertiesOf returns the WebDAV properties of an entry, without those for locks, which are not supported.
+func (d *drive) propertiesOf(name string, n *driveNode) []property {
 	changed := n.at
 	if n.single {
 		timeOf, end := d.gateway.cfg.Library.Times(n.meant)
@@ -55,8 +55,8 @@ func (d *drive) properties(name string, n *driveNode) []property {
 		property{"getetag", `"` + n.meant.ID.Hex() + `"`})
 }
 
-// With Depth 1, propfind also sends the properties of the direct children.
-func (d *drive) propfind(w http.ResponseWriter, r *http.Request) {
+// With Depth 1, servePropfind also sends the properties of the direct children.
+func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	depth := r.Header.Get("Depth")
 	if depth != "0" && depth != "1" {
@@ -67,13 +67,13 @@ func (d *drive) propfind(w http.ResponseWriter, r *http.Request) {
 	}
 	var asked propfind
 	if err := xml.NewDecoder(r.Body).Decode(&asked); err != nil && !errors.Is(err, io.EOF) { // EOF means an empty body
-		d.gateway.text(w, r, http.StatusBadRequest, "the body is no propfind element of WebDAV: "+err.Error())
+		d.gateway.serveMessage(w, r, http.StatusBadRequest, "the body is no propfind element of WebDAV: "+err.Error())
 		return
 	}
 	at, dir := drivePathOf(r), &driveDir{}
-	n, err := d.find(r.Context(), at)
+	n, err := d.findNode(r.Context(), at)
 	if err == nil && n.dir && depth == "1" {
-		dir, err = d.list(r.Context(), at, n)
+		dir, err = d.listCached(r.Context(), at, n)
 	}
 	if r.URL.Path == "/" { // the directory above the drive
 		at = ".."
@@ -84,10 +84,10 @@ func (d *drive) propfind(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		d.gateway.text(w, r, http.StatusNotFound, "there is no such file in the drive")
+		d.gateway.serveMessage(w, r, http.StatusNotFound, "there is no such file in the drive")
 		return
 	case err != nil: // an empty listing instead of the error would make a synchronizing client delete its copy
-		d.gateway.text(w, r, max(statusOf(err), http.StatusBadGateway), fault.Of(err).Message)
+		d.gateway.serveMessage(w, r, max(statusOf(err), http.StatusBadGateway), fault.Of(err).Message)
 		return
 	}
 	Seal(h, policyFile)
@@ -96,16 +96,16 @@ func (d *drive) propfind(w http.ResponseWriter, r *http.Request) {
 	out := bufio.NewWriter(&patientWriter{ResponseWriter: w})
 	defer out.Flush() // ignore errors, which only mean that the connection has failed
 	out.WriteString(xml.Header + `<D:multistatus xmlns:D="DAV:">`)
-	d.describe(out, &asked, at, n)
+	d.writeResponse(out, &asked, at, n)
 	for _, name := range dir.names {
-		d.describe(out, &asked, path.Join(at, name), dir.byName[name])
+		d.writeResponse(out, &asked, path.Join(at, name), dir.byName[name])
 	}
 	out.WriteString("</D:multistatus>")
 }
 
-// describe writes the response element for one entry of the drive.
-func (d *drive) describe(out *bufio.Writer, asked *propfind, at string, n *driveNode) {
-	found, missing := d.properties(strings.TrimPrefix(path.Base(at), "/"), n), ""
+// writeResponse writes the response element for one entry of the drive.
+func (d *drive) writeResponse(out *bufio.Writer, asked *propfind, at string, n *driveNode) {
+	found, missing := d.propertiesOf(strings.TrimPrefix(path.Base(at), "/"), n), ""
 	switch {
 	case asked.Names != nil:
 		for i := range found {

@@ -23,7 +23,7 @@ import (
 var files embed.FS
 
 // HTML returns the page. It is complete: it loads no other file.
-func HTML() []byte { return read("dist/index.html") }
+func HTML() []byte { return readEmbedded("dist/index.html") }
 
 // Write writes the page and the files for phones into a directory, from which a web host can serve them. It
 // creates the directory, and replaces files of an earlier version.
@@ -40,14 +40,14 @@ func Write(dir string) error {
 		names = append(names, "static/"+f.Name())
 	}
 	for _, name := range names {
-		if err := os.WriteFile(filepath.Join(dir, path.Base(name)), read(name), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, path.Base(name)), readEmbedded(name), 0o644); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func read(name string) []byte {
+func readEmbedded(name string) []byte {
 	data, err := files.ReadFile(name)
 	if err != nil { // can't happen: only embedded files are read
 		panic(err)
