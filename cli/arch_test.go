@@ -191,7 +191,7 @@ func parseModule(t *testing.T) []source {
 	}
 	var sources []source
 	walkGo(t, "..", func(name string, data []byte) {
-		f, err := parser.ParseFile(token.NewFileSet(), name, data, parser.SkipObjectResolution)
+		f, err := parser.ParseFile(token.NewFileSet(), name, data, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			t.Errorf("%v", err)
 			return
