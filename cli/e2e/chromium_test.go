@@ -40,6 +40,7 @@ type browser struct {
 	asked    []string                // observed requests: method and URL
 	loaded   chan struct{}           // receives a token after each page load
 	saved    chan struct{}           // receives a token after each download
+	choosing chan int                // receives the node of each file input whose dialog was intercepted
 	leaving  chan struct{}           // receives a token when the browser asks whether to leave the page
 }
 
@@ -84,7 +85,8 @@ func startBrowserIn(t testing.TB, netns string, flags ...string) *browser {
 	}
 	c := commandIn(t.Context(), netns, slices.Concat([]string{path, "--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu",
 		"--disable-dev-shm-usage", "--no-first-run", "--disable-background-networking", "--disable-component-update",
-		"--disable-sync", "--disable-extensions", "--disable-breakpad", "--user-data-dir=" + profile}, flags, []string{"about:blank"})...)
+		"--disable-sync", "--disable-extensions", "--disable-breakpad", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup", // two hidden pages in each window
+		"--user-data-dir=" + profile}, flags, []string{"about:blank"})...)
 	c.ExtraFiles = []*os.File{toChild, fromChild} // file descriptors 3 and 4
 	c.WaitDelay = 10 * time.Second
 	if err := c.Start(); err != nil {
@@ -92,7 +94,8 @@ func startBrowserIn(t testing.TB, netns string, flags ...string) *browser {
 	}
 	toChild.Close()
 	fromChild.Close()
-	b := &browser{t: t, pid: c.Process.Pid, to: to, answers: map[int]chan cdpMessage{}, loaded: make(chan struct{}, 16), saved: make(chan struct{}, 16), leaving: make(chan struct{}, 16)}
+	b := &browser{t: t, pid: c.Process.Pid, to: to, answers: map[int]chan cdpMessage{}, loaded: make(chan struct{}, 16), saved: make(chan struct{}, 16), leaving: make(chan struct{}, 16),
+		choosing: make(chan int, 16)}
 	var reading sync.WaitGroup
 	reading.Go(func() { b.read(from) })
 	t.Cleanup(func() {
@@ -150,6 +153,28 @@ func (b *browser) attach(tab string) {
 func (b *browser) saveTo(dir string) {
 	b.t.Helper()
 	b.must("Browser.setDownloadBehavior", event{"behavior": "allow", "downloadPath": dir, "eventsEnabled": true}, nil)
+}
+
+// awaitSaved waits until the browser has saved a download.
+func (b *browser) awaitSaved() {
+	b.t.Helper()
+	select {
+	case <-b.saved:
+	case <-time.After(browserMax):
+		b.t.Fatal("the browser saves nothing")
+	}
+}
+
+// awaitFileChooser waits until a page opens the dialog for files, and returns the node of its input.
+func (b *browser) awaitFileChooser() int {
+	b.t.Helper()
+	select {
+	case node := <-b.choosing:
+		return node
+	case <-time.After(browserMax):
+		b.t.Fatal("no dialog for files opens")
+		return 0
+	}
 }
 
 // contentsAt returns the address at which the peer of a page serves files, which has a separate host name.
@@ -231,6 +256,7 @@ func (b *browser) handle(m cdpMessage) {
 		ExceptionDetails json.RawMessage
 		Entry            struct{ Level, Text, URL string }
 		DocumentURL      string
+		BackendNodeID    int
 		Request          struct{ Method, URL string }
 	}
 	json.Unmarshal(m.raw, &p)
@@ -258,6 +284,8 @@ func (b *browser) handle(m cdpMessage) {
 			return
 		}
 		b.problems = append(b.problems, "a dialog of JavaScript: "+string(m.raw))
+	case "Page.fileChooserOpened":
+		b.choosing <- p.BackendNodeID
 	case "Browser.downloadProgress":
 		if p.State == "completed" {
 			b.saved <- struct{}{}
@@ -402,9 +430,8 @@ func (b *browser) await(what, condition string) {
 // awaitCondition waits until a page has loaded, with its scripts, and a condition is true in it. If that takes too
 // long, it returns the text of the page.
 func awaitCondition(eval func(script string, into any) error, condition string) (body string, ok bool) {
-	tick := time.NewTicker(30 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(browserMax); time.Now().Before(deadline); <-tick.C {
+	// The pauses grow, because each look takes processor time from what the test waits for.
+	for began := time.Now(); time.Since(began) < browserMax; time.Sleep(min(20*time.Millisecond+time.Since(began)/4, 250*time.Millisecond)) {
 		// While a page is being replaced, eval returns an error.
 		if err := eval(`document.readyState === 'complete' && !!(`+condition+`)`, &ok); err == nil && ok {
 			return "", true
@@ -471,7 +498,7 @@ func (b *browser) typeText(text string) {
 func (b *browser) screen(width, height int, phone bool, scheme string) {
 	b.t.Helper()
 	scale := 1
-	if phone {
+	if phone && *screenshots != "" { // drawing four times the pixels is slow
 		scale = 2
 	}
 	b.must("Emulation.setDeviceMetricsOverride", event{"width": width, "height": height, "deviceScaleFactor": scale, "mobile": phone}, nil)

@@ -230,10 +230,10 @@ func TestPageShowsWhatIsLeft(t *testing.T) {
 	}
 	code := r.events[slices.IndexFunc(r.events, ofKind("offered"))].text("code")
 	ann.awaitLeft(t, "left")
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, ann)
 	b.run(`location.hash = 'send'`)
-	const row = `document.querySelector('#offers li')`
+	const row = `document.querySelector('#offers li, #offers-earlier li')`
 	b.await("the offer", row+`?.querySelector('h3').textContent === 'film.mp4' && /a device that stays on/.test(`+row+`.querySelector('[role=status]').textContent)`)
 	b.await("its code, without a QR code", row+`.querySelector('.code').textContent === '`+code+`' && !/QR/.test(`+row+`.textContent)`)
 	b.run(row + `.scrollIntoView()`)

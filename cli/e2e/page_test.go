@@ -54,6 +54,35 @@ func openPage(t *testing.T, b *browser, p *peer) (origin string) {
 	return origin
 }
 
+// receive enters a code, a link or a name on the first page, and presses Receive.
+func (b *browser) receive(what string) {
+	b.t.Helper()
+	b.submitWhat(what, "#get .main")
+}
+
+// search enters words on the first page, and presses Search.
+func (b *browser) search(words string) {
+	b.t.Helper()
+	b.submitWhat(words, "#search")
+}
+
+func (b *browser) submitWhat(text, button string) {
+	b.t.Helper()
+	b.run(`location.hash = 'send'`)
+	b.await("the first page", `!document.getElementById('send').hidden && !document.querySelector('`+button+`').ariaBusy`)
+	b.run(`document.querySelector('#get [name=what]').value = ` + quoteJS(text) + `; document.querySelector('` + button + `').click()`)
+}
+
+// typePath answers the dialog for folders with a path, by keyboard.
+func (b *browser) typePath(path string) {
+	b.t.Helper()
+	b.await("the places", `document.activeElement.matches('.entries')`)
+	b.enter("dialog summary")
+	b.tabTo("dialog [name=path]")
+	b.typeText(path)
+	b.press("Enter")
+}
+
 const (
 	hostileName = `<img src=x onerror=alert(1)> & "quotes".txt`
 	hostileNote = "<script>alert(2)</script><b>bold</b> \x1b[31mred \u202egnp.exe"
@@ -134,7 +163,7 @@ func TestPageInChromium(t *testing.T) {
 	ann.must(t, "add", film)
 	here.serve(t, "daemon", "--alias", "desk", "--folder", folder, "--peer", serving.addr(t))
 	runHostileNeighbor(t, port, "<h1>mallory</h1>", hostileName)
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	origin := openPage(t, b, here)
 
 	// Drop a file whose name contains HTML, and a directory.
@@ -156,33 +185,32 @@ func TestPageInChromium(t *testing.T) {
 	if scope, _ := listed["scope"].(map[string]any); scope["unlisted"] != true {
 		t.Errorf("what was dropped for whoever has the link is shared as %v", listed)
 	}
-	b.run(`document.querySelector('#shares-list button').click()`)
+	b.run(`document.querySelector('#shares-list [aria-label^="Link to"]').click()`)
 	b.await("the QR code", `document.querySelector('dialog[open] img.qr')?.naturalWidth > 0`)
 	b.shot("nophone") // this peer is on no network
 	b.run(`document.getElementById('dialog').close()`)
-	b.shot("share")
-	b.openHolidayLink(origin)
 	b.shareWatchedDirectory(here)
+	b.openHolidayLink(origin)
 	b.useBrowserLink(here)
 
 	// The list of neighbors must show HTML as text.
 	b.run(`location.hash = 'lan'`)
-	b.await("the hostile neighbor", `document.querySelector('#lan-list .note')`)
+	b.await("the hostile neighbor", `document.querySelector('#people-list .note')`)
 	want := `<script>alert(2)</script><b>bold</b> \u{1b}[31mred \u{202e}gnp.exe`
-	if got := b.text(`document.querySelector('#lan-list .note').textContent`); got != want {
+	if got := b.text(`document.querySelector('#people-list .note').textContent`); got != want {
 		t.Errorf("the note is shown as %q, want %q", got, want)
 	}
-	if got := b.text(`document.querySelector('#lan-list .note').parentElement.firstChild.textContent`); got != hostileName {
+	if got := b.text(`document.querySelector('#people-list .note').parentElement.firstChild.textContent`); got != hostileName {
 		t.Errorf("the name is shown as %q, want %q", got, hostileName)
 	}
-	if got := b.text(`String(document.querySelectorAll('main :is(img, script, b:not(.folder), h1:not([id]))').length)`); got != "0" {
+	if got := b.text(`String(document.querySelectorAll('main :is(img, script, b, h1:not([id]))').length)`); got != "0" {
 		t.Errorf("%s elements were made of hostile text", got)
 	}
-	b.await("Ann", `[...document.querySelectorAll('#lan-list h3')].some(e => e.textContent === "Ann's laptop")`)
-	b.shot("network")
+	b.await("Ann", `[...document.querySelectorAll('#people-list h3 bdi')].some(e => e.textContent === "Ann's laptop")`)
+	b.shot("people")
 
 	// Download her film, and check that the progress bar moves.
-	b.run(`[...document.querySelectorAll('#lan-list button')].find(e => e.getAttribute('aria-label') === "Receive film.mkv from Ann's laptop").click()`)
+	b.run(`[...document.querySelectorAll('#people-list button')].find(e => e.getAttribute('aria-label') === "Receive film.mkv from Ann's laptop").click()`)
 	b.await("the bar to begin", `document.querySelector('#down progress')?.value > 0`)
 	first := b.text(`String(document.querySelector('#down progress').value)`)
 	b.await("the bar to move", `document.querySelector('#down progress').value > `+first+` && document.querySelector('#down progress').value < 1`)
@@ -216,8 +244,8 @@ func TestPageInChromium(t *testing.T) {
 
 	// Ann joins the group, and her copy must appear automatically.
 	b.run(`[...document.querySelectorAll('#groups-list button')].find(e => e.textContent === 'Invite…').click()`)
-	b.await("the question", `document.querySelector('dialog[open] select')`)
-	b.run(`document.querySelector('dialog select').value = 'storage'; document.querySelector('dialog form').requestSubmit(document.querySelector('dialog button[value=yes]'))`)
+	b.await("the question", `document.querySelector('dialog[open] [name=role]')`)
+	b.run(`document.querySelector('dialog [value=storage]').click(); document.querySelector('dialog form').requestSubmit(document.querySelector('dialog button[value=yes]'))`)
 	b.await("the invitation", `document.querySelector('dialog[open] .token')`)
 	if r := ann.runPlain(t, "group", "join", b.text(`document.querySelector('dialog .token').textContent`)); r.code != 0 {
 		t.Fatalf("join: exit %d: %s", r.code, r.stderr)
@@ -236,17 +264,17 @@ func TestPageInChromium(t *testing.T) {
 	})()`); wide != "360" {
 		t.Errorf("with long IDs the page is %s pixels wide on a phone of 360", wide)
 	}
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 
 	b.run(`location.hash = 'find'`)
-	b.await("the form", `!document.getElementById('find').hidden`)
-	b.run(`document.querySelector('#search input').value = 'film'; document.getElementById('search').requestSubmit()`)
+	b.await("the field", `document.activeElement.matches('#get [name=what]')`)
+	b.search("film")
 	b.await("what is found", `[...document.querySelectorAll('#found h3')].some(e => e.textContent === 'film.mkv')`)
 	b.await("the end of the search", `/^1 result in/.test(document.getElementById('find-state').textContent)`)
 	b.shot("search")
 	b.run(`location.hash = 'status'`)
-	b.await("the facts", `document.querySelector('#status-list dd')`)
-	b.shot("status")
+	b.await("the facts", `document.querySelector('#status-list dd')?.checkVisibility() && document.querySelector('#answers li')`)
+	b.shot("settings")
 	b.checkErrorTexts()
 	b.checkNoProblems()
 }
@@ -259,7 +287,7 @@ func (b *browser) saveUnderOtherName(here, ann *peer, folder string) {
 	writeRandom(b.t, mine, 1000, "mine")
 	writeRandom(b.t, talk, 2000, "hers")
 	ann.must(b.t, "add", talk)
-	b.run(`document.querySelector('#get [name=what]').value = 'talk.txt'; document.getElementById('get').requestSubmit()`)
+	b.receive("talk.txt")
 	row := `document.querySelector('#down li')`
 	b.await("the button", row+`?.querySelector('button:not([hidden])').textContent === 'Save as “talk (2).txt”'`)
 	b.run(row + `.querySelector('button:not([hidden])').click()`)
@@ -302,13 +330,14 @@ func (b *browser) shareWatchedDirectory(here *peer) {
 	b.t.Helper()
 	papers := filepath.Join(here.dir, "papers")
 	writeRandom(b.t, filepath.Join(papers, "one.txt"), 1000, "one")
-	b.run(`document.querySelector('#share-path [name=path]').value = ` + quoteJS(papers) + `
-		document.querySelector('#share-path [name=watch]').checked = true
-		document.getElementById('share-path').requestSubmit()`)
+	b.run(`document.getElementById('choose-share-folder').click()`)
+	b.typePath(papers)
 	row := `[...document.querySelectorAll('#shares-list li')].find(e => e.querySelector('bdi').textContent === 'papers')`
 	b.await("what is watched", row+`?.querySelector('.tag').textContent === 'kept up to date'`)
 	writeRandom(b.t, filepath.Join(papers, "two.txt"), 1000, "two")
 	b.await("what was added to it", `/^2 files/.test(`+row+`?.querySelector('.meta').textContent)`)
+	b.run(`document.querySelector('#just-shared .plain').click(); scrollTo(0, 0)`)
+	b.shot("share")
 	b.run(row + `.querySelector('[aria-label^="Stop sharing"]').click()`)
 	b.await("the question", `document.querySelector('dialog[open] button[value=yes]')`)
 	b.run(`document.querySelector('dialog button[value=yes]').click()`)
@@ -340,7 +369,7 @@ func (b *browser) useBrowserLink(here *peer) {
 		b.t.Errorf("the link shows %s", page)
 	}
 	b.run(`document.querySelector('[aria-label="Close the open link to holiday"]').click()`)
-	b.await("no link", `!document.querySelector('[aria-label="Close the open link to holiday"]').checkVisibility()`)
+	b.await("no link", `!document.querySelector('[aria-label="Close the open link to holiday"]')`)
 	if answer, err := http.Get(address); err == nil {
 		answer.Body.Close()
 		b.t.Error("a link that was stopped answers")

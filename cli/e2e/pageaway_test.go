@@ -6,7 +6,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -28,7 +27,7 @@ func TestPageFromAnotherMachine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	// The form must work as soon as it appears, even if the rest of the page is still on its way.
 	enter := func(token string) string {
 		return `document.querySelector('[name=token]').value = ` + quoteJS(token) + `; document.getElementById('login').requestSubmit()`
@@ -59,8 +58,9 @@ func TestPageFromAnotherMachine(t *testing.T) {
 	b.saveFolder(nas)
 
 	// The name of a file from a phone must appear in the dialog, and remain in the list of transfers.
-	b.await("its folder", `document.querySelector('#get [name=dir]').value`)
-	b.run(`location.hash = 'transfers'; document.getElementById('guests').click()`)
+	b.run(`import('/ui/api.js').then(({ post }) => post('serve-link', { receive: ` + quoteJS(folder) + `, detached: true }))`)
+	b.await("the open link", `document.querySelector('#links-list button')`)
+	b.run(`document.querySelector('#links-list button').click()`)
 	b.await("the link", `document.querySelector('dialog[open] .arriving .none')`)
 	link := b.text(`document.querySelector('dialog [aria-label="Link for a browser"]').value`)
 	photo := filepath.Join(nas.dir, "photo.jpg")
@@ -90,7 +90,7 @@ func TestPageFromAnotherMachine(t *testing.T) {
 	}
 	nas.serve(t, "daemon", "--api", "0.0.0.0:4711", "--folder", filepath.Join(nas.dir, "another"))
 	b.await("the page to go on", `document.querySelector('#line.on') && document.getElementById('stopped').hidden && !document.getElementById('alarm').textContent`)
-	b.await("the new folder", `document.querySelector('#shares .folder').textContent.endsWith('another')`)
+	b.await("the new folder", `document.querySelector('#shares .own-folder').textContent.endsWith('another')`)
 }
 
 // saveFolder downloads a folder from the NAS to the machine with the browser. These requests need a cookie.
@@ -101,22 +101,21 @@ func (b *browser) saveFolder(nas *peer) {
 		b.t.Fatal(err)
 	}
 	writeRandom(b.t, filepath.Join(photos, "photo.jpg"), 1000, "photo")
-	nas.must(b.t, "add", photos)
 	downloads := b.t.TempDir()
 	b.must("Browser.setDownloadBehavior", event{"behavior": "allow", "downloadPath": downloads, "eventsEnabled": true}, nil)
 	b.run(`location.hash = 'shares'`)
+	b.await("the way to the folders of the NAS", `document.getElementById('choose-share-there').checkVisibility() && !document.querySelector('.desktop')`)
+	b.run(`document.getElementById('choose-share-there').click()`)
+	b.typePath(photos)
 	b.await("the folder", `document.querySelector('#shares-list [aria-label="Open photos in a new tab"]')`)
 	b.in(b.newTab(b.text(`document.querySelector('#shares-list [aria-label="Open photos in a new tab"]').href`)), func() {
 		b.await("what is in it", `document.querySelector('.folder li')`)
 		b.run(`document.querySelector('.folder .button').click()`)
-		select {
-		case <-b.saved:
-		case <-time.After(browserMax):
-			b.t.Error("the folder is not saved")
-		}
+		b.awaitSaved()
 	})
 	if _, err := os.Stat(filepath.Join(downloads, "photos.zip")); err != nil {
 		b.t.Error(err)
 	}
 	nas.must(b.t, "rm", photos)
+	b.await("no link to what is no longer shared", `!document.querySelector('#just-shared *')`)
 }

@@ -20,7 +20,7 @@ func TestPageRespondsWithManyTabs(t *testing.T) {
 	here, far := newPeer(t, loopback...), newPeer(t, loopback...)
 	from := far.serve(t, "daemon", "--max-up", "64K").addr(t)
 	daemon := here.serve(t, "daemon", "--peer", from, "--folder", here.dir)
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	origin := openPage(t, b, here)
 	var pages []string
 	for range 5 {
@@ -43,8 +43,8 @@ func TestPageRespondsWithManyTabs(t *testing.T) {
 	limit := func(megabytes int) {
 		t.Helper()
 		began := time.Now()
-		b.run(fmt.Sprintf(`document.getElementById('told').textContent = ''; location.hash = 'status'; document.querySelector('#limits [name=up]').value = %d; document.getElementById('limits').requestSubmit()`, megabytes))
-		b.await("the button's answer", `/^The limits apply/.test(document.getElementById('told').textContent)`)
+		b.run(fmt.Sprintf(`document.getElementById('told').textContent = ''; location.hash = 'status'; document.querySelector('#set-max_up').value = %d; document.getElementById('limits').requestSubmit()`, megabytes))
+		b.await("the button's answer", `/^The setting is saved/.test(document.getElementById('told').textContent)`)
 		if took := time.Since(began); took > 20*time.Second {
 			t.Errorf("a button was answered after %s", took)
 		}

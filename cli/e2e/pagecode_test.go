@@ -24,13 +24,9 @@ func TestPageCorrectsACode(t *testing.T) {
 	writeRandom(t, photo, 1000, "photo")
 	_, offered := ann.sender(t, photo)
 	code := offered.text("code")
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
-	b.await("its folder and Ann", `document.querySelector('#get [name=dir]').value && document.getElementById('neighbors').textContent === '1'`)
-	b.run(`location.hash = 'transfers'`)
-	enter := func(code string) {
-		b.run(`document.querySelector('#receive [name=code]').value = ` + quoteJS(code) + `; document.querySelector('#receive button').click()`)
-	}
+	b.await("Ann", `document.getElementById('neighbors').textContent === '1'`)
 	number, words, _ := strings.Cut(code, "-")
 	var right int
 	if _, err := fmt.Sscan(number, &right); err != nil {
@@ -38,19 +34,21 @@ func TestPageCorrectsACode(t *testing.T) {
 	}
 	wrong := fmt.Sprintf("%04d", (right+1)%10000)
 	row := `document.querySelector('#received li')`
-	enter(wrong + "-" + words)
+	b.receive(number + "-" + strings.Split(words, "-")[0])
+	b.await("that half a code is not taken for a name", `/^This is not a code/.test(`+row+`?.querySelector('.bad')?.textContent)`)
+	b.receive(wrong + "-" + words)
 	b.await("the question", row+`?.querySelector('.warn').textContent === 'Nobody here has `+wrong+`. Is the number right?' && `+row+`.querySelector('button').textContent === 'Cancel'`)
 	b.shot("code-question")
 
 	// Now two words are swapped. The code must stay in the field, and the previous search must end.
 	first, others, _ := strings.Cut(words, "-")
 	swapped := number + "-" + others + "-" + first
-	enter(swapped)
+	b.receive(swapped)
 	b.await("what is wrong", row+`?.querySelector('.bad')?.textContent === 'The words don’t match. Check them: 2 tries left.' && document.querySelectorAll('#received li').length === 1`)
-	if left := b.text(`document.querySelector('#receive [name=code]').value`); left != swapped {
+	if left := b.text(`document.querySelector('#get [name=what]').value`); left != swapped {
 		t.Errorf("the field has %q, and can't be corrected", left)
 	}
-	enter(code)
+	b.receive(code)
 	b.await("the photo", `document.querySelector('#down h3')?.textContent === 'photo.jpg' && !`+row)
 	b.await("its end", `/saved as/.test(document.querySelector('#down .meta').textContent)`)
 	sameFile(t, photo, filepath.Join(folder, "photo.jpg"))

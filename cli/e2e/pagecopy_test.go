@@ -27,7 +27,7 @@ func TestPageCopiesManyFiles(t *testing.T) {
 	writeRandom(t, filepath.Join(from, "photos", "b\u202egpj.exe"), 100, "b") // refused because of the right-to-left mark
 	photos := filepath.Join(from, "photos")
 	here.serve(t, "daemon", "--folder", folder)
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
 	// hold delays all uploads except the first n until release is called.
 	hold := func(n int) {

@@ -24,7 +24,7 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	ann.serve(t, "daemon", "--alias", "Ann's laptop")
 	ann.must(t, "add", "--watch", photos)
 	here.serve(t, "daemon", "--folder", filepath.Join(here.dir, "p2pshare"))
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
 	row := `document.querySelector('#followed-list > li')`
 	shows := func(state, text string) {
@@ -38,11 +38,11 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	here.must(t, "add", trip)
 	ann.must(t, "get", "trip")
 	b.run(`location.hash = 'lan'`)
-	b.await("her copy", `document.querySelector('#lan-list [aria-label="Receive trip from Ann\'s laptop"]')`)
-	if b.text(`String(document.querySelector('#lan-list [aria-label="Keep up to date: trip"]'))`) != "null" {
+	b.await("her copy", `document.querySelector('#people-list [aria-label="Receive trip from Ann\'s laptop"]')`)
+	if b.text(`String(document.querySelector('#people-list [aria-label="Keep up to date: trip"]'))`) != "null" {
 		t.Error("the user could follow his own folder")
 	}
-	b.enter(`#lan-list [aria-label="Keep up to date: photos"]`)
+	b.enter(`#people-list [aria-label="Keep up to date: photos"]`)
 	shows("up to date", "shared by Ann's laptop · 3 files · 3.0 kB")
 	followed := filepath.Join(here.dir, "p2pshare", "photos (2)")
 	sameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
@@ -53,9 +53,9 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	shows("up to date", " · 4 files · 5.0 kB")
 	sameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))
 
-	b.run(`location.hash = 'find'; document.querySelector('#search input').value = 'photos'; document.getElementById('search').requestSubmit()`)
+	b.search("photos")
 	b.enter(`#found [aria-label="Keep up to date: photos"]`)
-	b.await("the same row", `!document.getElementById('transfers').hidden && document.querySelectorAll('#followed-list > li').length === 1`)
+	b.await("the same row", `!document.getElementById('followed').hidden && document.querySelectorAll('#followed-list > li').length === 1`)
 
 	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
 		if err := os.Remove(filepath.Join(photos, name)); err != nil {
@@ -71,7 +71,7 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	}
 	b.await("the focus to stay in the row", row+`.contains(document.activeElement)`)
 	b.enter(`#followed [aria-label="Stop: photos"]`)
-	b.await("an empty list", `document.getElementById('followed').hidden`)
+	b.await("an empty list", `document.querySelector('#followed .none')`)
 	sameFile(t, filepath.Join(photos, "d.jpg"), filepath.Join(followed, "d.jpg"))
 	if entries, err := os.ReadDir(filepath.Dir(mine)); err != nil || len(entries) != 1 {
 		t.Errorf("the user's own folder of that name has %v, %v", entries, err)

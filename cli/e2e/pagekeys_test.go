@@ -19,16 +19,16 @@ func TestPageByKeyboard(t *testing.T) {
 	link := sharer.must(t, "add", film).text("link")
 	folder := filepath.Join(here.dir, "folder")
 	here.serve(t, "daemon", "--folder", folder, "--peer", serving.addr(t))
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
 
 	// Share a file with the file dialog.
 	chosen := filepath.Join(here.dir, "chosen.txt")
 	writeRandom(t, chosen, 1000, "chosen")
 	b.must("Page.setInterceptFileChooserDialog", event{"enabled": true}, nil)
-	b.tabTo("#choose-files")
+	b.tabTo("#choose-share-files")
 	b.press("Enter")
-	b.chooseFiles("#files", chosen)
+	b.chooseFiles("#share-files", chosen)
 	b.await("what was chosen", `document.querySelector('#shares-list h3')?.textContent === 'chosen.txt'`)
 
 	// Cancel after the file was copied, while it is being read.
@@ -38,9 +38,9 @@ func TestPageByKeyboard(t *testing.T) {
 		window.reading = true
 		o.signal?.addEventListener('abort', () => { window.fetch = real; fail(o.signal.reason) })
 	}) }`)
-	b.tabTo("#choose-files")
+	b.tabTo("#choose-share-files")
 	b.press("Enter")
-	b.chooseFiles("#files", secret)
+	b.chooseFiles("#share-files", secret)
 	b.await("it to be read", `window.reading`)
 	b.tabTo(`[aria-label="Cancel secret.txt"]`)
 	b.press("Enter")
@@ -49,10 +49,8 @@ func TestPageByKeyboard(t *testing.T) {
 	// Share a file in place.
 	placed := filepath.Join(here.dir, "placed.txt")
 	writeRandom(t, placed, 2000, "placed")
-	b.enter("#shares summary")
-	b.tabTo("#share-path input")
-	b.typeText(placed)
-	b.press("Enter")
+	b.enter("#choose-share-folder")
+	b.typePath(placed)
 	b.await("what was shared in place", `document.querySelectorAll('#shares-list li').length === 2`)
 
 	// Open the dialog with its link, which must keep the focus and return it when closed.
@@ -80,9 +78,7 @@ func TestPageByKeyboard(t *testing.T) {
 	}
 
 	// Download and cancel; download again, pause and resume.
-	b.tabTo(`nav a[href="#transfers"]`)
-	b.press("Enter")
-	b.await("the section", `document.activeElement.id === 'transfers-h'`)
+	b.section("send")
 	get := func() {
 		b.tabTo("#get input[name=what]")
 		b.typeText(link)
@@ -92,7 +88,8 @@ func TestPageByKeyboard(t *testing.T) {
 	get()
 	b.tabTo(`#down [aria-label^="Cancel"]`)
 	b.press("Enter")
-	b.await("it to be gone", `document.querySelector('#down .none')`)
+	b.confirm()
+	b.await("it to be gone", `!document.querySelector('#down li')`)
 	if r := here.runPlain(t, "transfers"); r.code != 0 || len(r.events) > 0 || exists(filepath.Join(folder, "film.mkv")) || exists(filepath.Join(folder, ".film.mkv.p2p-part")) {
 		t.Errorf("what was cancelled goes on, or has left something: %v", r.events)
 	}
@@ -107,17 +104,17 @@ func TestPageByKeyboard(t *testing.T) {
 	sameFile(t, film, filepath.Join(folder, "film.mkv"))
 	b.tabTo(`#down [aria-label^="Clear"]`)
 	b.press("Enter")
-	b.await("an empty list", `document.querySelector('#down .none')`)
+	b.await("an empty list", `!document.querySelector('#down li')`)
 
-	// Save a contact, and continue in the next section.
-	b.tabTo(`nav a[href="#names"]`)
-	b.press("Enter")
+	// Save a contact by its ID.
+	b.section("people")
+	b.enter("#people summary")
 	b.tabTo("#trust input[name=who]")
 	b.typeText(serving.id())
 	b.press("Tab")
 	b.typeText("ann")
 	b.press("Enter")
-	b.await("ann", `document.querySelector('#petnames h3')?.textContent === 'ann'`)
+	b.await("ann", `document.querySelector('#people-list h3 bdi')?.textContent === 'ann'`)
 	b.checkNoProblems()
 }
 

@@ -50,7 +50,7 @@ func TestPageStaysResponsive(t *testing.T) {
 		t.Fatalf("add: exit %d: %s", r.code, r.stderr)
 	}
 	serving := here.serve(t, "daemon", "--folder", here.dir)
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	var took float64
 	for i := range 3 { // the fastest of three counts, because the machine may be busy with other tests
 		if i > 0 {
@@ -93,8 +93,8 @@ func TestPageStaysResponsive(t *testing.T) {
 	began := time.Now()
 	addNeighbors(t, port, serving.id())
 	t.Logf("%d neighbors were told of within %s", manyNeighbors, time.Since(began).Round(time.Millisecond))
-	b.await("all neighbors", fmt.Sprintf(`document.getElementById('lan-n').textContent === '%d devices'`, manyNeighbors))
-	b.await("some of them", `document.querySelectorAll('#lan-list > li').length === 30`)
+	b.await("all neighbors", fmt.Sprintf(`document.getElementById('neighbors').ariaLabel === '%d devices'`, manyNeighbors))
+	b.await("some of them", `document.querySelectorAll('#people-list > li').length === 30`)
 	if err := b.eval(busy, &most); err != nil {
 		t.Fatal(err)
 	}

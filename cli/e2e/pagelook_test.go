@@ -7,12 +7,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
-// screenshots makes the tests of the web interface write the screenshots for the README. everyLook writes a
+// screenshots makes the tests of the web interface write the screenshots for the manual. everyLook writes a
 // screenshot of each view in each look:
 //
-//	go test ./cli/e2e -run 'TestPageInChromium|TestNamesByKeyboard|TestSendOnThePage' -args -screenshots $PWD/cli/web/screenshots
+//	TESTS=soak go test ./cli/e2e -run TestTasksByWhatIsOnTheScreen/en/one -args -screenshots $PWD/cli/web/screenshots
 var (
 	screenshots = flag.String("screenshots", "", "write screenshots of the page into this directory")
 	everyLook   = flag.Bool("every-look", false, "with -screenshots: both colour schemes in all sizes")
@@ -23,40 +25,47 @@ type appearance struct {
 	width, height int
 	phone         bool
 	scheme        string
-	shown         bool
 }
 
-// appearances lists the window sizes and color schemes. The README shows the first two.
+// appearances lists the window sizes and color schemes. The long set checks the first three, which have each size and each
+// scheme.
 var appearances = []appearance{
-	{"desktop", 1200, 800, false, "light", true},
-	{"phone", 390, 844, true, "dark", true},
-	{"desktop-dark", 1200, 800, false, "dark", false},
-	{"phone-light", 390, 844, true, "light", false},
-	{"narrow", 320, 640, true, "light", false}, // WCAG 2.2, 1.4.10: no scrolling in two directions
+	{"desktop", 1280, 720, false, "light"},
+	{"phone", 390, 844, true, "dark"},
+	narrow,
+	{"desktop-dark", 1280, 720, false, "dark"},
+	{"phone-light", 390, 844, true, "light"},
 }
 
-// screenshotViews lists the views for which there are screenshots.
-var screenshotViews = []string{"share", "link", "send", "get", "search", "network", "names", "group", "status"}
+var narrow = appearance{"narrow", 320, 640, true, "light"} // WCAG 2.2, 1.4.10: no scrolling in two directions
 
 // shot checks the page in each of looks, and then restores the desktop look.
 func (b *browser) shot(name string) {
 	b.t.Helper()
 	b.must("Page.bringToFront", nil, nil) // tabs in the background are not drawn
 	b.run(`for (const e of document.querySelectorAll('#told')) e.textContent = ''`)
-	for _, l := range appearances {
+	for _, l := range appearances[:testset.Count(3, 3, len(appearances))] {
 		b.checkLook(name, l)
-		if *screenshots != "" && (l.shown && slices.Contains(screenshotViews, name) || *everyLook) {
-			if err := os.WriteFile(filepath.Join(*screenshots, name+"-"+l.name+".png"), b.screenshot(), 0o644); err != nil {
-				b.t.Fatal(err)
-			}
+		if *everyLook {
+			b.saveScreenshot(name + "-" + l.name)
 		}
 	}
 	if nameless := b.elementsWithoutName(); len(nameless) > 0 {
 		b.t.Errorf("%s: a screen reader has no name for %v", name, nameless)
 	}
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	if found := b.axe(); found != "" {
 		b.t.Errorf("%s: axe-core finds:\n%s", name, found)
+	}
+}
+
+func (b *browser) saveScreenshot(name string) {
+	b.t.Helper()
+	if *screenshots == "" {
+		return
+	}
+	if err := os.WriteFile(filepath.Join(*screenshots, name+".png"), b.screenshot(), 0o644); err != nil {
+		b.t.Fatal(err)
 	}
 }
 
@@ -87,7 +96,9 @@ func (b *browser) axe() (found string) {
 	if b.text(`String(!!document.querySelector('#dialog, #main'))`) != "true" {
 		return ""
 	}
-	b.run(string(script))
+	if b.text(`typeof axe`) == "undefined" {
+		b.run(string(script))
+	}
 	return b.text(`axe.run(document, { resultTypes: ['violations'] }).then(({ violations, passes }) => passes.length ?
 		violations.map(v => v.id + ': ' + v.nodes.slice(0, 3).map(n => n.html.slice(0, 150)).join('; ')).join('\n') : 'nothing was looked at')`)
 }
@@ -106,10 +117,10 @@ const wide = seen.filter(e => !e.closest('svg, nav') && e.getBoundingClientRect(
 return brief(wide.map(e => ({ e }))) + (document.documentElement.scrollWidth > innerWidth ? 'the page scrolls sideways' : '') +
 	(innerWidth >= 390 && [...document.querySelectorAll('nav')].some(e => e.scrollWidth > e.clientWidth) ? 'the sections do not fit' : '')`},
 
-	// The elements to press; for a checkbox with a label, this is the label.
+	// The elements to press; for a checkbox or radio button, this is the label.
 	{"too small to press", `
 const least = phone ? 40 : 34
-return brief(seen.filter(e => e.matches('button, a, input:not([type=file], [type=checkbox]), select, summary, label:has([type=checkbox])'))
+return brief(seen.filter(e => e.matches('button, a, input:not([type=file], [type=checkbox], [type=radio]), select, summary, label:has([type=checkbox], [type=radio])'))
 	.map(e => ({ e, r: e.getBoundingClientRect() })).filter(x => x.r.height < least || x.r.width < least)
 	.map(x => ({ e: x.e, why: x.r.width + ' by ' + x.r.height })))`},
 

@@ -1,21 +1,11 @@
 package e2e
 
-import (
-	"strings"
-	"testing"
+import "strings"
 
-	"github.com/p2pshare/p2pshare/node/testset"
-)
-
-// The keys of a real daemon must lead to French texts, and times must follow the browser's region.
-func TestMessagesOfTheAPIInFrench(t *testing.T) {
-	t.Parallel()
-	testset.Long(t, "takes a browser and some seconds")
-	b := startBrowser(t)
-	here := newPeer(t, loopback...)
-	here.serve(t, "daemon", "--folder", here.dir)
-	agent := b.text(`navigator.userAgent`)
-	openPage(t, b, here)
+// checkMessagesInFrench checks that the keys of a real daemon lead to French texts, and that times follow the browser's
+// region.
+func (b *browser) checkMessagesInFrench(agent string) {
+	t := b.t
 	speak := func(accept, lang string) {
 		b.must("Emulation.setUserAgentOverride", event{"userAgent": agent, "acceptLanguage": accept}, nil)
 		b.run(`document.documentElement.lang = ''`)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -23,10 +24,10 @@ func (b *browser) confirm() {
 	b.enter("dialog button[value=yes]")
 }
 
-// section opens a section with the keyboard.
+// section opens a place with the keyboard.
 func (b *browser) section(name string) {
 	b.t.Helper()
-	b.enter(`nav a[href="#` + name + `"]`)
+	b.enter(`#bar a[href="#` + name + `"]`)
 	b.await(name, `document.activeElement.id === '`+name+`-h'`)
 }
 
@@ -47,13 +48,22 @@ func TestNamesByKeyboard(t *testing.T) {
 	annServes, bobServes := publish(ann, "Ann", 2000), publish(bob, "Bob", 3000)
 	bobID, folder := bobServes.id(), filepath.Join(here.dir, "folder")
 	here.serve(t, "daemon", "--folder", folder, "--peer", annServes.addr(t), "--peer", bobServes.addr(t))
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
-	b.section("lan")
-	b.await("both", `document.querySelectorAll('#lan-list .inner li').length === 2`)
+	b.section("people")
+	b.await("both", `document.querySelectorAll('#people-list .inner li').length === 2`)
+
+	writeRandom(t, filepath.Join(ann.dir, "papers", "a.txt"), 1000, "a")
+	ann.must(t, "add", filepath.Join(ann.dir, "papers"))
+	b.enter(`[aria-label="Look inside papers"]`)
+	b.await("what is inside", `document.querySelector('dialog[open] .inner bdi')?.textContent === 'a.txt'`)
+	b.press("Escape")
+	if b.text(`String(document.querySelector('[aria-label="Keep up to date: papers"]').hidden)`) != "true" {
+		t.Error("a folder that never changes can be kept up to date")
+	}
 
 	// Choose one of two files.
-	b.section("transfers")
+	b.section("send")
 	b.tabTo("#get input[name=what]")
 	b.typeText("report.pdf")
 	b.press("Enter")
@@ -63,38 +73,38 @@ func TestNamesByKeyboard(t *testing.T) {
 	b.await("the chosen one", `/saved as/.test(document.querySelector('#down .meta').textContent)`)
 	sameFile(t, filepath.Join(bob.dir, "report.pdf"), filepath.Join(folder, "report.pdf"))
 
-	b.section("names")
+	b.section("people")
+	b.enter("#people summary")
 	b.await("the choice", `document.querySelector('#choices h3')?.textContent === 'report.pdf'`)
 	b.enter(`[aria-label="Forget report.pdf"]`)
 	b.confirm()
 	b.await("no choice", `document.querySelector('#choices .none')`)
 
 	// Save and block a neighbor.
-	b.section("lan")
 	b.enter(`[aria-label="Save as contact: Ann"]`)
 	b.await("the question", `document.activeElement.matches('dialog[open] input')`)
 	b.typeText("ann")
 	b.press("Enter")
-	b.await("her name", `[...document.querySelectorAll('#lan-list h3')].some(e => e.textContent === 'ann')`)
+	b.await("her name", `[...document.querySelectorAll('#people-list h3 bdi')].some(e => e.textContent === 'ann')`)
 	b.enter(`[aria-label="Block Bob"]`)
 	b.confirm()
-	b.await("that he is blocked", `/^blocked$/.test(document.querySelector('#lan-list li:has([aria-label="Unblock Bob"]) .meta')?.textContent)`)
+	b.await("that he is blocked", `document.querySelector('#blocks [aria-label="Unblock Bob"]') && document.querySelectorAll('#people-list > li').length === 1`)
 	b.section("send")
 	b.await("only her to send to", `document.querySelectorAll('#devices li').length === 1 && /ann/.test(document.querySelector('#devices li').textContent)`)
-	b.section("names")
-	b.await("both in the book", `document.querySelector('#petnames h3')?.textContent === 'ann' && document.querySelector('#blocks h3')?.textContent === '`+bobID+`'`)
+	b.section("people")
+	b.await("both in the book", `document.querySelector('#people-list h3')?.textContent === 'anncontact' && document.querySelector('#blocks .meta')?.textContent.includes('`+bobID[len(bobID)-8:]+`')`)
 	b.shot("names")
 	b.enter(`#blocks [aria-label^="Unblock"]`)
-	b.await("nothing blocked", `document.querySelector('#blocks .none')`)
+	b.await("nothing blocked", `document.getElementById('blocked').hidden`)
 	b.enter(`[aria-label="Remove ann"]`)
 	b.confirm()
-	b.await("nobody trusted", `document.querySelector('#petnames .none')`)
+	b.await("nobody trusted", `document.querySelector('[aria-label="Save as contact: Ann"]')`)
 
 	// Block a file that was found.
-	b.section("find")
-	b.tabTo("#search input")
+	b.section("send")
+	b.tabTo("#get [name=what]")
 	b.typeText("report")
-	b.press("Enter")
+	b.enter("#search")
 	b.await("what is found", `document.querySelector('#found [aria-label="Details of report.pdf"]')`)
 	b.enter(`#found [aria-label="Details of report.pdf"]`)
 	b.await("the details", `document.querySelector('dialog[open] .mono')`)
@@ -103,8 +113,8 @@ func TestNamesByKeyboard(t *testing.T) {
 	b.run(`[...document.querySelectorAll('dialog button')].find(e => e.textContent === 'Block this file').id = 'block-it'`)
 	b.enter("#block-it")
 	b.confirm()
-	b.section("names")
-	b.await("the content", `document.querySelector('#blocks h3')?.textContent === '`+id+`'`)
+	b.section("people")
+	b.await("the content", `document.querySelector('#blocks li')?.textContent.includes('`+id+`')`)
 	b.checkNoProblems()
 }
 
@@ -124,7 +134,7 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 		t.Fatal(err)
 	}
 	here.serve(t, "daemon", "--folder", filepath.Join(here.dir, "folder"))
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
 
 	// The first Tab must lead to the link that skips the navigation.
@@ -134,17 +144,10 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	b.await("the content", `document.activeElement.id === 'send-h'`)
 	b.run(`location.hash = 'shares'`)
 
-	b.enter("#shares summary")
-	b.tabTo("#share-path [name=path]")
-	b.typeText(placed)
-	b.tabTo("#share-path [name=watch]")
-	b.press(" ")
-	b.enter("#share-path button")
+	b.enter("#choose-share-folder")
+	b.typePath(placed)
 	b.await("what is watched", `document.querySelector('#shares-list .tag')?.textContent === 'kept up to date'`)
 
-	b.enter(`[aria-label="Look inside papers"]`)
-	b.await("what is inside", `document.querySelector('dialog[open] .inner bdi')?.textContent === 'a.txt'`)
-	b.press("Escape")
 	b.enter(`[aria-label="Link to papers"]`)
 	b.await("the dialog", `document.querySelector('dialog[open] summary')`)
 	b.enter("dialog summary")
@@ -154,15 +157,16 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	b.await("the link", `document.querySelector('dialog [aria-label="Link for a browser"]')`)
 	b.press("Escape")
 	b.enter(`[aria-label="Close the open link to papers"]`)
-	b.await("no link", `!document.querySelector('[aria-label="Close the open link to papers"]').checkVisibility()`)
+	b.await("no link", `!document.querySelector('[aria-label="Close the open link to papers"]')`)
 
-	b.section("groups")
+	b.enter(`#tabs a[href="#groups"]`)
 	b.tabTo("#groups-list [name=group]")
 	b.typeText("office")
 	b.press("Enter")
 	b.await("the recovery key", `document.querySelector('dialog[open] .mono')`)
 	b.press("Escape")
 	b.await("the names of shares to choose from", `document.querySelector('#groups-list [name=what]').list.options[0]?.value === 'papers'`)
+	b.enter("#groups-list summary")
 	b.tabTo("#groups-list [name=what]")
 	b.typeText("papers")
 	b.press("Enter")
@@ -175,23 +179,28 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	b.confirm()
 	b.await("no pins", `document.querySelector('#groups-list .none')?.textContent === 'The group keeps no copies yet.'`)
 
-	b.section("status")
-	b.tabTo("#limits [name=up]")
+	b.section("settings")
+	b.tabTo("#set-max_up")
 	b.typeText("2")
 	b.press("Enter")
-	b.await("that it is set", `/limits apply/.test(document.getElementById('told').textContent)`)
+	b.await("that it is set", `document.getElementById('told').textContent === 'The setting is saved'`)
 	if limits := here.runPlain(t, "limits").events; len(limits) != 1 || limits[0].number("max_up") != 2e6 {
 		t.Errorf("the page has set %v", limits)
 	}
-	b.tabTo("#ipfs [name=on]")
+	b.tabTo("#set-ipfs")
 	b.press(" ")
-	b.await("that it is used at once", `/from anywhere now/.test(document.getElementById('told').textContent)`)
-	if text, err := os.ReadFile(config); err != nil || string(text) != "ipfs = true\n"+nobody {
+	b.await("that it is used at once", `!document.querySelector('#set-ipfs[aria-busy]') && document.getElementById('set-ipfs').checked`)
+	if on := here.runPlain(t, "status").events[0]["ipfs"]; on != true {
+		t.Errorf("the peer reports ipfs: %v", on)
+	}
+	if text, err := os.ReadFile(config); err != nil || !strings.Contains(string(text), "ipfs = true\n") || !strings.Contains(string(text), nobody) {
 		t.Errorf("the page has written %q (%v)", text, err)
 	}
+	b.await("why the folder can't be changed", `document.getElementById('set-folder').disabled && /--folder/.test(document.querySelector('.lock').textContent)`)
+	b.enter("#technical summary")
 	b.enter("#examine")
 	b.await("findings", `document.querySelector('#findings .tag')`)
-	b.await("the result", `(document.querySelector('#findings li').textContent === 'Everything works. No problem was found.') === !document.querySelector('#findings .tag.bad')`)
+	b.await("the result", `(document.querySelector('#findings li').textContent === 'The checks found no fault in p2pshare.') === !document.querySelector('#findings .tag.bad')`)
 	b.shot("health")
 	b.enter("#logout")
 	b.await("the page without a session", `document.querySelector('#what')`)

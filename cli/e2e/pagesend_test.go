@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -42,7 +41,7 @@ func TestSendOnThePage(t *testing.T) {
 	folder := filepath.Join(bob.dir, "p2pshare")
 	ann.serve(t, "daemon", "--alias", "Ann's laptop", "--folder", filepath.Join(ann.dir, "p2pshare"))
 	serving := bob.serve(t, "daemon", "--alias", "Bob's laptop", "--folder", folder)
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	origin := openPage(t, b, ann)
 	hers := `document.querySelector('#offers > li:first-child')`
 	twin, his := b.newTab(origin+"/#send"), b.newTab(bob.runPlain(t, "ui", "--no-browser").events[0].text("url"))
@@ -57,13 +56,14 @@ func TestSendOnThePage(t *testing.T) {
 	b.await("what was dropped", `document.querySelectorAll('#chosen li').length === 2`)
 	b.run(`document.getElementById('send-text').value = 'See you <b>there</b>'; document.getElementById('send-code').click()`)
 	b.await("the code", `/^\d{4}(-[a-z]+){3}$/.test(`+hers+`?.querySelector('.code')?.textContent)`)
-	b.await("the picture", hers+`.querySelector('img.qr')?.naturalWidth > 0`)
+	b.await("where it works", hers+`.querySelector('.give [role=status]').textContent`)
 	b.shot("send")
 	code := strings.ToUpper(strings.ReplaceAll(b.text(hers+`.querySelector('.code').textContent`), "-", " "))
+	b.run(hers + `.querySelector('.give .plain').click()`)
+	b.await("the picture", hers+`.querySelector('img.qr')?.naturalWidth > 0`)
 	b.in(his, func() {
-		b.await("his page", `document.querySelector('#line.on') && document.getElementById('get').dir.value`)
-		b.run(`location.hash = 'transfers'`)
-		b.run(`document.querySelector('#receive input').value = ` + quoteJS(code) + `; document.getElementById('receive').requestSubmit()`)
+		b.await("his page", `document.querySelector('#line.on')`)
+		b.receive(code)
 		b.await("the end", `/saved in/.test(document.querySelector('#down .meta')?.textContent)`)
 		b.await("the text", `document.querySelector('#inbox .text-box')?.textContent === 'See you <b>there</b>'`)
 		b.run(`document.querySelector('#inbox-list button[aria-label^="Dismiss"]').click()`)
@@ -79,23 +79,34 @@ func TestSendOnThePage(t *testing.T) {
 	notes := filepath.Join(ann.dir, "notes.txt")
 	writeRandom(t, notes, 2000, "notes")
 	b.await("his device", `document.querySelector('#devices button')`)
-	b.run(`document.querySelector('#send-path input').value = ` + quoteJS(notes) + `; document.getElementById('send-path').requestSubmit()
-		document.querySelector('#devices button').click()`)
+	b.must("Page.bringToFront", nil, nil)
+	b.run(`document.getElementById('choose-send-folder').click()`)
+	b.typePath(notes)
+	b.await("what was chosen", `document.querySelector('#chosen li')`)
+	b.run(`document.querySelector('#devices button').click()`)
 	b.in(his, func() {
-		// Receive from a browser without p2pshare.
-		b.run(`document.getElementById('guests').click()`)
-		b.await("the link for guests", `/^http:.*#/.test(document.querySelector('dialog [aria-label="Link for a browser"]')?.value)`)
-		address, code, _ := strings.Cut(b.text(`document.querySelector('dialog [aria-label="Link for a browser"]').value`), "#")
-		if code == "" || strings.Contains(address, "127.0.0.1") {
-			t.Errorf("guests get the link %s", address)
-		}
-		b.run(`document.getElementById('dialog').close()`)
 		b.await("the offer", `/^Ann's laptop sends you notes.txt$/.test(document.querySelector('#inbox-list p')?.textContent)`)
 		b.run(`document.querySelector('#inbox-list button.main').click()`)
 		b.await("no notice", `document.getElementById('inbox-list').hidden`)
 	})
 	b.await("the delivery", `/notes.txt/.test(`+hers+`.textContent) && /^Delivered/.test(`+hers+`.querySelector('[role=status]').textContent)`)
 	sameFile(t, notes, filepath.Join(folder, "notes.txt"))
+
+	// The code in a link for files must also work in p2pshare.
+	b.in(his, func() {
+		b.run(`document.getElementById('ask').click()`)
+		b.await("the link and its picture", `/^http:..10\.77\.0\.1:.*#/.test(document.querySelector('#asked input')?.value) && document.querySelector('#asked img.qr').naturalWidth > 0`)
+		_, link, _ := strings.Cut(b.text(`document.querySelector('#asked input').value`), "#")
+		code, _, _ := strings.Cut(link, "/")
+		writeRandom(t, filepath.Join(ann.dir, "asked.jpg"), 300*kib, "asked")
+		ann.run(t, "send", "asked.jpg", "--to", code)
+		b.await("the file", `/saved as .*asked.jpg/.test(document.querySelector('#down .meta')?.textContent) && !document.querySelector('#asked li')`)
+		sameFile(t, filepath.Join(ann.dir, "asked.jpg"), filepath.Join(folder, "asked.jpg"))
+		b.run(`document.getElementById('ask').click()`)
+		b.await("another link", `document.querySelector('#asked button[aria-label^="Cancel the link"]')`)
+		b.run(`document.querySelector('#asked button[aria-label^="Cancel the link"]').click()`)
+		b.await("its end", `!document.querySelector('#asked li')`)
+	})
 
 	// Decline an offer of a stranger whose name and message contain HTML.
 	eve := lanPeer(t, ns, "--alias", "م <b>"+strings.Repeat("W", 55))
@@ -118,8 +129,8 @@ func TestSendOnThePage(t *testing.T) {
 	writeRandom(t, ticket, 3<<20, "ticket")
 	b.dropFiles(ticket)
 	b.await("what was dropped", `document.querySelectorAll('#chosen li').length === 1`)
-	b.run(`document.querySelector('#send-terms [name=receivers]').value = 3; document.getElementById('send-code').click()`)
-	b.await("the picture", hers+`.querySelector('img.qr')?.naturalWidth > 0`)
+	b.run(`document.querySelector('#send-terms [name=receivers]').value = 3; document.getElementById('send-link').click()`)
+	b.await("the picture", `/ticket/.test(`+hers+`?.textContent) && `+hers+`.querySelector('img.qr')?.naturalWidth > 0`)
 	link := b.text(`new URL(` + hers + `.querySelector('img.qr').src).searchParams.get('text')`)
 	downloads := t.TempDir()
 	b.must("Browser.setDownloadBehavior", event{"behavior": "allow", "downloadPath": downloads, "eventsEnabled": true}, nil)
@@ -128,12 +139,8 @@ func TestSendOnThePage(t *testing.T) {
 		b.shot("phone")
 		b.run(`document.querySelector('a.main').click()`)
 	})
-	select {
-	case <-b.saved:
-		sameFile(t, ticket, filepath.Join(downloads, "ticket.bin"))
-	case <-time.After(browserMax):
-		t.Error("the phone does not save the file")
-	}
+	b.awaitSaved()
+	sameFile(t, ticket, filepath.Join(downloads, "ticket.bin"))
 	b.await("the delivery", `/^Delivered to a browser at 10\.77\.0\.1 · Waiting for 2 people$/.test(`+hers+`.querySelector('[role=status]').textContent)`)
 
 	// The dialog with a share's link must begin with the QR code for phones.

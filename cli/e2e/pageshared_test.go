@@ -22,13 +22,9 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	ann.must(t, "add", talk)
 	ann.must(t, "add", plan)
 	here.serve(t, "daemon", "--folder", filepath.Join(here.dir, "p2pshare"), "--peer", serving.addr(t)) // a busy neighbor is not always found within a second
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
 	b.await("Ann", `document.getElementById('neighbors').textContent === '1'`)
-
-	b.run(`location.hash = 'status'`)
-	b.await("the state in a sentence", `document.getElementById('status-now').textContent === 'p2pshare is running. 1 other device is nearby.'`)
-	b.run(`location.hash = 'shares'`)
 
 	photo := filepath.Join(here.dir, "photo.jpg")
 	writeRandom(t, photo, 1000, "photo")
@@ -40,19 +36,27 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	b.run(`document.getElementById('dialog').close()`)
 
 	// A search with a typo must suggest the right name.
-	b.run(`location.hash = 'find'; document.querySelector('#search input').value = 'tlak.txt'; document.getElementById('search').requestSubmit()`)
+	b.search("tlak.txt")
 	b.await("the right name", `document.querySelector('#find-state button')?.textContent === 'talk.txt' ||
-		(document.getElementById('find-state').textContent === 'Nothing was found.' && document.getElementById('search').requestSubmit(), false)`) // Ann has a second to answer
+		(document.getElementById('find-state').textContent === 'Nothing was found.' && document.getElementById('search').click(), false)`) // Ann has a second to answer
 	b.run(`document.querySelector('#find-state button').click()`)
 	b.await("the file", `document.querySelector('#found [aria-label="Receive talk.txt"]')`)
 	b.run(`document.querySelector('#found [aria-label="Receive talk.txt"]').click()`)
-	stop := `document.querySelector('#down [aria-label="Stop sharing talk.txt"]')`
-	b.await("that others can download it", stop+`?.checkVisibility() && /^Others can now download this from you/.test(`+stop+`.parentElement.textContent)`)
+	box := `document.querySelector('#down label.check:not([hidden]) input')`
+	b.await("that others can download it", box+`?.checked && `+box+`.parentElement.textContent === 'Others can download this from you too'`)
 	b.shot("onward")
-	b.run(stop + `.click()`)
-	b.await("that they can't", `!`+stop+`.checkVisibility()`)
+	for _, shares := range []int{1, 2, 1} {
+		b.run(box + `.click()`)
+		b.await("the answer", `!`+box+`.ariaBusy`)
+		if r := here.runPlain(t, "ls"); len(r.events) != shares {
+			t.Fatalf("want %d shares, got %v", shares, r.events)
+		}
+	}
 
-	b.run(`document.querySelector('#get [name=passOn]').checked = false; document.querySelector('#get [name=what]').value = 'plan.txt'; document.getElementById('get').requestSubmit()`)
+	// The switch must also apply to the next download, even after a reload.
+	b.must("Page.reload", nil, nil)
+	b.await("the page again", `document.querySelector('#down-earlier li')`)
+	b.receive("plan.txt")
 	b.await("the plan", `/saved as/.test(document.querySelector('#down li:has([aria-label="Clear: plan.txt"]) .meta')?.textContent)`)
 	if r := here.runPlain(t, "ls"); len(r.events) != 1 || r.events[0].text("name") != "photo.jpg" {
 		t.Errorf("this is shared in the end: %v", r.events)

@@ -45,7 +45,7 @@ func TestPageShowsOddNames(t *testing.T) {
 			t.Fatalf("add %q: exit %d: %s", name, r.code, r.stderr)
 		}
 	}
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
 	shown := quoteJS(`a\u{200d}b\u{200d}c\u{3164}.txt`)
 	all := quoteJS(strings.Join(append([]string{"?"}, oddNames...), "\n"))
@@ -57,19 +57,19 @@ func TestPageShowsOddNames(t *testing.T) {
 	b.shot("odd-shares")
 
 	b.run(`location.hash = 'lan'`)
-	b.await("the neighbors", `document.querySelectorAll('#lan-list > li').length === 2`)
-	b.await("the first of its shares", `document.querySelectorAll('#lan-list .inner li').length === 5`)
-	b.run(`[...document.querySelectorAll('#lan-list button')].find(e => /^Show 4 more/.test(e.textContent)).click()`)
-	b.await("all names", same("#lan-list .inner bdi"))
-	if got := b.text(`[...document.querySelectorAll('#lan-list h3')].map(e => e.textContent).sort().join('\n')`); got != "refused\nم\\u{202e}gnp.exe <b>" {
+	b.await("the neighbors", `document.querySelectorAll('#people-list > li').length === 2`)
+	b.await("the first of its shares", `document.querySelectorAll('#people-list .inner li').length === 5`)
+	b.run(`[...document.querySelectorAll('#people-list button')].find(e => /^Show 4 more/.test(e.textContent)).click()`)
+	b.await("all names", same("#people-list .inner bdi"))
+	if got := b.text(`[...document.querySelectorAll('#people-list h3 bdi')].map(e => e.textContent).sort().join('\n')`); got != "refused\n\u2068م\\u{202e}gnp.exe <b>\u2069" {
 		t.Errorf("the neighbors call themselves\n%s", got)
 	}
 	b.isText()
 	b.shot("odd-network")
 
 	// The same applies to questions and messages.
-	b.run(`[...document.querySelectorAll('#lan-list button')].find(e => e.textContent === 'Block' && e.getAttribute('aria-label').includes('gnp')).click()`)
-	b.await("the question", `document.querySelector('dialog[open] h2')?.textContent === 'Block م\\u{202e}gnp.exe <b>?'`)
+	b.run(`[...document.querySelectorAll('#people-list button')].find(e => e.textContent === 'Block' && e.getAttribute('aria-label').includes('gnp')).click()`)
+	b.await("the question", `document.querySelector('dialog[open] h2')?.textContent === 'Block \u2068م\\u{202e}gnp.exe <b>\u2069?'`)
 	b.isText()
 	b.checkNoProblems()
 }
@@ -113,10 +113,10 @@ func TestLinkInChromium(t *testing.T) {
 // direction of the text next to it.
 func (b *browser) isText() {
 	b.t.Helper()
-	if got := b.text(`[...document.querySelectorAll('main :is(script, b:not(.folder), h1:not([id])), main img, dialog b, a[href^="javascript:"]')].map(e => e.outerHTML).join()`); got != "" {
+	if got := b.text(`[...document.querySelectorAll('main :is(script, b, h1:not([id])), main img, dialog b, a[href^="javascript:"]')].map(e => e.outerHTML).join()`); got != "" {
 		b.t.Errorf("hostile text became %s", got)
 	}
-	if got := b.text(`[...document.querySelectorAll('#shares-list h3, #lan-list h3')].filter(e => getComputedStyle(e).overflow !== 'clip').map(e => e.outerHTML).join()`); got != "" {
+	if got := b.text(`[...document.querySelectorAll('#shares-list h3, #people-list h3')].filter(e => getComputedStyle(e).overflow !== 'clip').map(e => e.outerHTML).join()`); got != "" {
 		b.t.Errorf("names can be drawn over others: %s", got)
 	}
 	if got := b.text(`[...document.querySelectorAll('main :is(h3, li, .text)')].filter(e => e.checkVisibility() && getComputedStyle(e).direction !== 'ltr').map(e => e.outerHTML).join()`); got != "" {

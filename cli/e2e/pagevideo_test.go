@@ -40,10 +40,10 @@ const drawFilm = `(async () => {
 })()`
 
 // makeFilm lets the browser draw a film, and writes it to a file.
-func makeFilm(t *testing.T, b *browser, path string) (size int64) {
+func makeFilm(t *testing.T, b *browser, path string, seconds int) (size int64) {
 	t.Helper()
 	var pictures []string
-	if err := b.eval(fmt.Sprintf(drawFilm, filmWidth, filmHeight, filmSeconds), &pictures); err != nil {
+	if err := b.eval(fmt.Sprintf(drawFilm, filmWidth, filmHeight, seconds), &pictures); err != nil {
 		t.Fatal(err)
 	}
 	var frames [][]byte
@@ -91,19 +91,19 @@ func TestFilmIsStreamed(t *testing.T) {
 	flags, _ := lanFlags(t)
 	here, ann := newPeer(t, flags...), newPeer(t, flags...)
 	film := filepath.Join(ann.dir, "film.webm")
-	size := makeFilm(t, b, film)
+	size := makeFilm(t, b, film, filmSeconds)
 	ann.serve(t, "daemon", "--max-up", fmt.Sprint(size/30))
 	ann.must(t, "add", film)
 	here.serve(t, "daemon", "--folder", here.dir)
-	b.screen(1200, 800, false, "light")
+	b.screen(1280, 720, false, "light")
 	openPage(t, b, here)
 	b.run(`location.hash = 'lan'`)
-	link := `document.querySelector('#lan-list [aria-label="Open film.webm in a new tab"]')`
+	link := `document.querySelector('#people-list [aria-label="Open film.webm in a new tab"]')`
 	b.await("the film", link)
 	b.must("Target.setDiscoverTargets", event{"discover": true}, nil)
 	b.run(link + `.click()`)
 	b.in(b.tab(b.text(link+`.href`)), func() {
-		b.screen(1200, 800, false, "light")
+		b.screen(1280, 720, false, "light")
 		b.await("the film's length", `document.querySelector('video')?.duration === `+fmt.Sprint(filmSeconds))
 		b.run(`document.querySelector('video').play()`)
 		b.await("the film to play", `document.querySelector('video').currentTime > 0.5`)

@@ -102,14 +102,14 @@ func (b *browser) checkErrorTexts() {
 }
 
 // The page's own texts must not mention commands either, except on the login page, which explains how to log
-// in.
+// in, and in the text that explains how to start p2pshare again.
 func TestPageTextsMentionNoCommands(t *testing.T) {
 	var english struct{ Web, Messages json.RawMessage }
 	if err := json.Unmarshal(language.File("en"), &english); err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(english.Web) + string(english.Messages)) {
-		if namesCommand.MatchString(line) {
+		if namesCommand.MatchString(line) && !strings.Contains(line, `"stopped":`) {
 			t.Errorf("en.json has %s", line)
 		}
 	}

@@ -94,8 +94,9 @@ const commandMax = 3 * time.Minute
 type peer struct {
 	home, dir string
 	flags     []string
-	netns     string // network namespace; empty for none
-	binary    string // program to run; empty for program
+	env       []string // variables that differ from those of the test
+	netns     string   // network namespace; empty for none
+	binary    string   // program to run; empty for program
 }
 
 // loopback contains the flags that restrict a peer to this machine.
@@ -111,6 +112,7 @@ func (p *peer) command(ctx context.Context, args ...string) *exec.Cmd {
 	c := commandIn(ctx, p.netns, slices.Concat([]string{cmp.Or(p.binary, program), "--home", p.home, "--json"}, args)...)
 	c.Dir = p.dir
 	c.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "P2PSHARE_") })
+	c.Env = append(c.Env, p.env...)
 	return c
 }
 

@@ -76,60 +76,6 @@ func settle(t *testing.T) func(name string) *peer {
 	}
 }
 
-// Two people in two homes use the web interface, and click only on what it shows. The photo must arrive at the first
-// attempt, within 10 s after the last click.
-func TestOneClickOnEachSideReachesOtherHomes(t *testing.T) {
-	testset.Long(t, "takes two browsers and some seconds")
-	settler := settle(t)
-	attempts := 0
-	testset.MeasuredWithin(t, 10*time.Second, "a photo from browser to browser", func() time.Duration {
-		attempts++
-		ann, bob := settler(fmt.Sprint("ann", attempts)), settler(fmt.Sprint("bob", attempts))
-		folder := filepath.Join(bob.dir, "p2pshare")
-		ann.serve(t, "daemon", "--folder", filepath.Join(ann.dir, "p2pshare"))
-		bob.serve(t, "daemon", "--folder", folder)
-		hers, his := startBrowserIn(t, ann.netns), startBrowserIn(t, bob.netns)
-		for b, p := range map[*browser]*peer{hers: ann, his: bob} {
-			b.screen(1200, 800, false, "light")
-			openPage(t, b, p)
-		}
-		photo := filepath.Join(ann.dir, "photo.jpg")
-		writeRandom(t, photo, 3*mib, "photo")
-		hers.run(`location.hash = 'send'`)
-		hers.dropFiles(photo)
-		hers.await("what was dropped", `document.querySelectorAll('#chosen li').length === 1`)
-		hers.run(`document.getElementById('send-code').click()`)
-		const offer = `document.querySelector('#offers > li:first-child')`
-		hers.await("where the code works", `/^It works on this network/.test(`+offer+`?.querySelector('.give [role=status]')?.textContent)`)
-		code := hers.text(offer + `.querySelector('.code').textContent`)
-		hers.shot("reach-send")
-		hers.click(offer, "Let people elsewhere get it")
-		hers.await("that it works elsewhere", offer+`.querySelector('.give [role=status]').textContent === 'It works everywhere.'`)
-
-		his.run(`location.hash = 'transfers'`)
-		his.await("his folder", `document.getElementById('get').dir.value`)
-		his.run(`document.querySelector('#receive input').value = ` + quoteJS(code) + `; document.getElementById('receive').requestSubmit()`)
-		his.await("the question", `/another network/.test(document.querySelector('#received').textContent)`)
-		his.shot("reach-receive")
-		his.click(`document.getElementById('received')`, "Search the internet")
-		last := time.Now()
-		his.await("the end", `/saved as/.test(document.querySelector('#down .meta')?.textContent)`)
-		took := time.Since(last)
-		sameFile(t, photo, filepath.Join(folder, "photo.jpg"))
-		hers.checkNoProblems()
-		his.checkNoProblems()
-		t.Logf("it takes %s", took)
-		return took
-	})
-}
-
-// click clicks on the button with this text in an element.
-func (b *browser) click(in, text string) {
-	b.t.Helper()
-	b.await(text, `[...`+in+`?.querySelectorAll('button') ?? []].some(b => b.textContent === `+quoteJS(text)+` && b.checkVisibility())`)
-	b.run(`[...` + in + `.querySelectorAll('button')].find(b => b.textContent === ` + quoteJS(text) + `).click()`)
-}
-
 // Two people in two homes behind ordinary routers type only what their screens show. The photo must arrive at the first
 // attempt, within 10 s after the last key.
 func TestPhotoGoesFromHomeToHome(t *testing.T) {

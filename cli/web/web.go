@@ -4,8 +4,9 @@
 //	index.html  the page for users with a session
 //	login.html  the page for everyone else: it exchanges the code in its URL for a session
 //	app.js      starts the other modules: api.js calls the control API, events.js receives
-//	            events, dom.js creates elements, text.js formats sizes and times, and each
-//	            section has a file of its own
+//	            events, dom.js creates elements, and text.js formats sizes and times
+//	places.js   switches between the four places. Begin reading them at send.js and receive.js,
+//	            sharing.js and groups.js, people.js, and settings.js
 //	lang.js     selects the language, and loads its texts, which are in cli/language
 //
 // Text from other peers may be hostile, so it is only inserted with textContent. The Content-Security-Policy

@@ -1,115 +1,90 @@
-// Starts the web interface, and switches between its sections.
+// Starts the web interface, and passes the events of the peer to the modules that show them.
 
-import { one, onEnd, all } from './api.js'
-import * as attention from './attention.js'
-import { $, alarm, elsewhere, setText, soon } from './dom.js'
-import { follow } from './events.js'
-import { t } from './lang.js'
-import * as files from './files.js'
-import * as followed from './followed.js'
-import { setAlias, setPetnames } from './text.js'
-import * as shares from './shares.js'
-import * as send from './send.js'
-import * as offers from './offers.js'
+import { onEnd } from './api.js'
+import * as answers from './answers.js'
 import * as asked from './asked.js'
-import * as inbox from './inbox.js'
-import * as library from './library.js'
-import * as receive from './receive.js'
-import * as transfers from './transfers.js'
+import { $, alarm, setText, soon } from './dom.js'
+import { follow } from './events.js'
+import * as files from './files.js'
 import * as find from './find.js'
-import * as lan from './lan.js'
+import * as followed from './followed.js'
+import * as groups from './groups.js'
+import { here, loadHere } from './here.js'
+import * as inbox from './inbox.js'
+import { t } from './lang.js'
+import * as library from './library.js'
 import * as links from './links.js'
 import * as names from './names.js'
-import * as groups from './groups.js'
+import * as offers from './offers.js'
+import * as people from './people.js'
+import * as places from './places.js'
+import * as receive from './receive.js'
+import * as send from './send.js'
+import * as settings from './settings.js'
+import * as shares from './shares.js'
+import * as sharing from './sharing.js'
 import * as status from './status.js'
-
-const sections = { shares, send, transfers, find, lan, names, groups, status }
-
-function current() {
-  const name = location.hash.slice(1)
-  return sections[name] ? name : 'send' // whoever drops a photo on the first page wants to give it to one person
-}
-
-// go shows the section in the URL. If the user navigated, it also moves the focus there.
-function go(moved) {
-  const name = current()
-  for (const link of document.querySelectorAll('nav a')) {
-    const here = link.getAttribute('href') === '#' + name
-    if (here) link.setAttribute('aria-current', 'page')
-    else link.removeAttribute('aria-current')
-  }
-  for (const other of Object.keys(sections)) $(other).hidden = other !== name
-  if (moved) {
-    scrollTo(0, 0)
-    $(name + '-h').focus({ preventScroll: true })
-  }
-  attention.show($(name + '-h').textContent)
-  sections[name].shown?.()
-}
+import * as transfers from './transfers.js'
 
 onEnd(() => location.replace('/'))
 
 async function start() {
   if (/^#[0-9a-f]{64}$/.test(location.hash)) history.replaceState(null, '', '/')
-  for (const part of [...Object.values(sections), links, inbox, receive, asked, files]) part.start?.()
-  send.onOffered(offers.made)
+  for (const part of [send, receive, find, transfers, asked, inbox, sharing, shares, links, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
+  names.onChange(drawPeople)
   files.startDrop(dropped => {
-    if (current() === 'shares') return shares.take(dropped)
-    location.hash = 'send'
+    if (places.isShown('shares')) return sharing.take(dropped)
+    places.go('send')
     return send.add(dropped)
   })
-  $('skip').addEventListener('click', event => { // its URL fragment would be taken for a section
-    event.preventDefault()
-    $(current() + '-h').focus()
+  places.start({
+    send: [library.shown, names.load],
+    shares: [library.shown, names.load],
+    groups: [library.shown, groups.shown],
+    people: [names.load, people.shown],
+    settings: [settings.shown, answers.shown, status.shown],
   })
-  addEventListener('hashchange', () => {
-    $('dialog').close() // the dialog belongs to the previous section, when the user goes back
-    go(true)
-  })
-  go(false)
+  await meetPeer() // rows need the names of contacts and the folder
   listen()
-  await meet()
 }
 
-// meet loads the name and the folder of the peer, which may change when the peer restarts.
-async function meet() {
-  const [now, book] = await Promise.all([one('status'), all('names')])
-  const folder = now.folder ?? ''
-  setPetnames(book)
-  setAlias(now.peer_id, now.alias)
-  setText($('alias'), now.alias ?? '')
-  if (elsewhere) for (const host of document.querySelectorAll('.host')) setText(host, now.alias || location.hostname)
-  for (const element of document.querySelectorAll('.folder')) setText(element, folder || t.noFolder)
-  for (const part of [...Object.values(sections), offers, inbox, receive, asked, links]) part.known?.({ folder, id: now.peer_id })
-}
+// meetPeer loads what may change when the peer restarts.
+const meetPeer = () => Promise.all([loadHere(), names.load()]).catch(alarm)
+
+const drawPeople = soon(() => {
+  people.draw()
+  send.drawDevices()
+  sharing.drawAudience()
+})
 
 let version // of the peer that served this page
 let stopped // timer; runs while the peer is unreachable
 
-function offline(is) {
+function showOffline(is) {
   document.body.classList.toggle('off', is)
   $('stopped').hidden = !is
+  if (is) scrollTo(0, 0)
 }
 
 function listen() {
-  const devices = soon(send.drawDevices)
   follow({
     line(on) {
       clearTimeout(stopped)
       if (on) {
         if (!$('stopped').hidden) $('alarm').textContent = '' // the message that the peer does not respond
-        offline(false)
-      } else stopped = setTimeout(() => offline(true), 1500) // don't report a short restart
+        showOffline(false)
+      } else if ($('stopped').hidden) stopped = setTimeout(() => showOffline(true), 1500) // don't report a short restart
       $('line').classList.toggle('on', on)
       setText($('line'), on ? t.running : t.notReached)
     },
     hello(now) {
-      followed.hello(now)
+      here.id = now.peer_id
       if (version && version !== now.version && !files.isBusy()) location.reload() // the new version also has a new web interface
-      if (version) meet().catch(alarm)
+      if (version) meetPeer().then(places.refresh)
       version ??= now.version
-      lan.clear()
+      people.clear()
+      drawPeople()
     },
     transfers(now) {
       transfers.update(now)
@@ -118,8 +93,8 @@ function listen() {
     },
     shares: library.changed,
     neighbor(now) {
-      lan.update(now)
-      devices()
+      people.update(now)
+      drawPeople()
     },
     groups: groups.update,
     pins: groups.pinsNow,
@@ -129,7 +104,10 @@ function listen() {
       offers.update(now)
       asked.update(now)
     },
-    inbox: inbox.update,
+    inbox(now) {
+      inbox.update(now)
+      transfers.updateOffers(now)
+    },
   })
 }
 

@@ -2,24 +2,33 @@
 
 import { post, remove } from './api.js'
 import { $, act, button, h, keyed, setText, tell } from './dom.js'
+import { here } from './here.js'
 import { t } from './lang.js'
 import { field, picture } from './links.js'
+import { makeRoom } from './now.js'
 import { clock, visible } from './text.js'
 import { said } from './words.js'
 
-let folder = ''
-export function known(now) { folder = now.folder }
+let asking = false // the user waits for a new link
+let before = new Set() // IDs of the links at that time
 
 export function start() {
   $('ask').addEventListener('click', act(async () => {
-    if (!folder) throw new Error(t.noFolderToSave)
-    await post('receive', { ask: true, dir: folder, detached: true }, line => line.event === 'warning' && tell(said(line)))
+    if (!here.folder) throw new Error(t.noFolderToSave)
+    makeRoom()
+    asking = true
+    before = new Set($('asked').rows?.keys())
+    await post('receive', { ask: true, dir: here.folder, detached: true }, line => line.event === 'warning' && tell(said(line)))
   }))
 }
 
 export function update({ offers }) {
   const open = offers.filter(o => o.receive && (o.state === 'waiting' || o.state === 'locked'))
   keyed($('asked'), open.toReversed(), o => o.id, makeRow)
+  const row = open.length && $('asked').firstElementChild
+  if (!asking || !row?.querySelector?.('input') || before.has(open.at(-1).id)) return
+  asking = false
+  row.scrollIntoView({ block: 'nearest' })
 }
 
 function makeRow(o) {
@@ -29,8 +38,9 @@ function makeRow(o) {
     await remove('offers', { id: o.id })
     tell(t.requestEnded)
   })
+  end.className = 'plain'
   return {
-    element: h('li', {}, h('div', { class: 'item' },
+    element: h('li', {}, h('div', { class: 'item short' },
       h('div', { class: 'text' }, h('p', { class: 'title' }, t.filesForYou), state), h('div', { class: 'acts' }, end)), give),
     update(now) {
       o = now
@@ -44,6 +54,6 @@ function makeRow(o) {
 }
 
 const show = link => [
-  h('div', {}, h('p', { class: 'quiet' }, t.sendHere, link.startsWith('http:') && ' ' + t.linkOnlyNearby), field(link, t.pageLink)),
-  h('figure', {}, picture(link, t.phoneQR)),
+  picture(link, t.phoneQR),
+  h('div', {}, h('p', {}, t.sendHere), field(link, t.pageLink), link.startsWith('http:') && h('p', { class: 'quiet' }, t.linkOnlyNearby)),
 ]

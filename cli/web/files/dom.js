@@ -41,6 +41,15 @@ export function setText(element, text) {
   if (element.textContent !== text) element.textContent = text
 }
 
+// setChildren gives an element these children, without false ones. Those that it has already keep the focus.
+export function setChildren(element, ...children) {
+  const wanted = children.filter(Boolean)
+  for (const child of [...element.children]) if (!wanted.includes(child)) child.remove()
+  wanted.forEach((child, i) => { if (element.children[i] !== child) element.insertBefore(child, element.children[i] ?? null) })
+}
+
+const firstControl = row => [...row?.querySelectorAll('a, button') ?? []].find(control => control.offsetParent)
+
 // keyed updates the children of a list to match items. make(item) creates a row, and
 // returns {element, update}. The row is kept as long as its key exists, so that it keeps
 // the focus and the selection.
@@ -51,7 +60,7 @@ export function keyed(list, items, key, make, none) {
     if (keys.has(k)) continue
     if (row.element.contains(document.activeElement)) {
       const next = row.element.nextElementSibling ?? row.element.previousElementSibling
-      const to = next?.querySelector('button') ?? (list.closest('section') ?? document.querySelector('main > section:not([hidden])')).querySelector('h1')
+      const to = firstControl(next) ?? document.querySelector('main > section:not([hidden]) h1')
       row.element.remove()
       to?.focus()
     } else row.element.remove()
@@ -79,7 +88,7 @@ export function pages(list, items, key, make, none, redraw, step = 100, total = 
       const last = list.lastElementChild
       list.shownMax += step
       redraw()
-      last?.nextElementSibling?.querySelector('a, button')?.focus()
+      firstControl(last?.nextElementSibling)?.focus()
     })
     list.after(h('p', { class: 'row center' }, list.more))
   }
@@ -87,10 +96,13 @@ export function pages(list, items, key, make, none, redraw, step = 100, total = 
   const left = total - list.shownMax
   list.more.parentElement.hidden = left <= 0
   if (left > 0) {
-    setText(list.more, t.showMore(Math.min(step, left), left))
+    setText(list.more, t.showMore(Math.min(step, left), left > step && left))
     list.more.setAttribute('aria-label', list.more.textContent + ', ' + (list.getAttribute('aria-label') ?? ''))
   }
 }
+
+// showFilter shows the field that filters a list only if the list is long, or is being filtered.
+export function showFilter(field, rows) { field.closest('label').hidden = rows < 8 && !field.value && document.activeElement !== field }
 
 // soon returns a function that combines all calls within ms milliseconds into one call of
 // f.
@@ -101,7 +113,9 @@ export function soon(f, ms = 60) {
 
 for (const id of ['told', 'alarm']) $(id).addEventListener('click', event => { event.target.textContent = '' })
 
-document.addEventListener('input', () => { $('alarm').textContent = '' }) // the user is correcting the error, and the message may cover the button
+function clearAlarm() { for (const element of document.querySelectorAll('#alarm, #dialog-alarm')) element.textContent = '' }
+
+document.addEventListener('input', clearAlarm) // the user is correcting the error
 
 let fading
 // tell shows a message, which screen readers also announce.
@@ -115,6 +129,12 @@ let calming
 // alarm shows an error of the API or of this page.
 export function alarm(error) {
   if (error.name === 'AbortError') return
+  if ($('dialog').open) { // it would cover the usual message
+    $('dialog-alarm').textContent = said(error)
+    $('dialog-alarm').scrollIntoView({ block: 'nearest' })
+    return
+  }
+  $('told').textContent = ''
   $('alarm').textContent = said(error)
   clearTimeout(calming)
   calming = setTimeout(() => { $('alarm').textContent = '' }, 12000)
@@ -128,7 +148,7 @@ export function act(work) {
     const button = event.submitter ?? event.currentTarget
     if (button.getAttribute('aria-busy')) return
     button.setAttribute('aria-busy', 'true')
-    $('alarm').textContent = '' // clear the error of an earlier attempt
+    clearAlarm() // of an earlier attempt
     try {
       await work(event)
     } catch (error) {
@@ -160,50 +180,36 @@ export function copier(text, copied, label = t.copy, said = label) {
   })
 }
 
-// opener returns a link that opens a file or directory in a new tab. If it is not on this
-// machine, the gateway downloads it at that moment.
-export function opener(id, name, label) {
-  const link = h('a', { class: 'button', target: '_blank', rel: 'noopener noreferrer' }, t.open)
-  open(link, id, name, label)
-  return link
-}
+let dialogEnded = () => {}
+$('dialog').addEventListener('close', () => { if (!$('dialog').open) dialogEnded() }) // otherwise it is a late event of an earlier dialog
 
-// open changes the target of an opener.
-export function open(link, id, name, label) {
-  link.href = '/b3/' + encodeURIComponent(id.replace(/^b3:/, '')) + (name ? '?filename=' + encodeURIComponent(name) : '')
-  link.setAttribute('aria-label', t.openInTab(label))
-}
-
-// elsewhere is true if the web interface is open on another machine than the peer.
-export const elsewhere = !/^(127\.|localhost$|\[::1\]$)/.test(location.hostname)
-
-// show opens the dialog, or replaces its content.
-export function show(title, ...children) {
+// openDialog opens the dialog, or replaces its content. Its promise resolves when that content is gone.
+export function openDialog(title, ...children) {
   const dialog = $('dialog')
-  dialog.replaceChildren(h('h2', { id: 'dialog-h', tabindex: -1, autofocus: true }, h('bdi', {}, title)), ...children.flat().filter(Boolean),
-    h('p', { class: 'end' }, h('button', { type: 'button', onclick: () => dialog.close() }, t.close)))
+  dialogEnded()
+  $('told').textContent = ''
+  dialog.replaceChildren(h('h2', { id: 'dialog-h', tabindex: -1, autofocus: true }, h('bdi', {}, title)),
+    h('p', { id: 'dialog-alarm', class: 'bad', role: 'alert' }), ...children.flat(2).filter(Boolean))
   if (dialog.open) $('dialog-h').focus()
   else dialog.showModal()
-  return dialog
+  return new Promise(resolve => { dialogEnded = resolve })
 }
 
-// ask shows a question in the dialog. It returns null if the user cancels, otherwise true,
-// or the entered value if there is a field.
-export function ask(title, text, yes, field, input = field && h('input', { name: 'answer', required: true, autocomplete: 'off' })) {
-  return new Promise(resolve => {
-    const dialog = $('dialog')
-    const form = h('form', { method: 'dialog', class: 'row', onsubmit: () => { dialog.returnValue = 'yes' } },
-      field && h('label', { class: 'grow' }, field, input),
-      h('button', { class: 'main', value: 'yes' }, yes),
-      h('button', { type: 'button', onclick: () => dialog.close('no') }, t.cancel))
-    dialog.returnValue = 'no'
-    dialog.replaceChildren(h('h2', { id: 'dialog-h' }, h('bdi', {}, title)), text && h('p', {}, text) || '', form)
-    const closed = () => {
-      if (dialog.open) return // late event of an earlier dialog
-      dialog.removeEventListener('close', closed)
-      resolve(dialog.returnValue === 'yes' ? input ? input.value : true : null)
-    }
-    dialog.addEventListener('close', closed)
-    if (!dialog.open) dialog.showModal()
-  })
+// show shows something in the dialog.
+export function show(title, ...children) {
+  openDialog(title, children, h('p', { class: 'end' }, h('button', { type: 'button', onclick: () => $('dialog').close() }, t.close)))
+}
+
+// ask shows a question with a text or with elements, and reports whether the user agreed. It then first
+// runs work. If that fails, the dialog stays open with the error.
+export async function ask(title, content, yes, work) {
+  let agreed = false
+  const form = h('form', { onsubmit: act(async () => {
+    await work?.()
+    agreed = true
+    if (form.isConnected) $('dialog').close()
+  }) }, typeof content === 'string' ? content && h('p', {}, content) : content,
+  h('p', { class: 'row end' }, h('button', { class: 'main', value: 'yes' }, yes), h('button', { type: 'button', onclick: () => $('dialog').close() }, t.cancel)))
+  await openDialog(title, form)
+  return agreed
 }

@@ -2,7 +2,8 @@
 // reveal only the content of a file, not its path.
 
 import { remove, upload } from './api.js'
-import { $, alarm, button, h, setText, tell } from './dom.js'
+import { $, act, alarm, button, h, setText, tell } from './dom.js'
+import { elsewhere } from './here.js'
 import { t } from './lang.js'
 import { size, visible } from './text.js'
 import { said } from './words.js'
@@ -10,12 +11,15 @@ import { said } from './words.js'
 // Dropped or chosen files are passed on as a function that returns them. It calls its
 // argument for each file, because reading a large folder takes a while.
 
-// chooser sets up two buttons, for files and for a folder, and calls take with the chosen
-// files.
-export function chooser(name, take) {
-  for (const kind of ['files', 'folder']) {
-    const input = $(name + kind)
-    $('choose-' + name + kind).addEventListener('click', () => input.click())
+// chooser sets up the buttons for choosing files and folders. It calls take with those that the browser
+// has chosen, and inPlace to let the user choose among those of the peer's computer. If the browser runs on
+// that computer, its folders need no copy.
+export function chooser(name, take, inPlace) {
+  $(`choose-${name}-there`).hidden = !elsewhere
+  $(`choose-${name}-${elsewhere ? 'there' : 'folder'}`).addEventListener('click', act(inPlace))
+  for (const kind of elsewhere ? ['files', 'folder'] : ['files']) {
+    const input = $(`${name}-${kind}`)
+    $(`choose-${name}-${kind}`).addEventListener('click', () => input.click())
     input.addEventListener('change', () => {
       const chosen = [...input.files].map(file => ({ file, path: file.webkitRelativePath || file.name }))
       input.value = ''

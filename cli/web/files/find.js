@@ -1,29 +1,44 @@
-// Section for searching by words.
+// Searches for files by the words in their names.
 
 import { list } from './api.js'
-import { $, act, button, h, opener, pages, setText, show, soon } from './dom.js'
+import { $, button, h, pages, setText, show, soon } from './dom.js'
 import { follower, publisherOf } from './followed.js'
+import { opener } from './here.js'
 import { t } from './lang.js'
+import * as names from './names.js'
+import { makeRoom } from './now.js'
 import { petname, size, span, visible, who } from './text.js'
 import { get } from './transfers.js'
 import { saidIn } from './words.js'
-import * as names from './names.js'
 
 let searching
 
-export function start() { $('search').addEventListener('submit', act(search)) }
+export function start() {
+  $('find-close').addEventListener('click', () => {
+    closeResults()
+    $('get').what.focus()
+  })
+}
 
-async function search(event) {
+export function closeResults() {
+  searching?.abort()
+  $('find').hidden = true
+}
+
+export async function searchFor(words) {
   searching?.abort()
   const mine = searching = new AbortController()
   const hits = new Map()
   const draw = () => pages($('found'), [...hits.values()], hit => hit.id, makeHit, '', draw, 50)
   const later = soon(draw)
   draw()
+  makeRoom()
+  $('find').hidden = false
+  $('find-h').focus()
   setText($('find-state'), t.searching)
   let ended
   try {
-    for await (const line of list('find', { q: event.target.elements.q.value }, mine.signal)) {
+    for await (const line of list('find', { q: words }, mine.signal)) {
       if (line.event === 'searched') {
         ended = line
         hits.clear() // the final list follows, best results first
@@ -38,18 +53,19 @@ async function search(event) {
       ? t.foundIn(hits.size, span(ended?.seconds ?? 0)) + (why ? t.maybeMore(why) : '')
       : t.nothingFound + (why ? t.maybeThere(why) : ''))
   } catch (error) {
-    setText($('find-state'), error.reason !== 'not_found' ? '' : t.nothingFound)
-    if (error.reason !== 'not_found') throw error
+    if (mine.signal.aborted) return
+    if (error.reason !== 'not_found') {
+      closeResults()
+      throw error
+    }
+    setText($('find-state'), t.nothingFound)
     if (error.similar) suggest(error.similar)
   }
 }
 
 // suggest offers similar names if nothing was found.
 function suggest(names) {
-  $('find-state').append(' ', t.didYouMean, ' ', ...names.flatMap(name => [button(visible(name), '', () => {
-    $('search').elements.q.value = name
-    $('search').requestSubmit()
-  }), ' ']))
+  $('find-state').append(' ', t.didYouMean, ' ', ...names.flatMap(name => [button(visible(name), '', () => searchFor($('get').what.value = name)), ' ']))
 }
 
 function makeHit(hit) {
@@ -61,14 +77,13 @@ function makeHit(hit) {
   return {
     element: h('li', {}, h('div', { class: 'item' },
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), mixed), meta),
-      h('div', { class: 'acts' }, opener(hit.id, hit.name, name),
-        button(t.details, t.detailsOf(name), () => details(hit, name)), follow,
-        button(t.receive, t.receiveThing(name), () => get({ what: hit.id, name: hit.name }))))),
+      h('div', { class: 'acts' }, button(t.receive, t.receiveThing(name), () => get({ what: hit.id, name: hit.name })), follow, opener(hit, name),
+        Object.assign(button(t.details, t.detailsOf(name), () => details(hit, name)), { className: 'plain' })))),
     update(now) {
       hit = now
       const warnings = [hit.mixed && t.mixes(hit.mixed), hit.like && t.looksLike(visible(hit.like))].filter(Boolean)
       mixed.hidden = !warnings.length
-      follow.hidden = hit.kind !== 'dir' || !publisher()
+      follow.hidden = hit.kind !== 'dir' || hit.watched === false || !publisher()
       setText(mixed, warnings.join(', '))
       setText(meta, [size(hit.size), hit.publishers?.length ? t.sharedBy(hit.publishers.slice(0, 2).map(who).join(', ')) : t.tiers[hit.tier] ?? '',
         hit.verified || hit.reachable ? t.canBeHad : t.noneAnswers].filter(Boolean).join(' · '))
@@ -80,7 +95,7 @@ function makeHit(hit) {
 // block them.
 function details(hit, name) {
   const publishers = (hit.publishers ?? []).map(p => h('li', { class: 'item' },
-    h('div', { class: 'text' }, who(p), h('p', { class: 'meta mono' }, p)),
+    h('div', { class: 'text' }, who(p)),
     h('div', { class: 'acts' }, petname(p) === undefined && button(t.saveAsContact, t.saveAsContactThing(who(p)), () => names.trust(p, who(p))),
       button(t.block, t.blockThing(who(p)), () => names.block(p, who(p))))))
   show(name, h('p', { class: 'mono' }, hit.id),

@@ -1,27 +1,24 @@
-// Folders of other devices and of groups that are kept up to date here. They are listed in
-// the section for transfers.
+// Folders of other devices and of groups that are kept up to date here.
 
 import { post, remove } from './api.js'
 import { $, button, h, keyed, setText, tell } from './dom.js'
+import { here, revealer } from './here.js'
 import { t } from './lang.js'
+import { go } from './places.js'
 import { among, clock, petname, size, visible, who } from './text.js'
 import { saidIn } from './words.js'
-
-let self // the ID of this device
-export function hello(now) { self = now.peer_id }
 
 // publisherOf returns the publisher whose version of a folder can be kept up to date here:
 // preferably a contact. It returns undefined for a folder of this device.
 export function publisherOf(publishers) {
-  return publishers.includes(self) ? undefined : publishers.find(p => petname(p) !== undefined) ?? publishers[0]
+  return publishers.includes(here.id) ? undefined : publishers.find(p => petname(p) !== undefined) ?? publishers[0]
 }
 
 let dirs = []
 
 export function update(now) {
   dirs = now.dirs
-  keyed($('followed-list'), dirs, dir => dir.dir, makeRow)
-  $('followed').hidden = !dirs.length
+  keyed($('followed-list'), dirs, dir => dir.dir, makeRow, t.nothingFollowed)
 }
 
 // has reports whether a directory of this computer is kept up to date.
@@ -33,15 +30,12 @@ const source = dir => dir.group ? '@' + dir.group : dir.publisher
 // publisher: a peer ID, or @ and the name of a group.
 export function follower(name, from) {
   return button(t.follow, t.onThing(t.follow, visible(name)), async () => {
-    if (!dirs.some(dir => dir.name === name && source(dir) === from())) {
-      const made = await post('follow', { what: from() + '/' + name, detached: true })
-      tell(t.receivingInto(visible(name), visible(made.dir)))
-    }
-    location.hash = 'transfers'
+    if (!dirs.some(dir => dir.name === name && source(dir) === from())) await post('follow', { what: from() + '/' + name, detached: true })
+    go('followed')
   })
 }
 
-const looks = { current: 'ok', asking: 'warn' }
+const looks = { current: 'ok', asking: 'warn', withdrawn: 'warn' }
 
 function makeRow(dir) {
   const name = visible(dir.name)
@@ -59,12 +53,12 @@ function makeRow(dir) {
   })
   return {
     element: h('li', {}, h('div', { class: 'item' },
-      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), state), bar, meta, problem), h('div', { class: 'acts' }, stop, allow))),
+      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), state), bar, meta, problem), h('div', { class: 'acts' }, revealer(() => dir.dir, name), stop, allow))),
     update(now) {
       dir = now
       const asks = dir.state === 'asking'
       const { done = 0, total } = dir
-      const shown = dir.state === 'current' && dir.problem ? 'waiting' : dir.state // its publisher has not confirmed that it is up to date
+      const shown = dir.problem_key === 'followed.withdrawn' ? 'withdrawn' : dir.state === 'current' && dir.problem ? 'waiting' : dir.state // its publisher has not confirmed that it is up to date
       setText(state, t.followStates[shown] ?? shown)
       state.className = 'tag ' + (looks[shown] ?? '')
       bar.hidden = !total

@@ -1,10 +1,14 @@
-// Section for groups: their members, pins, and the state of the copies.
+// Lists the groups: their members, pins, and the state of the copies.
 
 import { post, remove } from './api.js'
-import { $, act, ask, button, copier, h, keyed, opener, pages, setText, show, tell } from './dom.js'
+import { $, act, ask, button, copier, h, keyed, pages, setText, show, tell } from './dom.js'
 import { follower } from './followed.js'
-import { t } from './lang.js'
+import { opener } from './here.js'
+import { lang, t } from './lang.js'
+import { choosePin, pin } from './pins.js'
+import { isShown } from './places.js'
 import { ago, size, span, visible, who } from './text.js'
+import { get } from './transfers.js'
 import * as library from './library.js'
 import { saidIn } from './words.js'
 
@@ -22,18 +26,15 @@ export function start() {
 
 export function update(now) {
   groups = now.groups
-  if (!$('groups').hidden) drawGroups()
+  if (isShown('groups')) drawGroups()
 }
 
 export function pinsNow(now) {
   pinned.set(now.id, now)
-  if (!$('groups').hidden) drawGroups()
+  if (isShown('groups')) drawGroups()
 }
 
-export function shown() {
-  library.shown()
-  drawGroups()
-}
+export const shown = drawGroups
 
 function drawGroups() {
   keyed($('groups-list'), groups.length ? groups : [{ none: true, id: 'none' }], g => g.id, g => g.none ? makeNone() : makeGroup(g))
@@ -53,7 +54,7 @@ function makeNone() {
   }) }, h('label', { class: 'grow' }, t.orInvitation, h('input', { name: 'token', required: true, autocomplete: 'off', spellcheck: 'false' })),
     h('label', {}, t.calledHere, h('input', { name: 'as', autocomplete: 'off', placeholder: t.groupExample })),
     h('button', {}, t.join))
-  return { element: h('div', {}, h('p', {}, t.noGroupYet), form, join) }
+  return { element: h('div', { class: 'card' }, h('p', {}, t.noGroupYet), form, join) }
 }
 
 function makeGroup(g) {
@@ -62,17 +63,19 @@ function makeGroup(g) {
   const wrong = h('p', { class: 'bad' })
   const members = h('ul', { class: 'list', 'aria-label': t.membersOf(visible(g.group)) })
   const pins = h('ul', { class: 'list', 'aria-label': t.copiesOf(visible(g.group)) })
-  const form = h('form', { class: 'row', onsubmit: act(async event => {
+  const sealed = h('input', { type: 'checkbox', name: 'sealed', checked: true })
+  const choose = button(t.keepCopiesDots, '', () => choosePin(g.group, sealed.checked))
+  choose.className = 'main'
+  const byName = h('form', { class: 'row', onsubmit: act(async event => {
     const field = event.target.elements.what
-    const made = await pin(g, field.value.trim())
-    if (!made) return
-    tell(t.copiesKept(visible(field.value)) + (made.unverified ? t.unverifiedName(visible(made.unverified)) : ''))
-    field.value = ''
+    if (await pin({ what: field.value.trim(), group: g.group }, visible(field.value))) field.value = ''
   }) }, h('label', { class: 'grow' }, t.keepCopiesOf, h('input', { name: 'what', required: true, list: names.id, autocomplete: 'off', spellcheck: 'false' })),
-    h('button', { class: 'main' }, t.keepCopies))
+  h('button', {}, t.keepCopies))
+  const form = h('div', { class: 'card' }, h('div', { class: 'row' }, choose, h('label', { class: 'check' }, sealed, t.sealIt)),
+    h('details', {}, h('summary', {}, t.copiesByName), byName))
   const inviting = button(t.invite, t.inviteInto(visible(g.group)), () => invite(g))
   const more = h('p', { class: 'quiet' })
-  const draw = () => pages(pins, pinned.get(g.id)?.pins ?? [], p => [p.id, p.name, p.sealed?.name].join(' '), p => makePin(g, p),
+  const draw = () => pages(pins, pinned.get(g.id)?.pins ?? [], p => [p.id, p.name, p.sealed?.name].join(' '), p => makePin(() => g, p),
     pinned.has(g.id) ? t.noCopies : t.askingGroup, draw, 50)
   return {
     element: h('div', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, name, meta), h('div', { class: 'acts' }, inviting)),
@@ -85,7 +88,8 @@ function makeGroup(g) {
       setText(wrong, problems)
       wrong.hidden = !problems
       wrong.className = g.problem ? 'bad' : 'warn'
-      form.hidden = inviting.hidden = !!g.follows
+      form.hidden = !g.can_pin
+      inviting.hidden = !g.can_invite
       keyed(members, g.members, m => m.peer, makeMember)
       draw()
       const left = pinned.get(g.id)?.more
@@ -95,32 +99,23 @@ function makeGroup(g) {
   }
 }
 
-// pin pins a file. It asks for confirmation if the name already means another file in the
-// group.
-async function pin(g, what) {
-  try {
-    return await post('pins', { what, group: g.group })
-  } catch (error) {
-    if (error.kind !== 'pin_conflict') throw error
-    if (!await ask(t.replaceInGroup(visible(what), visible(g.group)), t.replaceInGroupMeans, t.replaceYes)) return null
-    return post('pins', { what, group: g.group, replace: true })
-  }
-}
-
 // invite creates an invitation and shows it to the user.
 async function invite(g) {
-  const select = h('select', { name: 'answer' }, Object.entries(t.roles).map(([role, text]) => h('option', { value: role }, text)))
-  const role = await ask(t.inviteInto('@' + visible(g.group)), '', t.makeInvitation, t.theyMay, select)
-  if (!role) return
-  const made = await post('groups/invite', { group: g.group, role, ttl_s: 86400 })
+  const roles = h('fieldset', {}, h('legend', {}, t.theyMay), Object.entries(t.roles).map(([value, text], i) =>
+    h('label', { class: 'check' }, h('input', { type: 'radio', name: 'role', value, checked: i === 0 }), text)))
+  if (!await ask(t.inviteInto('@' + visible(g.group)), roles, t.makeInvitation)) return
+  const made = await post('groups/invite', { group: g.group, role: roles.querySelector(':checked').value, ttl_s: 86400 })
   show(t.invitationInto(visible(g.group)), h('p', {}, t.invitationUse),
     h('p', { class: 'mono token' }, made.token),
     h('p', {}, copier(made.token, t.invitationCopied, t.copy, t.copyInvitation)))
 }
 
-// mayDo describes the roles of a member. It leaves out the role reader if there are others.
-const mayDo = roles => roles.filter(role => role !== 'reader' || roles.length === 1)
-  .map(role => role === 'admin' ? t.admin : t.roles[role] ?? role).join(', ')
+// describeRoles returns a sentence about what a member does.
+function describeRoles(m) {
+  const has = role => m.roles.split(',').includes(role)
+  const duties = [has('storage') && t.duties.storage, has('writer') && t.duties.writer, m.vote === 'voter' && t.duties.voter, has('admin') && t.duties.admin].filter(Boolean)
+  return duties.length ? t.memberDoes(new Intl.ListFormat(lang).format(duties)) : t.roles.reader
+}
 
 function makeMember(m) {
   const state = h('span', { class: 'tag' })
@@ -130,38 +125,45 @@ function makeMember(m) {
     update(m) {
       setText(state, m.up ? t.online : t.offline)
       state.className = m.up ? 'tag ok' : 'tag bad'
-      setText(meta, [mayDo(m.roles.split(',')), m.lag ? t.catchingUp : '', saidIn(m, 'waiting')].filter(Boolean).join(' · '))
+      setText(meta, [describeRoles(m), m.lag ? t.catchingUp : '', saidIn(m, 'waiting')].filter(Boolean).join(' · '))
     },
   }
 }
 
 const healths = { ok: 'ok', copying: '', degraded: 'warn', lost: 'bad', 'no room': 'warn' }
 
-function makePin(g, p) {
-  const title = visible(p.sealed?.name ?? p.name) || p.id.slice(0, 15)
+// makePin creates the row of a pin. group returns the present state of its group.
+function makePin(group, p) {
+  const g = group()
+  const secret = !!p.sealed || /^sealed-[a-z2-7]{26}$/.test(p.name)
+  const title = secret && !p.sealed ? t.sealedBy(who(p.by)) : visible(p.sealed?.name ?? p.name) || p.id.slice(0, 15)
   const mine = g.members.some(m => m.self && m.peer === p.by)
   const health = h('span', { class: 'tag' })
   const meta = h('p', { class: 'meta' })
   const bar = h('progress', { max: 1, 'aria-label': t.copiesOfThing(title) })
   const copies = h('ul', { class: 'copies', 'aria-label': t.copies })
   const inviting = button(t.invite, t.inviteForCopy(title), () => invite(g))
+  const unpin = button(t.stopCopies, t.stopCopiesOf(title), async () => {
+    if (!await ask(t.stopCopiesAsk(title), t.stopCopiesMeans, t.stopCopies)) return
+    await remove('pins', { what: p.name || p.id, literal: !!p.name, group: g.group })
+    tell(t.copiesStopped(title))
+  })
+  unpin.className = 'plain'
   return {
     element: h('li', {}, h('div', { class: 'item' },
       h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, title), health), bar, meta, copies),
-      h('div', { class: 'acts' }, inviting, !p.sealed && opener(p.id, p.name, title),
-        p.kind === 'dir' && p.name && !p.sealed && !mine && follower(p.name, () => '@' + g.group), !g.follows && button(t.stopCopies, t.stopCopiesOf(title), async () => {
-        if (!await ask(t.stopCopiesAsk(title), t.stopCopiesMeans, t.stopCopies)) return
-        await remove('pins', { what: p.name || p.id, literal: !!p.name, group: g.group })
-        tell(t.copiesStopped(title))
-      })))),
+      h('div', { class: 'acts' }, inviting,
+        p.sealed ? button(t.receive, t.receiveThing(title), () => get({ what: `@${g.group}/${p.sealed.name}`, name: p.sealed.name })) : !secret && opener(p, title),
+        p.kind === 'dir' && p.name && !secret && !mine && follower(p.name, () => '@' + g.group), unpin))),
     update(now) {
       p = now
       setText(health, t.health[p.lack === 'members' ? 'degraded' : p.health] ?? p.state)
       health.className = 'tag ' + (healths[p.health] ?? 'warn')
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total
-      setText(meta, [size(p.size), t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p)].filter(Boolean).join(' · '))
-      inviting.hidden = !p.lack || g.follows
+      setText(meta, [size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p)].filter(Boolean).join(' · '))
+      inviting.hidden = !p.lack || !group().can_invite
+      unpin.hidden = !group().can_pin
       const all = [...(p.copies ?? []).map(c => ({ ...c, there: true })), ...(p.absent ?? []).map(peer => ({ peer }))]
       keyed(copies, all, c => c.peer + ' ' + !!c.there, makeCopy)
     },

@@ -4,20 +4,17 @@
 import * as attention from './attention.js'
 import { post } from './api.js'
 import { $, alarm, button, copier, h, keyed, setText } from './dom.js'
+import { here } from './here.js'
 import { t } from './lang.js'
+import { makeRoom } from './now.js'
 import { title } from './offers.js'
+import { isShown } from './places.js'
 import { petname, setAlias, size, visible, visibleText, who } from './text.js'
 
-let folder = ''
 let offers = []
 let coming = [] // downloads
 
 export function start() { attention.offer($('notify')) }
-
-export function known(now) {
-  folder = now.folder
-  draw()
-}
 
 export function update(now) {
   offers = now.offers
@@ -35,7 +32,7 @@ export function moving({ transfers }) {
   if (offers.some(isComing)) draw()
 }
 
-const taken = new Set() // offers accepted in this tab, until the user dismisses their notice
+const taken = new Set() // offers accepted in this tab while it did not show the transfers, until the user dismisses their notice
 const isComing = o => taken.has(o.id) && o.state === 'accepted' && o.items?.length > 0
 const read = new Set() // messages without files that were accepted in this tab
 const ended = new Set() // messages in `read` whose offers were removed
@@ -63,13 +60,15 @@ function makeNotice(o) {
   const meta = h('p', { class: 'meta' })
   const bar = h('progress', { max: 1, 'aria-label': title(o, t.aMessage) })
   const take = more => async () => {
-    taken.add(o.id)
+    if (isShown('send')) makeRoom()
+    else taken.add(o.id)
     if (!o.items?.length) read.add(o.id)
     await post('inbox/accept', { id: o.id, ...more })
   }
   const accept = button(o.items?.length ? t.accept : t.gotIt, '', take())
   accept.classList.add('main')
   const always = button('', '', take({ always: true }))
+  always.className = 'plain'
   const decline = button('', '', async () => {
     if (!isComing(o)) await post('inbox/decline', { id: o.id })
     taken.delete(o.id)
@@ -77,18 +76,19 @@ function makeNotice(o) {
   })
   return {
     element: h('li', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta),
-      h('div', { class: 'acts' }, accept, always, decline)), o.text && messageBox(o.text)),
+      h('div', { class: 'acts' }, accept, decline, always)), o.text && messageBox(o.text)),
     update(now) {
       o = now
       const asks = o.state === 'waiting'
       const load = isComing(o) && coming.find(one => one.what === o.items[0].name || one.name?.startsWith(o.items[0].name))
       setText(from, who(o.from))
       setText(meta, isComing(o) ? t.receiving(load?.total ? Math.floor(100 * load.done / load.total) : 0)
-        : [o.items?.length ? size(o.size) + ' · ' + t.savedIn(folder) : '', petname(o.from) === undefined ? t.notAContact : ''].filter(Boolean).join(' · '))
+        : [o.items?.length ? size(o.size) + ' · ' + t.savedIn(here.folder) : '', petname(o.from) === undefined ? t.notAContact : ''].filter(Boolean).join(' · '))
       bar.hidden = !isComing(o)
       bar.value = load?.total ? load.done / load.total : 0
       accept.hidden = !asks
       always.hidden = !asks || !o.items?.length // a message is already complete
+      decline.hidden = asks && !o.items?.length // the user has read it already
       setText(always, t.acceptAlways(who(o.from)))
       setText(decline, asks ? t.decline : t.dismiss)
       accept.setAttribute('aria-label', (o.items?.length ? t.acceptThing : t.gotItFrom)(title(o, t.aMessage), who(o.from)))

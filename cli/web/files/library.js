@@ -1,8 +1,9 @@
-// The newest shares of this device, for the sections that show them. They are loaded when
-// such a section is open, and again after each change.
+// The newest shares of this device, for the views that show them. They are loaded when
+// such a view is open, and again after each change.
 
 import { list, one } from './api.js'
-import { $, alarm, soon } from './dom.js'
+import { alarm, soon } from './dom.js'
+import { isShown } from './places.js'
 
 const step = 500
 let most = step // number of shares to load
@@ -12,11 +13,11 @@ let loading
 let told = false // the first event arrives right after connecting; before that, don't load the list, because it would be loaded twice
 const readers = []
 
-// follow registers a function that is called after loading, while its section is open. It
+// follow registers a function that is called after loading, while its view is open. It
 // gets the shares, and also the total number and size if there are more shares.
-export function follow(section, draw) { readers.push({ section, draw }) }
+export function follow(view, draw) { readers.push({ view, draw }) }
 
-const open = () => readers.filter(reader => !$(reader.section).hidden)
+const open = () => readers.filter(reader => isShown(reader.view))
 
 // load loads the list, and cancels an earlier request.
 async function load() {

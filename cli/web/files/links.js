@@ -1,9 +1,11 @@
-// Links for people on the local network without p2pshare.
+// Links to shares: for people with p2pshare, and for browsers. The latter can also receive files.
 
 import { one, post, remove } from './api.js'
-import { $, act, button, copier, h, keyed, open, opener, setText, show as showDialog, tell } from './dom.js'
+import { $, act, button, copier, h, keyed, pages, setText, show as showDialog, tell } from './dom.js'
+import { elsewhere, here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
+import { topList } from './now.js'
 import { size, until, visible } from './text.js'
 import { said } from './words.js'
 
@@ -21,28 +23,23 @@ export function update({ links }) {
   draw()
 }
 
-const nameIn = path => visible(path.split(/[/\\]/).pop())
-
-let folder = ''
-let tellID
-const self = new Promise(resolve => { tellID = resolve }) // the ID of this device
-export function known(now) {
-  folder = now.folder
-  tellID(now.id)
-}
+const nameIn = path => visible(lastName(path))
 
 // arrived creates the row of a file that was received from a browser.
 function arrived(f) {
-  const look = opener('', '', '')
-  look.hidden = true
-  contentOf(f.path).then(({ id, name }) => {
-    open(look, id, name, visible(name))
-    look.hidden = false
-  }, () => {}) // the file was moved
+  const name = nameIn(f.path)
+  const look = opener({ path: f.path, name, kind: 'file' }, name)
+  if (elsewhere) { // the peer shows other machines only files with an ID
+    look.hidden = true
+    contentOf(f.path).then(content => {
+      setTarget(look, { ...content, kind: 'file' }, name)
+      look.hidden = false
+    }, () => {}) // the file was moved
+  }
   return { element: h('li', {}, h('div', { class: 'item' },
-    h('div', { class: 'text' }, h('p', { class: 'title' }, h('bdi', {}, nameIn(f.path))),
+    h('div', { class: 'text' }, h('p', { class: 'title' }, h('bdi', {}, name)),
       h('p', { class: 'meta' }, [size(f.size), t.fromAddress(f.from), t.savedAs(visible(f.path))].join(' · '))),
-    h('div', { class: 'acts' }, look))) }
+    h('div', { class: 'acts' }, look, revealer(() => f.path, name)))) }
 }
 
 const contents = new Map() // promises, by path
@@ -51,9 +48,9 @@ const contents = new Map() // promises, by path
 // not shared, it is first shared with this device only.
 function contentOf(path) {
   if (!contents.has(path)) {
-    contents.set(path, one('link', { what: path }).catch(async error => {
+    contents.set(path, one('link', { what: path }).catch(error => {
       if (error.reason !== 'not_found') throw error
-      return post('shares', { path, scope: { to: await self } })
+      return post('shares', { path, scope: { to: here.id } })
     }))
   }
   return contents.get(path)
@@ -69,21 +66,25 @@ export function onChange(f) { changed = f }
 
 export function start() {
   setInterval(draw, 20000)
-  $('guests').addEventListener('click', act(fromBrowsers))
   library.follow('shares', draw)
 }
 
 // openLink returns the active browser link of a share, if there is one.
 export const openLink = share => served.find(l => l.id === share.id && l.name === share.name)
 
+const divide = topList(f => 'file ' + f.path, () => false, draw)
+
 // draw lists the links and the files received through them. The link of a share is shown in
 // the row of that share instead.
 function draw() {
+  if (!told) return
   const others = served.filter(l => !l.name || !library.has(l.id))
   $('links').hidden = !others.length
   keyed($('links-list'), others, l => l.url, makeRow)
   const newest = [...files.values()].reverse()
-  keyed($('guest-files'), newest, f => f.path, arrived)
+  const [top, earlier] = divide(newest)
+  pages($('guest-files'), top, f => f.path, arrived, '', draw, 5)
+  pages($('guest-files-earlier'), earlier, f => f.path, arrived, '', draw, 5)
   const shown = $('dialog').querySelector('.arriving')
   if (shown) keyed(shown, newest.filter(f => served.find(l => l.url === shown.dataset.url)?.files?.some(of => of.path === f.path)), f => f.path, arrived, t.nothingArrived)
   changed()
@@ -115,7 +116,7 @@ export async function close(l) {
 }
 
 // show shows an active link and the files received through it.
-export function show(l) {
+function show(l) {
   showDialog(nameOf(l), browserLink(l), l.web_link && anyBrowser(l.web_link, t.opensAnywhere), l.receive && h('ul', { class: 'list arriving', 'aria-label': t.arrivedFiles, 'data-url': l.url }))
   draw()
 }
@@ -141,17 +142,22 @@ export const field = (link, label) => h('div', { class: 'row' },
 export const anyBrowser = (link, about) => h('div', {}, h('p', { class: 'quiet' }, about), field(link, t.pageLink))
 
 // peerLink shows a link for people with p2pshare.
-export const peerLink = ({ link, id, reach }) => [
+const peerLink = ({ link, id, reach }) => [
   h('p', { class: 'quiet' }, reach === 'network' ? t.worksNearby : t.worksAnywhere),
   field(link, t.link),
   h('details', {}, h('summary', {}, t.qrAndID), picture(link, t.qrOfLink), h('p', { class: 'mono' }, id)),
 ]
 
-// fromBrowsers opens a link through which people without p2pshare can send files to the
-// folder.
-async function fromBrowsers() {
-  show(served.find(l => !l.name && l.receive === folder) ??
-    await post('serve-link', { receive: folder, expire_s: 3600, detached: true }))
+// isNear reports whether a multiaddr belongs to a local network, where phones can reach it.
+const isNear = addr => /^\/ip4\/(10|192\.168|172\.(1[6-9]|2\d|3[01]))\./.test(addr)
+
+// showLink shows all links to a share.
+export async function showLink(share) {
+  const [linked, now] = await Promise.all([one('link', { what: share.path }), one('status')])
+  showDialog(visible(share.name),
+    linked.web_link && [h('h3', {}, t.forAnyBrowser), anyBrowser(linked.web_link, linked.reach === 'network' ? t.opensNearby : t.opensAnywhere)],
+    h('h3', {}, t.forABrowser), forBrowsers(share, now.addrs.some(isNear)),
+    h('h3', {}, t.forPeers), peerLink(linked))
 }
 
 const times = [[600, t.tenMinutes], [3600, t.oneHour], [86400, t.oneDay], [7 * 86400, t.oneWeek]]
@@ -159,7 +165,7 @@ const times = [[600, t.tenMinutes], [3600, t.oneHour], [86400, t.oneDay], [7 * 8
 // forBrowsers returns the part of a share's dialog for people without p2pshare. It opens a
 // link immediately, unless the share is restricted to one peer, or this machine is not on a
 // local network.
-export function forBrowsers(share, folder, near) {
+function forBrowsers(share, near) {
   const place = h('div', { role: 'status' })
   let now = openLink(share)
   const put = link => {
@@ -179,13 +185,13 @@ export function forBrowsers(share, folder, near) {
     say(t.oneMoment)
     serve({ expire_s: 3600 }).catch(error => say(said(error)))
   }
-  return [place, h('details', {}, h('summary', {}, t.otherTerms), serving(serve, folder))]
+  return [place, h('details', {}, h('summary', {}, t.otherTerms), serving(serve))]
 }
 
 // serving returns the form for the settings of a link.
-function serving(serve, folder) {
+function serving(serve) {
   const receive = h('input', { type: 'checkbox', name: 'receive' })
-  const into = h('label', { class: 'grow', hidden: true }, t.saveTheirsIn, h('input', { name: 'dir', value: folder, autocomplete: 'off', spellcheck: 'false' }))
+  const into = h('label', { class: 'grow', hidden: true }, t.saveTheirsIn, h('input', { name: 'dir', value: here.folder, autocomplete: 'off', spellcheck: 'false' }))
   receive.addEventListener('change', () => { into.hidden = !receive.checked })
   return h('form', { class: 'row', id: 'serve', onsubmit: act(async event => {
     const form = event.target

@@ -1,75 +1,82 @@
-// Section for contacts: names of devices, chosen files, and blocks.
+// Contacts, blocked devices and files, and remembered choices.
 
-import { all, post } from './api.js'
+import { all, one, post } from './api.js'
 import { $, act, ask, button, h, keyed, setText, tell } from './dom.js'
 import { t } from './lang.js'
-import { ago, setPetnames, visible, who } from './text.js'
+import { ago, setPetnames, shortPeer, visible, who } from './text.js'
 
 export function start() {
   $('trust').addEventListener('submit', act(async event => {
     const form = event.target
-    await post('names/trust', { who: form.who.value.trim(), petname: form.petname.value.trim() })
+    await change('trust', { who: form.who.value.trim(), petname: form.petname.value.trim() })
     tell(t.contactSaved(visible(form.petname.value)))
     form.reset()
-    await shown()
   }))
   $('block').addEventListener('submit', act(async event => {
     const form = event.target
-    await post('names/block', { what: form.what.value.trim() })
+    await change('block', { what: form.what.value.trim() })
     tell(t.isNowBlocked)
     form.reset()
-    await shown()
   }))
 }
 
-// trust asks for a name and saves a device as a contact.
+let changed = () => {}
+// onChange sets the function to call after the contacts were loaded.
+export function onChange(f) { changed = f }
+
+// trust saves a device as a contact, after the user has compared its words and confirmed its name.
 export async function trust(peer, name) {
-  const petname = await ask(t.saveContactAsk(name), t.saveContactMeans(peer), t.saveContact, t.callIt)
-  if (!petname) return
-  await post('names/trust', { who: peer, petname })
-  tell(t.contactSaved(visible(petname)))
-  await shown()
+  const device = await one('device', { peer })
+  const field = h('input', { name: 'answer', required: true, autocomplete: 'off', value: device.suggested })
+  const saved = ask(t.saveContactAsk(name), [h('p', {}, t.compareWords), h('p', { class: 'words', lang: 'en' }, device.words.join(' ')),
+    h('p', { class: 'quiet' }, t.contactMeans), h('label', {}, t.callIt, field)], t.saveContact,
+  () => change('trust', { who: peer, petname: field.value.trim() }))
+  field.focus()
+  field.select()
+  if (await saved) tell(t.contactSaved(visible(field.value.trim())))
 }
+
+export const untrust = (peer, name) => ask(t.removeContactAsk(name), '', t.remove, () => change('untrust', { who: peer }))
 
 // block blocks a peer or a file after a confirmation.
 export async function block(what, name) {
-  const peer = !what.startsWith('b3:')
-  if (!await ask(t.blockAsk(name), peer ? t.blockDevice(name) : t.blockFile, t.block)) return
-  await post('names/block', { what })
-  tell(t.thingBlocked(name))
-  await shown()
+  const means = what.startsWith('b3:') ? t.blockFile : t.blockDevice(name)
+  if (await ask(t.blockAsk(name), means, t.block, () => change('block', { what, label: name.replace(/[\u2068\u2069]/g, '') }))) tell(t.thingBlocked(name))
 }
 
-export async function shown() {
+// load loads the contacts, which may have been changed elsewhere.
+export async function load() {
   const book = await all('names')
   setPetnames(book)
+  changed()
   const of = kind => book.filter(e => e.kind === kind)
-  keyed($('petnames'), of('petname'), e => e.peer + e.petname, row(e => visible(e.petname), e => e.peer,
-    t.remove, t.removeContact, e => change('untrust', { who: e.peer }, t.removeContactAsk(visible(e.petname)))), t.noContacts)
-  keyed($('choices'), of('choice'), e => e.name + (e.peer ?? '') + (e.id ?? ''), row(e => visible(e.name), e => [e.peer ? t.sharedBy(who(e.peer)) : '', e.id].filter(Boolean).join(' · '),
-    t.forget, t.forgetThing, e => change('forget', { name: e.name }, t.forgetAsk(visible(e.name)))), t.noChoices)
-  keyed($('blocks'), of('block'), e => e.peer ?? e.id, row(e => e.peer ?? e.id, () => '',
-    t.unblock, t.unblockThing, e => unblock(e.peer ?? e.id)), t.nothingBlocked)
+  keyed($('choices'), of('choice'), e => e.name + (e.peer ?? '') + (e.id ?? ''), e => makeRow(e, visible(e.name), [e.peer && t.sharedBy(who(e.peer)), e.id],
+    button(t.forget, t.forgetThing(visible(e.name)), () => ask(t.forgetAsk(visible(e.name)), '', t.forget, () => change('forget', { name: e.name })))), t.noChoices)
+  keyed($('blocks'), of('block'), e => e.peer ?? e.id, makeBlock)
+  $('blocked').hidden = !of('block').length
   const damaged = of('damaged')
   $('damaged').hidden = !damaged.length
   setText($('damaged'), damaged.length ? t.contactsDamaged(damaged.map(e => visible(e.path)).join(', ')) : '')
 }
 
-const row = (title, about, verb, label, work) => e => {
-  const meta = h('p', { class: 'meta mono' })
+function makeBlock(e) {
+  const name = e.label ? visible(e.label) : e.peer ? t.deviceCalled(who(e.peer)) : e.id
+  return makeRow(e, name, [e.label && (e.id ?? t.deviceCalled(shortPeer(e.peer)))],
+    button(t.unblock, t.unblockThing(name), () => change('unblock', { what: e.peer ?? e.id })))
+}
+
+function makeRow(e, name, about, action) {
+  const meta = h('p', { class: 'meta' })
   return {
     element: h('li', {}, h('div', { class: 'item' },
-      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, title(e)), e.mixed && h('span', { class: 'tag warn' }, t.mixes(e.mixed)),
+      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name), e.mixed && h('span', { class: 'tag warn' }, t.mixes(e.mixed)),
         e.like && h('span', { class: 'tag warn' }, t.looksLike(visible(e.like)))), meta),
-      h('div', { class: 'acts' }, button(verb, label(title(e)), () => work(e))))),
-    update(now) { e = now; setText(meta, [about(e), e.since ? ago(e.since) : ''].filter(Boolean).join(' · ')) },
+      h('div', { class: 'acts' }, action))),
+    update(now) { setText(meta, [...about, now.since && ago(now.since)].filter(Boolean).join(' · ')) },
   }
 }
 
-export const unblock = what => change('unblock', { what })
-
-async function change(op, request, question) {
-  if (question && !await ask(question, '', t.yes)) return
+async function change(op, request) {
   await post('names/' + op, request)
-  await shown()
+  await load()
 }

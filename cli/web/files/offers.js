@@ -4,7 +4,9 @@ import { post, remove } from './api.js'
 import { $, button, copier, h, pages, setText, tell } from './dom.js'
 import { codeReach } from './internet.js'
 import { t } from './lang.js'
-import { anyBrowser } from './links.js'
+import { anyBrowser, field, picture } from './links.js'
+import { topList } from './now.js'
+import { isShown } from './places.js'
 import { clock, setAlias, size, visible, who } from './text.js'
 import { saidIn } from './words.js'
 
@@ -13,15 +15,16 @@ let told // whether the list was received before
 const states = new Map() // last known state of each receiver, by offer and receiver
 let going = [] // uploads
 
-export function known() { draw() } // the names of contacts are known now
+const byLink = new Set() // IDs of the offers that show their link instead of their code
 
 // made immediately shows an offer that was created in this tab.
-export function made(offer) {
+export function made(offer, withLink) {
+  if (withLink) byLink.add(offer.id)
   offers = [offer, ...offers.filter(o => o.id !== offer.id)]
   draw()
   const row = $('offers').rows.get(offer.id).element
   row.querySelector('h3').focus({ preventScroll: true })
-  row.scrollIntoView()
+  row.scrollIntoView({ block: 'nearest' })
 }
 
 export function update(now) {
@@ -30,7 +33,7 @@ export function update(now) {
     for (const taker of o.takers ?? []) {
       if (taker.peer && taker.alias) setAlias(taker.peer, visible(taker.alias))
       const key = o.id + ' ' + (taker.peer || taker.alias)
-      if (told && states.get(key) !== taker.state && news[taker.state]) tell(news[taker.state](title(o), whoTakes(taker)))
+      if (told && !isShown('send') && states.get(key) !== taker.state && news[taker.state]) tell(news[taker.state](title(o), whoTakes(taker)))
       states.set(key, taker.state)
     }
   }
@@ -52,8 +55,13 @@ export function moving({ transfers }) {
   if (offers.some(o => o.state === 'accepted' || o.takers?.some(taker => taker.state === 'accepted'))) draw()
 }
 
-export function draw() {
-  pages($('offers'), offers, o => o.id, makeRow, t.nothingSentYet, draw, 10)
+const isOpen = o => o.state === 'waiting' || o.state === 'accepted'
+const divide = topList(o => 'offer ' + o.id, o => isOpen(o) || o.state === 'left', () => told && draw())
+
+function draw() {
+  const [top, earlier] = divide(offers)
+  pages($('offers'), top, o => o.id, makeRow, '', draw, 5)
+  pages($('offers-earlier'), earlier, o => o.id, makeRow, '', draw, 5)
 }
 
 // title returns the name of an offer: its first file, or the beginning of its message.
@@ -77,19 +85,20 @@ function makeRow(o) {
   const meta = h('p', { class: 'meta' })
   const state = h('p', { role: 'status' })
   const bar = h('progress', { max: 1, hidden: true, 'aria-label': title(o) })
-  const code = h('div', { class: 'give' })
+  const code = h('div')
   const cancel = button(t.cancel, t.cancelSending(title(o)), async () => {
     await remove('offers', { id: o.id })
     tell(t.notOffered(title(o)))
   })
+  cancel.className = 'plain'
   return {
-    element: h('li', {}, h('div', { class: 'item' },
+    element: h('li', {}, h('div', { class: 'item short' },
       h('div', { class: 'text' }, h('h3', { tabindex: -1 }, h('bdi', {}, title(o))), meta, state, bar), h('div', { class: 'acts' }, cancel)), code),
     update(now) {
       o = now
-      const open = o.state === 'waiting' || o.state === 'accepted'
+      const open = isOpen(o)
       const lasts = open || o.state === 'left'
-      setText(meta, [o.to ? t.to(who(o.to)) : '', o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts ? t.untilTime(clock(o.expires)) : ''].filter(Boolean).join(' · '))
+      setText(meta, [o.to && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : '', lasts ? t.untilTime(clock(o.expires)) : ''].filter(Boolean).join(' · '))
       const taking = (o.takers ?? []).filter(taker => taker.state === 'accepted')
       setText(state, describe(o, open, taking))
       state.className = o.state === 'locked' || o.problem ? 'warn' : o.state === 'delivered' ? 'good' : ''
@@ -126,19 +135,29 @@ function arrived(o, peer) {
   return most.get(key)
 }
 
-// drawCode shows the code of an offer, and the QR code for phones.
+// drawCode shows the code of an offer, or its link with a QR code.
 function drawCode(box, o) {
-  const shows = o ? [o.code, o.link, o.web_link].join(' ') : ''
+  const shows = o ? [o.code, o.link, o.web_link, byLink.has(o.id)].join(' ') : ''
   if (box.shows === shows) return
   box.shows = shows
-  box.replaceChildren(...!o ? [] : [
-    h('div', {}, h('p', { class: 'code' }, o.code),
-      h('p', { class: 'row' }, copier(o.code, t.codeCopied, t.copyCode)),
-      h('p', { class: 'quiet' }, t.tellCode),
-      !o.sealed && codeReach(),
-      o.web_link && anyBrowser(o.web_link, t.opensOnce)),
-    o.sealed ? '' : !o.link ? button(t.showQR, '', async () => made(await post('offers', { id: o.id })))
-      : h('figure', {}, h('img', { class: 'qr', alt: t.phoneQR, src: '/api/v1/qr?text=' + encodeURIComponent(o.link) }),
-      h('figcaption', { class: 'quiet' }, t.phoneNeedsNothing)),
-  ])
+  if (!o) return box.replaceChildren()
+  const linked = byLink.has(o.id) && (o.link || o.web_link)
+  const hadFocus = box.contains(document.activeElement)
+  const other = button(linked ? t.showCode : t.showLink, '', async () => {
+    if (linked) byLink.delete(o.id)
+    else byLink.add(o.id)
+    if (!o.link && !o.web_link) made(await post('offers', { id: o.id })) // a link ends when the peer restarts
+    else draw()
+  })
+  other.className = 'plain'
+  box.replaceChildren(linked ? showLink(o, other) : showCode(o, (!o.sealed || o.web_link) && other))
+  if (hadFocus) other.focus()
 }
+
+const showCode = (o, other) => h('div', { class: 'give' },
+  h('div', {}, h('p', { class: 'code' }, o.code), h('p', { class: 'row' }, copier(o.code, t.codeCopied, t.copyCode), other)),
+  h('div', {}, h('p', {}, t.tellCode), !o.sealed && codeReach()))
+
+const showLink = (o, other) => h('div', { class: 'give' }, picture(o.link ?? o.web_link, t.phoneQR),
+  h('div', {}, o.link && [h('p', {}, t.scanToGet), field(o.link, t.browserLink)],
+    o.web_link && anyBrowser(o.web_link, t.opensOnce), h('p', { class: 'row' }, other)))

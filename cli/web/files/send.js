@@ -1,29 +1,51 @@
-// Section for sending files to one person. Existing offers are in offers.js.
+// Sends files or a text to one person: to a device, by a link or by a code. Existing offers are in
+// offers.js.
 
-import { one, post } from './api.js'
-import { $, act, alarm, button, h, keyed, pages, setText, tell } from './dom.js'
+import { post } from './api.js'
+import { browse } from './browse.js'
+import { $, act, button, h, keyed, pages, setText, tell } from './dom.js'
 import { chooser, copyIn, missing, things, title, working } from './files.js'
-import { lang, t } from './lang.js'
-import { neighbors } from './lan.js'
-import * as names from './names.js'
-import { isBlocked, petname, petnames, size, visible, who } from './text.js'
+import { t } from './lang.js'
+import { makeRoom } from './now.js'
+import { made } from './offers.js'
+import { devices } from './people.js'
+import { go } from './places.js'
+import { size, visible, who } from './text.js'
 import { said } from './words.js'
 
 let chosen = [] // things from files.js, or {path, name} for files on this computer
 let number = 0
+let receiver = '' // the device that the user has chosen before the files
 const progress = new Map() // progress of preparing files, from 0 to 1, by device
 
 export function start() {
-  chooser('send-', add)
-  $('send-path').addEventListener('submit', event => {
-    event.preventDefault()
-    const path = event.target.path.value.trim()
-    put([{ path, name: path.split(/[/\\]/).filter(Boolean).pop() ?? path }])
-    event.target.reset()
+  chooser('send', add, async () => {
+    const thing = await browse(t.chooseToSend, { files: true })
+    if (thing) put([thing])
   })
   $('send-terms').addEventListener('submit', event => event.preventDefault())
   $('send-code').addEventListener('click', act(() => send('')))
-  draw()
+  $('send-link').addEventListener('click', act(() => send('', true)))
+  $('send-to').addEventListener('click', act(() => send(receiver)))
+  $('send-other').addEventListener('click', () => {
+    setReceiver('')
+    $('receivers').querySelector('button').focus()
+  })
+}
+
+// sendTo opens the first page with a device as the receiver.
+export function sendTo(peer) {
+  go('send')
+  makeRoom()
+  setReceiver(peer)
+  $('choose-send-files').focus()
+}
+
+function setReceiver(peer) {
+  receiver = peer
+  $('one-device').hidden = !peer
+  $('receivers').hidden = !!peer
+  setText($('send-to'), peer && t.sendTo(who(peer)))
 }
 
 // add adds files that were dropped or chosen.
@@ -32,53 +54,42 @@ export const add = async dropped => put(await things($('sending'), dropped))
 function put(more) {
   chosen.push(...more.map(thing => ({ ...thing, key: ++number })))
   draw()
+  $(receiver ? 'one-device' : 'receivers').scrollIntoView({ block: 'nearest' }) // the next step
 }
 
 // draw lists the files to send. Files that are being prepared have a progress row instead.
 function draw() {
-  keyed($('chosen'), chosen.filter(thing => !thing.sending), thing => thing.key, thing => ({
-    element: h('li', {}, h('div', { class: 'item' },
-      h('div', { class: 'text' }, h('p', { class: 'title' }, h('bdi', {}, visible(thing.name))),
-        h('p', { class: 'meta' }, thing.path ? visible(thing.path) : size(thing.size))),
-      h('div', { class: 'acts' }, button(t.remove, t.doNotSend(visible(thing.name)), async () => {
-        chosen = chosen.filter(other => other !== thing)
-        draw()
-      })))),
-  }))
+  $('choose-send-files').classList.toggle('main', !chosen.length)
+  keyed($('chosen'), chosen.filter(thing => !thing.sending), thing => thing.key, thing => {
+    const remove = button(t.remove, t.doNotSend(visible(thing.name)), async () => {
+      chosen = chosen.filter(other => other !== thing)
+      draw()
+    })
+    remove.className = 'plain'
+    return { element: h('li', { class: 'item' }, h('div', { class: 'text' }, h('bdi', { class: 'title' }, visible(thing.name)), ' ',
+      h('span', { class: 'meta' }, thing.path ? visible(thing.path) : size(thing.size))), h('div', { class: 'acts' }, remove)) }
+  })
 }
 
-export function shown() {
-  one('status').then(now => setText($('code-is-for'), t.codeIsFor(now.reach === 'anywhere'))).catch(alarm)
-  names.shown().then(drawDevices).catch(alarm) // also shows contacts that are offline
-}
-
-// drawDevices lists the possible receivers without blocked devices. Contacts come first,
-// and among them those nearby.
+// drawDevices lists the possible receivers.
 export function drawDevices() {
-  if ($('send').hidden) return
-  const here = new Map(neighbors().map(n => [n.peer, n]))
-  const rows = [...petnames().map(([peer, name]) => ({ peer, name, here: here.has(peer) })),
-    ...[...here.values()].filter(n => petname(n.peer) === undefined).map(n => ({ peer: n.peer, name: n.name, here: true }))].filter(r => !isBlocked(r.peer))
-  rows.sort((a, b) => (petname(b.peer) !== undefined) - (petname(a.peer) !== undefined) || b.here - a.here || order.compare(a.name, b.name))
-  pages($('devices'), rows, r => r.peer, makeDevice, t.noOtherDevice, drawDevices, 8)
+  if (!$('send').hidden) pages($('devices'), devices(), device => device.peer, makeDevice, '', drawDevices, 6)
 }
 
-const order = new Intl.Collator(lang)
-
-function makeDevice(r) {
+function makeDevice({ peer }) {
   const name = h('bdi')
   const meta = h('span', { class: 'meta' })
   const bar = h('progress', { max: 1 })
-  const go = button('', '', () => send(r.peer))
-  go.append(name, ' ', meta, bar)
+  const tile = button('', '', () => send(peer))
+  tile.append(h('strong', {}, name), ' ', meta, bar)
   return {
-    element: h('li', {}, go),
-    update(now) {
-      r = now
-      const part = progress.get(r.peer)
-      setText(name, r.name ? who(r.peer) : t.nameless)
-      setText(meta, part !== undefined ? t.preparing(Math.floor(100 * part)) : r.here ? t.isNearby : t.isAway)
-      go.setAttribute('aria-label', t.sendTo(name.textContent) + ', ' + (r.here ? t.isNearby : t.isAway))
+    element: h('li', {}, tile),
+    update(device) {
+      const part = progress.get(peer)
+      const state = device.neighbor ? t.isNearby : t.isAway
+      setText(name, device.name ? who(peer) : t.nameless)
+      setText(meta, part !== undefined ? t.preparing(Math.floor(100 * part)) : state)
+      tile.setAttribute('aria-label', t.sendTo(name.textContent) + ', ' + state)
       bar.hidden = part === undefined
       bar.value = part ?? 0
       bar.setAttribute('aria-label', t.sendTo(name.textContent))
@@ -86,9 +97,9 @@ function makeDevice(r) {
   }
 }
 
-// send sends the chosen files and the message to a device, or creates a code if to is
-// empty.
-async function send(to) {
+// send sends the chosen files and the message to a device. If to is empty, it creates a code and a
+// link, and shows the link if byLink is true.
+async function send(to, byLink) {
   let text = $('send-text').value
   if (new Blob([text]).size > textMax) {
     await add(() => [{ path: t.textFile, file: new File([text], t.textFile) }])
@@ -100,9 +111,10 @@ async function send(to) {
     $('choose-send-files').focus()
     throw new Error(t.chooseFirst)
   }
+  makeRoom()
   const stop = new AbortController()
   const row = working($('sending'), now.length ? title(now) : t.yourMessage, () => stop.abort())
-  const mark = part => { // show the progress on the pressed tile, because the row may be out of sight
+  const mark = part => { // also show the progress on the pressed tile
     if (part === undefined) progress.delete(to)
     else progress.set(to, part)
     drawDevices()
@@ -117,13 +129,15 @@ async function send(to) {
   try {
     const failed = await copyIn(now.filter(thing => thing.files), row, stop.signal, () => {}, 'Sent ' + today())
     if (failed.length) {
-      row.fail(t.nothingSent(missing(failed)), failed, () => send(to))
+      row.fail(t.nothingSent(missing(failed)), failed, () => send(to, byLink))
       return
     }
-    offered(await offer(to, now, text, row, stop.signal))
+    const offered = await offer(to, now, text, row, stop.signal)
     chosen = chosen.filter(thing => !now.includes(thing))
     if ($('send-text').value === text) $('send-text').value = ''
+    if (receiver === to) setReceiver('')
     row.end()
+    made(offered, byLink)
   } catch (error) {
     row.end()
     throw error
@@ -147,9 +161,5 @@ function offer(to, things, text, row, signal) {
     if (line.event === 'warning') tell(said(line))
   }, signal)
 }
-
-let offered = () => {}
-// onOffered sets the function to call with each offer that was created here.
-export function onOffered(f) { offered = f }
 
 const today = () => new Date(Date.now() - new Date().getTimezoneOffset() * 60000).toISOString().slice(0, 10)

@@ -1,73 +1,76 @@
-// Section for transfers.
+// Lists downloads and uploads.
 
 import { post, remove } from './api.js'
-import { $, act, alarm, ask, button, h, keyed, open, opener, remember, setText, svg, tell } from './dom.js'
+import { browse } from './browse.js'
+import { $, act, ask, button, h, keyed, pages, setText, tell } from './dom.js'
+import { searchFor } from './find.js'
 import * as followed from './followed.js'
+import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 import { cameFromBrowser } from './links.js'
-import { offersOpenly } from './offers.js'
-import { take } from './receive.js'
+import { makeRoom, topList } from './now.js'
+import { offersOpenly, title as offerTitle } from './offers.js'
+import { go, isShown } from './places.js'
+import { drawSources } from './sources.js'
 import { among, rate, size, span, visible, who } from './text.js'
 import { said } from './words.js'
 
-let folder = ''
-
-// known sets the folder of the peer once it is known.
-export function known(peer) {
-  folder = peer.folder
-  $('get').dir.value ||= folder
-}
-
 export function start() {
-  remember($('get').passOn)
-  const form = $('get')
-  form.addEventListener('submit', act(async () => {
-    const what = form.what.value.trim()
-    try {
-      await get({ what, dir: form.dir.value.trim() })
-    } catch (error) { // the text is a code, for which the API refuses to search as a name
-      if (error.reason !== 'usage' || !/^(\S+#)?\d{4,6}\D/.test(what)) throw error
-      take(form.what).catch(alarm) // not awaited, because the next click may cancel it
-      return
-    }
-    if (form.what.value.trim() === what) form.what.value = '' // otherwise the user is already typing the next one
-  }))
-  library.follow('transfers', shares => {
+  library.follow('send', shares => {
     kept = shares.filter(share => share.kept && share.state !== 'missing')
     draw()
   })
 }
 
-export const shown = library.shown
-
-// get starts a download in the background. name is the name to show until the real one is
+// get starts a download in the background, and shows it. name is the name to show until the real one is
 // known.
 export async function get({ name, ...request }) {
-  const dir = request.dir || folder
-  if (!dir) throw new Error(t.saveWhere)
-  const accepted = await post('transfers', { ...request, dir, detached: true, ...(!$('get').passOn.checked && { no_serve: true }) })
-  const called = visible(name ?? linked(request.what))
-  tell(seen.get(accepted.id) === 'done' ? t.isHere(called) : t.receivingInto(called, dir))
-  if (!seen.has(accepted.id)) seen.set(accepted.id, 'running') // so that a download that ends immediately is reported as well
-  location.hash = 'transfers'
-  return accepted
+  if (!here.folder) throw new Error(t.noFolderToSave)
+  makeRoom()
+  const accepted = await post('transfers', { ...request, dir: here.folder, detached: true, ...(!$('get').passOn.checked && { no_serve: true }) })
+  called.set(accepted.id, name ?? linked(request.what))
+  go('send')
+  draw()
 }
+
+const called = new Map() // names of the downloads that were started in this tab, by ID
 
 // linked returns the name in a link, and other texts unchanged.
 const linked = what => !/p2pshare:|:\/\//i.test(what) ? what : what.match(/(?:p2pshare:|#)([^/\s]+)\//i)?.[1] ?? t.behindLink
 
 const seen = new Map() // last known state of each download
 
-let down = [] // downloads, newest first
+let down // downloads, newest first
 let kept = [] // downloaded files that are not shared with other devices
+let accepted = [] // offers to this device with several files
 
-// draw lists the finished and current downloads.
+// offerOf returns the offer of a download with several files, if it is still known.
+const offerOf = one => accepted.find(o => one.what?.startsWith(o.items[0].name + ' ') && one.what.includes(` ${o.count - 1} `))
+
+// partsOf returns the files and folders of a finished download that has several.
+function partsOf(one) {
+  const items = one.state === 'done' && offerOf(one)?.items || []
+  return items.map(item => kept.find(share => share.id === item.id) ?? // an offer may have been made before the IDs were known
+    kept.find(share => share.name === item.name && share.size === item.size)).filter(Boolean)
+}
+
+const divide = topList(one => 'download ' + one.id, one => one.state !== 'done', draw)
+
+// draw lists the current and finished downloads.
 function draw() {
-  const listed = new Set(down.map(one => one.path))
+  if (!down) return
+  const listed = new Set(down.flatMap(one => [one.path, ...partsOf(one).map(share => share.path)]))
   const others = kept.filter(share => !listed.has(share.path) && !followed.has(share.path) && !cameFromBrowser(share.path) && !offersOpenly(share.id))
-  keyed($('private'), others, share => share.path, makeKept)
-  keyed($('down'), down, one => one.id, makeDown, others.length || $('guest-files').children.length ? '' : t.nothingReceived)
+  const [top, earlier] = divide(down)
+  keyed($('down'), top, one => one.id, makeDown)
+  pages($('down-earlier'), earlier, one => one.id, makeDown, '', draw, 10)
+  pages($('private'), others, share => share.path, makeKept, '', draw, 10)
+}
+
+export function updateOffers({ offers }) {
+  accepted = offers.filter(o => o.count > 1 && o.items?.length).reverse()
+  draw()
 }
 
 export function update({ transfers }) {
@@ -82,33 +85,35 @@ export function update({ transfers }) {
   $('moving').setAttribute('aria-label', moving ? t.comingNow(moving) : '')
   for (const one of down) {
     const before = seen.get(one.id)
-    if (before && before !== one.state && one.state === 'done') tell(t.isHere(title(one), visible(one.path)))
-    if (before && before !== one.state && one.state === 'failed' && $('transfers').hidden) tell(t.didNotCome(title(one), said(one.error)))
+    const ended = before !== one.state && (before || called.has(one.id))
+    if (ended && one.state === 'done') tell(t.isHere(title(one)))
+    if (ended && one.state === 'failed' && !isShown('send')) tell(t.didNotCome(title(one), said(one.error)))
     seen.set(one.id, one.state)
   }
 }
 
-const title = one => visible(one.name || one.what || one.content || t.unknown)
+const title = one => offerOf(one) ? offerTitle(offerOf(one)) : visible(one.name || called.get(one.id) || one.what || one.content || t.unknown)
 
 function makeDown(one) {
   const name = h('bdi')
   const bar = h('progress', { max: 1 })
-  const look = opener('', '', '')
+  const look = opener()
+  const reveal = revealer(() => one.path, title(one))
+  const parts = h('ul', { class: 'inner', 'aria-label': t.arrivedFiles })
   const meta = h('p', { class: 'meta' })
   const problem = h('p', { class: 'bad', role: 'status', hidden: true })
   const choices = h('ul', { class: 'inner', hidden: true, 'aria-label': t.filesOfThatName })
   const picture = h('div')
-  const stop = button(t.stop, '', async () => {
-    await remove('shares', { what: one.path })
-    tell(t.notSharedNow(title(one)))
-  })
-  const onward = h('p', { class: 'row meta', hidden: true }, t.othersCanDownload, stop)
+  const onward = makeOnward()
   const change = (op, how) => post('transfers/' + op, { id: one.id, ...how })
   const pause = button(t.pause, '', () => change(one.state === 'paused' ? 'resume' : 'pause'))
-  const cancel = button(t.cancel, '', async () => { // to continue later, the user would choose pause
+  const cancel = button(t.cancel, '', async () => {
+    const loses = one.state === 'running' || one.state === 'paused' || one.state === 'failed' && one.done > 0
+    if (loses && !await ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes)) return
     await change('cancel', one.state !== 'done' && { remove: true })
-    if (one.state !== 'done') tell(t.nothingLeftOf(title(one)))
+    if (loses) tell(t.nothingLeftOf(title(one)))
   })
+  cancel.className = 'plain'
   const again = ways.map(way => {
     const element = button('', '', async () => {
       const how = await way.how(one)
@@ -118,7 +123,7 @@ function makeDown(one) {
   })
   const element = h('li', {}, h('div', { class: 'item' },
     h('div', { class: 'text' }, h('h3', {}, name), bar, meta, problem, choices),
-    h('div', { class: 'acts' }, look, pause, again.map(way => way.element), cancel)), onward, picture)
+    h('div', { class: 'acts' }, look, reveal, pause, again.map(way => way.element), cancel)), h('div', {}, parts), onward.element, picture)
   return {
     element,
     update(now) {
@@ -138,10 +143,11 @@ function makeDown(one) {
       setText(problem, several ? t.whichOne
         : one.state === 'failed' ? said(one.error) : '')
       look.hidden = !one.content || one.state === 'failed'
-      if (one.content) open(look, one.content, one.name, title(one))
-      const share = one.state === 'done' && library.at(one.path)
-      onward.hidden = !share || share.kept
-      stop.setAttribute('aria-label', t.stopSharing(title(one)))
+      if (one.content) setTarget(look, { id: one.content, name: one.name, kind: library.at(one.path)?.kind }, title(one))
+      reveal.hidden = one.state !== 'done'
+      label(reveal, reveal.textContent)
+      drawParts(parts, partsOf(one))
+      onward.update(one)
       pause.hidden = !live
       setText(pause, one.state === 'paused' ? t.resume : t.pause)
       label(pause, pause.textContent)
@@ -161,7 +167,41 @@ function makeDown(one) {
   function label(button, text) { button.setAttribute('aria-label', t.onThing(text, title(one))) }
 }
 
-const file = path => path.replace(/.*[/\\]/s, '')
+// drawParts lists the files of a download that has several.
+function drawParts(list, items) {
+  if (!items.length && !list.rows) return
+  pages(list, items, item => item.path, item => ({ element: h('li', { class: 'item' },
+    h('div', { class: 'text' }, h('bdi', {}, visible(item.name)), ' ', h('span', { class: 'quiet' }, size(item.size))),
+    h('div', { class: 'acts' }, opener(item, visible(item.name)))) }), '', () => drawParts(list, items), 3)
+}
+
+// makeOnward creates the switch with which the user decides whether others can download a received file from
+// here. It also applies to later downloads. Files that were only for this device have none.
+function makeOnward() {
+  let one
+  const box = h('input', { type: 'checkbox', onchange: act(async () => {
+    const on = box.checked
+    try { // downloading it again keeps the restrictions of its publisher, and sharing its path would not
+      await (on ? post('transfers', { what: one.what || one.content, pick: one.content, target: one.path }) : remove('shares', { what: one.path }))
+    } catch (error) {
+      box.checked = !on
+      throw error
+    }
+    $('get').passOn.checked = on
+    $('get').passOn.dispatchEvent(new Event('change'))
+  }) })
+  const element = h('label', { class: 'check meta', hidden: true }, box, t.othersCanDownload)
+  let shared
+  return {
+    element,
+    update(now) {
+      one = now
+      const share = one.state === 'done' && one.content && library.at(one.path)
+      if (share) element.hidden = !!share.kept // it stays when the user switches it off
+      if (shared !== !!share) box.checked = shared = !!share
+    },
+  }
+}
 
 // ways lists the buttons for a failed download, with the errors for which they are shown.
 const inTheWay = ['exists', 'in_the_way']
@@ -170,11 +210,18 @@ const ways = [{
   text: one => t.insteadGet(visible(one.error.similar[0])),
   fits: one => !!one.error?.similar,
   how: async one => {
-    await get({ what: one.error.similar[0], literal: true, dir: $('get').dir.value.trim() })
+    await get({ what: one.error.similar[0], literal: true })
     await post('transfers/cancel', { id: one.id })
   },
 }, {
-  text: one => t.saveAs(visible(file(one.beside))),
+  text: () => t.searchInstead,
+  fits: (one, kind) => kind === 'not_found' && !/:/.test(one.what ?? ':'),
+  how: async one => {
+    await post('transfers/cancel', { id: one.id })
+    await searchFor($('get').what.value = one.what)
+  },
+}, {
+  text: one => t.saveAs(visible(lastName(one.beside))),
   fits: one => !!one.beside,
   how: one => ({ target: one.beside }),
 }, {
@@ -189,8 +236,8 @@ const ways = [{
   text: () => t.saveElsewhere,
   fits: (one, kind) => elsewhere.includes(kind),
   how: async one => {
-    const dir = await ask(t.saveElsewhereAsk(title(one)), '', t.saveThere, t.folderHere)
-    return dir && { dir: dir.trim() }
+    const chosen = await browse(t.saveElsewhereAsk(title(one)))
+    return chosen && { dir: chosen.path }
   },
 }, {
   text: () => t.tryAgain,
@@ -231,7 +278,8 @@ function makeKept(share) {
   const name = visible(share.name)
   return { element: h('li', {}, h('div', { class: 'item' },
     h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, name)), h('p', { class: 'meta' }, [size(share.size), t.savedAs(visible(share.path)), t.forYouOnly].join(' · '))),
-    h('div', { class: 'acts' }, opener(share.id, share.name, name), button(t.clear, t.onThing(t.clear, name), () => remove('shares', { what: share.path }))))) }
+    h('div', { class: 'acts' }, opener(share, name), revealer(() => share.path, name),
+      Object.assign(button(t.clear, t.onThing(t.clear, name), () => remove('shares', { what: share.path })), { className: 'plain' })))) }
 }
 
 function makeUp() {
@@ -245,43 +293,3 @@ function makeUp() {
     },
   }
 }
-
-const sourcesMax = 6
-const rowHeight = 42
-
-// drawSources draws a diagram of the sources: a line from each source to this peer, whose
-// width shows its part of the rate, and the bytes received so far. The label has the same
-// information for screen readers.
-function drawSources(box, sources, running) {
-  const shown = sources.slice(0, sourcesMax)
-  if (!shown.length) {
-    if (box.firstChild) box.replaceChildren()
-    return
-  }
-  // The diagram uses pixels, so that its text has the normal size.
-  const width = Math.min(box.clientWidth || 540, 640)
-  const left = Math.min(230, width * 0.55), right = width - 52
-  const rates = shown.reduce((sum, s) => sum + s.rate, 0) || 1
-  const height = shown.length * rowHeight
-  const middle = height / 2
-  const names = shown.map(s => s.mirror ? host(s.mirror) : who(s.peer))
-  const said = shown.map((s, i) => t.atRate(names[i], size(s.bytes), s.rate && rate(s.rate))).join('; ')
-  box.replaceChildren(svg('svg', { class: 'flow', viewBox: `0 0 ${width} ${height}`, width, height, role: 'img', 'aria-label': t.whoSends(said) },
-    shown.map((s, i) => {
-      const y = i * rowHeight + rowHeight / 2
-      const thick = (1.5 + 7 * s.rate / rates).toFixed(1)
-      const turn = (left + right) / 2
-      return svg('g', { class: 's' + (i + 1) },
-        svg('path', { d: `M${left + 18} ${y} C${turn} ${y} ${turn} ${middle} ${right - 12} ${middle}`, 'stroke-width': thick, class: running && s.rate ? 'on' : '' }),
-        svg('circle', { cx: left + 10, cy: y, r: 6 }),
-        svg('text', { x: left - 4, y: y - 3, 'text-anchor': 'end' }, cut(names[i], left / 7.2)),
-        svg('text', { x: left - 4, y: y + 13, 'text-anchor': 'end', class: 'sub' },
-          [size(s.bytes), s.rate ? rate(s.rate) : ''].filter(Boolean).join(' · ')))
-    }),
-    svg('circle', { cx: right, cy: middle, r: 10 }),
-    svg('text', { x: right + 18, y: middle + 4, class: 'you' }, t.you)),
-  sources.length > sourcesMax ? h('p', { class: 'meta' }, t.moreFiles(sources.length - sourcesMax)) : '')
-}
-
-const cut = (text, max) => text.length > max ? text.slice(0, max - 1) + '…' : text
-function host(url) { try { return new URL(url).host } catch { return url } }

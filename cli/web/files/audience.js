@@ -1,0 +1,52 @@
+// Lets the user choose who can see and download a share.
+
+import { h, keyed, setText } from './dom.js'
+import { t } from './lang.js'
+import { devices } from './people.js'
+import { who } from './text.js'
+
+const peopleOf = scope => [scope?.to, ...scope?.also ?? []].filter(Boolean)
+
+// describeAudience returns who can download a share with this scope.
+export function describeAudience(scope) {
+  const people = peopleOf(scope)
+  return [people.length && t.forOneOnly(people.map(who).join(', ')), scope?.lan_only && t.scopeNearby, scope?.unlisted && t.scopeLink]
+    .filter(Boolean).join(' · ') || t.scopeEveryone
+}
+
+const peopleMax = 50 // devices to choose from
+
+// makeAudience returns the fields for choosing an audience, which begin with scope. readScope
+// returns the choice, and draw updates the devices to choose from.
+export function makeAudience(scope) {
+  const chosen = new Set(peopleOf(scope))
+  const first = chosen.size ? 'people' : scope?.lan_only ? 'lan_only' : scope?.unlisted ? 'unlisted' : ''
+  const select = h('select', { name: 'scope', onchange: draw },
+    [['unlisted', t.scopeLink], ['people', t.scopePeople], ['lan_only', t.scopeNearby], ['', t.scopeEveryone]]
+      .map(([value, text]) => h('option', { value, selected: value === first }, text)))
+  const list = h('ul', { class: 'choices', 'aria-label': t.scopePeople })
+
+  function draw() {
+    list.hidden = select.value !== 'people'
+    if (list.hidden) return
+    const ids = new Set([...devices().slice(0, peopleMax).map(device => device.peer), ...chosen])
+    keyed(list, [...ids], id => id, makeChoice, t.nobodyToChoose)
+  }
+
+  function makeChoice(id) {
+    const name = h('bdi')
+    const box = h('input', { type: 'checkbox', checked: chosen.has(id), onchange: () => box.checked ? chosen.add(id) : chosen.delete(id) })
+    return { element: h('li', {}, h('label', { class: 'check' }, box, name)), update: () => setText(name, who(id)) }
+  }
+
+  function readScope() {
+    const kept = select.value === first && scope // has restrictions that the command line can combine with this one
+    if (select.value !== 'people') return select.value ? { ...kept, [select.value]: true } : undefined
+    if (!chosen.size) throw new Error(t.choosePerson)
+    const [to, ...also] = chosen
+    return { ...kept, to, also }
+  }
+
+  draw()
+  return { element: h('div', {}, h('label', { class: 'inline wide' }, h('span', {}, t.whoCanSee), select), list), select, readScope, draw }
+}

@@ -1,0 +1,81 @@
+// A dialog in which the user chooses a folder or a file of the peer's computer. A browser's own
+// dialog reveals no paths, so it can only be used to make copies.
+
+import { one } from './api.js'
+import { $, alarm, button, h, openDialog, setText, svg } from './dom.js'
+import { lastName } from './here.js'
+import { t } from './lang.js'
+import { size, visible } from './text.js'
+
+const icons = { dir: 'M3.500 6v13h17V8.500h-9L9.500 6h-6Z', file: 'M6 3.500v17h12V8l-4.500-4.500H6Zm7.500 0V8H18' }
+const placeName = place => t.places[place.kind] ?? visible(place.name)
+
+// browse returns the chosen { path, name }, or null if the user cancels. With files, the user may also
+// choose a file. options is an element that is shown above the buttons.
+export async function browse(title, { files = false, options } = {}) {
+  let current, chosen
+  let turn = 0 // number of the newest request
+  const choose = path => {
+    chosen = { path, name: lastName(path) }
+    $('dialog').close()
+  }
+  const trail = h('p', { class: 'trail' })
+  const rows = h('ul', { class: 'entries', tabindex: -1, 'aria-label': t.inside })
+  const yes = button('', '', () => choose(current))
+  yes.className = 'main'
+  yes.hidden = true
+
+  const makeRow = (kind, name, about, work) => {
+    const element = button('', '', event => event.detail < 2 && work()) // the second click of a double click would choose whatever has appeared there
+    element.append(svg('svg', { 'aria-hidden': 'true', viewBox: '0 0 24 24' }, svg('path', { d: icons[kind] })), h('bdi', {}, name), ' ', h('span', { class: 'meta' }, about))
+    return h('li', {}, element)
+  }
+  const makeStep = (name, path) => Object.assign(button(name, '', () => enter(path)), { className: 'plain' })
+  const addEntries = page => {
+    rows.append(...(page.entries ?? []).map(e => e.kind === 'dir' ? makeRow('dir', visible(e.name), '', () => enter(e.path))
+      : makeRow('file', visible(e.name), size(e.size ?? 0), () => choose(e.path))))
+    if (!page.next) return
+    const more = h('li', {}, button(t.showMoreEntries, '', async () => {
+      const next = await one('folders', { path: page.path, files, after: page.next })
+      if (!more.isConnected) return
+      addEntries(next)
+      more.nextElementSibling?.firstChild.focus()
+      more.remove()
+    }))
+    rows.append(more)
+  }
+  async function enter(path) {
+    const mine = ++turn
+    const page = await one('folders', path ? { path, files } : {})
+    if (mine !== turn) return
+    current = page.path
+    const steps = stepsTo(page)
+    trail.replaceChildren(...[{ name: t.allPlaces }, ...steps].flatMap((step, i) => [i ? '›' : '', makeStep(step.name, step.path)]))
+    rows.replaceChildren()
+    if (path) addEntries(page)
+    else rows.append(...page.places.map(place => makeRow('dir', placeName(place), '', () => enter(place.path))))
+    if (!rows.children.length) rows.append(h('li', { class: 'quiet' }, files ? t.emptyFolder : t.noFolderInside))
+    yes.hidden = !path
+    if (path) setText(yes, t.chooseThis(steps.at(-1).name))
+    rows.scrollTop = 0
+    rows.focus()
+  }
+
+  const typed = h('input', { name: 'path', required: true, autocomplete: 'off', spellcheck: 'false', placeholder: t.pathExample })
+  const closed = openDialog(title, trail, rows, options,
+    h('p', { class: 'row' }, yes, button(t.cancel, '', () => $('dialog').close())),
+    h('details', {}, h('summary', {}, t.typePath), h('form', { class: 'row', onsubmit(event) {
+      event.preventDefault()
+      choose(typed.value.trim())
+    } }, h('label', { class: 'grow' }, t.wholePath, typed), h('button', {}, t.choose))))
+  enter().catch(alarm)
+  await closed
+  return chosen ?? null
+}
+
+// stepsTo returns the folders that lead to a page's folder, from the nearest well-known place.
+function stepsTo({ trail = [], places = [] }) {
+  const placeAt = step => places.find(place => place.path === step.path)
+  return trail.slice(Math.max(0, trail.findLastIndex(placeAt)))
+    .map(step => ({ path: step.path, name: placeAt(step) ? placeName(placeAt(step)) : visible(step.name) }))
+}

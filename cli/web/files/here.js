@@ -1,0 +1,66 @@
+// The computer on which the peer runs: its name, its folder, and buttons that open its files.
+
+import { one, post } from './api.js'
+import { $, alarm, button, h, setText } from './dom.js'
+import { t } from './lang.js'
+import { among, setAlias } from './text.js'
+
+// elsewhere is true if the web interface is open on another machine than the peer.
+export const elsewhere = !/^(127\.|localhost$|\[::1\]$)/.test(location.hostname)
+
+// here has the ID of the peer, and the folder in which it saves files.
+export const here = { id: '', folder: '' }
+
+const setAll = (selector, text) => document.querySelectorAll(selector).forEach(element => setText(element, text))
+
+// loadHere returns when the folder is known. The status takes longer if there are many shares.
+export async function loadHere() {
+  one('status').then(showName, alarm)
+  const settings = await one('settings')
+  setFolder(settings.folder ?? '')
+  document.body.classList.toggle('desktop', !!settings.can_show)
+}
+
+function showName(now) {
+  setAlias(now.peer_id, now.alias)
+  setAll('#alias, .alias', now.alias ?? '')
+  if (elsewhere) setAll('.host', now.alias || location.hostname)
+  setText($('own-id'), now.peer_id)
+  setText($('own-data'), now.home)
+}
+
+export function setFolder(folder) {
+  here.folder = folder
+  setAll('.own-folder', among(folder) || t.noFolder)
+}
+
+// lastName returns the last element of a path.
+export const lastName = path => path.split(/[/\\]/).filter(Boolean).pop() ?? path
+
+// revealer returns a button that shows a path in the file manager. The style sheet hides it if there is none.
+export function revealer(path, label) {
+  const element = button(t.showInFolder, t.onThing(t.showInFolder, label), () => post('show', { path: path() }))
+  element.className = 'plain reveal'
+  return element
+}
+
+// Browsers show or play these files. The gateway lets them only save all others.
+const shownTypes = /\.(png|jpe?g|gif|webp|avif|bmp|txt|text|log|pdf|mp3|m4a|aac|flac|og[agv]|opus|wav|mp4|m4v|mkv|mov|webm|avi|mpe?g)$/i
+
+// opener returns a link that opens a file or directory in a new tab. If it is not on this
+// machine, the gateway downloads it at that moment.
+export function opener(thing, label) {
+  const link = h('a', { class: 'button', target: '_blank', rel: 'noopener noreferrer' })
+  if (thing) setTarget(link, thing, label)
+  return link
+}
+
+// setTarget changes the target of an opener: content with an ID, or else a file of the peer's computer.
+export function setTarget(link, { id, path, name = '', kind }, label) {
+  link.href = id ? '/b3/' + encodeURIComponent(id.replace(/^b3:/, '')) + (name ? '?filename=' + encodeURIComponent(name) : '')
+    : '/api/v1/file?path=' + encodeURIComponent(path)
+  const shown = kind === 'dir' || shownTypes.test(name) || !kind && !name.includes('.')
+  link.classList.toggle('saves', !shown && !elsewhere)
+  setText(link, shown ? t.open : t.download)
+  link.setAttribute('aria-label', shown ? t.openInTab(label) : t.downloadThing(label))
+}

@@ -1,0 +1,107 @@
+// Lists the contacts and the devices on the local network, with their shares. Their texts come from
+// other peers, so they may be false.
+
+import { one } from './api.js'
+import { $, button, h, pages, setText, showFilter } from './dom.js'
+import { follower, publisherOf } from './followed.js'
+import { opener } from './here.js'
+import { lang, t } from './lang.js'
+import * as names from './names.js'
+import { sendTo } from './send.js'
+import { showInside } from './shares.js'
+import { isBlocked, petname, petnames, setAlias, size, visible, who } from './text.js'
+import { get } from './transfers.js'
+import { saidIn } from './words.js'
+
+const nearby = new Map()
+const sharesFirst = 5 // shares of each peer, until the user asks for more
+const order = new Intl.Collator(lang)
+
+export const clear = () => nearby.clear()
+
+export function update(n) {
+  if (n.state === 'left') nearby.delete(n.peer)
+  else nearby.set(n.peer, n)
+  setAlias(n.peer, visible(n.name))
+}
+
+// devices returns the contacts and the neighbors, without blocked ones. Contacts come first, and
+// among them those nearby.
+export function devices() {
+  const ids = new Set([...petnames().map(([peer]) => peer), ...nearby.keys()])
+  return [...ids].filter(peer => !isBlocked(peer))
+    .map(peer => ({ peer, neighbor: nearby.get(peer), contact: petname(peer) !== undefined, name: petname(peer) ?? nearby.get(peer).name }))
+    .sort((a, b) => b.contact - a.contact || !a.neighbor - !b.neighbor || order.compare(a.name, b.name) || (a.peer < b.peer ? -1 : 1))
+}
+
+export function start() { $('people-filter').addEventListener('input', draw) }
+
+export async function shown() {
+  draw()
+  if (!$('own-words').textContent) setText($('own-words'), (await one('device')).words.join(' '))
+}
+
+export function draw() {
+  const all = devices()
+  const near = all.filter(device => device.neighbor).length
+  $('neighbors').hidden = !near
+  setText($('neighbors'), near ? String(near) : '')
+  $('neighbors').setAttribute('aria-label', t.devices(near))
+  if ($('people').hidden) return
+  showFilter($('people-filter'), all.length)
+  const filter = $('people-filter').value.trim().toLowerCase()
+  const has = text => text.toLowerCase().includes(filter)
+  const some = all.filter(({ name, neighbor }) => has(name) || neighbor && (has(neighbor.name) || neighbor.first.some(s => has(s.name))))
+  pages($('people-list'), some, device => device.peer, makeCard, all.length ? t.nobodyOfThatName : t.nobodyNearby, draw, 30)
+}
+
+function makeCard(device) {
+  const { peer } = device
+  const name = h('bdi')
+  const tag = h('span', { class: 'tag ok' }, t.contact)
+  const meta = h('p', { class: 'meta' })
+  const shares = h('ul', { class: 'inner' })
+  const called = () => device.name ? who(peer) : t.deviceCalled(who(peer))
+  const send = button(t.sendDots, '', () => sendTo(peer))
+  const trust = button('', '', () => device.contact ? names.untrust(peer, called()) : names.trust(peer, called()))
+  const block = button(t.block, '', () => names.block(peer, called()))
+  send.className = 'main'
+  block.className = 'plain'
+  const drawShares = () => pages(shares, device.neighbor?.first ?? [], s => s.id + ' ' + s.name, s => makeShare(device.neighbor, s), '', drawShares, sharesFirst)
+  return {
+    element: h('li', { class: 'card' }, h('div', { class: 'item' },
+      h('div', { class: 'text' }, h('h3', {}, name, tag), meta), h('div', { class: 'acts' }, send, trust, block)), h('div', {}, shares)),
+    update(now) {
+      device = now
+      const n = device.neighbor
+      const label = called()
+      setText(name, label)
+      tag.hidden = !device.contact
+      send.setAttribute('aria-label', t.onThing(t.sendDots, label))
+      setText(trust, device.contact ? t.remove : t.saveAsContact)
+      trust.className = device.contact ? 'plain' : ''
+      trust.setAttribute('aria-label', device.contact ? t.removeContact(label) : t.saveAsContactThing(label))
+      block.setAttribute('aria-label', t.blockThing(label))
+      setText(meta, !n ? t.notNearby : [t.isNearby, n.name && n.name !== device.name && t.callsItself(visible(n.name)),
+        n.problem ? saidIn(n, 'problem') : n.first.length && t.sharesNewest(n.shares, n.shares > n.first.length && n.first.length)].filter(Boolean).join(' · '))
+      meta.classList.toggle('bad', !!n?.problem)
+      shares.setAttribute('aria-label', t.sharesOf(label))
+      shares.hidden = !n?.first.length
+      drawShares()
+    },
+  }
+}
+
+function makeShare(n, s) {
+  const name = visible(s.name)
+  const follow = s.kind === 'dir' && publisherOf([s.publisher]) && follower(s.name, () => s.publisher)
+  return {
+    element: h('li', { class: 'item' },
+      h('div', { class: 'text' }, h('bdi', {}, name), ' ', h('span', { class: 'quiet' }, size(s.size)),
+        s.note && h('p', { class: 'meta note', dir: 'auto' }, visible(s.note))),
+      h('div', { class: 'acts' },
+        button(t.receive, t.receiveFrom(name, visible(n.name)), () => get({ what: s.id, name: s.name, peers: n.addrs.slice(0, 4) })), follow,
+        s.kind === 'dir' ? button(t.lookInside, t.lookInsideThing(name), () => showInside(s.id, name, n.addrs[0])) : opener(s, name))),
+    update(now) { if (follow) follow.hidden = now.watched === false },
+  }
+}

@@ -1,0 +1,81 @@
+// Asks a group to keep copies of a file or folder. Sealed copies are encrypted, so that members can't
+// read them.
+
+import { post } from './api.js'
+import { browse } from './browse.js'
+import { $, ask, copier, h, show, tell } from './dom.js'
+import { working } from './files.js'
+import { t } from './lang.js'
+import { field } from './links.js'
+import { visible } from './text.js'
+
+// choosePin lets the user choose a file or folder of this computer, and pins it.
+export async function choosePin(group, sealed) {
+  const chosen = await browse(t.chooseToCopy, { files: true })
+  if (!chosen) return
+  const request = { group, what: chosen.path, path: chosen.path }
+  if (sealed) await pinSealed(request, visible(chosen.name))
+  else await pin(request, visible(chosen.name))
+}
+
+// pin pins a file, and returns the answer, or nothing if the user cancels. It asks for confirmation if the name already means
+// another file in the group.
+export async function pin(request, name) {
+  let made
+  try {
+    made = await sendPin(request, name)
+  } catch (error) {
+    if (error.kind !== 'pin_conflict') throw error
+    if (!await ask(t.replaceInGroup(name, visible(request.group)), t.replaceInGroupMeans, t.replaceYes)) return
+    made = await sendPin({ ...request, replace: true }, name)
+  }
+  const warnings = [made.sealed?.problem_count && t.leftOutOfCopies(made.sealed.problem_count), made.sealed?.ungranted && t.phraseNeedsAdmin,
+    made.sealed?.readable && t.alsoReadable].filter(Boolean)
+  if (warnings.length) working($('pinning'), name).fail(warnings.join(' '), [])
+  tell(t.copiesKept(name) + (made.unverified ? t.unverifiedName(visible(made.unverified)) : ''))
+  return made
+}
+
+// The peer deletes its encrypted files when members have their copies, if the request is still open
+// then. Browsers allow few connections, so only the newest request stays open.
+let waiting
+
+// sendPin returns as soon as the pin exists.
+function sendPin(request, name) {
+  const stop = new AbortController()
+  const row = working($('pinning'), name, () => stop.abort())
+  return new Promise((resolve, reject) => post('pins', request, line => {
+    if (line.event === 'progress') row.at(t.reading, line.done ?? 0, line.total)
+    if (line.event !== 'sealed') return
+    waiting?.abort()
+    waiting = stop
+    resolve(line)
+  }, stop.signal).then(resolve, reject)).finally(row.end)
+}
+
+async function pinSealed(request, name) {
+  try {
+    const made = await pin({ ...request, sealed: {} }, name)
+    if (made?.first) show(t.yourPhrase, h('p', {}, t.keepGroupLink), field(made.link, t.link))
+  } catch (error) {
+    if (error.kind !== 'no_sealed_owner') throw error
+    const owner = await askForPhrase(request.group)
+    if (owner) await pin({ ...request, sealed: { owner } }, name)
+  }
+}
+
+// askForPhrase shows a new recovery phrase before the peer stores it, because a phrase that the user has
+// never seen restores nothing. It returns the public parts of that phrase, or of one that the user enters.
+async function askForPhrase(group) {
+  let phrase = await post('recovery-phrase', { group })
+  const file = URL.createObjectURL(new Blob([phrase.file], { type: 'text/plain' }))
+  const own = h('input', { name: 'words', autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false' })
+  const kept = await ask(t.yourPhrase, [h('p', {}, t.phraseMeans),
+    h('ol', { class: 'phrase', lang: 'en', 'aria-label': t.yourPhrase }, phrase.words.map(word => h('li', {}, word))),
+    h('p', { class: 'row' }, h('a', { class: 'button', href: file, download: t.recoveryFile }, t.savePhrase), copier(phrase.file, t.phraseCopied)),
+    h('details', {}, h('summary', {}, t.havePhrase), h('label', {}, t.twelveWords, own))], t.phraseKept, async () => {
+    if (own.value.trim()) phrase = await post('recovery-phrase', { group, words: own.value })
+  })
+  URL.revokeObjectURL(file)
+  return kept && phrase.owner
+}

@@ -1,0 +1,73 @@
+// The settings that the peer keeps in its configuration file.
+
+import { one, post } from './api.js'
+import { browse } from './browse.js'
+import { $, act, ask, h, setText, tell } from './dom.js'
+import { setFolder } from './here.js'
+import { languages, t } from './lang.js'
+
+const megabyte = 1e6
+const rates = ['max_up', 'max_down']
+const switches = ['autostart', 'ipfs']
+const field = name => $('set-' + name)
+
+export function start() {
+  field('language').append(h('option', { value: '' }, t.asBrowser), ...Object.entries(languages).map(([tag, name]) => h('option', { value: tag, lang: tag }, name)))
+  field('language').addEventListener('change', act(async () => {
+    await save({ language: field('language').value })
+    location.reload()
+  }))
+  for (const id of ['set-folder', 'receive-folder']) $(id).addEventListener('click', act(chooseFolder))
+  for (const name of switches) field(name).addEventListener('change', act(() => save({ [name]: field(name).checked })))
+  $('limits').addEventListener('submit', act(() => save(Object.fromEntries(rates.filter(name => !field(name).disabled)
+    .map(name => [name, Math.round((Number(field(name).value) || 0) * megabyte)])))))
+  for (const name of rates) field(name).addEventListener('input', () => edited.add(name))
+  $('restart').addEventListener('click', act(() => ask(t.restartAsk, t.restartMeans, t.restart, () => post('restart'))))
+  $('quit').addEventListener('click', act(() => ask(t.quitAsk, t.quitMeans, t.quit, () => post('quit'))))
+  $('logout').addEventListener('click', act(async () => {
+    await post('logout')
+    location.replace('/')
+  }))
+}
+
+const edited = new Set() // limits that the user has typed, and not saved yet
+
+export const shown = async () => draw(await one('settings'))
+
+async function chooseFolder() {
+  const chosen = await browse(t.savesIn)
+  if (chosen) await save({ folder: chosen.path })
+}
+
+// save changes some settings. If that fails, the fields show the previous ones again.
+export async function save(changes) {
+  try {
+    const now = await post('settings', changes)
+    for (const name of Object.keys(changes)) edited.delete(name)
+    draw(now)
+    tell(now.needs_restart ? t.afterRestart : t.settingSaved)
+  } catch (error) {
+    await shown().catch(() => {}) // the first error is the one to report
+    throw error
+  }
+}
+
+function draw(now) {
+  setFolder(now.folder ?? '')
+  field('language').value = now.language ?? ''
+  for (const name of switches) field(name).checked = !!now[name]
+  for (const name of rates) if (!edited.has(name)) field(name).value = now[name] ? String(+(now[name] / megabyte).toFixed(3)) : ''
+  for (const name of ['folder', 'language', ...switches, ...rates]) drawLock(field(name), now.locked[name])
+  setText($('needs-restart'), now.needs_restart ? t.afterRestart : '')
+  $('restart').hidden = $('quit').hidden = !now.can_restart
+  $('restart').className = now.needs_restart ? 'main' : ''
+}
+
+// drawLock disables the field of a setting that can't be changed here, and shows the reason below it.
+function drawLock(element, lock) {
+  element.disabled = !!lock
+  element.reason?.remove()
+  if (!lock) return
+  element.reason = h('p', { class: 'meta lock' }, { system: t.lockedBySystem, unsupported: t.notOnThisSystem }[lock.by] ?? t.lockedAtStart(lock.name))
+  element.closest('.rows > *').append(element.reason)
+}
