@@ -10,7 +10,6 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -318,11 +317,7 @@ func (x *trial) prepareWrite(bytes int64) {
 		return
 	}
 	x.tool("sync")
-	memory := make([]byte, bytes+bytes/4)
-	for i := 0; i < len(memory); i += os.Getpagesize() {
-		memory[i] = 1
-	}
-	debug.FreeOSMemory()
+	touchMemory(x, bytes+bytes/4)
 }
 
 // compareTimes checks that our median is at most limit times that of another contender.
