@@ -84,7 +84,14 @@ func TestRefusedWritesAreNotReadFromMemory(t *testing.T) {
 	}
 	l.Close()
 	empty()
-	l, _ = mustOpen(t, dir, c)
+	l, _, err = Open(dir, c)
+	if _, damaged := errors.AsType[*DamagedError](err); damaged && errors.Is(err, syscall.EIO) {
+		return // some versions of Linux can't read the refused blocks; from memory, the read would have succeeded
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
 	if _, last := bounds(l); last < 10 || last >= refused {
 		t.Errorf("the next process reads entries up to %d, want less than the refused %d", last, refused)
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -122,7 +123,7 @@ func (s *File) hasContent(ctx context.Context, info fs.FileInfo) (bool, error) {
 	s.Meter.Begin(report.PhaseVerifying, info.Size())
 	start := time.Now()
 	id, o, err := disk.Hash(ctx, f, info.Size(), true, func(n int) { s.Meter.Add(int64(n)) })
-	if errors.Is(err, report.ErrModified) {
+	if errors.Is(err, report.ErrModified) || errors.Is(err, errno.DiskError) && s.Replace { // Linux may not read what a disk has refused
 		return false, nil
 	}
 	if err != nil || id != s.ID {
