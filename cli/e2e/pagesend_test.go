@@ -73,7 +73,9 @@ func TestSendOnThePage(t *testing.T) {
 	sameFile(t, filepath.Join(tree, "day 1", "beach.jpg"), filepath.Join(folder, "holiday", "day 1", "beach.jpg"))
 	delivered := `/^Delivered to Bob's laptop$/.test(` + hers + `?.querySelector('[role=status]').textContent)`
 	b.await("the delivery", delivered)
-	b.in(twin, func() { b.await("the delivery in another tab", delivered) })
+	b.in(twin, func() { // a tab that has loaded only after the delivery lists it under Earlier
+		b.await("the delivery in another tab", `document.querySelector(':is(#offers, #offers-earlier) > li [role=status]')?.textContent === "Delivered to Bob's laptop"`)
+	})
 
 	// Send to a device, which accepts it.
 	notes := filepath.Join(ann.dir, "notes.txt")
