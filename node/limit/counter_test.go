@@ -4,7 +4,8 @@ import "testing"
 
 func TestCounterLimitsEachKeyAndForgetsIt(t *testing.T) {
 	var c Counter[string]
-	if !c.Enter("ann", 2) || !c.Enter("ann", 2) || c.Enter("ann", 2) || !c.Enter("bob", 2) || c.Enter("eve", 0) {
+	first, second, third := c.Enter("ann", 2), c.Enter("ann", 2), c.Enter("ann", 2)
+	if !first || !second || third || !c.Enter("bob", 2) || c.Enter("eve", 0) {
 		t.Fatalf("the counts are %v, want 2 for ann and 1 for bob", c)
 	}
 	if c.Leave("ann") || !c.Leave("ann") || !c.Leave("bob") || len(c) > 0 {
