@@ -76,8 +76,13 @@ func Abandon(root *os.Root, name string) error {
 	if free, err := disk.TryLock(f); err != nil || !free {
 		return err
 	}
-	if there, err := root.Lstat(temp); err != nil || !os.SameFile(info, there) {
+	mine, err1 := f.Stat()
+	there, err2 := root.Lstat(lock)
+	if errors.Join(err1, err2) != nil || !os.SameFile(mine, there) {
 		return nil // another download has completed and renamed the partial file
+	}
+	if there, err := root.Lstat(temp); err != nil || !os.SameFile(info, there) {
+		return root.Remove(lock) // the same, but before OpenFile, which has then created an empty file
 	}
 	return errors.Join(root.RemoveAll(temp), root.RemoveAll(lock))
 }
