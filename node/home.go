@@ -64,6 +64,7 @@ const (
 	KindName     = envelope.KindName     // the withdrawal of a published name, as a DHT value
 	KindEpoch    = envelope.KindEpoch    // a group's membership, for peers outside the group
 	KindBackup   = envelope.KindBackup   // a group's exported state
+	KindMember   = envelope.KindMember   // a change of the devices of a synced folder
 )
 
 var (

@@ -45,10 +45,11 @@ const (
 	KindName     Kind = "name"     // the withdrawal of a published name, as a DHT value
 	KindEpoch    Kind = "epoch"    // a group's membership, for peers outside the group
 	KindBackup   Kind = "backup"   // a group's exported state
+	KindMember   Kind = "member"   // a change of the devices of a synced folder
 )
 
 func (k Kind) isKnown() bool {
-	return slices.Contains([]Kind{KindPresence, KindManifest, KindName, KindEpoch, KindBackup}, k)
+	return slices.Contains([]Kind{KindPresence, KindManifest, KindName, KindEpoch, KindBackup, KindMember}, k)
 }
 
 // Envelope is one signed JSON message, described in cli/manual/protocols.md. The signature covers the kind,
