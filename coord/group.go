@@ -61,7 +61,7 @@ type Group struct {
 	id            GroupID
 	dir           string
 	log           *slog.Logger
-	pulse         pulse
+	pulse         node.Bell         // rings for the regular checks; see ringPulse
 	restarts      chan struct{}     // capacity 1; signals that group.json has changed, so the member has to restart
 	offlineTasks  chan *offlineTask // tasks for which Raft has to be stopped; Run receives them in all states
 	greetQueue    chan peer.ID      // peers in another epoch that should be contacted

@@ -74,7 +74,7 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 	before := n.Kept // log index up to which entries are known to be committed; later entries may come from a leader that was not checked yet
 	end := n.End     // the end of the log while the last compared leader ruled
 	held := uint64(0)
-	for node.Await(ctx, g.pulse.nextBeat()) == nil {
+	for node.Await(ctx, g.pulse.Next()) == nil {
 		applied := n.FSM.View(nil) // call this before n.Leader, because a new leader may add entries in between
 		now := reign{n.Term(), n.Leader()}
 		if now == compared {

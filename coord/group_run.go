@@ -194,7 +194,7 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 		}
 		return errors.New("the Raft log ended by itself")
 	})
-	tasks.Go(func() error { return g.pulse.run(ctx) })
+	tasks.Go(func() error { return g.ringPulse(ctx) })
 	tasks.Go(func() error { return g.watchMembership(ctx, n) })
 	tasks.Go(func() error { return g.leader.Run(ctx, n) })
 	tasks.Go(func() error { return g.announceAddrs(ctx, n) })
@@ -252,25 +252,12 @@ func (g *Group) dialMember(ctx context.Context, to peer.AddrInfo, p protocol.ID)
 // answer, and the leader's work.
 const pulseEvery = 500 * time.Millisecond
 
-// pulse triggers all regular checks of a group at the same time. An idle process uses most of its processor
+// ringPulse triggers all regular checks of a group at the same time. An idle process uses most of its processor
 // time for waking up, so this saves power.
-type pulse struct {
-	mu   sync.Mutex
-	bell node.Bell // guarded by mu
-}
-
-func (p *pulse) nextBeat() <-chan struct{} {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.bell.Next()
-}
-
-func (p *pulse) run(ctx context.Context) error {
+func (g *Group) ringPulse(ctx context.Context) error {
 	tick := time.Tick(pulseEvery)
 	for node.Await(ctx, tick) == nil {
-		p.mu.Lock()
-		p.bell.Ring()
-		p.mu.Unlock()
+		g.pulse.Ring()
 	}
 	return nil
 }
@@ -288,7 +275,7 @@ func (g *Group) keepRedialing(ctx context.Context, n *raftnode.Node) error {
 	next := map[peer.ID]time.Time{} // guarded by mu: earliest time of the next attempt; zero while an attempt is running
 	var tasks errgroup.Group
 	defer tasks.Wait()
-	for node.Await(ctx, g.pulse.nextBeat()) == nil {
+	for node.Await(ctx, g.pulse.Next()) == nil {
 		for _, p := range g.findUnresponsive(n) {
 			mu.Lock()
 			at, waits := next[p]

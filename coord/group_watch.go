@@ -59,7 +59,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 				}
 			}
 		}
-		if node.Await(ctx, g.pulse.nextBeat()) != nil {
+		if node.Await(ctx, g.pulse.Next()) != nil {
 			return nil
 		}
 	}

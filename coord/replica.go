@@ -40,7 +40,7 @@ type replicaMember struct{ *Group }
 
 func (g replicaMember) AddrsOf(p peer.ID) peer.AddrInfo { return g.addrsOf(p) }
 func (g replicaMember) Adopts() bool                    { return g.groupFile().Adopt }
-func (g replicaMember) NextPulse() <-chan struct{}      { return g.pulse.nextBeat() }
+func (g replicaMember) NextPulse() <-chan struct{}      { return g.pulse.Next() }
 func (g replicaMember) WantedElsewhere(id content.ID) bool {
 	return g.c.isWantedByOtherGroup(g.Group, id)
 }
@@ -60,7 +60,7 @@ type leadMember struct{ *Group }
 
 func (g leadMember) Known() record.File         { return g.groupFile() }
 func (g leadMember) Addrs() []string            { return g.c.ownAddrs() }
-func (g leadMember) NextPulse() <-chan struct{} { return g.pulse.nextBeat() }
+func (g leadMember) NextPulse() <-chan struct{} { return g.pulse.Next() }
 
 func (g leadMember) Ask(ctx context.Context, p pinset.Peer, r wire.Request) (wire.Answer, error) {
 	return g.askMember(ctx, p, r)

@@ -176,8 +176,7 @@ type Node struct {
 	listening  chan struct{} // closed when the listeners are open
 	listenedAt time.Time     // when the listeners were opened; read it only after n.listening is closed
 	changed    chan struct{} // capacity 1, so that signals for Changed are merged
-	mu         sync.Mutex
-	change     Bell // guarded by mu: wakes the callers of NextChange
+	change     Bell          // wakes the callers of NextChange
 	entry      *entry
 	learnt     learntPeers
 	outside    outside
@@ -399,8 +398,6 @@ func (n *Node) watchAddrs(ctx context.Context) error {
 
 func (n *Node) signalChanged() {
 	lifecycle.Signal(n.changed)
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	n.change.Ring()
 }
 

@@ -163,8 +163,4 @@ func (n *Node) assumeReachability(r network.Reachability) error {
 
 // NextChange returns a channel that is closed at the next signal of Changed. Unlike the channel of Changed,
 // it can be read by any number of goroutines.
-func (n *Node) NextChange() <-chan struct{} {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.change.Next()
-}
+func (n *Node) NextChange() <-chan struct{} { return n.change.Next() }

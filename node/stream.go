@@ -203,8 +203,8 @@ func (n *Node) mustKeepConn(p peer.ID) bool {
 var ErrClosed = lifecycle.ErrClosed
 
 type (
-	// Bell wakes all goroutines that wait for a change, like sync.Cond, but through a channel. The lock that
-	// guards the changing state also guards the Bell. The zero value is ready.
+	// Bell wakes all goroutines that wait for a change, like sync.Cond, but through a channel. Its methods
+	// are safe for concurrent use. The zero value is ready.
 	Bell = lifecycle.Bell
 	// Lifetime coordinates the methods of an object that is run and closed: Close ends the calls in progress,
 	// waits for them, and refuses new ones. The zero value is ready.

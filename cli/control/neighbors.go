@@ -220,7 +220,7 @@ func (b *browsing) askAgain(ctx, listening context.Context, g *errgroup.Group) {
 	for {
 		all := true
 		select {
-		case <-b.server.blocks.nextRing():
+		case <-b.server.blocks.Next():
 		case <-tick:
 			all = false
 		case <-listening.Done():
@@ -239,24 +239,6 @@ func (b *browsing) hasProblem(id peer.ID) bool {
 	defer b.mu.Unlock()
 	line := b.known[id]
 	return line != nil && line.Problem != ""
-}
-
-// blockBell wakes the goroutines that wait for the user to block or unblock a peer or a content ID.
-type blockBell struct {
-	mu   sync.Mutex
-	bell node.Bell // guarded by mu
-}
-
-func (b *blockBell) nextRing() <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.bell.Next()
-}
-
-func (b *blockBell) ring() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.bell.Ring()
 }
 
 func (s *Server) isBlocked(p peer.ID) bool {

@@ -34,7 +34,7 @@ type ackCarrier struct {
 
 	mu       sync.Mutex
 	acks     map[raft.ServerID]ack        // guarded by mu
-	acked    node.Bell                    // guarded by mu: rings after each acknowledgement
+	acked    node.Bell                    // rings after each acknowledgement
 	lastSent map[raft.ServerID]*sentState // guarded by mu
 	asked    time.Time                    // guarded by mu: time of the last call of forceHeartbeats
 	stored   uint64                       // guarded by mu: index of the last entry that this member has stored
@@ -104,13 +104,6 @@ func capCommitIndex(args *raft.AppendEntriesRequest, synced uint64) {
 		last = args.Entries[n-1].Index
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, synced, last)
-}
-
-// nextAck returns a channel that is closed after the next acknowledgement.
-func (t *ackCarrier) nextAck() <-chan struct{} {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.acked.Next()
 }
 
 // hasQuorumSince reports whether a majority of the voters has acknowledged a message sent since the given time,

@@ -80,7 +80,7 @@ func (n *Node) verifyLeadership(ctx context.Context, term uint64) error {
 	// Raft has sent new heartbeats, or sends them after the answers to earlier ones. Wait until a quorum has
 	// answered.
 	for {
-		next := n.acks.nextAck()
+		next := n.acks.acked.Next()
 		switch {
 		case n.acks.hasQuorumSince(n.Voters(), self, term, since):
 			return nil

@@ -145,8 +145,7 @@ func (l *Lifetime) Close(release func() error) error {
 }
 
 // Bell wakes all goroutines that wait for a change. It is like sync.Cond, but uses a channel, so that a
-// goroutine can also wait for ctx.Done(). The lock that guards the changing state also guards the Bell. The
-// zero value is ready.
+// goroutine can also wait for ctx.Done(). Its methods are safe for concurrent use. The zero value is ready.
 //
 //	mu.Lock()
 //	now, changed := state, bell.Next()
@@ -156,12 +155,15 @@ func (l *Lifetime) Close(release func() error) error {
 //	case <-ctx.Done():
 //	}
 type Bell struct {
+	mu   sync.Mutex
 	next chan struct{} // nil while no goroutine waits
 }
 
-// Next returns a channel that the next Ring closes. Call it under the same lock as reading the state, so that
-// no change is missed.
+// Next returns a channel that the next Ring closes. Call it before reading the state, or under the same
+// lock, so that no change is missed.
 func (b *Bell) Next() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if b.next == nil {
 		b.next = make(chan struct{})
 	}
@@ -170,6 +172,8 @@ func (b *Bell) Next() <-chan struct{} {
 
 // Ring wakes all waiting goroutines.
 func (b *Bell) Ring() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if b.next != nil {
 		close(b.next)
 		b.next = nil
