@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime"
 	"net/http"
 	"net/netip"
@@ -26,6 +27,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
@@ -306,17 +308,8 @@ func (t *tokenTries) makeRoom(now time.Time) {
 	if len(t.by) < triersMax {
 		return
 	}
-	for from, known := range t.by {
-		if known.free.Before(now) {
-			delete(t.by, from)
-		}
-	}
-	for from := range t.by { // if too many addresses are still limited, forget some of them
-		if len(t.by) < triersMax {
-			return
-		}
-		delete(t.by, from)
-	}
+	maps.DeleteFunc(t.by, func(_ netip.Prefix, known *trier) bool { return known.free.Before(now) })
+	limit.MakeRoom(t.by, triersMax) // if too many addresses are still limited, forget some of them
 }
 
 // networkOf returns the addresses that count as the same machine as a request's RemoteAddr: a single IPv4

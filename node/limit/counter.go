@@ -29,3 +29,13 @@ func (c *Counter[K]) Leave(key K) (last bool) {
 	delete(*c, key)
 	return true
 }
+
+// MakeRoom removes arbitrary entries from m until it has fewer than most, so that one more can be added.
+func MakeRoom[K comparable, V any](m map[K]V, most int) {
+	for len(m) >= most {
+		for key := range m {
+			delete(m, key)
+			break
+		}
+	}
+}

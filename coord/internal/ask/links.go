@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -327,11 +328,8 @@ func (w Write) repeatWindow() time.Duration {
 func (u *Unsettled) Put(key LazyKey, w Write) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if _, found := u.writes[key()]; !found && len(u.writes) >= unsettledMax {
-		for other := range u.writes { // drop an arbitrary write; if it is retried, it counts as a new one
-			delete(u.writes, other)
-			break
-		}
+	if _, found := u.writes[key()]; !found {
+		limit.MakeRoom(u.writes, unsettledMax) // if a dropped write is retried, it counts as a new one
 	}
 	if u.writes == nil {
 		u.writes = map[content.ID]Write{}

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/limit"
 )
 
 // These errors are documented in package node.
@@ -109,12 +110,7 @@ func (s *silences) recordResult(p peer.ID, silent bool) {
 	if s.last == nil {
 		s.last = map[peer.ID]time.Time{}
 	}
-	if len(s.last) >= silentMax {
-		for q := range s.last { // remove any entry, because this only makes the error of a later dial less precise
-			delete(s.last, q)
-			break
-		}
-	}
+	limit.MakeRoom(s.last, silentMax) // a missing entry only makes the error of a later dial less precise
 	s.last[p] = time.Now()
 }
 

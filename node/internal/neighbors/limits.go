@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/internal/lan"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"golang.org/x/time/rate"
 )
 
@@ -99,12 +100,7 @@ func trackSource(sources map[netip.Addr]*source, a netip.Addr, perSecond rate.Li
 	if s := sources[a]; s != nil {
 		return s
 	}
-	if len(sources) >= sourcesTracked {
-		for other := range sources {
-			delete(sources, other)
-			break
-		}
-	}
+	limit.MakeRoom(sources, sourcesTracked)
 	s := &source{Limiter: rate.NewLimiter(perSecond, burst)}
 	sources[a] = s
 	return s

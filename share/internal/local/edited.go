@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -80,12 +81,7 @@ func newRechecks() rechecks {
 }
 
 func putBounded[V any](m map[sharedVersion]V, of sharedVersion, v V) {
-	if len(m) >= rechecksMax {
-		for other := range m {
-			delete(m, other)
-			break
-		}
-	}
+	limit.MakeRoom(m, rechecksMax)
 	m[of] = v
 }
 
