@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -105,18 +106,12 @@ func (a *app) printFollowing(ctx context.Context, l *share.Library) {
 	for _, f := range l.Following() {
 		printed[f.Dir] = followedText(f)
 	}
-	for {
-		changed := l.FollowingChanged()
+	for range retry.OnChange(ctx, l.FollowingChanged) {
 		for _, f := range l.Following() {
 			if text := followedText(f); f.State != share.FollowUpdating && printed[f.Dir] != text {
 				printed[f.Dir] = text
 				a.printFollowed(f)
 			}
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
 		}
 	}
 }

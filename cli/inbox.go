@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -69,8 +70,8 @@ accepted or refused automatically.`,
 
 func (a *app) noteOffers(ctx context.Context, s *settings, library *share.Library) {
 	noted := map[string]bool{}
-	for {
-		changed, waiting := library.OffersChanged(), map[string]bool{}
+	for range retry.OnChange(ctx, library.OffersChanged) {
+		waiting := map[string]bool{}
 		for _, o := range library.Inbox() {
 			if o.State != share.OfferWaiting {
 				continue
@@ -80,11 +81,6 @@ func (a *app) noteOffers(ctx context.Context, s *settings, library *share.Librar
 			}
 		}
 		noted = waiting
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/retry"
 )
 
@@ -25,9 +26,7 @@ func (a *app) finishForOthers(ctx context.Context, peer *control.Server) {
 			noted = what
 			a.printNote("still %s for another command; Ctrl-C ends that too", what)
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if node.Await(ctx, changed) != nil {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node"
 )
 
 const (
@@ -44,9 +45,7 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 	var joined time.Time // when the peer joined the IPFS network; read it only after answered is closed
 	go func() {
 		defer close(answered)
-		select {
-		case <-time.After(localSearch):
-		case <-searching.Done():
+		if node.Await(searching, time.After(localSearch)) != nil {
 			return
 		}
 		if now, err := use.SwitchIPFS(searching, control.IPFSRequest{}); err != nil || !now.Ask {
@@ -78,10 +77,8 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 	if e := fault.Of(err); e == nil || e.Kind != "no_sender" {
 		return received, err
 	}
-	select {
-	case <-answered:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := node.Await(ctx, answered); err != nil {
+		return nil, err
 	}
 	if time.Since(joined) > internetSearch {
 		return nil, err

@@ -40,8 +40,7 @@ func (a *app) printServingEvents(ctx context.Context, s *settings, own *ownPeer)
 	}()
 	defer func() { cancel(); <-over }()
 	g := &uploadPrinter{app: a, own: own, progress: a.newProgress(), trust: share.ReadTrust(s.home)}
-	look := time.NewTicker(uploadsInterval)
-	defer look.Stop()
+	look := time.Tick(uploadsInterval)
 	for {
 		select {
 		case <-ctx.Done():
@@ -50,7 +49,7 @@ func (a *app) printServingEvents(ctx context.Context, s *settings, own *ownPeer)
 		case change := <-changes:
 			g.progress.eraseBar()
 			a.printChanged(control.NewChanged(change))
-		case <-look.C:
+		case <-look:
 			if g.hasBecomeEmpty() {
 				g.progress.eraseBar()
 				a.printNote("nothing is shared any more: Ctrl-C ends this command")

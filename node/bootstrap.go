@@ -185,8 +185,7 @@ func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()
 	}
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffOther, Jitter: true}, moved) {
 		err := e.dialPeer(ctx, p)
-		var other sec.ErrPeerIDMismatch
-		if errors.As(err, &other) {
+		if other, ok := errors.AsType[sec.ErrPeerIDMismatch](err); ok {
 			return other.Actual
 		}
 		if err == nil || place.Err() == nil { // otherwise a move has cancelled the dial, and the next one follows at once

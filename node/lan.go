@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/neighbors"
 )
 
@@ -76,10 +77,7 @@ func (n *Node) Neighbors() []Neighbor { return n.lan.Load().Neighbors() }
 // while the caller is busy. It first waits until Run listens. Without a local network it yields nothing.
 func (n *Node) WatchNeighbors(ctx context.Context) iter.Seq[[]Neighbor] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]Neighbor] {
-		select {
-		case <-n.Listening():
-		case <-ctx.Done():
-		}
+		lifecycle.Await(ctx, n.Listening())
 		return n.lan.Load().Watch(ctx)
 	})
 }

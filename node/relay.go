@@ -21,6 +21,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/ipfs"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/relay"
 	"github.com/p2pshare/p2pshare/node/patience"
@@ -74,9 +75,7 @@ func speaksP2pshare(ctx context.Context, on host.Host, p peer.ID) bool {
 	var opened time.Time
 	for _, c := range on.Network().ConnsToPeer(p) {
 		if h, ok := on.(interface{ IDService() identify.IDService }); ok {
-			select {
-			case <-h.IDService().IdentifyWait(c):
-			case <-ctx.Done():
+			if lifecycle.Await(ctx, h.IDService().IdentifyWait(c)) != nil {
 				return false
 			}
 		}
@@ -89,8 +88,7 @@ func speaksP2pshare(ctx context.Context, on host.Host, p peer.ID) bool {
 		return false
 	}
 	defer updates.Close()
-	late := time.NewTimer(time.Until(opened.Add(updateWait)))
-	defer late.Stop()
+	late := time.After(time.Until(opened.Add(updateWait)))
 	for {
 		spoken, err := on.Peerstore().GetProtocols(p)
 		if err == nil && slices.ContainsFunc(spoken, func(id protocol.ID) bool { return strings.HasPrefix(string(id), "/p2pshare/") }) {
@@ -98,7 +96,7 @@ func speaksP2pshare(ctx context.Context, on host.Host, p peer.ID) bool {
 		}
 		select {
 		case <-updates.Out():
-		case <-late.C:
+		case <-late:
 			return false
 		case <-ctx.Done():
 			return false

@@ -212,21 +212,7 @@ type (
 )
 
 // TrySend sends v to a channel unless that would block. It reports whether v was sent.
-func TrySend[T any](to chan<- T, v T) bool {
-	select {
-	case to <- v:
-		return true
-	default:
-		return false
-	}
-}
+func TrySend[T any](to chan<- T, v T) bool { return lifecycle.TrySend(to, v) }
 
 // Await waits for a value from a channel, or until it is closed. If ctx ends first, it returns the error of ctx.
-func Await[T any](ctx context.Context, from <-chan T) error {
-	select {
-	case <-from:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func Await[T any](ctx context.Context, from <-chan T) error { return lifecycle.Await(ctx, from) }

@@ -160,12 +160,7 @@ func (s *Server) meetNeighbors(ctx context.Context, probe netip.Prefix) error {
 	}
 	heard := make(chan struct{})
 	patience.AfterFunc(listen, func() { close(heard) })
-	select {
-	case <-heard:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return node.Await(ctx, heard)
 }
 
 // browsing keeps track of the neighbors, and asks each of them for its shares.

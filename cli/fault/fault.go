@@ -265,11 +265,10 @@ func Of(err error) *Error {
 	if err == nil {
 		return nil
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
-	e = &Error{Message: OneLine(err.Error())}
+	e := &Error{Message: OneLine(err.Error())}
 	e.Key, e.Values = share.KeyOf(err)
 	if op, rest, _ := strings.Cut(e.Message, " "); slices.Contains([]string{"stat", "lstat", "GetFileAttributesEx", "CreateFile"}, op) { // remove the name of the system call, which does not help the user
 		e.Message = rest
@@ -307,13 +306,11 @@ func Of(err error) *Error {
 			e.Message = "the disk of the group's leader is full"
 		}
 	case Failed:
-		var locked *node.HomeLockedError
-		if errors.As(err, &locked) {
+		if locked, ok := errors.AsType[*node.HomeLockedError](err); ok {
 			e.Message = lockHolderText(locked)
 		}
 	case Ambiguous:
-		var ambiguous *share.AmbiguousError
-		if errors.As(err, &ambiguous) {
+		if ambiguous, ok := errors.AsType[*share.AmbiguousError](err); ok {
 			e.Candidates, e.Partial = ambiguous.Candidates, ambiguous.Partial
 		}
 	}

@@ -32,10 +32,10 @@ func (c *Counter[K]) Leave(key K) (last bool) {
 
 // MakeRoom removes arbitrary entries from m until it has fewer than most, so that one more can be added.
 func MakeRoom[K comparable, V any](m map[K]V, most int) {
-	for len(m) >= most {
-		for key := range m {
-			delete(m, key)
-			break
+	for key := range m {
+		if len(m) < most {
+			return
 		}
+		delete(m, key)
 	}
 }

@@ -12,3 +12,12 @@ func TestCounterLimitsEachKeyAndForgetsIt(t *testing.T) {
 		t.Errorf("after all have left, the counts are %v", c)
 	}
 }
+
+func TestMakeRoomRemovesOnlyWhatIsNeeded(t *testing.T) {
+	for most, want := range map[int]int{4: 3, 3: 2, 1: 0} {
+		m := map[int]bool{1: true, 2: true, 3: true}
+		if MakeRoom(m, most); len(m) != want {
+			t.Errorf("MakeRoom(3 entries, %d) leaves %d, want %d", most, len(m), want)
+		}
+	}
+}

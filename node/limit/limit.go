@@ -152,7 +152,7 @@ func (q *Queue) Next(now time.Time) (given []*Turn, wait time.Duration) {
 	for {
 		f := q.nextFlow()
 		if f == nil {
-			return given, q.untilRotation(now)
+			return given, q.untilRotation()
 		}
 		t := f.waiting[0]
 		// After SetRate, a turn may need more tokens than the bucket can have. A full bucket is enough for

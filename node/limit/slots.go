@@ -203,7 +203,7 @@ func (q *Queue) hasUnusedRate() bool { return q.tokens >= q.bucketSize() && q.ne
 // untilRotation returns how long to wait before rotateSlots must run again, or 0 if no flow waits for a slot. In
 // this time, an unused bucket fills up. If the bucket is full when rotateSlots runs, the flows that have slots use
 // less than the whole rate, so a waiting flow gets a slot.
-func (q *Queue) untilRotation(now time.Time) time.Duration {
+func (q *Queue) untilRotation() time.Duration {
 	if q.slots == nil || len(q.slots.line) == 0 {
 		return 0
 	}

@@ -63,6 +63,20 @@ func Attempts(ctx context.Context, plan Plan, restarts ...func() <-chan struct{}
 	}
 }
 
+// OnChange yields at once, and again after each change, until ctx ends. The function changed returns a channel that is
+// closed at the next change. It is called before each turn of the loop, so that a change during the turn is not missed.
+func OnChange(ctx context.Context, changed func() <-chan struct{}) func(yield func() bool) {
+	return func(yield func() bool) {
+		for next := changed(); yield(); next = changed() {
+			select {
+			case <-next:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
 func isClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:

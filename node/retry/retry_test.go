@@ -74,3 +74,20 @@ func TestFirstAttemptIsMadeAfterTheEnd(t *testing.T) {
 		t.Errorf("%d attempts, want 1", n)
 	}
 }
+
+func TestOnChangeMissesNoChangeDuringATurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		changed, turns := make(chan struct{}), 0
+		for range OnChange(ctx, func() <-chan struct{} { return changed }) {
+			if turns++; turns < 3 {
+				close(changed)
+				changed = make(chan struct{})
+			}
+		}
+		if turns != 3 || ctx.Err() == nil {
+			t.Errorf("%d turns, and the context has the error %v; want 3 turns, and an end with the context", turns, ctx.Err())
+		}
+	})
+}

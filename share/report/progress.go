@@ -181,15 +181,8 @@ const tickInterval = 500 * time.Millisecond
 
 // TickUntil reports the progress twice a second until ctx ends, even if nothing changes.
 func (m *Meter) TickUntil(ctx context.Context) {
-	t := time.NewTicker(tickInterval)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			m.Tick()
-		}
+	for tick := time.Tick(tickInterval); node.Await(ctx, tick) == nil; {
+		m.Tick()
 	}
 }
 

@@ -173,16 +173,13 @@ const eventStall = 30 * time.Second
 
 // Repeat calls the function immediately and then every d, until it fails or ctx ends.
 func Repeat(ctx context.Context, d time.Duration, tell func() error) error {
-	tick := time.NewTicker(d)
-	defer tick.Stop()
+	tick := time.Tick(d)
 	for {
 		if err := tell(); err != nil {
 			return err
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Await(ctx, tick); err != nil {
+			return err
 		}
 	}
 }

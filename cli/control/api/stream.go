@@ -203,8 +203,7 @@ func Decode[T any](w http.ResponseWriter, r *http.Request) (req T, ok bool) {
 		}
 		err = errors.New("more than one object")
 	}
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		WriteErrorStatus(w, http.StatusRequestEntityTooLarge, fault.Errorf(fault.Usage, "the body has more than %d bytes", tooLarge.Limit))
 		return req, false
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -29,19 +30,11 @@ const (
 // RemoveSentCopies regularly removes the uploaded copies of files that no offer needs any more, until ctx
 // ends.
 func (f *Folder) RemoveSentCopies(ctx context.Context) error {
-	tick := time.NewTicker(sentLook)
-	defer tick.Stop()
 	used := map[string]bool{}
-	for {
-		changed := f.library.OffersChanged()
+	for range retry.Attempts(ctx, retry.Plan{Min: sentLook}, f.library.OffersChanged) {
 		f.RemoveUnusedCopies(used, time.Now())
-		select {
-		case <-changed:
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // RemoveUnusedCopies removes the copies that are not shared. A copy is shared until its offer ends, or longer

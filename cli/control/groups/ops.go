@@ -147,8 +147,7 @@ func (s *Server) followGroup(ctx context.Context, c *coord.Coord, req GroupReque
 		return nil, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
 	}
 	k, err := c.Follow(ctx, AddPeers(ctx, s.cfg.Node, l, s.cfg.Peers), req.Group)
-	var refused *coord.RefusedError
-	if errors.As(err, &refused) && refused.Why == coord.RefusedStranger {
+	if refused, ok := errors.AsType[*coord.RefusedError](err); ok && refused.Why == coord.RefusedStranger {
 		return nil, fault.Errorf(fault.Refused, "this peer has no permission to read group %q", share.Escape(l.Name)).
 			WithHint("ask an admin of the group for permission: p2pshare group grant %s reader (or: p2pshare group grant everyone reader)", s.cfg.Node.ID())
 	}

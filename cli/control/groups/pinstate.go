@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -87,8 +88,7 @@ const (
 // for a sealed pin, because the sealed files on this machine are not needed any more, and if the request did not
 // say how many.
 func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, done *Pinned, out *api.Stream) error {
-	tick := time.NewTicker(copiesPoll)
-	defer tick.Stop()
+	tick := time.Tick(copiesPoll)
 	var last PinState
 	var full time.Time // when it became impossible to create more replicas, see isStuck; zero: it is still possible
 	for {
@@ -126,10 +126,8 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 				return done.shortageError(p, h, idle)
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Await(ctx, tick); err != nil {
+			return err
 		}
 	}
 }

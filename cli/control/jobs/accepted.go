@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -16,8 +17,7 @@ import (
 // download runs in a goroutine of g until it is complete or the offer ends, and continues after a restart of
 // either peer.
 func (s *Server) downloadAccepted(ctx context.Context, g *errgroup.Group) error {
-	for {
-		changed := s.cfg.Library.OffersChanged()
+	for range retry.OnChange(ctx, s.cfg.Library.OffersChanged) {
 		for _, o := range s.cfg.Library.Inbox() {
 			if _, asked := s.asked.Load(o.Request); asked || o.State != share.OfferAccepted {
 				continue
@@ -30,12 +30,8 @@ func (s *Server) downloadAccepted(ctx context.Context, g *errgroup.Group) error 
 				})
 			}
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // downloadOffer downloads an accepted offer, and retries until it is complete, the offer ends or ctx ends.

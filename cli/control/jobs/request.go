@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
 )
@@ -190,10 +191,7 @@ func (in *incoming) runDownload(ctx context.Context, o share.Offer) {
 	} else if ctx.Err() == nil {
 		in.out.Warn(fault.Of(err).PlainKey(), fault.Of(err).Message)
 	}
-	select {
-	case in.stopped <- struct{}{}:
-	default: // followRequest has not received the last signal yet, and will see both changes
-	}
+	node.TrySend(in.stopped, struct{}{}) // if the channel is full, followRequest has not received the last signal yet, and will see both changes
 }
 
 // reportProgress reports the progress of all running downloads together.

@@ -177,10 +177,8 @@ func (ts *transfers) beginAttempt(ctx context.Context, t *transfer) (context.Con
 		if cancelled {
 			return nil, nil, errCancelled
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil, nil, ctx.Err()
+		if err := node.Await(ctx, changed); err != nil {
+			return nil, nil, err
 		}
 	}
 }

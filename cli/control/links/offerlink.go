@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/cli/language"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
@@ -232,14 +233,8 @@ func (s *Server) itemsOf(ctx context.Context, o share.Offer) (items []share.Mean
 }
 
 func (s *Server) awaitOffer(ctx context.Context, id string) {
-	for {
-		changed := s.Cfg.Contents.Library.OffersChanged()
+	for range retry.OnChange(ctx, s.Cfg.Contents.Library.OffersChanged) {
 		if !slices.ContainsFunc(s.Cfg.Contents.Library.Offers(), func(o share.Offer) bool { return o.ID == id && o.State.Open() }) {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
 			return
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/cli/page"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/share"
 	"rsc.io/qr"
@@ -143,10 +144,7 @@ func (l *servedLink) awaitEnd(ctx context.Context) {
 		look = shareLook
 	}
 	for left := l.timeLeft(); left > 0 && ctx.Err() == nil && !l.isUnshared(); left = l.timeLeft() {
-		select {
-		case <-time.After(min(left, look)):
-		case <-ctx.Done():
-		}
+		node.Await(ctx, time.After(min(left, look)))
 	}
 }
 

@@ -29,8 +29,7 @@ const (
 // told, and where its code works as reach, which is empty for an offer without a code. It returns an error for the
 // user if not all receivers have downloaded it.
 func (s *Server) followOffer(ctx context.Context, told share.Offer, reach share.LinkReach, tell func(api.Event)) (*Sent, error) {
-	tick := time.NewTicker(sendingEvery)
-	defer tick.Stop()
+	tick := time.Tick(sendingEvery)
 	sent, last := deliveries{}, &api.Progress{Phase: PhaseSending}
 	pausing := pauses{}
 	for {
@@ -65,7 +64,7 @@ func (s *Server) followOffer(ctx context.Context, told share.Offer, reach share.
 		}
 		select {
 		case <-changed:
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

@@ -82,10 +82,9 @@ func (t *ackCarrier) awaitIdleUntil(index uint64, until time.Time) bool {
 	if r := t.raft.Load(); busy || r != nil && r.State() != raft.Leader {
 		return false
 	}
-	timer := time.NewTimer(time.Until(until))
-	defer timer.Stop()
+	timer := time.After(time.Until(until))
 	select {
-	case <-timer.C:
+	case <-timer:
 		return true
 	case <-next:
 	case <-t.closed:

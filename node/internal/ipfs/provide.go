@@ -222,12 +222,11 @@ func (p *announcer) awaitReachable(ctx context.Context) error {
 		return fmt.Errorf("watch own addresses: %w", err)
 	}
 	defer sub.Close()
-	late := time.NewTimer(relayWait)
-	defer late.Stop()
+	late := time.After(relayWait)
 	for !p.net.Reachable() && !slices.ContainsFunc(p.net.Host.Addrs(), netaddr.Relayed) {
 		select {
 		case <-sub.Out():
-		case <-late.C:
+		case <-late:
 			return nil
 		case <-ctx.Done():
 			return nil

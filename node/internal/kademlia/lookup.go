@@ -133,9 +133,7 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 		if len(next)+awaited == 0 {
 			return
 		}
-		select {
-		case <-news:
-		case <-ctx.Done():
+		if lifecycle.Await(ctx, news) != nil {
 			return
 		}
 	}

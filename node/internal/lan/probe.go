@@ -80,17 +80,14 @@ func (b *Beacon) Probe(ctx context.Context, r netip.Prefix, linger time.Duration
 }
 
 func (b *Beacon) probeFrom(ctx context.Context, s *socket, targets <-chan netip.Addr, build func(Link) []byte, sent *atomic.Int64) error {
-	pace := time.NewTicker(probeEvery)
-	defer pace.Stop()
+	pace := time.Tick(probeEvery)
 	for a := range targets {
 		// Ignore errors, because most addresses are unused.
 		if s.write(build(b.LinkTo(a)), netip.AddrPortFrom(a, uint16(b.port)), nil) == nil {
 			sent.Add(1)
 		}
-		select {
-		case <-pace.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := lifecycle.Await(ctx, pace); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -197,13 +197,18 @@ func Await[T any](ctx context.Context, c <-chan T) error {
 // Sleep waits for the duration d. If ctx ends first, it returns the error of ctx.
 func Sleep(ctx context.Context, d time.Duration) error { return Await(ctx, time.After(d)) }
 
-// Signal sends a signal to a channel of capacity 1, unless one is already waiting there.
-func Signal(c chan<- struct{}) {
+// TrySend sends v to a channel unless that would block. It reports whether v was sent.
+func TrySend[T any](to chan<- T, v T) bool {
 	select {
-	case c <- struct{}{}:
+	case to <- v:
+		return true
 	default:
+		return false
 	}
 }
+
+// Signal sends a signal to a channel of capacity 1, unless one is already waiting there.
+func Signal(c chan<- struct{}) { TrySend(c, struct{}{}) }
 
 // Search is a function that calls found() with each result, until the search is complete or ctx ends.
 type Search[T any] func(ctx context.Context, found func(T))

@@ -139,10 +139,7 @@ func (n *Checker) WatchTwins(ctx context.Context) error {
 		if len(n.host.Network().ConnsToPeer(c.RemotePeer())) < 2 {
 			return
 		}
-		select {
-		case came <- c:
-		default:
-		}
+		lifecycle.TrySend(came, c)
 	}}
 	n.host.Network().Notify(watch)
 	defer n.host.Network().StopNotify(watch)

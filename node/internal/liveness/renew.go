@@ -34,8 +34,7 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 	defer tries.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	next := time.NewTicker(renewEvery)
-	defer next.Stop()
+	next := time.Tick(renewEvery)
 	for {
 		old, addrs := n.connsOlderThan(since, to)
 		if len(old) == 0 || len(addrs) == 0 {
@@ -50,7 +49,7 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 		case <-answers:
 			n.closeOldConns(since, to)
 			return
-		case <-next.C:
+		case <-next:
 		case <-ctx.Done():
 			return
 		}

@@ -94,9 +94,7 @@ func Open(c Config) (*Network, error) {
 		wants: map[*want]struct{}{},
 	}
 	l.limits.init()
-	if _, err := rand.Read(l.secret[:]); err != nil {
-		return nil, err
-	}
+	rand.Read(l.secret[:]) // it never fails
 	l.beacon, err = lan.Open(c.Port, l.listensOn)
 	return l, err
 }
@@ -332,10 +330,7 @@ func (l *Network) OffersChanged() {
 }
 
 func (l *Network) requestMulticast(p presenceType) {
-	select {
-	case l.requests <- p:
-	default: // enough requests are waiting
-	}
+	lifecycle.TrySend(l.requests, p) // if the channel is full, enough requests are waiting
 }
 
 // The type echoes remembers on which links this peer has received its own multicasts. If it receives none, it

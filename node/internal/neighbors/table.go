@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/limit"
 )
@@ -115,9 +116,7 @@ func (l *Network) Watch(ctx context.Context) iter.Seq[[]Neighbor] {
 			if !yield(all) {
 				return
 			}
-			select {
-			case <-change:
-			case <-ctx.Done():
+			if lifecycle.Await(ctx, change) != nil {
 				return
 			}
 		}

@@ -318,8 +318,7 @@ func (x *Puncher) openNATForPage(ctx context.Context, page []netip.AddrPort) (st
 // AwaitDirect waits for a direct connection to p, which is connected through a relay, and starts hole punches
 // if necessary. It returns ErrRelayOnly if they fail, or the error of ctx.
 func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
-	late := time.NewTimer(punchWait)
-	defer late.Stop()
+	late := time.After(punchWait)
 	before, refused := -1, false
 	for {
 		var d attempt
@@ -354,7 +353,7 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 		select {
 		case <-changed:
 		case <-time.After(wait):
-		case <-late.C:
+		case <-late:
 			if netaddr.ConnectedDirectly(x.host.Network(), p) {
 				return nil
 			}

@@ -116,8 +116,7 @@ func (s *observedAddrs) listensAt(a ma.Multiaddr) bool {
 // after a hole punch. If the address for a transport is unknown, it first asks relays. If no address is known
 // at all, it waits up to a second, because a new connection may report one.
 func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
-	late := time.NewTimer(askMax)
-	defer late.Stop()
+	late := time.After(askMax)
 	for {
 		s.mu.Lock()
 		heard := s.change.Next()
@@ -128,7 +127,7 @@ func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
 		}
 		select {
 		case <-heard:
-		case <-late.C:
+		case <-late:
 			return nil
 		case <-ctx.Done():
 			return nil

@@ -157,18 +157,16 @@ func (ps *Seats) awaitSeat(ctx context.Context, who peer.ID, reset func() error)
 		return p
 	default:
 	}
-	over := time.NewTimer(seatWait)
-	defer over.Stop()
-	look := time.NewTicker(recheckEvery)
-	defer look.Stop()
+	over := time.After(seatWait)
+	look := time.Tick(recheckEvery)
 	for {
 		select {
 		case <-p.assigned:
 			return p
-		case now := <-look.C:
+		case now := <-look:
 			ps.evictIdle(now)
 			continue
-		case <-over.C:
+		case <-over:
 		case <-ctx.Done():
 		}
 		if ps.leaveQueue(p) {

@@ -249,15 +249,14 @@ const deadlineLook = 250 * time.Millisecond
 
 // awaitChange waits until the channel change is closed, the write deadline passes, or the stream ends.
 func (s *queuedStream) awaitChange(change <-chan struct{}) error {
-	look := time.NewTicker(deadlineLook)
-	defer look.Stop()
+	look := time.Tick(deadlineLook)
 	for {
 		select {
 		case <-change:
 			return nil
 		case <-s.done:
 			return network.ErrReset
-		case now := <-look.C:
+		case now := <-look:
 			if until := s.until.Load(); until != 0 && now.UnixNano() >= until {
 				return os.ErrDeadlineExceeded
 			}

@@ -185,7 +185,7 @@ func (l *listener) Accept() (transport.CapableConn, error) {
 }
 
 func (l *listener) Close() error {
-	l.socket.Close() // ends read
+	l.socket.Close() // ends readPackets
 	return l.life.Close(func() error {
 		l.transport.removeListener(l)
 		return nil

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 )
 
 // packetsMax is how many received packets wait for DTLS. Further ones are dropped, and SCTP sends them again.
@@ -60,10 +62,7 @@ func (s *session) receivePacket(p []byte, from netip.AddrPort) {
 	if now := s.page.Load(); now.Port != int(from.Port()) || !now.IP.Equal(from.Addr().AsSlice()) {
 		s.page.Store(net.UDPAddrFromAddrPort(from))
 	}
-	select {
-	case s.packets <- p:
-	default:
-	}
+	lifecycle.TrySend(s.packets, p)
 }
 
 // isEncrypted reports whether a datagram only has encrypted data and alerts. pion/dtls also accepts unencrypted

@@ -342,9 +342,7 @@ func (s *stream) wakeWhenDrained() {
 func awaitEither(by time.Time, a, b <-chan struct{}) error {
 	var late <-chan time.Time
 	if !by.IsZero() {
-		t := time.NewTimer(time.Until(by))
-		defer t.Stop()
-		late = t.C
+		late = time.After(time.Until(by))
 	}
 	select {
 	case <-a:

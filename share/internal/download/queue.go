@@ -56,14 +56,13 @@ func (q *Queue) AwaitTurn(ctx context.Context, m *report.Meter) (leave func(), e
 	default:
 	}
 	m.Queued(fmt.Sprintf("%d other downloads are running", RunningMax))
-	look := time.NewTicker(IdleCheckEvery)
-	defer look.Stop()
+	look := time.Tick(IdleCheckEvery)
 	for {
 		select {
 		case <-turn.given:
 			m.Phase(report.PhaseLocal)
 			return leave, nil
-		case <-look.C:
+		case <-look:
 			q.startQueued()
 		case <-ctx.Done():
 			leave()

@@ -265,7 +265,7 @@ func (pb *Publisher) keepProviding(shares ...Keys) {
 		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
 			all.add(k.Words...)
 		} else {
-			trySignal(pb.wordLimitReached) // announceChanges later chooses again which words are announced
+			node.TrySend(pb.wordLimitReached, struct{}{}) // announceChanges later chooses again which words are announced
 		}
 		if pb.pairCount.Add(int64(len(k.Pairs))) <= catalog.PairsMax {
 			all.add(names.PairKeys(k.Pairs)...)
@@ -374,8 +374,7 @@ func (pb *Publisher) Run(ctx context.Context) error {
 
 // announceChanges is the event loop of Run.
 func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error {
-	clock := time.NewTicker(clockLook)
-	defer clock.Stop()
+	clock := time.Tick(clockLook)
 	var choose <-chan time.Time // fires when the words to announce must be chosen again; nil: not planned
 	var keep lull               // fires when package node must get the keys of new shares
 	for {
@@ -391,7 +390,7 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 			keep.C = nil
 			err = pb.keepProvidingEach(ctx, pb.toProvide.takeBatch(math.MaxInt))
 		case <-pb.Node.Changed():
-			trySignal(pb.withdrawn)
+			node.TrySend(pb.withdrawn, struct{}{})
 			err = pb.announceNewest(ctx)
 		case <-pb.wordLimitReached:
 			if choose == nil {
@@ -400,7 +399,7 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 		case <-choose:
 			choose = nil
 			err = pb.resetProviding(ctx)
-		case now := <-clock.C:
+		case now := <-clock:
 			due, set := refresh.checkDue(now)
 			if due || set {
 				err = pb.Renew(ctx)
@@ -418,8 +417,7 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 // keepRefreshingRecords publishes the signed records of names now, and then at the interval refreshEvery until ctx
 // ends, because the servers that must store a record change over time.
 func (pb *Publisher) keepRefreshingRecords(ctx context.Context) error {
-	clock := time.NewTicker(clockLook)
-	defer clock.Stop()
+	clock := time.Tick(clockLook)
 	for {
 		refresh := rounds{last: time.Now()}
 		if err := errors.Join(pb.putWithdrawals(ctx), pb.refreshRecords(ctx)); err != nil && ctx.Err() == nil {
@@ -427,14 +425,11 @@ func (pb *Publisher) keepRefreshingRecords(ctx context.Context) error {
 		}
 		for waits := true; waits; {
 			select {
-			case now := <-clock.C:
+			case now := <-clock:
 				due, _ := refresh.checkDue(now)
 				waits = !due
 			case <-pb.withdrawn:
-				select {
-				case <-time.After(withdrawAfter):
-				case <-ctx.Done():
-				}
+				node.Await(ctx, time.After(withdrawAfter))
 				if err := pb.putWithdrawals(ctx); err != nil && ctx.Err() == nil {
 					pb.Log.Warn("withdrawing names failed", "err", err)
 				}

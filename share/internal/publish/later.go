@@ -38,7 +38,7 @@ func (q *shareQueue) add(keys ...catalog.Key) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.keys = append(q.keys, keys[:min(len(keys), q.most-len(q.keys))]...)
-	trySignal(q.news)
+	node.TrySend(q.news, struct{}{})
 }
 
 // takeBatch removes and returns at most n shares. If more shares are queued, it signals q.news again.
@@ -48,18 +48,9 @@ func (q *shareQueue) takeBatch(n int) []catalog.Key {
 	n = min(len(q.keys), n)
 	next := q.keys[:n:n]
 	if q.keys = q.keys[n:]; len(q.keys) > 0 {
-		trySignal(q.news)
+		node.TrySend(q.news, struct{}{})
 	}
 	return next
-}
-
-// trySignal wakes the goroutine that receives from the channel news, which has capacity 1. It has no effect if a
-// signal is already waiting.
-func trySignal(news chan struct{}) {
-	select {
-	case news <- struct{}{}:
-	default:
-	}
 }
 
 // The keys of new shares are passed to package node for regular announcement when no share was added for

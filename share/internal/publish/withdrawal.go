@@ -46,7 +46,7 @@ func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catal
 		if replaced || err != nil {
 			return nil, err
 		}
-		trySignal(pb.withdrawn) // see renewIfStillShared
+		node.TrySend(pb.withdrawn, struct{}{}) // see renewIfStillShared
 		return recorded, nil
 	}
 	p := pendingWithdrawal{LANOnly: changed.Scope.LANOnly && (!known || old.LANOnly)}
@@ -54,7 +54,7 @@ func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catal
 	if p.Envelope, err = manifest.Withdraw(m, pb.Node.Key(), time.Now()); err != nil {
 		return nil, err
 	}
-	trySignal(pb.withdrawn)
+	node.TrySend(pb.withdrawn, struct{}{})
 	return json.Marshal(p)
 }
 

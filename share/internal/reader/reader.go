@@ -379,9 +379,7 @@ func (r *Reader) readerFor(ctx context.Context, index int64) (*Reader, error) {
 		}
 		left := s.left.Next()
 		s.mu.Unlock()
-		select {
-		case <-left:
-		case <-ctx.Done():
+		if node.Await(ctx, left) != nil {
 			return nil, context.Cause(ctx)
 		}
 	}

@@ -162,8 +162,7 @@ func (e *cacheEntry) learnScope(ctx context.Context, c *fetch.Crowd) {
 
 // takeSlot waits until fewer than SessionsMax sessions are running. It returns false if ctx ends.
 func (c *cache) takeSlot(ctx context.Context) bool {
-	tick := time.NewTicker(preemptEvery)
-	defer tick.Stop()
+	tick := time.Tick(preemptEvery)
 	for {
 		select {
 		case c.slots <- struct{}{}:
@@ -174,7 +173,7 @@ func (c *cache) takeSlot(ctx context.Context) bool {
 		select {
 		case c.slots <- struct{}{}:
 			return true
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return false
 		}
@@ -205,14 +204,7 @@ func (c *cache) endIdlestSession() {
 }
 
 func (e *cacheEntry) watchIdle(ctx context.Context, s *session) {
-	tick := time.NewTicker(sessionIdle / 8)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for tick := time.Tick(sessionIdle / 8); node.Await(ctx, tick) == nil; {
 		e.cache.mu.Lock()
 		idle := e.users.Load() == 1 && // only the session itself uses e
 			time.Since(e.used) > sessionIdle

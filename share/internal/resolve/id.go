@@ -60,9 +60,7 @@ func (q *Request) checkForDir(ctx context.Context, c *Candidate, asked map[peer.
 		if !more || len(asked) >= len(q.options.Peers)+len(q.what.Peers) {
 			return
 		}
-		select {
-		case <-change:
-		case <-ctx.Done():
+		if node.Await(ctx, change) != nil {
 			return
 		}
 	}
@@ -185,10 +183,8 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			continue
 		}
 		q.meter.Phase(report.PhaseDialling)
-		select {
-		case <-change:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Await(ctx, change); err != nil {
+			return err
 		}
 	}
 }

@@ -237,10 +237,8 @@ func (s *search) countProvider(a *askers) bool {
 func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askers) error {
 	q, other := s.registerQuestion(p, found, nil)
 	for other != nil {
-		select {
-		case <-other.done:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Await(ctx, other.done); err != nil {
+			return err
 		}
 		if other.err == nil || other.located || len(p.Addrs) == 0 {
 			return other.err

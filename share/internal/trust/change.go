@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -146,15 +147,9 @@ func (b *Book) UntilBlocked(ctx context.Context, id content.ID, download func(co
 	ctx, cancel := context.WithCancelCause(ctx)
 	var looking sync.WaitGroup
 	looking.Go(func() {
-		tick := time.NewTicker(blockLookEvery)
-		defer tick.Stop()
-		for ctx.Err() == nil {
-			select {
-			case <-tick.C:
-				if b.Blocked("", id) {
-					cancel(fmt.Errorf("%s: %w", id, report.ErrBlocked))
-				}
-			case <-ctx.Done():
+		for tick := time.Tick(blockLookEvery); node.Await(ctx, tick) == nil; {
+			if b.Blocked("", id) {
+				cancel(fmt.Errorf("%s: %w", id, report.ErrBlocked))
 			}
 		}
 	})
