@@ -88,7 +88,7 @@ func (e *entry) replacePeer(old peer.ID, p peer.AddrInfo) {
 	e.known = append(slices.DeleteFunc(slices.Clone(e.known), is), p)
 }
 
-func (e *entry) markTried() {
+func (e *entry) markPeerTried() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.untried--; e.untried == 0 {
@@ -100,7 +100,7 @@ func (e *entry) markTried() {
 func (e *entry) run(ctx context.Context, g *errgroup.Group) {
 	for _, p := range e.Peers {
 		g.Go(func() error {
-			tried := sync.OnceFunc(e.markTried)
+			tried := sync.OnceFunc(e.markPeerTried)
 			defer tried()
 			if p.ID == "" {
 				peers := e.resolveDNSAddrs(ctx, p.Addrs, tried)

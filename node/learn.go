@@ -224,7 +224,7 @@ type learntAnswer struct {
 // ctx. If ask() fails, the next caller tries again, because the first caller may only have been cancelled.
 func (l *learntPeers) lookUpOrAsk(ctx context.Context, address string, ask func() (peer.ID, error)) (id peer.ID, err error) {
 	for {
-		id, busy := l.beginAsking(address)
+		id, busy := l.beginLookup(address)
 		if id != "" {
 			return id, nil
 		}
@@ -235,13 +235,13 @@ func (l *learntPeers) lookUpOrAsk(ctx context.Context, address string, ask func(
 			return "", err
 		}
 	}
-	defer func() { l.endAsking(address, id) }()
+	defer func() { l.endLookup(address, id) }()
 	return ask()
 }
 
-// beginAsking returns the remembered ID of the peer at an address, or a channel to wait on if another caller is
-// asking for it. If it returns neither, the caller must ask the peer and then call endAsking.
-func (l *learntPeers) beginAsking(address string) (id peer.ID, busy <-chan struct{}) {
+// beginLookup returns the remembered ID of the peer at an address, or a channel to wait on if another caller is
+// asking for it. If it returns neither, the caller must ask the peer and then call endLookup.
+func (l *learntPeers) beginLookup(address string) (id peer.ID, busy <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if a, ok := l.answers[address]; ok && time.Since(a.at) < learntFor {
@@ -257,8 +257,8 @@ func (l *learntPeers) beginAsking(address string) (id peer.ID, busy <-chan struc
 	return "", nil
 }
 
-// endAsking remembers id, unless it is empty, and wakes the waiting callers.
-func (l *learntPeers) endAsking(address string, id peer.ID) {
+// endLookup remembers id, unless it is empty, and wakes the waiting callers.
+func (l *learntPeers) endLookup(address string, id peer.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	close(l.asking[address])

@@ -184,14 +184,14 @@ func (q *Queue) nextFlow() *flow {
 				delete(q.flows, name)
 			}
 		case !q.mayTransfer(f):
-		case best == nil || f.goesBefore(best):
+		case best == nil || f.hasPriorityOver(best):
 			best = f
 		}
 	}
 	return best
 }
 
-func (f *flow) goesBefore(other *flow) bool {
+func (f *flow) hasPriorityOver(other *flow) bool {
 	return cmp.Or(cmp.Compare(f.start, other.start), cmp.Compare(f.waiting[0].bytes, other.waiting[0].bytes),
 		cmp.Compare(f.since, other.since)) < 0
 }

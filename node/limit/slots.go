@@ -89,7 +89,7 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 		s.free -= bytes
 		s.credit += bytes + overhead
 		return true
-	case !s.leaving && q.refusedBefore(f) < q.placeCount()-q.countPlaced():
+	case !s.leaving && q.countRefusedBefore(f) < q.placeCount()-q.countPlacedFlows():
 		q.slots.away = withoutItem(q.slots.away, f)
 		*s = seat{free: s.free, credit: s.credit, placed: true, idle: s.idle}
 		if len(f.waiting) == 0 {
@@ -104,8 +104,8 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 	return false
 }
 
-// refusedBefore returns how many flows were refused before f.
-func (q *Queue) refusedBefore(f *flow) int {
+// countRefusedBefore returns how many flows were refused before f.
+func (q *Queue) countRefusedBefore(f *flow) int {
 	if i := slices.Index(q.slots.away, f); i >= 0 {
 		return i
 	}
@@ -121,8 +121,12 @@ func (q *Queue) countFlows(has func(*flow) bool) (n int) {
 	return n
 }
 
-func (q *Queue) countPlaced() int  { return q.countFlows(func(f *flow) bool { return f.seat.placed }) }
-func (q *Queue) countLeaving() int { return q.countFlows(func(f *flow) bool { return f.seat.leaving }) }
+func (q *Queue) countPlacedFlows() int {
+	return q.countFlows(func(f *flow) bool { return f.seat.placed })
+}
+func (q *Queue) countLeavingFlows() int {
+	return q.countFlows(func(f *flow) bool { return f.seat.leaving })
+}
 
 // mayTransfer reports whether f may transfer data now, because it has a slot or needs none.
 func (q *Queue) mayTransfer(f *flow) bool {
@@ -144,7 +148,7 @@ func (q *Queue) rotateSlots(now time.Time) {
 			continue
 		}
 		f.seat.slices++
-		f.seat.leaving = f.seat.leaving || f.seat.slices >= tenure && q.countLeaving() < len(s.away)
+		f.seat.leaving = f.seat.leaving || f.seat.slices >= tenure && q.countLeavingFlows() < len(s.away)
 		if waiting == 0 {
 			f.seat.since = now
 			continue

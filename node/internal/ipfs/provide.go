@@ -129,7 +129,7 @@ func (p *announcer) addKeys(keys []mh.Multihash) error {
 	return nil
 }
 
-// The goroutine that runs p.announceQueued announces the keys. The caller holds p.mu.
+// The goroutine that runs p.announceQueuedKeys announces the keys. The caller holds p.mu.
 func (p *announcer) queueKeys(keys []mh.Multihash) {
 	p.queue = append(withoutKeys(p.queue, keys), keys...)
 	p.newest = append(withoutKeys(p.newest, keys), keys...)
@@ -208,7 +208,7 @@ func (p *announcer) run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.watchAddrs(ctx) })
-	g.Go(func() error { return p.announceQueued(ctx) })
+	g.Go(func() error { return p.announceQueuedKeys(ctx) })
 	return g.Wait()
 }
 
@@ -280,8 +280,8 @@ func (p *announcer) announceAgain(addrs []ma.Multiaddr) {
 	p.queueKeys(slices.Clone(p.newest)) // queueKeys changes p.newest
 }
 
-// announceQueued announces the queued keys, once this peer has an address.
-func (p *announcer) announceQueued(ctx context.Context) error {
+// announceQueuedKeys announces the queued keys, once this peer has an address.
+func (p *announcer) announceQueuedKeys(ctx context.Context) error {
 	var retry <-chan time.Time
 	for {
 		select {

@@ -124,7 +124,7 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 		for _, p := range next {
 			asks.Go(func() {
 				defer lifecycle.Signal(news)
-				patience.AfterFunc(lookupWait, func() { l.markLate(p); lifecycle.Signal(news) })
+				patience.AfterFunc(lookupWait, func() { l.markServerLate(p); lifecycle.Signal(news) })
 				for _, p := range l.askServer(ctx, p) {
 					found(p)
 				}
@@ -165,8 +165,8 @@ func (l *Lookup) Stored() int {
 	return len(l.stored)
 }
 
-// markLate marks p as late if it has not answered yet, so that another peer is asked.
-func (l *Lookup) markLate(p peer.ID) {
+// markServerLate marks p as late if it has not answered yet, so that another peer is asked.
+func (l *Lookup) markServerLate(p peer.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state[p] == stateAsked {
@@ -214,8 +214,8 @@ func (l *Lookup) closestServers() []peer.ID {
 	return alive[:min(len(alive), l.Closest)]
 }
 
-// mayStore reports whether p is one of the closest servers, which get the record.
-func (l *Lookup) mayStore(p peer.ID) bool {
+// mayStoreRecordAt reports whether p is one of the closest servers, which get the record.
+func (l *Lookup) mayStoreRecordAt(p peer.ID) bool {
 	if l.Record == nil {
 		return false
 	}
@@ -267,7 +267,7 @@ func (l *Lookup) sendRequest(ctx context.Context, p peer.ID) (providers, closer 
 	if err != nil {
 		return nil, nil, fmt.Errorf("answer of %s: %w", p, err)
 	}
-	if l.mayStore(p) {
+	if l.mayStoreRecordAt(p) {
 		record := pb.NewMessage(pb.Message_ADD_PROVIDER, l.Key, 0)
 		record.ProviderPeers = pb.RawPeerInfosToPBPeers([]peer.AddrInfo{{ID: l.DHT.PeerID(), Addrs: l.Record()}})
 		if err := writeKadMessage(s, record); err != nil {

@@ -198,16 +198,16 @@ func (n *Checker) WatchUnidentified() (run func(context.Context) error, err erro
 			case e := <-sub.Out():
 				failed := e.(event.EvtPeerIdentificationFailed)
 				if !errors.As(failed.Reason, new(multistream.ErrNotSupported[protocol.ID])) { // identify may work on a new connection, unless the peer does not support it
-					ends.Go(func() { n.closeUnidentified(ctx, failed.Peer) })
+					ends.Go(func() { n.closeUnidentifiedConns(ctx, failed.Peer) })
 				}
 			}
 		}
 	}, nil
 }
 
-// closeUnidentified closes the connections to p after unidentifiedWait, unless the protocols of p are known by
+// closeUnidentifiedConns closes the connections to p after unidentifiedWait, unless the protocols of p are known by
 // then. It waits until connections no longer move content.
-func (n *Checker) closeUnidentified(ctx context.Context, p peer.ID) {
+func (n *Checker) closeUnidentifiedConns(ctx context.Context, p peer.ID) {
 	for n.host.Network().Connectedness(p) != network.NotConnected {
 		if lifecycle.Sleep(ctx, unidentifiedWait) != nil {
 			return

@@ -56,7 +56,7 @@ type silence struct {
 }
 
 // After the delay silenceAfter, startSilenceTest begins to test whether anything answers at the given addresses.
-// The caller must call finishTest on the result.
+// The caller must call stopProbes on the result.
 func startSilenceTest(ctx context.Context, addrs []ma.Multiaddr) *silence {
 	ctx, stop := context.WithCancel(ctx)
 	s := &silence{stop: stop}
@@ -88,7 +88,7 @@ func (s *silence) probeAddr(ctx context.Context, a ma.Multiaddr) {
 	}
 }
 
-func (s *silence) finishTest() (silent bool) {
+func (s *silence) stopProbes() (silent bool) {
 	silent = s.tried.Load() && !s.answered.Load()
 	s.stop()
 	s.ended.Wait()
@@ -130,7 +130,7 @@ func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.wasSilentRecently
 func (n *Checker) Explain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, dial func() error) error {
 	s, begun := startSilenceTest(ctx, addrs), time.Now()
 	err := dial()
-	silent := s.finishTest()
+	silent := s.stopProbes()
 	switch {
 	case err == nil:
 		n.silences.recordResult(p, false)

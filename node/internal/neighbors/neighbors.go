@@ -144,7 +144,7 @@ func (l *Network) keepAnnouncing(ctx context.Context) {
 			}
 		case <-next.C:
 			now := time.Now()
-			p := presence{Type: plan.takeDue(now)}
+			p := presence{Type: plan.takeDuePresence(now)}
 			if p.Type == presenceHello {
 				p.Ask = l.currentNonce("", now)
 			}
@@ -162,7 +162,7 @@ func (l *Network) multicastPresence(p presence) {
 		l.config.Log.Debug("multicast", "type", p.Type, "err", err)
 	}
 	l.mu.Lock()
-	deaf := l.table.withoutMulticast(time.Now())
+	deaf := l.table.addrsWithoutMulticast(time.Now())
 	l.mu.Unlock()
 	for _, to := range deaf {
 		l.sendPresence(p, to, l.beacon.LinkTo(to.Addr()))

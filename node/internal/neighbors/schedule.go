@@ -52,8 +52,8 @@ func (a *schedule) announceSoon(now time.Time) {
 	}
 }
 
-// takeDue returns the type of the announcement that is due, and plans the one after it.
-func (a *schedule) takeDue(now time.Time) presenceType {
+// takeDuePresence returns the type of the announcement that is due, and plans the one after it.
+func (a *schedule) takeDuePresence(now time.Time) presenceType {
 	what := presenceHere
 	if a.hellos < len(helloAt) {
 		what = presenceHello

@@ -12,7 +12,7 @@ func TestAnnouncing(t *testing.T) {
 		if due := a.due.Sub(start); due != at {
 			t.Fatalf("hello %d is due after %s, want %s", i, due, at)
 		}
-		if what := a.takeDue(a.due); what != presenceHello {
+		if what := a.takeDuePresence(a.due); what != presenceHello {
 			t.Fatalf("at %s it says %q, want hello", at, what)
 		}
 	}
@@ -20,7 +20,7 @@ func TestAnnouncing(t *testing.T) {
 	if wait := said.Sub(a.sent); wait < hereEvery*9/10 || wait > hereEvery*11/10 {
 		t.Errorf("after the hellos it is silent for %s, want about %s", wait, hereEvery)
 	}
-	if what := a.takeDue(said); what != presenceHere {
+	if what := a.takeDuePresence(said); what != presenceHere {
 		t.Errorf("then it says %q, want that it is here", what)
 	}
 	a.announceSoon(said.Add(time.Second))
@@ -32,7 +32,7 @@ func TestAnnouncing(t *testing.T) {
 	if a.due != first {
 		t.Errorf("another change puts it off by %s", a.due.Sub(first))
 	}
-	a.takeDue(first)
+	a.takeDuePresence(first)
 	a.announceSoon(first.Add(hereGap))
 	if wait := a.due.Sub(first.Add(hereGap)); wait != hereSoon {
 		t.Errorf("a change after a pause is told after %s, want %s", wait, hereSoon)
@@ -48,7 +48,7 @@ func TestAnnouncingOfAVisitor(t *testing.T) {
 	}
 	a.startHellos(now)
 	for range helloAt {
-		a.takeDue(a.due)
+		a.takeDuePresence(a.due)
 	}
 	if !a.due.IsZero() {
 		t.Errorf("after its hellos it is to say something at %s", a.due)

@@ -198,7 +198,7 @@ func (t *table) applyMessage(h message, now time.Time) effect {
 	k := t.byID[h.sender]
 	known := k != nil && k.boot == h.Boot
 	switch {
-	case known && !k.window.acceptOnce(h.N):
+	case known && !k.window.acceptIfNew(h.N):
 		return effectNone
 	case !known && (h.Type == presenceBye || t.isReplay(h)):
 		return effectNone
@@ -253,20 +253,20 @@ func (k *neighbor) applyMessage(h message, now time.Time) (news bool) {
 		news = true
 	}
 	k.links[h.link] = now
-	return k.forgetOld(now) || news
+	return k.removeSilentAddrs(now) || news
 }
 
-// forgetOld removes addresses and links on which k has been silent for too long.
-func (k *neighbor) forgetOld(now time.Time) bool {
+// removeSilentAddrs removes addresses and links on which k has been silent for too long.
+func (k *neighbor) removeSilentAddrs(now time.Time) bool {
 	before := len(k.addrs) + len(k.links)
 	maps.DeleteFunc(k.addrs, func(_ string, a timedAddr) bool { return now.Sub(a.seen) >= neighborAge })
 	maps.DeleteFunc(k.links, func(_ string, seen time.Time) bool { return now.Sub(seen) >= neighborAge })
 	return len(k.addrs)+len(k.links) < before
 }
 
-// withoutMulticast returns the addresses of neighbors from which no multicast has arrived for two
+// addrsWithoutMulticast returns the addresses of neighbors from which no multicast has arrived for two
 // announcement intervals.
-func (t *table) withoutMulticast(now time.Time) []netip.AddrPort {
+func (t *table) addrsWithoutMulticast(now time.Time) []netip.AddrPort {
 	var to []netip.AddrPort
 	for _, k := range t.byID {
 		if now.Sub(k.group) > 2*hereEvery && now.Sub(k.First) > hereEvery {
@@ -325,7 +325,7 @@ func (t *table) remove(k *neighbor, now time.Time) {
 // than the message with which its sender left the network.
 func (t *table) isReplay(h message) bool {
 	d, ok := t.gone[h.sender]
-	return ok && (h.Boot < d.boot && h.proven || h.Boot == d.boot && !d.window.acceptOnce(h.N))
+	return ok && (h.Boot < d.boot && h.proven || h.Boot == d.boot && !d.window.acceptIfNew(h.N))
 }
 
 // makeRoom removes a neighbor if there is no room for another one at ip. The neighbors are grouped by source,
@@ -394,8 +394,8 @@ type window struct {
 	seen uint64 // bit i is set if top-i was seen
 }
 
-// acceptOnce reports whether n is new, and remembers it. It returns false for numbers that are too old.
-func (w *window) acceptOnce(n int64) bool {
+// acceptIfNew reports whether n is new, and remembers it. It returns false for numbers that are too old.
+func (w *window) acceptIfNew(n int64) bool {
 	switch ahead := n - w.top; {
 	case ahead > 0:
 		if ahead < 64 {

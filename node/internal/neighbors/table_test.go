@@ -185,10 +185,10 @@ func TestNeighborsWithoutMulticastGetUnicast(t *testing.T) {
 	ben := proven(from("ben", 1, 1, presenceHere))
 	ben.from, ben.group = benIP, true
 	table.applyMessage(ben, now.Add(2*hereEvery))
-	if got := table.withoutMulticast(now.Add(2*hereEvery + time.Second)); len(got) != 1 || got[0] != annIP {
+	if got := table.addrsWithoutMulticast(now.Add(2*hereEvery + time.Second)); len(got) != 1 || got[0] != annIP {
 		t.Errorf("deaf = %v, want %v", got, annIP)
 	}
-	if got := table.withoutMulticast(now); len(got) != 0 {
+	if got := table.addrsWithoutMulticast(now); len(got) != 0 {
 		t.Errorf("deaf = %v for one that has just come, want none", got)
 	}
 }
@@ -199,7 +199,7 @@ func TestWindow(t *testing.T) {
 		n    int64
 		want bool
 	}{{1, true}, {1, false}, {3, true}, {2, true}, {2, false}, {70, true}, {6, false}, {7, true}, {7, false}, {69, true}, {200, true}, {136, false}, {137, true}, {1 << 62, true}, {200, false}} {
-		if got := w.acceptOnce(step.n); got != step.want {
+		if got := w.acceptIfNew(step.n); got != step.want {
 			t.Errorf("step %d: accept(%d) = %v, want %v", i, step.n, got, step.want)
 		}
 	}

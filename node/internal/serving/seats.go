@@ -98,7 +98,7 @@ func NewSeats(conns connmgr.ConnManager, proto protocol.ID, c HandlerConfig) *Se
 	return &Seats{config: c, proto: proto, conns: conns, taken: map[peer.ID][]*seat{}}
 }
 
-func (ps *Seats) serveSeated(ctx context.Context, s network.Stream, fn func(context.Context, network.Stream) error) error {
+func (ps *Seats) serveAdmittedStream(ctx context.Context, s network.Stream, fn func(context.Context, network.Stream) error) error {
 	for {
 		p := ps.awaitSeat(ctx, s.Conn().RemotePeer(), s.Reset)
 		if p != nil {
@@ -131,7 +131,7 @@ func (ps *Seats) withLock(fn func()) {
 func (ps *Seats) Take(who peer.ID, reset func() error) *seat {
 	p := &seat{of: ps, peer: who, reset: reset, assigned: make(chan struct{})}
 	ok := false
-	ps.withLock(func() { ok = ps.trySeat(p, time.Now()) })
+	ps.withLock(func() { ok = ps.tryAdmitStream(p, time.Now()) })
 	if !ok {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (ps *Seats) awaitSeat(ctx context.Context, who peer.ID, reset func() error)
 	ps.withLock(func() {
 		if full = len(ps.queue) >= ps.config.Total; !full {
 			ps.queue = append(ps.queue, p)
-			ps.seatWaiting(time.Now())
+			ps.admitWaitingStreams(time.Now())
 		}
 	})
 	if full {
@@ -182,7 +182,7 @@ func (ps *Seats) evictIdle(now time.Time) {
 	ps.withLock(func() {
 		if !now.Before(ps.lookAt) {
 			ps.lookAt = now.Add(recheckEvery / 2)
-			ps.seatWaiting(now)
+			ps.admitWaitingStreams(now)
 		}
 	})
 }
@@ -203,7 +203,7 @@ func (ps *Seats) leaveQueue(p *seat) bool {
 func (ps *Seats) Leave(p *seat) {
 	ps.withLock(func() {
 		ps.freeSeat(p)
-		ps.seatWaiting(time.Now())
+		ps.admitWaitingStreams(time.Now())
 	})
 }
 
@@ -221,8 +221,8 @@ func (ps *Seats) freeSeat(p *seat) {
 	}
 }
 
-// seatWaiting gives free seats, and the seats of idle streams, to waiting streams. The caller holds ps.mu.
-func (ps *Seats) seatWaiting(now time.Time) {
+// admitWaitingStreams gives free seats, and the seats of idle streams, to waiting streams. The caller holds ps.mu.
+func (ps *Seats) admitWaitingStreams(now time.Time) {
 	refused := map[peer.ID]bool{} // peers whose waiting streams can't be served now
 	for {
 		best := -1
@@ -235,7 +235,7 @@ func (ps *Seats) seatWaiting(now time.Time) {
 			return
 		}
 		p := ps.queue[best]
-		if !ps.trySeat(p, now) {
+		if !ps.tryAdmitStream(p, now) {
 			if ps.total >= ps.config.Total {
 				return
 			}
@@ -246,9 +246,9 @@ func (ps *Seats) seatWaiting(now time.Time) {
 	}
 }
 
-// trySeat starts to serve the stream of p, if necessary in place of an idle stream. It returns false if the
+// tryAdmitStream starts to serve the stream of p, if necessary in place of an idle stream. It returns false if the
 // limits are reached and no stream is idle. The caller holds ps.mu.
-func (ps *Seats) trySeat(p *seat, now time.Time) bool {
+func (ps *Seats) tryAdmitStream(p *seat, now time.Time) bool {
 	mine := ps.taken[p.peer]
 	switch {
 	case len(mine) >= ps.seatsPerPeer():
@@ -354,7 +354,7 @@ func (t *Handlers) Handle(h host.Host, proto protocol.ID, c HandlerConfig, fn fu
 	h.SetStreamHandler(proto, func(s network.Stream) {
 		remote := s.Conn().RemotePeer()
 		t.Serve(s, func(ctx context.Context) error {
-			err := seats.serveSeated(ctx, s, fn)
+			err := seats.serveAdmittedStream(ctx, s, fn)
 			if err != nil {
 				t.log.Debug("stream ended", "protocol", proto, "peer", remote, "err", err)
 			}

@@ -187,7 +187,7 @@ func (l *patientListener) Accept() (manet.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
 		if err == nil {
-			return l.trackSilent(c), nil
+			return l.trackSilentConn(c), nil
 		}
 		if errors.Is(err, net.ErrClosed) {
 			return nil, err
@@ -196,9 +196,9 @@ func (l *patientListener) Accept() (manet.Conn, error) {
 	}
 }
 
-// trackSilent adds c to the connections that have sent nothing yet. If there are too many, it closes the oldest
+// trackSilentConn adds c to the connections that have sent nothing yet. If there are too many, it closes the oldest
 // one, because a working peer sends its first bytes at once.
-func (l *patientListener) trackSilent(c manet.Conn) manet.Conn {
+func (l *patientListener) trackSilentConn(c manet.Conn) manet.Conn {
 	plain, ok := c.(tcpConn)
 	if !ok {
 		return c
@@ -217,7 +217,7 @@ func (l *patientListener) trackSilent(c manet.Conn) manet.Conn {
 	return caller
 }
 
-func (l *patientListener) untrackSilent(c *callerConn) {
+func (l *patientListener) untrackSilentConn(c *callerConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.silent = slices.DeleteFunc(l.silent, func(o *callerConn) bool { return o == c })
@@ -248,7 +248,7 @@ type callerConn struct {
 
 func (c *callerConn) Read(p []byte) (int, error) {
 	n, err := c.tcpConn.Read(p)
-	c.heard.Do(func() { c.listener.untrackSilent(c) })
+	c.heard.Do(func() { c.listener.untrackSilentConn(c) })
 	return n, err
 }
 
@@ -258,6 +258,6 @@ func (c *callerConn) SetKeepAlivePeriod(time.Duration) error {
 }
 
 func (c *callerConn) Close() error {
-	c.heard.Do(func() { c.listener.untrackSilent(c) })
+	c.heard.Do(func() { c.listener.untrackSilentConn(c) })
 	return c.tcpConn.Close()
 }

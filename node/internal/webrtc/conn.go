@@ -106,7 +106,7 @@ func (c *conn) startReading(s *stream) bool {
 	c.running.Go(func() {
 		defer memory.Done()
 		s.readMessages()
-		s.awaitConfirmed()
+		s.awaitDataConfirmed()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.open--

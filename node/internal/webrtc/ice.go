@@ -34,17 +34,17 @@ func (l *listener) handleSTUN(p []byte, from netip.AddrPort) {
 	switch m.Type {
 	case stun.BindingRequest:
 		if name, err := m.Get(stun.AttrUsername); err == nil {
-			l.answerCheck(m, from, string(name))
+			l.answerICECheck(m, from, string(name))
 		} else if l.transport.AnswersSTUN {
-			l.reportAddr(m, from)
+			l.answerSTUNRequest(m, from)
 		}
 	case stun.BindingSuccess:
 		l.handleCheckAnswer(m, from)
 	}
 }
 
-// answerCheck answers the check of a page.
-func (l *listener) answerCheck(m *stun.Message, from netip.AddrPort, name string) {
+// answerICECheck answers the check of a page.
+func (l *listener) answerICECheck(m *stun.Message, from netip.AddrPort, name string) {
 	server, client, _ := strings.Cut(name, ":")
 	password, ok := strings.CutPrefix(server, version2)
 	if !ok {
@@ -141,8 +141,8 @@ func (r *reports) allowReport(to netip.Prefix, now time.Time) bool {
 	return len(r.by) < reportedMax && r.by.Enter(to, reportsPerSecond)
 }
 
-// reportAddr answers a STUN request with the address that it has come from.
-func (l *listener) reportAddr(m *stun.Message, from netip.AddrPort) {
+// answerSTUNRequest answers a STUN request with the address that it has come from.
+func (l *listener) answerSTUNRequest(m *stun.Message, from netip.AddrPort) {
 	l.mu.Lock()
 	ok := l.reports.allowReport(networkOf(from), time.Now())
 	l.mu.Unlock()

@@ -139,9 +139,9 @@ func (s *stream) readMessages() {
 	}
 }
 
-// awaitConfirmed waits until the page has confirmed everything that was sent to it. Otherwise it could open and close
-// streams without end, and the answers would fill the memory.
-func (s *stream) awaitConfirmed() {
+// awaitDataConfirmed waits until the page has confirmed everything that was sent to it. Otherwise it could open and
+// close streams without end, and the answers would fill the memory.
+func (s *stream) awaitDataConfirmed() {
 	s.wakeWhenDrained()
 	for {
 		s.conn.mu.Lock()
@@ -272,7 +272,7 @@ func (s *stream) Read(p []byte) (int, error) {
 		err, by, changed := s.readErr, s.readBy, s.change.Next()
 		s.mu.Unlock()
 		if err == nil {
-			err = awaitEither(by, changed, nil)
+			err = awaitEitherChange(by, changed, nil)
 		}
 		if err != nil {
 			return 0, err
@@ -319,7 +319,7 @@ func (s *stream) awaitRoom() error {
 		if s.conn.association.BufferedAmount() < int(min(s.conn.association.CWND(), flightMax))+aheadMax {
 			return nil
 		}
-		if err := awaitEither(by, changed, drained); err != nil {
+		if err := awaitEitherChange(by, changed, drained); err != nil {
 			return err
 		}
 	}
@@ -338,8 +338,9 @@ func (s *stream) wakeWhenDrained() {
 	}
 }
 
-// awaitEither waits for one of two changes. It returns an error when the deadline by has passed, if it is not zero.
-func awaitEither(by time.Time, a, b <-chan struct{}) error {
+// awaitEitherChange waits for one of two changes. It returns an error when the deadline by has passed, if it is
+// not zero.
+func awaitEitherChange(by time.Time, a, b <-chan struct{}) error {
 	var late <-chan time.Time
 	if !by.IsZero() {
 		late = time.After(time.Until(by))
