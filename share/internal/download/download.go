@@ -42,6 +42,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+type (
+	Options = report.GetOptions
+	Got     = report.Got
+)
+
 // Downloader has the parts of a peer that downloads use. Its methods are safe for concurrent use.
 type Downloader struct {
 	Node      *node.Node

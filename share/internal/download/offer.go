@@ -24,7 +24,7 @@ import (
 type offerDownload struct {
 	*Downloader
 	offer   report.Offer
-	options TakeOptions
+	options report.TakeOptions
 	sender  string // name of the sender in messages
 	items   []report.OfferItem
 	sealed  map[int]*SealedItem // for a sealed offer: the encrypted file of each item, by its index
@@ -45,7 +45,7 @@ type offerDownload struct {
 }
 
 // Take downloads all items of an offer; see share.Library.Take.
-func (dl *Downloader) Take(ctx context.Context, o report.Offer, options TakeOptions) ([]Got, error) {
+func (dl *Downloader) Take(ctx context.Context, o report.Offer, options report.TakeOptions) ([]Got, error) {
 	alias := o.Alias
 	if o.Sealed { // it is not the name of the peer that sends the files
 		alias = ""

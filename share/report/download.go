@@ -1,4 +1,4 @@
-package download
+package report
 
 import (
 	"io"
@@ -7,12 +7,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Options are the options of one download. The zero value saves in the working directory under the content's
+// GetOptions are the options of one download. The zero value saves in the working directory under the content's
 // name.
-type Options struct {
+type GetOptions struct {
 	// Dir is the absolute directory to save in; empty: the working directory.
 	Dir string
 	// Target is the absolute path at which the content is saved, and takes precedence over Dir. If it is an
@@ -32,12 +31,12 @@ type Options struct {
 	// Path selects one file or subdirectory of the requested directory.
 	Path names.Path
 	// Include limits the download to files of a directory that match one of these patterns; see
-	// CheckIncludes. Such a partial directory is not re-shared. Empty: all files.
+	// share.CheckIncludes. Such a partial directory is not re-shared. Empty: all files.
 	Include []string
 	// Peers are asked first. If a peer has no ID, its address is dialled to learn the ID; see
 	// node.Node.Learn.
 	Peers []peer.AddrInfo
-	// Mirrors are URLs of the file on web servers, at most MirrorsMax. They may have private addresses. They
+	// Mirrors are URLs of the file on web servers, at most names.MirrorsMax. They may have private addresses. They
 	// can't be used for a directory.
 	Mirrors []string
 	// AnyMirrors also uses mirrors that are named only by unknown publishers.
@@ -62,40 +61,39 @@ type Options struct {
 	// Sync has no effect any more: Get always returns after the data was written to the disk.
 	Sync bool
 	// Progress, if set, is called from one goroutine at a time.
-	Progress func(report.Progress)
+	Progress func(Progress)
 	// Resolved, if set, is called as soon as it is known which content is downloaded.
 	Resolved func(names.Name, content.ID)
 	// Note, if set, receives messages for the user, safe for a terminal.
 	Note func(string)
 	// Tried, if set, is called for each source that was tried, before Get returns.
-	Tried func(report.Tried)
+	Tried func(Tried)
 }
 
-// Got is the result of a download.
+// Got is the result of a download. Its Path is empty if the content was written to GetOptions.Output. If files of a
+// directory could not be saved (share.ErrPartial), Problems lists them, and all other files are in place. A download that
+// is Kept can still be shared with Add.
 type Got struct {
-	Name         names.Name
-	ID           content.ID
-	Kind         names.Kind
-	Path         string // absolute; empty if the content was written to Output
-	Size         int64  // bytes; for a directory: the sum of its files
-	Files        int64  // 1 for a file
-	BytesFetched int64  // bytes from peers and mirrors
-	Took         time.Duration
-	Already      bool                // the target had this content already, so nothing was written
-	Sources      []report.SourceStat // most bytes first
-	Corrupt      []peer.ID           // peers that sent wrong data, now or in an earlier download, and are not asked any more
+	Name         names.Name    `json:"name"`
+	ID           content.ID    `json:"id"`
+	Kind         names.Kind    `json:"kind"`
+	Path         string        `json:"path,omitempty"` // absolute path where the download was saved
+	Size         int64         `json:"size"`           // bytes; for a directory, the total of its files
+	Files        int64         `json:"files"`          // number of files; 1 for a file
+	BytesFetched int64         `json:"bytes_fetched"`  // bytes that were downloaded from other peers or mirrors
+	Took         time.Duration `json:"-"`
+	Already      bool          `json:"already,omitempty"` // true: the same content was already at this path, so nothing was written
+	Sources      []SourceStat  `json:"sources"`           // sources of the download, most bytes first
+	Corrupt      []peer.ID     `json:"corrupt,omitempty"` // peers that sent wrong data and are not used any more
 
-	CorruptMirrors []string // URLs of mirrors that sent wrong data and are not used any more
+	CorruptMirrors []string `json:"corrupt_mirrors,omitempty"` // URLs of mirrors that sent wrong data and are not used any more
 
-	// Shared is the scope with which this peer re-shares the download; nil: this peer does not re-share it.
-	// Kept is true if the download is not re-shared because the content is for this peer alone. The user can
-	// still share it with Add.
-	Shared *report.Scope
-	Kept   bool
-	// Problems lists the files of a directory that could not be saved (ErrPartial): the first ProblemsMax,
-	// sorted by path. All other files are in place.
-	Problems     []report.Problem
-	ProblemCount int64 // number of all problems
+	Shared *Scope `json:"shared,omitempty"` // the peers that may download the content from this peer now; left out: none
+	// true: this peer does not share the download with others, because its source shares it with certain peers only
+	Kept bool `json:"kept,omitempty"`
+
+	Problems     []Problem `json:"problems,omitempty"`      // the first 20 files of the directory with a problem, sorted by path
+	ProblemCount int64     `json:"problem_count,omitempty"` // number of all files with a problem
 }
 
 // TakeOptions describe where an offer is saved.
@@ -108,12 +106,12 @@ type TakeOptions struct {
 	// Force replaces existing files that have other content. Without Force, these files are kept, and the new
 	// file gets a number: "talk (2).mp4".
 	Force bool
-	// Sync has no effect any more; see Options.Sync.
+	// Sync has no effect any more; see GetOptions.Sync.
 	Sync bool
 	// Output, if set, receives the bytes of the offer's only file. Nothing is saved.
 	Output io.Writer
 	// Progress, if set, receives the progress of the whole offer. It is called from one goroutine at a time.
-	Progress func(report.Progress)
+	Progress func(Progress)
 	// Note, if set, receives messages for the user, safe for a terminal.
 	Note func(string)
 	// Taken, if set, is called for each item that was downloaded.
