@@ -86,8 +86,8 @@ type askPrinter struct {
 
 func (p *askPrinter) printEvent(e api.Event) {
 	a := p.app
-	if done, ok := e.(*api.Done); ok && done.Count > 0 {
-		defer a.reportPartial(p.settings, share.Escape(done.Path), done.Problems, "all others are saved")
+	if done, ok := e.(*api.Done); ok && done.ProblemCount > 0 {
+		defer a.reportPartial(p.settings, share.Escape(done.Path), done.Unsaved(), "all others are saved")
 	}
 	made, isOffer := e.(*offers.Offered)
 	p.asked = p.asked || isOffer

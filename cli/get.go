@@ -273,8 +273,8 @@ func (a *app) newDownloadAttempt(s *settings, req jobs.GetRequest) func(context.
 			return err
 		}
 		a.printDownload(req, got, use.Hello().Service == api.ServiceServing)
-		if got.Count > 0 {
-			a.reportPartial(s, share.Escape(got.Path), got.Problems, "the other files are saved; run the same command again to retry these")
+		if got.ProblemCount > 0 {
+			a.reportPartial(s, share.Escape(got.Path), got.Unsaved(), "the other files are saved; run the same command again to retry these")
 		}
 		return nil
 	}
@@ -301,7 +301,7 @@ func (a *app) getDetached(ctx context.Context, s *settings, req jobs.GetRequest)
 // printDownload prints the result of a download, and whether others can now download it from this peer.
 func (a *app) printDownload(req jobs.GetRequest, d *api.Done, daemon bool) {
 	a.printSaved(d, req.Stream)
-	if req.Stream || a.json || d.Count > 0 { // a partial directory has another ID and is not re-shared
+	if req.Stream || a.json || d.ProblemCount > 0 { // a partial directory has another ID and is not re-shared
 		return
 	}
 	a.printInfo("verified  %s", d.ID)

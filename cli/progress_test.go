@@ -10,8 +10,8 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-var fetching = &api.Progress{Phase: share.PhaseFetching, Done: 512 << 20, Total: 1288490189,
-	Rate: 580 << 20, ETA: 1.3, Sources: 3}
+var fetching = api.NewProgress(share.Progress{Phase: share.PhaseFetching, Done: 512 << 20, Total: 1288490189,
+	Rate: 580 << 20, ETA: 1300 * time.Millisecond, Sources: 3})
 
 func TestProgressLines(t *testing.T) {
 	tests := []struct {
@@ -19,12 +19,12 @@ func TestProgressLines(t *testing.T) {
 		want     string
 	}{
 		{fetching, "fetching   41 %  512 MiB of 1.2 GiB  580 MiB/s  2 s left  3 peers"},
-		{&api.Progress{Phase: share.PhaseHashing, Done: 5, Total: 5}, "hashing  100 %  5 B of 5 B"},
-		{&api.Progress{Phase: share.PhaseHashing}, "hashing"},
-		{&api.Progress{Phase: share.PhaseLocal}, "looking here"},
-		{&api.Progress{Phase: share.PhaseDHT, Done: 2, Sources: 1}, "asking the DHT  2 peers asked  1 provider found"},
-		{&api.Progress{Phase: share.PhaseWaiting, Done: 1, Total: 2, Rate: 5, ETA: 1}, "waiting   50 %  1 B of 2 B"},
-		{&api.Progress{Phase: share.PhaseFetching, Done: 1, Total: 2, Files: 7}, "fetching   50 %  1 B of 2 B  7 files"},
+		{api.NewProgress(share.Progress{Phase: share.PhaseHashing, Done: 5, Total: 5}), "hashing  100 %  5 B of 5 B"},
+		{api.NewProgress(share.Progress{Phase: share.PhaseHashing}), "hashing"},
+		{api.NewProgress(share.Progress{Phase: share.PhaseLocal}), "looking here"},
+		{api.NewProgress(share.Progress{Phase: share.PhaseDHT, Done: 2, Sources: 1}), "asking the DHT  2 peers asked  1 provider found"},
+		{&api.Progress{Progress: share.Progress{Phase: share.PhaseWaiting, Done: 1, Total: 2, Rate: 5}, ETA: 1}, "waiting   50 %  1 B of 2 B"},
+		{api.NewProgress(share.Progress{Phase: share.PhaseFetching, Done: 1, Total: 2, Files: 7}), "fetching   50 %  1 B of 2 B  7 files"},
 	}
 	for _, tt := range tests {
 		if got := plainLine(tt.progress); got != tt.want {
@@ -34,7 +34,7 @@ func TestProgressLines(t *testing.T) {
 }
 
 func TestBarFitsEveryWidth(t *testing.T) {
-	searching := &api.Progress{Phase: share.PhaseDialling, Done: 2, Sources: 1}
+	searching := api.NewProgress(share.Progress{Phase: share.PhaseDialling, Done: 2, Sources: 1})
 	for width := range 200 {
 		for _, p := range []*api.Progress{fetching, searching} {
 			if got := utf8.RuneCountInString(barLine(p, width)); got > max(width-1, 0) {
@@ -58,7 +58,7 @@ func TestBarIsRateLimitedAndRemoved(t *testing.T) {
 	if got := strings.Count(err.String(), "\r"); got > 10 {
 		t.Errorf("drawn %d times in a second, want at most 10", got)
 	}
-	p.showProgress(&api.Progress{Phase: share.PhaseWriting}, now)
+	p.showProgress(api.NewProgress(share.Progress{Phase: share.PhaseWriting}), now)
 	if !strings.Contains(err.String(), "writing") {
 		t.Error("a change of phase is not shown at once")
 	}
@@ -81,7 +81,7 @@ func TestPipeGetsALineForEachPhase(t *testing.T) {
 		p.showProgress(fetching, now)
 		now = now.Add(time.Second)
 	}
-	p.showProgress(&api.Progress{Phase: share.PhaseWriting}, now)
+	p.showProgress(api.NewProgress(share.Progress{Phase: share.PhaseWriting}), now)
 	if got := strings.Count(err.String(), "\n"); got != 4 { // at 0, 5 and 10 s, and for the new phase
 		t.Errorf("%d lines, want 4:\n%s", got, err.String())
 	}

@@ -205,8 +205,8 @@ func (r *receivePrinter) printEvent(e api.Event) {
 	case *api.Done:
 		r.progress.eraseBar()
 		a.printSaved(e, r.stream)
-		if e.Count > 0 {
-			a.reportPartial(r.settings, share.Escape(e.Path), e.Problems, "all others are saved")
+		if e.ProblemCount > 0 {
+			a.reportPartial(r.settings, share.Escape(e.Path), e.Unsaved(), "all others are saved")
 		}
 		return
 	}

@@ -484,7 +484,7 @@ func (a *app) restoreOne(ctx context.Context, use *session, p share.Indexed, o s
 		if err := use.own.sealed.Verify(ctx, p, nil); err != nil {
 			return err
 		}
-		a.printResult(&api.Done{Name: p.Name, ID: p.ID, Kind: p.Kind, Path: toStdout, Size: p.Size, Sources: []share.SourceStat{}},
+		a.printResult(api.NewDone(share.Got{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size}),
 			"verified  %s  %s, sealed on %s", nameText(p.Name, p.Kind), sizeText(p.Size), p.Sealed.Head.Made.Local().Format(time.DateOnly))
 		return nil
 	}

@@ -2,6 +2,7 @@ package control
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"testing"
@@ -42,7 +43,8 @@ func TestEventsOnTheWire(t *testing.T) {
 	}
 	for _, tt := range tests {
 		line, err := api.EncodeEvent(tt.event)
-		if err != nil || string(line) != tt.line {
+		var got, want map[string]any // the order of keys is no promise
+		if err = errors.Join(err, json.Unmarshal(line, &got), json.Unmarshal([]byte(tt.line), &want)); err != nil || !reflect.DeepEqual(got, want) || len(line) != len(tt.line) {
 			t.Errorf("EncodeEvent = %s, %v\nwant %s", line, err, tt.line)
 		}
 		if ready, ok := tt.event.(*Ready); ok && ready.PeerID == "" {

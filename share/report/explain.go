@@ -12,17 +12,20 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// Tried describes one source that a download tried, and the result.
+// Tried describes one source that a download tried, and the result. Source and Error are safe for a terminal.
 type Tried struct {
-	Source string    // "trust book", "group NAME", "record of PUBLISHER", "local network", "DHT", "peer" or "mirror"; escaped
-	Peer   peer.ID   // empty if the source is not a peer
-	Found  string    // how the peer was found: "named", "publisher", "lan" or "dht"; empty for sources that are always asked
-	Addr   string    // address that was dialled or last known: a multiaddr, or a mirror's URL
-	Via    node.Via  // kind of connection; empty: none
-	Issued time.Time // when the newest manifest from the source was signed, or when the user made the choice that is in the trust book; zero: none
-	Bytes  int64     // downloaded from the source
-	Count  int       // number of results: providers from the DHT, neighbors on the local network, manifests from a peer
-	Error  string    // escaped; empty: no error
+	// the source that was asked: "trust book", "group NAME", "record of PEER", "local network", "DHT", "this
+	// machine", "peer" or "mirror"
+	Source string  `json:"source"`
+	Peer   peer.ID `json:"peer,omitempty"` // left out: the source is not a peer
+	// how the peer was found: named (by the user), publisher, lan or dht; left out for sources that are always asked
+	Found  string    `json:"found,omitempty"`
+	Addr   string    `json:"addr,omitempty"`  // address that was used or is known: a multiaddr, or the URL of a mirror
+	Via    node.Via  `json:"via,omitempty"`   // kind of connection; left out: no connection
+	Issued time.Time `json:"-"`               // when the newest manifest from the source was signed, or when the user made the choice that is in the trust book; zero: none
+	Bytes  int64     `json:"bytes"`           // bytes that were downloaded from this source
+	Count  int       `json:"count,omitempty"` // number of results: providers, neighbors or manifests
+	Error  string    `json:"error,omitempty"` // reason why the source could not be used
 }
 
 const triedSourcesMax = 512

@@ -278,22 +278,20 @@ const (
 func (p Phase) isSearch() bool { return p == PhaseGroup || p == PhaseLAN || p == PhaseDHT }
 
 // Progress is a snapshot of a long operation. It is reported at most ten times a second and at each change of
-// phase.
+// phase. In PhasePreparing, Done counts the bytes that the sender has hashed, and Waits gives a reason as well. Waits is
+// safe for a terminal. Peers lists data that was already on this machine as a source of its own.
 type Progress struct {
-	Phase   Phase         `json:"phase"`
-	Done    int64         `json:"done"`    // bytes; in PhasePreparing: bytes that the sender has hashed; in PhaseGroup, PhaseLAN and PhaseDHT: number of peers asked
-	Asked   int64         `json:"asked"`   // peers asked in this phase
-	Total   int64         `json:"total"`   // bytes; 0 if unknown
-	Rate    int64         `json:"rate"`    // current bytes per second; 0 if no bytes are being transferred
-	ETA     time.Duration `json:"-"`       // 0 if unknown
-	Sources int           `json:"sources"` // number of sources that are used, or of providers that were found
-	// Peers has the number of bytes from each source, most bytes first. Data that was already on this machine
-	// is listed as a source of its own.
-	Peers []SourceProgress `json:"peers"`
-	Files int64            `json:"files"` // directories only: number of finished files
-	Name  string           `json:"name"`  // current file, as on disk or in the listing; escape it before showing
-	// Waits is the reason for waiting in PhaseQueued and PhasePreparing; safe for a terminal.
-	Waits string `json:"waits,omitempty"`
+	Phase   Phase            `json:"phase"`           // current step of the operation
+	Done    int64            `json:"done"`            // completed bytes; in the phases group, lan and dht: number of peers that were asked
+	Asked   int64            `json:"asked,omitempty"` // number of peers that were asked in this phase
+	Total   int64            `json:"total"`           // total bytes; 0: unknown
+	Rate    int64            `json:"rate"`            // current bytes per second
+	ETA     time.Duration    `json:"-"`               // 0 if unknown
+	Sources int              `json:"sources"`         // number of peers that the operation uses, or of providers that were found
+	Peers   []SourceProgress `json:"peers,omitempty"` // contribution of each source, most bytes first
+	Files   int64            `json:"files,omitempty"` // for a directory: number of completed files
+	Name    string           `json:"name,omitempty"`  // name of the current file; untrusted text: escape it before showing
+	Waits   string           `json:"waits,omitempty"` // in the phase queued: reason for waiting
 }
 
 // SourceStat is the contribution of one source to a completed download.

@@ -1,50 +1,31 @@
 package api
 
 import (
-	"github.com/libp2p/go-libp2p/core/peer"
+	"cmp"
+
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // Done is the result of a completed download.
 type Done struct {
-	Name         share.Name         `json:"name"`
-	ID           content.ID         `json:"id"`
-	Kind         share.Kind         `json:"kind"`
-	Path         string             `json:"path"`              // absolute path where the download was saved; "-" if it was streamed
-	Size         int64              `json:"size"`              // bytes; for a directory, the total of its files
-	Files        int64              `json:"files"`             // number of files; 1 for a file
-	BytesFetched int64              `json:"bytes_fetched"`     // bytes that were downloaded from other peers or mirrors
-	Seconds      float64            `json:"seconds"`           // duration of the download
-	Already      bool               `json:"already,omitempty"` // true: the same content was already at this path, so nothing was written
-	Sources      []share.SourceStat `json:"sources"`           // sources of the download, most bytes first
-	Corrupt      []peer.ID          `json:"corrupt,omitempty"` // peers that sent wrong data and are not used any more
-
-	CorruptMirrors []string `json:"corrupt_mirrors,omitempty"` // URLs of mirrors that sent wrong data and are not used any more
-
-	Problems // files of a directory that could not be saved; all other files were saved
-
-	Shared *share.Scope `json:"shared,omitempty"` // the peers that may download the content from this peer now; left out: none
-	// true: this peer does not share the download with others, because its source shares it with certain
-	// peers only
-	Kept bool `json:"kept,omitempty"`
+	share.Got
+	Path    string  `json:"path"`    // absolute path where the download was saved; "-" if it was streamed
+	Seconds float64 `json:"seconds"` // duration of the download
 	Told
 }
 
 func NewDone(g share.Got) *Done {
-	d := &Done{Name: g.Name, ID: g.ID, Kind: g.Kind, Path: g.Path, Size: g.Size, Files: g.Files,
-		BytesFetched: g.BytesFetched, Seconds: Seconds(g.Took), Already: g.Already,
-		Sources: g.Sources, Corrupt: g.Corrupt, CorruptMirrors: g.CorruptMirrors,
-		Shared: g.Shared, Kept: g.Kept, Problems: Problems{First: g.Problems, Count: g.ProblemCount}}
-	if d.Path == "" {
-		d.Path = "-"
-	}
+	d := &Done{Got: g, Path: cmp.Or(g.Path, "-"), Seconds: Seconds(g.Took)}
+	d.Got.Path, d.Took = "", 0 // the fields above replace them
 	if d.Sources == nil {
 		d.Sources = []share.SourceStat{}
 	}
 	return d
 }
+
+// Unsaved returns the files of a directory that could not be saved. All other files were saved.
+func (d *Done) Unsaved() Problems { return Problems{d.Problems, d.ProblemCount} }
 
 // Problems lists files of a directory that could not be saved or shared, or that are still shared in an
 // earlier version. Files that the user excluded are not listed.

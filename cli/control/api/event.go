@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
@@ -24,17 +23,8 @@ type Event interface{ Event() string }
 
 // Progress reports the progress of a long operation.
 type Progress struct {
-	Phase   share.Phase            `json:"phase"`           // current step of the operation
-	Done    int64                  `json:"done"`            // completed bytes; in the phases group, lan and dht: number of peers that were asked
-	Total   int64                  `json:"total"`           // total bytes; 0: unknown
-	Rate    int64                  `json:"rate"`            // current bytes per second
-	ETA     float64                `json:"eta_s"`           // estimated remaining seconds; 0: unknown
-	Sources int                    `json:"sources"`         // number of peers that the operation uses, or of providers that were found
-	Peers   []share.SourceProgress `json:"peers,omitempty"` // contribution of each source, most bytes first
-	Files   int64                  `json:"files,omitempty"` // for a directory: number of completed files
-	Name    string                 `json:"name,omitempty"`  // name of the current file; untrusted text: escape it before showing
-	Waits   string                 `json:"waits,omitempty"` // in the phase queued: reason for waiting
-	Asked   int64                  `json:"asked,omitempty"` // number of peers that were asked in this phase
+	share.Progress
+	ETA float64 `json:"eta_s"` // estimated remaining seconds; 0: unknown
 }
 
 // Note is a message for the user. Control characters are escaped.
@@ -58,19 +48,8 @@ type Data struct {
 // Source describes one source that a download or search tried. It is sent only if the request has "explain":
 // true.
 type Source struct {
-	// the source that was asked: "trust book", "group NAME", "record of PEER", "local network", "DHT", "this
-	// machine", "peer" or "mirror"
-	Source string  `json:"source"`
-	Peer   peer.ID `json:"peer,omitempty"` // left out: the source is not a peer
-	// how the peer was found: named (by the user), publisher, lan or dht; left out for sources that are
-	// always asked
-	Found string   `json:"found,omitempty"`
-	Addr  string   `json:"addr,omitempty"`  // address that was used or is known: a multiaddr, or the URL of a mirror
-	Via   node.Via `json:"via,omitempty"`   // kind of connection; left out: no connection
-	Age   float64  `json:"age_s,omitempty"` // age in seconds of the newest signed answer, or of the user's stored choice for this name
-	Bytes int64    `json:"bytes"`           // bytes that were downloaded from this source
-	Count int      `json:"count,omitempty"` // number of results: providers, neighbors or manifests
-	Error string   `json:"error,omitempty"` // reason why the source could not be used
+	share.Tried
+	Age float64 `json:"age_s,omitempty"` // age in seconds of the newest signed answer, or of the user's stored choice for this name
 }
 
 // Told has the messages of an operation that is answered with one JSON object. In a stream, each of them is a
@@ -88,12 +67,13 @@ func (*Data) Event() string     { return "data" }
 func (*Source) Event() string   { return "source" }
 
 func NewProgress(p share.Progress) *Progress {
-	return &Progress{Phase: p.Phase, Done: p.Done, Total: p.Total, Rate: p.Rate,
-		ETA: Seconds(p.ETA), Sources: p.Sources, Peers: p.Peers, Files: p.Files, Name: p.Name, Waits: p.Waits, Asked: p.Asked}
+	e := &Progress{p, Seconds(p.ETA)}
+	e.Progress.ETA = 0 // the field in seconds replaces it
+	return e
 }
 
 func newSource(t share.Tried) *Source {
-	line := &Source{Source: t.Source, Peer: t.Peer, Found: t.Found, Addr: t.Addr, Via: t.Via, Bytes: t.Bytes, Count: t.Count, Error: t.Error}
+	line := &Source{Tried: t}
 	if !t.Issued.IsZero() {
 		line.Age = max(Seconds(time.Since(t.Issued)), 0)
 	}

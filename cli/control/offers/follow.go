@@ -30,7 +30,7 @@ const (
 // user if not all receivers have downloaded it.
 func (s *Server) followOffer(ctx context.Context, told share.Offer, reach share.LinkReach, tell func(api.Event)) (*Sent, error) {
 	tick := time.Tick(sendingEvery)
-	sent, last := deliveries{}, &api.Progress{Phase: PhaseSending}
+	sent, last := deliveries{}, api.NewProgress(share.Progress{Phase: PhaseSending})
 	pausing := pauses{}
 	for {
 		changed := s.cfg.Library.OffersChanged()
@@ -219,7 +219,7 @@ type delivery struct {
 // measureProgress returns the progress of an offer, and the receivers that have stalled since the last call. The phase
 // is share.PhaseWaiting while all receivers are stalled.
 func (ds deliveries) measureProgress(o share.Offer, uploads []share.Upload, now time.Time) (p *api.Progress, stalled []share.OfferTaker) {
-	p = &api.Progress{Phase: share.PhaseWaiting}
+	p = api.NewProgress(share.Progress{Phase: share.PhaseWaiting})
 	for _, t := range o.Takers {
 		d := ds[t.Peer]
 		if t.State != share.OfferAccepted {
