@@ -100,14 +100,8 @@ func rewriteExcludedWords(root *cobra.Command, args []string) []string {
 }
 
 func (a *app) runFind(cmd *cobra.Command, req control.FindRequest) error {
-	s, err := a.readSettings(cmd)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
-	defer cancel()
-	req.Peers = s.peersToAsk()
-	return a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
+	return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+		req.Peers = use.settings.peersToAsk()
 		live := &searchPrinter{progress: a.newProgress()}
 		err := printLines(a, use.Find(ctx, req, live.printEvent), "", hitLine)
 		live.eraseAll()

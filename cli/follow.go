@@ -70,15 +70,9 @@ Ctrl-C.`,
 }
 
 func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
-	s, err := a.readSettings(cmd)
-	if err != nil {
-		return err
-	}
-	req.Peers = s.peersToAsk()
-	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
-	defer cancel()
 	serving := false
-	err = a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
+	err := a.usePeer(cmd, needServing, func(ctx context.Context, use *session) error {
+		req.Peers = use.settings.peersToAsk()
 		progress := a.newProgress()
 		f, err := use.Follow(ctx, req, progress.printEvent)
 		progress.eraseBar()

@@ -359,12 +359,11 @@ func flagError(cmd *cobra.Command, err error) error {
 		return e.WithHint("did you mean p2pshare --version?")
 	}
 	var names []string
-	take := func(f *pflag.Flag) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden {
 			names = append(names, f.Name)
 		}
-	}
-	cmd.Flags().VisitAll(take)
+	})
 	if near := fault.Nearest(name, names); len(near) > 0 {
 		return e.WithHint("did you mean --%s?", strings.Join(near, " or --"))
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -69,11 +68,7 @@ func jsonLine(v any) ([]byte, error) {
 	if e, ok := v.(api.Event); ok {
 		return api.EncodeEvent(e)
 	}
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(v)
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
+	return api.Encode(v)
 }
 
 // escapeInvisible writes invisible characters (C1 and bidi controls, private use) as \u escapes, so that they

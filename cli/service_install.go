@@ -290,10 +290,8 @@ func isRunnableByAll(program string) bool {
 		return false
 	}
 	for _, path := range []string{program, real} {
-		for _, dir := range unsuitableDirs {
-			if strings.HasPrefix(path, dir+"/") {
-				return false
-			}
+		if slices.ContainsFunc(unsuitableDirs, func(dir string) bool { return strings.HasPrefix(path, dir+"/") }) {
+			return false
 		}
 		for dir := path; ; dir = filepath.Dir(dir) {
 			if info, err := os.Stat(dir); err != nil || info.Mode()&0o001 == 0 {

@@ -177,12 +177,7 @@ func (s *settings) isPeerFlag(key string) bool {
 
 // hasPeerFlags reports whether a daemon would ignore a flag of this command.
 func (s *settings) hasPeerFlags() bool {
-	for _, row := range settingTable {
-		if row.key != "ipfs" && s.isPeerFlag(row.key) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(settingTable, func(row setting) bool { return row.key != "ipfs" && s.isPeerFlag(row.key) })
 }
 
 // warnIgnoredFlags warns about flags that have no effect because the daemon uses its own settings.

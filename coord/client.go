@@ -16,7 +16,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/retry"
 )
 
@@ -106,11 +105,8 @@ func (cl *Client) awaitStart(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
-	for {
+	for range retry.Attempts(ctx, retry.Plan{Min: retryWait}) {
 		if _, err := g.raftNode(); err != errStarting {
-			return
-		}
-		if node.Await(ctx, time.After(retryWait)) != nil {
 			return
 		}
 	}

@@ -67,12 +67,9 @@ func (cl *Client) hasListedReplica(member peer.ID, p Pin) bool {
 }
 
 func (cl *Client) isProvedByOthers(ctx context.Context, except peer.ID, p Pin) bool {
-	for _, name := range slices.Concat(p.Copies, p.Unknown) {
-		if name != Peer(except.String()) && (cl.c.copies == nil || cl.isProvedBy(ctx, name, p)) {
-			return true // without a store this peer can't check proofs, and relies on the group's state
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Concat(p.Copies, p.Unknown), func(name Peer) bool {
+		return name != Peer(except.String()) && (cl.c.copies == nil || cl.isProvedBy(ctx, name, p)) // without a store this peer can't check proofs, and relies on the group's state
+	})
 }
 
 // isProvedBy reports whether a member can prove that it has the replica of a pin. It reports failures to the

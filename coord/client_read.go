@@ -229,11 +229,7 @@ func (cl *Client) Removed(id content.ID) (last Binding, found bool) {
 
 // viewOwnState calls a function with this member's state, unless this peer is no member.
 func (cl *Client) viewOwnState(view func(*pinset.State)) {
-	g, err := cl.c.groupByID(cl.group)
-	if err != nil {
-		return
-	}
-	if n, err := g.activeNode(); err == nil {
+	if n, err := cl.c.activeNodeOf(cl.group); err == nil {
 		n.FSM.View(view)
 	}
 }
@@ -490,11 +486,7 @@ func (c *Coord) Planned(group GroupID, id content.ID) (holders []Peer, err error
 	if err := c.life.Err(); err != nil {
 		return nil, err
 	}
-	g, err := c.groupByID(group)
-	if err != nil {
-		return nil, err
-	}
-	n, err := g.activeNode()
+	n, err := c.activeNodeOf(group)
 	if err != nil {
 		return nil, err
 	}

@@ -305,15 +305,7 @@ func isAlreadyDone(r, before wire.Request, done wire.Answer, err error) bool {
 }
 
 func (cl *Client) isAlreadySet(r wire.Request) (set bool) {
-	g, err := cl.c.groupByID(cl.group)
-	if err != nil {
-		return false
-	}
-	n, err := g.activeNode()
-	if err != nil {
-		return false
-	}
-	n.FSM.View(func(s *pinset.State) {
+	cl.viewOwnState(func(s *pinset.State) {
 		own, _ := s.Member(cl.c.selfPeer())
 		switch c := r.Change; {
 		case r.Op == wire.OpSet:
@@ -331,9 +323,7 @@ func isUnsetOrEqual[T comparable](is T, want *T) bool { return want == nil || *w
 // learner (a member without a vote) could read old data after its write, because it sends writes to other
 // members.
 func (cl *Client) awaitApplied(ctx context.Context, a wire.Answer) {
-	if g, err := cl.c.groupByID(cl.group); err == nil {
-		if n, err := g.activeNode(); err == nil {
-			n.AwaitEntry(ctx, a.Index, 0)
-		}
+	if n, err := cl.c.activeNodeOf(cl.group); err == nil {
+		n.AwaitEntry(ctx, a.Index, 0)
 	}
 }

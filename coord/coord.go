@@ -370,6 +370,15 @@ func (c *Coord) groupByID(id GroupID) (*Group, error) {
 	return nil, ErrNoGroup
 }
 
+// activeNodeOf returns the Raft node of a group in which this peer takes part now.
+func (c *Coord) activeNodeOf(id GroupID) (*raftnode.Node, error) {
+	g, err := c.groupByID(id)
+	if err != nil {
+		return nil, err
+	}
+	return g.activeNode()
+}
+
 // Find finds a group by its local name or its ID. Error: ErrNoGroup.
 func (c *Coord) Find(what string) (*Group, error) {
 	if err := c.life.Err(); err != nil {

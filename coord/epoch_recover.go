@@ -217,7 +217,7 @@ func (g *Group) nextEpochMembers(survey Survey) []pinset.EpochMember {
 
 // enterEpoch changes Raft's files to the new epoch in group.json. If this member is a voter of the epoch, it
 // keeps its state. Otherwise it starts with an empty log.
-func (g *Group) enterEpoch(ctx context.Context) error {
+func (g *Group) enterEpoch() error {
 	f := g.groupFile()
 	e := f.Epochs[len(f.Epochs)-1].Record
 	r, err := record.OpenEpoch(e, g.id, f.Epoch)

@@ -166,9 +166,7 @@ func (g *Group) firstLostIndex(ctx context.Context, own []pinset.Change) (uint64
 		if err != nil {
 			return 0, err
 		}
-		if oldest == 0 {
-			oldest = c.Index
-		}
+		oldest = cmp.Or(oldest, c.Index)
 		there[c.Index] = c
 	}
 	for _, c := range own {

@@ -140,7 +140,7 @@ func (g *Group) runOnce(ctx context.Context) error {
 		return g.stayStopped(ctx, why)
 	}
 	if f.Begin {
-		if err := g.enterEpoch(ctx); err != nil {
+		if err := g.enterEpoch(); err != nil {
 			return g.resetIfDamaged(err)
 		}
 	}
@@ -273,7 +273,7 @@ const (
 func (g *Group) keepRedialing(ctx context.Context, n *raftnode.Node) error {
 	var mu sync.Mutex
 	next := map[peer.ID]time.Time{} // guarded by mu: earliest time of the next attempt; zero while an attempt is running
-	var tasks errgroup.Group
+	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	for node.Await(ctx, g.pulse.Next()) == nil {
 		for _, p := range g.findUnresponsive(n) {
@@ -287,14 +287,13 @@ func (g *Group) keepRedialing(ctx context.Context, n *raftnode.Node) error {
 			if !due {
 				continue
 			}
-			tasks.Go(func() error {
+			tasks.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, renewMax)
 				defer cancel()
 				g.c.node.Renew(ctx, g.addrsOf(p))
 				mu.Lock()
 				defer mu.Unlock()
 				next[p] = time.Now().Add(renewAgain)
-				return nil
 			})
 		}
 	}

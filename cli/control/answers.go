@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
@@ -99,14 +98,18 @@ func (s *Server) awaitEcho(ctx context.Context, since time.Time) {
 		return
 	}
 	s.cfg.Node.Greet()
+	pollLAN(ctx, func() bool { return hasEcho(s.cfg.Node.LANStatus(), since) })
+}
+
+// pollLAN waits until the function done returns true, but at most for lanListen.
+func pollLAN(ctx context.Context, done func() bool) {
 	ctx, cancel := patience.WithTimeout(ctx, lanListen)
 	defer cancel()
-	api.Repeat(ctx, lanListen/20, func() error { // its error only says that ctx has ended
-		if hasEcho(s.cfg.Node.LANStatus(), since) {
-			cancel()
+	for tick := time.Tick(lanListen / 20); !done(); {
+		if node.Await(ctx, tick) != nil {
+			return
 		}
-		return nil
-	})
+	}
 }
 
 func hasEcho(lan node.LANStatus, since time.Time) bool {

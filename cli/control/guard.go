@@ -1,9 +1,7 @@
 package control
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -370,9 +368,7 @@ func CheckToken(token string) error {
 // newToken creates a random token and saves it in home. If the disk is full, it overwrites the previous token
 // in place, which needs no space.
 func newToken(home string) (string, error) {
-	var b [32]byte
-	rand.Read(b[:])
-	token := hex.EncodeToString(b[:])
+	token, _ := newSecret()
 	path := filepath.Join(home, tokenName)
 	err := node.WriteFile(path, []byte(token+"\n"))
 	if errors.Is(err, errno.NoSpace) || errors.Is(err, errno.QuotaExceeded) {

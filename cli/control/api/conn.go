@@ -50,13 +50,12 @@ func Connect(ctx context.Context, dial func(ctx context.Context, network, addr s
 	bounded, cancel := WithTimeout(ctx, timeout.Seconds())
 	defer cancel()
 	err := c.Fetch(bounded, PathID, &c.hello)
-	var refused *fault.Error
 	switch {
 	case err == nil:
 		return c, nil
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case errors.As(err, &refused), errors.Is(err, fs.ErrPermission):
+	case errors.As(err, new(*fault.Error)), errors.Is(err, fs.ErrPermission):
 		return nil, err
 	}
 	return nil, fmt.Errorf("%w: %w", ErrNoPeer, err)

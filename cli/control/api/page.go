@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"net/url"
@@ -24,9 +25,7 @@ func ParsePage(text string) (string, error) {
 	if addr, err := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && (err == nil && !addr.IsPrivate() && !addr.IsLoopback() && !addr.IsLinkLocalUnicast() || err != nil && !IsLocalName(u.Hostname())) {
 		return "", errors.New("a page on the internet needs https://, because others could change it on its way")
 	}
-	if u.Path == "" {
-		u.Path = "/"
-	}
+	u.Path = cmp.Or(u.Path, "/")
 	return u.String(), nil
 }
 

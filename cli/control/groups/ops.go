@@ -185,7 +185,7 @@ func (c groupChange) changeSettings(ctx context.Context, done *GroupDone) error 
 			m.NoStore = new(bool)
 		}
 	}
-	return c.client.ChangeMember(ctx, coord.MemberChange{Capacity: m.Capacity, Zone: m.Zone, NoStore: m.NoStore, Adopt: m.Adopt})
+	return c.client.ChangeMember(ctx, coord.MemberChange(*m))
 }
 
 func (c groupChange) getLink(ctx context.Context, done *GroupDone) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -153,8 +154,7 @@ func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage,
 	for _, c := range p.Copies {
 		x := PinCopy{Peer: c}
 		if at := has[c].VerifiedAt(); !at.IsZero() {
-			at = at.UTC()
-			x.Verified = &at
+			x.Verified = new(at.UTC())
 		}
 		line.Copies = append(line.Copies, x)
 	}
@@ -256,11 +256,7 @@ func (f *pinsFollowed) checkGroups(ctx context.Context) error {
 			return err
 		}
 	}
-	for id := range f.told {
-		if !known[id] {
-			delete(f.told, id) // the event "groups" reports that the group was removed
-		}
-	}
+	maps.DeleteFunc(f.told, func(id coord.GroupID, _ *pinsTold) bool { return !known[id] }) // the event "groups" reports that a group was removed
 	return nil
 }
 

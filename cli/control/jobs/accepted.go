@@ -103,7 +103,7 @@ func (s *Server) takeOffer(ctx context.Context, t *transfer, o share.TakeOptions
 	if len(got) != 1 {
 		last.Path, last.ID = t.req.Dir, content.ID{} // several files have no common ID
 	}
-	if missing := new(share.MissingError); errors.Is(err, share.ErrPartial) && !errors.As(err, &missing) {
+	if errors.Is(err, share.ErrPartial) && !errors.As(err, new(*share.MissingError)) {
 		err = nil // not an error for the caller, because the result lists the files that could not be saved
 	}
 	return last, err

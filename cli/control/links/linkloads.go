@@ -165,9 +165,7 @@ func (c *loadWriter) WriteHeader(status int) {
 }
 
 func (c *loadWriter) Write(b []byte) (int, error) {
-	if c.status == 0 {
-		c.status = http.StatusOK
-	}
+	c.status = cmp.Or(c.status, http.StatusOK)
 	n, err := c.ResponseWriter.Write(b)
 	c.written += int64(n)
 	return n, err

@@ -141,12 +141,11 @@ func (l *servedLink) receiveOne(r *http.Request, name string, in io.Reader) (sav
 }
 
 func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err error) {
-	var large *http.MaxBytesError
 	in, status, why := languageOf(r), fault.Of(err).Code.Status(), fault.OneLine(fault.Of(err).Message)
 	switch {
 	case errors.Is(err, errLinkFull):
 		why = in.Say("noMoreFiles")
-	case errors.Is(err, share.ErrTooLarge), errors.As(err, &large):
+	case errors.Is(err, share.ErrTooLarge), errors.As(err, new(*http.MaxBytesError)):
 		status = http.StatusRequestEntityTooLarge
 		why = in.Say("tooLarge", "{size}", in.Size(l.req.ReceiveBytes))
 	case errors.Is(err, share.ErrNoSpace):

@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -94,9 +95,7 @@ func (f *found) addRange(first, last uint64) {
 	if last < first {
 		return
 	}
-	if f.first == 0 {
-		f.first = first
-	}
+	f.first = cmp.Or(f.first, first)
 	f.last = last
 }
 

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -212,13 +212,11 @@ func openDevice(ctx context.Context, path string) (*os.File, error) {
 // reader, but ctx could not interrupt it. The returned file is in non-blocking mode: open the FIFO again to
 // write more data than its buffer can hold.
 func awaitReader(ctx context.Context, fifo string) (*os.File, error) {
-	for {
+	for range retry.Attempts(ctx, retry.Plan{Min: readerPoll}) {
 		f, err := osfile.OpenFile(fifo, os.O_WRONLY|disk.OpenNonblock, 0)
 		if !errors.Is(err, syscall.ENXIO) {
 			return f, err
 		}
-		if err := node.Await(ctx, time.After(readerPoll)); err != nil {
-			return nil, err
-		}
 	}
+	return nil, ctx.Err()
 }

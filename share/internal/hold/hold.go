@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,9 +25,7 @@ import (
 
 // Hold downloads a file or directory into the store; see Library.Hold of package share.
 func (s *Store) Hold(ctx context.Context, id content.ID, o Options) (report.Held, error) {
-	if o.Kind == "" {
-		o.Kind = names.KindFile
-	}
+	o.Kind = cmp.Or(o.Kind, names.KindFile)
 	leave, err := s.lockReplica(ctx, id)
 	if err != nil {
 		return report.Held{}, err

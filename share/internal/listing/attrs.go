@@ -2,6 +2,7 @@ package listing
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"io/fs"
 	"iter"
@@ -145,9 +146,7 @@ func (w *AttrsWalk) DirMode(dir names.Path) fs.FileMode {
 // DirMode returns the mode with which to create the directory at p; the empty path is the shared directory
 // itself.
 func (f *File) DirMode(p names.Path) fs.FileMode {
-	if p == "" {
-		p = disk.AttrsRoot
-	}
+	p = cmp.Or(p, disk.AttrsRoot)
 	w := WalkAttrs(f)
 	defer w.Stop()
 	w.Of(p)

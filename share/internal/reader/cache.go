@@ -80,9 +80,7 @@ func (c *cache) close() {
 }
 
 func (c *cache) setMax(bytes int64) {
-	if bytes == 0 {
-		bytes = CacheMaxDefault
-	}
+	bytes = cmp.Or(bytes, CacheMaxDefault)
 	c.changeAndTrim(func() { c.quota.Store(max(bytes, CacheMaxMin)) })
 }
 

@@ -2,6 +2,7 @@ package reader
 
 import (
 	"bytes"
+	"cmp"
 	"container/list"
 	"encoding/json"
 	"errors"
@@ -105,9 +106,7 @@ func (e *cacheEntry) ensureTransfer(about aboutCached, size int64, o *content.Ou
 		if e.about.Kind == "" {
 			e.about.Kind, e.about.Name = about.Kind, about.Name
 		}
-		if e.about.Scope == nil {
-			e.about.Scope = about.Scope
-		}
+		e.about.Scope = cmp.Or(e.about.Scope, about.Scope)
 		e.about.V, e.about.Size = 1, size
 		e.live = &fetch.Transfer{ID: e.id, OnDemand: true}
 		e.live.ServeTo(e.allowedScope())

@@ -269,9 +269,7 @@ func (e *cacheEntry) setKind(kind names.Kind, name names.Name) {
 	if e.about.Kind == "" {
 		e.about.Kind, e.guessed = cmp.Or(kind, names.KindFile), kind == ""
 	}
-	if e.about.Name == "" {
-		e.about.Name = name
-	}
+	e.about.Name = cmp.Or(e.about.Name, name)
 	e.changed.Ring()
 }
 

@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,9 +83,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		if h, ok, err := q.resolver.Held(c.ID); err != nil {
 			return c, err
 		} else if ok && !h.Damaged { // the replica is complete
-			if c.Kind == "" {
-				c.Kind = h.Kind
-			}
+			c.Kind = cmp.Or(c.Kind, h.Kind)
 			c.Scope = &report.Scope{Unlisted: true}
 			return c, nil
 		}
@@ -112,15 +111,11 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 }
 
 func (q *Request) adoptMetadata(c *Candidate, name names.Name, kind names.Kind, e *node.Envelope) {
-	if c.Kind == "" {
-		c.Kind = kind
-	}
+	c.Kind = cmp.Or(c.Kind, kind)
 	if e != nil && (c.Name == "" || c.Name.Lookup() == name.Lookup()) {
 		c.Envelope = *e
 	}
-	if c.Name == "" {
-		c.Name = name
-	}
+	c.Name = cmp.Or(c.Name, name)
 }
 
 // AskKind asks one source after the other for a manifest of c, until one has it. If no source has a manifest,

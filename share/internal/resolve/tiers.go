@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -357,9 +358,7 @@ func (f *Outcome) addCandidate(c Candidate) {
 func (r *tiers) handleOutdated(f *Outcome) error {
 	r.search.mu.Lock()
 	var publishers []peer.ID
-	for p := range r.search.outdated {
-		publishers = append(publishers, p)
-	}
+	publishers = slices.AppendSeq(publishers, maps.Keys(r.search.outdated))
 	r.search.mu.Unlock()
 	for _, p := range publishers {
 		held, err := r.lastDownloadedFrom(p)
