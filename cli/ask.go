@@ -127,7 +127,7 @@ func (p *askPrinter) printRequest(e *offers.Offered) {
 	if p.detached {
 		end = "p2pshare inbox end " + e.ID
 	}
-	for _, line := range askLines(e, end, terminalHeight(a.io.Out), time.Now()) {
+	for _, line := range fileRequestLines(e, end, terminalHeight(a.io.Out), time.Now()) {
 		a.printInfo("%s", line)
 	}
 	if offline() {
@@ -135,9 +135,9 @@ func (p *askPrinter) printRequest(e *offers.Offered) {
 	}
 }
 
-// askLines returns the lines that describe a request for files. The argument end explains how to stop it, and
+// fileRequestLines returns the lines that describe a request for files. The argument end explains how to stop it, and
 // height is that of the terminal; see offerLines.
-func askLines(e *offers.Offered, end string, height int, now time.Time) []string {
+func fileRequestLines(e *offers.Offered, end string, height int, now time.Time) []string {
 	lines := []string{"saves in  " + share.Escape(e.Dir)}
 	last := []string{"send it   p2pshare send FILE --to " + e.Code, "until     " + offers.Clock(e.Expires, now) + ", or " + end}
 	if e.WebLink != "" {

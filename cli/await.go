@@ -141,7 +141,7 @@ func (w *offerReceiver) answerOffer(ctx context.Context, use *session, o share.O
 	}
 	req := w.request
 	req.Offer, req.Always = o.ID, always
-	if err := a.receiveOnce(ctx, w.settings, use, req); err != nil {
+	if err := a.receiveOffer(ctx, w.settings, use, req); err != nil {
 		return err
 	}
 	w.received, w.states[o.ID] = true, share.OfferDelivered

@@ -154,7 +154,7 @@ type foldedLine struct {
 func (f *foldingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	var b strings.Builder
 	for _, a := range attrs {
-		writeKey(&b, a)
+		writeFoldingKey(&b, a)
 	}
 	return &foldingHandler{f.Handler.WithAttrs(attrs), f.attrs + b.String(), f.lines}
 }
@@ -216,13 +216,13 @@ func foldingKeyOf(r slog.Record) string {
 	var b strings.Builder
 	b.WriteString(r.Level.String() + " " + r.Message)
 	r.Attrs(func(a slog.Attr) bool {
-		writeKey(&b, a)
+		writeFoldingKey(&b, a)
 		return true
 	})
 	return b.String()
 }
 
-func writeKey(b *strings.Builder, a slog.Attr) {
+func writeFoldingKey(b *strings.Builder, a slog.Attr) {
 	b.WriteString(" " + a.Key + "=")
 	v := a.Value.Resolve()
 	switch v.Kind() {

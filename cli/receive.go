@@ -126,7 +126,7 @@ func (a *app) runReceive(cmd *cobra.Command, code string, f receiveFlags) error 
 	if f.background {
 		return a.withDaemon(ctx, s, func(client *control.Client) error { return a.receiveDetached(ctx, s, client, req) })
 	}
-	return a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.receiveOnce(ctx, s, use, req) })
+	return a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.receiveOffer(ctx, s, use, req) })
 }
 
 func (f *receiveFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {
@@ -151,7 +151,7 @@ func (f *receiveFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest,
 	return req, nil
 }
 
-func (a *app) receiveOnce(ctx context.Context, s *settings, use *session, req jobs.ReceiveRequest) error {
+func (a *app) receiveOffer(ctx context.Context, s *settings, use *session, req jobs.ReceiveRequest) error {
 	out := &resumingWriter{w: a.io.Out}
 	show := &receivePrinter{app: a, settings: s, progress: a.newProgress(), stream: req.Stream}
 	show.progress.bytes = req.Stream

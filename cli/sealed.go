@@ -410,7 +410,7 @@ func (a *app) restoreGroup(ctx context.Context, use *session, link coord.Link, o
 	if err != nil {
 		return err
 	}
-	return a.restoreAll(ctx, use, k, o)
+	return a.restoreSealedPins(ctx, use, k, o)
 }
 
 const recoveryPrefix = ".p2pshare-restore-"
@@ -445,9 +445,9 @@ func recoveryHome(o sealedRestore, r seal.Recovery) (string, error) {
 	return home, nil
 }
 
-// restoreAll saves or verifies all contents of the recovery phrase. It reports errors and continues with the
+// restoreSealedPins saves or verifies all contents of the recovery phrase. It reports errors and continues with the
 // others.
-func (a *app) restoreAll(ctx context.Context, use *session, k coord.Known, o sealedRestore) error {
+func (a *app) restoreSealedPins(ctx context.Context, use *session, k coord.Known, o sealedRestore) error {
 	all, unopened := use.own.sealed.All(ctx, k.Name)
 	if len(all) == 0 && unopened != nil {
 		return unopened
@@ -462,7 +462,7 @@ func (a *app) restoreAll(ctx context.Context, use *session, k coord.Known, o sea
 	}
 	complete := 0
 	for _, p := range all {
-		if err := a.restoreOne(ctx, use, p, o); err != nil {
+		if err := a.restoreSealedPin(ctx, use, p, o); err != nil {
 			if ctx.Err() != nil {
 				return err
 			}
@@ -479,7 +479,7 @@ func (a *app) restoreAll(ctx context.Context, use *session, k coord.Known, o sea
 	return nil
 }
 
-func (a *app) restoreOne(ctx context.Context, use *session, p share.Indexed, o sealedRestore) error {
+func (a *app) restoreSealedPin(ctx context.Context, use *session, p share.Indexed, o sealedRestore) error {
 	if o.check {
 		if err := use.own.sealed.Verify(ctx, p, nil); err != nil {
 			return err

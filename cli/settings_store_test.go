@@ -28,7 +28,7 @@ func TestEditConfigKeepsEverythingElse(t *testing.T) {
 		{"the same value", "folder = 'C:\\a #1'\n", "folder = 'C:\\a #1'\n"},
 	} {
 		for _, mark := range []string{"", "\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} {
-			before, want := encodeLike([]byte(mark), tt.before), encodeLike([]byte(mark), tt.want)
+			before, want := encodeLikeOld([]byte(mark), tt.before), encodeLikeOld([]byte(mark), tt.want)
 			got, err := editConfig(before, map[string]any{"folder": `C:\a #1`})
 			if err != nil || !bytes.Equal(got, want) || !bytes.HasPrefix(got, []byte(mark)) {
 				t.Errorf("%s, mark %q: %q, %v, want %q", tt.name, mark, got, err, want)

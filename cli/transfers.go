@@ -95,7 +95,7 @@ func transferLine(t jobs.Transfer) string {
 		}
 		return fmt.Sprintf("%4s  up    %-7s  %9s  %11s  %s  to %s", "-", t.State, sizeText(t.Done), rateText(t.Rate), share.Escape(name), to)
 	}
-	parts := []string{fmt.Sprintf("%4s  down  %-7s  %9s  %11s  %s", t.ID, t.State, doneText(t), rateText(t.Rate), share.Escape(name))}
+	parts := []string{fmt.Sprintf("%4s  down  %-7s  %9s  %11s  %s", t.ID, t.State, transferDoneText(t), rateText(t.Rate), share.Escape(name))}
 	if t.ETA > 0 {
 		parts = append(parts, spanText(math.Ceil(t.ETA))+" left")
 	}
@@ -134,7 +134,7 @@ func rateText(rate int64) string {
 	return sizeText(rate) + "/s"
 }
 
-func doneText(t jobs.Transfer) string {
+func transferDoneText(t jobs.Transfer) string {
 	if t.Total == 0 {
 		return sizeText(t.Done)
 	}

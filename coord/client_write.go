@@ -127,7 +127,7 @@ func (cl *Client) Invite(ctx context.Context, as Admission, ttl time.Duration) (
 	rand.Read(seed[:])
 	key := invite.NewToken(Link{}, seed).PublicKey()
 	r := wire.Request{Op: wire.OpInvite, Token: &key, Admit: as, TTL: ttl.Milliseconds()}
-	_, done, err := cl.writeOnce(ctx, ask.Write{Request: r, Seed: seed})
+	_, done, err := cl.writeAtMostOnce(ctx, ask.Write{Request: r, Seed: seed})
 	if err != nil {
 		return Token{}, err
 	}
@@ -240,14 +240,14 @@ func (g *Group) offersNoCapacity() bool {
 
 // sendChange sends a change to the group. The group executes it only once, even if it arrives several times.
 func (cl *Client) sendChange(ctx context.Context, r wire.Request) (wire.Answer, error) {
-	a, _, err := cl.writeOnce(ctx, ask.Write{Request: r})
+	a, _, err := cl.writeAtMostOnce(ctx, ask.Write{Request: r})
 	return a, err
 }
 
-// writeOnce returns the answer and the executed write. If the result of an earlier write for the same change
+// writeAtMostOnce returns the answer and the executed write. If the result of an earlier write for the same change
 // is unknown, it repeats that write first. It does not send the new write if the result is still unknown, or
 // if the earlier write has made the change.
-func (cl *Client) writeOnce(ctx context.Context, w ask.Write) (wire.Answer, ask.Write, error) {
+func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer, ask.Write, error) {
 	asked := w.Request
 	key := ask.LazyKey(func() content.ID { return ask.SameWrite(cl.group, asked) })
 	before, again := cl.c.unsettled.Get(key)

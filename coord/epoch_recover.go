@@ -95,7 +95,7 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 			return 0, err
 		}
 	}
-	if err := g.runOffline(ctx, func(ctx context.Context) error { return g.beginNextEpoch(key, survey) }); err != nil {
+	if err := g.runWhileStopped(ctx, func(ctx context.Context) error { return g.beginNextEpoch(key, survey) }); err != nil {
 		return 0, err
 	}
 	return g.groupFile().Epoch, g.awaitCondition(ctx, (*raftnode.Node).Leads)
@@ -103,13 +103,13 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 
 // recoverDiverged is Recover for a member that has stopped with ErrDiverged.
 func (g *Group) recoverDiverged(ctx context.Context, o RecoverOptions) (epoch uint64, err error) {
-	err = g.runOffline(ctx, g.restoreLostPins)
+	err = g.runWhileStopped(ctx, g.restoreLostPins)
 	if Unavailable(err) && o.Behind {
 		key, err := epochKey(g.groupFile(), o.Key, g.c.node.Key(), g.c.selfPeer())
 		if err != nil {
 			return 0, err
 		}
-		if err := g.runOffline(ctx, func(context.Context) error { return errors.Join(g.beginNextEpoch(key, Survey{}), g.clearDiverged()) }); err != nil {
+		if err := g.runWhileStopped(ctx, func(context.Context) error { return errors.Join(g.beginNextEpoch(key, Survey{}), g.clearDiverged()) }); err != nil {
 			return 0, err
 		}
 		return g.groupFile().Epoch, g.awaitCondition(ctx, (*raftnode.Node).Leads)

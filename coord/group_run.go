@@ -42,7 +42,7 @@ func (g *Group) Run(ctx context.Context) (err error) {
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error {
 		defer cancel()
-		return g.runRepeatedly(ctx)
+		return g.runMemberRepeatedly(ctx)
 	})
 	tasks.Go(func() error { return g.greetOtherEpochs(ctx) })
 	tasks.Go(func() error { return g.askAboutUnknownVoters(ctx) })
@@ -62,8 +62,8 @@ type offlineTask struct {
 
 func (*offlineTask) Error() string { return "the member is to stop for a while" }
 
-// runOffline makes Run stop the member, call the function do, and start the member again.
-func (g *Group) runOffline(ctx context.Context, do func(context.Context) error) error {
+// runWhileStopped makes Run stop the member, call the function do, and start the member again.
+func (g *Group) runWhileStopped(ctx context.Context, do func(context.Context) error) error {
 	o := &offlineTask{do: do, done: make(chan error, 1)}
 	select {
 	case g.offlineTasks <- o:
@@ -90,13 +90,13 @@ func isRestart(err error) bool {
 	return errors.Is(err, errRestart) || errors.Is(err, raftnode.ErrReplaced)
 }
 
-func (g *Group) runRepeatedly(ctx context.Context) error {
+func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 	for {
 		var err error
 		switch why := g.stopError(); {
 		case errors.Is(why, ErrHalted):
 			if err = g.awaitRetryAfterHalt(ctx, why); err == nil && ctx.Err() == nil {
-				err = g.runOnce(ctx)
+				err = g.runMemberOnce(ctx)
 			}
 		case why != nil:
 			g.log.Error("this member has stopped", "err", why)
@@ -104,7 +104,7 @@ func (g *Group) runRepeatedly(ctx context.Context) error {
 				g.setDamage(nil) // an offlineTask or a new epoch may have replaced the log, so try again
 			}
 		default:
-			err = g.runOnce(ctx)
+			err = g.runMemberOnce(ctx)
 		}
 		if reset, is := errors.AsType[*resetError](err); is && ctx.Err() == nil {
 			g.log.Warn("this member rejoins without a vote", "reason", reset.reason)
@@ -132,8 +132,8 @@ func (g *Group) runRepeatedly(ctx context.Context) error {
 	}
 }
 
-// runOnce runs the member until it has to stop or restart. See Group for the states.
-func (g *Group) runOnce(ctx context.Context) error {
+// runMemberOnce runs the member until it has to stop or restart. See Group for the states.
+func (g *Group) runMemberOnce(ctx context.Context) error {
 	f := g.groupFile()
 	if why := f.Parked(); why != nil {
 		g.setDamage(nil)

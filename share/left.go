@@ -41,8 +41,8 @@ func (l leftFiles) removeFile(path string) {
 	os.Remove(filepath.Dir(path)) // ignore the error: the directory must stay if it has other files
 }
 
-// removeEnded removes the files of all offers that have ended, or were not completely prepared.
-func (l leftFiles) removeEnded() {
+// removeEndedOffers removes the files of all offers that have ended, or were not completely prepared.
+func (l leftFiles) removeEndedOffers() {
 	entries, _ := os.ReadDir(l.sealedDir()) // most peers have no such directory
 	for _, e := range entries {
 		if _, preparing := l.sealing.Load(e.Name()); preparing || l.offers.Needs(e.Name()) {
@@ -61,8 +61,9 @@ func (l leftFiles) removeEnded() {
 	}
 }
 
-// measureRoom returns how many bytes of sealed offers this peer stores at most, and how many more fit on the disk now.
-func (l leftFiles) measureRoom() (most, free int64) {
+// measureSpaceForOffers returns how many bytes of sealed offers this peer stores at most, and how many more fit
+// on the disk now.
+func (l leftFiles) measureSpaceForOffers() (most, free int64) {
 	if free = disk.FreeSpace(l.Library.dir); free < 0 { // unknown
 		return l.cfg.AcceptLeft, math.MaxInt64
 	}
@@ -71,7 +72,7 @@ func (l leftFiles) measureRoom() (most, free int64) {
 
 // storeOffer downloads the encrypted files of an offer that another peer leaves here.
 func (l leftFiles) storeOffer(ctx context.Context, o report.Offer) error {
-	defer l.removeEnded() // the offer may have ended during the download
+	defer l.removeEndedOffers() // the offer may have ended during the download
 	dir := filepath.Join(l.sealedDir(), o.ID)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -83,7 +84,7 @@ func (l leftFiles) storeOffer(ctx context.Context, o report.Offer) error {
 // leaveOffer implements Send for SendOptions.Leave.
 func (l leftFiles) leaveOffer(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
 	rooms := l.offers.Rooms(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), minSealedSize(o.Paths))
-	if err := l.checkRooms(rooms, minSealedSize(o.Paths)); err != nil {
+	if err := l.checkHoldersHaveSpace(rooms, minSealedSize(o.Paths)); err != nil {
 		return report.Offer{}, cmp.Or(ctx.Err(), err)
 	}
 	sent := offer.Leaving{Offer: report.Offer{ID: offer.NewID(), Text: o.Text, Left: o.Receivers}}
@@ -92,7 +93,7 @@ func (l leftFiles) leaveOffer(ctx context.Context, o SendOptions) (_ report.Offe
 	defer func() {
 		l.sealing.Delete(sent.Offer.ID)
 		if err != nil {
-			l.removeEnded()
+			l.removeEndedOffers()
 		}
 	}()
 	for i, path := range o.Paths {
@@ -107,7 +108,7 @@ func (l leftFiles) leaveOffer(ctx context.Context, o SendOptions) (_ report.Offe
 		sent.Offer.Size += head.Size
 	}
 	sent.Offer.Count = len(sent.Items)
-	return l.leaveAt(ctx, sent, note, rooms, o.Expire)
+	return l.leaveAtFirstHolder(ctx, sent, note, rooms, o.Expire)
 }
 
 // minSealedSize returns the least number of bytes that the sealed files have. Directories are not read, so they
@@ -123,8 +124,8 @@ func minSealedSize(paths []string) (size int64) {
 	return size
 }
 
-// checkRooms returns ErrNoHolder with the reason if no peer has enough room.
-func (l leftFiles) checkRooms(rooms []offer.Room, size int64) error {
+// checkHoldersHaveSpace returns ErrNoHolder with the reason if no peer has enough room.
+func (l leftFiles) checkHoldersHaveSpace(rooms []offer.Room, size int64) error {
 	var reasons []string
 	for _, r := range rooms {
 		if r.Err == nil && r.Bytes >= size && r.Bytes > 0 {
@@ -173,13 +174,14 @@ func (l leftFiles) sealItem(ctx context.Context, path, target string, o SendOpti
 // codeTries is how many codes are tried at one holder, which may have other offers with the same number.
 const codeTries = 20
 
-// leaveAt gives a sealed offer to the first peer that accepts it. The argument life is how long it is stored.
-func (l leftFiles) leaveAt(ctx context.Context, sent offer.Leaving, note seal.Note, rooms []offer.Room, life time.Duration) (report.Offer, error) {
+// leaveAtFirstHolder gives a sealed offer to the first peer that accepts it. The argument life is how long it
+// is stored.
+func (l leftFiles) leaveAtFirstHolder(ctx context.Context, sent offer.Leaving, note seal.Note, rooms []offer.Room, life time.Duration) (report.Offer, error) {
 	var size int64
 	for _, item := range sent.Items {
 		size += item.Size
 	}
-	refused := l.checkRooms(rooms, size)
+	refused := l.checkHoldersHaveSpace(rooms, size)
 	for _, r := range rooms {
 		if r.Err != nil || r.Bytes < size {
 			continue

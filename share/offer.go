@@ -285,7 +285,7 @@ func (l offeredFiles) releasePaths(paths []string) {
 			left.removeFile(path)
 		}
 	}
-	leftFiles(l).removeEnded() // also removes the files of a sealed offer that has ended before all of them were here
+	leftFiles(l).removeEndedOffers() // also removes the files of a sealed offer that has ended before all of them were here
 }
 
 // Offers returns the offers that this peer has sent: all open ones, and the last ones that have ended.
@@ -340,7 +340,7 @@ func openOffers(l *Library) (err error) {
 		MayLeave: func(p peer.ID) bool {
 			return l.cfg.AcceptLeft > 0 && (friend(p) || l.cfg.MayLeave != nil && l.cfg.MayLeave(p))
 		},
-		Room: leftFiles{l}.measureRoom, Store: leftFiles{l}.storeOffer,
+		Room: leftFiles{l}.measureSpaceForOffers, Store: leftFiles{l}.storeOffer,
 		Blocked: func(p peer.ID) bool { return l.book.Blocked(p, zeroID) },
 		Items:   offeredFiles{l}.describeItems, Unchanged: offeredFiles{l}.describeUnchanged, Release: offeredFiles{l}.releasePaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
 	})

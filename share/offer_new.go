@@ -33,7 +33,7 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	defer stop()
 	var opening sync.WaitGroup
 	if n.options.Opened != nil && n.options.To == "" {
-		opening.Go(func() { n.openEarly(hashing, stop) })
+		opening.Go(func() { n.openIfHashingIsSlow(hashing, stop) })
 	}
 	items, err := n.hashItems(hashing)
 	stop()
@@ -75,9 +75,9 @@ func (n *newOffer) hashItems(ctx context.Context) (items []report.OfferItem, err
 	return items, nil
 }
 
-// openEarly opens the offer if its files are not hashed within openAfter. The context ends when they are. If
-// the offer ends before that, openEarly calls stop to cancel the hashing.
-func (n *newOffer) openEarly(ctx context.Context, stop func()) {
+// openIfHashingIsSlow opens the offer if its files are not hashed within openAfter. The context ends when they are. If
+// the offer ends before that, openIfHashingIsSlow calls stop to cancel the hashing.
+func (n *newOffer) openIfHashingIsSlow(ctx context.Context, stop func()) {
 	if node.Await(ctx, time.After(openAfter)) != nil {
 		return
 	}
@@ -86,8 +86,8 @@ func (n *newOffer) openEarly(ctx context.Context, stop func()) {
 	n.openAndMeasure(ctx, soon, stop)
 }
 
-// openAndMeasure does the work of openEarly. If the sizes of large directories are not known when the context soon ends, it opens
-// the offer without sizes, and adds them later.
+// openAndMeasure does the work of openIfHashingIsSlow. If the sizes of large directories are not known when the context
+// soon ends, it opens the offer without sizes, and adds them later.
 func (n *newOffer) openAndMeasure(ctx, soon context.Context, stop func()) {
 	for _, path := range n.options.Paths {
 		if n.findRestriction(path, content.ID{}) != nil { // the user must see the warning before the code

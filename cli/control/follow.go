@@ -51,7 +51,7 @@ type Following struct {
 // followDir answers POST /follow when the first update has ended, or immediately if the request is detached.
 func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) (api.Event, error) {
 	if req.Accept {
-		return s.followedEvent(req.Dir, s.cfg.Library.AcceptFollowed(req.Dir))
+		return s.describeFollowedDir(req.Dir, s.cfg.Library.AcceptFollowed(req.Dir))
 	}
 	what, err := share.ParseWhat(req.What)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	return newFollowedDir(f), nil
 }
 
-func (s *Server) followedEvent(dir string, err error) (api.Event, error) {
+func (s *Server) describeFollowedDir(dir string, err error) (api.Event, error) {
 	if err != nil {
 		return nil, err
 	}

@@ -181,7 +181,7 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 	g := new(errgroup.Group)
 	g.SetLimit(browseParallel)
 	var blocks sync.WaitGroup
-	blocks.Go(func() { b.askAgain(ctx, listening, g) })
+	blocks.Go(func() { b.keepBrowsingNeighbors(ctx, listening, g) })
 	seen := map[peer.ID]node.Neighbor{}
 	take := func(now []node.Neighbor) {
 		for _, n := range now {
@@ -207,10 +207,10 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 	g.Wait()
 }
 
-// askAgain asks all neighbors for their shares again, each time that the user blocks or unblocks a peer or
+// keepBrowsingNeighbors asks all neighbors for their shares again, each time that the user blocks or unblocks a peer or
 // content. It also regularly asks those that did not answer, because they may only have been busy. It returns when
 // the argument listening is cancelled.
-func (b *browsing) askAgain(ctx, listening context.Context, g *errgroup.Group) {
+func (b *browsing) keepBrowsingNeighbors(ctx, listening context.Context, g *errgroup.Group) {
 	tick := time.Tick(browseAgain)
 	for {
 		all := true

@@ -23,16 +23,16 @@ func (*Quitting) Event() string   { return "quitting" }
 
 // restartDaemon answers POST /restart.
 func (s *Server) restartDaemon(r *http.Request, _ StopRequest) (api.Event, error) {
-	return &Restarting{}, s.stopAfter(r, true)
+	return &Restarting{}, s.stopAfterAnswer(r, true)
 }
 
 // quitDaemon answers POST /quit.
 func (s *Server) quitDaemon(r *http.Request, _ StopRequest) (api.Event, error) {
-	return &Quitting{}, s.stopAfter(r, false)
+	return &Quitting{}, s.stopAfterAnswer(r, false)
 }
 
-// stopAfter stops the peer when r has been answered.
-func (s *Server) stopAfter(r *http.Request, again bool) error {
+// stopAfterAnswer stops the peer when r has been answered.
+func (s *Server) stopAfterAnswer(r *http.Request, again bool) error {
 	if s.cfg.PrepareStop == nil || s.tcp == nil {
 		return fault.Errorf(fault.Refused, "this peer belongs to a command, and ends with it").OfKind("no_restart")
 	}

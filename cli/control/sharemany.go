@@ -96,7 +96,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		files := batchablePaths(paths)
 		n := len(files)
 		if n > 1 {
-			s.addTogether(r.Context(), req, paths[:n], files, out, took)
+			s.addFilesTogether(r.Context(), req, paths[:n], files, out, took)
 		} else {
 			added, err := s.sharePath(r.Context(), req.requestFor(paths[0]), out)
 			out.AbortIfCutOff()
@@ -129,8 +129,8 @@ func batchablePaths(paths []string) map[string]fs.FileInfo {
 	return files
 }
 
-// addTogether adds several files, and calls took(path, added, err) for each of them, in order.
-func (s *Server) addTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
+// addFilesTogether adds several files, and calls took(path, added, err) for each of them, in order.
+func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
 		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: delayProgress(out.Progress),
 		Lstat: func(path string) (fs.FileInfo, error) {
@@ -157,7 +157,7 @@ func (s *Server) addTogether(ctx context.Context, req AddManyRequest, paths []st
 		}
 		if !advised {
 			link, reach = s.linkTo(ctx, o.Share) // all links contain the same addresses, so find them only once
-			s.adviseAdded(o.Share, out)
+			s.adviseIfUnreachable(o.Share, out)
 			advised = true
 		}
 		link.ID, link.Name, link.Kind = o.Share.ID, o.Share.Name, o.Share.Kind

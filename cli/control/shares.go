@@ -180,7 +180,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 		announced = s.cfg.Library.Announce(ctx, added)
 	}
 	link, reach := s.linkTo(ctx, added)
-	s.adviseAdded(added, out)
+	s.adviseIfUnreachable(added, out)
 	a := newAdded(added, announced, link.String(), reach)
 	a.WebLink = s.links.ShareOnPage(added, req.WebPage)
 	return a, nil
@@ -199,8 +199,8 @@ func (s *Server) addNamedPeersToScope(ctx context.Context, scope share.Scope, na
 	return scope.LimitTo(people...), nil
 }
 
-// adviseAdded sends notes to the user if other peers can't reach a new share.
-func (s *Server) adviseAdded(added share.Share, out *api.Stream) {
+// adviseIfUnreachable sends notes to the user if other peers can't reach a new share.
+func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 	if added.Scope.LANOnly {
 		return
 	}

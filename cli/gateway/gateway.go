@@ -15,7 +15,7 @@
 // response has a sandbox policy without scripts, and file types that could contain scripts or links can only
 // be downloaded: see headers.go.
 //
-// Begin reading at Gateway.serveWhat.
+// Begin reading at Gateway.serveRequestedContent.
 package gateway
 
 import (
@@ -112,7 +112,7 @@ func (g *Gateway) serveByID(w http.ResponseWriter, r *http.Request) {
 	if name, err := share.ParseName(r.URL.Query().Get("filename")); err == nil {
 		what.Name = name
 	}
-	g.serveWhat(w, r, what, r.PathValue("path"))
+	g.serveRequestedContent(w, r, what, r.PathValue("path"))
 }
 
 // serveByName serves the file or directory that the request names. The name may contain slashes, as in
@@ -129,10 +129,10 @@ func (g *Gateway) serveByName(w http.ResponseWriter, r *http.Request) {
 		g.serveError(w, r, err)
 		return
 	}
-	g.serveWhat(w, r, what, "")
+	g.serveRequestedContent(w, r, what, "")
 }
 
-func (g *Gateway) serveWhat(w http.ResponseWriter, r *http.Request, what share.What, inside string) {
+func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, what share.What, inside string) {
 	leave, ok := g.takeSlot(w, r)
 	if !ok {
 		return

@@ -156,7 +156,7 @@ func sourceTime(root string) (time.Time, error) {
 
 func (r *release) makeTarget(target string) ([]string, error) {
 	if !r.check {
-		return r.makeFrom(r.root, r.out, target)
+		return r.makeTargetFiles(r.root, r.out, target)
 	}
 	elsewhere, err := os.MkdirTemp("", "p2pshare-release-")
 	if err != nil {
@@ -170,11 +170,11 @@ func (r *release) makeTarget(target string) ([]string, error) {
 	var names []string
 	var g errgroup.Group
 	g.Go(func() (err error) {
-		names, err = r.makeFrom(r.root, r.out, target)
+		names, err = r.makeTargetFiles(r.root, r.out, target)
 		return err
 	})
 	g.Go(func() error {
-		_, err := r.makeFrom(source, elsewhere, target)
+		_, err := r.makeTargetFiles(source, elsewhere, target)
 		return err
 	})
 	if err := g.Wait(); err != nil {
@@ -188,8 +188,8 @@ func (r *release) makeTarget(target string) ([]string, error) {
 	return names, nil
 }
 
-// makeFrom creates the files for one target in dir. It returns their names, program first.
-func (r *release) makeFrom(source, dir, target string) ([]string, error) {
+// makeTargetFiles creates the files for one target in dir. It returns their names, program first.
+func (r *release) makeTargetFiles(source, dir, target string) ([]string, error) {
 	system, arch, _ := strings.Cut(target, "/")
 	program := r.baseName(target)
 	if system == "windows" {

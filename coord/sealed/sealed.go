@@ -115,7 +115,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		return nil, err
 	}
 	if len(own) > 0 {
-		all, err := x.openAll(ctx, own, anyHead)
+		all, err := x.openAll(ctx, own, matchAnyHead)
 		found := slices.DeleteFunc(slices.Clone(all), func(p share.Indexed) bool { return !p.Sealed.Own })
 		switch {
 		case len(found) > 0:
@@ -148,7 +148,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 // because the caller must not ask the group's leader for the name. A peer that is no member gets no error,
 // because it does not know all ordinary names.
 func (x *Index) findOfOtherOwners(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
-	if x.isOrdinary(ctx, group, name) {
+	if x.hasUnsealedPin(ctx, group, name) {
 		return nil, nil
 	}
 	short, cancel := context.WithTimeout(ctx, othersMax)
@@ -203,7 +203,7 @@ func (x *Index) HasOwn(ctx context.Context, group string, name share.Name) bool 
 	return len(found) > 0
 }
 
-func anyHead(seal.Head) bool { return true }
+func matchAnyHead(seal.Head) bool { return true }
 
 // selectGroups returns the groups that this name or ID selects, or all groups if it is "".
 func (x *Index) selectGroups(group string) []coord.Known {
@@ -216,9 +216,9 @@ func (x *Index) selectGroups(group string) []coord.Known {
 	return x.cfg.Coord.Known()
 }
 
-// isOrdinary reports whether a group has an ordinary pin of this name, as far as this peer knows. It asks no
+// hasUnsealedPin reports whether a group has an ordinary pin of this name, as far as this peer knows. It asks no
 // other peer.
-func (x *Index) isOrdinary(ctx context.Context, group string, name share.Name) bool {
+func (x *Index) hasUnsealedPin(ctx context.Context, group string, name share.Name) bool {
 	return slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool {
 		_, _, err := x.cfg.Coord.Client(k.ID).Resolve(ctx, string(name), coord.ReadOptions{Stale: true, Local: true})
 		return err == nil
@@ -227,7 +227,7 @@ func (x *Index) isOrdinary(ctx context.Context, group string, name share.Name) b
 
 // All returns the sealed contents in a group that this peer can open, or those in all groups if group is "".
 func (x *Index) All(ctx context.Context, group string) ([]share.Indexed, error) {
-	return x.findByHead(ctx, group, anyHead)
+	return x.findByHead(ctx, group, matchAnyHead)
 }
 
 const (
@@ -247,7 +247,7 @@ func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
 	})
 	short, cancel := context.WithTimeout(ctx, listedWait)
 	defer cancel()
-	found, _ := x.openAll(short, pins, anyHead)
+	found, _ := x.openAll(short, pins, matchAnyHead)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, p := range pins {

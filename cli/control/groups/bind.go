@@ -22,7 +22,7 @@ func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coo
 	taken := errors.Is(err, coord.ErrConflict) && errors.As(err, &conflict)
 	switch {
 	case taken && conflict.Binding != nil && conflict.Binding.ID == o.ID:
-		index, err = pinAgain(ctx, cl, o, *conflict.Binding, sourced, replace)
+		index, err = updateExistingPin(ctx, cl, o, *conflict.Binding, sourced, replace)
 		return index, true, err
 	case taken && (seen == coord.ExpectAny && replace || seen == coord.Expect(conflict.Current)):
 		o.Expect = coord.Expect(conflict.Current) // Pin fails if another client has changed the name in the meantime
@@ -31,10 +31,10 @@ func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coo
 	return index, false, err
 }
 
-// pinAgain updates a pin whose name already refers to the requested content. It does nothing if the pin
+// updateExistingPin updates a pin whose name already refers to the requested content. It does nothing if the pin
 // already is as requested, and this peer has pinned it. Otherwise, the history of the name would not show that several
 // peers need the content.
-func pinAgain(ctx context.Context, cl *coord.Client, o coord.PinOptions, old coord.Binding, sourced, replace bool) (uint64, error) {
+func updateExistingPin(ctx context.Context, cl *coord.Client, o coord.PinOptions, old coord.Binding, sourced, replace bool) (uint64, error) {
 	pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false)
 	if err != nil || len(pins) == 0 {
 		return old.Index, err

@@ -13,10 +13,10 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// downloadAccepted downloads the accepted offers of the inbox in the background, until ctx ends. Each
+// downloadAcceptedOffers downloads the accepted offers of the inbox in the background, until ctx ends. Each
 // download runs in a goroutine of g until it is complete or the offer ends, and continues after a restart of
 // either peer.
-func (s *Server) downloadAccepted(ctx context.Context, g *errgroup.Group) error {
+func (s *Server) downloadAcceptedOffers(ctx context.Context, g *errgroup.Group) error {
 	for range retry.OnChange(ctx, s.cfg.Library.OffersChanged) {
 		for _, o := range s.cfg.Library.Inbox() {
 			if _, asked := s.asked.Load(o.Request); asked || o.State != share.OfferAccepted {
@@ -53,7 +53,7 @@ func (s *Server) downloadOffer(ctx context.Context, o share.Offer, options share
 	case errors.Is(err, errCancelled):
 		s.transfers.dropTransfer(t)
 		for _, item := range o.Items {
-			s.abandonCancelled(t, filepath.Join(t.req.Dir, share.Unhidden(string(item.Name))))
+			s.removePartialIfCancelled(t, filepath.Join(t.req.Dir, share.Unhidden(string(item.Name))))
 		}
 		s.cfg.Library.DeclineOffer(ctx, o.ID) // ignore the error: the offer may have ended already
 	case err == nil && o.Count == 0: // a text message is not listed as a transfer

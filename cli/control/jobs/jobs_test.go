@@ -103,7 +103,7 @@ func TestATransferThatCannotGoOnIsNotForgotten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next.resumeRecorded(t.Context(), new(errgroup.Group))
+	next.resumeRecordedTransfers(t.Context(), new(errgroup.Group))
 	list := next.transfers.describeAll()
 	if len(list) != 1 || list[0].ID != "7" || list[0].State != TransferFailed || !list[0].Again || list[0].Problem == "" {
 		t.Errorf("the list is %+v, want it as one that has failed", list)
@@ -123,7 +123,7 @@ func TestFailedDownloadIsListedAfterARestart(t *testing.T) {
 	}
 	jobs.transfers.recordEnd(failed, share.Got{Path: filepath.Join(failed.req.Dir, "talk.mp4")}, fault.Errorf(fault.Refused, "it is there").OfKind("exists"))
 	jobs.saveRecords()
-	next.resumeRecorded(t.Context(), new(errgroup.Group))
+	next.resumeRecordedTransfers(t.Context(), new(errgroup.Group))
 	if diff := cmp.Diff(jobs.transfers.describeAll(), next.transfers.describeAll()); diff != "" || next.transfers.describeAll()[0].Beside == "" {
 		t.Errorf("after a restart (-before +after):\n%s", diff)
 	}

@@ -86,8 +86,8 @@ func readRecord(path string) (list []recordedTransfer, err error) {
 	return list, err
 }
 
-// resumeRecorded continues the background transfers of an earlier run. Those that were paused stay paused.
-func (s *Server) resumeRecorded(ctx context.Context, g *errgroup.Group) {
+// resumeRecordedTransfers continues the background transfers of an earlier run. Those that were paused stay paused.
+func (s *Server) resumeRecordedTransfers(ctx context.Context, g *errgroup.Group) {
 	list, err := readRecord(filepath.Join(s.cfg.Home, transfersName))
 	if err != nil {
 		s.cfg.Log.Warn("reading the list of background transfers failed", "err", err)

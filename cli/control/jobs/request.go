@@ -57,7 +57,7 @@ type incoming struct {
 }
 
 // askForFiles makes a code for others, and downloads what they send until the request ends. With req.Detached it
-// returns immediately, and downloadAccepted does the rest. The page for browsers is then served in goroutines of
+// returns immediately, and downloadAcceptedOffers does the rest. The page for browsers is then served in goroutines of
 // g until ctx ends.
 func (s *Server) askForFiles(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
 	req.Detached = req.Detached || api.WantsObject(r) // a client that wants a single JSON object would get the code too late
@@ -131,7 +131,7 @@ func (in *incoming) followRequest(ctx context.Context) (share.OfferState, error)
 			if in.countRunning() == 0 {
 				return now.State, nil
 			}
-		} else if in.hasRest(now) {
+		} else if in.hasAllSavableFiles(now) {
 			return share.OfferDelivered, nil
 		}
 		select {
@@ -149,8 +149,8 @@ func (in *incoming) countRunning() int {
 	return len(in.progress)
 }
 
-// hasRest reports whether everything has arrived that can be saved here, so that nothing more will come.
-func (in *incoming) hasRest(request share.Offer) bool {
+// hasAllSavableFiles reports whether everything has arrived that can be saved here, so that nothing more will come.
+func (in *incoming) hasAllSavableFiles(request share.Offer) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	missing := func(t share.OfferTaker) bool { return t.State.Open() && !in.partial[t.Peer] }

@@ -112,10 +112,10 @@ func (ts *transfers) restoreFailed(t *transfer, r recordedTransfer) {
 	t.failure, t.name, t.content, t.path, t.beside = r.Failed, r.Name, r.Content, r.Path, r.Beside
 }
 
-// abandonCancelled deletes the partial files of t if the user has cancelled t and wants them deleted.
+// removePartialIfCancelled deletes the partial files of t if the user has cancelled t and wants them deleted.
 // Otherwise it returns false. The argument paths has the targets of the download. If it is empty,
-// abandonCancelled uses the target of the last attempt, which may have been made before a restart.
-func (s *Server) abandonCancelled(t *transfer, paths ...string) bool {
+// removePartialIfCancelled uses the target of the last attempt, which may have been made before a restart.
+func (s *Server) removePartialIfCancelled(t *transfer, paths ...string) bool {
 	s.transfers.mu.Lock()
 	remove, last := t.remove, cmp.Or(t.saving, t.describeTransfer().Path)
 	s.transfers.mu.Unlock()

@@ -162,7 +162,7 @@ func (s *Server) addTransfer(
 	got, err := s.transfers.runPausable(whole, t, func(ctx context.Context) (share.Got, error) {
 		return s.cfg.Library.Get(ctx, what, s.transfers.trackProgress(t, options))
 	})
-	if s.abandonCancelled(t) && errors.Is(err, errCancelled) {
+	if s.removePartialIfCancelled(t) && errors.Is(err, errCancelled) {
 		err = errGivenUp
 	}
 	if err != nil && !errors.Is(err, share.ErrPartial) {
@@ -220,7 +220,7 @@ func (s *Server) runInBackground(ctx context.Context, t *transfer, o share.GetOp
 		return got, err
 	})
 	if ctx.Err() != nil && err != nil {
-		s.abandonCancelled(t) // delete the partial file now, because cancelled transfers are not recorded for the next run
+		s.removePartialIfCancelled(t) // delete the partial file now, because cancelled transfers are not recorded for the next run
 		return nil
 	}
 	if err != nil {
@@ -229,7 +229,7 @@ func (s *Server) runInBackground(ctx context.Context, t *transfer, o share.GetOp
 	} else {
 		s.cfg.Log.Info("background download complete", "id", got.ID, "bytes", got.BytesFetched, "took", got.Took)
 	}
-	s.abandonCancelled(t)
+	s.removePartialIfCancelled(t)
 	s.transfers.recordEnd(t, got, err)
 	s.saveRecords()
 	return nil
@@ -336,8 +336,8 @@ func New(cfg Config) *Server { return &Server{cfg: cfg} }
 // uses goroutines of g, and returns immediately.
 func (s *Server) Run(ctx context.Context, g *errgroup.Group) {
 	if s.cfg.Serves {
-		s.resumeRecorded(ctx, g)
-		g.Go(func() error { return s.downloadAccepted(ctx, g) })
+		s.resumeRecordedTransfers(ctx, g)
+		g.Go(func() error { return s.downloadAcceptedOffers(ctx, g) })
 	}
 }
 

@@ -101,12 +101,12 @@ func (t *linkLoads) whenClosed(remote string, note func(g *linkLoad, confirmed b
 // recordLoad records a download after its connection has ended. If everything has now been downloaded to this
 // address, recordLoad calls t.told.
 func (t *linkLoads) recordLoad(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
-	if t.noteOf(from, note, confirmed) {
+	if t.updateLoadOf(from, note, confirmed) {
 		t.told(from)
 	}
 }
 
-func (t *linkLoads) noteOf(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (last bool) {
+func (t *linkLoads) updateLoadOf(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (last bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g := t.by[from]

@@ -53,7 +53,7 @@ func (s *Server) followOffer(ctx context.Context, told share.Offer, reach share.
 			tell(&Reach{reach, s.cfg.Flags()})
 		}
 		if uploads, err := s.cfg.Library.Uploads(); err == nil { // ignore an error, because the next check will report the progress
-			p, stalled := sent.measureProgress(withHolder(now), uploads, time.Now())
+			p, stalled := sent.measureProgress(withHolderAsReceiver(now), uploads, time.Now())
 			if p.Total > 0 && (p.Done != last.Done || p.Phase != last.Phase) {
 				last = p
 				tell(p)
@@ -94,9 +94,9 @@ func AskEnd(state share.OfferState) error {
 	return fault.Errorf(fault.Interrupted, "the request has ended, and nobody has sent anything")
 }
 
-// withHolder returns an offer for deliveries.measureProgress. A sealed offer has no receivers here, but its holder downloads
-// it.
-func withHolder(o share.Offer) share.Offer {
+// withHolderAsReceiver returns an offer for deliveries.measureProgress. A sealed offer has no receivers here, but its
+// holder downloads it.
+func withHolderAsReceiver(o share.Offer) share.Offer {
 	if o.Sealed {
 		o.Takers = []share.OfferTaker{{Peer: o.Holder, State: share.OfferAccepted}}
 	}
@@ -109,7 +109,7 @@ func offerNews(before, now share.Offer) (news []api.Event) {
 	}
 	news = append(news, AskNews(before, now)...)
 	for _, t := range now.Takers {
-		was := takerBefore(before, t)
+		was := earlierTakerState(before, t)
 		if isTaking(t) && !isTaking(was) {
 			news = append(news, &Taking{Receiver: t.Peer, Alias: t.Alias})
 		}
@@ -137,8 +137,8 @@ func offerNews(before, now share.Offer) (news []api.Event) {
 	return news
 }
 
-// takerBefore returns the earlier state of a receiver, or an empty one if the receiver is new.
-func takerBefore(before share.Offer, now share.OfferTaker) share.OfferTaker {
+// earlierTakerState returns the earlier state of a receiver, or an empty one if the receiver is new.
+func earlierTakerState(before share.Offer, now share.OfferTaker) share.OfferTaker {
 	for _, was := range before.Takers {
 		if was.Peer == now.Peer && (now.Peer != "" || was == now) { // a browser without a peer ID is recorded once, when it has everything
 			return was
@@ -166,7 +166,7 @@ func (ps pauses) findStopped(before, now share.Offer, at time.Time) (stopped []s
 		switch {
 		case t.State != share.OfferWaiting:
 			delete(ps, t.Peer)
-		case takerBefore(before, t).State == share.OfferAccepted:
+		case earlierTakerState(before, t).State == share.OfferAccepted:
 			ps[t.Peer] = at
 		case pausing && at.Sub(since) >= pauseMax:
 			delete(ps, t.Peer)

@@ -72,8 +72,8 @@ func TestFriendsAreAskedBeforeMembers(t *testing.T) {
 func TestSealedOfferIsLeft(t *testing.T) {
 	o, start := share.Offer{ID: "k3v9", Size: 100, Sealed: true, Holder: "nas", Code: "4821-guitar-river-lamp-ocean-pizza-wolf"}, time.Now()
 	sent, upload := deliveries{}, []share.Upload{{Peer: "nas", Bytes: 40}}
-	sent.measureProgress(withHolder(o), upload, start)
-	p, stalled := sent.measureProgress(withHolder(o), upload, start.Add(sendingStall))
+	sent.measureProgress(withHolderAsReceiver(o), upload, start)
+	p, stalled := sent.measureProgress(withHolderAsReceiver(o), upload, start.Add(sendingStall))
 	if p.Done != 40 || p.Total != 100 || len(stalled) != 1 {
 		t.Fatalf("progress %+v, stalled %v, want 40 of 100 and the holder", p, stalled)
 	}

@@ -71,7 +71,7 @@ func (s *Server) linkOffer(ctx context.Context, g *errgroup.Group, req OfferRequ
 func (s *Server) endOffer(r *http.Request, req OfferRequest) (api.Event, error) {
 	before, _ := s.FindSent(req.ID)
 	if before.State == share.OfferLeft { // its holder must delete it
-		s.meetOthers(r.Context())
+		s.awaitNetworkEntry(r.Context())
 	}
 	err := s.cfg.Library.EndOffer(r.Context(), req.ID)
 	if before.State == share.OfferLeft && errors.Is(err, share.ErrUnreachable) {

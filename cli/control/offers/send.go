@@ -182,7 +182,7 @@ func (s *Server) sendOffer(
 	if req.Detached {
 		return offered, nil
 	}
-	s.attendOffer(ctx, req, told, offered, out)
+	s.reportOfferUntilEnd(ctx, req, told, offered, out)
 	return nil, nil
 }
 
@@ -207,9 +207,9 @@ func (s *Server) describeOffer(ctx context.Context, g *errgroup.Group, o share.O
 	return offered
 }
 
-// attendOffer reports an offer and its events to the client, which knows it as told, and ends the answer. The offer ends
-// with ctx, unless its holder has everything, or it moves to a daemon.
-func (s *Server) attendOffer(ctx context.Context, req SendRequest, told share.Offer, offered *Offered, out *api.Stream) {
+// reportOfferUntilEnd reports an offer and its events to the client, which knows it as told, and ends the answer. The
+// offer ends with ctx, unless its holder has everything, or it moves to a daemon.
+func (s *Server) reportOfferUntilEnd(ctx context.Context, req SendRequest, told share.Offer, offered *Offered, out *api.Stream) {
 	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.isUnused(told.ID) })
 	if offered.State.Open() || offered.State == share.OfferLeft { // otherwise it has ended during the hashing, and followOffer returns the reason
 		out.Send(offered)
@@ -247,7 +247,7 @@ func (s *Server) resumeOffer(ctx context.Context, req SendRequest, out *api.Stre
 	if o.State.Open() {
 		offered = s.describeOffer(ctx, &served, o, req, out)
 	}
-	s.attendOffer(ctx, req, told, offered, out)
+	s.reportOfferUntilEnd(ctx, req, told, offered, out)
 	return nil
 }
 
@@ -332,7 +332,7 @@ func (s *Server) parseSend(ctx context.Context, req SendRequest, note func(strin
 // listHolders returns the peers that may store a sealed offer, in the order in which they are asked: the one that the
 // user has named, or else the peers with a petname, and then the members of this peer's groups.
 func (s *Server) listHolders(ctx context.Context, at string) ([]peer.ID, error) {
-	s.meetOthers(ctx)
+	s.awaitNetworkEntry(ctx)
 	if at != "" {
 		p, err := s.FindDevice(ctx, at)
 		return []peer.ID{p}, err
@@ -344,8 +344,8 @@ func (s *Server) listHolders(ctx context.Context, at string) ([]peer.ID, error) 
 	return listCandidates(s.cfg.Self, trust.Friends, s.cfg.Members(ctx)), nil
 }
 
-// meetOthers waits until this peer can find others by their IDs, because it may have just started.
-func (s *Server) meetOthers(ctx context.Context) {
+// awaitNetworkEntry waits until this peer can find others by their IDs, because it may have just started.
+func (s *Server) awaitNetworkEntry(ctx context.Context) {
 	s.cfg.MeetNeighbors(ctx) // ignore the error, because the others may be on another network
 	s.cfg.EnterNetwork(ctx)
 }

@@ -109,7 +109,7 @@ func (l *Leader) findReleasable(s *pinset.State, self pinset.Peer, ids []content
 }
 
 func (l *Leader) commitReports(ctx context.Context, n *raftnode.Node) error {
-	list := l.reports.takeDue(time.Now())
+	list := l.reports.takeDueChanges(time.Now())
 	var tasks errgroup.Group
 	tasks.SetLimit(proposalsMax)
 	for p, changes := range list {

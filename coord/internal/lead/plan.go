@@ -129,7 +129,7 @@ func (plan *Plan) planRemoval(v View, m wire.Member) {
 	if v.Up[m.Peer] {
 		plan.After.Up--
 	}
-	given := v.newVotes(plan.After.Voters)
+	given := v.countNewVotes(plan.After.Voters)
 	plan.After.Voters += given
 	plan.After.Up += given
 	before, after := plan.Before, plan.After
@@ -143,8 +143,8 @@ func (plan *Plan) planRemoval(v View, m wire.Member) {
 	}
 }
 
-// newVotes returns how many of the learners that wait for a vote get one, given the number of voters.
-func (v View) newVotes(voters int) int {
+// countNewVotes returns how many of the learners that wait for a vote get one, given the number of voters.
+func (v View) countNewVotes(voters int) int {
 	atOnce, ready := 0, 0
 	for _, m := range v.Members {
 		switch {

@@ -200,8 +200,8 @@ func (r *reports) addChangeLocked(p pinset.Peer, id content.ID, c copyChange) {
 	r.pending[p][id] = c
 }
 
-// takeDue returns and removes the changes to commit, at most once every CommitEvery.
-func (r *reports) takeDue(now time.Time) map[pinset.Peer]copyChanges {
+// takeDueChanges returns and removes the changes to commit, at most once every CommitEvery.
+func (r *reports) takeDueChanges(now time.Time) map[pinset.Peer]copyChanges {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.pending) == 0 || now.Sub(r.committed) < wire.CommitEvery {

@@ -28,7 +28,7 @@ type slots struct {
 // withMember returns a copy of s in which p has a slot, the lowest free one. It returns s itself if p already has
 // a slot.
 func (s *slots) withMember(p Peer) *slots {
-	peer := sharedPeer(p)
+	peer := internPeer(p)
 	if _, known := s.byPeer[peer]; known {
 		return s
 	}
@@ -43,7 +43,7 @@ func (s *slots) withMember(p Peer) *slots {
 }
 
 func (s *slots) withoutMember(p Peer) *slots {
-	peer := sharedPeer(p)
+	peer := internPeer(p)
 	at, known := s.byPeer[peer]
 	if !known {
 		return s
@@ -63,7 +63,7 @@ func (s *slots) clone() *slots {
 }
 
 // slotOf returns the short number (slot) of the member p, or 0 if p is not a member.
-func (s *slots) slotOf(p Peer) slot { return s.byPeer[sharedPeer(p)] }
+func (s *slots) slotOf(p Peer) slot { return s.byPeer[internPeer(p)] }
 
 func (s *slots) peerAt(x slot) shared { return s.peers[x-1] }
 

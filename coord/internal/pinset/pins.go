@@ -88,7 +88,7 @@ func (s *State) originOf(c *SetPin) unique.Handle[origin] {
 		if s.origins == nil || len(s.origins) == originsMax {
 			s.origins = map[string]unique.Handle[origin]{}
 		}
-		o = newOrigin(sharedPeer(c.By), c.Source.toShared())
+		o = newOrigin(internPeer(c.By), c.Source.toShared())
 		s.origins[string(key)] = o
 	}
 	return o
@@ -183,7 +183,7 @@ func (s *State) releaseName(n *name) {
 
 // unbindName removes the binding of the name n. The caller must then update or remove the pin that had this name.
 func (s *State) unbindName(n *name, h *Header) {
-	s.addToHistory(n, &version{display: n.displayForm(), at: h.At, index: s.applied, by: sharedPeer(h.By)})
+	s.addToHistory(n, &version{display: n.displayForm(), at: h.At, index: s.applied, by: internPeer(h.By)})
 	dropRecord(s, &s.names, n)
 	if s.unbound.length > UnboundMax {
 		oldest, _ := s.unbound.firstRecord()

@@ -322,4 +322,4 @@ func (c *Mark) applyTo(s *State) (outcome, string) {
 	return done, ""
 }
 
-func sharedPeer(p Peer) shared { return unique.Make(string(p)) }
+func internPeer(p Peer) shared { return unique.Make(string(p)) }

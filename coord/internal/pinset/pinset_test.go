@@ -361,7 +361,7 @@ func golden(t *testing.T, file, got string) {
 // yields all names. Do not change s during the loop.
 func (s *State) Names(after string) iter.Seq2[string, Binding] {
 	return func(yield func(string, Binding) bool) {
-		for n := range s.names.allFrom(func(n *name) int { return skipEqual(strings.Compare(n.lookupForm(), after)) }) {
+		for n := range s.names.allFrom(func(n *name) int { return treatEqualAsLess(strings.Compare(n.lookupForm(), after)) }) {
 			if !yield(n.lookupForm(), s.bindingOf(n)) {
 				return
 			}

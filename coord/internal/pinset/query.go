@@ -170,7 +170,7 @@ func (s *State) publicPin(p *pin) Pin {
 // Pins yields the pins that follow a given ID, sorted by ID. Start with the zero ID. Do not change s during
 // the loop. Changing a clone is allowed.
 func (s *State) Pins(after content.ID) iter.Seq[Pin] {
-	return mapSeq(s.pins.allFrom(func(p *pin) int { return skipEqual(bytes.Compare(p.ref[:], after[:])) }), s.publicPin)
+	return mapSeq(s.pins.allFrom(func(p *pin) int { return treatEqualAsLess(bytes.Compare(p.ref[:], after[:])) }), s.publicPin)
 }
 
 // PinsAt yields, sorted by ID, the pins for which a member has a replica according to the state, and the pins
@@ -203,8 +203,8 @@ func (s *State) NamesOf(id content.ID) iter.Seq2[string, Binding] {
 	}
 }
 
-// skipEqual turns the comparison result 0 into -1, so that table.allFrom skips the equal record.
-func skipEqual(compared int) int {
+// treatEqualAsLess turns the comparison result 0 into -1, so that table.allFrom skips the equal record.
+func treatEqualAsLess(compared int) int {
 	if compared == 0 {
 		return -1
 	}
@@ -288,7 +288,7 @@ func (s *State) Admins() (list []Peer) {
 
 // Log yields the changes after a log index, oldest first. At most ChangesMax are stored.
 func (s *State) Log(after uint64) iter.Seq[Change] {
-	later := s.changes.allFrom(func(c *Change) int { return skipEqual(cmp.Compare(c.Index, after)) })
+	later := s.changes.allFrom(func(c *Change) int { return treatEqualAsLess(cmp.Compare(c.Index, after)) })
 	return mapSeq(later, func(c *Change) Change { return *c })
 }
 

@@ -286,7 +286,7 @@ func TestEqualStatesHaveEqualHashes(t *testing.T) {
 	var records []record
 	for i := range 200 {
 		n := newName(fmt.Sprintf("name%d", i), strings.Repeat("x", i+1))
-		n.ref, n.by = new(content.ID), sharedPeer("ann")
+		n.ref, n.by = new(content.ID), internPeer("ann")
 		records = append(records, n)
 	}
 	for _, r := range records {
@@ -294,7 +294,7 @@ func TestEqualStatesHaveEqualHashes(t *testing.T) {
 	}
 	slices.Reverse(records)
 	other := newName("other", "other")
-	other.ref, other.by = new(content.ID), sharedPeer("bob")
+	other.ref, other.by = new(content.ID), internPeer("bob")
 	putRecord(b, &b.names, other)
 	for _, r := range records {
 		first := *r.(*name)

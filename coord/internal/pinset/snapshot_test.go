@@ -71,7 +71,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"name without pin": func(s *State) { p, _ := s.pins.firstRecord(); dropRecord(s, &s.pins, p) },
 		"pin for nobody": func(s *State) {
 			id := idOf(777)
-			putRecord(s, &s.pins, &pin{ref: &id, kind: KindFile, replicas: 1, origin: newOrigin(sharedPeer("a"), sharedPeer(""))})
+			putRecord(s, &s.pins, &pin{ref: &id, kind: KindFile, replicas: 1, origin: newOrigin(internPeer("a"), internPeer(""))})
 		},
 		"no group":      func(s *State) { s.sum.subtract(s.digestOf(s.group)); s.group = nil },
 		"no admin":      func(s *State) { s.setGranted("ann", RoleReader) },
@@ -79,7 +79,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"future result": func(s *State) { putRecord(s, &s.sessions, &session{client: Client{1}, seq: 1, index: s.applied + 1}) },
 		"bound history": func(s *State) {
 			n, _ := s.names.firstRecord()
-			putRecord(s, &s.pasts, &past{lookup: n.lookupForm(), unbound: 1, versions: []version{{display: "a", by: sharedPeer("a")}}})
+			putRecord(s, &s.pasts, &past{lookup: n.lookupForm(), unbound: 1, versions: []version{{display: "a", by: internPeer("a")}}})
 		},
 		"same client and number": func(s *State) { x, _ := s.sessions.firstRecord(); y := *x; y.index++; putRecord(s, &s.sessions, &y) },
 		"display too long": func(s *State) {
@@ -97,7 +97,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"source with a control character": func(s *State) {
 			p, _ := s.pins.firstRecord()
 			q := *p
-			q.origin = newOrigin(q.origin.Value().by, sharedPeer("a\n/a\x1b"))
+			q.origin = newOrigin(q.origin.Value().by, internPeer("a\n/a\x1b"))
 			putRecord(s, &s.pins, &q)
 		},
 		"copy of nobody": func(s *State) {

@@ -77,7 +77,7 @@ func (r *Replicator) sendHeartbeats(ctx context.Context) error {
 		})
 		every := heartbeatInterval(grace)
 		leader, term := r.Raft.Leader(), r.Raft.Term()
-		if member && leader != "" && (term != reportedTerm || r.sinceReport() >= every) && !r.Copies.Away() && r.sendReport(ctx, leader, wire.Report{}) {
+		if member && leader != "" && (term != reportedTerm || r.timeSinceReport() >= every) && !r.Copies.Away() && r.sendReport(ctx, leader, wire.Report{}) {
 			reportedTerm = term
 		}
 		var soon <-chan time.Time // needed if reports are more frequent than the regular checks of the group
@@ -93,7 +93,7 @@ func (r *Replicator) sendHeartbeats(ctx context.Context) error {
 	}
 }
 
-func (r *Replicator) sinceReport() time.Duration {
+func (r *Replicator) timeSinceReport() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Since(r.lastReport)

@@ -147,16 +147,16 @@ func (ru *Rules) Who(s report.Scope) string {
 // one of those shares, because downloading a share again must not make it available to more peers.
 func (ru *Rules) Serving(id content.ID, allow func(catalog.Record) bool) *fetch.Transfer {
 	t := ru.Transfers.Find(id)
-	if t == nil || AllowsTransfer(t, allow) && ru.mayServe(id, allow) && !(t.OnDemand && ru.hasWhole(id)) {
+	if t == nil || AllowsTransfer(t, allow) && ru.mayServe(id, allow) && !(t.OnDemand && ru.hasCompleteContent(id)) {
 		return t
 	}
 	t.Release()
 	return nil
 }
 
-// hasWhole reports whether this peer has the complete content, as a share or a replica. In this case, other
+// hasCompleteContent reports whether this peer has the complete content, as a share or a replica. In this case, other
 // peers get the content from the share or replica, and not from the cache of an on-demand download.
-func (ru *Rules) hasWhole(id content.ID) bool {
+func (ru *Rules) hasCompleteContent(id content.ID) bool {
 	files, _, err := ru.Catalog.Files(id)
 	if err != nil || len(files) > 0 {
 		return true

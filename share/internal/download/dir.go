@@ -23,7 +23,7 @@ import (
 // saveTree saves the files that t selects. A new directory is built as .NAME.p2p-part and renamed when it is
 // complete. An existing directory is completed in place, after all its files were checked.
 func (d *Download) saveTree(ctx context.Context, c resolve.Candidate, list *listing.File, t *saving.Tree, at target, got *Got) (err error) {
-	d.noteNested(at, list)
+	d.warnIfSavedInsideCopy(at, list)
 	got.Path, got.Size, got.Files = at.path, t.Size, t.Files
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
 		d.crowd.Expect(ctx, t.Size) // more connections open while the attributes are downloaded
@@ -69,10 +69,10 @@ func (d *Download) saveTree(ctx context.Context, c resolve.Candidate, list *list
 	return d.reshareCopy(r, !got.Already, rest)
 }
 
-// noteNested tells the user if the target is inside a directory that seems to be an earlier copy of the same
+// warnIfSavedInsideCopy tells the user if the target is inside a directory that seems to be an earlier copy of the same
 // content. It recognizes such a directory because all entries of the directory are also in the content's
 // listing.
-func (d *Download) noteNested(at target, list *listing.File) {
+func (d *Download) warnIfSavedInsideCopy(at target, list *listing.File) {
 	if d.options.Target == "" || at.path == filepath.Clean(d.options.Target) || at.isTaken() {
 		return
 	}

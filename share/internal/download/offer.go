@@ -334,7 +334,7 @@ var errItemGone = fmt.Errorf("its sender no longer has it: %w", report.ErrNotFou
 // downloadItem downloads item i. If the sender has described the items early, and no longer has this one as described,
 // downloadItem requests the current items, and tries once more. It does not do so if t.options.Output already has data.
 func (t *offerDownload) downloadItem(ctx context.Context, i int) (Got, error) {
-	got, err := t.downloadNumbered(ctx, i, t.items[i])
+	got, err := t.downloadToFreeName(ctx, i, t.items[i])
 	bad, _ := errors.AsType[*report.CorruptError](err)
 	outdated := errors.Is(err, report.ErrNotFound) || bad != nil && bad.Modified
 	if t.requestCurrent == nil || !outdated || t.options.Output != nil && got.BytesFetched > 0 {
@@ -347,11 +347,11 @@ func (t *offerDownload) downloadItem(ctx context.Context, i int) (Got, error) {
 	case len(items) != len(t.items):
 		return got, err
 	}
-	return t.downloadNumbered(ctx, i, items[i]) // also if the ID is the same, because the sender may have shared the file again
+	return t.downloadToFreeName(ctx, i, items[i]) // also if the ID is the same, because the sender may have shared the file again
 }
 
-// downloadNumbered downloads item i under its name, with a number if another file has that name.
-func (t *offerDownload) downloadNumbered(ctx context.Context, i int, item report.OfferItem) (Got, error) {
+// downloadToFreeName downloads item i under its name, with a number if another file has that name.
+func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item report.OfferItem) (Got, error) {
 	if item.ID.IsZero() {
 		return Got{}, errItemGone
 	}

@@ -46,7 +46,7 @@ func (d *Download) openTarget(name names.Name, id content.ID, kind names.Kind) (
 	}
 	dir := cmp.Or(d.options.Target, d.options.Dir, ".")
 	if t := d.options.Target; t != "" {
-		if info, err := os.Stat(t); err != nil || !info.IsDir() || kind == names.KindDir && d.isCopy(t, name, id) {
+		if info, err := os.Stat(t); err != nil || !info.IsDir() || kind == names.KindDir && d.isEarlierDownload(t, name, id) {
 			dir, at.base = filepath.Dir(t), filepath.Base(t)
 		}
 	}
@@ -105,9 +105,9 @@ func (d *Download) CheckOutsideHome(dir string) error {
 	return nil
 }
 
-// isCopy reports whether dir is an earlier download with the same name or content. It returns false if
+// isEarlierDownload reports whether dir is an earlier download with the same name or content. It returns false if
 // dir contains an entry with this name, because then the new download belongs inside dir.
-func (d *Download) isCopy(dir string, name names.Name, id content.ID) bool {
+func (d *Download) isEarlierDownload(dir string, name names.Name, id content.ID) bool {
 	if d.Catalog.SavedAs(dir, name, id) == catalog.NoCopy {
 		return false
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// claimMax is the maximum number of files that are recorded in one transaction; see claimParts.
+	// claimMax is the maximum number of files that are recorded in one transaction; see recordListedParts.
 	claimMax = 8192
 	// flushBytes and catalog.BatchMax limit how much downloaded data is not recorded yet. After a crash, this
 	// data is downloaded again.
@@ -43,7 +43,7 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 	if h.options.Size > 0 && t.Size > h.options.Size {
 		return fmt.Errorf("%s: its files have %d bytes, but the given size is %d: %w", h.id, t.Size, h.options.Size, report.ErrOversize)
 	}
-	missing, err := h.claimParts(list)
+	missing, err := h.recordListedParts(list)
 	if err != nil {
 		return err
 	}
@@ -89,9 +89,9 @@ func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, foun
 	return f.Record.Identity.Size, nil, h.commitFiles([]catalog.HashedFile{f}, func(*catalog.HoldRecord) {})
 }
 
-// claimParts records all files in the listing as parts of the replica, and returns the space that the missing
+// recordListedParts records all files in the listing as parts of the replica, and returns the space that the missing
 // files need.
-func (h *replicaDownload) claimParts(list *listing.File) (missing catalog.Charge, err error) {
+func (h *replicaDownload) recordListedParts(list *listing.File) (missing catalog.Charge, err error) {
 	batch := make([]catalog.Part, 0, claimMax)
 	flush := func() error {
 		_, err := h.store.Catalog.Holds.AddParts(h.id, batch)

@@ -110,11 +110,11 @@ func (pb *Publisher) Announce(ctx context.Context, s report.Share) Announced {
 		return AnnouncedNone
 	}
 	pb.keepProviding(k)
-	return pb.announceSoon(ctx, r.Key, k)
+	return pb.announceKeysOnce(ctx, r.Key, k)
 }
 
-// announceSoon is like Announce, but does not schedule the regular announcement of the keys.
-func (pb *Publisher) announceSoon(ctx context.Context, key catalog.Key, k Keys) Announced {
+// announceKeysOnce is like Announce, but does not schedule the regular announcement of the keys.
+func (pb *Publisher) announceKeysOnce(ctx context.Context, key catalog.Key, k Keys) Announced {
 	select {
 	case pb.announcing <- struct{}{}:
 		defer func() { <-pb.announcing }()
@@ -174,7 +174,7 @@ func (pb *Publisher) AnnounceMany(ctx context.Context, shares []catalog.Key) []A
 				return
 			}
 			if k, err := pb.KeysOf(r); err == nil {
-				results[i] = pb.announceSoon(ctx, r.Key, k)
+				results[i] = pb.announceKeysOnce(ctx, r.Key, k)
 			}
 		})
 	}
@@ -308,7 +308,7 @@ func (pb *Publisher) stopProviding(k Keys) error {
 func (pb *Publisher) Unneeded(k Keys) ([]multihash.Multihash, error) {
 	var stop []multihash.Multihash
 	for _, key := range slices.Concat(k.First, k.Words, k.Files) {
-		needed, err := pb.needsKey(key)
+		needed, err := pb.mustAnnounceKey(key)
 		if err != nil {
 			return nil, err
 		}
@@ -329,9 +329,9 @@ func (pb *Publisher) Unneeded(k Keys) ([]multihash.Multihash, error) {
 	return append(stop, word...), err
 }
 
-// needsKey reports whether package node must regularly announce a key for any share. LAN-only shares do not
+// mustAnnounceKey reports whether package node must regularly announce a key for any share. LAN-only shares do not
 // count.
-func (pb *Publisher) needsKey(key multihash.Multihash) (bool, error) {
+func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
 	var shares []catalog.Record
 	if id, err := content.FromMultihash(key); err == nil {
 		if _, stored, err := pb.Catalog.Holds.Stored(id); stored || err != nil {

@@ -19,9 +19,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// makeLive signs a manifest for r, and marks r in the catalog as live, that is, visible to other peers. The
+// signAndPublish signs a manifest for r, and marks r in the catalog as live, that is, visible to other peers. The
 // argument rest has further files of r; see catalog.MakeLive.
-func (pb *Publisher) makeLive(r catalog.Record, rest ...catalog.HashedFile) error {
+func (pb *Publisher) signAndPublish(r catalog.Record, rest ...catalog.HashedFile) error {
 	old, err := pb.signAndRecord(&r, func() (catalog.Key, error) { return pb.Catalog.MakeLive(&r, rest...) })
 	if err != nil || old == 0 {
 		return err
@@ -113,7 +113,7 @@ func (pb *Publisher) Publish(old, r catalog.Record, rest ...catalog.HashedFile) 
 			r.Since, r.After = old.Since, old.After
 		}
 	}
-	return pb.Replace(old, func() error { return pb.makeLive(r, rest...) })
+	return pb.Replace(old, func() error { return pb.signAndPublish(r, rest...) })
 }
 
 // Republish signs a new manifest for r, the new record of a share whose files are the same as in old. If only

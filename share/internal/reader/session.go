@@ -133,8 +133,8 @@ func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 		crowd.LeaveOutScoped()
 	}
 	var watching sync.WaitGroup
-	watching.Go(func() { e.watchIdle(ctx, s) })
-	ask := sync.OnceFunc(func() { watching.Go(func() { e.learnScope(ctx, crowd) }) })
+	watching.Go(func() { e.stopSessionWhenIdle(ctx, s) })
+	ask := sync.OnceFunc(func() { watching.Go(func() { e.askSourcesForScope(ctx, crowd) }) })
 	err := e.downloadForReaders(ctx, crowd, s, ask)
 	if errors.Is(err, report.ErrNotFound) && crowd.AcceptScoped() {
 		e.restrictTo(&report.Scope{To: c.opener.Node.ID()})
@@ -146,9 +146,9 @@ func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 	return err
 }
 
-// learnScope asks the sources who may download the content, unless this peer knows that already. Without this
+// askSourcesForScope asks the sources who may download the content, unless this peer knows that already. Without this
 // information, it does not serve the cached data to other peers.
-func (e *cacheEntry) learnScope(ctx context.Context, c *fetch.Crowd) {
+func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.Crowd) {
 	e.mu.Lock()
 	known := e.about.Scope != nil
 	e.mu.Unlock()
@@ -203,7 +203,7 @@ func (c *cache) endIdlestSession() {
 	}
 }
 
-func (e *cacheEntry) watchIdle(ctx context.Context, s *session) {
+func (e *cacheEntry) stopSessionWhenIdle(ctx context.Context, s *session) {
 	for tick := time.Tick(sessionIdle / 8); node.Await(ctx, tick) == nil; {
 		e.cache.mu.Lock()
 		idle := e.users.Load() == 1 && // only the session itself uses e

@@ -18,10 +18,10 @@ func (r *tiers) resolveByChoice(f *Outcome, choice report.Choice) (decided bool,
 	r.search.trail.Note("trust book", func(e *report.Tried) { e.Count, e.Issued = 1, choice.Since })
 	of := func(p peer.ID) bool { return p == choice.Publisher }
 	now := r.search.candidatesFrom(of, report.TierBook)
-	q := r.search.inquiryOf(choice.Publisher)
+	q := r.search.resultOfAsking(choice.Publisher)
 	if len(now) == 0 && !q.answered {
 		<-r.strangers // wait for the other peers, because one of them may have the publisher's manifest
-		now, q = r.search.candidatesFrom(of, report.TierBook), r.search.inquiryOf(choice.Publisher)
+		now, q = r.search.candidatesFrom(of, report.TierBook), r.search.resultOfAsking(choice.Publisher)
 	}
 	f.choice = &choice
 	if len(now) == 0 {
@@ -62,7 +62,7 @@ func (r *tiers) rememberedContent(f *Outcome, choice report.Choice, q inquiry) (
 	held.Tier = report.TierBook
 	why := "no longer publishes it"
 	switch {
-	case r.search.withdrawnBelow(choice.Publisher) > 0:
+	case r.search.firstValidSeqOf(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case !q.answered:
 		why = "is unreachable"

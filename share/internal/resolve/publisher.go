@@ -142,9 +142,9 @@ func (s *search) isDisputedBy(p peer.ID) bool {
 	return len(known) > 0 && len(own) > 0 && own[0].manifest.Seq < known[0].manifest.Seq
 }
 
-// inquiryOf returns the current result of asking p. If askPublisher did not reach p, the result may come from
+// resultOfAsking returns the current result of asking p. If askPublisher did not reach p, the result may come from
 // askStrangers, which also asks p if the local network or a DHT reports it.
-func (s *search) inquiryOf(p peer.ID) inquiry {
+func (s *search) resultOfAsking(p peer.ID) inquiry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var i inquiry
@@ -187,9 +187,9 @@ func (s *search) recordWithdrawal(p peer.ID, seq int64) {
 	}
 }
 
-// withdrawnBelow returns the sequence number below which p has withdrawn its manifests for the name; 0: none are
+// firstValidSeqOf returns the sequence number below which p has withdrawn its manifests for the name; 0: none are
 // withdrawn.
-func (s *search) withdrawnBelow(p peer.ID) int64 {
+func (s *search) firstValidSeqOf(p peer.ID) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.withdrawn[p]

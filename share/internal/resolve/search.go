@@ -95,7 +95,7 @@ func (s *search) openTimeWindows(ctx context.Context) (strangers context.Context
 // askStrangers asks this peer's catalog, the peers that the request names, the local network and the DHTs,
 // until all have answered or ctx ends.
 func (s *search) askStrangers(ctx context.Context) error {
-	if err := s.askLocal(); err != nil {
+	if err := s.searchOwnShares(); err != nil {
 		return err
 	}
 	again := time.After(fetch.SearchAgain)
@@ -114,7 +114,7 @@ func (s *search) askStrangers(ctx context.Context) error {
 	return nil
 }
 
-func (s *search) askLocal() error {
+func (s *search) searchOwnShares() error {
 	records, err := s.resolver.Catalog.ByName(s.name.Digest(), wire.MetaManifestsMax)
 	if err != nil {
 		return err

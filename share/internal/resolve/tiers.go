@@ -178,7 +178,7 @@ func (r *tiers) stopAsking() {
 func (r *tiers) resolveOfPublisher(ctx context.Context, f *Outcome) error {
 	p := r.options.From
 	<-r.known
-	q := r.search.inquiryOf(p)
+	q := r.search.resultOfAsking(p)
 	of := func(id peer.ID) bool { return id == p }
 	f.Candidates = r.search.candidatesFrom(of, r.trust.Tier(p))
 	if !q.answered || len(f.Candidates) == 0 {
@@ -191,10 +191,10 @@ func (r *tiers) resolveOfPublisher(ctx context.Context, f *Outcome) error {
 	if len(f.Candidates) > 0 || ctx.Err() != nil {
 		return nil
 	}
-	if r.search.withdrawnBelow(p) > 0 {
+	if r.search.firstValidSeqOf(p) > 0 {
 		return fmt.Errorf("%q: %w: %s: %w", names.Escape(r.what.String()), ErrWithdrawn, r.trust.Who(p), report.ErrNotFound)
 	}
-	if q = r.search.inquiryOf(p); q.answered {
+	if q = r.search.resultOfAsking(p); q.answered {
 		return nil // the publisher is online and does not share anything under this name
 	}
 	held, err := r.lastDownloadedFrom(p)
@@ -226,7 +226,7 @@ var errNoAddress = errors.New("its address is unknown")
 // prefix and p has not withdrawn it since.
 func (r *tiers) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
 	v, ok, err := r.resolver.Catalog.LastVersion(p, r.what.Name)
-	if err != nil || !ok || v.Seq < r.search.withdrawnBelow(p) || !strings.HasPrefix(v.ID.Hex(), r.what.Prefix) || r.resolver.Book.Blocked("", v.ID) {
+	if err != nil || !ok || v.Seq < r.search.firstValidSeqOf(p) || !strings.HasPrefix(v.ID.Hex(), r.what.Prefix) || r.resolver.Book.Blocked("", v.ID) {
 		return nil, err
 	}
 	return &Candidate{ID: v.ID, Name: r.what.Name, Kind: v.Kind, Size: v.Size, Publishers: []peer.ID{p},
@@ -293,7 +293,7 @@ func (r *tiers) unreachableFriendsError(missing []report.Friend) error {
 		who[i] = names.Escape(string(f.Name))
 	}
 	return fmt.Errorf("%q: %w: %s: %w: %s", names.Escape(r.what.String()), ErrMustKnow, strings.Join(who, ", "),
-		report.ErrUnreachable, report.ErrorText(cmp.Or(r.search.inquiryOf(missing[0].Peer).err, errNoAddress)))
+		report.ErrUnreachable, report.ErrorText(cmp.Or(r.search.resultOfAsking(missing[0].Peer).err, errNoAddress)))
 }
 
 // addFriendAnswers adds the answers of the publishers with a petname. If such a publisher is unreachable, or offers
@@ -303,7 +303,7 @@ func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error
 	f.Candidates = r.search.candidatesFrom(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
 	for _, friend := range r.trust.Friends {
 		says := slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return slices.Contains(c.Publishers, friend.Peer) })
-		q, refused := r.search.inquiryOf(friend.Peer), r.search.hasOnlyOlderVersions(friend.Peer)
+		q, refused := r.search.resultOfAsking(friend.Peer), r.search.hasOnlyOlderVersions(friend.Peer)
 		if says || q.answered && !refused || !slices.Contains(r.search.known, friend.Peer) {
 			continue
 		}
@@ -312,7 +312,7 @@ func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error
 			return nil, err
 		}
 		if held == nil {
-			if r.search.withdrawnBelow(friend.Peer) == 0 {
+			if r.search.firstValidSeqOf(friend.Peer) == 0 {
 				missing = append(missing, friend)
 			}
 			continue

@@ -71,7 +71,7 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (Result
 	ctx, cancel := patience.WithTimeout(ctx, r.SearchMax)
 	defer cancel()
 	s.first = sync.OnceFunc(func() { patience.AfterFunc(seekAfterFirst, cancel) })
-	if err := s.askLocal(); err != nil {
+	if err := s.searchOwnShares(); err != nil {
 		return Result{}, err
 	}
 	s.askAll(ctx)
@@ -133,7 +133,7 @@ type search struct {
 	report   report.SearchReport
 }
 
-func (s *search) askLocal() error {
+func (s *search) searchOwnShares() error {
 	self := peer.AddrInfo{ID: s.searcher.Node.ID()}
 	found, more, err := s.searcher.Catalog.SearchShares(s.query, nil, time.Now(), hitsMax)
 	if err != nil {
