@@ -81,6 +81,11 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	if err := s.folder.Sync(req.Paths...); err != nil {
 		return nil, err
 	}
+	scope, err := s.addNamedPeersToScope(r.Context(), req.Scope, req.To)
+	if err != nil {
+		return nil, err
+	}
+	req.Scope, req.To = scope, nil
 	out.Begin(api.ContentTypeLines)
 	var done AddedMany
 	took := func(path string, added *Added, err error) {
@@ -129,7 +134,8 @@ func batchablePaths(paths []string) map[string]fs.FileInfo {
 	return files
 }
 
-// addFilesTogether adds several files, and calls took(path, added, err) for each of them, in order.
+// addFilesTogether adds several files, and calls took(path, added, err) for each of them, in order. It does
+// not read req.To, so these peers must be in req.Scope.
 func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
 		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: delayProgress(out.Progress),
