@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"strconv"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -36,9 +37,10 @@ var ErrBadListing = errors.New("bad listing")
 func AppendEntry(b []byte, e Entry) []byte {
 	b = append(b, `{"path":`...)
 	b = e.Path.AppendJSON(b)
-	b = fmt.Appendf(b, `,"kind":"%s"`, string(e.Kind))
+	b = append(b, `,"kind":"`+string(e.Kind)+`"`...)
 	if e.Kind == KindFile {
-		b = fmt.Appendf(b, `,"id":"%s","size":%d`, e.ID.String(), e.Size)
+		b = append(b, `,"id":"`+e.ID.String()+`","size":`...)
+		b = strconv.AppendInt(b, e.Size, 10)
 		if e.Executable {
 			b = append(b, `,"x":true`...)
 		}
@@ -56,17 +58,39 @@ func (p Path) AppendJSON(b []byte) []byte {
 // ParseEntry reads one line including its newline. It rejects a line that AppendEntry would write
 // differently.
 func ParseEntry(line []byte) (Entry, error) {
-	var raw struct {
-		Path string `json:"path"`
-		Kind Kind   `json:"kind"`
-		ID   string `json:"id"`
-		Size int64  `json:"size"`
-		X    bool   `json:"x"`
+	if e, err := splitFileLine(string(line)).checkEntry(line); err == nil {
+		return e, nil
 	}
-	bad := func(reason string) (Entry, error) { return Entry{}, fmt.Errorf("%w: %s", ErrBadListing, reason) }
+	var raw rawEntry // an empty directory, or a line whose fault must be named
 	if err := json.Unmarshal(line, &raw); err != nil {
-		return bad("a line is not JSON")
+		return Entry{}, fmt.Errorf("%w: a line is not JSON", ErrBadListing)
 	}
+	return raw.checkEntry(line)
+}
+
+// rawEntry has the unchecked fields of a line.
+type rawEntry struct {
+	Path string `json:"path"`
+	Kind Kind   `json:"kind"`
+	ID   string `json:"id"`
+	Size int64  `json:"size"`
+	X    bool   `json:"x"`
+}
+
+// splitFileLine returns the fields of the canonical line of a file, several times as fast as json.Unmarshal. For
+// any other line the result is meaningless, and checkEntry rejects it.
+func splitFileLine(line string) rawEntry {
+	path, rest, _ := strings.Cut(strings.TrimPrefix(line, `{"path":"`), `","kind":"file","id":"`)
+	id, rest, _ := strings.Cut(rest, `","size":`)
+	digits, x := strings.CutSuffix(strings.TrimSuffix(rest, "}\n"), `,"x":true`)
+	size, _ := strconv.ParseInt(digits, 10, 64)
+	path = strings.Clone(strings.ReplaceAll(path, `\"`, `"`)) // a copy, so that an entry does not keep its line in memory
+	return rawEntry{path, KindFile, id, size, x}
+}
+
+// checkEntry returns the entry if its fields are valid and line is its canonical form.
+func (raw rawEntry) checkEntry(line []byte) (Entry, error) {
+	bad := func(reason string) (Entry, error) { return Entry{}, fmt.Errorf("%w: %s", ErrBadListing, reason) }
 	p, err := ParsePath(raw.Path)
 	if err != nil {
 		return Entry{}, fmt.Errorf("%w: %w", ErrBadListing, err)
@@ -84,7 +108,7 @@ func ParseEntry(line []byte) (Entry, error) {
 	default:
 		return bad("an entry is neither a file nor a directory")
 	}
-	if !bytes.Equal(AppendEntry(nil, e), line) {
+	if !bytes.Equal(AppendEntry(make([]byte, 0, 256), e), line) {
 		return bad("a line is not in canonical form")
 	}
 	return e, nil
