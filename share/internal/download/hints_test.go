@@ -2,6 +2,7 @@ package download_test
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -93,5 +95,58 @@ func TestATellerCanNotAimAGetAtAVictim(t *testing.T) {
 	<-ended
 	if n := hits.Load(); n == 0 || n > fetch.HintsOfOneMax {
 		t.Errorf("the victim was dialled %d times, want 1 to %d", n, fetch.HintsOfOneMax)
+	}
+}
+
+// A download dials no other peers while its source is fast. If that source disappears, it must still use those
+// that the source has reported.
+func TestGetUsesReportedPeersAfterAFastSourceDisappears(t *testing.T) {
+	t.Parallel() // it mostly waits
+	data := sharetest.Bytes(fetch.HavesMin*content.GroupSize, "reserve")
+	other := peertest.StartGate(t, data, peertest.OpenGate)
+	// A source counts as fast until its second answer, which this one never gives.
+	askedAgain := make(chan struct{})
+	var asked atomic.Int64
+	report := func(_ context.Context, s network.Stream) error {
+		for in := wire.NewLineReader(s); ; {
+			line, err := wire.ReadLine(in)
+			if err != nil {
+				return err
+			}
+			if q, err := wire.DecodeMetaRequest(line); err != nil || q.Op != wire.OpHaves {
+				wire.WriteLine(s, wire.MetaAnswer{End: true, Error: "unknown"})
+			} else if n := asked.Add(1); n == 1 {
+				peers := []wire.Peer{{ID: other.ID().String(), Addrs: []string{other.Addrs()[0].String()}}}
+				wire.WriteLine(s, wire.MetaAnswer{End: true, Size: int64(len(data)), All: true, Peers: peers})
+			} else if n == 2 {
+				close(askedAgain)
+			}
+		}
+	}
+	l := peertest.NewLiar(t, data, peertest.InSpans(func(_ *peertest.Liar, _ uint32, q wire.DataRequest) []byte {
+		if q.First == fetch.HavesMin-1 { // the request that proves the size
+			return nil
+		}
+		return []byte{} // no answer
+	}))
+	source := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: l.Serve, wire.MetaProtocol: report})
+	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	var out bytes.Buffer
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // otherwise Get waits for the source to return
+	defer cancel()
+	ended := getter.StartGet(ctx, names.What{ID: l.ID, Peers: []peer.AddrInfo{source.AddrInfo()}}, share.GetOptions{Output: &out})
+	select {
+	case <-askedAgain:
+	case r := <-ended:
+		t.Fatalf("Get has ended without data: %v", r)
+	}
+	if getter.Connected(other.ID()) {
+		t.Error("the reported peer was dialled while the source was fast")
+	}
+	if err := source.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if r := <-ended; r.Err != nil || !bytes.Equal(out.Bytes(), data) {
+		t.Errorf("Get = %v with %d bytes, want the %d bytes from the reported peer", r.Err, out.Len(), len(data))
 	}
 }

@@ -74,6 +74,7 @@ func (p *participant) watchHaves(ctx context.Context) {
 		default:
 			empty = 0
 			p.recordHaves(h)
+			p.fetch.Crowd.filterHints(h.peers, p.remote)
 			if reserve = h.peers; !h.all || !p.remote.checkFast(h.peers) {
 				p.fetch.Crowd.offerHints(p.fetch.Dials, h.peers, p.remote)
 				reserve = nil

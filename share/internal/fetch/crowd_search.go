@@ -119,11 +119,17 @@ const (
 	hintHostsMax = 2
 )
 
-// offerHints dials the peers that a source reported. It only uses addresses that are plausible for that
-// source.
+// filterHints removes the addresses that are not plausible for the source that reported them. Call it while that
+// source is connected, because otherwise no address is.
+func (c *Crowd) filterHints(peers []peer.AddrInfo, by *Remote) {
+	for i, p := range peers {
+		peers[i].Addrs = c.engine.node.AcceptAddrs(by.id, p.Addrs)
+	}
+}
+
+// offerHints dials the peers that a source reported, after filterHints has checked them.
 func (c *Crowd) offerHints(ctx context.Context, peers []peer.AddrInfo, by *Remote) {
 	for _, p := range peers {
-		p.Addrs = c.engine.node.AcceptAddrs(by.id, p.Addrs)
 		if p.Addrs = c.admitHint(by.id, p); len(p.Addrs) > 0 {
 			c.Offer(ctx, p)
 		}
