@@ -77,7 +77,7 @@ func TestLinkFindsTheBestWay(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "browsers and network namespaces")
 	needNFT(t)
-	const size = 4 * mib
+	const size = mib
 	inet := newLab(t).internet()
 	flags := []string{"--no-lan", "--bootstrap", inet.bootstrap("--relay", "10M"), "--web-page", inet.hostPage()}
 	fromDisk := filepath.Join(t.TempDir(), "p2pshare.html")

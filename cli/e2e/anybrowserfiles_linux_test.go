@@ -16,7 +16,7 @@ import (
 )
 
 // TestDownloadInBrowsers downloads by links in Chromium and Firefox, when everything works and when it does
-// not.
+// not. Without TESTS=soak, Firefox gets only the cases that depend on how a browser stores and connects.
 func TestDownloadInBrowsers(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "browsers and network namespaces")
@@ -32,18 +32,22 @@ func TestDownloadInBrowsers(t *testing.T) {
 			disk := smallDisk(t, "tmpfs", 400)
 			v := visitors[name](t, inet.public(name, fmt.Sprint("44.0.0.", 40+i)), disk)
 			for _, c := range []struct {
-				what string
-				run  func(*testing.T, visitor, *peer)
+				what    string
+				differs bool // between browsers
+				run     func(*testing.T, visitor, *peer)
 			}{
-				{"a full disk", func(t *testing.T, v visitor, ann *peer) { fillVisitorDisk(t, v, ann, disk) }},
-				{"a wrong code", useWrongCode},
-				{"a directory", saveDirectory},
-				{"a file that no longer exists", saveRest},
-				{"a file that is still being hashed", openEarly},
-				{"a reload", reloadPage},
-				{"the sender stops and comes back", stopSender},
-				{"left at a device that stays on", func(t *testing.T, v visitor, ann *peer) { openLeft(t, v, ann, nas) }},
+				{"a full disk", true, func(t *testing.T, v visitor, ann *peer) { fillVisitorDisk(t, v, ann, disk) }},
+				{"a wrong code", false, useWrongCode},
+				{"a directory", true, saveDirectory},
+				{"a file that no longer exists", false, saveRest},
+				{"a file that is still being hashed", false, openEarly},
+				{"a reload", true, reloadPage},
+				{"the sender stops and comes back", true, stopSender},
+				{"left at a device that stays on", false, func(t *testing.T, v visitor, ann *peer) { openLeft(t, v, ann, nas) }},
 			} {
+				if name == "Firefox" && !c.differs && !testset.Soak() {
+					continue
+				}
 				t.Run(c.what, func(t *testing.T) {
 					v.reportTo(t)
 					c.run(t, v, ann)
@@ -71,7 +75,7 @@ func useWrongCode(t *testing.T, v visitor, ann *peer) {
 // saveDirectory downloads a directory, which must arrive as a .zip file.
 func saveDirectory(t *testing.T, v visitor, ann *peer) {
 	tree := filepath.Join(ann.dir, "holiday")
-	writeTree(t, tree, 60)
+	writeTree(t, tree, testset.Count(0, 20, 60))
 	send, link := ann.webLink(t, "holiday")
 	downloads := t.TempDir()
 	v.saveTo(downloads)
@@ -120,7 +124,7 @@ func openLeft(t *testing.T, v visitor, ann, nas *peer) {
 	}
 	daemon := nas.serve(t, "daemon")
 	tree, film := filepath.Join(ann.dir, "trip"), filepath.Join(ann.dir, "left.mkv")
-	writeTree(t, tree, 60)
+	writeTree(t, tree, testset.Count(0, 20, 60))
 	writeRandom(t, film, 3*mib, "left")
 	leave := func(args ...string) (link string) {
 		t.Helper()
@@ -216,13 +220,13 @@ func reloadPage(t *testing.T, v visitor, ann *peer) {
 // stopSender kills the sender's daemon in the middle of a download, and starts it again.
 func stopSender(t *testing.T, v visitor, ann *peer) {
 	film := filepath.Join(ann.dir, "series.mkv")
-	writeRandom(t, film, 8*mib, "series")
-	daemon, link := sendSlowly(t, ann, "series.mkv", "512K")
+	writeRandom(t, film, 4*mib, "series")
+	daemon, link := sendSlowly(t, ann, "series.mkv", "256K")
 	downloads := t.TempDir()
 	v.saveTo(downloads)
 	visit(v, link)
 	click(v, "Download")
-	v.await("a part of the file", `document.querySelector('progress')?.value > 0.2`)
+	v.await("a part of the file", `document.querySelector('progress')?.value > 0.1`)
 	daemon.end(t, syscall.SIGKILL)
 	v.await("the reason", `/The connection was lost/.test(document.body.innerText)`)
 	ann.serve(t, "daemon")

@@ -13,6 +13,7 @@ import (
 // page must keep its own copy until then. With TESTS=soak it downloads 2 GB, also in Chromium, and all processes
 // of the browser together may use 300 MB more than before.
 func TestLargeFileInBrowsers(t *testing.T) {
+	parallelIfShort(t)
 	testset.Long(t, "browsers and network namespaces")
 	names := []string{"Firefox"}
 	if testset.Soak() {
@@ -40,7 +41,7 @@ func TestLargeFileInBrowsers(t *testing.T) {
 				select {
 				case <-v.saves():
 					done = true
-				case <-time.After(200 * time.Millisecond):
+				case <-time.After(time.Second): // each look takes 50 ms
 					now, _ := browserUse(v)
 					peak = max(peak, now)
 				}

@@ -59,6 +59,7 @@ func newCluster(t testing.TB) *cluster {
 	c.lab.run("ip", "link", "add", c.port, "type", "veth", "peer", "name", "here", "netns", c.hub)
 	t.Cleanup(func() { c.lab.run("ip", "link", "del", c.port) })
 	c.lab.run("ip", "-n", c.hub, "link", "set", "here", "master", "br0", "up")
+	c.lab.run("ip", "link", "set", c.port, "addrgenmode", "none") // no address of IPv6 either: see node
 	c.lab.run("ip", "link", "set", c.port, "up")
 	for i := range voterCount {
 		ip := c.address(i + 1)
@@ -92,7 +93,12 @@ func newCluster(t testing.TB) *cluster {
 func (c *cluster) node(number int) *coord.Coord {
 	c.t.Helper()
 	ip := c.address(101 + number)
-	c.lab.run("ip", "addr", "add", ip+"/24", "dev", c.port)
+	// Routes make the address local. A new address of an interface would make the browsers of other tests cancel their
+	// requests, with ERR_NETWORK_CHANGED.
+	c.lab.run("ip", "route", "add", "local", ip, "dev", c.port)
+	if number == 0 {
+		c.lab.run("ip", "route", "add", c.address(0)+"/24", "dev", c.port, "src", ip)
+	}
 	n, err := node.New(c.t.Context(), node.Config{Dir: c.t.TempDir(), NoDHT: true, NoMulticast: true,
 		Listen: []ma.Multiaddr{ma.StringCast("/ip4/" + ip + "/tcp/0")}})
 	if err != nil {

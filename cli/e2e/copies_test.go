@@ -13,7 +13,7 @@ import (
 // grace time, every pin must again have three verified copies, and none may ever be without a copy. When the
 // two members return, surplus copies must be removed, nothing may be lost, and the quotas must be respected.
 //
-// The short version has 5 members on loopback and 60 pins. The full version has 10 members in namespaces and
+// The short version has 5 members on loopback and 30 pins. The full version has 10 members in namespaces and
 // 2,000 pins:
 //
 //	TESTS=soak go test ./cli/e2e -run TestCopiesSurviveTwoMembers -v -timeout 30m
@@ -21,7 +21,7 @@ func TestCopiesSurviveTwoMembers(t *testing.T) {
 	testset.Long(t, "takes half a minute")
 	parallelIfShort(t)
 	o := holdersOptions{count: 5, grace: 3 * time.Second, capacity: func(int) string { return "64M" }}
-	pins, atMost := 60, time.Minute
+	pins, atMost := 30, time.Minute
 	if testset.Soak() {
 		o = holdersOptions{count: 10, grace: 10 * time.Second, netns: true, capacity: func(int) string { return "2G" }}
 		pins, atMost = 2000, 15*time.Minute

@@ -176,6 +176,7 @@ func TestLeaderWithHangingDiskIsReplaced(t *testing.T) {
 	testset.Long(t, "takes half a minute")
 	all := newGroup(t, 3)
 	l := newLoad(t, all)
+	l.rest = 100 * time.Millisecond // otherwise the clients use all processors while the test waits
 	hurt, others := leaderOf(t, all)
 	l.start(8, "hang")
 	l.awaitMore(t, 50, commandMax)

@@ -178,6 +178,7 @@ func bogusDatagram(i int, beacon []byte, sybils [][]byte) []byte {
 // TestFloodOfBeaconsIsHarmless starts a new neighbor while a host sends invalid datagrams as fast as
 // possible.
 func TestFloodOfBeaconsIsHarmless(t *testing.T) {
+	parallelIfShort(t)
 	l := newLab(t)
 	hosts := l.lan(3)
 	for i := range floodSources {

@@ -243,7 +243,7 @@ func (h *holders) await(what string, atMost time.Duration, done func(pinSummary)
 			}
 		}
 		select {
-		case <-time.After(200 * time.Millisecond): // there is no event to wait for
+		case <-time.After(400 * time.Millisecond): // there is no event to wait for
 		case <-h.t.Context().Done():
 			h.t.Fatal(h.t.Context().Err())
 		}
@@ -397,10 +397,7 @@ func (h *holders) churn() (stop func() (pins, unpins int)) {
 				pins++
 				mine = append(mine, name)
 			}
-			select {
-			case <-time.After(50 * time.Millisecond): // a normal client, not a flood
-			case <-ctx.Done():
-			}
+			pause(ctx, time.Duration(testset.Count(0, 250, 50))*time.Millisecond) // a normal client, not a flood
 		}
 	})
 	return func() (int, int) {
@@ -410,8 +407,7 @@ func (h *holders) churn() (stop func() (pins, unpins int)) {
 	}
 }
 
-// parallelIfShort lets a short test run in parallel with others, because it mostly waits for grace times and
-// verification. Long tests run alone.
+// parallelIfShort lets a test run in parallel with others, except in its full version, which measures times.
 func parallelIfShort(t *testing.T) {
 	if !testset.Soak() {
 		t.Parallel()

@@ -325,6 +325,7 @@ func retry(t testing.TB, what string, do func(try int) bool) {
 //
 //	TESTS=soak go test ./cli/e2e -run '^TestLinearizable$' -v -timeout 30m
 func TestLinearizable(t *testing.T) {
+	parallelIfShort(t)
 	testset.Long(t, "takes 20 s")
 	runs, length, faultsMin := 1, time.Duration(0), 2
 	list, wrong := hunts, faultyReads[:0]

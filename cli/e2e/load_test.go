@@ -19,6 +19,8 @@ import (
 
 // load pins continuously, from a node in the test's process that may write to the group but is not a member.
 type load struct {
+	rest time.Duration // pause of a client between two pins; set before start
+
 	group  coord.GroupID
 	coord  *coord.Coord
 	via    []libp2p.AddrInfo
@@ -53,6 +55,7 @@ func (l *load) start(clients int, prefix string) {
 		l.tasks.Go(func() {
 			for ctx.Err() == nil {
 				l.pin(ctx, cl)
+				pause(ctx, l.rest)
 			}
 		})
 	}

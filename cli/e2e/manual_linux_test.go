@@ -25,6 +25,7 @@ import (
 // IDs, codes and links change in each run: their first output defines the real value, which later commands
 // then use. An example without output runs until it ends, or until it prints that Ctrl-C ends it.
 func TestExamplesOfTheManual(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip("the examples are typed into bash")
 	}

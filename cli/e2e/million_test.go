@@ -44,6 +44,7 @@ var longPins = flag.Int("pins", million.pins, "how many pins TestMillionPins loa
 //
 //	TESTS=soak go test ./cli/e2e -run TestMillionPins -timeout 20m
 func TestMillionPins(t *testing.T) {
+	parallelIfShort(t)
 	testset.Long(t, "takes ten seconds")
 	c := thousands
 	if testset.Soak() {

@@ -146,6 +146,7 @@ func runHostileNeighbor(t *testing.T, port int, alias string, names ...string) {
 
 // TestPageInChromium uses the web interface like a user with a mouse.
 func TestPageInChromium(t *testing.T) {
+	t.Parallel()
 	testset.Long(t, "takes a browser and some seconds")
 	b := startBrowser(t)
 	flags, port := lanFlags(t)

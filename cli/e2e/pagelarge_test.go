@@ -18,15 +18,16 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
-const (
-	manyShares    = 10_000
-	manyNeighbors = 512 // the maximum that a peer remembers, with at most 64 per address
-)
+const manyNeighbors = 512 // the maximum that a peer remembers, with at most 64 per address
 
-// With 10,000 shares and the maximum number of neighbors, the page must contain only some hundred elements,
-// and must never block for long.
+// With 2,000 shares (10,000 with TESTS=soak) and the maximum number of neighbors, the page must contain only some
+// hundred elements, and must never block for long.
 func TestPageStaysResponsive(t *testing.T) {
 	testset.Long(t, "takes a browser and some seconds")
+	manyShares, total, hidden := 2000, "2,000 shares, 8.9 kB", "1,900"
+	if testset.Soak() {
+		manyShares, total, hidden = 10_000, "10,000 shares, 48.9 kB", "9,900"
+	}
 	b := startBrowser(t)
 	flags, port := lanFlags(t)
 	here := newPeer(t, flags...)
@@ -66,7 +67,7 @@ func TestPageStaysResponsive(t *testing.T) {
 			break
 		}
 	}
-	if n := b.text(`document.getElementById('shares-n').textContent`); n != "10,000 shares, 48.9 kB" {
+	if n := b.text(`document.getElementById('shares-n').textContent`); n != total {
 		t.Errorf("the page tells of %q", n)
 	}
 	t.Logf("%d shares: the first 100 are there %.0f ms after the page was asked for, in %s elements", manyShares, took, b.elements())
@@ -82,11 +83,11 @@ func TestPageStaysResponsive(t *testing.T) {
 	}
 	t.Logf("meanwhile it was busy for %.0f ms at once", most)
 	b.run(`document.getElementById('shares-filter').focus()`)
-	b.typeText("file-04242")
-	b.await("the one", `document.querySelectorAll('#shares-list li').length === 1 && document.querySelector('#shares-list h3').textContent === 'file-04242.txt'`)
+	b.typeText("file-01242")
+	b.await("the one", `document.querySelectorAll('#shares-list li').length === 1 && document.querySelector('#shares-list h3').textContent === 'file-01242.txt'`)
 	b.run(`document.getElementById('shares-filter').value = ''; document.getElementById('shares-filter').dispatchEvent(new Event('input'))`)
 	b.await("all again", `document.querySelectorAll('#shares-list li').length === 100`)
-	b.run(`[...document.querySelectorAll('#shares button')].find(e => e.textContent === 'Show 100 more of 9,900').click()`)
+	b.run(`[...document.querySelectorAll('#shares button')].find(e => e.textContent === 'Show 100 more of ` + hidden + `').click()`)
 	b.await("more", `document.querySelectorAll('#shares-list li').length === 200 && document.activeElement.closest('li') === document.querySelectorAll('#shares-list li')[100]`)
 
 	b.run(`location.hash = 'lan'`)

@@ -20,13 +20,21 @@ var habits = []habit{
 
 // Ann and Bob have never read the manual. They must get everyday tasks done with what their screens show.
 func TestTasksByWhatIsOnTheScreen(t *testing.T) {
-	testset.Long(t, "takes browsers, and measures a time")
+	t.Parallel()
+	testset.Long(t, "takes a browser")
 	for _, h := range habits[:testset.Count(1, 1, len(habits))] {
 		t.Run(h.language+" "+h.name, func(t *testing.T) {
 			t.Parallel()
-			t.Run("one network", func(t *testing.T) { doTasksOnOneNetwork(t, h) })
-			t.Run("send to another home", func(t *testing.T) { sendToAnotherHome(t, h) })
+			doTasksOnOneNetwork(t, h)
 		})
+	}
+}
+
+// The same two must also get a photo from one home to the other.
+func TestTaskBetweenHomesByWhatIsOnTheScreen(t *testing.T) {
+	testset.Long(t, "takes browsers, and measures a time")
+	for _, h := range habits[:testset.Count(1, 1, len(habits))] {
+		t.Run(h.language+" "+h.name, func(t *testing.T) { sendToAnotherHome(t, h) })
 	}
 }
 

@@ -77,7 +77,7 @@ func buildAndRun(m *testing.M) int {
 
 // build builds the program, with additional flags for go build.
 func build(path string, flags ...string) error {
-	args := slices.Concat([]string{"build", "-trimpath", "-o", path}, flags, []string{"github.com/p2pshare/p2pshare/cli/p2pshare"})
+	args := slices.Concat([]string{"build", "-trimpath", "-ldflags=-w", "-o", path}, flags, []string{"github.com/p2pshare/p2pshare/cli/p2pshare"})
 	c := exec.Command("go", args...)
 	c.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := c.CombinedOutput(); err != nil {

@@ -9,6 +9,7 @@ import (
 // Two peers behind NATs must connect with a link alone, without any configuration. The link contains the
 // address of a relay.
 func TestLinkNeedsNoBootstrapPeer(t *testing.T) {
+	t.Parallel()
 	needNFT(t)
 	inet := newLab(t).internet()
 	ann, bob := newPeer(t, "--no-lan", "--bootstrap", inet.bootstrap()), newPeer(t, "--no-lan")

@@ -12,6 +12,7 @@ import (
 // TestRecoveryPage causes the losses that the recovery page describes, and then types the commands of the page. It fails
 // if a section has a command that was not typed.
 func TestRecoveryPage(t *testing.T) {
+	t.Parallel()
 	page, err := readExamples("../manual/recovery.md")
 	if err != nil {
 		t.Fatal(err)

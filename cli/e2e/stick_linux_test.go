@@ -12,6 +12,7 @@ import (
 
 // TestHomeOnAStick puts the data directory on a disk without modes, links and sockets.
 func TestHomeOnAStick(t *testing.T) {
+	t.Parallel()
 	testset.Long(t, "mounts a disk")
 	for _, name := range []string{"mkfs.exfat", "mount.exfat-fuse", "losetup"} {
 		if _, err := exec.LookPath(name); err != nil || os.Getuid() != 0 {

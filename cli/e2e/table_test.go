@@ -88,14 +88,20 @@ func BenchmarkTransfer(b *testing.B) {
 	fmt.Println(processor)
 }
 
-// TestTransfer runs each row of BenchmarkTransfer once with small files. It checks the results but not the
-// times.
+// variants lists the rows that repeat another row or test under other conditions, only to measure the speed.
+var variants = []string{"million-files", "get-busy-disk", "get-sealed", "four-limited", "crowd", "crowd-limited", "lossy-bbr"}
+
+// TestTransfer runs each row of BenchmarkTransfer once with small files, the variants only with TESTS=soak. It checks
+// the results but not the times.
 func TestTransfer(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a minute")
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
+			if slices.Contains(variants, row.name) {
+				testset.SoakOnly(t, "only measures")
+			}
 			x := &trial{TB: t, row: row.name, more: func() bool { return false }}
 			row.run(x)
 			for _, l := range x.lines {

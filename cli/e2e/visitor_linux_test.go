@@ -100,10 +100,10 @@ var visitors = map[string]func(t testing.TB, ns, profile string) visitor{
 }
 
 // TestBrowsersCanBeControlled checks the parts of the drivers that other tests use: choose a file, and save
-// it under another name.
+// it under another name. If those tests fail with a new browser, it shows whether the driver is the reason.
 func TestBrowsersCanBeControlled(t *testing.T) {
 	t.Parallel()
-	testset.Long(t, "browsers")
+	testset.SoakOnly(t, "other tests use the same functions")
 	inet := newLab(t).internet()
 	dir := t.TempDir()
 	page, letter := filepath.Join(dir, "page.html"), filepath.Join(dir, "letter")

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,10 +32,16 @@ func TestFailuresHaveDifferentExitCodes(t *testing.T) {
 		add := p.start(t, append([]string{"add", name}, p.flags...)...)
 		added := add.await(t, "added", func(e event) bool { return e.text("event") == "added" })
 		add.await(t, "ready", func(e event) bool { return e.text("event") == "ready" })
-		for until := time.Now().Add(commandMax); added.text("announced") != "dht"; added = p.must(t, "add", name) {
+		for until := time.Now().Add(commandMax); added.text("announced") != "dht"; {
 			if added.text("announced") != "pending" || time.Now().After(until) { // a busy machine needs more than a second
 				t.Fatalf("%s was announced to %q, want dht", name, added.text("announced"))
 			}
+			r := p.run(t, "add", name)
+			i := slices.IndexFunc(r.events, ofKind("added"))
+			if i < 0 {
+				t.Fatalf("add: exit %d: %v\n%s", r.code, r.events, r.stderr)
+			}
+			added = r.events[i]
 		}
 		return add
 	}
