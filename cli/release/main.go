@@ -234,7 +234,8 @@ func (r *release) buildProgram(dir, path, system, arch string) error {
 	if system == "android" {
 		stamp += " -checklinkname=0" // github.com/wlynxg/anet uses a variable of Go's package net there
 	}
-	c := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-mod=readonly", "-o", path,
+	// The linker drops the debug information, so the compiler need not make it.
+	c := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-mod=readonly", "-gcflags=all=-dwarf=false", "-o", path,
 		"-ldflags", "-s -w -X "+stamp, "./cli/p2pshare")
 	c.Dir = dir
 	c.Env = buildEnv(system, arch)
