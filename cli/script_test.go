@@ -74,6 +74,7 @@ func TestScripts(t *testing.T) {
 				"P2PSHARE_HOME=" + filepath.Join(env.WorkDir, "home"),
 				"P2PSHARE_LISTEN=/ip4/127.0.0.1/tcp/0",
 				"P2PSHARE_NO_LAN=true",
+				"GOMAXPROCS=" + strconv.Itoa(runtime.GOMAXPROCS(0)), // see testset.SpeedUp
 				"ESC=\x1b[31m", "BIDI=\u202e", "NEWLINE=\n",
 				// Programs built with -race sleep for a second before they exit.
 				"GORACE=atexit_sleep_ms=0 " + os.Getenv("GORACE"),
@@ -330,7 +331,7 @@ func cmdUntil(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	match, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)
-	for giveUp := time.Now().Add(processMax); ; {
+	for giveUp := time.Now().Add(processMax); ; time.Sleep(100 * time.Millisecond) { // leave the processor to the peers
 		err := ts.Exec("p2pshare", args[1:]...)
 		if output := ts.ReadFile("stdout") + ts.ReadFile("stderr"); match.MatchString(output) {
 			return

@@ -11,7 +11,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -95,15 +97,30 @@ const badMax = 5
 // SpeedUp runs up to eight parallel tests of a package at the same time, and keeps the files of the quick set in memory
 // where there is room, because these tests mostly wait for each other and for the disk. The default is one test for each
 // processor. In the quick set, it also lets garbage use more memory, which saves a tenth of the processor time. Call
-// SpeedUp in TestMain. The flag -parallel and the variables TMPDIR and GOGC take precedence.
+// SpeedUp in TestMain. The flag -parallel and the variables TMPDIR, GOGC and GOMAXPROCS take precedence.
+//
+// On a machine with two processors, the quick set of a package uses only one. go test runs two packages at a time, and
+// goroutines that wake each other on different processors need up to half as much processor time again.
 func SpeedUp() {
 	flag.Set("test.parallel", "8")
+	if Quick() && os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) == 2 && runsOnlyTests() {
+		runtime.GOMAXPROCS(1)
+	}
 	if Quick() && os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
 	if dir := memoryDir(); Quick() && os.Getenv("TMPDIR") == "" && dir != "" {
 		os.Setenv("TMPDIR", dir)
 	}
+}
+
+// runsOnlyTests reports whether go test has started this process, without benchmarks and fuzzing. It does not parse the
+// flags, because a test program may also act as another command.
+func runsOnlyTests() bool {
+	has := func(prefix string) bool {
+		return slices.ContainsFunc(os.Args[1:], func(arg string) bool { return strings.HasPrefix(arg, prefix) })
+	}
+	return has("-test.") && !has("-test.bench") && !has("-test.fuzz")
 }
 
 func selectedSet() string {
