@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"go/format"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 func TestEveryFileIsFormatted(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	walkGo(t, "..", func(name string, data []byte) {
 		formatted, err := format.Source(data)
 		if err != nil {

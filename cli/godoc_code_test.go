@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // goCode matches Go examples in the manual.
@@ -45,6 +47,7 @@ func TestExamplesOfTestsAreInTheirFiles(t *testing.T) {
 // The Go examples in package comments and in the manual must compile. They may use undefined variables that
 // belong to the reader's program, but must use the API of this module correctly.
 func TestCodeInDocumentsCompiles(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	sources := map[string]string{} // function bodies, by origin
 	for _, dir := range public {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/spf13/cobra"
 )
 
@@ -29,6 +30,7 @@ func TestUnitWord(t *testing.T) {
 
 // systemd must accept all lines of the unit files.
 func TestUnitsAreVerifiedBySystemd(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	analyze, err := exec.LookPath("systemd-analyze")
 	if err != nil {
 		t.Skip("systemd-analyze is not there")

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // export returns a group's pins as a reader sees them.
@@ -137,6 +138,7 @@ func TestBackupWithoutQuorumHasLocalState(t *testing.T) {
 }
 
 func TestModifiedBackupIsRefused(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		id := w.createGroup(1)[0].ID()
@@ -255,6 +257,7 @@ func TestBackupWithWrongFoundingRecordIsRefused(t *testing.T) {
 // A member of the earlier group joins the restored one. It then has a leader, which is that of the restored
 // group.
 func TestRestoredGroupContinuesWithFormerMember(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		id := w.createGroup(1)[0].ID()

@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"golang.org/x/sync/errgroup"
 )
 
 // TestManyAskAtOnce uses the real clock, because the race detector does not support synctest with many
 // goroutines (golang/go#78156).
 func TestManyAskAtOnce(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	if testing.Short() {
 		t.Skip("takes 4 s: learners have to be steady before they are promoted")
 	}

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -98,6 +99,7 @@ func TestOldPinDoesNotDelayExpiryOfOthers(t *testing.T) {
 }
 
 func TestInvitationLifetimeIgnoresWrongClocks(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	for _, c := range []struct {
 		name       string
 		made, used time.Duration // error of the clock when the invitation was made and used

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -63,6 +64,7 @@ func (w *world) bind(i int, id GroupID, name share.Name, other string) {
 // leaders have the same term, so Raft can't distinguish their entries. In the third case, Raft would send its
 // whole state to ann.
 func TestMemberWithLostChangesStops(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	for _, test := range []struct {
 		name                      string
 		sameTerm, more, compacted bool

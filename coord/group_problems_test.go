@@ -11,11 +11,13 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // An offline member, or a missing quorum, causes one line in the log, and another when it is over.
 func TestLastingProblemIsLoggedOnce(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	for _, down := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 3)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // unanswered executes requests of a peer whose answers are lost.
@@ -57,6 +58,7 @@ func TestRejoinedPeerCanLeaveAgain(t *testing.T) {
 
 // An invitation whose answer was lost is not returned to a new request hours later.
 func TestStaleInvitationIsNotRepeated(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), LAN, true)
 		groups := s.createGroup(3)
@@ -96,6 +98,7 @@ func (c deafCarrier) Serve(ctx context.Context, s network.Stream) error {
 
 // An outdated member tells a peer that it was removed, although the peer has joined again since then.
 func TestRejoinedPeerIgnoresEarlierRemoval(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		var deaf atomic.Bool
 		w := newWorldOf(t, 4, func(i int, p *testPeer) {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -50,6 +51,7 @@ func TestOldProofDoesNotAllowDeletion(t *testing.T) {
 
 // A leaving member waits only for online members, also for content that all members store.
 func TestDrainEndsWhileMemberIsOffline(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5)
 		id := w.createGroup(3)[0].ID()

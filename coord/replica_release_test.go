@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -37,6 +38,7 @@ func (w *world) holders(id content.ID) (list []int) {
 }
 
 func TestLeavingPeerKeepsItsReplicas(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4)
 		id := w.createGroup(3)[0].ID()
@@ -236,6 +238,7 @@ func TestUnpinnedReplicaStaysForADay(t *testing.T) {
 }
 
 func TestOldVersionStaysUntilNewOneIsReplicated(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		id := w.createGroup(3)[0].ID()
@@ -258,6 +261,7 @@ func TestOldVersionStaysUntilNewOneIsReplicated(t *testing.T) {
 // TestRestoredGroupKeepsUnknownReplicas restores a backup that is older than a pin. The replicas of that pin
 // must stay.
 func TestRestoredGroupKeepsUnknownReplicas(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4)
 		id := w.createGroup(3)[0].ID()
@@ -360,6 +364,7 @@ func TestLeftoversAreListedAndDroppedOnRequest(t *testing.T) {
 // TestRestoredGroupStopsWhenOldOneIsActive restores a backup while no member can be reached, for example in a
 // test on a spare machine that is connected later.
 func TestRestoredGroupStopsWhenOldOneIsActive(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4)
 		g := w.createGroup(3)[0]

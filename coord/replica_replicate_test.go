@@ -79,6 +79,7 @@ func (w *world) checkReplicas(g *Group) {
 
 // A check of the disk calls stat for many directories. In an idle group, this was a tenth of the work.
 func TestIdleMembersRarelyCheckTheirDisks(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		w.createGroup(3)
@@ -178,6 +179,7 @@ func (w *world) isAway(by int, g GroupID, i int) bool {
 }
 
 func TestReplicasOnUnmountedDiskAreReplaced(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4)
 		g := w.createGroup(3)[0]
@@ -352,6 +354,7 @@ func TestDamagedReplicaIsRepaired(t *testing.T) {
 }
 
 func TestDrainMovesReplicas(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5)
 		g := w.createGroup(3)[0]

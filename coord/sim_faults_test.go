@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // newFaultTest returns a group of three on simulated disks and links.
@@ -140,6 +141,7 @@ func (s *simulation) term(g *Group) uint64 {
 
 // A majority of votes is needed to remove the votes of members with a wrong state.
 func TestGroupGoesOnWhenBothFollowersDiffer(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		s, groups, lead := newFaultTest(t)
 		// A new leader's barrier entry has an index that is not in the state.
@@ -197,6 +199,7 @@ func TestOfflineLearnerLearnsOfItsRemoval(t *testing.T) {
 }
 
 func TestMemberOfflineForLongGetsSnapshot(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		s, groups, lead := newFaultTest(t)
 		away := (lead + 1) % 3

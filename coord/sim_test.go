@@ -37,7 +37,7 @@ func TestSimulation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes 10 s")
 	}
-	simulateSeeds(t, testset.Count(2, 5, 200), true)
+	simulateSeeds(t, testset.Count(1, 5, 200), true)
 }
 
 // TestSimulationOverStreams is like TestSimulation, with mock streams instead of simNet. So it also tests the

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // cable is a way to a peer that can be cut: then nothing comes through it any more, and nobody is told.
@@ -118,6 +119,7 @@ func TestAConnectionThatLeadsNowhereIsEnded(t *testing.T) {
 
 // TestASlowLineIsNotDead has an answer wait behind what was asked for before.
 func TestASlowLineIsNotDead(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	const size = 100 << 10 // two seconds
 	far, _ := start(t, Config{NoDHT: true})

@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/webrtc"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/pion/dtls/v3"
 )
 
@@ -149,6 +150,7 @@ func listenUDP(t *testing.T) net.PacketConn {
 }
 
 func TestNoBrowsersClosesThePortForWebPages(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	on, _ := start(t, Config{Listen: loopbackQUIC, NoDHT: true})
 	off, _ := start(t, Config{Listen: loopbackQUIC, NoDHT: true, NoBrowsers: true})

@@ -320,6 +320,7 @@ func TestHandshakesThatDoNotEndAreBounded(t *testing.T) {
 }
 
 func TestHandshakeThatDoesNotEndIsCut(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	server, _, _ := startBulk(t, HandlerConfig{}, echoStream)
 	network, address, err := manet.DialArgs(server.Addrs()[0])

@@ -17,7 +17,7 @@ func TestDialsWhileTheNodeCloses(t *testing.T) {
 	t.Parallel()
 	server, _ := start(t, Config{NoDHT: true})
 	to := peer.AddrInfo{ID: server.ID(), Addrs: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/1")}}
-	for range testset.Count(4, 20, 20) {
+	for range testset.Count(2, 10, 20) {
 		client, stop := start(t, Config{}) // its DHT takes a moment to close
 		closed := make(chan struct{})
 		var dials sync.WaitGroup

@@ -9,9 +9,11 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/liveness"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 func TestRenewEndsConnectionsFromBeforeAnOutage(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	a, _ := start(t, Config{NoDHT: true})
 	b, _ := start(t, Config{NoDHT: true})

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // silentAddr is an address at which nothing comes back: the queue of connections that wait to be accepted is
@@ -76,6 +77,7 @@ func TestConnectToAPeerThatHasJustStarted(t *testing.T) {
 }
 
 func TestConnectTellsSilenceFromRefusal(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	n, _ := start(t, Config{NoDHT: true})
 	gone, stop := start(t, Config{NoDHT: true})

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -139,6 +140,7 @@ func TestAddManyAgainAllocatesLessThanTheFirstTime(t *testing.T) {
 // those of Add in another library: the share, the error, the warnings, and whether there is a new record or
 // manifest.
 func TestAddManyAgainIsAddOfEach(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	for name, o := range map[string]AddOptions{
 		"same options": {}, "fewer people": {Scope: report.Scope{LANOnly: true}}, "a note": {Note: "new"}, "watched": {Watch: true}, "narrow": {Narrow: true},

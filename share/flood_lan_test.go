@@ -235,6 +235,7 @@ func TestFromDoesNotContradictWhat(t *testing.T) {
 // TestWhoDoesNotAnswerInTimeIsTold: neighbors that claim the name and never answer occupy all slots, so that
 // only one content is found.
 func TestWhoDoesNotAnswerInTimeIsTold(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	r := startRivals(t, "lan")
 	peertest.StartLANLiars(t, 3, r.port, peertest.Handlers{wire.MetaProtocol: peertest.Hang})

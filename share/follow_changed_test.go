@@ -10,11 +10,13 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // TestFollowWritesOnlyChangedRecords changes a few of many files. An update must keep the records of all others, and
 // have the result that an update of all files would have.
 func TestFollowWritesOnlyChangedRecords(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("the disk may not support all names, and then each update visits all files")

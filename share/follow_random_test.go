@@ -109,7 +109,7 @@ func (r *randomEdits) step(t *testing.T) (destroyed []string) {
 // destroyed it. Files that the follower's user has not touched must be as the publisher has them.
 func TestFollowLosesNothing(t *testing.T) {
 	t.Parallel()
-	steps := testset.Count(200, 800, 10_000)
+	steps := testset.Count(60, 400, 10_000)
 	if testing.Short() { // for the race detector
 		steps = 200
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -156,6 +157,7 @@ func TestFollowComparesThreeStates(t *testing.T) {
 
 // TestFollowMovesLittle changes 4 KiB of a large file and renames a directory.
 func TestFollowMovesLittle(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	f := startFollowing(t)
 	film := sharetest.Bytes(32*content.GroupSize, "film")

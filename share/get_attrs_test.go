@@ -13,6 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -132,6 +133,7 @@ func TestGetDirectorySetsTimesAndModes(t *testing.T) {
 }
 
 func TestGetDirectoryWithoutGoodAttributes(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	for what, document := range map[string]string{
 		"cut short":    `{"path":"a.txt","mtime":1,"mode":420}`,

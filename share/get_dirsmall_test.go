@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -51,6 +52,7 @@ func TestGetDirectoryGoesOnInABrokenOffOne(t *testing.T) {
 
 // TestGetDirectoryFromTwo: two sources have each lost different files.
 func TestGetDirectoryFromTwo(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	net := startNetwork(t, 3)
 	var shares [2]report.Share

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -19,6 +20,7 @@ import (
 // TestGetFetchesOnlyWhatThisMachineLacks downloads a file of 12 chunk groups, of which other files on this
 // machine have some.
 func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	const groups = 12
 	data := sharetest.Bytes((groups-1)*content.GroupSize+5, "film")

@@ -29,6 +29,7 @@ import (
 
 // Each state that a crash can leave, and what Open does with it.
 func TestOpenBringsTheStoreInOrder(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	sharer, _ := startPeer(t, node.Config{})
 	var shares []report.Share

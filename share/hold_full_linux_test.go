@@ -7,12 +7,14 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestHoldOnAFullDisk(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	home := sharetest.MountSmall(t, "16")
 	holder, _ := startPeer(t, node.Config{Dir: home, NoDHT: true})

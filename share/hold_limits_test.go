@@ -22,6 +22,7 @@ import (
 )
 
 func TestQuotaIsKept(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	sharer, _ := startPeer(t, node.Config{})
 	holder, _ := startPeer(t, node.Config{})

@@ -87,6 +87,7 @@ func TestDamageIsNeverServedAndScrubMendsIt(t *testing.T) {
 }
 
 func TestScrubMendsAllKindsOfDamage(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	sharer, _ := startPeer(t, node.Config{})
 	holder, _ := startPeer(t, node.Config{})

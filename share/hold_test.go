@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -234,6 +235,7 @@ func TestHeldContentsAreNoShares(t *testing.T) {
 }
 
 func TestHoldOfADirectory(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	sharer, _ := startPeer(t, node.Config{})
 	holder, _ := startPeer(t, node.Config{})

@@ -154,6 +154,7 @@ func TestGetFromTakesOnlyThatPublishersContent(t *testing.T) {
 }
 
 func TestGetTakesTheOtherWhenAClaimLeadsNowhere(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	for name, nowhere := range map[string]func(l *peertest.Liar, tag uint32, q wire.DataRequest) []byte{
 		"not held": func(_ *peertest.Liar, tag uint32, _ wire.DataRequest) []byte {

@@ -25,6 +25,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -203,6 +204,7 @@ func (p *webPage) serveOffer(s network.Stream) {
 // TestAWebPageSendsFiles: the page can't be dialled, so everything uses the connection that it has opened. This
 // also works through a relay. Afterwards, the page is a device that can offer more.
 func TestAWebPageSendsFiles(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	for name, relayed := range map[string]bool{"direct": false, "through a relay": true} {
 		t.Run(name, func(t *testing.T) {
@@ -265,6 +267,7 @@ func TestAWebPageSendsFiles(t *testing.T) {
 // TestARequestHasLimits: nothing is accepted or saved that the request does not allow, also if the sender lies
 // about it.
 func TestARequestHasLimits(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	data := bytes.Repeat([]byte("x"), 600_000)
 	start := func(t *testing.T, o RequestOptions) (ann *testPeer, r report.Offer, page *webPage) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
@@ -57,6 +58,7 @@ func mustHaveFilm(t *testing.T, p *testPeer, plain []byte) {
 }
 
 func TestSealedFilesOfAllSizes(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	getter, _ := startPeer(t, node.Config{})
 	const segment = seal.SegmentLen

@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -166,6 +167,7 @@ func TestListFollowsRenewals(t *testing.T) {
 }
 
 func TestListPages(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	l := openUnsynced(t)
 	dir := t.TempDir()
@@ -279,6 +281,7 @@ func shareNowhere(t testing.TB, c *catalog.Catalog, n int, s report.Scope) {
 }
 
 func TestListPassesOverWhatIsGoneInBoundedSteps(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	l := openUnsynced(t)
 	dir := t.TempDir()

@@ -337,11 +337,11 @@ func TestBlockedPeersAndContentsAreNotDealtWith(t *testing.T) {
 // TestAFloodedNameIsAskedOfSome: one name has more providers than are asked, each with another content; on a
 // fake clock.
 func TestAFloodedNameIsAskedOfSome(t *testing.T) {
-	testset.Long(t, "runs ninety nodes")
+	testset.Long(t, "runs seventy nodes")
 	if testing.Short() {
-		t.Skip("it runs ninety nodes")
+		t.Skip("it runs seventy nodes")
 	}
-	const flooders = report.AskedMax + 20
+	flooders := report.AskedMax + testset.Count(0, 4, 20)
 	dirs := make([]string, 3)
 	for i := range dirs {
 		dirs[i] = t.TempDir()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 )
@@ -16,6 +17,7 @@ import (
 // TestScanOfSingleFiles changes files of a watched directory, and scans only these. The result must be the same as
 // that of a new share, also in the catalog.
 func TestScanOfSingleFiles(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("no modes and hard links")

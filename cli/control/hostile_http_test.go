@@ -124,6 +124,7 @@ func TestPathsLeadNowhereElse(t *testing.T) {
 // TestSlowBodiesAreCutOff checks three slow bodies: one that the server reads, one that it ignores, and one
 // that never begins.
 func TestSlowBodiesAreCutOff(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	const timeout = 500 * time.Millisecond
 	ended := make(chan error, 1)

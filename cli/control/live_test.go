@@ -24,6 +24,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -111,6 +112,7 @@ func listed[T any](t *testing.T, what string, lines iter.Seq2[T, error]) (all []
 // TestAnswersAreAsDescribed calls each operation with valid and invalid requests, and compares the answers
 // with openapi.json.
 func TestAnswersAreAsDescribed(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	l := startLive(t)
 	t.Run("shares", l.shares)

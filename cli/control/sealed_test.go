@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -173,6 +174,7 @@ func TestSealedPinIsReadByItsReaders(t *testing.T) {
 }
 
 func TestSealedFileHasItsContentID(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -207,6 +209,7 @@ func (o *office) dataOf(t *testing.T) string {
 }
 
 func TestReadersOfSealedPin(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	dir, files := writeTaxes(t, o.ann.dir)
@@ -278,6 +281,7 @@ func (o *office) stage(t *testing.T, dir string) sealed.Staged {
 // An interrupted pin leaves sealed files, which the next one uses. Collect removes them if they are not
 // needed.
 func TestInterruptedSealedPin(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	dir, _ := writeTaxes(t, o.ann.dir)
@@ -437,6 +441,7 @@ func TestOthersCannotForgeSealedPins(t *testing.T) {
 
 // A former reader can pin the version that it could read again, but is no reader of the next one.
 func TestFormerReaderStaysRemoved(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -452,6 +457,7 @@ func TestFormerReaderStaysRemoved(t *testing.T) {
 }
 
 func TestSealedFileEditedWhileCopied(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -470,6 +476,7 @@ func TestSealedFileEditedWhileCopied(t *testing.T) {
 
 // A member that uses its own files as replicas must not count the sealed files, because they are removed.
 func TestSealedFilesAreNotAdopted(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -487,6 +494,7 @@ func TestSealedFilesAreNotAdopted(t *testing.T) {
 
 // Another device of the owner does not know the readers, unless it is one of them.
 func TestSecondDeviceAsksForReaders(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -503,6 +511,7 @@ func TestSecondDeviceAsksForReaders(t *testing.T) {
 }
 
 func TestUnreachableSealedPinHidesNoOthers(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	r, owner := newOwner(t)

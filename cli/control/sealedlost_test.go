@@ -73,6 +73,7 @@ func TestSealedPinEndsWhenItIsLost(t *testing.T) {
 
 // A device was interrupted, and another one has pinned newer versions since.
 func TestSealedLeftoverIsNewVersion(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -93,6 +94,7 @@ func TestSealedLeftoverIsNewVersion(t *testing.T) {
 
 // The HTML page of a directory has links with its content ID. They work on a peer that has just started.
 func TestSealedFileIsFoundByID(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -113,6 +115,7 @@ func TestSealedFileIsFoundByID(t *testing.T) {
 
 // A failed Stage leaves nothing that fills the disk.
 func TestFailedSealingLeavesNoData(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -154,6 +157,7 @@ func TestFailedSealingLeavesNoData(t *testing.T) {
 
 // A list that can't be read completely hides nothing that was known before.
 func TestIncompleteListOfSealedPins(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -173,6 +177,7 @@ func TestIncompleteListOfSealedPins(t *testing.T) {
 
 // gc asks only the group for which a directory was sealed, even if this peer was removed from another one.
 func TestFormerGroupKeepsNoSealedFiles(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
@@ -210,6 +215,7 @@ func awaitThat(t *testing.T, what string, is func() bool) {
 // An ordinary file and a sealed one have the same name. A peer that only follows the group gets the ordinary
 // one.
 func TestSealedFileDoesNotHideOrdinaryOneFromFollower(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)

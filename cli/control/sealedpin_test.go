@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -18,6 +19,7 @@ import (
 
 // Two members can't store three replicas. A sealed pin then ends with two.
 func TestSealedPinWithTooFewMembers(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	off := true
@@ -52,6 +54,7 @@ func TestSealedPinWithTooFewMembers(t *testing.T) {
 
 // If the owner forgets --sealed, pin refuses the name. Otherwise members could read the copy.
 func TestSealedNameIsNotPinnedInPlainText(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	o := startOffice(t)
 	dir, _ := writeTaxes(t, o.ann.dir)
@@ -72,6 +75,7 @@ func TestSealedNameIsNotPinnedInPlainText(t *testing.T) {
 
 // A readable pin that is older than the sealed one is reported, and unpin asks which one to remove.
 func TestEarlierReadablePin(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	path, pin := o.writePlan(t, o.ann, nil)
@@ -98,6 +102,7 @@ func TestEarlierReadablePin(t *testing.T) {
 
 // Lists do not try to open an unreachable content each time, because each attempt may take seconds.
 func TestListsRememberUnreachableSealedPins(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	name := share.Name("sealed-" + strings.Repeat("a", 26))

@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -84,6 +85,7 @@ func TestABrowserIsAReceiver(t *testing.T) {
 
 // TestLinkOpensBeforeFilesAreHashed checks that a browser waits while the files of an offer are being hashed.
 func TestLinkOpensBeforeFilesAreHashed(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	ann := startRunning(t)
 	film, err := os.Create(filepath.Join(ann.dir, "film.mp4"))
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -338,6 +339,7 @@ func TestLinkExpires(t *testing.T) {
 // TestDetachedLinkIsListedUntilItIsStopped checks that a detached link continues after the request that
 // created it.
 func TestDetachedLinkIsListedUntilItIsStopped(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	p := startRunning(t)
 	s := p.add(t, "a.txt", []byte("a"))

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -147,6 +148,7 @@ func TestTCPNeedsTheTokenOfTheHome(t *testing.T) {
 }
 
 func TestAddOfALargeDirectoryReturnsItsMemory(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	home, _ := startOffline(t)
 	client, dir := connect(t, home), t.TempDir()

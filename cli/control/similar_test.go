@@ -8,10 +8,12 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // TestMistypedNameIsToldWhatIsMeant checks that the error for a mistyped name suggests a share of a neighbor.
 func TestMistypedNameIsToldWhatIsMeant(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	port := lanPort(t)
 	bob := startWhole(t, port)

@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // The end of a name can look like the beginning of an ID.
@@ -49,6 +50,7 @@ func TestUnpinRemovesWhatIsNamed(t *testing.T) {
 
 // Two people pin the same file, and delete their own. One of them unpins it.
 func TestUnpinNamesOthersAndCanBeUndone(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	o := startOffice(t)
 	nothing := func(api.Event) {}
@@ -86,6 +88,7 @@ func TestUnpinNamesOthersAndCanBeUndone(t *testing.T) {
 
 // A group of two can't make three copies. That is no error, unless the user has asked for three.
 func TestPinWaitsForTwoCopiesInAGroupOfTwo(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
 	t.Parallel()
 	ann, bob := startPeer(t, node.Config{NoMulticast: true}, true), startPeer(t, node.Config{NoMulticast: true}, true)
 	client := connect(t, ann.home)

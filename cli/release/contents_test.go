@@ -13,10 +13,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // TestPackages creates packages for two systems, with a small file instead of the program.
 func TestPackages(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	dir := t.TempDir()
 	r := release{version: "v1.2.0-rc1", modTime: time.Unix(1<<30, 0).UTC()}
 	if err := os.WriteFile(filepath.Join(dir, "program"), []byte("a program"), 0o755); err != nil {

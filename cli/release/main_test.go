@@ -51,9 +51,7 @@ func TestMacProgramsHaveAUUID(t *testing.T) {
 // The program in this test contains a package from outside the source directory, and that package differs for
 // the second build.
 func TestCheckFindsWhatComesFromThisMachine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a program")
-	}
+	testset.Long(t, "builds programs, and first the runtime with the flags of a release")
 	dir := t.TempDir()
 	write := func(path, text string) {
 		t.Helper()

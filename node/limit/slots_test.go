@@ -114,7 +114,7 @@ func TestSlotsServeEverybody(t *testing.T) {
 		{100 << 20, 50, 32, 64},
 	} {
 		t.Run(fmt.Sprintf("%d/%d", c.rate, c.peers), func(t *testing.T) {
-			took := time.Duration(testset.Count(2, 10, 10)) * time.Minute
+			took := time.Duration(testset.Count(2, 4, 10)) * time.Minute
 			d := took
 			if c.rate > 10<<20 {
 				d = 20 * time.Second

@@ -109,6 +109,7 @@ func (c *crowd) leave(i int) {
 // The twelve peers closest to a key leave at once. A dial to one of them takes as long as the search may take, so
 // the lookup must ask the other peers at the same time.
 func TestNameIsFoundAfterItsClosestPeersHaveLeft(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		const size, gone = 30, 12
 		c := &crowd{t: t, net: mocknet.New()}

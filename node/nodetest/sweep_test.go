@@ -12,6 +12,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // homeHost simulates a host behind a NAT, which others can only dial while it has a relay.
@@ -30,6 +31,7 @@ func (h *homeHost) Addrs() []ma.Multiaddr {
 // The home peer's relay becomes available some time after the start, disappears, and returns. Keys announced
 // in the meantime must be found soon after that, and not only after the next announcement cycle of 22 hours.
 func TestKeysWaitForAnAddress(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		net := mocknet.New()
 		net.SetLinkDefaults(mocknet.LinkOptions{Latency: 25 * time.Millisecond})

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -234,6 +235,7 @@ func TestBadHeadsAreRefused(t *testing.T) {
 }
 
 func TestMostReadersFit(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	owner := NewRecovery()
 	h, to := testHead(), []Recipient{owner.Recipient()}
 	for len(to) < ReadersMax {
@@ -333,6 +335,7 @@ func mutated(random *rand.Rand, data []byte) []byte {
 }
 
 func TestDecodersAcceptOnlyValidData(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	_, to, as := reader(t, 1)
 	keys := sealHead(t, testHead(), to)
 	head := []byte(edited(t, `"v":1`, `"v":1`))

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -48,6 +49,7 @@ func TestNoteOpensWithItsCode(t *testing.T) {
 
 // A peer that stores an offer has the verifier, so neither the words nor the other key can follow from it.
 func TestKeysOfCodesDiffer(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	c := names.Code{Number: "4821", Words: "guitar-river-lamp-ocean-pizza-wolf"}
 	keys := KeysOfCode(c)
 	if len(keys.Verifier) != VerifierLen || keys.Verifier == hex.EncodeToString(keys.Note[:]) || strings.Contains(fmt.Sprintf("%+v", keys), hex.EncodeToString(keys.Note[:])) {

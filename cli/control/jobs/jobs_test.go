@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
 )
@@ -131,6 +132,7 @@ func TestFailedDownloadIsListedAfterARestart(t *testing.T) {
 
 // TestDownloadIsRetriedUntilItIsComplete simulates sources that go offline after the download has started.
 func TestDownloadIsRetriedUntilItIsComplete(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	jobs, _ := newOfflineJobs(t)
 	x := &transfer{req: GetRequest{Detached: true}, hasData: true}
 	if err := jobs.transfers.add(x); err != nil {

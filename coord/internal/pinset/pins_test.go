@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 func pinAs(display string, id int) *SetPin {
@@ -150,6 +152,7 @@ func TestHistoryHasLastBindings(t *testing.T) {
 }
 
 func TestHistoriesOfUnboundNamesAreBounded(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	g := newGroup(t)
 	for i := range UnboundMax + 10 {
 		g.do("ann", pinAs(fmt.Sprintf("n%d", i), 1))

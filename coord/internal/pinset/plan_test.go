@@ -90,7 +90,7 @@ func TestPlanIsFairAndStable(t *testing.T) {
 		slices.Concat(repeat(4, 5), repeat(3, 5), repeat(2, 5), repeat(1, 5)),
 	}
 	if testing.Short() || testset.Quick() {
-		cases = cases[2:4]
+		cases = cases[3:4]
 	}
 	for _, replicas := range [][]int{{3}, {1}, {2}, {1, 2, 3}, {ReplicasAll, 1, 3}} {
 		for kind, size := range sizes {
@@ -156,7 +156,7 @@ func comparePlans(t *testing.T, what string, got, want *Plan) {
 // TestUpdatedPlanEqualsNewPlan makes random changes: it pins, unpins, pins again, reports replicas and
 // changes members.
 func TestUpdatedPlanEqualsNewPlan(t *testing.T) {
-	for seed := range uint64(testset.Count(1, 12, 12)) {
+	for seed := range uint64(testset.Count(1, 3, 12)) {
 		rng := rand.New(rand.NewPCG(seed, 9))
 		g := newGroup(t)
 		for i := range 6 {
@@ -225,6 +225,7 @@ func TestNewPinsMoveNoOthers(t *testing.T) {
 }
 
 func TestUnpinMovesFewOthers(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	list := somePins(20_000, sizes["mixed"], 3)
 	members := capable(4, 4, 3, 2, 1, 1, 1, 1)
 	all := NewPlan(with(pinned(list), members))

@@ -195,7 +195,7 @@ func TestStatesStayEqual(t *testing.T) {
 		state *State
 		data  []byte
 	}
-	for seed := range uint64(testset.Count(2, 30, 30)) {
+	for seed := range uint64(testset.Count(1, 8, 30)) {
 		w := &world{rng: rand.New(rand.NewPCG(seed, 1))}
 		leader, member := New(), New()
 		var clones []kept

@@ -40,10 +40,7 @@ func TestDecodeRefusesEveryFlippedByte(t *testing.T) {
 	if s, err := Decode(iotest.OneByteReader(bytes.NewReader(data))); err != nil || !bytes.Equal(encoded(t, s), data) {
 		t.Errorf("Decode byte by byte: %v", err)
 	}
-	step := 1
-	if testing.Short() || testset.Quick() {
-		step = 11
-	}
+	step := testset.Count(41, 3, 1)
 	for i := 0; i < len(data); i += step {
 		bad := bytes.Clone(data)
 		bad[i] ^= byte(1 + i%255)

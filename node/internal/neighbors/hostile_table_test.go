@@ -230,6 +230,7 @@ func heapKiB() int64 {
 
 // One machine creates thousands of verified identities.
 func TestIdentitiesWithoutEndDoNotFillTheMemory(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	n := join(t, lanPort(t), Config{})
 	l := n.Network
 	before := heapKiB()

@@ -293,6 +293,7 @@ func TestAnswersDoNotAmplify(t *testing.T) {
 // TestFloodLeavesNeighborsAlone sends a hundred thousand invalid datagrams as fast as possible. A real peer
 // that starts at the same time must still be found.
 func TestFloodLeavesNeighborsAlone(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	port := lanPort(t)
 	victim := join(t, port, Config{})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -189,6 +190,7 @@ func TestOpenRefusesADamagedCatalog(t *testing.T) {
 }
 
 func TestOpenWaitsForNoOneForever(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel() // it mostly waits
 	path := filepath.Join(t.TempDir(), "catalog.db")
 	reopen(t, path)

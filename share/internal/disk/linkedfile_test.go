@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 )
 
@@ -50,6 +51,7 @@ func TestPatternsIgnoreCaseWhereTheDiskDoes(t *testing.T) {
 // Packages that link to each other are walked once, and once more for each link to them: the ways through all
 // links are more than can be walked.
 func TestWalkOfPackagesThatLinkToEachOther(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	const packages = 18
 	for _, store := range []string{"", ".store/"} {
 		var files, want []string

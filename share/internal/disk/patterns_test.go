@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"golang.org/x/text/unicode/norm"
 )
 
 // 2,000 names compared with each of 100,000 lines would take half a minute.
 func TestALargeIgnoreFileCostsLittle(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	var lines []Pattern
 	for i := range 25_000 {
 		for _, text := range []string{"old-%d/*.tmp", "name-%d", "*-%d.log", "/build/**/out-%d"} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/names"
 	"golang.org/x/text/unicode/norm"
 )
@@ -205,6 +206,7 @@ func TestDirectoryLeftIsForgotten(t *testing.T) {
 
 // All spellings of one name: without the counters this is quadratic, and takes minutes instead of a second.
 func TestHostileDirectoryIsLinear(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	const letters = 14
 	var listing []string

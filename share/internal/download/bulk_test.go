@@ -23,6 +23,7 @@ import (
 )
 
 func TestGetWorksWhereThereAreNoBulkConnections(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	data := sharetest.Bytes(16<<20, "stream")
 	l := peertest.NewLiar(t, data, peertest.NoLie)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
@@ -66,6 +67,7 @@ func TestGetOnAFullDisk(t *testing.T) {
 
 // The data directory has room for the listing of a directory, but not for the records of its files.
 func TestDirectoryIsSavedWithoutItsRecords(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	home := sharetest.MountSmall(t, "16")
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})

@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/test"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
@@ -29,6 +30,7 @@ import (
 // TestATellerCanNotAimAGetAtAVictim: a source repeatedly reports the maximum number of other sources. They
 // don't exist, and all have the address of one machine that is not a peer.
 func TestATellerCanNotAimAGetAtAVictim(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel() // it mostly waits
 	victim, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {

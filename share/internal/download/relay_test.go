@@ -127,6 +127,7 @@ func TestGetGoesOnWhenTheRelayEndsAConnection(t *testing.T) {
 // The download begins through the relay, and continues directly when that is possible. No data is transferred
 // twice.
 func TestGetGoesOverToADirectConnection(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	const size = 24 << 20
 	r := startRelayed(t, node.RelayConfig{Rate: 4 << 20}, size, node.Config{}, false)
@@ -169,6 +170,7 @@ func TestGetGoesOverToADirectConnection(t *testing.T) {
 // The relay that answers first may refuse to transfer content, while another one, which is dialled later over
 // QUIC, does not.
 func TestGetTakesTheRelayThatCarries(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	plain := librarytest.StartRelay(t, node.RelayConfig{}, "/ip4/127.0.0.1/tcp/0")
 	carries := librarytest.StartRelay(t, node.RelayConfig{Rate: 100 << 20}, "/ip4/127.0.0.1/udp/0/quic-v1")

@@ -14,6 +14,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -79,6 +80,7 @@ func behindCable(t *testing.T, n *node.Node) (at peer.AddrInfo, cut func()) {
 
 // The requests are pending on bulk connections, which would time out much later than the test of the main one.
 func TestSourceWithoutPowerIsDroppedSoon(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel() // it mostly waits
 	data := sharetest.Bytes(content.GroupSize, "power")
 	b := &peertest.BulkServer{Liar: peertest.NewLiar(t, data, peertest.NoLie)}

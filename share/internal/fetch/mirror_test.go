@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
@@ -124,6 +125,7 @@ func TestMirrorHoldsOneContent(t *testing.T) {
 }
 
 func TestMirrorsThatLie(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	data := sharetest.Bytes(3*content.GroupSize+7, "lies")
 	id, o := peertest.HashOf(t, data)

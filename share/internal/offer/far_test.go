@@ -80,8 +80,8 @@ func sendFar(t *testing.T, net *nodetest.SimulatedIPFS, count int, delay time.Du
 }
 
 func TestCodeWorksInALargeNetwork(t *testing.T) {
-	testset.Long(t, "simulates hundreds of servers")
-	checkFar(t, testset.Count(300, 300, 2000), testset.Count(1, 1, 20), 5)
+	testset.Long(t, "simulates 150 servers")
+	checkFar(t, testset.Count(0, 150, 2000), testset.Count(1, 1, 20), 5)
 }
 
 func TestCodeWorksInASmallNetwork(t *testing.T) { checkFar(t, 30, 1, 1) }

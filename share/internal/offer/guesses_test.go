@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -82,6 +83,7 @@ func TestGuessesAreLimited(t *testing.T) {
 
 // The number of a code is only announced in the public IPFS DHT if receivers with earlier versions may need it.
 func TestKeysInIPFS(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	for ipfs, want := range map[bool]int{false: 0, true: 1} {
 		n, err := node.New(t.Context(), node.Config{IPFS: ipfs, NoMulticast: true})
 		if err != nil {

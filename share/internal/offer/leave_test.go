@@ -209,6 +209,7 @@ func TestWhatIsLeftArrivesWithoutItsSender(t *testing.T) {
 
 // The sender has shared the directory before, with another name and without two files. The hidden one is sent.
 func TestWhatIsLeftLacksWhatAddLeftOut(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	n.ann.Write(t, "docs/plan.txt", []byte("plan"))
@@ -233,6 +234,7 @@ func TestWhatIsLeftLacksWhatAddLeftOut(t *testing.T) {
 
 // The holder and the receiver restart, and the sender ends the offer of another code.
 func TestWhatIsLeftSurvivesRestarts(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	talk := n.ann.Write(t, "talk.mp4", []byte("talk"))
@@ -277,6 +279,7 @@ func TestWhatIsLeftSurvivesRestarts(t *testing.T) {
 }
 
 func TestHoldersRefuse(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<20)
 	stranger := n.receiver(t)
@@ -323,6 +326,7 @@ func TestHoldersRefuse(t *testing.T) {
 
 // A text without files waits for two receivers, who need nothing else than the code.
 func TestATextIsLeftForSeveralReceivers(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	made := n.leave(t, share.SendOptions{Text: "the key is under the mat", Receivers: 2})
@@ -345,6 +349,7 @@ func TestATextIsLeftForSeveralReceivers(t *testing.T) {
 
 // An offer expires at its holder, which then has no files of it.
 func TestWhatIsLeftExpires(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	var made report.Offer
@@ -371,6 +376,7 @@ func TestWhatIsLeftExpires(t *testing.T) {
 // One of two files can't be read at the holder for a moment. The holder keeps the only copy of both until the
 // receiver has them.
 func TestAHolderKeepsWhatWasNotReceived(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	made := n.leave(t, share.SendOptions{Paths: []string{n.ann.Write(t, "one.txt", []byte("one")), n.ann.Write(t, "two.txt", []byte("two"))}})
@@ -403,6 +409,7 @@ func TestAHolderKeepsWhatWasNotReceived(t *testing.T) {
 
 // The sender is switched off during the upload, and the user of the holder ends the offer.
 func TestAHolderRemovesPartsOfFiles(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	n.ann.Lib.SetLimits(2<<20, 0)
@@ -432,6 +439,7 @@ func TestAHolderRemovesPartsOfFiles(t *testing.T) {
 // The sender is killed before it knows that its holder has everything. It continues after a restart, because the
 // offer could not be ended otherwise.
 func TestALeavingThatIsInterrupted(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	film := n.ann.Write(t, "film.mp4", sharetest.Bytes(12<<20, "film"))
@@ -495,6 +503,7 @@ func TestAReceiverWaitsForAHolderThatRestarts(t *testing.T) {
 // A receiver enters the code while the files are still on their way to the holder, gets them when they are there,
 // and is interrupted. It runs as a visitor, like a command without a daemon.
 func TestALongCodeMayBeEnteredEarly(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	film := sharetest.Bytes(24<<20, "film")

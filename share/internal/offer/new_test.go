@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
@@ -88,6 +89,7 @@ func TestCodeWorksBeforeFilesAreHashed(t *testing.T) {
 // TestHashingFailsAfterCodeWasUsed checks that both sides learn that a file has disappeared, and that the code
 // then does not work any more.
 func TestHashingFailsAfterCodeWasUsed(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 2)
 	ann, bob := net[1], net[2]

@@ -18,6 +18,7 @@ import (
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -385,6 +386,7 @@ func TestStoreLastsLongerThanItsFiles(t *testing.T) {
 
 // A holder announces a number of four digits in the public IPFS DHT only for a sender of an earlier version.
 func TestHolderHidesTheShortNumber(t *testing.T) {
+	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	longer := longerCode{Number: "482107", Verifier: strings.Repeat("4b", 32), Note: "efgh"}
 	for why, c := range map[string]struct {
 		ipfs      bool

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
@@ -19,6 +20,7 @@ import (
 
 // TestAWithdrawnNameIsNotFound: a publisher stops sharing a name, and goes offline.
 func TestAWithdrawnNameIsNotFound(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 2)
 	holder, getter := net[1], net[2]
@@ -102,6 +104,7 @@ func TestAWithdrawalLeavesWhatIsSharedWithSome(t *testing.T) {
 
 // TestTheOlderShareOfANameIsFoundAgain removes the newer one of two shares with the same name, and then the other one.
 func TestTheOlderShareOfANameIsFoundAgain(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 2)
 	ann, getter := net[1], net[2]

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -19,6 +20,7 @@ import (
 // TestGetOfOneFileDownloadsAPartOfALargeListing needs a listing with more chunk groups than are always
 // downloaded. Long paths make it large with few files.
 func TestGetOfOneFileDownloadsAPartOfALargeListing(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})

@@ -66,6 +66,7 @@ func listEnd(total int, next string) []byte {
 }
 
 func TestSharesOfBlamesWhoTellsLies(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	asker, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	p := peertest.NewPublisher(t)
 	line := func(i int) []byte {

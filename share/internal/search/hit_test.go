@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -54,6 +55,7 @@ func TestHitShowsTheNoteOfWhoIsTrustedMost(t *testing.T) {
 }
 
 func TestRankGivesEachNetworkItsTurn(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	// 40 peers in one network report 500 fake results each, whose names match better.
 	for _, same := range []bool{true, false} { // the same results from all of them, or different ones

@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
@@ -220,6 +221,7 @@ func TestServerAnswersMalformedQuestionsAboutNames(t *testing.T) {
 }
 
 func TestServerIsBoundedByWhatItAnswers(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	b := startBesieged(t)
 	before := heapInUse()
 	// 100,000 requests for 16 MiB each, on as many streams as one peer may have, whose answers are not read.
@@ -257,6 +259,7 @@ func heapInUse() int64 {
 // A peer opens many streams, sends one request for a size on each, and keeps them all. Each request is
 // answered, and the number of open streams stays within the limit.
 func TestServerLimitsTheStreamsOfOnePeer(t *testing.T) {
+	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	b := startBesieged(t)
 	info := wire.DataRequest{Kind: wire.FrameInfo, ID: b.id}.Append(nil, 0)

@@ -1,4 +1,4 @@
-package answer
+package coord_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/coord/internal/answer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -71,7 +72,7 @@ func TestPagesFitIntoALine(t *testing.T) {
 	var after pinset.Peer
 	for more := true; more; {
 		var a wire.Answer
-		Members(&a, s, plan, nil, after, wire.PageMax)
+		answer.Members(&a, s, plan, nil, after, wire.PageMax)
 		fits("members", a)
 		members, more = members+len(a.Members), a.More
 		after = a.Members[len(a.Members)-1].Peer
@@ -82,7 +83,7 @@ func TestPagesFitIntoALine(t *testing.T) {
 	var index uint64
 	for more := true; more; {
 		var a wire.Answer
-		Changes(&a, s, index, wire.PageMax)
+		answer.Changes(&a, s, index, wire.PageMax)
 		fits("changes", a)
 		changes, more = changes+len(a.Changes), a.More
 		index = a.Changes[len(a.Changes)-1].Index
@@ -92,7 +93,7 @@ func TestPagesFitIntoALine(t *testing.T) {
 	}
 	var a wire.Answer
 	last := pinset.Peer(fmt.Sprintf("m%04d", pinset.MembersMax-2))
-	Founders(&a, s, last)
+	answer.Founders(&a, s, last)
 	fits("the answer to a join", a)
 	if len(a.Members) == 0 || a.Members[0].Vote != pinset.Voter {
 		t.Errorf("the answer to a join has %d members, and does not begin with a voter", len(a.Members))

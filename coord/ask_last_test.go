@@ -1,4 +1,4 @@
-package ask
+package coord_test
 
 import (
 	"encoding/json"
@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/p2pshare/p2pshare/coord/internal/ask"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 )
 
 // lastWord is the stream of a member that answers one request, and then ends.
 type lastWord struct {
 	network.Stream
-	conn *Conn
+	conn *ask.Conn
 }
 
 func (lastWord) SetWriteDeadline(time.Time) error { return nil }
@@ -30,7 +31,7 @@ func (s lastWord) Write(line []byte) (int, error) {
 func TestLastAnswerOfAMemberCounts(t *testing.T) {
 	for range 50 {
 		s := &lastWord{}
-		s.conn = NewConn(s, wire.Nonce{})
+		s.conn = ask.NewConn(s, wire.Nonce{})
 		if a, err := s.conn.Ask(t.Context(), wire.Request{}); err != nil || a.Tag != 1 {
 			t.Fatalf("Ask = %+v, %v", a, err)
 		}

@@ -1,4 +1,4 @@
-package folder
+package control
 
 import (
 	"io"
@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -38,7 +39,7 @@ func TestUploadHasItsNameWhenItIsWhole(t *testing.T) {
 		old := time.Now().Add(-time.Hour)
 		os.WriteFile(filepath.Join(dir, share.IncomingTemp+" (2)"), nil, 0o600)
 		os.Chtimes(filepath.Join(dir, share.IncomingTemp+" (2)"), old, old)
-		New(dir, nil, nil).RemoveTemps()
+		folder.New(dir, nil, nil).RemoveTemps()
 	}}
 	if final, _, err := share.ReceiveInto(root, share.Incoming{Path: "talk.mp4", Size: 5, Max: 5}, body); err != nil || !slices.Equal(names(), []string{final}) {
 		t.Errorf("ReceiveInto = %q, %v; there are %q", final, err, names())
@@ -60,15 +61,15 @@ func (r *lookingReader) Read(p []byte) (int, error) {
 }
 
 func TestUploadLeavesFreeSpace(t *testing.T) {
-	if err := CheckRoom(100, UploadSpare+100, "/home/ann"); err != nil {
+	if err := folder.CheckRoom(100, folder.UploadSpare+100, "/home/ann"); err != nil {
 		t.Errorf("an upload that leaves enough: %v", err)
 	}
-	if err := CheckRoom(1<<40, -1, "/home/ann"); err != nil {
+	if err := folder.CheckRoom(1<<40, -1, "/home/ann"); err != nil {
 		t.Errorf("an upload to a disk whose free space is unknown: %v", err)
 	}
 	// The required space in the message must be larger than the free space. Otherwise users would not
 	// understand the error.
-	if err := CheckRoom(1<<20, 60<<20, "/home/ann"); err == nil || err.Error() != "65 MiB are to come, and 60 MiB are free in /home/ann" {
+	if err := folder.CheckRoom(1<<20, 60<<20, "/home/ann"); err == nil || err.Error() != "65 MiB are to come, and 60 MiB are free in /home/ann" {
 		t.Errorf("an upload that leaves too little: %v", err)
 	}
 }
