@@ -63,15 +63,20 @@ type Followed struct {
 	MostAt time.Time `json:"most_at,omitzero"`
 	// Accepted has the questions about the present version that the user has accepted; see package follow.
 	Accepted []string `json:"accepted,omitempty"`
-	// Old maps each subdirectory of disk.OldDir, which has the old files of one day, to the time when the
-	// last file was moved there. This time is from the field Clock, which advances steadily; see package
-	// follow.
-	Old   map[string]time.Time `json:"old,omitempty"`
-	Clock time.Time            `json:"clock,omitzero"`
+	OldVersions
 	// Journal is the state in which the last update left the journal in the directory; see package follow.
 	Journal JournalMark `json:"journal,omitzero"`
 
 	Key Key `json:"-"`
+}
+
+// OldVersions records since when the replaced files of a followed or synced directory are kept.
+type OldVersions struct {
+	// Old maps each subdirectory of disk.OldDir, which has the old files of one day, to the time when the
+	// last file was moved there. This time is from the field Clock, which advances steadily; see package
+	// placing.
+	Old   map[string]time.Time `json:"old,omitempty"`
+	Clock time.Time            `json:"clock,omitzero"`
 }
 
 // JournalMark identifies a state of the journal in a followed directory. The zero value means that there is no

@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 )
 
@@ -23,23 +24,23 @@ func TestEditedFileWithRestoredTimesStays(t *testing.T) {
 	defer root.Close()
 	published := content.Root([]byte("publisher"))
 	settable := disk.Identity{Size: 9, Mtime: 7e9, Ctime: 7e9} // as exFAT has it
-	u := &Update{Root: root, written: map[string]*catalog.FollowedFile{}, isFile: map[string]bool{}}
-	s := &source{path: "safe.hc", at: "safe.hc", id: published, found: settable}
-	if err := u.removeFile(t.Context(), s); err != nil || s.at != s.path {
-		t.Errorf("the edited file was moved to %s (%v)", s.at, err)
+	u := &Update{Batch: placing.Batch{Root: root}, written: map[string]*catalog.FollowedFile{}, isFile: map[string]bool{}}
+	s := &placing.Source{Path: "safe.hc", At: "safe.hc", ID: published, Found: settable}
+	if err := u.removeFile(t.Context(), s); err != nil || s.At != s.Path {
+		t.Errorf("the edited file was moved to %s (%v)", s.At, err)
 	}
 	if len(u.batch.gone) != 1 {
 		t.Error("the edited file still counts as the publisher's")
 	}
-	if err := u.checkUnedited(t.Context(), s); !errors.Is(err, errBusy) {
-		t.Errorf("before the edited file is replaced: %v, want %v", err, errBusy)
+	if err := u.CheckUnedited(t.Context(), s); !errors.Is(err, placing.ErrBusy) {
+		t.Errorf("before the edited file is replaced: %v, want %v", err, placing.ErrBusy)
 	}
-	s.id = content.Root([]byte("user data"))
-	if err := u.checkUnedited(t.Context(), s); err != nil || time.Since(s.read) > time.Minute {
-		t.Errorf("a file that was not edited: %v, read at %v", err, s.read)
+	s.ID = content.Root([]byte("user data"))
+	if err := u.CheckUnedited(t.Context(), s); err != nil || time.Since(s.Read) > time.Minute {
+		t.Errorf("a file that was not edited: %v, read at %v", err, s.Read)
 	}
-	s.id, s.read, s.found.Ctime = published, time.Time{}, 8e9 // the ctime proves that it is unchanged, so it is not read
-	if err := u.checkUnedited(t.Context(), s); err != nil {
+	s.ID, s.Read, s.Found.Ctime = published, time.Time{}, 8e9 // the ctime proves that it is unchanged, so it is not read
+	if err := u.CheckUnedited(t.Context(), s); err != nil {
 		t.Errorf("a file with a ctime: %v", err)
 	}
 }
@@ -58,7 +59,7 @@ func TestFileFromTheFutureIsReadOnce(t *testing.T) {
 	}
 	defer root.Close()
 	id := content.Root([]byte("film"))
-	u := &Update{Root: root, written: map[string]*catalog.FollowedFile{"film": {Next: id}}}
+	u := &Update{Batch: placing.Batch{Root: root}, written: map[string]*catalog.FollowedFile{"film": {Next: id}}}
 	first, err := u.examineFile(t.Context(), "film", 4, id)
 	for err == nil && first.identity.Ctime == disk.CtimeUnknown { // the file is so new that an edit might not change its ctime
 		first, err = u.examineFile(t.Context(), "film", 4, id)

@@ -6,7 +6,7 @@
 //
 // Begin with Follower.Run in this file, which decides when a directory is updated. version.go finds the
 // publisher's version, and runs a download (package download) of its own kind. update.go compares the files,
-// move.go renames and keeps old ones, and download.go saves new ones.
+// and package placing saves new ones and keeps old ones.
 package follow
 
 import (

@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -165,7 +166,7 @@ func (u *Update) doubtRecords(records map[string]*catalog.FollowedFile, origin c
 // isInPlace reports whether a file is still the one that was written, and not a copy of it.
 func (u *Update) isInPlace(w *catalog.FollowedFile) bool {
 	info, err := u.Root.Lstat(w.Path)
-	return err == nil && !w.Dir && isSame(w.Identity, disk.IdentityOf(info))
+	return err == nil && !w.Dir && placing.IsSame(w.Identity, disk.IdentityOf(info))
 }
 
 // writeJournal replaces the journal by one with the records in u.written. It ignores errors, for example on a
@@ -192,7 +193,7 @@ func (u *Update) writeJournal() {
 		u.Root.Remove(newJournalPath)
 		return
 	}
-	u.changed[disk.OldDir] = true
+	u.MarkChanged(disk.OldDir)
 	f.Journal = mark
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -74,13 +75,13 @@ func (u *Update) askAboutRemoval() error {
 }
 
 // isLost reports whether the publisher no longer has the content of a removed file at any path.
-func (u *Update) isLost(s *source) bool { return !u.ids[s.id] }
+func (u *Update) isLost(s *placing.Source) bool { return !u.ids[s.ID] }
 
 // keepLost excludes the lost files from the update.
 func (u *Update) keepLost() {
 	for _, s := range u.gone {
 		if u.isLost(s) {
-			delete(u.leaving, s.path)
+			delete(u.Leaving, s.Path)
 		}
 	}
 	u.gone = slices.DeleteFunc(u.gone, u.isLost)

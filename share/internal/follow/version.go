@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -69,7 +70,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 		return got, err
 	}
 	defer root.Close()
-	if err := expireOld(f, root, time.Now(), ran, fo.KeepOld); err != nil {
+	if err := placing.ExpireOld(&f.OldVersions, root, time.Now(), ran, fo.KeepOld); err != nil {
 		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
 	}
 	if f.Tried == f.Version && !f.Unfinished && f.Scope == m.Scope && isAsLeft(f, root) {
@@ -211,7 +212,7 @@ func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Upd
 func (k *followed) newUpdate() *Update {
 	f := k.record
 	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), names.ShortPeer(f.Publisher))
-	return &Update{Catalog: k.Catalog, Record: f, Root: k.root, System: k.system, Who: who, Now: time.Now(), Meter: k.Meter}
+	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Root: k.root, Now: time.Now()}, System: k.system, Who: who, Meter: k.Meter}
 }
 
 // runUpdate saves the files in v, which may be a part of the publisher's version.

@@ -1,4 +1,4 @@
-package follow
+package placing
 
 import (
 	"os"
@@ -14,8 +14,8 @@ import (
 func TestMakeRoom(t *testing.T) {
 	const gib = 1 << 30
 	dir, now := t.TempDir(), time.Now()
-	u := &Update{Record: &catalog.Followed{Dir: dir, Old: map[string]time.Time{"2026-12-02": now, "2026-12-02 (2)": now.Add(-time.Hour)}}}
-	for name := range u.Record.Old {
+	b := &Batch{Old: &catalog.OldVersions{Old: map[string]time.Time{"2026-12-02": now, "2026-12-02 (2)": now.Add(-time.Hour)}}}
+	for name := range b.Old.Old {
 		path := filepath.Join(dir, disk.OldDir, name, "mail")
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
@@ -28,10 +28,10 @@ func TestMakeRoom(t *testing.T) {
 		}
 	}
 	var err error
-	if u.Root, err = os.OpenRoot(dir); err != nil {
+	if b.Root, err = os.OpenRoot(dir); err != nil {
 		t.Fatal(err)
 	}
-	defer u.Root.Close()
+	defer b.Root.Close()
 	free := disk.FreeSpace(dir)
 	if free < 0 || free > 500*gib {
 		t.Skip("the size of this disk is unknown, or too large for the test")
@@ -44,12 +44,12 @@ func TestMakeRoom(t *testing.T) {
 		{2*free + 100*gib, 2}, // deleting the old versions would not help
 		{free + 5*gib - free/64, 1},
 	} {
-		u.makeRoom(tt.need)
-		if len(u.Record.Old) != tt.left || len(disk.NamesIn(u.Root, disk.OldDir)) != tt.left {
-			t.Errorf("before a download of %d bytes with %d free: %v is left, want %d directories", tt.need, free, u.Record.Old, tt.left)
+		b.makeRoom(tt.need)
+		if len(b.Old.Old) != tt.left || len(disk.NamesIn(b.Root, disk.OldDir)) != tt.left {
+			t.Errorf("before a download of %d bytes with %d free: %v is left, want %d directories", tt.need, free, b.Old.Old, tt.left)
 		}
 	}
-	if u.Record.Old["2026-12-02"].IsZero() {
+	if b.Old.Old["2026-12-02"].IsZero() {
 		t.Error("a newer version was deleted before the oldest one")
 	}
 }

@@ -1,4 +1,4 @@
-package follow
+package placing
 
 import (
 	"os"
@@ -19,7 +19,7 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	f, now := &catalog.Followed{}, time.Now()
+	f, now := &catalog.OldVersions{}, time.Now()
 	for _, name := range []string{"2026-12-20", ownDir, stagingDir} {
 		if err := root.MkdirAll(filepath.Join(disk.OldDir, name, "sub"), 0o700); err != nil {
 			t.Fatal(err)
@@ -42,8 +42,8 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 		{"some hours later", now.Add(35*day + 20*time.Hour), 20 * time.Hour, true},
 		{"two days later", now.Add(37 * day), 28 * time.Hour, false},
 	} {
-		if err := expireOld(f, root, step.now, step.ran, 30*day); err != nil || there("2026-12-20") != step.kept {
-			t.Errorf("%s: expireOld = %v, and the old version is there: %t, want %t (clock %v)", step.name, err, there("2026-12-20"), step.kept, f.Clock.Sub(now))
+		if err := ExpireOld(f, root, step.now, step.ran, 30*day); err != nil || there("2026-12-20") != step.kept {
+			t.Errorf("%s: ExpireOld = %v, and the old version is there: %t, want %t (clock %v)", step.name, err, there("2026-12-20"), step.kept, f.Clock.Sub(now))
 		}
 	}
 	if !there(ownDir) || !there(stagingDir) {
@@ -64,7 +64,7 @@ func TestDressSetsTheExactTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	to := &target{attrs: disk.AttrsOf("a", info, disk.IdentityOf(info))}
+	to := &Target{Attrs: disk.AttrsOf("a", info, disk.IdentityOf(info))}
 	if err := os.Chtimes(path, published, published.Add(time.Second)); err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestDressSetsTheExactTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	got, err := (&Update{Root: root}).applyAttrs("a", to, nil)
+	got, err := (&Batch{Root: root}).applyAttrs("a", to, nil)
 	if err != nil || got.Mtime != published.UnixNano() {
 		t.Errorf("the file has the time %v (%v), want %v", time.Unix(0, got.Mtime), err, published)
 	}

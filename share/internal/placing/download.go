@@ -1,4 +1,4 @@
-package follow
+package placing
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -21,49 +22,49 @@ import (
 // replace others. It contains no user data. A later update resumes from the files in it.
 const stagingDir = ".new"
 
-// downloadMissing gets the files that the update still needs. It saves them in the staging directory, in batches,
+// DownloadMissing gets the files that the update still needs. It saves them in the staging directory, in batches,
 // and moves each file to its path when it is on the disk.
-func (u *Update) downloadMissing(ctx context.Context) error {
-	if len(u.targets) == 0 {
+func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
+	if len(b.Targets) == 0 {
 		return nil
 	}
 	dir := path.Join(disk.OldDir, stagingDir)
-	if err := u.Root.MkdirAll(dir, 0o700); err != nil {
+	if err := b.Root.MkdirAll(dir, 0o700); err != nil {
 		return disk.NoSpace(err)
 	}
-	root, err := u.Root.OpenRoot(dir)
+	root, err := b.Root.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	s := &staging{update: u, ctx: ctx, root: root, targets: map[string]*target{}}
-	firsts, copies := map[content.ID]*target{}, map[*target]*target{}
+	s := &staging{batch: b, ctx: ctx, root: root, targets: map[string]*Target{}}
+	firsts, copies := map[content.ID]*Target{}, map[*Target]*Target{}
 	need := int64(0)
-	for _, t := range u.targets {
-		need += t.entry.Size
-		if first := firsts[t.entry.ID]; first != nil {
+	for _, t := range b.Targets {
+		need += t.Entry.Size
+		if first := firsts[t.Entry.ID]; first != nil {
 			copies[t] = first
 		} else {
-			firsts[t.entry.ID] = t
+			firsts[t.Entry.ID] = t
 			s.wanted = append(s.wanted, t)
 		}
 	}
-	synced, err := disk.OpenTreeSync(root, int64(len(u.targets)))
+	synced, err := disk.OpenTreeSync(root, int64(len(b.Targets)))
 	if err != nil {
 		return err
 	}
 	defer synced.Close()
 	s.synced = synced
-	u.makeRoom(need)
-	if err := u.Tree.FillStore(ctx, s, root, synced, len(disk.NamesIn(root, ".")) == 0); err != nil {
+	b.makeRoom(need)
+	if err := tree.FillStore(ctx, s, root, synced, len(disk.NamesIn(root, ".")) == 0); err != nil {
 		return errors.Join(err, s.placeFiles())
 	}
 	if err := s.placeFiles(); err != nil {
 		return err
 	}
-	for _, t := range u.targets {
+	for _, t := range b.Targets {
 		if from := copies[t]; from != nil {
-			if err := cmp.Or(ctx.Err(), u.collectProblem(t.local, s.copyFile(ctx, from, t))); err != nil {
+			if err := cmp.Or(ctx.Err(), b.CollectProblem(t.Local, s.copyFile(ctx, from, t))); err != nil {
 				return err
 			}
 		}
@@ -71,24 +72,24 @@ func (u *Update) downloadMissing(ctx context.Context) error {
 	if err := s.placeFiles(); err != nil {
 		return err
 	}
-	if u.Tree.Problems.Count+u.Problems.Count > 0 {
+	if tree.Problems.Count+b.Problems.Count > 0 {
 		return nil // the next update resumes the missing files
 	}
-	err = u.Root.RemoveAll(dir)
-	disk.RemoveDir(u.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
+	err = b.Root.RemoveAll(dir)
+	disk.RemoveDir(b.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
 	return err
 }
 
 // staging is the saving.Store of an update.
 type staging struct {
-	update *Update
+	batch  *Batch
 	ctx    context.Context // context of the download, because the methods of saving.Store have no parameter for it
 	root   *os.Root        // the staging directory
 	synced *disk.TreeSync
-	wanted []*target // the files to download, each content once
+	wanted []*Target // the files to download, each content once
 
 	mu      sync.Mutex
-	targets map[string]*target // guarded by mu: the files that are downloaded, by their names in the staging directory
+	targets map[string]*Target // guarded by mu: the files that are downloaded, by their names in the staging directory
 	whole   []stagedFile       // guarded by mu: complete files that have not been moved to their targets
 	bytes   int64              // guarded by mu: total size of the files in the field whole
 }
@@ -106,24 +107,24 @@ func (s *staging) Wanted(fn func(e names.Entry, local string) error) error {
 		s.mu.Lock()
 		s.targets[name] = t
 		s.mu.Unlock()
-		if err := fn(t.entry, name); err != nil {
+		if err := fn(t.Entry, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func stagedName(t *target) string {
-	sum := sha256.Sum256([]byte(t.local))
+func stagedName(t *Target) string {
+	sum := sha256.Sum256([]byte(t.Local))
 	return hex.EncodeToString(sum[:16])
 }
 
 // copyFile saves a file whose content was just saved as another file of the directory.
-func (s *staging) copyFile(ctx context.Context, from, to *target) error {
-	saved := from.identity != disk.Identity{} // otherwise the other file is complete, but could not be moved to its target
+func (s *staging) copyFile(ctx context.Context, from, to *Target) error {
+	saved := from.Identity != disk.Identity{} // otherwise the other file is complete, but could not be moved to its target
 	original, info, err := disk.OpenShared(func(flag int) (*os.File, error) {
 		if saved {
-			return s.update.Root.OpenFile(from.local, flag, 0)
+			return s.batch.Root.OpenFile(from.Local, flag, 0)
 		}
 		return s.root.OpenFile(stagedName(from), flag, 0)
 	})
@@ -133,7 +134,7 @@ func (s *staging) copyFile(ctx context.Context, from, to *target) error {
 	defer original.Close()
 	name := stagedName(to)
 	s.root.Remove(name) // left by an earlier update
-	f, err := s.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, to.attrs.FileMode(to.entry.Executable))
+	f, err := s.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, to.Attrs.FileMode(to.Entry.Executable))
 	if err != nil {
 		return disk.NoSpace(err)
 	}
@@ -152,8 +153,8 @@ func (s *staging) copyFile(ctx context.Context, from, to *target) error {
 	if err != nil {
 		return err
 	}
-	if disk.IdentityOf(now) != disk.IdentityOf(info) || saved && disk.IdentityOf(info) != from.identity {
-		return errBusy
+	if disk.IdentityOf(now) != disk.IdentityOf(info) || saved && disk.IdentityOf(info) != from.Identity {
+		return ErrBusy
 	}
 	if err := s.synced.Written(f); err != nil {
 		return err
@@ -161,7 +162,7 @@ func (s *staging) copyFile(ctx context.Context, from, to *target) error {
 	s.mu.Lock()
 	s.targets[name] = to
 	s.mu.Unlock()
-	return s.Saved(name, catalog.HashedFile{Record: catalog.FileRecord{ID: to.entry.ID, Identity: disk.Identity{Size: to.entry.Size}}})
+	return s.Saved(name, catalog.HashedFile{Record: catalog.FileRecord{ID: to.Entry.ID, Identity: disk.Identity{Size: to.Entry.Size}}})
 }
 
 // copyStep is how many bytes are copied before the next check whether ctx has ended.
@@ -195,11 +196,11 @@ func (s *staging) placeFiles() error {
 	}
 	for _, f := range s.whole {
 		t := s.targets[f.name]
-		err := s.update.placeFile(s.ctx, path.Join(disk.OldDir, stagingDir, f.name), t, f.Outboard, catalog.Written)
-		if err := s.update.collectProblem(t.local, err); err != nil {
+		err := s.batch.placeFile(s.ctx, path.Join(disk.OldDir, stagingDir, f.name), t, f.Outboard, catalog.Written)
+		if err := s.batch.CollectProblem(t.Local, err); err != nil {
 			return err
 		}
 	}
 	s.whole, s.bytes = nil, 0
-	return s.update.flushBatch(s.ctx)
+	return s.batch.Flush(s.ctx)
 }

@@ -1,4 +1,4 @@
-package follow
+package placing
 
 import (
 	"fmt"
@@ -26,13 +26,13 @@ func TestCopiesAreSavedTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer synced.Close()
-	first := &target{local: "LICENSE", entry: names.Entry{ID: content.Root([]byte("the same text")), Size: 13}}
-	if first.identity, err = disk.Identify(path); err != nil {
+	first := &Target{Local: "LICENSE", Entry: names.Entry{ID: content.Root([]byte("the same text")), Size: 13}}
+	if first.Identity, err = disk.Identify(path); err != nil {
 		t.Fatal(err)
 	}
-	s := &staging{update: &Update{Root: root}, ctx: t.Context(), root: root, synced: synced, targets: map[string]*target{}}
+	s := &staging{batch: &Batch{Root: root}, ctx: t.Context(), root: root, synced: synced, targets: map[string]*Target{}}
 	for i := range 100 {
-		if err := s.copyFile(t.Context(), first, &target{local: fmt.Sprint(i), entry: first.entry}); err != nil {
+		if err := s.copyFile(t.Context(), first, &Target{Local: fmt.Sprint(i), Entry: first.Entry}); err != nil {
 			t.Fatal(err)
 		}
 	}

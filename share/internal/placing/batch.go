@@ -1,0 +1,161 @@
+// Package placing puts new versions of files into a directory that the user also edits: a followed or a synced one.
+// It never overwrites a file. What it replaces goes to the directory .p2pshare-old, and a file that the user has just
+// edited stays where it is.
+//
+// It does not decide which files are wanted, and keeps no records of them: packages follow and synced do. Begin with Batch
+// in this file. move.go renames files and sets old ones aside, download.go saves new ones, and old.go deletes old versions
+// after some time.
+package placing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Batch is one update of a directory. The caller opens it, fills Targets and Leaving, and then calls MoveLocal and
+// DownloadMissing. Paths are relative to Root, with '/'. It is not safe for concurrent use.
+type Batch struct {
+	Root *os.Root
+	Old  *catalog.OldVersions // the caller stores it after the update
+	Now  time.Time
+	// ModeOfDir returns the mode with which a directory is created. 0: it is not wanted, and is removed when it becomes empty.
+	ModeOfDir func(dir string) fs.FileMode
+	// Saved is called when a file is at its target. The outboard may be nil.
+	Saved func(*Target, *content.Outboard, catalog.Origin)
+	// Flush is called after a number of files were saved. It calls SyncDirs, and then records them.
+	Flush func(context.Context) error
+
+	Targets  []*Target          // the files to save
+	Leaving  map[string]*Source // by path: the files that are replaced or removed
+	Problems report.Problems    // files that could not be updated
+
+	oldDirs map[string]int // date -> highest number in the names of the directories for old versions, as in "2026-12-20 (2)"
+	disk    *disk.TreeSync
+	changed map[string]bool // directories whose entries have changed since the last call of SyncDirs
+}
+
+// Target is a file that must be saved.
+type Target struct {
+	Entry    names.Entry
+	Attrs    disk.Attrs
+	Local    string        // path in the directory
+	Beside   string        // see catalog.FollowedFile.Beside
+	Identity disk.Identity // identity of the saved file; zero until the file is saved
+}
+
+// Source is a file that must be moved away, because it is replaced or no longer wanted.
+type Source struct {
+	Path   string // path of the file before the update
+	At     string // current path of the file; it differs from Path if the file was moved out of the way
+	ID     content.ID
+	Found  disk.Identity
+	Read   time.Time // when the data was last compared with ID; zero: only the identity was compared
+	Origin catalog.Origin
+
+	replaced *disk.Replaced // permissions of the file, if it was moved out of the way
+}
+
+// changedMax is the number of changed directories from which it is faster to sync the whole file system.
+const changedMax = 16
+
+// Open must be called before the first change. After success, the caller must call Close.
+func (b *Batch) Open() (err error) {
+	b.Leaving, b.changed, b.oldDirs = map[string]*Source{}, map[string]bool{}, map[string]int{}
+	if b.Old.Old == nil {
+		b.Old.Old = map[string]time.Time{}
+	}
+	b.disk, err = disk.OpenTreeSync(b.Root, changedMax)
+	return err
+}
+
+func (b *Batch) Close() { b.disk.Close() }
+
+// MarkChanged records that the caller has created, renamed or removed an entry of dir.
+func (b *Batch) MarkChanged(dir string) { b.changed[dir] = true }
+
+// SyncDirs waits until all changes of directories are on the disk.
+func (b *Batch) SyncDirs() error {
+	if len(b.changed) >= changedMax {
+		if err := b.disk.Sync(); err != nil {
+			return err
+		}
+		clear(b.changed)
+	}
+	for dir := range b.changed {
+		if err := disk.SyncRoot(b.Root, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	clear(b.changed)
+	return nil
+}
+
+// CollectProblem adds an error to the problems, so that the update continues with the other files. It returns errors
+// that concern all files.
+func (b *Batch) CollectProblem(local string, err error) error {
+	if err != nil {
+		err = saving.Explain(local, cmp.Or(saving.LinkAbove(b.Root, local), err))
+	}
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, report.ErrNoSpace) || errors.Is(err, syscall.EROFS) {
+		return err
+	}
+	b.Problems.Add(report.Problem{Path: names.Escape(local), Why: err.Error(), Key: report.ProblemKeyOf(err)})
+	return nil
+}
+
+// IsSame compares two identities of a file. It ignores the device number, which may change when a removable disk
+// is mounted again.
+func IsSame(was, now disk.Identity) bool {
+	was.Dev = now.Dev
+	return was == now
+}
+
+// ShareFiles records files in the catalog by the function put, so that other peers can download them from here.
+func ShareFiles(ctx context.Context, files []catalog.HashedFile, put func([]catalog.HashedFile) error) error {
+	if len(files) == 0 {
+		return nil
+	}
+	err := put(files)
+	if !errors.Is(err, catalog.ErrOutboardGone) {
+		return err
+	}
+	for _, f := range files { // hash the files whose hash trees are missing, because an update was killed
+		if err = put([]catalog.HashedFile{f}); errors.Is(err, catalog.ErrOutboardGone) {
+			f.Outboard, err = outboardOf(ctx, f)
+			if err == nil && f.Outboard != nil {
+				err = put([]catalog.HashedFile{f})
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// outboardOf returns the hash tree of a file, or nil if the file has changed.
+func outboardOf(ctx context.Context, of catalog.HashedFile) (*content.Outboard, error) {
+	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(of.Path, flag, 0) })
+	if err != nil {
+		return nil, nil // the file was removed or replaced in the meantime
+	}
+	defer f.Close()
+	id, outboard, err := disk.Hash(ctx, f, info.Size(), true, func(int) {})
+	if errors.Is(err, report.ErrModified) || err == nil && id != of.Record.ID {
+		return nil, nil
+	}
+	return outboard, err
+}

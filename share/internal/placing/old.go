@@ -1,0 +1,112 @@
+package placing
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// keptSince returns the time to record for old versions that are moved now. ExpireOld compares this time with
+// f.Clock, which never goes back. So if the clock of this machine was set back, keptSince returns f.Clock.
+func keptSince(f *catalog.OldVersions, now time.Time) time.Time {
+	if now.After(f.Clock) {
+		return now
+	}
+	return f.Clock
+}
+
+// ExpireOld deletes old versions in the directory root that have been kept for the given time. The argument ran
+// is the time since the last call. f.Clock follows this machine's clock, but advances at most a day for each
+// hour that this program runs, so that a wrong clock does not delete everything.
+func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep time.Duration) (err error) {
+	if f.Clock.IsZero() {
+		f.Clock = now
+	}
+	if ahead := now.Sub(f.Clock); ahead > 0 {
+		f.Clock = f.Clock.Add(min(ahead, 24*ran))
+	}
+	old := map[string]time.Time{}
+	for _, day := range disk.NamesIn(root, disk.OldDir) {
+		if _, err := time.Parse(time.DateOnly, day[:min(len(day), len(time.DateOnly))]); err != nil {
+			continue // the staging directory, ownDir, or a directory that the user has created
+		}
+		since, known := f.Old[day]
+		if !known {
+			since = keptSince(f, now)
+		}
+		if f.Clock.Sub(since) >= keep {
+			if changedSince(root, path.Join(disk.OldDir, day), since) {
+				since = f.Clock // a program still writes to one of the files
+			} else if e := root.RemoveAll(path.Join(disk.OldDir, day)); e != nil {
+				err = errors.Join(err, e)
+			} else {
+				continue
+			}
+		}
+		old[day] = since
+	}
+	f.Old = old
+	return err
+}
+
+// roomMore is the space that a download needs in addition to the size of its files, for example for directories.
+const roomMore = 4 << 20
+
+// makeRoom deletes the oldest old versions if a download needs their space. It deletes nothing if the space would
+// not be enough anyway.
+func (b *Batch) makeRoom(need int64) {
+	need += need/64 + roomMore
+	dirs, sizes, free := b.Old.Old, map[string]int64{}, disk.FreeSpace(b.Root.Name())
+	if free < 0 || free >= need {
+		return
+	}
+	possible := free
+	for name := range dirs {
+		fs.WalkDir(b.Root.FS(), path.Join(disk.OldDir, name), func(_ string, d fs.DirEntry, err error) error {
+			if err == nil && d.Type().IsRegular() {
+				if info, err := d.Info(); err == nil {
+					sizes[name] += info.Size()
+				}
+			}
+			return nil
+		})
+		possible += sizes[name]
+	}
+	if possible < need {
+		return
+	}
+	oldest := slices.SortedFunc(maps.Keys(dirs), func(a, b string) int { return cmp.Or(dirs[a].Compare(dirs[b]), cmp.Compare(a, b)) })
+	for _, name := range oldest {
+		if free >= need {
+			return
+		}
+		if b.Root.RemoveAll(path.Join(disk.OldDir, name)) == nil {
+			delete(dirs, name)
+			free += sizes[name]
+		}
+	}
+}
+
+// changedSince reports whether a file in dir was modified more than an hour after the given time. It ignores
+// times in the future.
+func changedSince(root *os.Root, dir string, since time.Time) (changed bool) {
+	fs.WalkDir(root.FS(), dir, func(_ string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return nil
+		}
+		if info, err := d.Info(); err == nil && info.ModTime().After(since.Add(time.Hour)) && info.ModTime().Before(time.Now()) {
+			changed = true
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return changed
+}
