@@ -1,0 +1,111 @@
+package index
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// resolveConflict decides between two versions with different content whose devices did not know of each other. The
+// result is a new change, so that it replaces both on all devices.
+func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
+	replaces := func(a, b Version) bool { return !a.Was.IsZero() && a.Was == b.ID && b.Was != a.ID }
+	if replaces(loser, winner) || !replaces(winner, loser) && beats(loser, winner) {
+		winner, loser = loser, winner
+	}
+	if !replaces(winner, loser) {
+		x.keepCopy(p, loser)
+	}
+	winner.Was = loser.ID
+	x.Enter(p, winner)
+}
+
+// beats reports whether a stays in place in a conflict with b. A directory beats a file, and a file a deletion. Of two
+// files, the later one wins.
+func beats(a, b Version) bool {
+	if !IsFile(a.ID) || !IsFile(b.ID) {
+		return a.ID == Dir || b.ID.IsZero()
+	}
+	return cmp.Or(cmp.Compare(a.Time, b.Time), bytes.Compare(a.ID[:], b.ID[:])) > 0
+}
+
+// keepCopy enters the loser of a conflict at p as a conflict copy, if it is a file and has no copy yet.
+func (x *Index) keepCopy(p names.Path, v Version) {
+	if !IsFile(v.ID) || IsInGitDir(p) {
+		return
+	}
+	original := findOriginal(p)
+	for other, id := range x.copies {
+		if id == v.ID && other != p && findOriginal(other) == original {
+			return
+		}
+	}
+	for attempt := 0; ; attempt++ {
+		name := nameCopy(original, v, attempt)
+		switch taken, exists := x.versions[name]; {
+		case !exists:
+			v.Was = taken.ID
+			x.Enter(name, v)
+			return
+		case taken.Was == v.ID && name != p: // a user has deleted or edited this copy already
+			return
+		}
+	}
+}
+
+// IsInGitDir reports whether p is one of git's own files. Git would take a conflict copy there for a broken branch. It keeps
+// all commits anyway, so the loser of a conflict only goes to the old versions.
+func IsInGitDir(p names.Path) bool {
+	return strings.HasPrefix(string(p), ".git/") || strings.Contains(string(p), "/.git/")
+}
+
+// Copies returns the paths of the conflict copies, sorted.
+func (x *Index) Copies() []names.Path { return slices.Sorted(maps.Keys(x.copies)) }
+
+const (
+	deviceBytesMax = 24 // length of a device's name in that of a copy
+	extBytesMax    = 32 // a longer end of a name after its last dot is no extension
+)
+
+// nameCopy returns the path of a conflict copy, such as "plan (ann, 2026-12-20 3f9a).txt". It depends only on the arguments,
+// so that all devices choose the same one. The digits come from the stamp. The next attempt has other digits.
+func nameCopy(original names.Path, v Version, attempt int) names.Path {
+	dir, name := path.Split(string(original))
+	ext := path.Ext(name)
+	if ext == name || len(ext) > extBytesMax {
+		ext = ""
+	}
+	device := strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return r
+		}
+		return '-'
+	}, names.NFC(v.By))
+	digits := sha256.Sum256(fmt.Appendf(nil, "%x.%d %d", v.Stamp.Run, v.Stamp.Number, attempt))
+	mark := fmt.Sprintf(" (%s, %s %x)", cmp.Or(cutText(device, deviceBytesMax), "-"), time.Unix(0, v.Time).UTC().Format(time.DateOnly), digits[:2])
+	return names.Path(dir + names.NFC(cutText(name[:len(name)-len(ext)], names.NameBytesMax-len(mark)-len(ext))+mark+ext))
+}
+
+func cutText(s string, bytesMax int) string {
+	return strings.ToValidUTF8(s[:min(len(s), bytesMax)], "")
+}
+
+var copyMark = regexp.MustCompile(` \([\pL\pN-]+, \d{4}-\d\d-\d\d [0-9a-f]{4}\)(\.[^./]*)?$`)
+
+// findOriginal returns the path of the file of which p is a conflict copy, or p.
+func findOriginal(p names.Path) names.Path {
+	if !strings.Contains(string(p), ", ") { // saves the time for the regular expression
+		return p
+	}
+	return names.Path(copyMark.ReplaceAllString(string(p), "$1"))
+}

@@ -1,0 +1,166 @@
+// Package index decides which version of each file a synced folder should have. Each device has an Index. It enters the
+// changes of its user with Edit, and those of other devices with Learn. When all devices have learned from each other,
+// their indexes are equal, and each file that a user has saved is in them, unless a user has replaced or deleted it.
+//
+// Each version has one Stamp, and each index one set of the stamps that it has ever learned (Known). A version replaces
+// another one if it comes from a device that knew the other one. So a deletion needs no record to be permanent: a device
+// that knows a stamp, and has nothing at its path, has deleted the file. Source: Cox and Josephson, "File Synchronization
+// with Vector Time Pairs", MIT-CSAIL-TR-2005-014.
+//
+// The package knows no disks, networks or clocks. Begin with Edit in this file, and continue with learn.go. conflict.go
+// decides between versions whose devices did not know of each other.
+package index
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"io/fs"
+	"iter"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Dir is the content ID that stands for a directory. No file has it.
+var Dir = content.ID(bytes.Repeat([]byte{0xff}, len(content.ID{})))
+
+// IsFile reports whether id stands neither for a directory nor for nothing.
+func IsFile(id content.ID) bool { return !id.IsZero() && id != Dir }
+
+// Version is the state of a path after one change. The zero value means that nothing is known about the path.
+type Version struct {
+	Stamp Stamp       `json:"stamp"`
+	ID    content.ID  `json:"id,omitzero"`  // zero: the path was deleted
+	Was   content.ID  `json:"was,omitzero"` // the content that this version has replaced
+	Size  int64       `json:"size,omitempty"`
+	Mode  fs.FileMode `json:"mode,omitempty"` // permission bits
+	Time  int64       `json:"time"`           // of the modification or deletion, in Unix nanoseconds, by the clock of its device
+	By    string      `json:"by,omitempty"`   // name of that device; untrusted
+}
+
+// IsExecutable reports whether the version is a file that can be run.
+func (v Version) IsExecutable() bool { return IsFile(v.ID) && v.Mode&0o100 != 0 }
+
+// Index has the current version of each path, also of those whose content has not arrived. It is not safe for
+// concurrent use.
+type Index struct {
+	Known  Known // stamps of all changes that were entered or learned
+	Forgot Known // includes the stamps of all deletions whose versions were dropped; see ForgetDeletions
+	Run    uint64
+	Digest uint64 // of the paths and contents; see NewsFor
+	// Changed is called with each path whose version has changed.
+	Changed func(names.Path)
+
+	versions map[names.Path]Version
+	copies   map[names.Path]content.ID // the conflict copies
+}
+
+// New returns an empty index that enters changes in the given run.
+func New(run uint64) *Index {
+	return &Index{Known: Known{}, Forgot: Known{}, Run: run, Changed: func(names.Path) {},
+		versions: map[names.Path]Version{}, copies: map[names.Path]content.ID{}}
+}
+
+func (x *Index) Get(p names.Path) Version { return x.versions[p] }
+
+// All yields all versions, in no particular order.
+func (x *Index) All() iter.Seq2[names.Path, Version] { return maps.All(x.versions) }
+
+// Len returns the number of versions, including deletions.
+func (x *Index) Len() int { return len(x.versions) }
+
+// Put sets the version of a path without any rule, to load a stored index. The zero version removes the path.
+func (x *Index) Put(p names.Path, v Version) {
+	x.Digest ^= hashEntry(p, x.versions[p].ID) ^ hashEntry(p, v.ID)
+	if x.versions[p] = v; v == (Version{}) {
+		delete(x.versions, p)
+	}
+	if delete(x.copies, p); IsFile(v.ID) && findOriginal(p) != p {
+		x.copies[p] = v.ID
+	}
+	x.Changed(p)
+}
+
+func hashEntry(p names.Path, id content.ID) uint64 {
+	if id.IsZero() {
+		return 0
+	}
+	sum := sha256.Sum256(append(id[:], p...))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// Enter makes v the version of p, with a new stamp. It replaces the present version on all devices.
+func (x *Index) Enter(p names.Path, v Version) {
+	v.Stamp = x.drawStamp()
+	x.Put(p, v)
+}
+
+func (x *Index) drawStamp() Stamp {
+	x.Known[x.Run]++
+	return Stamp{x.Run, x.Known[x.Run]}
+}
+
+// Edit enters a change that the user has made on the disk. The path had the content v.Was there, and now has v.ID. If both
+// are the same, the mode has changed. The caller enters the deletions of a scan first, because a conflict copy that was just
+// renamed no longer counts as a copy. It calls RestoreParents at the end.
+//
+// The index may have a version that the user has not seen, because it is not on the disk yet. Then a deletion is ignored,
+// and an edit is a conflict.
+func (x *Index) Edit(p names.Path, v Version) {
+	switch current := x.versions[p]; {
+	case current.ID == v.Was:
+		x.Enter(p, v)
+	case current.ID == v.ID || v.ID == v.Was || v.ID.IsZero():
+	case current.ID.IsZero():
+		x.Enter(p, v)
+	case beats(v, current):
+		x.keepCopy(p, current)
+		v.Was = current.ID
+		x.Enter(p, v)
+	default:
+		v.Stamp = x.drawStamp() // for the name of the copy
+		x.keepCopy(p, v)
+	}
+}
+
+// RestoreParents makes the parents of all files and directories directories again. One device may have deleted a directory,
+// or replaced it by a file, while another one has added something to it.
+func (x *Index) RestoreParents() {
+	orphaned := map[names.Path]Version{} // a child of each missing directory
+	for p, v := range x.versions {
+		if dir := Parent(p); !v.ID.IsZero() && dir != "." && x.versions[dir].ID != Dir && v.Time >= orphaned[dir].Time {
+			orphaned[dir] = v
+		}
+	}
+	for _, p := range slices.Sorted(maps.Keys(orphaned)) {
+		for dir := p; dir != "." && x.versions[dir].ID != Dir; dir = Parent(dir) {
+			replaced := x.versions[dir]
+			x.keepCopy(dir, replaced)
+			x.Enter(dir, Version{ID: Dir, Was: replaced.ID, Mode: 0o755, Time: orphaned[p].Time})
+		}
+	}
+}
+
+// Parent returns the directory that contains p, or ".".
+func Parent(p names.Path) names.Path {
+	dir, _ := path.Split(string(p)) // faster than path.Dir
+	if dir == "" {
+		return "."
+	}
+	return names.Path(dir[:len(dir)-1])
+}
+
+// ForgetDeletions drops the versions of paths that were deleted before the given time, in Unix nanoseconds. The files stay
+// deleted. A device that has missed one of these deletions gets the complete index once.
+func (x *Index) ForgetDeletions(before int64) {
+	for p, v := range x.versions {
+		if v.ID.IsZero() && v.Time < before {
+			x.Forgot.Add(v.Stamp)
+			x.Put(p, Version{})
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package index
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// News is what one device reports to another one.
+type News struct {
+	Versions      map[names.Path]Version // those that the other device does not know
+	Complete      bool                   // Versions has the whole index
+	Known, Forgot Known                  // of the device that reports
+}
+
+// NewsFor returns the news for a device with these stamps and this Index.Digest. They are complete if the device has missed
+// a deletion that is forgotten here, or if it knows the same stamps but has other files; see settleDispute.
+func (x *Index) NewsFor(known Known, digest uint64) News {
+	n := News{Versions: map[names.Path]Version{}, Known: maps.Clone(x.Known), Forgot: maps.Clone(x.Forgot)}
+	n.Complete = !known.Covers(x.Forgot) || digest != x.Digest && maps.Equal(known, x.Known)
+	if !n.Complete && known.Covers(x.Known) {
+		return n
+	}
+	for p, v := range x.versions {
+		if n.Complete || !known.Has(v.Stamp) {
+			n.Versions[p] = v
+		}
+	}
+	return n
+}
+
+// Learn merges the news of another device. They must be all of one result of NewsFor, for stamps that x knows. A part of
+// them would look like deletions.
+func (x *Index) Learn(n News) {
+	if x.Known.Covers(n.Known) {
+		if n.Complete && n.Known.Covers(x.Known) {
+			x.settleDispute(n.Versions)
+		}
+		return
+	}
+	if n.Complete {
+		for p, own := range x.versions {
+			if _, listed := n.Versions[p]; !listed && n.Known.Has(own.Stamp) {
+				x.Put(p, Version{})
+			}
+		}
+	}
+	var conflicts []names.Path
+	for p, other := range n.Versions {
+		switch own, exists := x.versions[p]; {
+		case x.Known.Has(other.Stamp):
+		case !exists || n.Known.Has(own.Stamp):
+			x.Put(p, other)
+		case own.ID != other.ID:
+			conflicts = append(conflicts, p)
+		case compareStamps(other.Stamp, own.Stamp) > 0:
+			x.Put(p, other)
+		}
+	}
+	// Conflicts come last, because the other device may have made their copies already, or even deleted them.
+	slices.Sort(conflicts)
+	for _, p := range conflicts {
+		x.resolveConflict(p, x.versions[p], n.Versions[p])
+	}
+	x.Known.Add(n.Known.Beyond(x.Known)...)
+	x.Forgot.Add(n.Forgot.Beyond(x.Forgot)...)
+	x.RestoreParents()
+}
+
+// settleDispute treats each file that another device lacks, or has with other content, as a conflict. Both know the same
+// stamps, so neither would ever learn the other's version. This is rare: two devices have created the same file, a third
+// one has deleted one of the two, and the deletion was forgotten before it met the other.
+func (x *Index) settleDispute(other map[names.Path]Version) {
+	for _, p := range slices.Sorted(maps.Keys(x.versions)) {
+		if own := x.versions[p]; !own.ID.IsZero() && own.ID != other[p].ID {
+			x.resolveConflict(p, own, other[p])
+		}
+	}
+	x.RestoreParents()
+}
