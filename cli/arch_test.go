@@ -59,7 +59,7 @@ share/internal/wire    <- share/names share/report share/content node
 share/internal/trust   <- share/report share/names share/content node
 share/internal/manifest <- share/internal/wire share/report share/names share/content node
 share/internal/catalog <- share/internal/bitfield share/names share/report share/internal/disk share/content node
-share/internal/watch   <- share/internal/catalog share/internal/disk share/names share/report share/content
+share/internal/watch   <- share/internal/catalog share/internal/disk share/names share/report share/content node
 share/internal/peertest <- share/internal/sharetest share/internal/manifest share/internal/bitfield share/internal/wire share/internal/disk share/report share/names share/content node
 share/internal/fetch/picker <- share/internal/bitfield share/content
 share/internal/fetch   <- share/internal/fetch/picker share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node/pace node node/patience

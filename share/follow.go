@@ -54,6 +54,9 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 		return Followed{}, fmt.Errorf("%s: only the directory of a publisher or a group can be followed, such as ann/photos or @team/photos: %w",
 			names.Escape(w.String()), report.ErrRefused)
 	}
+	if err := l.syncer.CheckApart(f.Dir); err != nil {
+		return Followed{}, err
+	}
 	if err := l.follower.Add(f); err != nil {
 		return Followed{}, err
 	}

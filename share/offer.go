@@ -388,14 +388,11 @@ func (l *Library) ReceiveCode(ctx context.Context, code names.Code, o ReceiveOpt
 		return report.Offer{}, err
 	}
 	defer end(&err)
-	tell := func(phase report.Phase) {
-		if o.Progress != nil {
-			o.Progress(report.Progress{Phase: phase})
-		}
-	}
-	tell(report.PhaseLAN)
-	found, err := l.offers.Find(ctx, code, o.Peers, func() { tell(report.PhaseDHT) })
+	found, err := l.findOffer(ctx, code, o)
 	switch {
+	case err == nil && found.Sync != nil:
+		l.offers.Refuse(ctx, found)
+		return report.Offer{}, ErrCodeSyncs
 	case err != nil || found.Receive == o.Send:
 		return found, err
 	case o.Send:
@@ -403,6 +400,16 @@ func (l *Library) ReceiveCode(ctx context.Context, code names.Code, o ReceiveOpt
 	}
 	l.offers.Refuse(ctx, found) // let another peer use the code
 	return report.Offer{}, ErrCodeSends
+}
+
+func (l *Library) findOffer(ctx context.Context, code names.Code, o ReceiveOptions) (report.Offer, error) {
+	tell := func(phase report.Phase) {
+		if o.Progress != nil {
+			o.Progress(report.Progress{Phase: phase})
+		}
+	}
+	tell(report.PhaseLAN)
+	return l.offers.Find(ctx, code, o.Peers, func() { tell(report.PhaseDHT) })
 }
 
 // RequestOptions describe a request for files.

@@ -38,6 +38,8 @@ var (
 	// ErrNotMounted: the directory is on a disk that is not mounted now. Nothing is written there until the
 	// disk is mounted again.
 	ErrNotMounted = errors.New("its disk is not mounted")
+	// ErrNotSynced: no folder with this path is synced.
+	ErrNotSynced = errors.New("not synced")
 	// ErrNotFollowed: no directory with this path is followed.
 	ErrNotFollowed = errors.New("not followed")
 	// ErrNotShared: the local library has no share with this name, ID or path.

@@ -44,6 +44,8 @@ type Offer struct {
 	Max     int64  `json:"max,omitempty"`     // for a request: maximum total size in bytes of the files that are sent; 0: any size
 	Request string `json:"request,omitempty"` // only at the receiver: ID of the request for which it has accepted the offer automatically
 
+	Sync *OfferedFolder `json:"-"` // set for an invitation to a synced folder, which is in no list of offers
+
 	// true: a long code opens the files and the text, and the peer that stores them can't read them. That peer
 	// knows only their encrypted size, and has the offer in the list of those that it has sent, with the ID of
 	// the peer that left it there in From.
@@ -53,6 +55,12 @@ type Offer struct {
 	Holder peer.ID `json:"holder,omitempty"`
 	// only at the sender of a sealed offer: addresses at which web pages reach Holder; left out: they can't
 	HolderPages []string `json:"holder_pages,omitempty"`
+}
+
+// OfferedFolder is the synced folder to which an offer invites.
+type OfferedFolder struct {
+	ID   string     `json:"id"`
+	Name names.Name `json:"name"`
 }
 
 // OfferItem is one file or directory of an offer.

@@ -4,7 +4,7 @@
 // which means all peers that know the name or the ID. In addition:
 //
 //   - The receiver of an offer may download the offered files, but does not learn of other shares:
-//     Rules.MayDownload.
+//     Rules.MayDownload. The same goes for the devices of a synced folder.
 //   - While a download runs, its data is served to the peers that may download the finished copy:
 //     Rules.Serving.
 //   - A downloaded copy has the restrictions of its source: Rules.OfCopy and ForCopy in copy.go. A file that
@@ -74,7 +74,9 @@ type Config struct {
 	Transfers *fetch.Transfers // running downloads
 	// Offered reports whether an offer to a peer includes the file or directory at path.
 	Offered func(path string, to peer.ID) bool
-	Log     *slog.Logger
+	// Synced reports whether a peer is one of the devices of the synced folder at dir.
+	Synced func(dir string, with peer.ID) bool
+	Log    *slog.Logger
 }
 
 // Rules decide who may download content from this peer. The content can belong to a share, to a download that
@@ -92,7 +94,12 @@ func New(c Config) *Rules {
 // MayDownload returns a function that reports whether the asker may download a share whose ID it knows. It
 // returns true if Allows accepts the share, or if the share was offered to the asker.
 func (ru *Rules) MayDownload(to Asker) func(catalog.Record) bool {
-	return func(r catalog.Record) bool { return to.Allows(r) || ru.Offered(r.Path, to.ID) }
+	return func(r catalog.Record) bool {
+		if r.Stage == catalog.StageSynced {
+			return ru.Synced(r.Path, to.ID)
+		}
+		return to.Allows(r) || ru.Offered(r.Path, to.ID)
+	}
 }
 
 // ScopeFor returns the scope that is reported to an asker for the content with this ID: the least restrictive

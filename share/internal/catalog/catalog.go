@@ -168,7 +168,7 @@ func (c *Catalog) clearUnfinished(dir string) (misplaced []listingAt, err error)
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(bucketShares).ForEach(func(k, v []byte) error {
 			r, err := decodeShare(k, v)
-			if err == nil && r.Stage != StageLive {
+			if err == nil && r.Stage != StageLive && r.Stage != StageSynced {
 				stale = append(stale, r.Key)
 			} else if err == nil && r.Kind == names.KindDir {
 				misplaced = append(misplaced, misplacedListings(tx, r, dir)...)

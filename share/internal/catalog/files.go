@@ -149,10 +149,16 @@ const (
 	holdingSharesMax = 64
 )
 
-// Files returns the files with this content ID in all completely added shares, and the share of each file.
-func (c *Catalog) Files(id content.ID) ([]File, []Record, error) {
+// Files returns the files with this content ID in all completely added shares, and the share of each file. It
+// leaves out synced folders, because they must not restrict who gets an equal file elsewhere.
+func (c *Catalog) Files(id content.ID) (files []File, shares []Record, err error) {
 	found, err := c.FilesOf([]content.ID{id})
-	return found[id].Files, found[id].Shares, err
+	for i, r := range found[id].Shares {
+		if r.Stage == StageLive {
+			files, shares = append(files, found[id].Files[i]), append(shares, r)
+		}
+	}
+	return files, shares, err
 }
 
 // ContentsOfShare calls fn with the content IDs and sizes of a share's files, including its listing, in the
@@ -263,7 +269,7 @@ func (c *Catalog) ByInode(f disk.Identity) ([]Inode, error) {
 	})
 }
 
-// Holders lists the files with one content ID in all completely added shares. Shares[i] is the share that
+// Holders lists the files with one content ID in all completely added shares and synced folders. Shares[i] is the share that
 // contains Files[i].
 type Holders struct {
 	Files  []File
@@ -306,7 +312,7 @@ func (s *liveShares) get(key Key) (*Record, error) {
 		return nil, err
 	}
 	s.read[key] = nil
-	if ok && r.Stage == StageLive {
+	if ok && (r.Stage == StageLive || r.Stage == StageSynced) {
 		s.read[key] = &r
 	}
 	return s.read[key], nil

@@ -30,6 +30,7 @@ const (
 	stageAdding   Stage = "adding"
 	StageLive     Stage = "live"
 	stageRemoving Stage = "removing"
+	StageSynced   Stage = "synced" // no share, but the files of a synced folder; see synced.go
 )
 
 type Record struct {

@@ -17,25 +17,33 @@ func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped
 		if now.Seq != r.InsteadSeq {
 			return ErrReplaced
 		}
-		paths := slices.Clip(gone)
-		for _, f := range changed {
-			paths = append(paths, f.Path)
-		}
-		if dropped, err = deleteFiles(tx, r.Key, paths); err != nil {
+		if dropped, err = changeFiles(tx, r.Key, changed, gone); err != nil {
 			return err
-		}
-		for _, f := range changed {
-			if err := putFile(tx, r.Key, f); err != nil {
-				return err
-			}
-		}
-		for _, f := range dropped { // now, because a changed file may have the content of another one
-			if err := dropOutboard(tx, f.ID); err != nil {
-				return err
-			}
 		}
 		return errors.Join(unindexShare(tx, now), putShare(tx, r), indexShare(tx, r), c.updateWithdrawal(tx, r), c.updateWithdrawal(tx, now))
 	})
+}
+
+// changeFiles records the changed files of a share and deletes those in gone. It returns the deleted and replaced records.
+func changeFiles(tx *bbolt.Tx, key Key, changed []HashedFile, gone []string) (dropped []FileRecord, err error) {
+	paths := slices.Clip(gone)
+	for _, f := range changed {
+		paths = append(paths, f.Path)
+	}
+	if dropped, err = deleteFiles(tx, key, paths); err != nil {
+		return nil, err
+	}
+	for _, f := range changed {
+		if err := putFile(tx, key, f); err != nil {
+			return nil, err
+		}
+	}
+	for _, f := range dropped { // now, because a changed file may have the content of another one
+		if err := dropOutboard(tx, f.ID); err != nil {
+			return nil, err
+		}
+	}
+	return dropped, nil
 }
 
 // deleteFiles deletes the records of the files at these paths, except their outboards, and returns the records.

@@ -43,10 +43,10 @@ func NewMounts(home string) *Mounts {
 func (m *Mounts) Check(dir string) error {
 	known, real, mounted := m.readList(), realPath(dir), mountPoints(mountInfo, 4)
 	for _, at := range known {
-		if !isWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted, at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
+		if !IsWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted, at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
 			continue
 		}
-		if isWithin(at, m.home) && IsGone(at) { // the user must have deleted this mount point in the data directory, so it is no longer expected
+		if IsWithin(at, m.home) && IsGone(at) { // the user must have deleted this mount point in the data directory, so it is no longer expected
 			m.editList(func(list []string) []string {
 				return slices.DeleteFunc(list, func(line string) bool { return line == at })
 			})
@@ -55,10 +55,10 @@ func (m *Mounts) Check(dir string) error {
 		return notMountedError(dir, at, m.file)
 	}
 	at := mountPoint(real, mounted)
-	if at == "" || slices.Contains(known, at) || isWithin(m.home, at) || strings.ContainsAny(at, "\r\n") {
+	if at == "" || slices.Contains(known, at) || IsWithin(m.home, at) || strings.ContainsAny(at, "\r\n") {
 		return nil
 	}
-	if isWithin(realPath(os.TempDir()), at) { // do not record the disk of the temporary directory, which may be in memory
+	if IsWithin(realPath(os.TempDir()), at) { // do not record the disk of the temporary directory, which may be in memory
 		return nil
 	}
 	m.rememberMount(at)
@@ -129,7 +129,8 @@ func mountPoint(path string, mounted []string) string {
 	return ""
 }
 
-func isWithin(path, dir string) bool {
+// IsWithin reports whether path is dir, or is below it.
+func IsWithin(path, dir string) bool {
 	rel, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rel)
 }
@@ -185,7 +186,7 @@ func CheckHome(dir string) error {
 func missingMount(dir, fstab, mountInfo string) string {
 	real, mounted, on := realPath(dir), mountPoints(mountInfo, 4), ""
 	for _, at := range mounted {
-		if isWithin(real, at) && len(at) > len(on) {
+		if IsWithin(real, at) && len(at) > len(on) {
 			on = at
 		}
 	}
@@ -196,7 +197,7 @@ func missingMount(dir, fstab, mountInfo string) string {
 		if slices.Contains(mounted, at) { // skip mounted disks, because realPath could block forever on a file server that does not answer
 			continue
 		}
-		if at = realPath(at); isWithin(real, at) && len(at) > len(on) {
+		if at = realPath(at); IsWithin(real, at) && len(at) > len(on) {
 			return at
 		}
 	}

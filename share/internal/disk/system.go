@@ -195,3 +195,6 @@ func HasPartialName(p string) bool {
 	}
 	return false
 }
+
+// HasModes reports whether the disk probably stores which files are executable. Those of Windows and Android do not.
+func (sys System) HasModes() bool { return !sys.reserved }

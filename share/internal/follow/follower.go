@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -23,6 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -161,7 +161,7 @@ func (fo *Follower) Add(f catalog.Followed) error {
 			return nil
 		case r.Dir == f.Dir:
 			return fmt.Errorf("%s already follows %s, stop that first: %w", names.Escape(f.Dir), names.Escape(string(r.Name)), report.ErrRefused)
-		case isBelow(r.Dir, f.Dir) || isBelow(f.Dir, r.Dir):
+		case disk.IsWithin(r.Dir, f.Dir) || disk.IsWithin(f.Dir, r.Dir):
 			return fmt.Errorf("%s and %s, which is followed already, can't contain each other: %w", names.Escape(f.Dir), names.Escape(r.Dir), report.ErrRefused)
 		}
 	}
@@ -175,11 +175,6 @@ func (fo *Follower) Add(f catalog.Followed) error {
 		fo.run(j)
 	}
 	return nil
-}
-
-func isBelow(path, dir string) bool {
-	rel, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(rel)
 }
 
 // Remove stops following a directory. Its files stay. It returns ErrNotFound if the directory is not

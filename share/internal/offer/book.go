@@ -37,6 +37,8 @@ type book struct {
 	Requests []*sentOffer `json:"requests,omitempty"`
 	// Left has the sealed offers, for the same reason.
 	Left []*sentOffer `json:"left,omitempty"`
+	// Invitations has the invitations to synced folders, for the same reason.
+	Invitations []*sentOffer `json:"invitations,omitempty"`
 }
 
 // inboxOffer is an offer to this peer.
@@ -72,8 +74,10 @@ func openBook(dir string) (b *book, damaged string, err error) {
 		err = fmt.Errorf("it has version %d, and this program knows %d", read.V, bookVersion)
 	}
 	if err == nil {
-		read.Sent, read.Requests, read.Left = slices.Concat(read.Sent, read.Requests, read.Left), nil, nil
+		read.Sent = slices.Concat(read.Sent, read.Requests, read.Left, read.Invitations)
+		read.Requests, read.Left, read.Invitations = nil, nil, nil
 		for _, s := range read.Sent {
+			s.Sync = s.Folder
 			s.Hashing = false // the process that hashed the files has ended, and Desk.Run ends the offer
 		}
 		slices.SortStableFunc(read.Sent, func(a, b *sentOffer) int { return a.Made.Compare(b.Made) })
@@ -96,6 +100,8 @@ func (b *book) writeFile(dir string) error {
 		switch {
 		case s.Receive:
 			told.Requests = append(told.Requests, s)
+		case s.Sync != nil:
+			told.Invitations = append(told.Invitations, s)
 		case s.Sealed:
 			told.Left = append(told.Left, s)
 		default:

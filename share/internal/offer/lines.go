@@ -77,6 +77,8 @@ type head struct {
 	Receive bool  `json:"receive,omitempty"` // true: a request, so the peer that knows the code sends files
 	Max     int64 `json:"max,omitempty"`     // for a request: number of bytes that are still accepted; 0: any number
 
+	Sync *report.OfferedFolder `json:"sync,omitempty"` // for an invitation to a synced folder
+
 	Sealed string `json:"sealed,omitempty"` // for a sealed offer: its seal.Note
 }
 
@@ -89,6 +91,9 @@ func newHead(o report.Offer, alias string) *head {
 	h := &head{ID: o.ID, Alias: alias, Text: o.Text, Life: o.Expires.Sub(now).Seconds(), Count: o.Count, Size: o.Size}
 	if o.Receive {
 		h.Text, h.Receive, h.Count, h.Size = requestText, true, 0, 0
+	}
+	if o.Sync != nil {
+		h.Text, h.Sync = invitationText, o.Sync
 	}
 	if o.Max > 0 {
 		h.Max = max(1, o.Max-o.Size)
@@ -117,6 +122,8 @@ func (h *head) parseOffer() (report.Offer, error) {
 		fault = "it both asks for files and has some"
 	case len(h.Sealed) > seal.NoteTextMax || h.Sealed != "" && (h.Receive || h.Text != "" || h.Count > report.OfferItemsShown):
 		fault = "it can't be a sealed one"
+	case h.Sync != nil && (len(h.Sync.ID) > idMax || findFault(report.OfferItem{Name: h.Sync.Name, Kind: names.KindDir}) != ""):
+		fault = "it invites to an impossible folder"
 	case h.Size < 0 || h.Count == 0 && (h.Text == "" && !h.Receive && h.Sealed == "" || h.Size != 0):
 		fault = "nothing is in it"
 	}
@@ -126,7 +133,7 @@ func (h *head) parseOffer() (report.Offer, error) {
 	if fault != "" {
 		return report.Offer{}, fmt.Errorf("the offer can't be understood: %s", fault)
 	}
-	return report.Offer{ID: h.ID, Sealed: h.Sealed != "", Alias: h.Alias, Text: h.Text, Items: h.Items, Count: h.Count, Size: h.Size, Receive: h.Receive, Max: h.Max,
+	return report.Offer{ID: h.ID, Sealed: h.Sealed != "", Alias: h.Alias, Text: h.Text, Items: h.Items, Count: h.Count, Size: h.Size, Receive: h.Receive, Max: h.Max, Sync: h.Sync,
 		Made: makeTimestamp(), Expires: time.Now().Add(time.Duration(h.Life * float64(time.Second))).UTC().Round(0), State: report.OfferWaiting}, nil
 }
 

@@ -63,7 +63,7 @@ func (s *sentOffer) isFor(p peer.ID) bool { return s.To == p && p != "" || s.fin
 
 // hasAdmitted reports whether p has proved the code of the offer or request, and still uses it.
 func (s *sentOffer) hasAdmitted(p peer.ID) bool {
-	return s.isFor(p) && !(s.Receive && s.findTaker(p).State == report.OfferDeclined)
+	return s.isFor(p) && !((s.Receive || s.Sync != nil) && s.findTaker(p).State == report.OfferDeclined)
 }
 
 // claimPlace reports whether p may download the offer, or send files for the request. If p has lost its place to a

@@ -29,6 +29,8 @@ type sentOffer struct {
 	Former []report.OfferTaker `json:"former,omitempty"`
 	Stored *sealedFiles        `json:"stored,omitempty"` // what the holder of a sealed offer stores; nil: the offer is not sealed, or has ended
 
+	Folder *report.OfferedFolder `json:"folder,omitempty"` // stores Offer.Sync
+
 	Entries int  `json:"entries,omitempty"` // of a request: number of files and directories in the directories that were sent
 	Untold  bool `json:"untold,omitempty"`  // the sender has ended the sealed offer, and its holder may not know it
 
@@ -57,11 +59,12 @@ type sentOffer struct {
 	followers limit.Counter[peer.ID] // number of open streams of each receiver that downloads the offer; see Follow
 }
 
-// kind is what differs between the five kinds of offers. Each embeds *sentOffer, whose methods are the defaults.
+// kind is what differs between the six kinds of offers. Each embeds *sentOffer, whose methods are the defaults.
 //
 //	codedOffer    waits for receivers that know its code
 //	directOffer   is delivered to the inbox of one peer
 //	request       waits for senders that know its code
+//	invitation    waits for a device that knows its code, and lets it join a synced folder
 //	deposit       is sealed, and this peer leaves it at a holder
 //	custody       is sealed, and this peer is its holder
 //
@@ -87,6 +90,8 @@ func (s *sentOffer) asKind() kind {
 	switch {
 	case s.Receive:
 		return request{codedOffer{s}}
+	case s.Sync != nil:
+		return invitation{request{codedOffer{s}}}
 	case s.Sealed && s.To != "":
 		return deposit{directOffer{s}}
 	case s.Sealed:
@@ -139,11 +144,14 @@ func (s *sentOffer) showOffer() report.Offer {
 	return o
 }
 
-// Sent returns the offers from this peer, the oldest first.
+// Sent returns the offers from this peer, the oldest first, without invitations.
 func (d *Desk) Sent() (all []report.Offer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, s := range d.book.Sent {
+		if s.Sync != nil {
+			continue
+		}
 		o := s.asKind().showOffer()
 		if o.Left == 0 && !o.Receive && o.State.Open() && s.findIdleTaker() >= 0 {
 			o.Left = 1 // the code still works for another peer
@@ -180,7 +188,7 @@ func (d *Desk) Make(o report.Offer, paths, shares []string, keep bool) (report.O
 func (d *Desk) newSentOffer(o report.Offer, paths, shares []string) *sentOffer {
 	o.ID, o.From, o.State = cmp.Or(o.ID, NewID()), d.cfg.Node.ID(), report.OfferWaiting
 	o.Made, o.Expires = makeTimestamp(), o.Expires.UTC().Round(0)
-	return &sentOffer{Offer: o, Paths: paths, Shares: shares, desk: d, clock: time.Now()}
+	return &sentOffer{Offer: o, Paths: paths, Shares: shares, Folder: o.Sync, desk: d, clock: time.Now()}
 }
 
 func (s *sentOffer) setItems(items []report.OfferItem) {

@@ -64,6 +64,7 @@ type Source struct {
 	Found  disk.Identity
 	Read   time.Time // when the data was last compared with ID; zero: only the identity was compared
 	Origin catalog.Origin
+	Edited bool // set by CheckUnedited: the file has other content than ID, although its times are unchanged
 
 	replaced *disk.Replaced // permissions of the file, if it was moved out of the way
 }

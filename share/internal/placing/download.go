@@ -72,7 +72,7 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	if err := s.placeFiles(); err != nil {
 		return err
 	}
-	if tree.Problems.Count+b.Problems.Count > 0 {
+	if tree.Problems.Count+b.Problems.Count+tree.Missing.Load() > 0 {
 		return nil // the next update resumes the missing files
 	}
 	err = b.Root.RemoveAll(dir)

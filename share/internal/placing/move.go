@@ -165,7 +165,7 @@ func (b *Batch) CheckUnedited(ctx context.Context, s *Source) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err != nil || id != s.ID {
+	if s.Edited = err != nil || id != s.ID; s.Edited {
 		return ErrBusy
 	}
 	s.Read = time.Now()
@@ -187,7 +187,7 @@ func (b *Batch) SetAside(s *Source) error {
 	if err != nil {
 		return err
 	}
-	if disk.IdentityOf(info).Like(s.Found) != s.Found || b.hasWriter(s.Path) {
+	if disk.IdentityOf(info).Like(s.Found) != s.Found || b.HasWriter(s.Path) {
 		return ErrBusy
 	}
 	if s.replaced, err = disk.ReadReplaced(b.Root, s.Path); err != nil {
@@ -204,8 +204,9 @@ func (b *Batch) SetAside(s *Source) error {
 	return err
 }
 
-func (b *Batch) hasWriter(local string) bool {
-	f, err := b.Root.Open(local)
+// HasWriter reports whether a program has a file open for writing, as far as the system reveals it.
+func (b *Batch) HasWriter(local string) bool {
+	f, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return b.Root.OpenFile(local, flag, 0) })
 	if err != nil {
 		return false
 	}

@@ -94,7 +94,9 @@ func (t *Tree) leaveOutFile(e names.Entry, err error) error {
 		why = bad.Reason
 	}
 	t.Missing.Add(e.Size)
-	t.Problems.Add(report.Problem{Path: names.Escape(string(e.Path)), Why: why, Key: report.ProblemKeyOf(err)})
+	if t.listing != nil || bad == nil && !errors.Is(err, report.ErrNotFound) { // see NewTree
+		t.Problems.Add(report.Problem{Path: names.Escape(string(e.Path)), Why: why, Key: report.ProblemKeyOf(err)})
+	}
 	t.job.Meter.Held(e.Size)
 	return nil
 }

@@ -112,6 +112,10 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 	return t, nil
 }
 
+// NewTree returns a Tree without a listing, for FillStore. Files that no source has are no Problems, and only count
+// in Missing.
+func NewTree(j *Job) *Tree { return &Tree{job: j, SkipBad: true} }
+
 // countNewEntries returns how many files and directories the entry at path adds to the disk after the entry at last.
 // Most directories have no entry of their own.
 func countNewEntries(last, path names.Path) int {

@@ -22,6 +22,13 @@ type dirEvents struct {
 	named  map[dirNumber]string     // path under which the system reports the changes of a directory that has several
 }
 
+// newDirEvents starts the system's notifications. The caller must close the field notify, unless it is nil.
+func newDirEvents() dirEvents {
+	d := dirEvents{uses: map[string]int{}, found: map[string]disk.Identity{}, remote: map[uint64]bool{}, named: map[dirNumber]string{}}
+	d.notify, d.failed = fsnotify.NewWatcher()
+	return d
+}
+
 // dirNumber identifies a directory that may have several paths, for example because of a bind mount.
 type dirNumber struct{ dev, ino uint64 }
 

@@ -3,7 +3,7 @@
 //
 // It decides when a share is scanned. Package add scans it, through Config.Scan. Begin with Watcher.Run in
 // this file. scan.go scans one share, edited.go finds out whether a moved file was also edited, and dirs.go
-// requests the system's notifications.
+// requests the system's notifications. tree.go reports the changes in a synced folder.
 package watch
 
 import (
@@ -304,10 +304,7 @@ func (w *Watcher) startNotifications(ctx context.Context, collecting *sync.WaitG
 	if w.dirs.uses != nil {
 		return
 	}
-	w.dirs = dirEvents{uses: map[string]int{}, found: map[string]disk.Identity{}, remote: map[uint64]bool{}, named: map[dirNumber]string{}}
-	w.dirs.notify, w.dirs.failed = fsnotify.NewWatcher()
-	if w.dirs.failed != nil {
-		w.dirs.notify = nil
+	if w.dirs = newDirEvents(); w.dirs.failed != nil {
 		w.Log.Warn("the system does not report changes: scanning watched shares instead", "err", w.dirs.failed)
 		return
 	}

@@ -1,0 +1,44 @@
+package catalog
+
+import (
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+	"go.etcd.io/bbolt"
+)
+
+// The files of a synced folder belong to a record with StageSynced, so that its other devices can download them. Only
+// FilesOf finds that record: it is never listed or announced. Repair and earlier versions drop it, which does no harm, because
+// package synced then records the files again.
+
+// OpenSynced returns the key for the files of the synced folder at dir, and creates it if necessary. self is this peer.
+func (c *Catalog) OpenSynced(dir string, self peer.ID) (key Key, err error) {
+	for r, err := range shares.iterateRecords(c.db, nil, nil, false) {
+		if err != nil || r.Stage == StageSynced && r.Path == dir {
+			return r.Key, err
+		}
+	}
+	err = c.db.Update(func(tx *bbolt.Tx) error {
+		n, err := tx.Bucket(bucketShares).NextSequence()
+		if key = Key(n); err != nil {
+			return err
+		}
+		return putShare(tx, Record{Key: key, Stage: StageSynced, Kept: true, Share: report.Share{Path: dir, Kind: names.KindDir, Scope: report.Scope{To: self}}})
+	})
+	if err != nil {
+		return 0, err
+	}
+	return key, nil
+}
+
+// ChangeSynced records the changed files of a synced folder, and deletes the records of the paths in gone. It returns
+// ErrOutboardGone like PutFiles.
+func (c *Catalog) ChangeSynced(key Key, changed []HashedFile, gone []string) error {
+	if len(changed)+len(gone) == 0 {
+		return nil
+	}
+	return c.db.Update(func(tx *bbolt.Tx) error {
+		_, err := changeFiles(tx, key, changed, gone)
+		return err
+	})
+}

@@ -1,0 +1,65 @@
+package disk
+
+import (
+	"os"
+	"path"
+
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Rules applies the ignore files of a directory to single paths, which need not exist. It reads each ignore file once. It is
+// not safe for concurrent use.
+type Rules struct {
+	walker   Walker
+	foldCase bool
+	dirs     map[string]dirRules
+}
+
+// dirRules are the rules for the entries of one directory.
+type dirRules struct {
+	ignored  *patterns
+	excluded bool  // the directory itself is excluded
+	err      error // one of its ignore files can't be read
+}
+
+// NewRules returns the rules of root. The patterns in exclude apply in addition, as in Walker. The function problem is called
+// for invalid lines of ignore files.
+func NewRules(root *os.Root, sys System, exclude []Pattern, problem func(report.Problem)) *Rules {
+	r := &Rules{walker: Walker{Root: root, Problem: problem, excluded: newPatterns("", exclude, nil)}, foldCase: sys.FoldCase, dirs: map[string]dirRules{}}
+	if r.foldCase {
+		r.walker.excluded = r.walker.excluded.ignoringCase()
+	}
+	return r
+}
+
+// Excludes reports whether a path, or one of its parents, is excluded. It returns report.ErrIgnoreFile if that is unknown. An
+// ignore file is only excluded together with its directory.
+func (r *Rules) Excludes(local string, dir bool) (bool, error) {
+	in := r.readDirRules(path.Dir(local))
+	if in.excluded || path.Base(local) == IgnoreFile {
+		return in.excluded, nil
+	}
+	return r.walker.isExcluded(names.NFC(local), dir, in.ignored), in.err
+}
+
+func (r *Rules) readDirRules(dir string) dirRules {
+	rules, known := r.dirs[dir]
+	if known {
+		return rules
+	}
+	base := ""
+	if dir != "." {
+		base, rules = dir+"/", r.readDirRules(path.Dir(dir))
+		rules.excluded = rules.excluded || r.walker.isExcluded(names.NFC(dir), true, rules.ignored)
+	}
+	if _, err := r.walker.Root.Lstat(base + IgnoreFile); err == nil && !rules.excluded && rules.err == nil {
+		var more []Pattern
+		more, rules.err = r.walker.readIgnore(base, IgnoreFile)
+		if rules.ignored = newPatterns(base, more, rules.ignored); r.foldCase {
+			rules.ignored = rules.ignored.ignoringCase()
+		}
+	}
+	r.dirs[dir] = rules
+	return rules
+}

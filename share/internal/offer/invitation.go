@@ -1,0 +1,45 @@
+package offer
+
+import (
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// invitation lets one device join a synced folder. The device proves the code like a receiver, and then asks package synced,
+// which calls Redeem. As with a request, the code works again if a peer has mistaken it for that of an offer.
+type invitation struct{ request }
+
+// invitationText is the message of an invitation for web pages and earlier versions, which mistake it for an offer.
+const invitationText = "This code is for syncing a folder, not for receiving files. To join, update p2pshare and run: p2pshare sync CODE"
+
+// Redeem reports whether p has proved the code of the invitation with this ID to this folder, and then uses up the code.
+func (d *Desk) Redeem(id, folder string, p peer.ID) (admitted bool) {
+	if s := d.findSent(id); s != nil {
+		s.changeOffer(func() report.OfferState {
+			if admitted = s.invitesTo(folder) && s.claimPlace(p) && s.hasAdmitted(p); !admitted {
+				return ""
+			}
+			setTakerState(s.findTaker(p), report.OfferDelivered)
+			return report.OfferDelivered
+		})
+	}
+	return admitted
+}
+
+func (s *sentOffer) invitesTo(folder string) bool {
+	return s.Sync != nil && s.Sync.ID == folder && s.State.Open()
+}
+
+// Invitations returns the open invitations to a folder, the newest first.
+func (d *Desk) Invitations(folder string) (open []report.Offer) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range slices.Backward(d.book.Sent) {
+		if s.invitesTo(folder) {
+			open = append(open, s.showOffer())
+		}
+	}
+	return open
+}

@@ -1,0 +1,359 @@
+package synced
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// update makes the disk like the index.
+type update struct {
+	*folder
+	placing.Batch
+	rules *disk.Rules
+
+	paths  map[*placing.Target]names.Path
+	usable map[names.Path]bool   // directories: true if it is on the disk as the last scan has found it
+	taken  map[string]names.Path // by nameKey: the entries of the directories that get new ones
+
+	shared  []catalog.HashedFile // saved files that are not in the catalog yet
+	dropped map[string]bool      // absolute paths of the files that were moved away
+	done    int64                // number of changes that were made
+	again   bool                 // an ignore file has changed, so that other files may be wanted now
+}
+
+// errUnscanned is the problem of a file that the user has changed since the last scan.
+var errUnscanned = report.WithKey(errors.New("it was changed here, or something else is in its place"), "entry.in_the_way", nil)
+
+// applyIndex carries out the changes of other devices. Those that fail are counted in f.missing, and are tried again later.
+func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
+	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
+		usable: map[names.Path]bool{}, dropped: map[string]bool{}}
+	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.flushRecords}
+	gone, wanted := u.findDifferences()
+	var err error
+	if len(gone)+len(wanted) > 0 {
+		f.showProgress(0, 0)
+		err = u.carryOut(ctx, gone, wanted)
+	}
+	f.missing, f.unapplied, f.applyAt = int64(len(gone)+len(wanted))-u.done, &u.Problems, time.Time{}
+	if f.pause = min(max(2*f.pause, retryMin), retryMax); u.done > 0 {
+		f.pause = retryMin
+		f.news.Ring() // the others can now download these files from here
+	}
+	if err == nil {
+		f.withLock(func() { f.settled = true })
+		u.again = u.recoverMissing(ctx) || u.again
+	}
+	if u.again || errors.Is(err, errInterrupted) {
+		f.applyAt = time.Now()
+	} else if err != nil || f.missing > 0 {
+		f.applyAt = time.Now().Add(f.pause)
+	}
+	return err
+}
+
+// chooseDirMode implements placing.Batch.ModeOfDir. Directories are only removed if the index says so.
+func chooseDirMode(dir string) fs.FileMode {
+	if strings.HasPrefix(dir, disk.OldDir+"/") {
+		return 0
+	}
+	return 0o777
+}
+
+// findDifferences returns the paths that must be removed, children first, and those that must be saved, parents first. It leaves
+// out what is excluded on this device.
+func (u *update) findDifferences() (gone, wanted []names.Path) {
+	isIncluded := func(p names.Path, id content.ID) bool {
+		excluded, err := u.rules.Excludes(u.state.findLocal(p), id == index.Dir)
+		return !excluded && err == nil
+	}
+	for p, v := range u.state.All() {
+		if was := u.state.here[p]; !v.ID.IsZero() && (v.ID != was.ID || v.IsExecutable() != was.Executable) && isIncluded(p, v.ID) {
+			wanted = append(wanted, p)
+		}
+	}
+	for p, was := range u.state.here {
+		if id := u.state.Get(p).ID; (id.IsZero() || !was.ID.IsZero() && index.IsFile(id) != index.IsFile(was.ID)) && isIncluded(p, was.ID) {
+			gone = append(gone, p)
+		}
+	}
+	slices.Sort(wanted)
+	slices.Sort(gone)
+	slices.Reverse(gone)
+	return gone, wanted
+}
+
+// carryOut first moves the files away that must go. So their names are free, and a renamed file can be taken from there.
+func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (err error) {
+	if err := u.Open(); err != nil {
+		return err
+	}
+	defer u.Close()
+	defer func() { err = cmp.Or(u.finishRecords(context.WithoutCancel(ctx)), err) }()
+	for _, p := range gone {
+		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocal(p), u.removeEntry(ctx, p))); err != nil {
+			return err
+		}
+	}
+	u.listTakenNames(wanted)
+	for _, p := range wanted {
+		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocal(p), u.prepareEntry(ctx, p))); err != nil {
+			return err
+		}
+	}
+	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
+	for _, step := range []func(context.Context) error{u.flushRecords, u.MoveLocal, u.flushRecords, u.downloadTargets} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// errLater is the result for an entry that waits for another one, whose problem is reported.
+var errLater = errors.New("it waits for another change")
+
+// collectProblem is like that of placing.Batch, and also has the entry scanned if the user has changed it.
+func (u *update) collectProblem(local string, err error) error {
+	switch {
+	case errors.Is(err, errLater):
+	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, errUnscanned):
+		u.rescan[local] = true
+		u.Problems.Add(describeProblem(local, errUnscanned))
+	case errors.Is(err, errInUse):
+		u.Problems.Add(describeProblem(local, err))
+	default:
+		return u.CollectProblem(local, disk.NoSpace(err))
+	}
+	return nil
+}
+
+// isUsable reports whether a directory is on the disk, and was not replaced by a link or another disk, through which nothing may
+// be changed.
+func (u *update) isUsable(dir names.Path) bool {
+	usable, known := u.usable[dir]
+	if known || dir == "." {
+		return usable || dir == "."
+	}
+	if u.state.here[dir].ID == index.Dir && u.isUsable(index.Parent(dir)) {
+		local := u.state.findLocal(dir)
+		info, err := u.Root.Lstat(local)
+		if usable = err == nil && info.IsDir() && !disk.IsMountPoint(u.makeAbsolute(local)); !usable {
+			u.rescan[local] = false
+		}
+	}
+	u.usable[dir] = usable
+	return usable
+}
+
+// removeEntry moves a file to the old versions, or removes a directory.
+func (u *update) removeEntry(ctx context.Context, p names.Path) error {
+	local, was := u.state.findLocal(p), u.state.here[p]
+	switch {
+	case was.ID.IsZero(): // only its name was reserved
+	case !u.isUsable(index.Parent(p)) || was.ID == index.Dir && !u.isUsable(p):
+		return errLater
+	case was.ID == index.Dir:
+		if err := u.removeDir(local); err != nil {
+			return err
+		}
+		delete(u.usable, p)
+	default:
+		s, err := u.examineFile(ctx, local, was)
+		if err == nil && s != nil {
+			if err = u.CheckUnedited(ctx, s); err == nil {
+				err = u.SetAside(s)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		if u.dropped[u.makeAbsolute(local)], u.vanished.most = true, u.vanished.most-1; s != nil {
+			u.Leaving[local] = s
+		}
+	}
+	u.putHere(p, localFile{})
+	u.countDone(local)
+	return nil
+}
+
+// removeDir removes a directory whose synced entries are gone. What is left in it has never left this device, so it is kept for
+// ever among the old versions.
+func (u *update) removeDir(dir string) error {
+	left, err := readNames(u.Root, dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range left {
+		local := joinPath(dir, name)
+		info, err := u.Root.Lstat(local)
+		if err != nil {
+			return err
+		}
+		excluded, _ := u.rules.Excludes(local, info.IsDir()) // after an error it is not excluded, and stays
+		if !excluded && (info.IsDir() || osfile.IsRegular(info)) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
+			return errUnscanned
+		}
+	}
+	for _, name := range left {
+		if _, err := u.MoveToOld(joinPath(dir, name), true); err != nil {
+			return err
+		}
+	}
+	u.MarkChanged(path.Dir(dir))
+	return disk.RemoveDir(u.Root, dir)
+}
+
+// examineFile returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error unless the file
+// is as the last scan has found it, and no program uses it.
+func (u *update) examineFile(ctx context.Context, local string, was localFile) (*placing.Source, error) {
+	info, err := u.Root.Lstat(local)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, saving.Explain(local, err)
+	}
+	s := &placing.Source{Path: local, At: local, ID: was.ID, Found: disk.IdentityOf(info)}
+	if was.Own {
+		s.Origin = catalog.Users
+	}
+	switch {
+	case isOpenDatabase(u.Root, local) || isOpenDocument(u.Root, local) || u.HasWriter(local):
+		return nil, errInUse
+	case !index.IsFile(was.ID) || !osfile.IsRegular(info) || !placing.IsSame(was.Identity, s.Found.Like(was.Identity)):
+		return nil, errUnscanned
+	case was.Identity.Ctime == disk.CtimeUnknown: // it was read right after a change, so its times prove nothing
+		now, err := u.hashFile(ctx, u.Root, local, report.NewMeter(nil, report.PhaseHashing))
+		if s.Read = time.Now(); err != nil || now.Record.ID != was.ID {
+			return nil, errUnscanned
+		}
+	}
+	return s, nil
+}
+
+// prepareEntry creates a directory, or changes the mode of a file, or adds it to the targets.
+func (u *update) prepareEntry(ctx context.Context, p names.Path) error {
+	v := u.state.Get(p)
+	if !u.isUsable(index.Parent(p)) || !u.reserveName(p) {
+		return errLater
+	}
+	local, was := u.state.findLocal(p), u.state.here[p]
+	if !was.ID.IsZero() && index.IsFile(was.ID) != index.IsFile(v.ID) {
+		return errLater // it could not be removed
+	}
+	if v.ID == index.Dir {
+		if err := u.Root.Mkdir(local, v.Mode|0o700); err != nil {
+			return err
+		}
+		u.MarkChanged(path.Dir(local))
+		u.putHere(p, localFile{ID: index.Dir, Name: was.Name})
+		u.countDone(local)
+		return nil
+	}
+	s, err := u.examineFile(ctx, local, was)
+	if err != nil {
+		return err
+	}
+	if v.ID == was.ID && s != nil {
+		return u.changeMode(p, local, v.IsExecutable())
+	}
+	if s != nil {
+		u.Leaving[local] = s
+	}
+	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: v.Mode},
+		Entry: names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()}}
+	u.Targets, u.paths[t] = append(u.Targets, t), p
+	return nil
+}
+
+// changeMode keeps the recorded identity, so that the next scan reads the file. It may have been edited at the same moment.
+func (u *update) changeMode(p names.Path, local string, executable bool) error {
+	file, info, err := openFile(u.Root, local)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := disk.SetMode(file, setExecutable(info.Mode(), executable)); err != nil {
+		return err
+	}
+	now := u.state.here[p]
+	now.Executable, now.SeemExecutable = executable, u.seemsExecutable(local)
+	u.putHere(p, now)
+	u.countDone(local)
+	return nil
+}
+
+func (u *update) seemsExecutable(local string) bool {
+	info, err := u.Root.Lstat(local)
+	return err == nil && info.Mode()&0o100 != 0
+}
+
+func (u *update) countDone(local string) {
+	if u.done++; path.Base(local) == disk.IgnoreFile {
+		u.again, u.rescan[path.Dir(local)] = true, false
+	}
+}
+
+// recordSaved implements placing.Batch.Saved.
+func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
+	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
+	u.putHere(p, localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written,
+		Executable: t.Entry.Executable, SeemExecutable: u.seemsExecutable(t.Local)})
+	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
+	delete(u.dropped, absolute)
+	u.countDone(t.Local)
+}
+
+// flushRecords waits until the changes are on the disk, and then records them. In the other order, a power failure could leave
+// a record without its file, which would look like a deletion.
+func (u *update) flushRecords(ctx context.Context) error {
+	if err := u.SyncDirs(); err != nil {
+		return err
+	}
+	shared := u.shared
+	u.shared = nil
+	if err := u.shareFiles(ctx, shared); err != nil {
+		u.verified, u.rescan["."] = false, false
+		return cmp.Or(u.saveState(u.Root), err)
+	}
+	return u.saveState(u.Root)
+}
+
+// finishRecords also records the files that were moved away without being replaced. The catalog forgets them last, because a
+// renamed file needs the hash tree that it had.
+func (u *update) finishRecords(ctx context.Context) error {
+	for t, p := range u.paths {
+		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
+			continue
+		} else if s.At != s.Path {
+			u.putHere(p, localFile{Name: u.state.here[p].Name})
+			u.dropped[u.makeAbsolute(t.Local)] = true
+		} else if s.Edited {
+			u.rescan[t.Local] = true
+		}
+	}
+	err := u.flushRecords(ctx)
+	for batch := range slices.Chunk(slices.Sorted(maps.Keys(u.dropped)), catalog.BatchMax) {
+		err = cmp.Or(err, disk.NoSpace(u.syncer.Catalog.ChangeSynced(u.key, nil, batch)))
+	}
+	return err
+}

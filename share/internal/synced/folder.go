@@ -1,0 +1,307 @@
+package synced
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/watch"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	// retryMin and retryMax are the shortest and the longest pause before a step that has failed is repeated.
+	retryMin = 2 * time.Second
+	retryMax = time.Minute
+	// pollEvery is how often the folder is scanned if the system does not report its changes.
+	pollEvery = 3 * time.Second
+	// restFactor limits the time that repeated scans take: the pause is that many times as long as the scan.
+	restFactor = 20
+	// tidyEvery is how often old versions and the versions of deletions expire, and deletionsFor how long the latter stay.
+	tidyEvery    = time.Hour
+	deletionsFor = 90 * 24 * time.Hour
+	// jumpMin is the smallest jump of the clock that begins a new run. A virtual machine may have been set back to a snapshot.
+	jumpMin = time.Minute
+)
+
+// folder is one synced folder. One goroutine, the loop in keepUpdated, reads and writes its files and changes its state. Others
+// talk to the devices.
+type folder struct {
+	syncer  *Syncer
+	id, dir string
+	exclude []disk.Pattern
+	wake    chan struct{} // has a value when the loop has something to do; capacity 1
+	news    signal        // rings when the other devices should ask for news
+	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
+
+	loopFields
+
+	mu       sync.Mutex // guards the fields below; the loop reads state without it
+	record   record
+	members  members
+	devices  map[peer.ID]*device
+	state    *state // nil until it is loaded
+	inbox    []delivery
+	heard    bool                // a device has answered since the state was loaded
+	retry    bool                // a device may have content now that was missing
+	settled  bool                // the last update has read the disk, and has tried all that the index wants
+	toldLate bool                // a device was told that this one is behind
+	inOld    map[content.ID]bool // wanted contents that were found among the old versions
+	answer   Answer              // the user's answer that the next scan applies
+	stopped  bool                // the user has stopped syncing the folder, so nothing about it is stored any more
+	status   report.Synced
+}
+
+// loopFields belong to the loop of a folder.
+type loopFields struct {
+	home             *os.Root // Config.Dir
+	tree             *watch.Tree
+	inFolder, inHome journal
+	system           disk.System
+	key              catalog.Key // of the folder's files in the catalog
+	verified         bool        // the catalog has all files of the state
+	old              catalog.OldVersions
+
+	rescan         map[string]bool // the local paths for the next scan; see watch.Tree.Take
+	scanTook       time.Duration   // how long the last scan took
+	scanAt, tidied time.Time       // when the whole folder is scanned again; when tidyUp last ran
+	looked         time.Time       // when the last update began
+	vanished       vanishings
+	unscanned      map[string]report.Problem // by local path
+
+	applyAt   time.Time // when the index is applied again; zero: it is applied completely
+	pause     time.Duration
+	slice     time.Duration // how long a download runs before news interrupt it
+	announced uint64        // digest of the index when the other devices were last told of an update
+	missing   int64
+	unapplied *report.Problems
+	searched  map[content.ID]bool // missing contents that were looked for among the old versions
+}
+
+// delivery is the news of one device, for the loop.
+type delivery struct {
+	news   index.News
+	state  *state        // for which they were requested
+	merged chan struct{} // closed by the loop
+}
+
+func drawRun() uint64 { return rand.Uint64() }
+
+// run keeps the folder in sync until ctx ends.
+func (f *folder) run(ctx context.Context) {
+	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: journal{name: journalInFolder}, inHome: journal{name: f.id + journalSuffix},
+		rescan: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(), tidied: time.Now()}
+	f.withLock(func() { f.old = cloneOld(f.record.OldVersions) })
+	var running sync.WaitGroup
+	running.Go(func() { f.tree.Run(ctx) })
+	running.Go(func() { f.keepPullingAll(ctx) })
+	f.keepUpdated(ctx)
+	running.Wait()
+	f.withLock(func() {
+		f.record.OldVersions = cloneOld(f.old)
+		f.saveRecord()
+		f.state, f.settled, f.inbox = nil, false, nil
+	})
+	if f.home != nil {
+		f.home.Close()
+	}
+}
+
+func cloneOld(o catalog.OldVersions) catalog.OldVersions {
+	return catalog.OldVersions{Old: maps.Clone(o.Old), Clock: o.Clock}
+}
+
+func (f *folder) withLock(fn func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	fn()
+}
+
+func (f *folder) wakeUp() { node.TrySend(f.wake, struct{}{}) }
+
+func (f *folder) keepUpdated(ctx context.Context) {
+	for {
+		err := f.updateOnce(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		f.finishUpdate(err)
+		select {
+		case <-f.tree.Quiet():
+			for local, written := range f.tree.Take() {
+				f.rescan[local] = f.rescan[local] || written
+			}
+		case <-f.wake:
+		case <-time.After(f.choosePause(err)):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// choosePause returns the time until the next update if nothing happens.
+func (f *folder) choosePause(err error) time.Duration {
+	if err != nil && !errors.Is(err, errInterrupted) {
+		return min(max(retryMin, restFactor*f.scanTook, time.Until(f.applyAt)), retryMax)
+	}
+	pause := min(time.Until(f.scanAt), heartbeat) // the system does not report that a disk was removed
+	if !f.applyAt.IsZero() {
+		pause = min(pause, time.Until(f.applyAt))
+	}
+	if len(f.rescan) > 0 {
+		pause = min(pause, max(retryMin, restFactor*f.scanTook), f.syncer.DeleteAfter)
+	}
+	return pause
+}
+
+// updateOnce enters the user's changes, merges the news of other devices, and makes the disk like the index. Each step is saved
+// before the next one, and a crash between them leaves only work that the next scan recognizes.
+func (f *folder) updateOnce(ctx context.Context) error {
+	root, err := f.openRoot()
+	if root != nil {
+		defer root.Close()
+	}
+	if err != nil {
+		f.rescan["."], f.verified = false, false
+		return err
+	}
+	f.checkClock()
+	if f.isJoining() && !f.learnNews() {
+		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
+	}
+	if err := f.scanChanges(ctx, root); err != nil {
+		return err
+	}
+	f.learnNews()
+	f.tidyUp(root)
+	if err := f.saveState(root); err != nil {
+		return err
+	}
+	if f.applyAt.IsZero() || time.Now().Before(f.applyAt) {
+		return nil
+	}
+	return f.applyIndex(ctx, root)
+}
+
+// openRoot opens the folder, and loads the state if necessary. The caller closes the root, even after an error.
+func (f *folder) openRoot() (root *os.Root, err error) {
+	if f.home == nil {
+		if f.home, err = os.OpenRoot(f.syncer.Dir); err != nil {
+			return nil, err
+		}
+	}
+	if err = f.syncer.Mounts.Check(f.dir); err == nil {
+		root, err = f.openOrAsk()
+	}
+	if err = cmp.Or(f.loadJournals(root), err); err != nil || f.verified {
+		return root, err
+	}
+	if f.key == 0 {
+		f.system = f.syncer.System.On(root)
+		f.key, err = f.syncer.Catalog.OpenSynced(f.dir, f.syncer.Node.ID())
+	}
+	return root, disk.NoSpace(err)
+}
+
+// replaceState begins with a state from a journal. Without one, the device has to join again with the files that it has.
+func (f *folder) replaceState(loaded *state) (err error) {
+	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), vanishings{since: map[names.Path]time.Time{}}
+	defer f.news.Ring() // the streams end, because their devices believe that this one knows other stamps
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.state, f.heard, f.settled = cmp.Or(loaded, newState()), false, false
+	if loaded == nil && len(f.members.changes) > 1 {
+		f.record.Joining = true
+		return f.saveRecord()
+	}
+	return nil
+}
+
+func (f *folder) isJoining() (joining bool) {
+	f.withLock(func() { joining = f.record.Joining })
+	return joining
+}
+
+// checkClock begins a new run if the clock has jumped since the last call.
+func (f *folder) checkClock() {
+	now := time.Now()
+	if (now.Round(0).Sub(f.looked.Round(0)) - now.Sub(f.looked)).Abs() > jumpMin {
+		f.withLock(func() { f.state.Run = drawRun() })
+	}
+	f.looked = now
+}
+
+// learnNews merges the news that have arrived. It reports whether another device has ever answered, or there is none.
+func (f *folder) learnNews() (heard bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, d := range f.inbox {
+		if d.state == f.state {
+			f.state.Learn(d.news)
+			f.heard, f.settled, f.toldLate = true, false, true
+		}
+		close(d.merged)
+	}
+	if len(f.inbox) > 0 || f.retry && f.missing > 0 {
+		f.applyAt, f.pause = time.Now(), 0
+	}
+	f.inbox, f.retry = nil, false
+	return f.heard || len(f.devices) == 0
+}
+
+// tidyUp lets old versions and the versions of deletions expire.
+func (f *folder) tidyUp(root *os.Root) {
+	ran := time.Since(f.tidied)
+	if ran < min(tidyEvery, f.syncer.KeepOld) && !f.old.Clock.IsZero() {
+		return
+	}
+	f.tidied = time.Now()
+	if err := placing.ExpireOld(&f.old, root, time.Now(), ran, f.syncer.KeepOld); err != nil {
+		f.syncer.Log.Warn("deleting old versions failed", "dir", f.dir, "err", err)
+	}
+	f.withLock(func() {
+		f.state.ForgetDeletions(time.Now().Add(-deletionsFor).UnixNano())
+		f.record.OldVersions = cloneOld(f.old)
+		f.saveRecord()
+	})
+}
+
+// putHere records what is on the disk at p.
+func (f *folder) putHere(p names.Path, now localFile) {
+	f.withLock(func() { f.state.putHere(p, now) })
+}
+
+func (f *folder) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
+	return disk.NewRules(root, f.system, f.exclude, problem)
+}
+
+// signal is a node.Bell that is safe for concurrent use.
+type signal struct {
+	mu   sync.Mutex
+	bell node.Bell
+}
+
+func (s *signal) Ring() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bell.Ring()
+}
+
+func (s *signal) Next() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.bell.Next()
+}

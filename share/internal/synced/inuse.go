@@ -1,0 +1,83 @@
+package synced
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// neverSynced are the patterns of files that only make sense on one device: locks and temporary files of programs, and what
+// file managers and other sync programs write.
+var neverSynced = []string{
+	".p2pshare-*", disk.PartialPrefix + "*" + disk.PartialSuffix,
+	"~$*", "~*.tmp", ".~lock.*#", ".*.sw[a-p]", ".#*", ".goutputstream-*", "**/.git/**/*.lock",
+	".DS_Store", "Icon\r", "Thumbs.db", "desktop.ini", ".Trash-*", ".Trashes", ".Spotlight-V100", ".fseventsd",
+	"/$RECYCLE.BIN", "/System Volume Information", "/lost+found", "@eaDir",
+	".stfolder", ".stversions", ".syncthing.*.tmp", ".dropbox", ".dropbox.cache",
+}
+
+func parsePatterns(texts []string) (list []disk.Pattern, err error) {
+	for _, text := range texts {
+		p, err := disk.ParsePattern(text)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, p)
+	}
+	return list, nil
+}
+
+// errInUse is the problem of a file that is neither sent nor replaced for now.
+var errInUse = report.WithKey(errors.New("a program is using it"), "entry.in_use", nil)
+
+// isDatabasePart reports whether a file is the log of an SQLite database beside it. Without the database of the same moment, it
+// would damage the one on another device.
+func isDatabasePart(root *os.Root, local string) bool {
+	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
+		if database, ok := strings.CutSuffix(local, suffix); ok {
+			return isDatabase(root, database)
+		}
+	}
+	return false
+}
+
+func isDatabase(root *os.Root, local string) bool {
+	const header = "SQLite format 3\x00"
+	f, _, err := openFile(root, local)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	start, _ := io.ReadAll(io.LimitReader(f, int64(len(header)))) // after an error the file counts as new, and waits
+	return len(start) == 0 || string(start) == header
+}
+
+// isOpenDatabase reports whether a file is an SQLite database that is incomplete without its log. In some modes an empty
+// journal stays for ever.
+func isOpenDatabase(root *os.Root, local string) bool {
+	_, noLog := root.Lstat(local + "-wal")
+	journal, noJournal := root.Lstat(local + "-journal")
+	return (noLog == nil || noJournal == nil && journal.Size() > 0) && isDatabase(root, local)
+}
+
+// isOpenDocument reports whether an office program has a lock file beside a document. It would overwrite a new version at the
+// next save. Word replaces up to two characters of a long name by its prefix.
+func isOpenDocument(root *os.Root, local string) bool {
+	dir, name := path.Split(local)
+	runes := []rune(name)
+	for _, lock := range []string{".~lock." + name + "#", "~$" + name, "~$" + string(runes[1:]), "~$" + string(runes[min(2, len(runes)):])} {
+		if _, err := root.Lstat(dir + lock); err == nil {
+			return true
+		}
+	}
+	return false
+}
+
+func openFile(root *os.Root, local string) (*os.File, os.FileInfo, error) {
+	return disk.OpenShared(func(flag int) (*os.File, error) { return root.OpenFile(local, flag, 0) })
+}

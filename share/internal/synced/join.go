@@ -1,0 +1,306 @@
+package synced
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	// joinTries is how often a new device asks to be added. Its code stays valid for it.
+	joinTries = 3
+	// leaveMax is how long a device that stops tries to tell the others.
+	leaveMax = 3 * time.Second
+)
+
+func refuse(key, format string, args ...any) error {
+	return report.WithKey(fmt.Errorf(format+": %w", append(args, report.ErrRefused)...), key, nil)
+}
+
+// CheckApart returns ErrRefused if dir is a synced folder, contains one, or is in one.
+func (s *Syncer) CheckApart(dir string) error {
+	if f := s.findFolder(func(f *folder) bool { return disk.IsWithin(dir, f.dir) || disk.IsWithin(f.dir, dir) }); f != nil {
+		return refuse("sync.nested", "%s and %s, which is synced already, can't contain each other", names.Escape(dir), names.Escape(f.dir))
+	}
+	return nil
+}
+
+// CheckNew returns an error unless dir can become a synced folder with these patterns. It need not exist.
+func (s *Syncer) CheckNew(dir string, exclude []string) error {
+	if !filepath.IsAbs(dir) {
+		return refuse("relative_path", "%s: not an absolute path", names.Escape(dir))
+	}
+	for f, err := range s.Catalog.Followed() {
+		if err != nil {
+			return err
+		}
+		if disk.IsWithin(dir, f.Dir) || disk.IsWithin(f.Dir, dir) {
+			return refuse("sync.nested", "%s and %s, which is followed, can't contain each other", names.Escape(dir), names.Escape(f.Dir))
+		}
+	}
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return refuse("sync.not_a_folder", "%s is a file, and only folders can be synced", names.Escape(dir))
+	}
+	existing := dir
+	for disk.IsGone(existing) && existing != filepath.Dir(existing) {
+		existing = filepath.Dir(existing)
+	}
+	if inside, err := disk.InsideHome(existing, s.Home.SameFile); err == nil && inside {
+		return refuse("data_directory", "%s is in a p2pshare data directory, which can't be synced", names.Escape(dir))
+	}
+	if _, err := parsePatterns(exclude); err != nil {
+		return refuse("sync.bad_pattern", "exclude %v", err)
+	}
+	return errors.Join(s.CheckApart(dir), s.Mounts.Check(dir))
+}
+
+// Begin makes the directory dir a synced folder with this device alone. It does nothing if dir is synced already.
+func (s *Syncer) Begin(dir string, exclude []string) error {
+	s.editing.Lock()
+	defer s.editing.Unlock()
+	if f, err := s.findByDir(dir); err == nil {
+		return f.checkSamePatterns(exclude)
+	}
+	if err := s.CheckNew(dir, exclude); err != nil {
+		return err
+	}
+	if _, err := os.Stat(dir); err != nil {
+		return err
+	}
+	name, err := names.ParseName(filepath.Base(dir))
+	if err != nil {
+		name = "sync" // the root of a disk has no name
+	}
+	first, id, err := signChange(s.Node.Key(), memberChange{Add: s.Node.ID(), Name: s.name})
+	if err != nil {
+		return err
+	}
+	return s.createFolder(id, record{Dir: dir, Name: name, Exclude: exclude, Members: []node.Envelope{first}})
+}
+
+func (f *folder) checkSamePatterns(exclude []string) error {
+	if len(exclude) > 0 && !slices.Equal(exclude, f.describeFolder().Exclude) {
+		return refuse("sync.other_patterns", "%s is synced already, with other excluded files: stop syncing it and join again, or use a file %s", names.Escape(f.dir), disk.IgnoreFile)
+	}
+	return nil
+}
+
+func (s *Syncer) createFolder(id string, r record) error {
+	r.AlsoSyncedBy = findOtherProgram(r.Dir)
+	f, err := s.newFolder(id, r)
+	if err == nil {
+		err = os.MkdirAll(s.Dir, 0o700)
+	}
+	if err == nil {
+		err = f.saveRecord()
+	}
+	if err == nil {
+		s.addFolder(f)
+	}
+	return err
+}
+
+// Invite makes a code with which one more device can join the folder at dir.
+func (s *Syncer) Invite(dir string, life time.Duration) error {
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return err
+	}
+	switch now := f.describeFolder(); {
+	case now.Err == errRemovedHere:
+		return now.Err
+	case len(now.Devices)+1 >= devicesMax:
+		return refuse("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), devicesMax)
+	default:
+		_, err = s.Offers.Make(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, nil, true)
+	}
+	s.changed.Ring()
+	return err
+}
+
+// Join accepts an invitation whose code this peer has proved, and returns the path of the folder. If dir is empty, it is a new
+// directory in parent. A device that has the folder already, because it was removed, keeps its path.
+func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string) (_ string, err error) {
+	s.editing.Lock()
+	defer s.editing.Unlock()
+	known := members{folder: o.Sync.ID}
+	f := s.findFolder(func(f *folder) bool { return f.id == o.Sync.ID })
+	switch {
+	case f != nil && dir != "" && dir != f.dir:
+		return "", refuse("sync.twice", "this device syncs that folder already, as %s", names.Escape(f.dir))
+	case f != nil:
+		dir, known, err = f.dir, f.getMembers(), f.checkSamePatterns(exclude)
+	case dir == "":
+		name, _ := disk.SystemOf("windows").Name(o.Sync.Name)
+		if dir = filepath.Join(parent, download.Unhidden(name)); !disk.IsGone(dir) {
+			dir = download.FreeBeside(dir) // the user has not asked to send the files that are there
+		}
+		fallthrough
+	default:
+		err = s.CheckNew(dir, exclude)
+	}
+	if err != nil {
+		return "", err
+	}
+	if f == nil && disk.IsGone(dir) {
+		if err := os.MkdirAll(dir, 0o777); err != nil {
+			return "", err
+		}
+		defer func() {
+			if err != nil {
+				os.Remove(dir)
+			}
+		}()
+	}
+	for range retry.Attempts(ctx, retry.Plan{Min: time.Second, Tries: joinTries}) {
+		if known, err = s.askToJoin(ctx, o, known); err == nil || errors.Is(err, report.ErrRefused) {
+			break
+		}
+	}
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return "", err
+	}
+	if f != nil {
+		f.noticeDevice(o.From, "")
+		return dir, f.rejoinFolder(o.From, known)
+	}
+	return dir, s.createFolder(known.folder, record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.listEnvelopes(), Joining: true})
+}
+
+// askToJoin returns the members, to which the device that has invited this one has added it.
+func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (members, error) {
+	c, closeConn, err := s.dialDevice(ctx, peer.AddrInfo{ID: o.From})
+	if err != nil {
+		return known, fmt.Errorf("the other device can't be reached: %w", errors.Join(report.ErrUnreachable, err))
+	}
+	defer closeConn()
+	var answer message
+	if err = c.writeMessage(summary{Op: opHello, Folder: o.Sync.ID, Offer: o.ID, Name: s.name}, known, index.News{}); err == nil {
+		answer, err = c.readMessage(0)
+	}
+	if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) {
+		return known, refuse("code.used", "the code is no longer valid")
+	}
+	if err != nil {
+		return known, err
+	}
+	more, err := known.addChanges(answer.members...)
+	if err != nil || !more.has(s.Node.ID()) || !more.has(o.From) {
+		return known, &report.CorruptError{Peer: o.From, Reason: "it has not added this device to the folder"}
+	}
+	return more, nil
+}
+
+// rejoinFolder continues with a folder from which this device was removed.
+func (f *folder) rejoinFolder(inviter peer.ID, m members) error {
+	if err := f.admitChanges(inviter, m.listEnvelopes()); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, d := range f.devices {
+		d.refusal = nil
+		d.appeared.Ring()
+	}
+	return nil
+}
+
+// Remove removes the device with this name or peer ID from the folder at dir, and returns it. It also ends the open invitations,
+// whose codes the device may know.
+func (s *Syncer) Remove(ctx context.Context, dir, which string) (report.SyncedDevice, error) {
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return report.SyncedDevice{}, err
+	}
+	var found []report.SyncedDevice
+	var all []string
+	for _, d := range f.describeFolder().Devices {
+		if all = append(all, fmt.Sprintf("%s (%s)", d.Name, d.Peer)); strings.EqualFold(d.Name, which) || d.Peer.String() == which {
+			found = append(found, d)
+		}
+	}
+	switch listed := cmp.Or(strings.Join(all, ", "), "none"); {
+	case len(found) == 0:
+		return report.SyncedDevice{}, fmt.Errorf("%s has no device \"%s\"; it has %s: %w", names.Escape(dir), names.EscapeCut(which, names.WhatShownMax), listed, report.ErrNotFound)
+	case len(found) > 1:
+		return report.SyncedDevice{}, names.BadWho(fmt.Errorf("%d devices are called \"%s\": name one by its ID: %s", len(found), found[0].Name, listed))
+	}
+	f.endInvitations(ctx)
+	return found[0], f.signAndAdd(f.getMembers().describeRemoval(found[0].Peer))
+}
+
+func (f *folder) endInvitations(ctx context.Context) {
+	for _, o := range f.syncer.Offers.Invitations(f.id) {
+		f.syncer.Offers.End(ctx, o.ID) // ignore the error: it may have ended already
+	}
+}
+
+// Stop stops syncing the folder at dir. Its files and old versions stay. The devices that can be reached now learn that this one has
+// left, and tell the others.
+func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
+	s.editing.Lock()
+	defer s.editing.Unlock()
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return report.Synced{}, err
+	}
+	last := f.describeFolder()
+	f.mu.Lock()
+	err = os.Remove(filepath.Join(s.Dir, f.id+recordSuffix))
+	f.stopped = err == nil
+	f.mu.Unlock()
+	if err != nil {
+		return last, err
+	}
+	s.mu.Lock()
+	s.folders = slices.DeleteFunc(s.folders, func(other *folder) bool { return other == f })
+	end := f.end
+	s.mu.Unlock()
+	if end != nil {
+		end()
+	}
+	f.endInvitations(ctx)
+	f.announceLeaving(ctx)
+	s.changed.Ring()
+	os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // ignore the errors: the files may be missing, and do no harm
+	os.Remove(f.makeAbsolute(journalInFolder))
+	os.Remove(f.makeAbsolute(disk.OldDir))
+	key, err := s.Catalog.OpenSynced(dir, s.Node.ID())
+	if err != nil {
+		return last, err
+	}
+	return last, s.Catalog.Remove(key)
+}
+
+func (f *folder) announceLeaving(ctx context.Context) {
+	if f.signAndAdd(f.getMembers().describeRemoval(f.syncer.Node.ID())) != nil {
+		return // it was removed already
+	}
+	ctx, cancel := patience.WithTimeout(ctx, leaveMax)
+	defer cancel()
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for p, d := range f.devices {
+		addr := d.describeAddrs(p)
+		telling.Go(func() { f.openConn(ctx, addr) }) // the device takes the change, and then refuses this one
+	}
+}

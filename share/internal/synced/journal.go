@@ -1,0 +1,272 @@
+package synced
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"io"
+	"iter"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// A journal stores the state of a folder. There is one in the data directory and one in the folder itself. If they differ, the
+// one in the folder is right, because it is as old as the files beside it. So a device whose folder or data directory was restored
+// from a backup is only a device that was offline. The other journal is used if the folder has none, for example because its
+// disk is missing. Then all files have vanished, and the user is asked.
+//
+// A journal has one journalLine per line: a head, and then the changes, which are only appended. Changes count if a commit
+// follows them, so a crash never leaves a part of another device's news. Before it has many outdated lines, a journal is written
+// again with another ID.
+type journal struct {
+	name    string      // path in its root
+	mark    journalMark // as this process has last seen the file
+	current bool        // the file has the state as it was last saved, so that changes can be appended
+	lines   int
+	stamps  index.News // the stamps that the file has
+	failed  time.Time  // when the file could not be written
+}
+
+// journalMark identifies a state of a journal. It is zero if there is none for this folder.
+type journalMark struct {
+	id   string
+	size int64
+}
+
+type journalLine struct {
+	Journal string `json:"journal,omitempty"` // in the head: a random ID
+	Folder  string `json:"folder,omitempty"`  // in the head
+
+	Path    names.Path    `json:"path,omitempty"`
+	Version index.Version `json:"version,omitzero"`
+	Here    localFile     `json:"here,omitzero"`
+
+	Known  []index.Stamp `json:"known,omitempty"`
+	Forgot []index.Stamp `json:"forgot,omitempty"`
+	Commit bool          `json:"commit,omitempty"`
+}
+
+var journalInFolder = path.Join(disk.OldDir, ".sync")
+
+const (
+	// outdatedMax is the number of outdated lines that a journal may have in addition to one for each path.
+	outdatedMax = 2000
+	// journalRest is how long a journal is left alone after an error, if the other one works.
+	journalRest = time.Minute
+)
+
+// readMark returns the present state of the file.
+func (j *journal) readMark(root *os.Root, folder string) journalMark {
+	f, info, err := openFile(root, j.name)
+	if err != nil {
+		return journalMark{}
+	}
+	defer f.Close()
+	var head journalLine
+	if json.NewDecoder(io.LimitReader(f, 1<<10)).Decode(&head) != nil || head.Folder != folder {
+		return journalMark{}
+	}
+	return journalMark{head.Journal, info.Size()}
+}
+
+// loadState returns the state after the last commit, or nil if the journal is missing or damaged.
+func (j *journal) loadState(root *os.Root, folder string) *state {
+	j.mark, j.current, j.lines = j.readMark(root, folder), false, 0
+	f, _, err := openFile(root, j.name)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	s, in := newState(), wire.NewLineReader(f)
+	var uncommitted []journalLine
+	for j.mark.id != "" {
+		text, err := wire.ReadLine(in)
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			j.current, j.stamps = err == io.EOF && uncommitted == nil, s.copyStamps()
+			s.unsaved = map[names.Path]bool{}
+			return s
+		}
+		var l journalLine
+		if err != nil || json.Unmarshal(text, &l) != nil || l.Path != "" && !isValidRecord(l) {
+			break
+		}
+		if j.lines++; !l.Commit {
+			uncommitted = append(uncommitted, l)
+			continue
+		}
+		s.applyLines(uncommitted)
+		uncommitted = nil
+	}
+	return nil
+}
+
+// isValidRecord checks a line, because anybody may have written the journal on a removable disk.
+func isValidRecord(l journalLine) bool {
+	_, badName := names.ParseName(l.Here.Name)
+	return isValidPath(l.Path) && (l.Version == index.Version{} || isValidEntry(l.Path, l.Version)) &&
+		(l.Here.Name == "" || badName == nil && !disk.HasPartialName(l.Here.Name))
+}
+
+func (s *state) applyLines(lines []journalLine) {
+	for _, l := range lines {
+		s.Known.Add(l.Known...)
+		s.Forgot.Add(l.Forgot...)
+		if l.Path != "" {
+			s.Put(l.Path, l.Version)
+			s.putHere(l.Path, l.Here)
+		}
+	}
+}
+
+func (s *state) copyStamps() index.News {
+	return index.News{Known: maps.Clone(s.Known), Forgot: maps.Clone(s.Forgot)}
+}
+
+// listAllPaths yields each path that has a record.
+func (s *state) listAllPaths(yield func(names.Path) bool) {
+	for p := range s.All() {
+		if !yield(p) {
+			return
+		}
+	}
+	for p := range s.here {
+		if s.Get(p) == (index.Version{}) && !yield(p) {
+			return
+		}
+	}
+}
+
+// storeState brings the journal up to date, and waits until it is on the disk.
+func (j *journal) storeState(root *os.Root, folder string, s *state) error {
+	if !j.current || j.lines > 2*s.Len()+outdatedMax && time.Since(j.failed) > journalRest {
+		err := j.rewriteFile(root, folder, s)
+		if err == nil {
+			return nil
+		}
+		if j.failed = time.Now(); !j.current {
+			return err
+		}
+	}
+	if len(s.unsaved) == 0 && j.stamps.Known.Covers(s.Known) {
+		return nil
+	}
+	f, err := root.OpenFile(j.name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err = f.Seek(j.mark.size, io.SeekStart); err == nil {
+		err = j.appendCommit(f, s, maps.Keys(s.unsaved))
+	}
+	if err != nil && f.Truncate(j.mark.size) != nil {
+		j.current = false
+	}
+	return err
+}
+
+// rewriteFile writes the whole state to a new file, which then replaces the journal.
+func (j *journal) rewriteFile(root *os.Root, folder string, s *state) error {
+	next, temp := journal{name: j.name, mark: journalMark{id: rand.Text()}, current: true}, j.name+".new"
+	if err := root.MkdirAll(path.Dir(j.name), 0o700); err != nil {
+		return err
+	}
+	f, err := root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer root.Remove(temp) // after an error
+	if err = wire.WriteLine(f, journalLine{Journal: next.mark.id, Folder: folder}); err == nil {
+		err = next.appendCommit(f, s, s.listAllPaths)
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = osfile.RenameIn(root, temp, j.name)
+	}
+	if err != nil {
+		return err
+	}
+	*j = next
+	return disk.SyncRoot(root, path.Dir(j.name))
+}
+
+// appendCommit writes the records of these paths, the new stamps and a commit.
+func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path]) (err error) {
+	out, lines := bufio.NewWriterSize(f, 64<<10), 0
+	write := func(l journalLine) {
+		lines++
+		err = cmp.Or(err, wire.WriteLine(out, l))
+	}
+	for p := range paths {
+		if write(journalLine{Path: p, Version: s.Get(p), Here: s.here[p]}); err != nil {
+			return err
+		}
+	}
+	for stamps := range slices.Chunk(s.Known.Beyond(j.stamps.Known), stampsPerLine) {
+		write(journalLine{Known: stamps})
+	}
+	for stamps := range slices.Chunk(s.Forgot.Beyond(j.stamps.Forgot), stampsPerLine) {
+		write(journalLine{Forgot: stamps})
+	}
+	write(journalLine{Commit: true})
+	if err := cmp.Or(err, out.Flush(), disk.SyncOpen(f)); err != nil {
+		return err
+	}
+	size, err := f.Seek(0, io.SeekCurrent)
+	if err == nil {
+		j.mark.size, j.lines, j.stamps = size, j.lines+lines, s.copyStamps()
+	}
+	return err
+}
+
+// saveState writes the changes to both journals. It returns an error only if both fail. A journal that falls behind the other
+// one is removed, because it would look like a restored backup.
+func (f *folder) saveState(root *os.Root) error {
+	journals, roots := [...]*journal{&f.inFolder, &f.inHome}, [...]*os.Root{root, f.home}
+	var errs [2]error
+	for i, j := range journals {
+		if errs[i] = errBusy; j.current || time.Since(j.failed) > journalRest || !journals[1-i].current {
+			errs[i] = j.storeState(roots[i], f.id, f.state)
+		}
+	}
+	if errs[0] != nil && errs[1] != nil {
+		return disk.NoSpace(errs[1])
+	}
+	for i, j := range journals {
+		if errs[i] != nil {
+			roots[i].Remove(j.name) // ignore the error: the mark makes this process ignore the file
+			j.mark, j.current = j.readMark(roots[i], f.id), false
+		}
+	}
+	f.state.unsaved = map[names.Path]bool{}
+	return nil
+}
+
+// loadJournals loads the state at the start, and when the folder has another journal than the one that this process has left
+// there. root is nil if the folder can't be opened.
+func (f *folder) loadJournals(root *os.Root) error {
+	if f.inHome.current && f.inHome.readMark(f.home, f.id) != f.inHome.mark {
+		f.inHome.current = false
+	}
+	var loaded *state
+	if root != nil && f.inFolder.readMark(root, f.id) != f.inFolder.mark {
+		loaded, f.inHome.current = f.inFolder.loadState(root, f.id), false
+		f.rescan["."] = false
+	}
+	if loaded == nil && f.state != nil {
+		return nil
+	}
+	if loaded == nil {
+		loaded = f.inHome.loadState(f.home, f.id)
+	}
+	return f.replaceState(loaded)
+}

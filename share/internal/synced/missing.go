@@ -1,0 +1,136 @@
+package synced
+
+import (
+	"context"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// The index may want content that is in no folder any more. Its only device was killed while it renamed the file, or its user
+// has edited it again before a conflict copy was saved, or the device was removed.
+
+// recoverMissing looks for the contents that were not downloaded among the old versions, and gives up those that no device has.
+// It reports whether the index must be applied again.
+func (u *update) recoverMissing(ctx context.Context) bool {
+	missing := map[content.ID]int64{} // with their sizes
+	for t := range u.paths {
+		if t.Identity == (disk.Identity{}) {
+			missing[t.Entry.ID] = t.Entry.Size
+		}
+	}
+	if u.searchOldVersions(ctx, missing) {
+		return true
+	}
+	lost := slices.Collect(maps.Keys(missing))
+	if lost = u.findLost(ctx, lost[:min(len(lost), askedMax)]); len(lost) == 0 {
+		return false
+	}
+	u.withLock(func() {
+		for t, p := range u.paths {
+			if slices.Contains(lost, t.Entry.ID) {
+				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", t.Entry.ID)
+				v, here := u.describeDeletion(t.Entry.ID), u.state.here[p]
+				if index.IsFile(here.ID) {
+					v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(t.Attrs.Mode, here.Executable)
+				}
+				u.state.Enter(p, v)
+			}
+		}
+		u.toldLate = true
+	})
+	return true
+}
+
+// searchOldVersions reports whether it has found one of these contents, and makes it a source. It looks for each only once.
+func (u *update) searchOldVersions(ctx context.Context, missing map[content.ID]int64) bool {
+	sizes, searched := map[int64]bool{}, map[content.ID]bool{}
+	for id, size := range missing {
+		if searched[id] = true; !u.searched[id] {
+			sizes[size] = true
+		}
+	}
+	var found []catalog.HashedFile
+	fs.WalkDir(u.Root.FS(), disk.OldDir, func(local string, d fs.DirEntry, err error) error { // what can't be read is not found
+		if len(sizes) == 0 || ctx.Err() != nil {
+			return fs.SkipAll
+		}
+		if err != nil || !d.Type().IsRegular() || path.Dir(local) == disk.OldDir {
+			return nil
+		}
+		if info, err := d.Info(); err == nil && sizes[info.Size()] {
+			if file, err := u.hashFile(ctx, u.Root, local, report.NewMeter(nil, report.PhaseHashing)); err == nil && searched[file.Record.ID] {
+				found = append(found, file)
+			}
+		}
+		return nil
+	})
+	u.withLock(func() {
+		maps.DeleteFunc(u.inOld, func(id content.ID, _ bool) bool { return !searched[id] })
+		for _, file := range found {
+			u.inOld[file.Record.ID] = true
+		}
+	})
+	if u.shareFiles(ctx, found) != nil {
+		return false // the next update searches again
+	}
+	u.searched = searched
+	return len(found) > 0
+}
+
+// findLost returns those of the contents that no device has. It returns none unless all devices are online, have looked at their
+// disks, and know exactly what this one knows.
+func (u *update) findLost(ctx context.Context, ids []content.ID) []content.ID {
+	var before members
+	var had []content.ID
+	u.withLock(func() { before, had = u.members, u.selectPresent(ids) })
+	online := u.listOnline()
+	if len(had) == len(ids) || len(online) != len(before.byPeer)-1 {
+		return nil
+	}
+	for _, p := range online {
+		answer, err := u.askForContents(ctx, p, ids)
+		if err != nil || !maps.Equal(answer.news.Known, u.state.Known) {
+			return nil
+		}
+		had = append(had, answer.IDs...)
+	}
+	if len(u.getMembers().changes) != len(before.changes) {
+		return nil
+	}
+	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) })
+}
+
+// selectPresent returns those of the contents that this device has. The caller holds mu.
+func (f *folder) selectPresent(ids []content.ID) []content.ID {
+	if len(ids) == 0 {
+		return nil
+	}
+	present := map[content.ID]bool{}
+	for _, id := range ids {
+		present[id] = f.inOld[id]
+	}
+	for _, file := range f.state.here {
+		if _, asked := present[file.ID]; asked {
+			present[file.ID] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(ids), func(id content.ID) bool { return !present[id] })
+}
+
+func (f *folder) askForContents(ctx context.Context, p peer.AddrInfo, ids []content.ID) (message, error) {
+	c, closeConn, err := f.openConn(ctx, p)
+	if err != nil {
+		return message{}, err
+	}
+	defer closeConn()
+	return f.askDevice(c, summary{Op: opHas, IDs: ids}, index.News{}, 0)
+}

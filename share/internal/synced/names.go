@@ -1,0 +1,58 @@
+package synced
+
+import (
+	"path"
+
+	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Names that this disk does not allow, or does not distinguish, are changed here, and keep their spelling in the index.
+
+// nameKey is the same for two names in a directory if this disk can't have both.
+func (u *update) nameKey(dir names.Path, name string) string {
+	if u.system.FoldCase {
+		return string(dir) + "/" + names.Caseless(name)
+	}
+	return string(dir) + "/" + names.NFC(name)
+}
+
+func (u *update) listTakenNames(wanted []names.Path) {
+	dirs := map[names.Path]bool{}
+	for _, p := range wanted {
+		if u.state.here[p] == (localFile{}) && (u.system.FoldCase || len(u.state.renamed) > 0) {
+			dirs[index.Parent(p)] = true
+		}
+	}
+	if u.taken = map[string]names.Path{}; len(dirs) == 0 {
+		return
+	}
+	for p := range u.state.here {
+		if dir := index.Parent(p); dirs[dir] {
+			u.taken[u.nameKey(dir, u.state.findLocalName(p))] = p
+		}
+	}
+}
+
+// reserveName chooses the name of a new entry on this disk. If it differs from that in the index, it is recorded before the entry
+// is saved, so that the entry never looks like a new one. The result is false if the name will be free soon.
+func (u *update) reserveName(p names.Path) bool {
+	if u.state.here[p] != (localFile{}) {
+		return true
+	}
+	dir := index.Parent(p)
+	allowed, _ := u.system.Name(names.Name(path.Base(string(p))))
+	for number := 1; ; number++ {
+		name := download.NumberName(allowed, number)
+		other, taken := u.taken[u.nameKey(dir, name)]
+		if taken && u.state.Get(other).ID.IsZero() {
+			return false
+		}
+		if owner := joinPath(dir, name); !taken && (owner == p || u.state.Get(owner).ID.IsZero()) {
+			u.taken[u.nameKey(dir, name)] = p
+			u.putHere(p, localFile{Name: nameIfOther(p, name)})
+			return true
+		}
+	}
+}

@@ -1,0 +1,239 @@
+package synced
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	dialMax = 30 * time.Second // includes the search in the DHTs and a hole punch
+	// redialMin and redialMax are the shortest and the longest pause between two dials of a device that is offline. A device that
+	// comes online dials the others itself.
+	redialMin = time.Second
+	redialMax = 5 * time.Minute
+)
+
+// device is another member of the folder. Its fields are guarded by folder.mu.
+type device struct {
+	contact
+	appeared signal // rings when the device was heard from, so that a dial may succeed now
+
+	online  bool
+	tried   bool  // a dial has ended since this peer was started
+	refusal error // one of refusals, or errMalformed; nil: none
+	known   index.Known
+	behind  bool
+	conn    string // ID of the connection of the stream
+}
+
+// keepPullingAll asks each member for news until ctx ends.
+func (f *folder) keepPullingAll(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	pulling := map[*device]context.CancelFunc{}
+	for {
+		changed := f.news.Next()
+		var devices map[peer.ID]*device
+		f.withLock(func() { devices = maps.Clone(f.devices) })
+		for d, stop := range pulling {
+			if !slices.Contains(slices.Collect(maps.Values(devices)), d) {
+				stop()
+				delete(pulling, d)
+			}
+		}
+		for p, d := range devices {
+			if pulling[d] == nil {
+				ctx, stop := context.WithCancel(ctx)
+				pulling[d] = stop
+				running.Go(func() { f.keepPulling(ctx, p, d) })
+			}
+		}
+		if node.Await(ctx, changed) != nil {
+			return
+		}
+	}
+}
+
+func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
+	n := f.syncer.Node
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, d.appeared.Next) {
+		err := f.pullFrom(ctx, p, d)
+		f.syncer.Log.Debug("a device of a synced folder is offline", "dir", f.dir, "peer", p, "err", err)
+		f.withLock(func() {
+			if d.online || errors.Is(err, errBusy) && attempt.Number < 10 {
+				attempt.Pause, attempt.Next = redialMin, redialMin
+			}
+			if d.online, d.tried = false, true; errors.Is(err, errUnknown) || errors.Is(err, errRemoved) || errors.Is(err, errMalformed) {
+				d.refusal = err
+			}
+		})
+		f.wakeUp()
+		f.syncer.changed.Ring()
+		if node.Await(ctx, time.After(redialMin/10)) == nil { // two devices must not wake each other without a pause
+			n.Refresh(ctx, p)
+		}
+	}
+}
+
+// pullFrom asks a device for news whenever it has some, until the stream breaks.
+func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
+	var addr peer.AddrInfo
+	f.withLock(func() { addr = d.describeAddrs(p) })
+	c, closeConn, err := f.openConn(ctx, addr)
+	if err != nil {
+		return err
+	}
+	defer closeConn()
+	var checking sync.WaitGroup
+	defer checking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	checking.Go(func() { f.checkConnection(ctx, p, d) })
+	var asked *state
+	for next := (message{summary: summary{News: true}}); ; {
+		var own index.News
+		var digest uint64
+		f.withLock(func() {
+			if asked == nil {
+				asked = f.state
+			}
+			if asked != nil && asked == f.state {
+				own, digest = index.News{Known: maps.Clone(asked.Known)}, asked.Digest
+			}
+		})
+		if own.Known == nil {
+			return errBusy // the state is not loaded, or was replaced
+		}
+		answer, err := f.askDevice(c, summary{Op: opPull, Digest: digest}, own, versionsMax)
+		if err == nil {
+			err = f.awaitMerge(ctx, c, f.deliverNews(d, c, answer, asked, next.News))
+		}
+		if err == nil {
+			next, err = c.readMessage(0)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// checkConnection closes dead connections to p as soon as one of the two devices may have moved to another network.
+func (f *folder) checkConnection(ctx context.Context, p peer.ID, d *device) {
+	for {
+		select {
+		case <-f.syncer.Node.Moved():
+		case <-d.appeared.Next():
+		case <-ctx.Done():
+			return
+		}
+		f.syncer.Node.EndDead(ctx, p)
+	}
+}
+
+// deliverNews passes an answer to the loop. It returns a channel that is closed when the loop has merged it, or nil if there is
+// nothing to merge. changed is false if the answer follows a heartbeat.
+func (f *folder) deliverNews(d *device, c *conn, answer message, asked *state, changed bool) (merged chan struct{}) {
+	defer f.syncer.changed.Ring()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.news.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
+	if answer.Complete || !asked.Known.Covers(answer.news.Known) {
+		merged = make(chan struct{})
+		f.inbox = append(f.inbox, delivery{answer.news, asked, merged})
+	} else if !changed {
+		return nil
+	}
+	f.heard, f.retry = f.heard || merged == nil && asked == f.state, true
+	f.wakeUp()
+	return merged
+}
+
+// awaitMerge keeps the stream alive while the loop is busy, or waits for the user.
+func (f *folder) awaitMerge(ctx context.Context, c *conn, merged chan struct{}) error {
+	for merged != nil {
+		select {
+		case <-merged:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(heartbeat):
+			if err := c.writeMessage(summary{Op: opWait}, f.getMembers(), index.News{}); err != nil {
+				f.withLock(func() { f.inbox = slices.DeleteFunc(f.inbox, func(d delivery) bool { return d.merged == merged }) })
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// openConn opens a stream to a member, and greets it. The caller must call closeConn.
+func (f *folder) openConn(ctx context.Context, p peer.AddrInfo) (c *conn, closeConn func(), err error) {
+	if c, closeConn, err = f.syncer.dialDevice(ctx, p); err != nil {
+		return nil, nil, err
+	}
+	answer, err := f.askDevice(c, summary{Op: opHello, Folder: f.id, Addrs: f.describeAddrs(p.ID)}, index.News{}, 0)
+	if err != nil {
+		closeConn()
+		return nil, nil, err
+	}
+	c.admitted = true
+	f.storeAddrs(p.ID, answer.Addrs)
+	return c, closeConn, nil
+}
+
+// dialDevice opens a stream that ends with ctx. The caller must call closeConn.
+func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo) (_ *conn, closeConn func(), err error) {
+	if s.Book.Blocked(p.ID, content.ID{}) {
+		return nil, nil, report.ErrBlocked
+	}
+	dial, cancel := patience.WithTimeout(ctx, dialMax)
+	defer cancel()
+	if err := s.Node.Connect(dial, p); err != nil {
+		return nil, nil, err
+	}
+	stream, err := s.Node.OpenContent(dial, p.ID, Protocol, node.OpenOptions{})
+	if err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { stream.Reset() })
+	return newConn(stream), func() {
+		stop()
+		stream.Reset()
+	}, nil
+}
+
+// askDevice sends a request, and returns the answer, which may have the given number of versions.
+func (f *folder) askDevice(c *conn, request summary, own index.News, versions int) (message, error) {
+	if err := c.writeMessage(request, f.getMembers(), own); err != nil {
+		return message{}, err
+	}
+	answer, err := c.readMessage(versions)
+	if err == nil {
+		err = f.admitChanges(c.Conn().RemotePeer(), answer.members)
+	}
+	return answer, err
+}
+
+// listOnline returns the devices that answer now.
+func (f *folder) listOnline() (online []peer.AddrInfo) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for p, d := range f.devices {
+		if d.online {
+			online = append(online, peer.AddrInfo{ID: p})
+		}
+	}
+	return online
+}

@@ -1,0 +1,137 @@
+package synced
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// If more than half of the files vanish, a disk may be missing, or the user may have made a mistake. The folder then sends and
+// applies nothing until the files are back, or the user has answered.
+
+// Answer is the user's decision about files that have vanished.
+type Answer string
+
+const (
+	Accept  Answer = "accept"  // delete them on all devices
+	Restore Answer = "restore" // get them back from the other devices
+)
+
+// question is the error of a folder that waits for an Answer.
+type question string
+
+func (q question) Error() string { return string(q) }
+
+// mostFor is how long the largest number of files is remembered, because files may vanish in several steps.
+const mostFor = time.Hour
+
+// vanishings remembers which files have vanished lately.
+type vanishings struct {
+	since  map[names.Path]time.Time // the deletions that are not entered yet
+	last   time.Time                // when the last of them was noticed
+	most   int64                    // the largest value of state.counted since mostAt
+	mostAt time.Time
+}
+
+// countsForQuestion reports whether it matters if this entry vanishes. Git replaces most of its files whenever it packs them.
+func countsForQuestion(p names.Path, f localFile) bool {
+	return index.IsFile(f.ID) && !index.IsInGitDir(p)
+}
+
+// isOlder reports whether a file was replaced by an older version, for example from a backup. The time alone proves nothing,
+// because that of all files on a FAT disk changes with the time zone.
+func isOlder(e *foundFile, was localFile) bool {
+	return index.IsFile(was.ID) && !e.info.IsDir() && e.info.ModTime().UnixNano() < was.Identity.Mtime && e.info.Size() != was.Identity.Size
+}
+
+// askIfMostVanished returns a question if more than half of the files have vanished or become older, unless the user has answered it.
+func (s *scan) askIfMostVanished() error {
+	lost, v := s.countLost(), &s.vanished
+	if s.state.counted >= v.most || time.Since(v.mostAt) > mostFor {
+		v.most, v.mostAt = s.state.counted, time.Now()
+	}
+	left := s.state.counted - lost
+	if lost == 0 || 2*left >= v.most {
+		return nil
+	}
+	switch s.getAnswer() {
+	case Accept:
+		v.most = left
+		for _, g := range s.gone {
+			v.since[g.path] = time.Time{} // due at once
+		}
+	case Restore:
+		s.joining, s.restore, v.most = true, true, left
+		for i := range s.gone {
+			s.gone[i].deleted = false
+		}
+	default:
+		text := fmt.Sprintf("%d of %s have vanished here, or were replaced by older ones", v.most-left, report.Count(int(v.most), "file"))
+		return report.WithKey(question(text), "sync.most_vanished", report.Values{"n": v.most - left, "of": v.most})
+	}
+	return nil
+}
+
+// countLost counts the files that have become older, or have vanished and were not moved within the folder.
+func (s *scan) countLost() (lost int64) {
+	type likeness struct{ size, mtime int64 }
+	arrived := map[likeness]int{}
+	for _, e := range s.found {
+		was, now := s.state.here[e.path], likeness{e.info.Size(), e.info.ModTime().UnixNano()}
+		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
+			arrived[now]++
+		}
+		if countsForQuestion(e.path, was) && isOlder(e, was) {
+			lost++
+		}
+	}
+	for _, g := range s.gone {
+		if was := (likeness{g.was.Identity.Size, g.was.Identity.Mtime}); arrived[was] > 0 {
+			arrived[was]--
+		} else if g.deleted && countsForQuestion(g.path, g.was) {
+			lost++
+		}
+	}
+	return lost
+}
+
+// startWaiting records when files have vanished, and forgets those that are back. It returns a function that reports whether a
+// deletion is due. That is so after the given delay, because programs remove a file for a moment while they save it. While more
+// files vanish, it waits longer, so that a slow removal of everything leads to the question before any of it spreads.
+func (v *vanishings) startWaiting(gone []goneFile, isBack func(names.Path) bool, delay time.Duration) (due func(names.Path) bool) {
+	now := time.Now()
+	maps.DeleteFunc(v.since, func(p names.Path, _ time.Time) bool { return isBack(p) })
+	for _, g := range gone {
+		if _, known := v.since[g.path]; !known && g.deleted {
+			v.since[g.path], v.last = now, now
+		}
+	}
+	return func(p names.Path) bool { return now.Sub(v.last) >= delay || now.Sub(v.since[p]) >= 6*delay }
+}
+
+func (f *folder) getAnswer() (a Answer) {
+	f.withLock(func() { a = f.answer })
+	return a
+}
+
+// openOrAsk opens the folder. If it is missing, it returns a question, or creates it again after the answer.
+func (f *folder) openOrAsk() (*os.Root, error) {
+	root, err := os.OpenRoot(f.dir)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return root, err
+	}
+	if f.getAnswer() == "" {
+		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing"), "sync.folder_vanished", nil)
+	}
+	if err := os.MkdirAll(f.dir, 0o777); err != nil {
+		return nil, err
+	}
+	return os.OpenRoot(f.dir)
+}

@@ -1,0 +1,186 @@
+package synced
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+)
+
+// serveStream answers the requests of one device about one folder. A stranger can't tell a folder that it may not have from one
+// that does not exist.
+func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
+	c := newConn(stream)
+	asked := node.Resting(ctx) // so that strangers can't take all slots
+	hello, err := c.readMessage(0)
+	if asked(); err != nil {
+		return err
+	}
+	err = errUnknown
+	if f := s.findFolder(func(f *folder) bool { return f.id == hello.Folder }); f != nil && hello.Op == opHello {
+		err = f.serveDevice(ctx, c, hello)
+	}
+	for text, refusal := range refusals {
+		if errors.Is(err, refusal) {
+			return c.writeMessage(summary{Error: text}, members{}, index.News{}) // after an error, the stream would be reset
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+func (f *folder) serveDevice(ctx context.Context, c *conn, request message) error {
+	p := c.Conn().RemotePeer()
+	if request.Offer != "" && len(request.Name) <= nameBytesMax && f.syncer.Offers.Redeem(request.Offer, f.id, p) {
+		if err := f.signAndAdd(memberChange{Add: p, Name: request.Name}); err != nil {
+			return err
+		}
+	}
+	var served *state
+	for {
+		if err := f.admitChanges(p, request.members); err != nil {
+			return err
+		}
+		c.admitted = true
+		changed := f.news.Next()
+		answer, news, err := f.answerRequest(c, request, &served)
+		if err == nil && request.Op != opWait {
+			err = c.writeMessage(answer, f.getMembers(), news)
+		}
+		if err == nil && request.Op == opPull {
+			err = announceNews(ctx, c, changed)
+		}
+		if err == nil {
+			request, err = c.readMessage(0)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// answerRequest returns the answer to a member. served is the state about which the stream has answered so far; the stream can't
+// continue with another one.
+func (f *folder) answerRequest(c *conn, request message, served **state) (answer summary, news index.News, err error) {
+	switch p := c.Conn().RemotePeer(); request.Op {
+	case opHello:
+		f.storeAddrs(p, request.Addrs)
+		f.noticeDevice(p, c.Conn().ID())
+		return summary{Addrs: f.describeAddrs(p)}, news, nil
+	case opWait:
+		return answer, news, nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if *served == nil {
+		*served = f.state
+	}
+	switch {
+	case f.state == nil || f.state != *served || request.Op == opHas && !f.settled:
+		return answer, news, errBusy
+	case request.Op == opPull:
+		answer.Behind = !f.settled || f.status.Missing > 0
+		f.toldLate = f.toldLate || answer.Behind
+		return answer, f.state.NewsFor(request.news.Known, request.Digest), nil
+	case request.Op == opHas && len(request.IDs) <= askedMax:
+		return summary{IDs: f.selectPresent(request.IDs)}, index.News{Known: maps.Clone(f.state.Known)}, nil
+	}
+	return answer, news, errMalformed
+}
+
+// announceNews waits for a change, and tells the device to ask again. Without a change, it sends a heartbeat.
+func announceNews(ctx context.Context, c *conn, changed <-chan struct{}) error {
+	var end summary
+	select {
+	case <-changed:
+		end.News = true
+	case <-time.After(heartbeat):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return c.writeMessage(end, members{}, index.News{})
+}
+
+// noticeDevice is called when a device was heard from, on the connection with this ID if it is not empty. Then a dial may succeed,
+// or the connection of this side's stream may be dead.
+func (f *folder) noticeDevice(p peer.ID, conn string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if d := f.devices[p]; d != nil && (!d.online || d.conn != conn) {
+		d.appeared.Ring()
+	}
+}
+
+func (f *folder) getMembers() (m members) {
+	f.withLock(func() { m = f.members })
+	return m
+}
+
+// admitChanges adds the changes of the members that p has sent, if p is a member before or after them. So a new device can prove
+// that it was added, and one that leaves can report that. It returns a refusal unless p is a member now.
+func (f *folder) admitChanges(p peer.ID, changes []node.Envelope) error {
+	if f.syncer.Book.Blocked(p, content.ID{}) {
+		return errUnknown
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(changes) > 0 {
+		more, err := f.members.addChanges(changes...)
+		if err == nil && len(more.changes) > len(f.members.changes) && (f.members.has(p) || more.has(p)) {
+			f.setMembers(more)
+			f.saveRecord()
+		}
+	}
+	switch {
+	case f.members.has(p):
+		return nil
+	case slices.ContainsFunc(f.members.changes, func(c memberChange) bool { return c.Add == p }):
+		return errRemoved
+	}
+	return errUnknown
+}
+
+// setMembers changes the set of devices. The caller holds mu.
+func (f *folder) setMembers(m members) {
+	f.members = m
+	maps.DeleteFunc(f.devices, func(p peer.ID, _ *device) bool { return !m.has(p) })
+	for p := range m.byPeer {
+		if f.devices[p] == nil && p != f.syncer.Node.ID() {
+			f.devices[p] = &device{contact: f.record.Contacts[p.String()]}
+		}
+	}
+	f.retry = true // the last device that might have a missing file may be gone
+	f.wakeUp()
+	f.news.Ring()
+	f.syncer.changed.Ring()
+	f.syncer.Publisher.Changed() // makes the server check again whether the running uploads are allowed
+}
+
+// signAndAdd makes a change of the members in the name of this device, and stores it.
+func (f *folder) signAndAdd(c memberChange) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if c.As = f.members.byPeer[f.syncer.Node.ID()].id; c.As == "" {
+		return errRemovedHere
+	}
+	e, _, err := signChange(f.syncer.Node.Key(), c)
+	if err != nil {
+		return err
+	}
+	more, err := f.members.addChanges(e)
+	if err != nil {
+		return err
+	}
+	f.setMembers(more)
+	return f.saveRecord()
+}

@@ -1,0 +1,128 @@
+package synced_test
+
+import (
+	"errors"
+	"os"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// The comments name the reports about other programs that a test covers.
+
+// syncthing#2300, #8065, #5660: one code for each device, no conflict copies with one person at work, and renames.
+func TestChangesReachAllDevices(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"plan.txt": "first", "photos/a.jpg": "a", "photos/2026/b.jpg": "b", "empty/": "", "run.sh": "true", "swap": "file"})
+	all := startFolder(t, files, "ann", "bob", "nas")
+	ann, bob, nas := all[0], all[1], all[2]
+	if s := nas.status(); s.Name != "notes" || s.Files != 10 || len(s.Devices) != 2 || s.Devices[0].Name != "ann" || s.Code != "" {
+		t.Errorf("status = %+v, want notes with 10 files, ann and bob, and no code", s)
+	}
+
+	before, err := os.Stat(ann.path("photos/a.jpg"))
+	must(t, err)
+	bob.write(tree{"plan.txt.tmp": "second"})
+	bob.rename("plan.txt.tmp", "plan.txt")
+	bob.rename("photos", "pictures")
+	bob.remove("1", "swap", "empty")
+	bob.write(tree{"swap/inside": "now a directory"})
+	must(t, os.Chmod(bob.path("run.sh"), 0o755))
+	files = with(filler, tree{"1": "", "plan.txt": "second", "pictures/a.jpg": "a", "pictures/2026/b.jpg": "b", "run.sh": "true", "swap/inside": "now a directory"})
+	awaitFiles(t, files, all...)
+	if after, err := os.Stat(ann.path("pictures/a.jpg")); err != nil || !os.SameFile(before, after) {
+		t.Errorf("the file in the renamed directory was written again (%v)", err)
+	}
+	if info, err := os.Stat(nas.path("run.sh")); runtime.GOOS != "windows" && (err != nil || info.Mode()&0o100 == 0) {
+		t.Errorf("run.sh has not become executable (%v)", err)
+	}
+	if old := ann.listOld(); !strings.Contains(old, "/plan.txt=first") || !strings.Contains(old, "/1=one") || strings.Contains(old, "photos") {
+		t.Errorf("old versions: %s; want the replaced and the deleted file, but nothing of the renamed directory", old)
+	}
+
+	// The third device gets everything from the second, while the first is offline.
+	nas.stop()
+	ann.remove("swap")
+	ann.write(tree{"plan.txt": "third", "swap": "a file again", "pictures/2026/c.jpg": "c"})
+	files = with(files, tree{"plan.txt": "third", "swap/inside": "", "swap": "a file again", "pictures/2026/c.jpg": "c"})
+	awaitFiles(t, files, ann, bob)
+	ann.stop()
+	nas.start()
+	awaitFiles(t, files, bob, nas)
+}
+
+// syncthing#2619, #3742, #1075, unison#664.
+func TestChangesWhileOfflineAreMerged(t *testing.T) {
+	t.Parallel()
+	all := startFolder(t, with(filler, tree{"plan.txt": "first", "edited": "first", "deleted": "first", "dir/a": "a", ".git/index": "first"}), "ann", "bob", "nas")
+	ann, bob := all[0], all[1]
+	bob.stop()
+	bob.write(tree{"plan.txt": "of bob", "edited": "by bob", "new": "of bob", "same": "both", "dir/b": "b", "clash/in": "directory", ".git/index": "staged"})
+	earlier := time.Now().Add(-time.Millisecond)
+	must(t, os.Chtimes(bob.path("new"), earlier, earlier.Add(time.Hour)))
+	ann.remove("edited", "deleted", "dir")
+	changes := tree{"plan.txt": "by ann, later", "new": "by ann", "same": "both", "clash": "file", ".git/index": "by ann, later"}
+	ann.write(changes)
+	must(t, errors.Join(os.Chtimes(ann.path("plan.txt"), earlier, earlier.Add(time.Hour)), os.Chtimes(ann.path(".git/index"), earlier, earlier.Add(time.Hour))))
+	awaitFiles(t, with(filler, changes), ann, all[2])
+	bob.start()
+	awaitFiles(t, with(filler, tree{"plan.txt": "by ann, later", "plan (bob *).txt": "of bob", "new": "of bob", "new (ann *)": "by ann", "same": "both",
+		"edited": "by bob", "dir/b": "b", "clash/in": "directory", "clash (ann *)": "file", ".git/index": "by ann, later"}), all...)
+	if s := ann.status(); s.Copies != 3 || len(s.CopyPaths) != 3 {
+		t.Errorf("status = %+v, want 3 conflict copies", s)
+	}
+	if old := bob.listOld(); !strings.Contains(old, ".git/index=staged") {
+		t.Errorf("old versions: %s; want the file of git that has lost", old)
+	}
+}
+
+// syncthing#3441: a device that has lost all records deletes what the others have deleted, and keeps it for ever.
+func TestJoiningMergesExistingFiles(t *testing.T) {
+	t.Parallel()
+	ann, nas := startPair(t, with(filler, tree{"deleted": "long ago", "replaced": "first", "differs": "of ann"}))
+	ann.remove("deleted")
+	ann.write(tree{"replaced": "second", ".p2pignore": "secret\n"})
+	files := with(filler, tree{"replaced": "second", "differs": "of ann", ".p2pignore": "secret\n"})
+	awaitFiles(t, files, ann, nas)
+
+	bob := newDevice(t, "bob", tree{"1": "one", "deleted": "long ago", "replaced": "first", "differs": "bob's", "own": "of bob", "secret": "key"})
+	long := time.Now().Add(-time.Hour)
+	must(t, os.Chtimes(bob.path("differs"), long, long))
+	if s := bob.join(ann, share.SyncOptions{}); s.Copies != 1 {
+		t.Errorf("JoinSync = %+v, want one conflict copy", s)
+	}
+	files = with(files, tree{"differs (bob *)": "bob's", "own": "of bob"})
+	awaitFiles(t, with(files, tree{"secret": "key"}), bob)
+	awaitFiles(t, files, ann, nas)
+	if old := bob.listOld(); !strings.Contains(old, "yours/deleted=long ago") || !strings.Contains(old, "yours/replaced=first") {
+		t.Errorf("old versions: %s; want the outdated files in yours", old)
+	}
+}
+
+func TestWrongUsesKeepTheCode(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", tree{"file": "text"})
+	ctx, code, peers := t.Context(), ann.invite(), []peer.AddrInfo{ann.AddrInfo()}
+	o := share.SyncOptions{Peers: peers, Parent: bob.dir}
+	if _, err := bob.Lib.ReceiveCode(ctx, code, share.ReceiveOptions{Peers: peers}); !errors.Is(err, share.ErrCodeSyncs) {
+		t.Errorf("ReceiveCode = %v, want ErrCodeSyncs", err)
+	}
+	for _, dir := range []string{bob.path("file"), bob.home + "/inside", "relative"} {
+		if _, err := bob.Lib.JoinSync(ctx, code, dir, o); !errors.Is(err, share.ErrRefused) {
+			t.Errorf("JoinSync into %s = %v, want ErrRefused", dir, err)
+		}
+	}
+	if _, err := ann.Lib.Sync(ctx, ann.path("sub"), share.SyncOptions{}); !errors.Is(err, share.ErrRefused) || len(ann.Lib.Offers()) > 0 {
+		t.Errorf("Sync of a directory in the folder = %v, want ErrRefused; offers: %v", err, ann.Lib.Offers())
+	}
+	if s, err := bob.Lib.JoinSync(ctx, code, "", o); err != nil || s.Dir != bob.path("notes") || s.Files != 5 {
+		t.Fatalf("JoinSync = %+v, %v; want 5 files in a new directory", s, err)
+	}
+	if _, err := newDevice(t, "eve", nil).Lib.JoinSync(ctx, code, "", share.SyncOptions{Peers: peers, Parent: t.TempDir()}); !errors.Is(err, share.ErrRefused) {
+		t.Errorf("JoinSync with a used code = %v, want ErrRefused", err)
+	}
+}

@@ -1,0 +1,273 @@
+package synced
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+type Config struct {
+	*download.Downloader
+	Dir         string        // has a record and a journal for each folder; created with the first one
+	KeepOld     time.Duration // how long replaced and deleted files are kept
+	DeleteAfter time.Duration // how long a file must be missing before it counts as deleted; 0: 10 s
+	Idle        bool          // Run will not be called
+	Log         *slog.Logger
+}
+
+// Syncer keeps the folders in sync while Run runs. Its methods are safe for concurrent use.
+type Syncer struct {
+	Config
+	name    string // of this device
+	changed signal
+
+	editing sync.Mutex // held while a folder is begun, joined or stopped
+	mu      sync.Mutex
+	folders []*folder     // guarded by mu; sorted by their paths
+	start   func(*folder) // guarded by mu: runs a folder; nil while Run does not run
+}
+
+// The files of a folder in Config.Dir are called by its ID and these suffixes.
+const (
+	recordSuffix  = ".json"
+	journalSuffix = ".journal"
+	recordVersion = 1
+)
+
+// record is what the data directory stores about a folder, except for its files.
+type record struct {
+	V            int                `json:"v"`
+	Dir          string             `json:"dir"`
+	Name         names.Name         `json:"name"`
+	Exclude      []string           `json:"exclude,omitempty"`
+	AlsoSyncedBy string             `json:"also_synced_by,omitempty"`
+	Members      []node.Envelope    `json:"members"`
+	Contacts     map[string]contact `json:"contacts,omitempty"` // by peer ID
+	// Joining is true until the files that were here before were compared with those of the other devices.
+	Joining bool `json:"joining,omitempty"`
+	// Files and Size are shown while the folder is not synced.
+	Files int64 `json:"files"`
+	Size  int64 `json:"size"`
+	catalog.OldVersions
+}
+
+// Open reads the list of folders, and registers the protocol with the node. A folder whose record is damaged is not synced, until the
+// user joins it again.
+func Open(c Config) (*Syncer, error) {
+	c.DeleteAfter = cmp.Or(c.DeleteAfter, 10*time.Second)
+	s, alias := &Syncer{Config: c}, c.Node.Alias()
+	s.name = cmp.Or(strings.ToValidUTF8(alias[:min(len(alias), nameBytesMax)], ""), names.ShortPeer(c.Node.ID()))
+	entries, err := disk.ReadDir(c.Dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if id, ok := strings.CutSuffix(e.Name(), recordSuffix); ok {
+			if err := s.loadFolder(id); err != nil {
+				c.Log.Warn("a synced folder can't be loaded", "path", filepath.Join(c.Dir, e.Name()), "err", err)
+			}
+		}
+	}
+	if c.Node.Role() != node.RoleVisitor {
+		c.Node.Handle(Protocol, node.HandlerConfig{PerPeer: 256}, s.serveStream)
+	}
+	return s, nil
+}
+
+func (s *Syncer) loadFolder(id string) error {
+	data, err := os.ReadFile(filepath.Join(s.Dir, id+recordSuffix))
+	if err != nil {
+		return err
+	}
+	var r record
+	if err := json.Unmarshal(data, &r); err != nil || r.V != recordVersion {
+		return cmp.Or(err, fmt.Errorf("it has version %d, and this program knows %d", r.V, recordVersion))
+	}
+	f, err := s.newFolder(id, r)
+	if err == nil {
+		s.addFolder(f)
+	}
+	return err
+}
+
+func (s *Syncer) newFolder(id string, r record) (*folder, error) {
+	m, err := members{folder: id}.addChanges(r.Members...)
+	exclude, badPattern := parsePatterns(slices.Concat(neverSynced, r.Exclude))
+	if err := errors.Join(err, badPattern); err != nil {
+		return nil, err
+	}
+	f := &folder{syncer: s, id: id, dir: r.Dir, exclude: exclude, wake: make(chan struct{}, 1), record: r, devices: map[peer.ID]*device{},
+		inOld: map[content.ID]bool{}, status: report.Synced{State: report.FollowUpdating}}
+	if s.Idle {
+		f.status = report.Synced{State: report.FollowWaiting, Err: errNotRunning}
+	}
+	f.setMembers(m)
+	return f, nil
+}
+
+func (s *Syncer) addFolder(f *folder) {
+	defer s.changed.Ring()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.folders = append(s.folders, f)
+	slices.SortFunc(s.folders, func(a, b *folder) int { return cmp.Compare(a.dir, b.dir) })
+	if s.start != nil {
+		s.start(f)
+	}
+}
+
+// saveRecord stores the record. It logs an error, because most callers can continue: the record is stored again every hour, and
+// other devices have the members as well. The caller holds mu.
+func (f *folder) saveRecord() error {
+	r := &f.record
+	r.V, r.Members, r.Contacts = recordVersion, f.members.listEnvelopes(), map[string]contact{}
+	for p, d := range f.devices {
+		r.Contacts[p.String()] = d.contact
+	}
+	if f.state != nil {
+		r.Files, r.Size = f.state.files, f.state.size
+	}
+	if f.stopped {
+		return nil
+	}
+	data, err := json.Marshal(r)
+	if err == nil {
+		err = disk.NoSpace(node.WriteFile(filepath.Join(f.syncer.Dir, f.id+recordSuffix), data))
+	}
+	if err != nil {
+		f.syncer.Log.Warn("storing a synced folder failed", "dir", f.dir, "err", err)
+	}
+	return err
+}
+
+// Run keeps the folders in sync until ctx ends.
+func (s *Syncer) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	s.mu.Lock()
+	s.start = func(f *folder) {
+		ctx, stop := context.WithCancel(ctx)
+		done := make(chan struct{})
+		f.end = func() {
+			stop()
+			<-done
+		}
+		running.Go(func() {
+			defer close(done)
+			f.run(ctx)
+		})
+	}
+	for _, f := range s.folders {
+		s.start(f)
+	}
+	s.mu.Unlock()
+	s.changed.Ring()
+	s.watchNeighbors(ctx)
+	<-ctx.Done()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.start = nil // no folder may start after running.Wait has returned
+	return nil
+}
+
+// watchNeighbors dials the devices that appear on the local network.
+func (s *Syncer) watchNeighbors(ctx context.Context) {
+	var known map[peer.ID]time.Time
+	for all := range s.Node.WatchNeighbors(ctx) {
+		now := map[peer.ID]time.Time{}
+		for _, n := range all {
+			if now[n.ID] = n.First; !known[n.ID].Equal(n.First) {
+				for _, f := range s.listFolders() {
+					f.noticeDevice(n.ID, "")
+				}
+			}
+		}
+		known = now
+	}
+}
+
+func (s *Syncer) listFolders() []*folder {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.folders)
+}
+
+// findFolder returns the first folder that match accepts, or nil.
+func (s *Syncer) findFolder(match func(*folder) bool) *folder {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.IndexFunc(s.folders, match); i >= 0 {
+		return s.folders[i]
+	}
+	return nil
+}
+
+// findByDir returns the folder at dir, or ErrNotSynced.
+func (s *Syncer) findByDir(dir string) (*folder, error) {
+	if f := s.findFolder(func(f *folder) bool { return f.dir == dir }); f != nil {
+		return f, nil
+	}
+	return nil, fmt.Errorf("%s: %w", names.Escape(dir), report.ErrNotSynced)
+}
+
+// List returns the folders, sorted by their paths.
+func (s *Syncer) List() []report.Synced {
+	list := []report.Synced{}
+	for _, f := range s.listFolders() {
+		list = append(list, f.describeFolder())
+	}
+	return list
+}
+
+// Describe returns the folder at dir, or ErrNotSynced.
+func (s *Syncer) Describe(dir string) (report.Synced, error) {
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return report.Synced{}, err
+	}
+	return f.describeFolder(), nil
+}
+
+// Changed returns a channel that is closed when the result of List may have changed.
+func (s *Syncer) Changed() <-chan struct{} { return s.changed.Next() }
+
+// HasMember reports whether p is one of the devices of the folder at dir.
+func (s *Syncer) HasMember(dir string, p peer.ID) bool {
+	f, err := s.findByDir(dir)
+	return err == nil && f.getMembers().has(p)
+}
+
+// Answer decides about the files that have vanished from the folder at dir. It returns ErrRefused if the folder does not ask.
+func (s *Syncer) Answer(dir string, a Answer) error {
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return err
+	}
+	defer s.changed.Ring()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.status.State != report.FollowAsking {
+		return report.WithKey(fmt.Errorf("%s: there is no question to answer: %w", names.Escape(dir), report.ErrRefused), "sync.no_question", nil)
+	}
+	f.answer, f.status.State, f.status.Err = a, report.FollowUpdating, nil
+	f.wakeUp()
+	return nil
+}

@@ -1,0 +1,172 @@
+package synced
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// place is a file or directory that the walk visits.
+type place struct {
+	path  names.Path
+	local string
+	info  fs.FileInfo
+	whole bool // everything below it is in the scope of the scan
+	// unsure is true if an ignore file above it is about to change. Files that are new then wait, so that none leaves this
+	// device that the user has excluded.
+	unsure bool
+}
+
+// Problems of entries that stay on this device.
+var (
+	errLink      = report.WithKey(errors.New("symbolic links are not synced"), "entry.link_stays", nil)
+	errOtherDisk = report.WithKey(errors.New("other disks inside the folder are not synced"), "entry.other_disk", nil)
+	errInHome    = report.WithKey(errors.New("it is a p2pshare data directory"), "data_directory", nil)
+	errSameName  = report.WithKey(errors.New("its name differs from another one only in Unicode spelling"), "entry.same_name", nil)
+)
+
+// roomForCopy makes a path as much longer as the name of a conflict copy can.
+var roomForCopy = names.Path("/" + strings.Repeat("x", 48))
+
+// walkDir visits those entries of a directory that are in the scope of the scan, or lead to one that is.
+func (s *scan) walkDir(dir place) error {
+	s.tree.Enter(dir.local)
+	in, err := s.root.OpenRoot(dir.local)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	entries, err := readNames(in, ".")
+	if err != nil {
+		return err
+	}
+	dir.unsure = dir.unsure || s.isIgnoreFileUnsure(in, dir.path)
+	for _, name := range entries {
+		local := joinPath(dir.local, name)
+		_, inScope := s.scope[local]
+		if !dir.whole && !inScope && !s.parents[local] {
+			continue
+		}
+		if err := s.ctx.Err(); err != nil {
+			return err
+		}
+		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && name != disk.IgnoreFile}
+		if at.info, err = in.Lstat(name); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		parsed, badName := names.ParseName(name)
+		at.path = s.state.findPath(dir.path, parsed)
+		if other := s.state.findLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.here[at.path].ID.IsZero() && slices.Contains(entries, other)) {
+			badName = errSameName
+		}
+		if badName != nil {
+			at.path = "" // nothing in the index stands for it
+		}
+		if err = s.visitEntry(dir, at, errors.Join(badName, err)); err != nil {
+			s.kept[at.path] = true
+			s.reportProblem(local, err)
+		}
+	}
+	return s.ctx.Err()
+}
+
+func readNames(root *os.Root, dir string) ([]string, error) {
+	d, err := root.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	return d.Readdirnames(-1)
+}
+
+// isIgnoreFileUnsure reports whether the ignore file of a directory has just lost lines, as while an editor saves it, or whether
+// another one is still to arrive.
+func (s *scan) isIgnoreFileUnsure(in *os.Root, dir names.Path) bool {
+	p := joinPath(dir, disk.IgnoreFile)
+	was, wanted := s.state.here[p], s.state.Get(p).ID
+	if wanted.IsZero() {
+		return false
+	}
+	info, err := in.Lstat(disk.IgnoreFile)
+	return err != nil || wanted != was.ID || info.Size() < was.Identity.Size
+}
+
+// visitEntry adds a file or directory to s.found if it may have changed. If it returns an error, the entry and everything below it
+// stay in the index as they are. unusable is the reason why the entry can't be synced, if one is known already.
+func (s *scan) visitEntry(dir, at place, unusable error) error {
+	isDir := at.info != nil && at.info.IsDir()
+	excluded, err := s.rules.Excludes(at.local, isDir)
+	was, wanted := s.state.here[at.path], s.state.Get(at.path)
+	switch {
+	case excluded || at.unsure && wanted == index.Version{} || !isDir && isDatabasePart(s.root, at.local):
+		s.kept[at.path] = true
+		return nil
+	case err != nil || unusable != nil:
+		return errors.Join(unusable, err)
+	case at.info.Mode()&fs.ModeSymlink != 0:
+		return errLink
+	case !isDir && !osfile.IsRegular(at.info):
+		return fmt.Errorf("it is %s: %w", disk.DescribeMode(at.info.Mode()), report.ErrNotShareable)
+	case isDir && disk.IdentityOf(at.info).Dev != disk.IdentityOf(dir.info).Dev:
+		return errOtherDisk // files could not be renamed between it and the old versions
+	case isDir && node.IsHome(s.makeAbsolute(at.local)):
+		return errInHome
+	case was.ID.IsZero() && !isValidPath(at.path+roomForCopy):
+		return fmt.Errorf("its path is too long: %w", names.ErrBadName)
+	}
+	s.seen[at.path] = true
+	if s.mayHaveChanged(at, was) {
+		s.found = append(s.found, &foundFile{place: at})
+	}
+	if !isDir {
+		return nil
+	}
+	at.whole = at.whole || was.ID != index.Dir
+	return s.walkDir(at)
+}
+
+func (s *scan) mayHaveChanged(at place, was localFile) bool {
+	if nameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) {
+		return true
+	}
+	if at.info.IsDir() {
+		return false
+	}
+	now := disk.IdentityOf(at.info)
+	if !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() {
+		return true
+	}
+	if s.verified {
+		return false
+	}
+	shared, ok, _ := s.syncer.Catalog.File(s.key, s.makeAbsolute(at.local)) // after an error, recording the file fails as well
+	return !ok || shared.ID != was.ID
+}
+
+// reportProblem records why the entry at a local path is not synced. An entry that may become usable without a notification
+// is scanned again soon.
+func (s *scan) reportProblem(local string, err error) {
+	s.unscanned[local] = describeProblem(local, err)
+	if errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) {
+		s.rescan[local] = s.scope[local]
+	}
+}
+
+func describeProblem(local string, err error) report.Problem {
+	p := report.ProblemOf(local, err)
+	if key, _ := report.KeyOf(err); key != "" {
+		p.Key = key
+	}
+	return p
+}

@@ -1,0 +1,146 @@
+package watch
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/fsnotify/fsnotify"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// Tree reports which paths have changed below a directory that is no share, for a caller that scans it by itself. One goroutine
+// calls BeginScan and Enter. The other methods are safe for concurrent use.
+type Tree struct {
+	root    string
+	dirs    dirEvents
+	sifted  bool // Sift was called in this scan
+	partial bool // some changes are not reported
+
+	mu      sync.Mutex
+	changed map[string]bool // guarded by mu: see Take
+	quiet   chan struct{}   // has a value when the changes have come to rest; capacity 1
+}
+
+const (
+	// treeLateMax is the maximum delay of a report if the directory keeps changing.
+	treeLateMax = 2500 * time.Millisecond
+	// treePathsMax is the number of changed paths from which the whole directory counts as changed.
+	treePathsMax = 100_000
+)
+
+// NewTree returns a Tree for the directory at the absolute path root. The caller must call Run.
+func NewTree(root string) *Tree {
+	return &Tree{root: root, dirs: newDirEvents(), changed: map[string]bool{}, quiet: make(chan struct{}, 1)}
+}
+
+// Run collects the system's notifications until ctx ends.
+func (t *Tree) Run(ctx context.Context) {
+	notify := t.dirs.notify
+	if notify == nil {
+		return
+	}
+	defer notify.Close()
+	var rest, late <-chan time.Time
+	for {
+		select {
+		case e := <-notify.Events:
+			local, err := filepath.Rel(t.root, e.Name)
+			if local = filepath.ToSlash(local); err != nil || disk.HasPartialName(local) {
+				continue
+			}
+			t.markChanged(local, e.Has(fsnotify.Write))
+		case <-notify.Errors: // some notifications were lost
+			t.markChanged(".", false)
+		case <-rest:
+			rest, late = nil, nil
+			node.TrySend(t.quiet, struct{}{})
+			continue
+		case <-late:
+			late = nil
+			node.TrySend(t.quiet, struct{}{})
+			continue
+		case <-ctx.Done():
+			return
+		}
+		if rest = time.After(Quiet); late == nil {
+			late = time.After(treeLateMax)
+		}
+	}
+}
+
+func (t *Tree) markChanged(local string, written bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.changed) >= treePathsMax {
+		local = "."
+	}
+	t.changed[local] = t.changed[local] || written
+}
+
+// Quiet returns a channel that has a value when there are changes, and they have come to rest.
+func (t *Tree) Quiet() <-chan struct{} { return t.quiet }
+
+// Take returns the paths that have changed since the last call, relative to the root and with '/'. Anything below them may
+// have changed as well. The value is true if a program has written to the path.
+func (t *Tree) Take() map[string]bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	taken := t.changed
+	t.changed = map[string]bool{}
+	return taken
+}
+
+// HasChanged reports whether match accepts one of the paths that Take would return.
+func (t *Tree) HasChanged(match func(local string) bool) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for local := range t.changed {
+		if match(local) {
+			return true
+		}
+	}
+	return false
+}
+
+// BeginScan must be called before each scan. whole is true if the scan visits all directories, and files is the number of
+// files that the last scan has left.
+func (t *Tree) BeginScan(whole bool, files int64) {
+	t.sifted, t.partial = false, t.partial && !whole || files > filesMax
+	if whole {
+		t.siftDirs()
+	}
+}
+
+// Enter requests notifications for a directory. Call it before the directory is read, so that no change is missed.
+func (t *Tree) Enter(local string) {
+	if t.partial {
+		return
+	}
+	dir := filepath.Join(t.root, filepath.FromSlash(local))
+	if now, _ := disk.Identify(dir); !t.sifted && !now.SameFile(t.dirs.found[dir]) {
+		t.siftDirs()
+	}
+	err := t.dirs.Add(dir, t.dirs.uses[dir] == 0)
+	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // the scan can't read these either
+		t.partial = err != nil || t.dirs.IsRemote(dir) || !t.dirs.IsReported(dir)
+	}
+}
+
+// siftDirs ends the notifications for the directories that were moved, replaced or removed.
+func (t *Tree) siftDirs() {
+	t.sifted = true
+	t.dirs.Sift(maps.Keys(t.dirs.uses))
+	maps.DeleteFunc(t.dirs.uses, func(dir string, _ int) bool {
+		_, found := t.dirs.found[dir]
+		return !found
+	})
+}
+
+// ReportsAll reports whether the system reports all changes. Otherwise the caller must scan the directory regularly.
+func (t *Tree) ReportsAll() bool { return !t.partial }

@@ -1,0 +1,48 @@
+package report
+
+import (
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Synced is a folder that is the same on several devices, which all may edit it.
+type Synced struct {
+	Dir     string      `json:"dir"`  // absolute path on this machine
+	Name    names.Name  `json:"name"` // name of the folder on its first device
+	State   FollowState `json:"state"`
+	Problem string      `json:"problem,omitempty"` // why the folder waits, or what the user has to decide; safe for a terminal
+	Err     error       `json:"-"`                 // the error that Problem describes
+
+	Files   int64 `json:"files"`   // number of files on this device
+	Size    int64 `json:"size"`    // their total size in bytes
+	Missing int64 `json:"missing"` // number of other devices' changes that are not on this device yet
+	Copies  int64 `json:"copies"`  // number of conflict copies
+	// the first 20 conflict copies, as paths in the folder
+	CopyPaths []names.Path `json:"copy_paths,omitempty"`
+
+	Done  int64 `json:"done,omitempty"`  // while files are read or downloaded: bytes so far
+	Total int64 `json:"total,omitempty"` // while files are read or downloaded: bytes in all
+
+	Devices []SyncedDevice `json:"devices"`           // the other devices, sorted by name
+	Exclude []string       `json:"exclude,omitempty"` // patterns of the files that this device leaves out
+	// another program that also syncs the folder, such as Dropbox; left out: none was found
+	AlsoSyncedBy string `json:"also_synced_by,omitempty"`
+
+	Code    string    `json:"code,omitempty"`   // the newest code with which a device can join; left out: there is none
+	Expires time.Time `json:"expires,omitzero"` // when that code expires
+
+	Problems     []Problem `json:"problems"`                // the first files that are not synced, sorted by path
+	ProblemCount int64     `json:"problem_count,omitempty"` // number of all such files
+}
+
+// SyncedDevice is another device that has a synced folder.
+type SyncedDevice struct {
+	Peer    peer.ID   `json:"peer"`
+	Name    string    `json:"name"`              // its petname, or the name with which it has joined; safe for a terminal
+	Seen    time.Time `json:"seen,omitzero"`     // when it last answered; left out: never
+	Online  bool      `json:"online"`            // it answers now
+	Current bool      `json:"current"`           // it is online, and has all changes that this device has
+	Problem string    `json:"problem,omitempty"` // why it refuses to sync; safe for a terminal
+}

@@ -1,0 +1,178 @@
+package share
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/synced"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// SyncOptions are the options of Library.Sync and Library.JoinSync. The zero value works.
+type SyncOptions struct {
+	// Exclude has patterns of files that this device neither sends nor gets, as in a file .p2pignore. They can't be changed later.
+	Exclude []string
+	// Detached makes the call return before the first update, which then runs in the background.
+	Detached bool
+	// Progress, if set, is called from the calling goroutine.
+	Progress func(report.Progress)
+
+	// Expire is how long the code of Sync is valid; 0: an hour.
+	Expire time.Duration
+
+	// Peers are asked first by JoinSync; see ReceiveOptions.
+	Peers []peer.AddrInfo
+	// SearchMax is how long JoinSync searches for the device that has made the code; 0: until its context ends.
+	SearchMax time.Duration
+	// Parent is the absolute path of the directory in which JoinSync makes a new folder if it is given none.
+	Parent string
+}
+
+var (
+	// ErrCodeSyncs is returned by ReceiveCode if the code is an invitation to a synced folder. It matches ErrRefused.
+	ErrCodeSyncs = report.WithKey(fmt.Errorf("the code is for syncing a folder: %w", report.ErrRefused), "code.for_syncing", nil)
+	// ErrCodeSyncsNothing is returned by JoinSync if the code belongs to an offer or a request for files. It matches ErrRefused.
+	ErrCodeSyncsNothing = report.WithKey(fmt.Errorf("the code is for sending or receiving files, not for syncing a folder: %w", report.ErrRefused), "code.not_for_syncing", nil)
+)
+
+// Sync begins to sync the directory at the absolute path dir, unless it is synced already. The field Code of the result lets one
+// more device join with JoinSync. While Run runs, a change on any device then reaches all others.
+//
+// Nothing is destroyed. If two devices have edited a file, both versions stay, one of them as a conflict copy. Files that another
+// device replaces or deletes are moved to dir/.p2pshare-old, and stay there for the time Config.KeepOld. If more than half of
+// the files vanish, the folder has the state FollowAsking until they are back or AnswerSync is called.
+//
+// Sync returns when all files were read. If ctx ends before, the folder is synced all the same. It returns ErrRefused if dir is no
+// directory, is in a data directory, or overlaps a synced or followed directory.
+func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (Synced, error) {
+		if o.Expire = cmp.Or(o.Expire, offerLife); o.Expire < time.Second || o.Expire > offerLifeMax {
+			return Synced{}, errOfferLife
+		}
+		dir := resolveLinks(filepath.Clean(dir))
+		if err := l.syncer.Begin(dir, o.Exclude); err != nil {
+			return Synced{}, err
+		}
+		if s, err := l.awaitSynced(ctx, dir, report.PhaseHashing, o); err != nil {
+			return s, err
+		}
+		if err := l.syncer.Invite(dir, o.Expire); err != nil {
+			return Synced{}, err
+		}
+		return l.syncer.Describe(dir)
+	})
+}
+
+// JoinSync joins the synced folder for which Sync has made the code. dir is the absolute path of the folder on this device, and
+// need not exist. If it is empty, a new directory in o.Parent is used. Files that are in dir already are merged with those of the
+// other devices, and none is deleted.
+//
+// JoinSync returns when the first update has ended. It returns the errors of ReceiveCode and of Sync. After an error about dir, the code
+// is still valid.
+func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o SyncOptions) (Synced, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (Synced, error) {
+		if dir != "" {
+			dir = resolveLinks(filepath.Clean(dir))
+			if _, notSynced := l.syncer.Describe(dir); notSynced != nil { // the user need not wait for the search to learn this
+				if err := l.syncer.CheckNew(dir, o.Exclude); err != nil {
+					return Synced{}, err
+				}
+			}
+		}
+		found, err := l.findInvitation(ctx, code, o)
+		if err != nil {
+			return Synced{}, err
+		}
+		dir, err := l.syncer.Join(ctx, found, dir, resolveLinks(filepath.Clean(o.Parent)), o.Exclude)
+		if err != nil {
+			l.offers.Refuse(ctx, found) // let another peer use the code
+			return Synced{}, err
+		}
+		return l.awaitSynced(ctx, dir, report.PhaseFetching, o)
+	})
+}
+
+func (l *Library) findInvitation(ctx context.Context, code names.Code, o SyncOptions) (report.Offer, error) {
+	search, cancel := context.WithTimeout(ctx, cmp.Or(o.SearchMax, offerLifeMax))
+	defer cancel()
+	found, err := l.findOffer(search, code, ReceiveOptions{Peers: o.Peers, Progress: o.Progress})
+	if err == nil && found.Sync == nil {
+		if found.Receive { // an offer keeps no place for a peer that downloads nothing
+			l.offers.Refuse(ctx, found)
+		}
+		return found, ErrCodeSyncsNothing
+	}
+	return found, err
+}
+
+// awaitSynced waits until a folder is up to date, waits for something, or asks.
+func (l *Library) awaitSynced(ctx context.Context, dir string, phase report.Phase, o SyncOptions) (Synced, error) {
+	for {
+		changed := l.syncer.Changed()
+		s, err := l.syncer.Describe(dir)
+		if err != nil || s.State != report.FollowUpdating || o.Detached {
+			return s, err
+		}
+		if o.Progress != nil && s.Total > 0 {
+			o.Progress(report.Progress{Phase: phase, Done: s.Done, Total: s.Total})
+		}
+		if err := node.Await(ctx, changed); err != nil {
+			return s, err
+		}
+	}
+}
+
+// Syncing returns the synced folders, sorted by their paths.
+func (l *Library) Syncing() []Synced { return l.syncer.List() }
+
+// SyncingChanged returns a channel that is closed when the result of Syncing may have changed. It is not closed when a code expires.
+func (l *Library) SyncingChanged() <-chan struct{} { return l.syncer.Changed() }
+
+// StopSync stops syncing dir on this device, and keeps its files. The other devices continue without this one. ErrNotSynced: dir is no
+// synced folder.
+func (l *Library) StopSync(ctx context.Context, dir string) (Synced, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (Synced, error) {
+		return l.syncer.Stop(ctx, resolveLinks(filepath.Clean(dir)))
+	})
+}
+
+// RemoveFromSync removes a device, given by its name or peer ID, from the synced folder dir, and returns it. The files that it has stay
+// there. A device that is offline learns of the removal later, and until then still syncs with the removed one. ErrNotFound: the
+// folder has no such device.
+func (l *Library) RemoveFromSync(ctx context.Context, dir, device string) (SyncedDevice, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (SyncedDevice, error) {
+		return l.syncer.Remove(ctx, resolveLinks(filepath.Clean(dir)), device)
+	})
+}
+
+// SyncAnswer is the user's decision about the files that have vanished from a synced folder.
+type SyncAnswer = synced.Answer
+
+const (
+	SyncAccept  = synced.Accept  // delete them on all devices
+	SyncRestore = synced.Restore // get them back from the other devices
+)
+
+// AnswerSync answers the question of a folder in the state FollowAsking, and waits for the update that follows. Only the fields Detached
+// and Progress of o are used. It returns ErrRefused if the folder does not ask.
+func (l *Library) AnswerSync(ctx context.Context, dir string, a SyncAnswer, o SyncOptions) (Synced, error) {
+	return runUntilClose(ctx, l, func(ctx context.Context) (Synced, error) {
+		if a != SyncAccept && a != SyncRestore {
+			return Synced{}, fmt.Errorf("the answer %q is neither %q nor %q: %w", a, SyncAccept, SyncRestore, report.ErrRefused)
+		}
+		dir := resolveLinks(filepath.Clean(dir))
+		if _, err := l.awaitSynced(ctx, dir, report.PhaseHashing, o); err != nil { // a peer that has just started does not ask yet
+			return Synced{}, err
+		}
+		if err := l.syncer.Answer(dir, a); err != nil {
+			return Synced{}, err
+		}
+		return l.awaitSynced(ctx, dir, report.PhaseFetching, o)
+	})
+}
