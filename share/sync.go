@@ -131,6 +131,11 @@ func (l *Library) awaitSynced(ctx context.Context, dir string, phase report.Phas
 // Syncing returns the synced folders, sorted by their paths.
 func (l *Library) Syncing() []Synced { return l.syncer.List() }
 
+// DescribeSync returns the synced folder dir, or ErrNotSynced.
+func (l *Library) DescribeSync(dir string) (Synced, error) {
+	return l.syncer.Describe(resolveLinks(filepath.Clean(dir)))
+}
+
 // SyncingChanged returns a channel that is closed when the result of Syncing may have changed. It is not closed when a code expires.
 func (l *Library) SyncingChanged() <-chan struct{} { return l.syncer.Changed() }
 
