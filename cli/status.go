@@ -51,6 +51,9 @@ func (a *app) printStatus(ctx context.Context, use *session) error {
 	if st.Followed > 0 {
 		fmt.Fprintf(a.out, "follows  %s: p2pshare follow\n", plural(st.Followed, "folder"))
 	}
+	if st.Synced > 0 {
+		fmt.Fprintf(a.out, "syncs    %s%s: p2pshare sync\n", plural(st.Synced, "folder"), waitingText(st.SyncedWaiting))
+	}
 	fmt.Fprintf(a.out, "names    %s, %s chosen, %d blocked\n", plural(st.Trusted, "petname"), plural(st.Choices, "name"), st.Blocked)
 	fmt.Fprintf(a.out, "store    %s\n", storeText(st.Kept))
 	fmt.Fprintf(a.out, "cache    %s\n", cacheText(st.Kept))
@@ -112,4 +115,14 @@ func connLine(c control.Conn) string {
 	}
 	return fmt.Sprintf("%s  %-6s  %-3s  %s  for %s  %s", c.Peer, c.Via, direction, c.Addr,
 		spanText(time.Since(c.Opened).Seconds()), share.Escape(c.Agent))
+}
+
+func waitingText(folders int) string {
+	switch folders {
+	case 0:
+		return ""
+	case 1:
+		return ", 1 waits"
+	}
+	return fmt.Sprintf(", %d wait", folders)
 }

@@ -275,6 +275,22 @@ func (c *Client) Unfollow(ctx context.Context, dir string) (*FollowedDir, error)
 	return api.Call[*FollowedDir](ctx, c.Client, http.MethodDelete, pathFollow, FollowRequest{Dir: dir})
 }
 
+// Synced lists the synced folders.
+func (c *Client) Synced(ctx context.Context) iter.Seq2[SyncedDir, error] {
+	return api.List[SyncedDir](ctx, c.Client, pathSync)
+}
+
+// Sync begins to sync a folder, joins one, answers its question or removes one of its devices. It calls on() for each
+// progress event.
+func (c *Client) Sync(ctx context.Context, req SyncRequest, on func(api.Event)) (*SyncedDir, error) {
+	return api.Run[*SyncedDir](ctx, c.Client, http.MethodPost, pathSync, req, on, nil)
+}
+
+// StopSync stops syncing a folder on this device, and keeps its files.
+func (c *Client) StopSync(ctx context.Context, dir string) (*SyncedDir, error) {
+	return api.Call[*SyncedDir](ctx, c.Client, http.MethodDelete, pathSync, SyncRequest{Dir: dir})
+}
+
 func (c *Client) Status(ctx context.Context) (st Status, err error) {
 	err = c.Fetch(ctx, pathStatus, &st)
 	return st, err

@@ -38,6 +38,7 @@ type SharesChanged struct {
 //	event: groups     data: GroupsNow
 //	event: pins       data: PinsNow, one for each group
 //	event: follow     data: Following
+//	event: sync       data: Syncing
 //	event: links      data: LinksNow
 //	event: offers     data: OffersNow, the offers by this peer
 //	event: inbox      data: OffersNow, the offers to this peer
@@ -70,6 +71,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		every(groupsEvery, tell)
 	}
 	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{s.followedDirs()} }))
+	every(offersEvery, api.Changed(out, "sync", func() any { return &Syncing{s.syncedDirs()} }))
 	every(linksEvery, api.Changed(out, "links", func() any { return &links.LinksNow{Links: s.links.Lines()} }))
 	every(offersEvery, api.Changed(out, "offers", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Offers())} }))
 	every(offersEvery, api.Changed(out, "inbox", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Inbox())} }))

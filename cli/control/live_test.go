@@ -120,6 +120,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	t.Run("transfers", l.moving)
 	t.Run("follow", l.following)
 	t.Run("follow into the folder", l.followingInFolder)
+	t.Run("sync", l.syncing)
 	t.Run("watched", l.watched)
 	t.Run("groups", l.groups)
 	t.Run("pins", l.pins)
@@ -452,7 +453,7 @@ func (l *live) events(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	events, _ := follow(t, ctx, l.client)
-	for _, kind := range []string{"hello", "transfers", "shares", "groups", "pins", "follow", "links", "offers", "inbox", "neighbor"} {
+	for _, kind := range []string{"hello", "transfers", "shares", "groups", "pins", "follow", "sync", "links", "offers", "inbox", "neighbor"} {
 		again, _ := follow(t, ctx, l.client) // the events may come in any order
 		again.next(kind, new(json.RawMessage))
 	}

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/pprof"
 	"slices"
@@ -86,11 +87,16 @@ func (m measures) collectLibrary(count func(string, string, int64, ...string), g
 	gauge("watched_shares", watched, float64(stats.Watched-stats.Polled), "by", "events")
 	gauge("watched_shares", watched, float64(stats.Polled), "by", "scan")
 	states := map[share.FollowState]int{share.FollowCurrent: 0, share.FollowUpdating: 0, share.FollowWaiting: 0, share.FollowAsking: 0}
+	synced := maps.Clone(states)
 	for _, f := range l.Following() {
 		states[f.State]++
 	}
+	for _, f := range l.Syncing() {
+		synced[f.State]++
+	}
 	for state, n := range states {
 		gauge("followed_directories", "Directories that are kept as their publishers have them.", float64(n), "state", string(state))
+		gauge("synced_folders", "Folders that are kept the same on several devices.", float64(synced[state]), "state", string(state))
 	}
 	usage := l.Usage()
 	const store = "Bytes of the store of copies that are held for groups."

@@ -31,14 +31,14 @@ func fieldWords(s *schemas) map[string][]string {
 	healths := []string{"ok", "copying", "degraded", "lost", "no room", "unknown"}
 	votes, roles := []string{"learner", "voter"}, []string{"admin", "writer", "reader", "storage"}
 	return map[string][]string{
-		"Error.Reason": reasons, "Error.Kind": fault.Kinds(), "FollowedDir.Kind": fault.Kinds(), "Listed.State": append(s.words["report.State"], "remote"),
+		"Error.Reason": reasons, "Error.Kind": fault.Kinds(), "FollowedDir.Kind": fault.Kinds(), "SyncedDir.Kind": fault.Kinds(), "Listed.State": append(s.words["report.State"], "remote"),
 		"Hello.Service": api.ServiceWords, "Status.Service": api.ServiceWords,
 		"GroupMember.Vote": votes, "MemberLine.Vote": votes, "Standing.Vote": votes, "GroupDone.Role": append(roles, "voter"),
 		"PlanDone.Op": {"remove", "leave", "invite", "revoke"}, "NamesChanged.Op": {"trust", "untrust", "forget", "block", "unblock"},
 		"PinHolder.State": {"verified", "fetching", "waiting", "no_room", "no_source", "disk", "failed", "silent", "unknown"},
 		"PinState.Health": healths, "PinLine.Health": healths,
 		"TrustEntry.Kind": {"petname", "choice", "block", "unread", "damaged"},
-		"Finding.Check":   {"ports", "lan", "dht", "ipfs", "nat", "disk", "catalog", "watch", "follow", "clock", "group", "trust", "identity"},
+		"Finding.Check":   {"ports", "lan", "dht", "ipfs", "nat", "disk", "catalog", "watch", "follow", "sync", "clock", "group", "trust", "identity"},
 	}
 }
 
@@ -70,7 +70,7 @@ func (s *schemas) describe(typ reflect.Type, f reflect.StructField, schema objec
 }
 
 // alsoPlain lists the events that also occur without the field "event", in a list or inside another object.
-var alsoPlain = []string{"Neighbor", "ServingLink", "Error", "Drained", "Added", "FollowedDir"}
+var alsoPlain = []string{"Neighbor", "ServingLink", "Error", "Drained", "Added", "FollowedDir", "SyncedDir"}
 
 // negative lists the integers that may be negative.
 var negative = map[string]bool{"ServingLink.Size": true, "Hit.Size": true, "Candidate.Size": true}

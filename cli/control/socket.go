@@ -147,6 +147,7 @@ const (
 	pathFind      = "/api/v1/find"
 	pathNames     = "/api/v1/names"
 	pathFollow    = "/api/v1/follow"
+	pathSync      = "/api/v1/sync"
 	pathLimits    = "/api/v1/limits"
 	pathIPFS      = "/api/v1/ipfs"
 	pathSettings  = "/api/v1/settings"

@@ -27,6 +27,7 @@ func TestErrorsBecomeTheirCodes(t *testing.T) {
 		{content.ErrInvalidID, Usage},
 		{share.ErrNotFound, NotFound},
 		{share.ErrNotFollowed, NotFound},
+		{share.ErrNotSynced, NotFound},
 		{share.ErrNotShared, NotFound},
 		{&share.AmbiguousError{}, Ambiguous},
 		{&share.CorruptError{Reason: "it does not match"}, Integrity},

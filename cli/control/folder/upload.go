@@ -246,6 +246,15 @@ func (f *Folder) Make(dir string) error {
 	return os.MkdirAll(dir, 0o755)
 }
 
+// MakeOwn creates the folder if it is missing, and returns its path.
+func (f *Folder) MakeOwn() (string, error) {
+	dir := f.Path()
+	if dir == "" {
+		return "", errNoFolder
+	}
+	return dir, f.Make(dir)
+}
+
 // uploadName returns the path for an upload, and the directory of its batch. Both are relative to the folder.
 // The directory is empty for a file without a batch.
 func (f *Folder) uploadName(root *os.Root, r *http.Request) (name, top string, err error) {
@@ -312,11 +321,8 @@ func mkdirWithFreeName(root *os.Root, folder, name string) (made string, err err
 // NewDir creates a directory in the folder and returns its absolute path. If the name is taken, the directory
 // is called "photos (2)", for example.
 func (f *Folder) NewDir(name share.Name) (string, error) {
-	dir := f.Path()
-	if dir == "" {
-		return "", errNoFolder
-	}
-	if err := f.Make(dir); err != nil {
+	dir, err := f.MakeOwn()
+	if err != nil {
 		return "", err
 	}
 	root, err := os.OpenRoot(dir)

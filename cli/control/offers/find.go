@@ -21,26 +21,38 @@ const (
 // Find finds the peer that has made a code, and proves to it that this peer knows the code. The result is an
 // offer or, with o.Send, a request for files.
 func (s *Server) Find(ctx context.Context, code share.Code, o share.ReceiveOptions, note func(string)) (offer share.Offer, err error) {
-	if slices.ContainsFunc(s.cfg.Library.Offers(), func(o share.Offer) bool { return o.Code == code.String() && o.State.Open() }) {
-		return offer, fault.Errorf(fault.Refused, "this peer made the code: the files are already on this machine").
+	err = s.Search(code, note, func(wait time.Duration) (err error) {
+		attempt, cancel := context.WithTimeout(ctx, wait)
+		defer cancel()
+		offer, err = s.cfg.Library.ReceiveCode(attempt, code, o)
+		return err
+	})
+	return offer, err
+}
+
+// Search calls try with the time limit of a search for the peer that has made a code. If try returns share.ErrNotFound, and
+// more time may help, it calls try again. It adds hints to the error.
+func (s *Server) Search(code share.Code, note func(string), try func(wait time.Duration) error) (err error) {
+	if slices.ContainsFunc(s.cfg.Library.Offers(), func(o share.Offer) bool { return o.Code == code.String() && o.State.Open() }) ||
+		slices.ContainsFunc(s.cfg.Library.Syncing(), func(f share.Synced) bool { return f.Code == code.String() }) {
+		return fault.Errorf(fault.Refused, "this peer made the code: the files are already on this machine").
 			WithHint("type it on the other machine; to try it on this one, give the second peer a home of its own: --home DIR").OfKind("own_code")
 	}
 	for _, wait := range []time.Duration{findOfferSoon, findOfferMax} {
-		attempt, cancel := context.WithTimeout(ctx, wait)
-		offer, err = s.cfg.Library.ReceiveCode(attempt, code, o)
-		cancel()
-		if !errors.Is(err, share.ErrNotFound) || !s.cfg.SearchesDHT() {
+		if err = try(wait); !errors.Is(err, share.ErrNotFound) || !s.cfg.SearchesDHT() {
 			break
 		}
 		if wait == findOfferSoon {
 			note("no peer answers to the number " + code.Number + " yet: is it right, and does the sender still wait?")
 		}
 	}
-	if errors.Is(err, share.ErrCodeSends) {
-		return offer, fault.Of(err).WithHint("p2pshare send FILE --to %s", code)
+	switch {
+	case errors.Is(err, share.ErrCodeSends):
+		return fault.Of(err).WithHint("p2pshare send FILE --to %s", code)
+	case errors.Is(err, share.ErrCodeSyncs):
+		return fault.Of(err).WithHint("p2pshare sync %s", code)
+	case errors.Is(err, share.ErrNotFound):
+		return fault.Of(err).WithHint("look whether the code is right, and the sender still waits: a code works once, and for a time\non another network both need --bootstrap or --ipfs").OfKind("no_sender")
 	}
-	if errors.Is(err, share.ErrNotFound) {
-		return offer, fault.Of(err).WithHint("look whether the code is right, and the sender still waits: a code works once, and for a time\non another network both need --bootstrap or --ipfs").OfKind("no_sender")
-	}
-	return offer, err
+	return err
 }

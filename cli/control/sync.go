@@ -1,0 +1,214 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer and remove may be
+// set. Without them, the request begins to sync dir, or invites one more device.
+type SyncRequest struct {
+	// absolute path of the folder on this device. With a code it need not exist, and if it is left out, a new directory in the
+	// folder of this peer is used.
+	Dir     string   `json:"dir,omitempty"`
+	Code    string   `json:"code,omitempty"`     // join the folder for which another device has made this code
+	Exclude []string `json:"exclude,omitempty"`  // patterns of files that this device neither sends nor gets; they can't be changed later
+	Expire  float64  `json:"expire_s,omitempty"` // lifetime of a new code in seconds; 0: one hour
+	Peers   []string `json:"peers,omitempty"`    // with a code: addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
+	// true: answer before the files are read or downloaded. With a code, the answer still waits for the other device.
+	Detached bool `json:"detached,omitempty"`
+	// for a folder in the state "asking": accept deletes the vanished files on all devices, and restore gets them back
+	Answer string `json:"answer,omitempty"`
+	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
+}
+
+// SyncedDir reports the state of a synced folder. It is the last event of POST /sync, and the event of DELETE /sync.
+type SyncedDir struct {
+	share.Synced
+	Kind          string       `json:"kind,omitempty"`           // kind of Problem, for programs that show their own messages
+	ProblemKey    string       `json:"problem_key,omitempty"`    // key of Problem, for programs that show their own messages
+	ProblemValues share.Values `json:"problem_values,omitempty"` // the numbers and names for the text of ProblemKey
+
+	// while there is a code: where it works now: network (on the networks of this machine) or anywhere
+	Reach share.LinkReach `json:"reach,omitempty"`
+	// while there is a code: flags that a device on another network has to add to p2pshare: --ipfs, or --bootstrap with an
+	// address; left out: the code works on the networks of this machine only
+	Flags   []string            `json:"flags,omitempty"`
+	Removed *share.SyncedDevice `json:"removed,omitempty"` // in the answer to a request with the field remove: that device
+}
+
+func (*SyncedDir) Event() string { return "synced" }
+
+// Syncing is the event "sync" of GET /events: all synced folders.
+type Syncing struct {
+	Dirs []*SyncedDir `json:"dirs"`
+}
+
+func (s *Server) describeSynced(f share.Synced) *SyncedDir {
+	d := &SyncedDir{Synced: f}
+	if e := fault.Of(f.Err); e != nil {
+		if d.Kind, d.ProblemKey = e.Kind, e.Kind; e.Key != "" {
+			d.ProblemKey, d.ProblemValues = e.Key, e.Values
+		}
+	}
+	if f.Code != "" {
+		d.Reach, d.Flags = s.checkReach(), s.flagsToFindThisPeer()
+	}
+	return d
+}
+
+func (s *Server) syncedDirs() []*SyncedDir {
+	dirs := []*SyncedDir{}
+	for _, f := range s.cfg.Library.Syncing() {
+		dirs = append(dirs, s.describeSynced(f))
+	}
+	return dirs
+}
+
+// listSynced answers GET /sync.
+func (s *Server) listSynced(*http.Request) ([]*SyncedDir, error) { return s.syncedDirs(), nil }
+
+// syncDir answers POST /sync when the folder is up to date, waits for something or asks, unless the request is detached.
+func (s *Server) syncDir(r *http.Request, req SyncRequest, out *api.Stream) (api.Event, error) {
+	if err := req.checkFields(); err != nil {
+		return nil, err
+	}
+	if req.Remove != "" {
+		return s.removeDevice(r.Context(), req)
+	}
+	if s.cfg.Service < api.ServiceServing {
+		return nil, fault.Errorf(fault.Refused, "this peer runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
+	}
+	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
+	o := share.SyncOptions{Exclude: req.Exclude, Detached: req.Detached, Expire: time.Duration(req.Expire * float64(time.Second)), Progress: out.Progress}
+	var f share.Synced
+	var err error
+	switch {
+	case req.Code != "":
+		f, err = s.joinSynced(r.Context(), req, o, out)
+	case req.Answer != "":
+		out.Begin(api.ContentTypeLines)
+		f, err = s.cfg.Library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
+	default:
+		out.Begin(api.ContentTypeLines)
+		f, err = s.cfg.Library.Sync(r.Context(), req.Dir, o)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.describeSynced(f), nil
+}
+
+func (req SyncRequest) checkFields() error {
+	actions := slices.DeleteFunc([]string{req.Code, req.Answer, req.Remove}, func(text string) bool { return text == "" })
+	switch answer := share.SyncAnswer(req.Answer); {
+	case len(actions) > 1:
+		return fault.Errorf(fault.Usage, "code, answer and remove exclude each other")
+	case answer != "" && answer != share.SyncAccept && answer != share.SyncRestore:
+		return fault.Errorf(fault.Usage, "answer must be %q or %q", share.SyncAccept, share.SyncRestore)
+	case req.Expire != 0 && (req.Expire < 1 || req.Expire > api.TimeoutMax.Seconds()):
+		return fault.Errorf(fault.Usage, "a code lasts for a second to a year")
+	case !filepath.IsAbs(req.Dir) && (req.Dir != "" || req.Code == ""):
+		return fault.Errorf(fault.Usage, "dir must be an absolute path").OfKind("relative_path")
+	}
+	return nil
+}
+
+func (s *Server) joinSynced(ctx context.Context, req SyncRequest, o share.SyncOptions, out *api.Stream) (f share.Synced, err error) {
+	link, err := share.ParseCodeLink(req.Code)
+	if err != nil {
+		return f, err
+	}
+	peers, err := share.ParsePeers(req.Peers)
+	if err != nil {
+		return f, err
+	}
+	if o.Peers = slices.Concat(link.Peers, peers, s.cfg.Peers); req.Dir == "" {
+		if o.Parent, err = s.folder.MakeOwn(); err != nil {
+			return f, err
+		}
+	}
+	out.Begin(api.ContentTypeLines)
+	err = s.offers.Search(link.Code, out.Note, func(wait time.Duration) (err error) {
+		o.SearchMax = wait
+		f, err = s.cfg.Library.JoinSync(ctx, link.Code, req.Dir, o)
+		return err
+	})
+	return f, err
+}
+
+func (s *Server) removeDevice(ctx context.Context, req SyncRequest) (api.Event, error) {
+	device, err := s.cfg.Library.RemoveFromSync(ctx, req.Dir, req.Remove)
+	if e := fault.Of(err); e != nil && (e.Kind == "not_found" || e.Kind == "no_such_peer") {
+		return nil, e.WithHint("p2pshare sync lists the devices of each folder").OfKind("no_such_device")
+	}
+	if err != nil {
+		return nil, err
+	}
+	f, err := s.cfg.Library.DescribeSync(req.Dir)
+	if err != nil {
+		return nil, err
+	}
+	d := s.describeSynced(f)
+	d.Removed = &device
+	return d, nil
+}
+
+// stopSyncing answers DELETE /sync.
+func (s *Server) stopSyncing(r *http.Request, req SyncRequest) (api.Event, error) {
+	if err := (SyncRequest{Dir: req.Dir}).checkFields(); err != nil {
+		return nil, err
+	}
+	f, err := s.cfg.Library.StopSync(r.Context(), req.Dir)
+	if err != nil {
+		return nil, err
+	}
+	f.Code, f.Expires = "", time.Time{} // the code has ended
+	return s.describeSynced(f), nil
+}
+
+// absentAfter is how long a device may be offline before doctor suggests removing it.
+const absentAfter = 30 * 24 * time.Hour
+
+// examineSynced checks a synced folder.
+func examineSynced(d *SyncedDir, now time.Time) (findings []Finding) {
+	warn := func(key string, values share.Values, message, remedy string) {
+		findings = append(findings, Finding{Check: "sync", Subject: share.Escape(d.Dir), State: Warn, Message: message, Remedy: remedy, Key: key, Values: values})
+	}
+	switch {
+	case d.IsIdle():
+		warn(d.ProblemKey, nil, d.Problem, "p2pshare daemon syncs it, and p2pshare service install starts the daemon automatically")
+	case d.State == share.FollowAsking:
+		warn(d.ProblemKey, d.ProblemValues, d.Problem,
+			"bring the files or their disk back; or p2pshare sync --restore DIR gets them from the other devices; or --accept DIR deletes them on all devices")
+	case d.State == share.FollowWaiting:
+		warn(d.ProblemKey, d.ProblemValues, d.Problem, "p2pshare sync shows the devices, and the files that wait")
+	}
+	for _, device := range d.Devices {
+		if absent := now.Sub(device.Seen); !d.IsIdle() && !device.Online && !device.Seen.IsZero() && absent > absentAfter {
+			days := int(absent / (24 * time.Hour))
+			warn("doctor.sync_absent", share.Values{"device": device.Name, "n": days}, fmt.Sprintf("%s has not been here for %d days", device.Name, days),
+				"remove it if it is gone: p2pshare sync --remove DEVICE DIR")
+		}
+	}
+	if d.Copies > 0 {
+		warn("doctor.sync_copies", share.Values{"n": d.Copies}, fmt.Sprintf("conflict copies: %d", d.Copies),
+			"p2pshare sync lists them: compare each with its original, and delete the version that you do not need")
+	}
+	if d.AlsoSyncedBy != "" {
+		warn("doctor.sync_other_program", share.Values{"program": d.AlsoSyncedBy}, d.AlsoSyncedBy+" also syncs this folder",
+			"let only one program sync it, because each takes the other's work for changes by you")
+	}
+	return findings
+}
+
+// IsIdle reports whether the folder is not synced because no daemon is running.
+func (d *SyncedDir) IsIdle() bool { return d.ProblemKey == "sync.not_running" }

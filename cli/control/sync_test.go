@@ -1,0 +1,109 @@
+package control
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/jobs"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// syncing takes a folder through all requests of /sync.
+func (l *live) syncing(t *testing.T) {
+	ctx, none := t.Context(), func(api.Event) {}
+	notes := filepath.Join(l.bob.dir, "notes")
+	if err := errors.Join(os.Mkdir(notes, 0o755), os.WriteFile(filepath.Join(notes, "a.txt"), []byte("a"), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	begun := must(l.his.Sync(ctx, SyncRequest{Dir: notes, Expire: 600}, none))(t)
+	if begun.Files != 1 || begun.Code == "" || begun.Reach != share.LinkNetwork || time.Until(begun.Expires) > 10*time.Minute {
+		t.Fatalf("the new folder is %+v", begun)
+	}
+	_, own := l.his.Sync(ctx, SyncRequest{Code: begun.Code}, none)
+	_, get := l.client.Receive(ctx, jobs.ReceiveRequest{Code: begun.Code, Dir: l.ann.dir}, nil, none)
+	if fault.Of(own).Kind != "own_code" || fault.Of(get).Hint != "p2pshare sync "+begun.Code {
+		t.Errorf("the code on its own device: %+v; for a download: %+v", fault.Of(own), fault.Of(get))
+	}
+	offer := must(l.his.SendDetached(ctx, offers.SendRequest{Text: "hello"}, none))(t)
+	if _, err := l.client.Sync(ctx, SyncRequest{Code: offer.Code}, none); !strings.Contains(fault.Of(err).Hint, "p2pshare get CODE") {
+		t.Errorf("the code of an offer: %+v", fault.Of(err))
+	}
+	if err := l.bob.lib.EndOffer(ctx, offer.ID); err != nil {
+		t.Fatal(err)
+	}
+
+	joined := must(l.client.Sync(ctx, SyncRequest{Code: begun.Code}, none))(t)
+	if filepath.Base(filepath.Dir(joined.Dir)) != "folder" || joined.State != share.FollowCurrent || joined.Files != 1 || len(joined.Devices) != 1 {
+		t.Fatalf("the joined folder is %+v", joined)
+	}
+	events, _ := follow(t, ctx, l.client)
+	if err := os.Remove(filepath.Join(joined.Dir, "a.txt")); err != nil {
+		t.Fatal(err)
+	}
+	var now Syncing
+	for len(now.Dirs) == 0 || now.Dirs[0].State != share.FollowAsking {
+		events.next("sync", &now)
+	}
+	if d := listed(t, "synced", l.client.Synced(ctx))[0]; d.ProblemKey != "sync.most_vanished" || d.ProblemValues["of"] != 1.0 {
+		t.Errorf("the folder that asks is %+v", d)
+	}
+	if st := must(l.client.Status(ctx))(t); st.Synced != 1 || st.SyncedWaiting != 1 {
+		t.Errorf("the status has %d folders, and %d wait; want 1 and 1", st.Synced, st.SyncedWaiting)
+	}
+	if d := must(l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Answer: "restore"}, none))(t); d.Files != 1 {
+		t.Errorf("the restored folder is %+v", d)
+	}
+
+	for _, body := range []string{`{}`, `{"dir":"relative"}`, `{"dir":"relative","code":"` + begun.Code + `"}`, `{"code":"nonsense"}`,
+		`{"dir":"/a","answer":"maybe"}`, `{"dir":"/a","answer":"accept","remove":"bob"}`, `{"dir":"/a","expire_s":1e30}`} {
+		l.ask(l.client.HTTP, "POST", pathSync, 400, body)
+	}
+	_, unknown := l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Remove: "nobody"}, none)
+	_, home := l.client.Sync(ctx, SyncRequest{Dir: l.ann.home}, none)
+	if fault.Of(unknown).Kind != "no_such_device" || fault.Of(home).Key != "data_directory" {
+		t.Errorf("an unknown device: %+v; the data directory: %+v", fault.Of(unknown), fault.Of(home))
+	}
+	bob := l.bob.node.ID()
+	if d := must(l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Remove: bob.String()}, none))(t); d.Removed.Peer != bob || len(d.Devices) != 0 {
+		t.Errorf("after the removal the folder is %+v", d)
+	}
+	must(l.client.StopSync(ctx, joined.Dir))(t)
+	must(l.his.StopSync(ctx, notes))(t)
+	if _, err := l.his.StopSync(ctx, notes); fault.Of(err).Kind != "not_synced" {
+		t.Errorf("a second stop: %v", err)
+	}
+}
+
+func TestDoctorExaminesSyncedFolders(t *testing.T) {
+	now := time.Now()
+	absent := []share.SyncedDevice{{Name: "new"}, {Name: "nas", Seen: now.Add(-29 * 24 * time.Hour)}, {Name: "phone", Seen: now.Add(-200 * 24 * time.Hour)}}
+	for _, c := range []struct {
+		dir  SyncedDir
+		want []string // a part of each finding
+	}{
+		{SyncedDir{Synced: share.Synced{State: share.FollowCurrent, Devices: absent[:2]}}, nil},
+		{SyncedDir{Synced: share.Synced{State: share.FollowUpdating, Devices: absent, Copies: 2, AlsoSyncedBy: "Dropbox"}},
+			[]string{"phone has not been here for 200 days", "conflict copies: 2", "Dropbox also syncs"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowAsking}}, []string{"--restore DIR"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Problem: "3 files must come from nas"}}, []string{"must come from nas"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Devices: absent}, ProblemKey: "sync.not_running"}, []string{"p2pshare daemon"}},
+	} {
+		got := examineSynced(&c.dir, now)
+		if !slices.EqualFunc(got, c.want, func(f Finding, part string) bool { return strings.Contains(f.Message+f.Remedy, part) }) {
+			t.Errorf("examineSynced(%+v) = %+v, want %q", c.dir, got, c.want)
+		}
+		for _, f := range got {
+			if strings.HasPrefix(f.Key, "doctor.") {
+				checkKey(t, f)
+			}
+		}
+	}
+}
