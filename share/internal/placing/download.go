@@ -41,11 +41,15 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	firsts, copies := map[content.ID]*Target{}, map[*Target]*Target{}
 	need := int64(0)
 	for _, t := range b.Targets {
+		if firsts[t.Entry.ID] == nil || b.Leaving[t.Local] != nil { // the file that it replaces may have most of its data
+			firsts[t.Entry.ID] = t
+		}
+	}
+	for _, t := range b.Targets {
 		need += t.Entry.Size
-		if first := firsts[t.Entry.ID]; first != nil {
+		if first := firsts[t.Entry.ID]; first != t {
 			copies[t] = first
 		} else {
-			firsts[t.Entry.ID] = t
 			s.wanted = append(s.wanted, t)
 		}
 	}

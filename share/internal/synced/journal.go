@@ -259,8 +259,10 @@ func (f *folder) loadJournals(root *os.Root) error {
 	}
 	var loaded *state
 	if root != nil && f.inFolder.readMark(root, f.id) != f.inFolder.mark {
-		loaded, f.inHome.current = f.inFolder.loadState(root, f.id), false
-		f.rescan["."] = false
+		loaded, f.rescan["."] = f.inFolder.loadState(root, f.id), false
+		if f.inHome.current = f.inHome.current && loaded == nil; loaded == nil {
+			f.inFolder.failed = time.Now() // the user may be deleting the folder, which a new file would prevent
+		}
 	}
 	if loaded == nil && f.state != nil {
 		return nil

@@ -1,0 +1,67 @@
+package synced
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// TestJournalHasWholeCommits cuts a journal at each byte of its last commit, as a crash may.
+func TestJournalHasWholeCommits(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	s, j := newState(), &journal{name: "dir/journal"}
+	saveFiles := func(paths ...names.Path) (text []byte) {
+		for _, p := range paths {
+			id := content.Root(fmt.Append(nil, p, s.Known))
+			s.Edit(p, index.Version{ID: id, Was: s.Get(p).ID})
+			s.putHere(p, localFile{ID: id, Name: "local " + string(p)})
+		}
+		if err = j.storeState(root, "folder", s); err == nil {
+			text, err = root.ReadFile(j.name)
+		}
+		if clear(s.unsaved); err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	loadText := func(text []byte, folder string) (*state, *journal) {
+		if err := root.WriteFile("copy", text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		other := &journal{name: "copy"}
+		return other.loadState(root, folder), other
+	}
+	first, digest := saveFiles("a"), s.Digest
+	second := saveFiles("a", "b")
+	for cut := len(first) + 1; cut < len(second); cut += 7 {
+		if got, j := loadText(second[:cut], "folder"); got == nil || got.Digest != digest || got.Known[s.Run] != 1 || j.current {
+			t.Fatalf("with %d of %d bytes: state %+v, appendable: %t; want the first commit, and a new file", cut, len(second), got, j.current)
+		}
+	}
+	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(got.here, s.here) || !maps.Equal(got.Known, s.Known) || !j.current {
+		t.Errorf("state = %+v, want %+v", got, s)
+	}
+	if got, _ := loadText(second, "other folder"); got != nil {
+		t.Error("the journal of another folder was loaded")
+	}
+	for _, bad := range [][2]string{{`"path":"b"`, `"path":"../b"`}, {`"local b"`, `"../b"`}, {`"path":"b"`, `"path":b"`}} {
+		if got, _ := loadText(bytes.Replace(second, []byte(bad[0]), []byte(bad[1]), 1), "folder"); got != nil {
+			t.Errorf("a journal with %s was loaded", bad[1])
+		}
+	}
+
+	j.lines += 2 * outdatedMax
+	if text := saveFiles("a"); bytes.Count(text, []byte(`"path"`)) != 2 {
+		t.Errorf("a journal with many outdated lines was not written again:\n%s", text)
+	}
+}

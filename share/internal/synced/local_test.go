@@ -1,0 +1,118 @@
+package synced_test
+
+import (
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+func (d *device) awaitProblem(path, key string) {
+	d.t.Helper()
+	d.awaitStatus("the problem "+key, func(s share.Synced) bool {
+		return slices.ContainsFunc(s.Problems, func(p share.Problem) bool { return p.Path == path && p.Key == key })
+	})
+}
+
+// syncthing#5109, #4841, #2719.
+func TestIgnoredFilesAreNeverDeletions(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"videos/a": "a", "project/main.c": "code", "project/main.o": "of ann"})
+	ann, bob := startPair(t, files)
+	ann.write(tree{".p2pignore": "videos/\n*.o\n"})
+	files = with(files, tree{".p2pignore": "videos/\n*.o\n"})
+	awaitFiles(t, files, ann, bob)
+
+	bob.remove("videos")
+	bob.write(tree{"project/main.o": "of bob", "project/.DS_Store": "view", "sign": "1"})
+	awaitFiles(t, with(files, tree{"sign": "1"}), ann)
+
+	ann.remove("project")
+	ann.write(tree{".p2pignore": "*.o\n"})
+	awaitFiles(t, with(filler, tree{"videos/a": "a", "sign": "1", ".p2pignore": "*.o\n"}), ann, bob)
+	if old := bob.listOld(); !strings.Contains(old, "yours/project/main.o=of bob") {
+		t.Errorf("old versions: %s; want the ignored file of the deleted directory in yours", old)
+	}
+}
+
+// syncthing#2571, #7674.
+func TestLinksAndSecondSpellingsStayLocal(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs symbolic links, and a disk that distinguishes the spellings of a name")
+	}
+	files := with(filler, tree{"dir/a": "in dir", "other/a": "in other", "caf\u00e9": "first"})
+	ann, bob := startPair(t, files)
+	ann.stop()
+	ann.remove("dir")
+	must(t, os.Symlink("other", ann.path("dir")))
+	ann.write(tree{"cafe\u0301": "second"})
+	ann.start()
+	ann.awaitProblem("dir", "entry.link_stays")
+	ann.awaitProblem("cafe\u0301", "entry.same_name")
+	bob.remove("dir/a")
+	bob.write(tree{"dir/b": "new"})
+	ann.awaitStatus("two changes that wait", func(s share.Synced) bool { return s.Missing == 2 })
+	awaitFiles(t, with(files, tree{"dir/a": "", "dir/b": "new"}), bob)
+	if got := readTree(ann.path("other")); len(got) != 1 || got["a"] != "in other" {
+		t.Errorf("the target of the link has %q, want it unchanged", got)
+	}
+}
+
+// syncthing#4242.
+func TestFilesInUseWait(t *testing.T) {
+	t.Parallel()
+	const header = "SQLite format 3\x00"
+	files := with(filler, tree{"mail.db": header + "1", "letter.odt": "first", "travel": "no database", "travel-journal": "day 1"})
+	ann, bob := startPair(t, files)
+	ann.write(tree{"mail.db-wal": "log", ".~lock.letter.odt#": "ann"})
+	ann.write(tree{"mail.db": header + "half written"})
+	bob.write(tree{"letter.odt": "second"})
+	ann.awaitProblem("mail.db", "entry.in_use")
+	ann.awaitProblem("letter.odt", "entry.in_use")
+	files = with(files, tree{"letter.odt": "second"})
+	awaitFiles(t, files, bob)
+	if got := readTree(ann.dir)["letter.odt"]; got != "first" {
+		t.Errorf("the open document has %q, want it unchanged", got)
+	}
+	ann.write(tree{"mail.db": header + "2"})
+	ann.remove("mail.db-wal", ".~lock.letter.odt#")
+	awaitFiles(t, with(files, tree{"mail.db": header + "2"}), ann, bob)
+}
+
+func TestOnlyChangedPartsAreDownloaded(t *testing.T) {
+	t.Parallel()
+	large := make([]byte, 4<<20)
+	rand.NewChaCha8([32]byte{}).Read(large)
+	ann, bob := startPair(t, tree{"dir/image": string(large)})
+	var sent int64
+	countSent := func() string {
+		ended, err := ann.Lib.EndedUploads()
+		must(t, err)
+		for _, u := range ended {
+			sent += u.Bytes
+		}
+		if running, _ := ann.Lib.Uploads(); len(running) > 0 {
+			return "an upload does not end"
+		}
+		return ""
+	}
+	await(t, countSent)
+	countSent()
+	sent = 0
+
+	ann.rename("dir", "renamed")
+	awaitFiles(t, tree{"renamed/image": string(large)}, ann, bob)
+	copy(large[1<<20:], "changed")
+	files := tree{"renamed/image": string(large), "copy": string(large)}
+	ann.write(files)
+	awaitFiles(t, files, ann, bob)
+	await(t, countSent)
+	if countSent(); sent == 0 || sent > 300<<10 {
+		t.Errorf("%d bytes were sent, want one chunk group", sent)
+	}
+}

@@ -1,0 +1,80 @@
+package synced_test
+
+import (
+	"errors"
+	"io"
+	"os"
+	"testing"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// canDownload reports whether d gets a file from another device by its content ID.
+func (d *device) canDownload(from *device, text string) bool {
+	_, err := d.Lib.Get(d.t.Context(), names.What{ID: content.Root([]byte(text)), Kind: names.KindFile},
+		share.GetOptions{Peers: []peer.AddrInfo{from.AddrInfo()}, Output: io.Discard, Patience: -1})
+	return err == nil
+}
+
+// syncthing#2900.
+func TestRemovedDeviceStaysRemoved(t *testing.T) {
+	t.Parallel()
+	all := startFolder(t, filler, "ann", "bob", "phone")
+	ann, bob, phone := all[0], all[1], all[2]
+	if _, err := ann.Lib.RemoveFromSync(t.Context(), ann.dir, "tablet"); !errors.Is(err, share.ErrNotFound) {
+		t.Errorf("RemoveFromSync of an unknown device = %v, want ErrNotFound", err)
+	}
+	bob.stop()
+	if d, err := ann.Lib.RemoveFromSync(t.Context(), ann.dir, "Phone"); err != nil || d.Peer != phone.ID() {
+		t.Fatalf("RemoveFromSync = %+v, %v; want the phone", d, err)
+	}
+	phone.awaitStatus("its removal", func(s share.Synced) bool { return errors.Is(s.Err, share.ErrRefused) })
+	ann.write(tree{"secret": "after the removal"})
+	bob.start()
+	files := with(filler, tree{"secret": "after the removal"})
+	awaitFiles(t, files, ann, bob)
+	if s := bob.status(); len(s.Devices) != 1 {
+		t.Errorf("bob has the devices %+v, want only ann", s.Devices)
+	}
+	if phone.canDownload(ann, "after the removal") {
+		t.Error("the removed device can download a file")
+	}
+
+	phone.join(bob, share.SyncOptions{})
+	awaitFiles(t, files, all...)
+
+	if _, err := phone.Lib.StopSync(t.Context(), phone.dir); err != nil || len(phone.Lib.Syncing()) > 0 || len(readTree(phone.dir)) != len(files) {
+		t.Errorf("StopSync = %v, and leaves %+v with %q; want only the files", err, phone.Lib.Syncing(), readTree(phone.dir))
+	}
+	if left, _ := os.ReadDir(phone.home + "/synced"); len(left) > 0 {
+		t.Errorf("the data directory still has %v", left)
+	}
+	ann.awaitStatus("that the phone has left", func(s share.Synced) bool { return len(s.Devices) == 1 })
+}
+
+func TestSyncedFolderCanAlsoBeShared(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	stranger := newDevice(t, "stranger", nil)
+	if stranger.canDownload(ann, "one") {
+		t.Error("a stranger can download a file of a synced folder")
+	}
+	for s := range ann.Lib.List(t.Context()) {
+		t.Errorf("the list of shares has %+v, want nothing", s)
+	}
+	_, err := ann.Lib.Add(t.Context(), ann.dir, share.AddOptions{Watch: true})
+	must(t, err)
+	bob.write(tree{"new": "by bob"})
+	await(t, func() string {
+		if s, err := ann.Lib.Lookup(ann.dir); err != nil || s[0].Files != 6 {
+			return "the share does not get the new file"
+		}
+		return ""
+	})
+	if !stranger.canDownload(ann, "by bob") {
+		t.Error("a stranger can't download a file of a synced folder that is also shared")
+	}
+}

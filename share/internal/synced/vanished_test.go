@@ -1,0 +1,157 @@
+package synced_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+func (d *device) answer(a share.SyncAnswer) {
+	d.t.Helper()
+	d.awaitState(share.FollowAsking)
+	_, err := d.Lib.AnswerSync(d.t.Context(), d.dir, a, share.SyncOptions{})
+	must(d.t, err)
+}
+
+// syncthing#762, #5207, #4345, mutagen#69.
+func TestNothingSpreadsWhenMostFilesVanish(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	if _, err := ann.Lib.AnswerSync(t.Context(), ann.dir, share.SyncAccept, share.SyncOptions{}); !errors.Is(err, share.ErrRefused) {
+		t.Errorf("AnswerSync without a question = %v, want ErrRefused", err)
+	}
+
+	// The disk is away, another one is there, and then it is back.
+	ann.stop()
+	must(t, os.Rename(ann.dir, ann.dir+".away"))
+	ann.start()
+	if s := ann.awaitState(share.FollowAsking); !strings.Contains(s.Problem, "folder has vanished") {
+		t.Errorf("problem = %q, want that the folder has vanished", s.Problem)
+	}
+	ann.write(tree{"stranger": "from another disk"})
+	ann.awaitStatus("the number of files", func(s share.Synced) bool { return strings.HasPrefix(s.Problem, "5 of 5 files have vanished") })
+	bob.write(tree{"news": "meanwhile"})
+	files := with(filler, tree{"news": "meanwhile"})
+	awaitFiles(t, files, bob)
+	if entries, _ := os.ReadDir(ann.dir); len(entries) != 1 {
+		t.Errorf("the other disk has %v, want nothing new", entries)
+	}
+	must(t, errors.Join(os.RemoveAll(ann.dir), os.Rename(ann.dir+".away", ann.dir)))
+	awaitFiles(t, files, ann, bob)
+
+	must(t, os.RemoveAll(ann.dir))
+	ann.answer(share.SyncRestore)
+	awaitFiles(t, files, ann, bob)
+
+	// Files that vanish in several steps count together.
+	ann.remove("1", "2", "3")
+	files = with(files, tree{"1": "", "2": "", "3": ""})
+	awaitFiles(t, files, ann, bob)
+	ann.remove("4")
+	ann.awaitState(share.FollowAsking)
+	awaitFiles(t, files, bob)
+	ann.answer(share.SyncAccept)
+	awaitFiles(t, with(files, tree{"4": ""}), ann, bob)
+}
+
+// syncthing#10216.
+func TestRestoredBackupIsADeviceThatWasOffline(t *testing.T) {
+	t.Parallel()
+	for _, restored := range []string{"folder", "data directory", "both", "neither, but the catalog is lost"} {
+		t.Run(restored, func(t *testing.T) {
+			t.Parallel()
+			ann, bob := startPair(t, with(filler, tree{"plan": "first", "deleted": "soon"}))
+			ann.stop()
+			backup := t.TempDir()
+			must(t, errors.Join(os.CopyFS(filepath.Join(backup, "folder"), os.DirFS(ann.dir)), os.CopyFS(filepath.Join(backup, "data directory"), os.DirFS(ann.home))))
+			ann.start()
+			ann.remove("deleted")
+			ann.write(tree{"plan": "second", "new": "since the backup"})
+			files := with(filler, tree{"plan": "second", "new": "since the backup"})
+			awaitFiles(t, files, ann, bob)
+			ann.stop()
+			for name, dir := range map[string]string{"folder": ann.dir, "data directory": ann.home} {
+				if restored == name || restored == "both" {
+					must(t, errors.Join(os.RemoveAll(dir), os.Rename(filepath.Join(backup, name), dir), os.Chmod(dir, 0o700)))
+				}
+			}
+			must(t, os.Chmod(filepath.Join(ann.home, "identity.key"), 0o600))
+			if strings.HasPrefix(restored, "neither") {
+				must(t, os.Remove(filepath.Join(ann.home, "catalog.db")))
+			}
+			bob.remove("new")
+			bob.write(tree{"plan": "third"})
+			files = with(files, tree{"plan": "third", "new": ""})
+			awaitFiles(t, files, bob)
+			ann.start()
+			awaitFiles(t, files, ann, bob)
+
+			bob.stop()
+			nas := newDevice(t, "nas", nil)
+			nas.join(ann, share.SyncOptions{})
+			awaitFiles(t, files, ann, nas)
+		})
+	}
+}
+
+func TestOlderFilesLeadToTheQuestion(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.stop()
+	for _, name := range []string{"1", "2", "3"} {
+		ann.write(tree{name: "an old version of " + name})
+		must(t, os.Chtimes(ann.path(name), time.Now(), time.Now().Add(-time.Hour)))
+	}
+	ann.start()
+	ann.answer(share.SyncRestore)
+	awaitFiles(t, filler, ann, bob)
+	if old := ann.listOld(); !strings.Contains(old, "yours/2=an old version of 2") {
+		t.Errorf("old versions: %s; want the older files in yours", old)
+	}
+}
+
+// owncloud/client#3901.
+func TestGapDuringASaveIsNoDeletion(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"report.docx": "first", "renamed": "at once"}))
+	ann.stop()
+	ann.deleteAfter = time.Hour
+	ann.write(tree{"~$report.docx": "lock", "~WRD0001.tmp": "second"})
+	ann.rename("report.docx", "~WRL0002.tmp")
+	ann.rename("renamed", "moved")
+	ann.start()
+	files := with(filler, tree{"report.docx": "first", "moved": "at once"})
+	awaitFiles(t, files, bob)
+	ann.rename("~WRD0001.tmp", "report.docx")
+	ann.remove("~WRL0002.tmp", "~$report.docx")
+	awaitFiles(t, with(files, tree{"report.docx": "second"}), ann, bob)
+}
+
+// The phone passes on the index, but not the files that it excludes.
+func TestMissingContentWaitsForItsDevices(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"edited.mp4": "first"}))
+	phone := newDevice(t, "phone", nil)
+	phone.join(ann, share.SyncOptions{Exclude: []string{"*.mp4"}})
+	bob.awaitStatus("the phone", func(s share.Synced) bool { return len(s.Devices) == 2 })
+	bob.stop()
+	ann.write(tree{"edited.mp4": "second", "new.mp4": "only at ann", "kept.mp4": "among the old versions", "sign": "the rest has arrived"})
+	awaitFiles(t, with(filler, tree{"sign": "the rest has arrived"}), phone)
+	ann.stop()
+	bob.start()
+	if s := bob.awaitState(share.FollowWaiting); s.Missing != 3 || s.Problem != "3 files must come from ann" || s.ProblemCount != 0 {
+		t.Errorf("status = %+v, want 3 files that wait for ann", s)
+	}
+
+	bob.stop()
+	bob.write(tree{".p2pshare-old/2026-12-01/other name": "among the old versions"})
+	bob.start()
+	_, err := bob.Lib.RemoveFromSync(t.Context(), bob.dir, "ann")
+	must(t, err)
+	awaitFiles(t, with(filler, tree{"edited.mp4": "first", "kept.mp4": "among the old versions", "sign": "the rest has arrived"}), bob)
+}
