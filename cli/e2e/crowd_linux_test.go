@@ -162,9 +162,9 @@ func runCrowd(t testing.TB, p *throttle, at string, data []byte, getters int) cr
 
 // Eight peers that download the same file at the same time must also download it from each other. The origin
 // may send it at most twice, and all must end within three times the time of a single download. With
-// TESTS=soak the file has 256 MiB, and the origin is first limited to 100 MB/s and then unlimited. Otherwise
-// it has 64 MiB at 50 MB/s, and the test only checks that the peers exchange data at all, because other tests
-// run at the same time.
+// TESTS=soak the file has 256 MiB, and the origin is first limited to 100 MB/s. It is then unlimited, so that
+// the peers need no exchange, and only their files are checked. Otherwise the file has 64 MiB at 50 MB/s, and
+// the test only checks that the peers exchange data at all, because other tests run at the same time.
 func TestFlashCrowdExchangesData(t *testing.T) {
 	testset.Long(t, "nine processes, for seconds")
 	size, rates := 64<<20, []float64{50e6}
@@ -189,7 +189,7 @@ func TestFlashCrowdExchangesData(t *testing.T) {
 		if testset.Soak() && rate > 0 && (crowd.dups > 2 || crowd.took > 3*one.took) {
 			t.Errorf("eight took %v and %.2f × the file from the origin; want at most %v and 2", crowd.took, crowd.dups, 3*one.took)
 		}
-		if crowd.dups > 6 { // it is 8 without an exchange, and up to 4.2 on a busy machine
+		if rate > 0 && crowd.dups > 6 { // it is 8 without an exchange, and up to 4.2 on a busy machine
 			t.Errorf("the origin sent %.2f × the file: the getters do not feed each other", crowd.dups)
 		}
 	}
