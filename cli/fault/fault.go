@@ -212,8 +212,6 @@ var causes = []struct {
 	{share.ErrUnreachable, Unreachable, "unreachable", "the peers that have it may be offline: try again later, the partial file is kept; or name another peer that has it with --peer"},
 	{share.ErrNotFollowed, NotFound, "not_followed", "p2pshare follow lists the directories that you follow"},
 	{share.ErrNotSynced, NotFound, "not_synced", "p2pshare sync lists the folders that this device syncs"},
-	{share.ErrCodeSyncs, Refused, "", "p2pshare sync CODE joins the folder"},
-	{share.ErrCodeSyncsNothing, Refused, "", "p2pshare get CODE receives files, and p2pshare send FILE --to CODE sends them; p2pshare sync DIR on the other device prints a code for syncing"},
 	{share.ErrNotShared, NotFound, "not_shared", "p2pshare ls shows what you share"},
 	{share.ErrNotFound, NotFound, "not_found", "name a bootstrap peer with --bootstrap, or a peer that has it with --peer"},
 	{share.ErrPartial, Partial, "partial", "the other files are saved; run the same command again to retry these"},

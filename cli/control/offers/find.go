@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -34,7 +35,7 @@ func (s *Server) Find(ctx context.Context, code share.Code, o share.ReceiveOptio
 // more time may help, it calls try again. It adds hints to the error.
 func (s *Server) Search(code share.Code, note func(string), try func(wait time.Duration) error) (err error) {
 	if slices.ContainsFunc(s.cfg.Library.Offers(), func(o share.Offer) bool { return o.Code == code.String() && o.State.Open() }) ||
-		slices.ContainsFunc(s.cfg.Library.Syncing(), func(f share.Synced) bool { return f.Code == code.String() }) {
+		slices.ContainsFunc(s.cfg.Library.Syncing(), func(f share.Synced) bool { return strings.HasSuffix(f.Code, "-"+code.Words) }) {
 		return fault.Errorf(fault.Refused, "this peer made the code: the files are already on this machine").
 			WithHint("type it on the other machine; to try it on this one, give the second peer a home of its own: --home DIR").OfKind("own_code")
 	}
@@ -51,6 +52,8 @@ func (s *Server) Search(code share.Code, note func(string), try func(wait time.D
 		return fault.Of(err).WithHint("p2pshare send FILE --to %s", code)
 	case errors.Is(err, share.ErrCodeSyncs):
 		return fault.Of(err).WithHint("p2pshare sync %s", code)
+	case errors.Is(err, share.ErrCodeSyncsNothing):
+		return fault.Of(err).WithHint("p2pshare get CODE receives files, and p2pshare send FILE --to CODE sends them; p2pshare sync DIR on the other device prints a code for syncing")
 	case errors.Is(err, share.ErrNotFound):
 		return fault.Of(err).WithHint("look whether the code is right, and the sender still waits: a code works once, and for a time\non another network both need --bootstrap or --ipfs").OfKind("no_sender")
 	}
