@@ -89,6 +89,9 @@ func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o S
 		if err != nil {
 			return Synced{}, err
 		}
+		if o.Progress != nil { // the search has ended
+			o.Progress(report.Progress{Phase: report.PhaseDialling})
+		}
 		dir, err := l.syncer.Join(ctx, found, dir, resolveLinks(filepath.Clean(o.Parent)), o.Exclude)
 		if err != nil {
 			l.offers.Refuse(ctx, found) // let another peer use the code
