@@ -255,6 +255,7 @@ func commandTable() []commandRow {
 		{"receive", (*app).receiveCommand},
 		{"inbox", (*app).inboxCommand},
 		{"follow", (*app).followCommand},
+		{"sync", (*app).syncCommand},
 		{"find", (*app).findCommand},
 		{"ls", (*app).lsCommand},
 		{"rm", (*app).rmCommand},

@@ -43,6 +43,7 @@ func (a *app) completeArguments(root *cobra.Command) {
 		"verify":         {list: []completer{completeOwnShares}},
 		"serve-link":     {files: true, list: []completer{completeOwnShares}},
 		"pin":            {files: true, list: []completer{completeOwnShares, completeNeighborShares}},
+		"sync":           {files: true, list: []completer{completeSyncedDirs}},
 		"unpin":          {list: []completer{completePinnedNames}},
 		"trust":          {list: []completer{completeNeighborPeers}},
 		"untrust":        {list: []completer{trustEntryCompleter("petname")}},

@@ -26,6 +26,7 @@ to everybody who looks for them.
   p2pshare rm NAME      stop sharing a file
   p2pshare lan          show who is on the local network, and what they share
   p2pshare find WORD…   search for shared files by words of their names
+  p2pshare sync DIR     keep a folder the same on several devices
   p2pshare ui           do all this in the browser
 
 p2pshare help               all commands
@@ -36,7 +37,7 @@ p2pshare COMMAND --help     how to use a command
 
 // commandGroups lists the commands in the order of the help page, the most common ones first.
 var commandGroups = []struct{ title, commands string }{
-	{"Share and download", "add get follow ls rm find lan transfers"},
+	{"Share and download", "add get follow sync ls rm find lan transfers"},
 	{"Send to one person, or to a browser", "send receive inbox serve-link ui web"},
 	{"Keep copies in a group", "group pin unpin pins verify gc"},
 	{"Choose whom you trust", "trust untrust forget block unblock"},

@@ -31,13 +31,36 @@ func (s *settings) isReachUnchosen() bool {
 	return s.values["ipfs"].from == "default" && len(s.bootstrap) == 0 && len(s.peers) == 0 && !s.noDHT
 }
 
-// receiveFromAnywhere downloads the offer with a code. If nobody on the local network answers, and the user has not
-// chosen another way to find peers, it asks whether to search the internet as well. The first search continues meanwhile.
-func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.ReceiveRequest, out io.Writer, show *receivePrinter) (*api.Received, error) {
+// codeSearch is a request that begins with the search for the peer that has made a code.
+type codeSearch struct {
+	run      func(on func(api.Event)) error // sends the request
+	isFound  func(api.Event) bool           // reports whether an event proves that the peer was found
+	print    func(api.Event)
+	progress *progress
+	lasting  bool // the peers must also find each other after a restart
+}
+
+// receiveFromAnywhere downloads the offer with a code.
+func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.ReceiveRequest, out io.Writer, show *receivePrinter) (received *api.Received, err error) {
+	err = a.searchAnywhere(ctx, use, codeSearch{progress: show.progress, print: show.printEvent,
+		isFound: func(e api.Event) bool {
+			_, ok := e.(*offers.Offered)
+			return ok
+		},
+		run: func(on func(api.Event)) (err error) {
+			received, err = use.Receive(ctx, req, out, on)
+			return err
+		}})
+	return received, err
+}
+
+// searchAnywhere runs a search. If nobody on the local network answers, and the user has not chosen another way to find
+// peers, it asks whether to search the internet as well. The first search continues meanwhile.
+func (a *app) searchAnywhere(ctx context.Context, use *session, search codeSearch) error {
 	if !a.isInteractive() || !use.settings.isReachUnchosen() {
-		return use.Receive(ctx, req, out, show.printEvent)
+		return search.run(search.print)
 	}
-	var mu sync.Mutex // guards show and asking
+	var mu sync.Mutex // guards the output and asking
 	asking := false
 	searching, found := context.WithCancel(ctx)
 	defer found()
@@ -52,10 +75,10 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 			return
 		}
 		mu.Lock()
-		show.progress.eraseBar()
+		search.progress.eraseBar()
 		asking = true
 		mu.Unlock()
-		agreed := a.askForInternet(searching, use)
+		agreed := a.askForInternet(searching, use, search.lasting)
 		mu.Lock()
 		defer mu.Unlock()
 		if asking = false; agreed {
@@ -63,38 +86,45 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 		}
 	}()
 	on := func(e api.Event) {
-		if _, ok := e.(*offers.Offered); ok {
+		if search.isFound(e) {
 			found()
 			<-answered
 		}
 		mu.Lock()
 		defer mu.Unlock()
 		if !asking {
-			show.printEvent(e)
+			search.print(e)
 		}
 	}
-	received, err := use.Receive(ctx, req, out, on)
+	err := search.run(on)
 	if e := fault.Of(err); e == nil || e.Kind != "no_sender" {
-		return received, err
+		return err
 	}
 	if err := node.Await(ctx, answered); err != nil {
-		return nil, err
+		return err
 	}
 	if time.Since(joined) > internetSearch {
-		return nil, err
+		return err
 	}
-	return use.Receive(ctx, req, out, on)
+	return search.run(on)
 }
 
+// ipfsConsequences is what a user must know before the setting ipfs is saved.
+const ipfsConsequences = "Servers of the public IPFS network then see your IP address, and what you share with add can be found from anywhere."
+
 // askForInternet asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. ctx
-// ends when the question is no longer needed.
-func (a *app) askForInternet(ctx context.Context, use *session) (agreed bool) {
-	answer, err := a.askUser(ctx, bufio.NewReaderSize(a.io.In, answerMax),
-		"Not on this network. Search the internet? Servers of the public IPFS network then see your IP address. [Y/n/always] ")
+// ends when the question is no longer needed. If lasting is true, agreeing also saves the setting.
+func (a *app) askForInternet(ctx context.Context, use *session, lasting bool) (agreed bool) {
+	req := control.IPFSRequest{Now: true}
+	question := "Not on this network. Search the internet? Servers of the public IPFS network then see your IP address. [Y/n/always] "
+	if lasting {
+		req.On = &req.Now
+		question = "Not on this network. Search the internet, now and from now on? That saves the setting ipfs = true.\n" + ipfsConsequences + " [Y/n] "
+	}
+	answer, err := a.askUser(ctx, bufio.NewReaderSize(a.io.In, answerMax), question)
 	if err != nil {
 		return false
 	}
-	req := control.IPFSRequest{Now: true}
 	switch strings.ToLower(answer) {
 	case "", "y", "yes":
 	case "always":

@@ -467,11 +467,15 @@ func shortCode(text string) string {
 // receiverCommandText returns the command with which a receiver gets the offer. flags are those that it needs
 // on another network.
 func receiverCommandText(flags []string, code string) string {
+	return commandWithFlags(flags, "get", code)
+}
+
+func commandWithFlags(flags []string, command, code string) string {
 	words := []string{"p2pshare"}
 	for _, word := range flags {
 		words = append(words, quoteForShell(word))
 	}
-	return strings.Join(append(words, "get", code), " ")
+	return strings.Join(append(words, command, code), " ")
 }
 
 // offerLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or

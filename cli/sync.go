@@ -1,0 +1,309 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
+)
+
+type syncFlags struct {
+	stop, accept, restore bool
+	remove                string
+	exclude               []string
+	expire                time.Duration
+}
+
+// syncActions are the flags that act on a folder that is synced already.
+var syncActions = []string{"stop", "remove", "accept", "restore"}
+
+func (a *app) syncCommand() *cobra.Command {
+	f := syncFlags{expire: time.Hour}
+	cmd := &cobra.Command{
+		Use:   "sync [CODE] [DIR]",
+		Short: "Keep a folder the same on several devices",
+		Long: `sync DIR begins to sync a folder, and prints a code for one more device. On that
+device, sync CODE DIR joins it. Files that are in DIR already are merged with the
+others; without DIR, a new directory in the setting folder is used. From then on, a
+change on any device reaches all others. Without arguments it lists the folders.
+
+If two devices edit a file at the same time, both versions stay. Files that another
+device replaces or deletes are kept for 30 days in DIR/.p2pshare-old. If more than half
+of the files vanish, nothing spreads until you answer with --restore or --accept.
+
+The daemon does this, also after a restart. Without a daemon the command runs until
+Ctrl-C. See also p2pshare help syncing.`,
+		Example: "  p2pshare sync ~/notes\n  p2pshare sync 4821-guitar-river-lamp ~/notes\n  p2pshare sync\n  p2pshare sync --remove old-laptop ~/notes",
+		Args:    f.checkArgs,
+		RunE:    func(cmd *cobra.Command, args []string) error { return a.runSync(cmd, args, f) },
+
+		ValidArgsFunction: completeCode,
+	}
+	flags := cmd.Flags()
+	addListFlag(cmd, &f.exclude, "exclude", "on this device, leave out the files that match this `PATTERN` (repeatable)")
+	addSpanFlag(cmd, &f.expire, "expire", "end the code after this `SPAN`, for example 10m or 3d (default 1h)")
+	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
+	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or peer ID")
+	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the vanished files back from the other devices")
+	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: delete the vanished files on all devices")
+	cmd.RegisterFlagCompletionFunc("remove", a.completionFunc(false, nil, completeSyncedDevices))
+	addNetworkFlags(cmd)
+	return cmd
+}
+
+func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
+	changed := cmd.Flags().Changed
+	actions := slices.DeleteFunc(slices.Clone(syncActions), func(name string) bool { return !changed(name) })
+	switch {
+	case len(actions) > 1:
+		return usageErrorOf(cmd, "--%s and --%s exclude each other", actions[0], actions[1])
+	case (changed("exclude") || changed("expire")) && (len(actions) > 0 || len(args) == 0):
+		return usageErrorOf(cmd, "--exclude and --expire go with sync DIR, and --exclude also with sync CODE")
+	case changed("remove") && (f.remove == "" || len(args) != 1):
+		return usageErrorOf(cmd, "--remove needs a DEVICE and a DIR").WithHint("p2pshare sync --remove old-laptop ~/notes")
+	case slices.Contains(args, ""):
+		return usageErrorOf(cmd, "an empty argument")
+	case f.expire < time.Second:
+		return usageErrorOf(cmd, "--expire %s is too short", f.expire)
+	case len(actions) > 0:
+		return expectArgs("one DIR", 1, 1)(cmd, args)
+	}
+	return nil
+}
+
+// splitSyncArgs separates the code, which may be several arguments, from the directory. One of them may be missing.
+func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err error) {
+	all, front, last := strings.Join(args, " "), strings.Join(args[:len(args)-1], " "), args[len(args)-1]
+	isCode := func(text string) bool {
+		link, err := share.ParseCodeLink(text)
+		return err == nil && !link.Code.Long()
+	}
+	info, missing := os.Stat(last)
+	switch {
+	case len(args) == 1 && (missing == nil && info.IsDir() || !share.LooksLikeCode(last)):
+		return "", last, nil
+	case isCode(all) || share.LooksLikeCode(all) && !share.LooksLikeCode(front):
+		code = all
+	case front[0] >= '0' && front[0] <= '9' || share.LooksLikeCode(front):
+		code, dir = front, last
+	default:
+		if err := checkUnquotedPath(cmd, args); err != nil {
+			return "", "", err
+		}
+		return "", "", usageErrorOf(cmd, "sync takes one DIR, or a CODE and then a DIR").WithHint("p2pshare sync 4821-guitar-river-lamp ~/notes")
+	}
+	if _, err := share.ParseCodeLink(code); err != nil {
+		return "", "", fault.Of(err).WithHint("p2pshare sync DIR on the other device prints the code")
+	}
+	return code, dir, nil
+}
+
+func (a *app) runSync(cmd *cobra.Command, args []string, f syncFlags) (err error) {
+	if len(args) == 0 {
+		return a.usePeer(cmd, needHome, a.listSynced)
+	}
+	req := control.SyncRequest{Dir: args[0], Exclude: f.exclude, Remove: f.remove}
+	switch {
+	case f.accept:
+		req.Answer = string(share.SyncAccept)
+	case f.restore:
+		req.Answer = string(share.SyncRestore)
+	case !f.stop && f.remove == "":
+		if req.Code, req.Dir, err = splitSyncArgs(cmd, args); err != nil {
+			return err
+		}
+	}
+	if req.Dir != "" {
+		if req.Dir, err = a.expandHome(req.Dir); err == nil {
+			req.Dir, err = absolutePath(req.Dir)
+		}
+	}
+	switch {
+	case err != nil:
+		return err
+	case f.stop: // with the network, so that the other devices learn of it
+		return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error { return a.stopSyncing(ctx, use, req.Dir) })
+	case f.remove != "":
+		return a.usePeer(cmd, needHome, func(ctx context.Context, use *session) error { return a.removeDevice(ctx, use, req) })
+	case req.Code != "" && cmd.Flags().Changed("expire"):
+		return usageErrorOf(cmd, "--expire is for the device that makes the code")
+	}
+	req.Expire = f.expire.Seconds()
+	return a.serveSync(cmd, req)
+}
+
+func (a *app) stopSyncing(ctx context.Context, use *session, dir string) error {
+	d, err := use.StopSync(ctx, dir)
+	if err == nil {
+		a.printResult(d, "stopped   %s; its files stay, here and on the other devices", a.folderText(d.Dir))
+	}
+	return err
+}
+
+func (a *app) removeDevice(ctx context.Context, use *session, req control.SyncRequest) error {
+	d, err := use.Sync(ctx, req, func(api.Event) {})
+	if err != nil {
+		return err
+	}
+	a.printResult(d, "removed   %s from %s; the files that it has stay there", d.Removed.Name, a.folderText(d.Dir))
+	if d.IsIdle() {
+		a.printNote("the other devices learn of it when p2pshare daemon runs here; until then they still sync with %s", d.Removed.Name)
+	} else {
+		a.printNote("a device that is offline learns of it later, and until then still syncs with %s", d.Removed.Name)
+	}
+	return nil
+}
+
+// serveSync sends a request that needs a peer that syncs. If the command has started that peer, it runs until Ctrl-C.
+func (a *app) serveSync(cmd *cobra.Command, req control.SyncRequest) error {
+	s, err := a.readSettings(cmd)
+	if err != nil {
+		return err
+	}
+	if s.sharesNothing = true; req.Code != "" {
+		req.Peers = s.peersToAsk()
+	}
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
+	defer cancel()
+	done := false
+	err = a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
+		if done { // the peer has stopped while the command was watching it
+			return fault.Errorf(fault.Failed, "the running peer stopped").WithHint("the folder is synced again when p2pshare daemon runs")
+		}
+		d, err := a.requestSync(ctx, use, req)
+		if err != nil {
+			return err
+		}
+		done = true
+		w := &syncWatcher{app: a, use: use}
+		switch {
+		case req.Code != "":
+			a.printJoined(d)
+		case req.Answer != "":
+			a.printSynced(d, syncStateText(d, false))
+		default:
+			a.printInvitation(d)
+			w.invited = d
+		}
+		if req.Answer == "" {
+			a.noteLastingReach(ctx, use)
+		}
+		return w.run(ctx)
+	})
+	if done && cmd.Context().Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// requestSync sends the request, and shows its progress.
+func (a *app) requestSync(ctx context.Context, use *session, req control.SyncRequest) (d *control.SyncedDir, err error) {
+	progress := a.newProgress()
+	defer progress.eraseBar()
+	if req.Code == "" {
+		d, err = use.Sync(ctx, req, progress.printEvent)
+		if e := fault.Of(err); e != nil && e.Kind == "no_such_path" {
+			err = e.WithHint("to begin, name a directory that exists; to join, type the code first: p2pshare sync CODE DIR")
+		}
+		return d, err
+	}
+	found := false
+	isFound := func(e api.Event) bool {
+		p, ok := e.(*api.Progress)
+		return ok && p.Phase != share.PhaseLAN && p.Phase != share.PhaseDHT
+	}
+	err = a.searchAnywhere(ctx, use, codeSearch{lasting: true, progress: progress, isFound: isFound,
+		print: func(e api.Event) {
+			found = found || isFound(e)
+			progress.printEvent(e)
+		},
+		run: func(on func(api.Event)) (err error) {
+			d, err = use.Sync(ctx, req, on)
+			return err
+		}})
+	const resumes = "if p2pshare sync lists the folder, this device has joined, and p2pshare daemon downloads the rest"
+	switch {
+	case found && isDaemonStopped(err): // do not retry, because the code works once
+		return nil, fault.Errorf(fault.Failed, "the running peer stopped").WithHint(resumes)
+	case found && err != nil:
+		return nil, withHint(err, resumes, fault.Interrupted, fault.Timeout)
+	}
+	return d, err
+}
+
+// noteLastingReach tells the user if the way in which this peer finds devices on other networks ends with its process.
+func (a *app) noteLastingReach(ctx context.Context, use *session) {
+	s := use.settings
+	saved, _ := readConfig(s.configPath()) // ignore the error: readSettings has read the file already
+	var lines []string
+	for _, row := range settingTable {
+		v := s.values[row.key]
+		if use.own != nil && v.isFlag() && len(saved[row.key]) == 0 && (row.key == "bootstrap" || s.ipfs && (row.key == "ipfs" || row.key == "ipfs_peer")) {
+			lines = append(lines, configLine(row, v.texts))
+		}
+	}
+	if now, err := use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.On && !now.Next {
+		lines = append(lines, "ipfs = true")
+	}
+	if len(lines) > 0 {
+		a.printNote("warning: devices on other networks are found only until this peer stops; to keep them in sync, write %s into %s",
+			strings.Join(lines, " and "), share.Escape(filepath.Join(s.home, configName)))
+	}
+}
+
+func (a *app) listSynced(ctx context.Context, use *session) error {
+	dirs, err := readSynced(ctx, use)
+	if err != nil {
+		return err
+	}
+	if len(dirs) == 0 {
+		a.printNote("no folder is synced; p2pshare sync DIR begins")
+	}
+	width := 0
+	for _, d := range dirs {
+		width = max(width, columnsOf(a.folderText(d.Dir)))
+	}
+	for _, d := range dirs {
+		if a.json {
+			a.bufferJSON(*d)
+			continue
+		}
+		name := a.folderText(d.Dir)
+		fmt.Fprintf(a.out, "%s%s  %s\n", name, strings.Repeat(" ", width-columnsOf(name)), syncStateText(d, true))
+		for _, line := range slices.Concat(a.attentionLines(d), setupLines(d)) {
+			fmt.Fprintln(a.out, line)
+		}
+	}
+	return nil
+}
+
+func readSynced(ctx context.Context, use *session) (dirs []*control.SyncedDir, _ error) {
+	for d, err := range use.Synced(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		dirs = append(dirs, &d)
+	}
+	return dirs, nil
+}
+
+func completeSyncedDirs(ctx context.Context, c *control.Client, add func(text, about string)) {
+	forEachLine(c.Synced(ctx), func(d control.SyncedDir) { add(d.Dir, "") })
+}
+
+func completeSyncedDevices(ctx context.Context, c *control.Client, add func(text, about string)) {
+	forEachLine(c.Synced(ctx), func(d control.SyncedDir) {
+		for _, device := range d.Devices {
+			add(nameUnlessFlagLike(device.Name, device.Peer.String()), d.Dir)
+		}
+	})
+}

@@ -1,0 +1,186 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// invitationEvery is how often a folder with an open code is checked. No event reports where the code works, or that it
+// has expired.
+const invitationEvery = 500 * time.Millisecond
+
+// syncWatcher prints what happens to the synced folders after a request.
+type syncWatcher struct {
+	app     *app
+	use     *session
+	invited *control.SyncedDir // the folder for which the command has made a code; nil: there is no code, or no longer
+
+	shown       map[string]*control.SyncedDir // the folders at the last check, by their paths
+	printed     map[string]string             // the last text about each of them
+	keys        <-chan byte                   // the keys that the user presses; nil unless i is offered
+	releaseKeys func()
+}
+
+// run watches the peer of this command until ctx ends. It watches a daemon only on a terminal, and only until the code is used.
+func (w *syncWatcher) run(ctx context.Context) (err error) {
+	a, own := w.app, w.use.own
+	onTerminal := a.isInteractive() && isTerminal(a.io.Out)
+	w.releaseKeys = func() {}
+	defer func() { w.releaseKeys() }()
+	if w.invited != nil {
+		w.printFirstReach(ctx, onTerminal)
+	}
+	switch {
+	case own != nil:
+		a.printNote("syncing until Ctrl-C; p2pshare daemon continues it, and p2pshare service install starts the daemon automatically")
+		a.holdPeer(ctx, own, "syncing a folder", func(ctx context.Context) {
+			if err = w.printChanges(ctx); ctx.Err() != nil || own.control.IsReplaced() {
+				err = nil
+			}
+		})
+		if err != nil {
+			return err
+		}
+		return ctx.Err()
+	case onTerminal && w.invited != nil:
+		a.printNote("waiting for the other device; after Ctrl-C the code still works")
+		return w.printChanges(ctx)
+	}
+	return nil
+}
+
+// printFirstReach prints where the code works. If the user has not chosen how to meet peers on other networks, it says how.
+func (w *syncWatcher) printFirstReach(ctx context.Context, onTerminal bool) {
+	a, text := w.app, reachText(w.invited.Reach)
+	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.settings.isReachUnchosen() {
+		if onTerminal && w.takeKeys(ctx) {
+			text += ". Press i for a device elsewhere: that saves the setting ipfs = true.\n          " + ipfsConsequences
+		} else {
+			text += "; a device elsewhere needs the setting ipfs: p2pshare help syncing"
+		}
+	}
+	a.printInfo("reach     %s", text)
+}
+
+func (w *syncWatcher) takeKeys(ctx context.Context) bool {
+	restore, err := readSingleKeys(w.app.io.In)
+	if err != nil {
+		return false
+	}
+	w.keys, w.releaseKeys = readKeys(w.app.io.In), sync.OnceFunc(restore)
+	context.AfterFunc(ctx, w.releaseKeys) // at once, because a second Ctrl-C kills the process
+	return true
+}
+
+func (w *syncWatcher) dropKeys() {
+	w.keys = nil
+	w.releaseKeys()
+}
+
+func (w *syncWatcher) printChanges(ctx context.Context) error {
+	w.shown, w.printed = map[string]*control.SyncedDir{}, map[string]string{}
+	if w.invited != nil {
+		w.shown[w.invited.Dir] = w.invited
+	}
+	for {
+		var changed <-chan struct{}
+		if w.use.own != nil {
+			changed = w.use.own.library.SyncingChanged()
+		}
+		dirs, err := readSynced(ctx, w.use)
+		if err != nil {
+			return err
+		}
+		for _, d := range dirs {
+			w.printFolder(d)
+		}
+		var again <-chan time.Time
+		if w.checkInvitation(dirs) {
+			again = time.After(invitationEvery)
+		} else if changed == nil {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-again:
+		case key := <-w.keys:
+			if key == 'i' || key == 'I' {
+				w.useInternet(ctx)
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// printFolder prints the devices that have joined or left a folder, and its state if that has changed.
+func (w *syncWatcher) printFolder(d *control.SyncedDir) {
+	a, before := w.app, w.shown[d.Dir]
+	w.shown[d.Dir] = d
+	describe := func(d *control.SyncedDir) string {
+		return syncStateText(d, false) + strings.Join(a.attentionLines(d), "\n")
+	}
+	if before = cmp.Or(before, d); w.printed[d.Dir] == "" {
+		w.printed[d.Dir] = describe(before)
+	}
+	for _, name := range devicesOnlyIn(d, before) {
+		a.printInfo("joined    %s with %s", a.folderText(d.Dir), name)
+	}
+	for _, name := range devicesOnlyIn(before, d) {
+		a.printInfo("left      %s no longer syncs %s", name, a.folderText(d.Dir))
+	}
+	if text := describe(d); w.use.own != nil && d.State != share.FollowUpdating && text != w.printed[d.Dir] {
+		w.printed[d.Dir] = text
+		a.printSynced(d, syncStateText(d, false))
+	}
+}
+
+// devicesOnlyIn returns the names of the devices that d has, and other has not.
+func devicesOnlyIn(d, other *control.SyncedDir) (names []string) {
+	for _, device := range d.Devices {
+		if !slices.ContainsFunc(other.Devices, func(o share.SyncedDevice) bool { return o.Peer == device.Peer }) {
+			names = append(names, device.Name)
+		}
+	}
+	return names
+}
+
+// checkInvitation prints the news about the code of this command, and reports whether that code is still open.
+func (w *syncWatcher) checkInvitation(dirs []*control.SyncedDir) (open bool) {
+	a, before := w.app, w.invited
+	if before == nil {
+		return false
+	}
+	i := slices.IndexFunc(dirs, func(d *control.SyncedDir) bool { return d.Dir == before.Dir })
+	switch {
+	case i >= 0 && len(devicesOnlyIn(dirs[i], before)) > 0:
+	case i < 0 || dirs[i].Code != before.Code && !dirs[i].Expires.After(before.Expires): // a later code hides this one
+		a.printNote("the code works no longer; p2pshare sync %s makes another one", a.folderArgument(before.Dir))
+	default:
+		if now := *dirs[i]; now.Reach != before.Reach {
+			now.Code, now.Expires, now.Devices, w.invited = before.Code, before.Expires, before.Devices, &now
+			a.printInfo("reach     %s", reachText(now.Reach))
+		}
+		return true
+	}
+	w.invited = nil
+	w.dropKeys()
+	return false
+}
+
+// useInternet joins the IPFS network, and saves the setting, because the devices must also meet after a restart.
+func (w *syncWatcher) useInternet(ctx context.Context) {
+	w.dropKeys()
+	w.app.printInfo("reach     on this network; looking for servers of the IPFS network")
+	if _, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{Now: true, On: new(true)}); err != nil && ctx.Err() == nil {
+		w.app.printNote("warning: %s", fault.Of(err).Message)
+	}
+}
