@@ -11,7 +11,7 @@ import (
 //go:embed *.md
 var pages embed.FS
 
-var topics = strings.Fields(`first-steps sending downloads local-network internet privacy names searching
+var topics = strings.Fields(`first-steps sending downloads syncing local-network internet privacy names searching
 	browser running groups copies recovery reference speed embedding protocols protocols-discovery protocols-offers
 	developing first-steps-fr sending-fr`)
 
