@@ -13,7 +13,7 @@ var pages embed.FS
 
 var topics = strings.Fields(`first-steps sending downloads syncing local-network internet privacy names searching
 	browser running groups copies recovery reference speed embedding protocols protocols-discovery protocols-offers
-	developing first-steps-fr sending-fr`)
+	protocols-sync developing first-steps-fr sending-fr`)
 
 // Topics returns the names of all pages, in the order of the README.
 func Topics() []string { return slices.Clone(topics) }
