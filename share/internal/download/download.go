@@ -293,11 +293,7 @@ func (d *Download) describeSources(got *Got) {
 			got.Corrupt = append(got.Corrupt, p)
 		}
 	}
-	for _, s := range got.Sources {
-		if s.Via != report.ViaLocal {
-			got.BytesFetched += s.Bytes
-		}
-	}
+	got.BytesFetched = d.crowd.Fetched()
 	if d.options.Tried != nil {
 		d.crowd.Trail.Gave(got.Sources, d.crowd.Lies())
 		for _, t := range d.crowd.Trail.All() {

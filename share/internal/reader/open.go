@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -128,7 +129,7 @@ func (op *Opener) resolveWhat(ctx context.Context, w names.What, o lookOptions) 
 	if w.ID.IsZero() {
 		return op.resolveName(ctx, w, o)
 	}
-	m := Meant{ID: w.ID, Name: w.Name, Kind: w.Kind, Size: -1, origin: origin{peers: append(append([]peer.AddrInfo{}, o.Peers...), w.Peers...)}}
+	m := Meant{ID: w.ID, Name: w.Name, Kind: w.Kind, Size: -1, origin: origin{peers: slices.Concat(o.Peers, w.Peers)}}
 	if err := op.Book.Usable(); err != nil {
 		return m, err
 	}

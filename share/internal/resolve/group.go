@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -86,7 +87,7 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 	}
 	var found []Candidate
 	for _, e := range entries {
-		if w.Prefix != "" && e.ID.Hex()[:min(len(w.Prefix), 64)] != w.Prefix {
+		if !strings.HasPrefix(e.ID.Hex(), w.Prefix) {
 			continue
 		}
 		if len(found) == 0 || found[len(found)-1].ID != e.ID {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -96,7 +97,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		q.crowd.About = c.ID // set this before a source is dialled, so that peers that have sent invalid data for this file are skipped
 	}
 	q.crowd.Listen(ctx, c.ID)
-	peers := append(append([]peer.AddrInfo{}, q.options.Peers...), q.what.Peers...)
+	peers := slices.Concat(q.options.Peers, q.what.Peers)
 	for _, p := range peers {
 		q.crowd.Offer(ctx, p)
 	}

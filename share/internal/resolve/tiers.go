@@ -145,7 +145,7 @@ func (r *tiers) startAsking(ctx context.Context) {
 		r.search.askKnownPublishers(bounded)
 	})
 	r.tasks.Go(func() {
-		defer func() { freeWindows() }()
+		defer freeWindows()
 		defer close(r.strangers)
 		r.strangerErr = r.search.askStrangers(windows)
 	})
@@ -357,8 +357,7 @@ func (f *Outcome) addCandidate(c Candidate) {
 // downloaded before, it adds the downloaded versions as candidates.
 func (r *tiers) handleOutdated(f *Outcome) error {
 	r.search.mu.Lock()
-	var publishers []peer.ID
-	publishers = slices.AppendSeq(publishers, maps.Keys(r.search.outdated))
+	publishers := slices.Collect(maps.Keys(r.search.outdated))
 	r.search.mu.Unlock()
 	for _, p := range publishers {
 		held, err := r.lastDownloadedFrom(p)
