@@ -1,6 +1,8 @@
 package report
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -71,7 +73,7 @@ type GetOptions struct {
 }
 
 // Got is the result of a download. Its Path is empty if the content was written to GetOptions.Output. If files of a
-// directory could not be saved (share.ErrPartial), Problems lists them, and all other files are in place. A download that
+// directory could not be saved (ErrPartial), Problems lists them, and all other files are in place. A download that
 // is Kept can still be shared with Add.
 type Got struct {
 	Name         names.Name    `json:"name"`
@@ -117,3 +119,18 @@ type TakeOptions struct {
 	// Taken, if set, is called for each item that was downloaded.
 	Taken func(Got)
 }
+
+// ErrPartial means that some files of a directory could not be saved. Got.Problems lists them.
+var ErrPartial = errors.New("the download is incomplete")
+
+// MissingError reports that some items of an offer could not be downloaded. It matches ErrPartial.
+type MissingError struct {
+	Missing, Of int
+	First       error // the error of the first missing item
+}
+
+func (e *MissingError) Error() string {
+	return fmt.Sprintf("%d of %d things are not here: %s", e.Missing, e.Of, e.First)
+}
+
+func (e *MissingError) Is(target error) bool { return target == ErrPartial }

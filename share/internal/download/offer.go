@@ -229,22 +229,10 @@ func (t *offerDownload) downloadAll(ctx context.Context) error {
 		err = ctx.Err()
 	}
 	if err == nil && t.failed != nil && len(t.taken) > 0 {
-		return &MissingError{t.missing, len(t.items), t.failed}
+		return &report.MissingError{Missing: t.missing, Of: len(t.items), First: t.failed}
 	}
 	return cmp.Or(err, t.failed, t.partial)
 }
-
-// MissingError reports that some items of an offer could not be downloaded. It matches ErrPartial.
-type MissingError struct {
-	Missing, Of int
-	First       error // the error of the first missing item
-}
-
-func (e *MissingError) Error() string {
-	return fmt.Sprintf("%d of %d things are not here: %s", e.Missing, e.Of, e.First)
-}
-
-func (e *MissingError) Is(target error) bool { return target == saving.ErrPartial }
 
 // downloadItems downloads the items for which the given function returns true, at most parallel of them at a time.
 func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which func(report.OfferItem) bool) error {

@@ -13,9 +13,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// ErrPartial means that some files of a directory could not be saved. Got.Problems of package share lists
-// them.
-var ErrPartial = errors.New("the download is incomplete")
+// ErrPartial is report.ErrPartial.
+var ErrPartial = report.ErrPartial
 
 // ErrInTheWay means that the target exists and can't be replaced, even on request, for example because it is
 // a directory and not a file. Such errors also match ErrExists.
