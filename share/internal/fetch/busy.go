@@ -29,7 +29,7 @@ func retryDelay(s Source, err error) time.Duration {
 		return m.remainingPause()
 	}
 	rest := BusyRetry
-	if said := new(BusyError); errors.As(err, &said) && said.After > 0 {
+	if said, ok := errors.AsType[*BusyError](err); ok && said.After > 0 {
 		rest = said.After
 	}
 	return rest + rand.N(rest/2)

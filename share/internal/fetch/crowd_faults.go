@@ -33,8 +33,8 @@ func (c *Crowd) Drop(s Source, err error) {
 func (c *Crowd) removeSource(s Source, err error) (removed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var bad *report.CorruptError
-	if errors.As(err, &bad) {
+	bad, _ := errors.AsType[*report.CorruptError](err)
+	if bad != nil {
 		c.recordFault(bad)
 	}
 	i := slices.Index(c.live, s)

@@ -77,9 +77,8 @@ func (c *Crowd) addMirror(m *mirror) {
 func (c *Crowd) closeMirror(m *mirror, err error) {
 	m.Close()
 	err = withMissingSetup(err)
-	var bad *report.CorruptError
 	reason := err.Error()
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 		reason = bad.Reason
 	} else {
 		c.mu.Lock()

@@ -53,8 +53,7 @@ func (c *Crowd) keepConnected(ctx context.Context, p peer.AddrInfo, r *Remote) {
 
 // awaitDropped waits until r is dropped and reports whether to redial it. It drops r if the user blocks the peer.
 func (c *Crowd) awaitDropped(ctx context.Context, r *Remote) (missed bool) {
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
+	tick := time.Tick(checkInterval)
 	var tested time.Time
 	connected := false // there was a libp2p connection when the source became silent
 	for {
@@ -65,7 +64,7 @@ func (c *Crowd) awaitDropped(ctx context.Context, r *Remote) (missed bool) {
 			return false
 		case <-ctx.Done():
 			return false
-		case <-tick.C:
+		case <-tick:
 		}
 		if c.engine.blocked(r.id) {
 			c.Drop(r, report.ErrBlocked)

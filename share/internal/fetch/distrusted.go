@@ -2,10 +2,12 @@ package fetch
 
 import (
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -61,22 +63,13 @@ func putFault[K comparable](m map[K]fault, k K, f fault) {
 	if len(m) >= distrustedMax {
 		dropExpiredFaults(m)
 	}
-	if len(m) >= distrustedMax {
-		for other := range m {
-			delete(m, other)
-			break
-		}
-	}
+	limit.MakeRoom(m, distrustedMax)
 	m[k] = f
 }
 
 func dropExpiredFaults[K comparable](m map[K]fault) {
 	now := time.Now()
-	for k, f := range m {
-		if !f.until.After(now) {
-			delete(m, k)
-		}
-	}
+	maps.DeleteFunc(m, func(_ K, f fault) bool { return !f.until.After(now) })
 }
 
 // Fault returns the reason why p is not asked for id, or nil if it may be asked. With a zero id it only

@@ -35,8 +35,7 @@ func (f *Fetch) driveSources(run context.Context, opener Source) error {
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
 	active := map[Source]bool{}
-	tick := time.NewTicker(reviewInterval)
-	defer tick.Stop()
+	tick := time.Tick(reviewInterval)
 	for {
 		live, more, changed := f.Crowd.Members()
 		for _, s := range live {
@@ -61,7 +60,7 @@ func (f *Fetch) driveSources(run context.Context, opener Source) error {
 		select {
 		case <-changed:
 		case <-progress:
-		case <-tick.C:
+		case <-tick:
 			f.mu.Lock()
 			f.cancelUnneeded()
 			for _, p := range f.participants {
@@ -215,10 +214,7 @@ func (p *participant) runRequests(ctx context.Context) error {
 		case done || ctx.Err() != nil:
 			return sinkErr
 		}
-		select {
-		case <-progress:
-		case <-ctx.Done():
-		}
+		node.Await(ctx, progress)
 	}
 }
 

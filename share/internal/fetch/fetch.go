@@ -296,10 +296,3 @@ func maxRequestsFor(s Source) int {
 	}
 	return requestsPerSource
 }
-
-func blameSource(s Source, id content.ID, reason string) error {
-	if m, ok := s.(*mirror); ok {
-		return m.verificationError(reason)
-	}
-	return &report.CorruptError{ID: id, Peer: s.Peer(), Reason: reason, Stale: true}
-}

@@ -277,8 +277,7 @@ func (l *lane) failPending(err error) {
 // not called after askAndWait has returned.
 func (l *lane) askAndWait(ctx context.Context, q wire.DataRequest, onData func(wire.DataAnswer) error) error {
 	err := l.exchangeFrames(ctx, q, onData)
-	var bad *report.CorruptError
-	if errors.As(err, &bad) && bad.ID.IsZero() { // an error of the stream, not of this answer: add the content ID
+	if bad, ok := errors.AsType[*report.CorruptError](err); ok && bad.ID.IsZero() { // an error of the stream, not of this answer: add the content ID
 		return &report.CorruptError{ID: q.ID, Peer: bad.Peer, Reason: bad.Reason, Modified: bad.Modified}
 	}
 	return err

@@ -255,14 +255,13 @@ func withMissingSetup(err error) error {
 }
 
 func explainMissingSetup(err error, system, resolvers string, authorities func() (*x509.CertPool, error)) string {
-	var unresolved *net.DNSError
 	switch {
 	case system == "windows" || system == "darwin": // these systems do not store certificates and DNS servers in files
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		if known, err := authorities(); err != nil || known.Equal(x509.NewCertPool()) {
 			return "this machine has no CA certificates (on Debian: apt install ca-certificates)"
 		}
-	case errors.As(err, &unresolved):
+	case errors.As(err, new(*net.DNSError)):
 		if _, err := os.Stat(resolvers); errors.Is(err, fs.ErrNotExist) {
 			return "this machine has no " + resolvers + ", which names its DNS servers"
 		}

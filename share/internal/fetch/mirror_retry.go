@@ -119,14 +119,12 @@ const (
 // classifyFailure returns the kind of a failure and the delay that the mirror has asked for, if any.
 func classifyFailure(err error) (kind failureKind, after time.Duration) {
 	var status *statusError
-	var bad *report.CorruptError
 	var dns *net.DNSError
 	var timeout net.Error
-	var broken *net.OpError
 	switch {
 	case errors.As(err, &status):
 		return status.failureKind(), status.after
-	case errors.As(err, &bad), errors.Is(err, errPrivateAddress), errors.As(err, new(tls.AlertError)):
+	case errors.As(err, new(*report.CorruptError)), errors.Is(err, errPrivateAddress), errors.As(err, new(tls.AlertError)):
 		return failurePermanent, 0
 	case errors.As(err, &dns):
 		if dns.IsNotFound {
@@ -135,7 +133,7 @@ func classifyFailure(err error) (kind failureKind, after time.Duration) {
 		return failureTemporary, 0
 	case errors.Is(err, errMirrorStalls), errors.As(err, &timeout) && timeout.Timeout():
 		return failureTemporary, 0
-	case errors.As(err, &broken), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+	case errors.As(err, new(*net.OpError)), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return failureBroken, 0
 	}
 	return failurePermanent, 0

@@ -226,7 +226,10 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 
 // Corrupt returns the error for a source that sent data that does not match the ID.
 func (f *Fetch) Corrupt(s Source, reason string) error {
-	return blameSource(s, f.ID, reason)
+	if m, ok := s.(*mirror); ok {
+		return m.verificationError(reason)
+	}
+	return &report.CorruptError{ID: f.ID, Peer: s.Peer(), Reason: reason, Stale: true}
 }
 
 // Verify checks a chunk group against the outboard, or against the ID if o is nil.

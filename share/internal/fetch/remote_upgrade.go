@@ -124,10 +124,7 @@ func (r *Remote) upgradeConn(ctx context.Context, l *lane) {
 	defer cancel()
 	r.opening.Go(func() {
 		defer cancel()
-		select {
-		case <-l.done:
-		case <-ctx.Done():
-		}
+		node.Await(ctx, l.done)
 	})
 	for r.opener.node.AwaitBetter(ctx, l.stream) == nil {
 		opening, done := context.WithTimeout(ctx, openTimeout)

@@ -68,13 +68,10 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		defer r.mu.Unlock()
 		r.adjusting, r.requestMin = false, 0
 	}()
-	tick := time.NewTicker(every)
-	defer tick.Stop()
+	tick := time.Tick(every)
 	at, came := time.Now(), r.receivedBytes()
 	for idle := 0; idle < idleLooksMax; {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if node.Await(ctx, tick) != nil {
 			return
 		}
 		r.reopenMain(ctx)

@@ -58,7 +58,7 @@ func (t *Tree) run(ctx context.Context) error {
 		return err
 	}
 	t.job.Meter.Phase(report.PhaseWriting)
-	return explainError(t.Target, t.disk.Sync()) // also sync existing files, because the program that wrote them may not have done so
+	return Explain(t.Target, t.disk.Sync()) // also sync existing files, because the program that wrote them may not have done so
 }
 
 // buildBeside creates the directory under a temporary name beside the target, and renames it when it is complete.
@@ -72,7 +72,7 @@ func (t *Tree) buildBeside(ctx context.Context) error {
 		return t.run(ctx) // another download of the directory has just stopped
 	}
 	if err != nil {
-		return explainError(t.Target, disk.NoSpace(err))
+		return Explain(t.Target, disk.NoSpace(err))
 	}
 	if _, err := t.parent.Lstat(t.base); err == nil { // another download has completed the directory in the meantime
 		lock.removeAndClose()
@@ -85,7 +85,7 @@ func (t *Tree) buildBeside(ctx context.Context) error {
 func (t *Tree) buildLocked(ctx context.Context, temp string, lock *os.File) error {
 	err := t.parent.Mkdir(temp, 0o700)
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		return explainError(t.Target, disk.NoSpace(err))
+		return Explain(t.Target, disk.NoSpace(err))
 	}
 	t.fresh = err == nil
 	root, err := t.parent.OpenRoot(temp)
@@ -118,11 +118,11 @@ func (t *Tree) buildLocked(ctx context.Context, temp string, lock *os.File) erro
 	}
 	t.job.Meter.Phase(report.PhaseWriting)
 	if err := t.disk.Sync(); err != nil {
-		return explainError(t.Target, err)
+		return Explain(t.Target, err)
 	}
 	mode, err := disk.NewDirMode(t.parent, ".", t.dirMode())
 	if err != nil {
-		return explainError(t.Target, err)
+		return Explain(t.Target, err)
 	}
 	if err := root.Chmod(".", mode); err != nil && !disk.RefusesModes(err) {
 		return err

@@ -49,7 +49,7 @@ type File struct {
 
 // Run saves the file unless it already exists. It syncs the data to the disk, except in a new directory,
 // whose files Tree.buildBeside syncs together. The caller syncs the directory entry.
-func (s *File) Run(ctx context.Context) error { return explainError(s.Name, s.saveFile(ctx)) }
+func (s *File) Run(ctx context.Context) error { return Explain(s.Name, s.saveFile(ctx)) }
 
 func (s *File) saveFile(ctx context.Context) error {
 	for {

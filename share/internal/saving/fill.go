@@ -359,9 +359,7 @@ func (f *filler) duplicateCopier(context.Context, []*fetch.SmallFile) (Copier, e
 		return nil, nil
 	}
 	return func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool {
-		twin, _, err := disk.OpenShared(func(flag int) (*os.File, error) {
-			return f.root.OpenFile(filepath.FromSlash(file.Twin), flag, 0)
-		})
+		twin, _, err := seedFile{f.root, filepath.FromSlash(file.Twin)}.open()
 		if err != nil {
 			return false
 		}

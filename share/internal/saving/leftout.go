@@ -44,11 +44,8 @@ func (e *saveError) Is(target error) bool {
 }
 
 // Explain converts a system error about one file to an error that users understand.
-func Explain(name string, err error) error { return explainError(name, err) }
-
-func explainError(name string, err error) error {
-	var known *saveError
-	if err == nil || errors.As(err, &known) {
+func Explain(name string, err error) error {
+	if err == nil || errors.As(err, new(*saveError)) {
 		return err
 	}
 	if why := disk.Reason(err); why != "" {
@@ -59,9 +56,7 @@ func explainError(name string, err error) error {
 
 // AboutOne reports whether err concerns only one file, so that others can still be saved.
 func AboutOne(err error) bool {
-	var words *saveError
-	var bad *report.CorruptError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 		return bad.Modified
 	}
 	switch {
@@ -72,20 +67,19 @@ func AboutOne(err error) bool {
 	case errors.Is(err, report.ErrNoSpace) || errors.Is(err, errno.ReadOnly):
 		return false
 	}
-	return errors.As(err, &words)
+	return errors.As(err, new(*saveError))
 }
 
 // leaveOutFile records that a file can't be saved, so that the download can continue with the other files. It
 // returns the error if it also affects other files.
 func (t *Tree) leaveOutFile(e names.Entry, err error) error {
-	err = explainError(string(e.Path), err)
+	err = Explain(string(e.Path), err)
 	if t.store != nil && !t.SkipBad || !AboutOne(err) && !t.isMissing(err) {
 		return t.addDirToError(err)
 	}
 	why := err.Error()
-	var words *saveError
 	var bad *report.CorruptError
-	if errors.As(err, &words) {
+	if words, ok := errors.AsType[*saveError](err); ok {
 		if why = words.reason; why == disk.LongName {
 			why += ": download it separately with --path, and set a shorter name with -o"
 		}

@@ -59,11 +59,10 @@ func (n *nameQueue) add(ctx context.Context, u stagedFile) error {
 // for each file whose target already exists. The workers that save small files must not do this: saveLarge
 // may wait for other downloads, and no stream is read while all workers wait.
 func (n *nameQueue) renameUntil(ctx context.Context, done <-chan struct{}, saveLarge func(*fetch.SmallFile) error) error {
-	tick := time.NewTicker(stagedDelay)
-	defer tick.Stop()
+	tick := time.Tick(stagedDelay)
 	for more := true; more; {
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-done:
 			more = false
 		}

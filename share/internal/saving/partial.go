@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
@@ -161,10 +162,8 @@ func lockFile(ctx context.Context, f *os.File) error {
 		if ok || err != nil {
 			return err
 		}
-		select {
-		case <-time.After(lockPoll):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Await(ctx, time.After(lockPoll)); err != nil {
+			return err
 		}
 	}
 }
@@ -178,7 +177,7 @@ func (p *partial) Admit(size int64) error {
 		}
 	}
 	if _, err := p.file.Seek(size, io.SeekStart); err != nil { // the file system does not support files of this size
-		return explainError(p.name, fmt.Errorf("%d bytes: %w", size, syscall.EFBIG))
+		return Explain(p.name, fmt.Errorf("%d bytes: %w", size, syscall.EFBIG))
 	}
 	info, err := p.file.Stat()
 	if err != nil {

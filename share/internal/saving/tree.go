@@ -272,7 +272,7 @@ func (t *Tree) checkNoConflict(ctx context.Context, root *os.Root, e names.Entry
 	}
 	s := t.newFile(root, e, local)
 	_, err := s.compareTarget(ctx)
-	if err = explainError(string(e.Path), err); !errors.Is(err, report.ErrExists) && AboutOne(err) {
+	if err = Explain(string(e.Path), err); !errors.Is(err, report.ErrExists) && AboutOne(err) {
 		return nil // not fatal for the download: it will skip this file
 	}
 	return t.addDirToError(err)

@@ -103,20 +103,16 @@ func (t *servingReports) markPeerGone(p peer.ID) {
 
 // reportNow makes run() report immediately. The caller holds mu.
 func (t *servingReports) reportNow() {
-	select {
-	case t.news <- struct{}{}:
-	default: // a signal is already waiting
-	}
+	node.TrySend(t.news, struct{}{}) // if it fails, a signal is already waiting
 }
 
 // run reports the downloads by other peers until ctx ends. Then it reports that all of them have ended.
 func (t *servingReports) run(ctx context.Context, l *Server) error {
-	tick := time.NewTicker(servingEvery)
-	defer tick.Stop()
+	tick := time.Tick(servingEvery)
 	for {
 		select {
 		case <-t.news:
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			t.reportChanged(l, func(*servingReport) bool { return true })
 			return nil
