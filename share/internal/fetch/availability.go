@@ -35,8 +35,8 @@ const (
 	HavesMin = 9
 )
 
-// asksHaves reports whether sources are asked which chunk groups they have.
-func (f *Fetch) asksHaves() bool {
+// shouldAskHaves reports whether sources are asked which chunk groups they have.
+func (f *Fetch) shouldAskHaves() bool {
 	return f.Crowd.engine != nil && !f.Crowd.Private && content.GroupCount(f.Size) >= HavesMin
 }
 
@@ -75,7 +75,7 @@ func (p *participant) watchHaves(ctx context.Context) {
 			empty = 0
 			p.recordHaves(h)
 			p.fetch.Crowd.filterHints(h.peers, p.remote)
-			if reserve = h.peers; !h.all || !p.remote.checkFast(h.peers) {
+			if reserve = h.peers; !h.all || !p.remote.measureIfFast(h.peers) {
 				p.fetch.Crowd.offerHints(p.fetch.Dials, h.peers, p.remote)
 				reserve = nil
 			}

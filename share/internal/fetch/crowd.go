@@ -127,8 +127,8 @@ func (c *Crowd) Restricted() bool { return c.restricted.Load() }
 // no source has refused to send the content for this reason, or if AcceptScoped was called before.
 func (c *Crowd) AcceptScoped() bool { return c.Restricted() && !c.Scoped.Swap(true) }
 
-// passesOn reports whether the downloaded content may be shared with every peer.
-func (c *Crowd) passesOn() bool { return c.unscoped.Load() && !c.Scoped.Load() }
+// mayShareWithAll reports whether the downloaded content may be shared with every peer.
+func (c *Crowd) mayShareWithAll() bool { return c.unscoped.Load() && !c.Scoped.Load() }
 
 // Members returns the current sources, whether more may be added, and a channel that is closed when either
 // changes.
@@ -138,18 +138,18 @@ func (c *Crowd) Members() (live []Source, more bool, changed <-chan struct{}) {
 	return slices.Clone(c.live), c.pending > 0, c.changed.Next()
 }
 
-// startPending starts fn, which searches for sources or dials them. The download expects more sources until fn calls
-// done or returns. The caller holds c.mu.
-func (c *Crowd) startPending(fn func(done func())) {
+// startAddingSources starts fn, which searches for sources or dials them. The download expects more sources until fn
+// calls done or returns. The caller holds c.mu.
+func (c *Crowd) startAddingSources(fn func(done func())) {
 	c.pending++
 	c.group.Go(func() {
-		done := sync.OnceFunc(c.endPending)
+		done := sync.OnceFunc(c.endAddingSources)
 		defer done()
 		fn(done)
 	})
 }
 
-func (c *Crowd) endPending() {
+func (c *Crowd) endAddingSources() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending--

@@ -50,7 +50,7 @@ func (c *Crowd) offerUnidentifiedPeer(ctx context.Context, p peer.AddrInfo) {
 	if c.closed {
 		return
 	}
-	c.startPending(func(func()) {
+	c.startAddingSources(func(func()) {
 		p, err := c.engine.Learn(ctx, p, c.Meter)
 		if err == nil {
 			c.Offer(ctx, p)
@@ -111,7 +111,7 @@ func (c *Crowd) offerPeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 		}
 	}
 	d.tried++
-	c.startPending(func(done func()) {
+	c.startAddingSources(func(done func()) {
 		if head > 0 && !neighbor && !node.IsLocal(p) {
 			if node.Await(ctx, time.After(head)) != nil {
 				return
@@ -192,7 +192,7 @@ func (c *Crowd) dialSparePeers(ctx context.Context) bool {
 		return false
 	}
 	for _, p := range c.spares[:n] {
-		c.startPending(func(done func()) {
+		c.startAddingSources(func(done func()) {
 			r, _ := c.dialSource(ctx, p, false)
 			done()
 			c.keepConnected(ctx, p, r)
@@ -215,7 +215,7 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 	if err == nil {
 		r.lanes, r.wasUseful, r.removed = c.lanesPerSource, known, make(chan struct{})
 		if c.engine.node.Speaks(p.ID, wire.PassedOnProtocol) {
-			r.passedOn, r.refused = c.passesOn, func() { c.restricted.Store(true) }
+			r.passedOn, r.refused = c.mayShareWithAll, func() { c.restricted.Store(true) }
 		}
 		c.Meter.Waiting(false)
 		c.Trail.Reached(c.engine.node, p.ID, r.Via(), nil)
@@ -233,7 +233,7 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 	defer c.mu.Unlock()
 	if c.hasSource(p.ID) { // another dial has reached the peer meanwhile, at another address
 		if err == nil {
-			r.cancelAll()
+			r.cancelAllRequests()
 			c.dropped = append(c.dropped, r)
 		}
 		return nil, nil

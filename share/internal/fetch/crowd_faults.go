@@ -21,7 +21,7 @@ func (c *Crowd) Drop(s Source, err error) {
 	}
 	if c.removeSource(s, err) {
 		if r, ok := s.(*Remote); ok {
-			r.cancelAll() // not Close, because Close waits for the reading goroutine, which may be the caller
+			r.cancelAllRequests() // not Close, because Close waits for the reading goroutine, which may be the caller
 		}
 	}
 	if m, ok := s.(*mirror); ok {
@@ -50,7 +50,7 @@ func (c *Crowd) removeSource(s Source, err error) (removed bool) {
 	if r, ok := s.(*Remote); ok {
 		c.dropped = append(c.dropped, r)
 		if r.toRedial = c.shouldRedial(r, err); r.toRedial {
-			c.pending++ // until redialSource calls endPending
+			c.pending++ // until redialSource calls endAddingSources
 		}
 		if r.removed != nil {
 			close(r.removed)

@@ -35,7 +35,7 @@ func (c *Crowd) offerMirror(ctx context.Context, m *mirror) {
 	}
 	m.notify = c.Meter.NoteOnce
 	c.mirrors = append(c.mirrors, m)
-	c.startPending(func(func()) {
+	c.startAddingSources(func(func()) {
 		if err := m.openWhenFree(ctx, c.waitForMirror); err == nil {
 			c.addMirror(m)
 		} else if ctx.Err() == nil {

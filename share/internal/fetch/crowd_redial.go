@@ -104,7 +104,7 @@ func (c *Crowd) shouldRedial(r *Remote, err error) bool {
 // redialSource dials an offline source until it is reached. It returns nil when it gives up. The last argument is
 // the time when the source last sent data.
 func (c *Crowd) redialSource(ctx context.Context, p peer.AddrInfo, gave time.Time) *Remote {
-	defer c.endPending()
+	defer c.endAddingSources()
 	late := time.AfterFunc(waitNoticeAfter, func() { c.reportWaiting(p.ID, nil) }) // tells the user that the download waits, even if the first dial takes long
 	defer late.Stop()
 	for atOnce := time.Since(gave) < redialMin; ; atOnce = false {

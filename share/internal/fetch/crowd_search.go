@@ -59,7 +59,7 @@ func (c *Crowd) Listen(ctx context.Context, id content.ID) {
 	}
 	c.listening[id] = true
 	c.othersFrom = time.Now().Add(lanHead)
-	c.startPending(func(done func()) {
+	c.startAddingSources(func(done func()) {
 		patience.AfterFunc(LANSearchMax, done)
 		for p := range c.engine.node.Want(ctx, id.Multihash()) {
 			c.offerPeer(ctx, p, true)
@@ -78,7 +78,7 @@ func (c *Crowd) Search(ctx context.Context, id content.ID) {
 	}
 	c.searched[id] = true
 	again := len(c.searched) <= researchedMax && c.engine.node.HasDHT()
-	c.startPending(func(done func()) {
+	c.startAddingSources(func(done func()) {
 		for attempt := range retry.Attempts(ctx, retry.Plan{Min: SearchAgain, Max: researchInterval}) {
 			asked, named := c.searchOnce(ctx, id)
 			if named || !again {

@@ -62,9 +62,9 @@ func (f *Fetch) driveSources(run context.Context, opener Source) error {
 		case <-progress:
 		case <-tick:
 			f.mu.Lock()
-			f.cancelUnneeded()
+			f.cancelUnneededRequests()
 			for _, p := range f.participants {
-				p.keepBusy()
+				p.requestOnEachConn()
 			}
 			f.progress.Ring()
 			f.mu.Unlock()
@@ -114,7 +114,7 @@ func (f *Fetch) sourceStatus() (done, useful, hope bool, progress <-chan struct{
 // has. Until it answers, it is assumed to have no groups, or all of them if it has proved the size.
 func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, proved bool) {
 	p := &participant{fetch: f, source: s, lacks: make(chan struct{}, 1)}
-	if r, ok := s.(*Remote); ok && f.asksHaves() {
+	if r, ok := s.(*Remote); ok && f.shouldAskHaves() {
 		p.remote = r
 	}
 	f.mu.Lock()
@@ -185,10 +185,10 @@ type participant struct {
 	busySince time.Time // guarded by fetch.mu: time of the first busy answer after the last data; zero: the source is not busy
 }
 
-// keepBusy makes the picker request something on each connection to the source. The caller holds p.fetch.mu.
-func (p *participant) keepBusy() {
+// requestOnEachConn makes the picker request something on each connection to the source. The caller holds p.fetch.mu.
+func (p *participant) requestOnEachConn() {
 	if r, ok := p.source.(*Remote); ok {
-		p.fetch.download.KeepBusy(p.number, int64(r.minRequested()))
+		p.fetch.download.KeepBusy(p.number, int64(r.minGroupsInFlight()))
 	}
 }
 
@@ -236,7 +236,7 @@ func (p *participant) requestSpan(ctx context.Context, span content.Span) (again
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		p.refused, p.busySince = 0, time.Time{}
-		p.keepBusy()
+		p.requestOnEachConn()
 		p.startWorkers()
 		return nil
 	})

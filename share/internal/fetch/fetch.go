@@ -96,7 +96,7 @@ func (f *Fetch) Run(ctx context.Context) (int64, error) {
 		return f.Size, f.downloadFromSources(ctx)
 	}
 	for {
-		t := f.leadOrFollow(ctx)
+		t := f.findOrRegisterDownload(ctx)
 		if t == nil {
 			err := f.downloadFromSources(ctx)
 			f.endTransfer(err)
@@ -165,11 +165,11 @@ func (f *Fetch) startPicker() error {
 	if f.Opened != nil {
 		f.Opened()
 	}
-	return f.publishGroups()
+	return f.offerGroupsToDownloads()
 }
 
-// cancelUnneeded cancels requests that are no longer needed. The caller holds f.mu.
-func (f *Fetch) cancelUnneeded() {
+// cancelUnneededRequests cancels requests that are no longer needed. The caller holds f.mu.
+func (f *Fetch) cancelUnneededRequests() {
 	for _, r := range f.download.Pointless(f.elapsedTime()) {
 		if cancel := f.cancels[r]; cancel != nil {
 			cancel()
@@ -183,7 +183,7 @@ func (f *Fetch) Focus(spans []content.Span) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.download.Focus(spans)
-	f.cancelUnneeded()
+	f.cancelUnneededRequests()
 	f.progress.Ring()
 }
 
@@ -203,7 +203,7 @@ func (f *Fetch) acceptGroup(s Source, number picker.Source, index int64, data []
 		f.lastNews = f.elapsedTime()
 		fresh = f.download.Arrived(number, index, f.lastNews)
 	}
-	f.cancelUnneeded()
+	f.cancelUnneededRequests()
 	err := f.sinkErr
 	f.mu.Unlock()
 	if !fresh {

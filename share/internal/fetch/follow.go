@@ -20,10 +20,10 @@ import (
 // a peer with the upload limit LimitMin takes 48 s.
 const followTimeout = time.Minute
 
-// leadOrFollow returns another download of the same content, from which f can copy. The caller must release
-// it. If there is none, f must download from the sources, and leadOrFollow returns nil. It then also sets
+// findOrRegisterDownload returns another download of the same content, from which f can copy. The caller must release
+// it. If there is none, f must download from the sources, and findOrRegisterDownload returns nil. It then also sets
 // f.live, so that other downloads can copy from f, unless the sink can't be read.
-func (f *Fetch) leadOrFollow(ctx context.Context) (follow *Transfer) {
+func (f *Fetch) findOrRegisterDownload(ctx context.Context) (follow *Transfer) {
 	if f.Crowd.engine == nil {
 		return nil
 	}
@@ -53,8 +53,8 @@ func (t *Transfer) isRestricted() bool {
 	return t.scope == nil || t.scope.To != "" || t.scope.LANOnly
 }
 
-// publishGroups lets other downloads of this peer copy the chunk groups in the sink.
-func (f *Fetch) publishGroups() error {
+// offerGroupsToDownloads lets other downloads of this peer copy the chunk groups in the sink.
+func (f *Fetch) offerGroupsToDownloads() error {
 	if f.live == nil {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (f *Fetch) joinTransfer(t *Transfer) error {
 // copyGroupsFrom copies the chunk groups that t has and f lacks, in order. If f.Window is set, copyGroupsFrom stops at
 // the first group that neither t nor f has.
 func (f *Fetch) copyGroupsFrom(ctx context.Context, t *Transfer, buf *[content.GroupSize]byte) error {
-	for i := t.nextUseful(0, f.Have); i < f.Have.Len() && ctx.Err() == nil; i = t.nextUseful(i+1, f.Have) {
+	for i := t.nextGroupNotIn(0, f.Have); i < f.Have.Len() && ctx.Err() == nil; i = t.nextGroupNotIn(i+1, f.Have) {
 		if f.Window > 0 && i != f.Have.NextClear(0) {
 			return nil
 		}

@@ -67,7 +67,7 @@ func newLane(s node.Stream) *lane {
 	l := &lane{stream: s, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
 	go func() { // close() ends this goroutine and waits for it
 		defer close(l.done)
-		l.failPending(l.readFrames())
+		l.failPendingRequests(l.readFrames())
 	}()
 	return l
 }
@@ -138,9 +138,9 @@ func (l *lane) pendingSince() (since time.Time, owes bool) {
 	return l.since, len(l.pending) > 0
 }
 
-// waitsSince returns since when l has waited for data. This is now if received data is still being processed, for
-// example by a slow disk, or is held back by this peer's own rate limit.
-func (l *lane) waitsSince() time.Time {
+// waitingForDataSince returns since when l has waited for data. This is now if received data is still being processed,
+// for example by a slow disk, or is held back by this peer's own rate limit.
+func (l *lane) waitingForDataSince() time.Time {
 	if began := l.in.readFrom.Load(); began > 0 {
 		return l.in.begun.Add(time.Duration(began))
 	}
@@ -249,8 +249,8 @@ func (l *lane) answerError(a wire.DataAnswer) error {
 	return fmt.Errorf("%w: error %d \"%s\"", ErrAnswered, a.Code, names.Escape(a.Text))
 }
 
-// failPending ends all pending requests with the error that ended the stream.
-func (l *lane) failPending(err error) {
+// failPendingRequests ends all pending requests with the error that ended the stream.
+func (l *lane) failPendingRequests(err error) {
 	switch {
 	case err == nil || errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
@@ -361,12 +361,12 @@ func (l *lane) writeFrames(frames []byte) {
 }
 
 // smallAnswer receives the answer to the request for f: the data, which it must not retain, or an error. It is
-// called once for each request that is not cancelled, by the goroutine that reads the stream, or by askSmall if the
-// connection is already lost. While it blocks, no data is read from the peer.
+// called once for each request that is not cancelled, by the goroutine that reads the stream, or by requestSmallFiles
+// if the connection is already lost. While it blocks, no data is read from the peer.
 type smallAnswer func(f *SmallFile, data []byte, err error)
 
-// askSmall does the work of Remote.askSmall on one connection.
-func (l *lane) askSmall(files []*SmallFile, passedOn bool, answer smallAnswer) (cancel func()) {
+// requestSmallFiles does the work of Remote.requestSmallFiles on one connection.
+func (l *lane) requestSmallFiles(files []*SmallFile, passedOn bool, answer smallAnswer) (cancel func()) {
 	asked := make([]*request, len(files))
 	for i, f := range files {
 		asked[i] = l.smallRequest(f, answer)

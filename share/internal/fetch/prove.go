@@ -58,7 +58,7 @@ func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 	defer hedge.Stop()
 	running, due := 0, true
 	for {
-		s, more, change := f.nextUntried(tried)
+		s, more, change := f.nextUntriedSource(tried)
 		switch {
 		case !due || running == proversMax:
 			change = nil
@@ -108,8 +108,8 @@ func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 	}
 }
 
-// nextUntried returns a source that was not tried yet, or nil, and whether more sources may be added.
-func (f *Fetch) nextUntried(tried map[Source]bool) (s Source, more bool, change <-chan struct{}) {
+// nextUntriedSource returns a source that was not tried yet, or nil, and whether more sources may be added.
+func (f *Fetch) nextUntriedSource(tried map[Source]bool) (s Source, more bool, change <-chan struct{}) {
 	live, more, change := f.Crowd.Members()
 	for _, s := range live {
 		if !tried[s] && !f.Crowd.mustAvoid(s, f.ID) {

@@ -46,7 +46,7 @@ type Remote struct {
 	receivedAtRenewal int64          // guarded by mu: number of bytes received before the main connection was last renewed
 	renewedInRow      int            // guarded by mu: number of renewals since data arrived
 	renewedEarly      bool           // guarded by mu: a lost connection was replaced before any data arrived
-	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see wasTurnedAway
+	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see hitStreamLimit
 	atLimit           bool           // guarded by mu: the last connection was reset because the peer was at its stream limit
 	bulkOpening       int            // guarded by mu: number of bulk connections that are being opened, and will be used
 	replaced          int            // guarded by mu: how often replaceMain has ended all other connections
@@ -190,7 +190,7 @@ func (r *Remote) tryOnLane(ctx context.Context, pick func() *lane, do func(*lane
 		case ctx.Err() != nil, !l.isBrokenBy(err) && !errors.Is(err, errRetired):
 			return err
 		case !r.removeLane(l) && !r.renewMain(ctx, l):
-			if r.wasTurnedAway(l) {
+			if r.hitStreamLimit(l) {
 				return ErrBusy
 			}
 			return err
@@ -244,7 +244,7 @@ func (r *Remote) silentFor() time.Duration {
 	silent := time.Duration(math.MaxInt64)
 	for _, l := range lanes {
 		if since, owes := l.pendingSince(); owes {
-			silent = min(silent, time.Since(since), time.Since(l.waitsSince()))
+			silent = min(silent, time.Since(since), time.Since(l.waitingForDataSince()))
 		}
 	}
 	if silent == math.MaxInt64 {
@@ -291,10 +291,10 @@ func (r *Remote) Widen(ctx context.Context, id content.ID) {
 		return
 	}
 	r.widenFrom, r.lanesPlanned = math.MaxInt64, lanes
-	ctx = r.ownContext(ctx)
+	ctx = r.contextUntilClose(ctx)
 	replaced := r.replaced
 	r.opening.Go(func() {
-		r.setLanes(ctx, id, lanes)
+		r.setLaneCount(ctx, id, lanes)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if len(r.bulk) == 0 && r.replaced == replaced {
@@ -303,8 +303,8 @@ func (r *Remote) Widen(ctx context.Context, id content.ID) {
 	})
 }
 
-// ownContext returns a context that ends when r is closed. The caller holds r.mu.
-func (r *Remote) ownContext(ctx context.Context) context.Context {
+// contextUntilClose returns a context that ends when r is closed. The caller holds r.mu.
+func (r *Remote) contextUntilClose(ctx context.Context) context.Context {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	r.stops = append(r.stops, stop)
 	return ctx
@@ -328,8 +328,8 @@ func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
 	return l
 }
 
-// cancelAll cancels all requests without waiting.
-func (r *Remote) cancelAll() {
+// cancelAllRequests cancels all requests without waiting.
+func (r *Remote) cancelAllRequests() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed = true
@@ -344,7 +344,7 @@ func (r *Remote) cancelAll() {
 
 // Close cancels all requests and waits until all goroutines of r have ended.
 func (r *Remote) Close() {
-	r.cancelAll()
+	r.cancelAllRequests()
 	r.opening.Wait()
 	r.main.close()
 	for _, l := range slices.Concat(r.bulk, r.broken) {

@@ -20,9 +20,9 @@ import (
 // to it works, this counts as a refusal.
 const turnedAwayMax = 5
 
-// wasTurnedAway reports whether l was lost because the peer is at its stream limit. If so, the next request
+// hitStreamLimit reports whether l was lost because the peer is at its stream limit. If so, the next request
 // opens a new stream.
-func (r *Remote) wasTurnedAway(l *lane) bool {
+func (r *Remote) hitStreamLimit(l *lane) bool {
 	if r.opener == nil || l.stream.Via() == node.ViaRelay || !l.wasResetAtOnce() || !r.opener.node.Connected(r.id) {
 		return false
 	}

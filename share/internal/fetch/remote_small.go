@@ -14,11 +14,11 @@ import (
 // isLost reports whether r has no connection. Then the next request opens one, which may take seconds.
 func (r *Remote) isLost() bool { return r.controlLane().isBroken() }
 
-// askSmall requests several files of one chunk group each, in a single write for each connection. If a
+// requestSmallFiles requests several files of one chunk group each, in a single write for each connection. If a
 // connection is lost, its missing files fail with errRetired, and can be requested again.
 //
 // The returned function cancels the requests. Once it has returned, answer is not called any more.
-func (r *Remote) askSmall(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func()) {
+func (r *Remote) requestSmallFiles(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func()) {
 	if err := r.tryOnLane(ctx, r.controlLane, (*lane).streamError); err != nil { // no connection is left, and none can be opened
 		for _, f := range files {
 			answer(f, nil, err)
@@ -28,7 +28,7 @@ func (r *Remote) askSmall(ctx context.Context, files []*SmallFile, answer smallA
 	passedOn := r.isPassedOn()
 	var cancels []func()
 	for l, assigned := range r.spreadOverLanes(files) {
-		cancels = append(cancels, l.askSmall(assigned, passedOn, func(f *SmallFile, data []byte, err error) {
+		cancels = append(cancels, l.requestSmallFiles(assigned, passedOn, func(f *SmallFile, data []byte, err error) {
 			if err == nil {
 				r.countReceived(ctx, f.Entry.ID, int64(len(data)))
 			} else if l.isBrokenBy(err) {

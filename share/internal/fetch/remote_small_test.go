@@ -113,7 +113,7 @@ func TestManyTinyFilesDoNotRetireTheirConnection(t *testing.T) {
 		for _, f := range made {
 			f.Entry.Size = size
 		}
-		busy.askSmall(made, false, func(*SmallFile, []byte, error) {})
+		busy.requestSmallFiles(made, false, func(*SmallFile, []byte, error) {})
 		r := &Remote{bulk: []*lane{{}, busy}}
 		if got := r.retireBusiestLane(rate); got != want {
 			t.Errorf("a connection with 100 pending files of %d bytes is retired: %v, want %v", size, got, want)
@@ -128,7 +128,7 @@ func TestRetiredConnectionsCancelSmallFiles(t *testing.T) {
 	l := newLane(node.StreamOf(near))
 	defer l.close()
 	go func() {
-		l.askSmall(files(1), false, func(*SmallFile, []byte, error) {})
+		l.requestSmallFiles(files(1), false, func(*SmallFile, []byte, error) {})
 		l.drainAndClose()
 		near.Reset()
 	}()

@@ -174,7 +174,7 @@ func TestOpeningConnectionsAreCounted(t *testing.T) {
 		})
 		r.Widen(t.Context(), l.ID)
 		synctest.Wait()
-		r.opening.Go(func() { r.setLanes(t.Context(), l.ID, BulkLanes) })
+		r.opening.Go(func() { r.setLaneCount(t.Context(), l.ID, BulkLanes) })
 		synctest.Wait()
 		if n := opened.Load(); n != BulkLanes {
 			t.Errorf("%d bulk connections are being opened, want %d", n, BulkLanes)

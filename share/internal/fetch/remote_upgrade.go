@@ -113,7 +113,7 @@ func (r *Remote) setMain(ctx context.Context, l *lane) {
 	if l.stream.Via() == node.ViaLAN {
 		return // a connection over the local network is already the best one
 	}
-	ctx = r.ownContext(ctx)
+	ctx = r.contextUntilClose(ctx)
 	r.opening.Go(func() { r.upgradeConn(ctx, l) })
 }
 

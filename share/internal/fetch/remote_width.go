@@ -38,7 +38,7 @@ func (r *Remote) startAdjustingLanes(ctx context.Context, id content.ID) {
 	}
 	r.adjusting = true
 	r.setRequestMin(r.flow.rate, len(r.bulk))
-	ctx = r.ownContext(ctx)
+	ctx = r.contextUntilClose(ctx)
 	r.opening.Go(func() { r.adjustLaneCount(ctx, id) })
 }
 
@@ -88,12 +88,12 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		if idle++; !g.idle {
 			idle = 0
 		} else if known && g.rate > 0 && r.retireBusiestLane(g.rate) {
-			r.setLanes(ctx, id, g.lanes)
+			r.setLaneCount(ctx, id, g.lanes)
 		}
 		n := w.chooseLanes(g)
 		changes := n != g.lanes && !g.idle
 		if changes {
-			r.setLanes(ctx, id, n)
+			r.setLaneCount(ctx, id, n)
 		}
 		r.mu.Lock()
 		r.setRequestMin(g.rate, len(r.bulk))
@@ -193,9 +193,9 @@ func (r *Remote) isCongested(ctx context.Context, id content.ID) (full, known bo
 	return true, true
 }
 
-// setLanes changes the number of bulk connections to n. It counts those that another call is opening. The peer may
+// setLaneCount changes the number of bulk connections to n. It counts those that another call is opening. The peer may
 // accept fewer than n.
-func (r *Remote) setLanes(ctx context.Context, id content.ID, n int) {
+func (r *Remote) setLaneCount(ctx context.Context, id content.ID, n int) {
 	r.mu.Lock()
 	retired := slices.Clone(r.bulk[min(n, len(r.bulk)):])
 	r.bulk = slices.Delete(r.bulk, len(r.bulk)-len(retired), len(r.bulk))
@@ -213,7 +213,7 @@ func (r *Remote) setLanes(ctx context.Context, id content.ID, n int) {
 	}
 }
 
-// addLane adds a bulk connection that setLanes has opened. It closes the connection if replaceMain has been called
+// addLane adds a bulk connection that setLaneCount has opened. It closes the connection if replaceMain has been called
 // since then, because the connection may use the previous path to the peer. l is nil if no connection could be opened.
 func (r *Remote) addLane(l *lane, replaced int) {
 	r.mu.Lock()
@@ -239,7 +239,7 @@ func (r *Remote) setRequestMin(rate float64, lanes int) {
 	}
 }
 
-func (r *Remote) minRequested() int {
+func (r *Remote) minGroupsInFlight() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.requestMin

@@ -71,7 +71,7 @@ type smallArrival struct {
 type pipeline interface {
 	Source
 	isLost() bool
-	askSmall(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func())
+	requestSmallFiles(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func())
 }
 
 // NewSmallFetch returns a SmallFetch that uses the sources of c. Set the fields Save and Lost before calling
@@ -149,7 +149,7 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 	for {
 		live, more, change := s.crowd.Members()
 		able := s.pipelineSources(live, func(p pipeline, src *smallSource) {
-			g.Go(func() { s.keepBusy(sources, p, src) })
+			g.Go(func() { s.keepRequestingFiles(sources, p, src) })
 		})
 		var lost []*SmallFile
 		s.mu.Lock()
@@ -198,8 +198,8 @@ func (s *SmallFetch) pipelineSources(live []Source, begin func(p pipeline, src *
 	return able
 }
 
-// keepBusy requests files from p until ctx ends or p is no longer used.
-func (s *SmallFetch) keepBusy(ctx context.Context, p pipeline, src *smallSource) {
+// keepRequestingFiles requests files from p until ctx ends or p is no longer used.
+func (s *SmallFetch) keepRequestingFiles(ctx context.Context, p pipeline, src *smallSource) {
 	var pending []*smallBatch
 	defer func() {
 		for _, b := range pending {
@@ -253,7 +253,7 @@ func (s *SmallFetch) requestFiles(ctx context.Context, p pipeline, files []*Smal
 	s.crowd.Meter.Asks()
 	b := &smallBatch{}
 	b.pending.Store(int64(len(files)))
-	b.cancel = p.askSmall(ctx, files, func(f *SmallFile, data []byte, err error) {
+	b.cancel = p.requestSmallFiles(ctx, files, func(f *SmallFile, data []byte, err error) {
 		defer b.pending.Add(-1)
 		s.handleAnswer(ctx, p, f, data, err)
 	})

@@ -19,7 +19,7 @@ type brokenPipeline struct {
 	group sync.WaitGroup
 }
 
-func (s *brokenPipeline) askSmall(_ context.Context, files []*SmallFile, answer smallAnswer) (callOff func()) {
+func (s *brokenPipeline) requestSmallFiles(_ context.Context, files []*SmallFile, answer smallAnswer) (callOff func()) {
 	off := new(atomic.Bool)
 	s.group.Go(func() {
 		for _, f := range files {

@@ -29,7 +29,7 @@ type madePipeline struct {
 	group  sync.WaitGroup
 }
 
-func (s *madePipeline) askSmall(_ context.Context, files []*SmallFile, answer smallAnswer) (callOff func()) {
+func (s *madePipeline) requestSmallFiles(_ context.Context, files []*SmallFile, answer smallAnswer) (callOff func()) {
 	s.writes.Add(1)
 	s.asked.Add(int64(len(files)))
 	s.group.Go(func() {
@@ -174,7 +174,7 @@ type latePipeline struct {
 	late                     func()
 }
 
-func (s *latePipeline) askSmall(_ context.Context, files []*SmallFile, answer smallAnswer) (cancel func()) {
+func (s *latePipeline) requestSmallFiles(_ context.Context, files []*SmallFile, answer smallAnswer) (cancel func()) {
 	s.writes++
 	for _, f := range files {
 		if s.late != nil {
@@ -207,7 +207,7 @@ type lostPipeline struct {
 
 func (s *lostPipeline) isLost() bool { return true }
 
-func (s *lostPipeline) askSmall(ctx context.Context, files []*SmallFile, _ smallAnswer) (cancel func()) {
+func (s *lostPipeline) requestSmallFiles(ctx context.Context, files []*SmallFile, _ smallAnswer) (cancel func()) {
 	s.asked += len(files)
 	<-ctx.Done()
 	return func() {}

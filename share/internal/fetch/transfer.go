@@ -103,7 +103,7 @@ func (ts *Transfers) End(t *Transfer) {
 	defer t.mu.Unlock()
 	t.ended = true
 	t.changed.Ring()
-	t.closeUnused()
+	t.closeFileIfUnused()
 }
 
 func (ts *Transfers) forgetTransfer(t *Transfer) {
@@ -119,11 +119,11 @@ func (t *Transfer) Release() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.users--
-	t.closeUnused()
+	t.closeFileIfUnused()
 }
 
 // The caller holds t.mu.
-func (t *Transfer) closeUnused() {
+func (t *Transfer) closeFileIfUnused() {
 	if t.ended && t.users == 0 && t.file != nil {
 		t.file.Close()
 	}
@@ -222,9 +222,9 @@ func (t *Transfer) Ranges(first int64, n int) (runs [][2]int64, more int64) {
 	return runs, 0
 }
 
-// nextUseful returns the first chunk group from i on that is in the file, but not in the given bitfield. If there
+// nextGroupNotIn returns the first chunk group from i on that is in the file, but not in the given bitfield. If there
 // is none, it returns the bitfield's length.
-func (t *Transfer) nextUseful(i int64, have *bitfield.Bitfield) int64 {
+func (t *Transfer) nextGroupNotIn(i int64, have *bitfield.Bitfield) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return bitfield.Next(i, have.Len(), t.have, have)

@@ -30,7 +30,7 @@ func (t *Tree) run(ctx context.Context) error {
 	info, err := t.parent.Lstat(t.base)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(t.include) == 0:
-		return t.buildBeside(ctx)
+		return t.buildUnderTempName(ctx)
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return err
@@ -61,10 +61,11 @@ func (t *Tree) run(ctx context.Context) error {
 	return Explain(t.Target, t.disk.Sync()) // also sync existing files, because the program that wrote them may not have done so
 }
 
-// buildBeside creates the directory under a temporary name beside the target, and renames it when it is complete.
-func (t *Tree) buildBeside(ctx context.Context) error {
+// buildUnderTempName creates the directory under a temporary name beside the target, and renames it when it is
+// complete.
+func (t *Tree) buildUnderTempName(ctx context.Context) error {
 	temp := tempName(t.parent, t.base)
-	if err := refuseUnexpected(t.parent, temp, fs.FileMode.IsDir); err != nil {
+	if err := checkPartialType(t.parent, temp, fs.FileMode.IsDir); err != nil {
 		return err
 	}
 	lock, err := openPartial(ctx, t.parent, temp, t.job.Meter) // a file beside the directory, because Windows can't lock directories
@@ -79,10 +80,10 @@ func (t *Tree) buildBeside(ctx context.Context) error {
 		return t.run(ctx)
 	}
 	defer lock.removeAndClose()
-	return t.buildLocked(ctx, temp, lock.file)
+	return t.fillAndRenameTempDir(ctx, temp, lock.file)
 }
 
-func (t *Tree) buildLocked(ctx context.Context, temp string, lock *os.File) error {
+func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.File) error {
 	err := t.parent.Mkdir(temp, 0o700)
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return Explain(t.Target, disk.NoSpace(err))

@@ -48,7 +48,7 @@ type File struct {
 }
 
 // Run saves the file unless it already exists. It syncs the data to the disk, except in a new directory,
-// whose files Tree.buildBeside syncs together. The caller syncs the directory entry.
+// whose files Tree.buildUnderTempName syncs together. The caller syncs the directory entry.
 func (s *File) Run(ctx context.Context) error { return Explain(s.Name, s.saveFile(ctx)) }
 
 func (s *File) saveFile(ctx context.Context) error {
@@ -153,7 +153,7 @@ func (s *File) fetchInto(ctx context.Context, p *partial) error {
 	case s.Sealed != nil:
 		err = s.unsealInto(ctx, p)
 	case s.Job.Plain != nil:
-		err = s.copyPlain(ctx, p)
+		err = s.copyDecryptedFile(ctx, p)
 	default:
 		f := &fetch.Fetch{Crowd: s.Job.Crowd, Meter: s.Meter, ID: s.ID, Size: s.Size, Hint: s.Hint, Sink: p,
 			Share: s.Job.Shared, Kept: s.Job.Kept}

@@ -118,10 +118,10 @@ type filler struct {
 	group      *errgroup.Group
 	startLarge func(file *fetch.SmallFile) error // starts saving a file individually, in another goroutine
 	individual chan struct{}                     // one token for each file that is saved individually; capacity filesParallel
-	checking   chan struct{}                     // one token for each running call of saveLocal
+	checking   chan struct{}                     // one token for each running call of copyOrRequestFiles
 }
 
-// smallBatch is how many small files saveLocal handles at a time.
+// smallBatch is how many small files copyOrRequestFiles handles at a time.
 const smallBatch = 64
 
 func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
@@ -151,12 +151,12 @@ func (f *filler) run(ctx context.Context) error {
 		defer close(saved)
 		return f.small.Run(ctx)
 	})
-	f.group.Go(func() error { return f.names.renameUntil(ctx, saved, f.startLarge) })
+	f.group.Go(func() error { return f.names.keepRenamingFiles(ctx, saved, f.startLarge) })
 	f.group.Go(func() error {
 		checks, ctx := errgroup.WithContext(ctx)
-		err := f.sortEntries(ctx, checks)
+		err := f.dispatchEntries(ctx, checks)
 		if err := checks.Wait(); err != nil {
-			return err // prefer this error to that of sortEntries, which may only say that ctx was cancelled
+			return err // prefer this error to that of dispatchEntries, which may only say that ctx was cancelled
 		}
 		f.small.Seal()
 		return err
@@ -164,7 +164,7 @@ func (f *filler) run(ctx context.Context) error {
 	return f.group.Wait()
 }
 
-func (f *filler) sortEntries(ctx context.Context, checks *errgroup.Group) error {
+func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) error {
 	var batch []*fetch.SmallFile
 	flush := func() error {
 		files := batch
@@ -176,7 +176,7 @@ func (f *filler) sortEntries(ctx context.Context, checks *errgroup.Group) error 
 		}
 		checks.Go(func() error {
 			defer func() { <-f.checking }()
-			return f.saveLocal(ctx, files)
+			return f.copyOrRequestFiles(ctx, files)
 		})
 		return nil
 	}
@@ -264,8 +264,8 @@ func (f *filler) finishFile(ctx context.Context, file *fetch.SmallFile, h catalo
 	return f.tree.recordSaved(ctx, file.Local, h, already)
 }
 
-// saveLocal saves small files from data on this machine and adds the others to the download.
-func (f *filler) saveLocal(ctx context.Context, files []*fetch.SmallFile) error {
+// copyOrRequestFiles saves small files from data on this machine and adds the others to the download.
+func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFile) error {
 	var dir openDir
 	defer dir.close()
 	var missing []*fetch.SmallFile
@@ -297,7 +297,7 @@ func (f *filler) saveLocal(ctx context.Context, files []*fetch.SmallFile) error 
 		}
 	}
 	if f.tree.job.Plain != nil {
-		return f.savePlain(ctx, &dir, missing)
+		return f.saveDecryptedFiles(ctx, &dir, missing)
 	}
 	return f.small.Put(ctx, missing)
 }
@@ -314,7 +314,7 @@ func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (b
 		return false, err
 	}
 	if f.tree.inPlace {
-		removeAbandoned(f.root, file.Local)
+		removeAbandonedPartial(f.root, file.Local)
 	}
 	f.tree.job.Meter.Held(s.Size)
 	return true, f.finishFile(ctx, file, s.Hashed(""), true)
@@ -401,7 +401,7 @@ func (f *filler) saveInDir(ctx context.Context, dir *openDir, file *fetch.SmallF
 // finishRename is called after an attempt to rename a small file to its final name.
 func (f *filler) finishRename(ctx context.Context, file *fetch.SmallFile, identity disk.Identity, err error) error {
 	if errors.Is(err, fs.ErrExist) {
-		f.names.compareLater(file) // another file was created at the target in the meantime
+		f.names.queueForComparison(file) // another file was created at the target in the meantime
 		return nil
 	}
 	if err != nil {

@@ -66,7 +66,7 @@ func Abandon(root *os.Root, name string) error {
 	}
 	lock := temp
 	if info.IsDir() {
-		lock = tempName(root, temp) // as in Tree.buildBeside
+		lock = tempName(root, temp) // as in Tree.buildUnderTempName
 	}
 	f, err := root.OpenFile(lock, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

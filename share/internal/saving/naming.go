@@ -55,10 +55,10 @@ func (n *nameQueue) add(ctx context.Context, u stagedFile) error {
 	return n.renameWaiting(ctx)
 }
 
-// renameUntil renames the waiting files every stagedDelay until done is closed. After that, it calls saveLarge
+// keepRenamingFiles renames the waiting files every stagedDelay until done is closed. After that, it calls saveLarge
 // for each file whose target already exists. The workers that save small files must not do this: saveLarge
 // may wait for other downloads, and no stream is read while all workers wait.
-func (n *nameQueue) renameUntil(ctx context.Context, done <-chan struct{}, saveLarge func(*fetch.SmallFile) error) error {
+func (n *nameQueue) keepRenamingFiles(ctx context.Context, done <-chan struct{}, saveLarge func(*fetch.SmallFile) error) error {
 	tick := time.Tick(stagedDelay)
 	for more := true; more; {
 		select {
@@ -84,9 +84,9 @@ func (n *nameQueue) renameUntil(ctx context.Context, done <-chan struct{}, saveL
 	return nil
 }
 
-// compareLater records a file whose target already exists. The content of both is compared after the other
+// queueForComparison records a file whose target already exists. The content of both is compared after the other
 // files were saved.
-func (n *nameQueue) compareLater(file *fetch.SmallFile) {
+func (n *nameQueue) queueForComparison(file *fetch.SmallFile) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.taken = append(n.taken, file)
@@ -177,13 +177,13 @@ func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace bool, mod
 		return disk.NoSpace(err)
 	}
 	err := create()
-	if errors.Is(err, fs.ErrExist) && removeAbandoned(root, f.Local) {
+	if errors.Is(err, fs.ErrExist) && removeAbandonedPartial(root, f.Local) {
 		err = create()
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := p.lockNew(); err != nil {
+	if err := p.lockNewFile(); err != nil {
 		p.close()
 		return nil, err
 	}
@@ -197,9 +197,9 @@ func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace bool, mod
 	return p, nil
 }
 
-// lockNew locks a partial file that was just created. It returns fs.ErrExist if another download has removed
+// lockNewFile locks a partial file that was just created. It returns fs.ErrExist if another download has removed
 // the file because it seemed to be abandoned.
-func (p *partial) lockNew() error {
+func (p *partial) lockNewFile() error {
 	free, err := disk.TryLock(p.file)
 	if err != nil {
 		return err
@@ -214,8 +214,8 @@ func (p *partial) lockNew() error {
 	return nil
 }
 
-// removeAbandoned removes the small partial file of an interrupted download, if there is one.
-func removeAbandoned(root *os.Root, name string) bool {
+// removeAbandonedPartial removes the small partial file of an interrupted download, if there is one.
+func removeAbandonedPartial(root *os.Root, name string) bool {
 	left, err := root.Lstat(tempName(root, name))
 	return err == nil && left.Mode().IsRegular() && left.Size() <= content.GroupSize && Abandon(root, name) == nil
 }

@@ -111,7 +111,7 @@ func tempName(root *os.Root, target string) string {
 func openPartial(ctx context.Context, root *os.Root, name string, m *report.Meter) (*partial, error) {
 	p := &partial{root: root, name: name, temp: tempName(root, name), meter: m}
 	for {
-		if err := errors.Join(ctx.Err(), refuseUnexpected(root, p.temp, fs.FileMode.IsRegular)); err != nil {
+		if err := errors.Join(ctx.Err(), checkPartialType(root, p.temp, fs.FileMode.IsRegular)); err != nil {
 			return nil, err
 		}
 		f, err := root.OpenFile(p.temp, os.O_RDWR|os.O_CREATE|disk.OpenNonblock, 0o600)
@@ -144,9 +144,9 @@ func openPartial(ctx context.Context, root *os.Root, name string, m *report.Mete
 	}
 }
 
-// refuseUnexpected returns an error if something unexpected has the name of a partial file or directory. A
+// checkPartialType returns an error if something unexpected has the name of a partial file or directory. A
 // link would lead elsewhere, and opening a FIFO would block.
-func refuseUnexpected(root *os.Root, temp string, ours func(fs.FileMode) bool) error {
+func checkPartialType(root *os.Root, temp string, ours func(fs.FileMode) bool) error {
 	info, err := root.Lstat(temp)
 	if err != nil || ours(info.Mode()) {
 		return nil // if Lstat fails, opening the file returns a better error
@@ -207,7 +207,7 @@ func (p *partial) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfield, 
 	}
 	if p.local != nil && o != nil {
 		p.meter.Begin(report.PhaseVerifying, size)
-		if err := p.local.fillMissing(p, size, o, have); err != nil {
+		if err := p.local.copyMissingGroups(p, size, o, have); err != nil {
 			return nil, err
 		}
 	}

@@ -15,13 +15,13 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// plainStep is the number of chunk groups that copyPlain reads at once. Chunk groups and sealed segments
+// plainStep is the number of chunk groups that copyDecryptedFile reads at once. Chunk groups and sealed segments
 // overlap, so each read decrypts one segment more than it needs.
 const plainStep = 16
 
-// copyPlain copies a file from Job.Plain to p, in order. If p has data already, it continues at its end. The
-// copy is wrong if that data was damaged, for example by a power failure, and then copyPlain starts again.
-func (s *File) copyPlain(ctx context.Context, p *partial) error {
+// copyDecryptedFile copies a file from Job.Plain to p, in order. If p has data already, it continues at its end. The
+// copy is wrong if that data was damaged, for example by a power failure, and then copyDecryptedFile starts again.
+func (s *File) copyDecryptedFile(ctx context.Context, p *partial) error {
 	info, err := p.file.Stat()
 	if err != nil {
 		return err
@@ -96,8 +96,8 @@ func (s *File) copyGroups(ctx context.Context, p *partial, done int64) error {
 	return p.file.Truncate(s.Size) // WriteSparse may have left out zeros at the end
 }
 
-// savePlain saves small files from Job.Plain.
-func (f *filler) savePlain(ctx context.Context, dir *openDir, files []*fetch.SmallFile) error {
+// saveDecryptedFiles saves small files from Job.Plain.
+func (f *filler) saveDecryptedFiles(ctx context.Context, dir *openDir, files []*fetch.SmallFile) error {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	for _, file := range files {

@@ -138,7 +138,7 @@ func (u *unsealer) hashExistingSegments(have *bitfield.Bitfield) error {
 		}
 		g.Go(func() error {
 			u.partial.meter.Held(min(seal.SegmentLen, u.size-i*seal.SegmentLen))
-			return u.hashCompleted(i)
+			return u.hashCompletedGroups(i)
 		})
 	}
 	return g.Wait()
@@ -161,11 +161,11 @@ func (u *unsealer) Write(index int64, data []byte) error {
 		return err
 	}
 	u.partial.meter.Add(int64(len(plain)))
-	return u.hashCompleted(index)
+	return u.hashCompletedGroups(index)
 }
 
-// hashCompleted hashes the chunk groups of the plain file that this segment has completed.
-func (u *unsealer) hashCompleted(segment int64) error {
+// hashCompletedGroups hashes the chunk groups of the plain file that this segment has completed.
+func (u *unsealer) hashCompletedGroups(segment int64) error {
 	for g := range u.groupsOf(segment) {
 		if u.missing[g].Add(-1) > 0 {
 			continue

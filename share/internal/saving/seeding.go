@@ -77,8 +77,8 @@ func (s *localGroups) findLastGroup(size int64, o *content.Outboard) ([]byte, er
 	return nil, nil
 }
 
-// fillMissing copies missing chunk groups from local files to p, and marks them in the bitfield.
-func (s *localGroups) fillMissing(p *partial, size int64, o *content.Outboard, have *bitfield.Bitfield) error {
+// copyMissingGroups copies missing chunk groups from local files to p, and marks them in the bitfield.
+func (s *localGroups) copyMissingGroups(p *partial, size int64, o *content.Outboard, have *bitfield.Bitfield) error {
 	files, err := s.openCandidates(size)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (s *localGroups) fillMissing(p *partial, size int64, o *content.Outboard, h
 		if have.Count() == have.Len() {
 			return nil
 		}
-		copied, err := s.copyMatching(p, f, size, o, have)
+		copied, err := s.copyMatchingGroups(p, f, size, o, have)
 		if err != nil {
 			return err
 		}
@@ -98,9 +98,9 @@ func (s *localGroups) fillMissing(p *partial, size int64, o *content.Outboard, h
 	return nil
 }
 
-// copyMatching fills the partial file p with chunk groups of a local file, the argument from. If p is empty and the
-// file system supports clones, p first becomes a clone of the local file.
-func (s *localGroups) copyMatching(p *partial, from *os.File, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
+// copyMatchingGroups fills the partial file p with chunk groups of a local file, the argument from. If p is empty and
+// the file system supports clones, p first becomes a clone of the local file.
+func (s *localGroups) copyMatchingGroups(p *partial, from *os.File, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
 	cloned := p.fresh && have.Count() == 0 && disk.CloneFile(p.file, from)
 	if cloned {
 		p.zeroed, from = false, p.file // the clone is unaffected by later changes to the original

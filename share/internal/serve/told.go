@@ -114,16 +114,16 @@ func (t *servingReports) run(ctx context.Context, l *Server) error {
 		case <-t.news:
 		case <-tick:
 		case <-ctx.Done():
-			t.reportChanged(l, func(*servingReport) bool { return true })
+			t.reportChangedDownloads(l, func(*servingReport) bool { return true })
 			return nil
 		}
-		t.reportChanged(l, func(s *servingReport) bool { return s.left || time.Since(s.last) >= servingIdle })
+		t.reportChangedDownloads(l, func(s *servingReport) bool { return s.left || time.Since(s.last) >= servingIdle })
 	}
 }
 
-// reportChanged calls Config.Serving for each download that has changed. ended() reports whether a download has
-// ended.
-func (t *servingReports) reportChanged(l *Server, ended func(*servingReport) bool) {
+// reportChangedDownloads calls Config.Serving for each download that has changed. ended() reports whether a download
+// has ended.
+func (t *servingReports) reportChangedDownloads(l *Server, ended func(*servingReport) bool) {
 	t.mu.Lock()
 	var changed []Serving
 	for key, s := range t.open {
@@ -144,13 +144,13 @@ func (t *servingReports) reportChanged(l *Server, ended func(*servingReport) boo
 			called[s.ID], _ = l.Catalog.NameOf(s.ID)
 		}
 		s.Name = called[s.ID]
-		t.callServing(l, s)
+		t.callAndLogPanic(l, s)
 	}
 }
 
-// callServing calls Config.Serving. If this function panics, callServing only logs the panic, like net/http does for
-// its handlers.
-func (t *servingReports) callServing(l *Server, s Serving) {
+// callAndLogPanic calls Config.Serving. If this function panics, callAndLogPanic only logs the panic, like net/http
+// does for its handlers.
+func (t *servingReports) callAndLogPanic(l *Server, s Serving) {
 	defer func() {
 		if r := recover(); r != nil {
 			l.Log.Error("Config.Serving panics", "err", fmt.Sprint(r), "peer", s.Peer, "id", s.ID)

@@ -114,7 +114,7 @@ func (d *Download) windowEnd() int64 {
 // that are already requested.
 func (d *Download) pickSpan(s Source, src *source, room int64) (content.Span, bool) {
 	if d.config.OnDemand {
-		return d.pickFocused(s, src, room)
+		return d.pickWantedSpan(s, src, room)
 	}
 	end := d.windowEnd()
 	if d.firstMissing == end {
@@ -294,7 +294,7 @@ func (d *Download) requestAgain(s Source, src *source, room int64, now time.Dura
 		if due <= latest {
 			continue
 		}
-		if span, ok := d.missingTail(s, src, o.span, min(room, d.groupsGained(src, due)), end); ok {
+		if span, ok := d.missingTail(s, src, o.span, min(room, d.groupsWorthRequestingAgain(src, due)), end); ok {
 			best, latest = span, due
 		}
 	}
@@ -309,7 +309,7 @@ func (d *Download) secondsUntilDone(o *pendingRequest, now time.Duration) float6
 	left := 0.0
 	for _, p := range d.pending {
 		if p.source == o.source {
-			left += float64(p.span.Count - d.receivedIn(p.span))
+			left += float64(p.span.Count - d.countReceivedIn(p.span))
 		}
 		if p == o {
 			break
@@ -322,7 +322,7 @@ func (d *Download) secondsUntilDone(o *pendingRequest, now time.Duration) float6
 	return left / r
 }
 
-func (d *Download) receivedIn(span content.Span) (n int64) {
+func (d *Download) countReceivedIn(span content.Span) (n int64) {
 	for i := span.First; i < span.End(); i++ {
 		if d.have.Has(i) {
 			n++
@@ -331,11 +331,11 @@ func (d *Download) receivedIn(span content.Span) (n int64) {
 	return n
 }
 
-// groupsGained returns how many chunk groups to request from src although they were already requested from a
-// slower source. The slower source still needs the given number of seconds (due). The result is the number of
+// groupsWorthRequestingAgain returns how many chunk groups to request from src although they were already requested
+// from a slower source. The slower source still needs the given number of seconds (due). The result is the number of
 // chunk groups that src can deliver in half of this time, after its pending requests, or 0 if the second
 // request would save less than gainMin.
-func (d *Download) groupsGained(src *source, due float64) int64 {
+func (d *Download) groupsWorthRequestingAgain(src *source, due float64) int64 {
 	if due/2 < gainMin.Seconds() {
 		return 0
 	}
@@ -393,9 +393,9 @@ func (d *Download) Lost(group int64) {
 	d.firstMissing = min(d.firstMissing, group)
 }
 
-// pickFocused returns the first range of wanted chunk groups that s has and that are not requested from any
+// pickWantedSpan returns the first range of wanted chunk groups that s has and that are not requested from any
 // source. room is the maximum number of groups.
-func (d *Download) pickFocused(s Source, src *source, room int64) (content.Span, bool) {
+func (d *Download) pickWantedSpan(s Source, src *source, room int64) (content.Span, bool) {
 	for _, f := range d.focus {
 		end := min(f.End(), d.have.Len())
 		first := d.nextRequestable(src, max(0, f.First), end, s)

@@ -353,7 +353,7 @@ func (d *Download) Pointless(now time.Duration) (requests []Request) {
 func (d *Download) isSurplus(o *pendingRequest, now time.Duration) bool {
 	src := d.sources[o.source]
 	return d.partial > 0 && d.config.Window == 0 && !d.config.OnDemand && src != nil && src.holds == nil && src.pending > 1 &&
-		!d.isOwnBlock(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.receivedIn(o.span) == 0
+		!d.isOwnBlock(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.countReceivedIn(o.span) == 0
 }
 
 // rateMemory is the time over which a rate is averaged. It is short enough to follow changes of the network
