@@ -184,7 +184,7 @@ func (a *app) serveSync(cmd *cobra.Command, req control.SyncRequest) error {
 			return err
 		}
 		done = true
-		w := &syncWatcher{app: a, use: use}
+		w := &syncWatcher{app: a, use: use, shown: map[string]*control.SyncedDir{d.Dir: d}, printed: map[string]string{}}
 		switch {
 		case req.Code != "":
 			a.printJoined(d)

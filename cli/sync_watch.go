@@ -86,10 +86,6 @@ func (w *syncWatcher) dropKeys() {
 }
 
 func (w *syncWatcher) printChanges(ctx context.Context) error {
-	w.shown, w.printed = map[string]*control.SyncedDir{}, map[string]string{}
-	if w.invited != nil {
-		w.shown[w.invited.Dir] = w.invited
-	}
 	for {
 		var changed <-chan struct{}
 		if w.use.own != nil {
