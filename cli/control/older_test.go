@@ -58,6 +58,10 @@ func TestOlderDaemon(t *testing.T) {
 	}
 	_, field := client.Get(t.Context(), jobs.GetRequest{What: "talk", Sync: true}, nil, nothing)
 	_, route := client.SendDetached(t.Context(), offers.SendRequest{Text: "hi"}, nothing)
+	_, sync := client.Sync(t.Context(), SyncRequest{Dir: "/notes"}, nothing)
+	if !errors.Is(sync, api.ErrNotOffered) || !strings.Contains(fault.Of(sync).Hint, "restart the daemon") {
+		t.Errorf("sync with a daemon from before it: %+v, want how to restart that daemon", fault.Of(sync))
+	}
 	_, op := client.ChangeNames(t.Context(), "tomorrow", NamesRequest{})
 	for what, err := range map[string]error{`"sync"`: field, "this command": route, `"tomorrow"`: op} {
 		e := fault.Of(err)

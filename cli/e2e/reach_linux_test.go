@@ -105,3 +105,41 @@ func TestPhotoGoesFromHomeToHome(t *testing.T) {
 		return took
 	})
 }
+
+// Ann has a daemon, and Bob has none. They are in two homes, and type only what their screens show. After a restart
+// with other addresses, their devices must find each other again.
+func TestSyncedFolderGoesFromHomeToHome(t *testing.T) {
+	t.Parallel()
+	settler, unchanged := settle(t), func(*exec.Cmd) {}
+	ann, bob := settler("ann"), settler("bob")
+	hers, his := filepath.Join(ann.dir, "notes"), filepath.Join(bob.dir, "notes")
+	if err := os.Mkdir(hers, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	writeRandom(t, filepath.Join(hers, "a.txt"), kib, "a")
+	daemon := ann.serve(t, "daemon")
+	invite := ann.onTerminal(t, 200, unchanged, "sync", "notes")
+	shown := invite.await(t, 0, regexp.MustCompile(`Press i for a device elsewhere`))
+	invite.write(t, "i")
+	invite.await(t, 0, reachAnywhere)
+	join := bob.onTerminal(t, 200, unchanged, "sync", regexp.MustCompile(`join      p2pshare sync (\S+)`).FindStringSubmatch(shown)[1], "notes")
+	join.await(t, 0, regexp.MustCompile(`(?s)Search the internet, now and from now on\?.* \[Y/n\] $`))
+	join.write(t, "\n")
+	join.await(t, 0, regexp.MustCompile(`(?s)joined .*up to date; 1 file.*until Ctrl-C`))
+	if exit := invite.end(); exit != 0 || !strings.Contains(invite.shown.String(), "joined    ") {
+		t.Errorf("the invitation exits with %d:\n%s", exit, invite.shown.String())
+	}
+	writeRandom(t, filepath.Join(hers, "b.txt"), kib, "b")
+	join.await(t, 0, regexp.MustCompile(`up to date; 2 files`))
+	join.write(t, "\x03")
+	if exit := join.end(); exit != 0 || strings.Contains(join.shown.String(), "warning") {
+		t.Errorf("after Ctrl-C, sync exits with %d:\n%s", exit, join.shown.String())
+	}
+
+	daemon.end(t, os.Interrupt)
+	writeRandom(t, filepath.Join(his, "c.txt"), kib, "c")
+	otherPort := []string{"--listen", "/ip4/0.0.0.0/tcp/4777", "--listen", "/ip4/0.0.0.0/udp/4777/quic-v1"}
+	bob.serve(t, append(otherPort, "daemon")...)
+	ann.onTerminal(t, 200, unchanged, append(otherPort, "sync", "notes")...).await(t, 0, regexp.MustCompile(`3 files`))
+	same(t, filepath.Join(his, "c.txt"), filepath.Join(hers, "c.txt"))
+}
