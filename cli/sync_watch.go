@@ -17,11 +17,15 @@ import (
 // has expired.
 const invitationEvery = 500 * time.Millisecond
 
+// joinMax is how long it may take until a device that has used up the code is listed.
+const joinMax = 2 * time.Second
+
 // syncWatcher prints what happens to the synced folders after a request.
 type syncWatcher struct {
 	app     *app
 	use     *session
 	invited *control.SyncedDir // the folder for which the command has made a code; nil: there is no code, or no longer
+	endedAt time.Time          // when that code was first missing
 
 	shown       map[string]*control.SyncedDir // the folders at the last check, by their paths
 	printed     map[string]string             // the last text about each of them
@@ -159,6 +163,9 @@ func (w *syncWatcher) checkInvitation(dirs []*control.SyncedDir) (open bool) {
 	switch {
 	case i >= 0 && len(devicesOnlyIn(dirs[i], before)) > 0:
 	case i < 0 || dirs[i].Code != before.Code && !dirs[i].Expires.After(before.Expires): // a later code hides this one
+		if w.endedAt = cmp.Or(w.endedAt, time.Now()); time.Since(w.endedAt) < joinMax {
+			return true
+		}
 		a.printNote("the code works no longer; p2pshare sync %s makes another one", a.folderArgument(before.Dir))
 	default:
 		if now := *dirs[i]; now.Reach != before.Reach {
