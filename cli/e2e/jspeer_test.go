@@ -124,8 +124,8 @@ func TestPeerInJavaScript(t *testing.T) {
 	theProgramGets("name", theirNames)
 	theProgramGets("link", links)
 	theProgramGets("DHT", theirNames, "--no-lan", "--bootstrap", entry)
+	// Not in parallel: the peer in JavaScript has one thread, and on a busy machine it would answer too late.
 	t.Run("the program gets by code", func(t *testing.T) {
-		t.Parallel()
 		p := lanPeer(t, host)
 		p.must(t, "get", theirCode)
 		for i, path := range theirs {

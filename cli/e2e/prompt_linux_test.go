@@ -170,11 +170,7 @@ func TestGetAsksWhichFileIsMeant(t *testing.T) {
 		added := add.await(t, "added", ofKind("added"))
 		prefixes[i] = strings.TrimPrefix(added.text("id"), "b3:")[:8]
 		add.awaitReady(t)
-		for deadline := time.Now().Add(commandMax); added.text("announced") != "dht"; added = p.must(t, "add", "f", "--name", name) {
-			if time.Now().After(deadline) {
-				t.Fatalf("%s is not announced: %v", name, added)
-			}
-		}
+		p.awaitAnnounced(t, added, "f", "--name", name)
 	}
 	same := func(*exec.Cmd) {}
 	for _, test := range []struct {

@@ -32,17 +32,7 @@ func TestFailuresHaveDifferentExitCodes(t *testing.T) {
 		add := p.start(t, append([]string{"add", name}, p.flags...)...)
 		added := add.await(t, "added", func(e event) bool { return e.text("event") == "added" })
 		add.await(t, "ready", func(e event) bool { return e.text("event") == "ready" })
-		for until := time.Now().Add(commandMax); added.text("announced") != "dht"; {
-			if added.text("announced") != "pending" || time.Now().After(until) { // a busy machine needs more than a second
-				t.Fatalf("%s was announced to %q, want dht", name, added.text("announced"))
-			}
-			r := p.run(t, "add", name)
-			i := slices.IndexFunc(r.events, ofKind("added"))
-			if i < 0 {
-				t.Fatalf("add: exit %d: %v\n%s", r.code, r.events, r.stderr)
-			}
-			added = r.events[i]
-		}
+		p.awaitAnnounced(t, added, name)
 		return add
 	}
 	dead := sharer(1, "dead.bin", "dead", mib)
@@ -138,4 +128,21 @@ func bridgeAddr(t testing.TB, p *process) string {
 func dropPacketsFrom(l *lab, ns, from string) {
 	l.t.Helper()
 	l.in(ns, "nft", "table inet wall { chain in { type filter hook input priority 0; ip saddr "+from+" drop; }; }")
+}
+
+// awaitAnnounced repeats add with these arguments until its share is in the DHT. On a busy machine, the first event
+// may say that this is still pending.
+func (p *peer) awaitAnnounced(t *testing.T, added event, args ...string) {
+	t.Helper()
+	for until := time.Now().Add(commandMax); added.text("announced") != "dht"; {
+		if added.text("announced") != "pending" || time.Now().After(until) {
+			t.Fatalf("add %q is announced to %q, want dht", args, added.text("announced"))
+		}
+		r := p.run(t, append([]string{"add"}, args...)...)
+		i := slices.IndexFunc(r.events, ofKind("added")) // a note follows it
+		if i < 0 {
+			t.Fatalf("add %q: exit %d: %v\n%s", args, r.code, r.events, r.stderr)
+		}
+		added = r.events[i]
+	}
 }
