@@ -24,7 +24,9 @@ func TestTasksByWhatIsOnTheScreen(t *testing.T) {
 	testset.Long(t, "takes a browser")
 	for _, h := range habits[:testset.Count(1, 1, len(habits))] {
 		t.Run(h.language+" "+h.name, func(t *testing.T) {
-			t.Parallel()
+			if testset.Soak() { // a parallel subtest starts after all other tests, and this is the longest one
+				t.Parallel()
+			}
 			doTasksOnOneNetwork(t, h)
 		})
 	}
