@@ -3,6 +3,7 @@ package synced
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"strings"
@@ -57,12 +58,22 @@ func isDatabase(root *os.Root, local string) bool {
 	return len(start) == 0 || string(start) == header
 }
 
-// isOpenDatabase reports whether a file is an SQLite database that is incomplete without its log. In some modes an empty
-// journal stays for ever.
+// isOpenDatabase reports whether a file is an SQLite database that is incomplete without its log.
 func isOpenDatabase(root *os.Root, local string) bool {
 	_, noLog := root.Lstat(local + "-wal")
-	journal, noJournal := root.Lstat(local + "-journal")
-	return (noLog == nil || noJournal == nil && journal.Size() > 0) && isDatabase(root, local)
+	return (noLog == nil || hasTransaction(root, local+"-journal")) && isDatabase(root, local)
+}
+
+// hasTransaction reports whether SQLite would use a journal. In some modes the file stays for ever, and is empty or begins with zeros.
+func hasTransaction(root *os.Root, journal string) bool {
+	f, _, err := openFile(root, journal)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	defer f.Close()
+	var first [1]byte
+	_, err = f.Read(first[:])
+	return err != io.EOF && (err != nil || first[0] != 0)
 }
 
 // isOpenDocument reports whether an office program has a lock file beside a document. It would overwrite a new version at the

@@ -80,7 +80,10 @@ func TestFilesInUseWait(t *testing.T) {
 		t.Errorf("the open document has %q, want it unchanged", got)
 	}
 	ann.write(tree{"mail.db": header + "2"})
+	ann.write(tree{"mail.db-journal": "\x00 as journal_mode=PERSIST leaves it"})
 	ann.remove("mail.db-wal", ".~lock.letter.odt#")
+	awaitFiles(t, with(files, tree{"mail.db": header + "2"}), bob)
+	ann.remove("mail.db-journal")
 	awaitFiles(t, with(files, tree{"mail.db": header + "2"}), ann, bob)
 }
 
