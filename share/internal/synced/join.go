@@ -281,6 +281,9 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	s.changed.Ring()
 	os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // ignore the errors: the files may be missing, and do no harm
 	os.Remove(f.makeAbsolute(journalInFolder))
+	if left, _ := os.ReadDir(f.makeAbsolute(disk.OldDir)); len(left) == 1 {
+		os.Remove(f.makeAbsolute(gitIgnoreFile))
+	}
 	os.Remove(f.makeAbsolute(disk.OldDir))
 	key, err := s.Catalog.OpenSynced(dir, s.Node.ID())
 	if err != nil {

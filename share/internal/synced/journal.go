@@ -57,7 +57,11 @@ type journalLine struct {
 	Commit bool          `json:"commit,omitempty"`
 }
 
-var journalInFolder = path.Join(disk.OldDir, ".sync")
+var (
+	journalInFolder = path.Join(disk.OldDir, ".sync")
+	// gitIgnoreFile keeps git away from the journal and the old versions, if the folder is in a repository.
+	gitIgnoreFile = path.Join(disk.OldDir, ".gitignore")
+)
 
 const (
 	// outdatedMax is the number of outdated lines that a journal may have in addition to one for each path.
@@ -180,6 +184,9 @@ func (j *journal) rewriteFile(root *os.Root, folder string, s *state) error {
 	next, temp := journal{name: j.name, mark: journalMark{id: rand.Text()}, current: true}, j.name+".new"
 	if err := root.MkdirAll(path.Dir(j.name), 0o700); err != nil {
 		return err
+	}
+	if info, err := root.Lstat(gitIgnoreFile); j.name == journalInFolder && (err != nil || info.Size() == 0) {
+		root.WriteFile(gitIgnoreFile, []byte("*\n"), 0o600) // the journal works without it
 	}
 	f, err := root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
