@@ -53,12 +53,13 @@ func isOlder(e *foundFile, was localFile) bool {
 
 // askIfMostVanished returns a question if more than half of the files have vanished or become older, unless the user has answered it.
 func (s *scan) askIfMostVanished() error {
-	lost, v := s.countLost(), &s.vanished
+	lost, outdated := s.countLost()
+	v := &s.vanished
 	if s.state.counted >= v.most || time.Since(v.mostAt) > mostFor {
 		v.most, v.mostAt = s.state.counted, time.Now()
 	}
-	left := s.state.counted - lost
-	if lost == 0 || 2*left >= v.most {
+	left := s.state.counted - lost - outdated
+	if lost == 0 || 2*left >= v.most-outdated {
 		return nil
 	}
 	switch s.getAnswer() {
@@ -79,8 +80,9 @@ func (s *scan) askIfMostVanished() error {
 	return nil
 }
 
-// countLost counts the files that have become older, or have vanished and were not moved within the folder.
-func (s *scan) countLost() (lost int64) {
+// countLost counts the files that have become older, or have vanished and were not moved within the folder. Those whose absence
+// is no deletion, for example because another device has changed them, count as outdated: they are neither lost nor left.
+func (s *scan) countLost() (lost, outdated int64) {
 	type likeness struct{ size, mtime int64 }
 	arrived := map[likeness]int{}
 	for _, e := range s.found {
@@ -97,9 +99,11 @@ func (s *scan) countLost() (lost int64) {
 			arrived[was]--
 		} else if g.deleted && countsForQuestion(g.path, g.was) {
 			lost++
+		} else if countsForQuestion(g.path, g.was) {
+			outdated++
 		}
 	}
-	return lost
+	return lost, outdated
 }
 
 // startWaiting records when files have vanished, and forgets those that are back. It returns a function that reports whether a

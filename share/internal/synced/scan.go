@@ -292,6 +292,8 @@ func (s *scan) enterGone(ignored []names.Path) (dropped []string) {
 		if g.deleted {
 			s.state.Edit(g.path, s.describeDeletion(g.was.ID))
 			deleted[g.path] = true
+		} else if countsForQuestion(g.path, g.was) {
+			s.vanished.most--
 		}
 		if path.Base(g.local) == disk.IgnoreFile {
 			s.rescan[path.Dir(g.local)] = false

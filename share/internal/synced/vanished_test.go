@@ -155,3 +155,18 @@ func TestMissingContentWaitsForItsDevices(t *testing.T) {
 	must(t, err)
 	awaitFiles(t, with(filler, tree{"edited.mp4": "first", "kept.mp4": "among the old versions", "sign": "the rest has arrived"}), bob)
 }
+
+// Most files of bob are about to be replaced, so that their absence is no deletion. That of the others would be one.
+func TestEmptiedFolderAlsoAsksIfItIsBehind(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	locks, edits := tree{".~lock.1#": "bob", ".~lock.2#": "bob", ".~lock.3#": "bob"}, tree{"1": "new", "2": "newer", "3": "newest"}
+	bob.write(locks)
+	ann.write(edits)
+	bob.awaitStatus("three changes", func(s share.Synced) bool { return s.Missing == 3 })
+	bob.stop()
+	bob.remove(".~lock.1#", ".~lock.2#", ".~lock.3#", "1", "2", "3", "4", "5")
+	bob.start()
+	bob.answer(share.SyncRestore)
+	awaitFiles(t, with(filler, edits), ann, bob)
+}
