@@ -134,9 +134,13 @@ func (f *folder) wakeUp() { node.TrySend(f.wake, struct{}{}) }
 
 func (f *folder) keepUpdated(ctx context.Context) {
 	for {
+		answered := f.getAnswer() != ""
 		err := f.updateOnce(ctx)
 		if ctx.Err() != nil {
 			return
+		}
+		if answered { // even after an error, because later it might meet another question, such as that about a missing disk
+			f.withLock(func() { f.answer = "" })
 		}
 		f.finishUpdate(err)
 		select {
