@@ -62,6 +62,11 @@ func (s *scan) askIfMostVanished() error {
 	if lost == 0 || 2*left >= v.most-outdated {
 		return nil
 	}
+	if _, whole := s.scope["."]; !whole { // more may have vanished, which the answer must cover as well
+		s.rescan["."] = false
+		s.wakeUp()
+		return errInterrupted
+	}
 	switch s.getAnswer() {
 	case Accept:
 		v.most = left
