@@ -3,11 +3,14 @@ package synced
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -127,6 +130,7 @@ func (s *scan) enterChanges(whole bool) error {
 	if err := s.readFound(); err != nil {
 		return err
 	}
+	s.findMovedCopies()
 	ignored := s.findIgnoredInGoneDirs()
 	var dropped []string
 	var entered bool
@@ -197,6 +201,25 @@ func (s *scan) readFound() error {
 		}
 	}
 	return s.ctx.Err()
+}
+
+// findMovedCopies adds the conflict copies to s.gone that were renamed outside the scope of the scan, or while it ran, and were
+// found under their new names. If the new name loses a conflict, the index must not count on the old one as its copy.
+func (s *scan) findMovedCopies() {
+	arrived := map[content.ID]bool{}
+	for _, e := range s.found {
+		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.here[e.path].ID
+	}
+	for _, p := range s.state.Copies() {
+		was, local := s.state.here[p], s.state.findLocal(p)
+		if !arrived[was.ID] || s.joining || s.state.Get(p).ID != was.ID || slices.ContainsFunc(s.gone, func(g goneFile) bool { return g.path == p }) {
+			continue
+		}
+		if _, err := s.root.Lstat(local); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+			s.gone = slices.Insert(s.gone, 0, goneFile{p, local, was, true})
+			s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool { return e.path == p })
+		}
+	}
 }
 
 // shareFiles lets the other devices download these files.
