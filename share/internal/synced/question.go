@@ -67,7 +67,11 @@ func (s *scan) askIfMostVanished() error {
 		s.wakeUp()
 		return errInterrupted
 	}
-	switch s.getAnswer() {
+	answer := s.getAnswer()
+	if answer != "" {
+		s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
+	}
+	switch answer {
 	case Accept:
 		v.most = left
 		for _, g := range s.gone {
