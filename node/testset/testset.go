@@ -100,10 +100,11 @@ const badMax = 5
 // SpeedUp in TestMain. The flag -parallel and the variables TMPDIR, GOGC and GOMAXPROCS take precedence.
 //
 // On a machine with two processors, the quick set of a package uses only one. go test runs two packages at a time, and
-// goroutines that wake each other on different processors need up to half as much processor time again.
+// goroutines that wake each other on different processors need up to half as much processor time again. With the
+// race detector, one processor is too slow for the timeouts of eight tests.
 func SpeedUp() {
 	flag.Set("test.parallel", "8")
-	if Quick() && os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) == 2 && runsOnlyTests() {
+	if Quick() && os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) == 2 && patience.Factor == 1 && runsOnlyTests() {
 		runtime.GOMAXPROCS(1)
 	}
 	if Quick() && os.Getenv("GOGC") == "" {
