@@ -63,6 +63,7 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 		}
 	}
 	shows("your decision", "More than half of the files were deleted on the other device.")
+	b.await("the question in the title", `document.title === '(1) The folder photos needs your decision'`)
 	b.shot("follow-question")
 	b.enter(`#followed [aria-label="Allow: photos"]`)
 	shows("up to date", " · 1 file · 1.0 kB")

@@ -151,7 +151,7 @@ func TestEachTextIsUsed(t *testing.T) {
 // fault checks the kinds and reasons of errors, and package control the titles of findings.
 func TestEachKeyOfTheAPIHasAText(t *testing.T) {
 	english := readTexts(t, "en")
-	key := regexp.MustCompile(`"((?:error|code|offer|send|link|add|entry|watch|followed|neighbor|search|group|pin|doctor)\.[a-z_]+)"`)
+	key := regexp.MustCompile(`"((?:error|code|offer|send|link|add|entry|watch|followed|sync|neighbor|search|group|pin|doctor)\.[a-z_]+)"`)
 	fileName := regexp.MustCompile(`\.(json|html|go|txt|db|key|js)$`)
 	used := map[string]bool{}
 	for _, dir := range []string{"../control", "../fault", "../../share"} {

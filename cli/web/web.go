@@ -6,7 +6,7 @@
 //	app.js      starts the other modules: api.js calls the control API, events.js receives
 //	            events, dom.js creates elements, and text.js formats sizes and times
 //	places.js   switches between the four places. Begin reading them at send.js and receive.js,
-//	            sharing.js and groups.js, people.js, and settings.js
+//	            sharing.js, syncing.js and groups.js, people.js, and settings.js
 //	lang.js     selects the language, and loads its texts, which are in cli/language
 //
 // Text from other peers may be hostile, so it is only inserted with textContent. The Content-Security-Policy

@@ -18,21 +18,25 @@ import * as names from './names.js'
 import * as offers from './offers.js'
 import * as people from './people.js'
 import * as places from './places.js'
+import * as questions from './questions.js'
 import * as receive from './receive.js'
 import * as send from './send.js'
 import * as settings from './settings.js'
 import * as shares from './shares.js'
 import * as sharing from './sharing.js'
 import * as status from './status.js'
+import * as synced from './synced.js'
+import * as syncing from './syncing.js'
 import * as transfers from './transfers.js'
 
 onEnd(() => location.replace('/'))
 
 async function start() {
   if (/^#[0-9a-f]{64}$/.test(location.hash)) history.replaceState(null, '', '/')
-  for (const part of [send, receive, find, transfers, asked, inbox, sharing, shares, links, groups, people, names, settings, answers, status, files]) part.start()
+  for (const part of [send, receive, find, transfers, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
   names.onChange(drawPeople)
+  places.onChange(questions.draw)
   files.startDrop(dropped => {
     if (places.isShown('shares')) return sharing.take(dropped)
     places.go('send')
@@ -41,11 +45,13 @@ async function start() {
   places.start({
     send: [library.shown, names.load],
     shares: [library.shown, names.load],
+    synced: [syncing.shown],
     groups: [library.shown, groups.shown],
     people: [names.load, people.shown],
     settings: [settings.shown, answers.shown, status.shown],
   })
   await meetPeer() // rows need the names of contacts and the folder
+  syncing.shown()
   listen()
 }
 
@@ -99,6 +105,7 @@ function listen() {
     groups: groups.update,
     pins: groups.pinsNow,
     follow: followed.update,
+    sync: synced.update,
     links: links.update,
     offers(now) {
       offers.update(now)

@@ -1,10 +1,10 @@
-// Waiting offers are shown in the title and icon of the tab, and in a notification if the
+// Waiting offers and questions are shown in the title and icon of the tab, and in a notification if the
 // user allowed that, so that the user notices them from other tabs.
 
 import { t } from './lang.js'
 
 let section = '' // heading of the current section
-let waiting = [] // {id, text}, newest last
+const waiting = new Map() // lists of {id, text}, newest last, by their source
 const notified = new Set()
 
 const allowed = () => globalThis.Notification?.permission // undefined if the browser supports no notifications here
@@ -15,16 +15,18 @@ export function show(heading) {
   draw()
 }
 
-// ask sets the offers that wait for an answer.
-export function ask(now) {
-  waiting = now
+// ask sets the offers or questions of one source that wait for an answer.
+export function ask(source, now) {
+  for (const { id } of waiting.get(source) ?? []) if (!now.some(other => other.id === id)) notified.delete(id) // a folder may ask again
+  waiting.set(source, now)
   draw()
-  for (const { id, text } of waiting) if (!notified.has(id)) notify(id, text)
+  for (const { id, text } of now) if (!notified.has(id)) notify(id, text)
 }
 
 function draw() {
-  const newest = waiting.at(-1)
-  document.title = newest ? '(' + waiting.length + ') ' + newest.text : section + ' · p2pshare'
+  const all = [...waiting.values()].flat()
+  const newest = all.at(-1)
+  document.title = newest ? '(' + all.length + ') ' + newest.text : section + ' · p2pshare'
   document.querySelector('link[rel=icon]').href = newest ? '/ui/icon-new.svg' : '/ui/icon.svg'
 }
 

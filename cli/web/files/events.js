@@ -3,7 +3,7 @@
 
 import { one } from './api.js'
 
-const kinds = ['hello', 'transfers', 'shares', 'neighbor', 'groups', 'pins', 'follow', 'links', 'offers', 'inbox']
+const kinds = ['hello', 'transfers', 'shares', 'neighbor', 'groups', 'pins', 'follow', 'sync', 'links', 'offers', 'inbox']
 const shared = 'p2pshare events' // name of the lock that the receiving tab holds, and of the channel between the tabs
 const answerMax = 3000 // ms; a tab that a phone has suspended does not answer
 

@@ -5,6 +5,7 @@ import { $, button, h, keyed, setText, tell } from './dom.js'
 import { here, revealer } from './here.js'
 import { t } from './lang.js'
 import { go } from './places.js'
+import * as questions from './questions.js'
 import { among, clock, petname, size, visible, who } from './text.js'
 import { saidIn } from './words.js'
 
@@ -19,6 +20,7 @@ let dirs = []
 export function update(now) {
   dirs = now.dirs
   keyed($('followed-list'), dirs, dir => dir.dir, makeRow, t.nothingFollowed)
+  questions.update('followed', dirs)
 }
 
 // has reports whether a directory of this computer is kept up to date.

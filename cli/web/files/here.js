@@ -37,6 +37,12 @@ export function setFolder(folder) {
 // lastName returns the last element of a path.
 export const lastName = path => path.split(/[/\\]/).filter(Boolean).pop() ?? path
 
+// pathIn returns the path of a file in a directory of the peer's computer. The file's own path has slashes.
+export function pathIn(dir, file) {
+  const separator = dir.startsWith('/') ? '/' : '\\'
+  return (dir.endsWith(separator) ? dir : dir + separator) + file.replaceAll('/', separator)
+}
+
 // revealer returns a button that shows a path in the file manager. The style sheet hides it if there is none.
 export function revealer(path, label) {
   const element = button(t.showInFolder, t.onThing(t.showInFolder, label), () => post('show', { path: path() }))

@@ -52,7 +52,7 @@ function draw() {
   setText($('inbox-more'), more > 0 ? t.moreOffers(more) : '')
   setText($('inbox-n'), asking.length ? t.offersWaiting(asking.length) : '')
   $('notify').parentElement.hidden = !asking.length
-  attention.ask(asking.map(o => ({ id: o.id, text: who(o.from) + ' ' + t.sendsYou + ' ' + title(o, t.aMessage) })))
+  attention.ask('offers', asking.map(o => ({ id: o.id, text: who(o.from) + ' ' + t.sendsYou + ' ' + title(o, t.aMessage) })))
 }
 
 function makeNotice(o) {

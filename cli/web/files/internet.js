@@ -10,15 +10,17 @@ const lookEvery = 1000 // ms
 // join uses the network until p2pshare stops.
 const join = () => post('ipfs', { now: true })
 
-// codeReach says where the code of an offer works, and lets the user extend that.
-export function codeReach() {
+const explain = note => h('p', { class: 'quiet' }, t.serversSeeYou, note && ' ' + note)
+
+// codeReach says where a code works, and lets the user extend that. label is the text of the button, and note is added to its explanation.
+export function codeReach(label = t.letOthersGetIt, note) {
   const state = h('p', { class: 'quiet', role: 'status', tabindex: -1 })
-  const allow = button(t.letOthersGetIt, '', async () => {
+  const allow = button(label, '', async () => {
     await join()
     await look()
     if (question.hidden) state.focus() // the button had it
   })
-  const question = h('div', { hidden: true }, h('p', { class: 'row' }, allow), h('p', { class: 'quiet' }, t.serversSeeYou))
+  const question = h('div', { hidden: true }, h('p', { class: 'row' }, allow), explain(note))
   const box = h('div', {}, state, question)
   async function look() {
     const [now, network] = await Promise.all([one('status'), post('ipfs')])
@@ -31,15 +33,15 @@ export function codeReach() {
   return box
 }
 
-// searchInternet lets the user search for the sender of a code on the internet as well. joined is called when this peer
+// searchInternet lets the user search for the device with a code on the internet as well. joined is called when this peer
 // does so. The result is empty if a setting already decides it.
-export async function searchInternet(joined) {
+export async function searchInternet(question, note, joined) {
   if (!(await post('ipfs')).ask) return ''
   const search = button(t.searchInternet, '', async () => {
     await join()
     box.remove()
     joined()
   })
-  const box = h('div', {}, h('p', {}, t.senderElsewhere), h('p', { class: 'row' }, search), h('p', { class: 'quiet' }, t.serversSeeYou))
+  const box = h('div', {}, h('p', {}, question), h('p', { class: 'row' }, search), explain(note))
   return box
 }

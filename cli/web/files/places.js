@@ -3,22 +3,26 @@
 import * as attention from './attention.js'
 import { $, alarm } from './dom.js'
 
-const tabs = ['shares', 'followed', 'groups'] // the parts of the place "files"
+const tabs = ['shares', 'synced', 'followed', 'groups'] // the parts of the place "files"
 
 // views has the place or tab that each address shows. People have bookmarks with the addresses of
 // earlier versions.
 const views = new Map(Object.entries({
   send: 'send', transfers: 'send', find: 'send',
-  files: 'shares', shares: 'shares', followed: 'followed', groups: 'groups',
+  files: 'shares', shares: 'shares', synced: 'synced', followed: 'followed', groups: 'groups',
   people: 'people', lan: 'people', names: 'people',
   settings: 'settings', status: 'settings',
 }))
 
 let view
 let loaders
+let changed = () => {}
 const placeOf = view => tabs.includes(view) ? 'files' : view
 
 export const isShown = name => view === name
+
+// onChange sets the function to call when another view is shown.
+export function onChange(f) { changed = f }
 
 // start shows the view in the address. given has the functions that load the data of each view.
 export function start(given) {
@@ -63,6 +67,7 @@ function showAddress(moved) {
   }
   if (address === 'find') $('get').what.focus()
   attention.show($(place + '-h').textContent)
+  changed()
   refresh()
 }
 

@@ -1,0 +1,192 @@
+// The list of synced folders, with their devices, questions, conflict copies and problems.
+
+import { all, post, remove } from './api.js'
+import { $, ask, button, copier, h, keyed, setText, tell } from './dom.js'
+import { lastName, opener, pathIn, revealer } from './here.js'
+import { codeReach } from './internet.js'
+import { t } from './lang.js'
+import * as questions from './questions.js'
+import { ago, among, clock, shortPeer, size, visible } from './text.js'
+import { said } from './words.js'
+
+const reloadMin = 5000 // ms; the browser's clock may be ahead of the peer's
+
+let dirs = []
+let expiry // timer
+
+const asks = dir => dir.state === 'asking'
+
+export function update(now) {
+  const named = now.dirs.map(dir => ({ ...dir, name: lastName(dir.dir) })) // the first device may call the folder otherwise
+  for (const dir of named) {
+    const before = dirs.find(other => other.dir === dir.dir)
+    const arrived = before?.code && dir.devices.find(device => !before.devices.some(other => other.peer === device.peer))
+    if (arrived) tell(t.deviceJoined(among(arrived.name), among(dir.name)))
+  }
+  dirs = named
+  keyed($('synced-list'), [...dirs.filter(asks), ...dirs.filter(dir => !asks(dir))], dir => dir.dir, makeRow)
+  questions.update('synced', dirs)
+  clearTimeout(expiry)
+  const ends = dirs.filter(dir => dir.code).map(dir => new Date(dir.expires) - Date.now())
+  if (ends.length) expiry = setTimeout(reload, Math.max(reloadMin, Math.min(...ends))) // there is no event when a code expires
+}
+
+const reload = () => all('sync').then(dirs => update({ dirs }), () => {}) // the page reports a stopped peer itself
+
+// invite syncs the folder at a path, and shows a code for one more device.
+export async function invite(path) {
+  showFolder(await post('sync', { dir: path, detached: true }))
+}
+
+// showFolder moves the focus to a folder that a request has returned. The event about it may not have arrived yet.
+export function showFolder(dir) {
+  if (!dirs.some(other => other.dir === dir.dir)) update({ dirs: [...dirs, dir] })
+  const row = $('synced-list').rows.get(dir.dir).element
+  row.querySelector('h3').focus({ preventScroll: true })
+  row.scrollIntoView({ block: 'nearest' })
+}
+
+const looks = { current: 'ok', asking: 'warn', removed: 'warn' }
+const plain = element => Object.assign(element, { className: 'plain' })
+
+function makeRow({ dir: path, name: given }) {
+  const name = among(given)
+  const state = h('span', { class: 'tag' })
+  const heading = h('h3', { tabindex: -1 }, h('bdi', {}, visible(given)), state)
+  const bar = h('progress', { max: 1, 'aria-label': name })
+  const meta = h('p', { class: 'meta' })
+  const problem = h('p', { role: 'status' })
+  const other = h('p', { class: 'meta warn' })
+  const add = button(t.addDevice, t.onThing(t.addDevice, name), () => invite(path))
+  const stop = plain(button(t.stopSyncing, t.onThing(t.stopSyncing, name), async () => {
+    if (await ask(t.stopSyncingAsk(name), t.stopSyncingMeans, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
+  }))
+  const parts = [makeQuestion, makeCode, makeDevices, makeCopies, makeProblems].map(make => make(path, name))
+  return {
+    element: h('li', {}, h('div', { class: 'item' },
+      h('div', { class: 'text' }, heading, bar, meta), h('div', { class: 'acts' }, add, revealer(() => path, name), stop)),
+    problem, other, parts.map(part => part.element)),
+    update(dir) {
+      const focused = heading.closest('li').contains(document.activeElement) && document.activeElement
+      const shown = dir.problem_key === 'sync.removed' ? 'removed' : dir.state
+      const { done = 0, total } = dir
+      setText(state, shown === 'removed' ? t.removedHere : t.followStates[shown] ?? shown)
+      state.className = 'tag ' + (looks[shown] ?? '')
+      bar.hidden = !total
+      if (total) bar.value = done / total
+      setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), among(path)].filter(Boolean).join(' · '))
+      problem.className = looks[shown] === 'warn' ? 'warn' : 'meta'
+      setText(problem, dir.problem ? visible(said({ key: dir.problem_key, kind: dir.kind, values: dir.problem_values, message: dir.problem })) : '')
+      setText(other, dir.also_synced_by ? t.alsoSyncedBy(dir.also_synced_by) : '')
+      add.hidden = shown === 'removed' || asks(dir) || !!dir.code
+      for (const part of parts) part.element.hidden = !part.update(dir)
+      if (focused && !focused.offsetParent) heading.focus({ preventScroll: true }) // its control has disappeared
+    },
+  }
+}
+
+// Each of the following functions makes a part of a folder's row. Its function update reports whether it has anything to show.
+
+function makeQuestion(path, name) {
+  const choice = (answer, text, means, look) => h('div', {},
+    Object.assign(button(text, t.onThing(text, name), () => post('sync', { dir: path, answer, detached: true })), { className: look }), h('p', { class: 'meta' }, means))
+  return {
+    element: h('div', { class: 'notice warn' }, h('p', {}, t.nothingSpreads),
+      h('div', { class: 'answers' }, choice('restore', t.restoreFiles, t.restoreMeans, 'main'), choice('accept', t.deleteEverywhere, t.deleteEverywhereMeans, ''))),
+    update: asks,
+  }
+}
+
+function makeCode() {
+  const element = h('div', { class: 'give' })
+  let shown
+  return {
+    element,
+    update({ code, expires }) {
+      if (code !== shown) element.replaceChildren(...code ? showCode(code, expires) : [])
+      return shown = code
+    },
+  }
+}
+
+const showCode = (code, expires) => [
+  h('div', {}, h('p', { class: 'code' }, code), h('p', { class: 'row' }, copier(code, t.codeCopied, t.copyCode))),
+  h('div', {}, h('p', {}, t.enterCodeThere(clock(expires))), codeReach(t.letOthersJoin, t.syncElsewhere)),
+]
+
+function makeDevices(path, name) {
+  const list = h('ul', { class: 'inner', 'aria-label': t.onThing(t.otherDevices, name) })
+  const none = h('p', { class: 'meta' })
+  return {
+    element: h('div', {}, h('h4', {}, t.otherDevices), list, none),
+    update({ devices, code }) {
+      const label = device => among(device.name) + (devices.some(other => other !== device && other.name === device.name) ? ' ' + shortPeer(device.peer) : '')
+      keyed(list, devices.map(device => ({ ...device, label: label(device) })), device => device.peer, device => makeDevice(device, path, name))
+      setText(none, code ? t.waitingForDevice : devices.length ? '' : t.noOtherDevice)
+      return true
+    },
+  }
+}
+
+function makeDevice(device, path, folder) {
+  const name = h('bdi')
+  const state = h('p')
+  const drop = plain(button(t.removeDevice, '', async () => {
+    const { label, peer } = device
+    if (await ask(t.removeDeviceAsk(label, folder), t.removeDeviceMeans, t.remove, () => post('sync', { dir: path, remove: peer }))) tell(t.deviceRemoved(label, folder))
+  }))
+  return {
+    element: h('li', { class: 'item' }, h('div', { class: 'text' }, h('p', {}, name), state), h('div', { class: 'acts' }, drop)),
+    update(now) {
+      device = now
+      setText(name, device.label)
+      setText(state, describeDevice(device))
+      state.className = device.problem ? 'meta warn' : 'meta'
+      drop.setAttribute('aria-label', t.onThing(t.removeDevice, device.label))
+    },
+  }
+}
+
+const longAgo = 2 * 86400e3 // ms
+
+function describeDevice({ online, current, seen, problem }) {
+  if (problem) return t.deviceRefuses
+  if (online) return t.online + ' · ' + (current ? t.hasEverything : t.catchingUp)
+  return t.offline + (seen ? ' · ' + t.lastSeen(Date.now() - new Date(seen) > longAgo ? ago(seen) : clock(seen)) : '')
+}
+
+// copyMark matches the end of a conflict copy's name, such as "plan (ann, 2026-12-20 3f9a).txt".
+const copyMark = / \([\p{L}\p{N}-]+, \d{4}-\d\d-\d\d [0-9a-f]{4}\)(\.[^./]*)?$/u
+
+function makeCopies(path, name) {
+  const list = h('ul', { class: 'inner', 'aria-label': t.onThing(t.conflictCopies, name) })
+  const more = h('p', { class: 'quiet' })
+  const version = (file, ...acts) => h('div', { class: 'item' }, h('p', { class: 'text' }, h('bdi', {}, visible(file))),
+    h('div', { class: 'acts' }, acts, opener({ path: pathIn(path, file), name: lastName(file), kind: 'file' }, visible(file))))
+  return {
+    element: h('div', {}, h('h4', { class: 'warn' }, t.conflictCopies), h('p', { class: 'meta' }, t.conflictMeans), list, more),
+    update(dir) {
+      const { copies, copy_paths: paths = [] } = dir
+      keyed(list, paths, copy => copy, copy => ({
+        element: h('li', {}, version(copy.replace(copyMark, '$1')), version(copy, revealer(() => pathIn(path, copy), visible(copy)))),
+      }))
+      setText(more, copies > paths.length ? t.moreFiles(copies - paths.length) : '')
+      return paths.length && !asks(dir) // the files may be among those that have vanished
+    },
+  }
+}
+
+function makeProblems(path, name) {
+  const summary = h('summary')
+  const list = h('ul', { class: 'inner', 'aria-label': t.onThing(t.problems, name) })
+  const more = h('p', { class: 'quiet' })
+  return {
+    element: h('details', {}, summary, list, more),
+    update({ problems, problem_count: count = problems.length }) {
+      setText(summary, t.filesNotSynced(count))
+      keyed(list, problems, p => p.path + '\n' + p.why, p => ({ element: h('li', {}, h('bdi', {}, visible(p.path)), h('p', { class: 'meta' }, visible(said(p)))) }))
+      setText(more, count > problems.length ? t.moreFiles(count - problems.length) : '')
+      return count
+    },
+  }
+}
