@@ -72,7 +72,8 @@ func TestSyncMapsNamesBack(t *testing.T) {
 	if info, err := os.Stat(filepath.Join(linux.dir, "a>b")); err != nil || info.Mode()&0o100 == 0 {
 		t.Errorf("a file is no longer executable after an edit on a disk without modes (%v)", err)
 	}
+	awaitFolder(t, windows, "CASE=6", "CON_/new=edited", "CON_/x_=edited", "Test=1", "a_b=4", "a_b (2)=edited", "test (2)=edited")
 	check(os.Remove(filepath.Join(windows.dir, "test (2)")))
-	awaitFolder(t, linux, "CASE=6", "CON/new=edited", "CON/x?=edited", "Test=1", "a>b=edited", "a_b=4")
-	awaitFolder(t, windows, "CASE=6", "CON_/new=edited", "CON_/x_=edited", "Test=1", "a_b=4", "a_b (2)=edited")
+	check(os.Rename(filepath.Join(windows.dir, "CON_"), filepath.Join(windows.dir, "dir")))
+	awaitFolder(t, linux, "CASE=6", "Test=1", "a>b=edited", "a_b=4", "dir/new=edited", "dir/x?=edited")
 }

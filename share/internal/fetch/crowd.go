@@ -119,6 +119,9 @@ func (c *Crowd) LeaveOutScoped() {
 	}
 }
 
+// UseOnly replaces the source of this peer's own files. Call it before the first Offer.
+func (c *Crowd) UseOnly(local Source) { c.live[0] = local }
+
 // Restricted reports whether a source refused a request because it allows this peer to download the content,
 // but not to share it with others.
 func (c *Crowd) Restricted() bool { return c.restricted.Load() }

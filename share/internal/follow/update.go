@@ -90,6 +90,9 @@ func (u *Update) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	if len(u.Targets) > 0 {
+		u.MakeRoom(u.SumTargets(), 0)
+	}
 	if err := u.DownloadMissing(ctx, u.Tree); err != nil {
 		return err
 	}

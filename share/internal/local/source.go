@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
@@ -19,8 +20,11 @@ import (
 // downloads can copy data from these files.
 type source struct {
 	files    *Files
-	passedOn bool // true: other peers will get the content from this one, so use only public shares
+	passedOn bool        // true: other peers will get the content from this one, so use only public shares
+	synced   catalog.Key // a synced folder that may be used as well; 0: none
 }
+
+func (s source) mayRead(r catalog.Record) bool { return access.Own(s.passedOn)(r) || r.Key == s.synced }
 
 func (s source) Peer() peer.ID { return s.files.Self }
 
@@ -29,7 +33,7 @@ func (s source) Via() node.Via { return report.ViaLocal }
 func (s source) Close() {}
 
 func (s source) openContent(ctx context.Context, id content.ID) (Content, error) {
-	h, err := s.files.Open(ctx, id, access.Own(s.passedOn))
+	h, err := s.files.Open(ctx, id, s.mayRead)
 	if errors.Is(err, report.ErrNotShared) || errors.Is(err, report.ErrModified) || errors.Is(err, disk.ErrSilent) {
 		return nil, fetch.ErrNotHeld
 	}
@@ -86,16 +90,23 @@ func (s source) Span(ctx context.Context, id content.ID, size int64, span conten
 // Source returns the files of this machine as a source of downloads. The argument passedOn means that other
 // peers will get the data from this peer. Then the source has only public shares. Two sources with the same
 // argument are equal.
-func (fl *Files) Source(passedOn bool) fetch.Source { return source{fl, passedOn} }
+func (fl *Files) Source(passedOn bool) fetch.Source { return source{files: fl, passedOn: passedOn} }
 
 // Copies returns the files on this machine that a download may copy. The argument passedOn means that other
 // peers will get the data from this peer. Then only the files of public shares may be copied.
-func (fl *Files) Copies(passedOn bool) saving.Copies { return source{fl, passedOn} }
+func (fl *Files) Copies(passedOn bool) saving.Copies { return source{files: fl, passedOn: passedOn} }
+
+// OfSynced returns the files that a download to a synced folder may use: its own, and those of public shares. Otherwise another device
+// could get any private file by adding its ID to the folder.
+func (fl *Files) OfSynced(folder catalog.Key) (fetch.Source, saving.Copies) {
+	s := source{files: fl, passedOn: true, synced: folder}
+	return s, s
+}
 
 func (s source) Source() fetch.Source { return s.files.Source(false) }
 
 func (s source) Open(ctx context.Context, id content.ID) (*os.File, error) {
-	h, err := s.files.Open(ctx, id, access.Own(s.passedOn))
+	h, err := s.files.Open(ctx, id, s.mayRead)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +123,7 @@ func (s source) Small(ctx context.Context, files []*fetch.SmallFile) (saving.Cop
 		return nil, err
 	}
 	return func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool {
-		h, err := s.files.openFirstAllowed(ctx, file.Entry.ID, found[file.Entry.ID], access.Own(s.passedOn), true)
+		h, err := s.files.openFirstAllowed(ctx, file.Entry.ID, found[file.Entry.ID], s.mayRead, true)
 		if err != nil {
 			return false
 		}

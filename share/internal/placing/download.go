@@ -39,14 +39,12 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	defer root.Close()
 	s := &staging{batch: b, ctx: ctx, root: root, targets: map[string]*Target{}}
 	firsts, copies := map[content.ID]*Target{}, map[*Target]*Target{}
-	need := int64(0)
 	for _, t := range b.Targets {
 		if firsts[t.Entry.ID] == nil || b.Leaving[t.Local] != nil { // the file that it replaces may have most of its data
 			firsts[t.Entry.ID] = t
 		}
 	}
 	for _, t := range b.Targets {
-		need += t.Entry.Size
 		if first := firsts[t.Entry.ID]; first != t {
 			copies[t] = first
 		} else {
@@ -59,7 +57,6 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	}
 	defer synced.Close()
 	s.synced = synced
-	b.makeRoom(need)
 	if err := tree.FillStore(ctx, s, root, synced, len(disk.NamesIn(root, ".")) == 0); err != nil {
 		return errors.Join(err, s.placeFiles())
 	}

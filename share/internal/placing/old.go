@@ -60,14 +60,23 @@ func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep t
 // roomMore is the space that a download needs in addition to the size of its files, for example for directories.
 const roomMore = 4 << 20
 
-// makeRoom deletes the oldest old versions if a download needs their space. It deletes nothing if the space would
-// not be enough anyway.
-func (b *Batch) makeRoom(need int64) {
+// SumTargets returns the total size of the targets.
+func (b *Batch) SumTargets() (size int64) {
+	for _, t := range b.Targets {
+		size += t.Entry.Size
+	}
+	return size
+}
+
+// MakeRoom deletes the oldest old versions if a download of this size needs their space. It deletes none that are younger than
+// ageMin, and nothing if the space would not be enough anyway.
+func (b *Batch) MakeRoom(need int64, ageMin time.Duration) {
 	need += need/64 + roomMore
-	dirs, sizes, free := b.Old.Old, map[string]int64{}, disk.FreeSpace(b.Root.Name())
+	dirs, sizes, free := maps.Clone(b.Old.Old), map[string]int64{}, disk.FreeSpace(b.Root.Name())
 	if free < 0 || free >= need {
 		return
 	}
+	maps.DeleteFunc(dirs, func(_ string, since time.Time) bool { return ageMin > 0 && b.Old.Clock.Sub(since) < ageMin })
 	possible := free
 	for name := range dirs {
 		fs.WalkDir(b.Root.FS(), path.Join(disk.OldDir, name), func(_ string, d fs.DirEntry, err error) error {
@@ -89,7 +98,7 @@ func (b *Batch) makeRoom(need int64) {
 			return
 		}
 		if b.Root.RemoveAll(path.Join(disk.OldDir, name)) == nil {
-			delete(dirs, name)
+			delete(b.Old.Old, name)
 			free += sizes[name]
 		}
 	}

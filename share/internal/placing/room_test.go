@@ -44,7 +44,11 @@ func TestMakeRoom(t *testing.T) {
 		{2*free + 100*gib, 2}, // deleting the old versions would not help
 		{free + 5*gib - free/64, 1},
 	} {
-		b.makeRoom(tt.need)
+		b.MakeRoom(tt.need, 24*time.Hour) // deletes nothing, because all are younger
+		if len(b.Old.Old) != 2 {
+			t.Errorf("%v is left, want all that are younger than a day", b.Old.Old)
+		}
+		b.MakeRoom(tt.need, 0)
 		if len(b.Old.Old) != tt.left || len(disk.NamesIn(b.Root, disk.OldDir)) != tt.left {
 			t.Errorf("before a download of %d bytes with %d free: %v is left, want %d directories", tt.need, free, b.Old.Old, tt.left)
 		}

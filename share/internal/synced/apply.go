@@ -54,9 +54,9 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		err = u.carryOut(ctx, gone, wanted)
 	}
 	f.missing, f.unapplied, f.applyAt = int64(len(gone)+len(wanted))-u.done, &u.Problems, time.Time{}
-	if f.pause = min(max(2*f.pause, retryMin), retryMax); u.done > 0 {
+	f.pause = min(max(2*f.pause, retryMin), retryMax)
+	if u.done > 0 {
 		f.pause = retryMin
-		f.news.Ring() // the others can now download these files from here
 	}
 	if err == nil {
 		f.withLock(func() { f.settled = true })
@@ -101,17 +101,17 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 	return gone, wanted
 }
 
-// carryOut first moves the files away that must go. So their names are free, and a renamed file can be taken from there.
+// carryOut saves the wanted entries, and then removes the others, because a new file may replace one with another name. Only what is
+// in the way, and what is renamed, goes first.
 func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (err error) {
 	if err := u.Open(); err != nil {
 		return err
 	}
 	defer u.Close()
 	defer func() { err = cmp.Or(u.finishRecords(context.WithoutCancel(ctx)), err) }()
-	for _, p := range gone {
-		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocal(p), u.removeEntry(ctx, p))); err != nil {
-			return err
-		}
+	first, last := u.splitRemovals(gone, wanted)
+	if err := u.removeEntries(ctx, first); err != nil {
+		return err
 	}
 	u.listTakenNames(wanted)
 	for _, p := range wanted {
@@ -122,6 +122,43 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (err e
 	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
 	for _, step := range []func(context.Context) error{u.flushRecords, u.MoveLocal, u.flushRecords, u.downloadTargets} {
 		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(wanted, func(p names.Path) bool { return index.IsInGitDir(p) && u.state.here[p].ID != u.state.Get(p).ID }) {
+		last = slices.DeleteFunc(last, index.IsInGitDir) // without its new pack, a repository needs its old objects
+	}
+	return u.removeEntries(ctx, last)
+}
+
+// splitRemovals returns the entries that must be removed before the wanted ones are saved, and the others.
+func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.Path) {
+	if len(gone) == 0 {
+		return nil, nil
+	}
+	contents, keys, inTheWay := map[content.ID]bool{}, map[string]bool{}, map[names.Path]bool{}
+	for _, p := range wanted {
+		allowed, _ := u.system.Name(names.Name(path.Base(string(p))))
+		contents[u.state.Get(p).ID], keys[u.nameKey(index.Parent(p), allowed)] = true, true
+	}
+	for _, p := range gone {
+		if !u.state.Get(p).ID.IsZero() || keys[u.nameKey(index.Parent(p), u.state.findLocalName(p))] {
+			inTheWay[p] = true
+		}
+	}
+	for _, p := range gone {
+		if id := u.state.here[p].ID; index.IsFile(id) && contents[id] || isBelowAny(p, inTheWay) {
+			first = append(first, p)
+		} else {
+			last = append(last, p)
+		}
+	}
+	return first, last
+}
+
+func (u *update) removeEntries(ctx context.Context, paths []names.Path) error {
+	for _, p := range paths {
+		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocal(p), u.removeEntry(ctx, p))); err != nil {
 			return err
 		}
 	}
@@ -168,7 +205,7 @@ func (u *update) isUsable(dir names.Path) bool {
 func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 	local, was := u.state.findLocal(p), u.state.here[p]
 	switch {
-	case was.ID.IsZero(): // only its name was reserved
+	case was.ID.IsZero() || u.isBehindLink(local): // it is not on the disk
 	case !u.isUsable(index.Parent(p)) || was.ID == index.Dir && !u.isUsable(p):
 		return errLater
 	case was.ID == index.Dir:
@@ -186,13 +223,25 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 		if err != nil {
 			return err
 		}
-		if u.dropped[u.makeAbsolute(local)], u.vanished.most = true, u.vanished.most-1; s != nil {
+		u.dropped[u.makeAbsolute(local)] = true
+		u.vanished.most--
+		if s != nil {
 			u.Leaving[local] = s
 		}
 	}
 	u.putHere(p, localFile{})
 	u.countDone(local)
 	return nil
+}
+
+// isBehindLink reports whether the user has replaced an entry, or a directory above it, by a symbolic link.
+func (u *update) isBehindLink(local string) bool {
+	for ; local != "."; local = path.Dir(local) {
+		if p, has := u.unscanned[local]; has && p.Key == describeProblem(local, errLink).Key {
+			return true
+		}
+	}
+	return false
 }
 
 // removeDir removes a directory whose synced entries are gone. What is left in it has never left this device, so it is kept for
@@ -209,7 +258,9 @@ func (u *update) removeDir(dir string) error {
 			return err
 		}
 		excluded, _ := u.rules.Excludes(local, info.IsDir()) // after an error it is not excluded, and stays
-		if !excluded && (info.IsDir() || osfile.IsRegular(info)) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
+		why := u.unscanned[local].Key
+		staysLocal := excluded || why == report.ProblemKeyOf(names.ErrBadName) || why == describeProblem(local, errSameName).Key
+		if !staysLocal && (info.IsDir() || osfile.IsRegular(info)) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
 			return errUnscanned
 		}
 	}
@@ -237,7 +288,7 @@ func (u *update) examineFile(ctx context.Context, local string, was localFile) (
 		s.Origin = catalog.Users
 	}
 	switch {
-	case isOpenDatabase(u.Root, local) || isOpenDocument(u.Root, local) || u.HasWriter(local):
+	case isOpenDatabase(u.Root, local) || hasLockFile(u.Root, local) || u.HasWriter(local):
 		return nil, errInUse
 	case !index.IsFile(was.ID) || !osfile.IsRegular(info) || !placing.IsSame(was.Identity, s.Found.Like(was.Identity)):
 		return nil, errUnscanned
@@ -261,13 +312,7 @@ func (u *update) prepareEntry(ctx context.Context, p names.Path) error {
 		return errLater // it could not be removed
 	}
 	if v.ID == index.Dir {
-		if err := u.Root.Mkdir(local, v.Mode|0o700); err != nil {
-			return err
-		}
-		u.MarkChanged(path.Dir(local))
-		u.putHere(p, localFile{ID: index.Dir, Name: was.Name})
-		u.countDone(local)
-		return nil
+		return u.createDir(ctx, p, local, v.Mode)
 	}
 	s, err := u.examineFile(ctx, local, was)
 	if err != nil {
@@ -282,6 +327,22 @@ func (u *update) prepareEntry(ctx context.Context, p names.Path) error {
 	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: v.Mode},
 		Entry: names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()}}
 	u.Targets, u.paths[t] = append(u.Targets, t), p
+	return nil
+}
+
+func (u *update) createDir(ctx context.Context, p names.Path, local string, mode fs.FileMode) error {
+	name := u.state.here[p].Name
+	if name != "" { // see reserveName
+		if err := u.flushRecords(ctx); err != nil {
+			return err
+		}
+	}
+	if err := u.Root.Mkdir(local, mode|0o700); err != nil {
+		return err
+	}
+	u.MarkChanged(path.Dir(local))
+	u.putHere(p, localFile{ID: index.Dir, Name: name})
+	u.countDone(local)
 	return nil
 }
 

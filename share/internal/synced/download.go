@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -37,10 +38,7 @@ func (u *update) downloadTargets(whole context.Context) error {
 	if len(u.Targets) == 0 {
 		return nil
 	}
-	size, own := int64(0), map[string]bool{}
-	for _, t := range u.Targets {
-		size += t.Entry.Size
-	}
+	size, own := u.SumTargets(), map[string]bool{}
 	for t := range u.paths {
 		for local := t.Local; !own[local]; local = path.Dir(local) {
 			own[local] = true
@@ -53,13 +51,15 @@ func (u *update) downloadTargets(whole context.Context) error {
 	meter, seeds := u.newMeter(), saving.EarlierVersion(u.dir)
 	meter.Begin(report.PhaseFetching, size)
 	crowd := u.syncer.Engine.NewCrowd(meter)
+	source, copies := u.syncer.Files.OfSynced(u.key)
+	crowd.UseOnly(source)
 	crowd.Private = true
 	crowd.Scoped.Store(true)
 	crowd.Expect(ctx, size)
 	for _, p := range online {
 		crowd.Offer(ctx, p)
 	}
-	tree := saving.NewTree(&saving.Job{Crowd: crowd, Meter: meter, Note: meter.Note, Seeds: seeds, Here: u.syncer.Files.Copies(false), System: u.system})
+	tree := saving.NewTree(&saving.Job{Crowd: crowd, Meter: meter, Note: meter.Note, Seeds: seeds, Here: copies, System: u.system})
 	err := seeds.Open()
 	if err == nil {
 		err = u.DownloadMissing(ctx, tree)
@@ -68,6 +68,8 @@ func (u *update) downloadTargets(whole context.Context) error {
 	watching.Wait()
 	crowd.Close()
 	seeds.Close()
+	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool { return t.Identity != disk.Identity{} })
+	u.needed = u.SumTargets()
 	u.mergeProblems(&tree.Problems)
 	switch u.slice = 0; {
 	case err != nil && context.Cause(ctx) == errInterrupted:
@@ -92,9 +94,10 @@ func (u *update) mergeProblems(more *report.Problems) {
 
 // interruptForNews cancels a download after the given time, as soon as another device has news, or the user has changed a path
 // that is not in own.
+// If the system does not report changes, there may always be some.
 func (u *update) interruptForNews(ctx context.Context, after time.Duration, own map[string]bool, cancel context.CancelCauseFunc) {
 	for wait := after; node.Await(ctx, time.After(wait)) == nil; wait = time.Second {
-		news := u.tree.HasChanged(func(local string) bool { return !own[local] })
+		news := !u.tree.ReportsAll() || u.tree.HasChanged(func(local string) bool { return !own[local] })
 		if u.withLock(func() { news = news || len(u.inbox) > 0 }); news {
 			cancel(errInterrupted)
 		}

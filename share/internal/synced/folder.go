@@ -49,20 +49,20 @@ type folder struct {
 
 	loopFields
 
-	mu       sync.Mutex // guards the fields below; the loop reads state without it
-	record   record
-	members  members
-	devices  map[peer.ID]*device
-	state    *state // nil until it is loaded
-	inbox    []delivery
-	heard    bool                // a device has answered since the state was loaded
-	retry    bool                // a device may have content now that was missing
-	settled  bool                // the last update has read the disk, and has tried all that the index wants
-	toldLate bool                // a device was told that this one is behind
-	inOld    map[content.ID]bool // wanted contents that were found among the old versions
-	answer   Answer              // the user's answer that the next scan applies
-	stopped  bool                // the user has stopped syncing the folder, so nothing about it is stored any more
-	status   report.Synced
+	mu        sync.Mutex // guards the fields below; the loop reads state without it
+	record    record
+	members   members
+	devices   map[peer.ID]*device
+	state     *state // nil until it is loaded
+	inbox     []delivery
+	heard     bool                // a device has answered since the state was loaded
+	retry     bool                // a device may have content now that was missing
+	settled   bool                // the last update has read the disk, and has tried all that the index wants
+	announced progress            // as the other devices know it
+	inOld     map[content.ID]bool // wanted contents that were found among the old versions
+	answer    Answer              // the user's answer that the next scan applies
+	stopped   bool                // the user has stopped syncing the folder, so nothing about it is stored any more
+	status    report.Synced
 }
 
 // loopFields belong to the loop of a folder.
@@ -80,12 +80,14 @@ type loopFields struct {
 	scanAt, tidied time.Time       // when the whole folder is scanned again; when tidyUp last ran
 	looked         time.Time       // when the last update began
 	vanished       vanishings
+	restored       bool                      // the folder comes from a backup, which may lack files; true until it is scanned
+	late           map[string]bool           // local paths that the scan of a joining device had to skip
 	unscanned      map[string]report.Problem // by local path
 
 	applyAt   time.Time // when the index is applied again; zero: it is applied completely
 	pause     time.Duration
 	slice     time.Duration // how long a download runs before news interrupt it
-	announced uint64        // digest of the index when the other devices were last told of an update
+	needed    int64         // size of the files of the last download that were not saved
 	missing   int64
 	unapplied *report.Problems
 	searched  map[content.ID]bool // missing contents that were looked for among the old versions
@@ -103,7 +105,7 @@ func drawRun() uint64 { return rand.Uint64() }
 // run keeps the folder in sync until ctx ends.
 func (f *folder) run(ctx context.Context) {
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: journal{name: journalInFolder}, inHome: journal{name: f.id + journalSuffix},
-		rescan: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(), tidied: time.Now()}
+		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(), tidied: time.Now()}
 	f.withLock(func() { f.old = cloneOld(f.record.OldVersions) })
 	var running sync.WaitGroup
 	running.Go(func() { f.tree.Run(ctx) })
@@ -173,7 +175,7 @@ func (f *folder) choosePause(err error) time.Duration {
 
 // updateOnce enters the user's changes, merges the news of other devices, and makes the disk like the index. Each step is saved
 // before the next one, and a crash between them leaves only work that the next scan recognizes.
-func (f *folder) updateOnce(ctx context.Context) error {
+func (f *folder) updateOnce(ctx context.Context) (err error) {
 	root, err := f.openRoot()
 	if root != nil {
 		defer root.Close()
@@ -182,7 +184,9 @@ func (f *folder) updateOnce(ctx context.Context) error {
 		f.rescan["."], f.verified = false, false
 		return err
 	}
+	defer func() { f.makeRoomIfFull(root, err) }()
 	f.checkClock()
+	f.tidyUp(root)
 	if f.isJoining() && !f.learnNews() {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
@@ -190,7 +194,6 @@ func (f *folder) updateOnce(ctx context.Context) error {
 		return err
 	}
 	f.learnNews()
-	f.tidyUp(root)
 	if err := f.saveState(root); err != nil {
 		return err
 	}
@@ -254,8 +257,12 @@ func (f *folder) learnNews() (heard bool) {
 	defer f.mu.Unlock()
 	for _, d := range f.inbox {
 		if d.state == f.state {
+			if d.news.Known[f.state.Run] > f.state.Known[f.state.Run] { // this device was set back to a snapshot
+				f.state.Run = drawRun()
+			}
 			f.state.Learn(d.news)
-			f.heard, f.settled, f.toldLate = true, false, true
+			f.reclaimGivenUp(d.news)
+			f.heard, f.settled = true, false
 		}
 		close(d.merged)
 	}
@@ -281,6 +288,14 @@ func (f *folder) tidyUp(root *os.Root) {
 		f.record.OldVersions = cloneOld(f.old)
 		f.saveRecord()
 	})
+}
+
+// makeRoomIfFull deletes the oldest old versions after the disk was full. Those of the last day stay, because the user may not have
+// noticed yet that they were replaced.
+func (f *folder) makeRoomIfFull(root *os.Root, err error) {
+	if errors.Is(err, report.ErrNoSpace) {
+		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.needed+f.inFolder.mark.size, 24*time.Hour)
+	}
 }
 
 // putHere records what is on the disk at p.

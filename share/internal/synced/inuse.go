@@ -60,11 +60,10 @@ func isDatabase(root *os.Root, local string) bool {
 
 // isOpenDatabase reports whether a file is an SQLite database that is incomplete without its log.
 func isOpenDatabase(root *os.Root, local string) bool {
-	_, noLog := root.Lstat(local + "-wal")
-	return (noLog == nil || hasTransaction(root, local+"-journal")) && isDatabase(root, local)
+	return (hasTransaction(root, local+"-wal") || hasTransaction(root, local+"-journal")) && isDatabase(root, local)
 }
 
-// hasTransaction reports whether SQLite would use a journal. In some modes the file stays for ever, and is empty or begins with zeros.
+// hasTransaction reports whether SQLite would use a log or journal. In some modes the file stays for ever, and is empty or begins with zeros.
 func hasTransaction(root *os.Root, journal string) bool {
 	f, _, err := openFile(root, journal)
 	if err != nil {
@@ -76,9 +75,9 @@ func hasTransaction(root *os.Root, journal string) bool {
 	return err != io.EOF && (err != nil || first[0] != 0)
 }
 
-// isOpenDocument reports whether an office program has a lock file beside a document. It would overwrite a new version at the
-// next save. Word replaces up to two characters of a long name by its prefix.
-func isOpenDocument(root *os.Root, local string) bool {
+// hasLockFile reports whether a file must not be replaced, because an office program or SQLite has it open, and would overwrite
+// the new version. Word replaces up to two characters of a long name by its prefix.
+func hasLockFile(root *os.Root, local string) bool {
 	dir, name := path.Split(local)
 	runes := []rune(name)
 	for _, lock := range []string{".~lock." + name + "#", "~$" + name, "~$" + string(runes[1:]), "~$" + string(runes[min(2, len(runes)):])} {
@@ -86,7 +85,8 @@ func isOpenDocument(root *os.Root, local string) bool {
 			return true
 		}
 	}
-	return false
+	_, err := root.Lstat(local + "-shm")
+	return err == nil && isDatabase(root, local)
 }
 
 func openFile(root *os.Root, local string) (*os.File, os.FileInfo, error) {

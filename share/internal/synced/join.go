@@ -186,13 +186,13 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 
 // askToJoin returns the members, to which the device that has invited this one has added it.
 func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (members, error) {
-	c, closeConn, err := s.dialDevice(ctx, peer.AddrInfo{ID: o.From})
+	c, closeConn, err := s.dialDevice(ctx, peer.AddrInfo{ID: o.From}, o.Sync.ID)
 	if err != nil {
 		return known, fmt.Errorf("the other device can't be reached: %w", errors.Join(report.ErrUnreachable, err))
 	}
 	defer closeConn()
 	var answer message
-	if err = c.writeMessage(summary{Op: opHello, Folder: o.Sync.ID, Offer: o.ID, Name: s.name}, known, index.News{}); err == nil {
+	if err = c.writeMessage(summary{Op: opHello, Offer: o.ID, Name: s.name}, known, index.News{}); err == nil {
 		answer, err = c.readMessage(0)
 	}
 	if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) {
@@ -252,7 +252,8 @@ func (f *folder) endInvitations(ctx context.Context) {
 	}
 }
 
-// Stop stops syncing the folder at dir. Its files and old versions stay. The devices that can be reached now learn that this one has
+// Stop stops syncing the folder at dir. Its files and old versions stay, and so does its journal, so that deleted files
+// do not come back if it joins again. The devices that can be reached now learn that this one has
 // left, and tell the others.
 func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	s.editing.Lock()
@@ -279,12 +280,7 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	f.endInvitations(ctx)
 	f.announceLeaving(ctx)
 	s.changed.Ring()
-	os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // ignore the errors: the files may be missing, and do no harm
-	os.Remove(f.makeAbsolute(journalInFolder))
-	if left, _ := os.ReadDir(f.makeAbsolute(disk.OldDir)); len(left) == 1 {
-		os.Remove(f.makeAbsolute(gitIgnoreFile))
-	}
-	os.Remove(f.makeAbsolute(disk.OldDir))
+	os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // ignore the error: the file may be missing, and does no harm
 	key, err := s.Catalog.OpenSynced(dir, s.Node.ID())
 	if err != nil {
 		return last, err

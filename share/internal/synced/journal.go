@@ -2,6 +2,7 @@ package synced
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
@@ -54,7 +55,7 @@ type journalLine struct {
 
 	Known  []index.Stamp `json:"known,omitempty"`
 	Forgot []index.Stamp `json:"forgot,omitempty"`
-	Commit bool          `json:"commit,omitempty"`
+	Commit int64         `json:"commit,omitempty"` // counts the changes of the state, from 1
 }
 
 var (
@@ -96,7 +97,7 @@ func (j *journal) loadState(root *os.Root, folder string) *state {
 	var uncommitted []journalLine
 	for j.mark.id != "" {
 		text, err := wire.ReadLine(in)
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		if s.commit > 0 && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
 			j.current, j.stamps = err == io.EOF && uncommitted == nil, s.copyStamps()
 			s.unsaved = map[names.Path]bool{}
 			return s
@@ -105,14 +106,28 @@ func (j *journal) loadState(root *os.Root, folder string) *state {
 		if err != nil || json.Unmarshal(text, &l) != nil || l.Path != "" && !isValidRecord(l) {
 			break
 		}
-		if j.lines++; !l.Commit {
+		if j.lines++; l.Commit == 0 {
 			uncommitted = append(uncommitted, l)
 			continue
 		}
 		s.applyLines(uncommitted)
-		uncommitted = nil
+		s.commit, uncommitted = l.Commit, nil
 	}
 	return nil
+}
+
+// readLastCommit returns the number of the commit with which the file ends, or 0.
+func (j *journal) readLastCommit(root *os.Root) int64 {
+	f, info, err := openFile(root, j.name)
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	tail := make([]byte, min(info.Size(), 64))
+	f.ReadAt(tail, info.Size()-int64(len(tail))) // after an error, there is no commit in it
+	var last journalLine
+	json.Unmarshal(tail[max(0, bytes.LastIndexByte(tail, '{')):], &last)
+	return last.Commit
 }
 
 // isValidRecord checks a line, because anybody may have written the journal on a removable disk.
@@ -224,7 +239,7 @@ func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path])
 	for stamps := range slices.Chunk(s.Forgot.Beyond(j.stamps.Forgot), stampsPerLine) {
 		write(journalLine{Forgot: stamps})
 	}
-	write(journalLine{Commit: true})
+	write(journalLine{Commit: max(s.commit, 1)})
 	if err := cmp.Or(err, out.Flush(), disk.SyncOpen(f)); err != nil {
 		return err
 	}
@@ -239,17 +254,22 @@ func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path])
 // one is removed, because it would look like a restored backup.
 func (f *folder) saveState(root *os.Root) error {
 	journals, roots := [...]*journal{&f.inFolder, &f.inHome}, [...]*os.Root{root, f.home}
-	var errs [2]error
+	if len(f.state.unsaved) > 0 {
+		f.state.commit++
+	}
+	var stored [2]bool
+	var failure error
 	for i, j := range journals {
-		if errs[i] = errBusy; j.current || time.Since(j.failed) > journalRest || !journals[1-i].current {
-			errs[i] = j.storeState(roots[i], f.id, f.state)
+		if j.current || time.Since(j.failed) > journalRest || !journals[1-i].current {
+			err := j.storeState(roots[i], f.id, f.state)
+			stored[i], failure = err == nil, cmp.Or(failure, err)
 		}
 	}
-	if errs[0] != nil && errs[1] != nil {
-		return disk.NoSpace(errs[1])
+	if !stored[0] && !stored[1] {
+		return disk.NoSpace(failure)
 	}
 	for i, j := range journals {
-		if errs[i] != nil {
+		if !stored[i] {
 			roots[i].Remove(j.name) // ignore the error: the mark makes this process ignore the file
 			j.mark, j.current = j.readMark(roots[i], f.id), false
 		}
@@ -267,8 +287,12 @@ func (f *folder) loadJournals(root *os.Root) error {
 	var loaded *state
 	if root != nil && f.inFolder.readMark(root, f.id) != f.inFolder.mark {
 		loaded, f.rescan["."] = f.inFolder.loadState(root, f.id), false
-		if f.inHome.current = f.inHome.current && loaded == nil; loaded == nil {
+		if loaded == nil {
 			f.inFolder.failed = time.Now() // the user may be deleting the folder, which a new file would prevent
+		} else {
+			last := f.inHome.readLastCommit(f.home)
+			f.restored, f.inHome.current = loaded.commit < last, false
+			loaded.commit = max(loaded.commit, last)
 		}
 	}
 	if loaded == nil && f.state != nil {

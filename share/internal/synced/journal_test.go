@@ -51,6 +51,9 @@ func TestJournalHasWholeCommits(t *testing.T) {
 	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(got.here, s.here) || !maps.Equal(got.Known, s.Known) || !j.current {
 		t.Errorf("state = %+v, want %+v", got, s)
 	}
+	if got, _ := loadText(first[:len(first)-2], "folder"); got != nil {
+		t.Error("a journal without a commit was loaded")
+	}
 	if got, _ := loadText(second, "other folder"); got != nil {
 		t.Error("the journal of another folder was loaded")
 	}

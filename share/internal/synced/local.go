@@ -33,6 +33,8 @@ type state struct {
 	renamed map[names.Path]names.Path // the directory of a path and its localFile.Name, in NFC -> the path
 	unsaved map[names.Path]bool       // the paths whose records are not in the journal yet
 
+	commit int64 // see journalLine.Commit
+
 	files, size int64 // of the files in here
 	counted     int64 // number of those that count for the question; see question.go
 }

@@ -56,7 +56,7 @@ func TestLinksAndSecondSpellingsStayLocal(t *testing.T) {
 	ann.awaitProblem("cafe\u0301", "entry.same_name")
 	bob.remove("dir/a")
 	bob.write(tree{"dir/b": "new"})
-	ann.awaitStatus("two changes that wait", func(s share.Synced) bool { return s.Missing == 2 })
+	ann.awaitStatus("the new file to wait", func(s share.Synced) bool { return s.Missing == 1 })
 	awaitFiles(t, with(files, tree{"dir/a": "", "dir/b": "new"}), bob)
 	if got := readTree(ann.path("other")); len(got) != 1 || got["a"] != "in other" {
 		t.Errorf("the target of the link has %q, want it unchanged", got)

@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -38,16 +40,33 @@ func (u *update) recoverMissing(ctx context.Context) bool {
 		for t, p := range u.paths {
 			if slices.Contains(lost, t.Entry.ID) {
 				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", t.Entry.ID)
-				v, here := u.describeDeletion(t.Entry.ID), u.state.here[p]
-				if index.IsFile(here.ID) {
-					v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(t.Attrs.Mode, here.Executable)
-				}
+				v := u.describeHere(p)
+				v.GivenUp = true
 				u.state.Enter(p, v)
 			}
 		}
-		u.toldLate = true
 	})
 	return true
+}
+
+// describeHere returns the file at p on this disk, or its absence, as the version that replaces the one in the index.
+func (f *folder) describeHere(p names.Path) index.Version {
+	wanted, here := f.state.Get(p), f.state.here[p]
+	v := f.describeDeletion(wanted.ID)
+	if index.IsFile(here.ID) {
+		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(cmp.Or(wanted.Mode, 0o644), here.Executable)
+	}
+	return v
+}
+
+// reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. The caller holds mu.
+func (f *folder) reclaimGivenUp(news index.News) {
+	for p := range news.Versions {
+		if v := f.state.Get(p); v.GivenUp && index.IsFile(v.Was) && v.Was == f.state.here[p].ID {
+			f.state.Enter(p, f.describeHere(p))
+			f.state.RestoreParents()
+		}
+	}
 }
 
 // searchOldVersions reports whether it has found one of these contents, and makes it a source. It looks for each only once.

@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -75,7 +77,8 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			if d.online || errors.Is(err, errBusy) && attempt.Number < 10 {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
-			if d.online, d.tried = false, true; errors.Is(err, errUnknown) || errors.Is(err, errRemoved) || errors.Is(err, errMalformed) {
+			d.online, d.tried = false, true
+			if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) || errors.Is(err, errMalformed) {
 				d.refusal = err
 			}
 		})
@@ -180,10 +183,10 @@ func (f *folder) awaitMerge(ctx context.Context, c *conn, merged chan struct{}) 
 
 // openConn opens a stream to a member, and greets it. The caller must call closeConn.
 func (f *folder) openConn(ctx context.Context, p peer.AddrInfo) (c *conn, closeConn func(), err error) {
-	if c, closeConn, err = f.syncer.dialDevice(ctx, p); err != nil {
+	if c, closeConn, err = f.syncer.dialDevice(ctx, p, f.id); err != nil {
 		return nil, nil, err
 	}
-	answer, err := f.askDevice(c, summary{Op: opHello, Folder: f.id, Addrs: f.describeAddrs(p.ID)}, index.News{}, 0)
+	answer, err := f.askDevice(c, summary{Op: opHello, Addrs: f.describeAddrs(p.ID)}, index.News{}, 0)
 	if err != nil {
 		closeConn()
 		return nil, nil, err
@@ -193,8 +196,8 @@ func (f *folder) openConn(ctx context.Context, p peer.AddrInfo) (c *conn, closeC
 	return c, closeConn, nil
 }
 
-// dialDevice opens a stream that ends with ctx. The caller must call closeConn.
-func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo) (_ *conn, closeConn func(), err error) {
+// dialDevice opens a stream about a folder, which ends with ctx. The caller must call closeConn.
+func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo, folder string) (_ *conn, closeConn func(), err error) {
 	if s.Book.Blocked(p.ID, content.ID{}) {
 		return nil, nil, report.ErrBlocked
 	}
@@ -205,6 +208,10 @@ func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo) (_ *conn, clos
 	}
 	stream, err := s.Node.OpenContent(dial, p.ID, Protocol, node.OpenOptions{})
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := cmp.Or(stream.SetWriteDeadline(time.Now().Add(lineWait)), wire.WriteLine(stream, line{Folder: folder})); err != nil {
+		stream.Reset()
 		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { stream.Reset() })

@@ -47,11 +47,14 @@ func countsForQuestion(p names.Path, f localFile) bool {
 
 // isOlder reports whether a file was replaced by an older version, for example from a backup. The time alone proves nothing,
 // because that of all files on a FAT disk changes with the time zone.
+// Before the file is read, only its size shows that it differs.
 func isOlder(e *foundFile, was localFile) bool {
-	return index.IsFile(was.ID) && !e.info.IsDir() && e.info.ModTime().UnixNano() < was.Identity.Mtime && e.info.Size() != was.Identity.Size
+	differs := e.info.Size() != was.Identity.Size || !e.now.ID.IsZero() && e.now.ID != was.ID
+	return differs && index.IsFile(was.ID) && !e.info.IsDir() && e.info.ModTime().UnixNano() < was.Identity.Mtime
 }
 
 // askIfMostVanished returns a question if more than half of the files have vanished or become older, unless the user has answered it.
+// The question stays until all of them are back, because the user may be copying them.
 func (s *scan) askIfMostVanished() error {
 	lost, outdated := s.countLost()
 	v := &s.vanished
@@ -59,7 +62,11 @@ func (s *scan) askIfMostVanished() error {
 		v.most, v.mostAt = s.state.counted, time.Now()
 	}
 	left := s.state.counted - lost - outdated
-	if lost == 0 || 2*left >= v.most-outdated {
+	if lost == 0 || 2*left >= v.most-outdated && !s.hasAsked() {
+		s.setAsked(false)
+		if s.restored {
+			s.cancelDeletions()
+		}
 		return nil
 	}
 	if _, whole := s.scope["."]; !whole { // more may have vanished, which the answer must cover as well
@@ -68,6 +75,7 @@ func (s *scan) askIfMostVanished() error {
 		return errInterrupted
 	}
 	answer := s.getAnswer()
+	s.setAsked(answer == "")
 	if answer != "" {
 		s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
 	}
@@ -79,14 +87,19 @@ func (s *scan) askIfMostVanished() error {
 		}
 	case Restore:
 		s.joining, s.restore, v.most = true, true, left
-		for i := range s.gone {
-			s.gone[i].deleted = false
-		}
+		s.cancelDeletions()
 	default:
 		text := fmt.Sprintf("%d of %s have vanished here, or were replaced by older ones", v.most-left, report.Count(int(v.most), "file"))
 		return report.WithKey(question(text), "sync.most_vanished", report.Values{"n": v.most - left, "of": v.most})
 	}
 	return nil
+}
+
+// cancelDeletions has the files that are gone downloaded again.
+func (s *scan) cancelDeletions() {
+	for i := range s.gone {
+		s.gone[i].deleted = false
+	}
 }
 
 // countLost counts the files that have become older, or have vanished and were not moved within the folder. Those whose absence
@@ -134,6 +147,20 @@ func (f *folder) getAnswer() (a Answer) {
 	return a
 }
 
+func (f *folder) hasAsked() (asked bool) {
+	f.withLock(func() { asked = f.record.Asked })
+	return asked
+}
+
+func (f *folder) setAsked(asked bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.record.Asked != asked {
+		f.record.Asked = asked
+		f.saveRecord()
+	}
+}
+
 // openOrAsk opens the folder. If it is missing, it returns a question, or creates it again after the answer.
 func (f *folder) openOrAsk() (*os.Root, error) {
 	root, err := os.OpenRoot(f.dir)
@@ -141,6 +168,7 @@ func (f *folder) openOrAsk() (*os.Root, error) {
 		return root, err
 	}
 	if f.getAnswer() == "" {
+		f.setAsked(true)
 		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing"), "sync.folder_vanished", nil)
 	}
 	if err := os.MkdirAll(f.dir, 0o777); err != nil {

@@ -53,6 +53,14 @@ func TestRemovedDeviceStaysRemoved(t *testing.T) {
 		t.Errorf("the data directory still has %v", left)
 	}
 	ann.awaitStatus("that the phone has left", func(s share.Synced) bool { return len(s.Devices) == 1 })
+
+	ann.write(tree{"1": "edited, and then deleted"})
+	awaitFiles(t, with(files, tree{"1": "edited, and then deleted"}), ann, bob)
+	ann.remove("1")
+	awaitFiles(t, with(files, tree{"1": ""}), ann, bob)
+	phone.remove("2")
+	phone.join(ann, share.SyncOptions{})
+	awaitFiles(t, with(files, tree{"1": ""}), all...)
 }
 
 func TestSyncedFolderCanAlsoBeShared(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"path"
 	"slices"
@@ -37,14 +38,22 @@ type scan struct {
 	found []*foundFile
 	gone  []goneFile // children before their parents
 
-	joining bool // files that the index does not want are outdated copies, and missing files are no deletions
-	restore bool // the same goes for files that have become older
+	untouched, rewritten int  // numbers of files whose ctime is the recorded one, or another one although their size is the same
+	holdsBack            bool // new files wait for an ignore file, so a file that is gone may only have been renamed
+
+	skipped map[string]bool // folder.late before this scan
+	joining bool            // files that the index does not want are outdated copies, and missing files are no deletions
+	restore bool            // the same goes for files that have become older
 }
+
+// rewrittenMin is the number of files from which a folder counts as restored, if all were written again while this peer did not run.
+const rewrittenMin = 3
 
 // foundFile is a file or directory that is new, or may have changed.
 type foundFile struct {
 	place
-	now localFile // its ID is zero if it can't be read
+	now      localFile // its ID is zero if it can't be read
+	inherits bool      // it was moved here, and now has the mode that it had before
 }
 
 // goneFile is a file or directory that is no longer on the disk.
@@ -73,6 +82,7 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	}
 	if err != nil {
 		maps.Copy(f.rescan, s.scope)
+		maps.Copy(f.late, s.skipped)
 		return err
 	}
 	if every := max(pollEvery, restFactor*f.scanTook); !f.tree.ReportsAll() && (whole || time.Until(f.scanAt) > every) {
@@ -95,13 +105,22 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 			s.parents[dir] = true
 		}
 	}
+	s.skipped = maps.Clone(f.late)
+	maps.DeleteFunc(f.late, func(local string, _ bool) bool { return isBelowAny(local, s.scope) })
 	maps.DeleteFunc(f.unscanned, func(local string, _ report.Problem) bool { return isBelowAny(local, s.scope) })
 	return s
 }
 
+// isJoiningAt reports whether a new entry was here before this device joined.
+func (s *scan) isJoiningAt(local string) bool { return s.joining || isBelowAny(local, s.skipped) }
+
 // findChanges sets s.found and s.gone. It reads no file.
 func (s *scan) findChanges(whole bool) error {
-	s.tree.BeginScan(whole, s.state.files)
+	files := s.state.files
+	if !s.verified {
+		files = math.MaxInt32 // not known yet
+	}
+	s.tree.BeginScan(whole, files)
 	info, err := s.root.Stat(".")
 	if err == nil {
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
@@ -109,6 +128,7 @@ func (s *scan) findChanges(whole bool) error {
 	if err != nil {
 		return err
 	}
+	s.restored = s.restored || !s.verified && s.untouched == 0 && s.rewritten >= rewrittenMin
 	for p, was := range s.state.here {
 		if s.seen[p] || was.ID.IsZero() {
 			continue
@@ -136,6 +156,7 @@ func (s *scan) enterChanges(whole bool) error {
 	var entered bool
 	s.withLock(func() {
 		before := s.state.Known[s.state.Run]
+		s.inheritFromGone()
 		dropped = s.enterGone(ignored)
 		for _, e := range s.found {
 			s.enterFound(e)
@@ -151,7 +172,7 @@ func (s *scan) enterChanges(whole bool) error {
 		return err
 	}
 	if entered {
-		s.news.Ring()
+		s.withLock(s.announceProgress)
 	}
 	if whole && !s.verified {
 		dropped = s.listStaleInCatalog()
@@ -161,7 +182,7 @@ func (s *scan) enterChanges(whole bool) error {
 			return disk.NoSpace(err)
 		}
 	}
-	s.verified = s.verified || whole
+	s.verified, s.restored = s.verified || whole, false
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.answer = ""; s.record.Joining {
@@ -200,7 +221,38 @@ func (s *scan) readFound() error {
 			batch = nil
 		}
 	}
-	return s.ctx.Err()
+	return cmp.Or(s.ctx.Err(), s.flushRecent())
+}
+
+// writtenWithin is longer than systems keep written data only in memory.
+const writtenWithin = time.Minute
+
+// flushRecent waits until the files that were just written are on the disk. Otherwise a power failure could leave them empty, which
+// would look like a later edit, and would replace the complete copies on the other devices.
+func (s *scan) flushRecent() error {
+	var recent []string
+	for _, e := range s.found {
+		changed := disk.IdentityOf(e.info)
+		if index.IsFile(e.now.ID) && e.now.ID != s.state.here[e.path].ID && time.Since(time.Unix(0, cmp.Or(changed.Ctime, changed.Mtime))) < writtenWithin {
+			recent = append(recent, e.local)
+		}
+	}
+	if len(recent) == 0 {
+		return nil
+	}
+	flush, err := disk.OpenTreeSync(s.root, int64(len(recent)))
+	if err != nil {
+		return err
+	}
+	defer flush.Close()
+	for _, local := range recent {
+		if file, _, err := openFile(s.root, local); err == nil {
+			flush.Written(file) // ignore the errors: a file that this disk can't store is better off on the other devices
+			file.Close()
+		}
+	}
+	flush.Sync()
+	return nil
 }
 
 // findMovedCopies adds the conflict copies to s.gone that were renamed outside the scope of the scan, or while it ran, and were
@@ -296,6 +348,30 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	return ignored
 }
 
+// inheritFromGone gives a file that was moved what this disk can't store: its mode, and its name in the index.
+func (s *scan) inheritFromGone() {
+	type likeness struct {
+		id content.ID
+		name string // empty: any
+	}
+	moved := map[likeness]goneFile{}
+	for _, g := range s.gone {
+		if index.IsFile(g.was.ID) && (g.was.Name != "" || g.was.Executable != g.was.SeemExecutable || !s.system.HasModes()) {
+			moved[likeness{g.was.ID, ""}], moved[likeness{g.was.ID, path.Base(g.local)}] = g, g
+		}
+	}
+	for _, e := range s.found {
+		g := cmp.Or(moved[likeness{e.now.ID, e.info.Name()}], moved[likeness{e.now.ID, ""}])
+		if g.path == "" || !s.state.here[e.path].ID.IsZero() {
+			continue
+		}
+		e.now.Executable, e.now.SeemExecutable, e.inherits = g.was.Executable, g.was.SeemExecutable, true
+		if p := joinPath(index.Parent(e.path), path.Base(string(g.path))); g.was.Name == e.info.Name() && s.state.Get(p).ID.IsZero() && !s.seen[p] {
+			e.path, s.seen[p] = p, true
+		}
+	}
+}
+
 // enterGone enters the deletions that are due, and returns the absolute paths of all files that this device no longer has. A
 // rename is due at once. The caller holds mu.
 func (s *scan) enterGone(ignored []names.Path) (dropped []string) {
@@ -306,9 +382,10 @@ func (s *scan) enterGone(ignored []names.Path) (dropped []string) {
 		}
 	}
 	due := s.vanished.startWaiting(s.gone, func(p names.Path) bool { return s.seen[p] }, s.syncer.DeleteAfter)
+	isDue := func(g goneFile) bool { return due(g.path) && (!s.holdsBack || path.Base(g.local) == disk.IgnoreFile) }
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	for _, g := range s.gone {
-		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !arrived[g.was.ID] && !isBelowAny(g.path, files) && !due(g.path) {
+		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !arrived[g.was.ID] && !isBelowAny(g.path, files) && !isDue(g) {
 			waits[index.Parent(g.path)], s.rescan[g.local] = true, false
 			continue
 		}
@@ -347,13 +424,17 @@ func (s *scan) enterFound(e *foundFile) {
 	if now.ID.IsZero() {
 		return
 	}
+	if e.inherits {
+		was.Executable, was.SeemExecutable = now.Executable, now.SeemExecutable
+	}
 	now.Name, now.Executable = nameIfOther(e.path, e.info.Name()), was.Executable
 	now.SeemExecutable = now.ID != index.Dir && e.info.Mode()&0o100 != 0
 	if s.system.HasModes() && now.SeemExecutable != was.SeemExecutable || now.ID == index.Dir {
 		now.Executable = now.SeemExecutable
 	}
-	outdated := s.joining && was.ID.IsZero() && wanted.Was == now.ID || s.restore && isOlder(e, was)
-	now.Own = outdated || s.joining && was.ID.IsZero() || was.Own && now.ID == was.ID
+	brought := was.ID.IsZero() && s.isJoiningAt(e.local)
+	outdated := brought && wanted.Was == now.ID && !wanted.GivenUp || s.restore && isOlder(e, was)
+	now.Own = outdated || brought || was.Own && now.ID == was.ID
 	if !outdated && (now.ID != was.ID || now.Executable != was.Executable) {
 		attrs := disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info))
 		if !s.system.HasModes() {
@@ -361,9 +442,6 @@ func (s *scan) enterFound(e *foundFile) {
 		}
 		s.state.Edit(e.path, index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Time: attrs.Mtime, By: s.syncer.name,
 			Mode: setExecutable(attrs.Mode, now.Executable || now.ID == index.Dir)})
-		if e.info.Name() == disk.IgnoreFile {
-			s.rescan[path.Dir(e.local)] = false // for the files that have waited for it
-		}
 	}
 	s.state.putHere(e.path, now)
 }

@@ -20,13 +20,13 @@ import (
 func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	c := newConn(stream)
 	asked := node.Resting(ctx) // so that strangers can't take all slots
-	hello, err := c.readMessage(0)
+	first, err := c.readLine()
 	if asked(); err != nil {
 		return err
 	}
 	err = errUnknown
-	if f := s.findFolder(func(f *folder) bool { return f.id == hello.Folder }); f != nil && hello.Op == opHello {
-		err = f.serveDevice(ctx, c, hello)
+	if f := s.findFolder(func(f *folder) bool { return f.id == first.Folder }); f != nil {
+		err = f.serveDevice(ctx, c)
 	}
 	for text, refusal := range refusals {
 		if errors.Is(err, refusal) {
@@ -39,8 +39,12 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	return err
 }
 
-func (f *folder) serveDevice(ctx context.Context, c *conn, request message) error {
+func (f *folder) serveDevice(ctx context.Context, c *conn) error {
 	p := c.Conn().RemotePeer()
+	request, err := c.readMessage(0)
+	if err != nil {
+		return err
+	}
 	if request.Offer != "" && len(request.Name) <= nameBytesMax && f.syncer.Offers.Redeem(request.Offer, f.id, p) {
 		if err := f.signAndAdd(memberChange{Add: p, Name: request.Name}); err != nil {
 			return err
@@ -89,8 +93,8 @@ func (f *folder) answerRequest(c *conn, request message, served **state) (answer
 	case f.state == nil || f.state != *served || request.Op == opHas && !f.settled:
 		return answer, news, errBusy
 	case request.Op == opPull:
-		answer.Behind = !f.settled || f.status.Missing > 0
-		f.toldLate = f.toldLate || answer.Behind
+		answer.Behind = f.measureProgress().behind
+		f.announced.behind = f.announced.behind || answer.Behind
 		return answer, f.state.NewsFor(request.news.Known, request.Digest), nil
 	case request.Op == opHas && len(request.IDs) <= askedMax:
 		return summary{IDs: f.selectPresent(request.IDs)}, index.News{Known: maps.Clone(f.state.Known)}, nil

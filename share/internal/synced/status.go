@@ -65,7 +65,7 @@ func (f *folder) finishUpdate(err error) {
 	s.Missing, s.Done, s.Total = f.missing, 0, 0
 	s.Problems, s.ProblemCount = problems.First, problems.Count+f.unapplied.Count-int64(len(f.unapplied.First))
 	due := !f.applyAt.IsZero() && !time.Now().Before(f.applyAt)
-	f.settled = err == nil && !due && (f.settled || f.applyAt.IsZero())
+	f.settled = err == nil && !due
 	switch _, asks := errors.AsType[question](err); {
 	case asks && f.answer == "":
 		s.State, s.Err = report.FollowAsking, err
@@ -78,8 +78,31 @@ func (f *folder) finishUpdate(err error) {
 	default:
 		s.State, s.Err = report.FollowCurrent, nil
 	}
-	if f.toldLate && f.settled && (f.missing == 0 || f.announced != f.state.Digest) {
-		f.toldLate, f.announced = false, f.state.Digest
+	f.announceProgress()
+}
+
+// progress is what the other devices can learn about this one.
+type progress struct {
+	stamps  uint64 // number of known stamps
+	missing int64
+	behind  bool // the disk may lack something that the index has
+}
+
+// measureProgress returns the present progress. The caller holds mu.
+func (f *folder) measureProgress() progress {
+	now := progress{missing: f.status.Missing, behind: !f.settled || f.status.Missing > 0}
+	if f.state != nil {
+		for _, number := range f.state.Known {
+			now.stamps += number
+		}
+	}
+	return now
+}
+
+// announceProgress tells the other devices to ask for news, if there are any. The caller holds mu.
+func (f *folder) announceProgress() {
+	if now := f.measureProgress(); now != f.announced {
+		f.announced = now
 		f.news.Ring()
 	}
 }

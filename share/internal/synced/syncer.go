@@ -63,6 +63,8 @@ type record struct {
 	Contacts     map[string]contact `json:"contacts,omitempty"` // by peer ID
 	// Joining is true until the files that were here before were compared with those of the other devices.
 	Joining bool `json:"joining,omitempty"`
+	// Asked is true from the question about vanished files until all are back, or the user has answered.
+	Asked bool `json:"asked,omitempty"`
 	// Files and Size are shown while the folder is not synced.
 	Files int64 `json:"files"`
 	Size  int64 `json:"size"`

@@ -44,7 +44,15 @@ func TestNothingSpreadsWhenMostFilesVanish(t *testing.T) {
 	must(t, errors.Join(os.RemoveAll(ann.dir), os.Rename(ann.dir+".away", ann.dir)))
 	awaitFiles(t, files, ann, bob)
 
+	// The question stays while the user copies files back.
+	ann.stop()
 	must(t, os.RemoveAll(ann.dir))
+	ann.start()
+	ann.awaitState(share.FollowAsking)
+	ann.stop()
+	ann.write(filler)
+	ann.start()
+	ann.awaitStatus("the last file", func(s share.Synced) bool { return strings.HasPrefix(s.Problem, "1 of 6 files") })
 	ann.answer(share.SyncRestore)
 	awaitFiles(t, files, ann, bob)
 
@@ -80,6 +88,9 @@ func TestRestoredBackupIsADeviceThatWasOffline(t *testing.T) {
 					must(t, errors.Join(os.RemoveAll(dir), os.Rename(filepath.Join(backup, name), dir), os.Chmod(dir, 0o700)))
 				}
 			}
+			if restored == "folder" || restored == "both" {
+				ann.remove("5") // the backup lacks it
+			}
 			must(t, os.Chmod(filepath.Join(ann.home, "identity.key"), 0o600))
 			if strings.HasPrefix(restored, "neither") {
 				must(t, os.Remove(filepath.Join(ann.home, "catalog.db")))
@@ -107,6 +118,8 @@ func TestOlderFilesLeadToTheQuestion(t *testing.T) {
 		ann.write(tree{name: "an old version of " + name})
 		must(t, os.Chtimes(ann.path(name), time.Now(), time.Now().Add(-time.Hour)))
 	}
+	ann.write(tree{"4": "FOUR"})
+	must(t, os.Chtimes(ann.path("4"), time.Now(), time.Now().Add(-time.Hour)))
 	ann.start()
 	ann.answer(share.SyncRestore)
 	awaitFiles(t, filler, ann, bob)
@@ -138,7 +151,7 @@ func TestMissingContentWaitsForItsDevices(t *testing.T) {
 	ann, bob := startPair(t, with(filler, tree{"edited.mp4": "first"}))
 	phone := newDevice(t, "phone", nil)
 	phone.join(ann, share.SyncOptions{Exclude: []string{"*.mp4"}})
-	bob.awaitStatus("the phone", func(s share.Synced) bool { return len(s.Devices) == 2 })
+	bob.awaitStatus("the phone", func(s share.Synced) bool { return len(s.Devices) == 2 && s.Devices[1].Online })
 	bob.stop()
 	ann.write(tree{"edited.mp4": "second", "new.mp4": "only at ann", "kept.mp4": "among the old versions", "sign": "the rest has arrived"})
 	awaitFiles(t, with(filler, tree{"sign": "the rest has arrived"}), phone)
@@ -154,6 +167,10 @@ func TestMissingContentWaitsForItsDevices(t *testing.T) {
 	_, err := bob.Lib.RemoveFromSync(t.Context(), bob.dir, "ann")
 	must(t, err)
 	awaitFiles(t, with(filler, tree{"edited.mp4": "first", "kept.mp4": "among the old versions", "sign": "the rest has arrived"}), bob)
+
+	ann.start()
+	ann.join(bob, share.SyncOptions{})
+	awaitFiles(t, with(filler, tree{"edited.mp4": "second", "new.mp4": "only at ann", "kept.mp4": "among the old versions", "sign": "the rest has arrived"}), ann, bob)
 }
 
 // Most files of bob are about to be replaced, so that their absence is no deletion. That of the others would be one.

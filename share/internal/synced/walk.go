@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -33,11 +32,9 @@ var (
 	errLink      = report.WithKey(errors.New("symbolic links are not synced"), "entry.link_stays", nil)
 	errOtherDisk = report.WithKey(errors.New("other disks inside the folder are not synced"), "entry.other_disk", nil)
 	errInHome    = report.WithKey(errors.New("it is a p2pshare data directory"), "data_directory", nil)
+	errNoRules   = report.WithKey(errors.New("it waits until the file "+disk.IgnoreFile+" is up to date"), "entry.no_rules", nil)
 	errSameName  = report.WithKey(errors.New("its name differs from another one only in Unicode spelling"), "entry.same_name", nil)
 )
-
-// roomForCopy makes a path as much longer as the name of a conflict copy can.
-var roomForCopy = names.Path("/" + strings.Repeat("x", 48))
 
 // walkDir visits those entries of a directory that are in the scope of the scan, or lead to one that is.
 func (s *scan) walkDir(dir place) error {
@@ -99,7 +96,7 @@ func (s *scan) isIgnoreFileUnsure(in *os.Root, dir names.Path) bool {
 		return false
 	}
 	info, err := in.Lstat(disk.IgnoreFile)
-	return err != nil || wanted != was.ID || info.Size() < was.Identity.Size
+	return err != nil || osfile.IsRegular(info) && (wanted != was.ID || info.Size() < was.Identity.Size)
 }
 
 // visitEntry adds a file or directory to s.found if it may have changed. If it returns an error, the entry and everything below it
@@ -109,9 +106,12 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	excluded, err := s.rules.Excludes(at.local, isDir)
 	was, wanted := s.state.here[at.path], s.state.Get(at.path)
 	switch {
-	case excluded || at.unsure && wanted == index.Version{} || !isDir && isDatabasePart(s.root, at.local):
+	case excluded || !isDir && isDatabasePart(s.root, at.local):
 		s.kept[at.path] = true
 		return nil
+	case at.unsure && wanted == index.Version{}:
+		s.holdsBack = true
+		return errNoRules
 	case err != nil || unusable != nil:
 		return errors.Join(unusable, err)
 	case at.info.Mode()&fs.ModeSymlink != 0:
@@ -122,7 +122,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		return errOtherDisk // files could not be renamed between it and the old versions
 	case isDir && node.IsHome(s.makeAbsolute(at.local)):
 		return errInHome
-	case was.ID.IsZero() && !isValidPath(at.path+roomForCopy):
+	case was.ID.IsZero() && !isValidPath(at.path):
 		return fmt.Errorf("its path is too long: %w", names.ErrBadName)
 	}
 	s.seen[at.path] = true
@@ -144,6 +144,11 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 		return false
 	}
 	now := disk.IdentityOf(at.info)
+	if ctime := was.Identity.Ctime; ctime == now.Ctime {
+		s.untouched++
+	} else if ctime != disk.CtimeUnknown && was.Identity.Size == now.Size {
+		s.rewritten++
+	}
 	if !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() {
 		return true
 	}
@@ -158,8 +163,11 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 // is scanned again soon.
 func (s *scan) reportProblem(local string, err error) {
 	s.unscanned[local] = describeProblem(local, err)
-	if errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoRules) {
 		s.rescan[local] = s.scope[local]
+		if s.isJoiningAt(local) {
+			s.late[local] = true
+		}
 	}
 }
 

@@ -27,6 +27,7 @@ const (
 	heartbeat = 30 * time.Second
 	lineWait  = heartbeat + 20*time.Second
 
+	helloBytesMax = 1 << 20
 	stampsPerLine = 1000
 	runsMax       = 200_000   // in a set of stamps
 	versionsMax   = 5_000_000 // in one answer
@@ -45,6 +46,7 @@ const (
 // line is one line of a message. It has only one of the fields, except that Path and Version come together. Its content is
 // untrusted.
 type line struct {
+	Folder  string         `json:"folder,omitempty"` // the first line of a stream
 	Member  *node.Envelope `json:"member,omitempty"`
 	Known   []index.Stamp  `json:"known,omitempty"`
 	Forgot  []index.Stamp  `json:"forgot,omitempty"`
@@ -58,10 +60,9 @@ type summary struct {
 	Op    string `json:"op,omitempty"`    // only in requests
 	Error string `json:"error,omitempty"` // only in answers: a key of refusals
 
-	Folder string              `json:"folder,omitempty"` // in opHello
-	Offer  string              `json:"offer,omitempty"`  // in opHello: ID of the invitation whose code the device has proved
-	Name   string              `json:"name,omitempty"`   // with Offer: name of the new device
-	Addrs  map[string][]string `json:"addrs,omitempty"`  // in opHello and its answer: addresses by peer ID
+	Offer string              `json:"offer,omitempty"` // in opHello: ID of the invitation whose code the device has proved
+	Name  string              `json:"name,omitempty"`  // with Offer: name of the new device
+	Addrs map[string][]string `json:"addrs,omitempty"` // in opHello and its answer: addresses by peer ID
 
 	Digest   uint64 `json:"digest,omitempty,string"` // in opPull: see index.Index.Digest
 	Complete bool   `json:"complete,omitempty"`      // in its answer: see index.News
@@ -92,6 +93,7 @@ var (
 type conn struct {
 	network.Stream
 	in       *bufio.Reader
+	read     int  // number of bytes so far
 	admitted bool // the other device is a member, so it may send more than changes of the members
 
 	exchanged map[string]bool // IDs of the changes of the members that the other device has
@@ -143,6 +145,8 @@ func (c *conn) readMessage(versions int) (m message, err error) {
 			return m, err
 		case l.End != nil && l.End.Error != "":
 			return m, cmp.Or(refusals[l.End.Error], errUnknown)
+		case l.End != nil && !c.got.Known.Covers(c.got.Forgot):
+			return m, errMalformed
 		case l.End != nil:
 			m.summary = *l.End
 			m.news.Complete, m.news.Known, m.news.Forgot = m.Complete, maps.Clone(c.got.Known), maps.Clone(c.got.Forgot)
@@ -171,6 +175,9 @@ func (c *conn) readLine() (l line, err error) {
 		return l, err
 	}
 	text, err := wire.ReadLine(c.in)
+	if c.read += len(text); !c.admitted && c.read > helloBytesMax {
+		return l, errMalformed
+	}
 	if err == nil {
 		err = node.DecodeStrict(text, &l)
 	}
@@ -185,5 +192,5 @@ func isValidEntry(p names.Path, v index.Version) bool {
 
 func isValidPath(p names.Path) bool {
 	parsed, err := names.ParsePath(string(p))
-	return err == nil && parsed == p && !disk.HasPartialName(string(p))
+	return err == nil && parsed == p && index.HasRoomForCopy(p) && !disk.HasPartialName(string(p))
 }

@@ -43,7 +43,7 @@ func TestInvalidMessagesAreRefused(t *testing.T) {
 	for _, change := range [][2]string{
 		{"dir/a", "../a"}, {"dir/a", "/etc/passwd"}, {"dir/a", "dir//a"}, {"dir/a", ".P2PSHARE-OLD/.sync"}, {"dir/a", "cafe\u0301"}, {"dir/a", ""},
 		{`"stamp":"a1.2"`, `"stamp":"a1.3"`}, {`"stamp":"a1.2",`, ""}, {`["a1.2"]`, `["a1.18446744073709551615"]`},
-		{`"size":3`, `"size":-1`}, {`"mode":420`, `"mode":8388608`}, {`"time":1`, `"time":-1`}, {"ann", strings.Repeat("n", 65)},
+		{`"size":3`, `"size":-1`}, {`"mode":420`, `"mode":8388608`}, {`"time":1`, `"time":-1`}, {`"known":["a1.2"]`, `"known":["a1.2"],"forgot":["b.1"]`}, {"dir/a", strings.Repeat("d/", 2020) + "a"}, {"ann", strings.Repeat("n", 65)},
 		{`{"end":{}}`, `{"end":{"error":"new reason"}}`}, {"{\"end\":{}}\n", ""},
 	} {
 		c, _ := openText(strings.Replace(validAnswer, change[0], change[1], 1))

@@ -112,6 +112,11 @@ func (t *Tree) HasChanged(match func(local string) bool) bool {
 // files that the last scan has left.
 func (t *Tree) BeginScan(whole bool, files int64) {
 	t.sifted, t.partial = false, t.partial && !whole || files > filesMax
+	if files > filesMax { // the system keeps each of them open
+		for dir := range t.dirs.uses {
+			t.dirs.Release(dir)
+		}
+	}
 	if whole {
 		t.siftDirs()
 	}

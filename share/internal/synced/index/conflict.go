@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -26,7 +27,7 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 	if !replaces(winner, loser) {
 		x.keepCopy(p, loser)
 	}
-	winner.Was = loser.ID
+	winner.Was, winner.GivenUp = loser.ID, false
 	x.Enter(p, winner)
 }
 
@@ -54,7 +55,7 @@ func (x *Index) keepCopy(p names.Path, v Version) {
 		name := nameCopy(original, v, attempt)
 		switch taken, exists := x.versions[name]; {
 		case !exists:
-			v.Was = taken.ID
+			v.Was, v.GivenUp = content.ID{}, false
 			x.Enter(name, v)
 			return
 		case taken.Was == v.ID && name != p: // a user has deleted or edited this copy already
@@ -76,6 +77,14 @@ const (
 	deviceBytesMax = 24 // length of a device's name in that of a copy
 	extBytesMax    = 32 // a longer end of a name after its last dot is no extension
 )
+
+// originalBytesMax leaves room for the mark of a conflict copy in the longest valid path.
+const originalBytesMax = 4000
+
+// HasRoomForCopy reports whether the conflict copies of p have valid paths. Only such paths may be in an index.
+func HasRoomForCopy(p names.Path) bool {
+	return len(p) <= originalBytesMax || len(findOriginal(p)) <= originalBytesMax
+}
 
 // nameCopy returns the path of a conflict copy, such as "plan (ann, 2026-12-20 3f9a).txt". It depends only on the arguments,
 // so that all devices choose the same one. The digits come from the stamp. The next attempt has other digits.

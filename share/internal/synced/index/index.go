@@ -40,6 +40,8 @@ type Version struct {
 	Mode  fs.FileMode `json:"mode,omitempty"` // permission bits
 	Time  int64       `json:"time"`           // of the modification or deletion, in Unix nanoseconds, by the clock of its device
 	By    string      `json:"by,omitempty"`   // name of that device; untrusted
+	// GivenUp is true if no user has made the change: no device had the content Was any more.
+	GivenUp bool `json:"given_up,omitempty"`
 }
 
 // IsExecutable reports whether the version is a file that can be run.
