@@ -44,7 +44,7 @@ type folder struct {
 	id, dir string
 	exclude []disk.Pattern
 	wake    chan struct{} // has a value when the loop has something to do; capacity 1
-	news    signal        // rings when the other devices should ask for news
+	news    node.Bell     // rings when the other devices should ask for news
 	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
 
 	loopFields
@@ -305,22 +305,4 @@ func (f *folder) putHere(p names.Path, now localFile) {
 
 func (f *folder) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
 	return disk.NewRules(root, f.system, f.exclude, problem)
-}
-
-// signal is a node.Bell that is safe for concurrent use.
-type signal struct {
-	mu   sync.Mutex
-	bell node.Bell
-}
-
-func (s *signal) Ring() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.bell.Ring()
-}
-
-func (s *signal) Next() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.bell.Next()
 }

@@ -30,7 +30,7 @@ const (
 // device is another member of the folder. Its fields are guarded by folder.mu.
 type device struct {
 	contact
-	appeared signal // rings when the device was heard from, so that a dial may succeed now
+	appeared node.Bell // rings when the device was heard from, so that a dial may succeed now
 
 	online  bool
 	tried   bool  // a dial has ended since this peer was started

@@ -351,7 +351,7 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 // inheritFromGone gives a file that was moved what this disk can't store: its mode, and its name in the index.
 func (s *scan) inheritFromGone() {
 	type likeness struct {
-		id content.ID
+		id   content.ID
 		name string // empty: any
 	}
 	moved := map[likeness]goneFile{}

@@ -37,7 +37,7 @@ type Config struct {
 type Syncer struct {
 	Config
 	name    string // of this device
-	changed signal
+	changed node.Bell
 
 	editing sync.Mutex // held while a folder is begun, joined or stopped
 	mu      sync.Mutex
