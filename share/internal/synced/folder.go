@@ -77,7 +77,7 @@ type loopFields struct {
 
 	rescan         map[string]bool // the local paths for the next scan; see watch.Tree.Take
 	scanTook       time.Duration   // how long the last scan took
-	scanAt, tidied time.Time       // when the whole folder is scanned again; when tidyUp last ran
+	scanAt, tidied time.Time       // when the whole folder is scanned again; when expireOld last ran
 	looked         time.Time       // when the last update began
 	vanished       vanishings
 	restored       bool                      // the folder comes from a backup, which may lack files; true until it is scanned
@@ -105,7 +105,7 @@ func drawRun() uint64 { return rand.Uint64() }
 // run keeps the folder in sync until ctx ends.
 func (f *folder) run(ctx context.Context) {
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: journal{name: journalInFolder}, inHome: journal{name: f.id + journalSuffix},
-		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(), tidied: time.Now()}
+		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now()}
 	f.withLock(func() { f.old = cloneOld(f.record.OldVersions) })
 	var running sync.WaitGroup
 	running.Go(func() { f.tree.Run(ctx) })
@@ -186,7 +186,7 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	}
 	defer func() { f.makeRoomIfFull(root, err) }()
 	f.checkClock()
-	f.tidyUp(root)
+	f.expireOld(root)
 	if f.isJoining() && !f.learnNews() {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
@@ -273,17 +273,21 @@ func (f *folder) learnNews() (heard bool) {
 	return f.heard || len(f.devices) == 0
 }
 
-// tidyUp lets old versions and the versions of deletions expire.
-func (f *folder) tidyUp(root *os.Root) {
+// expireOld lets old versions and the versions of deletions expire, at the start and then regularly.
+func (f *folder) expireOld(root *os.Root) {
 	ran := time.Since(f.tidied)
-	if ran < min(tidyEvery, f.syncer.KeepOld) && !f.old.Clock.IsZero() {
+	if f.tidied.IsZero() {
+		ran = 0
+	} else if ran < min(tidyEvery, f.syncer.KeepOld) {
 		return
 	}
 	f.tidied = time.Now()
 	if err := placing.ExpireOld(&f.old, root, time.Now(), ran, f.syncer.KeepOld); err != nil {
 		f.syncer.Log.Warn("deleting old versions failed", "dir", f.dir, "err", err)
 	}
+	other := findOtherProgram(f.dir)
 	f.withLock(func() {
+		f.record.AlsoSyncedBy = other
 		f.state.ForgetDeletions(time.Now().Add(-deletionsFor).UnixNano())
 		f.record.OldVersions = cloneOld(f.old)
 		f.saveRecord()

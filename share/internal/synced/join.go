@@ -30,14 +30,20 @@ const (
 	leaveMax = 3 * time.Second
 )
 
-func refuse(key, format string, args ...any) error {
-	return report.WithKey(fmt.Errorf(format+": %w", append(args, report.ErrRefused)...), key, nil)
+// refusal is an error that matches report.ErrRefused.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+func (r refusal) Unwrap() error { return report.ErrRefused }
+
+func newRefusal(key, format string, args ...any) error {
+	return report.WithKey(refusal(fmt.Sprintf(format, args...)), key, nil)
 }
 
 // CheckApart returns ErrRefused if dir is a synced folder, contains one, or is in one.
 func (s *Syncer) CheckApart(dir string) error {
 	if f := s.findFolder(func(f *folder) bool { return disk.IsWithin(dir, f.dir) || disk.IsWithin(f.dir, dir) }); f != nil {
-		return refuse("sync.nested", "%s and %s, which is synced already, can't contain each other", names.Escape(dir), names.Escape(f.dir))
+		return newRefusal("sync.nested", "%s and %s, which is synced already, can't contain each other", names.Escape(dir), names.Escape(f.dir))
 	}
 	return nil
 }
@@ -45,28 +51,28 @@ func (s *Syncer) CheckApart(dir string) error {
 // CheckNew returns an error unless dir can become a synced folder with these patterns. It need not exist.
 func (s *Syncer) CheckNew(dir string, exclude []string) error {
 	if !filepath.IsAbs(dir) {
-		return refuse("relative_path", "%s: not an absolute path", names.Escape(dir))
+		return newRefusal("relative_path", "%s: not an absolute path", names.Escape(dir))
 	}
 	for f, err := range s.Catalog.Followed() {
 		if err != nil {
 			return err
 		}
 		if disk.IsWithin(dir, f.Dir) || disk.IsWithin(f.Dir, dir) {
-			return refuse("sync.nested", "%s and %s, which is followed, can't contain each other", names.Escape(dir), names.Escape(f.Dir))
+			return newRefusal("sync.nested", "%s and %s, which is followed, can't contain each other", names.Escape(dir), names.Escape(f.Dir))
 		}
 	}
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return refuse("sync.not_a_folder", "%s is a file, and only folders can be synced", names.Escape(dir))
+		return newRefusal("sync.not_a_folder", "%s is a file, and only folders can be synced", names.Escape(dir))
 	}
 	existing := dir
 	for disk.IsGone(existing) && existing != filepath.Dir(existing) {
 		existing = filepath.Dir(existing)
 	}
 	if inside, err := disk.InsideHome(existing, s.Home.SameFile); err == nil && inside {
-		return refuse("data_directory", "%s is in a p2pshare data directory, which can't be synced", names.Escape(dir))
+		return newRefusal("data_directory", "%s is in a p2pshare data directory, which can't be synced", names.Escape(dir))
 	}
 	if _, err := parsePatterns(exclude); err != nil {
-		return refuse("sync.bad_pattern", "exclude %v", err)
+		return newRefusal("sync.bad_pattern", "exclude %v", err)
 	}
 	return errors.Join(s.CheckApart(dir), s.Mounts.Check(dir))
 }
@@ -97,7 +103,7 @@ func (s *Syncer) Begin(dir string, exclude []string) error {
 
 func (f *folder) checkSamePatterns(exclude []string) error {
 	if len(exclude) > 0 && !slices.Equal(exclude, f.describeFolder().Exclude) {
-		return refuse("sync.other_patterns", "%s is synced already, with other excluded files: stop syncing it and join again, or use a file %s", names.Escape(f.dir), disk.IgnoreFile)
+		return newRefusal("sync.other_patterns", "%s is synced already, with other excluded files: stop syncing it and join again, or use a file %s", names.Escape(f.dir), disk.IgnoreFile)
 	}
 	return nil
 }
@@ -127,7 +133,7 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 	case now.Err == errRemovedHere:
 		return now.Err
 	case len(now.Devices)+1 >= devicesMax:
-		return refuse("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), devicesMax)
+		return newRefusal("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), devicesMax)
 	default:
 		_, err = s.Offers.Make(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, nil, true)
 	}
@@ -144,7 +150,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 	f := s.findFolder(func(f *folder) bool { return f.id == o.Sync.ID })
 	switch {
 	case f != nil && dir != "" && dir != f.dir:
-		return "", refuse("sync.twice", "this device syncs that folder already, as %s", names.Escape(f.dir))
+		return "", newRefusal("sync.twice", "this device syncs that folder already, as %s", names.Escape(f.dir))
 	case f != nil:
 		dir, known, err = f.dir, f.getMembers(), f.checkSamePatterns(exclude)
 	case dir == "":
@@ -196,7 +202,7 @@ func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (
 		answer, err = c.readMessage(0)
 	}
 	if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) {
-		return known, refuse("code.used", "the code is no longer valid")
+		return known, newRefusal("code.used", "the code is no longer valid")
 	}
 	if err != nil {
 		return known, err

@@ -2,6 +2,7 @@ package synced_test
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"testing"
@@ -85,4 +86,21 @@ func TestSyncedFolderCanAlsoBeShared(t *testing.T) {
 	if !stranger.canDownload(ann, "by bob") {
 		t.Error("a stranger can't download a file of a synced folder that is also shared")
 	}
+}
+
+// Bob enters a file into his index of which he knows only the ID.
+func TestMemberCantGetPrivateFilesByTheirIDs(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	const secret = "only for ann"
+	_, err := ann.Lib.Add(t.Context(), ann.Write(t, "diary", []byte(secret)), share.AddOptions{Scope: share.Scope{To: ann.ID()}})
+	must(t, err)
+	bob.stop()
+	journal, err := os.ReadFile(bob.path(".p2pshare-old/.sync"))
+	must(t, err)
+	bob.write(tree{"sign": "the news have arrived", ".p2pshare-old/.sync": string(journal) +
+		fmt.Sprintf(`{"path":"diary","version":{"stamp":"1.1","id":%q,"size":%d,"time":1}}`, content.Root([]byte(secret)), len(secret)) +
+		"\n" + `{"known":["1.1"]}` + "\n" + `{"commit":1000}` + "\n"})
+	bob.start()
+	awaitFiles(t, with(filler, tree{"sign": "the news have arrived"}), ann, bob)
 }

@@ -28,8 +28,8 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	if f := s.findFolder(func(f *folder) bool { return f.id == first.Folder }); f != nil {
 		err = f.serveDevice(ctx, c)
 	}
-	for text, refusal := range refusals {
-		if errors.Is(err, refusal) {
+	for text, known := range refusals {
+		if errors.Is(err, known) {
 			return c.writeMessage(summary{Error: text}, members{}, index.News{}) // after an error, the stream would be reset
 		}
 	}

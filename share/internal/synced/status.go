@@ -18,8 +18,8 @@ import (
 // Reasons why a folder waits.
 var (
 	errNotRunning  = report.WithKey(errors.New("no daemon is running"), "sync.not_running", nil)
-	errNoAnswer    = report.WithKey(fmt.Errorf("no other device has answered yet: %w", report.ErrUnreachable), "sync.no_answer", nil)
-	errRemovedHere = report.WithKey(fmt.Errorf("this device was removed; it needs a new code to join again: %w", report.ErrRefused), "sync.removed", nil)
+	errNoAnswer    = report.WithKey(errors.New("no other device has answered yet"), "sync.no_answer", nil)
+	errRemovedHere = report.WithKey(refusal("this device was removed; it needs a new code to join again"), "sync.removed", nil)
 )
 
 const (
@@ -168,7 +168,7 @@ func (f *folder) describeFolder() report.Synced {
 	switch {
 	case s.State == report.FollowAsking:
 	case removed:
-		s.State, s.Err = report.FollowWaiting, errRemovedHere
+		s.State, s.Err, s.Code, s.Expires = report.FollowWaiting, errRemovedHere, "", time.Time{}
 	case s.State == report.FollowCurrent && (len(f.inbox) > 0 || !f.settled):
 		s.State = report.FollowUpdating
 	}

@@ -267,7 +267,7 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.status.State != report.FollowAsking {
-		return report.WithKey(fmt.Errorf("%s: there is no question to answer: %w", names.Escape(dir), report.ErrRefused), "sync.no_question", nil)
+		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
 	}
 	f.answer, f.status.State, f.status.Err = a, report.FollowUpdating, nil
 	f.wakeUp()
