@@ -73,7 +73,7 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := f.limitToPeople(cmd, share.ReadTrust(s.home)); err != nil {
+	if err := f.resolveRecipients(cmd, share.ReadTrust(s.home)); err != nil {
 		return err
 	}
 	requests, err := f.makeRequests(cmd, paths)
@@ -82,10 +82,10 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 	}
 	if f.link {
 		if s.webPage == "" {
-			return usageErrorOf(cmd, "--link needs a web page that opens links").WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
+			return commandUsageError(cmd, "--link needs a web page that opens links").WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
 		}
 		for i := range requests {
-			requests[i].WebPage = s.pageForLinks()
+			requests[i].WebPage = s.webPageSetting()
 		}
 	}
 	a.noteBrokenTrustBook(s.home)
@@ -94,8 +94,8 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 		need = needHome
 	}
 	serving := false
-	err = a.withPeer(cmd.Context(), s, need, func(ctx context.Context, use *session) error {
-		if err := a.addAll(ctx, s, use, &requests); err != nil || a.code != fault.Done && a.code != fault.Partial {
+	err = a.connectAndRun(cmd.Context(), s, need, func(ctx context.Context, use *session) error {
+		if err := a.addPendingPaths(ctx, s, use, &requests); err != nil || a.code != fault.Done && a.code != fault.Partial {
 			return err
 		}
 		if use.own == nil && use.Hello().Temporary && !f.exit {
@@ -107,9 +107,9 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 		if err := a.noteOtherShares(ctx, use, paths); err != nil {
 			return err
 		}
-		a.printServing(use.own.readyEvent())
+		a.printServingNotice(use.own.readyEvent())
 		serving = true
-		a.holdPeer(ctx, use.own, "sharing", func(ctx context.Context) { a.printServingEvents(ctx, s, use.own) })
+		a.serveUntilReplaced(ctx, use.own, "sharing", func(ctx context.Context) { a.printServingEvents(ctx, s, use.own) })
 		return nil
 	})
 	if serving && cmd.Context().Err() != nil {
@@ -163,17 +163,17 @@ func (a *app) noteOtherShares(ctx context.Context, use *session, paths []string)
 	return nil
 }
 
-// limitToPeople moves the people that the trust book knows from --to into the scope. The running peer looks for the others
-// among the devices on its network.
-func (f *addFlags) limitToPeople(cmd *cobra.Command, trust share.Trust) error {
+// resolveRecipients moves the people that the trust book knows from --to into the scope. The running peer looks for the
+// others among the devices on its network.
+func (f *addFlags) resolveRecipients(cmd *cobra.Command, trust share.Trust) error {
 	if len(f.To) > share.SharePeopleMax {
-		return usageErrorOf(cmd, "--to is given %d times; a share can be for at most %d people", len(f.To), share.SharePeopleMax)
+		return commandUsageError(cmd, "--to is given %d times; a share can be for at most %d people", len(f.To), share.SharePeopleMax)
 	}
 	var known []peer.ID
 	var others []string
 	for _, who := range f.To {
 		if who == "" {
-			return usageErrorOf(cmd, "--to is empty")
+			return commandUsageError(cmd, "--to is empty")
 		}
 		if p, err := trust.ParsePublisher(who); err == nil {
 			known = append(known, p)
@@ -188,14 +188,14 @@ func (f *addFlags) limitToPeople(cmd *cobra.Command, trust share.Trust) error {
 func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.AddRequest, error) {
 	if cmd.Flags().Changed("name") {
 		if len(paths) > 1 {
-			return nil, usageErrorOf(cmd, "--name needs exactly one PATH, not %d", len(paths))
+			return nil, commandUsageError(cmd, "--name needs exactly one PATH, not %d", len(paths))
 		}
 		if _, err := share.ParseName(f.Name); err != nil {
 			return nil, err
 		}
 	}
 	if len(f.Mirrors) > 0 && len(paths) > 1 {
-		return nil, usageErrorOf(cmd, "--mirror needs exactly one PATH, not %d", len(paths))
+		return nil, commandUsageError(cmd, "--mirror needs exactly one PATH, not %d", len(paths))
 	}
 	if err := checkMirrors(cmd, f.Mirrors, share.ParseMirror); err != nil {
 		return nil, err
@@ -210,7 +210,7 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 	var here workingDir
 	for _, path := range paths {
 		if path == "" {
-			return nil, usageErrorOf(cmd, "an empty PATH")
+			return nil, commandUsageError(cmd, "an empty PATH")
 		}
 		req := f.AddRequest
 		var err error
@@ -224,24 +224,24 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 
 func checkMirrors(cmd *cobra.Command, mirrors []string, parse func(string) (*url.URL, error)) error {
 	if len(mirrors) > share.MirrorsMax {
-		return usageErrorOf(cmd, "--mirror is given %d times; at most %d are allowed", len(mirrors), share.MirrorsMax)
+		return commandUsageError(cmd, "--mirror is given %d times; at most %d are allowed", len(mirrors), share.MirrorsMax)
 	}
 	for _, s := range mirrors {
 		if _, err := parse(s); err != nil {
-			return usageErrorOf(cmd, "--mirror %s: %v", share.Escape(s), err)
+			return commandUsageError(cmd, "--mirror %s: %v", share.Escape(s), err)
 		}
 	}
 	return nil
 }
 
-// addAll adds all pending paths within --timeout. It removes each added path from pending, so that the
+// addPendingPaths adds all pending paths within --timeout. It removes each added path from pending, so that the
 // command can continue with another peer if this one stops. It reports the error of a single path and returns
 // only errors that affect the remaining paths as well.
-func (a *app) addAll(ctx context.Context, s *settings, use *session, pending *[]control.AddRequest) error {
+func (a *app) addPendingPaths(ctx context.Context, s *settings, use *session, pending *[]control.AddRequest) error {
 	ctx, cancel := withOptionalTimeout(ctx, s.timeout)
 	defer cancel()
 	if len(*pending) > 1 {
-		if err := a.addMany(ctx, s, use, pending); !errors.Is(err, api.ErrNotOffered) {
+		if err := a.addPathsTogether(ctx, s, use, pending); !errors.Is(err, api.ErrNotOffered) {
 			return err
 		} // a daemon of an earlier version can't add several paths at once, so add them one by one
 	}
@@ -285,7 +285,7 @@ func (a *app) printAdded(e *control.Added, link bool, trust share.Trust) {
 		return
 	}
 	text := fmt.Sprintf("added  %s  %s  %s\nfor    %s\nlink   %s", share.Escape(string(e.Name)), e.ID, describeSize(e.Kind, e.Size, e.Files),
-		e.Scope.WhoNamed(fullNameFunc(trust)), share.Escape(e.Link))
+		e.Scope.WhoNamed(newPeerNamer(trust)), share.Escape(e.Link))
 	if link && e.WebLink != "" {
 		text += "\nbrowser  " + e.WebLink
 	}
@@ -306,7 +306,7 @@ func (a *app) printAdded(e *control.Added, link bool, trust share.Trust) {
 	}
 }
 
-func (a *app) printChanged(e *control.Changed) {
+func (a *app) printShareChange(e *control.Changed) {
 	switch {
 	case a.json:
 		a.emitJSON(e)
@@ -322,7 +322,7 @@ func (a *app) printChanged(e *control.Changed) {
 	}
 }
 
-func (a *app) printServing(r *control.Ready) {
+func (a *app) printServingNotice(r *control.Ready) {
 	a.printResult(r, "serving as %s until Ctrl-C", r.PeerID)
 }
 
@@ -333,9 +333,9 @@ func describeSize(kind share.Kind, bytes, files int64) string {
 	return sizeText(bytes)
 }
 
-// addMany adds all pending paths together, and removes each from pending when it is done. The elements of
+// addPathsTogether adds all pending paths together, and removes each from pending when it is done. The elements of
 // pending may differ only in their paths.
-func (a *app) addMany(ctx context.Context, s *settings, use *session, pending *[]control.AddRequest) error {
+func (a *app) addPathsTogether(ctx context.Context, s *settings, use *session, pending *[]control.AddRequest) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	first := (*pending)[0]

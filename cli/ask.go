@@ -15,7 +15,7 @@ import (
 
 // runAsk prints a code and a link with which others can send files to this device, and waits for the files.
 func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
-	if err := f.checkAsk(cmd, args); err != nil {
+	if err := f.checkLinkFlags(cmd, args); err != nil {
 		return err
 	}
 	s, err := a.readSettings(cmd)
@@ -24,15 +24,15 @@ func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
 	}
 	req, err := f.makeRequest(cmd)
 	if err != nil {
-		return s.explainMissing(f.output, err)
+		return s.explainUnmountedTarget(f.output, err)
 	}
 	if req.Dir == "" {
-		return usageErrorOf(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
+		return commandUsageError(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
 	}
 	req.AskRequest = f.AskRequest
-	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.pageForLinks()
+	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.webPageSetting()
 	if req.Max, err = parseSize(f.max); err != nil {
-		return usageErrorOf(cmd, "--max %q is not a size", f.max)
+		return commandUsageError(cmd, "--max %q is not a size", f.max)
 	}
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
@@ -46,7 +46,7 @@ func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
 			return err
 		})
 	}
-	return a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
+	return a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
 		received, err := use.Receive(ctx, req, nil, show.printEvent)
 		show.progress.eraseBar()
 		if isDaemonStopped(err) && show.asked { // do not retry, because a new request would have another code
@@ -59,16 +59,16 @@ func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
 	})
 }
 
-func (f *receiveFlags) checkAsk(cmd *cobra.Command, args []string) error {
+func (f *receiveFlags) checkLinkFlags(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) > 0:
-		return usageErrorOf(cmd, "--link makes a code of its own, so leave out %q", args[0])
+		return commandUsageError(cmd, "--link makes a code of its own, so leave out %q", args[0])
 	case f.force:
-		return usageErrorOf(cmd, "--link and --force exclude each other: what others send replaces nothing")
+		return commandUsageError(cmd, "--link and --force exclude each other: what others send replaces nothing")
 	case f.Senders < 1:
-		return usageErrorOf(cmd, "--senders must be at least 1")
+		return commandUsageError(cmd, "--senders must be at least 1")
 	case f.expire < time.Second:
-		return usageErrorOf(cmd, "--expire %s is too short", f.expire)
+		return commandUsageError(cmd, "--expire %s is too short", f.expire)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func fileRequestLines(e *offers.Offered, end string, height int, now time.Time) 
 	last := []string{"send it   p2pshare send FILE --to " + e.Code, "until     " + offers.Clock(e.Expires, now) + ", or " + end}
 	if e.WebLink != "" {
 		last = slices.Insert(last, 0, "browser   "+e.WebLink)
-		if whole := slices.Concat(lines, qrLines(e.WebLink), last); rowsOf(whole) <= height-2 {
+		if whole := slices.Concat(lines, qrLines(e.WebLink), last); countTerminalRows(whole) <= height-2 {
 			return whole
 		}
 	}

@@ -64,9 +64,9 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 		s.path, s.quote, s.layout = filepath.Join(env("HOME"), "Library", "LaunchAgents", "p2pshare.plist"), quoteForPlist, launchAgent
 		systemFile = filepath.Join(root, "Library", "LaunchDaemons", "p2pshare.plist")
 	case system == "android":
-	case isPresent(desktop.path):
+	case pathExists(desktop.path):
 		s = desktop
-	case env("XDG_RUNTIME_DIR") != "" && isPresent(filepath.Join(env("XDG_RUNTIME_DIR"), "systemd")): // systemd runs for this user
+	case env("XDG_RUNTIME_DIR") != "" && pathExists(filepath.Join(env("XDG_RUNTIME_DIR"), "systemd")): // systemd runs for this user
 		s.path, s.link = filepath.Join(config, "systemd", "user", unitName), filepath.Join(config, "systemd", "user", "default.target.wants", unitName)
 		s.quote = quoteForUnit
 	case hasDesktop(env):
@@ -75,13 +75,13 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 	unit := filepath.Join(root, systemUnits, "multi-user.target.wants", unitName)
 	text, _ := os.ReadFile(unit) // most machines have no such service
 	switch {
-	case isPresent(systemFile):
+	case pathExists(systemFile):
 		s.lock, s.always = control.SettingLock{By: control.LockedBySystem, Name: systemFile}, true
 	case strings.Contains(string(text), quoteForUnit(home)):
 		s.lock, s.always = control.SettingLock{By: control.LockedBySystem, Name: unit}, true
 	case !filepath.IsAbs(s.path):
 		s.lock = control.SettingLock{By: control.LockedUnsupported}
-	case isPresent(s.path) && !s.isOwn():
+	case pathExists(s.path) && !s.isWrittenForThisHome():
 		s.lock = control.SettingLock{By: control.LockedBySystem, Name: s.path}
 	}
 	return s
@@ -91,26 +91,26 @@ func hasDesktop(env func(string) string) bool {
 	return env("DISPLAY") != "" || env("WAYLAND_DISPLAY") != ""
 }
 
-func isPresent(path string) bool {
+func pathExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }
 
-// isOwn reports whether p2pshare has written the file for this data directory.
-func (s autostart) isOwn() bool {
+// isWrittenForThisHome reports whether p2pshare has written the file for this data directory.
+func (s autostart) isWrittenForThisHome() bool {
 	data, _ := os.ReadFile(s.path) // a file that can't be read counts as somebody else's
 	text := string(data)
 	return (strings.HasPrefix(text, unitMark) || strings.Contains(text, autostartMark)) && strings.Contains(text, s.quote(s.home))
 }
 
-func (s autostart) isOn() bool {
-	return s.always || s.lock.By == "" && isPresent(cmp.Or(s.link, s.path))
+func (s autostart) isEnabled() bool {
+	return s.always || s.lock.By == "" && pathExists(cmp.Or(s.link, s.path))
 }
 
 // switchAutostart switches the autostart on or off. The daemon gets the flags and variables of the running
 // peer, as with p2pshare service install, because they may restrict who can reach it.
 func (a *app) switchAutostart(s autostart, running *settings, on bool) error {
-	if on == s.isOn() {
+	if on == s.isEnabled() {
 		return nil
 	}
 	if s.lock.By != "" {

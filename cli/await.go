@@ -28,10 +28,10 @@ func (a *app) runReceiveOffers(cmd *cobra.Command, f receiveFlags) error {
 	}
 	req.Sync = s.sync
 	if f.background {
-		return usageErrorOf(cmd, "--background needs a CODE; a daemon receives what is sent to this device automatically")
+		return commandUsageError(cmd, "--background needs a CODE; a daemon receives what is sent to this device automatically")
 	}
 	if req.Stream || req.Target != "" {
-		return usageErrorOf(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
+		return commandUsageError(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
 	}
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
@@ -42,7 +42,7 @@ func (a *app) runReceiveOffers(cmd *cobra.Command, f receiveFlags) error {
 	if s.inbox == share.InboxOff { // the setting turns offers off, but this command must receive them
 		s.inbox = share.InboxAsk
 	}
-	return a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
+	return a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
 		a.printNote("waiting for what is sent to %s, until Ctrl-C", peerDisplayName(share.Trust{}, use.Hello().PeerID, s.alias))
 		return w.run(ctx, use)
 	})
@@ -70,7 +70,7 @@ func (w *offerReceiver) run(ctx context.Context, use *session) error {
 		w.states[o.ID] = o.State
 		switch {
 		case o.State == share.OfferWaiting && before == "":
-			err = w.answerOffer(ctx, use, o)
+			err = w.askAndAnswerOffer(ctx, use, o)
 		case o.State == share.OfferAccepted && before == "": // accepted automatically, or by an earlier command
 			w.app.printNote("%s is accepted, and goes to %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.folder)))
 		case o.State == share.OfferDelivered && before == share.OfferAccepted:
@@ -112,8 +112,8 @@ func (w *offerReceiver) isDone(ctx context.Context, use *session) (bool, error) 
 	return true, nil
 }
 
-// answerOffer asks the user whether to accept an offer, then downloads or declines it.
-func (w *offerReceiver) answerOffer(ctx context.Context, use *session, o share.Offer) error {
+// askAndAnswerOffer asks the user whether to accept an offer, then downloads or declines it.
+func (w *offerReceiver) askAndAnswerOffer(ctx context.Context, use *session, o share.Offer) error {
 	a := w.app
 	if a.json {
 		a.emitJSON(&offers.OfferChanged{Offer: o})

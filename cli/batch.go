@@ -13,7 +13,7 @@ import (
 
 const (
 	requestsMax = 256  // concurrent requests
-	batchMax    = 1000 // requests in one call of runRequests, which keeps their results in memory
+	batchMax    = 1000 // requests in one call of runRequestsConcurrently, which keeps their results in memory
 )
 
 type outcome[T any] struct {
@@ -23,9 +23,9 @@ type outcome[T any] struct {
 	done   chan struct{} // closed when the request has ended
 }
 
-// runRequests runs all requests, several at a time, and calls handle with each outcome in the order of the
+// runRequestsConcurrently runs all requests, several at a time, and calls handle with each outcome in the order of the
 // requests. It stops at the first error of handle, and returns the number of outcomes that handle accepted.
-func runRequests[R, T any](ctx context.Context, requests []R, do func(context.Context, R, func(api.Event)) (T, error), handle func(int, *outcome[T]) error) (int, error) {
+func runRequestsConcurrently[R, T any](ctx context.Context, requests []R, do func(context.Context, R, func(api.Event)) (T, error), handle func(int, *outcome[T]) error) (int, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	outcomes := make([]outcome[T], len(requests))
 	for i := range outcomes {

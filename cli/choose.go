@@ -104,7 +104,7 @@ func candidateMenu(candidates []share.Candidate, columns int) string {
 	}
 	table := alignRows(rows)
 	for line := range strings.Lines(table) {
-		if width := columnsOf(strings.TrimSuffix(line, "\n")); columns > 0 && width > columns {
+		if width := displayWidth(strings.TrimSuffix(line, "\n")); columns > 0 && width > columns {
 			return candidateList(rows[1:]) + moreCandidatesText(candidates)
 		}
 	}
@@ -185,14 +185,14 @@ func alignRows(rows [][]string) string {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
-			widths[i] = max(widths[i], columnsOf(cell))
+			widths[i] = max(widths[i], displayWidth(cell))
 		}
 	}
 	var b strings.Builder
 	for _, row := range rows {
 		line := "  "
 		for i, cell := range row {
-			line += cell + strings.Repeat(" ", widths[i]-columnsOf(cell)+2)
+			line += cell + strings.Repeat(" ", widths[i]-displayWidth(cell)+2)
 		}
 		b.WriteString(strings.TrimRight(line, " ") + "\n")
 	}

@@ -51,8 +51,8 @@ func Main() int {
 		signal.Ignore(syscall.SIGHUP) // a closed terminal may cause two SIGHUPs, and the second one would kill the process
 		stop()
 	})
-	enableEscapes(os.Stdout)
-	enableEscapes(os.Stderr)
+	enableANSIEscapes(os.Stdout)
+	enableANSIEscapes(os.Stderr)
 	cobra.MousetrapHelpText = "" // runDoubleClicked replaces it on Windows
 	std := IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv}
 	if len(os.Args) < 2 && isDoubleClicked() {
@@ -136,7 +136,7 @@ func (a *app) rootCommand(args ...string) *cobra.Command {
 		Long: `p2pshare shares files and directories between peers. They are found by name or
 content ID, fetched from whoever has them, and every byte is verified.`,
 		Version: programVersion(),
-		Args:    unknownCommand,
+		Args:    rejectUnknownSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.verbose > 0 { // -v without a command prints the version, as in other programs
 				return a.versionCommand().RunE(cmd, nil)
@@ -157,11 +157,11 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 	flags.BoolVarP(&a.quiet, "quiet", "q", false, "print only errors; with --json only final lines")
 	flags.CountVarP(&a.verbose, "verbose", "v", "log to stderr, with `(-vv)` in more detail")
 	flags.String("timeout", "", "give up after this `DURATION`, for example 90s or 5m")
-	addLeadingFlags(root)
+	addHiddenBoolFlags(root)
 	root.SetFlagErrorFunc(flagError)
 	root.SetVersionTemplate("p2pshare {{.Version}}\n")
 
-	one := commandNameIn(root, args)
+	one := findCommandName(root, args)
 	for _, c := range commandTable() {
 		if one == "" || one == c.name {
 			root.AddCommand(c.make(a))
@@ -169,7 +169,7 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 	}
 	a.addHelp(root)
 	if one == "" {
-		a.completeArguments(root)
+		a.registerArgumentCompletion(root)
 	}
 	if len(args) > 0 && args[0] == cobra.ShellCompRequestCmd {
 		eachCommand(root, stripUsageBackquotes)
@@ -196,7 +196,7 @@ var targetFlags = []string{"from", "to", "at", "group", "path", "key"}
 func checkTargetFlags(cmd *cobra.Command) error {
 	for _, name := range targetFlags {
 		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && f.Value.String() == "" {
-			return usageErrorOf(cmd, "--%s is empty", name)
+			return commandUsageError(cmd, "--%s is empty", name)
 		}
 	}
 	return nil
@@ -296,11 +296,11 @@ func isCommand(name string) bool {
 	return slices.ContainsFunc(commandTable(), func(c commandRow) bool { return c.name == name })
 }
 
-// commandNameIn returns the name of the command in args. Run then creates only this one, because creating all
+// findCommandName returns the name of the command in args. Run then creates only this one, because creating all
 // commands with their flags takes longer than many commands run. It returns "" if Run needs all commands: to
 // list them, to suggest one for a misspelt name, or for man, which describes them. It also returns "" if another
 // flag than a global one in its long form, such as --json or --home DIR, is in front of the command.
-func commandNameIn(root *cobra.Command, args []string) string {
+func findCommandName(root *cobra.Command, args []string) string {
 	for i := 0; i < len(args); i++ {
 		flag, ok := strings.CutPrefix(args[i], "--")
 		if !ok {

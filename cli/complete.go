@@ -32,7 +32,7 @@ const (
 
 type completer func(ctx context.Context, c *control.Client, add func(text, about string))
 
-func (a *app) completeArguments(root *cobra.Command) {
+func (a *app) registerArgumentCompletion(root *cobra.Command) {
 	for path, of := range map[string]struct {
 		files bool // the argument can also be a path
 		list  []completer
@@ -66,11 +66,11 @@ func (a *app) completeArguments(root *cobra.Command) {
 		if err != nil {
 			panic(err) // a command was renamed, but not in this table
 		}
-		cmd.ValidArgsFunction = a.completionFunc(of.files, cmd.ValidArgsFunction, of.list...)
+		cmd.ValidArgsFunction = a.newCompletionFunc(of.files, cmd.ValidArgsFunction, of.list...)
 	}
 	eachCommand(root, func(cmd *cobra.Command) {
 		if cmd.Flags().Lookup("group") != nil {
-			cmd.RegisterFlagCompletionFunc("group", a.completionFunc(false, nil, completeGroupNames))
+			cmd.RegisterFlagCompletionFunc("group", a.newCompletionFunc(false, nil, completeGroupNames))
 		}
 	})
 	for path, words := range map[string]func() []string{
@@ -100,9 +100,9 @@ func stripUsageBackquotes(cmd *cobra.Command) {
 	}
 }
 
-// completionFunc returns a completion function. It uses the suggestions of the given cobra function, if there are
+// newCompletionFunc returns a completion function. It uses the suggestions of the given cobra function, if there are
 // any, and otherwise those of the completers. If files is true, the shell also suggests paths.
-func (a *app) completionFunc(files bool, first cobra.CompletionFunc, list ...completer) cobra.CompletionFunc {
+func (a *app) newCompletionFunc(files bool, first cobra.CompletionFunc, list ...completer) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		directive := cobra.ShellCompDirectiveNoFileComp
 		if files || strings.ContainsAny(typed, `/\`) { // the user is typing a path
@@ -239,7 +239,7 @@ func (a *app) completionCommand() *cobra.Command {
 			if slices.Contains(cmd.ValidArgs, args[0]) {
 				return writeCompletion(a.out, cmd.Root(), args[0])
 			}
-			return usageErrorOf(cmd, "no completion for the shell %q", args[0])
+			return commandUsageError(cmd, "no completion for the shell %q", args[0])
 		},
 	}
 }

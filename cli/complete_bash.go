@@ -65,7 +65,7 @@ func (a *app) bashCompleteCommand() *cobra.Command {
 			}
 			fmt.Fprintln(a.out, mode)
 			for _, text := range found[:len(found)-1] {
-				if rest, ok := last.completionFor(text); ok {
+				if rest, ok := last.quoteCompletion(text); ok {
 					fmt.Fprintln(a.out, rest)
 				}
 			}
@@ -82,9 +82,9 @@ type shellWord struct {
 	quote  byte   // the open quote, or 0
 }
 
-// completionFor returns the part of a suggestion that bash inserts, quoted like the word at the cursor. It returns
+// quoteCompletion returns the part of a suggestion that bash inserts, quoted like the word at the cursor. It returns
 // false if the suggestion does not begin with the typed text.
-func (w shellWord) completionFor(text string) (string, bool) {
+func (w shellWord) quoteCompletion(text string) (string, bool) {
 	rest, ok := strings.CutPrefix(text, w.prefix)
 	if !ok || !strings.HasPrefix(text, w.text) {
 		return "", false

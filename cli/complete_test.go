@@ -25,7 +25,7 @@ func TestBashCompletionMatchesReplacedPart(t *testing.T) {
 		{`p2pshare get x`, "talk.mp4", ""},
 	} {
 		words, last := splitShell(c.line, breaks)
-		if got, _ := last.completionFor(c.name); got != c.want || !slices.Equal(words, []string{"p2pshare", "get"}) {
+		if got, _ := last.quoteCompletion(c.name); got != c.want || !slices.Equal(words, []string{"p2pshare", "get"}) {
 			t.Errorf("%s, completed to %q: %v, %q, want %q", c.line, c.name, words, got, c.want)
 		}
 	}

@@ -133,14 +133,14 @@ func (s setting) envName() string { return "P2PSHARE_" + strings.ToUpper(s.key) 
 
 // addNetworkFlags adds the flags for running a peer. The help of cmd shows only the common ones.
 func addNetworkFlags(cmd *cobra.Command) {
-	addFlagsOf(cmd, slices.Concat(daemonKeys, relayKeys))
-	markSettingsRare(cmd, "bootstrap", "peer", "ipfs")
+	addSettingFlagsExcept(cmd, slices.Concat(daemonKeys, relayKeys))
+	hideSettingFlags(cmd, "bootstrap", "peer", "ipfs")
 }
 
-func markSettingsRare(cmd *cobra.Command, except ...string) {
+func hideSettingFlags(cmd *cobra.Command, except ...string) {
 	for _, s := range settingTable {
 		if f := cmd.Flags().Lookup(s.flagName()); f != nil && f.Usage == s.usage && !slices.Contains(except, s.key) {
-			markRare(cmd, f.Name)
+			hideRareFlags(cmd, f.Name)
 		}
 	}
 }
@@ -154,14 +154,14 @@ func addSyncFlag(cmd *cobra.Command) {
 }
 
 // addDaemonFlags adds the flags for running a daemon to cmd, without the flags for a relay.
-func addDaemonFlags(cmd *cobra.Command) { addFlagsOf(cmd, relayKeys) }
+func addDaemonFlags(cmd *cobra.Command) { addSettingFlagsExcept(cmd, relayKeys) }
 
 // addDaemonAndRelayFlags adds the flags for running a daemon and a relay to cmd.
-func addDaemonAndRelayFlags(cmd *cobra.Command) { addFlagsOf(cmd, nil) }
+func addDaemonAndRelayFlags(cmd *cobra.Command) { addSettingFlagsExcept(cmd, nil) }
 
 var daemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left", "language"}
 
-func addFlagsOf(cmd *cobra.Command, without []string) {
+func addSettingFlagsExcept(cmd *cobra.Command, without []string) {
 	for _, s := range settingTable {
 		switch {
 		case s.usage == "" || slices.Contains(without, s.key):
@@ -175,9 +175,9 @@ func addFlagsOf(cmd *cobra.Command, without []string) {
 	}
 }
 
-// addLeadingFlags adds to root, as hidden flags, the flags that take no value. Otherwise cobra would treat
+// addHiddenBoolFlags adds to root, as hidden flags, the flags that take no value. Otherwise cobra would treat
 // "daemon" in "p2pshare --ipfs daemon" as the value of --ipfs, not as the command.
-func addLeadingFlags(root *cobra.Command) {
+func addHiddenBoolFlags(root *cobra.Command) {
 	for _, s := range settingTable {
 		if s.kind == boolSetting && s.usage != "" {
 			root.Flags().Bool(s.flagName(), false, s.usage)
@@ -209,7 +209,7 @@ func (a *app) readSettings(cmd *cobra.Command) (*settings, error) {
 		return nil, err
 	}
 	for _, row := range settingTable {
-		s.values[row.key] = a.pickSetting(cmd, row, file)
+		s.values[row.key] = a.readSettingValue(cmd, row, file)
 	}
 	s.hideSecrets()
 	for _, key := range pathKeys {
@@ -219,15 +219,15 @@ func (a *app) readSettings(cmd *cobra.Command) (*settings, error) {
 			}
 		}
 	}
-	if s.folder, err = a.findFolder(s.values["folder"].joinedText()); err != nil {
+	if s.folder, err = a.findDownloadFolder(s.values["folder"].joinedText()); err != nil {
 		return nil, err
 	}
 	return s, s.parseValues()
 }
 
-// findFolder returns the absolute path where the web interface saves files. The default is p2pshare in the
+// findDownloadFolder returns the absolute path where the web interface saves files. The default is p2pshare in the
 // user's home directory, or "" if there is no home directory.
-func (a *app) findFolder(text string) (string, error) {
+func (a *app) findDownloadFolder(text string) (string, error) {
 	if text != "" {
 		return filepath.Abs(text)
 	}
@@ -239,7 +239,7 @@ func (a *app) findFolder(text string) (string, error) {
 }
 
 func (a *app) findHome(cmd *cobra.Command) (value, error) {
-	v := a.pickSetting(cmd, setting{key: "home"}, nil)
+	v := a.readSettingValue(cmd, setting{key: "home"}, nil)
 	if _, err := a.expandHome(v.joinedText()); err != nil {
 		return v, err
 	}
@@ -262,9 +262,9 @@ func (a *app) findHome(cmd *cobra.Command) (value, error) {
 
 var pathKeys = []string{"home", "folder", "log_file", "api_token_file"}
 
-// pickSetting reads a setting from the first source that has it, and expands a leading ~ in paths.
-func (a *app) pickSetting(cmd *cobra.Command, row setting, file map[string][]string) value {
-	v := a.pickText(cmd, row, file)
+// readSettingValue reads a setting from the first source that has it, and expands a leading ~ in paths.
+func (a *app) readSettingValue(cmd *cobra.Command, row setting, file map[string][]string) value {
+	v := a.readRawSetting(cmd, row, file)
 	if slices.Contains(pathKeys, row.key) {
 		for i, text := range v.texts {
 			if path, err := a.expandHome(text); err == nil {
@@ -275,7 +275,7 @@ func (a *app) pickSetting(cmd *cobra.Command, row setting, file map[string][]str
 	return v
 }
 
-func (a *app) pickText(cmd *cobra.Command, row setting, file map[string][]string) value {
+func (a *app) readRawSetting(cmd *cobra.Command, row setting, file map[string][]string) value {
 	if f := cmd.Flags().Lookup(row.flagName()); f != nil && f.Changed {
 		texts := []string{f.Value.String()}
 		if l, ok := f.Value.(*list); ok {
@@ -339,7 +339,7 @@ func readConfig(path string) (map[string][]string, error) {
 			return nil, usageError("%s: unknown key %q", share.Escape(path), key).
 				WithHint("known keys are %s", strings.Join(settingKeys(), ", "))
 		}
-		texts, ok := settingTable[i].kind.textsOf(v)
+		texts, ok := settingTable[i].kind.tomlValueToTexts(v)
 		if !ok {
 			return nil, usageError("%s: %s must be %s", share.Escape(path), key, settingTable[i].kind)
 		}
@@ -396,10 +396,10 @@ func (k settingKind) String() string {
 	return [...]string{"a string", "true or false", "an array of strings", "a string"}[k]
 }
 
-// textsOf converts a decoded TOML value to the form of value.texts. It returns false if the value has the
+// tomlValueToTexts converts a decoded TOML value to the form of value.texts. It returns false if the value has the
 // wrong type for the setting. Quotes are optional for a number, and brackets for a list, as in an environment
 // variable.
-func (k settingKind) textsOf(v any) (texts []string, ok bool) {
+func (k settingKind) tomlValueToTexts(v any) (texts []string, ok bool) {
 	switch v := v.(type) {
 	case string:
 		if k == listSetting {
@@ -445,7 +445,7 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 			}
 			keys := make([]string, len(args))
 			for i, arg := range args {
-				key, err := configKey(cmd, arg)
+				key, err := parseSettingKey(cmd, arg)
 				if err != nil {
 					return err
 				}
@@ -475,7 +475,7 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 		},
 	}
 	addDaemonAndRelayFlags(cmd)
-	markSettingsRare(cmd)
+	hideSettingFlags(cmd)
 	return cmd
 }
 
@@ -505,7 +505,7 @@ func (a *app) explainSetting(row setting, s *settings) {
 func wrapText(text string, width int) (lines []string) {
 	line := ""
 	for _, word := range strings.Fields(text) {
-		if line != "" && columnsOf(line)+1+columnsOf(word) > width {
+		if line != "" && displayWidth(line)+1+displayWidth(word) > width {
 			lines, line = append(lines, line), ""
 		}
 		if line != "" {

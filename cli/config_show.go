@@ -51,9 +51,9 @@ func (s *settings) effectiveText(row setting) string {
 	return defaults[row.key]
 }
 
-// configKey returns the key of a setting. The user may name it by its key, its flag or its environment
+// parseSettingKey returns the key of a setting. The user may name it by its key, its flag or its environment
 // variable. For KEY=VALUE it returns an error with a hint, because config does not change settings.
-func configKey(cmd *cobra.Command, text string) (string, error) {
+func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
 	keys := append([]string{"home"}, settingKeys()...)
 	text, value, sets := strings.Cut(text, "=")
 	key := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(text, "--"), "-", "_"))
@@ -62,9 +62,9 @@ func configKey(cmd *cobra.Command, text string) (string, error) {
 	case known && !sets:
 		return key, nil
 	case known:
-		return "", usageErrorOf(cmd, "config shows settings and does not change them").WithHint("%s", settingHint(key, value))
+		return "", commandUsageError(cmd, "config shows settings and does not change them").WithHint("%s", settingHint(key, value))
 	}
-	e := usageErrorOf(cmd, "unknown key %q", text)
+	e := commandUsageError(cmd, "unknown key %q", text)
 	if near := fault.Nearest(key, keys); len(near) > 0 {
 		return "", e.WithHint("did you mean %s?", strings.Join(near, " or "))
 	}

@@ -81,7 +81,7 @@ func editConfig(data []byte, values map[string]any) ([]byte, error) {
 	if got, err := decodeTOML(text); err != nil || !reflect.DeepEqual(got, want) {
 		return nil, errors.New("the changed file would have other values")
 	}
-	return encodeLikeOld(data, text), nil
+	return encodeInOriginalEncoding(data, text), nil
 }
 
 // setConfigValue replaces the value of a key in a TOML text, or adds a line with it. The TOML parser decides
@@ -111,8 +111,8 @@ func setConfigValue(text, key, literal string) string {
 	return text + key + " = " + literal + lineEnd
 }
 
-// encodeLikeOld returns text in the encoding that the byte order mark of old names.
-func encodeLikeOld(old []byte, text string) (data []byte) {
+// encodeInOriginalEncoding returns text in the encoding that the byte order mark of old names.
+func encodeInOriginalEncoding(old []byte, text string) (data []byte) {
 	const mark = "\ufeff"
 	var order binary.AppendByteOrder
 	switch {

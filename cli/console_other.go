@@ -4,7 +4,7 @@ package cli
 
 import "os"
 
-func enableEscapes(*os.File) {}
+func enableANSIEscapes(*os.File) {}
 
 // isDoubleClicked is for Windows: other systems open no terminal for a program that is double-clicked.
 func isDoubleClicked() bool { return false }

@@ -43,12 +43,12 @@ that can't connect directly, 512 KiB a second unless --relay says otherwise.`,
 
 // runDaemon returns nil if the running peer is interrupted, because this is the normal way to stop it.
 func (a *app) runDaemon(cmd *cobra.Command, need need) error {
-	return a.runRestartable(cmd, func(ctx context.Context, s *settings, again bool) (bool, error) {
-		return a.runDaemonOnce(ctx, s, need, again)
+	return a.runPeerWithRestarts(cmd, func(ctx context.Context, s *settings, again bool) (bool, error) {
+		return a.runDaemonUntilRestart(ctx, s, need, again)
 	})
 }
 
-func (a *app) runDaemonOnce(ctx context.Context, s *settings, need need, again bool) (up bool, err error) {
+func (a *app) runDaemonUntilRestart(ctx context.Context, s *settings, need need, again bool) (up bool, err error) {
 	if again {
 		a.log = nil // its file is closed
 	}
@@ -65,12 +65,12 @@ func (a *app) runDaemonOnce(ctx context.Context, s *settings, need need, again b
 		limitHeapGrowth()
 		removeSpools(os.TempDir())
 	}
-	defer releaseStartMemory()()
+	defer scheduleStartupMemoryRelease()()
 	err = a.runOwnPeer(ctx, s, own, func(ctx context.Context, use *session) error {
 		ready := use.own.readyEvent()
 		a.printReady(ready)
 		a.noteTakenPort(use.own)
-		a.noteOpenAPI(s, use.own)
+		a.noteExposedAPI(s, use.own)
 		if need == needHelper && use.own.node.HasDHT() {
 			a.noteIfAddrsPrivate(ready)
 		}

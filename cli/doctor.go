@@ -18,7 +18,7 @@ the DHT, the NAT, the disk, the clock, watched shares, and the groups. Each prob
 is listed with a remedy. A ? marks what was not tested. The exit code is 1 if a check
 fails.`,
 		Args: expectArgs("", 0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.usePeer(cmd, needNetwork, a.printFindings) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.runWithPeer(cmd, needNetwork, a.printFindings) },
 	}
 	addNetworkFlags(cmd)
 	return cmd

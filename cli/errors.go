@@ -18,7 +18,7 @@ func usageError(format string, args ...any) *fault.Error {
 	return fault.Errorf(fault.Usage, format, args...).WithHint("p2pshare help")
 }
 
-func usageErrorOf(cmd *cobra.Command, format string, args ...any) *fault.Error {
+func commandUsageError(cmd *cobra.Command, format string, args ...any) *fault.Error {
 	e := usageError(format, args...)
 	e.Message = fault.OneLine(e.Message)
 	if cmd.HasParent() {
@@ -33,11 +33,11 @@ func expectArgs(form string, min, max int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) < min:
-			return usageErrorOf(cmd, "%s needs %s", cmd.Name(), form)
+			return commandUsageError(cmd, "%s needs %s", cmd.Name(), form)
 		case max == 0 && len(args) > 0:
-			return usageErrorOf(cmd, "%s takes no argument, not %q", cmd.Name(), args[0])
+			return commandUsageError(cmd, "%s takes no argument, not %q", cmd.Name(), args[0])
 		case max > 0 && len(args) > max:
-			e := usageErrorOf(cmd, "%s takes %s, and %q is one too many", cmd.Name(), form, args[max])
+			e := commandUsageError(cmd, "%s takes %s, and %q is one too many", cmd.Name(), form, args[max])
 			if max == 1 && (strings.HasSuffix(form, "WHAT") || strings.HasSuffix(form, " NAME")) {
 				return e.WithHint("one at a time; a name with spaces needs quotes: %s %s", cmd.CommandPath(), quoteForShell(strings.Join(args, " ")))
 			}

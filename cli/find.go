@@ -36,7 +36,7 @@ there may be more results.`,
 		Example: "  p2pshare find report 2024\n  p2pshare find report -draft ext:pdf 'size:>1M'\n  p2pshare find '\"final report\"'",
 		Args:    expectArgs("a WORD", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req := control.FindRequest{Query: queryParts(args, without), Explain: explain}
+			req := control.FindRequest{Query: argsToQueryParts(args, without), Explain: explain}
 			if _, err := share.ParseQuery(req.Query...); err != nil {
 				return err
 			}
@@ -50,9 +50,9 @@ there may be more results.`,
 	return cmd
 }
 
-// queryParts converts the arguments of find to the parts that share.ParseQuery expects. An argument with
+// argsToQueryParts converts the arguments of find to the parts that share.ParseQuery expects. An argument with
 // spaces was quoted in the shell, so it is quoted in the query as well.
-func queryParts(args, without []string) []string {
+func argsToQueryParts(args, without []string) []string {
 	quote := func(arg string) string {
 		minus := ""
 		if rest, ok := strings.CutPrefix(arg, "-"); ok {
@@ -100,7 +100,7 @@ func rewriteExcludedWords(root *cobra.Command, args []string) []string {
 }
 
 func (a *app) runFind(cmd *cobra.Command, req control.FindRequest) error {
-	return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+	return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 		req.Peers = use.settings.peersToAsk()
 		live := &searchPrinter{progress: a.newProgress()}
 		err := printLines(a, use.Find(ctx, req, live.printEvent), "", hitLine)

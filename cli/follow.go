@@ -32,17 +32,17 @@ Ctrl-C.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case stop && accept:
-				return usageErrorOf(cmd, "--stop and --accept exclude each other")
+				return commandUsageError(cmd, "--stop and --accept exclude each other")
 			case stop || accept:
 				return expectArgs("one DIR", 1, 1)(cmd, args)
 			case len(args) == 1:
-				return usageErrorOf(cmd, "follow needs WHAT and DIR, and got only %q", args[0]).WithHint("p2pshare follow ann/photos ~/ann-photos")
+				return commandUsageError(cmd, "follow needs WHAT and DIR, and got only %q", args[0]).WithHint("p2pshare follow ann/photos ~/ann-photos")
 			}
 			return expectArgs("WHAT and DIR", 0, 2)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return a.usePeer(cmd, needHome, a.listFollowed)
+				return a.runWithPeer(cmd, needHome, a.listFollowed)
 			}
 			dir, err := a.expandHome(args[len(args)-1])
 			if err == nil {
@@ -52,7 +52,7 @@ Ctrl-C.`,
 				return err
 			}
 			if stop {
-				return a.usePeer(cmd, needHome, func(ctx context.Context, use *session) error {
+				return a.runWithPeer(cmd, needHome, func(ctx context.Context, use *session) error {
 					f, err := use.Unfollow(ctx, dir)
 					if err == nil && a.printFollowed(f.Followed) {
 						a.printNote("%s is not followed any more; its files stay", share.Escape(dir))
@@ -71,7 +71,7 @@ Ctrl-C.`,
 
 func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
 	serving := false
-	err := a.usePeer(cmd, needServing, func(ctx context.Context, use *session) error {
+	err := a.runWithPeer(cmd, needServing, func(ctx context.Context, use *session) error {
 		req.Peers = use.settings.peersToAsk()
 		progress := a.newProgress()
 		f, err := use.Follow(ctx, req, progress.printEvent)
@@ -85,7 +85,7 @@ func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
 		}
 		serving = true
 		a.printNote("following until Ctrl-C; with p2pshare daemon it continues in the background")
-		a.holdPeer(ctx, use.own, "following a directory", func(ctx context.Context) { a.printFollowing(ctx, use.own.library) })
+		a.serveUntilReplaced(ctx, use.own, "following a directory", func(ctx context.Context) { a.printFollowedChanges(ctx, use.own.library) })
 		return ctx.Err()
 	})
 	if serving && cmd.Context().Err() != nil {
@@ -94,8 +94,8 @@ func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
 	return err
 }
 
-// printFollowing prints each change of a followed directory, until ctx ends.
-func (a *app) printFollowing(ctx context.Context, l *share.Library) {
+// printFollowedChanges prints each change of a followed directory, until ctx ends.
+func (a *app) printFollowedChanges(ctx context.Context, l *share.Library) {
 	printed := map[string]string{}
 	for _, f := range l.Following() {
 		printed[f.Dir] = followedText(f)

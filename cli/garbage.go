@@ -32,7 +32,7 @@ func limitHeapGrowth() {
 	var collected func(*sentinel)
 	collected = func(s *sentinel) {
 		metrics.Read(live)
-		if percent := garbagePercent(live[0].Value.Uint64()); percent != set {
+		if percent := gcPercentForHeap(live[0].Value.Uint64()); percent != set {
 			set = percent
 			debug.SetGCPercent(percent)
 		}
@@ -41,9 +41,9 @@ func limitHeapGrowth() {
 	runtime.SetFinalizer(new(sentinel), collected)
 }
 
-// garbagePercent returns the GC percentage (GOGC) for this amount of live data: at most Go's default of 100,
+// gcPercentForHeap returns the GC percentage (GOGC) for this amount of live data: at most Go's default of 100,
 // and at least 10, because heaps of gigabytes would otherwise be collected too often.
-func garbagePercent(live uint64) int {
+func gcPercentForHeap(live uint64) int {
 	garbage := int64(heapGoal) - int64(live)
 	garbage = max(garbage, garbageMin, int64(live/10))
 	return int(min(100, 100*garbage/max(1, int64(live))))
@@ -52,10 +52,10 @@ func garbagePercent(live uint64) int {
 // startDuration is the time after which a daemon has finished its startup work.
 const startDuration = 30 * time.Second
 
-// releaseStartMemory schedules the release of memory that a daemon needs only during startup: temporary heap
+// scheduleStartupMemoryRelease schedules the release of memory that a daemon needs only during startup: temporary heap
 // data, and two thirds of the program's code. The system reads the code again from the file if it is needed
 // later. The returned function cancels the release.
-func releaseStartMemory() (end func() bool) {
+func scheduleStartupMemoryRelease() (end func() bool) {
 	return time.AfterFunc(startDuration, func() {
 		debug.FreeOSMemory()
 		unmapProgram()

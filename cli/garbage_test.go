@@ -7,8 +7,8 @@ func TestGarbagePercent(t *testing.T) {
 		live uint64 // MiB
 		want int
 	}{{0, 100}, {20, 100}, {140, 100}, {200, 40}, {240, 16}, {320, 10}, {4096, 9}} {
-		if got := garbagePercent(c.live << 20); got != c.want {
-			t.Errorf("garbagePercent(%d MiB) = %d, want %d", c.live, got, c.want)
+		if got := gcPercentForHeap(c.live << 20); got != c.want {
+			t.Errorf("gcPercentForHeap(%d MiB) = %d, want %d", c.live, got, c.want)
 		}
 	}
 }

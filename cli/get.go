@@ -144,7 +144,7 @@ and the exit code is 12.`,
 	addSyncFlag(cmd)
 	addPartialFlag(cmd)
 	flags.BoolVar(&f.background, "background", false, "let the daemon download it, and return at once")
-	markRare(cmd, "seed-from", "mirror", "mirrors", "literal", "sync", "partial-ok")
+	hideRareFlags(cmd, "seed-from", "mirror", "mirrors", "literal", "sync", "partial-ok")
 	addNetworkFlags(cmd)
 	return cmd
 }
@@ -156,7 +156,7 @@ func (a *app) runGet(cmd *cobra.Command, what string, f getFlags) error {
 	}
 	req, err := f.makeRequest(cmd, share.ReadTrust(s.home), what)
 	if err != nil {
-		return s.explainMissing(f.output, err)
+		return s.explainUnmountedTarget(f.output, err)
 	}
 	s.sharesNothing = true
 	req.Peers, req.Sync = s.peersToAsk(), s.sync
@@ -170,7 +170,7 @@ func (a *app) runGet(cmd *cobra.Command, what string, f getFlags) error {
 		if f.background {
 			return a.getDetached(ctx, s, req)
 		}
-		return a.withPeer(ctx, s, needNetwork, a.newDownloadAttempt(s, req))
+		return a.connectAndRun(ctx, s, needNetwork, a.newDownloadAttempt(s, req))
 	}
 	err = attempt()
 	if req.Pick, err = a.chooseCandidate(cmd.Context(), err); err == nil && !req.Pick.IsZero() {
@@ -201,11 +201,11 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, trust share.Trust, what strin
 		return req, err
 	}
 	if _, err := trust.ParsePublisher(f.From); err != nil && f.From != "" {
-		return req, usageErrorOf(cmd, "--from %q is no peer ID, and no petname of the trust book", f.From).
+		return req, commandUsageError(cmd, "--from %q is no peer ID, and no petname of the trust book", f.From).
 			WithHint("a peer ID looks like 12D3Koo…, with 52 characters; p2pshare trust PEER --as NAME gives it a petname")
 	}
 	if err := share.CheckIncludes(f.Include); err != nil {
-		return req, usageErrorOf(cmd, "--%s", err)
+		return req, commandUsageError(cmd, "--%s", err)
 	}
 	if f.Path != "" {
 		if _, err := share.ParsePath(f.Path); err != nil {
@@ -218,7 +218,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, trust share.Trust, what strin
 			return req, err
 		}
 		if info, err := os.Stat(abs); err != nil || !info.IsDir() {
-			return req, usageErrorOf(cmd, "--seed-from %q is not a directory", dir)
+			return req, commandUsageError(cmd, "--seed-from %q is not a directory", dir)
 		}
 		req.SeedFrom = append(req.SeedFrom, abs)
 	}
@@ -229,7 +229,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, trust share.Trust, what strin
 	switch f.output {
 	case toStdout:
 		if f.background {
-			return req, usageErrorOf(cmd, "-o - and --background exclude each other")
+			return req, commandUsageError(cmd, "-o - and --background exclude each other")
 		}
 		req.Stream = true
 	case "":
@@ -248,7 +248,7 @@ func (f *getFlags) targetPath(cmd *cobra.Command) (string, error) {
 			if runtime.GOOS == "windows" {
 				mkdir = "mkdir" // also makes the directories above
 			}
-			return "", usageErrorOf(cmd, "-o %q is not a directory", f.output).WithHint("make it first: %s %s", mkdir, quoteForShell(f.output))
+			return "", commandUsageError(cmd, "-o %q is not a directory", f.output).WithHint("make it first: %s %s", mkdir, quoteForShell(f.output))
 		}
 	}
 	return absolutePath(f.output)

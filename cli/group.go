@@ -21,7 +21,7 @@ func (a *app) groupCommand() *cobra.Command {
 		Long: `The members of a group agree, by Raft, on which content a name means and on what is
 pinned. The members that vote must keep running: p2pshare daemon.`,
 		Example: "  p2pshare group create office\n  p2pshare group invite --role voter\n  p2pshare group join TOKEN",
-		Args:    unknownCommand,
+		Args:    rejectUnknownSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
@@ -83,7 +83,7 @@ does not wait for that.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args[0] = strings.TrimSpace(strings.TrimPrefix(args[0], "\ufeff")) // some editors add a byte order mark
 			if _, err := coord.ParseToken(args[0]); err != nil {
-				return usageErrorOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
+				return commandUsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
 			}
 			req.Token = args[0]
 			return a.changeGroup(cmd, "join", req)
@@ -103,7 +103,7 @@ func (a *app) groupInviteCommand() *cobra.Command {
 		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if ttl <= 0 {
-				return usageErrorOf(cmd, "--ttl must be more than 0")
+				return commandUsageError(cmd, "--ttl must be more than 0")
 			}
 			req.TTL = ttl.Seconds()
 			return a.changeGroup(cmd, "invite", req)
@@ -127,7 +127,7 @@ func (a *app) groupOpCommand(op, args, short string) *cobra.Command {
 		Args:  expectArgs(strings.ReplaceAll(args, " ", " and "), count, count),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if req.Everyone = count > 1 && args[0] == everyone; count > 0 && !req.Everyone {
-				p, err := memberArgument(cmd, args[0])
+				p, err := parseMemberArgument(cmd, args[0])
 				if err != nil {
 					return err
 				}
@@ -152,28 +152,28 @@ func (a *app) groupOpCommand(op, args, short string) *cobra.Command {
 // The word everyone means all peers, as the PEER argument of the commands grant and revoke.
 const everyone = "everyone"
 
-func memberArgument(cmd *cobra.Command, text string) (peer.ID, error) {
+func parseMemberArgument(cmd *cobra.Command, text string) (peer.ID, error) {
 	p, err := share.ParsePeerID(text)
 	if err != nil {
-		return "", usageErrorOf(cmd, "%q is not a peer ID", text).WithHint("p2pshare group members lists them")
+		return "", commandUsageError(cmd, "%q is not a peer ID", text).WithHint("p2pshare group members lists them")
 	}
 	return p, nil
 }
 
 func (a *app) changeGroup(cmd *cobra.Command, op string, req groups.GroupRequest) error {
-	return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+	return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 		done, err := use.ChangeGroup(ctx, op, req)
 		if err != nil {
-			return asUnretryable(err, "p2pshare group status")
+			return markOutcomeUnknown(err, "p2pshare group status")
 		}
 		a.printGroupDone(done)
 		return nil
 	})
 }
 
-// asUnretryable replaces the error of a daemon that stopped before it answered. The change may have been made
+// markOutcomeUnknown replaces the error of a daemon that stopped before it answered. The change may have been made
 // already, and the command does not retry after the new error.
-func asUnretryable(err error, look string) error {
+func markOutcomeUnknown(err error, look string) error {
 	if isDaemonStopped(err) {
 		return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("%s shows whether it was done", look)
 	}
@@ -273,7 +273,7 @@ p2pshare group set --no-store=false to stay.`,
 			if !req.Drain {
 				return a.changeGroup(cmd, "leave", req)
 			}
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				done, err := use.DrainGroup(ctx, req, a.printDraining)
 				if err != nil {
 					return err
@@ -328,7 +328,7 @@ shows the last known state with its age. With the role writer it can also pin.`,
 		Args: expectArgs("a LINK", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := coord.ParseLink(args[0]); err != nil {
-				return usageErrorOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
+				return commandUsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
 			}
 			req.Link = args[0]
 			return a.changeGroup(cmd, "follow", req)

@@ -48,10 +48,10 @@ without this peer. Their changes since then are lost when they meet it.`,
 		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
-			if req.Key, err = a.readKey(keyFile); err != nil {
+			if req.Key, err = a.readRecoveryKey(keyFile); err != nil {
 				return err
 			}
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				survey, err := use.Survey(ctx, req.Group)
 				if err != nil {
 					return err
@@ -65,7 +65,7 @@ without this peer. Their changes since then are lost when they meet it.`,
 				}
 				done, err := use.ChangeGroup(ctx, "recover", req)
 				if err != nil {
-					return asUnretryable(err, "p2pshare group status")
+					return markOutcomeUnknown(err, "p2pshare group status")
 				}
 				a.printGroupDone(done)
 				if survey.Diverged != "" && done.Epoch == survey.Epoch {
@@ -109,7 +109,7 @@ func (a *app) confirmRecovery(cmd *cobra.Command, s groups.GroupSurvey, req grou
 		return nil
 	}
 	if !isTerminal(a.io.In) {
-		return usageErrorOf(cmd, "this command asks first, and standard input is no terminal").WithHint("read what it prints, and run it again with --yes")
+		return commandUsageError(cmd, "this command asks first, and standard input is no terminal").WithHint("read what it prints, and run it again with --yes")
 	}
 	fmt.Fprintf(a.io.Err, "begin epoch %d of %s with this peer as only voter? Type the group's name: ", s.Epoch+1, name)
 	answer, err := bufio.NewReader(io.LimitReader(a.io.In, 1<<10)).ReadString('\n')
@@ -238,9 +238,9 @@ FILE is the group's link. The group does not change. One member with copies is e
 				return err
 			}
 			if sealed.check || sealed.dir != "" {
-				return usageErrorOf(cmd, "--check and -o need --sealed")
+				return commandUsageError(cmd, "--check and -o need --sealed")
 			}
-			if req.Key, err = a.readKey(keyFile); err != nil {
+			if req.Key, err = a.readRecoveryKey(keyFile); err != nil {
 				return err
 			}
 			if req.File, err = absolutePath(args[0]); err != nil {
@@ -258,7 +258,7 @@ FILE is the group's link. The group does not change. One member with copies is e
 }
 
 // The key isn't a command-line argument, because other users could see it there.
-func (a *app) readKey(file string) (string, error) {
+func (a *app) readRecoveryKey(file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
@@ -269,7 +269,7 @@ func (a *app) readKey(file string) (string, error) {
 	key, err := groups.ParseRecoveryKey(text)
 	if key == nil || err != nil {
 		hint := "p2pshare group create prints one: 64 hex digits"
-		if words, _ := splitRecovery(text); isRecoveryPhrase(words) {
+		if words, _ := splitRecoveryFile(text); isRecoveryPhrase(words) {
 			hint += "; the 12 words there are the recovery phrase for sealed files: p2pshare group restore --sealed"
 		}
 		return "", fault.Errorf(fault.Usage, "there is no recovery key in %s", share.Escape(file)).WithHint("%s", hint)

@@ -21,7 +21,7 @@ func (a *app) groupStatusCommand() *cobra.Command {
 		Short: "Show each group: its leader, its members, and how many may fail",
 		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.Groups(ctx, group), "this peer is in no group; create one with p2pshare group create NAME, or join one with p2pshare group join TOKEN", groupText)
 			})
 		},
@@ -109,14 +109,14 @@ func addFreshnessToQuery(cmd *cobra.Command, query url.Values) error {
 		}
 	}
 	if query.Has("stale") && query.Has("fresh") {
-		return usageErrorOf(cmd, "--stale and --fresh exclude each other")
+		return commandUsageError(cmd, "--stale and --fresh exclude each other")
 	}
 	return nil
 }
 
-// newStaleNoter returns a function that prints a note the first time that it gets an outdated answer (stale). It
+// newStaleNotePrinter returns a function that prints a note the first time that it gets an outdated answer (stale). It
 // prints nothing if the user set --stale.
-func (a *app) newStaleNoter(query url.Values) func(stale bool, age float64) {
+func (a *app) newStaleNotePrinter(query url.Values) func(stale bool, age float64) {
 	noted := query.Has("stale")
 	return func(stale bool, age float64) {
 		if stale && !noted {
@@ -139,8 +139,8 @@ prints a note and the last known state.`,
 			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
 			}
-			note := a.newStaleNoter(query)
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			note := a.newStaleNotePrinter(query)
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.GroupMembers(ctx, query), "", func(m groups.MemberLine) string {
 					note(m.Stale, m.Age)
 					return memberText(m)
@@ -202,14 +202,14 @@ change, and the change. The group keeps the last 10,000 changes.`,
 		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
-				return usageErrorOf(cmd, "--limit must not be negative")
+				return commandUsageError(cmd, "--limit must not be negative")
 			}
 			query := url.Values{"group": {group}, "since": {strconv.FormatUint(since, 10)}, "limit": {strconv.Itoa(limit)}}
 			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
 			}
-			note := a.newStaleNoter(query)
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			note := a.newStaleNotePrinter(query)
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.GroupLog(ctx, query), "", func(c groups.ChangeLine) string {
 					note(c.Stale, -1)
 					if c.Earlier {
@@ -239,7 +239,7 @@ func (a *app) groupPlanCommand() *cobra.Command {
 		Long: `It shows how many voters the group would have and how many of them may fail,
 whether the leader changes, and how many pins move to other members.`,
 		Example: "  p2pshare group plan remove PEER\n  p2pshare group plan invite voter",
-		Args:    unknownCommand,
+		Args:    rejectUnknownSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
@@ -262,11 +262,11 @@ func (a *app) planOpCommand(use, short string) *cobra.Command {
 			for i, word := range form {
 				if word == "ROLE" {
 					req.Role = args[i]
-				} else if req.Peer, err = memberArgument(cmd, args[i]); err != nil {
+				} else if req.Peer, err = parseMemberArgument(cmd, args[i]); err != nil {
 					return err
 				}
 			}
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				plan, err := use.PlanGroup(ctx, req)
 				if err != nil {
 					return err

@@ -70,14 +70,14 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	}
 	global := cmd.Root().PersistentFlags()
 	var flags []*pflag.Flag
-	for _, f := range append(listFlagsOf(cmd.LocalFlags()), listFlagsOf(cmd.InheritedFlags())...) {
+	for _, f := range append(listFlags(cmd.LocalFlags()), listFlags(cmd.InheritedFlags())...) {
 		if global.Lookup(f.Name) != f && (all || f.Annotations[rareFlag] == nil) {
 			flags = append(flags, f)
 		}
 	}
 	writeFlags(w, "Flags", flags)
 	if all {
-		writeFlags(w, "Global flags", listFlagsOf(global))
+		writeFlags(w, "Global flags", listFlags(global))
 		return
 	}
 	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
@@ -115,7 +115,7 @@ func writeCommands(w io.Writer, root *cobra.Command, all bool) {
 	}
 	root.InitDefaultHelpFlag()
 	root.InitDefaultVersionFlag()
-	writeFlags(w, "Global flags", append(listFlagsOf(root.PersistentFlags()), root.Flags().Lookup("help"), root.Flags().Lookup("version")))
+	writeFlags(w, "Global flags", append(listFlags(root.PersistentFlags()), root.Flags().Lookup("help"), root.Flags().Lookup("version")))
 	if !all {
 		fmt.Fprint(w, `
 More help:
@@ -154,7 +154,7 @@ p2pshare config KEY explains a setting. A flag overrides the environment
 	addDaemonAndRelayFlags(cmd)
 	cmd.Flags().SortFlags = false
 	var daemon, relay, others []*pflag.Flag
-	for _, f := range listFlagsOf(cmd.Flags()) {
+	for _, f := range listFlags(cmd.Flags()) {
 		switch key := strings.ReplaceAll(f.Name, "-", "_"); {
 		case slices.Contains(daemonKeys, key):
 			daemon = append(daemon, f)
@@ -180,7 +180,7 @@ func writeFlags(w io.Writer, title string, flags []*pflag.Flag) {
 	}
 }
 
-func listFlagsOf(set *pflag.FlagSet) (flags []*pflag.Flag) {
+func listFlags(set *pflag.FlagSet) (flags []*pflag.Flag) {
 	set.VisitAll(func(f *pflag.Flag) { flags = append(flags, f) })
 	return flags
 }
@@ -188,8 +188,8 @@ func listFlagsOf(set *pflag.FlagSet) (flags []*pflag.Flag) {
 // rareFlag is the annotation of flags that p2pshare help COMMAND shows, but COMMAND --help does not.
 const rareFlag = "rare"
 
-// markRare hides flags from the output of COMMAND --help. They still work, and shells still complete them.
-func markRare(cmd *cobra.Command, names ...string) {
+// hideRareFlags hides flags from the output of COMMAND --help. They still work, and shells still complete them.
+func hideRareFlags(cmd *cobra.Command, names ...string) {
 	for _, name := range names {
 		cmd.Flags().Lookup(name).Annotations = map[string][]string{rareFlag: {}}
 	}
@@ -243,10 +243,10 @@ the manual, and p2pshare help settings the settings of a peer.`,
 			}
 			topic, rest, err := cmd.Parent().Find(args)
 			if err != nil {
-				return unknownCommand(cmd.Parent(), args)
+				return rejectUnknownSubcommand(cmd.Parent(), args)
 			}
 			if len(rest) > 0 {
-				return unknownCommand(topic, rest)
+				return rejectUnknownSubcommand(topic, rest)
 			}
 			writeHelp(a.out, topic, all || topic.HasParent())
 			return nil

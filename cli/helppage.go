@@ -54,9 +54,9 @@ func renderBlock(source []string, columns int) (block, rest []string) {
 		if strings.HasPrefix(first, "# ") {
 			underline = "="
 		}
-		return append(wrapText(text, columns), strings.Repeat(underline, min(columnsOf(text), columns))), source[1:]
+		return append(wrapText(text, columns), strings.Repeat(underline, min(displayWidth(text), columns))), source[1:]
 	}
-	if listMark(first) != "" {
+	if listItemMarker(first) != "" {
 		return renderList(source, columns)
 	}
 	end := 0
@@ -74,12 +74,12 @@ func renderBlock(source []string, columns int) (block, rest []string) {
 
 // startsBlock reports whether a line ends the paragraph before it.
 func startsBlock(line string) bool {
-	mark := listMark(line)
+	mark := listItemMarker(line)
 	return mark == "- " || mark == "1. " || strings.HasPrefix(line, codeFence) || strings.HasPrefix(line, "#")
 }
 
-// listMark returns the beginning of a list item, such as "- " or "12. ", or "" for other lines.
-func listMark(line string) string {
+// listItemMarker returns the beginning of a list item, such as "- " or "12. ", or "" for other lines.
+func listItemMarker(line string) string {
 	if strings.HasPrefix(line, "- ") {
 		return "- "
 	}
@@ -95,7 +95,7 @@ func renderList(source []string, columns int) (block, rest []string) {
 	var marks []string
 	spaced := false // there are empty lines between the items
 	for len(source) > 0 {
-		mark := listMark(source[0])
+		mark := listItemMarker(source[0])
 		if mark == "" {
 			break
 		}
@@ -105,7 +105,7 @@ func renderList(source []string, columns int) (block, rest []string) {
 			end++
 		}
 		source = source[end:]
-		spaced = spaced || len(source) > 0 && item[len(item)-1] == "" && listMark(source[0]) != ""
+		spaced = spaced || len(source) > 0 && item[len(item)-1] == "" && listItemMarker(source[0]) != ""
 		items, marks = append(items, item), append(marks, mark)
 	}
 	for i, item := range items {
@@ -158,7 +158,7 @@ func renderInlineSpan(markdown string) (text, rest string) {
 	case "[":
 		label, rest, found := strings.Cut(after, "](")
 		if to, rest, closed := strings.Cut(rest, ")"); found && closed && !strings.Contains(label, "]") {
-			return renderInlineText(label) + linkTarget(to), rest
+			return renderInlineText(label) + linkTargetText(to), rest
 		}
 	case "!":
 		if strings.HasPrefix(after, "[") {
@@ -185,9 +185,9 @@ func renderInlineSpan(markdown string) (text, rest string) {
 	return first, after
 }
 
-// linkTarget returns the text that follows a link: the command that shows another page of the manual, or a
+// linkTargetText returns the text that follows a link: the command that shows another page of the manual, or a
 // web address. It is empty for links to headings and source files.
-func linkTarget(to string) string {
+func linkTargetText(to string) string {
 	file, _, _ := strings.Cut(to, "#")
 	if page, ok := strings.CutSuffix(file, ".md"); ok && !strings.Contains(page, "/") {
 		return strings.ReplaceAll(" (p2pshare help "+page+")", " help ", noBreakSpace+"help"+noBreakSpace)
@@ -224,7 +224,7 @@ func renderTable(rows [][]string, columns int) (lines []string) {
 	if widths == nil {
 		return renderTableAsList(rows, columns)
 	}
-	spaced := slices.ContainsFunc(rows[1:], func(row []string) bool { return columnsOf(row[0]) > widths[0] })
+	spaced := slices.ContainsFunc(rows[1:], func(row []string) bool { return displayWidth(row[0]) > widths[0] })
 	for i, row := range rows {
 		if i == 0 && strings.Join(row, "") == "" {
 			continue
@@ -249,9 +249,9 @@ func cellWidths(rows [][]string, columns int) []int {
 	widths, least := make([]int, len(rows[0])), make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
-			widths[i] = max(widths[i], columnsOf(cell))
+			widths[i] = max(widths[i], displayWidth(cell))
 			for _, word := range strings.Fields(cell) {
-				least[i] = max(least[i], columnsOf(word))
+				least[i] = max(least[i], displayWidth(word))
 			}
 		}
 	}
@@ -288,7 +288,7 @@ func renderTableRow(row []string, widths []int) (lines []string) {
 			if y < len(cell) {
 				part = cell[y]
 			}
-			line += part + strings.Repeat(" ", widths[i]-columnsOf(part)+2)
+			line += part + strings.Repeat(" ", widths[i]-displayWidth(part)+2)
 		}
 		lines = append(lines, strings.TrimRight(line, " "))
 	}

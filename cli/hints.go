@@ -61,7 +61,7 @@ func checkUnquotedPath(cmd *cobra.Command, paths []string) error {
 		for j := i + 2; j <= min(len(paths), i+wordsMax); j++ {
 			whole := strings.Join(paths[i:j], " ")
 			if _, err := os.Lstat(whole); err == nil {
-				return usageErrorOf(cmd, "there is no %q, but there is %q", paths[i], whole).
+				return commandUsageError(cmd, "there is no %q, but there is %q", paths[i], whole).
 					WithHint("a path with spaces needs quotes: %s %s", cmd.CommandPath(), quoteForShell(whole))
 			}
 		}
@@ -75,7 +75,7 @@ func newExistsCheck(paths []string) func(path string) bool {
 	dir, listed := "", map[string]bool{}
 	if len(paths) >= wordsMax {
 		dir = filepath.Dir(paths[0])
-		for _, name := range namesIn(dir, 2*len(paths)) { // the directory may have many more files
+		for _, name := range readDirNames(dir, 2*len(paths)) { // the directory may have many more files
 			listed[name] = true
 		}
 	}
@@ -88,8 +88,8 @@ func newExistsCheck(paths []string) func(path string) bool {
 	}
 }
 
-// namesIn returns at most max names of files in dir, or none if it can't be read.
-func namesIn(dir string, max int) []string {
+// readDirNames returns at most max names of files in dir, or none if it can't be read.
+func readDirNames(dir string, max int) []string {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() { // opening a named pipe would block
 		return nil
 	}
@@ -125,7 +125,7 @@ func hintForPath(path string, err error) error {
 			}
 		}
 	}
-	near := fault.Nearest(filepath.Base(path), namesIn(filepath.Dir(path), namesMax))
+	near := fault.Nearest(filepath.Base(path), readDirNames(filepath.Dir(path), namesMax))
 	if len(near) == 0 {
 		return err
 	}
@@ -249,9 +249,9 @@ var synonyms = map[string]string{"exit": "quit", "shutdown": "quit", "kill": "qu
 	"upgrade": "update", "refresh": "update", "self-update": "update", "rescan": "update", "signup": "login", "register": "login", "logout": "login",
 	"logs": "log", "reload": "restart", "mv": "rename", "name": "rename"}
 
-// unknownCommand checks the arguments of a command that only has subcommands. Cobra passes arguments here
+// rejectUnknownSubcommand checks the arguments of a command that only has subcommands. Cobra passes arguments here
 // only if the first one is not a subcommand, so any argument is an error.
-func unknownCommand(cmd *cobra.Command, args []string) error {
+func rejectUnknownSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -336,7 +336,7 @@ var unneededFlags = map[string]struct{ flags, why string }{
 }
 
 func flagError(cmd *cobra.Command, err error) error {
-	e := usageErrorOf(cmd, "%s", err)
+	e := commandUsageError(cmd, "%s", err)
 	if text := err.Error(); strings.Contains(text, "missing unit in duration") || strings.Contains(text, errSpan.Error()) {
 		return e.WithHint("write a time with its unit, for example 90s, 5m or 24h")
 	}

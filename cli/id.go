@@ -30,12 +30,12 @@ They are easier to compare than an ID, and the web interface shows the same ones
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if words {
-				return a.usePeer(cmd, needHome, func(_ context.Context, use *session) error { return a.printWords(use, args) })
+				return a.runWithPeer(cmd, needHome, func(_ context.Context, use *session) error { return a.printPeerWords(use, args) })
 			}
 			if cmd.Flags().Changed("name") {
 				return a.printName(name)
 			}
-			return a.usePeer(cmd, needHome, a.printID)
+			return a.runWithPeer(cmd, needHome, a.printID)
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "print the normalized form and the key of this `NAME`")
@@ -56,12 +56,12 @@ func (a *app) printID(_ context.Context, use *session) error {
 	for _, addr := range hello.Addrs {
 		fmt.Fprintln(a.out, addr)
 	}
-	a.noteWords("to compare this ID, four words are enough: %s", hello.PeerID)
+	a.notePeerWords("to compare this ID, four words are enough: %s", hello.PeerID)
 	return nil
 }
 
-// printWords prints the words of the peer in args, or of this one.
-func (a *app) printWords(use *session, args []string) (err error) {
+// printPeerWords prints the words of the peer in args, or of this one.
+func (a *app) printPeerWords(use *session, args []string) (err error) {
 	p := use.Hello().PeerID
 	if len(args) > 0 {
 		if p, err = share.ReadTrust(use.settings.home).ParsePublisher(args[0]); err != nil {
@@ -76,8 +76,8 @@ func (a *app) printWords(use *session, args []string) (err error) {
 	return nil
 }
 
-// noteWords prints a note with the words of a peer, if a person reads the output. Scripts don't wait for them.
-func (a *app) noteWords(format string, p peer.ID) {
+// notePeerWords prints a note with the words of a peer, if a person reads the output. Scripts don't wait for them.
+func (a *app) notePeerWords(format string, p peer.ID) {
 	if isTerminal(a.io.Out) && !a.quiet {
 		a.out.Flush() // the note belongs below the ID; the command reports an error of the output when it ends
 		a.printNote(format, strings.Join(share.DeviceWords(p), " "))

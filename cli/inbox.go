@@ -24,9 +24,9 @@ the directory of the setting folder, or with -o in another one. A daemon downloa
 them as soon as the sender can be reached. The setting inbox decides whose offers are
 accepted or refused automatically.`,
 		Example: "  p2pshare inbox\n  p2pshare inbox accept\n  p2pshare inbox decline k3x7",
-		Args:    unknownCommand,
+		Args:    rejectUnknownSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.usePeer(cmd, needHome, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needHome, func(ctx context.Context, use *session) error {
 				trust := share.ReadTrust(use.settings.home)
 				if sent {
 					return a.printOffers(trust, use.Offers(ctx), sentLine, "nothing was sent from here")
@@ -106,7 +106,7 @@ func (a *app) runInboxAccept(cmd *cobra.Command, ids []string, req offers.InboxR
 
 // changeOffers calls change for each ID, or for the only waiting offer if there are no IDs.
 func (a *app) changeOffers(cmd *cobra.Command, need need, ids []string, change func(context.Context, *session, string) (*offers.OfferChanged, error)) error {
-	return a.usePeer(cmd, need, func(ctx context.Context, use *session) error {
+	return a.runWithPeer(cmd, need, func(ctx context.Context, use *session) error {
 		var known []share.Offer
 		for _, list := range []func(func(share.Offer, error) bool){use.Inbox(ctx, false), use.Offers(ctx)} {
 			for o, err := range list {
@@ -125,10 +125,10 @@ func (a *app) changeOffers(cmd *cobra.Command, need need, ids []string, change f
 		}
 		for _, id := range ids {
 			if id == "" { // an unset shell variable causes an empty ID, which would match every offer
-				a.reportError(usageErrorOf(cmd, "an empty ID"))
+				a.reportError(commandUsageError(cmd, "an empty ID"))
 				continue
 			}
-			changed, err := change(ctx, use, completeID(known, id))
+			changed, err := change(ctx, use, expandOfferID(known, id))
 			switch {
 			case err != nil && (ctx.Err() != nil || isDaemonStopped(err)):
 				return err
@@ -165,9 +165,9 @@ func onlyWaitingOffer(known []share.Offer, self peer.ID) (id string, err error) 
 	return id, nil
 }
 
-// completeID completes the beginning of an offer ID. It returns the text unchanged unless exactly one known
+// expandOfferID completes the beginning of an offer ID. It returns the text unchanged unless exactly one known
 // ID begins with it.
-func completeID(known []share.Offer, begun string) string {
+func expandOfferID(known []share.Offer, begun string) string {
 	found := begun
 	for _, o := range known {
 		switch {
@@ -202,7 +202,7 @@ func (a *app) printOffers(trust share.Trust, list func(func(share.Offer, error) 
 }
 
 func inboxLine(trust share.Trust, o share.Offer) string {
-	return offerLine(o) + "  from " + senderOf(trust, o) + offerSuffix(o)
+	return offerLine(o) + "  from " + senderDisplayName(trust, o) + offerSuffix(o)
 }
 
 func sentLine(trust share.Trust, o share.Offer) string {

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readSingleKeys makes a terminal pass on each key at once, without showing it. Ctrl-C still works. restore undoes this.
-// It returns an error if the command runs in the background, where it must not use the terminal.
-func readSingleKeys(in any) (restore func(), err error) {
+// enableSingleKeyInput makes a terminal pass on each key at once, without showing it. Ctrl-C still works. restore
+// undoes this. It returns an error if the command runs in the background, where it must not use the terminal.
+func enableSingleKeyInput(in any) (restore func(), err error) {
 	f, ok := in.(*os.File)
 	if !ok {
 		return nil, errors.ErrUnsupported

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// readSingleKeys makes a console pass on each key at once, without showing it. restore undoes this.
-func readSingleKeys(in any) (restore func(), err error) {
+// enableSingleKeyInput makes a console pass on each key at once, without showing it. restore undoes this.
+func enableSingleKeyInput(in any) (restore func(), err error) {
 	f, ok := in.(*os.File)
 	if !ok {
 		return nil, errors.ErrUnsupported

@@ -39,10 +39,10 @@ func (a *app) runLAN(cmd *cobra.Command, req control.ProbeRequest) error {
 	if req.Range != "" {
 		r, err := netip.ParsePrefix(req.Range)
 		if err != nil {
-			return usageErrorOf(cmd, "--probe %q is not a range of addresses", req.Range).WithHint("write it like 192.168.1.0/24")
+			return commandUsageError(cmd, "--probe %q is not a range of addresses", req.Range).WithHint("write it like 192.168.1.0/24")
 		}
 		if err := node.CheckProbe(r); err != nil {
-			return usageErrorOf(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
+			return commandUsageError(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
 		}
 	}
 	s, err := a.readSettings(cmd)
@@ -54,7 +54,7 @@ func (a *app) runLAN(cmd *cobra.Command, req control.ProbeRequest) error {
 	if req.Watch {
 		a.printNote("watching until Ctrl-C")
 	}
-	err = a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
+	err = a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
 		return a.printNeighbors(use.Neighbors(ctx, req), req.Watch)
 	})
 	if req.Watch && ctx.Err() != nil {

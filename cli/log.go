@@ -127,17 +127,17 @@ type foldingHandler struct {
 }
 
 func newLogger(to io.Writer, level slog.Level) *slog.Logger {
-	return slog.New(newFoldingHandler(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level})))
+	return slog.New(newRepeatFoldingHandler(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level})))
 }
 
-func newFoldingHandler(h slog.Handler) slog.Handler {
+func newRepeatFoldingHandler(h slog.Handler) slog.Handler {
 	return &foldingHandler{h, "", &foldedLines{byKey: map[string]*foldedLine{}}}
 }
 
 // foldedLines is shared by a handler and the handlers derived from it.
 type foldedLines struct {
 	mu       sync.Mutex             // guards the fields below
-	byKey    map[string]*foldedLine // remembered lines by their key; see foldingKeyOf
+	byKey    map[string]*foldedLine // remembered lines by their key; see logLineWithoutNumbers
 	variants limit.Counter[string]  // number of remembered lines per message
 }
 
@@ -195,7 +195,7 @@ func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (over []folde
 		delete(l.byKey, key)
 		l.variants.Leave(x.message)
 	}
-	key := by.attrs + foldingKeyOf(r)
+	key := by.attrs + logLineWithoutNumbers(r)
 	if l.byKey[key] == nil && l.variants[r.Message] >= foldVariants {
 		key = r.Message // all further lines with this message share one key
 	}
@@ -211,8 +211,8 @@ func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (over []folde
 	return over, true
 }
 
-// foldingKeyOf returns the text of a log record without its numbers.
-func foldingKeyOf(r slog.Record) string {
+// logLineWithoutNumbers returns the text of a log record without its numbers.
+func logLineWithoutNumbers(r slog.Record) string {
 	var b strings.Builder
 	b.WriteString(r.Level.String() + " " + r.Message)
 	r.Attrs(func(a slog.Attr) bool {

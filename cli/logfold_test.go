@@ -18,7 +18,7 @@ import (
 func TestLogFoldsRepeatedLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		log := slog.New(newFoldingHandler(slog.NewTextHandler(&out, nil))).With("group", "office")
+		log := slog.New(newRepeatFoldingHandler(slog.NewTextHandler(&out, nil))).With("group", "office")
 		total, hours := 0, testset.Count(4, 24, 24)
 		for i := range hours * 3600 * 3 {
 			log.Warn("a member can't be reached", "peer", "12D3KooA", "err", fmt.Errorf("dial 10.0.0.1:%d: refused", i))
@@ -51,7 +51,7 @@ func TestLogFoldsRepeatedLines(t *testing.T) {
 func TestLogKeepsDifferentLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		log := slog.New(newFoldingHandler(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
+		log := slog.New(newRepeatFoldingHandler(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
 		for _, peer := range []string{"A", "B"} {
 			for range 3 {
 				log.With("peer", peer).Warn("silent", "err", errors.New("refused"))

@@ -30,7 +30,7 @@ another one shares.`,
 			defer cancel()
 			if len(args) == 0 {
 				a.noteBrokenTrustBook(s.home)
-				return a.withPeer(ctx, s, needHome, func(ctx context.Context, use *session) error {
+				return a.connectAndRun(ctx, s, needHome, func(ctx context.Context, use *session) error {
 					return a.listShares(ctx, use, share.ReadTrust(s.home))
 				})
 			}
@@ -39,7 +39,7 @@ another one shares.`,
 				return err
 			}
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.peersToAsk()}
-			return a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
+			return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.Entries(ctx, req), "the directory is empty", entryLine)
 			})
 		},
@@ -111,7 +111,7 @@ func scopeText(l control.Listed, trust share.Trust) string {
 	case l.Kept:
 		return "  (for you only)"
 	case l.Scope.To != "":
-		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(fullNameFunc(trust)))
+		limits = append(limits, "to "+share.Scope{To: l.Scope.To, Also: l.Scope.Also}.WhoNamed(newPeerNamer(trust)))
 	}
 	if l.Scope.LANOnly {
 		limits = append(limits, "lan only")

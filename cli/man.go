@@ -22,17 +22,17 @@ existing directory, for example share/man/man1.`,
 		Args:    expectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" && len(args) > 0 {
-				return usageErrorOf(cmd, "--dir writes the pages of all commands")
+				return commandUsageError(cmd, "--dir writes the pages of all commands")
 			}
 			if dir != "" {
 				return a.writeManPages(cmd.Root(), dir)
 			}
 			topic, rest, err := cmd.Root().Find(args)
 			if err != nil {
-				return unknownCommand(cmd.Root(), args)
+				return rejectUnknownSubcommand(cmd.Root(), args)
 			}
 			if len(rest) > 0 {
-				return unknownCommand(topic, rest)
+				return rejectUnknownSubcommand(topic, rest)
 			}
 			_, err = a.out.WriteString(manPage(topic))
 			return err

@@ -134,7 +134,7 @@ func TestHelpShowsThePagesOfTheManual(t *testing.T) {
 			t.Errorf("help %s prints what a terminal can't show:\n%s", topic, text)
 		}
 		for line := range strings.Lines(text) {
-			if line = strings.TrimSuffix(line, "\n"); columnsOf(line) > helpColumns && !strings.HasPrefix(line, "  ") && strings.Contains(line, " ") {
+			if line = strings.TrimSuffix(line, "\n"); displayWidth(line) > helpColumns && !strings.HasPrefix(line, "  ") && strings.Contains(line, " ") {
 				t.Errorf("help %s: more than %d columns: %s", topic, helpColumns, line)
 			}
 		}

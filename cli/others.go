@@ -12,9 +12,9 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 )
 
-// finishForOthers waits until no other command needs the peer that this command has started, or until the user
+// awaitOtherCommands waits until no other command needs the peer that this command has started, or until the user
 // interrupts it. ctx ends if the peer fails. A closed terminal does not interrupt it, because the others may have one.
-func (a *app) finishForOthers(ctx context.Context, peer *control.Server) {
+func (a *app) awaitOtherCommands(ctx context.Context, peer *control.Server) {
 	what, changed := peer.NextForOthers()
 	if what == "" {
 		return
@@ -32,9 +32,9 @@ func (a *app) finishForOthers(ctx context.Context, peer *control.Server) {
 	}
 }
 
-// holdPeer calls fn, which serves others with the peer of this command until its context ends. That also happens when a
-// daemon replaces the peer and continues its work.
-func (a *app) holdPeer(ctx context.Context, own *ownPeer, what string, fn func(context.Context)) {
+// serveUntilReplaced calls fn, which serves others with the peer of this command until its context ends. That also
+// happens when a daemon replaces the peer and continues its work.
+func (a *app) serveUntilReplaced(ctx context.Context, own *ownPeer, what string, fn func(context.Context)) {
 	ctx, end := own.control.Hold(ctx, what)
 	fn(ctx)
 	end()
@@ -47,7 +47,7 @@ func (a *app) holdPeer(ctx context.Context, own *ownPeer, what string, fn func(c
 // another one.
 const replacementMax = 5 * time.Second
 
-func awaitReplacement(ctx context.Context, home string) {
+func awaitReplacementPeer(ctx context.Context, home string) {
 	ctx, cancel := context.WithTimeout(ctx, replacementMax)
 	defer cancel()
 	for range retry.Attempts(ctx, homeRetry) {

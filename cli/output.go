@@ -165,17 +165,17 @@ func plural(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// columnsOf returns the width of escaped text in terminal columns. Wide letters take two columns, and
+// displayWidth returns the width of escaped text in terminal columns. Wide letters take two columns, and
 // combining marks none. Source: UAX 11, revision 40.
-func columnsOf(s string) int {
+func displayWidth(s string) int {
 	n := 0
 	for _, r := range s {
-		n += columnsOfRune(r)
+		n += runeDisplayWidth(r)
 	}
 	return n
 }
 
-func columnsOfRune(r rune) int {
+func runeDisplayWidth(r rune) int {
 	if unicode.In(r, unicode.Mn, unicode.Me) {
 		return 0
 	}
@@ -186,12 +186,12 @@ func columnsOfRune(r rune) int {
 }
 
 func clipToColumns(s string, columnsMax int) string {
-	if columnsOf(s) <= columnsMax {
+	if displayWidth(s) <= columnsMax {
 		return s
 	}
 	n := 1 // the ellipsis
 	for i, r := range s {
-		if n += columnsOfRune(r); n > columnsMax {
+		if n += runeDisplayWidth(r); n > columnsMax {
 			return s[:i] + "…"
 		}
 	}

@@ -116,10 +116,10 @@ func TestTextIsClippedToColumns(t *testing.T) {
 		{"日本", 4, 3, "日…"}, {"e\u0301a", 2, 2, "e\u0301a"}, {"e\u0301abc", 4, 2, "e\u0301…"},
 		{strings.Repeat(`\u200d`, 80), 480, 40, strings.Repeat(`\u200d`, 6) + `\u2…`},
 	} {
-		if n := columnsOf(test.text); n != test.columns {
+		if n := displayWidth(test.text); n != test.columns {
 			t.Errorf("%q takes %d columns, want %d", test.text, n, test.columns)
 		}
-		if got := clipToColumns(test.text, test.max); got != test.want || columnsOf(got) > test.max {
+		if got := clipToColumns(test.text, test.max); got != test.want || displayWidth(got) > test.max {
 			t.Errorf("clipToColumns(%q, %d) = %q, want %q", test.text, test.max, got, test.want)
 		}
 	}

@@ -4,7 +4,7 @@ package cli
 
 import "io/fs"
 
-// ownerOf returns 0, because services are supported only on Linux.
-func ownerOf(fs.FileInfo) int { return 0 }
+// fileOwnerUID returns 0, because services are supported only on Linux.
+func fileOwnerUID(fs.FileInfo) int { return 0 }
 
 func copyOwner(fs.FileInfo, string) error { return nil }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-func ownerOf(info fs.FileInfo) int {
+func fileOwnerUID(info fs.FileInfo) int {
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
 		return int(stat.Uid)
 	}

@@ -88,9 +88,9 @@ func (a *app) expandFlags(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// explainMissing replaces the error for an invalid target by share.ErrNotMounted if the target's disk is not
+// explainUnmountedTarget replaces the error for an invalid target by share.ErrNotMounted if the target's disk is not
 // mounted, because the hint to create the directory would then be wrong. Otherwise it returns err.
-func (s *settings) explainMissing(target string, err error) error {
+func (s *settings) explainUnmountedTarget(target string, err error) error {
 	path, bad := absolutePath(target)
 	if target == "" || target == toStdout || bad != nil {
 		return err

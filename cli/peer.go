@@ -93,16 +93,16 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 		p.library.SetSealed(p.sealed.ByID)
 		p.library.SetSearchIndex(p.coord.Search)
 	}
-	token, err := s.tokenFor(need)
+	token, err := s.daemonAPIToken(need)
 	if err != nil {
 		return nil, err
 	}
-	defaultFolder, _ := a.findFolder("") // only a relative path can cause an error
+	defaultFolder, _ := a.findDownloadFolder("") // only a relative path can cause an error
 	p.control, err = control.Listen(control.Config{Home: s.home, Node: p.node, Library: p.library, Coord: p.coord, Sealed: p.sealed,
 		Service: need.service, Temporary: !need.stays, TCP: serving, API: s.api, Hosts: s.apiHosts, Token: token, Peers: s.peers,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.pprof,
 		Settings: settingsStore{s, a, need == needHelper}, PrepareStop: s.prepareStop, ShowFile: a.findFileManager(), Language: s.language, DefaultFolder: defaultFolder, UserHome: a.userHome(),
-		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.switchIPFS, AskIPFS: s.isReachUnchosen(), Folder: s.folder, Page: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: programVersion(), Log: log})
+		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.saveIPFSSetting, AskIPFS: s.lacksWANChoice(), Folder: s.folder, Page: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: programVersion(), Log: log})
 	return p, err
 }
 

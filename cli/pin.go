@@ -49,7 +49,7 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 				req.Wait = true
 			}
 			if cmd.Flags().Changed("copies") && req.Copies < 1 {
-				return usageErrorOf(cmd, "--copies must be 1 or more")
+				return commandUsageError(cmd, "--copies must be 1 or more")
 			}
 			if expire > 0 {
 				req.Expires = time.Now().Add(expire).UTC()
@@ -64,10 +64,10 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 			if args[0] == fromStdin && !req.Literal {
 				return a.pinFromStdin(cmd, req)
 			}
-			if req, err = pinRequest(req, args[0]); err != nil {
+			if req, err = makePinRequest(req, args[0]); err != nil {
 				return err
 			}
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				done, err := use.Pin(ctx, req, a.newCopyEventPrinter())
 				if err != nil {
 					return err
@@ -90,7 +90,7 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 	return cmd
 }
 
-func pinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, err error) {
+func makePinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, err error) {
 	if req.What, err = absoluteIfPath(what); err != nil {
 		return req, err
 	}
@@ -108,7 +108,7 @@ func parseReplicas(cmd *cobra.Command, text string) (int, error) {
 	case text == "all":
 		return coord.ReplicasAll, nil
 	case err != nil || n < 1 || n > coord.ReplicasMax:
-		return 0, usageErrorOf(cmd, "--replicas is 1 to %d, or all", coord.ReplicasMax)
+		return 0, commandUsageError(cmd, "--replicas is 1 to %d, or all", coord.ReplicasMax)
 	default:
 		return n, nil
 	}
@@ -126,7 +126,7 @@ func (a *app) newCopyEventPrinter() func(api.Event) {
 		case a.json:
 			a.emitJSON(c)
 		default:
-			text := stateText(c.PinState)
+			text := pinStateText(c.PinState)
 			if c.DiskFull != "" {
 				text += ": the disk of " + share.Escape(string(c.DiskFull)) + " is too full for it"
 			} else if c.DiskBroken != "" {
@@ -207,10 +207,10 @@ on these copies.`,
 		Args: expectArgs("a WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.What = args[0]
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				done, err := use.Unpin(ctx, req)
 				if err != nil {
-					return asUnretryable(err, "p2pshare pins")
+					return markOutcomeUnknown(err, "p2pshare pins")
 				}
 				a.printResult(done, "unpinned  %s  in %s at log index %d", share.Escape(done.What), share.Escape(done.Group), done.Index)
 				if !a.json {
@@ -261,8 +261,8 @@ and --stale does not ask the other members.`,
 			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
 			}
-			note, cut := a.newStaleNoter(query), false
-			return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+			note, cut := a.newStaleNotePrinter(query), false
+			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.Pins(ctx, query), "nothing is pinned", func(p groups.PinLine) string {
 					note(p.Stale, p.Age)
 					if p.Cut && !cut {
@@ -290,8 +290,8 @@ func pinLine(p groups.PinLine) string {
 		}
 		name += ")"
 	}
-	fmt.Fprintf(&b, "%9s  %s  %-14s  %s", sizeText(p.Size), p.ID.Short(), stateText(p.PinState), name)
-	if at := verifiedAt(p); !at.IsZero() {
+	fmt.Fprintf(&b, "%9s  %s  %-14s  %s", sizeText(p.Size), p.ID.Short(), pinStateText(p.PinState), name)
+	if at := oldestVerificationTime(p); !at.IsZero() {
 		fmt.Fprintf(&b, "  (verified %s ago)", spanText(max(0, time.Since(at).Seconds())))
 	}
 	if p.Remedy != "" {
@@ -314,15 +314,15 @@ func pinLine(p groups.PinLine) string {
 	return b.String()
 }
 
-func stateText(s groups.PinState) string {
+func pinStateText(s groups.PinState) string {
 	if s.Left > 0 {
 		return fmt.Sprintf("%s, %s left", s.State, spanText(s.Left))
 	}
 	return s.State
 }
 
-// verifiedAt returns the oldest verification time of the copies. Zero: none was reported.
-func verifiedAt(p groups.PinLine) (at time.Time) {
+// oldestVerificationTime returns the oldest verification time of the copies. Zero: none was reported.
+func oldestVerificationTime(p groups.PinLine) (at time.Time) {
 	for _, c := range p.Copies {
 		if c.Verified != nil && (at.IsZero() || c.Verified.Before(at)) {
 			at = *c.Verified
@@ -350,10 +350,10 @@ func (a *app) pinFromStdin(cmd *cobra.Command, req groups.PinRequest) error {
 	lines := bufio.NewScanner(a.io.In)
 	lines.Buffer(nil, pinLineMax)
 	t := pinTally{app: a, printed: time.Now()}
-	var list []string // lines without a result yet; if the daemon stops, usePeer repeats the function below, which then pins them
-	err := a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+	var list []string // lines without a result yet; if the daemon stops, runWithPeer repeats the function below, which then pins them
+	err := a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 		pin := func(ctx context.Context, what string, on func(api.Event)) (*groups.Pinned, error) {
-			one, err := pinRequest(req, what)
+			one, err := makePinRequest(req, what)
 			if err != nil {
 				return nil, err
 			}
@@ -365,7 +365,7 @@ func (a *app) pinFromStdin(cmd *cobra.Command, req groups.PinRequest) error {
 					list = append(list, strings.TrimSuffix(lines.Text(), "\r"))
 				}
 			}
-			n, err := runRequests(ctx, list, pin, func(i int, o *outcome[*groups.Pinned]) error {
+			n, err := runRequestsConcurrently(ctx, list, pin, func(i int, o *outcome[*groups.Pinned]) error {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}

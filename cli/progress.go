@@ -99,11 +99,11 @@ func (p *progress) showProgress(e *api.Progress, now time.Time) {
 	}
 	p.phase, p.shown = e.Phase, now
 	if p.width == nil {
-		fmt.Fprintln(p.app.io.Err, plainLine(e))
+		fmt.Fprintln(p.app.io.Err, plainProgressLine(e))
 		return
 	}
 	// Overwrite the line and then erase the rest of it, which avoids flicker.
-	fmt.Fprintf(p.app.io.Err, "\r%s\x1b[K", barLine(e, p.width()))
+	fmt.Fprintf(p.app.io.Err, "\r%s\x1b[K", progressBarLine(e, p.width()))
 	p.drawn = true
 }
 
@@ -192,14 +192,14 @@ func percentDone(e *api.Progress) int64 {
 	return int64(float64(e.Done) / float64(e.Total) * 100)
 }
 
-// plainLine formats progress as a line for a pipe or a file.
-func plainLine(e *api.Progress) string { return strings.Join(progressFields(e), "  ") }
+// plainProgressLine formats progress as a line for a pipe or a file.
+func plainProgressLine(e *api.Progress) string { return strings.Join(progressFields(e), "  ") }
 
 const barMin, barMax = 10, 30
 
-// barLine formats progress for a terminal of this width. The line never wraps, because a wrapped line can't
+// progressBarLine formats progress for a terminal of this width. The line never wraps, because a wrapped line can't
 // be redrawn.
-func barLine(e *api.Progress, width int) string {
+func progressBarLine(e *api.Progress, width int) string {
 	parts := progressFields(e)
 	width-- // some terminals wrap if the last column is used
 	line := parts[0]

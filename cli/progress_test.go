@@ -27,8 +27,8 @@ func TestProgressLines(t *testing.T) {
 		{api.NewProgress(share.Progress{Phase: share.PhaseFetching, Done: 1, Total: 2, Files: 7}), "fetching   50 %  1 B of 2 B  7 files"},
 	}
 	for _, tt := range tests {
-		if got := plainLine(tt.progress); got != tt.want {
-			t.Errorf("plainLine(%+v) = %q, want %q", tt.progress, got, tt.want)
+		if got := plainProgressLine(tt.progress); got != tt.want {
+			t.Errorf("plainProgressLine(%+v) = %q, want %q", tt.progress, got, tt.want)
 		}
 	}
 }
@@ -37,13 +37,13 @@ func TestBarFitsEveryWidth(t *testing.T) {
 	searching := api.NewProgress(share.Progress{Phase: share.PhaseDialling, Done: 2, Sources: 1})
 	for width := range 200 {
 		for _, p := range []*api.Progress{fetching, searching} {
-			if got := utf8.RuneCountInString(barLine(p, width)); got > max(width-1, 0) {
-				t.Errorf("barLine at width %d has %d columns: %q", width, got, barLine(p, width))
+			if got := utf8.RuneCountInString(progressBarLine(p, width)); got > max(width-1, 0) {
+				t.Errorf("progressBarLine at width %d has %d columns: %q", width, got, progressBarLine(p, width))
 			}
 		}
 	}
-	if got, want := barLine(fetching, 120), plainLine(fetching)+"  [############------------------]"; got != want {
-		t.Errorf("barLine = %q, want %q", got, want)
+	if got, want := progressBarLine(fetching, 120), plainProgressLine(fetching)+"  [############------------------]"; got != want {
+		t.Errorf("progressBarLine = %q, want %q", got, want)
 	}
 }
 

@@ -25,9 +25,9 @@ const (
 	internetSearch = 20 * time.Second
 )
 
-// isReachUnchosen reports whether the user has not chosen how this peer meets others on other networks, so that a
+// lacksWANChoice reports whether the user has not chosen how this peer meets others on other networks, so that a
 // command may ask.
-func (s *settings) isReachUnchosen() bool {
+func (s *settings) lacksWANChoice() bool {
 	return s.values["ipfs"].from == "default" && len(s.bootstrap) == 0 && len(s.peers) == 0 && !s.noDHT
 }
 
@@ -42,7 +42,7 @@ type codeSearch struct {
 
 // receiveFromAnywhere downloads the offer with a code.
 func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.ReceiveRequest, out io.Writer, show *receivePrinter) (received *api.Received, err error) {
-	err = a.searchAnywhere(ctx, use, codeSearch{progress: show.progress, print: show.printEvent,
+	err = a.searchLANThenInternet(ctx, use, codeSearch{progress: show.progress, print: show.printEvent,
 		isFound: func(e api.Event) bool {
 			_, ok := e.(*offers.Offered)
 			return ok
@@ -54,10 +54,10 @@ func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.Re
 	return received, err
 }
 
-// searchAnywhere runs a search. If nobody on the local network answers, and the user has not chosen another way to find
-// peers, it asks whether to search the internet as well. The first search continues meanwhile.
-func (a *app) searchAnywhere(ctx context.Context, use *session, search codeSearch) error {
-	if !a.isInteractive() || !use.settings.isReachUnchosen() {
+// searchLANThenInternet runs a search. If nobody on the local network answers, and the user has not chosen another way
+// to find peers, it asks whether to search the internet as well. The first search continues meanwhile.
+func (a *app) searchLANThenInternet(ctx context.Context, use *session, search codeSearch) error {
+	if !a.isInteractive() || !use.settings.lacksWANChoice() {
 		return search.run(search.print)
 	}
 	var mu sync.Mutex // guards the output and asking
@@ -78,7 +78,7 @@ func (a *app) searchAnywhere(ctx context.Context, use *session, search codeSearc
 		search.progress.eraseBar()
 		asking = true
 		mu.Unlock()
-		agreed := a.askForInternet(searching, use, search.lasting)
+		agreed := a.askToSearchInternet(searching, use, search.lasting)
 		mu.Lock()
 		defer mu.Unlock()
 		if asking = false; agreed {
@@ -112,9 +112,9 @@ func (a *app) searchAnywhere(ctx context.Context, use *session, search codeSearc
 // ipfsConsequences is what a user must know before the setting ipfs is saved.
 const ipfsConsequences = "Servers of the public IPFS network then see your IP address, and what you share with add can be found from anywhere."
 
-// askForInternet asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. ctx
-// ends when the question is no longer needed. If lasting is true, agreeing also saves the setting.
-func (a *app) askForInternet(ctx context.Context, use *session, lasting bool) (agreed bool) {
+// askToSearchInternet asks whether to search the internet. If the user agrees, the running peer joins the IPFS network.
+// ctx ends when the question is no longer needed. If lasting is true, agreeing also saves the setting.
+func (a *app) askToSearchInternet(ctx context.Context, use *session, lasting bool) (agreed bool) {
 	req := control.IPFSRequest{Now: true}
 	question := "Not on this network. Search the internet? Servers of the public IPFS network then see your IP address. [Y/n/always] "
 	if lasting {
@@ -146,7 +146,7 @@ func (a *app) offerInternetOnKey(ctx context.Context, use *session, show *sendPr
 	if now, err := use.SwitchIPFS(ctx, control.IPFSRequest{}); err != nil || !now.Ask {
 		return show.printEvent, func() {}
 	}
-	restore, err := readSingleKeys(a.io.In)
+	restore, err := enableSingleKeyInput(a.io.In)
 	if err != nil {
 		return show.printEvent, func() {}
 	}
@@ -170,7 +170,7 @@ func (a *app) offerInternetOnKey(ctx context.Context, use *session, show *sendPr
 			pressed := ctx.Err() == nil && show.invites && (key == 'i' || key == 'I')
 			if pressed {
 				show.invites, show.joinedIPFS = false, true
-				show.printReach("on this network; looking for servers of the IPFS network")
+				show.printCodeRange("on this network; looking for servers of the IPFS network")
 			}
 			mu.Unlock()
 			if !pressed {
@@ -179,7 +179,7 @@ func (a *app) offerInternetOnKey(ctx context.Context, use *session, show *sendPr
 			_, err := use.SwitchIPFS(ctx, control.IPFSRequest{Now: true})
 			mu.Lock()
 			if err != nil && ctx.Err() == nil {
-				show.printReach("on this network only: " + fault.Of(err).Message)
+				show.printCodeRange("on this network only: " + fault.Of(err).Message)
 			}
 			mu.Unlock()
 		}

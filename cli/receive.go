@@ -58,7 +58,7 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 			}
 			for _, name := range askFlags {
 				if cmd.Flags().Changed(name) {
-					return usageErrorOf(cmd, "--%s goes with --link", name)
+					return commandUsageError(cmd, "--%s goes with --link", name)
 				}
 			}
 			if len(args) > 0 {
@@ -81,7 +81,7 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 	flags.StringVar(&f.Address, "address", "", "with --link: `IP` address of this machine for browsers (default: its first private one)")
 	addSyncFlag(cmd)
 	addPartialFlag(cmd)
-	markRare(cmd, "sync", "partial-ok")
+	hideRareFlags(cmd, "sync", "partial-ok")
 	addNetworkFlags(cmd)
 	return cmd
 }
@@ -94,7 +94,7 @@ var flagsNotForCodes = []string{"seed-from", "from", "path", "include", "strict"
 func (a *app) getByCode(cmd *cobra.Command, code string, f getFlags) error {
 	for _, name := range flagsNotForCodes {
 		if cmd.Flags().Changed(name) {
-			return usageErrorOf(cmd, "--%s makes no sense with a code", name).WithHint("to download a file with this name, use --literal")
+			return commandUsageError(cmd, "--%s makes no sense with a code", name).WithHint("to download a file with this name, use --literal")
 		}
 	}
 	return a.runReceive(cmd, code, receiveFlags{output: f.output, force: f.Force, background: f.background})
@@ -110,12 +110,12 @@ func (a *app) runReceive(cmd *cobra.Command, code string, f receiveFlags) error 
 	}
 	req, err := f.makeRequest(cmd)
 	if err != nil {
-		return s.explainMissing(f.output, err)
+		return s.explainUnmountedTarget(f.output, err)
 	}
 	s.sharesNothing = true
 	req.Code, req.Peers, req.Sync = code, s.peersToAsk(), s.sync
 	if f.background && req.Dir == "" || f.background && f.force {
-		return usageErrorOf(cmd, "--background can't be combined with --force, or with a file as -o")
+		return commandUsageError(cmd, "--background can't be combined with --force, or with a file as -o")
 	}
 	timeout := s.timeout
 	if timeout > 0 { // the peer applies the timeout itself, so that it can still report whether the sender answered
@@ -126,7 +126,7 @@ func (a *app) runReceive(cmd *cobra.Command, code string, f receiveFlags) error 
 	if f.background {
 		return a.withDaemon(ctx, s, func(client *control.Client) error { return a.receiveDetached(ctx, s, client, req) })
 	}
-	return a.withPeer(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.receiveOffer(ctx, s, use, req) })
+	return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.receiveOffer(ctx, s, use, req) })
 }
 
 func (f *receiveFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {
@@ -199,7 +199,7 @@ func (r *receivePrinter) printEvent(e api.Event) {
 	case *offers.Offered:
 		r.offered, r.text = true, e.Text
 		if !a.json && !a.quiet {
-			r.progress.printLine(senderOf(share.ReadTrust(r.settings.home), e.Offer) + " sends " + offerText(e.Offer))
+			r.progress.printLine(senderDisplayName(share.ReadTrust(r.settings.home), e.Offer) + " sends " + offerText(e.Offer))
 			return
 		}
 	case *api.Done:
@@ -213,9 +213,9 @@ func (r *receivePrinter) printEvent(e api.Event) {
 	r.progress.printEvent(e)
 }
 
-// senderOf returns the name of the sender of an offer to this peer. A sealed offer comes from its holder, and the
-// peer ID of its sender is unknown.
-func senderOf(trust share.Trust, o share.Offer) string {
+// senderDisplayName returns the name of the sender of an offer to this peer. A sealed offer comes from its holder, and
+// the peer ID of its sender is unknown.
+func senderDisplayName(trust share.Trust, o share.Offer) string {
 	if o.Sealed {
 		return cmp.Or(fault.OneLine(o.Alias), "somebody") + " (by way of " + trust.Who(o.Holder) + ")"
 	}

@@ -14,10 +14,10 @@ import (
 // the peer has started.
 type runPeerFunc func(ctx context.Context, s *settings, again bool) (up bool, err error)
 
-// runRestartable calls run with the settings, and again whenever the user restarts the peer through the API.
+// runPeerWithRestarts calls run with the settings, and again whenever the user restarts the peer through the API.
 // The process stays the same, so this works under every service manager and in every terminal. If the peer
 // can't start with the new settings, it starts with the earlier ones.
-func (a *app) runRestartable(cmd *cobra.Command, run runPeerFunc) error {
+func (a *app) runPeerWithRestarts(cmd *cobra.Command, run runPeerFunc) error {
 	s, err := a.readSettings(cmd)
 	if err != nil {
 		return err
@@ -29,7 +29,7 @@ func (a *app) runRestartable(cmd *cobra.Command, run runPeerFunc) error {
 		s.prepareStop = r.prepareStop
 		up, err := run(ctx, s, again)
 		stop()
-		next, same := r.takeSettings()
+		next, same := r.takeRestartSettings()
 		switch {
 		case cmd.Context().Err() != nil:
 			return err
@@ -59,7 +59,7 @@ func (r *restarter) prepareStop(again bool, port uint16) (stop func(), err error
 	var next *settings
 	if again {
 		if next, err = r.read(); err == nil {
-			_, err = next.tokenFor(needDaemon)
+			_, err = next.daemonAPIToken(needDaemon)
 		}
 		if err != nil {
 			return nil, err
@@ -78,7 +78,7 @@ func (r *restarter) prepareStop(again bool, port uint16) (stop func(), err error
 	}, nil
 }
 
-func (r *restarter) takeSettings() (next, same *settings) {
+func (r *restarter) takeRestartSettings() (next, same *settings) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.next, r.same

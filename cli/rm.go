@@ -21,7 +21,7 @@ data directory is connected to the DHT.`,
 		Example: "  p2pshare rm talk.mp4\n  p2pshare rm ./talk.mp4",
 		Args:    expectArgs("at least one WHAT", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.usePeer(cmd, needHome, a.newRemoveAttempt(args))
+			return a.runWithPeer(cmd, needHome, a.newRemoveAttempt(args))
 		},
 	}
 }
@@ -60,7 +60,7 @@ func (a *app) newRemoveAttempt(whats []string) func(context.Context, *session) e
 			return nil
 		}
 		for len(whats) > 0 {
-			n, err := runRequests(ctx, whats[:min(len(whats), batchMax)], remove, printResult)
+			n, err := runRequestsConcurrently(ctx, whats[:min(len(whats), batchMax)], remove, printResult)
 			whats = whats[n:]
 			if err != nil {
 				return err

@@ -49,7 +49,7 @@ const noReader = "none"
 
 func (f *sealFlags) parseReaders(cmd *cobra.Command, trust share.Trust) (readers []peer.ID, err error) {
 	if !f.on {
-		return nil, usageErrorOf(cmd, "--reader and --recovery-file need --sealed")
+		return nil, commandUsageError(cmd, "--reader and --recovery-file need --sealed")
 	}
 	for _, text := range f.readers {
 		if text == noReader && len(f.readers) == 1 {
@@ -57,7 +57,7 @@ func (f *sealFlags) parseReaders(cmd *cobra.Command, trust share.Trust) (readers
 		}
 		p, err := trust.ParsePublisher(text)
 		if err != nil {
-			return nil, usageErrorOf(cmd, "--reader %q is no peer ID, and no petname of the trust book", text).
+			return nil, commandUsageError(cmd, "--reader %q is no peer ID, and no petname of the trust book", text).
 				WithHint("p2pshare id shows the peer ID of a machine; p2pshare trust PEER --as NAME gives it a petname")
 		}
 		readers = append(readers, p)
@@ -75,7 +75,7 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 		return err
 	}
 	if req.Adopt || req.Literal || what == fromStdin {
-		return usageErrorOf(cmd, "--sealed needs a path, and can't be combined with --adopt or --literal")
+		return commandUsageError(cmd, "--sealed needs a path, and can't be combined with --adopt or --literal")
 	}
 	if req.Path, err = absolutePath(what); err == nil {
 		_, err = os.Stat(req.Path)
@@ -84,10 +84,10 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 		return err
 	}
 	req.What, req.Sealed = req.Path, &groups.SealRequest{Readers: readers}
-	return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
+	return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 		created, begun := false, false
 		if f.recoveryFile != "" {
-			if created, err = a.useRecoveryFile(ctx, &req, f.recoveryFile); err != nil {
+			if created, err = a.applyRecoveryFile(ctx, &req, f.recoveryFile); err != nil {
 				return err
 			}
 		}
@@ -127,7 +127,7 @@ func (a *app) pinWithNewKey(ctx context.Context, use *session, req groups.PinReq
 		return nil, err
 	}
 	req.Sealed.Owner = &owner
-	a.showRecovery(r)
+	a.printRecoveryPhrase(r)
 	stored := false
 	done, err := use.Pin(ctx, req, func(e api.Event) {
 		stored = true
@@ -146,7 +146,7 @@ func (a *app) pinWithNewKey(ctx context.Context, use *session, req groups.PinReq
 	return done, err
 }
 
-func (a *app) showRecovery(r seal.Recovery) {
+func (a *app) printRecoveryPhrase(r seal.Recovery) {
 	a.printInfo("recovery phrase for your sealed files, which is not shown again:\n")
 	words := strings.Fields(r.Words())
 	for i := 0; i < len(words); i += 4 {
@@ -160,7 +160,7 @@ func (a *app) showRecovery(r seal.Recovery) {
 func (a *app) saveOrPrintGroupLink(s *groups.Sealed, file string) {
 	show := s.First
 	if file != "" && file != fromStdin {
-		err := a.addLink(file, s.Link)
+		err := a.saveLinkInRecoveryFile(file, s.Link)
 		if show = err != nil; show {
 			a.reportError(fmt.Errorf("save the link of the group in %s: %w", share.Escape(file), err))
 		}
@@ -170,7 +170,7 @@ func (a *app) saveOrPrintGroupLink(s *groups.Sealed, file string) {
 	}
 }
 
-func (a *app) addLink(file, text string) error {
+func (a *app) saveLinkInRecoveryFile(file, text string) error {
 	link, err := coord.ParseLink(text)
 	if err != nil {
 		return err
@@ -179,7 +179,7 @@ func (a *app) addLink(file, text string) error {
 	if err != nil {
 		return err
 	}
-	now, found := renewLink(old, link.Group, text)
+	now, found := replaceGroupLink(old, link.Group, text)
 	if !found {
 		now = strings.TrimRight(old, "\r\n") + "\ngroup: " + text + "\n"
 	}
@@ -192,9 +192,9 @@ func (a *app) addLink(file, text string) error {
 	return node.WriteFile(file, []byte(now))
 }
 
-// renewLink replaces the link of a group in a recovery file, because the members in it may have left since. The
+// replaceGroupLink replaces the link of a group in a recovery file, because the members in it may have left since. The
 // result found is false if there is none.
-func renewLink(old string, group coord.GroupID, link string) (now string, found bool) {
+func replaceGroupLink(old string, group coord.GroupID, link string) (now string, found bool) {
 	now = groupLinks.ReplaceAllStringFunc(old, func(part string) string {
 		at := strings.Index(part, "p2pshare-group-")
 		if l, err := coord.ParseLink(part[at:]); err != nil || l.Group != group {
@@ -206,10 +206,10 @@ func renewLink(old string, group coord.GroupID, link string) (now string, found 
 	return now, found
 }
 
-// useRecoveryFile adds the public parts of the recovery phrase in a file to the request. It creates the file if
+// applyRecoveryFile adds the public parts of the recovery phrase in a file to the request. It creates the file if
 // it does not exist.
-func (a *app) useRecoveryFile(ctx context.Context, req *groups.PinRequest, path string) (created bool, err error) {
-	r, _, err := a.readRecovery(ctx, path)
+func (a *app) applyRecoveryFile(ctx context.Context, req *groups.PinRequest, path string) (created bool, err error) {
+	r, _, err := a.readRecoveryFile(ctx, path)
 	if created = errors.Is(err, fs.ErrNotExist); created {
 		r = seal.NewRecovery()
 		err = createRecoveryFile(path, r)
@@ -240,9 +240,9 @@ var groupLinks = regexp.MustCompile(`(?:group:\s*)?(p2pshare-group-\S+)`)
 // recoveryMax limits the length of a recovery file in bytes. A group's link has at most 8 KiB.
 const recoveryMax = 256 << 10
 
-// readRecovery reads a recovery file, which may have the links of several groups, or the words alone. -
+// readRecoveryFile reads a recovery file, which may have the links of several groups, or the words alone. -
 // means standard input.
-func (a *app) readRecovery(ctx context.Context, path string) (r seal.Recovery, links []string, err error) {
+func (a *app) readRecoveryFile(ctx context.Context, path string) (r seal.Recovery, links []string, err error) {
 	var text string
 	if path == "-" && isTerminal(a.io.In) {
 		text, err = a.askRecoveryWords(ctx)
@@ -252,7 +252,7 @@ func (a *app) readRecovery(ctx context.Context, path string) (r seal.Recovery, l
 	if err != nil {
 		return r, nil, err
 	}
-	words, links := splitRecovery(text)
+	words, links := splitRecoveryFile(text)
 	r, err = seal.ParseRecovery(words)
 	if err != nil {
 		err = fault.Errorf(fault.Usage, "there is no recovery phrase for sealed files in %s: %s", share.Escape(path), fault.OneLine(err.Error())).
@@ -266,8 +266,8 @@ func isRecoveryPhrase(words string) bool {
 	return err == nil
 }
 
-// splitRecovery returns the words and the links of a recovery file. The words may stand before the links, or below.
-func splitRecovery(text string) (words string, links []string) {
+// splitRecoveryFile returns the words and the links of a recovery file. The words may stand before the links, or below.
+func splitRecoveryFile(text string) (words string, links []string) {
 	for _, found := range groupLinks.FindAllStringSubmatch(text, -1) {
 		links = append(links, found[1])
 	}
@@ -335,9 +335,9 @@ var ports = regexp.MustCompile(`/(tcp|udp)/\d+`)
 // restoreSealed follows the group as the peer of the recovery phrase, with a temporary data directory.
 func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string, args []string) (err error) {
 	if keyFile == "" {
-		return usageErrorOf(cmd, "--sealed needs --key FILE, or --key - for standard input")
+		return commandUsageError(cmd, "--sealed needs --key FILE, or --key - for standard input")
 	}
-	r, texts, err := a.readRecovery(cmd.Context(), keyFile)
+	r, texts, err := a.readRecoveryFile(cmd.Context(), keyFile)
 	if err != nil {
 		return err
 	}
@@ -348,7 +348,7 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 	for _, text := range texts {
 		link, err := coord.ParseLink(text)
 		if err != nil {
-			return usageErrorOf(cmd, "%s", fault.OneLine(err.Error())).WithHint("give the link as an argument; p2pshare group link prints it at a member")
+			return commandUsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("give the link as an argument; p2pshare group link prints it at a member")
 		}
 		links = append(links, link)
 	}
@@ -359,7 +359,7 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 	if err != nil {
 		return err
 	}
-	if s.home, err = recoveryHome(o, r); err != nil {
+	if s.home, err = createRecoveryHome(o, r); err != nil {
 		return err
 	}
 	defer os.RemoveAll(s.home)
@@ -415,9 +415,9 @@ func (a *app) restoreGroup(ctx context.Context, use *session, link coord.Link, o
 
 const recoveryPrefix = ".p2pshare-restore-"
 
-// recoveryHome creates a temporary data directory for the peer of a recovery phrase. It is on the disk that gets
+// createRecoveryHome creates a temporary data directory for the peer of a recovery phrase. It is on the disk that gets
 // the files. It also removes those that earlier restores have left after a crash.
-func recoveryHome(o sealedRestore, r seal.Recovery) (string, error) {
+func createRecoveryHome(o sealedRestore, r seal.Recovery) (string, error) {
 	in := o.dir
 	if o.check {
 		in = ""

@@ -95,13 +95,13 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 	s.sharesNothing = true
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
-	req, clean, err := a.sendRequest(ctx, paths, f)
+	req, clean, err := a.makeSendRequest(ctx, paths, f)
 	defer clean()
 	if err != nil {
 		return err
 	}
 	if !f.noLink {
-		req.WebPage = s.pageForLinks()
+		req.WebPage = s.webPageSetting()
 	}
 	show := &sendPrinter{app: a, progress: a.newProgress(), trust: share.ReadTrust(s.home), to: cmp.Or(receiverText(f.To), f.At), link: f.Link, noLink: f.noLink, detached: f.background}
 	if f.background {
@@ -117,10 +117,10 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 			return err
 		})
 	}
-	req.Movable = !s.hasPeerFlags()
+	req.Movable = !s.hasFlagsDaemonIgnores()
 	for {
 		var sent *offers.Sent
-		err := a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) (err error) {
+		err := a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) (err error) {
 			sent, err = a.sendOffer(ctx, use, req, show)
 			if err == nil && !sent.Moved { // now, because the peer may still have to work for other commands
 				show.printSent(sent)
@@ -133,7 +133,7 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 		a.printNote("a daemon starts, and continues this offer")
 		req.Resume, req.ResumeLink = sent.ID, show.printed.Link
 		show.offered, show.reach = false, ""
-		awaitReplacement(ctx, s.home)
+		awaitReplacementPeer(ctx, s.home)
 	}
 }
 
@@ -143,7 +143,7 @@ func (a *app) sendOffer(ctx context.Context, use *session, req offers.SendReques
 		use.SwitchIPFS(ctx, control.IPFSRequest{Now: true}) // ignore the error, because the line "reach" shows the result
 	}
 	on, end := show.printEvent, func() {}
-	if a.isInteractive() && isTerminal(a.io.Out) && req.To == "" && !req.Leave && use.settings.isReachUnchosen() {
+	if a.isInteractive() && isTerminal(a.io.Out) && req.To == "" && !req.Leave && use.settings.lacksWANChoice() {
 		on, end = a.offerInternetOnKey(ctx, use, show)
 	}
 	req.Movable = req.Movable && use.Hello().Temporary
@@ -169,7 +169,7 @@ func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
 	for _, path := range paths {
 		switch path {
 		case "":
-			return usageErrorOf(cmd, "an empty PATH")
+			return commandUsageError(cmd, "an empty PATH")
 		case fromStdin:
 			stdin++
 		}
@@ -177,36 +177,36 @@ func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
 	f.Leave = cmd.Flags().Changed("leave")
 	switch {
 	case len(paths) == 0 && f.Text == "":
-		return usageErrorOf(cmd, "send needs something to send: a PATH, - for standard input, or --text TEXT")
+		return commandUsageError(cmd, "send needs something to send: a PATH, - for standard input, or --text TEXT")
 	case stdin > 1:
-		return usageErrorOf(cmd, "standard input can be sent once")
+		return commandUsageError(cmd, "standard input can be sent once")
 	case stdin > 0 && f.background:
-		return usageErrorOf(cmd, "standard input and --background exclude each other").WithHint("save it in a file, and send that")
+		return commandUsageError(cmd, "standard input and --background exclude each other").WithHint("save it in a file, and send that")
 	case stdin == 0 && f.name != "":
-		return usageErrorOf(cmd, "--name is for standard input: files are sent under their own names")
+		return commandUsageError(cmd, "--name is for standard input: files are sent under their own names")
 	case len(f.Text) > share.OfferTextMax:
-		return usageErrorOf(cmd, "a text has at most %s", sizeText(share.OfferTextMax)).WithHint("send it as a file, or from standard input: p2pshare send -")
+		return commandUsageError(cmd, "a text has at most %s", sizeText(share.OfferTextMax)).WithHint("send it as a file, or from standard input: p2pshare send -")
 	case f.To != "" && f.Receivers != 1:
-		return usageErrorOf(cmd, "--to names the only receiver, so --receivers makes no sense")
+		return commandUsageError(cmd, "--to names the only receiver, so --receivers makes no sense")
 	case f.To != "" && f.Link:
-		return usageErrorOf(cmd, "--to names the only receiver, and a link is for everybody who has it")
+		return commandUsageError(cmd, "--to names the only receiver, and a link is for everybody who has it")
 	case f.At != "" && !f.Leave:
-		return usageErrorOf(cmd, "--at goes with --leave SPAN")
+		return commandUsageError(cmd, "--at goes with --leave SPAN")
 	case f.Leave && f.To != "":
-		return usageErrorOf(cmd, "what --leave leaves is for whoever has the code, so --to makes no sense").WithHint("to name the device that stores it, use --at")
+		return commandUsageError(cmd, "what --leave leaves is for whoever has the code, so --to makes no sense").WithHint("to name the device that stores it, use --at")
 	case f.Leave && f.Link:
-		return usageErrorOf(cmd, "--link is for files that this machine serves on its network, so it does not go with --leave").
+		return commandUsageError(cmd, "--link is for files that this machine serves on its network, so it does not go with --leave").
 			WithHint("with the setting web_page, --leave prints a link that opens in any browser; see p2pshare help sending")
 	case f.Leave && cmd.Flags().Changed("expire"):
-		return usageErrorOf(cmd, "--leave already says how long the code works, so --expire makes no sense")
+		return commandUsageError(cmd, "--leave already says how long the code works, so --expire makes no sense")
 	case f.Leave && f.leave < time.Second:
-		return usageErrorOf(cmd, "--leave %s is too short", f.leave)
+		return commandUsageError(cmd, "--leave %s is too short", f.leave)
 	case f.Link && f.noLink:
-		return usageErrorOf(cmd, "--link and --no-link exclude each other")
+		return commandUsageError(cmd, "--link and --no-link exclude each other")
 	case f.Receivers < 1:
-		return usageErrorOf(cmd, "--receivers must be at least 1")
+		return commandUsageError(cmd, "--receivers must be at least 1")
 	case f.expire < time.Second:
-		return usageErrorOf(cmd, "--expire %s is too short", f.expire)
+		return commandUsageError(cmd, "--expire %s is too short", f.expire)
 	}
 	if f.name != "" {
 		_, err := share.ParseName(f.name)
@@ -216,7 +216,7 @@ func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
 }
 
 // The returned function deletes the temporary file that has the data from standard input.
-func (a *app) sendRequest(ctx context.Context, paths []string, f sendFlags) (req offers.SendRequest, clean func(), err error) {
+func (a *app) makeSendRequest(ctx context.Context, paths []string, f sendFlags) (req offers.SendRequest, clean func(), err error) {
 	clean = func() {}
 	req = f.SendRequest
 	req.Expire, req.Link = f.expire.Seconds(), f.Link || !f.noLink && f.To == "" && !f.Leave && !a.json && !a.quiet && isTerminal(a.io.Out)
@@ -261,12 +261,12 @@ func (a *app) withDaemon(ctx context.Context, s *settings, fn func(*control.Clie
 }
 
 func offerText(o share.Offer) string {
-	what, amount := offerParts(o)
+	what, amount := offerNamesAndSize(o)
 	return what + amount
 }
 
-// offerParts returns the names in an offer, and the number of further names with the total size.
-func offerParts(o share.Offer) (what, amount string) {
+// offerNamesAndSize returns the names in an offer, and the number of further names with the total size.
+func offerNamesAndSize(o share.Offer) (what, amount string) {
 	if o.Receive {
 		return "files that others send", ""
 	}
@@ -352,7 +352,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 			s.printOffer(offered)
 		}
 		if !again && !a.quiet {
-			s.printFirstReach(offered)
+			s.printInitialCodeRange(offered)
 		}
 	case *offers.Reach:
 		s.invites = false
@@ -360,7 +360,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		if command := receiverCommandText(e.Flags, s.code); len(e.Flags) > 0 && command != s.command {
 			text += ", with " + command
 		}
-		s.printReach(text)
+		s.printCodeRange(text)
 	case *offers.WrongCode:
 		s.progress.printLine(wrongCodeLine(e))
 	case *offers.Taking:
@@ -410,8 +410,8 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 	}
 }
 
-// printFirstReach prints where the code of a new offer works.
-func (s *sendPrinter) printFirstReach(e *offers.Offered) {
+// printInitialCodeRange prints where the code of a new offer works.
+func (s *sendPrinter) printInitialCodeRange(e *offers.Offered) {
 	if e.Reach != "" {
 		s.code = shortCode(e.Code)
 		s.command = receiverCommandText(e.Flags, s.code)
@@ -419,7 +419,7 @@ func (s *sendPrinter) printFirstReach(e *offers.Offered) {
 		if s.invites = s.hasKeys && !s.joinedIPFS && e.Reach == share.LinkNetwork; s.invites {
 			text += ". Press i to let people elsewhere get it"
 		}
-		s.printReach(text)
+		s.printCodeRange(text)
 	}
 	if offline() {
 		s.reach = ""
@@ -435,11 +435,11 @@ func (s *sendPrinter) printSent(sent *offers.Sent) {
 	}
 }
 
-// printReach prints where the code works. It replaces the earlier text if nothing was printed since.
-func (s *sendPrinter) printReach(text string) {
+// printCodeRange prints where the code works. It replaces the earlier text if nothing was printed since.
+func (s *sendPrinter) printCodeRange(text string) {
 	s.progress.eraseBar()
 	line := "reach     " + text
-	if width := s.progress.width; s.reach != "" && width != nil && width() > columnsOf(s.reach) && isTerminal(s.app.io.Out) {
+	if width := s.progress.width; s.reach != "" && width != nil && width() > displayWidth(s.reach) && isTerminal(s.app.io.Out) {
 		s.app.printInfo("\x1b[A\r\x1b[K%s", line)
 	} else {
 		s.app.printInfo("%s", line)
@@ -483,7 +483,7 @@ func commandWithFlags(flags []string, command, code string) string {
 // the offer before it expires, and height is that of the terminal, or 0 if there is none. The QR code is left out
 // if it does not fit on the terminal together with the other lines, the command and a progress bar.
 func offerLines(e *offers.Offered, to, end string, height int, now time.Time) []string {
-	what, amount := offerParts(e.Offer)
+	what, amount := offerNamesAndSize(e.Offer)
 	verb := "sends     "
 	if e.Sealed {
 		verb = "leaves    "
@@ -507,7 +507,7 @@ func offerLines(e *offers.Offered, to, end string, height int, now time.Time) []
 	if e.Link != "" {
 		lines = append(lines, "phones    "+e.Link+" (plain HTTP)")
 		for _, code := range [][]string{code, nil} { // the command also contains the code
-			if whole := slices.Concat(lines, qrLines(e.Link), code, last); rowsOf(whole) <= height-2 {
+			if whole := slices.Concat(lines, qrLines(e.Link), code, last); countTerminalRows(whole) <= height-2 {
 				return whole
 			}
 		}
@@ -521,12 +521,12 @@ const (
 	screenRows    = 24
 )
 
-// rowsOf returns how many rows of a terminal the lines take. Lines with colors must fit into one row.
-func rowsOf(lines []string) (rows int) {
+// countTerminalRows returns how many rows of a terminal the lines take. Lines with colors must fit into one row.
+func countTerminalRows(lines []string) (rows int) {
 	for _, line := range lines {
 		rows++
 		if !strings.HasPrefix(line, "\x1b") {
-			rows += max(0, columnsOf(line)-1) / screenColumns
+			rows += max(0, displayWidth(line)-1) / screenColumns
 		}
 	}
 	return rows
@@ -547,8 +547,8 @@ func peerDisplayName(trust share.Trust, p peer.ID, alias string) string {
 	return fault.OneLine(alias)
 }
 
-// fullNameFunc returns a function that names a peer by its petname, or else by its whole ID.
-func fullNameFunc(trust share.Trust) func(peer.ID) string {
+// newPeerNamer returns a function that names a peer by its petname, or else by its whole ID.
+func newPeerNamer(trust share.Trust) func(peer.ID) string {
 	return func(p peer.ID) string {
 		if name := trust.Petname(p); name != "" {
 			return share.Escape(string(name))

@@ -87,8 +87,8 @@ func TestOfferFitsASmallTerminal(t *testing.T) {
 	}
 	for _, line := range lines {
 		line = strings.NewReplacer("\x1b[30;107m", "", "\x1b[0m", "").Replace(line)
-		if columnsOf(line) > 80 {
-			t.Errorf("a line of %d columns: %s", columnsOf(line), line)
+		if displayWidth(line) > 80 {
+			t.Errorf("a line of %d columns: %s", displayWidth(line), line)
 		}
 	}
 
@@ -96,7 +96,7 @@ func TestOfferFitsASmallTerminal(t *testing.T) {
 	e.WebLink = "https://share.example/#" + e.Code + "/" + strings.Repeat("y", 430)
 	for height, fits := range map[int]bool{24: false, 29: false, 30: true, 60: true} {
 		lines := offerLines(e, "", "Ctrl-C", height, time.Now())
-		if rows := rowsOf(lines); rows > height-2 || slices.Contains(lines, code[0]) != fits {
+		if rows := countTerminalRows(lines); rows > height-2 || slices.Contains(lines, code[0]) != fits {
 			t.Errorf("%d rows on a terminal with %d, want the QR code: %v\n%s", rows, height, fits, strings.Join(lines, "\n"))
 		}
 		for _, want := range []string{e.Link, e.WebLink, e.Code} {
@@ -155,7 +155,7 @@ func TestSealedOffersAreListed(t *testing.T) {
 func TestOfferIDsCanBeShortened(t *testing.T) {
 	known := []share.Offer{{ID: "abc1", State: share.OfferWaiting, From: "ann"}, {ID: "abd2", State: share.OfferWaiting, From: "me"}, {ID: "ab", From: "ann", State: share.OfferDelivered}}
 	for begun, want := range map[string]string{"abc": "abc1", "abd2": "abd2", "ab": "ab", "a": "a", "x": "x"} {
-		if got := completeID(known, begun); got != want {
+		if got := expandOfferID(known, begun); got != want {
 			t.Errorf("%s means %s, want %s", begun, got, want)
 		}
 	}

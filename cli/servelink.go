@@ -61,10 +61,10 @@ func (a *app) runServeLink(cmd *cobra.Command, what string, f serveLinkFlags) er
 	}
 	req, err := f.makeRequest(cmd, what)
 	if err != nil {
-		return s.explainMissing(f.Receive, err)
+		return s.explainUnmountedTarget(f.Receive, err)
 	}
-	req.Peers, req.WebPage = s.peersToAsk(), s.pageForLinks()
-	return a.withPeer(cmd.Context(), s, needNetwork, func(ctx context.Context, use *session) error {
+	req.Peers, req.WebPage = s.peersToAsk(), s.webPageSetting()
+	return a.connectAndRun(cmd.Context(), s, needNetwork, func(ctx context.Context, use *session) error {
 		end, err := use.ServeLink(ctx, req, a.printLinkEvent)
 		if err != nil && ctx.Err() != nil && cmd.Context().Err() != nil {
 			return nil // Ctrl-C is the normal end
@@ -80,16 +80,16 @@ func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links
 	req = f.ServeLinkRequest
 	req.What, req.Expire = what, f.expire.Seconds()
 	if what == "" && f.Receive == "" {
-		return req, usageErrorOf(cmd, "serve-link needs WHAT, or --receive DIR for files that others send")
+		return req, commandUsageError(cmd, "serve-link needs WHAT, or --receive DIR for files that others send")
 	}
 	if f.expire < time.Second {
-		return req, usageErrorOf(cmd, "--expire %s is too short", f.expire)
+		return req, commandUsageError(cmd, "--expire %s is too short", f.expire)
 	}
 	if f.ReceiveFiles < 1 {
-		return req, usageErrorOf(cmd, "--receive-files must be at least 1")
+		return req, commandUsageError(cmd, "--receive-files must be at least 1")
 	}
 	if req.ReceiveBytes, err = parseSize(f.max); err != nil {
-		return req, usageErrorOf(cmd, "--receive-max %q is not a size", f.max)
+		return req, commandUsageError(cmd, "--receive-max %q is not a size", f.max)
 	}
 	if req.What, err = absoluteIfPath(what); err != nil {
 		return req, err
@@ -108,7 +108,7 @@ func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links
 			return req, err
 		}
 		if info, err := os.Stat(req.Receive); err != nil || !info.IsDir() {
-			return req, usageErrorOf(cmd, "--receive %q is not a directory", f.Receive)
+			return req, commandUsageError(cmd, "--receive %q is not a directory", f.Receive)
 		}
 	}
 	return req, nil

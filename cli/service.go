@@ -54,7 +54,7 @@ func (a *app) serviceCommand() *cobra.Command {
 of its own with few rights. With --system and the --home of a person it runs as that
 person.`,
 		Example: "  p2pshare service install\n  p2pshare service install --print\n  sudo p2pshare service install --system",
-		Args:    unknownCommand,
+		Args:    rejectUnknownSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.PersistentFlags().Bool("system", false, "use the service of the system instead of this user's")
@@ -69,7 +69,7 @@ func (a *app) serviceUninstallCommand() *cobra.Command {
 		Short: "Stop the service, and remove its unit file; the data stays",
 		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			v, err := a.serviceOf(cmd)
+			v, err := a.serviceFromFlags(cmd)
 			if err != nil {
 				return err
 			}
@@ -106,7 +106,7 @@ func (a *app) serviceStatusCommand() *cobra.Command {
 		Short: "Show whether the service is installed, and whether it runs",
 		Args:  expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			v, err := a.serviceOf(cmd)
+			v, err := a.serviceFromFlags(cmd)
 			if err != nil {
 				return err
 			}
@@ -143,7 +143,7 @@ func (a *app) serviceState(ctx context.Context, v service) string {
 	return "installed"
 }
 
-func (a *app) serviceOf(cmd *cobra.Command) (service, error) {
+func (a *app) serviceFromFlags(cmd *cobra.Command) (service, error) {
 	var v service
 	if runtime.GOOS != "linux" {
 		return v, fault.Errorf(fault.Failed, "a service needs systemd, which only Linux has").WithHint("%s", withoutSystemd[runtime.GOOS])
@@ -151,7 +151,7 @@ func (a *app) serviceOf(cmd *cobra.Command) (service, error) {
 	v.system, _ = cmd.Flags().GetBool("system")
 	if v.system {
 		v.path, v.home = filepath.Join(systemUnits, unitName), systemHome
-		if a.pickSetting(cmd, setting{key: "home"}, nil).joinedText() == "" {
+		if a.readSettingValue(cmd, setting{key: "home"}, nil).joinedText() == "" {
 			return v, nil // the data directory of the installing user is irrelevant
 		}
 	}

@@ -35,11 +35,11 @@ Install it again to change the settings, or after you have replaced the program.
 		Example: "  p2pshare service install --ipfs --max-up 10M\n  sudo p2pshare service install --system\n  p2pshare service install --print",
 		Args:    expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			v, err := a.serviceOf(cmd)
+			v, err := a.serviceFromFlags(cmd)
 			if err != nil {
 				return err
 			}
-			if err := a.copySettings(cmd, &v); err != nil {
+			if err := a.copySettingsToService(cmd, &v); err != nil {
 				return err
 			}
 			if err := v.chooseUser(); err != nil {
@@ -68,7 +68,7 @@ Install it again to change the settings, or after you have replaced the program.
 	cmd.Flags().BoolVar(&print, "print", false, "print the unit file, and change nothing")
 	cmd.Flags().BoolVar(&noStart, "no-start", false, "write the unit file, and do not call systemctl")
 	addDaemonFlags(cmd)
-	markSettingsRare(cmd, "ipfs", "folder")
+	hideSettingFlags(cmd, "ipfs", "folder")
 	return cmd
 }
 
@@ -115,10 +115,10 @@ func (a *app) installService(ctx context.Context, v service, program, runs, unit
 	return a.runSystemctl(ctx, v, "restart", unitName) // also starts a stopped service
 }
 
-func (a *app) copySettings(cmd *cobra.Command, v *service) error {
+func (a *app) copySettingsToService(cmd *cobra.Command, v *service) error {
 	s := &settings{home: v.home, values: map[string]value{}}
 	for _, row := range settingTable {
-		s.values[row.key] = a.pickSetting(cmd, row, nil)
+		s.values[row.key] = a.readSettingValue(cmd, row, nil)
 	}
 	s.hideSecrets()
 	if err := s.parseValues(); err != nil {
@@ -165,21 +165,21 @@ func (v *service) chooseUser() error {
 		return nil
 	}
 	if v.home != systemHome {
-		if uid := ownerOfNearestDir(v.home); uid > 0 && !isDynamicUID(uid) {
+		if uid := nearestDirOwnerUID(v.home); uid > 0 && !isDynamicUID(uid) {
 			v.user = strconv.Itoa(uid)
 			if u, err := user.LookupId(v.user); err == nil && plainName().MatchString(u.Username) {
 				v.user = u.Username
 			}
 			return nil
 		}
-		if err := checkOwnable(v.home); err != nil {
+		if err := checkOnlyDataFiles(v.home); err != nil {
 			return err
 		}
 		v.writes = append(v.writes, v.home)
 	}
 	switch {
 	case v.folder != "":
-		if err := checkOwnable(v.folder); err != nil {
+		if err := checkOnlyDataFiles(v.folder); err != nil {
 			return err
 		}
 		v.writes = append(v.writes, v.folder)
@@ -196,11 +196,11 @@ func (v *service) chooseUser() error {
 // earlier installation of the service.
 func isDynamicUID(uid int) bool { return uid >= 61184 && uid <= 65519 }
 
-// ownerOfNearestDir returns the ID of the owner of dir or its closest existing parent; 0 is root.
-func ownerOfNearestDir(dir string) int {
+// nearestDirOwnerUID returns the ID of the owner of dir or its closest existing parent; 0 is root.
+func nearestDirOwnerUID(dir string) int {
 	for ; ; dir = filepath.Dir(dir) {
 		if info, err := os.Stat(dir); err == nil {
-			return ownerOf(info)
+			return fileOwnerUID(info)
 		} else if dir == filepath.Dir(dir) {
 			return 0
 		}
@@ -234,10 +234,10 @@ func (v service) makeDirs() error {
 	return errors.Join(os.Mkdir(v.home, 0o700), copyOwner(info, v.home))
 }
 
-// checkOwnable returns an error if dir contains files other than those of a data directory, because the
+// checkOnlyDataFiles returns an error if dir contains files other than those of a data directory, because the
 // service's user would become their owner.
-func checkOwnable(dir string) error {
-	if isDynamicUID(ownerOfNearestDir(dir)) {
+func checkOnlyDataFiles(dir string) error {
+	if isDynamicUID(nearestDirOwnerUID(dir)) {
 		return nil
 	}
 	entries, err := os.ReadDir(dir)

@@ -54,25 +54,25 @@ var homeRetry = retry.Plan{Min: 5 * time.Millisecond, Max: 250 * time.Millisecon
 
 const retriesMax = 10
 
-// usePeer reads the settings, and calls withPeer with the time limit --timeout.
-func (a *app) usePeer(cmd *cobra.Command, need need, fn func(context.Context, *session) error) error {
+// runWithPeer reads the settings, and calls connectAndRun with the time limit --timeout.
+func (a *app) runWithPeer(cmd *cobra.Command, need need, fn func(context.Context, *session) error) error {
 	s, err := a.readSettings(cmd)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
-	return a.withPeer(ctx, s, need, fn)
+	return a.connectAndRun(ctx, s, need, fn)
 }
 
-// withPeer calls fn with the running peer, or with one that it starts, and that other commands can then use as well. If
-// that peer stops and fn returns fault.ErrGone, withPeer calls fn again with another peer; a download then resumes from
-// its partial file. If fn can't be repeated safely, it must return another error.
-func (a *app) withPeer(ctx context.Context, s *settings, need need, fn func(context.Context, *session) error) error {
+// connectAndRun calls fn with the running peer, or with one that it starts, and that other commands can then use as
+// well. If that peer stops and fn returns fault.ErrGone, connectAndRun calls fn again with another peer; a download
+// then resumes from its partial file. If fn can't be repeated safely, it must return another error.
+func (a *app) connectAndRun(ctx context.Context, s *settings, need need, fn func(context.Context, *session) error) error {
 	var err error
 	for range retriesMax {
 		var use *session
-		if use, err = a.connectOrOpen(ctx, s, need); err != nil {
+		if use, err = a.connectOrStartPeer(ctx, s, need); err != nil {
 			return err
 		}
 		if use.own != nil {
@@ -80,7 +80,7 @@ func (a *app) withPeer(ctx context.Context, s *settings, need need, fn func(cont
 			if !use.own.control.IsReplaced() || !isDaemonStopped(err) || ctx.Err() != nil {
 				return err
 			}
-			awaitReplacement(ctx, s.home)
+			awaitReplacementPeer(ctx, s.home)
 			continue
 		}
 		a.warnIgnoredFlags(ctx, s, use.Client)
@@ -104,10 +104,10 @@ func (a *app) runOwnPeer(ctx context.Context, s *settings, p *ownPeer, fn func(c
 		}
 		defer client.Close()
 		return fn(ctx, &session{Client: client, own: p, settings: s})
-	}, func(running context.Context) { a.finishForOthers(running, p.control) })
+	}, func(running context.Context) { a.awaitOtherCommands(running, p.control) })
 }
 
-func (a *app) connectOrOpen(ctx context.Context, s *settings, need need) (*session, error) {
+func (a *app) connectOrStartPeer(ctx context.Context, s *settings, need need) (*session, error) {
 	waiting, cancel := context.WithTimeout(ctx, homeWait)
 	defer cancel()
 	var locked error
@@ -144,8 +144,8 @@ func (a *app) connectOrOpen(ctx context.Context, s *settings, need need) (*sessi
 // immediately if a daemon is running. It replaces a peer that another command has started for itself, as soon as that
 // peer has done what only it can do.
 func (a *app) openExclusivePeer(ctx context.Context, s *settings, need need) (*ownPeer, error) {
-	use, err := a.connectOrOpen(ctx, s, need)
-	for noted := false; err == nil && use.own == nil && use.Hello().Temporary; use, err = a.connectOrOpen(ctx, s, need) {
+	use, err := a.connectOrStartPeer(ctx, s, need)
+	for noted := false; err == nil && use.own == nil && use.Hello().Temporary; use, err = a.connectOrStartPeer(ctx, s, need) {
 		answer, err := use.Replace(ctx, control.ReplaceRequest{Service: need.service, Stays: need.stays})
 		use.Close()
 		if err == nil && answer.Busy != "" && !noted {
@@ -170,14 +170,14 @@ func (a *app) openExclusivePeer(ctx context.Context, s *settings, need need) (*o
 // commandSettings lists settings that each command applies itself, even if it uses a daemon.
 var commandSettings = []string{"timeout", "capacity", "partial_ok", "sync"}
 
-// isPeerFlag reports whether a setting was given as a flag, and applies only to a peer that this command starts.
-func (s *settings) isPeerFlag(key string) bool {
+// isIgnoredByDaemon reports whether a setting was given as a flag, and applies only to a peer that this command starts.
+func (s *settings) isIgnoredByDaemon(key string) bool {
 	return s.values[key].isFlag() && !slices.Contains(commandSettings, key) && !(key == "peer" && s.peersInRequest) && !(key == "web_page" && s.pageInRequest)
 }
 
-// hasPeerFlags reports whether a daemon would ignore a flag of this command.
-func (s *settings) hasPeerFlags() bool {
-	return slices.ContainsFunc(settingTable, func(row setting) bool { return row.key != "ipfs" && s.isPeerFlag(row.key) })
+// hasFlagsDaemonIgnores reports whether a daemon would ignore a flag of this command.
+func (s *settings) hasFlagsDaemonIgnores() bool {
+	return slices.ContainsFunc(settingTable, func(row setting) bool { return row.key != "ipfs" && s.isIgnoredByDaemon(row.key) })
 }
 
 // warnIgnoredFlags warns about flags that have no effect because the daemon uses its own settings.
@@ -186,7 +186,7 @@ func (a *app) warnIgnoredFlags(ctx context.Context, s *settings, running *contro
 	onlyLimits := true
 	for _, row := range settingTable {
 		v := s.values[row.key]
-		if !s.isPeerFlag(row.key) {
+		if !s.isIgnoredByDaemon(row.key) {
 			continue
 		}
 		if row.key == "ipfs" {
@@ -217,7 +217,7 @@ func (a *app) printNote(format string, args ...any) {
 		a.emitJSON(&api.Note{Message: fmt.Sprintf(format, args...)})
 	default:
 		text := noteLine(fmt.Sprintf(format, args...))
-		a.noted += rowsOf([]string{text})
+		a.noted += countTerminalRows([]string{text})
 		fmt.Fprintln(a.io.Err, text)
 	}
 }
@@ -243,9 +243,9 @@ func (s *settings) hideSecrets() {
 // tokenMaxBytes limits the size of a token file. A larger file is probably the wrong one.
 const tokenMaxBytes = 4096
 
-// tokenFor returns the configured API token if this command runs a daemon, otherwise an empty text. Other
+// daemonAPIToken returns the configured API token if this command runs a daemon, otherwise an empty text. Other
 // commands don't read the token file, because it may be readable only by the daemon's user.
-func (s *settings) tokenFor(need need) (string, error) {
+func (s *settings) daemonAPIToken(need need) (string, error) {
 	file := s.values["api_token_file"].joinedText()
 	if need.service != api.ServiceServing || s.apiToken == "" && file == "" {
 		return "", nil
@@ -283,9 +283,9 @@ func readToken(path string) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// noteOpenAPI prints a note if other machines can reach the web interface and the API, with the address and
+// noteExposedAPI prints a note if other machines can reach the web interface and the API, with the address and
 // the token that they need.
-func (a *app) noteOpenAPI(s *settings, p *ownPeer) {
+func (a *app) noteExposedAPI(s *settings, p *ownPeer) {
 	at := p.control.Open()
 	if !at.IsValid() {
 		return

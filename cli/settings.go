@@ -52,7 +52,7 @@ type settings struct {
 	alias          string
 	api            netip.AddrPort // zero: the port is chosen at the first start and then kept
 	apiHosts       []string
-	apiToken       string         // token set by the user; tokenFor also reads the setting api_token_file
+	apiToken       string         // token set by the user; daemonAPIToken also reads the setting api_token_file
 	metrics        netip.AddrPort // zero: none
 	pprof          bool
 	logFile        string      // absolute path; empty: stderr
@@ -67,7 +67,7 @@ type settings struct {
 	sync           bool
 	timeout        time.Duration // 0: none
 
-	prepareStop func(again bool, port uint16) (stop func(), err error) // see control.Config; set by runRestartable
+	prepareStop func(again bool, port uint16) (stop func(), err error) // see control.Config; set by runPeerWithRestarts
 }
 
 // parseValues parses the values and sets the other fields.
@@ -147,9 +147,9 @@ func (s *settings) peersToAsk() []string {
 	return s.values["peer"].texts
 }
 
-// pageForLinks returns the setting "web_page". The caller adds it to its request, so that a running daemon uses
+// webPageSetting returns the setting "web_page". The caller adds it to its request, so that a running daemon uses
 // this page as well.
-func (s *settings) pageForLinks() string {
+func (s *settings) webPageSetting() string {
 	s.pageInRequest = true
 	return s.webPage
 }

@@ -29,14 +29,14 @@ func (st settingsStore) findAutostart() autostart {
 }
 
 func (st settingsStore) Read() (*control.Settings, error) {
-	ipfs, err := st.switchIPFS(nil)
+	ipfs, err := st.saveIPFSSetting(nil)
 	if err != nil { // the user must still see the other settings; a change reports the error
 		ipfs = st.ipfs
 	}
 	start := st.findAutostart()
-	return &control.Settings{IPFS: ipfs, Autostart: start.isOn(), File: st.configPath(), Locked: control.SettingLocks{
-		Folder: st.findLock("folder"), Language: st.findLock("language"), MaxUp: st.findLock("max_up"), MaxDown: st.findLock("max_down"),
-		IPFS: st.findLock("ipfs"), Autostart: start.lock}}, nil
+	return &control.Settings{IPFS: ipfs, Autostart: start.isEnabled(), File: st.configPath(), Locked: control.SettingLocks{
+		Folder: st.findOverride("folder"), Language: st.findOverride("language"), MaxUp: st.findOverride("max_up"), MaxDown: st.findOverride("max_down"),
+		IPFS: st.findOverride("ipfs"), Autostart: start.lock}}, nil
 }
 
 func (st settingsStore) Save(req control.SettingsRequest) error {
@@ -54,14 +54,14 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 	if req.IPFS != nil {
 		values["ipfs"] = *req.IPFS
 	}
-	if err := st.checkUnlocked(values); err != nil {
+	if err := st.checkNotOverridden(values); err != nil {
 		return err
 	}
 	if req.Autostart == nil {
 		return writeConfig(st.configPath(), values)
 	}
 	start := st.findAutostart()
-	was := start.isOn()
+	was := start.isEnabled()
 	if err := st.app.switchAutostart(start, st.settings, *req.Autostart); err != nil {
 		return err
 	}
@@ -73,8 +73,8 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 
 func (s *settings) configPath() string { return filepath.Join(s.home, configName) }
 
-// findLock returns the flag or the variable that overrides a key of config.toml, or the zero value.
-func (s *settings) findLock(key string) control.SettingLock {
+// findOverride returns the flag or the variable that overrides a key of config.toml, or the zero value.
+func (s *settings) findOverride(key string) control.SettingLock {
 	by, name, overridden := strings.Cut(s.values[key].from, " ")
 	if !overridden {
 		return control.SettingLock{}
@@ -82,9 +82,9 @@ func (s *settings) findLock(key string) control.SettingLock {
 	return control.SettingLock{By: control.LockedBy(by), Name: name}
 }
 
-func (s *settings) checkUnlocked(values map[string]any) error {
+func (s *settings) checkNotOverridden(values map[string]any) error {
 	for key := range values {
-		if s.findLock(key).By != "" {
+		if s.findOverride(key).By != "" {
 			return fault.Errorf(fault.Refused, "this peer was started with %s from the %s, which overrides %s", key, s.values[key].from, configName).
 				WithHint("start it without, or change it there").OfKind("setting_locked")
 		}
@@ -92,17 +92,17 @@ func (s *settings) checkUnlocked(values map[string]any) error {
 	return nil
 }
 
-// switchIPFS saves the setting ipfs, unless the argument is nil. It returns whether the peer will use the
+// saveIPFSSetting saves the setting ipfs, unless the argument is nil. It returns whether the peer will use the
 // public IPFS network after its next start.
-func (s *settings) switchIPFS(on *bool) (next bool, err error) {
+func (s *settings) saveIPFSSetting(on *bool) (next bool, err error) {
 	if on != nil {
 		values := map[string]any{"ipfs": *on}
-		if err := s.checkUnlocked(values); err != nil {
+		if err := s.checkNotOverridden(values); err != nil {
 			return s.ipfs, err
 		}
 		return *on, writeConfig(s.configPath(), values)
 	}
-	if s.findLock("ipfs").By != "" {
+	if s.findOverride("ipfs").By != "" {
 		return s.ipfs, nil
 	}
 	file, err := readConfig(s.configPath())

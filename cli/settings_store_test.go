@@ -28,7 +28,7 @@ func TestEditConfigKeepsEverythingElse(t *testing.T) {
 		{"the same value", "folder = 'C:\\a #1'\n", "folder = 'C:\\a #1'\n"},
 	} {
 		for _, mark := range []string{"", "\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} {
-			before, want := encodeLikeOld([]byte(mark), tt.before), encodeLikeOld([]byte(mark), tt.want)
+			before, want := encodeInOriginalEncoding([]byte(mark), tt.before), encodeInOriginalEncoding([]byte(mark), tt.want)
 			got, err := editConfig(before, map[string]any{"folder": `C:\a #1`})
 			if err != nil || !bytes.Equal(got, want) || !bytes.HasPrefix(got, []byte(mark)) {
 				t.Errorf("%s, mark %q: %q, %v, want %q", tt.name, mark, got, err, want)
@@ -59,16 +59,16 @@ func TestAutostartOfEachSystem(t *testing.T) {
 		}
 		const home = "/d/100% $&"
 		s := find(home)
-		was := s.isOn()
+		was := s.isEnabled()
 		err := s.enableAtLogin("/my bin/p2p", service{path: s.path, home: home, settings: []string{"P2PSHARE_NO_DHT=true", "P2PSHARE_PEER=a:1,b:2"}})
 		text, _ := os.ReadFile(filepath.Join(me, tt.file))
-		if was || err != nil || !find(home).isOn() || !strings.Contains(string(text), tt.want) {
+		if was || err != nil || !find(home).isEnabled() || !strings.Contains(string(text), tt.want) {
 			t.Errorf("%s: %v, and the file is\n%s\nwant in it: %s", tt.file, err, text, tt.want)
 		}
-		if other := find("/d"); other.isOn() || new(app).switchAutostart(other, nil, true) == nil {
+		if other := find("/d"); other.isEnabled() || new(app).switchAutostart(other, nil, true) == nil {
 			t.Errorf("%s: the peer of another data directory takes the file", tt.file)
 		}
-		if err := new(app).switchAutostart(find(home), nil, false); err != nil || find(home).isOn() || isPresent(filepath.Join(me, tt.file)) {
+		if err := new(app).switchAutostart(find(home), nil, false); err != nil || find(home).isEnabled() || pathExists(filepath.Join(me, tt.file)) {
 			t.Errorf("%s is not switched off: %v", tt.file, err)
 		}
 		err = s.enableAtLogin("/my bin/p2p", service{path: s.path, home: home})
@@ -84,7 +84,7 @@ func TestAutostartOfEachSystem(t *testing.T) {
 	wants := filepath.Join(root, systemUnits, "multi-user.target.wants")
 	os.MkdirAll(wants, 0o755)
 	os.WriteFile(filepath.Join(wants, unitName), []byte(`ExecStart="/p" "--home" "/d" "daemon"`), 0o644)
-	if s := chooseAutostart("linux", bare, root, "/d"); s.lock.By != control.LockedBySystem || !s.isOn() {
+	if s := chooseAutostart("linux", bare, root, "/d"); s.lock.By != control.LockedBySystem || !s.isEnabled() {
 		t.Errorf("with a service of the system: %+v", s)
 	}
 }
@@ -92,7 +92,7 @@ func TestAutostartOfEachSystem(t *testing.T) {
 func TestShowCommandNeverOpensTheFile(t *testing.T) {
 	dir := filepath.FromSlash("/in")
 	for _, tt := range [][]string{{"linux", "a.desktop", "xdg-open", dir}, {"darwin", "a.app", "open", "-R", filepath.Join(dir, "a.app")}, {"windows", "a,b.exe", "explorer", "."}} {
-		if got := chooseShowCommand(tt[0], filepath.Join(dir, tt[1])); !slices.Equal(got, tt[2:]) {
+		if got := chooseFileManagerCommand(tt[0], filepath.Join(dir, tt[1])); !slices.Equal(got, tt[2:]) {
 			t.Errorf("%s: %q, want %q", tt[0], got, tt[2:])
 		}
 	}

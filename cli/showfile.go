@@ -24,10 +24,10 @@ func (a *app) findFileManager() func(ctx context.Context, path string) error {
 		return nil
 	}
 	return func(ctx context.Context, path string) error {
-		if hasBus && askFileManager(ctx, path) == nil {
+		if hasBus && showFileViaDBus(ctx, path) == nil {
 			return nil
 		}
-		words := chooseShowCommand(runtime.GOOS, path)
+		words := chooseFileManagerCommand(runtime.GOOS, path)
 		show := exec.Command(findProgram(words[0]), words[1:]...)
 		show.Dir = filepath.Dir(path)
 		if err := show.Start(); err != nil {
@@ -38,8 +38,8 @@ func (a *app) findFileManager() func(ctx context.Context, path string) error {
 	}
 }
 
-// askFileManager uses the interface org.freedesktop.FileManager1, which also selects the file.
-func askFileManager(ctx context.Context, path string) error {
+// showFileViaDBus uses the interface org.freedesktop.FileManager1, which also selects the file.
+func showFileViaDBus(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, showMax)
 	defer cancel()
 	uri := strings.ReplaceAll((&url.URL{Scheme: "file", Path: path}).String(), ",", "%2C") // commas separate the items of an array
@@ -47,8 +47,8 @@ func askFileManager(ctx context.Context, path string) error {
 		"/org/freedesktop/FileManager1", "org.freedesktop.FileManager1.ShowItems", "array:string:"+uri, "string:").Run()
 }
 
-// chooseShowCommand returns the command that shows path. It must run in the directory that contains path.
-func chooseShowCommand(system, path string) []string {
+// chooseFileManagerCommand returns the command that shows path. It must run in the directory that contains path.
+func chooseFileManagerCommand(system, path string) []string {
 	switch {
 	case system == "darwin":
 		return []string{"open", "-R", path}

@@ -32,7 +32,7 @@ func (a *app) spoolStdin(ctx context.Context, name string) (path string, clean f
 	}
 	parent := os.TempDir()
 	removeSpools(parent)
-	dir, lock, err := makeSpool(parent)
+	dir, lock, err := createSpoolDir(parent)
 	if dir != "" {
 		clean = func() {
 			lock.Close()
@@ -73,7 +73,7 @@ const (
 	spoolFiles  = "files"
 )
 
-func makeSpool(parent string) (dir string, lock *flock.Flock, err error) {
+func createSpoolDir(parent string) (dir string, lock *flock.Flock, err error) {
 	for {
 		if dir, err = os.MkdirTemp(parent, spoolPrefix); err != nil {
 			return "", nil, err
@@ -91,7 +91,7 @@ func removeSpools(parent string) {
 	dirs, _ := filepath.Glob(filepath.Join(parent, spoolPrefix+"*"))
 	for _, dir := range dirs {
 		path := filepath.Join(dir, spoolLock)
-		if info, err := os.Lstat(dir); err != nil || !info.IsDir() || runtime.GOOS != "windows" && ownerOf(info) != os.Getuid() {
+		if info, err := os.Lstat(dir); err != nil || !info.IsDir() || runtime.GOOS != "windows" && fileOwnerUID(info) != os.Getuid() {
 			continue
 		}
 		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {

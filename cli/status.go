@@ -15,7 +15,7 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of this peer at a glance",
 		Args:  expectArgs("", 0, 0),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return a.usePeer(cmd, needHome, a.printStatus) },
+		RunE:  func(cmd *cobra.Command, _ []string) error { return a.runWithPeer(cmd, needHome, a.printStatus) },
 	}
 }
 
@@ -34,7 +34,7 @@ func (a *app) printStatus(ctx context.Context, use *session) error {
 		return nil
 	}
 	fmt.Fprintf(a.out, "peer     %s\n", st.PeerID)
-	fmt.Fprintf(a.out, "running  %s\n", runningText(st))
+	fmt.Fprintf(a.out, "running  %s\n", daemonStateText(st))
 	for _, addr := range st.Addrs {
 		fmt.Fprintf(a.out, "addr     %s\n", addr)
 	}
@@ -47,12 +47,12 @@ func (a *app) printStatus(ctx context.Context, use *session) error {
 	if st.Twin != "" {
 		fmt.Fprintf(a.out, "problem  %s: p2pshare doctor\n", st.Twin)
 	}
-	fmt.Fprintf(a.out, "shares   %d, %s%s\n", st.Shares, sizeText(st.Bytes), problemText(st.ProblemCount))
+	fmt.Fprintf(a.out, "shares   %d, %s%s\n", st.Shares, sizeText(st.Bytes), problemCountText(st.ProblemCount))
 	if st.Followed > 0 {
 		fmt.Fprintf(a.out, "follows  %s: p2pshare follow\n", plural(st.Followed, "folder"))
 	}
 	if st.Synced > 0 {
-		fmt.Fprintf(a.out, "syncs    %s%s: p2pshare sync\n", plural(st.Synced, "folder"), waitingText(st.SyncedWaiting))
+		fmt.Fprintf(a.out, "syncs    %s%s: p2pshare sync\n", plural(st.Synced, "folder"), waitingFoldersText(st.SyncedWaiting))
 	}
 	fmt.Fprintf(a.out, "names    %s, %s chosen, %d blocked\n", plural(st.Trusted, "petname"), plural(st.Choices, "name"), st.Blocked)
 	fmt.Fprintf(a.out, "store    %s\n", storeText(st.Kept))
@@ -62,14 +62,14 @@ func (a *app) printStatus(ctx context.Context, use *session) error {
 	return nil
 }
 
-func problemText(n int64) string {
+func problemCountText(n int64) string {
 	if n == 0 {
 		return ""
 	}
 	return "; " + plural(int(n), "problem") + ": p2pshare ls"
 }
 
-func runningText(st control.Status) string {
+func daemonStateText(st control.Status) string {
 	if !st.Running {
 		return "no; start one with p2pshare daemon"
 	}
@@ -98,7 +98,7 @@ func (a *app) peersCommand() *cobra.Command {
 		Use:   "peers",
 		Short: "List the connected peers",
 		Args:  expectArgs("", 0, 0),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return a.usePeer(cmd, needNetwork, a.listPeers) },
+		RunE:  func(cmd *cobra.Command, _ []string) error { return a.runWithPeer(cmd, needNetwork, a.listPeers) },
 	}
 	addNetworkFlags(cmd)
 	return cmd
@@ -117,7 +117,7 @@ func connLine(c control.Conn) string {
 		spanText(time.Since(c.Opened).Seconds()), share.Escape(c.Agent))
 }
 
-func waitingText(folders int) string {
+func waitingFoldersText(folders int) string {
 	switch folders {
 	case 0:
 		return ""

@@ -55,7 +55,7 @@ Ctrl-C. See also p2pshare help syncing.`,
 	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or peer ID")
 	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the vanished files back from the other devices")
 	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: delete the vanished files on all devices")
-	cmd.RegisterFlagCompletionFunc("remove", a.completionFunc(false, nil, completeSyncedDevices))
+	cmd.RegisterFlagCompletionFunc("remove", a.newCompletionFunc(false, nil, completeSyncedDevices))
 	addNetworkFlags(cmd)
 	return cmd
 }
@@ -65,15 +65,15 @@ func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	actions := slices.DeleteFunc(slices.Clone(syncActions), func(name string) bool { return !changed(name) })
 	switch {
 	case len(actions) > 1:
-		return usageErrorOf(cmd, "--%s and --%s exclude each other", actions[0], actions[1])
+		return commandUsageError(cmd, "--%s and --%s exclude each other", actions[0], actions[1])
 	case (changed("exclude") || changed("expire")) && (len(actions) > 0 || len(args) == 0):
-		return usageErrorOf(cmd, "--exclude and --expire go with sync DIR, and --exclude also with sync CODE")
+		return commandUsageError(cmd, "--exclude and --expire go with sync DIR, and --exclude also with sync CODE")
 	case changed("remove") && (f.remove == "" || len(args) != 1):
-		return usageErrorOf(cmd, "--remove needs a DEVICE and a DIR").WithHint("p2pshare sync --remove old-laptop ~/notes")
+		return commandUsageError(cmd, "--remove needs a DEVICE and a DIR").WithHint("p2pshare sync --remove old-laptop ~/notes")
 	case slices.Contains(args, ""):
-		return usageErrorOf(cmd, "an empty argument")
+		return commandUsageError(cmd, "an empty argument")
 	case f.expire < time.Second:
-		return usageErrorOf(cmd, "--expire %s is too short", f.expire)
+		return commandUsageError(cmd, "--expire %s is too short", f.expire)
 	case len(actions) > 0:
 		return expectArgs("one DIR", 1, 1)(cmd, args)
 	}
@@ -99,7 +99,7 @@ func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err err
 		if err := checkUnquotedPath(cmd, args); err != nil {
 			return "", "", err
 		}
-		return "", "", usageErrorOf(cmd, "sync takes one DIR, or a CODE and then a DIR").WithHint("p2pshare sync 4821-guitar-river-lamp ~/notes")
+		return "", "", commandUsageError(cmd, "sync takes one DIR, or a CODE and then a DIR").WithHint("p2pshare sync 4821-guitar-river-lamp ~/notes")
 	}
 	if _, err := share.ParseCodeLink(code); err != nil {
 		return "", "", fault.Of(err).WithHint("p2pshare sync DIR on the other device prints the code")
@@ -109,7 +109,7 @@ func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err err
 
 func (a *app) runSync(cmd *cobra.Command, args []string, f syncFlags) (err error) {
 	if len(args) == 0 {
-		return a.usePeer(cmd, needHome, a.listSynced)
+		return a.runWithPeer(cmd, needHome, a.listSynced)
 	}
 	req := control.SyncRequest{Dir: args[0], Exclude: f.exclude, Remove: f.remove}
 	switch {
@@ -131,11 +131,11 @@ func (a *app) runSync(cmd *cobra.Command, args []string, f syncFlags) (err error
 	case err != nil:
 		return err
 	case f.stop: // with the network, so that the other devices learn of it
-		return a.usePeer(cmd, needNetwork, func(ctx context.Context, use *session) error { return a.stopSyncing(ctx, use, req.Dir) })
+		return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error { return a.stopSyncing(ctx, use, req.Dir) })
 	case f.remove != "":
-		return a.usePeer(cmd, needHome, func(ctx context.Context, use *session) error { return a.removeDevice(ctx, use, req) })
+		return a.runWithPeer(cmd, needHome, func(ctx context.Context, use *session) error { return a.removeDevice(ctx, use, req) })
 	case req.Code != "" && cmd.Flags().Changed("expire"):
-		return usageErrorOf(cmd, "--expire is for the device that makes the code")
+		return commandUsageError(cmd, "--expire is for the device that makes the code")
 	}
 	req.Expire = f.expire.Seconds()
 	return a.serveSync(cmd, req)
@@ -175,7 +175,7 @@ func (a *app) serveSync(cmd *cobra.Command, req control.SyncRequest) error {
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	done := false
-	err = a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
+	err = a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
 		if done { // the peer has stopped while the command was watching it
 			return fault.Errorf(fault.Failed, "the running peer stopped").WithHint("the folder is synced again when p2pshare daemon runs")
 		}
@@ -195,7 +195,7 @@ func (a *app) serveSync(cmd *cobra.Command, req control.SyncRequest) error {
 			w.invited = d
 		}
 		if req.Answer == "" {
-			a.noteLastingReach(ctx, use)
+			a.noteTemporaryNetworkSettings(ctx, use)
 		}
 		return w.run(ctx)
 	})
@@ -221,7 +221,7 @@ func (a *app) requestSync(ctx context.Context, use *session, req control.SyncReq
 		p, ok := e.(*api.Progress)
 		return ok && p.Phase != share.PhaseLAN && p.Phase != share.PhaseDHT
 	}
-	err = a.searchAnywhere(ctx, use, codeSearch{lasting: true, progress: progress, isFound: isFound,
+	err = a.searchLANThenInternet(ctx, use, codeSearch{lasting: true, progress: progress, isFound: isFound,
 		print: func(e api.Event) {
 			found = found || isFound(e)
 			progress.printEvent(e)
@@ -240,8 +240,9 @@ func (a *app) requestSync(ctx context.Context, use *session, req control.SyncReq
 	return d, err
 }
 
-// noteLastingReach tells the user if the way in which this peer finds devices on other networks ends with its process.
-func (a *app) noteLastingReach(ctx context.Context, use *session) {
+// noteTemporaryNetworkSettings tells the user if the way in which this peer finds devices on other networks
+// ends with its process.
+func (a *app) noteTemporaryNetworkSettings(ctx context.Context, use *session) {
 	s := use.settings
 	saved, _ := readConfig(s.configPath()) // ignore the error: readSettings has read the file already
 	var lines []string
@@ -270,7 +271,7 @@ func (a *app) listSynced(ctx context.Context, use *session) error {
 	}
 	width := 0
 	for _, d := range dirs {
-		width = max(width, columnsOf(a.folderText(d.Dir)))
+		width = max(width, displayWidth(a.folderText(d.Dir)))
 	}
 	for _, d := range dirs {
 		if a.json {
@@ -278,8 +279,8 @@ func (a *app) listSynced(ctx context.Context, use *session) error {
 			continue
 		}
 		name := a.folderText(d.Dir)
-		fmt.Fprintf(a.out, "%s%s  %s\n", name, strings.Repeat(" ", width-columnsOf(name)), syncStateText(d, true))
-		for _, line := range slices.Concat(a.attentionLines(d), setupLines(d)) {
+		fmt.Fprintf(a.out, "%s%s  %s\n", name, strings.Repeat(" ", width-displayWidth(name)), syncStateText(d, true))
+		for _, line := range slices.Concat(a.attentionLines(d), syncSetupLines(d)) {
 			fmt.Fprintln(a.out, line)
 		}
 	}

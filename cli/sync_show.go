@@ -18,7 +18,7 @@ func (a *app) printInvitation(d *control.SyncedDir) {
 		a.out.Flush()
 		return
 	}
-	text := amountText(d)
+	text := folderSizeText(d)
 	if d.State != share.FollowCurrent || len(d.Devices) > 0 {
 		text = syncStateText(d, false)
 	}
@@ -71,7 +71,7 @@ func (a *app) folderArgument(dir string) string {
 	return quoteForShell(dir)
 }
 
-func amountText(d *control.SyncedDir) string {
+func folderSizeText(d *control.SyncedDir) string {
 	return plural(int(d.Files), "file") + ", " + sizeText(d.Size)
 }
 
@@ -100,7 +100,7 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 			others = append(others, device.Name+" was last here "+agoText(time.Since(device.Seen)))
 		}
 	}
-	parts := []string{state, amountText(d)}
+	parts := []string{state, folderSizeText(d)}
 	if len(with) > 0 {
 		parts = append(parts, "with "+strings.Join(with, ", "))
 	}
@@ -148,8 +148,8 @@ func (a *app) attentionLines(d *control.SyncedDir) (lines []string) {
 	return lines
 }
 
-// setupLines returns the indented lines about the excluded files and the open code of a folder.
-func setupLines(d *control.SyncedDir) (lines []string) {
+// syncSetupLines returns the indented lines about the excluded files and the open code of a folder.
+func syncSetupLines(d *control.SyncedDir) (lines []string) {
 	if len(d.Exclude) > 0 {
 		lines = append(lines, "    excluded here: "+share.Escape(strings.Join(d.Exclude, ", ")))
 	}

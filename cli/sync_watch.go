@@ -40,12 +40,12 @@ func (w *syncWatcher) run(ctx context.Context) (err error) {
 	w.releaseKeys = func() {}
 	defer func() { w.releaseKeys() }()
 	if w.invited != nil {
-		w.printFirstReach(ctx, onTerminal)
+		w.printInitialCodeRange(ctx, onTerminal)
 	}
 	switch {
 	case own != nil:
 		a.printNote("syncing until Ctrl-C; p2pshare daemon continues it, and p2pshare service install starts the daemon automatically")
-		a.holdPeer(ctx, own, "syncing a folder", func(ctx context.Context) {
+		a.serveUntilReplaced(ctx, own, "syncing a folder", func(ctx context.Context) {
 			if err = w.printChanges(ctx); ctx.Err() != nil || own.control.IsReplaced() {
 				err = nil
 			}
@@ -61,11 +61,12 @@ func (w *syncWatcher) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// printFirstReach prints where the code works. If the user has not chosen how to meet peers on other networks, it says how.
-func (w *syncWatcher) printFirstReach(ctx context.Context, onTerminal bool) {
+// printInitialCodeRange prints where the code works. If the user has not chosen how to meet peers on other
+// networks, it says how.
+func (w *syncWatcher) printInitialCodeRange(ctx context.Context, onTerminal bool) {
 	a, text := w.app, reachText(w.invited.Reach)
-	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.settings.isReachUnchosen() {
-		if onTerminal && w.takeKeys(ctx) {
+	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.settings.lacksWANChoice() {
+		if onTerminal && w.startReadingKeys(ctx) {
 			text += ". Press i for a device elsewhere: that saves the setting ipfs = true.\n          " + ipfsConsequences
 		} else {
 			text += "; a device elsewhere needs the setting ipfs: p2pshare help syncing"
@@ -74,8 +75,8 @@ func (w *syncWatcher) printFirstReach(ctx context.Context, onTerminal bool) {
 	a.printInfo("reach     %s", text)
 }
 
-func (w *syncWatcher) takeKeys(ctx context.Context) bool {
-	restore, err := readSingleKeys(w.app.io.In)
+func (w *syncWatcher) startReadingKeys(ctx context.Context) bool {
+	restore, err := enableSingleKeyInput(w.app.io.In)
 	if err != nil {
 		return false
 	}
@@ -84,7 +85,7 @@ func (w *syncWatcher) takeKeys(ctx context.Context) bool {
 	return true
 }
 
-func (w *syncWatcher) dropKeys() {
+func (w *syncWatcher) stopReadingKeys() {
 	w.keys = nil
 	w.releaseKeys()
 }
@@ -103,7 +104,7 @@ func (w *syncWatcher) printChanges(ctx context.Context) error {
 			w.printFolder(d)
 		}
 		var again <-chan time.Time
-		if w.checkInvitation(dirs) {
+		if w.printInvitationNews(dirs) {
 			again = time.After(invitationEvery)
 		} else if changed == nil {
 			return nil
@@ -113,7 +114,7 @@ func (w *syncWatcher) printChanges(ctx context.Context) error {
 		case <-again:
 		case key := <-w.keys:
 			if key == 'i' || key == 'I' {
-				w.useInternet(ctx)
+				w.enableIPFS(ctx)
 			}
 		case <-ctx.Done():
 			return ctx.Err()
@@ -153,8 +154,8 @@ func devicesOnlyIn(d, other *control.SyncedDir) (names []string) {
 	return names
 }
 
-// checkInvitation prints the news about the code of this command, and reports whether that code is still open.
-func (w *syncWatcher) checkInvitation(dirs []*control.SyncedDir) (open bool) {
+// printInvitationNews prints the news about the code of this command, and reports whether that code is still open.
+func (w *syncWatcher) printInvitationNews(dirs []*control.SyncedDir) (open bool) {
 	a, before := w.app, w.invited
 	if before == nil {
 		return false
@@ -175,13 +176,13 @@ func (w *syncWatcher) checkInvitation(dirs []*control.SyncedDir) (open bool) {
 		return true
 	}
 	w.invited = nil
-	w.dropKeys()
+	w.stopReadingKeys()
 	return false
 }
 
-// useInternet joins the IPFS network, and saves the setting, because the devices must also meet after a restart.
-func (w *syncWatcher) useInternet(ctx context.Context) {
-	w.dropKeys()
+// enableIPFS joins the IPFS network, and saves the setting, because the devices must also meet after a restart.
+func (w *syncWatcher) enableIPFS(ctx context.Context) {
+	w.stopReadingKeys()
 	w.app.printInfo("reach     on this network; looking for servers of the IPFS network")
 	if _, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{Now: true, On: new(true)}); err != nil && ctx.Err() == nil {
 		w.app.printNote("warning: %s", fault.Of(err).Message)

@@ -26,7 +26,7 @@ download is paused and resumed by its ID, and its partial file is kept. Backgrou
 downloads (get --background) resume when the daemon restarts; paused ones stay
 paused.`,
 		Example: "  p2pshare get --background talk.mp4\n  p2pshare transfers\n  p2pshare transfers pause 1",
-		Args:    unknownCommand,
+		Args:    rejectUnknownSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withRunningDaemon(cmd, func(ctx context.Context, c *control.Client) error {
 				return printLines(a, c.Transfers(ctx), "there are no transfers", transferLine)
@@ -66,7 +66,7 @@ func (a *app) transferOpCommand(op, short string) *cobra.Command {
 }
 
 // withRunningDaemon calls fn with the running daemon. If there is none, it returns an error. It does not start a
-// temporary peer as withPeer does, because that peer would have no transfers.
+// temporary peer as connectAndRun does, because that peer would have no transfers.
 func (a *app) withRunningDaemon(cmd *cobra.Command, fn func(context.Context, *control.Client) error) error {
 	s, err := a.readSettings(cmd)
 	if err != nil {

@@ -41,17 +41,17 @@ The trust book is the file trust.txt in the data directory. You can edit it.`,
 			named := cmd.Flags().Changed("as")
 			if len(args) == 0 {
 				if named {
-					return usageErrorOf(cmd, "--as needs a PEER")
+					return commandUsageError(cmd, "--as needs a PEER")
 				}
-				return a.usePeer(cmd, needHome, a.listTrust)
+				return a.runWithPeer(cmd, needHome, a.listTrust)
 			}
 			who, name, hasName := strings.Cut(args[0], "/")
 			req := control.NamesRequest{Who: who, Petname: petname, Name: name}
 			switch {
 			case named == hasName:
-				return usageErrorOf(cmd, "trust needs either PEER --as PETNAME or PEER/NAME")
+				return commandUsageError(cmd, "trust needs either PEER --as PETNAME or PEER/NAME")
 			case named && petname == "":
-				return usageErrorOf(cmd, "--as needs a petname")
+				return commandUsageError(cmd, "--as needs a petname")
 			}
 			return a.changeTrust(cmd, "trust", req)
 		},
@@ -138,7 +138,7 @@ func (a *app) changeTrust(cmd *cobra.Command, op string, req control.NamesReques
 	if err != nil {
 		return err
 	}
-	return a.usePeer(cmd, needHome, func(ctx context.Context, use *session) error {
+	return a.runWithPeer(cmd, needHome, func(ctx context.Context, use *session) error {
 		done, err := use.ChangeNames(ctx, op, req)
 		if err != nil {
 			return err
@@ -149,7 +149,7 @@ func (a *app) changeTrust(cmd *cobra.Command, op string, req control.NamesReques
 		}
 		a.printInfo("%s", trustChangeLine(done))
 		if op == "trust" && done.Kind == "petname" {
-			a.noteWords("p2pshare id on that device must show these words: %s", done.Peer)
+			a.notePeerWords("p2pshare id on that device must show these words: %s", done.Peer)
 		}
 		if done.Mixed != "" {
 			a.printNote("warning: the name mixes %s letters, and may look like another", done.Mixed)

@@ -32,8 +32,8 @@ are also saved there, unless you choose another place.`,
 }
 
 func (a *app) runUI(cmd *cobra.Command, browser bool) error {
-	return a.runRestartable(cmd, func(ctx context.Context, s *settings, again bool) (up bool, err error) {
-		err = a.withPeer(ctx, s, needServing, func(ctx context.Context, use *session) error {
+	return a.runPeerWithRestarts(cmd, func(ctx context.Context, s *settings, again bool) (up bool, err error) {
+		err = a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
 			if !again { // after a restart, the open page is still logged in
 				if err := a.openInterface(ctx, use, browser); err != nil {
 					return err
@@ -42,10 +42,10 @@ func (a *app) runUI(cmd *cobra.Command, browser bool) error {
 			if use.own == nil {
 				return nil
 			}
-			a.printServing(use.own.readyEvent())
+			a.printServingNotice(use.own.readyEvent())
 			a.noteTakenPort(use.own)
 			up = true
-			a.holdPeer(ctx, use.own, "running the web interface", func(ctx context.Context) { <-ctx.Done() })
+			a.serveUntilReplaced(ctx, use.own, "running the web interface", func(ctx context.Context) { <-ctx.Done() })
 			return nil
 		})
 		if up && ctx.Err() != nil {
@@ -69,14 +69,14 @@ func (a *app) openInterface(ctx context.Context, use *session, browser bool) err
 	if browser && !opened {
 		a.printNote("no browser could be started: open that address in one")
 	}
-	if port := localPort(session); port != "" && !opened && !a.json {
+	if port := loopbackUIPort(session); port != "" && !opened && !a.json {
 		a.printNote("only this machine can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
 	}
 	return nil
 }
 
-// localPort returns the port of the web interface if only this machine can open it, otherwise "".
-func localPort(s *control.Session) string {
+// loopbackUIPort returns the port of the web interface if only this machine can open it, otherwise "".
+func loopbackUIPort(s *control.Session) string {
 	u, err := url.Parse(s.URL)
 	if err != nil || s.NetworkURL != "" {
 		return ""

@@ -48,7 +48,7 @@ func (a *app) printServingEvents(ctx context.Context, s *settings, own *ownPeer)
 			return
 		case change := <-changes:
 			g.progress.eraseBar()
-			a.printChanged(control.NewChanged(change))
+			a.printShareChange(control.NewChanged(change))
 		case <-look:
 			if g.hasBecomeEmpty() {
 				g.progress.eraseBar()
@@ -107,14 +107,14 @@ func (g *uploadPrinter) describeUpload(u share.Upload) string {
 	} else if whole, err := g.own.library.Lookup(u.ID.String()); err == nil && len(whole) > 0 && u.Bytes < whole[0].Size {
 		much += " of " + sizeText(whole[0].Size)
 	}
-	to := nameWithID(g.trust, u.Peer, g.aliasOf(u.Peer))
+	to := nameWithID(g.trust, u.Peer, g.neighborAlias(u.Peer))
 	if to == u.Peer.String() {
 		to = share.ShortPeer(u.Peer)
 	}
 	return fmt.Sprintf("%s, %s, to %s", what, much, to)
 }
 
-func (g *uploadPrinter) aliasOf(p peer.ID) string {
+func (g *uploadPrinter) neighborAlias(p peer.ID) string {
 	all := g.own.node.Neighbors()
 	if i := slices.IndexFunc(all, func(n node.Neighbor) bool { return n.ID == p }); i >= 0 {
 		return all[i].Alias

@@ -36,10 +36,10 @@ are never changed: if a shared file no longer matches, this peer stops serving i
 					return err
 				}
 				if req.What == "" {
-					return usageErrorOf(cmd, "an empty WHAT")
+					return commandUsageError(cmd, "an empty WHAT")
 				}
 			}
-			return a.withPeer(ctx, s, needNetwork, a.newVerifyAttempt(req))
+			return a.connectAndRun(ctx, s, needNetwork, a.newVerifyAttempt(req))
 		},
 	}
 	addNetworkFlags(cmd)
@@ -112,7 +112,7 @@ are listed with their age. p2pshare get b3:ID saves one as a file, joining the g
 makes them count again, and --leftovers deletes them.`,
 		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.usePeer(cmd, needStore, func(ctx context.Context, use *session) error {
+			return a.runWithPeer(cmd, needStore, func(ctx context.Context, use *session) error {
 				c, err := use.Collect(ctx, req)
 				if err != nil {
 					return err

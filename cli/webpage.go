@@ -32,7 +32,7 @@ they are an earlier version of this page.`,
 		Args:    expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output == "" {
-				return usageErrorOf(cmd, "name the directory for the files with -o DIR")
+				return commandUsageError(cmd, "name the directory for the files with -o DIR")
 			}
 			return a.runWeb(cmd, output, force)
 		},
@@ -51,7 +51,7 @@ func (a *app) runWeb(cmd *cobra.Command, output string, force bool) error {
 	if err != nil {
 		return err
 	}
-	if err := writePage(dir, force); err != nil {
+	if err := writeWebPage(dir, force); err != nil {
 		return err
 	}
 	config := filepath.Join(home.joinedText(), configName)
@@ -68,9 +68,9 @@ func (a *app) runWeb(cmd *cobra.Command, output string, force bool) error {
 	return nil
 }
 
-// writePage writes the web page into dir, which it creates. It returns an error if that would replace a file that
+// writeWebPage writes the web page into dir, which it creates. It returns an error if that would replace a file that
 // is not part of an earlier version of the page, unless force is true. Visitors never get an incomplete file.
-func writePage(dir string, force bool) error {
+func writeWebPage(dir string, force bool) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func writePage(dir string, force bool) error {
 	}
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name())
-		if _, err := os.Lstat(path); err == nil && !force && !isPage(filepath.Join(dir, "index.html")) {
+		if _, err := os.Lstat(path); err == nil && !force && !isWebPageFile(filepath.Join(dir, "index.html")) {
 			return fault.Errorf(fault.Refused, "%s is not a page of p2pshare", share.Escape(path)).WithHint("choose another directory, or replace the file with --force")
 		}
 	}
@@ -100,8 +100,8 @@ func writePage(dir string, force bool) error {
 	return nil
 }
 
-// isPage reports whether a file is the web page, in any version.
-func isPage(path string) bool {
+// isWebPageFile reports whether a file is the web page, in any version.
+func isWebPageFile(path string) bool {
 	f, err := osfile.Open(path)
 	if err != nil {
 		return false

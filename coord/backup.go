@@ -40,7 +40,7 @@ func (c *Coord) Backup(ctx context.Context, id GroupID, w io.Writer) (_ Backup, 
 	if err != nil {
 		return Backup{}, err
 	}
-	stale, err := g.catchUp(ctx, n)
+	stale, err := g.awaitCommittedEntries(ctx, n)
 	if err != nil {
 		return Backup{}, err
 	}
@@ -57,12 +57,12 @@ func (c *Coord) Backup(ctx context.Context, id GroupID, w io.Writer) (_ Backup, 
 	return b, nil
 }
 
-// catchUp waits until this member has everything that was committed before the call. The result stale is true
-// if the group can't be reached or has no quorum.
-func (g *Group) catchUp(ctx context.Context, n *raftnode.Node) (stale bool, err error) {
+// awaitCommittedEntries waits until this member has everything that was committed before the call. The result stale is
+// true if the group can't be reached or has no quorum.
+func (g *Group) awaitCommittedEntries(ctx context.Context, n *raftnode.Node) (stale bool, err error) {
 	fresh, cancel := context.WithTimeout(ctx, wire.RequestWait)
 	defer cancel()
-	a, err := g.c.Client(g.id).callGroup(fresh, wire.Request{Op: wire.OpMembers, Limit: 1})
+	a, err := g.c.Client(g.id).sendWithRetries(fresh, wire.Request{Op: wire.OpMembers, Limit: 1})
 	if err == nil {
 		err = n.AwaitIndex(fresh, a.Index)
 	}
@@ -136,7 +136,7 @@ func (c *Coord) AskMembers(ctx context.Context, r io.Reader) (found BackupMember
 			if err != nil {
 				return
 			}
-			led, changed := c.askLeaderContact(ctx, to, h.Group, h.Epoch)
+			led, changed := c.askWhetherLeaderExists(ctx, to, h.Group, h.Epoch)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -156,10 +156,12 @@ func (c *Coord) AskMembers(ctx context.Context, r io.Reader) (found BackupMember
 
 const ledUnreachable wire.Ledness = "away"
 
-// askLeaderContact asks a peer whether its group has a leader. The parameter epoch is the group's latest
-// epoch that this peer knows. A peer that is not in the group counts as a member without a leader. The result
-// led is "" if a member does not report whether it has a leader. See wire.Admission for the result changed.
-func (c *Coord) askLeaderContact(ctx context.Context, to peer.AddrInfo, group GroupID, epoch uint64) (led wire.Ledness, changed uint64) {
+// askWhetherLeaderExists asks a peer whether it knows a leader of the group. Pass the latest epoch that is known here.
+//
+// The first result is the peer's answer. It is wire.LedNo if the peer is not in the group, ledUnreachable if the peer
+// can't be reached, and "" if its answer does not mention a leader. The second result is the log index of the last
+// change that the peer knows. Only a peer without a leader sends this index.
+func (c *Coord) askWhetherLeaderExists(ctx context.Context, to peer.AddrInfo, group GroupID, epoch uint64) (led wire.Ledness, changed uint64) {
 	for range 2 {
 		s, a, err := wire.DialGroup(ctx, c.node, to, wire.GroupProtocol, wire.Opening{Group: group, Epoch: epoch})
 		if err == nil {
@@ -190,10 +192,10 @@ func (c *Coord) askLeaderContact(ctx context.Context, to peer.AddrInfo, group Gr
 
 const leaderlessValidFor = time.Minute
 
-// mayShowEpochRecords reports whether this peer may tell a member of the previous epoch that the previous epoch is
+// mayRevealNewEpoch reports whether this peer may tell a member of the previous epoch that the previous epoch is
 // over. It may do so only if the member has recently reported that it has no leader. Otherwise,
-// greetOtherEpochs first asks the member whether it has a leader.
-func (g *Group) mayShowEpochRecords(p peer.ID) bool {
+// exchangeEpochRecords first asks the member whether it has a leader.
+func (g *Group) mayRevealNewEpoch(p peer.ID) bool {
 	g.mu.Lock()
 	at := g.leaderlessAt[p]
 	g.mu.Unlock()
@@ -209,13 +211,13 @@ func (g *Group) mayShowEpochRecords(p peer.ID) bool {
 // the member that the previous epoch is over.
 func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) bool {
 	f := g.groupFile()
-	switch led, _ := g.c.askLeaderContact(ctx, g.addrsOf(p), g.id, f.Epoch-1); led {
+	switch led, _ := g.c.askWhetherLeaderExists(ctx, g.memberAddrInfo(p), g.id, f.Epoch-1); led {
 	case wire.LedYes:
 		if !g.isInOtherEpoch(ctx, p) {
 			return true // the peer has joined the restored group, or does not answer any more
 		}
 	case wire.LedUnsure, ledUnreachable:
-		return true // undecided, so greetOtherEpochs asks again later
+		return true // undecided, so exchangeEpochRecords asks again later
 	default:
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -242,7 +244,7 @@ func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) bool {
 // isInOtherEpoch reports whether a peer answers that it is in another epoch than this member, or in one of the
 // same number that another recovery began.
 func (g *Group) isInOtherEpoch(ctx context.Context, p peer.ID) bool {
-	s, _, err := wire.DialGroup(ctx, g.c.node, g.addrsOf(p), wire.GroupProtocol, g.streamOpening())
+	s, _, err := wire.DialGroup(ctx, g.c.node, g.memberAddrInfo(p), wire.GroupProtocol, g.newStreamOpening())
 	if err == nil {
 		s.Reset()
 		return false
@@ -284,18 +286,18 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 	}
 	name = cmp.Or(name, h.Name)
 	f := c.groupFileOfBackup(h, state, name)
-	signer, err := epochKey(f, key, c.node.Key(), c.selfPeer())
+	signer, err := chooseEpochSigningKey(f, key, c.node.Key(), c.selfPeer())
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(c.checkReplaceable(f.ID, asks), c.checkName(name, f.ID), c.checkDiskSpace()); err != nil {
+	if err := cmp.Or(c.checkBackupMayReplace(f.ID, asks), c.checkName(name, f.ID), c.checkDiskSpace()); err != nil {
 		return nil, err
 	}
 	files := &raftnode.Files{State: state, Last: h.Index, Term: h.Term}
 	if f, err = applyNextEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer()); err != nil {
 		return nil, err
 	}
-	if err := applyOffline(files, c.updateForRestoredSelf(state)); err != nil {
+	if err := applyWithoutRaft(files, c.makeSelfUpdateCommand(state)); err != nil {
 		return nil, err
 	}
 	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}, false, asks
@@ -316,9 +318,9 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 	return g, g.awaitCondition(ctx, (*raftnode.Node).Leads)
 }
 
-// updateForRestoredSelf returns the command that updates this peer's entry in a restored group: it sets the present
+// makeSelfUpdateCommand returns the command that updates this peer's entry in a restored group: it sets the present
 // addresses and, if the entry has no capacity, the default capacity.
-func (c *Coord) updateForRestoredSelf(state *pinset.State) *pinset.SetMember {
+func (c *Coord) makeSelfUpdateCommand(state *pinset.State) *pinset.SetMember {
 	m := &pinset.SetMember{Header: pinset.Header{Seq: 1, By: c.selfPeer(), At: time.Now().UnixMilli()},
 		Peer: c.selfPeer(), Addrs: new(c.ownAddrs())}
 	rand.Read(m.Client[:])
@@ -329,10 +331,10 @@ func (c *Coord) updateForRestoredSelf(state *pinset.State) *pinset.SetMember {
 	return m
 }
 
-// checkReplaceable returns an error if this peer takes part in the group, because then a backup must not replace
+// checkBackupMayReplace returns an error if this peer takes part in the group, because then a backup must not replace
 // the peer's data. If asks is true (for RestoreEnded and MayRestore), it also returns an error if the peer
 // has stopped only temporarily, because the peer's log is intact and may have newer changes.
-func (c *Coord) checkReplaceable(id GroupID, asks bool) error {
+func (c *Coord) checkBackupMayReplace(id GroupID, asks bool) error {
 	g, err := c.groupByID(id)
 	if err != nil || g.groupFile().Parked() != nil {
 		return nil
@@ -367,18 +369,18 @@ func (c *Coord) MayRestore(r io.Reader, key ed25519.PrivateKey) (Backup, error) 
 	if err != nil {
 		return Backup{}, err
 	}
-	if _, err := epochKey(c.groupFileOfBackup(h, state, h.Name), key, c.node.Key(), c.selfPeer()); err != nil {
+	if _, err := chooseEpochSigningKey(c.groupFileOfBackup(h, state, h.Name), key, c.node.Key(), c.selfPeer()); err != nil {
 		return Backup{}, err
 	}
-	if err := c.checkReplaceable(h.Group, true); err != nil {
+	if err := c.checkBackupMayReplace(h.Group, true); err != nil {
 		return Backup{}, err
 	}
 	return h.Describe(e.Sender, state), nil
 }
 
-// epochKey returns the key that signs the next epoch's record: the recovery key if given, otherwise this
+// chooseEpochSigningKey returns the key that signs the next epoch's record: the recovery key if given, otherwise this
 // peer's own key. Without the recovery key, this peer must be an admin.
-func epochKey(f record.File, recovery ed25519.PrivateKey, own crypto.PrivKey, self pinset.Peer) (crypto.PrivKey, error) {
+func chooseEpochSigningKey(f record.File, recovery ed25519.PrivateKey, own crypto.PrivKey, self pinset.Peer) (crypto.PrivKey, error) {
 	if recovery == nil {
 		if !slices.Contains(f.Admins, self) {
 			return nil, wire.Denied("this peer is not an admin of the group: use the recovery key that p2pshare group create printed")

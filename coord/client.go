@@ -53,11 +53,11 @@ func (c *Coord) Client(g GroupID, via ...peer.AddrInfo) *Client {
 	return cl
 }
 
-// callGroup asks members until one answers. It follows redirects to the leader, and waits during elections.
+// sendWithRetries asks members until one answers. It follows redirects to the leader, and waits during elections.
 //
 // The error is an *AnswerError or a *RefusedError from a member, ErrNoLeader, ErrNoQuorum, ErrUnreachable, or
 // the error of Group.Err. For a write it also matches ErrUnsure if the write may have been executed.
-func (cl *Client) callGroup(ctx context.Context, r wire.Request) (_ wire.Answer, err error) {
+func (cl *Client) sendWithRetries(ctx context.Context, r wire.Request) (_ wire.Answer, err error) {
 	ctx, end, err := cl.c.life.Use(ctx)
 	if err != nil {
 		return wire.Answer{}, err
@@ -76,7 +76,7 @@ func (cl *Client) callGroup(ctx context.Context, r wire.Request) (_ wire.Answer,
 			return wire.Answer{}, err // no other member can answer
 		}
 	}
-	cl.awaitStart(ctx)
+	cl.awaitLogLoaded(ctx)
 	maybeDone := false // true if r is a write that a member may have executed
 	var a wire.Answer
 	for range retry.Attempts(ctx, retry.Plan{Min: retryWait, Max: retryMax}) {
@@ -94,9 +94,9 @@ func (cl *Client) callGroup(ctx context.Context, r wire.Request) (_ wire.Answer,
 // longer, for example with a million pins, the request goes to other members.
 const startWait = 3 * time.Second
 
-// awaitStart waits while this peer is still reading the group's log after a start, because it may be the only
+// awaitLogLoaded waits while this peer is still reading the group's log after a start, because it may be the only
 // member online.
-func (cl *Client) awaitStart(ctx context.Context) {
+func (cl *Client) awaitLogLoaded(ctx context.Context) {
 	cl.c.mu.Lock()
 	g, runs := cl.c.groups[cl.group], cl.c.runs[cl.group]
 	cl.c.mu.Unlock()
@@ -115,14 +115,14 @@ func (cl *Client) awaitStart(ctx context.Context) {
 // askEachMember asks each member once, until one answers. It sets maybeDone if a member may have executed the
 // request without confirming it.
 func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *bool) (wire.Answer, error) {
-	targets, o := cl.targetMembers()
+	targets, o := cl.listMembersToAsk()
 	var errs []error
 	leaderNamed := false
 	answered := false
 	for hops := 0; len(targets) > 0 && ctx.Err() == nil; {
 		to := targets[0]
 		targets = targets[1:]
-		a, err := cl.tryMember(ctx, to, len(targets) > 0, o, r, maybeDone)
+		a, err := cl.askMemberBriefly(ctx, to, len(targets) > 0, o, r, maybeDone)
 		if err == nil && a.Error == wire.WordNotLeader && hops < hopsMax {
 			if leader, bad := (record.KnownMember{Peer: a.Leader, Addrs: a.Addrs}).Info(); bad == nil {
 				hops++
@@ -154,7 +154,7 @@ func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *
 		errs = append(errs, fmt.Errorf("%s: %w", to.ID, err))
 	}
 	if leaderNamed && ctx.Err() == nil {
-		return wire.Answer{}, ErrNoLeader // the leader does not answer: Client.callGroup retries until a new one is elected
+		return wire.Answer{}, ErrNoLeader // the leader does not answer: Client.sendWithRetries retries until a new one is elected
 	}
 	if err := errors.Join(append(errs, ctx.Err())...); err != nil {
 		if !answered && !errors.Is(ctx.Err(), context.Canceled) {
@@ -170,11 +170,11 @@ func (cl *Client) groupFollower() *follower.Follower {
 	if cl.follows != nil {
 		return cl.follows
 	}
-	return cl.c.followerOf(cl.group)
+	return cl.c.findGroupFollower(cl.group)
 }
 
-// targetMembers returns the members to ask, in order, and the Opening for streams to them.
-func (cl *Client) targetMembers() ([]peer.AddrInfo, wire.Opening) {
+// listMembersToAsk returns the members to ask, in order, and the Opening for streams to them.
+func (cl *Client) listMembersToAsk() ([]peer.AddrInfo, wire.Opening) {
 	if f := cl.groupFollower(); f != nil {
 		return f.Targets()
 	}
@@ -186,12 +186,12 @@ func (cl *Client) targetMembers() ([]peer.AddrInfo, wire.Opening) {
 	if _, err := g.activeNode(); err == nil {
 		list = append(list, peer.AddrInfo{ID: cl.c.node.ID()})
 	}
-	return append(list, cl.c.links.SilentLast(g.otherMembers())...), g.streamOpening()
+	return append(list, cl.c.links.SilentLast(g.otherMembers())...), g.newStreamOpening()
 }
 
-// tryMember asks one member, with a short timeout. If the member does not answer and is the last one to ask,
+// askMemberBriefly asks one member, with a short timeout. If the member does not answer and is the last one to ask,
 // it is asked again over a new connection, because the old connection may hang after a network outage.
-func (cl *Client) tryMember(ctx context.Context, to peer.AddrInfo, others bool, o wire.Opening, r wire.Request, maybeDone *bool) (wire.Answer, error) {
+func (cl *Client) askMemberBriefly(ctx context.Context, to peer.AddrInfo, others bool, o wire.Opening, r wire.Request, maybeDone *bool) (wire.Answer, error) {
 	one := func(ctx context.Context) (wire.Answer, error) {
 		a, err := cl.askMember(ctx, to, o, r)
 		*maybeDone = *maybeDone || wire.MayBeDone(a, err)

@@ -47,7 +47,7 @@ func (cl *Client) Drain(ctx context.Context, progress func(Draining)) (_ Drainin
 		if err != nil {
 			return last, err
 		}
-		if d, settled := g.drainProgress(n); settled {
+		if d, settled := g.measureDrainProgress(n); settled {
 			if progress != nil && (first || d != last) {
 				progress(d)
 			}
@@ -73,9 +73,9 @@ const drainEvery = 250 * time.Millisecond
 // example while a damaged replica is repaired.
 const drainStuck = 5 * time.Second
 
-// drainProgress returns the progress of Drain. Drain first sets NoStore for this peer. The result settled is
+// measureDrainProgress returns the progress of Drain. Drain first sets NoStore for this peer. The result settled is
 // false until this change has reached this peer's copy of the group's state.
-func (g *Group) drainProgress(n *raftnode.Node) (d Draining, settled bool) {
+func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, settled bool) {
 	state, plan := n.Plan()
 	self := g.c.selfPeer()
 	own, member := state.Member(self)

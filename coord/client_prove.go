@@ -40,7 +40,7 @@ func (cl *Client) LastCopies(ctx context.Context, of peer.ID) (LastCopies, error
 			continue
 		}
 		tasks.Go(func() error {
-			if cl.isProvedByOthers(ctx, of, p) || ctx.Err() != nil {
+			if cl.otherMemberProvesReplica(ctx, of, p) || ctx.Err() != nil {
 				return ctx.Err()
 			}
 			mu.Lock()
@@ -66,20 +66,20 @@ func (cl *Client) hasListedReplica(member peer.ID, p Pin) bool {
 		member == cl.c.node.ID() && cl.c.copies != nil && cl.c.copies.Has(p.ID)
 }
 
-func (cl *Client) isProvedByOthers(ctx context.Context, except peer.ID, p Pin) bool {
+func (cl *Client) otherMemberProvesReplica(ctx context.Context, except peer.ID, p Pin) bool {
 	return slices.ContainsFunc(slices.Concat(p.Copies, p.Unknown), func(name Peer) bool {
-		return name != Peer(except.String()) && (cl.c.copies == nil || cl.isProvedBy(ctx, name, p)) // without a store this peer can't check proofs, and relies on the group's state
+		return name != Peer(except.String()) && (cl.c.copies == nil || cl.memberProvesReplica(ctx, name, p)) // without a store this peer can't check proofs, and relies on the group's state
 	})
 }
 
-// isProvedBy reports whether a member can prove that it has the replica of a pin. It reports failures to the
+// memberProvesReplica reports whether a member can prove that it has the replica of a pin. It reports failures to the
 // group, which repairs the replica.
-func (cl *Client) isProvedBy(ctx context.Context, name Peer, p Pin) bool {
+func (cl *Client) memberProvesReplica(ctx context.Context, name Peer, p Pin) bool {
 	id, err := peer.Decode(string(name))
 	if err != nil {
 		return false
 	}
-	err = cl.c.copies.Proves(ctx, id, p, cl.addrsOf(id))
+	err = cl.c.copies.Proves(ctx, id, p, cl.memberAddrInfo(id))
 	if g, none := cl.c.groupByID(cl.group); none == nil && errors.Is(err, share.ErrUnproven) && ctx.Err() == nil {
 		if r := g.replicator.Load(); r != nil {
 			r.Accuse(wire.Accusation{Peer: name, ID: p.ID})
@@ -106,7 +106,7 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 	tasks.SetLimit(provesAtOnce)
 	for _, name := range p.Copies {
 		tasks.Go(func() error {
-			if !cl.isProvedBy(ctx, name, p) {
+			if !cl.memberProvesReplica(ctx, name, p) {
 				return nil
 			}
 			mu.Lock()

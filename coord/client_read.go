@@ -41,14 +41,15 @@ func (o ReadOptions) readMode() wire.ReadMode {
 // be used instead.
 const staleWait = 1500 * time.Millisecond
 
-// callForRead is like callGroup, but has a shorter timeout if the cache of a followed group can answer instead.
-func (cl *Client) callForRead(ctx context.Context, r wire.Request) (wire.Answer, error) {
+// sendReadRequest is like sendWithRetries, but has a shorter timeout if the cache of a followed group can
+// answer instead.
+func (cl *Client) sendReadRequest(ctx context.Context, r wire.Request) (wire.Answer, error) {
 	if cl.groupFollower() != nil && r.Read == wire.ReadStale {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, staleWait)
 		defer cancel()
 	}
-	return cl.callGroup(ctx, r)
+	return cl.sendWithRetries(ctx, r)
 }
 
 // Resolve returns the binding of a name. Error: ErrNotFound.
@@ -64,7 +65,7 @@ func (cl *Client) Resolve(ctx context.Context, name string, o ReadOptions) (Bind
 	if f != nil && o.Local {
 		return f.Resolve(lookup)
 	}
-	a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpResolve, Lookup: lookup, Read: o.readMode()})
+	a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpResolve, Lookup: lookup, Read: o.readMode()})
 	if f != nil && o.Stale && Unavailable(err) {
 		b, fresh, kept := f.Resolve(lookup)
 		if errors.Is(kept, follower.ErrNotCached) {
@@ -120,7 +121,7 @@ func (cl *Client) pinPages(ctx context.Context, o ReadOptions, forCache bool) it
 		var after content.ID
 		f, list, index := cl.groupFollower(), follower.PinList{}, uint64(0)
 		for first := true; ; first = false {
-			a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpPins, ID: &after, Read: o.readMode()})
+			a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpPins, ID: &after, Read: o.readMode()})
 			if f != nil && o.Stale && first && Unavailable(err) {
 				if pins, fresh, cut, cached := f.Pins(); cached {
 					yield(PinPage{Pins: pins, Freshness: fresh, Cut: cut}, nil)
@@ -159,7 +160,7 @@ func (cl *Client) pinPages(ctx context.Context, o ReadOptions, forCache bool) it
 // Status returns the status of this peer if it is a member, otherwise that of any member. It needs no quorum.
 func (cl *Client) Status(ctx context.Context) (Status, Freshness, error) {
 	f := cl.groupFollower()
-	a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpStatus})
+	a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpStatus})
 	if f != nil && Unavailable(err) {
 		if st, fresh, cached := f.Status(); cached {
 			return st, fresh, nil
@@ -185,7 +186,7 @@ func (cl *Client) Members(ctx context.Context, o ReadOptions) ([]Member, Freshne
 	var after Peer
 	f := cl.groupFollower()
 	for {
-		a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpMembers, Peer: after, Read: o.readMode()})
+		a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpMembers, Peer: after, Read: o.readMode()})
 		if f != nil && o.Stale && after == "" && Unavailable(err) {
 			if members, fresh, cached := f.Members(); cached {
 				return members, fresh, nil
@@ -229,7 +230,7 @@ func (cl *Client) Removed(id content.ID) (last Binding, found bool) {
 
 // viewOwnState calls a function with this member's state, unless this peer is no member.
 func (cl *Client) viewOwnState(view func(*pinset.State)) {
-	if n, err := cl.c.activeNodeOf(cl.group); err == nil {
+	if n, err := cl.c.activeRaftNode(cl.group); err == nil {
 		n.FSM.View(view)
 	}
 }
@@ -245,7 +246,7 @@ func (cl *Client) MayRead(p peer.ID) (may bool) {
 func (cl *Client) Log(ctx context.Context, after uint64, o ReadOptions) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
 		for {
-			a, err := cl.callGroup(ctx, wire.Request{Op: wire.OpLog, After: after, Read: o.readMode()})
+			a, err := cl.sendWithRetries(ctx, wire.Request{Op: wire.OpLog, After: after, Read: o.readMode()})
 			if err != nil {
 				yield(Change{}, err)
 				return
@@ -270,8 +271,8 @@ func (cl *Client) StatusOf(ctx context.Context, p peer.ID) (Status, error) {
 	if err := cl.c.life.Err(); err != nil {
 		return Status{}, err
 	}
-	to := cl.addrsOf(p)
-	_, o := cl.targetMembers()
+	to := cl.memberAddrInfo(p)
+	_, o := cl.listMembersToAsk()
 	a, err := cl.askMember(ctx, to, o, wire.Request{Op: wire.OpStatus})
 	err = cmp.Or(err, a.Err())
 	if err == nil && a.Status == nil {
@@ -287,7 +288,7 @@ func (cl *Client) StatusOf(ctx context.Context, p peer.ID) (Status, error) {
 // pinned. If explain is set, each pin also lists the members that would take over if a member with a replica
 // failed.
 func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, explain bool) ([]Pin, Freshness, error) {
-	a, err := cl.callForRead(ctx, wire.Request{Op: wire.OpPins, IDs: ids, Read: o.readMode(), Explain: explain})
+	a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpPins, IDs: ids, Read: o.readMode(), Explain: explain})
 	if err != nil {
 		return nil, a.Freshness(), err
 	}
@@ -420,7 +421,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 // members about this pin, because one of them may share the content.
 func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[Peer]Holding {
 	var all []Peer
-	to, _ := cl.targetMembers()
+	to, _ := cl.listMembersToAsk()
 	for _, m := range to {
 		all = append(all, Peer(m.ID.String()))
 	}
@@ -430,10 +431,10 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 	var mu sync.Mutex
 	var tasks errgroup.Group
 	tasks.SetLimit(wire.PollsMax)
-	for p, ids := range membersToAsk(pins, all) {
+	for p, ids := range groupPinsByMember(pins, all) {
 		for part := range slices.Chunk(ids, wire.PageMax) {
 			tasks.Go(func() error {
-				list := cl.holdingsOf(ctx, p, part)
+				list := cl.askMemberForReplicas(ctx, p, part)
 				mu.Lock()
 				defer mu.Unlock()
 				for i, x := range list {
@@ -450,9 +451,9 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 	return found
 }
 
-// membersToAsk returns the content to ask each member about. If no member stores a pin or is planned to store
+// groupPinsByMember returns the content to ask each member about. If no member stores a pin or is planned to store
 // it, all members are asked about it.
-func membersToAsk(pins []Pin, all []Peer) map[Peer][]content.ID {
+func groupPinsByMember(pins []Pin, all []Peer) map[Peer][]content.ID {
 	ask := map[Peer][]content.ID{}
 	for _, p := range pins {
 		members := slices.Concat(p.Copies, p.Unknown, p.Holders)
@@ -467,14 +468,14 @@ func membersToAsk(pins []Pin, all []Peer) map[Peer][]content.ID {
 	return ask
 }
 
-// holdingsOf asks one member about its replicas. It returns nil if there is no valid answer.
-func (cl *Client) holdingsOf(ctx context.Context, p Peer, ids []content.ID) []Holding {
+// askMemberForReplicas asks one member about its replicas. It returns nil if there is no valid answer.
+func (cl *Client) askMemberForReplicas(ctx context.Context, p Peer, ids []content.ID) []Holding {
 	id, err := peer.Decode(string(p))
 	if err != nil {
 		return nil
 	}
-	_, o := cl.targetMembers()
-	a, err := cl.askMember(ctx, cl.addrsOf(id), o, wire.Request{Op: wire.OpHolding, IDs: ids})
+	_, o := cl.listMembersToAsk()
+	a, err := cl.askMember(ctx, cl.memberAddrInfo(id), o, wire.Request{Op: wire.OpHolding, IDs: ids})
 	if err != nil || a.Err() != nil || len(a.Holding) != len(ids) {
 		return nil
 	}
@@ -486,7 +487,7 @@ func (c *Coord) Planned(group GroupID, id content.ID) (holders []Peer, err error
 	if err := c.life.Err(); err != nil {
 		return nil, err
 	}
-	n, err := c.activeNodeOf(group)
+	n, err := c.activeRaftNode(group)
 	if err != nil {
 		return nil, err
 	}

@@ -94,7 +94,7 @@ func (cl *Client) Discard(ctx context.Context, ids []content.ID, index uint64) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, wire.PollWait)
 	defer cancel()
-	_, o := cl.targetMembers()
+	_, o := cl.listMembersToAsk()
 	var mu sync.Mutex
 	var tasks errgroup.Group
 	tasks.SetLimit(wire.PollsMax)
@@ -102,7 +102,7 @@ func (cl *Client) Discard(ctx context.Context, ids []content.ID, index uint64) (
 		tasks.Go(func() error {
 			id, err := peer.Decode(string(m.Peer))
 			if err == nil { // members with an older version answer with an error, and delete the replicas after ten seconds
-				_, err = cl.askMember(ctx, cl.addrsOf(id), o, wire.Request{Op: wire.OpDiscard, IDs: ids, After: index})
+				_, err = cl.askMember(ctx, cl.memberAddrInfo(id), o, wire.Request{Op: wire.OpDiscard, IDs: ids, After: index})
 			}
 			if err != nil {
 				mu.Lock()
@@ -257,14 +257,14 @@ func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer
 		if done, err = cl.sendWrite(ctx, key, before); !wire.Decides(err) {
 			return done, before, err
 		}
-		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.isAlreadySet(w.Request)) {
+		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.isChangeAlreadyApplied(w.Request)) {
 			return done, before, nil
 		}
 		again = err == nil
 	}
 	w.Client, w.Seq = cl.id, cl.seq.Add(1)
 	a, err := cl.sendWrite(ctx, key, w)
-	if again && isAlreadyDone(w.Request, before.Request, done, err) {
+	if again && isRefusedAsDuplicate(w.Request, before.Request, done, err) {
 		return done, before, nil // the earlier write has already made the change
 	}
 	return a, w, err
@@ -272,7 +272,7 @@ func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer
 
 // sendWrite sends a write, and remembers it while its result is unknown.
 func (cl *Client) sendWrite(ctx context.Context, key ask.LazyKey, w ask.Write) (wire.Answer, error) {
-	a, err := cl.callGroup(ctx, w.Request)
+	a, err := cl.sendWithRetries(ctx, w.Request)
 	switch {
 	case errors.Is(err, ErrUnsure):
 		cl.c.unsettled.Put(key, w)
@@ -289,9 +289,9 @@ func (cl *Client) sendWrite(ctx context.Context, key ask.LazyKey, w ask.Write) (
 	return a, err
 }
 
-// isAlreadyDone reports whether a write was refused only because an earlier write had the same effect. The
+// isRefusedAsDuplicate reports whether a write was refused only because an earlier write had the same effect. The
 // argument done is the answer to the earlier write.
-func isAlreadyDone(r, before wire.Request, done wire.Answer, err error) bool {
+func isRefusedAsDuplicate(r, before wire.Request, done wire.Answer, err error) bool {
 	switch r.Op {
 	case wire.OpGrant:
 		return errors.Is(err, ErrExists)
@@ -304,7 +304,7 @@ func isAlreadyDone(r, before wire.Request, done wire.Answer, err error) bool {
 	return false
 }
 
-func (cl *Client) isAlreadySet(r wire.Request) (set bool) {
+func (cl *Client) isChangeAlreadyApplied(r wire.Request) (set bool) {
 	cl.viewOwnState(func(s *pinset.State) {
 		own, _ := s.Member(cl.c.selfPeer())
 		switch c := r.Change; {
@@ -323,7 +323,7 @@ func isUnsetOrEqual[T comparable](is T, want *T) bool { return want == nil || *w
 // learner (a member without a vote) could read old data after its write, because it sends writes to other
 // members.
 func (cl *Client) awaitApplied(ctx context.Context, a wire.Answer) {
-	if n, err := cl.c.activeNodeOf(cl.group); err == nil {
+	if n, err := cl.c.activeRaftNode(cl.group); err == nil {
 		n.AwaitEntry(ctx, a.Index, 0)
 	}
 }

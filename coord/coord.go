@@ -44,7 +44,7 @@
 //	cli/pin.go                   the command sends the pin to this peer's daemon
 //	cli/control/groups/pins.go   the daemon sends it to the group
 //	client_write.go              Client.Pin creates the request
-//	client.go                    Client.callGroup finds the leader
+//	client.go                    Client.sendWithRetries finds the leader
 //	internal/ask/links.go        sends the request to a member
 //	serve_answer.go              the leader receives it
 //	internal/answer/answer.go    Allowed checks the role, Command creates the log entry
@@ -238,7 +238,7 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 		groups: map[GroupID]*Group{}, runs: map[GroupID]bool{}}
 	c.links = ask.NewLinks(n, func(id GroupID, e *RefusedError) {
 		if g, err := c.groupByID(id); err == nil {
-			g.noteRefusal(e)
+			g.processMemberRefusal(e)
 		}
 	})
 	c.streams, c.closeStreams = context.WithCancel(context.Background())
@@ -300,7 +300,7 @@ func (c *Coord) Run(ctx context.Context) (err error) {
 	tasks, ctx := errgroup.WithContext(ctx)
 	look := make(chan struct{}, 1) // capacity 1; signals that a followed group may have been added
 	tasks.Go(func() error { return c.followed.Run(ctx, look) })
-	tasks.Go(func() error { return c.keepDeletingPartials(ctx) })
+	tasks.Go(func() error { return c.keepDeletingPartialDownloads(ctx) })
 	tasks.Go(func() error {
 		for {
 			for _, g := range c.takeUnstartedGroups() {
@@ -370,8 +370,8 @@ func (c *Coord) groupByID(id GroupID) (*Group, error) {
 	return nil, ErrNoGroup
 }
 
-// activeNodeOf returns the Raft node of a group in which this peer takes part now.
-func (c *Coord) activeNodeOf(id GroupID) (*raftnode.Node, error) {
+// activeRaftNode returns the Raft node of a group in which this peer takes part now.
+func (c *Coord) activeRaftNode(id GroupID) (*raftnode.Node, error) {
 	g, err := c.groupByID(id)
 	if err != nil {
 		return nil, err

@@ -53,7 +53,7 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, other b
 		// connect again.
 		node.TrySend(g.greetQueue, p)
 	}
-	if !g.knowsPeer(f, p) || f.Asks && !g.mayShowEpochRecords(p) {
+	if !g.knowsPeer(f, p) || f.Asks && !g.mayRevealNewEpoch(p) {
 		return a, true
 	}
 	a.Records = f.EpochRecords()
@@ -88,7 +88,7 @@ func (g *Group) knowsPeer(f record.File, p peer.ID) bool {
 	return known
 }
 
-func (g *Group) greetOtherEpochs(ctx context.Context) error {
+func (g *Group) exchangeEpochRecords(ctx context.Context) error {
 	tick := time.Tick(greetEvery)
 	greeted := map[peer.ID]time.Time{}
 	var stranger time.Time // time of the last attempt to get epoch records from an unknown peer
@@ -123,26 +123,26 @@ func (g *Group) greetOtherEpochs(ctx context.Context) error {
 					clear(greeted)
 				}
 				greeted[p] = time.Now()
-				g.greetPeer(ctx, p)
+				g.requestEpochRecords(ctx, p)
 			}
 		}
 	}
 }
 
-// greetPeer opens a stream to a peer in another epoch. The peer refuses the stream, and its refusal contains the
-// epoch records that this member needs.
-func (g *Group) greetPeer(ctx context.Context, p peer.ID) {
+// requestEpochRecords opens a stream to a peer in another epoch. The peer refuses the stream, and its refusal contains
+// the epoch records that this member needs.
+func (g *Group) requestEpochRecords(ctx context.Context, p peer.ID) {
 	if g.groupFile().Asks && g.stopIfOldEpochLeads(ctx, p) {
 		return
 	}
-	if s, err := g.dialMember(ctx, g.addrsOf(p), wire.GroupProtocol); err == nil {
+	if s, err := g.dialMember(ctx, g.memberAddrInfo(p), wire.GroupProtocol); err == nil {
 		s.Reset()
 	}
 }
 
-// noteRefusal handles a refusal by another member. If the refusal says that this member was removed,
-// noteRefusal believes it only if it comes from a voter.
-func (g *Group) noteRefusal(e *RefusedError) {
+// processMemberRefusal handles a refusal by another member. If the refusal says that this member was removed,
+// processMemberRefusal believes it only if it comes from a voter.
+func (g *Group) processMemberRefusal(e *RefusedError) {
 	if g.shouldLogRefusal(e, time.Now()) {
 		g.log.Info("a member refuses this member", "peer", e.Peer, "why", string(e.Why), "message", e.Message)
 	}

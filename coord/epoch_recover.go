@@ -86,7 +86,7 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 			return 0, ErrMoved
 		}
 	}
-	key, err := epochKey(g.groupFile(), o.Key, c.node.Key(), c.selfPeer())
+	key, err := chooseEpochSigningKey(g.groupFile(), o.Key, c.node.Key(), c.selfPeer())
 	if err != nil {
 		return 0, err
 	}
@@ -95,7 +95,7 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 			return 0, err
 		}
 	}
-	if err := g.runWhileStopped(ctx, func(ctx context.Context) error { return g.beginNextEpoch(key, survey) }); err != nil {
+	if err := g.runWithMemberStopped(ctx, func(ctx context.Context) error { return g.beginNextEpoch(key, survey) }); err != nil {
 		return 0, err
 	}
 	return g.groupFile().Epoch, g.awaitCondition(ctx, (*raftnode.Node).Leads)
@@ -103,13 +103,15 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 
 // recoverDiverged is Recover for a member that has stopped with ErrDiverged.
 func (g *Group) recoverDiverged(ctx context.Context, o RecoverOptions) (epoch uint64, err error) {
-	err = g.runWhileStopped(ctx, g.restoreLostPins)
+	err = g.runWithMemberStopped(ctx, g.restoreLostPins)
 	if Unavailable(err) && o.Behind {
-		key, err := epochKey(g.groupFile(), o.Key, g.c.node.Key(), g.c.selfPeer())
+		key, err := chooseEpochSigningKey(g.groupFile(), o.Key, g.c.node.Key(), g.c.selfPeer())
 		if err != nil {
 			return 0, err
 		}
-		if err := g.runWhileStopped(ctx, func(context.Context) error { return errors.Join(g.beginNextEpoch(key, Survey{}), g.clearDiverged()) }); err != nil {
+		if err := g.runWithMemberStopped(ctx, func(context.Context) error {
+			return errors.Join(g.beginNextEpoch(key, Survey{}), g.deleteDivergedMarker())
+		}); err != nil {
 			return 0, err
 		}
 		return g.groupFile().Epoch, g.awaitCondition(ctx, (*raftnode.Node).Leads)
@@ -117,7 +119,7 @@ func (g *Group) recoverDiverged(ctx context.Context, o RecoverOptions) (epoch ui
 	if err != nil {
 		return 0, err
 	}
-	g.awaitMember(ctx)
+	g.awaitOwnMembership(ctx)
 	return g.groupFile().Epoch, nil
 }
 
@@ -167,7 +169,7 @@ func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 	}
 	g.c.links.Drop(g.id)
 	g.log.Warn("this member begins a new epoch of the group", "epoch", next.Epoch)
-	return g.writeEpoch(files)
+	return g.writeEpochFiles(files)
 }
 
 // applyNextEpoch begins the next epoch in the state, with only one voter. It returns the new content of
@@ -194,11 +196,11 @@ func applyNextEpoch(f record.File, files *raftnode.Files, key crypto.PrivKey, me
 	}
 	f.Epochs = slices.Clone(f.Epochs)
 	f.AddEpoch(e, r)
-	return f, applyOffline(files, r.Command(e, recovery, voter, time.Now().UnixMilli()))
+	return f, applyWithoutRaft(files, r.Command(e, recovery, voter, time.Now().UnixMilli()))
 }
 
-// applyOffline applies a command to the state while Raft is stopped.
-func applyOffline(files *raftnode.Files, c pinset.Command) error {
+// applyWithoutRaft applies a command to the state while Raft is stopped.
+func applyWithoutRaft(files *raftnode.Files, c pinset.Command) error {
 	r, err := files.Apply(c)
 	return cmp.Or(err, wire.ResultError(r))
 }
@@ -241,14 +243,14 @@ func (g *Group) enterEpoch() error {
 		if err != nil {
 			return err
 		}
-		if err := applyOffline(files, r.Command(e, recovery, g.c.selfPeer(), time.Now().UnixMilli())); err != nil {
+		if err := applyWithoutRaft(files, r.Command(e, recovery, g.c.selfPeer(), time.Now().UnixMilli())); err != nil {
 			return err
 		}
 	}
-	return g.writeEpoch(files)
+	return g.writeEpochFiles(files)
 }
 
-func (g *Group) writeEpoch(files *raftnode.Files) error {
+func (g *Group) writeEpochFiles(files *raftnode.Files) error {
 	if err := files.Write(g.c.selfPeer()); err != nil {
 		return err
 	}

@@ -122,13 +122,13 @@ func (c *Coord) Survey(ctx context.Context, id GroupID) (_ Survey, err error) {
 		wg.Go(func() { g.askLogPosition(ctx, &s.Members[i]) })
 	}
 	wg.Wait()
-	s.NoAdmin = !slices.ContainsFunc(admins, func(p pinset.Peer) bool { return s.mayAnswer(p) })
+	s.NoAdmin = !slices.ContainsFunc(admins, func(p pinset.Peer) bool { return s.mayBeReachable(p) })
 	return s, nil
 }
 
-// mayAnswer returns false if a peer was asked and did not answer. Admins that are not members were not asked,
+// mayBeReachable returns false if a peer was asked and did not answer. Admins that are not members were not asked,
 // and may be online.
-func (s Survey) mayAnswer(p pinset.Peer) bool {
+func (s Survey) mayBeReachable(p pinset.Peer) bool {
 	i := slices.IndexFunc(s.Members, func(m Standing) bool { return m.Peer == p })
 	return i < 0 || s.Members[i].Self || s.Members[i].Answers
 }

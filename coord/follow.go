@@ -119,8 +119,8 @@ func (c *Coord) Unfollow(what string) (Known, error) {
 	return k, c.followed.Remove(k.ID)
 }
 
-// followerOf returns nil if this peer is a member of the group, or does not follow it.
-func (c *Coord) followerOf(id GroupID) *follower.Follower {
+// findGroupFollower returns nil if this peer is a member of the group, or does not follow it.
+func (c *Coord) findGroupFollower(id GroupID) *follower.Follower {
 	if g, err := c.groupByID(id); err == nil && !g.isFormerMember() {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (c *Coord) followerOf(id GroupID) *follower.Follower {
 // refreshFollower reads the group's status and members, and also its pins if they have changed. The Client
 // caches the answers in f.
 func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error {
-	if c.followerOf(f.ID()) != f {
+	if c.findGroupFollower(f.ID()) != f {
 		return nil
 	}
 	cl := c.Client(f.ID())
@@ -156,23 +156,23 @@ func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error
 func (cl *Client) likelySources(by Peer) (list []peer.AddrInfo) {
 	if g, err := cl.c.groupByID(cl.group); err == nil && cl.groupFollower() == nil {
 		if id, err := peer.Decode(string(by)); err == nil {
-			list = append(list, g.addrsOf(id))
+			list = append(list, g.memberAddrInfo(id))
 		}
 		return append(list, g.otherMembers()...)
 	}
-	all, _ := cl.targetMembers()
+	all, _ := cl.listMembersToAsk()
 	if id, err := peer.Decode(string(by)); err == nil && !slices.ContainsFunc(all, func(p peer.AddrInfo) bool { return p.ID == id }) {
 		list = append(list, peer.AddrInfo{ID: id})
 	}
 	return append(list, all...)
 }
 
-func (cl *Client) addrsOf(p peer.ID) peer.AddrInfo {
+func (cl *Client) memberAddrInfo(p peer.ID) peer.AddrInfo {
 	if f := cl.groupFollower(); f != nil {
 		return f.AddrsOf(p)
 	}
 	if g, err := cl.c.groupByID(cl.group); err == nil {
-		return g.addrsOf(p)
+		return g.memberAddrInfo(p)
 	}
 	return peer.AddrInfo{ID: p}
 }

@@ -28,7 +28,7 @@ func (w *world) groupLink(g *Group) Link {
 
 // isRefreshed reports whether a follower has the present state of g's member.
 func (w *world) isRefreshed(c *Coord, g *Group) bool {
-	f := c.followerOf(g.ID())
+	f := c.findGroupFollower(g.ID())
 	n, err := g.activeNode()
 	if err != nil || f == nil {
 		return false

@@ -61,7 +61,7 @@ type Group struct {
 	id            GroupID
 	dir           string
 	log           *slog.Logger
-	pulse         node.Bell         // rings for the regular checks; see ringPulse
+	pulse         node.Bell         // rings for the regular checks; see triggerPeriodicChecks
 	restarts      chan struct{}     // capacity 1; signals that group.json has changed, so the member has to restart
 	offlineTasks  chan *offlineTask // tasks for which Raft has to be stopped; Run receives them in all states
 	greetQueue    chan peer.ID      // peers in another epoch that should be contacted
@@ -93,7 +93,7 @@ type Group struct {
 	confirmedVoter pinset.Peer // guarded by mu
 	damage         error       // guarded by mu: why the member has stopped; see Err
 	// leaderlessAt is when members of the previous epoch last reported that they have no leader: see
-	// mayShowEpochRecords.
+	// mayRevealNewEpoch.
 	leaderlessAt map[peer.ID]time.Time     // guarded by mu
 	refusals     map[peer.ID]loggedRefusal // guarded by mu
 }
@@ -168,12 +168,12 @@ func (g *Group) setRaft(n *raftnode.Node, why error) {
 	g.leaderless = 0 // from now on, the group has quorumWait to elect a leader before noLeaderError returns ErrNoQuorum
 }
 
-func (g *Group) streamOpening() wire.Opening {
+func (g *Group) newStreamOpening() wire.Opening {
 	f := g.groupFile()
 	return wire.Opening{Group: g.id, Epoch: f.Epoch, Record: f.EpochDigest()}
 }
 
-func (g *Group) addrsOf(p peer.ID) peer.AddrInfo {
+func (g *Group) memberAddrInfo(p peer.ID) peer.AddrInfo {
 	info := peer.AddrInfo{ID: p}
 	name := pinset.Peer(p.String())
 	add := func(addrs []string) {
@@ -235,5 +235,5 @@ func (g *Group) askMember(ctx context.Context, p pinset.Peer, r wire.Request) (w
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	return g.c.links.Ask(ctx, ask.Member{Group: g.id, Peer: id}, g.addrsOf(id), g.streamOpening(), r)
+	return g.c.links.Ask(ctx, ask.Member{Group: g.id, Peer: id}, g.memberAddrInfo(id), g.newStreamOpening(), r)
 }

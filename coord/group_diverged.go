@@ -55,9 +55,9 @@ func (g *Group) checkDivergedMarker() error {
 	return ErrDiverged
 }
 
-// markDiverged writes the file that keeps the member stopped after a restart. If that fails, the member will
+// writeDivergedMarker writes the file that keeps the member stopped after a restart. If that fails, the member will
 // notice the problem again.
-func (g *Group) markDiverged(why error) {
+func (g *Group) writeDivergedMarker(why error) {
 	if err := node.WriteFile(filepath.Join(g.dir, divergedName), []byte(why.Error()+"\n")); err != nil {
 		g.log.Warn("recording that this member has stopped failed", "err", err)
 	}
@@ -190,9 +190,9 @@ func (g *Group) readOwnLog() (*raftnode.Files, error) {
 	return files, files.Close()
 }
 
-// mayWipe returns ErrDiverged if this member's log has committed changes that the group lacks. If the log
+// checkSafeToWipe returns ErrDiverged if this member's log has committed changes that the group lacks. If the log
 // can't be read, the result is nil.
-func (g *Group) mayWipe(ctx context.Context) error {
+func (g *Group) checkSafeToWipe(ctx context.Context) error {
 	own, err := g.readOwnLog()
 	if err != nil {
 		return nil
@@ -222,7 +222,7 @@ func (g *Group) restoreLostPins(ctx context.Context) error {
 	tasks.SetLimit(restorePinsAtOnce)
 	client, count := g.c.Client(g.id), 0
 	for p := range own.State.Pins(content.ID{}) {
-		for _, o := range g.lostPins(own.State, p, since) {
+		for _, o := range g.listLostPinOptions(own.State, p, since) {
 			count++
 			tasks.Go(func() error { return g.restorePin(pinning, client, o, since) })
 		}
@@ -236,11 +236,11 @@ func (g *Group) restoreLostPins(ctx context.Context) error {
 	if err := raftlog.Wipe(g.dir, raftlog.Rejoin{Reason: ErrDiverged.Error()}); err != nil {
 		return err
 	}
-	return g.clearDiverged()
+	return g.deleteDivergedMarker()
 }
 
-// clearDiverged deletes the file that keeps the member stopped.
-func (g *Group) clearDiverged() error {
+// deleteDivergedMarker deletes the file that keeps the member stopped.
+func (g *Group) deleteDivergedMarker() error {
 	if err := os.Remove(filepath.Join(g.dir, divergedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -248,9 +248,9 @@ func (g *Group) clearDiverged() error {
 	return node.SyncDir(g.dir)
 }
 
-// lostPins returns the options for pinning p again: one PinOptions for each name that the group may have
+// listLostPinOptions returns the options for pinning p again: one PinOptions for each name that the group may have
 // lost. The argument since is the log index of the first lost change, or 0 if there is none.
-func (g *Group) lostPins(own *pinset.State, p pinset.Pin, since uint64) (list []PinOptions) {
+func (g *Group) listLostPinOptions(own *pinset.State, p pinset.Pin, since uint64) (list []PinOptions) {
 	if since == 0 || p.Expires > 0 && p.Expires <= g.c.wall().UnixMilli() {
 		return nil
 	}

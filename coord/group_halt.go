@@ -48,7 +48,7 @@ func (g *Group) haltOnError(err error) {
 	case errors.Is(err, pinset.ErrUnknownCommand):
 		why = fmt.Errorf("%w: a newer p2pshare is needed: %w", ErrHalted, err)
 	case errors.Is(err, ErrDiverged):
-		g.markDiverged(err)
+		g.writeDivergedMarker(err)
 	}
 	if before := g.stopError(); before == nil || before.Error() != why.Error() {
 		g.log.Error("this member has stopped", "err", err)
@@ -92,8 +92,8 @@ const (
 	handOverAgain = 30 * time.Second // time between two attempts to hand over leadership
 )
 
-// shouldHandOver records a refused write, and reports whether to hand over leadership.
-func (f *fullness) shouldHandOver(now time.Time) bool {
+// shouldTransferLeadership records a refused write, and reports whether to hand over leadership.
+func (f *fullness) shouldTransferLeadership(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now.Sub(f.since) > handOverAgain {

@@ -56,7 +56,7 @@ func (g *Group) wipeState(ctx context.Context, r *resetError) error {
 		}
 		return fmt.Errorf("%w, but %w: %s (%s)", ErrDamaged, ErrCopied, others[0], r.reason)
 	}
-	if err := g.mayWipe(ctx); err != nil {
+	if err := g.checkSafeToWipe(ctx); err != nil {
 		return err
 	}
 	return raftlog.Wipe(g.dir, raftlog.Rejoin{Reason: r.reason, Committed: r.committed})
@@ -123,7 +123,7 @@ func (g *Group) keepAskingToDemote(ctx context.Context, committed uint64) error 
 		}
 		g.log.Info("no leader has removed this member's vote yet", "err", err)
 		wait, cancel := context.WithTimeout(ctx, rejoinEvery)
-		err = g.awaitInterrupt(wait)
+		err = g.awaitRestartOrTask(wait)
 		cancel()
 		if err != nil || ctx.Err() != nil {
 			return errors.Join(err, ctx.Err())
@@ -183,7 +183,7 @@ func (g *Group) otherMembers() []peer.AddrInfo {
 	slices.SortStableFunc(known, func(a, b record.KnownMember) int { return order[a.Peer] - order[b.Peer] })
 	for _, k := range known {
 		if p, err := peer.Decode(string(k.Peer)); err == nil && p != g.c.node.ID() {
-			list = append(list, g.addrsOf(p))
+			list = append(list, g.memberAddrInfo(p))
 		}
 	}
 	return list

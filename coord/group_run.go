@@ -44,7 +44,7 @@ func (g *Group) Run(ctx context.Context) (err error) {
 		defer cancel()
 		return g.runMemberRepeatedly(ctx)
 	})
-	tasks.Go(func() error { return g.greetOtherEpochs(ctx) })
+	tasks.Go(func() error { return g.exchangeEpochRecords(ctx) })
 	tasks.Go(func() error { return g.askAboutUnknownVoters(ctx) })
 	tasks.Go(func() error {
 		node.Await(ctx, g.stop)
@@ -62,8 +62,8 @@ type offlineTask struct {
 
 func (*offlineTask) Error() string { return "the member is to stop for a while" }
 
-// runWhileStopped makes Run stop the member, call the function do, and start the member again.
-func (g *Group) runWhileStopped(ctx context.Context, do func(context.Context) error) error {
+// runWithMemberStopped makes Run stop the member, call the function do, and start the member again.
+func (g *Group) runWithMemberStopped(ctx context.Context, do func(context.Context) error) error {
 	o := &offlineTask{do: do, done: make(chan error, 1)}
 	select {
 	case g.offlineTasks <- o:
@@ -96,7 +96,7 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 		switch why := g.stopError(); {
 		case errors.Is(why, ErrHalted):
 			if err = g.awaitRetryAfterHalt(ctx, why); err == nil && ctx.Err() == nil {
-				err = g.runMemberOnce(ctx)
+				err = g.runMemberUntilRestart(ctx)
 			}
 		case why != nil:
 			g.log.Error("this member has stopped", "err", why)
@@ -104,7 +104,7 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 				g.setDamage(nil) // an offlineTask or a new epoch may have replaced the log, so try again
 			}
 		default:
-			err = g.runMemberOnce(ctx)
+			err = g.runMemberUntilRestart(ctx)
 		}
 		if reset, is := errors.AsType[*resetError](err); is && ctx.Err() == nil {
 			g.log.Warn("this member rejoins without a vote", "reason", reset.reason)
@@ -132,8 +132,8 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 	}
 }
 
-// runMemberOnce runs the member until it has to stop or restart. See Group for the states.
-func (g *Group) runMemberOnce(ctx context.Context) error {
+// runMemberUntilRestart runs the member until it has to stop or restart. See Group for the states.
+func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	f := g.groupFile()
 	if why := f.Parked(); why != nil {
 		g.setDamage(nil)
@@ -194,18 +194,18 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 		}
 		return errors.New("the Raft log ended by itself")
 	})
-	tasks.Go(func() error { return g.ringPulse(ctx) })
+	tasks.Go(func() error { return g.triggerPeriodicChecks(ctx) })
 	tasks.Go(func() error { return g.watchMembership(ctx, n) })
 	tasks.Go(func() error { return g.leader.Run(ctx, n) })
 	tasks.Go(func() error { return g.announceAddrs(ctx, n) })
 	tasks.Go(func() error { return g.runReplicator(ctx, n) })
 	var interrupt error
 	tasks.Go(func() error {
-		interrupt = g.awaitInterrupt(ctx)
+		interrupt = g.awaitRestartOrTask(ctx)
 		return interrupt
 	})
 	tasks.Go(func() error { return g.askWhetherRemoved(ctx) })
-	tasks.Go(func() error { return g.keepRedialing(ctx, n) })
+	tasks.Go(func() error { return g.redialUnresponsiveMembers(ctx, n) })
 	tasks.Go(func() error { return g.compareHistories(ctx, n) })
 	err := tasks.Wait()
 	if o, isTask := errors.AsType[*offlineTask](interrupt); isTask {
@@ -217,10 +217,10 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 // stayStopped keeps the member stopped until an offlineTask arrives, or the member has to restart.
 func (g *Group) stayStopped(ctx context.Context, why error) error {
 	g.setRaft(nil, why)
-	return g.awaitInterrupt(ctx)
+	return g.awaitRestartOrTask(ctx)
 }
 
-func (g *Group) awaitInterrupt(ctx context.Context) error {
+func (g *Group) awaitRestartOrTask(ctx context.Context) error {
 	select {
 	case o := <-g.offlineTasks:
 		return o
@@ -234,16 +234,16 @@ func (g *Group) awaitInterrupt(ctx context.Context) error {
 func newStreamCarrier(g *Group) raftnode.Carrier {
 	return raftnode.NewStreams(g.c.node.ID(), g.c.config.Timing.scaleTimeout(raftnode.RPCTimeout), g.log,
 		func(ctx context.Context, to peer.ID) (network.Stream, error) {
-			return g.dialMember(ctx, g.addrsOf(to), wire.RaftProtocol)
+			return g.dialMember(ctx, g.memberAddrInfo(to), wire.RaftProtocol)
 		})
 }
 
 // dialMember opens a stream to another member. If the other member refuses the stream, this member learns the
 // reason, for example that it was removed from the group.
 func (g *Group) dialMember(ctx context.Context, to peer.AddrInfo, p protocol.ID) (network.Stream, error) {
-	s, _, err := wire.DialGroup(ctx, g.c.links.Node, to, p, g.streamOpening())
+	s, _, err := wire.DialGroup(ctx, g.c.links.Node, to, p, g.newStreamOpening())
 	if refused, is := errors.AsType[*RefusedError](err); is {
-		g.noteRefusal(refused)
+		g.processMemberRefusal(refused)
 	}
 	return s, err
 }
@@ -252,9 +252,9 @@ func (g *Group) dialMember(ctx context.Context, to peer.AddrInfo, p protocol.ID)
 // answer, and the leader's work.
 const pulseEvery = 500 * time.Millisecond
 
-// ringPulse triggers all regular checks of a group at the same time. An idle process uses most of its processor
-// time for waking up, so this saves power.
-func (g *Group) ringPulse(ctx context.Context) error {
+// triggerPeriodicChecks triggers all regular checks of a group at the same time. An idle process uses most of its
+// processor time for waking up, so this saves power.
+func (g *Group) triggerPeriodicChecks(ctx context.Context) error {
 	tick := time.Tick(pulseEvery)
 	for node.Await(ctx, tick) == nil {
 		g.pulse.Ring()
@@ -268,15 +268,15 @@ const (
 	renewMax   = 10 * time.Minute // time limit for one attempt to replace a connection that hangs; after this time, that connection was closed anyway
 )
 
-// keepRedialing replaces connections that hang after a network outage. The leader replaces its connections to
-// members that do not answer. While there is no leader, every member replaces its connections to voters.
-func (g *Group) keepRedialing(ctx context.Context, n *raftnode.Node) error {
+// redialUnresponsiveMembers replaces connections that hang after a network outage. The leader replaces its connections
+// to members that do not answer. While there is no leader, every member replaces its connections to voters.
+func (g *Group) redialUnresponsiveMembers(ctx context.Context, n *raftnode.Node) error {
 	var mu sync.Mutex
 	next := map[peer.ID]time.Time{} // guarded by mu: earliest time of the next attempt; zero while an attempt is running
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	for node.Await(ctx, g.pulse.Next()) == nil {
-		for _, p := range g.findUnresponsive(n) {
+		for _, p := range g.findUnresponsiveMembers(n) {
 			mu.Lock()
 			at, waits := next[p]
 			due := !waits || !at.IsZero() && time.Now().After(at)
@@ -290,7 +290,7 @@ func (g *Group) keepRedialing(ctx context.Context, n *raftnode.Node) error {
 			tasks.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, renewMax)
 				defer cancel()
-				g.c.node.Renew(ctx, g.addrsOf(p))
+				g.c.node.Renew(ctx, g.memberAddrInfo(p))
 				mu.Lock()
 				defer mu.Unlock()
 				next[p] = time.Now().Add(renewAgain)
@@ -300,8 +300,8 @@ func (g *Group) keepRedialing(ctx context.Context, n *raftnode.Node) error {
 	return nil
 }
 
-// findUnresponsive returns the members to which keepRedialing must open new connections.
-func (g *Group) findUnresponsive(n *raftnode.Node) (list []peer.ID) {
+// findUnresponsiveMembers returns the members to which redialUnresponsiveMembers must open new connections.
+func (g *Group) findUnresponsiveMembers(n *raftnode.Node) (list []peer.ID) {
 	over := g.c.config.Timing.scaleTimeout(silenceMax)
 	leads := n.Leads()
 	g.mu.Lock()
@@ -358,7 +358,7 @@ func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
 	for {
 		select {
 		case p := <-g.unknownVoters:
-			if name := pinset.Peer(p.String()); g.votersConfirm(ctx, name) {
+			if name := pinset.Peer(p.String()); g.othersConfirmVoter(ctx, name) {
 				g.log.Info("a voter is unknown to this member", "peer", p)
 				g.mu.Lock()
 				g.confirmedVoter = name
@@ -373,7 +373,7 @@ func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
 	}
 }
 
-func (g *Group) votersConfirm(ctx context.Context, p pinset.Peer) bool {
+func (g *Group) othersConfirmVoter(ctx context.Context, p pinset.Peer) bool {
 	for _, to := range g.otherMembers() {
 		if name := pinset.Peer(to.ID.String()); name == p || !g.mayVote(name) {
 			continue

@@ -81,7 +81,7 @@ func TestRemovedMemberLearnsOfItWhenItReturns(t *testing.T) {
 			t.Errorf("request of a removed member: %v, want ErrRemoved", err)
 		}
 		var refused *RefusedError
-		_, _, err = wire.DialGroup(t.Context(), w.peers[2].n, peer.AddrInfo{ID: w.peers[0].n.ID()}, wire.GroupProtocol, g.streamOpening())
+		_, _, err = wire.DialGroup(t.Context(), w.peers[2].n, peer.AddrInfo{ID: w.peers[0].n.ID()}, wire.GroupProtocol, g.newStreamOpening())
 		if !errors.As(err, &refused) || refused.Why != RefusedRemoved || refused.By != w.peers[0].selfPeer() {
 			t.Errorf("stream of a removed member: %v, want that it was removed, and by whom", err)
 		}

@@ -38,7 +38,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 			return err
 		}
 		n.Carrier.Reset(func(p peer.ID, accepted bool) bool { return !server{g}.mayKeepRaftStream(n, p, accepted) })
-		if r := g.ownRemoval(n); r != nil {
+		if r := g.findOwnRemoval(n); r != nil {
 			if out.IsZero() {
 				out = time.Now()
 			}
@@ -75,7 +75,7 @@ func ignoreDiskFull(err error) error {
 
 func (g *Group) saveMembers(n *raftnode.Node) error {
 	var r record.File
-	n.FSM.View(func(s *pinset.State) { r = rosterOf(s, g.c.selfPeer()) })
+	n.FSM.View(func(s *pinset.State) { r = rosterFromState(s, g.c.selfPeer()) })
 	if r.Epoch == 0 {
 		return nil // the command that founds the group was not applied yet
 	}
@@ -87,8 +87,8 @@ func (g *Group) saveMembers(n *raftnode.Node) error {
 	})
 }
 
-// rosterOf returns the fields for File.SetRoster, except for Voters, because the state does not have them.
-func rosterOf(s *pinset.State, self pinset.Peer) (r record.File) {
+// rosterFromState returns the fields for File.SetRoster, except for Voters, because the state does not have them.
+func rosterFromState(s *pinset.State, self pinset.Peer) (r record.File) {
 	info, _ := s.Group()
 	r.Epoch, r.Admins = info.Epoch, s.Admins()
 	if own, _ := s.Member(self); !own.NoStore {
@@ -134,8 +134,8 @@ func (g *Group) awaitRemoval(ctx context.Context, r record.Removal) error {
 	return nil
 }
 
-// ownRemoval returns how this member was removed, nil if it is still in the group.
-func (g *Group) ownRemoval(n *raftnode.Node) *record.Removal {
+// findOwnRemoval returns how this member was removed, nil if it is still in the group.
+func (g *Group) findOwnRemoval(n *raftnode.Node) *record.Removal {
 	var r *record.Removal
 	self := g.c.selfPeer()
 	applied := n.FSM.View(func(s *pinset.State) {

@@ -213,11 +213,11 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	if err := g.awaitCondition(ctx, func(*raftnode.Node) bool { return true }); err != nil {
 		return g, err
 	}
-	g.awaitMember(ctx)
+	g.awaitOwnMembership(ctx)
 	return g, nil
 }
 
-func (g *Group) awaitMember(ctx context.Context) {
+func (g *Group) awaitOwnMembership(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, joinedWait)
 	defer cancel()
 	g.awaitCondition(wait, g.isMember)
@@ -302,7 +302,8 @@ func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.A
 	return c.joinWithRetries(ctx, t, o, id)
 }
 
-// joinWithRetries sends a join request until a member answers it. Like Client.callGroup, it waits during elections.
+// joinWithRetries sends a join request until a member answers it. Like Client.sendWithRetries, it waits during
+// elections.
 func (c *Coord) joinWithRetries(ctx context.Context, t Token, o MemberOptions, id pinset.Client) (a wire.Answer, err error) {
 	r := wire.Request{Op: wire.OpJoin, Client: id, Seq: 1, Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Addrs: c.ownAddrs()}
 	election, cancel := context.WithTimeout(ctx, callWait)

@@ -38,7 +38,7 @@ func (g *Group) runReplicator(ctx context.Context, n *raftnode.Node) error {
 // replicaMember implements replica.Member.
 type replicaMember struct{ *Group }
 
-func (g replicaMember) AddrsOf(p peer.ID) peer.AddrInfo { return g.addrsOf(p) }
+func (g replicaMember) AddrsOf(p peer.ID) peer.AddrInfo { return g.memberAddrInfo(p) }
 func (g replicaMember) Adopts() bool                    { return g.groupFile().Adopt }
 func (g replicaMember) NextPulse() <-chan struct{}      { return g.pulse.Next() }
 func (g replicaMember) WantedElsewhere(id content.ID) bool {
@@ -67,7 +67,7 @@ func (g leadMember) Ask(ctx context.Context, p pinset.Peer, r wire.Request) (wir
 }
 
 func (g leadMember) Prove(ctx context.Context, state *pinset.State, p pinset.Peer, id content.ID) error {
-	return g.c.copies.Challenge(ctx, state, p, id, g.addrsOf)
+	return g.c.copies.Challenge(ctx, state, p, id, g.memberAddrInfo)
 }
 
 func (g leadMember) Doubt(id content.ID) {
@@ -179,9 +179,9 @@ func (c *Coord) Adopt(ctx context.Context, group GroupID, id content.ID, kind Ki
 // tidyEvery is the time between two searches for partial downloads that no group wants.
 const tidyEvery = time.Minute
 
-// keepDeletingPartials deletes partial downloads for groups that this peer has left, until ctx ends. Complete replicas
-// stay, because they may be the last ones: see Leftovers.
-func (c *Coord) keepDeletingPartials(ctx context.Context) error {
+// keepDeletingPartialDownloads deletes partial downloads for groups that this peer has left, until ctx ends. Complete
+// replicas stay, because they may be the last ones: see Leftovers.
+func (c *Coord) keepDeletingPartialDownloads(ctx context.Context) error {
 	if c.copies == nil {
 		return nil
 	}
@@ -243,7 +243,7 @@ func (c *Coord) Leftovers(ctx context.Context) (_ []Leftover, err error) {
 	c.copies.RefreshRecovered(ctx)
 	var list []Leftover
 	for id, x := range c.copies.Snapshot() {
-		if x.Adopted || !c.isLeftover(id) {
+		if x.Adopted || !c.isReplicaUnwanted(id) {
 			continue
 		}
 		l := Leftover{Held: x}
@@ -283,7 +283,7 @@ func (c *Coord) DropLeftovers(ctx context.Context, ids []content.ID) (dropped []
 		return nil, err
 	}
 	for _, l := range list {
-		if ids != nil && !slices.Contains(ids, l.ID) || !c.isLeftover(l.ID) {
+		if ids != nil && !slices.Contains(ids, l.ID) || !c.isReplicaUnwanted(l.ID) {
 			continue
 		}
 		if err := c.copies.DropLeftover(ctx, l.ID); err != nil {
@@ -294,8 +294,8 @@ func (c *Coord) DropLeftovers(ctx context.Context, ids []content.ID) (dropped []
 	return dropped, nil
 }
 
-// isLeftover reports whether it is certain that no group wants a replica on this peer.
-func (c *Coord) isLeftover(id content.ID) bool {
+// isReplicaUnwanted reports whether it is certain that no group wants a replica on this peer.
+func (c *Coord) isReplicaUnwanted(id content.ID) bool {
 	for _, p := range c.copies.PurposesOf(id) {
 		if g, err := c.groupByID(p.Group); err == nil && g.mayWantReplica(id, p) {
 			return false

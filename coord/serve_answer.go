@@ -49,7 +49,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, given wir
 	case wire.OpStatus:
 		return g.answerStatus(n, origin)
 	case wire.OpHolding:
-		return g.answerHolding(n, origin, r)
+		return g.answerReplicaQuery(n, origin, r)
 	case wire.OpDiscard:
 		return g.discardReplicas(ctx, n, origin, r)
 	}
@@ -71,7 +71,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, given wir
 		if err := n.Fence(ctx); err != nil {
 			return wire.Answer{}, err
 		}
-		if g.voteOf(n, origin.peer) == 0 {
+		if g.memberVote(n, origin.peer) == 0 {
 			return wire.Answer{}, wire.Denied("only a member has a vote to give back")
 		}
 		index, err := g.leader.GiveBack(ctx, n, origin.peer)
@@ -87,7 +87,7 @@ type requestOrigin struct {
 	via       pinset.Peer // the voter that forwarded the request
 }
 
-func (g server) voteOf(n *raftnode.Node, p pinset.Peer) pinset.Vote {
+func (g server) memberVote(n *raftnode.Node, p pinset.Peer) pinset.Vote {
 	m, _ := n.FSM.Member(p)
 	return m.Vote
 }
@@ -99,12 +99,12 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 	if leader == "" || leader == g.c.node.ID() {
 		return wire.Answer{}, g.noLeaderError()
 	}
-	if origin.forwarded || g.voteOf(n, g.c.selfPeer()) != pinset.Voter {
-		k := record.KnownAs(g.addrsOf(leader))
+	if origin.forwarded || g.memberVote(n, g.c.selfPeer()) != pinset.Voter {
+		k := record.KnownAs(g.memberAddrInfo(leader))
 		return wire.Answer{}, &wire.NotLeaderError{Leader: k.Peer, Addrs: k.Addrs}
 	}
 	if r.Op == wire.OpJoin {
-		if err := g.checkJoin(origin, r); err != nil {
+		if err := g.verifyJoinSignature(origin, r); err != nil {
 			return wire.Answer{}, err
 		}
 	}
@@ -194,8 +194,8 @@ func (g server) answerWrite(ctx context.Context, n *raftnode.Node, origin reques
 			return wire.Answer{}, err
 		}
 	}
-	result, err := g.applyOnce(ctx, n, origin, r)
-	if errors.Is(err, ErrDiskFull) && g.fullness.shouldHandOver(time.Now()) && n.OtherVoters() {
+	result, err := g.applyUnlessRepeated(ctx, n, origin, r)
+	if errors.Is(err, ErrDiskFull) && g.fullness.shouldTransferLeadership(time.Now()) && n.OtherVoters() {
 		g.log.Warn("this member's disk is full: it hands over the lead")
 		if n.TransferLeadershipToAny(ctx) == nil {
 			return wire.Answer{}, ErrNoLeader
@@ -218,7 +218,7 @@ func (g server) answerWrite(ctx context.Context, n *raftnode.Node, origin reques
 	return a, nil
 }
 
-func (g server) applyOnce(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (result pinset.Result, err error) {
+func (g server) applyUnlessRepeated(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (result pinset.Result, err error) {
 	repeated := false
 	n.FSM.View(func(s *pinset.State) { result, repeated = s.Result(r.Client, r.Seq) })
 	if repeated {
@@ -244,7 +244,7 @@ func (g server) applyOnce(ctx context.Context, n *raftnode.Node, origin requestO
 
 func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
 	if r.Op == wire.OpPins || r.Op == wire.OpMembers {
-		return g.answerFromPlan(n, origin, r)
+		return g.answerPinsOrMembers(n, origin, r)
 	}
 	a.Index = n.FSM.View(func(s *pinset.State) {
 		if err = g.checkMayRead(s, origin); err != nil {
@@ -265,16 +265,16 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 			answer.Changes(&a, s, r.After, answer.Limited(r.Limit))
 		}
 	})
-	g.setAge(n, r, &a)
+	g.setAnswerAge(n, r, &a)
 	return a, err
 }
 
-// answerFromPlan answers a request for the pins or the members. The answer depends on the plan, which says
+// answerPinsOrMembers answers a request for the pins or the members. The answer depends on the plan, which says
 // where replicas are stored. The plan is computed without holding the state's lock.
-func (g server) answerFromPlan(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
+func (g server) answerPinsOrMembers(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
 	a.Index = n.FSM.View(func(s *pinset.State) { err = g.checkMayRead(s, origin) })
 	if err != nil {
-		g.setAge(n, r, &a)
+		g.setAnswerAge(n, r, &a)
 		return a, err
 	}
 	state, plan := n.Plan()
@@ -284,11 +284,11 @@ func (g server) answerFromPlan(n *raftnode.Node, origin requestOrigin, r wire.Re
 	} else {
 		answer.Members(&a, state, plan, heard.Silent, r.Peer, answer.Limited(r.Limit))
 	}
-	g.setAge(n, r, &a)
+	g.setAnswerAge(n, r, &a)
 	return a, nil
 }
 
-func (g server) setAge(n *raftnode.Node, r wire.Request, a *wire.Answer) {
+func (g server) setAnswerAge(n *raftnode.Node, r wire.Request, a *wire.Answer) {
 	if r.Read == wire.ReadStale {
 		a.Stale = !n.Leads()
 		a.Age = n.Age().Milliseconds()
@@ -328,7 +328,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 	return wire.Answer{Status: st, Index: st.Applied, Stale: !n.Leads(), Age: n.Age().Milliseconds()}, nil
 }
 
-func (g server) answerHolding(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
+func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
 	if len(r.IDs) > wire.PageMax {
 		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
 	}

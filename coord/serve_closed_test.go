@@ -214,7 +214,7 @@ func (c *accessTest) showForgedRecords() {
 // openings returns the ways in which a peer can open a stream. The first one is the correct one, if there is
 // any.
 func (c *accessTest) openings(who int) []wire.Opening {
-	now := c.g.streamOpening()
+	now := c.g.newStreamOpening()
 	bare := wire.Opening{Group: c.id, Epoch: now.Epoch}
 	forged := now
 	forged.Record[0] ^= 1
@@ -464,7 +464,7 @@ func (c *accessTest) refuseRaft() {
 	}
 	for who := range theLearner {
 		to := (who + 1) % theLearner
-		s, _, err := wire.DialGroup(c.t.Context(), c.peers[who].n, peer.AddrInfo{ID: c.peers[to].n.ID()}, wire.RaftProtocol, c.g.streamOpening())
+		s, _, err := wire.DialGroup(c.t.Context(), c.peers[who].n, peer.AddrInfo{ID: c.peers[to].n.ID()}, wire.RaftProtocol, c.g.newStreamOpening())
 		if err != nil {
 			c.t.Errorf("Raft's stream of a voter: %v", err)
 			continue

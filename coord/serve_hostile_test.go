@@ -69,7 +69,7 @@ func TestLearnerIsRefusedInRaft(t *testing.T) {
 		groups := w.createGroup(3)
 		learner := w.join(3, AsReader)
 		w.eventually("it has caught up", func() bool { return w.hashesAgree([]*Group{groups[0], learner}) })
-		o := learner.streamOpening()
+		o := learner.newStreamOpening()
 		h := w.hostile(3)
 		for _, p := range w.peers[:3] {
 			_, _, err := wire.DialGroup(t.Context(), w.peers[3].n, peer.AddrInfo{ID: p.n.ID()}, wire.RaftProtocol, o)
@@ -196,7 +196,7 @@ func TestOutdatedMemberAsksAboutNewVoter(t *testing.T) {
 		}
 		w.peers[2].start(t)
 		g := w.groupOf(2)
-		admitted := func(other *Group, p peer.ID) bool { return server{g}.admitRaft(p, other.streamOpening()).OK }
+		admitted := func(other *Group, p peer.ID) bool { return server{g}.admitRaftStream(p, other.newStreamOpening()).OK }
 		w.eventually("it takes Raft's streams of one that votes", func() bool { return admitted(late, w.peers[3].n.ID()) })
 		start := time.Now()
 		for time.Since(start) < 10*time.Second {

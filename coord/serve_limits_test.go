@@ -80,7 +80,7 @@ func TestSilentStrangersDoNotBlockMembers(t *testing.T) {
 		if n := len(w.peers[0].strangerOpenings); n != wire.OpeningsMax {
 			t.Errorf("%d openings of strangers are under way, want %d", n, wire.OpeningsMax)
 		}
-		s, _, err := wire.DialGroup(t.Context(), w.peers[1].n, peer.AddrInfo{ID: w.peers[0].n.ID()}, wire.GroupProtocol, member.streamOpening())
+		s, _, err := wire.DialGroup(t.Context(), w.peers[1].n, peer.AddrInfo{ID: w.peers[0].n.ID()}, wire.GroupProtocol, member.newStreamOpening())
 		if err != nil {
 			t.Fatalf("a member's stream while %d strangers open theirs: %v", len(streams), err)
 		}

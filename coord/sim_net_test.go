@@ -220,10 +220,10 @@ func (c *simCarrier) admit(from *simCarrier) error {
 	if in {
 		return nil
 	}
-	a := server{c.g}.admitRaft(from.self, from.g.streamOpening())
+	a := server{c.g}.admitRaftStream(from.self, from.g.newStreamOpening())
 	if !a.OK {
 		e := &RefusedError{Why: a.Error, Message: a.Message, Peer: c.self, Epoch: a.Epoch, By: a.By, Index: a.Index}
-		from.g.noteRefusal(e)
+		from.g.processMemberRefusal(e)
 		return e
 	}
 	c.mu.Lock()

@@ -112,13 +112,13 @@ func (e *entry) run(ctx context.Context, g *errgroup.Group) {
 				}
 				for _, p := range peers[1:] {
 					g.Go(func() error {
-						e.followPeer(ctx, p, func() {})
+						e.keepBootstrapPeerConnected(ctx, p, func() {})
 						return nil
 					})
 				}
 				p = peers[0]
 			}
-			e.followPeer(ctx, p, tried)
+			e.keepBootstrapPeerConnected(ctx, p, tried)
 			return nil
 		})
 	}
@@ -147,15 +147,15 @@ func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried
 	return nil
 }
 
-// followPeer keeps a connection to a bootstrap peer until ctx ends. The peer may have got a new key, and then has
-// another ID at the same address. In that case, followPeer continues with the new ID. This is safe because anyone
-// can join a DHT, and no member is trusted.
-func (e *entry) followPeer(ctx context.Context, p peer.AddrInfo, tried func()) {
+// keepBootstrapPeerConnected keeps a connection to a bootstrap peer until ctx ends. The peer may have got a new key,
+// and then has another ID at the same address. In that case, keepBootstrapPeerConnected continues with the new ID. This
+// is safe because anyone can join a DHT, and no member is trusted.
+func (e *entry) keepBootstrapPeerConnected(ctx context.Context, p peer.AddrInfo, tried func()) {
 	for range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffAlone, Jitter: true}) {
 		if p.ID == e.Host.ID() {
 			return
 		}
-		now := e.keepConnected(ctx, p, tried)
+		now := e.redialUntilKeyChanges(ctx, p, tried)
 		if now == "" {
 			return
 		}
@@ -166,9 +166,9 @@ func (e *entry) followPeer(ctx context.Context, p peer.AddrInfo, tried func()) {
 	}
 }
 
-// keepConnected dials p, and dials again whenever the connection is lost, until ctx ends. If a peer with
+// redialUntilKeyChanges dials p, and dials again whenever the connection is lost, until ctx ends. If a peer with
 // another ID answers at p's address, it returns that ID.
-func (e *entry) keepConnected(ctx context.Context, p peer.AddrInfo, tried func()) (now peer.ID) {
+func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, tried func()) (now peer.ID) {
 	lost := make(chan struct{}, 1)
 	watch := &network.NotifyBundle{DisconnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == p.ID {

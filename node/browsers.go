@@ -60,8 +60,8 @@ func (n *Node) listenForBrowsers() {
 	}
 }
 
-// certhashOf returns the certhash of a relay, or nil if the relay does not accept web pages.
-func (n *Node) certhashOf(relay peer.ID) ma.Multiaddr {
+// relayCerthash returns the certhash of a relay, or nil if the relay does not accept web pages.
+func (n *Node) relayCerthash(relay peer.ID) ma.Multiaddr {
 	known, _ := n.host.Peerstore().GetProtocols(relay) // fails only if the peerstore is closed
 	for _, p := range known {
 		if hash, err := ma.NewMultiaddr(strings.TrimPrefix(string(p), certhashPrefix)); err == nil && len(hash) == 1 && netaddr.Has(hash, ma.P_CERTHASH) {
@@ -81,7 +81,7 @@ func (n *Node) BrowserAddrs() []peer.AddrInfo {
 	known := n.reachableAddrs()
 	addrs := webrtc.AddrsFor(known, n.webrtc.Certhash())
 	for relay := range groupByRelay(known) {
-		if hash := n.certhashOf(relay); hash != nil {
+		if hash := n.relayCerthash(relay); hash != nil {
 			circuit := ma.StringCast("/p2p/" + relay.String() + "/p2p-circuit")
 			for _, a := range webrtc.AddrsFor(n.host.Peerstore().Addrs(relay), hash) {
 				addrs = append(addrs, ma.Join(a, circuit))

@@ -45,7 +45,7 @@ func (n *Node) joinDHT(ctx context.Context) (err error) {
 		}
 	}
 	n.dht, err = kademlia.New(ctx, kademlia.Config{Host: n.host, Role: role, Dir: n.home.Dir(), Values: n.cfg.Values,
-		Entries: entries, IsEntry: n.entry.isBootstrapPeer, Entered: n.signalChanged, Log: n.log})
+		Entries: entries, IsEntry: n.entry.isBootstrapPeer, Entered: n.signalAddrsChanged, Log: n.log})
 	n.entry.dht = n.dht
 	return err
 }

@@ -37,7 +37,7 @@ func (n *Node) newHost() (host.Host, error) {
 	if n.cfg.Host != nil {
 		return n.cfg.Host, nil
 	}
-	limits := limitsFor(n.cfg.Role)
+	limits := limitsForRole(n.cfg.Role)
 	resources, err := limits.newResourceManager()
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.ConnectionGater(&n.gater),
 		libp2p.UserAgent(cmp.Or(n.cfg.UserAgent, "p2pshare")),
 		libp2p.AddrsFactory(func(known []ma.Multiaddr) []ma.Multiaddr {
-			return n.outside.addExternalAddrs(n.moves.correctAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) }))
+			return n.outside.addExternalAddrs(n.moves.replaceStaleAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) }))
 		}),
 		metricsOption(n.cfg.Metrics),
 		// By default, libp2p stops dialling over IPv6 or UDP if nearly all such dials fail. A dial also
@@ -176,7 +176,8 @@ type closingGater struct {
 // selectMax is how long a dial may need to select its addresses after it has asked the gater about them.
 const selectMax = 20 * time.Millisecond
 
-// close refuses new dials, and lets others finish the selection of their addresses. libp2p does not report that.
+// close makes the gater refuse new dials. A dial that the gater has just allowed may still be selecting its addresses.
+// libp2p does not report when that is done, so close then waits for selectMax.
 func (g *closingGater) close() {
 	g.closing.Store(true)
 	if time.Since(time.Unix(0, g.last.Load())) < selectMax {

@@ -52,7 +52,7 @@ func (n *Node) UseIPFS(ctx context.Context) (err error) {
 	if err := n.joinIPFS(ctx); err != nil {
 		return err
 	}
-	defer n.signalChanged()
+	defer n.signalAddrsChanged()
 	return errors.Join(n.startAutoRelay(), n.assumeNAT())
 }
 

@@ -64,7 +64,7 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 		return p, errors.New("a peer without ID and address can't be learnt")
 	}
 	addr := p.Addrs[0]
-	network, address, err := dialArgsForLearn(addr)
+	network, address, err := parseDialTarget(addr)
 	if err != nil {
 		return p, err
 	}
@@ -73,8 +73,8 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 	}
 	ctx, cancel := patience.WithTimeout(ctx, learnMax)
 	defer cancel()
-	id, err := n.learnt.lookUpOrAsk(ctx, addr.String(), func() (peer.ID, error) {
-		id, err := identifyPeerAt(ctx, n.key, network, address)
+	id, err := n.learnt.resolvePeerIDCached(ctx, addr.String(), func() (peer.ID, error) {
+		id, err := dialAndIdentifyPeer(ctx, n.key, network, address)
 		if err == nil {
 			n.log.Info("identified the peer at an address", "addr", address, "peer", id)
 		}
@@ -89,9 +89,9 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{addr}}, nil
 }
 
-// dialArgsForLearn returns the network and the address for a dial. It returns an error if Learn does not support
+// parseDialTarget returns the network and the address for a dial. It returns an error if Learn does not support
 // the multiaddr.
-func dialArgsForLearn(a ma.Multiaddr) (network, address string, err error) {
+func parseDialTarget(a ma.Multiaddr) (network, address string, err error) {
 	if len(a) == 2 && a[1].Protocol().Code == ma.P_TCP {
 		switch a[0].Protocol().Code {
 		case ma.P_IP4, ma.P_IP6, ma.P_DNS, ma.P_DNS4, ma.P_DNS6:
@@ -119,11 +119,11 @@ func learnFailureCause(ctx context.Context, err error) error {
 	return err
 }
 
-// identifyPeerAt dials address and returns the identity that libp2p's TLS handshake proves. It accepts any
+// dialAndIdentifyPeer dials address and returns the identity that libp2p's TLS handshake proves. It accepts any
 // identity.
 //
 // Source: libp2p specs, connections/README.md and tls/tls.md.
-func identifyPeerAt(ctx context.Context, key crypto.PrivKey, network, address string) (peer.ID, error) {
+func dialAndIdentifyPeer(ctx context.Context, key crypto.PrivKey, network, address string) (peer.ID, error) {
 	security, err := transports.NewTLS(libp2ptls.ID, key, nil)
 	if err != nil {
 		return "", err
@@ -131,7 +131,7 @@ func identifyPeerAt(ctx context.Context, key crypto.PrivKey, network, address st
 	var d net.Dialer
 	plain, err := d.DialContext(ctx, network, address)
 	if err != nil {
-		return "", systemCause(err)
+		return "", unwrapOSError(err)
 	}
 	defer plain.Close()
 	stop := context.AfterFunc(ctx, func() { plain.Close() })
@@ -151,9 +151,9 @@ func identifyPeerAt(ctx context.Context, key crypto.PrivKey, network, address st
 	return id, nil
 }
 
-// systemCause returns the operating system's error inside an error of package net. It leaves out the
+// unwrapOSError returns the operating system's error inside an error of package net. It leaves out the
 // addresses, because the caller adds them.
-func systemCause(err error) error {
+func unwrapOSError(err error) error {
 	var system *os.SyscallError
 	var dns *net.DNSError
 	switch {
@@ -186,7 +186,7 @@ func (c *waryConn) Read(p []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(p[:min(len(p), learnBytesMax-c.read)])
 	if err != nil {
-		c.err = fmt.Errorf("the program that listens there closed the connection: %w", systemCause(err))
+		c.err = fmt.Errorf("the program that listens there closed the connection: %w", unwrapOSError(err))
 	}
 	for _, b := range p[:n] {
 		if c.read < len(multistreamHeader) && b != multistreamHeader[c.read] {
@@ -219,10 +219,10 @@ type learntAnswer struct {
 	at time.Time
 }
 
-// lookUpOrAsk returns the ID of the peer at an address: the remembered one, or the result of ask(). If several
+// resolvePeerIDCached returns the ID of the peer at an address: the remembered one, or the result of ask(). If several
 // callers need the same address, one calls ask(), and the others wait for its result or the end of their own
 // ctx. If ask() fails, the next caller tries again, because the first caller may only have been cancelled.
-func (l *learntPeers) lookUpOrAsk(ctx context.Context, address string, ask func() (peer.ID, error)) (id peer.ID, err error) {
+func (l *learntPeers) resolvePeerIDCached(ctx context.Context, address string, ask func() (peer.ID, error)) (id peer.ID, err error) {
 	for {
 		id, busy := l.beginLookup(address)
 		if id != "" {

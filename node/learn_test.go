@@ -221,7 +221,7 @@ func TestLearnTellsWhatListensInstead(t *testing.T) {
 			if !errors.Is(err, ErrNotPeer) || errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), tt.why) {
 				t.Errorf("Learn = %v, %v, want ErrNotPeer because %q", got, err, tt.why)
 			}
-			if _, address, _ := dialArgsForLearn(at.Addrs[0]); err != nil && !strings.HasPrefix(err.Error(), "identify the peer at "+address+": ") {
+			if _, address, _ := parseDialTarget(at.Addrs[0]); err != nil && !strings.HasPrefix(err.Error(), "identify the peer at "+address+": ") {
 				t.Errorf("Learn: %v, want an error that begins with %s", err, address)
 			}
 		})
@@ -420,7 +420,7 @@ func TestLearntForgets(t *testing.T) {
 		asked := 0
 		who := func(address string) {
 			t.Helper()
-			id, err := l.lookUpOrAsk(t.Context(), address, func() (peer.ID, error) { asked++; return peer.ID(address), nil })
+			id, err := l.resolvePeerIDCached(t.Context(), address, func() (peer.ID, error) { asked++; return peer.ID(address), nil })
 			if err != nil || id != peer.ID(address) {
 				t.Fatalf("who(%s) = %q, %v", address, id, err)
 			}
@@ -450,7 +450,7 @@ func TestLearntForgets(t *testing.T) {
 		}
 		refused := errors.New("refused")
 		for range 2 {
-			if id, err := l.lookUpOrAsk(t.Context(), "nobody", func() (peer.ID, error) { asked++; return "", refused }); id != "" || err != refused {
+			if id, err := l.resolvePeerIDCached(t.Context(), "nobody", func() (peer.ID, error) { asked++; return "", refused }); id != "" || err != refused {
 				t.Errorf("who = %q, %v, want the error", id, err)
 			}
 		}

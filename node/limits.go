@@ -37,7 +37,7 @@ type limits struct {
 	relay          bool // this peer forwards data for other peers
 }
 
-func limitsFor(r Role) limits {
+func limitsForRole(r Role) limits {
 	if r == RoleHelper {
 		return limits{connsLow: 2000, connsHigh: 3000, connsInbound: 4096, connsPerIP: 1024, connsPerIPRate: 50, memory: 2 << 30, relay: true}
 	}

@@ -54,8 +54,8 @@ func (v *moves) networkContext() context.Context {
 	return v.here
 }
 
-// leaveNetwork cancels the current context (see networkContext), and replaces it with a new one.
-func (v *moves) leaveNetwork() {
+// renewNetworkContext cancels the current context (see networkContext), and replaces it with a new one.
+func (v *moves) renewNetworkContext() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.move()
@@ -73,7 +73,7 @@ func (v *moves) markHostCreated() {
 	v.unlisted = !netaddr.LibraryListsInterfaces()
 }
 
-func (v *moves) recordMove(m netaddr.Move, now time.Time) {
+func (v *moves) recordNetworkChange(m netaddr.Move, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(m.Gone)+len(m.Come) == 0 {
@@ -91,7 +91,7 @@ func (v *moves) recordMove(m netaddr.Move, now time.Time) {
 	}
 }
 
-func (n *Node) watchMoves(ctx context.Context) error {
+func (n *Node) watchNetworkChanges(ctx context.Context) error {
 	if n.cfg.Host != nil { // the host may be on a simulated network, which never changes
 		return nil
 	}
@@ -107,7 +107,7 @@ func (n *Node) watchMoves(ctx context.Context) error {
 		}
 		if m := now.Since(before); m.Any() {
 			n.log.Info("this machine has moved", "gone", m.Gone, "come", m.Come, "slept", m.Slept)
-			n.handleMove(m)
+			n.resetAfterNetworkChange(m)
 			tests.Go(func() { n.checker.TestAll(ctx) })
 		}
 		before = now
@@ -115,10 +115,10 @@ func (n *Node) watchMoves(ctx context.Context) error {
 	return nil
 }
 
-// handleMove handles a move: it closes connections and forgets failed dials from the previous network, and
+// resetAfterNetworkChange handles a move: it closes connections and forgets failed dials from the previous network, and
 // announces the new addresses.
-func (n *Node) handleMove(m netaddr.Move) {
-	n.moves.recordMove(m, time.Now())
+func (n *Node) resetAfterNetworkChange(m netaddr.Move) {
+	n.moves.recordNetworkChange(m, time.Now())
 	transports.ForgetInterfaces(n.host)
 	if s, ok := n.host.Network().(*swarm.Swarm); ok {
 		for _, p := range n.host.Peerstore().PeersWithAddrs() {
@@ -130,7 +130,7 @@ func (n *Node) handleMove(m netaddr.Move) {
 	n.punch.ForgetAddrs()
 	n.reannounceAddrs()
 	n.Greet()
-	n.moves.leaveNetwork()
+	n.moves.renewNetworkContext()
 }
 
 func closeConnsFrom(on network.Network, gone []netip.Addr, log *slog.Logger) {
@@ -168,11 +168,11 @@ func hasPublicAddr(h host.Host) bool {
 	return slices.ContainsFunc(h.Addrs(), func(a ma.Multiaddr) bool { return manet.IsPublicAddr(a) && !netaddr.Relayed(a) })
 }
 
-// correctAddrs corrects the addresses that libp2p announces, because libp2p's list of interfaces is up to a
+// replaceStaleAddrs corrects the addresses that libp2p announces, because libp2p's list of interfaces is up to a
 // minute old, or empty on Android. The function interfaces returns the current addresses. It is called only if the
 // machine's addresses have changed recently or libp2p can't list them, because it needs the host, which does not
-// exist yet when libp2p first calls correctAddrs.
-func (v *moves) correctAddrs(addrs []ma.Multiaddr, interfaces func() ([]ma.Multiaddr, error)) []ma.Multiaddr {
+// exist yet when libp2p first calls replaceStaleAddrs.
+func (v *moves) replaceStaleAddrs(addrs []ma.Multiaddr, interfaces func() ([]ma.Multiaddr, error)) []ma.Multiaddr {
 	v.mu.Lock()
 	outdated := v.unlisted || time.Since(v.at) < interfacesKept
 	gone := maps.Clone(v.gone)

@@ -56,7 +56,7 @@ func TestWhoWasPublicElsewhereNeedsARelay(t *testing.T) {
 	for name, c := range map[string]Config{"bootstrap": {Bootstrap: nobody(t)}, "ipfs": {IPFS: true, IPFSPeers: nobody(t)}} {
 		n, stop := start(t, c)
 		emit(t, n.host, event.EvtLocalReachabilityChanged{Reachability: network.ReachabilityPublic})
-		n.handleMove(netaddr.Move{Slept: true})
+		n.resetAfterNetworkChange(netaddr.Move{Slept: true})
 		if r := n.Reachability(); r != network.ReachabilityPrivate {
 			t.Errorf("%s: after the move it is %s, want private", name, r)
 		}

@@ -30,7 +30,7 @@ func (n *Node) OpenNear(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 		return nil, err
 	}
 	defer end(&err)
-	addr := n.lanAddrOf(p)
+	addr := n.findLANDialAddr(p)
 	if addr == nil || !n.bulk.Available() {
 		return nil, ErrNoBulk
 	}
@@ -57,7 +57,7 @@ func (n *Node) OpenNear(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 // unless the relay carries content. Call HandleBulk before Run.
 func (n *Node) HandleBulk(proto protocol.ID, streams, bulk HandlerConfig, fn func(context.Context, Stream) error) {
 	n.Handle(proto, streams, func(ctx context.Context, s network.Stream) error {
-		if !n.routes.carriesContent(s.Conn()) {
+		if !n.routes.allowsFileTransfer(s.Conn()) {
 			return ErrRelayOnly
 		}
 		return fn(ctx, StreamOf(s))
@@ -74,7 +74,7 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 		return nil, err
 	}
 	defer end(&err)
-	addr := n.lanAddrOf(p)
+	addr := n.findLANDialAddr(p)
 	if addr == nil || !netaddr.ConnectedDirectly(n.host.Network(), p) {
 		addr = n.bulk.AddrOf(p)
 	}
@@ -85,9 +85,9 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 	return c, nil
 }
 
-// lanAddrOf returns an address at which p can be dialled on the local network. It is nil if p is already
+// findLANDialAddr returns an address at which p can be dialled on the local network. It is nil if p is already
 // connected over the local network, or if p has sent nothing there since the last dial to it failed.
-func (n *Node) lanAddrOf(p peer.ID) ma.Multiaddr {
+func (n *Node) findLANDialAddr(p peer.ID) ma.Multiaddr {
 	addrs := n.lan.Load().NearAddrs(p)
 	if len(addrs) == 0 {
 		return nil

@@ -244,7 +244,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.bulk, err = transports.NewBulk(n.host, n.key, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}
-	n.entry = newEntry(entryConfig{Host: n.host, Peers: cfg.Bootstrap, Place: n.moves.networkContext, Entered: n.signalChanged, Log: n.log})
+	n.entry = newEntry(entryConfig{Host: n.host, Peers: cfg.Bootstrap, Place: n.moves.networkContext, Entered: n.signalAddrsChanged, Log: n.log})
 	n.routes = &routes{host: n.host, log: n.log, noRelay: cfg.NoRelay}
 	n.checker = liveness.New(n.host, cfg.Host != nil, n.bulk.MovesContent, n.log)
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
@@ -350,7 +350,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		} else {
 			g.Go(func() error { return n.checker.CloseIdle(ctx, n.mustKeepConn) })
 		}
-		g.Go(func() error { return n.watchMoves(ctx) })
+		g.Go(func() error { return n.watchNetworkChanges(ctx) })
 		g.Go(func() error { return n.checker.WatchTwins(ctx) })
 	}
 	g.Go(func() error {
@@ -391,12 +391,12 @@ func (n *Node) watchAddrs(ctx context.Context) error {
 			if public = hasPublicAddr(n.host); public != had {
 				n.reannounceAddrs() // the router may have started or stopped forwarding a port
 			}
-			n.signalChanged()
+			n.signalAddrsChanged()
 		}
 	}
 }
 
-func (n *Node) signalChanged() {
+func (n *Node) signalAddrsChanged() {
 	lifecycle.Signal(n.changed)
 	n.change.Ring()
 }
@@ -473,11 +473,11 @@ func (n *Node) Connect(ctx context.Context, p peer.AddrInfo) error {
 func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error { return n.connectPeer(ctx, p, false) }
 
 func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, lookUp bool) error {
-	return n.connectPeerWith(ctx, p, lookUp, n.host.Connect)
+	return n.connectPeerUsingDialer(ctx, p, lookUp, n.host.Connect)
 }
 
-// connectPeerWith connects to p by calls of dial, which is libp2p's host.Connect or does the same.
-func (n *Node) connectPeerWith(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
+// connectPeerUsingDialer connects to p by calls of dial, which is libp2p's host.Connect or does the same.
+func (n *Node) connectPeerUsingDialer(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
 	ctx, end, err := n.life.Use(ctx)
 	if err != nil {
 		return err

@@ -121,7 +121,7 @@ func (p *ports) mapAllPorts(ctx context.Context, n *Node) error {
 		return err
 	}
 	for _, a := range n.host.Network().ListenAddresses() {
-		m, ok := portMappingFor(a)
+		m, ok := listenerPortMapping(a)
 		if !ok {
 			continue
 		}
@@ -172,9 +172,9 @@ func (p *ports) close(ctx context.Context) {
 	}
 }
 
-// portMappingFor returns the port mapping for a listener. ok is false if the listener needs none, because it does
+// listenerPortMapping returns the port mapping for a listener. ok is false if the listener needs none, because it does
 // not use IPv4 or only accepts connections from this machine.
-func portMappingFor(a ma.Multiaddr) (m portmap.Mapping, ok bool) {
+func listenerPortMapping(a ma.Multiaddr) (m portmap.Mapping, ok bool) {
 	ip, is := netaddr.IPOf(a)
 	if !is || !ip.Is4() || ip.IsLoopback() || netaddr.DialClass(a) == netaddr.ClassOther {
 		return m, false
@@ -190,7 +190,7 @@ func portMappingFor(a ma.Multiaddr) (m portmap.Mapping, ok bool) {
 
 // GetMapping returns the external address of a listener, or nil if there is none.
 func (p *ports) GetMapping(listener ma.Multiaddr) ma.Multiaddr {
-	m, ok := portMappingFor(listener)
+	m, ok := listenerPortMapping(listener)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	port := p.open[m]

@@ -57,7 +57,7 @@ func TestPortsFollowAMachineThatMoves(t *testing.T) {
 	if at := p.GetMapping(ma.StringCast("/ip4/0.0.0.0/tcp/4001")); at == nil || at.String() != "/ip4/44.0.0.1/tcp/4002" {
 		t.Errorf("the port is open at %s, want the address that others see, as the router does not know its own", at)
 	}
-	n.handleMove(netaddr.Move{Slept: true})
+	n.resetAfterNetworkChange(netaddr.Move{Slept: true})
 	late := time.After(30 * time.Second) // it looks by itself every 40 s
 	select {
 	case m := <-router.closed:

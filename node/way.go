@@ -48,8 +48,8 @@ type routes struct {
 	noRelay bool // see Config.NoRelay
 }
 
-// carriesContent reports whether content may be transferred over the connection c.
-func (n *routes) carriesContent(c network.Conn) bool {
+// allowsFileTransfer reports whether content may be transferred over the connection c.
+func (n *routes) allowsFileTransfer(c network.Conn) bool {
 	limit, _ := c.Stat().Extra[client.StatLimitData].(uint64) // announced by the relay, in bytes for each direction
 	return !netaddr.Relayed(c.RemoteMultiaddr()) || !n.noRelay && limit >= CarriedMin
 }
@@ -63,7 +63,7 @@ func routeRank(v Via) int {
 // nil if no connection to p may carry content.
 func (n *routes) bestConn(p peer.ID) network.Conn {
 	conns := slices.DeleteFunc(n.host.Network().ConnsToPeer(p), func(c network.Conn) bool {
-		return c.IsClosed() || !n.carriesContent(c)
+		return c.IsClosed() || !n.allowsFileTransfer(c)
 	})
 	if len(conns) == 0 {
 		return nil
@@ -200,7 +200,7 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 	}
 	for {
 		near := n.lan.Load().Change()
-		if via, ok := n.ContentVia(p); ok && routeRank(via) < routeRank(than) || than != ViaLAN && n.lanAddrOf(p) != nil {
+		if via, ok := n.ContentVia(p); ok && routeRank(via) < routeRank(than) || than != ViaLAN && n.findLANDialAddr(p) != nil {
 			return nil
 		}
 		select {
@@ -231,7 +231,7 @@ func (n *routes) connectViaOtherRelay(ctx context.Context, p peer.ID) network.Co
 	defer n.host.Peerstore().AddAddrs(p, known, peerstore.TempAddrTTL)
 	others := groupByRelay(known)
 	for _, c := range n.host.Network().ConnsToPeer(p) {
-		delete(others, relayOf(c.RemoteMultiaddr()))
+		delete(others, relayIDFromAddr(c.RemoteMultiaddr()))
 	}
 	tried := 0
 	for _, addrs := range others {
@@ -257,15 +257,15 @@ func (n *routes) connectViaOtherRelay(ctx context.Context, p peer.ID) network.Co
 func groupByRelay(addrs []ma.Multiaddr) map[peer.ID][]ma.Multiaddr {
 	by := map[peer.ID][]ma.Multiaddr{}
 	for _, a := range addrs {
-		if r := relayOf(a); r != "" {
+		if r := relayIDFromAddr(a); r != "" {
 			by[r] = append(by[r], a)
 		}
 	}
 	return by
 }
 
-// relayOf returns the ID of the relay in an address, or an empty ID for a direct address.
-func relayOf(a ma.Multiaddr) peer.ID {
+// relayIDFromAddr returns the ID of the relay in an address, or an empty ID for a direct address.
+func relayIDFromAddr(a ma.Multiaddr) peer.ID {
 	before, _ := ma.SplitFunc(a, func(c ma.Component) bool { return c.Protocol().Code == ma.P_CIRCUIT })
 	if !netaddr.Relayed(a) || before == nil {
 		return ""

@@ -70,8 +70,8 @@ func (l leftFiles) measureSpaceForOffers() (most, free int64) {
 	return l.cfg.AcceptLeft, free - receiveSpare
 }
 
-// storeOffer downloads the encrypted files of an offer that another peer leaves here.
-func (l leftFiles) storeOffer(ctx context.Context, o report.Offer) error {
+// downloadSealedOffer downloads the encrypted files of an offer that another peer leaves here.
+func (l leftFiles) downloadSealedOffer(ctx context.Context, o report.Offer) error {
 	defer l.removeEndedOffers() // the offer may have ended during the download
 	dir := filepath.Join(l.sealedDir(), o.ID)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -81,8 +81,8 @@ func (l leftFiles) storeOffer(ctx context.Context, o report.Offer) error {
 	return err
 }
 
-// leaveOffer implements Send for SendOptions.Leave.
-func (l leftFiles) leaveOffer(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
+// sendSealedViaHolder implements Send for SendOptions.Leave.
+func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
 	rooms := l.offers.Rooms(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), minSealedSize(o.Paths))
 	if err := l.checkHoldersHaveSpace(rooms, minSealedSize(o.Paths)); err != nil {
 		return report.Offer{}, cmp.Or(ctx.Err(), err)
@@ -108,7 +108,7 @@ func (l leftFiles) leaveOffer(ctx context.Context, o SendOptions) (_ report.Offe
 		sent.Offer.Size += head.Size
 	}
 	sent.Offer.Count = len(sent.Items)
-	return l.leaveAtFirstHolder(ctx, sent, note, rooms, o.Expire)
+	return l.depositAtFirstHolder(ctx, sent, note, rooms, o.Expire)
 }
 
 // minSealedSize returns the least number of bytes that the sealed files have. Directories are not read, so they
@@ -166,7 +166,7 @@ func (l leftFiles) sealItem(ctx context.Context, path, target string, o SendOpti
 		head.Name = old.Name // as in offers without Leave
 	}
 	head.Made = time.Now().UTC().Truncate(time.Second)
-	offeredFiles(l).warnPrivate(path, report.OfferItem{ID: head.ID}, o)
+	offeredFiles(l).warnIfRestricted(path, report.OfferItem{ID: head.ID}, o)
 	item, _, err = offeredFiles(l).shareItem(ctx, target, SendOptions{})
 	return head, item, err
 }
@@ -174,9 +174,9 @@ func (l leftFiles) sealItem(ctx context.Context, path, target string, o SendOpti
 // codeTries is how many codes are tried at one holder, which may have other offers with the same number.
 const codeTries = 20
 
-// leaveAtFirstHolder gives a sealed offer to the first peer that accepts it. The argument life is how long it
+// depositAtFirstHolder gives a sealed offer to the first peer that accepts it. The argument life is how long it
 // is stored.
-func (l leftFiles) leaveAtFirstHolder(ctx context.Context, sent offer.Leaving, note seal.Note, rooms []offer.Room, life time.Duration) (report.Offer, error) {
+func (l leftFiles) depositAtFirstHolder(ctx context.Context, sent offer.Leaving, note seal.Note, rooms []offer.Room, life time.Duration) (report.Offer, error) {
 	var size int64
 	for _, item := range sent.Items {
 		size += item.Size

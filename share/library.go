@@ -29,8 +29,8 @@ func callIfOpen(l *Library, fn func() error) error {
 	return fn()
 }
 
-// getIfOpen is callIfOpen for a function with a result.
-func getIfOpen[T any](l *Library, fn func() (T, error)) (result T, err error) {
+// returnResultIfOpen is callIfOpen for a function with a result.
+func returnResultIfOpen[T any](l *Library, fn func() (T, error)) (result T, err error) {
 	if err := l.life.Err(); err != nil {
 		return result, err
 	}

@@ -126,7 +126,7 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 		return again
 	})
 	if o.Leave {
-		return leftFiles{l}.leaveOffer(ctx, o)
+		return leftFiles{l}.sendSealedViaHolder(ctx, o)
 	}
 	made := report.Offer{To: o.To, Text: o.Text, Left: o.Receivers}
 	if o.To != "" {
@@ -152,9 +152,9 @@ func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions)
 	if known {
 		same, err := l.Unchanged(ctx, path)
 		if missing := int64(0); err == nil && same {
-			if missing, err = l.countMissing(ctx, old); err == nil && (missing == 0 || !l.onlyForOffers(old)) {
-				l.warnMissing(old.Share, missing, o)
-				return itemOf(old.Share), false, nil
+			if missing, err = l.countUnsharedFiles(ctx, old); err == nil && (missing == 0 || !l.isSharedOnlyForOffers(old)) {
+				l.warnOfUnsharedFiles(old.Share, missing, o)
+				return shareToOfferItem(old.Share), false, nil
 			}
 		}
 	}
@@ -162,10 +162,10 @@ func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions)
 		s, _, err := l.Refresh(ctx, path)
 		if err == nil {
 			old.Share = s
-			missing, _ := l.countMissing(ctx, old) // after an error, the share is sent as it is
-			l.warnMissing(s, missing, o)
+			missing, _ := l.countUnsharedFiles(ctx, old) // after an error, the share is sent as it is
+			l.warnOfUnsharedFiles(s, missing, o)
 		}
-		return itemOf(s), false, err
+		return shareToOfferItem(s), false, err
 	}
 	was, _ := add.OptionsOf(old) // use the same name and excluded files as the earlier share
 	add := AddOptions{Name: was.Name, Hidden: true, Exclude: was.Exclude,
@@ -174,18 +174,18 @@ func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions)
 	if err == nil && known && !l.Kept(old.Scope) {
 		o.warn("send.changed", fmt.Sprintf("%s was shared with %s, and has changed since: it is for the receiver only until you add it again", names.Escape(path), old.Scope.Who()))
 	}
-	return itemOf(s), err == nil && !known, err
+	return shareToOfferItem(s), err == nil && !known, err
 }
 
-// onlyForOffers reports whether a directory may be shared again with all of its files, because only the receivers of
-// offers can download it.
-func (l offeredFiles) onlyForOffers(r catalog.Record) bool {
+// isSharedOnlyForOffers reports whether a directory may be shared again with all of its files, because only the
+// receivers of offers can download it.
+func (l offeredFiles) isSharedOnlyForOffers(r catalog.Record) bool {
 	return r.Own && r.Watch == nil && l.Kept(r.Scope)
 }
 
-// countMissing returns how many files of a directory its share r does not have, although the user has not excluded
-// them. These are hidden files, and files that were created after a download.
-func (l offeredFiles) countMissing(ctx context.Context, r catalog.Record) (int64, error) {
+// countUnsharedFiles returns how many files of a directory its share r does not have, although the user has not
+// excluded them. These are hidden files, and files that were created after a download.
+func (l offeredFiles) countUnsharedFiles(ctx context.Context, r catalog.Record) (int64, error) {
 	how, _ := add.OptionsOf(r)
 	if r.Kind != names.KindDir || how.Hidden {
 		return 0, nil
@@ -199,15 +199,15 @@ func (o SendOptions) warn(key, text string) {
 	add.SendWarning(report.Message{Text: text, Key: key}, o.WarnMessage, o.Warn)
 }
 
-func (l offeredFiles) warnMissing(s report.Share, missing int64, o SendOptions) {
+func (l offeredFiles) warnOfUnsharedFiles(s report.Share, missing int64, o SendOptions) {
 	if missing > 0 {
 		o.warn("send.without_hidden", fmt.Sprintf("%s is already shared without %s, such as hidden ones, so they are not sent; to send everything, stop sharing it first: p2pshare rm \"%[1]s\"",
 			names.Escape(s.Path), report.Count(int(missing), "file")))
 	}
 }
 
-// warnPrivate warns if a sent file came from a peer that shares it with some peers only.
-func (l offeredFiles) warnPrivate(path string, item report.OfferItem, o SendOptions) {
+// warnIfRestricted warns if a sent file came from a peer that shares it with some peers only.
+func (l offeredFiles) warnIfRestricted(path string, item report.OfferItem, o SendOptions) {
 	if scope := l.findRestriction(path, item.ID); scope != nil {
 		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.Who(*scope)))
 	}
@@ -226,7 +226,7 @@ func (l offeredFiles) findRestriction(path string, id content.ID) *report.Scope 
 	return told
 }
 
-func itemOf(s report.Share) report.OfferItem {
+func shareToOfferItem(s report.Share) report.OfferItem {
 	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs}
 }
 
@@ -250,9 +250,9 @@ func (l offeredFiles) describeItems(ctx context.Context, paths []string) (items 
 	return items, nil
 }
 
-// describeUnchanged returns the same as describeItems if the paths are files that have not changed since they were hashed.
-// Otherwise it returns nil at once.
-func (l offeredFiles) describeUnchanged(ctx context.Context, paths []string) (items []report.OfferItem) {
+// describeItemsIfUnchanged returns the same as describeItems if the paths are files that have not changed since they
+// were hashed. Otherwise it returns nil at once.
+func (l offeredFiles) describeItemsIfUnchanged(ctx context.Context, paths []string) (items []report.OfferItem) {
 	for _, path := range paths {
 		r, ok, err := l.catalog.ByPath(path)
 		if err != nil || !ok || r.Kind != names.KindFile {
@@ -261,14 +261,14 @@ func (l offeredFiles) describeUnchanged(ctx context.Context, paths []string) (it
 		if same, err := l.Unchanged(ctx, path); err != nil || !same {
 			return nil
 		}
-		items = append(items, itemOf(r.Share))
+		items = append(items, shareToOfferItem(r.Share))
 	}
 	return items
 }
 
-// releasePaths stops sharing the paths that were shared for an offer only. It skips paths that the user has
+// unshareOfferPaths stops sharing the paths that were shared for an offer only. It skips paths that the user has
 // added since.
-func (l offeredFiles) releasePaths(paths []string) {
+func (l offeredFiles) unshareOfferPaths(paths []string) {
 	l.publisher.Changed() // makes the server check again whether the running uploads are allowed
 	for _, path := range paths {
 		r, ok, err := l.catalog.ByPath(path)
@@ -312,13 +312,13 @@ func (l *Library) SuspendOffer(id string) error {
 // ResumeOffer continues an offer after SuspendOffer, and returns it. It may have ended meanwhile. ErrNotFound: there is
 // no such suspended offer.
 func (l *Library) ResumeOffer(id string) (report.Offer, error) {
-	return getIfOpen(l, func() (report.Offer, error) { return l.offers.Resume(id) })
+	return returnResultIfOpen(l, func() (report.Offer, error) { return l.offers.Resume(id) })
 }
 
 // AcceptOffer accepts an offer in the inbox. Take then downloads it to dir, which is absolute. If always is
 // true, later offers of this sender are accepted automatically. ErrNotFound: there is no such offer.
 func (l *Library) AcceptOffer(id, dir string, always bool) (report.Offer, error) {
-	return getIfOpen(l, func() (report.Offer, error) { return l.offers.Accept(id, dir, always) })
+	return returnResultIfOpen(l, func() (report.Offer, error) { return l.offers.Accept(id, dir, always) })
 }
 
 // ReleaseOffer sets an accepted offer in the inbox back to waiting, until it is accepted again or declined.
@@ -340,9 +340,9 @@ func openOffers(l *Library) (err error) {
 		MayLeave: func(p peer.ID) bool {
 			return l.cfg.AcceptLeft > 0 && (friend(p) || l.cfg.MayLeave != nil && l.cfg.MayLeave(p))
 		},
-		Room: leftFiles{l}.measureSpaceForOffers, Store: leftFiles{l}.storeOffer,
+		Room: leftFiles{l}.measureSpaceForOffers, Store: leftFiles{l}.downloadSealedOffer,
 		Blocked: func(p peer.ID) bool { return l.book.Blocked(p, zeroID) },
-		Items:   offeredFiles{l}.describeItems, Unchanged: offeredFiles{l}.describeUnchanged, Release: offeredFiles{l}.releasePaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
+		Items:   offeredFiles{l}.describeItems, Unchanged: offeredFiles{l}.describeItemsIfUnchanged, Release: offeredFiles{l}.unshareOfferPaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
 	})
 	return err
 }
@@ -451,13 +451,13 @@ func (l *Library) RequestFiles(o RequestOptions) (report.Offer, error) {
 // KeepOffer puts an offer from ReceiveCode into the inbox, as an accepted offer. Take can then download it to
 // dir, which is absolute, at any time, even after a restart.
 func (l *Library) KeepOffer(o report.Offer, dir string) (report.Offer, error) {
-	return getIfOpen(l, func() (report.Offer, error) { return l.offers.Keep(o, dir) })
+	return returnResultIfOpen(l, func() (report.Offer, error) { return l.offers.Keep(o, dir) })
 }
 
 // OfferedItems returns all items of an open offer of this peer, while Offers returns only the first ones. If the
 // files are still being hashed, it waits. ErrNotFound: there is no such offer.
 func (l *Library) OfferedItems(ctx context.Context, id string) ([]report.OfferItem, error) {
-	return getIfOpen(l, func() ([]report.OfferItem, error) { return l.offers.Offered(ctx, id) })
+	return returnResultIfOpen(l, func() ([]report.OfferItem, error) { return l.offers.Offered(ctx, id) })
 }
 
 // ResolveReceiver returns the peer that a user means by a petname of the trust book, a peer ID, or the name

@@ -70,7 +70,7 @@ func (n *newOffer) hashItems(ctx context.Context) (items []report.OfferItem, err
 		}
 		items = append(items, item)
 		done += item.Size
-		n.warnPrivate(path, item, o)
+		n.warnIfRestricted(path, item, o)
 	}
 	return items, nil
 }
@@ -128,12 +128,12 @@ func (n *newOffer) measureItems(ctx context.Context) (items []report.OfferItem, 
 			return nil, err
 		}
 		how, _ := add.OptionsOf(old)
-		how.Hidden = how.Hidden || old.Key == 0 || n.onlyForOffers(old)
+		how.Hidden = how.Hidden || old.Key == 0 || n.isSharedOnlyForOffers(old)
 		s, err := n.adder.Measure(ctx, path, how)
 		if err != nil && !errors.Is(err, ctx.Err()) {
 			return nil, err
 		}
-		items = append(items, itemOf(s))
+		items = append(items, shareToOfferItem(s))
 	}
 	if ctx.Err() != nil {
 		for i := range items {

@@ -24,7 +24,7 @@ func ReadTrust(dir string) Trust { return trust.Read(dir) }
 func CheckTrust(dir string) error { return trust.Check(dir) }
 
 // Trust returns the entries of the trust book, and describes the lines that can't be read.
-func (l *Library) Trust() (Trust, error) { return getIfOpen(l, l.book.All) }
+func (l *Library) Trust() (Trust, error) { return returnResultIfOpen(l, l.book.All) }
 
 // ParsePublisher returns the peer for a peer ID, or for a petname in the trust book. Its error matches
 // ErrBadWho.
@@ -49,7 +49,7 @@ func (l *Library) ParseBlocked(s string) (peer.ID, content.ID, error) {
 // TrustPeer gives a publisher a petname, which replaces an earlier one. It returns ErrPetnameTaken if another
 // publisher has this petname, and ErrBadPetname if it is invalid.
 func (l *Library) TrustPeer(p peer.ID, name names.Petname) (Friend, error) {
-	return getIfOpen(l, func() (Friend, error) { return l.book.TrustPeer(p, name) })
+	return returnResultIfOpen(l, func() (Friend, error) { return l.book.TrustPeer(p, name) })
 }
 
 // TrustName makes p the trusted publisher of the name n, and replaces an earlier choice. A request for n

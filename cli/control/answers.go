@@ -78,31 +78,31 @@ const (
 	connectTime = time.Minute
 )
 
-// judgeReachAndDisk answers GET /answers.
-func (s *Server) judgeReachAndDisk(r *http.Request) (*Answers, error) {
+// checkReachabilityAndDisk answers GET /answers.
+func (s *Server) checkReachabilityAndDisk(r *http.Request) (*Answers, error) {
 	n, since := s.cfg.Node, time.Now().Add(-echoAge)
-	s.awaitEcho(r.Context(), since)
+	s.testMulticastEcho(r.Context(), since)
 	far := farState{hasDHT: n.HasDHT(), wanted: n.HasIPFS() || n.BootstrapPeers() > 0,
 		connected: n.IPFSPeers() > 0 || n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
 		early:     time.Since(*s.joined.Load()) < connectTime, tested: n.Reachability(), addrs: n.Addrs()}
 	dir, free := cmp.Or(s.folder.Path(), s.cfg.Home), int64(-1)
 	if s.cfg.Library.CheckMounted(dir) == nil {
-		free = share.FreeSpace(findExisting(dir))
+		free = share.FreeSpace(nearestExistingPath(dir))
 	}
-	return &Answers{judgeNearby(n.LANStatus(), n.Addrs(), len(n.Neighbors()), since), judgeElsewhere(far), judgeDisk(dir, free)}, nil
+	return &Answers{judgeLANReachability(n.LANStatus(), n.Addrs(), len(n.Neighbors()), since), judgeInternetReachability(far), judgeFreeSpace(dir, free)}, nil
 }
 
-// awaitEcho tests multicast, unless this peer has received its own since the given time.
-func (s *Server) awaitEcho(ctx context.Context, since time.Time) {
-	if lan := s.cfg.Node.LANStatus(); lan.Err != nil || hasEcho(lan, since) {
+// testMulticastEcho tests multicast, unless this peer has received its own since the given time.
+func (s *Server) testMulticastEcho(ctx context.Context, since time.Time) {
+	if lan := s.cfg.Node.LANStatus(); lan.Err != nil || hasMulticastEcho(lan, since) {
 		return
 	}
 	s.cfg.Node.Greet()
-	pollLAN(ctx, func() bool { return hasEcho(s.cfg.Node.LANStatus(), since) })
+	awaitLANCondition(ctx, func() bool { return hasMulticastEcho(s.cfg.Node.LANStatus(), since) })
 }
 
-// pollLAN waits until the function done returns true, but at most for lanListen.
-func pollLAN(ctx context.Context, done func() bool) {
+// awaitLANCondition waits until the function done returns true, but at most for lanListen.
+func awaitLANCondition(ctx context.Context, done func() bool) {
 	ctx, cancel := patience.WithTimeout(ctx, lanListen)
 	defer cancel()
 	for tick := time.Tick(lanListen / 20); !done(); {
@@ -112,19 +112,19 @@ func pollLAN(ctx context.Context, done func() bool) {
 	}
 }
 
-func hasEcho(lan node.LANStatus, since time.Time) bool {
-	return slices.ContainsFunc(checkedLinks(lan), func(l node.LANLink) bool { return l.Joined == nil && l.Sent == nil && l.Echo.After(since) })
+func hasMulticastEcho(lan node.LANStatus, since time.Time) bool {
+	return slices.ContainsFunc(multicastRequiredLinks(lan), func(l node.LANLink) bool { return l.Joined == nil && l.Sent == nil && l.Echo.After(since) })
 }
 
-func judgeNearby(lan node.LANStatus, addrs []ma.Multiaddr, neighbors int, since time.Time) ReachAnswer {
+func judgeLANReachability(lan node.LANStatus, addrs []ma.Multiaddr, neighbors int, since time.Time) ReachAnswer {
 	switch {
 	case errors.Is(lan.Err, node.ErrNoLAN):
 		return ReachAnswer{ReachNo, ReachSwitchedOff, 0}
-	case !slices.ContainsFunc(ownAddrs(addrs), func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }):
+	case !slices.ContainsFunc(withoutRelayAddrs(addrs), func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }):
 		return ReachAnswer{ReachNo, ReachNoNetwork, neighbors}
 	case neighbors > 0:
 		return ReachAnswer{ReachYes, ReachSeen, neighbors}
-	case lan.Err == nil && hasEcho(lan, since):
+	case lan.Err == nil && hasMulticastEcho(lan, since):
 		return ReachAnswer{ReachYes, ReachListening, 0}
 	}
 	return ReachAnswer{ReachNo, ReachBlocked, 0}
@@ -140,14 +140,14 @@ type farState struct {
 	addrs     []ma.Multiaddr
 }
 
-func judgeElsewhere(f farState) ReachAnswer {
+func judgeInternetReachability(f farState) ReachAnswer {
 	relayed := slices.DeleteFunc(slices.Clone(f.addrs), func(a ma.Multiaddr) bool { return !isRelayAddr(a) })
 	switch {
 	case !f.hasDHT:
 		return ReachAnswer{State: ReachNo, Why: ReachNoDHT}
 	case !f.wanted:
 		return ReachAnswer{State: ReachNo, Why: ReachSwitchedOff}
-	case f.connected && f.tested != network.ReachabilityPrivate && node.Anywhere(ownAddrs(f.addrs)):
+	case f.connected && f.tested != network.ReachabilityPrivate && node.Anywhere(withoutRelayAddrs(f.addrs)):
 		return ReachAnswer{State: ReachYes, Why: ReachDirect}
 	case f.connected && node.Anywhere(relayed):
 		return ReachAnswer{State: ReachYes, Why: ReachRelay}
@@ -159,7 +159,7 @@ func judgeElsewhere(f farState) ReachAnswer {
 	return ReachAnswer{State: ReachNo, Why: ReachNoAnswer}
 }
 
-func judgeDisk(dir string, free int64) DiskAnswer {
+func judgeFreeSpace(dir string, free int64) DiskAnswer {
 	state := DiskOK
 	switch {
 	case free < 0:

@@ -50,7 +50,7 @@ const (
 // browseFolder answers GET /folders.
 func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	query := r.URL.Query()
-	page := &FolderPage{Places: findPlaces(s.cfg.UserHome, s.folder.Path()), Entries: []FolderEntry{}}
+	page := &FolderPage{Places: findStandardDirs(s.cfg.UserHome, s.folder.Path()), Entries: []FolderEntry{}}
 	if query.Get("path") == "" {
 		return page, nil
 	}
@@ -68,9 +68,9 @@ func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	files, _ := strconv.ParseBool(query.Get("files"))
 	keys, partial, err := scanFolder(dir, files, query.Get("after"), scanMax)
 	if err != nil {
-		return nil, explainLocal(dir, err)
+		return nil, explainLocalPathError(dir, err)
 	}
-	page.Path, page.Partial, page.Trail = dir, partial, trailOf(dir)
+	page.Path, page.Partial, page.Trail = dir, partial, breadcrumbsForDir(dir)
 	if parent := filepath.Dir(dir); parent != dir {
 		page.Parent = parent
 	}
@@ -156,12 +156,12 @@ func (p *FolderPage) addVisibleEntries(keys []entryKey, limit int) {
 	}
 }
 
-func trailOf(dir string) []Place {
+func breadcrumbsForDir(dir string) []Place {
 	parent := filepath.Dir(dir)
 	if parent == dir {
 		return []Place{{Name: dir, Path: dir}}
 	}
-	return append(trailOf(parent), Place{Name: filepath.Base(dir), Path: dir})
+	return append(breadcrumbsForDir(parent), Place{Name: filepath.Base(dir), Path: dir})
 }
 
 // checkLocalPath returns the clean form of a path from a request. It refuses data directories, because they
@@ -171,11 +171,11 @@ func checkLocalPath(path string) (clean string, info fs.FileInfo, err error) {
 		return "", nil, relativePathError(path)
 	}
 	clean = filepath.Clean(path)
-	if isInDataDirectory(findExisting(clean)) {
+	if isInDataDirectory(nearestExistingPath(clean)) {
 		return "", nil, refuseDataDirectory(clean)
 	}
 	if info, err = os.Stat(clean); err != nil {
-		return "", nil, explainLocal(clean, err)
+		return "", nil, explainLocalPathError(clean, err)
 	}
 	return clean, info, nil
 }
@@ -184,7 +184,7 @@ func refuseDataDirectory(path string) error {
 	return fault.Errorf(fault.Refused, "%s is in a data directory of p2pshare", share.Escape(path)).OfKind("data_directory")
 }
 
-func explainLocal(path string, err error) error {
+func explainLocalPathError(path string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fault.Errorf(fault.NotFound, "%s does not exist", share.Escape(path))
@@ -194,8 +194,8 @@ func explainLocal(path string, err error) error {
 	return err
 }
 
-// findExisting returns path, or the nearest directory above it that exists.
-func findExisting(path string) string {
+// nearestExistingPath returns path, or the nearest directory above it that exists.
+func nearestExistingPath(path string) string {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if _, err := os.Stat(path); err == nil {
 			break

@@ -34,7 +34,7 @@ func examinePorts(addrs []ma.Multiaddr, role node.Role) Finding {
 	f := Finding{Check: "ports", Subject: "listening", State: OK}
 	var tcp, quic, beyond bool
 	var texts []string
-	addrs = ownAddrs(addrs)
+	addrs = withoutRelayAddrs(addrs)
 	for _, a := range addrs {
 		_, err := a.ValueForProtocol(ma.P_TCP)
 		tcp = tcp || err == nil
@@ -66,7 +66,7 @@ func examinePorts(addrs []ma.Multiaddr, role node.Role) Finding {
 	return f
 }
 
-func ownAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
+func withoutRelayAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 	return slices.DeleteFunc(slices.Clone(addrs), isRelayAddr)
 }
 
@@ -96,7 +96,7 @@ func examineDHT(has bool, bootstrap, peers int) Finding {
 
 func examineNAT(r network.Reachability, dht bool, addrs []ma.Multiaddr, stays bool) Finding {
 	f := Finding{Check: "nat", Subject: "reachability", State: OK}
-	own := ownAddrs(addrs)
+	own := withoutRelayAddrs(addrs)
 	public := publicIP(own)
 	switch {
 	case r == network.ReachabilityPublic:
@@ -168,7 +168,7 @@ func examineDisk(u share.Usage, home string) Finding {
 	return f
 }
 
-func twinText(t node.Twin) string {
+func duplicateIdentityText(t node.Twin) string {
 	name := t.From.String()
 	if t.Alias != "" {
 		name = share.Escape(t.Alias) + " at " + name
@@ -201,7 +201,7 @@ func (s *Server) examineWatches(ctx context.Context) (findings []Finding) {
 			return append(findings, Finding{Check: "catalog", Subject: "shares", State: Fail, Key: "doctor.catalog", Message: fault.OneLine(err.Error()),
 				Remedy: "stop this peer, and back up " + share.Escape(s.cfg.Home) + " before any other step, because catalog.db lists the shares and the replicas"})
 		}
-		if w := s.watchOf(sh); w != nil && w.Running && w.Problem != "" {
+		if w := s.describeWatchState(sh); w != nil && w.Running && w.Problem != "" {
 			findings = append(findings, Finding{Check: "watch", Subject: share.Escape(string(sh.Name)), State: Warn, Message: w.Problem, Key: w.ProblemKey,
 				Remedy: "check that " + share.Escape(sh.Path) + " exists and is readable; if it has very many directories, watch only parts of it" + fault.PrivacyHint(runtime.GOOS)})
 		}

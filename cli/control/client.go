@@ -169,12 +169,12 @@ func (c *Client) ChangeGroup(ctx context.Context, op string, req groups.GroupReq
 	case "link", "backup", "follow", "unfollow": // these operations do not change the group
 		return done, err
 	}
-	return done, markUnsure(ctx, err)
+	return done, markOutcomeUnknown(ctx, err)
 }
 
-// markUnsure returns the error of a request to change something. It adds coord.ErrUnsure if the caller or the
+// markOutcomeUnknown returns the error of a request to change something. It adds coord.ErrUnsure if the caller or the
 // peer stopped before there was an answer, because the change may have been made.
-func markUnsure(ctx context.Context, err error) error {
+func markOutcomeUnknown(ctx context.Context, err error) error {
 	if ended := ctx.Err(); ended != nil && errors.Is(err, ended) || errors.Is(err, fault.ErrGone) {
 		return errors.Join(coord.ErrUnsure, err)
 	}
@@ -234,14 +234,14 @@ func (c *Client) Pin(ctx context.Context, req groups.PinRequest, on func(api.Eve
 		on(e)
 	}, nil)
 	if !pinned {
-		err = markUnsure(ctx, err)
+		err = markOutcomeUnknown(ctx, err)
 	}
 	return done, err
 }
 
 func (c *Client) Unpin(ctx context.Context, req groups.PinRequest) (*groups.Unpinned, error) {
 	done, err := api.Call[*groups.Unpinned](ctx, c.Client, http.MethodDelete, groups.PathPins, req)
-	return done, markUnsure(ctx, err)
+	return done, markOutcomeUnknown(ctx, err)
 }
 
 // Pins lists the pins of a group. The query may have the keys group, stale and fresh.
@@ -333,7 +333,7 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 		lines := api.NewLineReader(a.body)
 		if added != nil {
 			lines.Take = func(line []byte) bool {
-				line, ok := addedEventOf(line)
+				line, ok := outcomeToAddedLine(line)
 				if ok {
 					added(line, lines.Buffered() > 0)
 				}
@@ -350,9 +350,9 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 	return sum, nil
 }
 
-// addedEventOf converts the line of an AddOutcome to that of its event *Added, without decoding it. ok is false for
-// an error, and for shares with nested objects, such as a scope or problems.
-func addedEventOf(outcome []byte) (line []byte, ok bool) {
+// outcomeToAddedLine converts the line of an AddOutcome to that of its event *Added, without decoding it. ok is false
+// for an error, and for shares with nested objects, such as a scope or problems.
+func outcomeToAddedLine(outcome []byte) (line []byte, ok bool) {
 	rest, ok := bytes.CutPrefix(outcome, []byte(`{"event":"outcome","path":"`))
 	_, fields, found := bytes.Cut(rest, []byte(`","added":{`)) // in the path, quotes are escaped
 	end := bytes.IndexByte(fields, '}')

@@ -82,7 +82,7 @@ func TestConnectTellsWhoRuns(t *testing.T) {
 	}
 }
 
-// TestAddedInIsTheDecodedEvent compares the lines that addedEventOf returns with those of the decoded shares.
+// TestAddedInIsTheDecodedEvent compares the lines that outcomeToAddedLine returns with those of the decoded shares.
 func TestAddedInIsTheDecodedEvent(t *testing.T) {
 	file := Added{Name: "a", Kind: share.KindFile, Size: 1, Files: 1, Link: "p2pshare:a", Reach: share.LinkNetwork, Announced: share.AnnouncedNone, Path: "/a"}
 	named := func(name string) *Added {
@@ -114,17 +114,17 @@ func TestAddedInIsTheDecodedEvent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		line, ok := addedEventOf(append(outcome, '\n'))
+		line, ok := outcomeToAddedLine(append(outcome, '\n'))
 		if ok != tt.ok {
-			t.Errorf("addedEventOf(%s) = %s, %v, want %v", outcome, line, ok, tt.ok)
+			t.Errorf("outcomeToAddedLine(%s) = %s, %v, want %v", outcome, line, ok, tt.ok)
 		}
 		if !ok {
 			continue
 		}
 		if want, err := api.EncodeEvent(tt.added); err != nil || string(line) != string(want) {
-			t.Errorf("addedEventOf(%s) = %s, want %s, %v", outcome, line, want, err)
+			t.Errorf("outcomeToAddedLine(%s) = %s, want %s, %v", outcome, line, want, err)
 		}
-		if line, ok := addedEventOf(outcome[:len(outcome)-1]); ok {
+		if line, ok := outcomeToAddedLine(outcome[:len(outcome)-1]); ok {
 			t.Errorf("addedIn accepts a truncated line: %s", line)
 		}
 	}

@@ -40,7 +40,7 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 			return nil, err
 		}
 	}
-	d := &Device{Peer: p, Name: cutLabel(cmp.Or(r.URL.Query().Get("name"), s.findAlias(p))), Petname: trust.Petname(p), Self: p == s.cfg.Node.ID(), Blocked: s.isBlocked(p)}
+	d := &Device{Peer: p, Name: cutLabel(cmp.Or(r.URL.Query().Get("name"), s.findNeighborAlias(p))), Petname: trust.Petname(p), Self: p == s.cfg.Node.ID(), Blocked: s.isBlocked(p)}
 	d.Suggested = cmp.Or(d.Petname, suggestPetname(trust, d.Name))
 	s.devices.Lock()
 	defer s.devices.Unlock()
@@ -48,8 +48,8 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 	return d, nil
 }
 
-// findAlias returns the name that a peer gives itself on the local network, or "".
-func (s *Server) findAlias(p peer.ID) string {
+// findNeighborAlias returns the name that a peer gives itself on the local network, or "".
+func (s *Server) findNeighborAlias(p peer.ID) string {
 	if p == s.cfg.Node.ID() {
 		return s.cfg.Alias
 	}
@@ -100,8 +100,8 @@ func labelKey(e TrustEntry) string {
 	return e.ID.String()
 }
 
-// readLabels returns the labels of blocks. A missing or damaged file has none.
-func (s *Server) readLabels() map[string]string {
+// readBlockLabels returns the labels of blocks. A missing or damaged file has none.
+func (s *Server) readBlockLabels() map[string]string {
 	labels := map[string]string{}
 	if f, err := osfile.Open(filepath.Join(s.cfg.Home, labelsName)); err == nil {
 		defer f.Close()
@@ -113,15 +113,15 @@ func (s *Server) readLabels() map[string]string {
 	return labels
 }
 
-// saveLabel saves the label of a block, and removes the labels of blocks that have ended.
-func (s *Server) saveLabel(changed TrustEntry) error {
+// saveBlockLabel saves the label of a block, and removes the labels of blocks that have ended.
+func (s *Server) saveBlockLabel(changed TrustEntry) error {
 	s.devices.Lock()
 	defer s.devices.Unlock()
 	trust, err := s.cfg.Library.Trust()
 	if err != nil {
 		return err
 	}
-	old, now := s.readLabels(), map[string]string{}
+	old, now := s.readBlockLabels(), map[string]string{}
 	for _, b := range trust.Blocks {
 		key := labelKey(TrustEntry{Peer: b.Peer, ID: b.ID})
 		if key == labelKey(changed) && changed.Label != "" {

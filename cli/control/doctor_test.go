@@ -20,7 +20,7 @@ import (
 
 func TestMissingPermissionForTheLocalNetworkOfMacOS(t *testing.T) {
 	refused := &net.OpError{Op: "write", Net: "udp4", Err: os.NewSyscallError("sendto", errno.HostUnreach)}
-	if !lacksLocalNetwork(refused, "darwin") || lacksLocalNetwork(refused, "linux") || lacksLocalNetwork(errno.AddrInUse, "darwin") {
+	if !isLocalNetworkDenied(refused, "darwin") || isLocalNetworkDenied(refused, "linux") || isLocalNetworkDenied(errno.AddrInUse, "darwin") {
 		t.Error("only EHOSTUNREACH on macOS means that the permission is missing")
 	}
 }

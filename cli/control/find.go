@@ -89,7 +89,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	}
 	var begun []share.Hit
 	var looking sync.WaitGroup
-	looking.Go(func() { begun = s.findBeginnings(r.Context(), q, trust, o.Found) })
+	looking.Go(func() { begun = s.searchByWordPrefixes(r.Context(), q, trust, o.Found) })
 	found, err := s.cfg.Library.Search(r.Context(), q, o)
 	looking.Wait()
 	for _, h := range begun {
@@ -104,7 +104,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 		for _, why := range found.Partial {
 			out.Note("partial: " + why)
 		}
-		return s.explainName(r.Context(), strings.Join(values["q"], " "), err)
+		return s.explainNameError(r.Context(), strings.Join(values["q"], " "), err)
 	}
 	out.Send(&Searched{Found: len(found.Hits), Asked: found.Asked, Messages: found.Messages, Seconds: api.Seconds(time.Since(start)),
 		Partial: len(found.Partial) > 0, Why: found.Partial, WhyKeys: found.PartialKeys, First: api.Seconds(first)})
@@ -114,10 +114,10 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	return api.SendLines(out, found.Hits)
 }
 
-// findBeginnings finds shares of this peer and its neighbors by the beginnings of words, so that users see
+// searchByWordPrefixes finds shares of this peer and its neighbors by the beginnings of words, so that users see
 // results while they type. Library.Search can't find these shares, because the indexes that it asks contain
 // hashes of whole words.
-func (s *Server) findBeginnings(ctx context.Context, q share.Query, trust share.Trust, found func(share.Hit)) (hits []share.Hit) {
+func (s *Server) searchByWordPrefixes(ctx context.Context, q share.Query, trust share.Trust, found func(share.Hit)) (hits []share.Hit) {
 	begins := func(name share.Name, size int64) bool { return q.MatchBeginnings(name, size) && !q.Match(name, size) }
 	take := func(one share.Listed, where string, tier int) {
 		if !begins(one.Name, one.Size) || len(hits) == beginningsMax || slices.ContainsFunc(hits, func(h share.Hit) bool { return h.ID == one.ID }) {

@@ -74,7 +74,7 @@ type refusal struct {
 
 func (g *guard) checkRequest(r *http.Request) *refusal {
 	if g.hosts != nil {
-		if e := g.checkTCP(r); e != nil {
+		if e := g.checkTCPRequest(r); e != nil {
 			return e
 		}
 	}
@@ -97,7 +97,7 @@ func isUpload(r *http.Request) bool {
 	return r.Method == http.MethodPost && r.URL.Path == folder.PathUploads
 }
 
-func isChanging(r *http.Request) bool {
+func isMutatingRequest(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, "PROPFIND":
 		return false
@@ -105,7 +105,7 @@ func isChanging(r *http.Request) bool {
 	return true
 }
 
-func (g *guard) checkTCP(r *http.Request) *refusal {
+func (g *guard) checkTCPRequest(r *http.Request) *refusal {
 	known := slices.Contains(g.hosts, r.Host)
 	if !known && !g.others.hasHost(r.Host) {
 		e := fault.Errorf(fault.Refused, "the Host header must be %s", strings.Join(g.hosts, " or "))
@@ -115,14 +115,14 @@ func (g *guard) checkTCP(r *http.Request) *refusal {
 		}
 		return &refusal{e, http.StatusMisdirectedRequest}
 	}
-	if !g.originAllowed(r) || !siteAllowed(r) {
+	if !g.originAllowed(r) || !isFetchSiteAllowed(r) {
 		return &refusal{fault.Errorf(fault.Refused, "requests from other origins are refused"), http.StatusForbidden}
 	}
-	if g.tokenExempt(r, known) || r.Method == http.MethodPost && r.URL.Path == pathLogin && authorizationValue(r, "Code ") != "" {
+	if g.needsNoToken(r, known) || r.Method == http.MethodPost && r.URL.Path == pathLogin && authorizationValue(r, "Code ") != "" {
 		return nil
 	}
-	if token := tokenOf(r); token != "" {
-		if !g.tries.mayTry(r.RemoteAddr, time.Now()) {
+	if token := requestToken(r); token != "" {
+		if !g.tries.allowsAttemptFrom(r.RemoteAddr, time.Now()) {
 			return &refusal{fault.Errorf(fault.Refused, "too many wrong tokens came from this address").WithHint("wait a minute, and send the right one"), http.StatusTooManyRequests}
 		}
 		if g.token != "" && equalSecrets(token, g.token) {
@@ -130,11 +130,11 @@ func (g *guard) checkTCP(r *http.Request) *refusal {
 		}
 		g.tries.recordWrongToken(r.RemoteAddr, token, time.Now())
 	}
-	if g.sessions == nil || g.sessions.keyOf(r, g.cookie) == "" {
+	if g.sessions == nil || g.sessions.findRequestSessionKey(r, g.cookie) == "" {
 		return &refusal{fault.Errorf(fault.Refused, "a bearer token is needed").
 			WithHint("send Authorization: Bearer with the text of %s in the home, or the token that the daemon was given; for a browser: p2pshare ui", tokenName), http.StatusUnauthorized}
 	}
-	if isChanging(r) && r.Header.Get("Origin") == "" {
+	if isMutatingRequest(r) && r.Header.Get("Origin") == "" {
 		return &refusal{fault.Errorf(fault.Refused, "a change by cookie needs the header Origin"), http.StatusForbidden}
 	}
 	if !known && !refererAllowed(r) {
@@ -143,15 +143,15 @@ func (g *guard) checkTCP(r *http.Request) *refusal {
 	return nil
 }
 
-// tokenExempt reports whether a request needs no token. On this machine, programs and browsers need none for
+// needsNoToken reports whether a request needs no token. On this machine, programs and browsers need none for
 // the web interface and for shared files. Other machines get only the login page without a token, because a
 // request for a shared file can make this peer download it. The parameter known is true if the request's Host
 // header is one of g.hosts.
-func (g *guard) tokenExempt(r *http.Request, known bool) bool {
+func (g *guard) needsNoToken(r *http.Request, known bool) bool {
 	if r.Method == http.MethodOptions && r.URL.Path == "/" { // Windows sends no password with it; see gateway.IsDrive
 		return true
 	}
-	return isOpenPage(r) && (r.URL.Path == "/" || known && isFromThisMachine(r) && !isForwarded(r))
+	return isLinkablePage(r) && (r.URL.Path == "/" || known && isFromThisMachine(r) && !isForwarded(r))
 }
 
 // isForwarded reports whether a request comes from a proxy, which may run on this machine while the client does not.
@@ -160,18 +160,18 @@ func isForwarded(r *http.Request) bool {
 		func(name string) bool { return r.Header.Get(name) != "" })
 }
 
-// isOpenPage reports whether a request is for a page that plain links may open: the web interface, or a
+// isLinkablePage reports whether a request is for a page that plain links may open: the web interface, or a
 // shared file or directory. Such a request can't change anything. A path that leaves /b3/ by ".." does not
 // count.
-func isOpenPage(r *http.Request) bool {
+func isLinkablePage(r *http.Request) bool {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false
 	}
-	return r.URL.Path == "/" || isContent(r.URL.Path)
+	return r.URL.Path == "/" || isContentPath(r.URL.Path)
 }
 
-// isContent reports whether a path leads to a shared file or directory, or to something inside it.
-func isContent(path string) bool {
+// isContentPath reports whether a path leads to a shared file or directory, or to something inside it.
+func isContentPath(path string) bool {
 	return strings.HasPrefix(path, "/b3/") && !slices.Contains(strings.Split(path, "/"), "..")
 }
 
@@ -194,12 +194,12 @@ func (g *guard) originAllowed(r *http.Request) bool {
 	return ok && slices.Contains(g.hosts, origin)
 }
 
-// siteAllowed checks the header Sec-Fetch-Site, in which browsers report where a request comes from. The
+// isFetchSiteAllowed checks the header Sec-Fetch-Site, in which browsers report where a request comes from. The
 // value "none" means the user, for example the address bar or a bookmark. Pages on other sites or ports may
-// only link to the pages of isOpenPage. They must not show them in a frame or load them as images, because
+// only link to the pages of isLinkablePage. They must not show them in a frame or load them as images, because
 // that could reveal which files are here. Programs and old browsers do not send the header. Browsers also
 // omit it over plain HTTP to another machine: see refererAllowed.
-func siteAllowed(r *http.Request) bool {
+func isFetchSiteAllowed(r *http.Request) bool {
 	sites := r.Header.Values("Sec-Fetch-Site")
 	switch {
 	case len(sites) == 0:
@@ -209,9 +209,9 @@ func siteAllowed(r *http.Request) bool {
 	case sites[0] == "same-origin":
 		return true
 	case sites[0] == "none":
-		return !isChanging(r)
+		return !isMutatingRequest(r)
 	}
-	return isOpenPage(r) && r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
+	return isLinkablePage(r) && r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
 }
 
 // refererAllowed refuses requests from pages on other ports of this machine, if the browser is on another
@@ -224,17 +224,17 @@ func refererAllowed(r *http.Request) bool {
 		return true
 	}
 	if referer == "" || r.Header.Get("Upgrade-Insecure-Requests") != "" { // browsers send Upgrade-Insecure-Requests only when they open a page
-		return isOpenPage(r)
+		return isLinkablePage(r)
 	}
 	u, err := url.Parse(referer)
 	return err == nil && u.Host == r.Host
 }
 
-// tokenOf returns the token of a request, or "". File managers send the token as the password for the WebDAV
+// requestToken returns the token of a request, or "". File managers send the token as the password for the WebDAV
 // drive, because they support only Basic authentication. A page of another origin can't make a browser send
 // the password, because browsers send saved passwords only with requests from the same origin. Besides, the
 // WebDAV drive is read-only.
-func tokenOf(r *http.Request) string {
+func requestToken(r *http.Request) string {
 	if _, password, ok := r.BasicAuth(); ok && gateway.IsDrive(r) {
 		return password
 	}
@@ -271,16 +271,16 @@ type trier struct {
 	free time.Time         // time at which this address may send triesMax wrong tokens again
 }
 
-// mayTry reports whether another token from this address may be checked.
-func (t *tokenTries) mayTry(remote string, now time.Time) bool {
+// allowsAttemptFrom reports whether another token from this address may be checked.
+func (t *tokenTries) allowsAttemptFrom(remote string, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	known := t.by[networkOf(remote)]
+	known := t.by[clientAddrPrefix(remote)]
 	return known == nil || known.free.Sub(now) <= (triesMax-1)*tryEvery
 }
 
 func (t *tokenTries) recordWrongToken(remote, token string, now time.Time) {
-	from, digest := networkOf(remote), sha256.Sum256([]byte(token))
+	from, digest := clientAddrPrefix(remote), sha256.Sum256([]byte(token))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known := t.by[from]
@@ -310,9 +310,9 @@ func (t *tokenTries) makeRoom(now time.Time) {
 	limit.MakeRoom(t.by, triersMax) // if too many addresses are still limited, forget some of them
 }
 
-// networkOf returns the addresses that count as the same machine as a request's RemoteAddr: a single IPv4
+// clientAddrPrefix returns the addresses that count as the same machine as a request's RemoteAddr: a single IPv4
 // address, or an IPv6 network.
-func networkOf(remote string) netip.Prefix {
+func clientAddrPrefix(remote string) netip.Prefix {
 	at, _ := netip.ParseAddrPort(remote)
 	addr := at.Addr().Unmap()
 	network, _ := addr.Prefix(min(addr.BitLen(), tryNetwork))

@@ -10,7 +10,7 @@ import (
 
 func TestWrongTokensAreLimited(t *testing.T) {
 	inside := new(sessions)
-	key, _ := inside.redeemCode(inside.newCode(time.Now()), time.Now())
+	key, _ := inside.redeemCode(inside.newLoginCode(time.Now()), time.Now())
 	g := &guard{hosts: []string{"127.0.0.1:4711"}, token: "the token", cookie: "p2pshare-test", sessions: inside,
 		next: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	ask := func(from, header, value string, want int) {
@@ -36,7 +36,7 @@ func TestWrongTokensAreLimited(t *testing.T) {
 	ask(guesser, "Cookie", "p2pshare-test="+key, 200)
 
 	now := time.Now()
-	if g.tries.mayTry(guesser, now) || !g.tries.mayTry(guesser, now.Add(tryEvery)) {
+	if g.tries.allowsAttemptFrom(guesser, now) || !g.tries.allowsAttemptFrom(guesser, now.Add(tryEvery)) {
 		t.Errorf("after %d wrong tokens the next one should be allowed in %s", triesMax, tryEvery)
 	}
 }

@@ -17,10 +17,10 @@ import (
 // peer for the page's own server. So requests must name a host that no such page can have: an IP address, or
 // a name that belongs to this machine.
 
-// hostHeadersOf returns the Host headers, such as 127.0.0.1:4711, with which programs on this machine can reach l.
+// localHostHeaders returns the Host headers, such as 127.0.0.1:4711, with which programs on this machine can reach l.
 // If l listens on a loopback address, they include localhost.
-func hostHeadersOf(l net.Listener) []string {
-	at := localAddrOf(l)
+func localHostHeaders(l net.Listener) []string {
+	at := localDialAddr(l)
 	hosts := []string{at.String()}
 	if at.Addr() == loopback4 || at.Addr() == netip.IPv6Loopback() {
 		hosts = append(hosts, "localhost:"+strconv.Itoa(int(at.Port())))
@@ -28,8 +28,8 @@ func hostHeadersOf(l net.Listener) []string {
 	return hosts
 }
 
-// localAddrOf returns the address by which programs on this machine reach l.
-func localAddrOf(l net.Listener) netip.AddrPort {
+// localDialAddr returns the address by which programs on this machine reach l.
+func localDialAddr(l net.Listener) netip.AddrPort {
 	at := l.Addr().(*net.TCPAddr).AddrPort()
 	if at.Addr().IsUnspecified() { // use 127.0.0.1, because a listener on [::] also accepts IPv4
 		return netip.AddrPortFrom(loopback4, at.Port())
@@ -47,8 +47,8 @@ type otherHosts struct {
 	names []string // lower case
 }
 
-// otherHostsOf returns the additional hosts for l. names are the host names that the user has set.
-func otherHostsOf(l net.Listener, names []string) otherHosts {
+// newOtherHosts returns the additional hosts for l. names are the host names that the user has set.
+func newOtherHosts(l net.Listener, names []string) otherHosts {
 	o := otherHosts{open: !l.Addr().(*net.TCPAddr).IP.IsLoopback()}
 	for _, name := range names {
 		o.names = append(o.names, normalizeHostName(name))

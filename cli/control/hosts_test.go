@@ -116,7 +116,7 @@ func TestAddressThatCantBeHad(t *testing.T) {
 			t.Fatal(err)
 		}
 		var e *fault.Error
-		if _, err := listenOn(at, "metrics", "--metrics"); !errors.As(err, &e) || !strings.Contains(e.Hint, want) {
+		if _, err := listenOnUserAddr(at, "metrics", "--metrics"); !errors.As(err, &e) || !strings.Contains(e.Hint, want) {
 			t.Errorf("listening on %s: %v, want the hint %q", text, err, want)
 		}
 	}

@@ -27,8 +27,8 @@ type Shown struct {
 
 func (*Shown) Event() string { return "shown" }
 
-// showFile answers POST /show.
-func (s *Server) showFile(r *http.Request, req ShowRequest) (api.Event, error) {
+// showInFileManager answers POST /show.
+func (s *Server) showInFileManager(r *http.Request, req ShowRequest) (api.Event, error) {
 	if s.cfg.ShowFile == nil || !isLocalClient(r) {
 		return nil, fault.Errorf(fault.Refused, "files can be shown only on the screen of the machine that runs this peer").OfKind("not_here")
 	}
@@ -47,14 +47,14 @@ func isLocalClient(r *http.Request) bool {
 	return isFromThisMachine(r) && !isForwarded(r)
 }
 
-// openFile answers GET /file with a file of this machine, such as a received one that is not shared.
-func (s *Server) openFile(w http.ResponseWriter, r *http.Request) {
+// serveLocalFile answers GET /file with a file of this machine, such as a received one that is not shared.
+func (s *Server) serveLocalFile(w http.ResponseWriter, r *http.Request) {
 	path, info, err := checkLocalPath(r.URL.Query().Get("path"))
 	switch {
 	case err != nil:
 	case !osfile.IsRegular(info): // opening a pipe would wait for a writer
 		err = fault.Errorf(fault.Usage, "%s is not a file", share.Escape(path))
-	case s.isOwnFile(info):
+	case s.isDataDirectoryFile(info):
 		err = refuseDataDirectory(path)
 	}
 	if err != nil {
@@ -63,16 +63,16 @@ func (s *Server) openFile(w http.ResponseWriter, r *http.Request) {
 	}
 	f, err := osfile.Open(path)
 	if err != nil {
-		api.WriteError(w, explainLocal(path, err))
+		api.WriteError(w, explainLocalPathError(path, err))
 		return
 	}
 	defer f.Close()
 	gateway.ServeFile(w, r, share.Name(filepath.Base(path)), f)
 }
 
-// isOwnFile reports whether an entry of this peer's data directory is the same file, through a hard link or a
+// isDataDirectoryFile reports whether an entry of this peer's data directory is the same file, through a hard link or a
 // symbolic one. Such files can't be shared either. It also returns true if the data directory can't be read.
-func (s *Server) isOwnFile(info fs.FileInfo) bool {
+func (s *Server) isDataDirectoryFile(info fs.FileInfo) bool {
 	entries, err := os.ReadDir(s.cfg.Home)
 	return err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		own, err := os.Stat(filepath.Join(s.cfg.Home, e.Name()))

@@ -164,12 +164,12 @@ func (s *Server) serveHealth(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, strings.Join(wrong, "\n"))
 }
 
-func (s *Server) handleMonitoring(mux *http.ServeMux) {
+func (s *Server) registerMonitoringRoutes(mux *http.ServeMux) {
 	mux.Handle("GET "+pathMetrics, s.newMetrics())
 	mux.HandleFunc("GET "+pathHealth, s.serveHealth)
 }
 
-func handleProfiling(mux *http.ServeMux) {
+func registerProfilingRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET "+pathPprof, pprof.Index)
 	mux.HandleFunc("GET "+pathPprof+"cmdline", pprof.Cmdline)
 	mux.HandleFunc("GET "+pathPprof+"profile", pprof.Profile)
@@ -181,7 +181,7 @@ func handleProfiling(mux *http.ServeMux) {
 // parameters hosts and others.
 func (s *Server) publicMetricsHandler(hosts []string, others otherHosts) http.Handler {
 	mux := http.NewServeMux()
-	s.handleMonitoring(mux)
+	s.registerMonitoringRoutes(mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Web pages must not read the metrics, for example by DNS rebinding. Monitoring programs may use any
 		// DNS name of this machine. They are recognized because they do not send Accept-Language. A page can

@@ -19,9 +19,9 @@ const homesName = "user-homes.json"
 // homesMax is the maximum number of earlier home directories.
 const homesMax = 4
 
-// followUserHome moves the shares if the user's home directory has another path than in an earlier run, as on a
+// moveSharesWithHome moves the shares if the user's home directory has another path than in an earlier run, as on a
 // new computer. Files that have not been copied yet are looked for again at the next start.
-func (s *Server) followUserHome(ctx context.Context) {
+func (s *Server) moveSharesWithHome(ctx context.Context) {
 	if s.cfg.UserHome == "" {
 		return
 	}

@@ -119,7 +119,7 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 		if !watch {
 			defer over()
 		}
-		return s.meetNeighbors(ctx, probe)
+		return s.awaitNeighborDiscovery(ctx, probe)
 	})
 	b := &browsing{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
 		if watch {
@@ -143,10 +143,10 @@ func lanError(err error) *fault.Error {
 	return fault.Errorf(fault.Failed, "no local network: %s", fault.OneLine(err.Error())).WithHint("p2pshare doctor says what to do")
 }
 
-// meetNeighbors waits until the neighbors are known. A daemon knows them one second after its start. Any
+// awaitNeighborDiscovery waits until the neighbors are known. A daemon knows them one second after its start. Any
 // other peer first sends a discovery message and then listens for a second. If probe is valid, it sends the
 // message to each address in that range instead.
-func (s *Server) meetNeighbors(ctx context.Context, probe netip.Prefix) error {
+func (s *Server) awaitNeighborDiscovery(ctx context.Context, probe netip.Prefix) error {
 	stays := s.cfg.Service == api.ServiceServing
 	if !stays {
 		s.cfg.Node.Greet()
@@ -181,7 +181,7 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 	g := new(errgroup.Group)
 	g.SetLimit(browseParallel)
 	var blocks sync.WaitGroup
-	blocks.Go(func() { b.keepBrowsingNeighbors(ctx, listening, g) })
+	blocks.Go(func() { b.relistAfterBlockChanges(ctx, listening, g) })
 	seen := map[peer.ID]node.Neighbor{}
 	take := func(now []node.Neighbor) {
 		for _, n := range now {
@@ -190,7 +190,7 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 			if ok && before.Rev == n.Rev && before.First.Equal(n.First) && before.Alias == n.Alias {
 				continue
 			}
-			b.startBrowse(ctx, g, n)
+			b.startListingShares(ctx, g, n)
 		}
 		for id := range seen {
 			if !slices.ContainsFunc(now, func(n node.Neighbor) bool { return n.ID == id }) {
@@ -207,10 +207,10 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 	g.Wait()
 }
 
-// keepBrowsingNeighbors asks all neighbors for their shares again, each time that the user blocks or unblocks a peer or
-// content. It also regularly asks those that did not answer, because they may only have been busy. It returns when
+// relistAfterBlockChanges asks all neighbors for their shares again, each time that the user blocks or unblocks a peer
+// or content. It also regularly asks those that did not answer, because they may only have been busy. It returns when
 // the argument listening is cancelled.
-func (b *browsing) keepBrowsingNeighbors(ctx, listening context.Context, g *errgroup.Group) {
+func (b *browsing) relistAfterBlockChanges(ctx, listening context.Context, g *errgroup.Group) {
 	tick := time.Tick(browseAgain)
 	for {
 		all := true
@@ -223,7 +223,7 @@ func (b *browsing) keepBrowsingNeighbors(ctx, listening context.Context, g *errg
 		}
 		for _, n := range b.server.cfg.Node.Neighbors() {
 			if all || b.hasProblem(n.ID) {
-				b.startBrowse(ctx, g, n)
+				b.startListingShares(ctx, g, n)
 			}
 		}
 	}
@@ -241,23 +241,23 @@ func (s *Server) isBlocked(p peer.ID) bool {
 	return err == nil && slices.ContainsFunc(trust.Blocks, func(b share.Blocked) bool { return b.Peer == p })
 }
 
-// startBrowse asks a neighbor for its shares in a goroutine of g. The results of earlier requests to this neighbor
-// are then ignored.
-func (b *browsing) startBrowse(ctx context.Context, g *errgroup.Group, n node.Neighbor) {
+// startListingShares asks a neighbor for its shares in a goroutine of g. The results of earlier requests to this
+// neighbor are then ignored.
+func (b *browsing) startListingShares(ctx context.Context, g *errgroup.Group, n node.Neighbor) {
 	b.mu.Lock()
 	b.turns++
 	turn := b.turns
 	b.turn[n.ID] = turn
 	b.mu.Unlock()
 	g.Go(func() error {
-		b.browseNeighbor(ctx, n, turn)
+		b.listNeighborShares(ctx, n, turn)
 		return nil
 	})
 }
 
-// browseNeighbor asks a neighbor for its shares and reports the result, unless there is a newer request or the
+// listNeighborShares asks a neighbor for its shares and reports the result, unless there is a newer request or the
 // neighbor has left.
-func (b *browsing) browseNeighbor(ctx context.Context, n node.Neighbor, turn int) {
+func (b *browsing) listNeighborShares(ctx context.Context, n node.Neighbor, turn int) {
 	line := newNeighbor(n)
 	ctx, cancel := context.WithTimeout(ctx, browseMax)
 	defer cancel()

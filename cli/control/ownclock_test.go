@@ -18,13 +18,13 @@ func TestDoctorNamesAClockThatIsBehind(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if f := examineOwnClock(now, knownPastTime(home)); len(f) > 0 {
+	if f := examineOwnClock(now, latestKnownPastTime(home)); len(f) > 0 {
 		t.Errorf("a right clock: %+v", f)
 	}
 	if err := os.Chtimes(file, now, now.Add(2*time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	if f := examineOwnClock(now, knownPastTime(home)); len(f) != 1 || f[0].State != Warn || f[0].Remedy == "" {
+	if f := examineOwnClock(now, latestKnownPastTime(home)); len(f) != 1 || f[0].State != Warn || f[0].Remedy == "" {
 		t.Errorf("a clock that is two hours behind: %+v", f)
 	}
 }

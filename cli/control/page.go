@@ -38,20 +38,20 @@ const (
 var pageTypes = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml",
 	".json": "application/json"}
 
-// servePage adds / and /ui/ to mux. It panics if index.html or login.html is missing.
-func (s *Server) servePage(mux *http.ServeMux) {
+// registerWebInterface adds / and /ui/ to mux. It panics if index.html or login.html is missing.
+func (s *Server) registerWebInterface(mux *http.ServeMux) {
 	index, login := s.pageFile("index.html"), s.pageFile("login.html")
 	loginPage := sync.OnceValue(func() *template.Template { return template.Must(template.New("login").Parse(string(login))) })
-	policy := fmt.Sprintf(loginPolicy, cspHashOf(login, "script"), cspHashOf(login, "style"))
+	policy := fmt.Sprintf(loginPolicy, hashElementForCSP(login, "script"), hashElementForCSP(login, "style"))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
-		if key := s.sessions.keyOf(r, s.cookieName()); key != "" {
+		if key := s.sessions.findRequestSessionKey(r, s.cookieName()); key != "" {
 			if s.sessions.renewSession(key, time.Now()) {
 				http.SetCookie(w, s.sessionCookie(key, int(sessionLife.Seconds())))
 			}
 			setPageHeaders(w.Header(), pagePolicy)
-			w.Write(s.nameChosenLanguage(nameLanguages(index)))
+			w.Write(s.insertChosenLanguage(insertLanguageNames(index)))
 			return
 		}
 		setPageHeaders(w.Header(), policy)
@@ -112,14 +112,14 @@ func (s *Server) pageFile(name string) []byte {
 	return data
 }
 
-// nameLanguages adds the names of all languages to the first element of the web interface.
-func nameLanguages(index []byte) []byte {
+// insertLanguageNames adds the names of all languages to the first element of the web interface.
+func insertLanguageNames(index []byte) []byte {
 	names, _ := json.Marshal(language.Names()) // can't fail: these are strings
 	return bytes.Replace(index, []byte("<html "), fmt.Appendf(nil, `<html data-languages="%s" `, template.HTMLEscapeString(string(names))), 1)
 }
 
-// cspHashOf returns the hash of the page's only <kind> element, in the format of a Content-Security-Policy.
-func cspHashOf(page []byte, kind string) string {
+// hashElementForCSP returns the hash of the page's only <kind> element, in the format of a Content-Security-Policy.
+func hashElementForCSP(page []byte, kind string) string {
 	_, rest, _ := bytes.Cut(page, []byte("<"+kind+">"))
 	text, _, ok := bytes.Cut(rest, []byte("</"+kind+">"))
 	if !ok {

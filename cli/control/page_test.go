@@ -28,7 +28,7 @@ func TestLoginPageNamesTheMachine(t *testing.T) {
 			t.Errorf("the login page of %q in %q lacks %s:\n%s", c.alias, c.language, c.want, page)
 		}
 		for _, part := range []string{"script", "style"} {
-			if digest := cspHashOf([]byte(page), part); !strings.Contains(w.Header().Get("Content-Security-Policy"), digest) {
+			if digest := hashElementForCSP([]byte(page), part); !strings.Contains(w.Header().Get("Content-Security-Policy"), digest) {
 				t.Errorf("the policy does not allow the page's %s", part)
 			}
 		}

@@ -45,9 +45,9 @@ func ParseAddr(text string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()), nil
 }
 
-// listenOn opens an address that the user has set with a flag. Error messages mention its purpose, for
+// listenOnUserAddr opens an address that the user has set with a flag. Error messages mention its purpose, for
 // example "metrics".
-func listenOn(at netip.AddrPort, what, flag string) (net.Listener, error) {
+func listenOnUserAddr(at netip.AddrPort, what, flag string) (net.Listener, error) {
 	l, err := net.Listen("tcp", at.String())
 	if err == nil {
 		return l, nil
@@ -67,14 +67,14 @@ func listenOn(at netip.AddrPort, what, flag string) (net.Listener, error) {
 // run, and the result taken is the saved port. Otherwise it is 0.
 func listenTCP(home string, chosen netip.AddrPort) (l net.Listener, taken int, err error) {
 	if chosen.IsValid() {
-		l, err = listenOn(chosen, "the page and the API", "--api")
+		l, err = listenOnUserAddr(chosen, "the page and the API", "--api")
 		return l, 0, err
 	}
 	path := filepath.Join(home, apiPortName)
 	text, _ := os.ReadFile(path)
 	port, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err == nil && port > 0 && port <= 65535 {
-		if l, err = listenAt(port); err == nil {
+		if l, err = listenOnLoopbackPort(port); err == nil {
 			return l, 0, nil
 		}
 		l, err = listenAtRandomPort()
@@ -90,14 +90,14 @@ func listenTCP(home string, chosen netip.AddrPort) (l net.Listener, taken int, e
 
 func listenAtRandomPort() (net.Listener, error) {
 	for range 100 {
-		if l, err := listenAt(apiPortMin + rand.IntN(apiPortMax-apiPortMin+1)); err == nil {
+		if l, err := listenOnLoopbackPort(apiPortMin + rand.IntN(apiPortMax-apiPortMin+1)); err == nil {
 			return l, nil
 		}
 	}
-	return listenAt(0)
+	return listenOnLoopbackPort(0)
 }
 
-func listenAt(port int) (net.Listener, error) {
+func listenOnLoopbackPort(port int) (net.Listener, error) {
 	return net.Listen("tcp4", netip.AddrPortFrom(loopback4, uint16(port)).String())
 }
 

@@ -47,8 +47,8 @@ var usualPlaces = []struct {
 	{PlaceVideos, "XDG_VIDEOS_DIR", []string{"Videos", "Movies"}},
 }
 
-// findPlaces returns the usual directories that exist. The user's home directory and the folder may be empty.
-func findPlaces(home, folder string) []Place {
+// findStandardDirs returns the usual directories that exist. The user's home directory and the folder may be empty.
+func findStandardDirs(home, folder string) []Place {
 	places := []Place{}
 	add := func(kind PlaceKind, candidates ...string) {
 		for _, path := range candidates {

@@ -47,14 +47,14 @@ func listenControl(home string) (net.Listener, error) {
 		}
 		failed = err
 	}
-	l, err := listenPort(path)
+	l, err := listenControlPort(path)
 	if err != nil {
 		return nil, errors.Join(failed, err)
 	}
 	return l, nil
 }
 
-func listenPort(path string) (net.Listener, error) {
+func listenControlPort(path string) (net.Listener, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("open control port: %w", err)
@@ -80,7 +80,7 @@ func (l *portListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &greetedConn{Conn: conn, greet: sync.OnceValue(func() error { return answerGreeting(conn, l.secret) })}, nil
+	return &greetedConn{Conn: conn, greet: sync.OnceValue(func() error { return answerAuthChallenge(conn, l.secret) })}, nil
 }
 
 // greetedConn answers the greeting before the first read, and so not in the goroutine that accepts connections.
@@ -97,7 +97,7 @@ func (c *greetedConn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-func answerGreeting(conn net.Conn, secret string) error {
+func answerAuthChallenge(conn net.Conn, secret string) error {
 	greeting := make([]byte, greetingLen)
 	if _, err := io.ReadFull(conn, greeting); err != nil {
 		return err
@@ -118,13 +118,13 @@ func computeMAC(secret string, data []byte) []byte {
 // dialControl connects to the peer that runs on a data directory. On Windows, peers of earlier versions listen
 // on the socket.
 func dialControl(ctx context.Context, home string) (net.Conn, error) {
-	if conn, err := dialPort(ctx, filepath.Join(home, portName)); err == nil {
+	if conn, err := dialControlPort(ctx, filepath.Join(home, portName)); err == nil {
 		return conn, nil
 	}
-	return new(net.Dialer).DialContext(ctx, "unix", dialPath(home))
+	return new(net.Dialer).DialContext(ctx, "unix", controlSocketDialPath(home))
 }
 
-func dialPort(ctx context.Context, path string) (net.Conn, error) {
+func dialControlPort(ctx context.Context, path string) (net.Conn, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -134,15 +134,15 @@ func dialPort(ctx context.Context, path string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := exchangeProofs(ctx, conn, secret); err != nil {
+	if err := authenticateWithSecret(ctx, conn, secret); err != nil {
 		conn.Close()
 		return nil, err
 	}
 	return conn, nil
 }
 
-// exchangeProofs proves to the peer that this client knows the secret, and checks the same of the peer.
-func exchangeProofs(ctx context.Context, conn net.Conn, secret string) error {
+// authenticateWithSecret proves to the peer that this client knows the secret, and checks the same of the peer.
+func authenticateWithSecret(ctx context.Context, conn net.Conn, secret string) error {
 	ctx, cancel := context.WithTimeout(ctx, proofMax)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })

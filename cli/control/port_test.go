@@ -41,15 +41,15 @@ func TestCommandsReachAPeerWithoutASocket(t *testing.T) {
 // After a crash, the port may belong to another program.
 func TestClientRefusesAnotherProgramOnTheControlPort(t *testing.T) {
 	path := filepath.Join(t.TempDir(), portName)
-	real, err := listenPort(path)
+	real, err := listenControlPort(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	serveControl(t, &portListener{real.(*portListener).Listener, "another secret"})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	if conn, err := dialPort(ctx, path); err == nil {
+	if conn, err := dialControlPort(ctx, path); err == nil {
 		conn.Close()
-		t.Error("dialPort accepts another program")
+		t.Error("dialControlPort accepts another program")
 	}
 }

@@ -41,7 +41,7 @@ func (s *Server) stopAfterAnswer(r *http.Request, again bool) error {
 	if what, _ := s.NextForOthers(); what != "" {
 		return fault.Errorf(fault.Refused, "this peer is still %s for a command", what).OfKind("no_restart")
 	}
-	stop, err := s.cfg.PrepareStop(again, localAddrOf(s.tcp).Port())
+	stop, err := s.cfg.PrepareStop(again, localDialAddr(s.tcp).Port())
 	if err == nil {
 		context.AfterFunc(r.Context(), stop)
 	}

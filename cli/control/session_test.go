@@ -15,13 +15,13 @@ import (
 func TestCodesAreGoodOnceAndForAMinute(t *testing.T) {
 	ss := new(sessions)
 	now := time.Now()
-	first, second := ss.newCode(now), ss.newCode(now)
+	first, second := ss.newLoginCode(now), ss.newLoginCode(now)
 	if _, ok := ss.redeemCode("", now); ok {
 		t.Error("an empty code is good")
 	}
 	key, ok := ss.redeemCode(first, now.Add(codeLife))
-	if !ok || ss.indexOf(key, time.Now()) < 0 {
-		t.Errorf("redeemCode = %v, has %v, want both", ok, ss.indexOf(key, time.Now()) >= 0)
+	if !ok || ss.findSessionIndex(key, time.Now()) < 0 {
+		t.Errorf("redeemCode = %v, has %v, want both", ok, ss.findSessionIndex(key, time.Now()) >= 0)
 	}
 	if _, ok := ss.redeemCode(first, now); ok {
 		t.Error("a code is good twice")
@@ -32,14 +32,14 @@ func TestCodesAreGoodOnceAndForAMinute(t *testing.T) {
 	if _, ok := ss.redeemCode(second, now); ok {
 		t.Error("a code that was tried too late is good still")
 	}
-	third := ss.newCode(now)
+	third := ss.newLoginCode(now)
 	for range codesMax {
-		ss.newCode(now)
+		ss.newLoginCode(now)
 	}
 	if _, ok := ss.redeemCode(third, now); ok {
 		t.Errorf("a code is good after %d newer ones", codesMax)
 	}
-	if ss.endSession(key); ss.indexOf(key, time.Now()) >= 0 || ss.indexOf("", time.Now()) >= 0 {
+	if ss.endSession(key); ss.findSessionIndex(key, time.Now()) >= 0 || ss.findSessionIndex("", time.Now()) >= 0 {
 		t.Error("a session goes on after its end")
 	}
 }
@@ -49,10 +49,10 @@ func TestSessionsAreBounded(t *testing.T) {
 	now := time.Now()
 	var keys []string
 	for range sessionsMax + 1 {
-		key, _ := ss.redeemCode(ss.newCode(now), now)
+		key, _ := ss.redeemCode(ss.newLoginCode(now), now)
 		keys = append(keys, key)
 	}
-	if ss.indexOf(keys[0], time.Now()) >= 0 || ss.indexOf(keys[1], time.Now()) < 0 || ss.indexOf(keys[sessionsMax], time.Now()) < 0 {
+	if ss.findSessionIndex(keys[0], time.Now()) >= 0 || ss.findSessionIndex(keys[1], time.Now()) < 0 || ss.findSessionIndex(keys[sessionsMax], time.Now()) < 0 {
 		t.Errorf("of %d sessions the oldest should have ended, and no other", len(keys))
 	}
 }

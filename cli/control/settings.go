@@ -125,7 +125,7 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 		return nil, err
 	}
 	if req.Folder != nil {
-		s.useFolder(cmp.Or(*req.Folder, s.cfg.DefaultFolder))
+		s.setDownloadFolder(cmp.Or(*req.Folder, s.cfg.DefaultFolder))
 	}
 	if req.Language != nil {
 		s.language.Store(req.Language)
@@ -148,7 +148,7 @@ func (s *Server) checkSettings(req SettingsRequest) error {
 	if err := checkRates(req.MaxUp, req.MaxDown); err != nil {
 		return err
 	}
-	if tag := req.Language; tag != nil && *tag != "" && !isLanguage(*tag) {
+	if tag := req.Language; tag != nil && *tag != "" && !isSupportedLanguage(*tag) {
 		return fault.Errorf(fault.Usage, "there are no texts in the language %q", share.Escape(*tag))
 	}
 	if req.IPFS != nil && *req.IPFS && !s.cfg.Node.HasDHT() {
@@ -161,18 +161,18 @@ func (s *Server) checkSettings(req SettingsRequest) error {
 		return relativePathError(*req.Folder)
 	}
 	*req.Folder = filepath.Clean(*req.Folder)
-	if err := s.checkFolder(*req.Folder); err != nil {
+	if err := s.checkDownloadFolder(*req.Folder); err != nil {
 		return fault.Errorf(fault.Refused, "files can't be saved in %s: %s", share.Escape(*req.Folder), fault.Of(err).Message).OfKind("bad_folder")
 	}
 	return nil
 }
 
-// checkFolder returns an error if downloads can't be saved in dir. It need not exist yet.
-func (s *Server) checkFolder(dir string) error {
+// checkDownloadFolder returns an error if downloads can't be saved in dir. It need not exist yet.
+func (s *Server) checkDownloadFolder(dir string) error {
 	if strings.TrimSpace(dir) != dir { // spaces around a setting are ignored when it is read
 		return errors.New("its name ends with a space")
 	}
-	existing := findExisting(dir)
+	existing := nearestExistingPath(dir)
 	if isInDataDirectory(existing) {
 		return errors.New("it is in a data directory of p2pshare")
 	}
@@ -186,8 +186,8 @@ func (s *Server) checkFolder(dir string) error {
 	return os.Remove(probe)
 }
 
-// useFolder makes dir the directory for downloads and uploads.
-func (s *Server) useFolder(dir string) {
+// setDownloadFolder makes dir the directory for downloads and uploads.
+func (s *Server) setDownloadFolder(dir string) {
 	s.folder.SetPath(dir)
 	if dir != "" && s.cfg.Service >= api.ServiceServing {
 		// This records the disk of the folder, so that nothing is saved below its mount point while the disk is away.
@@ -211,8 +211,8 @@ func (s *Server) joinIPFS(ctx context.Context, use func(context.Context) error) 
 var errNoDHT = fault.Errorf(fault.Refused, "this peer searches no DHT, so it can't use the public IPFS network").
 	WithHint("start it without no_dht").WithKey("doctor.dht_off", nil)
 
-// preferLanguage makes the pages of next use the language of the settings instead of the browser's.
-func (s *Server) preferLanguage(next http.Handler) http.Handler {
+// withConfiguredLanguage makes the pages of next use the language of the settings instead of the browser's.
+func (s *Server) withConfiguredLanguage(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if tag := *s.language.Load(); tag != "" {
 			r.Header.Set("Accept-Language", strings.Join(slices.Concat([]string{tag}, r.Header.Values("Accept-Language")), ","))
@@ -221,13 +221,13 @@ func (s *Server) preferLanguage(next http.Handler) http.Handler {
 	})
 }
 
-// nameChosenLanguage adds the language of the settings to the first element of the web interface.
-func (s *Server) nameChosenLanguage(index []byte) []byte {
+// insertChosenLanguage adds the language of the settings to the first element of the web interface.
+func (s *Server) insertChosenLanguage(index []byte) []byte {
 	tag := *s.language.Load()
-	if tag == "" || !isLanguage(tag) {
+	if tag == "" || !isSupportedLanguage(tag) {
 		return index
 	}
 	return bytes.Replace(index, []byte("<html "), []byte(`<html data-language="`+tag+`" `), 1)
 }
 
-func isLanguage(tag string) bool { return language.Of(tag).Say("lang") == tag }
+func isSupportedLanguage(tag string) bool { return language.Of(tag).Say("lang") == tag }

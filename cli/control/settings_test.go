@@ -95,7 +95,7 @@ func (l *live) settings(t *testing.T) {
 	if alone, second := upload("name=a"), upload("path=begun/2&batch=b"); alone != filepath.Join(other, "a") || second != filepath.Join(old, "begun", "2") {
 		t.Errorf("a new upload is at %s, and the rest of a running one at %s", alone, second)
 	}
-	if page := string(l.ann.server.nameChosenLanguage([]byte("<html lang>"))); !strings.Contains(page, `data-language="fr"`) {
+	if page := string(l.ann.server.insertChosenLanguage([]byte("<html lang>"))); !strings.Contains(page, `data-language="fr"`) {
 		t.Errorf("the page is %s", page)
 	}
 	if _, page, _ := l.ann.get(t, "GET", "/b3/00", "Sec-Fetch-Dest", "document", "Accept-Language", "de"); !strings.Contains(string(page), `lang="fr"`) {
@@ -185,7 +185,7 @@ func (l *live) devices(t *testing.T) {
 		t.Error("the block has no name")
 	}
 	must(l.client.ChangeNames(ctx, "unblock", NamesRequest{What: stranger}))(t)
-	if labels := l.ann.server.readLabels(); len(labels) > 0 {
+	if labels := l.ann.server.readBlockLabels(); len(labels) > 0 {
 		t.Errorf("names are kept after the block: %v", labels)
 	}
 }
@@ -228,15 +228,15 @@ func TestAnswersFollowTheNetwork(t *testing.T) {
 		return node.LANStatus{Links: []node.LANLink{{Echo: since.Add(after)}}}
 	}
 	far := func(connected, early bool, tested network.Reachability, texts ...string) ReachAnswer {
-		return judgeElsewhere(farState{true, true, connected, early, tested, addrs(texts...)})
+		return judgeInternetReachability(farState{true, true, connected, early, tested, addrs(texts...)})
 	}
 	for want, got := range map[string]ReachAnswer{
-		"no switched_off":     judgeNearby(node.LANStatus{Err: node.ErrNoLAN}, addrs(private), 0, since),
-		"no no_network":       judgeNearby(echo(1), addrs("/ip4/127.0.0.1/tcp/1"), 0, since),
-		"no blocked":          judgeNearby(echo(-1), addrs(private), 0, since),
-		"yes listening":       judgeNearby(echo(1), addrs(private), 0, since),
-		"yes seen":            judgeNearby(echo(-1), addrs(private), 2, since),
-		"no switched_off far": judgeElsewhere(farState{hasDHT: true, addrs: addrs(public)}),
+		"no switched_off":     judgeLANReachability(node.LANStatus{Err: node.ErrNoLAN}, addrs(private), 0, since),
+		"no no_network":       judgeLANReachability(echo(1), addrs("/ip4/127.0.0.1/tcp/1"), 0, since),
+		"no blocked":          judgeLANReachability(echo(-1), addrs(private), 0, since),
+		"yes listening":       judgeLANReachability(echo(1), addrs(private), 0, since),
+		"yes seen":            judgeLANReachability(echo(-1), addrs(private), 2, since),
+		"no switched_off far": judgeInternetReachability(farState{hasDHT: true, addrs: addrs(public)}),
 		"unknown connecting":  far(false, true, network.ReachabilityUnknown, private),
 		"no no_answer":        far(false, false, network.ReachabilityUnknown, public),
 		"no no_route":         far(true, false, network.ReachabilityPrivate, private, public),
@@ -248,7 +248,7 @@ func TestAnswersFollowTheNetwork(t *testing.T) {
 		}
 	}
 	for free, want := range map[int64]DiskState{-1: DiskUnknown, 0: DiskFull, diskOut: DiskLow, diskLow: DiskOK} {
-		if got := judgeDisk("", free).State; got != want {
+		if got := judgeFreeSpace("", free).State; got != want {
 			t.Errorf("%d free bytes are %s, want %s", free, got, want)
 		}
 	}
@@ -260,7 +260,7 @@ func TestPlacesHaveTheirTranslatedNames(t *testing.T) {
 		must(0, os.Mkdir(filepath.Join(home, name), 0o755))(t)
 	}
 	must(0, os.WriteFile(filepath.Join(home, ".config", "user-dirs.dirs"), []byte("XDG_DOWNLOAD_DIR=\"$HOME/Téléchargements\"\nXDG_MUSIC_DIR=\"$HOME/\"\n"), 0o644))(t)
-	got := findPlaces(home, filepath.Join(home, "missing"))
+	got := findStandardDirs(home, filepath.Join(home, "missing"))
 	want := []Place{{PlaceHome, filepath.Base(home), home}, {PlaceDocuments, "Documents", filepath.Join(home, "Documents")},
 		{PlaceDownloads, "Téléchargements", filepath.Join(home, "Téléchargements")}}
 	if len(got) < 4 || !slices.Equal(got[:3], want) || got[3].Kind != PlaceDrive {

@@ -45,7 +45,7 @@ type AddManyRequest struct {
 	WebPage string `json:"web_page,omitempty" older:"omit"`
 }
 
-func (r AddManyRequest) requestFor(path string) AddRequest {
+func (r AddManyRequest) singlePathRequest(path string) AddRequest {
 	return AddRequest{Path: path, Hidden: r.Hidden, Exclude: r.Exclude, Scope: r.Scope, To: r.To, Note: r.Note, Watch: r.Watch, WebPage: r.WebPage}
 }
 
@@ -103,7 +103,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		if n > 1 {
 			s.addFilesTogether(r.Context(), req, paths[:n], files, out, took)
 		} else {
-			added, err := s.sharePath(r.Context(), req.requestFor(paths[0]), out)
+			added, err := s.sharePath(r.Context(), req.singlePathRequest(paths[0]), out)
 			out.AbortIfCutOff()
 			took(paths[0], added, err)
 		}
@@ -138,7 +138,7 @@ func batchablePaths(paths []string) map[string]fs.FileInfo {
 // not read req.To, so these peers must be in req.Scope.
 func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
-		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: delayProgress(out.Progress),
+		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: suppressEarlyProgress(out.Progress),
 		Lstat: func(path string) (fs.FileInfo, error) {
 			if info := files[path]; info != nil {
 				return info, nil
@@ -162,7 +162,7 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths
 			continue
 		}
 		if !advised {
-			link, reach = s.linkTo(ctx, o.Share) // all links contain the same addresses, so find them only once
+			link, reach = s.makeShareLink(ctx, o.Share) // all links contain the same addresses, so find them only once
 			s.adviseIfUnreachable(o.Share, out)
 			advised = true
 		}
@@ -185,7 +185,7 @@ type Linked struct {
 	Reach share.LinkReach `json:"reach,omitempty"`
 }
 
-func (s *Server) linkTo(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
+func (s *Server) makeShareLink(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
 	if s.cfg.Service < api.ServiceServing {
 		return s.cfg.Library.Link(sh), ""
 	}
@@ -202,7 +202,7 @@ func (s *Server) getLink(r *http.Request) (*Linked, error) {
 		return nil, err
 	}
 	sh := shares[0]
-	link, reach := s.linkTo(r.Context(), sh)
+	link, reach := s.makeShareLink(r.Context(), sh)
 	return &Linked{Name: sh.Name, ID: sh.ID, Link: link.String(), WebLink: s.links.ShareOnPage(sh, ""), Reach: reach}, nil
 }
 

@@ -167,7 +167,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	}
 	added, err := s.cfg.Library.Add(ctx, req.Path, share.AddOptions{
 		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
-		Progress: delayProgress(out.Progress), WarnMessage: out.WarnMessage,
+		Progress: suppressEarlyProgress(out.Progress), WarnMessage: out.WarnMessage,
 	})
 	if err != nil {
 		return nil, err
@@ -179,7 +179,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	if s.cfg.Service >= api.ServiceServing { // this peer keeps running to serve the share
 		announced = s.cfg.Library.Announce(ctx, added)
 	}
-	link, reach := s.linkTo(ctx, added)
+	link, reach := s.makeShareLink(ctx, added)
 	s.adviseIfUnreachable(added, out)
 	a := newAdded(added, announced, link.String(), reach)
 	a.WebLink = s.links.ShareOnPage(added, req.WebPage)
@@ -205,7 +205,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 		return
 	}
 	if s.cfg.Service >= api.ServiceServing {
-		if advice := s.adviseIPFS("only this network can reach it; to go further, see p2pshare help internet"); advice != "" {
+		if advice := s.adviceIfLANOnly("only this network can reach it; to go further, see p2pshare help internet"); advice != "" {
 			out.Note(advice)
 		}
 	}
@@ -223,9 +223,9 @@ func newAdded(sh share.Share, announced share.Announced, link string, reach shar
 // quickAdd is how long sharing a file may take before its progress is reported.
 const quickAdd = 100 * time.Millisecond
 
-// delayProgress returns a function that calls tell, except for files that are shared too quickly for the user to
-// read the progress.
-func delayProgress(tell func(share.Progress)) func(share.Progress) {
+// suppressEarlyProgress returns a function that calls tell, except for files that are shared too quickly for the user
+// to read the progress.
+func suppressEarlyProgress(tell func(share.Progress)) func(share.Progress) {
 	began := time.Now()
 	return func(p share.Progress) {
 		if p.Done < p.Total || time.Since(began) > quickAdd {
@@ -260,7 +260,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		}
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
-			Watch: s.watchOf(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
+			Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		if out.AbortIfCutOff(); err != nil {
 			return err
 		}
@@ -268,7 +268,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 	return nil
 }
 
-func (s *Server) watchOf(sh share.Share) *Watch {
+func (s *Server) describeWatchState(sh share.Share) *Watch {
 	if !sh.Watched {
 		return nil
 	}
@@ -314,7 +314,7 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	out.Begin(api.ContentTypeLines)
 	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: append(peers, s.cfg.Peers...)}) {
 		if err != nil {
-			return s.explainGet(r.Context(), what, err)
+			return s.explainDownloadError(r.Context(), what, err)
 		}
 		err = out.SendLine(&Listed{Name: path.Base(string(e.Path)), ID: e.ID, Kind: e.Kind, Size: e.Size,
 			Path: string(e.Path), State: state, Executable: e.Executable})
@@ -345,7 +345,7 @@ func separateOrigins(hosts []string, next http.Handler) http.Handler {
 		case r.Method != http.MethodGet || r.Header.Get("Sec-Fetch-Dest") != "document":
 		case r.URL.Path == "/":
 			want = hosts[0]
-		case isContent(r.URL.Path):
+		case isContentPath(r.URL.Path):
 			want = hosts[1]
 		}
 		if want == r.Host || !slices.Contains(hosts, r.Host) {

@@ -73,7 +73,7 @@ func listenSocket(home string) (net.Listener, error) {
 }
 
 func openSocket(path string) (net.Listener, error) {
-	if err := removeStale(path); err != nil {
+	if err := removeStaleSocket(path); err != nil {
 		return nil, err
 	}
 	l, err := net.Listen("unix", path)
@@ -87,9 +87,9 @@ func openSocket(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// linkToSocket makes the file called name lead to the socket at path; see dialPath.
+// linkToSocket makes the file called name lead to the socket at path; see controlSocketDialPath.
 func linkToSocket(path, name string) error {
-	if err := removeStale(name); err != nil {
+	if err := removeStaleSocket(name); err != nil {
 		return err
 	}
 	if os.Symlink(path, name) == nil {
@@ -98,7 +98,7 @@ func linkToSocket(path, name string) error {
 	return os.WriteFile(name, []byte(path), 0o600)
 }
 
-func removeStale(path string) error {
+func removeStaleSocket(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove the control socket of a dead peer: %w", err)
 	}
@@ -121,8 +121,8 @@ func makePrivateDir(dir string) error {
 	return nil
 }
 
-// dialPath returns the path at which clients connect to the control socket of a data directory.
-func dialPath(home string) string {
+// controlSocketDialPath returns the path at which clients connect to the control socket of a data directory.
+func controlSocketDialPath(home string) string {
 	name := filepath.Join(home, socketName)
 	if target, err := os.Readlink(name); err == nil {
 		return target

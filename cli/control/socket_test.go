@@ -54,9 +54,9 @@ func TestSocketReplacesADeadPeers(t *testing.T) {
 				t.Fatalf("second listenSocket: %v", err)
 			}
 			defer l.Close()
-			path := dialPath(home)
+			path := controlSocketDialPath(home)
 			if len(path) > socketPathMax {
-				t.Errorf("dialPath = %q, longer than %d bytes", path, socketPathMax)
+				t.Errorf("controlSocketDialPath = %q, longer than %d bytes", path, socketPathMax)
 			}
 			info, err := os.Stat(path)
 			if err != nil {
@@ -80,8 +80,8 @@ func TestDialPathIsReadFromAFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(home, socketName), []byte("/run/p2pshare/1.sock"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := dialPath(home); got != "/run/p2pshare/1.sock" {
-		t.Errorf("dialPath = %q", got)
+	if got := controlSocketDialPath(home); got != "/run/p2pshare/1.sock" {
+		t.Errorf("controlSocketDialPath = %q", got)
 	}
 }
 

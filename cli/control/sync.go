@@ -60,7 +60,7 @@ func (s *Server) describeSynced(f share.Synced) *SyncedDir {
 		}
 	}
 	if f.Code != "" {
-		d.Reach, d.Flags = s.checkReach(), s.flagsToFindThisPeer()
+		d.Reach, d.Flags = s.checkCodeReachability(), s.flagsToFindThisPeer()
 	}
 	return d
 }

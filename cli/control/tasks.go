@@ -26,19 +26,19 @@ func newTasks() *tasks {
 	return &tasks{running: running, stop: stop}
 }
 
-// recordChanges records the requests of browsers to next, except those that change nothing, such as GET /events. They
-// count as requests of the command that has started the peer, because it shows the web interface.
-func (t *tasks) recordChanges(next http.Handler) http.Handler {
+// trackMutatingRequests records the requests of browsers to next, except those that change nothing, such as GET
+// /events. They count as requests of the command that has started the peer, because it shows the web interface.
+func (t *tasks) trackMutatingRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isChanging(r) {
+		if isMutatingRequest(r) {
 			defer t.addTask(&api.Task{Own: true})()
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// recordRequests records the requests of commands to next.
-func (t *tasks) recordRequests(next http.Handler) http.Handler {
+// trackCommandRequests records the requests of commands to next.
+func (t *tasks) trackCommandRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == api.PathID || r.URL.Path == pathReplace { // these requests need no peer
 			next.ServeHTTP(w, r)
@@ -124,8 +124,8 @@ type Replaced struct {
 
 func (*Replaced) Event() string { return "replaced" }
 
-// replacePeer answers POST /replace.
-func (s *Server) replacePeer(_ *http.Request, req ReplaceRequest) (api.Event, error) {
+// serveReplaceRequest answers POST /replace.
+func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.Event, error) {
 	if !s.cfg.Temporary || req.Service < s.cfg.Service || req.Service == s.cfg.Service && !req.Stays {
 		return &Replaced{}, nil // this peer can do it itself
 	}

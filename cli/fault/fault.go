@@ -316,15 +316,15 @@ func Of(err error) *Error {
 		}
 	}
 	if errors.Is(err, coord.ErrUnsure) {
-		e.markUnsure()
+		e.markOutcomeUnknown()
 	}
 	e.Reason = e.Code.Reason()
 	return e
 }
 
-// markUnsure is called if it is unknown whether a change to a group was made. It adds this to the message,
+// markOutcomeUnknown is called if it is unknown whether a change to a group was made. It adds this to the message,
 // and replaces the code NoQuorum, which promises that nothing was changed.
-func (e *Error) markUnsure() {
+func (e *Error) markOutcomeUnknown() {
 	switch e.Code {
 	case NoQuorum:
 		e.Code = Timeout

@@ -39,7 +39,7 @@ type archiveEntry struct {
 // AnswerAll sends several files and directories as one archive with this name. Each is stored under its own
 // name, and these names must differ.
 func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.Name, all []share.Meant) {
-	leave, ok := g.takeSlot(w, r)
+	leave, ok := g.acquireRequestSlot(w, r)
 	if !ok {
 		return
 	}
@@ -77,7 +77,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	Seal(h, policyFile)
 	tag := `"` + hex.EncodeToString(sum.Sum(nil)) + `"`
 	h.Set("ETag", tag)
-	if status := conditionStatus(r, tag); status != 0 {
+	if status := evaluatePreconditions(r, tag); status != 0 {
 		w.WriteHeader(status)
 		return
 	}
@@ -98,7 +98,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	out := newArchiver(&skipWriter{to: buffer, skip: from})
 	for p, err := range g.archiveEntries(r, contents, o) {
 		if err == nil {
-			err = g.packEntry(r, out, p, o)
+			err = g.addArchiveEntry(r, out, p, o)
 		}
 		if err != nil {
 			panic(http.ErrAbortHandler) // abort the response, because an archive without its central directory is useless
@@ -109,12 +109,12 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	}
 }
 
-// conditionStatus evaluates the request's If-Match and If-None-Match headers against the ETag of the
+// evaluatePreconditions evaluates the request's If-Match and If-None-Match headers against the ETag of the
 // response. It returns the status to send instead of the archive, or 0. For files, http.ServeContent does
 // this.
 //
 // Source: RFC 9110, section 13.2.2.
-func conditionStatus(r *http.Request, tag string) int {
+func evaluatePreconditions(r *http.Request, tag string) int {
 	names := func(header string, weak bool) bool {
 		return slices.ContainsFunc(strings.Split(strings.Join(r.Header.Values(header), ","), ","), func(s string) bool {
 			if s = strings.TrimSpace(s); weak {
@@ -150,19 +150,19 @@ func resumeOffset(r *http.Request, tag string, length int64) int64 {
 func (g *Gateway) archiveEntries(r *http.Request, contents []archiveItem, o share.OpenOptions) iter.Seq2[archiveEntry, error] {
 	return func(yield func(archiveEntry, error) bool) {
 		for _, c := range contents {
-			if !g.itemEntries(r, c, o, yield) {
+			if !g.yieldItemEntries(r, c, o, yield) {
 				return
 			}
 		}
 	}
 }
 
-func (g *Gateway) itemEntries(r *http.Request, c archiveItem, o share.OpenOptions, yield func(archiveEntry, error) bool) bool {
+func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenOptions, yield func(archiveEntry, error) bool) bool {
 	m := c.meant
 	timeOf, end := g.cfg.Library.Times(m)
 	defer end()
 	if m.Kind != share.KindDir {
-		size, err := g.sizeOf(r, m, o)
+		size, err := g.contentSize(r, m, o)
 		return yield(archiveEntry{c.under, m, share.Entry{Kind: m.Kind, ID: m.ID, Size: size}, timeOf("")}, err) && err == nil
 	}
 	if c.under != "" && !yield(archiveEntry{name: c.under, entry: share.Entry{Kind: share.KindDir}}, nil) {
@@ -180,7 +180,7 @@ func (g *Gateway) itemEntries(r *http.Request, c archiveItem, o share.OpenOption
 	return true
 }
 
-func (g *Gateway) sizeOf(r *http.Request, m share.Meant, o share.OpenOptions) (int64, error) {
+func (g *Gateway) contentSize(r *http.Request, m share.Meant, o share.OpenOptions) (int64, error) {
 	if m.Size >= 0 {
 		return m.Size, nil
 	}
@@ -191,7 +191,7 @@ func (g *Gateway) sizeOf(r *http.Request, m share.Meant, o share.OpenOptions) (i
 	return file.Size(), file.Close()
 }
 
-func (g *Gateway) packEntry(r *http.Request, out *archiver, p archiveEntry, o share.OpenOptions) error {
+func (g *Gateway) addArchiveEntry(r *http.Request, out *archiver, p archiveEntry, o share.OpenOptions) error {
 	if p.entry.Kind == share.KindDir {
 		return out.addEntry(p, nil)
 	}

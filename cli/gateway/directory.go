@@ -55,7 +55,7 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 	if r.Method == http.MethodHead {
 		return
 	}
-	in := languageOf(r)
+	in := preferredLanguageTexts(r)
 	view := folderView{Texts: in, Style: template.CSS(g.cfg.Style), Title: share.Escape(cmp.Or(string(m.Name), m.ID.String())),
 		Archive: hrefAttr(g.directoryURL(m, m.Path, "format=zip")), Above: g.parentLinks(m, in.Say("all"))}
 	timeOf, end := g.cfg.Library.Times(m)

@@ -86,12 +86,12 @@ const (
 	driveDirMethods = "OPTIONS, PROPFIND"
 )
 
-func drivePathOf(r *http.Request) string {
+func requestDrivePath(r *http.Request) string {
 	return path.Clean("/" + strings.TrimPrefix(r.URL.Path, drivePath))
 }
 
 func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	leave, ok := d.gateway.takeSlot(w, r)
+	leave, ok := d.gateway.acquireRequestSlot(w, r)
 	if !ok {
 		return
 	}
@@ -117,7 +117,7 @@ func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (d *drive) serveGet(w http.ResponseWriter, r *http.Request) {
-	n, err := d.findNode(r.Context(), drivePathOf(r))
+	n, err := d.findNode(r.Context(), requestDrivePath(r))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		d.gateway.serveMessage(w, r, http.StatusNotFound, "there is no such file in the drive")
@@ -168,7 +168,7 @@ func (d *drive) listNeighbors(context.Context) (nodes []*driveNode, err error) {
 			name = n.Alias + " " + id[len(id)-8:]
 		}
 		nodes = append(nodes, &driveNode{name: name, dir: true, at: n.First,
-			list: d.withCache("lan/"+id, d.sharesOf(peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}))})
+			list: d.withCache("lan/"+id, d.newPeerShareLister(peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}))})
 	}
 	return nodes, nil
 }
@@ -177,12 +177,12 @@ func (d *drive) listPublishers(context.Context) (nodes []*driveNode, err error) 
 	trust, err := d.gateway.cfg.Library.Trust()
 	for _, f := range trust.Friends {
 		nodes = append(nodes, &driveNode{name: string(f.Name), dir: true, at: f.Since,
-			list: d.withCache("publishers/"+f.Peer.String(), d.sharesOf(peer.AddrInfo{ID: f.Peer}))})
+			list: d.withCache("publishers/"+f.Peer.String(), d.newPeerShareLister(peer.AddrInfo{ID: f.Peer}))})
 	}
 	return nodes, err
 }
 
-func (d *drive) sharesOf(p peer.AddrInfo) func(context.Context) ([]*driveNode, error) {
+func (d *drive) newPeerShareLister(p peer.AddrInfo) func(context.Context) ([]*driveNode, error) {
 	return func(ctx context.Context) (nodes []*driveNode, err error) {
 		shared, err := d.gateway.cfg.Library.SharesOf(ctx, p, driveShares)
 		for _, s := range shared.First {
@@ -280,7 +280,7 @@ func (d *drive) findNode(ctx context.Context, at string) (*driveNode, error) {
 		if !n.dir {
 			return nil, fs.ErrNotExist
 		}
-		dir, err := d.listCached(ctx, above, n)
+		dir, err := d.listDirCached(ctx, above, n)
 		if err != nil {
 			return nil, err
 		}
@@ -292,8 +292,8 @@ func (d *drive) findNode(ctx context.Context, at string) (*driveNode, error) {
 	return n, nil
 }
 
-// listCached caches the listings of shared directories by their path in the drive and their content ID.
-func (d *drive) listCached(ctx context.Context, at string, n *driveNode) (*driveDir, error) {
+// listDirCached caches the listings of shared directories by their path in the drive and their content ID.
+func (d *drive) listDirCached(ctx context.Context, at string, n *driveNode) (*driveDir, error) {
 	if n.list != nil {
 		nodes, err := n.list(ctx)
 		return newDriveDir(nodes), err
@@ -336,9 +336,9 @@ type driveDir struct {
 	byName map[string]*driveNode
 }
 
-// davName replaces characters that are not allowed in paths or XML. Names of shares contain none of them, but
+// sanitizeDAVName replaces characters that are not allowed in paths or XML. Names of shares contain none of them, but
 // the aliases of peers may.
-func davName(s string) string {
+func sanitizeDAVName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f || r == '/' || r == '\\' || r >= 0xfffe && r <= 0xffff || r == 0xfffd {
 			return '_'
@@ -354,10 +354,10 @@ func davName(s string) string {
 func newDriveDir(nodes []*driveNode) *driveDir {
 	d := &driveDir{byName: make(map[string]*driveNode, len(nodes))}
 	for _, n := range nodes {
-		name := davName(n.name)
+		name := sanitizeDAVName(n.name)
 		for i := 1; d.byName[name] != nil; i++ {
 			ext := path.Ext(n.name)
-			name = davName(strings.TrimSuffix(n.name, ext) + " (" + strconv.Itoa(i) + ")" + ext)
+			name = sanitizeDAVName(strings.TrimSuffix(n.name, ext) + " (" + strconv.Itoa(i) + ")" + ext)
 		}
 		d.byName[name] = n
 		d.names = append(d.names, name)

@@ -27,7 +27,7 @@ var failedPage string
 var failedTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("failed").Parse(failedPage)) })
 
 func (g *Gateway) serveError(w http.ResponseWriter, r *http.Request, err error) {
-	g.serveMessage(w, r, statusOf(err), fault.Of(err).Message)
+	g.serveMessage(w, r, errorHTTPStatus(err), fault.Of(err).Message)
 }
 
 func (g *Gateway) serveMessage(w http.ResponseWriter, r *http.Request, status int, message string) {
@@ -43,7 +43,7 @@ func (g *Gateway) serveMessage(w http.ResponseWriter, r *http.Request, status in
 	Seal(h, g.cfg.PagePolicy)
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	view := failedView{Texts: languageOf(r), Style: template.CSS(g.cfg.Style), Title: "notAvailable", Advice: "maybeOffline", Message: message, Again: hrefAttr(r.URL.RequestURI())}
+	view := failedView{Texts: preferredLanguageTexts(r), Style: template.CSS(g.cfg.Style), Title: "notAvailable", Advice: "maybeOffline", Message: message, Again: hrefAttr(r.URL.RequestURI())}
 	switch status {
 	case http.StatusNotFound:
 		view.Title = "nobodyHasIt"
@@ -53,8 +53,10 @@ func (g *Gateway) serveMessage(w http.ResponseWriter, r *http.Request, status in
 	failedTemplate().Execute(w, view) // ignore errors, which only mean that the connection has failed
 }
 
-// languageOf returns the texts in the language that a browser prefers.
-func languageOf(r *http.Request) language.Texts { return language.Of(r.Header.Get("Accept-Language")) }
+// preferredLanguageTexts returns the texts in the language that a browser prefers.
+func preferredLanguageTexts(r *http.Request) language.Texts {
+	return language.Of(r.Header.Get("Accept-Language"))
+}
 
 // SizeText formats a number of bytes with at most three significant digits.
 func SizeText(n int64) string { return language.FormatSize(n, 1024, "B KiB MiB GiB TiB PiB EiB") }

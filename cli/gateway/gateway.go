@@ -133,7 +133,7 @@ func (g *Gateway) serveByName(w http.ResponseWriter, r *http.Request) {
 }
 
 func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, what share.What, inside string) {
-	leave, ok := g.takeSlot(w, r)
+	leave, ok := g.acquireRequestSlot(w, r)
 	if !ok {
 		return
 	}
@@ -166,7 +166,7 @@ func (g *Gateway) openOptions() share.OpenOptions {
 	return share.OpenOptions{Peers: g.cfg.Peers, StallMax: StallMax}
 }
 
-func (g *Gateway) takeSlot(w http.ResponseWriter, r *http.Request) (leave func(), ok bool) {
+func (g *Gateway) acquireRequestSlot(w http.ResponseWriter, r *http.Request) (leave func(), ok bool) {
 	select {
 	case g.slots <- struct{}{}:
 		return func() { <-g.slots }, true
@@ -180,7 +180,7 @@ func (g *Gateway) takeSlot(w http.ResponseWriter, r *http.Request) (leave func()
 // Answer serves a result of Look. If the URL has a query parameter "path", Answer serves the file at that
 // path inside the directory.
 func (g *Gateway) Answer(w http.ResponseWriter, r *http.Request, m share.Meant) {
-	leave, ok := g.takeSlot(w, r)
+	leave, ok := g.acquireRequestSlot(w, r)
 	if !ok {
 		return
 	}
@@ -285,7 +285,7 @@ func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Mean
 		}
 	}
 	if !strings.Contains(r.Header.Get("If-None-Match"), m.ID.Hex()) {
-		h.Set("Content-Type", checkedMediaType(h.Get("Content-Type"), opened))
+		h.Set("Content-Type", dropWrongCharset(h.Get("Content-Type"), opened))
 	}
 	http.ServeContent(&patientWriter{ResponseWriter: w}, r, "", time.Time{}, body)
 	if body.err != nil {
@@ -337,7 +337,7 @@ func (p *patientWriter) Write(b []byte) (int, error) {
 	return p.ResponseWriter.Write(b)
 }
 
-func statusOf(err error) int {
+func errorHTTPStatus(err error) int {
 	switch {
 	case errors.Is(err, share.ErrStalled), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusGatewayTimeout

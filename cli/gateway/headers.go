@@ -27,7 +27,7 @@ const (
 func setFileHeaders(h http.Header, name share.Name) {
 	kind := cmp.Or(name.Media(), "application/octet-stream")
 	disposition, policy := "attachment", policyFile
-	if isInline(kind) {
+	if isInlineMediaType(kind) {
 		disposition = "inline"
 	}
 	if isPlayable(kind) {
@@ -46,7 +46,7 @@ func ServeFile(w http.ResponseWriter, r *http.Request, name share.Name, file io.
 	}
 	h := w.Header()
 	setFileHeaders(h, name)
-	h.Set("Content-Type", checkedMediaType(h.Get("Content-Type"), file))
+	h.Set("Content-Type", dropWrongCharset(h.Get("Content-Type"), file))
 	h.Set("Cache-Control", "no-store")
 	http.ServeContent(&patientWriter{ResponseWriter: w}, r, "", time.Time{}, file)
 }
@@ -68,9 +68,9 @@ var inlineTypes = map[string]bool{
 }
 
 // Shows reports whether a browser displays or plays a file with this name.
-func Shows(name share.Name) bool { return isInline(name.Media()) }
+func Shows(name share.Name) bool { return isInlineMediaType(name.Media()) }
 
-func isInline(kind string) bool {
+func isInlineMediaType(kind string) bool {
 	base, _, _ := strings.Cut(kind, ";")
 	return inlineTypes[strings.ToLower(strings.TrimSpace(base))] || isPlayable(kind)
 }
@@ -116,9 +116,9 @@ func filenameParams(name share.Name) string {
 // because a group is always fetched as a whole.
 const charsetSample = content.GroupSize
 
-// checkedMediaType removes a wrong character set from kind, the media type that was derived from a
+// dropWrongCharset removes a wrong character set from kind, the media type that was derived from a
 // file's name. It resets the file to its start.
-func checkedMediaType(kind string, file io.ReadSeeker) string {
+func dropWrongCharset(kind string, file io.ReadSeeker) string {
 	base, _, found := strings.Cut(kind, ";")
 	if !found || !strings.Contains(strings.ToLower(kind), "charset=utf-8") {
 		return kind
@@ -149,9 +149,9 @@ func isUTF8(text []byte, cut bool) bool {
 	return utf8.Valid(text)
 }
 
-// bareMediaType returns the media type for a name without the character set, because the file's content was
+// mediaTypeWithoutCharset returns the media type for a name without the character set, because the file's content was
 // not checked.
-func bareMediaType(name share.Name) string {
+func mediaTypeWithoutCharset(name share.Name) string {
 	base, _, _ := strings.Cut(name.Media(), ";")
 	return base
 }

@@ -32,8 +32,8 @@ type propfind struct {
 // property is a property in the namespace DAV:, with its value as XML.
 type property struct{ name, value string }
 
-// propertiesOf returns the WebDAV properties of an entry, without those for locks, which are not supported.
-func (d *drive) propertiesOf(name string, n *driveNode) []property {
+// davProperties returns the WebDAV properties of an entry, without those for locks, which are not supported.
+func (d *drive) davProperties(name string, n *driveNode) []property {
 	changed := n.at
 	if n.single {
 		timeOf, end := d.gateway.cfg.Library.Times(n.meant)
@@ -51,7 +51,7 @@ func (d *drive) propertiesOf(name string, n *driveNode) []property {
 		return all
 	}
 	return append(all, property{"getcontentlength", strconv.FormatInt(n.size, 10)},
-		property{"getcontenttype", xmlText(cmp.Or(bareMediaType(n.meant.Name), "application/octet-stream"))},
+		property{"getcontenttype", xmlText(cmp.Or(mediaTypeWithoutCharset(n.meant.Name), "application/octet-stream"))},
 		property{"getetag", `"` + n.meant.ID.Hex() + `"`})
 }
 
@@ -70,10 +70,10 @@ func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
 		d.gateway.serveMessage(w, r, http.StatusBadRequest, "the body is no propfind element of WebDAV: "+err.Error())
 		return
 	}
-	at, dir := drivePathOf(r), &driveDir{}
+	at, dir := requestDrivePath(r), &driveDir{}
 	n, err := d.findNode(r.Context(), at)
 	if err == nil && n.dir && depth == "1" {
-		dir, err = d.listCached(r.Context(), at, n)
+		dir, err = d.listDirCached(r.Context(), at, n)
 	}
 	if r.URL.Path == "/" { // the directory above the drive
 		at = ".."
@@ -87,7 +87,7 @@ func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
 		d.gateway.serveMessage(w, r, http.StatusNotFound, "there is no such file in the drive")
 		return
 	case err != nil: // an empty listing instead of the error would make a synchronizing client delete its copy
-		d.gateway.serveMessage(w, r, max(statusOf(err), http.StatusBadGateway), fault.Of(err).Message)
+		d.gateway.serveMessage(w, r, max(errorHTTPStatus(err), http.StatusBadGateway), fault.Of(err).Message)
 		return
 	}
 	Seal(h, policyFile)
@@ -105,7 +105,7 @@ func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
 
 // writeResponse writes the response element for one entry of the drive.
 func (d *drive) writeResponse(out *bufio.Writer, asked *propfind, at string, n *driveNode) {
-	found, missing := d.propertiesOf(strings.TrimPrefix(path.Base(at), "/"), n), ""
+	found, missing := d.davProperties(strings.TrimPrefix(path.Base(at), "/"), n), ""
 	switch {
 	case asked.Names != nil:
 		for i := range found {

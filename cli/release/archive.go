@@ -22,10 +22,10 @@ const level = 4
 
 func newDeflater(w io.Writer) (io.WriteCloser, error) { return flate.NewWriter(w, level) }
 
-// tarOf returns a compressed tar archive of files below the directory root. All files belong to the
+// makeTarGz returns a compressed tar archive of files below the directory root. All files belong to the
 // superuser. If dirs is true, the archive also contains the directories, as dpkg requires. Without them,
 // unpacking does not change the owner and mode of existing directories such as /usr/local/bin.
-func tarOf(root string, files []file, made time.Time, dirs bool) ([]byte, error) {
+func makeTarGz(root string, files []file, made time.Time, dirs bool) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
 	there := map[string]bool{}
@@ -71,8 +71,8 @@ func parentDirs(name string) (dirs []string) {
 	return dirs
 }
 
-// zipOf returns a ZIP archive with the given files in one directory, called root.
-func zipOf(root string, files []file, made time.Time) ([]byte, error) {
+// makeZip returns a ZIP archive with the given files in one directory, called root.
+func makeZip(root string, files []file, made time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
 	w.RegisterCompressor(zip.Deflate, newDeflater)
@@ -180,7 +180,7 @@ Description: share files between peers, with no server
  by name. Peers find each other on the local network and on the internet, and
  verify every byte with BLAKE3. Files are shared in place, without a copy.
 `, version, arch, maintainer, (size+1023)/1024, module)
-	about, err := tarOf("./", []file{
+	about, err := makeTarGz("./", []file{
 		{path: "control", data: []byte(control)},
 		{path: "md5sums", data: []byte(sums.String())},
 		{path: "postinst", data: []byte(afterInstall), executable: true},
@@ -189,7 +189,7 @@ Description: share files between peers, with no server
 	if err != nil {
 		return nil, err
 	}
-	data, err := tarOf("./usr/", placed, r.modTime, true)
+	data, err := makeTarGz("./usr/", placed, r.modTime, true)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (r *release) makePackages(source, dir, target, program string) ([]string, e
 	formats := map[string]func() ([]byte, error){}
 	switch system {
 	case "windows":
-		formats[stem+".zip"] = func() ([]byte, error) { return zipOf(stem, layOutForWindows(files), r.modTime) }
+		formats[stem+".zip"] = func() ([]byte, error) { return makeZip(stem, layOutForWindows(files), r.modTime) }
 	case "linux":
 		changes, err := os.ReadFile(filepath.Join(source, "CHANGELOG.md"))
 		if err != nil {
@@ -37,7 +37,7 @@ func (r *release) makePackages(source, dir, target, program string) ([]string, e
 		formats[stem+".deb"] = func() ([]byte, error) { return r.makeDeb(arch, files, changes) }
 		fallthrough
 	default:
-		formats[stem+".tar.gz"] = func() ([]byte, error) { return tarOf(stem+"/", files, r.modTime, false) }
+		formats[stem+".tar.gz"] = func() ([]byte, error) { return makeTarGz(stem+"/", files, r.modTime, false) }
 	}
 	var names []string
 	var g errgroup.Group

@@ -34,7 +34,7 @@ type goPackage struct {
 // collectLicences returns the licences and notices of all code that is linked into the program for one system. It
 // returns an error if a licence is missing.
 func collectLicences(source, system, arch string) ([]byte, error) {
-	parts, err := linkedParts(source, system, arch)
+	parts, err := listLinkedModules(source, system, arch)
 	if err != nil {
 		return nil, err
 	}
@@ -68,9 +68,9 @@ type part struct {
 	dirs []string // root and the directories of linked packages
 }
 
-// linkedParts returns the modules that are linked into the program for one system, sorted by name, without
+// listLinkedModules returns the modules that are linked into the program for one system, sorted by name, without
 // the program's own module.
-func linkedParts(source, system, arch string) ([]part, error) {
+func listLinkedModules(source, system, arch string) ([]part, error) {
 	env, err := commandOutput(source, "go", "env", "GOROOT", "GOVERSION")
 	if err != nil {
 		return nil, err

@@ -95,7 +95,7 @@ func (r *release) run(only string) error {
 	if strings.ContainsAny(r.version, " \t\n'\"/\\") {
 		return fmt.Errorf("the version %q contains characters that are not allowed in a file name", r.version)
 	}
-	if r.modTime, err = sourceTime(r.root); err != nil {
+	if r.modTime, err = sourceDateEpoch(r.root); err != nil {
 		return err
 	}
 	if r.out, err = filepath.Abs(r.out); err != nil {
@@ -126,7 +126,7 @@ func (r *release) run(only string) error {
 				return err
 			}
 			fmt.Fprintf(&sha, "%x  %s\n", sha256.Sum256(data), name)
-			fmt.Fprintf(&b3, "%s  %s\n", contentIDOf(data).Hex(), name)
+			fmt.Fprintf(&b3, "%s  %s\n", computeContentID(data).Hex(), name)
 			fmt.Printf("%9d  %s\n", len(data), name)
 		}
 	}
@@ -137,9 +137,9 @@ func (r *release) run(only string) error {
 // firstYear is the time of the files if the source has no Git history: 2026-01-01.
 const firstYear = "1767225600"
 
-// sourceTime returns the modification time for files in packages: SOURCE_DATE_EPOCH if it is set
+// sourceDateEpoch returns the modification time for files in packages: SOURCE_DATE_EPOCH if it is set
 // (https://reproducible-builds.org/specs/source-date-epoch/), otherwise the time of the commit.
-func sourceTime(root string) (time.Time, error) {
+func sourceDateEpoch(root string) (time.Time, error) {
 	text := os.Getenv("SOURCE_DATE_EPOCH")
 	if text == "" {
 		var err error
@@ -206,7 +206,7 @@ func (r *release) baseName(target string) string {
 	return "p2pshare_" + r.version + "_" + strings.ReplaceAll(target, "/", "_")
 }
 
-func contentIDOf(data []byte) content.ID {
+func computeContentID(data []byte) content.ID {
 	o := content.NewOutboard(int64(len(data)))
 	for i := range o.Groups() {
 		at := i * content.GroupSize
@@ -281,8 +281,8 @@ func checkSameContent(a, b string) error {
 	if err != nil {
 		return err
 	}
-	if contentIDOf(x) != contentIDOf(y) {
-		return fmt.Errorf("built twice, it is %s and %s: the build depends on this machine", contentIDOf(x).Short(), contentIDOf(y).Short())
+	if computeContentID(x) != computeContentID(y) {
+		return fmt.Errorf("built twice, it is %s and %s: the build depends on this machine", computeContentID(x).Short(), computeContentID(y).Short())
 	}
 	return nil
 }

@@ -110,12 +110,12 @@ const othersMax = 1500 * time.Millisecond
 // members do not learn the name of a sealed content that is found.
 func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	pins, listErr := x.sealedPins(ctx, group)
-	own, err := x.ownPins(pins, name)
+	own, err := x.filterOwnerPins(pins, name)
 	if err != nil {
 		return nil, err
 	}
 	if len(own) > 0 {
-		all, err := x.openAll(ctx, own, matchAnyHead)
+		all, err := x.openMatchingPins(ctx, own, matchAnyHead)
 		found := slices.DeleteFunc(slices.Clone(all), func(p share.Indexed) bool { return !p.Sealed.Own })
 		switch {
 		case len(found) > 0:
@@ -127,7 +127,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		}
 		return nil, err
 	}
-	found, err := x.findOfOtherOwners(ctx, group, pins, name)
+	found, err := x.findOtherOwnersPins(ctx, group, pins, name)
 	switch {
 	case len(found) > 0:
 		return found, nil
@@ -143,17 +143,17 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	return all, missing
 }
 
-// findOfOtherOwners returns the sealed contents of other owners with this name, unless it is the name of an ordinary
+// findOtherOwnersPins returns the sealed contents of other owners with this name, unless it is the name of an ordinary
 // pin. If the name may be that of a content that can't be opened now, it returns an error that matches ErrNotFound,
 // because the caller must not ask the group's leader for the name. A peer that is no member gets no error,
 // because it does not know all ordinary names.
-func (x *Index) findOfOtherOwners(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
+func (x *Index) findOtherOwnersPins(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
 	if x.hasUnsealedPin(ctx, group, name) {
 		return nil, nil
 	}
 	short, cancel := context.WithTimeout(ctx, othersMax)
 	defer cancel()
-	found, err := x.openAll(short, pins, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
+	found, err := x.openMatchingPins(short, pins, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
 	if len(found) > 0 || err == nil || slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool { return k.Follows }) {
 		return found, nil
 	}
@@ -170,9 +170,9 @@ func (x *Index) ByID(ctx context.Context, id content.ID) (share.Indexed, bool) {
 	return share.Indexed{}, false
 }
 
-// ownPins returns the pins that have the name of a sealed file or directory of this peer's owner. It does not
+// filterOwnerPins returns the pins that have the name of a sealed file or directory of this peer's owner. It does not
 // open them.
-func (x *Index) ownPins(pins []share.Indexed, name share.Name) (own []share.Indexed, err error) {
+func (x *Index) filterOwnerPins(pins []share.Indexed, name share.Name) (own []share.Indexed, err error) {
 	key, err := x.nameKey()
 	if key == nil {
 		return nil, err
@@ -190,7 +190,7 @@ func (x *Index) ownPins(pins []share.Indexed, name share.Name) (own []share.Inde
 // this peer knows. Contents that this peer has sealed for an earlier recovery phrase count too.
 func (x *Index) HasOwn(ctx context.Context, group string, name share.Name) bool {
 	pins, _ := x.sealedPins(ctx, group)
-	if own, _ := x.ownPins(pins, name); len(own) > 0 {
+	if own, _ := x.filterOwnerPins(pins, name); len(own) > 0 {
 		return true
 	}
 	earlier := slices.DeleteFunc(slices.Clone(pins), func(p share.Indexed) bool {
@@ -199,7 +199,7 @@ func (x *Index) HasOwn(ctx context.Context, group string, name share.Name) bool 
 	})
 	ctx, cancel := context.WithTimeout(ctx, othersMax)
 	defer cancel()
-	found, _ := x.openAll(ctx, earlier, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
+	found, _ := x.openMatchingPins(ctx, earlier, func(h seal.Head) bool { return h.Name.Lookup() == name.Lookup() })
 	return len(found) > 0
 }
 
@@ -247,7 +247,7 @@ func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
 	})
 	short, cancel := context.WithTimeout(ctx, listedWait)
 	defer cancel()
-	found, _ := x.openAll(short, pins, matchAnyHead)
+	found, _ := x.openMatchingPins(short, pins, matchAnyHead)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, p := range pins {
@@ -265,12 +265,12 @@ const openParallel = 16
 // with the error.
 func (x *Index) findByHead(ctx context.Context, group string, match func(seal.Head) bool) (found []share.Indexed, err error) {
 	pins, err := x.sealedPins(ctx, group)
-	found, unopened := x.openAll(ctx, pins, match)
+	found, unopened := x.openMatchingPins(ctx, pins, match)
 	return found, errors.Join(err, unopened)
 }
 
-// openAll opens some of the pins that sealedPins has returned, and returns those whose heads match.
-func (x *Index) openAll(ctx context.Context, pins []share.Indexed, match func(seal.Head) bool) (found []share.Indexed, err error) {
+// openMatchingPins opens some of the pins that sealedPins has returned, and returns those whose heads match.
+func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, match func(seal.Head) bool) (found []share.Indexed, err error) {
 	var mu sync.Mutex
 	var errs []error
 	var g errgroup.Group
@@ -307,13 +307,13 @@ const listReuse = 10
 // can't be read completely, it returns an error and the known directories.
 func (x *Index) sealedPins(ctx context.Context, group string) (pins []share.Indexed, err error) {
 	for _, k := range x.selectGroups(group) {
-		l := x.pinsOf(ctx, k)
+		l := x.cachedGroupPins(ctx, k)
 		pins, err = append(pins, l.pins...), errors.Join(err, l.err)
 	}
 	return pins, err
 }
 
-func (x *Index) pinsOf(ctx context.Context, k coord.Known) list {
+func (x *Index) cachedGroupPins(ctx context.Context, k coord.Known) list {
 	x.mu.Lock()
 	old := x.lists[k.ID]
 	x.mu.Unlock()
@@ -460,9 +460,9 @@ func (x *Index) Verify(ctx context.Context, p share.Indexed, progress func(int64
 // so that they can be unpinned even if no member has them any more.
 func (x *Index) PinOf(ctx context.Context, group string, name share.Name) (pin share.Name, ok bool, err error) {
 	pins, _ := x.sealedPins(ctx, group) // if the list is incomplete, the group answers
-	found, err := x.ownPins(pins, name)
+	found, err := x.filterOwnerPins(pins, name)
 	if err == nil && len(found) == 0 {
-		found, err = x.findOfOtherOwners(ctx, group, pins, name)
+		found, err = x.findOtherOwnersPins(ctx, group, pins, name)
 	}
 	switch {
 	case len(found) == 0:

@@ -63,9 +63,9 @@ type version struct {
 	head  seal.Head
 }
 
-// isReusableFor reports whether the data of v can be used again for these readers. After the removal of a reader, a
-// content needs a new key.
-func (v version) isReusableFor(plain content.ID, readers []peer.ID) bool {
+// isReusableForReaders reports whether the data of v can be used again for these readers. After the removal of a
+// reader, a content needs a new key.
+func (v version) isReusableForReaders(plain content.ID, readers []peer.ID) bool {
 	return v.data && v.head.ID == plain &&
 		!slices.ContainsFunc(v.head.Readers, func(p peer.ID) bool { return !slices.Contains(readers, p) })
 }
@@ -98,12 +98,12 @@ func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error)
 	}
 	s.Pin = seal.PinName(seal.Key(owner.NameKey), kind, name)
 	s.Dir = x.sealedDir(group, s.Pin)
-	release, ok := x.claimDir(s.Dir)
+	release, ok := x.reserveSealedDir(s.Dir)
 	if !ok {
 		return s, ErrBusy
 	}
 	s.Release = release
-	if err := x.stageVersion(ctx, o, owner, &s); err != nil {
+	if err := x.prepareSealedVersion(ctx, o, owner, &s); err != nil {
 		release()
 		return Staged{}, err
 	}
@@ -118,8 +118,8 @@ func (x *Index) sealedDir(k coord.Known, pin share.Name) string {
 // GroupOf returns the ID of the group for which a directory was sealed.
 func GroupOf(dir string) string { return filepath.Base(filepath.Dir(dir)) }
 
-func (x *Index) stageVersion(ctx context.Context, o StageOptions, owner Owner, s *Staged) error {
-	left := x.leftoverVersion(ctx, s.Dir, s.Pin, owner)
+func (x *Index) prepareSealedVersion(ctx context.Context, o StageOptions, owner Owner, s *Staged) error {
+	left := x.loadInterruptedVersion(ctx, s.Dir, s.Pin, owner)
 	pinned, unopened, err := x.openPinnedVersion(ctx, o, s)
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func (x *Index) stageVersion(ctx context.Context, o StageOptions, owner Owner, s
 			s.Removed = append(s.Removed, p)
 		}
 	}
-	useLeft, usePinned := left.isReusableFor(plain, readers), pinned.isReusableFor(plain, readers)
+	useLeft, usePinned := left.isReusableForReaders(plain, readers), pinned.isReusableForReaders(plain, readers)
 	switch {
 	case useLeft && (!usePinned || left.head.Key == pinned.head.Key):
 		s.Head = left.head
@@ -166,9 +166,9 @@ func (x *Index) stageVersion(ctx context.Context, o StageOptions, owner Owner, s
 			s.Ready = true
 			return nil
 		}
-		err = x.copyData(ctx, s.Pinned, s.Dir)
+		err = x.downloadSealedData(ctx, s.Pinned, s.Dir)
 	default:
-		err = writeData(s.Dir, func(w io.Writer) (err error) {
+		err = writeSealedData(s.Dir, func(w io.Writer) (err error) {
 			s.Head, s.Problem, s.LeftOut, err = share.SealPath(ctx, x.cfg.Library, o.Path, w, o.Progress)
 			return err
 		})
@@ -182,12 +182,12 @@ func (x *Index) stageVersion(ctx context.Context, o StageOptions, owner Owner, s
 			s.Head.Made = earlier.Add(time.Second)
 		}
 	}
-	return writeKeys(s.Dir, s.Head, owner)
+	return writeKeysFile(s.Dir, s.Head, owner)
 }
 
-// leftoverVersion returns the version that an interrupted Stage has left in dir. It reads and verifies all of it,
-// because the files may be damaged after a power failure.
-func (x *Index) leftoverVersion(ctx context.Context, dir string, pin share.Name, owner Owner) (v version) {
+// loadInterruptedVersion returns the version that an interrupted Stage has left in dir. It reads and verifies all of
+// it, because the files may be damaged after a power failure.
+func (x *Index) loadInterruptedVersion(ctx context.Context, dir string, pin share.Name, owner Owner) (v version) {
 	keys, err := osfile.Open(filepath.Join(dir, string(share.SealedKeys)))
 	if err != nil {
 		return v
@@ -300,9 +300,9 @@ func (x *Index) Bound(s Staged, id content.ID) error {
 	return node.WriteFile(lastVersionPath(s.Dir), text)
 }
 
-// writeData creates a sealed directory without the file keys, which is written last. So a directory without
+// writeSealedData creates a sealed directory without the file keys, which is written last. So a directory without
 // keys is not complete, even after a power failure.
-func writeData(dir string, write func(io.Writer) error) error {
+func writeSealedData(dir string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -319,16 +319,16 @@ func writeData(dir string, write func(io.Writer) error) error {
 	return nil
 }
 
-// copyData downloads the data of the version in the group, which is the same for more readers.
-func (x *Index) copyData(ctx context.Context, pinned share.Indexed, dir string) error {
-	return writeData(dir, func(w io.Writer) error {
+// downloadSealedData downloads the data of the version in the group, which is the same for more readers.
+func (x *Index) downloadSealedData(ctx context.Context, pinned share.Indexed, dir string) error {
+	return writeSealedData(dir, func(w io.Writer) error {
 		_, err := x.cfg.Library.Get(ctx, share.What{ID: pinned.ID, Kind: share.KindDir, Peers: pinned.Holders},
 			share.GetOptions{Path: share.SealedData, Output: w, NoServe: true})
 		return err
 	})
 }
 
-func writeKeys(dir string, h seal.Head, owner Owner) error {
+func writeKeysFile(dir string, h seal.Head, owner Owner) error {
 	recovery, err := owner.parseRecipient()
 	if err != nil {
 		return err
@@ -352,9 +352,9 @@ func writeKeys(dir string, h seal.Head, owner Owner) error {
 	return osfile.Rename(temp, filepath.Join(dir, string(share.SealedKeys)))
 }
 
-// claimDir reserves a sealed directory on this disk. It returns false if another caller uses it. Otherwise the
+// reserveSealedDir reserves a sealed directory on this disk. It returns false if another caller uses it. Otherwise the
 // caller must call release.
-func (x *Index) claimDir(dir string) (release func(), ok bool) {
+func (x *Index) reserveSealedDir(dir string) (release func(), ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.busy[dir] {
@@ -399,7 +399,7 @@ func (x *Index) Collect(ctx context.Context, unneeded func(dir string) bool) (fr
 }
 
 func (x *Index) deleteIfUnneeded(ctx context.Context, dir string, unneeded func(dir string) bool) (freed int64, err error) {
-	release, ok := x.claimDir(dir)
+	release, ok := x.reserveSealedDir(dir)
 	if !ok {
 		return 0, nil
 	}

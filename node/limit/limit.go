@@ -111,7 +111,7 @@ func (q *Queue) Ask(name string, bytes int) *Turn { return q.AskFor(name, "", by
 // AskFor is like Ask, but for one member of a flow, for example for one peer of a network. The member's earlier
 // turns come first.
 func (q *Queue) AskFor(name, member string, bytes int) *Turn {
-	f := q.flowNamed(name)
+	f := q.getOrAddFlow(name)
 	q.asked++
 	if len(f.waiting) == 0 {
 		f.start = max(f.start, q.clock)
@@ -126,7 +126,7 @@ func (q *Queue) AskFor(name, member string, bytes int) *Turn {
 	return t
 }
 
-func (q *Queue) flowNamed(name string) *flow {
+func (q *Queue) getOrAddFlow(name string) *flow {
 	f := q.flows[name]
 	if f == nil {
 		f = &flow{}
@@ -152,7 +152,7 @@ func (q *Queue) Next(now time.Time) (given []*Turn, wait time.Duration) {
 	for {
 		f := q.nextFlow()
 		if f == nil {
-			return given, q.untilRotation()
+			return given, q.timeUntilSlotRotation()
 		}
 		t := f.waiting[0]
 		// After SetRate, a turn may need more tokens than the bucket can have. A full bucket is enough for

@@ -61,8 +61,8 @@ func NewSlotted(bytesPerSecond int64, now time.Time) *Queue {
 	return q
 }
 
-func (q *Queue) slotCount() int  { return min(max(int(q.rate/slotRate), 1), slotsMax) }
-func (q *Queue) placeCount() int { return min(max(int(q.rate/placeRate), 1), 2*q.slotCount()) }
+func (q *Queue) slotCount() int        { return min(max(int(q.rate/slotRate), 1), slotsMax) }
+func (q *Queue) maxAdmittedFlows() int { return min(max(int(q.rate/placeRate), 1), 2*q.slotCount()) }
 
 // Admit reports whether the flow with this name may request more bytes now. If not, the flow should ask again
 // after a few seconds. If the Queue does not limit the number of active flows, Admit always returns true.
@@ -71,7 +71,7 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 		return true
 	}
 	q.rotateSlots(now)
-	f := q.flowNamed(name)
+	f := q.getOrAddFlow(name)
 	s := &f.seat
 	if s.since.IsZero() && s.credit == 0 {
 		f.start = max(f.start, q.clock)
@@ -89,7 +89,7 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 		s.free -= bytes
 		s.credit += bytes + overhead
 		return true
-	case !s.leaving && q.countRefusedBefore(f) < q.placeCount()-q.countPlacedFlows():
+	case !s.leaving && q.countEarlierRefusedFlows(f) < q.maxAdmittedFlows()-q.countAdmittedFlows():
 		q.slots.away = withoutItem(q.slots.away, f)
 		*s = seat{free: s.free, credit: s.credit, placed: true, idle: s.idle}
 		if len(f.waiting) == 0 {
@@ -104,8 +104,8 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 	return false
 }
 
-// countRefusedBefore returns how many flows were refused before f.
-func (q *Queue) countRefusedBefore(f *flow) int {
+// countEarlierRefusedFlows returns how many flows were refused before f.
+func (q *Queue) countEarlierRefusedFlows(f *flow) int {
 	if i := slices.Index(q.slots.away, f); i >= 0 {
 		return i
 	}
@@ -121,7 +121,7 @@ func (q *Queue) countFlows(has func(*flow) bool) (n int) {
 	return n
 }
 
-func (q *Queue) countPlacedFlows() int {
+func (q *Queue) countAdmittedFlows() int {
 	return q.countFlows(func(f *flow) bool { return f.seat.placed })
 }
 func (q *Queue) countLeavingFlows() int {
@@ -141,7 +141,7 @@ func (q *Queue) rotateSlots(now time.Time) {
 	}
 	s.away = slices.DeleteFunc(s.away, func(f *flow) bool { return now.Sub(f.seat.refused) > awayMax })
 	q.dropIdleFlows(now)
-	q.lineUpFlows()
+	q.queueFlowsForSlots()
 	waiting := len(s.line)
 	for _, f := range slices.Clone(s.held) {
 		if now.Sub(f.seat.since) < slice || waiting == 0 && len(s.away) == 0 {
@@ -164,7 +164,7 @@ func (q *Queue) rotateSlots(now time.Time) {
 		f.start = max(f.start, q.clock) // the flow gets no credit for its time in the queue
 		s.held = append(s.held, f)
 	}
-	q.lineUpFlows()
+	q.queueFlowsForSlots()
 }
 
 // dropIdleFlows takes away the places of idle flows. A flow needs a place to request data. Flows that have been idle
@@ -190,8 +190,8 @@ func (q *Queue) dropIdleFlows(now time.Time) {
 	}
 }
 
-// lineUpFlows appends the flows that need a slot to q.slots.line. The flow that has waited longest comes first.
-func (q *Queue) lineUpFlows() {
+// queueFlowsForSlots appends the flows that need a slot to q.slots.line. The flow that has waited longest comes first.
+func (q *Queue) queueFlowsForSlots() {
 	from := len(q.slots.line)
 	for _, f := range q.flows {
 		if len(f.waiting) > 0 && !q.mayTransfer(f) && !slices.Contains(q.slots.line, f) {
@@ -204,10 +204,10 @@ func (q *Queue) lineUpFlows() {
 // hasUnusedRate reports whether the flows in slots leave a part of the rate unused.
 func (q *Queue) hasUnusedRate() bool { return q.tokens >= q.bucketSize() && q.nextFlow() == nil }
 
-// untilRotation returns how long to wait before rotateSlots must run again, or 0 if no flow waits for a slot. In
-// this time, an unused bucket fills up. If the bucket is full when rotateSlots runs, the flows that have slots use
+// timeUntilSlotRotation returns how long to wait before rotateSlots must run again, or 0 if no flow waits for a slot.
+// In this time, an unused bucket fills up. If the bucket is full when rotateSlots runs, the flows that have slots use
 // less than the whole rate, so a waiting flow gets a slot.
-func (q *Queue) untilRotation() time.Duration {
+func (q *Queue) timeUntilSlotRotation() time.Duration {
 	if q.slots == nil || len(q.slots.line) == 0 {
 		return 0
 	}

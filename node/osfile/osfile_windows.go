@@ -29,7 +29,7 @@ func OpenFile(name string, flag int, perm os.FileMode) (*os.File, error) {
 
 // Rename is like os.Rename, but can replace an open file in the same directory. See replaceFile.
 func Rename(from, to string) error {
-	return repeatWhileOpen(func() error {
+	return retryWhileFileOpen(func() error {
 		if dir := filepath.Dir(from); dir == filepath.Dir(to) {
 			if root, err := os.OpenRoot(dir); err == nil {
 				defer root.Close()
@@ -44,7 +44,7 @@ func Rename(from, to string) error {
 
 // RenameIn is like root.Rename. See replaceFile.
 func RenameIn(root *os.Root, from, to string) error {
-	return repeatWhileOpen(func() error { return replaceFile(root, from, to) })
+	return retryWhileFileOpen(func() error { return replaceFile(root, from, to) })
 }
 
 // replaceFile is like root.Rename, but can replace an open file on all disks. NTFS allows it. FAT and network
@@ -52,7 +52,7 @@ func RenameIn(root *os.Root, from, to string) error {
 // between the two renames, the old file remains as .NAME.old-RANDOM.p2p-part.
 func replaceFile(root *os.Root, from, to string) error {
 	err := root.Rename(from, to)
-	if !isOpenError(err) || !isReplaceable(root, from, to) {
+	if !isFileInUseError(err) || !isReplaceable(root, from, to) {
 		return err
 	}
 	aside := filepath.Join(filepath.Dir(to), "."+filepath.Base(to)+".old-"+rand.Text()[:10]+".p2p-part")
@@ -78,7 +78,7 @@ func isReplaceable(root *os.Root, from, to string) bool {
 
 // RemoveAll is like os.RemoveAll, but waits while another program has one of the files open.
 func RemoveAll(path string) error {
-	return repeatWhileOpen(func() error { return os.RemoveAll(path) })
+	return retryWhileFileOpen(func() error { return os.RemoveAll(path) })
 }
 
 // IsHidden reports whether Explorer hides the file because of its attribute, as it does with AppData and the
@@ -99,17 +99,17 @@ func readAttributes(info os.FileInfo) uint32 {
 	return data.FileAttributes
 }
 
-func repeatWhileOpen(change func() error) error {
+func retryWhileFileOpen(change func() error) error {
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		err := change()
-		if !isOpenError(err) || time.Since(start) > openTimeout {
+		if !isFileInUseError(err) || time.Since(start) > openTimeout {
 			return err
 		}
 	}
 }
 
-// isOpenError reports whether a change may have failed because a program has one of the files open. A directory
+// isFileInUseError reports whether a change may have failed because a program has one of the files open. A directory
 // is not empty as long as a deleted file in it is open.
-func isOpenError(err error) bool {
+func isFileInUseError(err error) bool {
 	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_DIR_NOT_EMPTY)
 }

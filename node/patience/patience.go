@@ -25,7 +25,7 @@ const (
 const Factor = factor
 
 // AfterFunc calls fn after the time d.
-func AfterFunc(d time.Duration, fn func()) { waitSteps(Factor*d/steps, steps, nil, fn) }
+func AfterFunc(d time.Duration, fn func()) { callAfterSteps(Factor*d/steps, steps, nil, fn) }
 
 // WithTimeout is like context.WithTimeout. The Deadline of the context is later, because it allows for a stall.
 func WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
@@ -33,7 +33,7 @@ func WithTimeout(parent context.Context, d time.Duration) (context.Context, cont
 	inner, end := context.WithCancelCause(bounded)
 	w := &wait{inner, make(chan struct{})}
 	context.AfterFunc(inner, func() { close(w.done) })
-	waitSteps(Factor*d/steps, steps, inner.Done(), func() { end(context.DeadlineExceeded) })
+	callAfterSteps(Factor*d/steps, steps, inner.Done(), func() { end(context.DeadlineExceeded) })
 	return w, func() { end(context.Canceled); free() }
 }
 
@@ -61,8 +61,8 @@ func (w *wait) Err() error {
 // AfterFunc spares package context a goroutine for each derived context.
 func (w *wait) AfterFunc(fn func()) (stop func() bool) { return context.AfterFunc(w.Context, fn) }
 
-// waitSteps waits for the remaining steps, and then calls fn unless done is closed.
-func waitSteps(length time.Duration, left int, done <-chan struct{}, fn func()) {
+// callAfterSteps waits for the remaining steps, and then calls fn unless done is closed.
+func callAfterSteps(length time.Duration, left int, done <-chan struct{}, fn func()) {
 	time.AfterFunc(length, func() {
 		select {
 		case <-done:
@@ -72,7 +72,7 @@ func waitSteps(length time.Duration, left int, done <-chan struct{}, fn func()) 
 		if left == 1 {
 			fn()
 		} else {
-			waitSteps(length, left-1, done, fn)
+			callAfterSteps(length, left-1, done, fn)
 		}
 	})
 }

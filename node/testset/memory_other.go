@@ -2,4 +2,4 @@
 
 package testset
 
-func memoryDir() string { return "" }
+func findRAMDiskDir() string { return "" }

@@ -39,14 +39,14 @@ func SoakOnly(t testing.TB, reason string) {
 }
 
 // Quick reports whether only the quick set runs.
-func Quick() bool { return selectedSet() == "" }
+func Quick() bool { return selectedTestSet() == "" }
 
 // Soak reports whether tests run at their full length.
-func Soak() bool { return selectedSet() == "soak" }
+func Soak() bool { return selectedTestSet() == "soak" }
 
 // Count returns one of its arguments, depending on the set of tests that runs.
 func Count(quick, long, soak int) int {
-	switch selectedSet() {
+	switch selectedTestSet() {
 	case "soak":
 		return soak
 	case "long":
@@ -110,7 +110,7 @@ func SpeedUp() {
 	if Quick() && os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
-	if dir := memoryDir(); Quick() && os.Getenv("TMPDIR") == "" && dir != "" {
+	if dir := findRAMDiskDir(); Quick() && os.Getenv("TMPDIR") == "" && dir != "" {
 		os.Setenv("TMPDIR", dir)
 	}
 }
@@ -124,7 +124,7 @@ func runsOnlyTests() bool {
 	return has("-test.") && !has("-test.bench") && !has("-test.fuzz")
 }
 
-func selectedSet() string {
+func selectedTestSet() string {
 	level := os.Getenv("TESTS")
 	switch level {
 	case "", "long", "soak":

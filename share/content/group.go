@@ -113,7 +113,7 @@ func GroupCV(data []byte, index int64) CV {
 	if len(data) == 0 || len(data) > GroupSize || index < 0 {
 		panic(fmt.Sprintf("content: GroupCV of %d bytes at index %d", len(data), index))
 	}
-	return CV(bytesOf(guts.ChainingValue(groupNode(data, uint64(index)*chunksPerGroup))))
+	return CV(wordsToBytes(guts.ChainingValue(hashGroupToNode(data, uint64(index)*chunksPerGroup))))
 }
 
 // Root returns the ID of content that is a single group. It does not retain data, and panics if data is
@@ -122,12 +122,12 @@ func Root(data []byte) ID {
 	if len(data) > GroupSize {
 		panic(fmt.Sprintf("content: Root of %d bytes", len(data)))
 	}
-	return rootID(groupNode(data, 0))
+	return finalizeRootID(hashGroupToNode(data, 0))
 }
 
-// groupNode returns the top node of data, which is at most one group. chunk is the number of its first chunk
+// hashGroupToNode returns the top node of data, which is at most one group. chunk is the number of its first chunk
 // in the content. The caller finalizes the node, because only the caller knows whether it is the root.
-func groupNode(data []byte, chunk uint64) guts.Node {
+func hashGroupToNode(data []byte, chunk uint64) guts.Node {
 	if len(data) <= ChunkSize {
 		return guts.CompressChunk(data, &guts.IV, chunk, 0)
 	}
@@ -141,10 +141,10 @@ func groupNode(data []byte, chunk uint64) guts.Node {
 	return guts.ParentNode(cvs[0], cvs[1], &guts.IV, 0)
 }
 
-// rootID finalizes the top node of the whole content.
-func rootID(top guts.Node) ID {
+// finalizeRootID finalizes the top node of the whole content.
+func finalizeRootID(top guts.Node) ID {
 	top.Flags |= guts.FlagRoot
-	return ID(bytesOf(guts.ChainingValue(top)))
+	return ID(wordsToBytes(guts.ChainingValue(top)))
 }
 
 // tree merges the chaining values of neighboring subtrees. All subtrees are complete and equally large,
@@ -188,19 +188,19 @@ func (t *tree) topNode() guts.Node {
 // chainingValue returns the common chaining value of all subtrees. There must be at least one.
 func (t *tree) chainingValue() CV {
 	if t.depth == 1 {
-		return CV(bytesOf(t.stack[0]))
+		return CV(wordsToBytes(t.stack[0]))
 	}
-	return CV(bytesOf(guts.ChainingValue(t.topNode())))
+	return CV(wordsToBytes(guts.ChainingValue(t.topNode())))
 }
 
-func bytesOf(words [8]uint32) (b [32]byte) {
+func wordsToBytes(words [8]uint32) (b [32]byte) {
 	for i, w := range words {
 		binary.LittleEndian.PutUint32(b[4*i:], w)
 	}
 	return b
 }
 
-func wordsOf(b [32]byte) (words [8]uint32) {
+func bytesToWords(b [32]byte) (words [8]uint32) {
 	for i := range words {
 		words[i] = binary.LittleEndian.Uint32(b[4*i:])
 	}

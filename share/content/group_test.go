@@ -135,9 +135,9 @@ func FuzzKernelsAgree(f *testing.F) {
 		rand.NewChaCha8(key).Read(data)
 		chunk := uint64(index) * chunksPerGroup
 		useKernel(t, wide.Portable)
-		want := groupNode(data, chunk)
+		want := hashGroupToNode(data, chunk)
 		for _, kernel = range wide.Supported() {
-			if got := groupNode(data, chunk); got != want {
+			if got := hashGroupToNode(data, chunk); got != want {
 				t.Errorf("%d bytes from chunk %d, %s: node = %08x, want %08x", len(data), chunk, kernel, got, want)
 			}
 		}

@@ -69,13 +69,13 @@ func (o *Outboard) groupCV(index int64, data []byte) CV {
 // only one group, the result of Root. SetGroup handles both cases. Set panics if index is outside the
 // outboard.
 func (o *Outboard) Set(index int64, cv CV) {
-	copy(o.entryAt(index), cv[:])
+	copy(o.groupEntryBytes(index), cv[:])
 }
 
 // CV returns the entry at index. It panics if index is outside the outboard.
-func (o *Outboard) CV(index int64) CV { return CV(o.entryAt(index)) }
+func (o *Outboard) CV(index int64) CV { return CV(o.groupEntryBytes(index)) }
 
-func (o *Outboard) entryAt(index int64) []byte {
+func (o *Outboard) groupEntryBytes(index int64) []byte {
 	if index < 0 || index >= o.Groups() {
 		panic(fmt.Sprintf("content: entry %d of an outboard of %d", index, o.Groups()))
 	}
@@ -90,9 +90,9 @@ func (o *Outboard) ID() ID {
 	}
 	var t tree
 	for i := range o.Groups() {
-		t.push(wordsOf(o.CV(i)))
+		t.push(bytesToWords(o.CV(i)))
 	}
-	return rootID(t.topNode())
+	return finalizeRootID(t.topNode())
 }
 
 // Segments returns one chaining value for each segment, computed from those of the groups. This is the first
@@ -108,7 +108,7 @@ func (o *Outboard) Segments() []CV {
 		var t tree
 		span := SegmentSpan(o.size, int64(i))
 		for g := span.First; g < span.End(); g++ {
-			t.push(wordsOf(o.CV(g)))
+			t.push(bytesToWords(o.CV(g)))
 		}
 		segs[i] = t.chainingValue()
 	}

@@ -31,7 +31,7 @@ func cvs(o *Outboard, span Span) []CV {
 
 // parent returns the chaining value of the node above two subtrees.
 func parent(left, right CV) CV {
-	return CV(bytesOf(guts.ChainingValue(guts.ParentNode(wordsOf(left), wordsOf(right), &guts.IV, 0))))
+	return CV(wordsToBytes(guts.ChainingValue(guts.ParentNode(bytesToWords(left), bytesToWords(right), &guts.IV, 0))))
 }
 
 // recursiveCV computes the tree by its definition: the number of leaves in the left subtree is the largest
@@ -51,7 +51,7 @@ func TestTreeMergesAsDefined(t *testing.T) {
 	o := randomOutboard(300 * GroupSize)
 	for n := int64(1); n <= 300; n++ {
 		list := cvs(o, Span{0, n})
-		tr := treeOf(list)
+		tr := buildTreeFromCVs(list)
 		if got, want := tr.chainingValue(), recursiveCV(list); got != want {
 			t.Fatalf("tree of %d = %x, want %x", n, got, want)
 		}

@@ -69,8 +69,8 @@ func VerifySegments(id ID, size int64, segs []CV) error {
 	if int64(len(segs)) != count {
 		return fmt.Errorf("list of %d segments, want %d for a content of %d: %w", len(segs), count, size, ErrCorrupt)
 	}
-	t := treeOf(segs)
-	if rootID(t.topNode()) != id {
+	t := buildTreeFromCVs(segs)
+	if finalizeRootID(t.topNode()) != id {
 		return fmt.Errorf("list of %d segments: %w", len(segs), ErrCorrupt)
 	}
 	return nil
@@ -93,7 +93,7 @@ func VerifySegment(size, seg int64, want CV, groups []CV) error {
 	if n := SegmentSpan(size, seg).Count; int64(len(groups)) != n {
 		return fmt.Errorf("segment %d of %d groups, want %d: %w", seg, len(groups), n, ErrCorrupt)
 	}
-	t := treeOf(groups)
+	t := buildTreeFromCVs(groups)
 	if t.chainingValue() != want {
 		return fmt.Errorf("segment %d: %w", seg, ErrCorrupt)
 	}
@@ -111,9 +111,9 @@ func segmentCount(size int64) (int64, error) {
 	return count, nil
 }
 
-func treeOf(cvs []CV) (t tree) {
+func buildTreeFromCVs(cvs []CV) (t tree) {
 	for i := range cvs {
-		t.push(wordsOf(cvs[i]))
+		t.push(bytesToWords(cvs[i]))
 	}
 	return t
 }

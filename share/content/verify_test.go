@@ -125,7 +125,7 @@ func halfGroupCV(data []byte, index int64) CV {
 	const half = GroupSize / 2
 	var t tree
 	for i := index * half; i < (index+1)*half; i += ChunkSize {
-		node := groupNode(data[i:i+ChunkSize], uint64(i/ChunkSize))
+		node := hashGroupToNode(data[i:i+ChunkSize], uint64(i/ChunkSize))
 		t.push(guts.ChainingValue(node))
 	}
 	return t.chainingValue()

@@ -220,7 +220,7 @@ func isCodeSeparator(r rune) bool {
 func (s typedCode) possibleCodes() []string {
 	var all []string
 	for _, count := range []int{codeWordCount, longCodeWordCount} {
-		for _, words := range readCodeWords(s.words, count) {
+		for _, words := range possibleWordSequences(s.words, count) {
 			all = append(all, strings.Join(words, "-"))
 		}
 		if len(all) > 0 && len(s.words) == count { // all words were typed separately, so none of them is two words
@@ -230,8 +230,8 @@ func (s typedCode) possibleCodes() []string {
 	return all
 }
 
-// readCodeWords returns every way to read the typed text as n code words.
-func readCodeWords(typed []string, n int) (ways [][]string) {
+// possibleWordSequences returns every way to read the typed text as n code words.
+func possibleWordSequences(typed []string, n int) (ways [][]string) {
 	if len(typed) == 0 {
 		if n == 0 {
 			return [][]string{nil}
@@ -244,7 +244,7 @@ func readCodeWords(typed []string, n int) (ways [][]string) {
 			first = [][]string{{full}}
 		}
 		for _, words := range first {
-			for _, rest := range readCodeWords(typed[1:], n-k) {
+			for _, rest := range possibleWordSequences(typed[1:], n-k) {
 				ways = append(ways, slices.Concat(words, rest))
 			}
 		}

@@ -41,14 +41,14 @@ type Link struct {
 
 // String returns the link as users share it. [ParseWhat] reads it.
 func (k Link) String() string {
-	if k.Name != "" && isPlainText(string(k.Name)) {
+	if k.Name != "" && isLinkSafeName(string(k.Name)) {
 		return linkScheme + string(k.Name) + "/" + k.encodeCode(false)
 	}
 	return linkScheme + k.encodeCode(true)
 }
 
-// isPlainText reports whether name can be part of a link without encoding.
-func isPlainText(name string) bool {
+// isLinkSafeName reports whether name can be part of a link without encoding.
+func isLinkSafeName(name string) bool {
 	return strings.IndexFunc(name, func(r rune) bool { return !isLinkRune(r) && r != '.' }) < 0
 }
 
@@ -61,10 +61,10 @@ func isLinkRune(r rune) bool {
 // appended.
 func isLongLink(s string) bool {
 	id, query := cutQuery(s)
-	return query != "" || isPlainID(id)
+	return query != "" || startsWithContentID(id)
 }
 
-func isPlainID(id string) bool {
+func startsWithContentID(id string) bool {
 	return id == "" || id[0] == '/' || strings.HasPrefix(id, "b3:") || LooksLikeID(id)
 }
 
@@ -75,16 +75,16 @@ func cutQuery(s string) (id, query string) {
 	return s, ""
 }
 
-func badLink(format string, args ...any) (What, error) {
+func badLinkError(format string, args ...any) (What, error) {
 	return What{}, fmt.Errorf("%w: link: %s", ErrBadWhat, fmt.Sprintf(format, args...))
 }
 
 func parseLink(s string) (w What, err error) {
 	if len(s) > linkMax {
-		return badLink("longer than %d bytes", linkMax)
+		return badLinkError("longer than %d bytes", linkMax)
 	}
 	id, query := cutQuery(strings.TrimPrefix(s, linkScheme))
-	if isPlainID(id) {
+	if startsWithContentID(id) {
 		w.ID, err = content.Parse(id)
 	} else {
 		w, err = parseShortLink(id)
@@ -111,7 +111,7 @@ func parseShortLink(s string) (What, error) {
 func (w What) withQuery(query string) (What, error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {
-		return badLink("%q is not well formed", Escape(query))
+		return badLinkError("%q is not well formed", Escape(query))
 	}
 	if name := values.Get("name"); name != "" {
 		if w.Name, err = ParseName(name); err != nil {
@@ -123,16 +123,16 @@ func (w What) withQuery(query string) (What, error) {
 	case KindFile, KindDir:
 		w.Kind = kind
 	default:
-		return badLink("unknown kind %q", Escape(string(kind)))
+		return badLinkError("unknown kind %q", Escape(string(kind)))
 	}
 	addrs := values["peer"]
 	if len(addrs) > linkAddrsMax {
-		return badLink("more than %d peers", linkAddrsMax)
+		return badLinkError("more than %d peers", linkAddrsMax)
 	}
 	for _, text := range addrs { // don't use ParsePeers, because a peer in a link must have an ID
 		p, err := peer.AddrInfoFromString(text)
 		if err != nil {
-			return badLink("peer address %q is not a multiaddr like /ip4/192.0.2.7/tcp/4001/p2p/12D3Koo…", Escape(text))
+			return badLinkError("peer address %q is not a multiaddr like /ip4/192.0.2.7/tcp/4001/p2p/12D3Koo…", Escape(text))
 		}
 		w.Peers = addPeer(w.Peers, *p)
 	}
@@ -154,7 +154,7 @@ func findPastedLink(s string) (string, bool) {
 		return "", false
 	}
 	s = withoutRunes(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) })
-	s = strings.Trim(unwrapScannerLink(s), pastedAround)
+	s = strings.Trim(unwrapRedirectLink(s), pastedAround)
 	if after, ok := strings.CutPrefix(s, "link "); ok { // the output of p2pshare add has this word before the link
 		s = strings.TrimSpace(after)
 	}
@@ -186,10 +186,10 @@ func findPastedLink(s string) (string, bool) {
 	return s, true
 }
 
-// unwrapScannerLink returns the link inside a URL of a mail scanner or search engine. Outlook's safelinks and
+// unwrapRedirectLink returns the link inside a URL of a mail scanner or search engine. Outlook's safelinks and
 // others put the link into the query, and urldefense puts it between "__". Any other text is returned
 // unchanged.
-func unwrapScannerLink(s string) string {
+func unwrapRedirectLink(s string) string {
 	outer := strings.Join(strings.Fields(strings.Trim(s, "<>() \"'\r\n\t")), "")
 	u, err := url.Parse(strings.ReplaceAll(outer, "&amp;", "&"))
 	if err != nil || !isWebAddress(outer) {

@@ -47,7 +47,7 @@ func (k Link) encodeCode(named bool) string {
 	for _, p := range k.Peers {
 		b = appendPeer(b, p, true)
 	}
-	return sealLink(b)
+	return encodeLinkWithChecksum(b)
 }
 
 // appendPeer encodes a peer. The parameter relays permits addresses through relays. It is false for a peer
@@ -130,9 +130,9 @@ var (
 	errNewerLink = fmt.Errorf("%w: it was created by a newer version of p2pshare", ErrBadWhat)
 )
 
-// unsealLink decodes a link's code, and verifies and removes its checksum. The result has at least sizeMin
+// decodeAndVerifyLink decodes a link's code, and verifies and removes its checksum. The result has at least sizeMin
 // bytes.
-func unsealLink(code string, sizeMin int) ([]byte, error) {
+func decodeAndVerifyLink(code string, sizeMin int) ([]byte, error) {
 	b, err := base64.RawURLEncoding.DecodeString(code)
 	if err != nil || len(b) < sizeMin+linkSumLen {
 		return nil, errCutLink
@@ -145,7 +145,7 @@ func unsealLink(code string, sizeMin int) ([]byte, error) {
 }
 
 func decodeLink(code string) (w What, err error) {
-	b, err := unsealLink(code, 1+len(w.ID))
+	b, err := decodeAndVerifyLink(code, 1+len(w.ID))
 	if err != nil {
 		return w, err
 	}

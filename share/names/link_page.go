@@ -48,11 +48,11 @@ func (k CodeLink) OnPage(page string) string {
 	for _, p := range k.Peers {
 		b = appendPeer(b, p, true)
 	}
-	return page + "#" + k.Code.String() + "/" + sealLink(b)
+	return page + "#" + k.Code.String() + "/" + encodeLinkWithChecksum(b)
 }
 
-// sealLink appends the checksum of a link's code, and encodes all of it.
-func sealLink(b []byte) string {
+// encodeLinkWithChecksum appends the checksum of a link's code, and encodes all of it.
+func encodeLinkWithChecksum(b []byte) string {
 	sum := sha256.Sum256(b)
 	return base64.RawURLEncoding.EncodeToString(append(b, sum[:linkSumLen]...))
 }
@@ -69,11 +69,11 @@ func ParseCodeLink(text string) (CodeLink, error) {
 	if err != nil {
 		return CodeLink{}, &CodeError{Reason: "the link is incomplete: copy it again, or type only the code in it, " + code.String()}
 	}
-	return CodeLink{code, withQUIC(peers)}, nil
+	return CodeLink{code, replaceWebRTCWithQUIC(peers)}, nil
 }
 
 func decodePeers(sealed string) (peers []peer.AddrInfo, err error) {
-	b, err := unsealLink(sealed, 1)
+	b, err := decodeAndVerifyLink(sealed, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func parsePageLink(s string) (w What, ok bool, err error) {
 	if w, err = parseShortLink(fragment); err != nil {
 		return What{}, true, fmt.Errorf("link: %w", err)
 	}
-	w.Peers = withQUIC(w.Peers)
+	w.Peers = replaceWebRTCWithQUIC(w.Peers)
 	return w, true, nil
 }
 
@@ -120,7 +120,7 @@ func findPastedFragment(s string) (string, bool) {
 	if before, after, ok := strings.Cut(strings.TrimSpace(s), " "); ok && before == "browser" { // the output of p2pshare send has this word before the link
 		s = after
 	}
-	s = strings.Trim(unwrapScannerLink(s), pastedAround)
+	s = strings.Trim(unwrapRedirectLink(s), pastedAround)
 	if !isWebAddress(s) {
 		return "", false
 	}
@@ -138,9 +138,9 @@ func isWebAddress(s string) bool {
 	return ok && (strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "http"))
 }
 
-// withQUIC replaces the webrtc-direct addresses, which only browsers dial, by QUIC addresses. A peer listens for
-// both at the same UDP port.
-func withQUIC(peers []peer.AddrInfo) []peer.AddrInfo {
+// replaceWebRTCWithQUIC replaces the webrtc-direct addresses, which only browsers dial, by QUIC addresses. A peer
+// listens for both at the same UDP port.
+func replaceWebRTCWithQUIC(peers []peer.AddrInfo) []peer.AddrInfo {
 	for _, p := range peers {
 		for i, a := range p.Addrs {
 			if len(a) < 3 || a[2].Code() != ma.P_WEBRTC_DIRECT {

@@ -55,7 +55,7 @@ func MixedScripts(name string) []string {
 			}
 			word = nil
 		default:
-			if s := scriptOf(r); s != "" && !slices.Contains(word, s) {
+			if s := unicodeScriptName(r); s != "" && !slices.Contains(word, s) {
 				word = append(word, s)
 			}
 		}
@@ -63,8 +63,8 @@ func MixedScripts(name string) []string {
 	return nil
 }
 
-// scriptOf returns the script of a letter, or "" if several scripts share the letter.
-func scriptOf(r rune) string {
+// unicodeScriptName returns the script of a letter, or "" if several scripts share the letter.
+func unicodeScriptName(r rune) string {
 	if unicode.In(r, unicode.Common, unicode.Inherited) {
 		return ""
 	}
@@ -83,7 +83,7 @@ func Scripts(name string) []string {
 		if !unicode.IsLetter(r) || isIgnorable(r) {
 			continue
 		}
-		if s := scriptOf(r); s != "" && !slices.Contains(found, s) {
+		if s := unicodeScriptName(r); s != "" && !slices.Contains(found, s) {
 			found = append(found, s)
 		}
 	}
@@ -93,14 +93,14 @@ func Scripts(name string) []string {
 // Lookalikes detects names that look the same but differ, such as "apple" and the Cyrillic "аррӏе". The zero
 // value is ready to use. It is not safe for concurrent use.
 type Lookalikes struct {
-	bySkeleton map[string][]string // maps what a name looks like (see skeletonsOf) to at most two names that look like this, with different lookup forms
+	bySkeleton map[string][]string // maps what a name looks like (see confusableSkeletons) to at most two names that look like this, with different lookup forms
 }
 
 // lookalikesMax is the maximum length of bySkeleton. Add ignores further names.
 const lookalikesMax = 20_000
 
 func (l *Lookalikes) Add(name string) {
-	for _, key := range skeletonsOf(name) {
+	for _, key := range confusableSkeletons(name) {
 		same := l.bySkeleton[key]
 		if len(same) == 2 || len(same) == 1 && lookupForm(same[0]) == lookupForm(name) || len(l.bySkeleton) >= lookalikesMax {
 			continue
@@ -117,7 +117,7 @@ func (l *Lookalikes) Like(name string) string {
 	if len(l.bySkeleton) == 0 {
 		return ""
 	}
-	for _, key := range skeletonsOf(name) {
+	for _, key := range confusableSkeletons(name) {
 		for _, other := range l.bySkeleton[key] {
 			if lookupForm(other) != lookupForm(name) {
 				return other
@@ -127,28 +127,28 @@ func (l *Lookalikes) Like(name string) string {
 	return ""
 }
 
-// skeletonsOf returns one or two texts that describe what a name looks like. Two names look alike if they have
+// confusableSkeletons returns one or two texts that describe what a name looks like. Two names look alike if they have
 // one of these texts in common. A name with a capital I has two texts, because that letter is an i but looks
 // like an l.
-func skeletonsOf(name string) []string {
+func confusableSkeletons(name string) []string {
 	if !strings.ContainsRune(name, 'I') {
-		return []string{skeletonOf(name)}
+		return []string{confusableSkeleton(name)}
 	}
-	return slices.Compact([]string{skeletonOf(name), skeletonOf(strings.ReplaceAll(name, "I", "l"))})
+	return slices.Compact([]string{confusableSkeleton(name), confusableSkeleton(strings.ReplaceAll(name, "I", "l"))})
 }
 
-// skeletonOf returns name in lower case, with each letter replaced by the ASCII letter that it looks like. It
+// confusableSkeleton returns name in lower case, with each letter replaced by the ASCII letter that it looks like. It
 // is idempotent.
 //
 // Source: UTS 39, revision 28, section 4. This function uses only the pairs between Latin, Cyrillic and Greek
 // letters, and between ASCII digits and letters. It adds small letters that look like small capitals, such as
 // т, and ignores case.
-func skeletonOf(name string) string {
+func confusableSkeleton(name string) string {
 	for range lookupPassesMax {
 		// A capital letter and its small form can look like different letters. So replace the letters both
 		// before and after folding the case.
-		next := lookupForm(strings.Map(prototypeOf, normalForm(norm.NFD, name)))
-		next = strings.Map(prototypeOf, normalForm(norm.NFD, next))
+		next := lookupForm(strings.Map(confusablePrototype, normalForm(norm.NFD, name)))
+		next = strings.Map(confusablePrototype, normalForm(norm.NFD, next))
 		next = strings.ReplaceAll(next, "rn", "m")
 		if next == name {
 			break
@@ -158,7 +158,7 @@ func skeletonOf(name string) string {
 	return name
 }
 
-func prototypeOf(r rune) rune {
+func confusablePrototype(r rune) rune {
 	if p, ok := prototypes[r]; ok {
 		return p
 	}

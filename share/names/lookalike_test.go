@@ -49,7 +49,7 @@ func TestLookalikes(t *testing.T) {
 				want = pair[0]
 			}
 			if got := l.Like(pair[1]); got != want {
-				t.Errorf("%q looks like %q, want %q (skeletons %q and %q)", pair[1], got, want, skeletonsOf(pair[0]), skeletonsOf(pair[1]))
+				t.Errorf("%q looks like %q, want %q (skeletons %q and %q)", pair[1], got, want, confusableSkeletons(pair[0]), confusableSkeletons(pair[1]))
 			}
 			l.Add(pair[1])
 			if got := l.Like(pair[0]); (got == pair[1]) != test.want {
@@ -72,8 +72,8 @@ func TestSkeletonIsIdempotentOverUnicode(t *testing.T) {
 		if !utf8.ValidRune(r) {
 			continue
 		}
-		once := skeletonOf(string(r))
-		if twice := skeletonOf(once); twice != once {
+		once := confusableSkeleton(string(r))
+		if twice := confusableSkeleton(once); twice != once {
 			t.Errorf("the skeleton of %U is %q, and of that %q", r, once, twice)
 		}
 	}
@@ -87,8 +87,8 @@ func FuzzSkeleton(f *testing.F) {
 		if !utf8.ValidString(s) {
 			return
 		}
-		once := skeletonOf(s)
-		if twice := skeletonOf(once); twice != once {
+		once := confusableSkeleton(s)
+		if twice := confusableSkeleton(once); twice != once {
 			t.Fatalf("the skeleton of %q is %q, and of that %q", s, once, twice)
 		}
 	})

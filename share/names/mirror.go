@@ -36,13 +36,13 @@ func ParseMirror(s string) (*url.URL, error) {
 func ParseSignedMirror(s string) (*url.URL, error) { return parseMirror(s, SignedURLMax) }
 
 func parseMirror(s string, lengthMax int) (*url.URL, error) {
-	reason := urlTextFault(s, lengthMax)
+	reason := whyURLTextInvalid(s, lengthMax)
 	u, err := url.Parse(s)
 	if reason == "" && err != nil {
 		reason = "it is not a URL"
 	}
 	if reason == "" {
-		reason = urlPartsFault(u)
+		reason = whyURLPartsInvalid(u)
 	}
 	if reason != "" {
 		return nil, fmt.Errorf("%w: %s", ErrBadMirror, reason)
@@ -80,10 +80,10 @@ func checkMirrors(kind Kind, mirrors []string, lengthMax int) error {
 
 // RedirectFault returns the reason why a mirror's redirect to u is not followed, or "".
 func RedirectFault(u *url.URL) (reason string) {
-	if reason := urlTextFault(u.String(), SignedURLMax); reason != "" {
+	if reason := whyURLTextInvalid(u.String(), SignedURLMax); reason != "" {
 		return reason
 	}
-	return urlPartsFault(u)
+	return whyURLPartsInvalid(u)
 }
 
 // InURL reports whether a URL may contain c without percent-encoding (RFC 3986, §2).
@@ -91,7 +91,7 @@ func InURL(c byte) bool {
 	return c > ' ' && c < 0x7f && strings.IndexByte("\"<>\\^`{|}", c) < 0
 }
 
-func urlTextFault(s string, lengthMax int) string {
+func whyURLTextInvalid(s string, lengthMax int) string {
 	if len(s) > lengthMax {
 		return fmt.Sprintf("it is longer than %d bytes", lengthMax)
 	}
@@ -108,7 +108,7 @@ func urlTextFault(s string, lengthMax int) string {
 	return ""
 }
 
-func urlPartsFault(u *url.URL) string {
+func whyURLPartsInvalid(u *url.URL) string {
 	host := u.Hostname()
 	port, err := strconv.ParseUint(u.Port(), 10, 16)
 	switch {
@@ -121,12 +121,12 @@ func urlPartsFault(u *url.URL) string {
 	case strings.HasSuffix(u.Host, ":") || u.Port() != "" && (err != nil || port == 0):
 		return "its port is invalid"
 	}
-	return hostFault(host)
+	return whyHostInvalid(host)
 }
 
-// hostFault returns what is wrong with a host, or "". A host that ends in a number must be an IPv4 address in
+// whyHostInvalid returns what is wrong with a host, or "". A host that ends in a number must be an IPv4 address in
 // the usual form, because resolvers also read 2130706433, 0177.0.0.1 and 127.1 as 127.0.0.1.
-func hostFault(host string) string {
+func whyHostInvalid(host string) string {
 	if a, err := netip.ParseAddr(host); err == nil {
 		if a.Zone() != "" {
 			return "its address has a zone"

@@ -114,7 +114,7 @@ func displayForm(s string) (form, reason string) {
 	}
 	visible := false
 	for _, r := range s {
-		if what := describeForbidden(r); what != "" {
+		if what := describeForbiddenRune(r); what != "" {
 			return "", fmt.Sprintf("contains %s (U+%04X)", what, r)
 		}
 		visible = visible || !isIgnorable(r)
@@ -126,9 +126,9 @@ func displayForm(s string) (form, reason string) {
 	return s, ""
 }
 
-// describeForbidden describes r if names can't contain it, for example as "a slash". It returns "" for other
+// describeForbiddenRune describes r if names can't contain it, for example as "a slash". It returns "" for other
 // characters.
-func describeForbidden(r rune) string {
+func describeForbiddenRune(r rune) string {
 	switch {
 	case ' ' <= r && r <= '~' && r != '/' && r != '\\':
 		return "" // fast path for the most common characters

@@ -62,7 +62,7 @@ func addPeer(peers []peer.AddrInfo, p peer.AddrInfo) []peer.AddrInfo {
 }
 
 func parsePeer(s string) (p peer.AddrInfo, reason string) {
-	if addr := trimPasted(s); strings.HasPrefix(addr, "/") {
+	if addr := trimPastedPunctuation(s); strings.HasPrefix(addr, "/") {
 		return parseMultiaddr(addr)
 	}
 	if inner, ok := cutQuotes(s); ok {
@@ -71,7 +71,7 @@ func parsePeer(s string) (p peer.AddrInfo, reason string) {
 	s = strings.TrimSpace(s)
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
-		return p, hostPortFault(s)
+		return p, whyHostPortInvalid(s)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || number == 0 {
@@ -90,7 +90,7 @@ func parsePeer(s string) (p peer.AddrInfo, reason string) {
 
 const notAHost = "neither an IP address nor a host name"
 
-func hostPortFault(s string) string {
+func whyHostPortInvalid(s string) string {
 	colon := strings.LastIndexByte(s, ':')
 	if colon < 0 || strings.HasSuffix(s, "]") {
 		return "the port is missing, for example 192.0.2.7:4001"
@@ -172,7 +172,7 @@ const peerTextMax = 512
 func ParsePeerID(s string) (peer.ID, error) {
 	p, err := DecodePeerID(s)
 	if err != nil {
-		if p, err := DecodePeerID(trimPasted(s)); err == nil {
+		if p, err := DecodePeerID(trimPastedPunctuation(s)); err == nil {
 			return p, nil
 		}
 	}

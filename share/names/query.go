@@ -52,7 +52,7 @@ func ParseQuery(parts ...string) (Query, error) {
 			return Query{}, fmt.Errorf("a query of more than %d bytes %w", QueryBytesMax, ErrBadQuery)
 		}
 		if !utf8.ValidString(part) {
-			return Query{}, badQuery(part, "is not valid UTF-8")
+			return Query{}, badQueryError(part, "is not valid UTF-8")
 		}
 		for part != "" {
 			var t term
@@ -71,7 +71,7 @@ func ParseQuery(parts ...string) (Query, error) {
 	return q, q.Check()
 }
 
-func badQuery(what, why string) error {
+func badQueryError(what, why string) error {
 	return fmt.Errorf("\"%s\" %w: it %s", EscapeCut(what, 80), ErrBadQuery, why)
 }
 
@@ -113,7 +113,7 @@ func (q *Query) addTerm(t term) error {
 	form, err := LookupForm(t.text)
 	words := WordsOf(form)
 	if err != nil || len(words) == 0 {
-		return badQuery(t.text, "has no letter and no digit")
+		return badQueryError(t.text, "has no letter and no digit")
 	}
 	switch {
 	case t.not && !t.quoted && len(words) == 1:
@@ -132,7 +132,7 @@ func (q *Query) addTerm(t term) error {
 func (q *Query) addExt(t term, value string) error {
 	form, err := LookupForm(strings.TrimPrefix(value, "."))
 	if err != nil || len(WordsOf(form)) == 0 || strings.Contains(form, "/") {
-		return badQuery(t.text, "has no extension: write it like ext:pdf")
+		return badQueryError(t.text, "has no extension: write it like ext:pdf")
 	}
 	if t.not {
 		q.NotExt = append(q.NotExt, form)
@@ -145,7 +145,7 @@ func (q *Query) addExt(t term, value string) error {
 func (q *Query) addSize(t term, value string) error {
 	const form = "is not a size: write it like size:>10M, size:<=1.5G or size:1M..10M"
 	if t.not {
-		return badQuery(t.text, "can't be excluded with a minus: use the opposite comparison")
+		return badQueryError(t.text, "can't be excluded with a minus: use the opposite comparison")
 	}
 	low, high := int64(0), int64(math.MaxInt64)
 	var err, err2 error
@@ -168,17 +168,17 @@ func (q *Query) addSize(t term, value string) error {
 		high = low
 	}
 	if err = errors.Join(err, err2); err != nil {
-		return badQuery(t.text, form)
+		return badQueryError(t.text, form)
 	}
 	if high <= 0 { // Max can't be 0 bytes, because 0 means "no limit"
-		return badQuery(t.text, "matches only empty files or no files")
+		return badQueryError(t.text, "matches only empty files or no files")
 	}
 	if high != math.MaxInt64 && (q.Max == 0 || high < q.Max) {
 		q.Max = high
 	}
 	q.Min = max(q.Min, low)
 	if q.Max != 0 && q.Min > q.Max {
-		return badQuery(t.text, "excludes all sizes")
+		return badQueryError(t.text, "excludes all sizes")
 	}
 	return nil
 }

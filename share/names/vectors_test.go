@@ -151,7 +151,7 @@ func TestLinkVectors(t *testing.T) {
 		return o
 	}
 	// coded returns a link with the given bytes and a correct checksum.
-	coded := func(b ...byte) string { return linkScheme + sealLink(b) }
+	coded := func(b ...byte) string { return linkScheme + encodeLinkWithChecksum(b) }
 	plain, direct := made("talk.mp4", KindFile).Link, "/udp/4001/webrtc-direct/certhash/uEiAPAS7LsBVgWgbsi8R5ntxTTBcrkWvBXbwLuTAV9aUNhg"
 	onPage := made("talk.mp4", KindFile, "/ip4/192.0.2.7"+direct)
 	onPage.Link = strings.Replace(onPage.Link, linkScheme, page+"#", 1)
@@ -186,12 +186,13 @@ func TestLinkVectors(t *testing.T) {
 		BadOffers: []bad{
 			{whole.Link[:len(whole.Link)-3], "a piece is missing"},
 			{strings.Replace(whole.Link, "frown", "frwon", 1), "a word that is none"},
-			{page + "#" + code.String() + "/" + sealLink([]byte{0xc9}), "a later version"},
-			{page + "#" + code.String() + "/" + sealLink([]byte{0xc8, 1}), "a peer without its key"},
+			{page + "#" + code.String() + "/" + encodeLinkWithChecksum([]byte{0xc9}), "a later version"},
+			{page + "#" + code.String() + "/" + encodeLinkWithChecksum([]byte{0xc8, 1}), "a peer without its key"},
 		},
 	}
 	sharetest.Vectors(t, "links.json", vectors)
-	// peersOf returns the peers in a link. For a page link, it restores the addresses that withQUIC has replaced.
+	// peersOf returns the peers in a link. For a page link, it restores the addresses that
+	// replaceWebRTCWithQUIC has replaced.
 	peersOf := func(link string, peers []peer.AddrInfo) (found []at) {
 		for _, p := range peers {
 			here := at{ID: p.ID}

@@ -55,7 +55,7 @@ func isUnspacedScript(r rune) bool {
 		unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
 }
 
-func longestFirst(words []string) []string {
+func sortLongestFirst(words []string) []string {
 	words = slices.Clone(words)
 	slices.SortFunc(words, func(a, b string) int {
 		return cmp.Or(utf8.RuneCountInString(b)-utf8.RuneCountInString(a), cmp.Compare(a, b))
@@ -120,7 +120,7 @@ func PairKeys(pairs []WordPair) (keys []multihash.Multihash) {
 
 // NamePairs returns the word pairs under which a name is announced.
 func NamePairs(n Name) (pairs []WordPair) {
-	words := longestFirst(Words(n))
+	words := sortLongestFirst(Words(n))
 	words = words[:min(len(words), pairWordsMax)]
 	for i, a := range words {
 		for _, b := range words[i+1:] {
@@ -137,7 +137,7 @@ func QueryPairs(words []string) (pairs []WordPair) {
 	if len(words) < 2 {
 		return nil
 	}
-	long := longestFirst(words)
+	long := sortLongestFirst(words)
 	pairs = []WordPair{PairOf(long[0], long[1]), PairOf(words[0], words[1])}
 	return slices.Compact(pairs)
 }

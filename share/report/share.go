@@ -192,9 +192,9 @@ type SearchReport struct {
 func Searched(n *node.Node, r SearchReport) string {
 	switch {
 	case !r.DHT && r.Asked == 0 && r.LAN:
-		return "no peer on the local network has it, and " + noDHT(n)
+		return "no peer on the local network has it, and " + whyNoDHT(n)
 	case !r.DHT && r.Asked == 0:
-		return "no peers to ask, " + noDHT(n)
+		return "no peers to ask, " + whyNoDHT(n)
 	case !r.DHT:
 		return "asked " + Count(r.Asked, "peer") + ", and no DHT"
 	}
@@ -209,7 +209,7 @@ func Searched(n *node.Node, r SearchReport) string {
 	return fmt.Sprintf("asked %s (%s connected) and found %s%s", where, Count(r.DHTPeers, "peer"), Count(r.Announced, "provider"), partial)
 }
 
-func noDHT(n *node.Node) string {
+func whyNoDHT(n *node.Node) string {
 	if n.HasIPFS() {
 		return "no entry peer of the IPFS network responds"
 	}

@@ -151,12 +151,12 @@ func (w *Writer) Write(p []byte) (int, error) {
 	if int64(len(p)) > w.missing {
 		return 0, errTooLong
 	}
-	n, err := w.bufferPlain(p)
+	n, err := w.bufferPlaintext(p)
 	w.missing -= int64(n)
 	return n, err
 }
 
-func (w *Writer) bufferPlain(p []byte) (n int, err error) {
+func (w *Writer) bufferPlaintext(p []byte) (n int, err error) {
 	if w.w == io.Discard {
 		return len(p), nil
 	}
@@ -186,7 +186,7 @@ func (w *Writer) Close() error {
 	}
 	var zeros [paddedMin]byte
 	for w.padding > 0 && w.err == nil {
-		n, _ := w.bufferPlain(zeros[:min(w.padding, paddedMin)])
+		n, _ := w.bufferPlaintext(zeros[:min(w.padding, paddedMin)])
 		w.padding -= int64(n)
 	}
 	if len(w.buf) > 0 && w.err == nil {

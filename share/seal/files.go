@@ -18,10 +18,10 @@ var ErrChanged = errors.New("the file was changed while it was sealed")
 // WriteFile seals the size bytes of r into w with a new key. In the returned Head, the fields Name, Made and
 // Readers are not set.
 func WriteFile(w io.Writer, size int64, r io.Reader) (Head, error) {
-	return writeFile(w, NewKey(), size, r)
+	return writeEncryptedFile(w, NewKey(), size, r)
 }
 
-func writeFile(w io.Writer, k Key, size int64, r io.Reader) (Head, error) {
+func writeEncryptedFile(w io.Writer, k Key, size int64, r io.Reader) (Head, error) {
 	out, err := NewWriter(w, k, size)
 	if err != nil {
 		return Head{}, err
@@ -38,10 +38,10 @@ func writeFile(w io.Writer, k Key, size int64, r io.Reader) (Head, error) {
 // cli/manual/protocols.md, and may be empty. WriteDir opens each file once, in order. In the returned Head,
 // the fields Name, Made and Readers are not set.
 func WriteDir(w io.Writer, entries []names.Entry, attrs []byte, open func(names.Path) (io.ReadCloser, error)) (Head, error) {
-	return writeDir(w, NewKey(), entries, attrs, open)
+	return writeEncryptedDir(w, NewKey(), entries, attrs, open)
 }
 
-func writeDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, open func(names.Path) (io.ReadCloser, error)) (Head, error) {
+func writeEncryptedDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, open func(names.Path) (io.ReadCloser, error)) (Head, error) {
 	listing := encodeListing(entries) // the IDs are missing, but do not change its length
 	h := Head{Kind: names.KindDir, Key: k}
 	for e, err := range names.ReadListing(bytes.NewReader(listing)) {

@@ -141,8 +141,8 @@ func (h Head) encodeSigned(nameKey Key) ([]byte, error) {
 	return text, nil
 }
 
-// openSigned reads the output of encodeSigned. It does not know the name key, so it does not check the MAC.
-func openSigned(plain []byte) (Head, error) {
+// decodeSignedHead reads the output of encodeSigned. It does not know the name key, so it does not check the MAC.
+func decodeSignedHead(plain []byte) (Head, error) {
 	text, mac, _ := bytes.Cut(plain, []byte("\n"))
 	h, err := decodeHead(text)
 	if err != nil {
@@ -304,7 +304,7 @@ func OpenHead(r io.Reader, as ...Identity) (Head, error) {
 	if err != nil {
 		return Head{}, fmt.Errorf("%w: it is damaged", ErrBadHead)
 	}
-	return openSigned(plain)
+	return decodeSignedHead(plain)
 }
 
 // Segments returns the cipher for the segments of the file data.

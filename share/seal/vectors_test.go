@@ -129,7 +129,7 @@ func TestVectors(t *testing.T) {
 	vectors.Directory.Attrs = `{"path":"photo","mtime":1767323045678000000,"mode":420}` + "\n"
 	entries := []names.Entry{entry("2025/report.txt", 7), {Path: "empty", Kind: names.KindDir}, entry("photo", 2)}
 	var out bytes.Buffer
-	made, err := writeDir(&out, k, entries, []byte(vectors.Directory.Attrs), d.open)
+	made, err := writeEncryptedDir(&out, k, entries, []byte(vectors.Directory.Attrs), d.open)
 	if err != nil {
 		t.Fatal(err)
 	}

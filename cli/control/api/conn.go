@@ -97,7 +97,7 @@ func (c *Client) Do(ctx context.Context, method, path string, req any) (io.ReadC
 		if !errors.As(err, &refused) {
 			return body, err
 		}
-		unknown, ok := unknownNameIn(refused)
+		unknown, ok := findUnknownFieldOrOp(refused)
 		if !ok && omitted {
 			return nil, refused.WithHint("%s", strings.TrimPrefix(refused.Hint+"\nthis command can do more with a newer daemon; "+restartHint(c.hello.PID), "\n"))
 		}
@@ -119,7 +119,7 @@ func (c *Client) sendRequest(ctx context.Context, method, path string, payload [
 	if c.Own {
 		r.Header.Set(ownHeader, "1")
 	}
-	r.Header.Set("Date", time.Now().UTC().Format(http.TimeFormat)) // the server compares it with its own clock, see groups.clockAhead
+	r.Header.Set("Date", time.Now().UTC().Format(http.TimeFormat)) // the server compares it with its own clock, see groups.clockOffsetFromClient
 	answer, err := c.HTTP.Do(r)
 	if err != nil {
 		return nil, GoneUnlessDone(ctx, err)
@@ -137,7 +137,7 @@ func (c *Client) sendRequest(ctx context.Context, method, path string, payload [
 			return nil, failed
 		}
 	}
-	return nil, c.explainAnswer(answer)
+	return nil, c.unexpectedResponseError(answer)
 }
 
 // GoneUnlessDone returns the context's error if ctx has ended. Otherwise the connection broke, and it returns
@@ -228,7 +228,7 @@ func ListLines[T any](ctx context.Context, lines *LineReader) iter.Seq2[T, error
 			}
 			var v T
 			if err == nil {
-				v, err = decodeListed[T](line)
+				v, err = decodeListLine[T](line)
 			}
 			if !yield(v, err) || err != nil {
 				return
@@ -237,9 +237,9 @@ func ListLines[T any](ctx context.Context, lines *LineReader) iter.Seq2[T, error
 	}
 }
 
-// decodeListed decodes a line of a listing. If the line is an error event, which ends the listing, it returns
+// decodeListLine decodes a line of a listing. If the line is an error event, which ends the listing, it returns
 // that error.
-func decodeListed[T any](line []byte) (v T, err error) {
+func decodeListLine[T any](line []byte) (v T, err error) {
 	if bytes.HasPrefix(line, []byte(`{"event":"error"`)) {
 		e, err := DecodeEvent(line)
 		if err == nil {
@@ -327,9 +327,9 @@ func (c *Client) olderPeerError(what string) error {
 // unknown name follows in quotes. All versions use these texts.
 var refusals = []string{`the body is not as expected: json: unknown field "`, `unknown op "`}
 
-// If a peer has refused a request because it does not know a field or an operation, unknownNameIn returns the
+// If a peer has refused a request because it does not know a field or an operation, findUnknownFieldOrOp returns the
 // name of this field or operation.
-func unknownNameIn(refused *fault.Error) (name string, ok bool) {
+func findUnknownFieldOrOp(refused *fault.Error) (name string, ok bool) {
 	for _, start := range refusals {
 		if rest, ok := strings.CutPrefix(refused.Message, start); ok {
 			return strings.TrimSuffix(rest, `"`), true
@@ -360,9 +360,9 @@ func omitField(req any, body []byte, field string) (shorter []byte, ok bool) {
 	return nil, false
 }
 
-// explainAnswer returns the error for an unexpected response. Such a response usually comes from a peer that
+// unexpectedResponseError returns the error for an unexpected response. Such a response usually comes from a peer that
 // runs another version of p2pshare.
-func (c *Client) explainAnswer(answer *http.Response) error {
+func (c *Client) unexpectedResponseError(answer *http.Response) error {
 	if answer.StatusCode == http.StatusNotFound || answer.StatusCode == http.StatusMethodNotAllowed {
 		return c.olderPeerError("this command")
 	}

@@ -114,7 +114,7 @@ var commonKinds = []Event{new(Progress), new(Note), new(Warning), new(Data), new
 // commonKinds; their values do not matter. For any other kind DecodeEvent returns nil without an error,
 // because a newer peer may send kinds that this client does not know.
 func DecodeEvent(line []byte, kinds ...Event) (Event, error) {
-	kind := kindOfLine(line) // avoids decoding the line twice if EncodeEvent wrote it
+	kind := parseEventKind(line) // avoids decoding the line twice if EncodeEvent wrote it
 	if kind == "" {
 		var head struct {
 			Event string `json:"event"`
@@ -138,8 +138,8 @@ func DecodeEvent(line []byte, kinds ...Event) (Event, error) {
 	return nil, nil
 }
 
-// kindOfLine returns the kind of an event that EncodeEvent has written, or "" for any other line.
-func kindOfLine(line []byte) string {
+// parseEventKind returns the kind of an event that EncodeEvent has written, or "" for any other line.
+func parseEventKind(line []byte) string {
 	rest, ok := bytes.CutPrefix(line, []byte(`{"event":"`))
 	if !ok {
 		return ""

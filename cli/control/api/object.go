@@ -149,7 +149,7 @@ func (g *gatherer) Write(p []byte) (int, error) {
 }
 
 func (g *gatherer) addLine(line []byte) error {
-	kind := kindOfLine(line)
+	kind := parseEventKind(line)
 	field := toldKinds[kind]
 	switch {
 	case field == "tried":
@@ -198,11 +198,11 @@ func (g *gatherer) finishObject() {
 		return
 	}
 	status := http.StatusOK
-	switch kind := kindOfLine(g.last); {
+	switch kind := parseEventKind(g.last); {
 	case kind == "error" && g.sent:
 		panic(http.ErrAbortHandler) // abort the response, so that the client notices that it is incomplete
 	case kind == "error":
-		status = statusOfLine(g.last)
+		status = errorLineHTTPStatus(g.last)
 	case kind != "" && kind == g.Later:
 		status = http.StatusAccepted
 	}
@@ -230,9 +230,9 @@ func (g *gatherer) finishObject() {
 	g.sendBuffered(status)
 }
 
-// statusOfLine returns the HTTP status for a line with an error. It is at least 400 even for a partial
+// errorLineHTTPStatus returns the HTTP status for a line with an error. It is at least 400 even for a partial
 // result, because the client does not get the requested object.
-func statusOfLine(line []byte) int {
+func errorLineHTTPStatus(line []byte) int {
 	var e fault.Error
 	if json.Unmarshal(line, &e) != nil {
 		return http.StatusInternalServerError

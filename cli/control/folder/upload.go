@@ -81,7 +81,7 @@ func (f *Folder) SetPath(path string) {
 func (f *Folder) Routes() []api.Route {
 	return []api.Route{
 		api.On("POST", PathUploads, f.serveUpload),
-		api.On("DELETE", PathUploads, api.Answers(f.dropUploads)),
+		api.On("DELETE", PathUploads, api.Answers(f.cancelUploadBatch)),
 	}
 }
 
@@ -99,9 +99,9 @@ type DropRequest struct {
 	Batch string `json:"batch"` // value of the query parameter "batch" with which the files were uploaded
 }
 
-// dropUploads answers DELETE /uploads, which a client sends if the user cancels the upload of a directory. It
+// cancelUploadBatch answers DELETE /uploads, which a client sends if the user cancels the upload of a directory. It
 // removes the directory with the files that have arrived, unless the directory is shared already.
-func (f *Folder) dropUploads(_ *http.Request, req DropRequest) (api.Event, error) {
+func (f *Folder) cancelUploadBatch(_ *http.Request, req DropRequest) (api.Event, error) {
 	dir, made := f.batches.forgetBatch(req.Batch)
 	if made == "" {
 		return nil, fault.Errorf(fault.NotFound, "there is no such batch")
@@ -164,7 +164,7 @@ type batch struct {
 // Each path component must follow the rules for names that other peers send. os.Root keeps the file inside
 // the folder, even if there are symbolic links.
 func (f *Folder) serveUpload(w http.ResponseWriter, r *http.Request) {
-	done, err := f.takeUpload(w, r)
+	done, err := f.receiveUpload(w, r)
 	if err != nil {
 		w.Header().Set("Connection", "close") // necessary because the rest of the body is not read
 		api.WriteError(w, err)
@@ -183,14 +183,14 @@ func CheckRoom(size, free int64, dir string) error {
 		WithKey("error.space", share.Values{"needed_bytes": size + UploadSpare, "free_bytes": free})
 }
 
-func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploaded, err error) {
+func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Uploaded, err error) {
 	select {
 	case f.Uploading <- struct{}{}:
 		defer func() { <-f.Uploading }()
 	default:
 		return nil, fault.Errorf(fault.Refused, "%d uploads are under way already", UploadsMax).WithHint("wait for one of them to end").WithKey("error.many_uploads", nil)
 	}
-	dir := cmp.Or(f.batches.findFolder(r.URL.Query().Get("batch")), f.Path())
+	dir := cmp.Or(f.batches.findBatchFolder(r.URL.Query().Get("batch")), f.Path())
 	if dir == "" {
 		return nil, errNoFolder
 	}
@@ -211,7 +211,7 @@ func (f *Folder) takeUpload(w http.ResponseWriter, r *http.Request) (done *Uploa
 		return nil, err
 	}
 	defer root.Close()
-	name, top, err := f.uploadName(root, r)
+	name, top, err := f.chooseUploadPath(root, r)
 	if top != "" {
 		defer func() { f.batches.endUpload(root, r.URL.Query().Get("batch"), top, path.Dir(name), err != nil) }()
 	}
@@ -255,9 +255,9 @@ func (f *Folder) MakeOwn() (string, error) {
 	return dir, f.Make(dir)
 }
 
-// uploadName returns the path for an upload, and the directory of its batch. Both are relative to the folder.
+// chooseUploadPath returns the path for an upload, and the directory of its batch. Both are relative to the folder.
 // The directory is empty for a file without a batch.
-func (f *Folder) uploadName(root *os.Root, r *http.Request) (name, top string, err error) {
+func (f *Folder) chooseUploadPath(root *os.Root, r *http.Request) (name, top string, err error) {
 	query := r.URL.Query()
 	if n := query.Get("name"); n != "" {
 		checked, err := share.ParseName(n)
@@ -275,15 +275,15 @@ func (f *Folder) uploadName(root *os.Root, r *http.Request) (name, top string, e
 	if forSend, _ := strconv.ParseBool(query.Get("for_send")); forSend {
 		dir = path.Join(sentDir, dir)
 	}
-	if top, err = f.batches.batchDir(root, root.Name(), id, dir); err != nil {
+	if top, err = f.batches.ensureBatchDir(root, root.Name(), id, dir); err != nil {
 		return "", "", err
 	}
 	name = path.Join(top, rest)
 	return name, top, root.MkdirAll(filepath.FromSlash(path.Dir(name)), 0o755)
 }
 
-// batchDir returns the directory of a batch. It creates the directory for the first file.
-func (b *batches) batchDir(root *os.Root, folder, id, name string) (string, error) {
+// ensureBatchDir returns the directory of a batch. It creates the directory for the first file.
+func (b *batches) ensureBatchDir(root *os.Root, folder, id, name string) (string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
@@ -380,8 +380,8 @@ func (b *batches) forgetBatch(id string) (folder, dir string) {
 	return "", ""
 }
 
-// findFolder returns the folder in which a batch has begun, so that its files stay together, or "".
-func (b *batches) findFolder(id string) string {
+// findBatchFolder returns the folder in which a batch has begun, so that its files stay together, or "".
+func (b *batches) findBatchFolder(id string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if i := slices.IndexFunc(b.list, func(known batch) bool { return known.name == id }); i >= 0 {
@@ -434,8 +434,8 @@ func (u *unsynced) add(path string) {
 	u.Paths[path] = struct{}{}
 }
 
-// takeRelated removes and returns the uploads that contain one of the paths, or lie inside one of them.
-func (u *unsynced) takeRelated(paths []string) (found []string) {
+// takeOverlappingPaths removes and returns the uploads that contain one of the paths, or lie inside one of them.
+func (u *unsynced) takeOverlappingPaths(paths []string) (found []string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.Paths) == 0 {
@@ -474,7 +474,7 @@ func (f *Folder) Sync(paths ...string) error {
 	var g errgroup.Group
 	g.SetLimit(syncsMax)
 	dirs := map[string]struct{}{}
-	for _, path := range f.Unsynced.takeRelated(paths) {
+	for _, path := range f.Unsynced.takeOverlappingPaths(paths) {
 		dirs[filepath.Dir(path)] = struct{}{}
 		err := filepath.WalkDir(path, func(path string, e fs.DirEntry, err error) error {
 			switch {

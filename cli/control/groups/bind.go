@@ -39,7 +39,7 @@ func updateExistingPin(ctx context.Context, cl *coord.Client, o coord.PinOptions
 	if err != nil || len(pins) == 0 {
 		return old.Index, err
 	}
-	known := o.Source == nil || o.Source.Peer == old.By || slices.Contains(pinnersOf(cl, old.Name, o.ID), o.Source.Peer)
+	known := o.Source == nil || o.Source.Peer == old.By || slices.Contains(listPinningPeers(cl, old.Name, o.ID), o.Source.Peer)
 	if !adaptToOldPin(&o, pins[0], replace) && known {
 		return old.Index, nil
 	}
@@ -50,9 +50,9 @@ func updateExistingPin(ctx context.Context, cl *coord.Client, o coord.PinOptions
 	return cl.Pin(ctx, o)
 }
 
-// pinnersOf returns the peers that have pinned a content under a name, and have not unpinned it since. It ends at an
-// earlier version of the name.
-func pinnersOf(cl *coord.Client, name string, id content.ID) (list []coord.Peer) {
+// listPinningPeers returns the peers that have pinned a content under a name, and have not unpinned it since. It ends
+// at an earlier version of the name.
+func listPinningPeers(cl *coord.Client, name string, id content.ID) (list []coord.Peer) {
 	unpinned := map[coord.Peer]bool{}
 	for _, b := range cl.History(name) {
 		switch {

@@ -84,11 +84,11 @@ func TestFailedGrantIsReported(t *testing.T) {
 	}
 	stopped, cancel := context.WithCancel(t.Context())
 	cancel()
-	if ensureReader(stopped, cl, p) {
+	if ensureReaderRole(stopped, cl, p) {
 		t.Error("a peer without a role counts as a reader")
 	}
 	for range 2 {
-		if !ensureReader(t.Context(), cl, p) {
+		if !ensureReaderRole(t.Context(), cl, p) {
 			t.Error("an admin can't admit a reader")
 		}
 	}

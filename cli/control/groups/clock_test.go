@@ -19,8 +19,8 @@ func TestClockAheadOfWhoAsks(t *testing.T) {
 		{now.Add(time.Hour).Format(http.TimeFormat), -time.Hour},
 	} {
 		r := &http.Request{Header: http.Header{"Date": {c.date}}}
-		if got := clockAhead(r, now); got != c.want {
-			t.Errorf("clockAhead of Date %q = %v, want %v", c.date, got, c.want)
+		if got := clockOffsetFromClient(r, now); got != c.want {
+			t.Errorf("clockOffsetFromClient of Date %q = %v, want %v", c.date, got, c.want)
 		}
 	}
 }

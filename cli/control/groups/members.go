@@ -59,16 +59,18 @@ type freshness struct {
 	fresh bool // return an error if the group can't confirm the answer
 }
 
-func freshnessOf(r *http.Request) (f freshness) {
+func parseFreshness(r *http.Request) (f freshness) {
 	f.stale, _ = strconv.ParseBool(r.URL.Query().Get("stale"))
 	f.fresh, _ = strconv.ParseBool(r.URL.Query().Get("fresh"))
 	return f
 }
 
-// mayFallBack reports whether the last known state may be returned after this error.
-func (f freshness) mayFallBack(err error) bool { return !f.stale && !f.fresh && coord.Unavailable(err) }
+// allowsStaleAnswer reports whether the last known state may be returned after this error.
+func (f freshness) allowsStaleAnswer(err error) bool {
+	return !f.stale && !f.fresh && coord.Unavailable(err)
+}
 
-func (f freshness) errorOf(err error) *fault.Error {
+func (f freshness) convertReadError(err error) *fault.Error {
 	if f.fresh && errors.Is(err, context.DeadlineExceeded) {
 		err = coord.ErrNoQuorum
 	}
@@ -79,13 +81,13 @@ func (f freshness) errorOf(err error) *fault.Error {
 // about a second.
 const readWait = 4 * time.Second
 
-// askOrFallBack asks for an answer that the group confirms. If the group is unavailable and f allows it, askOrFallBack
-// returns what this peer knows.
-func askOrFallBack[T any](ctx context.Context, f freshness, ask func(context.Context, coord.ReadOptions) (T, error)) (v T, stale bool, err error) {
+// readFreshOrStale asks for an answer that the group confirms. If the group is unavailable and f allows it,
+// readFreshOrStale returns what this peer knows.
+func readFreshOrStale[T any](ctx context.Context, f freshness, ask func(context.Context, coord.ReadOptions) (T, error)) (v T, stale bool, err error) {
 	if !f.stale {
 		bounded, cancel := context.WithTimeout(ctx, readWait)
 		defer cancel()
-		if v, err = ask(bounded, coord.ReadOptions{}); !f.mayFallBack(err) || ctx.Err() != nil {
+		if v, err = ask(bounded, coord.ReadOptions{}); !f.allowsStaleAnswer(err) || ctx.Err() != nil {
 			return v, false, err
 		}
 	}
@@ -98,20 +100,20 @@ const ownWait = time.Second
 
 // listMembers answers GET /groups/members.
 func (s *Server) listMembers(r *http.Request) (lines []MemberLine, err error) {
-	c, g, err := s.knownGroup(r.URL.Query().Get("group"))
+	c, g, err := s.findKnownGroup(r.URL.Query().Get("group"))
 	if err != nil {
 		return nil, err
 	}
-	how := freshnessOf(r)
+	how := parseFreshness(r)
 	cl := c.Client(g.ID)
 	var age time.Duration
-	members, stale, err := askOrFallBack(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Member, error) {
+	members, stale, err := readFreshOrStale(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Member, error) {
 		list, f, err := cl.Members(ctx, o)
 		age = f.Age
 		return list, err
 	})
 	if err != nil {
-		return nil, how.errorOf(err)
+		return nil, how.convertReadError(err)
 	}
 	var own map[coord.Peer]coord.Status // the state that each member reports about itself
 	if !stale {
@@ -134,7 +136,7 @@ func (s *Server) listMembers(r *http.Request) (lines []MemberLine, err error) {
 
 // listChanges answers GET /groups/log.
 func (s *Server) listChanges(r *http.Request) (lines []ChangeLine, err error) {
-	c, g, err := s.knownGroup(r.URL.Query().Get("group"))
+	c, g, err := s.findKnownGroup(r.URL.Query().Get("group"))
 	if err != nil {
 		return nil, err
 	}
@@ -144,13 +146,13 @@ func (s *Server) listChanges(r *http.Request) (lines []ChangeLine, err error) {
 	if err != nil || err2 != nil || limit < 0 {
 		return nil, fault.Errorf(fault.Usage, "since and limit must be numbers, 0 or more")
 	}
-	how := freshnessOf(r)
+	how := parseFreshness(r)
 	cl := c.Client(g.ID)
-	changes, stale, err := askOrFallBack(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Change, error) {
+	changes, stale, err := readFreshOrStale(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Change, error) {
 		return lastChanges(ctx, cl, since, limit, o)
 	})
 	if err != nil {
-		return nil, how.errorOf(err)
+		return nil, how.convertReadError(err)
 	}
 	earlier := limit > 0 && len(changes) > limit
 	if earlier {
@@ -192,7 +194,7 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 	}
 	cl := c.Client(g.ID())
 	if !req.Force {
-		if err := s.checkSafe(ctx, cl, PlanRequest{Op: "leave"}, false); err != nil {
+		if err := s.refuseUnsafeChange(ctx, cl, PlanRequest{Op: "leave"}, false); err != nil {
 			return nil, err
 		}
 	}
@@ -205,11 +207,11 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 		return nil, err
 	}
 	if left.Contents > 0 && !req.Force {
-		return nil, fault.Errorf(fault.NoSpace, "this peer has not left the group: no other member has room for %s", contentsText(left.Contents)).
+		return nil, fault.Errorf(fault.NoSpace, "this peer has not left the group: no other member has room for %s", pinnedCountText(left.Contents)).
 			WithHint("invite another member, or raise a member's capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(g.Name()))
 	}
 	if !req.Force { // the other members report that they have all replicas; now they must prove it
-		if err := checkCopies(ctx, cl, coord.Peer(s.cfg.Node.ID().String()), true); err != nil {
+		if err := refuseIfLastReplica(ctx, cl, coord.Peer(s.cfg.Node.ID().String()), true); err != nil {
 			return nil, err
 		}
 	}

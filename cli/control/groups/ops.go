@@ -42,9 +42,9 @@ type groupChange struct {
 	grace  time.Duration // req.Grace as a duration
 }
 
-// groupOp performs an operation on a group. op is a key of groupOps, or an operation that creates, joins,
+// runGroupOp performs an operation on a group. op is a key of groupOps, or an operation that creates, joins,
 // follows, backs up or repairs a group.
-func (s *Server) groupOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest) (*GroupDone, error) {
+func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest) (*GroupDone, error) {
 	grace := time.Duration(req.Grace * float64(time.Second))
 	if grace != 0 && (grace < coord.GraceMin || grace > coord.GraceMax) {
 		return nil, fault.Errorf(fault.Usage, "the grace time must be between %s and %d days", coord.GraceMin, int(coord.GraceMax.Hours()/24))
@@ -56,7 +56,7 @@ func (s *Server) groupOp(ctx context.Context, c *coord.Coord, op string, req Gro
 				return nil, err
 			}
 		}
-		return recoverOp(ctx, c, op, req)
+		return runRecoveryOp(ctx, c, op, req)
 	case "create", "join":
 		enter := createGroup
 		if op == "join" {
@@ -71,7 +71,7 @@ func (s *Server) groupOp(ctx context.Context, c *coord.Coord, op string, req Gro
 	case "follow":
 		return s.followGroup(ctx, c, req)
 	}
-	g, err := pickKnown(c, req.Group)
+	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func (c groupChange) getLink(ctx context.Context, done *GroupDone) error {
 const InvitationLife = 24 * time.Hour
 
 func (c groupChange) createInvitation(ctx context.Context, done *GroupDone) error {
-	as, err := admissionOf(c.req.Role, c.req.Force)
+	as, err := parseAdmission(c.req.Role, c.req.Force)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (c groupChange) leaveGroup(ctx context.Context, done *GroupDone) error {
 	if c.group.Follows {
 		return fault.Errorf(fault.Usage, "this peer follows %q but is not a member", share.Escape(c.group.Name)).WithHint("p2pshare group unfollow")
 	}
-	if err := c.checkSafe(ctx, "leave", true); err != nil {
+	if err := c.refuseUnsafeChange(ctx, "leave", true); err != nil {
 		return err
 	}
 	done.Copies, done.CopiesSize = c.coord.HeldFor(c.group.ID)
@@ -231,7 +231,7 @@ func (c groupChange) leaveGroup(ctx context.Context, done *GroupDone) error {
 }
 
 func (c groupChange) removeMember(ctx context.Context, _ *GroupDone) error {
-	if err := c.checkSafe(ctx, "remove", true); err != nil {
+	if err := c.refuseUnsafeChange(ctx, "remove", true); err != nil {
 		return err
 	}
 	return c.client.Remove(ctx, c.req.Peer)
@@ -250,7 +250,7 @@ func (c groupChange) grantRole(ctx context.Context, _ *GroupDone) error {
 
 func (c groupChange) revokeRole(ctx context.Context, _ *GroupDone) error {
 	if !c.req.Everyone {
-		if err := c.checkSafe(ctx, "revoke", false); err != nil {
+		if err := c.refuseUnsafeChange(ctx, "revoke", false); err != nil {
 			return err
 		}
 	}
@@ -265,16 +265,16 @@ func (c groupChange) revokeRole(ctx context.Context, _ *GroupDone) error {
 }
 
 func (c groupChange) parseRole() (coord.Roles, error) {
-	role, err := roleOf(c.req.Role)
+	role, err := parseRoleName(c.req.Role)
 	if err == nil && c.req.Everyone && role != coord.RoleReader {
 		return 0, fault.Errorf(fault.Usage, "the only role for everyone is reader")
 	}
 	return role, err
 }
 
-func (c groupChange) checkSafe(ctx context.Context, op string, copies bool) error {
+func (c groupChange) refuseUnsafeChange(ctx context.Context, op string, copies bool) error {
 	if c.req.Force {
 		return nil
 	}
-	return c.server.checkSafe(ctx, c.client, PlanRequest{Op: op, Peer: c.req.Peer, Role: c.req.Role}, copies)
+	return c.server.refuseUnsafeChange(ctx, c.client, PlanRequest{Op: op, Peer: c.req.Peer, Role: c.req.Role}, copies)
 }

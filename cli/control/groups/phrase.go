@@ -41,9 +41,9 @@ words: %s
 `, r.Words())
 }
 
-// createPhrase answers POST /recovery-phrase.
-func (s *Server) createPhrase(r *http.Request, req PhraseRequest) (api.Event, error) {
-	c, g, err := s.knownGroup(req.Group)
+// createRecoveryPhrase answers POST /recovery-phrase.
+func (s *Server) createRecoveryPhrase(r *http.Request, req PhraseRequest) (api.Event, error) {
+	c, g, err := s.findKnownGroup(req.Group)
 	if err != nil {
 		return nil, err
 	}

@@ -72,20 +72,20 @@ type pinListing struct {
 }
 
 func (s *Server) listPins(r *http.Request, out *api.Stream) error {
-	c, g, err := s.knownGroup(r.URL.Query().Get("group"))
+	c, g, err := s.findKnownGroup(r.URL.Query().Get("group"))
 	if err != nil {
 		return err
 	}
-	how := freshnessOf(r)
+	how := parseFreshness(r)
 	explain, _ := strconv.ParseBool(r.URL.Query().Get("explain"))
-	plain := s.sealedPinsIn(r.Context(), g)
+	plain := s.listOpenableSealedPins(r.Context(), g)
 	out.Begin(api.ContentTypeLines)
 	sent, err := sendPins(r.Context(), c.Client(g.ID), pinListing{ReadOptions: coord.ReadOptions{Stale: how.stale}, explain: explain, sealed: plain}, out)
-	if !sent && how.mayFallBack(err) {
+	if !sent && how.allowsStaleAnswer(err) {
 		_, err = sendPins(r.Context(), c.Client(g.ID), pinListing{ReadOptions: coord.ReadOptions{Stale: true}, explain: explain, sealed: plain}, out)
 	}
 	if err != nil {
-		return how.errorOf(err)
+		return how.convertReadError(err)
 	}
 	return nil
 }
@@ -245,14 +245,14 @@ type pinsTold struct {
 	last    []byte
 }
 
-func (f *pinsFollowed) checkGroups(ctx context.Context) error {
+func (f *pinsFollowed) sendAllChangedPins(ctx context.Context) error {
 	known := map[coord.GroupID]bool{}
 	for _, g := range f.server.cfg.Coord.Known() {
 		known[g.ID] = true
 		if f.told[g.ID] == nil {
 			f.told[g.ID] = &pinsTold{}
 		}
-		if err := f.checkGroup(ctx, g, f.told[g.ID]); err != nil {
+		if err := f.sendChangedGroupPins(ctx, g, f.told[g.ID]); err != nil {
 			return err
 		}
 	}
@@ -260,10 +260,10 @@ func (f *pinsFollowed) checkGroups(ctx context.Context) error {
 	return nil
 }
 
-// checkGroup sends the pins of one group if they have changed. It returns an error only if the connection to the
-// client fails. If the group does not answer, the next call tries again, and the event "groups" reports the
+// sendChangedGroupPins sends the pins of one group if they have changed. It returns an error only if the connection to
+// the client fails. If the group does not answer, the next call tries again, and the event "groups" reports the
 // problem.
-func (f *pinsFollowed) checkGroup(ctx context.Context, g coord.Known, told *pinsTold) error {
+func (f *pinsFollowed) sendChangedGroupPins(ctx context.Context, g coord.Known, told *pinsTold) error {
 	if g.Follows && time.Since(told.asked) < pinsFollowing {
 		return nil
 	}
@@ -288,7 +288,7 @@ func (f *pinsFollowed) checkGroup(ctx context.Context, g coord.Known, told *pins
 func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *pinsTold, st coord.Status, page coord.PinPage) error {
 	pins := page.Pins[:min(len(page.Pins), pinsShown)]
 	has := f.server.cfg.Coord.Client(g.ID).Holdings(ctx, pins)
-	how := pinListing{sealed: f.server.sealedPinsIn(ctx, g)}
+	how := pinListing{sealed: f.server.listOpenableSealedPins(ctx, g)}
 	now := &PinsNow{Group: g.Name, ID: g.ID.String(), Pins: []PinLine{}, More: max(0, st.Pins-len(pins))}
 	told.index, told.looked, told.copying = st.Applied, time.Now(), false
 	for _, p := range pins {

@@ -100,7 +100,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 		return nil, fault.Errorf(fault.Usage, "the number of replicas must be 1 to %d, or all", coord.ReplicasMax)
 	}
 	if !req.Expires.IsZero() {
-		req.Expires = req.Expires.Add(clockAhead(r, time.Now()))
+		req.Expires = req.Expires.Add(clockOffsetFromClient(r, time.Now()))
 	}
 	if req.Sealed != nil {
 		return s.pinSealed(r, c, req, out)
@@ -121,10 +121,10 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	return done, nil
 }
 
-// clockAhead returns how far this peer's clock is ahead of the client's clock. Clients may send their time in
-// the header Date. Times in a request, such as the expiry of a pin, are from the client's clock, and have to
+// clockOffsetFromClient returns how far this peer's clock is ahead of the client's clock. Clients may send their time
+// in the header Date. Times in a request, such as the expiry of a pin, are from the client's clock, and have to
 // be corrected by this difference. Differences of up to a minute are ignored.
-func clockAhead(r *http.Request, now time.Time) time.Duration {
+func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 	date, err := http.ParseTime(r.Header.Get("Date"))
 	if err != nil {
 		return 0
@@ -138,14 +138,14 @@ func clockAhead(r *http.Request, now time.Time) time.Duration {
 // pinContent pins a share of this peer or, if none matches, the result of a search. The parameter seen is that
 // of pinName.
 func (s *Server) pinContent(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
-	g, err := pickKnown(c, req.Group)
+	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
 		return nil, nil, err
 	}
 	if req.Adopt && g.Follows {
 		return nil, nil, fault.Errorf(fault.Usage, "this peer is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
 	}
-	if err := s.refuseSealed(ctx, g, req.What); err != nil {
+	if err := s.refuseIfNameSealed(ctx, g, req.What); err != nil {
 		return nil, nil, err
 	}
 	here, err := s.shareForPin(ctx, &req)
@@ -154,7 +154,7 @@ func (s *Server) pinContent(ctx context.Context, c *coord.Coord, req PinRequest,
 	}
 	o, err := s.resolvePinTarget(ctx, req)
 	if err != nil && fault.Of(err).Code == fault.NotFound {
-		if again, found := findUnpinned(ctx, c.Client(g.ID), req); found {
+		if again, found := findRecentlyUnpinned(ctx, c.Client(g.ID), req); found {
 			o, err = toPin{PinOptions: again}, nil
 		}
 	}
@@ -182,7 +182,7 @@ func (s *Server) pinContent(ctx context.Context, c *coord.Coord, req PinRequest,
 		if here.added && errors.Is(err, coord.ErrDenied) { // a retry can't succeed, so the new share is useless; after other errors the user may try again
 			s.cfg.Library.Remove(ctx, here.path)
 		}
-		return nil, nil, s.pinError(err, o.PinOptions)
+		return nil, nil, s.explainPinConflict(err, o.PinOptions)
 	}
 	done := &Pinned{Group: g.Name, Name: string(o.Name), ID: o.ID, Index: index, Holders: []coord.Peer{}, Unverified: o.unverified, Kind: share.KindFile, Expiry: expiry, LeftOut: here.leftOut, here: here, unasked: req.Replicas == 0}
 	if !req.Replace && req.Replicas > 0 {
@@ -235,7 +235,7 @@ func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, idle bool) {
 // kindPinConflict is the kind of the error for a name that already refers to another content.
 const kindPinConflict = "pin_conflict"
 
-func (s *Server) pinError(err error, o coord.PinOptions) error {
+func (s *Server) explainPinConflict(err error, o coord.PinOptions) error {
 	var conflict *coord.AnswerError
 	if !errors.Is(err, coord.ErrConflict) || !errors.As(err, &conflict) || conflict.Binding == nil {
 		return err
@@ -245,13 +245,13 @@ func (s *Server) pinError(err error, o coord.PinOptions) error {
 		hint = "to keep both, rename yours and pin it again; --replace deletes the group's copies of the other one, which may be the last ones"
 	}
 	return fault.Errorf(fault.Refused, "%q already refers to %s in the group (since log index %d): %s pinned it on %s", share.Escape(string(o.Name)),
-		b.ID.Short(), b.Index, s.nameOf(b.By), time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")).WithHint("%s", hint).OfKind(kindPinConflict)
+		b.ID.Short(), b.Index, s.peerDisplayName(b.By), time.UnixMilli(b.At).Local().Format("2006-01-02 15:04")).WithHint("%s", hint).OfKind(kindPinConflict)
 }
 
 func (s *Server) isSelf(p coord.Peer) bool { return p == coord.Peer(s.cfg.Node.ID().String()) }
 
-// nameOf returns the name of a peer for messages: its ID, after the petname if the user has given it one.
-func (s *Server) nameOf(p coord.Peer) string {
+// peerDisplayName returns the name of a peer for messages: its ID, after the petname if the user has given it one.
+func (s *Server) peerDisplayName(p coord.Peer) string {
 	if s.isSelf(p) {
 		return "this peer"
 	}
@@ -264,9 +264,9 @@ func (s *Server) nameOf(p coord.Peer) string {
 	return text
 }
 
-// refuseSealed returns an error if the owner has sealed a file or directory with the name in what. Without it,
+// refuseIfNameSealed returns an error if the owner has sealed a file or directory with the name in what. Without it,
 // members could read the next version if the user forgets the flag --sealed.
-func (s *Server) refuseSealed(ctx context.Context, g coord.Known, what string) error {
+func (s *Server) refuseIfNameSealed(ctx context.Context, g coord.Known, what string) error {
 	name, err := share.ParseName(filepath.Base(what))
 	if err != nil || s.cfg.Sealed == nil || !s.cfg.Sealed.HasOwn(ctx, g.Name, name) {
 		return nil

@@ -90,7 +90,7 @@ const (
 func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, done *Pinned, out *api.Stream) error {
 	tick := time.Tick(copiesPoll)
 	var last PinState
-	var full time.Time // when it became impossible to create more replicas, see isStuck; zero: it is still possible
+	var full time.Time // when it became impossible to create more replicas, see isReplicationStuck; zero: it is still possible
 	for {
 		p, h, err := readPinStatus(ctx, cl, done.ID)
 		switch {
@@ -111,14 +111,14 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 				return fault.Errorf(fault.NotFound, "the members have lost the copies of %s", share.Escape(string(done.Sealed.Name))).
 					WithHint("run the same command again: it makes new ones")
 			}
-			if !isStuck(p, h, copies) {
+			if !isReplicationStuck(p, h, copies) {
 				full = time.Time{}
 			} else if full.IsZero() {
 				full = time.Now()
 			}
 			if !full.IsZero() && (len(p.Unproven) == 0 || time.Since(full) > mendWait) {
 				idle := hasIdleMember(ctx, cl)
-				if fewest := done.enoughReplicas(p); copies == 0 && fewest > 0 && isFullyCopied(p) && done.proveReplicas(ctx, cl, p) >= fewest {
+				if fewest := done.sufficientReplicaCount(p); copies == 0 && fewest > 0 && isFullyCopied(p) && done.proveReplicas(ctx, cl, p) >= fewest {
 					done.setHealth(p, h, idle)
 					done.MayGo = false // the user decides whether so few replicas are enough
 					return nil
@@ -132,8 +132,9 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 	}
 }
 
-// enoughReplicas returns how many replicas are enough if no other member can store one. 0: all that the pin requests.
-func (d *Pinned) enoughReplicas(p coord.Pin) int {
+// sufficientReplicaCount returns how many replicas are enough if no other member can store one. 0: all that the
+// pin requests.
+func (d *Pinned) sufficientReplicaCount(p coord.Pin) int {
 	switch {
 	case d.Sealed != nil:
 		return 1
@@ -184,9 +185,9 @@ func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coor
 	return pins[0], coord.HealthOf(pins[0], cl.Holdings(ctx, pins)[id]), nil
 }
 
-// isStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is full
-// or broken, or if all planned members have their replicas and no other member can store one.
-func isStuck(p coord.Pin, h coord.PinHealth, copies int) bool {
+// isReplicationStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is
+// full or broken, or if all planned members have their replicas and no other member can store one.
+func isReplicationStuck(p coord.Pin, h coord.PinHealth, copies int) bool {
 	if h.Health == coord.HealthNoRoom && h.DiskFull != "" || h.DiskBroken != "" && h.Health != coord.HealthCopying && h.Health != coord.HealthUnknown {
 		return true
 	}

@@ -92,8 +92,8 @@ func restrictedShareError(why, path string) error {
 		WithHint("to pin it anyway, share it with everybody first: p2pshare add %s", share.Escape(path)).OfKind("pin_for_few")
 }
 
-// findUnpinned finds a content that was unpinned a short time ago, and of which a member still has a replica.
-func findUnpinned(ctx context.Context, cl *coord.Client, req PinRequest) (o coord.PinOptions, found bool) {
+// findRecentlyUnpinned finds a content that was unpinned a short time ago, and of which a member still has a replica.
+func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, req PinRequest) (o coord.PinOptions, found bool) {
 	what, err := api.ParseWhat(req.What, req.Literal)
 	if err != nil || filepath.IsAbs(req.What) {
 		return o, false
@@ -129,7 +129,7 @@ type pinnedHere struct {
 // new share only by its exact name or ID.
 func (s *Server) shareForPin(ctx context.Context, req *PinRequest) (pinnedHere, error) {
 	if here, err := s.cfg.Library.Lookup(req.What); err == nil && len(here) > 0 {
-		return s.refreshForPin(ctx, *req, here)
+		return s.reshareEditedForPin(ctx, *req, here)
 	}
 	path := req.Path
 	if filepath.IsAbs(req.What) {
@@ -143,7 +143,7 @@ func (s *Server) shareForPin(ctx context.Context, req *PinRequest) (pinnedHere, 
 	}
 	req.What = path
 	if here, err := s.cfg.Library.Lookup(path); err == nil && len(here) > 0 {
-		return s.refreshForPin(ctx, *req, here)
+		return s.reshareEditedForPin(ctx, *req, here)
 	}
 	added, err := s.cfg.Library.Add(ctx, path, share.AddOptions{Scope: share.Scope{Unlisted: true}, Narrow: true})
 	if errors.Is(err, share.ErrRefused) {
@@ -152,10 +152,10 @@ func (s *Server) shareForPin(ctx context.Context, req *PinRequest) (pinnedHere, 
 	return pinnedHere{path, true, true, added.ProblemCount}, err
 }
 
-// refreshForPin shares a file or directory again if it was edited, because a path or local name refers to the
+// reshareEditedForPin shares a file or directory again if it was edited, because a path or local name refers to the
 // current version. An ID always refers to the same version. A path that no longer exists is not an error,
 // because other peers may have the file.
-func (s *Server) refreshForPin(ctx context.Context, req PinRequest, here []share.Share) (pinnedHere, error) {
+func (s *Server) reshareEditedForPin(ctx context.Context, req PinRequest, here []share.Share) (pinnedHere, error) {
 	if len(here) != 1 {
 		return pinnedHere{}, nil // several shares match, so refresh none; if their contents differ, the request is refused later
 	}

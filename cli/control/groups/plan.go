@@ -51,15 +51,15 @@ type PlanQuorum struct {
 	CanLose  int `json:"can_lose"`  // number of voters that can fail before the group can't make changes any more
 }
 
-func toPlanQuorum(q coord.Quorum) PlanQuorum { return PlanQuorum{q.Voters, q.Up, q.CanLose()} }
+func convertQuorumForAPI(q coord.Quorum) PlanQuorum { return PlanQuorum{q.Voters, q.Up, q.CanLose()} }
 
 // movesWait is the time limit for checking all pins.
 const movesWait = 10 * time.Second
 
-// planGroup answers POST /groups/plan.
-func (s *Server) planGroup(r *http.Request, req PlanRequest) (api.Event, error) {
+// planGroupChange answers POST /groups/plan.
+func (s *Server) planGroupChange(r *http.Request, req PlanRequest) (api.Event, error) {
 	ctx := r.Context()
-	c, g, err := s.knownGroup(req.Group)
+	c, g, err := s.findKnownGroup(req.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (s *Server) planGroup(r *http.Request, req PlanRequest) (api.Event, error) 
 	if err != nil {
 		return nil, err
 	}
-	done := &PlanDone{Group: g.Name, Op: req.Op, Before: toPlanQuorum(plan.Before), After: toPlanQuorum(plan.After), NewLeader: plan.NewLeader,
+	done := &PlanDone{Group: g.Name, Op: req.Op, Before: convertQuorumForAPI(plan.Before), After: convertQuorumForAPI(plan.After), NewLeader: plan.NewLeader,
 		Unsafe: fault.OneLine(plan.Unsafe)}
 	for _, w := range plan.Warnings {
 		done.Warnings = append(done.Warnings, fault.OneLine(w))
@@ -99,25 +99,25 @@ func (s *Server) parseProposal(req PlanRequest) (p coord.Proposal, err error) {
 		p.Peer = coord.Peer(req.Peer.String())
 	case "revoke":
 		p.Peer = coord.Peer(req.Peer.String())
-		p.Role, err = roleOf(req.Role)
+		p.Role, err = parseRoleName(req.Role)
 	case "invite":
-		p.Admit, err = admissionOf(req.Role, req.Force)
+		p.Admit, err = parseAdmission(req.Role, req.Force)
 	default:
 		err = fault.Errorf(fault.Usage, "unknown change %q", share.Escape(req.Op)).WithHint("use remove PEER, leave, invite ROLE or revoke PEER ROLE")
 	}
 	return p, err
 }
 
-func roleOf(text string) (role coord.Roles, err error) {
+func parseRoleName(text string) (role coord.Roles, err error) {
 	if role.UnmarshalText([]byte(text)) != nil || role&(role-1) != 0 {
 		return 0, fault.Errorf(fault.Usage, "unknown role %q", share.Escape(text)).WithHint("use admin, writer, reader or storage")
 	}
 	return role, nil
 }
 
-// admissionOf returns the kind of membership that an invitation for the given role gives. An empty role means
+// parseAdmission returns the kind of membership that an invitation for the given role gives. An empty role means
 // voter. With force, a voter can vote immediately.
-func admissionOf(text string, force bool) (as coord.Admission, err error) {
+func parseAdmission(text string, force bool) (as coord.Admission, err error) {
 	text = cmp.Or(text, coord.AsVoter.String())
 	switch {
 	case as.UnmarshalText([]byte(text)) != nil || as == coord.AsVoterAtOnce:
@@ -130,10 +130,10 @@ func admissionOf(text string, force bool) (as coord.Admission, err error) {
 	return as, nil
 }
 
-// checkSafe returns an error for a change that makes the group unsafe. If copies is true, it also returns an
+// refuseUnsafeChange returns an error for a change that makes the group unsafe. If copies is true, it also returns an
 // error if the removed member has the last replica of pinned content. It returns nil if this peer lacks
 // permission for the change, because the group then refuses it.
-func (s *Server) checkSafe(ctx context.Context, cl *coord.Client, req PlanRequest, copies bool) error {
+func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req PlanRequest, copies bool) error {
 	proposal, err := s.parseProposal(req)
 	if err != nil {
 		return err
@@ -170,10 +170,10 @@ func (s *Server) checkSafe(ctx context.Context, cl *coord.Client, req PlanReques
 	if !copies {
 		return nil
 	}
-	return checkCopies(ctx, cl, proposal.Peer, proposal.Peer == self)
+	return refuseIfLastReplica(ctx, cl, proposal.Peer, proposal.Peer == self)
 }
 
-func checkCopies(ctx context.Context, cl *coord.Client, who coord.Peer, self bool) error {
+func refuseIfLastReplica(ctx context.Context, cl *coord.Client, who coord.Peer, self bool) error {
 	id, err := peer.Decode(string(who))
 	if err != nil {
 		return err
@@ -195,7 +195,7 @@ func checkCopies(ctx context.Context, cl *coord.Client, who coord.Peer, self boo
 }
 
 func lastCopiesText(last coord.LastCopies) string {
-	text := "no other member has a proven replica of " + contentsText(last.Contents)
+	text := "no other member has a proven replica of " + pinnedCountText(last.Contents)
 	if len(last.Names) == 0 {
 		return text
 	}
@@ -209,7 +209,7 @@ func lastCopiesText(last coord.LastCopies) string {
 	return text + " (" + strings.Join(names, ", ") + ")"
 }
 
-func contentsText(n int) string {
+func pinnedCountText(n int) string {
 	if n == 1 {
 		return "1 pinned file or directory"
 	}

@@ -68,8 +68,8 @@ func (s *Server) surveyGroup(r *http.Request) ([]*GroupSurvey, error) {
 	return []*GroupSurvey{line}, nil
 }
 
-// recoverOp performs the operations recover, backup and restore.
-func recoverOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest) (*GroupDone, error) {
+// runRecoveryOp performs the operations recover, backup and restore.
+func runRecoveryOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest) (*GroupDone, error) {
 	key, err := ParseRecoveryKey(req.Key)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ type SealedPin struct {
 	api.Problems
 }
 
-func sealedPinOf(p share.Indexed) *SealedPin {
+func describeSealedPin(p share.Indexed) *SealedPin {
 	return &SealedPin{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size, Readers: p.Sealed.Head.Readers, Own: p.Sealed.Own}
 }
 
@@ -69,7 +69,7 @@ func (s *Server) pinSealed(r *http.Request, c *coord.Coord, req PinRequest, out 
 	if !filepath.IsAbs(req.Path) || req.Adopt || req.Literal {
 		return nil, fault.Errorf(fault.Usage, "a sealed pin needs the absolute path of a file or directory on this machine, and no other peer's name")
 	}
-	g, err := pickKnown(c, req.Group)
+	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -93,10 +93,10 @@ func (s *Server) pinSealed(r *http.Request, c *coord.Coord, req PinRequest, out 
 	out.Progress(share.Progress{Phase: share.PhaseHashing}) // tells the client that the recovery phrase is stored
 	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Readers: req.Sealed.Readers, Replace: req.Replace, Progress: out.Progress})
 	if err != nil {
-		return nil, stageError(err, req.Path)
+		return nil, explainSealingError(err, req.Path)
 	}
 	defer staged.Release()
-	done, cl, err := s.pinStaged(ctx, c, g, req, staged)
+	done, cl, err := s.pinSealedDir(ctx, c, g, req, staged)
 	if err != nil && fault.Of(err).Kind == kindPinConflict {
 		return nil, fault.Errorf(fault.Refused, "another version of %s was pinned while this one was sealed", share.Escape(filepath.Base(req.Path))).
 			WithHint("if this one is newer, repeat the command with --replace").OfKind(kindPinConflict)
@@ -112,10 +112,10 @@ func (s *Server) pinSealed(r *http.Request, c *coord.Coord, req PinRequest, out 
 	done.Sealed = &SealedPin{Name: h.Name, ID: h.ID, Kind: h.Kind, Size: h.Size, Readers: h.Readers, Own: true, Removed: staged.Removed}
 	done.Sealed.Problems = api.Problems{First: staged.Problem, Count: staged.LeftOut}
 	done.Shared = "" // the path of the encrypted files, which does not help the user
-	if !ensureReader(ctx, cl, owner.Peer) {
+	if !ensureReaderRole(ctx, cl, owner.Peer) {
 		done.Sealed.Ungranted = owner.Peer
 	}
-	done.Sealed.Readable = readablePin(ctx, cl, h.Name)
+	done.Sealed.Readable = findUnsealedPinID(ctx, cl, h.Name)
 	link, err := cl.Link(ctx)
 	if err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (s *Server) pinSealed(r *http.Request, c *coord.Coord, req PinRequest, out 
 	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
 }
 
-func stageError(err error, path string) error {
+func explainSealingError(err error, path string) error {
 	name := share.Escape(filepath.Base(path))
 	switch {
 	case errors.Is(err, sealed.ErrBusy):
@@ -150,8 +150,8 @@ func stageError(err error, path string) error {
 	return err
 }
 
-// pinStaged pins a sealed directory. It replaces only the version that the group had when Stage began.
-func (s *Server) pinStaged(ctx context.Context, c *coord.Coord, g coord.Known, req PinRequest, staged sealed.Staged) (*Pinned, *coord.Client, error) {
+// pinSealedDir pins a sealed directory. It replaces only the version that the group had when Stage began.
+func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known, req PinRequest, staged sealed.Staged) (*Pinned, *coord.Client, error) {
 	cl := c.Client(g.ID)
 	seen := coord.Expect(staged.Pinned.LogIndex)
 	if old := staged.Pinned; staged.Ready {
@@ -163,9 +163,9 @@ func (s *Server) pinStaged(ctx context.Context, c *coord.Coord, g coord.Known, r
 	return s.pinContent(ctx, c, req, seen)
 }
 
-// ensureReader grants the role reader to the peer that restores sealed files, unless it may read the group
+// ensureReaderRole grants the role reader to the peer that restores sealed files, unless it may read the group
 // already. It returns false if only an admin can do that.
-func ensureReader(ctx context.Context, cl *coord.Client, p peer.ID) bool {
+func ensureReaderRole(ctx context.Context, cl *coord.Client, p peer.ID) bool {
 	if cl.MayRead(p) {
 		return true
 	}
@@ -176,22 +176,22 @@ func ensureReader(ctx context.Context, cl *coord.Client, p peer.ID) bool {
 	return err == nil || errors.Is(err, coord.ErrExists)
 }
 
-// readablePin returns the content ID of the ordinary pin with this name, or the zero value if this peer knows of
+// findUnsealedPinID returns the content ID of the ordinary pin with this name, or the zero value if this peer knows of
 // none. It asks no other peer, which would learn the name.
-func readablePin(ctx context.Context, cl *coord.Client, name share.Name) content.ID {
+func findUnsealedPinID(ctx context.Context, cl *coord.Client, name share.Name) content.ID {
 	b, _, _ := cl.Resolve(ctx, string(name), coord.ReadOptions{Stale: true, Local: true})
 	return b.ID
 }
 
-// sealedPinsIn returns the sealed pins of a group that this peer can open, by the IDs of their sealed
+// listOpenableSealedPins returns the sealed pins of a group that this peer can open, by the IDs of their sealed
 // directories.
-func (s *Server) sealedPinsIn(ctx context.Context, g coord.Known) map[content.ID]*SealedPin {
+func (s *Server) listOpenableSealedPins(ctx context.Context, g coord.Known) map[content.ID]*SealedPin {
 	if s.cfg.Sealed == nil {
 		return nil
 	}
 	plain := map[content.ID]*SealedPin{}
 	for _, p := range s.cfg.Sealed.Listed(ctx, g.Name) { // the others have only the name that all members see
-		plain[p.Sealed.ID] = sealedPinOf(p)
+		plain[p.Sealed.ID] = describeSealedPin(p)
 	}
 	return plain
 }
@@ -202,12 +202,12 @@ func (s *Server) RemoveStaged(ctx context.Context) (freed int64, err error) {
 	if s.cfg.Sealed == nil {
 		return 0, nil
 	}
-	return s.cfg.Sealed.Collect(ctx, func(dir string) bool { return s.mayUnstage(ctx, dir) })
+	return s.cfg.Sealed.Collect(ctx, func(dir string) bool { return s.mayDeleteSealedDir(ctx, dir) })
 }
 
-// mayUnstage reports whether the group no longer needs a sealed directory as a source: either this peer is not
+// mayDeleteSealedDir reports whether the group no longer needs a sealed directory as a source: either this peer is not
 // in the group any more, or the directory is not pinned, or the planned members have their replicas.
-func (s *Server) mayUnstage(ctx context.Context, dir string) bool {
+func (s *Server) mayDeleteSealedDir(ctx context.Context, dir string) bool {
 	shared, err := s.cfg.Library.Lookup(dir)
 	if errors.Is(err, share.ErrNotShared) {
 		return true

@@ -139,10 +139,10 @@ func (s *Server) Routes() []api.Route {
 		api.On("GET", PathGroups+"/survey", api.Lists(s.surveyGroup)),
 		api.On("GET", PathGroups+"/members", api.Lists(s.listMembers)).Listing("members", ""),
 		api.On("GET", PathGroups+"/log", api.Lists(s.listChanges)).Listing("changes", ""),
-		api.On("POST", PathGroups+"/plan", api.Answers(s.planGroup)),
+		api.On("POST", PathGroups+"/plan", api.Answers(s.planGroupChange)),
 		api.On("POST", PathGroups+"/{op}", api.Runs(s.changeGroup)),
 		api.On("POST", PathPins, api.Runs(s.addPin)),
-		api.On("POST", PathPhrase, api.Answers(s.createPhrase)),
+		api.On("POST", PathPhrase, api.Answers(s.createRecoveryPhrase)),
 		api.On("DELETE", PathPins, api.Answers(s.removePin)),
 		api.On("GET", PathPins, api.Streams(s.listPins)).Listing("pins", ""),
 	}
@@ -153,8 +153,8 @@ func pickGroup(c *coord.Coord, name string) (*coord.Group, error) {
 	return pickByName(name, c.Find, c.Groups(), "is in")
 }
 
-// pickKnown is like pickGroup, but also finds groups that this peer only follows.
-func pickKnown(c *coord.Coord, name string) (coord.Known, error) {
+// pickKnownGroup is like pickGroup, but also finds groups that this peer only follows.
+func pickKnownGroup(c *coord.Coord, name string) (coord.Known, error) {
 	return pickByName(name, c.FindKnown, c.Known(), "is in or follows")
 }
 
@@ -173,9 +173,9 @@ func pickByName[G any](name string, find func(string) (G, error), all []G, relat
 	return all[0], nil
 }
 
-func (s *Server) knownGroup(name string) (c *coord.Coord, g coord.Known, err error) {
+func (s *Server) findKnownGroup(name string) (c *coord.Coord, g coord.Known, err error) {
 	if c, err = s.requireCoord(); err == nil {
-		g, err = pickKnown(c, name)
+		g, err = pickKnownGroup(c, name)
 	}
 	return c, g, err
 }
@@ -190,7 +190,7 @@ func (s *Server) changeGroup(r *http.Request, req GroupRequest, out *api.Stream)
 	if op == "leave" && req.Drain {
 		return s.drainAndLeave(r.Context(), c, req, out)
 	}
-	return s.groupOp(r.Context(), c, op, req)
+	return s.runGroupOp(r.Context(), c, op, req)
 }
 
 // groupsAgain is the interval between checks of groups that have a leader. Each check sends requests to all
@@ -209,13 +209,13 @@ func (s *Server) Followers(ctx context.Context, out *api.EventStream) []func() e
 		return nil
 	}
 	pins := &pinsFollowed{server: s, out: out, told: map[coord.GroupID]*pinsTold{}}
-	return []func() error{s.groupsChanged(ctx, out), func() error { return pins.checkGroups(ctx) }}
+	return []func() error{s.newGroupEventSender(ctx, out), func() error { return pins.sendAllChangedPins(ctx) }}
 }
 
-// groupsChanged returns a function that sends the event "groups" if a group has changed. The function checks
+// newGroupEventSender returns a function that sends the event "groups" if a group has changed. The function checks
 // the groups at the interval groupsAgain. While one of them has no leader, for example after it was created
 // or joined, it checks them at every call.
-func (s *Server) groupsChanged(ctx context.Context, out *api.EventStream) func() error {
+func (s *Server) newGroupEventSender(ctx context.Context, out *api.EventStream) func() error {
 	var looked time.Time
 	unsettled := false
 	tell := api.Changed(out, "groups", func() any {

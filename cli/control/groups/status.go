@@ -90,7 +90,7 @@ func (s *Server) listGroups(r *http.Request) ([]*GroupStatus, error) {
 	if name == "" {
 		return s.All(r.Context()), nil
 	}
-	g, err := pickKnown(c, name)
+	g, err := pickKnownGroup(c, name)
 	if err != nil {
 		return nil, err
 	}

@@ -38,16 +38,16 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, g, err := s.knownGroup(cmp.Or(req.Group, what.Group))
+	c, g, err := s.findKnownGroup(cmp.Or(req.Group, what.Group))
 	if err != nil {
 		return nil, err
 	}
 	if what.Group != "" {
-		if _, named, err := s.knownGroup(what.Group); err != nil || named.ID != g.ID {
+		if _, named, err := s.findKnownGroup(what.Group); err != nil || named.ID != g.ID {
 			return nil, cmp.Or[error](err, fault.Errorf(fault.Usage, "%q is not a name in %s", share.Escape(req.What), share.Escape(g.Name)))
 		}
 	}
-	defer s.cfg.Sealed.Forget() // otherwise, refuseSealed may still find the pin
+	defer s.cfg.Sealed.Forget() // otherwise, refuseIfNameSealed may still find the pin
 	done := &Unpinned{Group: g.Name, What: req.What}
 	cl := c.Client(g.ID)
 	if what.Prefix != "" {
@@ -67,7 +67,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 			return nil, err
 		}
 		if ok {
-			if readable := readablePin(ctx, cl, name); !readable.IsZero() {
+			if readable := findUnsealedPinID(ctx, cl, name); !readable.IsZero() {
 				return nil, fault.Errorf(fault.Ambiguous, "%q is pinned twice: sealed, and so that members can read it", share.Escape(string(name))).
 					WithHint("p2pshare unpin %s removes the copies that members can read\np2pshare unpin %s removes the sealed ones", readable, pin)
 			}
@@ -120,8 +120,8 @@ func completeUnpin(ctx context.Context, cl *coord.Client, id content.ID, now boo
 func (s *Server) otherPinnersText(cl *coord.Client, names []string, id content.ID) string {
 	var list []string
 	for _, name := range names {
-		for _, p := range pinnersOf(cl, name, id) {
-			if text := s.nameOf(p); !s.isSelf(p) && !slices.Contains(list, text) {
+		for _, p := range listPinningPeers(cl, name, id) {
+			if text := s.peerDisplayName(p); !s.isSelf(p) && !slices.Contains(list, text) {
 				list = append(list, text)
 			}
 		}

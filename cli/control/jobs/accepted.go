@@ -45,7 +45,7 @@ func (s *Server) downloadOffer(ctx context.Context, o share.Offer, options share
 		if err := s.cfg.Folder.Make(t.req.Dir); err != nil { // the download will fail, but a later attempt may succeed
 			s.cfg.Log.Warn("make the folder for what others send", "dir", t.req.Dir, "err", err)
 		}
-		return s.takeOffer(ctx, t, options)
+		return s.attemptOfferDownload(ctx, t, options)
 	})
 	switch {
 	case ctx.Err() != nil:
@@ -90,8 +90,9 @@ func offerTitle(o share.Offer) string {
 	return fmt.Sprintf("%s and %d more", o.Items[0].Name, o.Count-1)
 }
 
-// takeOffer makes one attempt to download the offer of t. It returns the last file or directory of the offer.
-func (s *Server) takeOffer(ctx context.Context, t *transfer, o share.TakeOptions) (last share.Got, err error) {
+// attemptOfferDownload makes one attempt to download the offer of t. It returns the last file or directory of
+// the offer.
+func (s *Server) attemptOfferDownload(ctx context.Context, t *transfer, o share.TakeOptions) (last share.Got, err error) {
 	o.Progress = s.transfers.trackProgress(t, share.GetOptions{Progress: o.Progress}).Progress
 	if o.Output == nil && o.Target == "" {
 		o.Dir = t.req.Dir

@@ -109,7 +109,7 @@ func TestATransferThatCannotGoOnIsNotForgotten(t *testing.T) {
 	if len(list) != 1 || list[0].ID != "7" || list[0].State != TransferFailed || !list[0].Again || list[0].Problem == "" {
 		t.Errorf("the list is %+v, want it as one that has failed", list)
 	}
-	if recorded := next.transfers.listRecords(); len(recorded) != 1 {
+	if recorded := next.transfers.listTransfersToSave(); len(recorded) != 1 {
 		t.Errorf("%d are recorded for the peer after that, want it", len(recorded))
 	}
 }
@@ -123,7 +123,7 @@ func TestFailedDownloadIsListedAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	jobs.transfers.recordEnd(failed, share.Got{Path: filepath.Join(failed.req.Dir, "talk.mp4")}, fault.Errorf(fault.Refused, "it is there").OfKind("exists"))
-	jobs.saveRecords()
+	jobs.saveTransferList()
 	next.resumeRecordedTransfers(t.Context(), new(errgroup.Group))
 	if diff := cmp.Diff(jobs.transfers.describeAll(), next.transfers.describeAll()); diff != "" || next.transfers.describeAll()[0].Beside == "" {
 		t.Errorf("after a restart (-before +after):\n%s", diff)

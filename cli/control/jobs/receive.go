@@ -146,6 +146,6 @@ func (s *Server) receiveOffer(ctx context.Context, out *api.Stream, req ReceiveR
 	if req.Stream {
 		options.Output = out
 	}
-	_, err := s.transfers.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) { return s.takeOffer(ctx, t, options) })
+	_, err := s.transfers.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) { return s.attemptOfferDownload(ctx, t, options) })
 	return err
 }

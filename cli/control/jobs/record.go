@@ -38,8 +38,8 @@ type recordedTransfer struct {
 	Beside  string       `json:"beside,omitempty"`
 }
 
-// listRecords returns the transfers to record for the next run of this peer.
-func (ts *transfers) listRecords() []recordedTransfer {
+// listTransfersToSave returns the transfers to record for the next run of this peer.
+func (ts *transfers) listTransfersToSave() []recordedTransfer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	list := []recordedTransfer{}
@@ -56,15 +56,15 @@ func (ts *transfers) listRecords() []recordedTransfer {
 	return list
 }
 
-// saveRecords saves the list of background transfers, unless s.cfg.Serves is false. It only logs errors, because
+// saveTransferList saves the list of background transfers, unless s.cfg.Serves is false. It only logs errors, because
 // the transfers continue anyway.
-func (s *Server) saveRecords() {
+func (s *Server) saveTransferList() {
 	if !s.cfg.Serves {
 		return
 	}
 	s.recording.Lock()
 	defer s.recording.Unlock()
-	line, err := json.Marshal(s.transfers.listRecords())
+	line, err := json.Marshal(s.transfers.listTransfersToSave())
 	if err == nil {
 		err = node.WriteFile(filepath.Join(s.cfg.Home, transfersName), append(line, '\n'))
 	}
@@ -73,7 +73,7 @@ func (s *Server) saveRecords() {
 	}
 }
 
-func readRecord(path string) (list []recordedTransfer, err error) {
+func readTransferList(path string) (list []recordedTransfer, err error) {
 	f, err := osfile.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -88,7 +88,7 @@ func readRecord(path string) (list []recordedTransfer, err error) {
 
 // resumeRecordedTransfers continues the background transfers of an earlier run. Those that were paused stay paused.
 func (s *Server) resumeRecordedTransfers(ctx context.Context, g *errgroup.Group) {
-	list, err := readRecord(filepath.Join(s.cfg.Home, transfersName))
+	list, err := readTransferList(filepath.Join(s.cfg.Home, transfersName))
 	if err != nil {
 		s.cfg.Log.Warn("reading the list of background transfers failed", "err", err)
 	}

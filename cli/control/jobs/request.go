@@ -79,7 +79,7 @@ func (s *Server) askForFiles(ctx context.Context, g *errgroup.Group, r *http.Req
 	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
 	in := &incoming{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}}
 	in.received.Path = req.Dir
-	state, err := in.followRequest(ctx)
+	state, err := in.awaitRequestEnd(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +89,8 @@ func (s *Server) askForFiles(ctx context.Context, g *errgroup.Group, r *http.Req
 	return &in.received, nil
 }
 
-// followRequest returns the state in which the request has ended, when all downloads have stopped.
-func (in *incoming) followRequest(ctx context.Context) (share.OfferState, error) {
+// awaitRequestEnd returns the state in which the request has ended, when all downloads have stopped.
+func (in *incoming) awaitRequestEnd(ctx context.Context) (share.OfferState, error) {
 	var g errgroup.Group
 	defer g.Wait()
 	downloading, cancel := context.WithCancel(ctx)
@@ -191,7 +191,7 @@ func (in *incoming) runDownload(ctx context.Context, o share.Offer) {
 	} else if ctx.Err() == nil {
 		in.out.Warn(fault.Of(err).PlainKey(), fault.Of(err).Message)
 	}
-	node.TrySend(in.stopped, struct{}{}) // if the channel is full, followRequest has not received the last signal yet, and will see both changes
+	node.TrySend(in.stopped, struct{}{}) // if the channel is full, awaitRequestEnd has not received the last signal yet, and will see both changes
 }
 
 // reportProgress reports the progress of all running downloads together.

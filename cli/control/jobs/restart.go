@@ -79,12 +79,12 @@ func (ts *transfers) findFailed(id string) (*transfer, error) {
 	defer ts.mu.Unlock()
 	t, err := ts.findByID(id)
 	if err == nil && (t.state != TransferFailed || !t.req.Detached) {
-		return nil, notFailed(id)
+		return nil, notRetryableError(id)
 	}
 	return t, err
 }
 
-func notFailed(id string) error {
+func notRetryableError(id string) error {
 	return fault.Errorf(fault.Usage, "transfer %s can't be retried: it is not a failed background transfer", id)
 }
 
@@ -96,7 +96,7 @@ func (ts *transfers) replaceFailed(old, t *transfer) error {
 	}
 	if !ts.dropTransfer(old) {
 		ts.dropTransfer(t)
-		return notFailed(old.id)
+		return notRetryableError(old.id)
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func (ts *transfers) runPausable(ctx context.Context, t *transfer, get func(cont
 			return share.Got{}, err
 		}
 		got, err := get(attempt)
-		ts.recordPath(t, got.Path)
+		ts.recordSavedPath(t, got.Path)
 		cause := context.Cause(attempt)
 		end(nil)
 		switch {
@@ -150,9 +150,9 @@ func (ts *transfers) runPausable(ctx context.Context, t *transfer, get func(cont
 	}
 }
 
-// recordPath records the path to which an attempt has saved the download, and reports whether the path has
+// recordSavedPath records the path to which an attempt has saved the download, and reports whether the path has
 // changed.
-func (ts *transfers) recordPath(t *transfer, path string) bool {
+func (ts *transfers) recordSavedPath(t *transfer, path string) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if path == "" || path == t.saving {

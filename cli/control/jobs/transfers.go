@@ -140,7 +140,7 @@ func (s *Server) addTransfer(
 		if err := s.transfers.add(t); err != nil {
 			return nil, err
 		}
-		s.saveRecords()
+		s.saveTransferList()
 		g.Go(func() error { return s.runInBackground(ctx, t, options) })
 		return &Accepted{ID: t.id, What: req.What}, nil
 	}
@@ -214,8 +214,8 @@ func (s *Server) runInBackground(ctx context.Context, t *transfer, o share.GetOp
 	o.Patience = backgroundPatience
 	got, err := s.retryUntilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
 		got, err := s.cfg.Library.Get(ctx, t.what, s.transfers.trackProgress(t, o))
-		if err != nil && s.transfers.recordPath(t, got.Path) {
-			s.saveRecords() // save the path, so that the partial file can be deleted if the user cancels the transfer after a restart
+		if err != nil && s.transfers.recordSavedPath(t, got.Path) {
+			s.saveTransferList() // save the path, so that the partial file can be deleted if the user cancels the transfer after a restart
 		}
 		return got, err
 	})
@@ -231,7 +231,7 @@ func (s *Server) runInBackground(ctx context.Context, t *transfer, o share.GetOp
 	}
 	s.removePartialIfCancelled(t)
 	s.transfers.recordEnd(t, got, err)
-	s.saveRecords()
+	s.saveTransferList()
 	return nil
 }
 
@@ -265,7 +265,7 @@ func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op strin
 	if req.Remove && old != nil { // a running transfer deletes its partial file when it has stopped
 		s.removePartial(old.path)
 	}
-	s.saveRecords()
+	s.saveTransferList()
 	return changed, nil
 }
 

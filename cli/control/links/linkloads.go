@@ -57,10 +57,10 @@ func newLinkLoads(items int, told func(netip.Addr)) *linkLoads {
 	return &linkLoads{items: items, told: told, by: map[netip.Addr]*linkLoad{}, conns: map[string]*confirmedConn{}}
 }
 
-// answerAndRecord calls f to answer a request. After the connection has ended, it calls note(g, sent, whole,
+// serveAndRecordDownload calls f to answer a request. After the connection has ended, it calls note(g, sent, whole,
 // confirmed) to record the download. The argument sent is the range that was written. The argument whole is
 // true if f has returned normally, and confirmed is true if the other end has received everything.
-func (t *linkLoads) answerAndRecord(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note func(g *linkLoad, sent byteRange, whole, confirmed bool)) {
+func (t *linkLoads) serveAndRecordDownload(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note func(g *linkLoad, sent byteRange, whole, confirmed bool)) {
 	if t == nil || r.Method != http.MethodGet {
 		f(w)
 		return
@@ -70,15 +70,15 @@ func (t *linkLoads) answerAndRecord(w http.ResponseWriter, r *http.Request, f fu
 	whole := false
 	defer func() { // deferred because the gateway panics to abort a response
 		if sent, ok := counted.sentRange(); ok {
-			t.whenClosed(r.RemoteAddr, func(g *linkLoad, confirmed bool) { note(g, sent, whole, confirmed) })
+			t.setCloseCallback(r.RemoteAddr, func(g *linkLoad, confirmed bool) { note(g, sent, whole, confirmed) })
 		}
 	}()
 	f(counted)
 	whole = true
 }
 
-// hasLoadedAll reports whether the client at an address has downloaded everything that the link serves.
-func (t *linkLoads) hasLoadedAll(from netip.Addr) bool {
+// hasDownloadedAll reports whether the client at an address has downloaded everything that the link serves.
+func (t *linkLoads) hasDownloadedAll(from netip.Addr) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.by[from] != nil && t.by[from].told
@@ -90,7 +90,7 @@ func (t *linkLoads) hasConns() bool {
 	return len(t.conns) > 0
 }
 
-func (t *linkLoads) whenClosed(remote string, note func(g *linkLoad, confirmed bool)) {
+func (t *linkLoads) setCloseCallback(remote string, note func(g *linkLoad, confirmed bool)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.conns[remote]; c != nil {
@@ -98,15 +98,15 @@ func (t *linkLoads) whenClosed(remote string, note func(g *linkLoad, confirmed b
 	}
 }
 
-// recordLoad records a download after its connection has ended. If everything has now been downloaded to this
-// address, recordLoad calls t.told.
-func (t *linkLoads) recordLoad(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
-	if t.updateLoadOf(from, note, confirmed) {
+// recordDownload records a download after its connection has ended. If everything has now been downloaded to this
+// address, recordDownload calls t.told.
+func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
+	if t.updateClientDownload(from, note, confirmed) {
 		t.told(from)
 	}
 }
 
-func (t *linkLoads) updateLoadOf(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (last bool) {
+func (t *linkLoads) updateClientDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (last bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g := t.by[from]
@@ -226,7 +226,7 @@ func (c *confirmedConn) Close() error {
 	c.taken.mu.Unlock()
 	if note := c.note.Swap(nil); note != nil {
 		from, _ := netip.ParseAddrPort(remote)
-		c.taken.recordLoad(from.Addr(), *note, c.closeAndConfirm())
+		c.taken.recordDownload(from.Addr(), *note, c.closeAndConfirm())
 	}
 	return c.Conn.Close()
 }

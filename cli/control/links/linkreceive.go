@@ -65,7 +65,7 @@ func (l *servedLink) receiveRawFile(w http.ResponseWriter, r *http.Request) {
 	err := l.checkAcceptable(name, max(0, r.ContentLength))
 	saved := ""
 	if err == nil {
-		saved, err = l.receiveOne(r, name, api.PatientBody(w, r))
+		saved, err = l.saveUploadedFile(r, name, api.PatientBody(w, r))
 	}
 	if err != nil {
 		l.refuseFile(w, r, err)
@@ -103,7 +103,7 @@ func (l *servedLink) receiveForm(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if err == nil && part.FormName() == "file" && part.FileName() != "" {
-			_, err = l.receiveOne(r, part.FileName(), part)
+			_, err = l.saveUploadedFile(r, part.FileName(), part)
 		}
 		if err != nil {
 			l.refuseFile(w, r, err)
@@ -112,7 +112,7 @@ func (l *servedLink) receiveForm(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (l *servedLink) receiveOne(r *http.Request, name string, in io.Reader) (saved string, err error) {
+func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader) (saved string, err error) {
 	l.mu.Lock()
 	l.files++
 	full := l.files > l.req.ReceiveFiles
@@ -141,7 +141,7 @@ func (l *servedLink) receiveOne(r *http.Request, name string, in io.Reader) (sav
 }
 
 func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err error) {
-	in, status, why := languageOf(r), fault.Of(err).Code.Status(), fault.OneLine(fault.Of(err).Message)
+	in, status, why := preferredLanguageTexts(r), fault.Of(err).Code.Status(), fault.OneLine(fault.Of(err).Message)
 	switch {
 	case errors.Is(err, errLinkFull):
 		why = in.Say("noMoreFiles")

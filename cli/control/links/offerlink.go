@@ -81,7 +81,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("look") { // the browser only displays the file, which does not count as a download
 		taken = nil
 	}
-	taken.answerAndRecord(w, r, func(w http.ResponseWriter) { l.newGateway(base).Answer(w, r, m) }, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
+	taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway(base).Answer(w, r, m) }, func(g *linkLoad, sent byteRange, whole, confirmed bool) {
 		q := r.URL.Query()
 		switch {
 		case m.Kind != share.KindDir:
@@ -94,7 +94,7 @@ func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
 
 func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
-	l.taken.answerAndRecord(w, r, func(w http.ResponseWriter) { l.newGateway("").AnswerAll(w, r, name, l.items) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { l.newGateway("").AnswerAll(w, r, name, l.items) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
 		for n := range g.items {
 			g.items[n].whole = g.items[n].whole || whole && confirmed
 		}
@@ -122,14 +122,14 @@ func (s *Server) AnswerEnded(ctx context.Context) error {
 	for {
 		select {
 		case l := <-s.ended:
-			g.TryGo(func() error { return l.answerEnded(ctx) })
+			g.TryGo(func() error { return l.serveEndedNotice(ctx) })
 		case <-ctx.Done():
 			return g.Wait()
 		}
 	}
 }
 
-func (l *servedLink) answerEnded(ctx context.Context) error {
+func (l *servedLink) serveEndedNotice(ctx context.Context) error {
 	listener, err := net.Listen("tcp", l.listener.Addr().String())
 	if err != nil { // another program has the port now
 		return nil
@@ -153,7 +153,7 @@ func (l *servedLink) respondEnded(w http.ResponseWriter, r *http.Request) {
 	}
 	title, notice, from := "linkEnded", "askForAnother", escapeForPage(l.from)
 	if l.hasCookie(r) {
-		if at, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && l.taken.hasLoadedAll(at.Addr()) {
+		if at, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && l.taken.hasDownloadedAll(at.Addr()) {
 			title = "alreadyHave"
 		}
 		if from != "" {
@@ -167,12 +167,12 @@ func (l *servedLink) respondEnded(w http.ResponseWriter, r *http.Request) {
 // with the token immediately, and serves the link in goroutines of g. A browser that has downloaded
 // everything counts as a receiver.
 func (s *Server) LinkOffered(ctx context.Context, g *errgroup.Group, o share.Offer, address string) (string, error) {
-	return s.linkOffered(ctx, g, o, OfferLink{Address: address})
+	return s.serveOfferAsLink(ctx, g, o, OfferLink{Address: address})
 }
 
 // ReopenLink is like LinkOffered, but serves the offer at the URL that it had in an earlier process of this peer.
 func (s *Server) ReopenLink(ctx context.Context, g *errgroup.Group, o share.Offer, url string) (string, error) {
-	return s.linkOffered(ctx, g, o, OfferLink{URL: url})
+	return s.serveOfferAsLink(ctx, g, o, OfferLink{URL: url})
 }
 
 // IsInUse reports whether a browser is connected to the link of an offer.
@@ -182,12 +182,12 @@ func (s *Server) IsInUse(id string) bool {
 	return slices.ContainsFunc(s.served.list, func(l *servedLink) bool { return l.offer == id && l.taken.hasConns() })
 }
 
-func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Offer, link OfferLink) (string, error) {
+func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o share.Offer, link OfferLink) (string, error) {
 	var items []share.Meant
 	var err error
 	if o.Hashing {
 		items = make([]share.Meant, o.Count) // the link replaces them when they are known
-	} else if items, err = s.itemsOf(ctx, o); err != nil {
+	} else if items, err = s.awaitOfferItems(ctx, o); err != nil {
 		return "", err
 	}
 	link.Items, link.Offer, link.Text, link.Expires = items, o.ID, o.Text, o.Expires
@@ -202,7 +202,7 @@ func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Off
 	if o.Hashing {
 		l.hashing.Store(true)
 		g.Go(func() error {
-			if items, err := s.itemsOf(ctx, o); err == nil { // after an error the offer ends, and the link with it
+			if items, err := s.awaitOfferItems(ctx, o); err == nil { // after an error the offer ends, and the link with it
 				for _, now := range s.Cfg.Contents.Library.Offers() {
 					if now.ID == o.ID {
 						l.expires = now.Expires.Round(0)
@@ -215,7 +215,7 @@ func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Off
 		})
 	}
 	g.Go(func() error {
-		s.awaitOffer(ctx, o.ID)
+		s.awaitOfferEnd(ctx, o.ID)
 		l.stop()
 		return nil
 	})
@@ -223,8 +223,8 @@ func (s *Server) linkOffered(ctx context.Context, g *errgroup.Group, o share.Off
 	return l.Url, nil
 }
 
-// itemsOf returns the files and directories of an offer. If they are still being hashed, it waits.
-func (s *Server) itemsOf(ctx context.Context, o share.Offer) (items []share.Meant, err error) {
+// awaitOfferItems returns the files and directories of an offer. If they are still being hashed, it waits.
+func (s *Server) awaitOfferItems(ctx context.Context, o share.Offer) (items []share.Meant, err error) {
 	offered, err := s.Cfg.Contents.Library.OfferedItems(ctx, o.ID)
 	for _, item := range offered {
 		items = append(items, share.NewMeant(item.Name, item.ID, item.Kind, item.Size))
@@ -232,7 +232,7 @@ func (s *Server) itemsOf(ctx context.Context, o share.Offer) (items []share.Mean
 	return items, err
 }
 
-func (s *Server) awaitOffer(ctx context.Context, id string) {
+func (s *Server) awaitOfferEnd(ctx context.Context, id string) {
 	for range retry.OnChange(ctx, s.Cfg.Contents.Library.OffersChanged) {
 		if !slices.ContainsFunc(s.Cfg.Contents.Library.Offers(), func(o share.Offer) bool { return o.ID == id && o.State.Open() }) {
 			return
@@ -271,7 +271,7 @@ type linkItem struct {
 const linkItemsShown = 200
 
 func (l *servedLink) pageView(r *http.Request) *linkView {
-	in := languageOf(r)
+	in := preferredLanguageTexts(r)
 	v := &linkView{Texts: in, Opened: true, Offered: l.offer != "", From: escapeForPage(l.from), Text: l.text, More: max(0, len(l.items)-linkItemsShown),
 		Expires: l.expires.Format(in.Say("dayAndTime")),
 		Receive: l.req.Receive != "", Sent: r.URL.Query().Get("sent") != "", Max: l.req.ReceiveBytes, MaxSize: in.Size(l.req.ReceiveBytes)}
@@ -318,7 +318,7 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 // respondWithNotice answers with a page that has only a title and a notice, given by the keys of their texts. The
 // page's script gets them as plain text.
 func respondWithNotice(w http.ResponseWriter, r *http.Request, status int, title, notice string, values ...string) {
-	in := languageOf(r)
+	in := preferredLanguageTexts(r)
 	title, notice = in.Say(title), in.Say(notice, values...)
 	if r.Method == http.MethodPut || r.URL.Path == "/takes" {
 		http.Error(w, title+" "+notice, status)

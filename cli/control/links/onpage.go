@@ -122,9 +122,9 @@ func (s *Server) ShareOnPage(sh share.Share, page string) string {
 // linkReceivers is how many browsers can download through the web page what a link serves.
 const linkReceivers = 10_000
 
-// offerOnPage also opens l on the web page, if there is one. For this, it makes an offer that ends with l, so
+// openLinkOnWebPage also opens l on the web page, if there is one. For this, it makes an offer that ends with l, so
 // that only people with the link can download the file. The offer is not listed, because the link is.
-func (s *Server) offerOnPage(ctx context.Context, l *servedLink, out *api.Stream) {
+func (s *Server) openLinkOnWebPage(ctx context.Context, l *servedLink, out *api.Stream) {
 	if l.path == "" || cmp.Or(l.req.WebPage, s.Cfg.WebPage) == "" {
 		return
 	}

@@ -99,34 +99,34 @@ func contentSecurityPolicy() string {
 }
 
 func (l *servedLink) listenOn(address string, port int) error {
-	addr, err := linkAddress(address)
+	addr, err := chooseListenAddr(address)
 	if err != nil {
 		return err
 	}
 	if l.listener, err = net.Listen("tcp", netip.AddrPortFrom(addr, uint16(port)).String()); err != nil {
-		return explainListen(err, addr, port)
+		return explainListenError(err, addr, port)
 	}
 	l.host = strings.TrimSuffix(l.listener.Addr().String(), ":80") // browsers omit port 80
 	l.Url = "http://" + l.host + "/#" + l.token
 
 	l.mux.HandleFunc("GET /{$}", l.servePage)
 	l.mux.HandleFunc("POST /open", l.redeemToken)
-	l.mux.HandleFunc("GET /file", l.withCookie(l.whenHashed(l.serveItem)))
-	l.mux.HandleFunc("GET /file/{n}", l.withCookie(l.whenHashed(l.serveItem)))
-	l.mux.HandleFunc("GET /all.zip", l.withCookie(l.whenHashed(l.serveArchive)))
-	l.mux.HandleFunc("GET /qr.png", l.withCookie(l.serveQR))
+	l.mux.HandleFunc("GET /file", l.requireCookie(l.withHashingNotice(l.serveItem)))
+	l.mux.HandleFunc("GET /file/{n}", l.requireCookie(l.withHashingNotice(l.serveItem)))
+	l.mux.HandleFunc("GET /all.zip", l.requireCookie(l.withHashingNotice(l.serveArchive)))
+	l.mux.HandleFunc("GET /qr.png", l.requireCookie(l.serveQR))
 	if l.offer != "" {
 		l.mux.HandleFunc("GET /page", l.serveWebPage)
 	}
 	if l.req.Receive != "" {
-		l.mux.HandleFunc("POST /send", l.withCookie(l.receiveForm))
-		l.mux.HandleFunc("GET /takes", l.withCookie(l.serveAcceptCheck))
-		l.mux.HandleFunc("PUT /send", l.withCookie(l.receiveRawFile))
+		l.mux.HandleFunc("POST /send", l.requireCookie(l.receiveForm))
+		l.mux.HandleFunc("GET /takes", l.requireCookie(l.serveAcceptCheck))
+		l.mux.HandleFunc("PUT /send", l.requireCookie(l.receiveRawFile))
 	}
 	return nil
 }
 
-func explainListen(err error, addr netip.Addr, port int) error {
+func explainListenError(err error, addr netip.Addr, port int) error {
 	switch {
 	case errors.Is(err, errno.AddrInUse):
 		return fault.Errorf(fault.Failed, "port %d of %s is taken by another program", port, addr).WithHint("choose another one").WithKey("error.port_taken", nil)
@@ -207,7 +207,7 @@ func (l *servedLink) hasCookie(r *http.Request) bool {
 	return slices.ContainsFunc(r.CookiesNamed(l.cookieName()), func(c *http.Cookie) bool { return equalSecrets(c.Value, l.cookie) })
 }
 
-func (l *servedLink) withCookie(h http.HandlerFunc) http.HandlerFunc {
+func (l *servedLink) requireCookie(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !l.hasCookie(r) {
 			respondWithNotice(w, r, http.StatusUnauthorized, "openAgain", "mustBeComplete")
@@ -222,22 +222,22 @@ func (l *servedLink) servePage(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", contentSecurityPolicy())
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	if !l.hasCookie(r) {
-		linkTemplate().Execute(w, &linkView{Texts: languageOf(r)})
+		linkTemplate().Execute(w, &linkView{Texts: preferredLanguageTexts(r)})
 		return
 	}
-	l.whenHashed(l.serveItemsPage)(w, r)
+	l.withHashingNotice(l.serveItemsPage)(w, r)
 }
 
 func (l *servedLink) serveItemsPage(w http.ResponseWriter, r *http.Request) {
-	l.taken.answerAndRecord(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, l.pageView(r)) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
+	l.taken.serveAndRecordDownload(w, r, func(w http.ResponseWriter) { linkTemplate().Execute(w, l.pageView(r)) }, func(g *linkLoad, _ byteRange, whole, confirmed bool) {
 		if len(l.items) == 0 && whole && confirmed { // the offer is only a text, which this page contains
 			g.items[0].whole = true
 		}
 	})
 }
 
-// whenHashed returns a handler that asks the browser to wait while the files of an offer are being hashed.
-func (l *servedLink) whenHashed(h http.HandlerFunc) http.HandlerFunc {
+// withHashingNotice returns a handler that asks the browser to wait while the files of an offer are being hashed.
+func (l *servedLink) withHashingNotice(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !l.hashing.Load() {
 			h(w, r)

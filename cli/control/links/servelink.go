@@ -58,7 +58,7 @@ type Server struct {
 	served   servedLinks
 	ended    chan *servedLink // links whose offer or share has ended
 	forLinks linkShares
-	forPages sync.Map // IDs of the offers that were made for the web page of a link; see offerOnPage
+	forPages sync.Map // IDs of the offers that were made for the web page of a link; see openLinkOnWebPage
 }
 
 // New returns a server. If an earlier run was killed, New ends the shares that were created for the links of
@@ -187,7 +187,7 @@ func (s *Server) serveLink(
 		return nil, err
 	}
 	out.Begin(api.ContentTypeLines)
-	s.offerOnPage(r.Context(), l, out)
+	s.openLinkOnWebPage(r.Context(), l, out)
 	for _, m := range l.items {
 		if scope, err := s.Cfg.Contents.Library.WhoMayHave(m); err == nil && scope != nil && !s.forLinks.isOnlyForLink(req) && (scope.To != "" || scope.LANOnly) {
 			out.Warn("link.private", "it is for "+api.ScopeText(s.Cfg.Contents.Library, *scope)+", and whoever has this link gets it, too")
@@ -311,9 +311,9 @@ func (s *Server) newLink(expires time.Time) *servedLink {
 		told: func(api.Event) {}, stop: func() {}, end: func() {}}
 }
 
-// linkAddress returns the address to listen on. The default is this machine's private address on the local
+// chooseListenAddr returns the address to listen on. The default is this machine's private address on the local
 // network.
-func linkAddress(given string) (netip.Addr, error) {
+func chooseListenAddr(given string) (netip.Addr, error) {
 	if given != "" {
 		a, err := netip.ParseAddr(given)
 		if err != nil || a.IsUnspecified() {
@@ -348,8 +348,10 @@ type OfferLink struct {
 	Taken func(from netip.Addr)
 }
 
-// languageOf returns the texts in the language that a browser prefers.
-func languageOf(r *http.Request) language.Texts { return language.Of(r.Header.Get("Accept-Language")) }
+// preferredLanguageTexts returns the texts in the language that a browser prefers.
+func preferredLanguageTexts(r *http.Request) language.Texts {
+	return language.Of(r.Header.Get("Accept-Language"))
+}
 
 // escapeForPage returns a name for a web page. It keeps joiners and variation selectors inside emoji. Like
 // share.Escape, it escapes control characters and marks that change the writing direction.

@@ -25,10 +25,10 @@ const (
 	sendingStall = 5 * time.Second
 )
 
-// followOffer reports the events of an offer by this peer until the offer has ended. The client knows the offer as
-// told, and where its code works as reach, which is empty for an offer without a code. It returns an error for the
+// streamOfferEvents reports the events of an offer by this peer until the offer has ended. The client knows the offer
+// as told, and where its code works as reach, which is empty for an offer without a code. It returns an error for the
 // user if not all receivers have downloaded it.
-func (s *Server) followOffer(ctx context.Context, told share.Offer, reach share.LinkReach, tell func(api.Event)) (*Sent, error) {
+func (s *Server) streamOfferEvents(ctx context.Context, told share.Offer, reach share.LinkReach, tell func(api.Event)) (*Sent, error) {
 	tick := time.Tick(sendingEvery)
 	sent, last := deliveries{}, api.NewProgress(share.Progress{Phase: PhaseSending})
 	pausing := pauses{}
@@ -38,15 +38,15 @@ func (s *Server) followOffer(ctx context.Context, told share.Offer, reach share.
 		if !ok {
 			now, now.State = told, share.OfferEnded
 		}
-		for _, e := range offerNews(told, now) {
+		for _, e := range offerChangeEvents(told, now) {
 			tell(e)
 		}
-		for _, t := range pausing.findStopped(told, now, time.Now()) {
-			tell(stopNote(now, t, sent[t.Peer]))
+		for _, t := range pausing.findStoppedReceivers(told, now, time.Now()) {
+			tell(stoppedDownloadNote(now, t, sent[t.Peer]))
 		}
 		told = now
 		if !now.State.Open() {
-			return offerEnd(now)
+			return offerResult(now)
 		}
 		if now := s.cfg.Reach(); reach != "" && now != reach {
 			reach = now
@@ -103,14 +103,14 @@ func withHolderAsReceiver(o share.Offer) share.Offer {
 	return o
 }
 
-func offerNews(before, now share.Offer) (news []api.Event) {
+func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 	if now.Problem != before.Problem && now.Problem != "" && now.State.Open() {
 		news = append(news, &api.Note{Message: now.Problem})
 	}
 	news = append(news, AskNews(before, now)...)
 	for _, t := range now.Takers {
-		was := earlierTakerState(before, t)
-		if isTaking(t) && !isTaking(was) {
+		was := earlierReceiverState(before, t)
+		if hasStartedDownload(t) && !hasStartedDownload(was) {
 			news = append(news, &Taking{Receiver: t.Peer, Alias: t.Alias})
 		}
 		if was.State == t.State {
@@ -137,8 +137,8 @@ func offerNews(before, now share.Offer) (news []api.Event) {
 	return news
 }
 
-// earlierTakerState returns the earlier state of a receiver, or an empty one if the receiver is new.
-func earlierTakerState(before share.Offer, now share.OfferTaker) share.OfferTaker {
+// earlierReceiverState returns the earlier state of a receiver, or an empty one if the receiver is new.
+func earlierReceiverState(before share.Offer, now share.OfferTaker) share.OfferTaker {
 	for _, was := range before.Takers {
 		if was.Peer == now.Peer && (now.Peer != "" || was == now) { // a browser without a peer ID is recorded once, when it has everything
 			return was
@@ -147,8 +147,8 @@ func earlierTakerState(before share.Offer, now share.OfferTaker) share.OfferTake
 	return share.OfferTaker{}
 }
 
-// isTaking reports whether a receiver has started to download an offer and has sent its name.
-func isTaking(t share.OfferTaker) bool {
+// hasStartedDownload reports whether a receiver has started to download an offer and has sent its name.
+func hasStartedDownload(t share.OfferTaker) bool {
 	return t.Peer != "" && (t.State == share.OfferAccepted && t.Alias != "" || t.State == share.OfferDelivered)
 }
 
@@ -159,14 +159,14 @@ type pauses map[peer.ID]time.Time
 // connection of a download before they report on another one that they have everything.
 const pauseMax = 3 * time.Second
 
-// findStopped returns the receivers whose download has stopped pauseMax before the time at, and did not go on.
-func (ps pauses) findStopped(before, now share.Offer, at time.Time) (stopped []share.OfferTaker) {
+// findStoppedReceivers returns the receivers whose download has stopped pauseMax before the time at, and did not go on.
+func (ps pauses) findStoppedReceivers(before, now share.Offer, at time.Time) (stopped []share.OfferTaker) {
 	for _, t := range now.Takers {
 		since, pausing := ps[t.Peer]
 		switch {
 		case t.State != share.OfferWaiting:
 			delete(ps, t.Peer)
-		case earlierTakerState(before, t).State == share.OfferAccepted:
+		case earlierReceiverState(before, t).State == share.OfferAccepted:
 			ps[t.Peer] = at
 		case pausing && at.Sub(since) >= pauseMax:
 			delete(ps, t.Peer)
@@ -176,7 +176,7 @@ func (ps pauses) findStopped(before, now share.Offer, at time.Time) (stopped []s
 	return stopped
 }
 
-func offerEnd(o share.Offer) (*Sent, error) {
+func offerResult(o share.Offer) (*Sent, error) {
 	got := 0
 	for _, t := range o.Takers {
 		if t.State == share.OfferDelivered {
@@ -260,16 +260,16 @@ func (ds deliveries) measureProgress(o share.Offer, uploads []share.Upload, now 
 	return p, stalled
 }
 
-func takerName(t share.OfferTaker) string {
+func receiverDisplayName(t share.OfferTaker) string {
 	if t.Alias == "" {
 		return share.ShortPeer(t.Peer)
 	}
 	return fault.OneLine(t.Alias)
 }
 
-// stopNote reports that a receiver has stopped its download, and until when the download can be resumed. d is
-// nil if the receiver has received nothing.
-func stopNote(o share.Offer, t share.OfferTaker, d *delivery) *api.Note {
+// stoppedDownloadNote reports that a receiver has stopped its download, and until when the download can be resumed. d
+// is nil if the receiver has received nothing.
+func stoppedDownloadNote(o share.Offer, t share.OfferTaker, d *delivery) *api.Note {
 	at := ""
 	if d != nil && o.Size > 0 {
 		at = fmt.Sprintf(" at %d %%", 100*min(d.earlier+d.upload, o.Size)/o.Size)
@@ -278,7 +278,7 @@ func stopNote(o share.Offer, t share.OfferTaker, d *delivery) *api.Note {
 	if o.Code != "" {
 		how = "the same code still works"
 	}
-	return &api.Note{Message: fmt.Sprintf("%s stopped%s: %s until %s", takerName(t), at, how, Clock(o.Expires, time.Now()))}
+	return &api.Note{Message: fmt.Sprintf("%s stopped%s: %s until %s", receiverDisplayName(t), at, how, Clock(o.Expires, time.Now()))}
 }
 
 // Clock formats a time for users, in the local time zone. It omits today's date.
@@ -291,10 +291,10 @@ func Clock(t, now time.Time) string {
 }
 
 func stallNote(o share.Offer, t share.OfferTaker) *api.Note {
-	text := fmt.Sprintf("%s has received nothing for %d s; an interrupted download can be resumed there", takerName(t), int(sendingStall.Seconds()))
+	text := fmt.Sprintf("%s has received nothing for %d s; an interrupted download can be resumed there", receiverDisplayName(t), int(sendingStall.Seconds()))
 	switch {
 	case o.Sealed:
-		text = fmt.Sprintf("%s has received nothing for %d s; it continues automatically", takerName(t), int(sendingStall.Seconds()))
+		text = fmt.Sprintf("%s has received nothing for %d s; it continues automatically", receiverDisplayName(t), int(sendingStall.Seconds()))
 	case o.Code != "":
 		text += " with the same code"
 	}

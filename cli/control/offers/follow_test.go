@@ -44,7 +44,7 @@ func TestOfferNews(t *testing.T) {
 		{"a browser", offer("accepted", 0, ann("accepted", 0)), offer("accepted", 0, ann("accepted", 0), browser),
 			[]api.Event{&Delivered{Browser: "192.168.1.7"}}},
 	} {
-		if diff := cmp.Diff(test.want, offerNews(test.before, test.now)); diff != "" {
+		if diff := cmp.Diff(test.want, offerChangeEvents(test.before, test.now)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.name, diff)
 		}
 	}
@@ -54,7 +54,7 @@ func TestOfferEnd(t *testing.T) {
 	got := share.OfferTaker{State: share.OfferDelivered}
 	for state, want := range map[share.OfferState]fault.Code{share.OfferDelivered: fault.Done, share.OfferExpired: fault.Timeout,
 		share.OfferLocked: fault.Refused, share.OfferDeclined: fault.Refused, share.OfferEnded: fault.Interrupted} {
-		sent, err := offerEnd(share.Offer{State: state, Takers: []share.OfferTaker{got}})
+		sent, err := offerResult(share.Offer{State: state, Takers: []share.OfferTaker{got}})
 		if want == fault.Done && (err != nil || sent.Receivers != 1) || want != fault.Done && (err == nil || fault.Of(err).Code != want) {
 			t.Errorf("%s: %+v, %v, want code %d", state, sent, err, want)
 		}
@@ -63,7 +63,7 @@ func TestOfferEnd(t *testing.T) {
 
 func TestFriendsAreAskedBeforeMembers(t *testing.T) {
 	friends := []share.Friend{{Peer: "nas"}, {Peer: "me"}, {Peer: "bob"}}
-	if got, want := listCandidates("me", friends, []peer.ID{"cat", "bob", "dan"}), []peer.ID{"nas", "bob", "cat", "dan"}; !slices.Equal(got, want) {
+	if got, want := listFriendsAndMembers("me", friends, []peer.ID{"cat", "bob", "dan"}), []peer.ID{"nas", "bob", "cat", "dan"}; !slices.Equal(got, want) {
 		t.Errorf("candidates %v, want %v", got, want)
 	}
 }
@@ -81,11 +81,11 @@ func TestSealedOfferIsLeft(t *testing.T) {
 		t.Errorf("note %q, want %q", got, want)
 	}
 	o.State = share.OfferLeft
-	if end, err := offerEnd(o); err != nil || end.ID != "k3v9" || end.Holder != "nas" || end.Receivers != 0 {
+	if end, err := offerResult(o); err != nil || end.ID != "k3v9" || end.Holder != "nas" || end.Receivers != 0 {
 		t.Errorf("the end is %+v, %v, want the holder and no receiver", end, err)
 	}
 	o.State = share.OfferExpired
-	if _, err := offerEnd(o); err == nil || !strings.Contains(err.Error(), "before everything was stored") {
+	if _, err := offerResult(o); err == nil || !strings.Contains(err.Error(), "before everything was stored") {
 		t.Errorf("an offer that expires during the upload ends with %v", err)
 	}
 }
@@ -139,7 +139,7 @@ func TestStoppedReceiver(t *testing.T) {
 		{3 * pauseMax, "accepted", 0}, {3 * pauseMax, "waiting", 0}, {4 * pauseMax, "waiting", 1}, {5 * pauseMax, "waiting", 0},
 	} {
 		now := offer(step.state)
-		found := pausing.findStopped(before, now, start.Add(step.after))
+		found := pausing.findStoppedReceivers(before, now, start.Add(step.after))
 		if len(found) != step.want {
 			t.Errorf("step %d: %+v have stopped, want %d", i, found, step.want)
 		}
@@ -149,11 +149,11 @@ func TestStoppedReceiver(t *testing.T) {
 		t.Fatalf("stopped: %+v, want Ann once", stopped)
 	}
 	until := start.Format("15:04")
-	if got, want := stopNote(offer("waiting"), stopped[0], sent["ann"]).Message, "Ann stopped at 25 %: the same code still works until "+until; got != want {
+	if got, want := stoppedDownloadNote(offer("waiting"), stopped[0], sent["ann"]).Message, "Ann stopped at 25 %: the same code still works until "+until; got != want {
 		t.Errorf("note %q, want %q", got, want)
 	}
 	direct := share.Offer{Expires: start}
-	if got, want := stopNote(direct, stopped[0], nil).Message, "Ann stopped: it can resume the download until "+until; got != want {
+	if got, want := stoppedDownloadNote(direct, stopped[0], nil).Message, "Ann stopped: it can resume the download until "+until; got != want {
 		t.Errorf("note %q, want %q", got, want)
 	}
 	back := start.Add(time.Hour)

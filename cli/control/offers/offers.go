@@ -52,10 +52,10 @@ func (s *Server) listOffers(*http.Request) ([]*OfferLine, error) {
 	return s.Lines(s.cfg.Library.Offers()), nil
 }
 
-// linkOffer answers POST /offers. It serves an open offer to browsers, like POST /send with the field link.
+// serveOfferToBrowsers answers POST /offers. It serves an open offer to browsers, like POST /send with the field link.
 // This is needed after a restart of the peer, which ends such links. The link is served in goroutines of g
 // until ctx ends.
-func (s *Server) linkOffer(ctx context.Context, g *errgroup.Group, req OfferRequest) (_ api.Event, err error) {
+func (s *Server) serveOfferToBrowsers(ctx context.Context, g *errgroup.Group, req OfferRequest) (_ api.Event, err error) {
 	o, ok := s.FindSent(req.ID)
 	if !ok || !o.State.Open() || o.To != "" || o.Receive || o.Sealed {
 		return nil, fault.Errorf(fault.NotFound, "there is no open offer with a code that has the ID %q", share.Escape(req.ID))
@@ -79,7 +79,7 @@ func (s *Server) endOffer(r *http.Request, req OfferRequest) (api.Event, error) 
 			WithHint("run the command again when that device is online, or run it there")
 	}
 	if err != nil {
-		return nil, notFound(err, req.ID)
+		return nil, explainUnknownOffer(err, req.ID)
 	}
 	now, ok := s.FindSent(req.ID)
 	if !ok {
@@ -88,8 +88,8 @@ func (s *Server) endOffer(r *http.Request, req OfferRequest) (api.Event, error) 
 	return &OfferChanged{now}, nil
 }
 
-// notFound returns the error for a user who has named an unknown offer. It returns other errors unchanged.
-func notFound(err error, id string) error {
+// explainUnknownOffer returns the error for a user who has named an unknown offer. It returns other errors unchanged.
+func explainUnknownOffer(err error, id string) error {
 	if e := fault.Of(err); e.Code != fault.NotFound {
 		return e
 	}
@@ -153,7 +153,7 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 			return s.sendOffer(ctx, g, r, req, out)
 		})),
 		api.On("GET", PathOffers, api.Lists(s.listOffers)).Listing("offers", ""),
-		api.On("POST", PathOffers, api.Answers(func(_ *http.Request, req OfferRequest) (api.Event, error) { return s.linkOffer(ctx, g, req) })),
+		api.On("POST", PathOffers, api.Answers(func(_ *http.Request, req OfferRequest) (api.Event, error) { return s.serveOfferToBrowsers(ctx, g, req) })),
 		api.On("DELETE", PathOffers, api.Answers(s.endOffer)),
 		api.On("GET", PathInbox, api.Streams(s.listInbox)).Listing("offers", ""),
 		api.On("POST", PathInbox+"/{op}", api.Answers(s.changeInbox)),
@@ -213,7 +213,7 @@ func (s *Server) changeInbox(r *http.Request, req InboxRequest) (_ api.Event, er
 		err = fault.Errorf(fault.Usage, "unknown op %q", share.Escape(op))
 	}
 	if err != nil {
-		return nil, notFound(err, req.ID)
+		return nil, explainUnknownOffer(err, req.ID)
 	}
 	return changed, nil
 }
@@ -221,7 +221,7 @@ func (s *Server) changeInbox(r *http.Request, req InboxRequest) (_ api.Event, er
 // Accept accepts an offer to this peer, and determines where it is saved.
 func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
 	if _, ok := s.FindInbox(req.ID); !ok {
-		return share.Offer{}, notFound(share.ErrNotFound, req.ID)
+		return share.Offer{}, explainUnknownOffer(share.ErrNotFound, req.ID)
 	}
 	dir := cmp.Or(req.Dir, s.cfg.Folder.Path())
 	if dir == "" {

@@ -160,7 +160,7 @@ func (s *Server) sendOffer(
 	options.Progress, options.WarnMessage = early.reportProgress, out.WarnMessage
 	if !req.Detached { // a detached offer depends on the connection until its files are hashed, so its code must not be passed on before
 		options.Opened = func(o share.Offer) {
-			offered = s.describeOffer(ctx, g, o, req, out)
+			offered = s.openOfferLinks(ctx, g, o, req, out)
 			out.Send(&Opened{*offered})
 			early.told.Store(&o)
 		}
@@ -177,7 +177,7 @@ func (s *Server) sendOffer(
 	if before := early.told.Load(); before != nil {
 		told, offered.Offer = *before, offer
 	} else {
-		offered = s.describeOffer(ctx, g, offer, req, out)
+		offered = s.openOfferLinks(ctx, g, offer, req, out)
 	}
 	if req.Detached {
 		return offered, nil
@@ -186,9 +186,9 @@ func (s *Server) sendOffer(
 	return nil, nil
 }
 
-// describeOffer opens the links of an offer, and returns the event for the client. The link for the local network is
+// openOfferLinks opens the links of an offer, and returns the event for the client. The link for the local network is
 // served in goroutines of g until ctx ends.
-func (s *Server) describeOffer(ctx context.Context, g *errgroup.Group, o share.Offer, req SendRequest, out *api.Stream) *Offered {
+func (s *Server) openOfferLinks(ctx context.Context, g *errgroup.Group, o share.Offer, req SendRequest, out *api.Stream) *Offered {
 	offered := &Offered{Offer: o}
 	var err error
 	if req.ResumeLink != "" {
@@ -210,21 +210,21 @@ func (s *Server) describeOffer(ctx context.Context, g *errgroup.Group, o share.O
 // reportOfferUntilEnd reports an offer and its events to the client, which knows it as told, and ends the answer. The
 // offer ends with ctx, unless its holder has everything, or it moves to a daemon.
 func (s *Server) reportOfferUntilEnd(ctx context.Context, req SendRequest, told share.Offer, offered *Offered, out *api.Stream) {
-	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.isUnused(told.ID) })
-	if offered.State.Open() || offered.State == share.OfferLeft { // otherwise it has ended during the hashing, and followOffer returns the reason
+	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.isOfferUnused(told.ID) })
+	if offered.State.Open() || offered.State == share.OfferLeft { // otherwise it has ended during the hashing, and streamOfferEvents returns the reason
 		out.Send(offered)
 	}
-	sent, err := s.followOffer(ctx, told, offered.Reach, out.Send)
+	sent, err := s.streamOfferEvents(ctx, told, offered.Reach, out.Send)
 	if err != nil && isMoved() && s.cfg.Library.SuspendOffer(told.ID) == nil {
 		out.Send(&Sent{ID: told.ID, Moved: true})
 		return
 	}
-	defer s.endUnlessLeft(context.WithoutCancel(ctx), told.ID)
+	defer s.endUnlessStoredAtHolder(context.WithoutCancel(ctx), told.ID)
 	out.End(sent, err) // send the result first, because ending the offer and its link may take a while
 }
 
-// isUnused reports whether an offer is open, and no receiver has downloaded it or does so now.
-func (s *Server) isUnused(id string) bool {
+// isOfferUnused reports whether an offer is open, and no receiver has downloaded it or does so now.
+func (s *Server) isOfferUnused(id string) bool {
 	o, _ := s.FindSent(id)
 	return o.State.Open() && !o.Sealed && !s.cfg.Links.IsInUse(id) &&
 		!slices.ContainsFunc(o.Takers, func(t share.OfferTaker) bool { return t.State != share.OfferWaiting })
@@ -237,7 +237,7 @@ func (s *Server) resumeOffer(ctx context.Context, req SendRequest, out *api.Stre
 	}
 	o, err := s.cfg.Library.ResumeOffer(req.Resume)
 	if err != nil {
-		return notFound(err, req.Resume)
+		return explainUnknownOffer(err, req.Resume)
 	}
 	out.Begin(api.ContentTypeLines)
 	var served errgroup.Group
@@ -245,7 +245,7 @@ func (s *Server) resumeOffer(ctx context.Context, req SendRequest, out *api.Stre
 	told, offered := o, &Offered{Offer: o}
 	told.Takers = nil // a receiver may have come before this request
 	if o.State.Open() {
-		offered = s.describeOffer(ctx, &served, o, req, out)
+		offered = s.openOfferLinks(ctx, &served, o, req, out)
 	}
 	s.reportOfferUntilEnd(ctx, req, told, offered, out)
 	return nil
@@ -258,7 +258,7 @@ type earlyNews struct {
 	told   atomic.Pointer[share.Offer] // the offer as the client knows it; nil: its code does not work yet
 }
 
-// reportProgress also reports wrong codes, because followOffer begins only after the hashing.
+// reportProgress also reports wrong codes, because streamOfferEvents begins only after the hashing.
 func (n *earlyNews) reportProgress(p share.Progress) {
 	n.out.Progress(p)
 	if before := n.told.Load(); before != nil {
@@ -286,9 +286,9 @@ func (s *Server) explainNoHolder(err error, req SendRequest, asked int) error {
 	return e.WithHint("%s", hint)
 }
 
-// endUnlessLeft ends an offer whose sender has disconnected. If the holder of the offer has everything, the
+// endUnlessStoredAtHolder ends an offer whose sender has disconnected. If the holder of the offer has everything, the
 // offer continues there.
-func (s *Server) endUnlessLeft(ctx context.Context, id string) {
+func (s *Server) endUnlessStoredAtHolder(ctx context.Context, id string) {
 	if o, _ := s.FindSent(id); o.State != share.OfferLeft {
 		s.cfg.Library.EndOffer(ctx, id) // ignore the error: the offer may have ended already
 	}
@@ -324,14 +324,14 @@ func (s *Server) parseSend(ctx context.Context, req SendRequest, note func(strin
 	case req.To != "":
 		o.To, err = s.findReceiver(ctx, req.To, note)
 	case req.Leave:
-		o.LeaveAt, err = s.listHolders(ctx, req.At)
+		o.LeaveAt, err = s.listPossibleHolders(ctx, req.At)
 	}
 	return o, err
 }
 
-// listHolders returns the peers that may store a sealed offer, in the order in which they are asked: the one that the
-// user has named, or else the peers with a petname, and then the members of this peer's groups.
-func (s *Server) listHolders(ctx context.Context, at string) ([]peer.ID, error) {
+// listPossibleHolders returns the peers that may store a sealed offer, in the order in which they are asked: the one
+// that the user has named, or else the peers with a petname, and then the members of this peer's groups.
+func (s *Server) listPossibleHolders(ctx context.Context, at string) ([]peer.ID, error) {
 	s.awaitNetworkEntry(ctx)
 	if at != "" {
 		p, err := s.FindDevice(ctx, at)
@@ -341,7 +341,7 @@ func (s *Server) listHolders(ctx context.Context, at string) ([]peer.ID, error) 
 	if err != nil {
 		return nil, err
 	}
-	return listCandidates(s.cfg.Self, trust.Friends, s.cfg.Members(ctx)), nil
+	return listFriendsAndMembers(s.cfg.Self, trust.Friends, s.cfg.Members(ctx)), nil
 }
 
 // awaitNetworkEntry waits until this peer can find others by their IDs, because it may have just started.
@@ -350,7 +350,7 @@ func (s *Server) awaitNetworkEntry(ctx context.Context) {
 	s.cfg.EnterNetwork(ctx)
 }
 
-func listCandidates(self peer.ID, friends []share.Friend, members []peer.ID) (all []peer.ID) {
+func listFriendsAndMembers(self peer.ID, friends []share.Friend, members []peer.ID) (all []peer.ID) {
 	for _, friend := range friends {
 		if friend.Peer != self {
 			all = append(all, friend.Peer)

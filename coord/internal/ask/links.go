@@ -60,7 +60,7 @@ type dialAttempt struct {
 // Ask sends a request to a member, on a new stream if necessary, and returns the answer.
 func (l *Links) Ask(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening, r wire.Request) (wire.Answer, error) {
 	var a wire.Answer
-	c, err := l.connTo(ctx, k, to, o)
+	c, err := l.getOrDialMember(ctx, k, to, o)
 	if err == nil {
 		if a, err = c.Ask(ctx, r); err != nil {
 			err = raftnode.HandedOnError{Err: err}
@@ -92,9 +92,9 @@ func (l *Links) SilentLast(members []peer.AddrInfo) []peer.AddrInfo {
 	return append(answer, silent...)
 }
 
-// connTo returns the stream to a member, and opens it if there is none. Concurrent callers wait for the same
+// getOrDialMember returns the stream to a member, and opens it if there is none. Concurrent callers wait for the same
 // stream, because a member limits the streams of each peer.
-func (l *Links) connTo(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening) (*Conn, error) {
+func (l *Links) getOrDialMember(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening) (*Conn, error) {
 	for {
 		l.mu.Lock()
 		if c := l.open[k]; c != nil && c.Alive() {

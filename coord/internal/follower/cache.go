@@ -80,7 +80,7 @@ func (f *Follower) Resolve(lookup string) (pinset.Binding, wire.Freshness, error
 	f.mu.Lock()
 	names, pins := f.names, f.pins
 	f.mu.Unlock()
-	b, index, at, err := resolveCached(names, pins, lookup)
+	b, index, at, err := resolveNameFromCache(names, pins, lookup)
 	return b, cachedFreshness(index, at), err
 }
 

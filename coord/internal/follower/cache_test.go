@@ -43,7 +43,7 @@ func TestResolveUsesTheNewerCache(t *testing.T) {
 		{"asked before the list, and unpinned", asked(1, &a), listed(2, false, b, "other"), content.ID{}, 0, wire.ErrNotFound},
 		{"asked before a list that is cut", asked(1, &a), listed(2, true, b, "other"), a, 5, nil},
 	} {
-		got, _, _, err := resolveCached(c.names, c.pins, "report")
+		got, _, _, err := resolveNameFromCache(c.names, c.pins, "report")
 		if got.ID != c.want || got.Index != c.index || !errors.Is(err, c.err) {
 			t.Errorf("%s: %v at index %d, %v; want %v at %d, %v", c.name, got.ID.Short(), got.Index, err, c.want.Short(), c.index, c.err)
 		}

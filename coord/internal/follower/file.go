@@ -74,20 +74,20 @@ type cachedPins struct {
 	At    int64      `json:"at"` // Unix milliseconds; 0: nothing is cached
 }
 
-// resolveCached returns the binding of a name, given its lookup form (see names.LookupForm), from the newer
+// resolveNameFromCache returns the binding of a name, given its lookup form (see names.LookupForm), from the newer
 // of the two caches. It returns wire.ErrNotFound if the name had no binding, and ErrNotCached if neither
 // cache covers the name.
-func resolveCached(names cachedAnswers, pins cachedPins, lookup string) (b pinset.Binding, index uint64, at int64, err error) {
+func resolveNameFromCache(names cachedAnswers, pins cachedPins, lookup string) (b pinset.Binding, index uint64, at int64, err error) {
 	n, asked := names.Names[lookup]
 	listed := pins.At > n.At || !asked && pins.At > 0
 	if listed {
-		i := slices.IndexFunc(pins.Pins, func(p wire.Pin) bool { return nameOf(p, lookup) != "" })
+		i := slices.IndexFunc(pins.Pins, func(p wire.Pin) bool { return findPinDisplayName(p, lookup) != "" })
 		switch {
 		case i < 0 && !pins.More:
 			return b, pins.Index, pins.At, wire.ErrNotFound
 		case i >= 0:
 			p := pins.Pins[i]
-			b = pinset.Binding{Name: nameOf(p, lookup), ID: p.ID, Kind: p.Kind, Size: p.Size, By: p.By, Index: p.Index}
+			b = pinset.Binding{Name: findPinDisplayName(p, lookup), ID: p.ID, Kind: p.Kind, Size: p.Size, By: p.By, Index: p.Index}
 			if asked && n.Binding != nil && n.Binding.ID == p.ID {
 				b = *n.Binding // the cached name, unlike the pin, has the log index of the binding and the peer that made it
 			}
@@ -105,7 +105,7 @@ func resolveCached(names cachedAnswers, pins cachedPins, lookup string) (b pinse
 
 var ErrNotCached = errors.New("there is no cached answer")
 
-func nameOf(p wire.Pin, lookup string) string {
+func findPinDisplayName(p wire.Pin, lookup string) string {
 	for _, n := range p.Names {
 		if l, err := share.LookupForm(n); err == nil && l == lookup {
 			return n

@@ -51,12 +51,12 @@ type linkJSON struct {
 }
 
 // String returns the link as text without spaces.
-func (l Link) String() string { return encodePrefixed(linkPrefix, l.toJSON()) }
+func (l Link) String() string { return encodeLinkOrToken(linkPrefix, l.toJSON()) }
 
 // ParseLink reads what Link.String returns.
 func ParseLink(s string) (Link, error) {
 	var w linkJSON
-	if err := parsePrefixed(s, linkPrefix, "link of a group", &w, &w); err != nil {
+	if err := parseLinkOrToken(s, linkPrefix, "link of a group", &w, &w); err != nil {
 		return Link{}, err
 	}
 	return w.toLink("link of a group")
@@ -87,7 +87,7 @@ func (w linkJSON) toLink(what string) (Link, error) {
 	return l, nil
 }
 
-func encodePrefixed(prefix string, v any) string {
+func encodeLinkOrToken(prefix string, v any) string {
 	data, err := json.Marshal(v)
 	if err != nil {
 		panic(err) // can't happen with these types
@@ -95,9 +95,9 @@ func encodePrefixed(prefix string, v any) string {
 	return prefix + base64.RawURLEncoding.EncodeToString(data)
 }
 
-// parsePrefixed decodes a link or token into v, and checks its format version. s may contain line breaks from an
+// parseLinkOrToken decodes a link or token into v, and checks its format version. s may contain line breaks from an
 // email. head must point to the linkJSON inside v, which has the version.
-func parsePrefixed(s, prefix, what string, v any, head *linkJSON) error {
+func parseLinkOrToken(s, prefix, what string, v any, head *linkJSON) error {
 	if len(s) <= 2*wordMax {
 		s = share.PastedWord(s, prefix)
 	}
@@ -137,13 +137,13 @@ type tokenJSON struct {
 
 // String returns the token as text without spaces. It is a secret.
 func (t Token) String() string {
-	return encodePrefixed(tokenPrefix, tokenJSON{t.Link.toJSON(), hex.EncodeToString(t.seed[:])})
+	return encodeLinkOrToken(tokenPrefix, tokenJSON{t.Link.toJSON(), hex.EncodeToString(t.seed[:])})
 }
 
 // ParseToken reads what Token.String returns.
 func ParseToken(s string) (t Token, err error) {
 	var w tokenJSON
-	if err = parsePrefixed(s, tokenPrefix, "invitation to a group", &w, &w.linkJSON); err != nil {
+	if err = parseLinkOrToken(s, tokenPrefix, "invitation to a group", &w, &w.linkJSON); err != nil {
 		return t, err
 	}
 	seed, err := hex.DecodeString(w.Seed)

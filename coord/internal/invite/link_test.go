@@ -28,7 +28,7 @@ func TestParseLinkChecksFields(t *testing.T) {
 			t.Fatal(err)
 		}
 		fields[field] = v
-		return encodePrefixed(linkPrefix, fields)
+		return encodeLinkOrToken(linkPrefix, fields)
 	}
 	member := map[string]any{"peer": id.String()}
 	crowd := map[string]any{"peer": id.String(), "addrs": strings.Split(strings.Repeat("/ip4/1.2.3.4/tcp/1,", 9)[:9*19-1], ",")}

@@ -44,7 +44,7 @@ type agesRecord struct {
 	Ahead int64     `json:"ahead,omitempty"` // how far the clock was set forward since Base was recorded; negative: set back
 	Since int64     `json:"since,omitempty"` // value of Lived when Ahead was set
 	From  uint64    `json:"from,omitempty"`  // value of Seen when Ahead was set
-	Seen  uint64    `json:"seen"`            // log index of the last change that addMarks has processed
+	Seen  uint64    `json:"seen"`            // log index of the last change that recordClockOffsets has processed
 	Marks []ageMark `json:"marks"`           // sorted by index; not empty if Seen is above 0
 }
 
@@ -83,9 +83,9 @@ func openAges(dir string) *ages {
 	return a
 }
 
-// countElapsed increases a.Lived by the time since the previous call of countElapsed. It also compares a.Lived with
+// addElapsedTime increases a.Lived by the time since the previous call of addElapsedTime. It also compares a.Lived with
 // wall, the time of this peer's clock, to detect when that clock was changed.
-func (a *ages) countElapsed(now, wall time.Time) {
+func (a *ages) addElapsedTime(now, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.at.IsZero() {
@@ -123,9 +123,9 @@ func (a *ages) countElapsed(now, wall time.Time) {
 	}
 }
 
-// addMarks examines the changes since its last call. It adds an ageMark if their times were not set by the
+// recordClockOffsets examines the changes since its last call. It adds an ageMark if their times were not set by the
 // same clock as the times of earlier changes.
-func (a *ages) addMarks(s *pinset.State, wall time.Time) {
+func (a *ages) recordClockOffsets(s *pinset.State, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if s.Index() < a.Seen { // the log was replaced by a shorter one
@@ -166,11 +166,11 @@ func (a *ages) addMarks(s *pinset.State, wall time.Time) {
 
 func abs(x int64) int64 { return max(x, -x) }
 
-// clockFor returns the current time by the clock of the leader that wrote the log entry at index. The
+// estimateLeaderClock returns the current time by the clock of the leader that wrote the log entry at index. The
 // argument wall is the time by this member's clock, and is returned if the two clocks nearly agree. If the
 // argument rested is true, the result includes the time during which this member was off. That time may be
 // wrong, so rested must be false if the result decides whether to delete an entry.
-func (a *ages) clockFor(index uint64, wall int64, rested bool) int64 {
+func (a *ages) estimateLeaderClock(index uint64, wall int64, rested bool) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.Marks) == 0 {
@@ -216,9 +216,9 @@ func (a *ages) saveIfDue(now bool) error {
 func (l *Leader) MeasureAges(n *raftnode.Node) {
 	l.reports.awake.awakeTime()
 	wall := l.Wall()
-	l.ages.countElapsed(time.Now(), wall)
+	l.ages.addElapsedTime(time.Now(), wall)
 	if n.CaughtUp() {
-		n.FSM.View(func(s *pinset.State) { l.ages.addMarks(s, wall) })
+		n.FSM.View(func(s *pinset.State) { l.ages.recordClockOffsets(s, wall) })
 	}
 	if err := l.ages.saveIfDue(false); err != nil {
 		l.Log.Debug("write the ages of pins and members", "err", err)
@@ -232,7 +232,7 @@ func (l *Leader) TimeOf(n *raftnode.Node, k pinset.Key, wall int64) (at int64) {
 	at = wall
 	n.FSM.View(func(s *pinset.State) {
 		if t, known := s.Token(k); known {
-			at = max(1, l.ages.clockFor(t.Index, wall, true))
+			at = max(1, l.ages.estimateLeaderClock(t.Index, wall, true))
 		}
 	})
 	return at

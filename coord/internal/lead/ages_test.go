@@ -19,9 +19,9 @@ func TestAgesIncludeDowntime(t *testing.T) {
 		{"a clock that was set back", -time.Hour, 60 * 24 * time.Hour, 0},
 	} {
 		a := &ages{}
-		a.countElapsed(start, start)
+		a.addElapsedTime(start, start)
 		for d := time.Duration(0); d <= c.steady; d += time.Minute {
-			a.countElapsed(start.Add(d), start.Add(d+c.off))
+			a.addElapsedTime(start.Add(d), start.Add(d+c.off))
 		}
 		got := time.Duration(a.Lived)*time.Millisecond - c.steady
 		if got < c.way-3*time.Second || got > c.way+3*time.Second {

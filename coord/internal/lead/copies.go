@@ -27,17 +27,17 @@ func (l *Leader) Accept(n *raftnode.Node, from pinset.Peer, r wire.Request) (wir
 			return
 		}
 		changes = findReplicaChanges(s, from, p)
-		changes.gone = append(changes.gone, l.findReleasable(s, from, p.Spare)...)
+		changes.gone = append(changes.gone, l.findSurplusReplicas(s, from, p.Spare)...)
 	})
 	if err != nil {
 		return wire.Answer{}, err
 	}
 	l.reports.storeReport(from, changes)
 	for _, id := range changes.claims {
-		l.addSuspicion(suspicion{from, id, true})
+		l.queueSuspectReplica(suspicion{from, id, true})
 	}
 	for _, a := range p.Accused {
-		l.addSuspicion(suspicion{a.Peer, a.ID, false})
+		l.queueSuspectReplica(suspicion{a.Peer, a.ID, false})
 	}
 	if l.reports.mayCommit(time.Now()) {
 		l.Kick()
@@ -70,9 +70,9 @@ func findReplicaChanges(s *pinset.State, from pinset.Peer, p *wire.Report) (chan
 	return changes
 }
 
-// findReleasable returns the replicas among ids that the member may delete, because enough other members have
+// findSurplusReplicas returns the replicas among ids that the member may delete, because enough other members have
 // verified replicas and have reported recently.
-func (l *Leader) findReleasable(s *pinset.State, self pinset.Peer, ids []content.ID) (gone []content.ID) {
+func (l *Leader) findSurplusReplicas(s *pinset.State, self pinset.Peer, ids []content.ID) (gone []content.ID) {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -113,15 +113,15 @@ func (l *Leader) commitReports(ctx context.Context, n *raftnode.Node) error {
 	var tasks errgroup.Group
 	tasks.SetLimit(proposalsMax)
 	for p, changes := range list {
-		for _, c := range l.replicaCommandsFor(p, changes) {
+		for _, c := range l.makeReplicaCommands(p, changes) {
 			tasks.Go(func() error { return l.proposeCommand(ctx, n, c) })
 		}
 	}
 	return tasks.Wait()
 }
 
-// replicaCommandsFor returns the commands that commit changes of a member's replicas, each with at most CopiesMax IDs.
-func (l *Leader) replicaCommandsFor(of pinset.Peer, changes copyChanges) (list []*pinset.Copies) {
+// makeReplicaCommands returns the commands that commit changes of a member's replicas, each with at most CopiesMax IDs.
+func (l *Leader) makeReplicaCommands(of pinset.Peer, changes copyChanges) (list []*pinset.Copies) {
 	ids := map[copyChange][]content.ID{}
 	for id, c := range changes {
 		ids[c] = append(ids[c], id)
@@ -154,7 +154,7 @@ func (l *Leader) commitAbsences(ctx context.Context, n *raftnode.Node) error {
 			if !x.Away && !s.Roles(x.Peer).Has(pinset.RoleStorage) {
 				continue // this member stores no replicas, so its absence does not matter
 			}
-			switch silent, suspect := l.reports.silenceOf(x.Peer, grace); {
+			switch silent, suspect := l.reports.timeSinceLastReport(x.Peer, grace); {
 			case !x.Away && silent >= grace:
 				c.Away = append(c.Away, x.Peer)
 			case x.Away && !suspect && l.reports.hasReported(x.Peer):

@@ -34,11 +34,11 @@ func (l *Leader) Judge(ctx context.Context, n *raftnode.Node) error {
 		select {
 		case s := <-l.suspicions:
 			if n.Leads() {
-				l.judgeCopy(ctx, n, s)
+				l.checkSuspectReplica(ctx, n, s)
 			}
 		case <-tick:
 			if n.Leads() {
-				l.recheckDistrusted(ctx, n, since)
+				l.recheckDistrustedMembers(ctx, n, since)
 			} else {
 				clear(since)
 			}
@@ -48,7 +48,7 @@ func (l *Leader) Judge(ctx context.Context, n *raftnode.Node) error {
 	}
 }
 
-func (l *Leader) judgeCopy(ctx context.Context, n *raftnode.Node, s suspicion) {
+func (l *Leader) checkSuspectReplica(ctx context.Context, n *raftnode.Node, s suspicion) {
 	state := n.FSM.Clone()
 	pin, pinned := state.Pin(s.id)
 	switch {
@@ -63,19 +63,19 @@ func (l *Leader) judgeCopy(ctx context.Context, n *raftnode.Node, s suspicion) {
 	err := l.Member.Prove(ctx, state, s.peer, s.id)
 	switch {
 	case err == nil && s.peer == l.Self:
-		l.handOverForJudging(ctx, n)
+		l.handOverAfterRepair(ctx, n)
 	case err == nil && s.claim:
 		l.reports.addChange(s.peer, s.id, proven)
 	case errors.Is(err, share.ErrUnproven) && !s.claim:
 		l.Log.Warn("a member failed to prove a replica", "peer", s.peer, "id", s.id)
 		l.reports.addChange(s.peer, s.id, unproven)
-		l.judgeMember(ctx, n, state, s.peer)
+		l.checkSuspectMember(ctx, n, state, s.peer)
 	}
 }
 
-// handOverForJudging hands over leadership after this member has repaired a replica that had failed a proof. Only
+// handOverAfterRepair hands over leadership after this member has repaired a replica that had failed a proof. Only
 // another voter can confirm the repair, and only the leader checks replicas.
-func (l *Leader) handOverForJudging(ctx context.Context, n *raftnode.Node) {
+func (l *Leader) handOverAfterRepair(ctx context.Context, n *raftnode.Node) {
 	if !n.OtherVoters() || time.Since(l.handedOver) < judgedAgain {
 		return
 	}
@@ -86,8 +86,8 @@ func (l *Leader) handOverForJudging(ctx context.Context, n *raftnode.Node) {
 	}
 }
 
-// judgeMember checks more replicas of a member that failed a proof.
-func (l *Leader) judgeMember(ctx context.Context, n *raftnode.Node, state *pinset.State, p pinset.Peer) {
+// checkSuspectMember checks more replicas of a member that failed a proof.
+func (l *Leader) checkSuspectMember(ctx context.Context, n *raftnode.Node, state *pinset.State, p pinset.Peer) {
 	asked, failed := 0, 0
 	for _, id := range replica.SomeCopies(state, p, judgeMore) {
 		err := l.Member.Prove(ctx, state, p, id)
@@ -100,11 +100,11 @@ func (l *Leader) judgeMember(ctx context.Context, n *raftnode.Node, state *pinse
 			l.reports.addChange(p, id, unproven)
 		}
 	}
-	if !mustDistrust(asked, failed, countUnproven(state, p)) {
+	if !mustDistrust(asked, failed, countUnprovenReplicas(state, p)) {
 		return
 	}
 	l.Log.Warn("a member failed most proofs: none of its replicas counts", "peer", p)
-	l.commitAway(ctx, n, &pinset.Away{Unproven: []pinset.Peer{p}})
+	l.commitMemberStatus(ctx, n, &pinset.Away{Unproven: []pinset.Peer{p}})
 }
 
 // mustDistrust reports whether to distrust all replicas of a member that failed a proof. Its arguments are
@@ -114,7 +114,7 @@ func mustDistrust(asked, failed, before int) bool {
 	return asked >= 2 && 2*failed > asked || failed == asked && 1+failed+before >= judgeMore
 }
 
-func countUnproven(state *pinset.State, p pinset.Peer) (n int) {
+func countUnprovenReplicas(state *pinset.State, p pinset.Peer) (n int) {
 	for pin := range state.Pins(content.ID{}) {
 		if slices.Contains(pin.Unproven, p) {
 			if n++; n == judgeMore {
@@ -125,9 +125,9 @@ func countUnproven(state *pinset.State, p pinset.Peer) (n int) {
 	return n
 }
 
-// recheckDistrusted checks distrusted members again. A member is trusted again if it proves all replicas that it
+// recheckDistrustedMembers checks distrusted members again. A member is trusted again if it proves all replicas that it
 // is asked for.
-func (l *Leader) recheckDistrusted(ctx context.Context, n *raftnode.Node, since map[pinset.Peer]time.Time) {
+func (l *Leader) recheckDistrustedMembers(ctx context.Context, n *raftnode.Node, since map[pinset.Peer]time.Time) {
 	state := n.FSM.Clone()
 	for _, x := range state.Members() {
 		if !x.Unproven {
@@ -151,12 +151,12 @@ func (l *Leader) recheckDistrusted(ctx context.Context, n *raftnode.Node, since 
 		}
 		if passed {
 			l.Log.Info("a member can prove its replicas again", "peer", x.Peer)
-			l.commitAway(ctx, n, &pinset.Away{Proven: []pinset.Peer{x.Peer}})
+			l.commitMemberStatus(ctx, n, &pinset.Away{Proven: []pinset.Peer{x.Peer}})
 		}
 	}
 }
 
-func (l *Leader) commitAway(ctx context.Context, n *raftnode.Node, c *pinset.Away) {
+func (l *Leader) commitMemberStatus(ctx context.Context, n *raftnode.Node, c *pinset.Away) {
 	if err := l.proposeCommand(ctx, n, c); err != nil {
 		l.Log.Debug("commit the result of a check", "err", err)
 	}
@@ -172,8 +172,8 @@ type suspicion struct {
 	claim bool
 }
 
-// addSuspicion queues a suspicious replica for a check, unless too many are waiting.
-func (l *Leader) addSuspicion(s suspicion) {
+// queueSuspectReplica queues a suspicious replica for a check, unless too many are waiting.
+func (l *Leader) queueSuspectReplica(s suspicion) {
 	if s.claim && len(l.suspicions) > suspicionsMax/2 {
 		return // keep room in the queue for failed proofs, because a dishonest member can make many claims
 	}

@@ -68,7 +68,7 @@ type Leader struct {
 	ages       *ages
 	reports    reports
 	suspicions chan suspicion // capacity suspicionsMax; further ones are dropped, and reported again later
-	handedOver time.Time      // used only by Judge: when it last tried to hand over leadership; see handOverForJudging
+	handedOver time.Time      // used only by Judge: when it last tried to hand over leadership; see handOverAfterRepair
 }
 
 func New(c Config) *Leader {
@@ -105,15 +105,15 @@ func (l *Leader) Run(ctx context.Context, n *raftnode.Node) error {
 			l.reports.beginTerm(term)
 			l.Log.Info("this member leads the group", "term", term)
 		}
-		if err := l.doDueWork(ctx, n, t); err != nil && ctx.Err() == nil {
+		if err := l.runDueLeaderTasks(ctx, n, t); err != nil && ctx.Err() == nil {
 			l.Log.Debug("the leader's work is postponed", "err", err)
 		}
 	}
 }
 
-// doDueWork does all work of a leader that is due. The next regular check of the group calls it again, also
+// runDueLeaderTasks does all work of a leader that is due. The next regular check of the group calls it again, also
 // after an error.
-func (l *Leader) doDueWork(ctx context.Context, n *raftnode.Node, t *tenure) error {
+func (l *Leader) runDueLeaderTasks(ctx context.Context, n *raftnode.Node, t *tenure) error {
 	if err := n.Fence(ctx); err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (l *Leader) doDueWork(ctx context.Context, n *raftnode.Node, t *tenure) err
 	if err := l.reconcileRaftConfig(ctx, n); err != nil {
 		return err
 	}
-	return errors.Join(l.promoteLearners(ctx, n, t), l.removeExpired(ctx, n, t), l.commitReports(ctx, n), l.commitAbsences(ctx, n), l.proposeMark(ctx, n, t))
+	return errors.Join(l.promoteLearners(ctx, n, t), l.removeExpiredPinsAndTokens(ctx, n, t), l.commitReports(ctx, n), l.commitAbsences(ctx, n), l.proposeStateComparison(ctx, n, t))
 }
 
 // proposeFounding proposes the first command if this member created the group.
@@ -146,9 +146,9 @@ func (l *Leader) proposeFounding(ctx context.Context, n *raftnode.Node) error {
 		Addrs: l.Member.Addrs(), Grace: f.Founding.Grace})
 }
 
-// removeExpired removes pins and tokens that have expired, both by this member's clock and by the elapsed time (see
-// ages).
-func (l *Leader) removeExpired(ctx context.Context, n *raftnode.Node, t *tenure) error {
+// removeExpiredPinsAndTokens removes pins and tokens that have expired, both by this member's clock and by the elapsed
+// time (see ages).
+func (l *Leader) removeExpiredPinsAndTokens(ctx context.Context, n *raftnode.Node, t *tenure) error {
 	now := time.Now()
 	if now.Sub(t.expiredAt) < expireEvery {
 		return nil
@@ -159,11 +159,11 @@ func (l *Leader) removeExpired(ctx context.Context, n *raftnode.Node, t *tenure)
 		var alone []pinset.Pin
 		n.FSM.View(func(s *pinset.State) {
 			wall := l.Wall().UnixMilli()
-			at, alone = s.Due(wall, func(index uint64) int64 { return min(wall, l.ages.clockFor(index, wall, false)) })
+			at, alone = s.Due(wall, func(index uint64) int64 { return min(wall, l.ages.estimateLeaderClock(index, wall, false)) })
 		})
 		more = false
 		if at > 0 {
-			r, err := l.proposeAt(ctx, n, &pinset.Expire{}, at)
+			r, err := l.proposeWithTimestamp(ctx, n, &pinset.Expire{}, at)
 			if err != nil {
 				return err
 			}
@@ -179,8 +179,8 @@ func (l *Leader) removeExpired(ctx context.Context, n *raftnode.Node, t *tenure)
 	return nil
 }
 
-// proposeMark starts a comparison of the members' states if there were changes since the last comparison.
-func (l *Leader) proposeMark(ctx context.Context, n *raftnode.Node, t *tenure) error {
+// proposeStateComparison starts a comparison of the members' states if there were changes since the last comparison.
+func (l *Leader) proposeStateComparison(ctx context.Context, n *raftnode.Node, t *tenure) error {
 	now := time.Now()
 	if t.marked.IsZero() {
 		t.marked = now
@@ -204,12 +204,12 @@ func (l *Leader) proposeMark(ctx context.Context, n *raftnode.Node, t *tenure) e
 // proposeCommand applies a command in the name of this member. If another peer has requested the command, the caller
 // must set the field By to that peer.
 func (l *Leader) proposeCommand(ctx context.Context, n *raftnode.Node, c pinset.Command) error {
-	_, err := l.proposeAt(ctx, n, c, l.Wall().UnixMilli())
+	_, err := l.proposeWithTimestamp(ctx, n, c, l.Wall().UnixMilli())
 	return err
 }
 
-// proposeAt is like proposeCommand, but sets the time of the command, in Unix milliseconds.
-func (l *Leader) proposeAt(ctx context.Context, n *raftnode.Node, c pinset.Command, at int64) (pinset.Result, error) {
+// proposeWithTimestamp is like proposeCommand, but sets the time of the command, in Unix milliseconds.
+func (l *Leader) proposeWithTimestamp(ctx context.Context, n *raftnode.Node, c pinset.Command, at int64) (pinset.Result, error) {
 	h := c.Head()
 	*h = pinset.Header{Client: l.client, Seq: l.seq.Add(1), By: cmp.Or(h.By, l.Self), At: max(1, at)}
 	frame, err := pinset.EncodeCommand(c)

@@ -49,7 +49,7 @@ type View struct {
 }
 
 func PlanFor(v View, p Proposal) Plan {
-	plan := Plan{Before: quorumOf(v.Members, v.Up)}
+	plan := Plan{Before: countVotersAndOnline(v.Members, v.Up)}
 	plan.After = plan.Before
 	admins := v.Admins
 	i := slices.IndexFunc(v.Members, func(m wire.Member) bool { return m.Peer == p.Peer })
@@ -107,7 +107,7 @@ func (v View) countAdminsUp(except pinset.Peer) int {
 	return up
 }
 
-func quorumOf(members []wire.Member, up map[pinset.Peer]bool) (q Quorum) {
+func countVotersAndOnline(members []wire.Member, up map[pinset.Peer]bool) (q Quorum) {
 	for _, m := range members {
 		if m.Vote == pinset.Voter {
 			q.Voters++
@@ -155,7 +155,7 @@ func (v View) countNewVotes(voters int) int {
 			ready++
 		}
 	}
-	return newVoteCount(voters, atOnce, ready)
+	return countLearnersToPromote(voters, atOnce, ready)
 }
 
 func (plan *Plan) planAdmission(v View, as pinset.Admission) {

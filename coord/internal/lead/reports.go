@@ -46,7 +46,7 @@ type reports struct {
 	heard       map[pinset.Peer]time.Time // guarded by mu: time of the last report
 	awaited     map[pinset.Peer]time.Time // guarded by mu: since when the leader has waited for a member's first report
 	membersSeen bool                      // guarded by mu: the maps heard and awaited include all members at the start of the term, so any other member has just joined
-	grace       time.Duration             // guarded by mu: the group's grace time (see pinset.State.Grace) at the last call of silenceOf
+	grace       time.Duration             // guarded by mu: the group's grace time (see pinset.State.Grace) at the last call of timeSinceLastReport
 	changed     time.Time                 // guarded by mu: when the grace time last became shorter
 	streams     map[pinset.Peer]int       // guarded by mu: number of open streams, which can be from earlier terms
 	lost        map[pinset.Peer]bool      // guarded by mu: members whose last stream was closed, and that have not reported since then
@@ -109,11 +109,11 @@ func (r *reports) markMembersSeen() {
 	r.membersSeen = r.awaited != nil
 }
 
-// silenceOf returns the time since a member's last report, and whether the member is suspected to be offline.
+// timeSinceLastReport returns the time since a member's last report, and whether the member is suspected to be offline.
 // If it has not reported yet, the time counts from the first call for this member. If it has just joined, or
 // the grace time has become shorter, it gets reportLag more time, because it must first learn how often to
 // report.
-func (r *reports) silenceOf(p pinset.Peer, grace time.Duration) (silent time.Duration, suspect bool) {
+func (r *reports) timeSinceLastReport(p pinset.Peer, grace time.Duration) (silent time.Duration, suspect bool) {
 	now := r.awake.awakeTime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -231,7 +231,7 @@ func (l *Leader) Hearing(n *raftnode.Node, s *pinset.State) (h Hearing) {
 	}
 	h = Hearing{map[pinset.Peer]bool{}, map[pinset.Peer]bool{}}
 	for _, x := range s.Members() {
-		_, suspect := l.reports.silenceOf(x.Peer, s.Grace())
+		_, suspect := l.reports.timeSinceLastReport(x.Peer, s.Grace())
 		h.Silent[x.Peer], h.Unknown[x.Peer] = suspect, !suspect && !l.reports.hasReported(x.Peer)
 	}
 	return h

@@ -80,7 +80,7 @@ func (l *Leader) promoteLearners(ctx context.Context, n *raftnode.Node, t *tenur
 		clear(t.caughtUpSince)
 		return nil
 	}
-	l.askLearners(ctx, n, t, waiting)
+	l.pollLearnerProgress(ctx, n, t, waiting)
 	for _, p := range learnersToPromote(members, atOnce, t.caughtUpSince, time.Now()) {
 		if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: p, Vote: pinset.Voter}); err != nil {
 			return err
@@ -111,11 +111,11 @@ func learnersToPromote(members []pinset.Member, atOnce map[pinset.Peer]bool, ste
 		}
 	}
 	ready = append(first, ready...)
-	return ready[:newVoteCount(voters, len(first), len(ready)-len(first))]
+	return ready[:countLearnersToPromote(voters, len(first), len(ready)-len(first))]
 }
 
-// askLearners asks learners for their applied index, because Raft does not report it.
-func (l *Leader) askLearners(ctx context.Context, n *raftnode.Node, t *tenure, learners []pinset.Member) {
+// pollLearnerProgress asks learners for their applied index, because Raft does not report it.
+func (l *Leader) pollLearnerProgress(ctx context.Context, n *raftnode.Node, t *tenure, learners []pinset.Member) {
 	goal := t.lastCommit
 	t.lastCommit = n.CommitIndex()
 	if goal == 0 {
@@ -217,9 +217,9 @@ func (l *Leader) GiveBack(ctx context.Context, n *raftnode.Node, from pinset.Pee
 	return n.CommitIndex(), n.ReadIndex(ctx)
 }
 
-// newVoteCount returns how many learners become voters. Afterwards there are 1, 3 or 5 voters, or 2 or 4 if
+// countLearnersToPromote returns how many learners become voters. Afterwards there are 1, 3 or 5 voters, or 2 or 4 if
 // all new ones were invited with AsVoterAtOnce.
-func newVoteCount(voters, atOnce, ready int) int {
+func countLearnersToPromote(voters, atOnce, ready int) int {
 	n := min(atOnce+ready, votersMax-voters)
 	if n > atOnce && (voters+n)%2 == 0 {
 		n--

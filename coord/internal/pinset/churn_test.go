@@ -376,7 +376,7 @@ func TestChurn(t *testing.T) {
 // Sound returns the number of verified replicas, except replicas on members that have been offline for the
 // grace time or failed most proofs.
 func (s *State) Sound(id content.ID) (n int) {
-	if p, pinned := s.pinOf(id); pinned {
+	if p, pinned := s.findPin(id); pinned {
 		for range s.reliableHolders(p) {
 			n++
 		}

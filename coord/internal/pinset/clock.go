@@ -10,14 +10,14 @@ import (
 )
 
 // clocks determine the order in which members are chosen to store a content. Members are sorted by descending
-// capacity and divided into levels (see fillLevels). Within a level, the order is random: each member has a
+// capacity and divided into levels (see computeFairLoadLevels). Within a level, the order is random: each member has a
 // simulated alarm clock for each content, and the members whose clocks ring first store the content (see
-// fitRates).
+// fitClockRates).
 type clocks struct {
 	seeds   []uint64 // for each member: the seed for its random numbers
 	periods []uint64 // for each member: average time until its clock rings; only the ratios matter
 	levels  []level
-	mix     []class // for each replication factor: its fraction of all bytes when these clocks were made; see replicationMixOf
+	mix     []class // for each replication factor: its fraction of all bytes when these clocks were made; see byteSharePerReplicaCount
 }
 
 // mixParts is the precision of a mix, which says how the stored bytes are divided among the replication
@@ -25,15 +25,15 @@ type clocks struct {
 // members get new simulated clocks whenever the mix changes.
 const mixParts = 16
 
-// seedOf returns a hash of the member's peer ID, as the seed for its random numbers.
-func seedOf(p Peer) uint64 {
+// peerHashSeed returns a hash of the member's peer ID, as the seed for its random numbers.
+func peerHashSeed(p Peer) uint64 {
 	digest := sha256.Sum256([]byte("p2pshare/clock/1\x00" + string(p)))
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// replicationMixOf returns for each replication factor its fraction of all bytes, in units of 1/mixParts. It omits
-// fractions that are rounded to 0.
-func replicationMixOf(classes []class) (mix []class) {
+// byteSharePerReplicaCount returns for each replication factor its fraction of all bytes, in units of 1/mixParts. It
+// omits fractions that are rounded to 0.
+func byteSharePerReplicaCount(classes []class) (mix []class) {
 	var sum uint64
 	for _, c := range classes {
 		sum += c.bytes
@@ -47,15 +47,15 @@ func replicationMixOf(classes []class) (mix []class) {
 }
 
 func newClocks(seeds []uint64, capacities []int64, mix []class) *clocks {
-	c := &clocks{seeds: seeds, mix: mix, levels: fillLevels(capacities, mix), periods: make([]uint64, len(seeds))}
+	c := &clocks{seeds: seeds, mix: mix, levels: computeFairLoadLevels(capacities, mix), periods: make([]uint64, len(seeds))}
 	for _, l := range c.levels {
-		c.setPeriods(l, capacities[l.first:l.end])
+		c.computeClockPeriods(l, capacities[l.first:l.end])
 	}
 	return c
 }
 
-// setPeriods computes c.periods for the members of one level.
-func (c *clocks) setPeriods(l level, capacities []int64) {
+// computeClockPeriods computes c.periods for the members of one level.
+func (c *clocks) computeClockPeriods(l level, capacities []int64) {
 	var parts, sum, always uint64
 	for _, m := range c.mix {
 		parts += m.bytes
@@ -77,9 +77,9 @@ func (c *clocks) setPeriods(l level, capacities []int64) {
 		share := mulDivCapped(l.share*(one/parts), uint64(capacity), sum)
 		rates[i] = max(share, always+1) - always
 	}
-	// Without fitRates, large members would get less data than they should: see fit.go.
+	// Without fitClockRates, large members would get less data than they should: see fit.go.
 	if n := len(classes); n > 0 && classes[n-1].copies > 1 && rates[0] != rates[len(rates)-1] {
-		rates = fitRates(rates, classes)
+		rates = fitClockRates(rates, classes)
 	}
 	greatest := slices.Max(rates)
 	for i, r := range rates {
@@ -124,9 +124,9 @@ func (o *order) reset(c *clocks, id *content.ID) {
 	o.yielded, o.level, o.rings, o.sorted = o.yielded[:0], 0, o.rings[:0], false
 }
 
-func (o *order) memberAt(i int) (member, bool) {
+func (o *order) nthRankedMember(i int) (member, bool) {
 	for len(o.yielded) <= i {
-		if len(o.rings) == 0 && !o.startLevel() {
+		if len(o.rings) == 0 && !o.scheduleNextLevel() {
 			return 0, false
 		}
 		o.yieldNextMember()
@@ -134,9 +134,9 @@ func (o *order) memberAt(i int) (member, bool) {
 	return o.yielded[i], true
 }
 
-// startLevel computes when the simulated clock of each member in the next level rings. It returns false if
+// scheduleNextLevel computes when the simulated clock of each member in the next level rings. It returns false if
 // there is no next level.
-func (o *order) startLevel() bool {
+func (o *order) scheduleNextLevel() bool {
 	if o.level == len(o.clocks.levels) {
 		return false
 	}
@@ -155,13 +155,13 @@ func (o *order) startLevel() bool {
 // o.yielded.
 func (o *order) yieldNextMember() {
 	if !o.sorted && len(o.yielded) >= sortAfter {
-		slices.SortFunc(o.rings, func(a, b ring) int { return -compareRings(a, b) })
+		slices.SortFunc(o.rings, func(a, b ring) int { return -compareRingTimes(a, b) })
 		o.sorted = true
 	}
 	first := len(o.rings) - 1
 	if !o.sorted {
 		for i := range o.rings {
-			if compareRings(o.rings[i], o.rings[first]) < 0 {
+			if compareRingTimes(o.rings[i], o.rings[first]) < 0 {
 				first = i
 			}
 		}
@@ -176,7 +176,7 @@ func (o *order) yieldNextMember() {
 // sorts the others, because this is faster than searching for the earliest one each time.
 const sortAfter = 8
 
-func compareRings(a, b ring) int {
+func compareRingTimes(a, b ring) int {
 	switch {
 	case a.at < b.at, a.at == b.at && a.member < b.member:
 		return -1

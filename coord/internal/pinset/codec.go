@@ -32,7 +32,7 @@ type codec struct {
 
 func (c *codec) writeRecord(r record) {
 	c.b = append(c.b, byte(r.recordTag()))
-	r.codeFields(c)
+	r.readOrWriteFields(c)
 }
 
 var (
@@ -63,7 +63,7 @@ func (c *codec) hasVersion2Fields(filled bool) bool {
 	return filled
 }
 
-func (c *codec) codeUint(v *uint64) {
+func (c *codec) readOrWriteUint(v *uint64) {
 	if !c.reading {
 		c.b = binary.AppendUvarint(c.b, *v)
 		return
@@ -76,19 +76,19 @@ func (c *codec) codeUint(v *uint64) {
 	*v, c.b = x, c.b[n:]
 }
 
-func (c *codec) codeInt(v *int64) {
+func (c *codec) readOrWriteInt(v *int64) {
 	x := uint64(*v) // v is never negative
-	c.codeUint(&x)
+	c.readOrWriteUint(&x)
 	if c.reading {
 		c.failOnReason(checkRange("a number", x, 0, IntMax))
 		*v = int64(x)
 	}
 }
 
-// codeLength writes or reads the length of a list, and returns it.
-func (c *codec) codeLength(length, most int) int {
+// readOrWriteLength writes or reads the length of a list, and returns it.
+func (c *codec) readOrWriteLength(length, most int) int {
 	n := uint64(length)
-	c.codeUint(&n)
+	c.readOrWriteUint(&n)
 	if c.reading && n > uint64(most) {
 		c.fail(errCanonical)
 		return 0
@@ -107,7 +107,7 @@ func (c *codec) readBytes(n uint64) []byte {
 	return v
 }
 
-func (c *codec) codeFixed(v []byte) {
+func (c *codec) readOrWriteFixed(v []byte) {
 	if c.reading {
 		copy(v, c.readBytes(uint64(len(v))))
 	} else {
@@ -115,7 +115,7 @@ func (c *codec) codeFixed(v []byte) {
 	}
 }
 
-func (c *codec) codeByte(v *byte) {
+func (c *codec) readOrWriteByte(v *byte) {
 	if !c.reading {
 		c.b = append(c.b, *v)
 	} else if b := c.readBytes(1); b != nil {
@@ -123,9 +123,9 @@ func (c *codec) codeByte(v *byte) {
 	}
 }
 
-func (c *codec) codeBool(v *bool) {
+func (c *codec) readOrWriteBool(v *bool) {
 	b := boolToByte(*v)
-	c.codeByte(&b)
+	c.readOrWriteByte(&b)
 	if b > 1 {
 		c.fail(errCanonical)
 	}
@@ -141,9 +141,9 @@ func boolToByte(v bool) byte {
 	return 0
 }
 
-func (c *codec) codeString(v *string) {
+func (c *codec) readOrWriteString(v *string) {
 	n := uint64(len(*v))
-	c.codeUint(&n)
+	c.readOrWriteUint(&n)
 	if c.reading {
 		*v = string(c.readBytes(n))
 	} else {
@@ -151,38 +151,38 @@ func (c *codec) codeString(v *string) {
 	}
 }
 
-func (c *codec) codeText(field string, v *string, least, most int) {
-	c.codeString(v)
+func (c *codec) readOrWriteText(field string, v *string, least, most int) {
+	c.readOrWriteString(v)
 	if c.reading {
 		c.failOnReason(checkText(field, *v, least, most))
 	}
 }
 
-func (c *codec) codePeer(field string, p *Peer) {
-	c.codeString((*string)(p))
+func (c *codec) readOrWritePeer(field string, p *Peer) {
+	c.readOrWriteString((*string)(p))
 	if c.reading {
 		c.failOnReason(checkPeer(field, *p))
 	}
 }
 
-func (c *codec) codeAddrs(v *[]string) {
-	n := c.codeLength(len(*v), AddrsMax)
+func (c *codec) readOrWriteAddrs(v *[]string) {
+	n := c.readOrWriteLength(len(*v), AddrsMax)
 	if c.reading && n > 0 {
 		*v = make([]string, n)
 	}
 	for i := range *v {
-		c.codeText("an address", &(*v)[i], 1, AddrBytesMax)
+		c.readOrWriteText("an address", &(*v)[i], 1, AddrBytesMax)
 	}
 }
 
-// codeDisplayName writes the display form of a name, or an empty string if it equals the lookup form, which is
+// readOrWriteDisplayName writes the display form of a name, or an empty string if it equals the lookup form, which is
 // common.
-func (c *codec) codeDisplayName(v *string, lookup string, most int) {
+func (c *codec) readOrWriteDisplayName(v *string, lookup string, most int) {
 	display := *v
 	if display == lookup {
 		display = ""
 	}
-	c.codeString(&display)
+	c.readOrWriteString(&display)
 	switch {
 	case !c.reading:
 		return
@@ -195,61 +195,62 @@ func (c *codec) codeDisplayName(v *string, lookup string, most int) {
 	c.failOnReason(checkText("name", display, 1, most))
 }
 
-func (c *codec) codeSharedPeer(v *shared) {
-	c.codeShared(v)
+func (c *codec) readOrWriteInternedPeer(v *shared) {
+	c.readOrWriteInterned(v)
 	if c.reading {
 		c.failOnReason(checkPeer("by", Peer(v.Value())))
 	}
 }
 
-func (c *codec) codeShared(v *shared) {
+func (c *codec) readOrWriteInterned(v *shared) {
 	if c.reading {
-		*v = c.readShared()
+		*v = c.readInterned()
 		return
 	}
 	if c.numbers != nil {
 		n, known := c.numbers[*v]
-		c.codeUint(&n)
+		c.readOrWriteUint(&n)
 		if known {
 			return
 		}
 		c.numbers[*v] = uint64(len(c.numbers)) + 1
 	}
 	text := v.Value()
-	c.codeString(&text)
+	c.readOrWriteString(&text)
 }
 
-func (c *codec) readShared() (v shared) {
-	if n := c.codeLength(0, len(c.known)); n > 0 {
+func (c *codec) readInterned() (v shared) {
+	if n := c.readOrWriteLength(0, len(c.known)); n > 0 {
 		return c.known[n-1]
 	}
 	var text string
-	c.codeString(&text)
+	c.readOrWriteString(&text)
 	v = unique.Make(text)
 	if c.numbers[v] > 0 {
 		c.fail(errCanonical)
 	}
-	c.failOnReason(checkSource(splitSource(v))) // peer IDs pass this check too, because they look like a source without addresses
+	c.failOnReason(checkSource(decodeSharedSource(v))) // peer IDs pass this check too, because they look like a source without addresses
 	c.known = append(c.known, v)
 	c.numbers[v] = uint64(len(c.known))
 	return v
 }
 
-// codeEnum writes or reads an enumeration value. When reading, it refuses a value that the table of words does
+// readOrWriteEnum writes or reads an enumeration value. When reading, it refuses a value that the table of words does
 // not contain.
-func codeEnum[T ~uint8](c *codec, field string, v *T, words words[T]) {
+func readOrWriteEnum[T ~uint8](c *codec, field string, v *T, words words[T]) {
 	b := byte(*v)
-	c.codeByte(&b)
+	c.readOrWriteByte(&b)
 	if c.reading {
 		*v = T(b)
 		c.failOnReason(reasonUnless(words.isKnown(*v), field+" is unknown"))
 	}
 }
 
-// codeOptional writes or reads whether *v is set. If *v is set, the caller then writes or reads the fields of *v.
-func codeOptional[T any](c *codec, v **T) bool {
+// readOrWritePresence writes or reads whether *v is set. If *v is set, the caller then writes or reads the
+// fields of *v.
+func readOrWritePresence[T any](c *codec, v **T) bool {
 	set := *v != nil
-	c.codeBool(&set)
+	c.readOrWriteBool(&set)
 	if c.reading && set {
 		*v = new(T)
 	}

@@ -263,7 +263,7 @@ func FuzzDecodeCommand(f *testing.F) {
 // frame returns a frame with any operation and payload.
 func frame(op Op, payload []byte) []byte {
 	f := append(make([]byte, frameHeaderBytes), payload...)
-	sealFrame(f, op)
+	writeFrameHeader(f, op)
 	return f
 }
 

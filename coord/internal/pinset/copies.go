@@ -62,14 +62,14 @@ func (s *slots) clone() *slots {
 	return w
 }
 
-// slotOf returns the short number (slot) of the member p, or 0 if p is not a member.
-func (s *slots) slotOf(p Peer) slot { return s.byPeer[internPeer(p)] }
+// findMemberSlot returns the short number (slot) of the member p, or 0 if p is not a member.
+func (s *slots) findMemberSlot(p Peer) slot { return s.byPeer[internPeer(p)] }
 
-func (s *slots) peerAt(x slot) shared { return s.peers[x-1] }
+func (s *slots) peerInSlot(x slot) shared { return s.peers[x-1] }
 
 func (s *slots) sortedPeers(of []slot) (peers []Peer) {
 	for _, x := range of {
-		peers = append(peers, Peer(s.peerAt(x).Value()))
+		peers = append(peers, Peer(s.peerInSlot(x).Value()))
 	}
 	slices.Sort(peers)
 	return peers
@@ -129,11 +129,11 @@ func withoutSlot(list []slot, x slot) []slot {
 	return slices.DeleteFunc(list, func(y slot) bool { return x == y })
 }
 
-// editCopies changes which members have a replica of some content, and which members failed to prove their
+// editReplicaHolders changes which members have a replica of some content, and which members failed to prove their
 // replicas. The function change gets copies of both lists. Content that is not pinned is ignored.
-func (s *State) editCopies(ids []content.ID, change func(holders, unproven []slot) (_, _ []slot)) {
+func (s *State) editReplicaHolders(ids []content.ID, change func(holders, unproven []slot) (_, _ []slot)) {
 	for _, id := range ids {
-		old, pinned := s.pinOf(id)
+		old, pinned := s.findPin(id)
 		if !pinned {
 			continue
 		}
@@ -149,7 +149,7 @@ func (s *State) editCopies(ids []content.ID, change func(holders, unproven []slo
 }
 
 func (c *Copies) applyTo(s *State) (outcome, string) {
-	x := s.slots.slotOf(c.Peer)
+	x := s.slots.findMemberSlot(c.Peer)
 	judge := s.isVoter(c.By) && c.By != c.Peer
 	switch {
 	case c.By != c.Peer && !s.isVoter(c.By), len(c.Unproven) > 0 && !s.isVoter(c.By):
@@ -157,8 +157,8 @@ func (c *Copies) applyTo(s *State) (outcome, string) {
 	case x == 0:
 		return refusedOutcome(NotFound, notMember), ""
 	}
-	s.editCopies(c.Gone, func(holders, unproven []slot) (_, _ []slot) { return withoutSlot(holders, x), unproven })
-	s.editCopies(c.Held, func(holders, unproven []slot) (_, _ []slot) {
+	s.editReplicaHolders(c.Gone, func(holders, unproven []slot) (_, _ []slot) { return withoutSlot(holders, x), unproven })
+	s.editReplicaHolders(c.Held, func(holders, unproven []slot) (_, _ []slot) {
 		if judge {
 			unproven = withoutSlot(unproven, x)
 		}
@@ -167,23 +167,23 @@ func (c *Copies) applyTo(s *State) (outcome, string) {
 		}
 		return withSlot(holders, x), unproven
 	})
-	s.editCopies(c.Unproven, func(holders, unproven []slot) (_, _ []slot) {
+	s.editReplicaHolders(c.Unproven, func(holders, unproven []slot) (_, _ []slot) {
 		return withoutSlot(holders, x), withSlot(unproven, x)
 	})
 	return done, ""
 }
 
-// forgetCopies removes a member from all pins, and frees its slot. It checks each pin, which takes 0.7 s for
+// dropMemberReplicas removes a member from all pins, and frees its slot. It checks each pin, which takes 0.7 s for
 // a million pins on 20 members.
-func (s *State) forgetCopies(peer Peer) {
-	x := s.slots.slotOf(peer)
+func (s *State) dropMemberReplicas(peer Peer) {
+	x := s.slots.findMemberSlot(peer)
 	var ids []content.ID
 	for p := range s.pins.all() {
 		if p.hasReplicaInfo() && (slices.Contains(p.holderSlots(), x) || slices.Contains(p.unprovenSlots(), x)) {
 			ids = append(ids, p.id())
 		}
 	}
-	s.editCopies(ids, func(holders, unproven []slot) (_, _ []slot) { return withoutSlot(holders, x), withoutSlot(unproven, x) })
+	s.editReplicaHolders(ids, func(holders, unproven []slot) (_, _ []slot) { return withoutSlot(holders, x), withoutSlot(unproven, x) })
 	s.slots = s.slots.withoutMember(peer)
 }
 
@@ -194,7 +194,7 @@ func (c *Away) applyTo(s *State) (outcome, string) {
 	var changed []string
 	set := func(peers []Peer, word string, change func(*Member)) {
 		for _, p := range peers {
-			old, known := s.memberOf(p)
+			old, known := s.findMember(p)
 			if !known {
 				continue
 			}
@@ -228,34 +228,34 @@ func (c *Settings) applyTo(s *State) (outcome, string) {
 	return done, fmt.Sprintf("grace %s", s.Grace())
 }
 
-// codeMembers writes or reads a list of slots as sorted peer IDs.
-func (c *codec) codeMembers(list *[]slot) {
+// readOrWriteMembers writes or reads a list of slots as sorted peer IDs.
+func (c *codec) readOrWriteMembers(list *[]slot) {
 	var room [2 * inlineMax]shared
 	peers := room[:0]
 	for _, x := range *list {
-		peers = append(peers, c.slots.peerAt(x))
+		peers = append(peers, c.slots.peerInSlot(x))
 	}
-	slices.SortFunc(peers, compareShared)
-	n := c.codeLength(len(peers), MembersMax)
+	slices.SortFunc(peers, compareInterned)
+	n := c.readOrWriteLength(len(peers), MembersMax)
 	if c.reading {
 		*list = c.readMembers(n)
 		return
 	}
 	for i := range peers {
-		c.codeShared(&peers[i])
+		c.readOrWriteInterned(&peers[i])
 	}
 }
 
 func (c *codec) readMembers(n int) (list []slot) {
 	var before shared
 	for i := range n {
-		p := c.readShared()
+		p := c.readInterned()
 		x := c.slots.byPeer[p]
 		c.failOnReason(reasonUnless(x != 0, "a copy is of no member"),
-			reasonUnless(i == 0 || compareShared(before, p) < 0, "copies are not in order"))
+			reasonUnless(i == 0 || compareInterned(before, p) < 0, "copies are not in order"))
 		list, before = append(list, x), p
 	}
 	return list
 }
 
-func compareShared(a, b shared) int { return cmp.Compare(a.Value(), b.Value()) }
+func compareInterned(a, b shared) int { return cmp.Compare(a.Value(), b.Value()) }

@@ -8,7 +8,7 @@ import "math/bits"
 // If rates change, a replica only moves between members whose rates changed by different factors.
 //
 // With several replicas, rates in proportion to the capacities would not be fair. Large members would get too
-// little, because a member stores at most one replica of each content. fitRates computes the rates with which each
+// little, because a member stores at most one replica of each content. fitClockRates computes the rates with which each
 // member gets its share.
 
 // levelClass is all content with the same number of replicas on the members of one level. Levels are
@@ -21,16 +21,16 @@ type levelClass struct {
 const (
 	fitSteps    = 128 // number of steps for the integral in inclusionProbabilities; the error is about 1/fitSteps²
 	fitRounds   = 40
-	fitEnough   = one >> 13 // fitRates stops when all relative errors are below this value
+	fitEnough   = one >> 13 // fitClockRates stops when all relative errors are below this value
 	weightLeast = 16        // smallest rate of a simulated clock; smaller ones would make the results too imprecise
 )
 
-// fitRates returns the rates of the members' clocks with which each member stores its wanted fraction of all
+// fitClockRates returns the rates of the members' clocks with which each member stores its wanted fraction of all
 // content. The greatest rate is one.
 //
 // Each fraction must be below one, and their sum must be the sum of weight*copies over all classes. The
 // classes must be sorted by copies, which must be at least 1 and below the number of members.
-func fitRates(wanted []uint64, classes []levelClass) []uint64 {
+func fitClockRates(wanted []uint64, classes []levelClass) []uint64 {
 	most := classes[len(classes)-1].copies
 	rates := make([]uint64, len(wanted))
 	for i, x := range wanted {
@@ -57,7 +57,7 @@ func fitRates(wanted []uint64, classes []levelClass) []uint64 {
 }
 
 // hazardRate returns -log2(1-x). This is the rate, per unit of time, of a random event that happens within one
-// unit with probability x. The function fitRates starts with this rate.
+// unit with probability x. The function fitClockRates starts with this rate.
 func hazardRate(x uint64) uint64 {
 	x = min(max(x, 1), one-1)
 	return max(1, fractionBits*one-log2(one-x))
@@ -118,20 +118,20 @@ func inclusionProbabilities(got, rates []uint64, most int, classes []levelClass)
 	}
 	step := end / fitSteps
 	for t, steps := uint64(0), 0; steps < 4*fitSteps; steps++ {
-		dt := timeUntilRung(step, rates, before)
+		dt := timeUntilClocksRing(step, rates, before)
 		if steps > 0 {
-			dt = min(dt, max(t/4, 1<<20)) // limit the length of the step, because timeUntilRung only estimates it
+			dt = min(dt, max(t/4, 1<<20)) // limit the length of the step, because timeUntilClocksRing only estimates it
 		}
 		t = min(t+dt, 1<<62)
 		clear(rung)
 		rung[0] = one
 		for i, r := range rates {
-			left[i] = chanceNotRung(r, t)
-			includeMember(rung, left[i])
+			left[i] = survivalProbability(r, t)
+			addClockToDistribution(rung, left[i])
 		}
 		reached := uint64(0)
 		for i := range left {
-			distributionWithout(others, rung, left, i)
+			distributionWithoutMember(others, rung, left, i)
 			now := fractionStoredNow(others, classes)
 			got[i] += mulFractions(before[i]-left[i], (now+was[i])/2)
 			was[i] = now
@@ -144,24 +144,24 @@ func inclusionProbabilities(got, rates []uint64, most int, classes []levelClass)
 	}
 }
 
-// timeUntilRung estimates how long it takes until this many more of the simulated clocks have rung.
+// timeUntilClocksRing estimates how long it takes until this many more of the simulated clocks have rung.
 //
 // At the first step, mulFractions returns 0 for the members with the greatest rate, because both fractions are one. If
 // these members have nearly all of the capacity, the first step is much too long, and the others get too low rates: in
 // a group with the capacities 20, 20, 20, 20 and 1, the last member stores 64 to 84 % of its share. A correction would
 // move replicas of existing groups, and members of different versions would compute different plans.
-func timeUntilRung(count uint64, rates, left []uint64) uint64 {
+func timeUntilClocksRing(count uint64, rates, left []uint64) uint64 {
 	speed := uint64(0)
 	for i, r := range rates {
 		speed += mulFractions(r, left[i])
 	}
-	speed = speed * 11 / 16 // multiply by ln 2 (about 11/16), because the probability in chanceNotRung is a power of 2, not of e
+	speed = speed * 11 / 16 // multiply by ln 2 (about 11/16), because the probability in survivalProbability is a power of 2, not of e
 	return mulDivCapped(count, one, max(1, speed))
 }
 
-// chanceNotRung returns the probability that a simulated alarm clock (see clocks) with this rate has not rung by
+// survivalProbability returns the probability that a simulated alarm clock (see clocks) with this rate has not rung by
 // time t.
-func chanceNotRung(rate, t uint64) uint64 {
+func survivalProbability(rate, t uint64) uint64 {
 	hi, lo := bits.Mul64(rate, t)
 	if hi >= 1<<fractionBits {
 		return 0
@@ -169,19 +169,19 @@ func chanceNotRung(rate, t uint64) uint64 {
 	return exp2(hi<<fractionBits | lo>>fractionBits)
 }
 
-// distributionWithout removes the simulated clock of member i from a probability distribution. rung[k] is the
-// probability that exactly k of all clocks have rung. distributionWithout sets others[k] to the probability that
+// distributionWithoutMember removes the simulated clock of member i from a probability distribution. rung[k] is the
+// probability that exactly k of all clocks have rung. distributionWithoutMember sets others[k] to the probability that
 // exactly k clocks have rung if member i is left out.
-func distributionWithout(others, rung, left []uint64, i int) {
+func distributionWithoutMember(others, rung, left []uint64, i int) {
 	if left[i] > one/2 {
-		excludeMember(others, rung, left[i])
+		removeClockFromDistribution(others, rung, left[i])
 		return
 	}
 	clear(others)
 	others[0] = one
 	for j := range left {
 		if j != i {
-			includeMember(others, left[j])
+			addClockToDistribution(others, left[j])
 		}
 	}
 }
@@ -200,18 +200,18 @@ func fractionStoredNow(others []uint64, classes []levelClass) (fraction uint64) 
 	return fraction
 }
 
-// includeMember adds the simulated clock of one more member (see the top of this file) to a probability
+// addClockToDistribution adds the simulated clock of one more member (see the top of this file) to a probability
 // distribution: rung[k] is the probability that exactly k clocks have rung. The second argument is the
 // probability that the clock of the new member has not rung.
-func includeMember(rung []uint64, left uint64) {
+func addClockToDistribution(rung []uint64, left uint64) {
 	for k := len(rung) - 1; k > 0; k-- {
 		rung[k] = mulFractions(rung[k], left) + mulFractions(rung[k-1], one-left)
 	}
 	rung[0] = mulFractions(rung[0], left)
 }
 
-// excludeMember reverses includeMember. The result is imprecise if the parameter left is small.
-func excludeMember(others, rung []uint64, left uint64) {
+// removeClockFromDistribution reverses addClockToDistribution. The result is imprecise if the parameter left is small.
+func removeClockFromDistribution(others, rung []uint64, left uint64) {
 	carry := uint64(0)
 	for k := range rung {
 		x := uint64(0)

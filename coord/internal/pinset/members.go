@@ -8,16 +8,16 @@ import (
 	"strconv"
 )
 
-func (s *State) memberOf(p Peer) (*Member, bool) {
+func (s *State) findMember(p Peer) (*Member, bool) {
 	return s.members.get(0, func(m *Member) int { return cmp.Compare(m.Peer, p) })
 }
 
-func (s *State) tokenOf(k Key) (*Token, bool) {
+func (s *State) findToken(k Key) (*Token, bool) {
 	return s.tokens.get(0, func(t *Token) int { return bytes.Compare(t.Token[:], k[:]) })
 }
 
 func (s *State) isVoter(p Peer) bool {
-	m, member := s.memberOf(p)
+	m, member := s.findMember(p)
 	return member && m.Vote == Voter
 }
 
@@ -29,7 +29,7 @@ func (s *State) grantedRoles(p Peer) Roles {
 	return g.roles
 }
 
-func (s *State) setGranted(p Peer, roles Roles) {
+func (s *State) setGrantedRoles(p Peer, roles Roles) {
 	before := s.grantedRoles(p)
 	s.admins += int(boolToByte(roles.Has(RoleAdmin))) - int(boolToByte(before.Has(RoleAdmin)))
 	switch {
@@ -57,12 +57,12 @@ func (c *Found) applyTo(s *State) (outcome, string) {
 		Epoch: 1, EpochBy: c.By, EpochAt: c.At, EpochIndex: s.applied, Grace: c.Grace})
 	s.admitMember(&Member{Peer: c.By, Vote: Voter, MayVote: true, NoStore: c.NoStore,
 		Capacity: c.Capacity, Zone: c.Zone, Addrs: c.Addrs, By: c.By, At: c.At, Index: s.applied})
-	s.setGranted(c.By, RoleAdmin|RoleWriter)
+	s.setGrantedRoles(c.By, RoleAdmin|RoleWriter)
 	return done, c.Name
 }
 
 func (c *SetMember) applyTo(s *State) (outcome, string) {
-	old, known := s.memberOf(c.Peer)
+	old, known := s.findMember(c.Peer)
 	admin := s.isAdmin(c.By)
 	switch {
 	case !known && !admin:
@@ -84,7 +84,7 @@ func (c *SetMember) applyTo(s *State) (outcome, string) {
 	m.MayVote = m.MayVote || m.Vote == Voter
 	s.admitMember(&m)
 	if c.Roles != nil {
-		s.setGranted(c.Peer, *c.Roles)
+		s.setGrantedRoles(c.Peer, *c.Roles)
 	}
 	return done, string(c.Peer)
 }
@@ -130,7 +130,7 @@ func (s *State) admitMember(m *Member) {
 }
 
 func (c *Remove) applyTo(s *State) (outcome, string) {
-	_, known := s.memberOf(c.Peer)
+	_, known := s.findMember(c.Peer)
 	switch {
 	case c.By != c.Peer && !s.isAdmin(c.By):
 		return refusedOutcome(Denied, needsAdmin), ""
@@ -144,9 +144,9 @@ func (c *Remove) applyTo(s *State) (outcome, string) {
 }
 
 func (s *State) removeMember(p Peer, h *Header) {
-	s.forgetCopies(p)
+	s.dropMemberReplicas(p)
 	dropRecord(s, &s.members, &Member{Peer: p})
-	s.setGranted(p, 0)
+	s.setGrantedRoles(p, 0)
 	putRecord(s, &s.tombstones, &Tombstone{Peer: p, By: h.By, At: h.At, Index: s.applied})
 	if s.tombstones.length <= TombstonesMax {
 		return
@@ -170,7 +170,7 @@ func (c *Grant) applyTo(s *State) (outcome, string) {
 	case s.isGrantTableFull(c.Peer):
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
-	s.setGranted(c.Peer, before|c.Role)
+	s.setGrantedRoles(c.Peer, before|c.Role)
 	return done, c.Role.String() + " " + string(c.Peer)
 }
 
@@ -185,12 +185,12 @@ func (c *Revoke) applyTo(s *State) (outcome, string) {
 	case s.leavesNoAdmin(c.Peer, after):
 		return refusedOutcome(Denied, lastAdmin), ""
 	}
-	s.setGranted(c.Peer, after)
+	s.setGrantedRoles(c.Peer, after)
 	return done, c.Role.String() + " " + string(c.Peer)
 }
 
 func (c *Invite) applyTo(s *State) (outcome, string) {
-	_, known := s.tokenOf(c.Token)
+	_, known := s.findToken(c.Token)
 	switch {
 	case !s.isAdmin(c.By):
 		return refusedOutcome(Denied, needsAdmin), ""
@@ -217,10 +217,10 @@ var admissionRoles = map[Admission]Roles{
 	AsVoterAtOnce: RoleWriter | RoleReader | RoleStorage,
 }
 
-// mayJoin returns the token if the join is allowed, otherwise nil and the reason.
-func (s *State) mayJoin(c *Join) (*Token, outcome) {
-	t, known := s.tokenOf(c.Token)
-	_, member := s.memberOf(c.By)
+// checkJoinToken returns the token if the join is allowed, otherwise nil and the reason.
+func (s *State) checkJoinToken(c *Join) (*Token, outcome) {
+	t, known := s.findToken(c.Token)
+	_, member := s.findMember(c.By)
 	switch {
 	case !known:
 		return nil, refusedOutcome(TokenUnknown, tokenUnknown)
@@ -241,7 +241,7 @@ func (s *State) mayJoin(c *Join) (*Token, outcome) {
 }
 
 func (c *Join) applyTo(s *State) (outcome, string) {
-	t, o := s.mayJoin(c)
+	t, o := s.checkJoinToken(c)
 	if t == nil {
 		return o, ""
 	}
@@ -250,12 +250,12 @@ func (c *Join) applyTo(s *State) (outcome, string) {
 	putRecord(s, &s.tokens, &used)
 	s.admitMember(&Member{Peer: c.By, Vote: Learner, MayVote: t.Role == AsVoter || t.Role == AsVoterAtOnce, NoStore: c.NoStore,
 		Capacity: c.Capacity, Zone: c.Zone, Addrs: c.Addrs, By: t.Issuer, At: c.At, Index: s.applied})
-	s.setGranted(c.By, s.grantedRoles(c.By)|admissionRoles[t.Role])
+	s.setGrantedRoles(c.By, s.grantedRoles(c.By)|admissionRoles[t.Role])
 	return done, string(c.By)
 }
 
 func (c *Uninvite) applyTo(s *State) (outcome, string) {
-	t, known := s.tokenOf(c.Token)
+	t, known := s.findToken(c.Token)
 	switch {
 	case !s.isAdmin(c.By):
 		return refusedOutcome(Denied, needsAdmin), ""
@@ -296,7 +296,7 @@ func (c *Epoch) applyTo(s *State) (outcome, string) {
 	g.Epoch, g.EpochBy, g.EpochAt, g.EpochIndex, g.EpochState = c.Epoch, c.By, c.At, s.applied, c.State
 	replaceRecord(s, &s.group, &g)
 	if c.Admin != "" {
-		s.setGranted(c.Admin, s.grantedRoles(c.Admin)|RoleAdmin)
+		s.setGrantedRoles(c.Admin, s.grantedRoles(c.Admin)|RoleAdmin)
 	}
 	for _, m := range s.Members() {
 		if !c.hasMember(m.Peer) {
@@ -310,7 +310,7 @@ func (c *Epoch) applyTo(s *State) (outcome, string) {
 	}
 	for _, e := range c.Members {
 		m := Member{Peer: e.Peer, By: c.By, At: c.At, Index: s.applied}
-		if old, known := s.memberOf(e.Peer); known {
+		if old, known := s.findMember(e.Peer); known {
 			m = *old
 		}
 		m.Vote = e.Vote
@@ -328,7 +328,7 @@ func (s *State) isSignedByRecoveryKey(c *Epoch) bool {
 // is a member that c.Members leaves out.
 func (s *State) keepsAdmin(c *Epoch) bool {
 	for g := range s.grants.all() {
-		if _, member := s.memberOf(g.peer); g.roles.Has(RoleAdmin) && (!member || c.hasMember(g.peer)) {
+		if _, member := s.findMember(g.peer); g.roles.Has(RoleAdmin) && (!member || c.hasMember(g.peer)) {
 			return true
 		}
 	}

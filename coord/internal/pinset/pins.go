@@ -10,15 +10,15 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-func (s *State) pinOf(id content.ID) (*pin, bool) {
-	return s.pins.get(keyOfID(id), func(p *pin) int { return bytes.Compare(p.ref[:], id[:]) })
+func (s *State) findPin(id content.ID) (*pin, bool) {
+	return s.pins.get(idSortKey(id), func(p *pin) int { return bytes.Compare(p.ref[:], id[:]) })
 }
 
-func (s *State) nameOf(lookup string) (*name, bool) {
+func (s *State) findName(lookup string) (*name, bool) {
 	return s.names.get(0, func(n *name) int { return strings.Compare(n.lookupForm(), lookup) })
 }
 
-func (s *State) historyOf(lookup string) *past {
+func (s *State) findNameHistory(lookup string) *past {
 	p, _ := s.pasts.get(0, func(p *past) int { return strings.Compare(p.lookup, lookup) })
 	return p
 }
@@ -33,17 +33,17 @@ func (c *SetPin) applyTo(s *State) (outcome, string) {
 	if !s.Roles(c.By).Has(RoleWriter) {
 		return refusedOutcome(Denied, needsWriter), ""
 	}
-	old, pinned := s.pinOf(c.ID)
+	old, pinned := s.findPin(c.ID)
 	var bound *name
 	if c.Name != "" {
-		bound, _ = s.nameOf(c.Lookup)
+		bound, _ = s.findName(c.Lookup)
 	}
-	if o := s.mayPin(c, old, bound); o.code != OK {
+	if o := s.predictPinOutcome(c, old, bound); o.code != OK {
 		return o, ""
 	}
 
 	p := &pin{kind: c.Kind, size: c.Size, replicas: uint8(c.Replicas), index: s.applied,
-		origin: s.originOf(c), bare: c.Name == ""}
+		origin: s.internPinOrigin(c), bare: c.Name == ""}
 	p.setExpires(c.Expires)
 	if pinned {
 		p.inheritFrom(old, bound != nil && bound.id() == c.ID, c.Source != nil)
@@ -56,7 +56,7 @@ func (c *SetPin) applyTo(s *State) (outcome, string) {
 	}
 	if bound != nil {
 		s.addToHistory(bound, nil)
-	} else if past := s.historyOf(c.Lookup); past != nil {
+	} else if past := s.findNameHistory(c.Lookup); past != nil {
 		s.putHistory(past, past.versions, 0)
 	}
 	n := newName(c.Lookup, c.Name)
@@ -65,16 +65,16 @@ func (c *SetPin) applyTo(s *State) (outcome, string) {
 	p.addName(n)
 	s.putPin(p, old)
 	if bound != nil && bound.id() != c.ID {
-		s.releaseName(bound)
+		s.removeNameFromPin(bound)
 	}
 	return done, c.Name
 }
 
 const originsMax = 256
 
-// originOf returns the origin of the pin that c makes. It caches origins, because many pins have the same
+// internPinOrigin returns the origin of the pin that c makes. It caches origins, because many pins have the same
 // one. Line breaks separate the strings in a key of the cache, because the strings can't contain any.
-func (s *State) originOf(c *SetPin) unique.Handle[origin] {
+func (s *State) internPinOrigin(c *SetPin) unique.Handle[origin] {
 	key := append(s.scratch.b[:0], c.By...)
 	if c.Source != nil {
 		key = append(append(key, '\n'), c.Source.Peer...)
@@ -88,15 +88,15 @@ func (s *State) originOf(c *SetPin) unique.Handle[origin] {
 		if s.origins == nil || len(s.origins) == originsMax {
 			s.origins = map[string]unique.Handle[origin]{}
 		}
-		o = newOrigin(internPeer(c.By), c.Source.toShared())
+		o = newOrigin(internPeer(c.By), c.Source.toInternedString())
 		s.origins[string(key)] = o
 	}
 	return o
 }
 
-// mayPin returns the result that c would have now, without checking roles. The other arguments are the
+// predictPinOutcome returns the result that c would have now, without checking roles. The other arguments are the
 // existing pin of the content and the existing binding of the name; nil: there is none.
-func (s *State) mayPin(c *SetPin, old *pin, bound *name) outcome {
+func (s *State) predictPinOutcome(c *SetPin, old *pin, bound *name) outcome {
 	switch {
 	case c.Name != "" && bound == nil && !c.Expect.matchesIndex(0):
 		return refusedOutcome(Conflict, boundOtherwise)
@@ -119,7 +119,7 @@ func (s *State) mayPin(c *SetPin, old *pin, bound *name) outcome {
 }
 
 func (s *State) nameConflictOutcome(n *name) outcome {
-	b := s.bindingOf(n)
+	b := s.makeBinding(n)
 	return outcome{code: Conflict, reason: boundOtherwise, current: b.Index, binding: &b}
 }
 
@@ -168,10 +168,10 @@ func (s *State) forgetExpiry(p *pin) {
 	}
 }
 
-// releaseName removes a name from its pin. It also removes the pin, unless the content has another name or
+// removeNameFromPin removes a name from its pin. It also removes the pin, unless the content has another name or
 // was also pinned without a name.
-func (s *State) releaseName(n *name) {
-	old, _ := s.pinOf(n.id())
+func (s *State) removeNameFromPin(n *name) {
+	old, _ := s.findPin(n.id())
 	if old.nameCount() == 1 && !old.bare {
 		s.dropPin(old)
 		return
@@ -188,18 +188,18 @@ func (s *State) unbindName(n *name, h *Header) {
 	if s.unbound.length > UnboundMax {
 		oldest, _ := s.unbound.firstRecord()
 		dropRecord(s, &s.pasts, oldest)
-		s.unbound.remove(0, func(x *past) int { return compareUnbound(x, oldest) })
+		s.unbound.remove(0, func(x *past) int { return compareByUnbindIndex(x, oldest) })
 	}
 }
 
 // addToHistory adds a binding to the history of its name. The argument end is the history entry for the
 // removal of the name, or nil if the name gets another binding.
 func (s *State) addToHistory(n *name, end *version) {
-	p := s.historyOf(n.lookupForm())
+	p := s.findNameHistory(n.lookupForm())
 	if p == nil {
 		p = &past{lookup: n.lookupForm()}
 	}
-	b := s.bindingOf(n)
+	b := s.makeBinding(n)
 	versions := append(slices.Clone(p.versions), version{display: n.displayForm(),
 		id: n.id(), kind: b.Kind, size: b.Size, at: n.at, index: n.index, by: n.by})
 	if end == nil {
@@ -214,7 +214,7 @@ func (s *State) addToHistory(n *name, end *version) {
 // binding counts towards HistoryMax too.
 func (s *State) putHistory(old *past, versions []version, unbound uint64) {
 	if old.unbound > 0 {
-		s.unbound.remove(0, func(x *past) int { return compareUnbound(x, old) })
+		s.unbound.remove(0, func(x *past) int { return compareByUnbindIndex(x, old) })
 	}
 	most := HistoryMax
 	if unbound == 0 {
@@ -234,7 +234,7 @@ func (c *Unpin) applyTo(s *State) (outcome, string) {
 	if c.ID != nil {
 		return s.unpinID(c)
 	}
-	n, bound := s.nameOf(c.Lookup)
+	n, bound := s.findName(c.Lookup)
 	if !bound {
 		return refusedOutcome(NotFound, nameUnbound), ""
 	}
@@ -242,23 +242,23 @@ func (c *Unpin) applyTo(s *State) (outcome, string) {
 		return s.nameConflictOutcome(n), ""
 	}
 	s.unbindName(n, &c.Header)
-	s.releaseName(n)
+	s.removeNameFromPin(n)
 	return done, n.displayForm()
 }
 
 func (s *State) unpinID(c *Unpin) (outcome, string) {
-	p, pinned := s.pinOf(*c.ID)
+	p, pinned := s.findPin(*c.ID)
 	if !pinned {
 		return refusedOutcome(NotFound, notPinned), ""
 	}
 	if !c.Expect.matchesIndex(p.index) {
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: p.index}, ""
 	}
-	s.dropWithNames(p, &c.Header)
+	s.dropPinAndNames(p, &c.Header)
 	return done, p.id().String()
 }
 
-func (s *State) dropWithNames(p *pin, h *Header) {
+func (s *State) dropPinAndNames(p *pin, h *Header) {
 	for _, n := range p.boundNames() {
 		s.unbindName(n, h)
 	}
@@ -280,7 +280,7 @@ func (c *Expire) applyTo(s *State) (outcome, string) {
 			break
 		}
 		work += 1 + p.nameCount()
-		s.dropWithNames(p, &c.Header)
+		s.dropPinAndNames(p, &c.Header)
 		o.dropped++
 	}
 	o.dropped += s.expireTokens(c.At)
@@ -291,8 +291,8 @@ func (c *Expire) applyTo(s *State) (outcome, string) {
 }
 
 // n always has a pin, because only pinned content has names.
-func (s *State) bindingOf(n *name) Binding {
-	p, _ := s.pinOf(n.id())
+func (s *State) makeBinding(n *name) Binding {
+	p, _ := s.findPin(n.id())
 	return Binding{Name: n.displayForm(), ID: n.id(), Kind: p.kind, Size: p.size,
 		By: Peer(n.by.Value()), At: n.at, Index: n.index}
 }

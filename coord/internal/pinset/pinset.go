@@ -130,8 +130,8 @@ type State struct {
 	admins   int
 	slots    *slots // the short number (slot) of each member
 
-	scratch *codec                           // buffer that digestOf and originOf reuse
-	origins map[string]unique.Handle[origin] // cache of originOf
+	scratch *codec                           // buffer that hashRecord and internPinOrigin reuse
+	origins map[string]unique.Handle[origin] // cache of internPinOrigin
 }
 
 // New returns the state before the first command.
@@ -143,17 +143,17 @@ func New() *State {
 		tokens:     newTable(compareTokens),
 		pins:       newTable(comparePins),
 		names:      newTable(compareNames),
-		pasts:      newTable(comparePasts),
+		pasts:      newTable(compareHistories),
 		changes:    newTable(compareChanges),
 		sessions:   newTable(compareByIndex),
 		expiries:   newTable(compareExpiries),
-		unbound:    newTable(compareUnbound),
+		unbound:    newTable(compareByUnbindIndex),
 		byClient:   newTable(compareSessions),
 		slots:      new(slots),
 		scratch:    new(codec),
 	}
 	s.byClient.key = (*session).sortKey
-	s.pins.key = func(p *pin) uint32 { return keyOfID(*p.ref) }
+	s.pins.key = func(p *pin) uint32 { return idSortKey(*p.ref) }
 	return s
 }
 
@@ -196,11 +196,11 @@ func (s *State) Apply(index uint64, cmd []byte) (Result, error) {
 		return Result{Code: Invalid, Index: index, Text: text}, nil
 	}
 	h := c.Head()
-	if before, repeated := s.sessionOf(h.Client, h.Seq); repeated {
+	if before, repeated := s.findSession(h.Client, h.Seq); repeated {
 		return before.toResult(), nil
 	}
 	m, isMark := c.(*Mark)
-	differs := isMark && s.differsAtMark(m)
+	differs := isMark && s.divergedAtLastComparison(m)
 	outcome, subject := s.executeCommand(c)
 	if outcome.code == OK && subject != "" {
 		s.logChange(h, c.Op(), subject)
@@ -219,8 +219,8 @@ func (s *State) executeCommand(c Command) (o outcome, subject string) {
 	return c.applyTo(s)
 }
 
-func (s *State) sessionOf(c Client, seq uint64) (*session, bool) {
-	return s.byClient.get(keyOfSession(&c, seq), func(x *session) int { return x.compareTo(&c, seq) })
+func (s *State) findSession(c Client, seq uint64) (*session, bool) {
+	return s.byClient.get(sessionSortKey(&c, seq), func(x *session) int { return x.compareTo(&c, seq) })
 }
 
 // saveResult stores a result in case the command is repeated.
@@ -249,17 +249,17 @@ func (s *State) logChange(h *Header, op Op, subject string) {
 
 func putRecord[T record](s *State, t *table[T], r T) {
 	if old, replaced := t.set(r); replaced {
-		s.sum.subtract(s.digestOf(old))
+		s.sum.subtract(s.hashRecord(old))
 	}
-	s.sum.add(s.digestOf(r))
+	s.sum.add(s.hashRecord(r))
 }
 
 func dropRecord[T record](s *State, t *table[T], r T) {
-	old, found := t.remove(t.keyOf(r), func(x T) int { return t.compare(x, r) })
+	old, found := t.remove(t.recordSortKey(r), func(x T) int { return t.compare(x, r) })
 	if !found {
 		panic("pinset: a record that is not there is dropped")
 	}
-	s.sum.subtract(s.digestOf(old))
+	s.sum.subtract(s.hashRecord(old))
 }
 
 // replaceRecord stores a record that can exist only once in a state, such as the Group. It returns false if it
@@ -270,10 +270,10 @@ func replaceRecord[T any, R interface {
 }](s *State, to *R, r R) bool {
 	first := *to == nil
 	if !first {
-		s.sum.subtract(s.digestOf(*to))
+		s.sum.subtract(s.hashRecord(*to))
 	}
 	*to = r
-	s.sum.add(s.digestOf(r))
+	s.sum.add(s.hashRecord(r))
 	return first
 }
 
@@ -286,7 +286,7 @@ func (s *State) Hash() Digest {
 	return d
 }
 
-func (s *State) digestOf(r record) [sha256.Size]byte {
+func (s *State) hashRecord(r record) [sha256.Size]byte {
 	s.scratch.b, s.scratch.slots = s.scratch.b[:0], s.slots
 	s.scratch.writeRecord(r)
 	return sha256.Sum256(s.scratch.b)
@@ -309,8 +309,8 @@ func (s *sum) subtract(d [sha256.Size]byte) {
 	}
 }
 
-// differsAtMark reports whether this state was different from the leader's at the previous Mark command.
-func (s *State) differsAtMark(c *Mark) bool {
+// divergedAtLastComparison reports whether this state was different from the leader's at the previous Mark command.
+func (s *State) divergedAtLastComparison(c *Mark) bool {
 	return s.mark != nil && s.mark.index == c.Index && s.mark.hash != c.Hash
 }
 

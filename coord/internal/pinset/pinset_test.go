@@ -362,7 +362,7 @@ func golden(t *testing.T, file, got string) {
 func (s *State) Names(after string) iter.Seq2[string, Binding] {
 	return func(yield func(string, Binding) bool) {
 		for n := range s.names.allFrom(func(n *name) int { return treatEqualAsLess(strings.Compare(n.lookupForm(), after)) }) {
-			if !yield(n.lookupForm(), s.bindingOf(n)) {
+			if !yield(n.lookupForm(), s.makeBinding(n)) {
 				return
 			}
 		}

@@ -68,12 +68,12 @@ type placer struct {
 }
 
 func newPlacer(p *Plan) *placer {
-	w := &placer{plan: p, capacities: capacitiesOf(p.planned), progress: &p.end,
+	w := &placer{plan: p, capacities: memberCapacities(p.planned), progress: &p.end,
 		chosen: make([]bool, len(p.planned)), banned: make([]bool, len(p.planned))}
 	byName := map[string]int{}
 	zones := make([]int, len(p.planned))
 	for i, m := range p.planned {
-		w.seeds = append(w.seeds, seedOf(m.Peer))
+		w.seeds = append(w.seeds, peerHashSeed(m.Peer))
 		z, known := byName[m.Zone]
 		if !known || m.Zone == "" { // each member without a zone gets a zone of its own
 			z = w.zoneCount
@@ -90,7 +90,7 @@ func newPlacer(p *Plan) *placer {
 
 // beginEntry is called before the next content is placed. The parameter at is the index of this content in
 // Plan.entries. If enough content was placed since the last update, beginEntry updates the limits for each
-// member's load (see updateBounds) and the order in which members are chosen (see clocks).
+// member's load (see updateLoadBounds) and the order in which members are chosen (see clocks).
 func (w *placer) beginEntry(at int) {
 	if at >= w.refit {
 		w.refit = max(16, 2*at)
@@ -98,15 +98,15 @@ func (w *placer) beginEntry(at int) {
 	}
 	if at >= w.next {
 		w.next = at + max(16, at/64)
-		w.updateBounds()
+		w.updateLoadBounds()
 	}
 }
 
 // updateClocks adds new clocks, which choose the members for each content (see clock.go), to the plan if the
 // distribution of the content over the replication factors has changed noticeably since the last clocks were
-// made (see replicationMixOf).
+// made (see byteSharePerReplicaCount).
 func (w *placer) updateClocks(at int) {
-	mix := replicationMixOf(w.classes)
+	mix := byteSharePerReplicaCount(w.classes)
 	if len(mix) == 0 {
 		return // nothing is placed yet; the method placePin makes the first clocks (see clock.go)
 	}
@@ -117,7 +117,7 @@ func (w *placer) updateClocks(at int) {
 	w.plan.clocks = append(clocks, startedClocks{at, newClocks(w.seeds, w.capacities, mix)})
 }
 
-func (w *placer) updateBounds() {
+func (w *placer) updateLoadBounds() {
 	if w.placed == 0 {
 		return
 	}
@@ -145,21 +145,21 @@ func (w *placer) placePin(x *pin, list []member) []member {
 		mix := []class{{copies, mixParts}}
 		w.plan.clocks = append(w.plan.clocks, startedClocks{len(w.plan.entries), newClocks(w.seeds, w.capacities, mix)})
 	}
-	w.banUnproven(x, true)
+	w.setUnprovenExcluded(x, true)
 	w.order.reset(w.plan.clocks[len(w.plan.clocks)-1].clocks, x.ref)
 	from := len(list)
 	list = w.chooseHolders(x.size, copies, list)
-	w.banUnproven(x, false)
+	w.setUnprovenExcluded(x, false)
 	w.addLoads(x.size, list[from:])
 	return list
 }
 
-func (w *placer) banUnproven(x *pin, banned bool) {
+func (w *placer) setUnprovenExcluded(x *pin, banned bool) {
 	if x.extras == nil {
 		return
 	}
 	for _, s := range x.unprovenSlots() {
-		if m, planned := w.plan.byPeer[Peer(w.plan.state.slots.peerAt(s).Value())]; planned {
+		if m, planned := w.plan.byPeer[Peer(w.plan.state.slots.peerInSlot(s).Value())]; planned {
 			w.banned[m] = banned
 		}
 	}
@@ -167,7 +167,7 @@ func (w *placer) banUnproven(x *pin, banned bool) {
 
 // chooseHolders appends the members that will store content of the given size. It takes members with enough space in
 // the order of w.order, but prefers different zones and, among these, members that stay within their bound
-// (see canHold).
+// (see hasSpaceFor).
 func (w *placer) chooseHolders(size int64, copies int, list []member) []member {
 	from := len(list)
 	all := w.placed + uint64(copies)*uint64(size) // can't overflow: at most MembersMax * IntMax * 2
@@ -178,12 +178,12 @@ func (w *placer) chooseHolders(size int64, copies int, list []member) []member {
 	for ; ; quota++ {
 		for _, bounded := range [2]bool{true, false} {
 			for i := 0; len(list)-from < copies; i++ {
-				m, more := w.order.memberAt(i)
+				m, more := w.order.nthRankedMember(i)
 				if !more {
 					break
 				}
 				if w.chosen[m] || w.banned[m] || w.zones != nil && w.inZone[w.zones[m]] >= quota ||
-					!w.canHold(m, size, all, bounded) {
+					!w.hasSpaceFor(m, size, all, bounded) {
 					continue
 				}
 				list = append(list, m)
@@ -212,11 +212,11 @@ func (w *placer) markChosen(m member, chosen bool) {
 	}
 }
 
-// canHold reports whether a member has space for size bytes. If bounded is set, the member must also stay
+// hasSpaceFor reports whether a member has space for size bytes. If bounded is set, the member must also stay
 // within its bound, which depends on the total of placed bytes. The parameter all is this total, including
 // the new content. A member that has at most its fair share is always within its bound, so that even very
 // large content can be placed.
-func (w *placer) canHold(m member, size int64, all uint64, bounded bool) bool {
+func (w *placer) hasSpaceFor(m member, size int64, all uint64, bounded bool) bool {
 	load := w.loads[m]
 	if size > w.capacities[m]-load {
 		return false
@@ -235,7 +235,7 @@ func (w *placer) addLoads(size int64, holders []member) {
 	}
 	w.placed += uint64(len(holders)) * uint64(size)
 	w.squares.addSquare(uint64(size))
-	w.classes = addToClass(w.classes, len(holders), uint64(size))
+	w.classes = addBytesByReplicaCount(w.classes, len(holders), uint64(size))
 }
 
 // class is all content with the same replication factor.
@@ -245,15 +245,15 @@ type class struct {
 }
 
 // level is a range of members, sorted by descending capacity, whose fair loads are proportional to their
-// capacities; see fillLevels.
+// capacities; see computeFairLoadLevels.
 type level struct {
 	first, end int
 	share      uint64 // total fair load of the level's members, in the same unit as class.bytes
 }
 
-// fillLevels computes the fair load of members. capacities must be in descending order. Loads are proportional to
-// capacities, with one exception: a member stores at most one replica of each content. If that limits the
-// largest members, they get this maximum, and the remaining load is divided between the other members in the
+// computeFairLoadLevels computes the fair load of members. capacities must be in descending order. Loads are
+// proportional to capacities, with one exception: a member stores at most one replica of each content. If that limits
+// the largest members, they get this maximum, and the remaining load is divided between the other members in the
 // same way. Each such group of members is a level. The load relative to the capacity increases from level to
 // level.
 //
@@ -263,9 +263,9 @@ type level struct {
 // room and the sum of the capacities must be below 2^63.
 //
 // Source: Fujishige, "Lexicographically Optimal Base of a Polymatroid with Respect to a Weight Vector"
-// (1980). fillLevels is the decomposition algorithm. Here room depends only on the number of members, so a level is
-// a contiguous range.
-func fillLevels(capacities []int64, classes []class) (levels []level) {
+// (1980). computeFairLoadLevels is the decomposition algorithm. Here room depends only on the number of members, so a
+// level is a contiguous range.
+func computeFairLoadLevels(capacities []int64, classes []class) (levels []level) {
 	room := func(members int) (sum uint64) {
 		for _, c := range classes {
 			sum += uint64(min(c.copies, members)) * c.bytes
@@ -298,7 +298,7 @@ func isRatioLess(a, b, c, d uint64) bool {
 // fairShares returns the fair share of each member in bytes.
 func fairShares(capacities []int64, classes []class) []uint64 {
 	list := make([]uint64, len(capacities))
-	for _, l := range fillLevels(capacities, classes) {
+	for _, l := range computeFairLoadLevels(capacities, classes) {
 		var sum uint64
 		for _, c := range capacities[l.first:l.end] {
 			sum += uint64(c)
@@ -310,8 +310,8 @@ func fairShares(capacities []int64, classes []class) []uint64 {
 	return list
 }
 
-// addToClass adds bytes to the class with the given number of replicas. The classes stay sorted.
-func addToClass(classes []class, copies int, bytes uint64) []class {
+// addBytesByReplicaCount adds bytes to the class with the given number of replicas. The classes stay sorted.
+func addBytesByReplicaCount(classes []class, copies int, bytes uint64) []class {
 	i, found := slices.BinarySearchFunc(classes, copies, func(c class, n int) int { return cmp.Compare(c.copies, n) })
 	if !found {
 		classes = slices.Insert(classes, i, class{copies: copies})
@@ -323,7 +323,7 @@ func addToClass(classes []class, copies int, bytes uint64) []class {
 // diffTables returns the records that were removed from a table, and those that were added. A replaced record
 // is in both lists. Nodes that both tables share are skipped.
 func diffTables[T comparable](was, is *table[T]) (gone, came []T) {
-	a, b := nodesOf(was.root), nodesOf(is.root)
+	a, b := rootAsSlice(was.root), rootAsSlice(is.root)
 	da, db := depthBelow(was.root), depthBelow(is.root)
 	for da > 0 || db > 0 {
 		if da == db {
@@ -331,17 +331,17 @@ func diffTables[T comparable](was, is *table[T]) (gone, came []T) {
 		}
 		deepA, deepB := da >= db, db >= da
 		if deepA {
-			a, da = childrenOf(a), da-1
+			a, da = collectChildNodes(a), da-1
 		}
 		if deepB {
-			b, db = childrenOf(b), db-1
+			b, db = collectChildNodes(b), db-1
 		}
 	}
 	a, b = symmetricDifference(a, b)
-	return symmetricDifference(itemsOf(a), itemsOf(b))
+	return symmetricDifference(collectLeafItems(a), collectLeafItems(b))
 }
 
-func nodesOf[T any](root *node[T]) []*node[T] {
+func rootAsSlice[T any](root *node[T]) []*node[T] {
 	if root == nil {
 		return nil
 	}
@@ -356,14 +356,14 @@ func depthBelow[T any](n *node[T]) (d int) {
 	return d
 }
 
-func childrenOf[T any](nodes []*node[T]) (children []*node[T]) {
+func collectChildNodes[T any](nodes []*node[T]) (children []*node[T]) {
 	for _, n := range nodes {
 		children = append(children, n.children...)
 	}
 	return children
 }
 
-func itemsOf[T any](leaves []*node[T]) (items []T) {
+func collectLeafItems[T any](leaves []*node[T]) (items []T) {
 	for _, n := range leaves {
 		items = append(items, n.items...)
 	}

@@ -85,7 +85,7 @@ func planOnRing(s *State) *Plan {
 		from, size := len(p.holders), a.pin.size
 		all := w.placed + uint64(copies)*uint64(size)
 		met = ring.walk(a.pin.ref, met[:0], func(met []member) bool {
-			if m := met[len(met)-1]; w.canHold(m, size, all, true) {
+			if m := met[len(met)-1]; w.hasSpaceFor(m, size, all, true) {
 				p.holders = append(p.holders, m)
 			}
 			return len(p.holders)-from < copies
@@ -142,7 +142,7 @@ func BenchmarkMillionPlan(b *testing.B) {
 		p := NewPlan(s.Clone())
 		b.ReportMetric(float64(liveHeap()-before)/1e6, "heap-MB")
 		less := s.Clone()
-		x, _ := less.pinOf(list[len(list)/2].ID)
+		x, _ := less.findPin(list[len(list)/2].ID)
 		less.dropPin(x)
 		less.slots = s.slots
 		p = p.Update(less)

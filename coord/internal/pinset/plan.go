@@ -144,18 +144,18 @@ func Imagine(members []Member, pins []Pin) *Plan {
 	s := New()
 	for _, m := range members {
 		s.admitMember(&m)
-		s.setGranted(m.Peer, RoleStorage)
+		s.setGrantedRoles(m.Peer, RoleStorage)
 	}
 	for _, x := range pins {
 		putRecord(s, &s.pins, &pin{ref: &x.ID, size: x.Size, index: x.Index, replicas: uint8(x.Replicas), kind: x.Kind,
-			origin: newOrigin(internPeer(x.By), x.Source.toShared()), bare: true})
+			origin: newOrigin(internPeer(x.By), x.Source.toInternedString()), bare: true})
 	}
 	return NewPlan(s)
 }
 
 func (s *State) plannedMembers() (list []Member) {
 	for m := range s.members.all() {
-		if s.exclusionOf(m) == OutNot {
+		if s.placementExclusionReason(m) == OutNot {
 			list = append(list, *m)
 		}
 	}
@@ -165,7 +165,7 @@ func (s *State) plannedMembers() (list []Member) {
 	return list
 }
 
-func (s *State) exclusionOf(m *Member) Out {
+func (s *State) placementExclusionReason(m *Member) Out {
 	switch {
 	case !s.Roles(m.Peer).Has(RoleStorage):
 		return OutRole
@@ -191,7 +191,7 @@ type agedPin struct {
 	pin   *pin
 }
 
-func compareAged(a, b agedPin) int {
+func comparePinsByAge(a, b agedPin) int {
 	if a.index != b.index {
 		return cmp.Compare(a.index, b.index)
 	}
@@ -203,7 +203,7 @@ func allPins(s *State) []agedPin {
 	for x := range s.pins.all() {
 		list = append(list, agedPin{x.index, x})
 	}
-	slices.SortFunc(list, compareAged)
+	slices.SortFunc(list, comparePinsByAge)
 	return list
 }
 
@@ -230,7 +230,7 @@ func (p *Plan) appendPins(pins []agedPin) {
 // all pins are placed again. So do not call Update for each single change if there are many.
 func (p *Plan) Update(s *State) *Plan {
 	members := s.plannedMembers()
-	if !slices.EqualFunc(p.planned, members, plansAlike) {
+	if !slices.EqualFunc(p.planned, members, leavesPlanUnchanged) {
 		return NewPlan(s)
 	}
 	gone, came := diffTables(&p.state.pins, &s.pins)
@@ -242,7 +242,7 @@ func (p *Plan) Update(s *State) *Plan {
 	}
 	first := len(p.entries)
 	for _, x := range slices.Concat(gone, came) {
-		at, _ := p.entryOf(x)
+		at, _ := p.findEntryIndex(x)
 		first = min(first, at)
 	}
 	fresh := make([]agedPin, 0, len(came))
@@ -254,7 +254,7 @@ func (p *Plan) Update(s *State) *Plan {
 	} else {
 		u.end = p.end.clone()
 	}
-	slices.SortFunc(fresh, compareAged)
+	slices.SortFunc(fresh, comparePinsByAge)
 	u.appendPins(fresh)
 	return &u
 }
@@ -270,7 +270,7 @@ func (p *Plan) rewindTo(first int, gone []*pin) (stay []agedPin) {
 		went[x.id()] = true
 	}
 	for _, e := range p.entries[first:] {
-		if x, pinned := p.state.pinOf(*e.id); pinned && !went[*e.id] {
+		if x, pinned := p.state.findPin(*e.id); pinned && !went[*e.id] {
 			stay = append(stay, agedPin{e.index, x})
 		}
 	}
@@ -284,8 +284,8 @@ func (p *Plan) rewindTo(first int, gone []*pin) (stay []agedPin) {
 	return stay
 }
 
-// plansAlike reports whether the plan stays the same when a member's record changes from a to b.
-func plansAlike(a, b Member) bool {
+// leavesPlanUnchanged reports whether the plan stays the same when a member's record changes from a to b.
+func leavesPlanUnchanged(a, b Member) bool {
 	return a.Peer == b.Peer && a.Capacity == b.Capacity && a.Zone == b.Zone
 }
 
@@ -319,20 +319,20 @@ func (p *Plan) wantedReplicas(x *pin) int {
 	return int(x.replicas)
 }
 
-func (p *Plan) entryOf(x *pin) (int, bool) {
+func (p *Plan) findEntryIndex(x *pin) (int, bool) {
 	return slices.BinarySearchFunc(p.entries, entry{id: x.ref, index: x.index}, entry.compare)
 }
 
-func (p *Plan) holdersOf(e *entry) []member { return p.holders[e.from:][:e.count] }
+func (p *Plan) plannedHolders(e *entry) []member { return p.holders[e.from:][:e.count] }
 
 // Place returns the plan for one content, or false if it is not pinned in the plan's state.
 func (p *Plan) Place(id content.ID) (Placement, bool) {
-	x, pinned := p.state.pinOf(id)
+	x, pinned := p.state.findPin(id)
 	if !pinned {
 		return Placement{}, false
 	}
-	at, _ := p.entryOf(x)
-	holders := p.holdersOf(&p.entries[at])
+	at, _ := p.findEntryIndex(x)
+	holders := p.plannedHolders(&p.entries[at])
 	w := Placement{Wanted: p.wantedReplicas(x)}
 	for _, m := range holders {
 		w.Holders = append(w.Holders, p.planned[m].Peer)
@@ -344,7 +344,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 		}
 	}
 	for i := range p.planned {
-		m, _ := o.memberAt(i)
+		m, _ := o.nthRankedMember(i)
 		if !slices.Contains(holders, m) && !p.state.isUnproven(x, p.planned[m].Peer) {
 			w.Reserve = append(w.Reserve, p.planned[m].Peer)
 		}
@@ -360,7 +360,7 @@ func (p *Plan) Place(id content.ID) (Placement, bool) {
 }
 
 func (s *State) isUnproven(x *pin, peer Peer) bool {
-	return x.extras != nil && slices.Contains(x.unprovenSlots(), s.slots.slotOf(peer))
+	return x.extras != nil && slices.Contains(x.unprovenSlots(), s.slots.findMemberSlot(peer))
 }
 
 // Of yields the content that a member has to store, oldest pins first.
@@ -371,7 +371,7 @@ func (p *Plan) Of(peer Peer) iter.Seq[content.ID] {
 			return
 		}
 		for i := range p.entries {
-			if slices.Contains(p.holdersOf(&p.entries[i]), m) && !yield(*p.entries[i].id) {
+			if slices.Contains(p.plannedHolders(&p.entries[i]), m) && !yield(*p.entries[i].id) {
 				return
 			}
 		}
@@ -384,10 +384,10 @@ func (p *Plan) Loads() []Load {
 	for _, m := range p.holders {
 		contents[m]++
 	}
-	fair := fairShares(capacitiesOf(p.planned), p.end.classes)
+	fair := fairShares(memberCapacities(p.planned), p.end.classes)
 	var list []Load
 	for m := range p.state.members.all() {
-		l := Load{Member: *m, Out: p.state.exclusionOf(m)}
+		l := Load{Member: *m, Out: p.state.placementExclusionReason(m)}
 		if at, planned := p.byPeer[m.Peer]; planned {
 			l.Contents, l.Bytes, l.Share = contents[at], p.end.loads[at], int64(fair[at])
 		}
@@ -412,20 +412,20 @@ func (p *Plan) Moves(to *Plan) (contents int, bytes int64) {
 		}
 		i, j = i+1, j+1
 		fresh := int64(0)
-		for _, m := range to.holdersOf(f) {
-			if was, planned := p.byPeer[to.planned[m].Peer]; !planned || !slices.Contains(p.holdersOf(e), was) {
+		for _, m := range to.plannedHolders(f) {
+			if was, planned := p.byPeer[to.planned[m].Peer]; !planned || !slices.Contains(p.plannedHolders(e), was) {
 				fresh++
 			}
 		}
 		if fresh > 0 || e.count > f.count {
-			x, _ := to.state.pinOf(*f.id)
+			x, _ := to.state.findPin(*f.id)
 			contents, bytes = contents+1, bytes+fresh*x.size
 		}
 	}
 	return contents, bytes
 }
 
-func capacitiesOf(members []Member) []int64 {
+func memberCapacities(members []Member) []int64 {
 	list := make([]int64, len(members))
 	for i, m := range members {
 		list[i] = m.Capacity

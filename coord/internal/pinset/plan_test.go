@@ -43,7 +43,7 @@ func with(s *State, members []Member) *State {
 	s = s.Clone()
 	for _, m := range members {
 		s.admitMember(&m)
-		s.setGranted(m.Peer, RoleStorage)
+		s.setGrantedRoles(m.Peer, RoleStorage)
 	}
 	return s
 }
@@ -72,8 +72,8 @@ func worst(t *testing.T, p *Plan) float64 {
 		}
 	}
 	for i := range p.entries {
-		holders := slices.Sorted(slices.Values(p.holdersOf(&p.entries[i])))
-		x, _ := p.state.pinOf(*p.entries[i].id)
+		holders := slices.Sorted(slices.Values(p.plannedHolders(&p.entries[i])))
+		x, _ := p.state.findPin(*p.entries[i].id)
 		if len(slices.Compact(holders)) != min(p.wantedReplicas(x), len(p.planned)) {
 			t.Fatalf("%s: holders are %v of %d, want %d", x.id(), holders, len(p.planned), p.wantedReplicas(x))
 		}
@@ -162,7 +162,7 @@ func TestUpdatedPlanEqualsNewPlan(t *testing.T) {
 		for i := range 6 {
 			peer := Peer(fmt.Sprint("dan", i))
 			g.admitMember(&Member{Peer: peer, Vote: Learner, By: "ann", Capacity: rng.Int64N(1<<40) + 1, Zone: []string{"", "a", "b"}[rng.IntN(3)*int(seed%2)]})
-			g.setGranted(peer, RoleStorage)
+			g.setGrantedRoles(peer, RoleStorage)
 		}
 		peer := func() Peer { return Peer(fmt.Sprint("dan", rng.IntN(6))) }
 		size := sizes["mixed"]
@@ -235,7 +235,7 @@ func TestUnpinMovesFewOthers(t *testing.T) {
 	}
 	for i := 100; i < len(list); i += 1999 {
 		less := pinned(list)
-		x, _ := less.pinOf(list[i].ID)
+		x, _ := less.findPin(list[i].ID)
 		less.dropPin(x)
 		_, moved := all.Moves(NewPlan(with(less, members)))
 		bytes += moved

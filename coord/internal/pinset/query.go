@@ -145,32 +145,32 @@ func (s *State) Mark() (index uint64, hash Digest) {
 
 // Resolve returns the binding of a name, given its lookup form (see names.LookupForm).
 func (s *State) Resolve(lookup string) (Binding, bool) {
-	n, bound := s.nameOf(lookup)
+	n, bound := s.findName(lookup)
 	if !bound {
 		return Binding{}, false
 	}
-	return s.bindingOf(n), true
+	return s.makeBinding(n), true
 }
 
 func (s *State) Pin(id content.ID) (Pin, bool) {
-	p, pinned := s.pinOf(id)
+	p, pinned := s.findPin(id)
 	if !pinned {
 		return Pin{}, false
 	}
-	return s.publicPin(p), true
+	return s.exportPin(p), true
 }
 
-func (s *State) publicPin(p *pin) Pin {
+func (s *State) exportPin(p *pin) Pin {
 	o := p.origin.Value()
 	return Pin{ID: p.id(), Kind: p.kind, Size: p.size, Replicas: int(p.replicas), Expires: p.expiresAt(),
-		Names: p.nameCount(), Bare: p.bare, By: Peer(o.by.Value()), Index: p.index, Source: splitSource(o.source),
+		Names: p.nameCount(), Bare: p.bare, By: Peer(o.by.Value()), Index: p.index, Source: decodeSharedSource(o.source),
 		Copies: s.slots.sortedPeers(p.holderSlots()), Unproven: s.slots.sortedPeers(p.unprovenSlots())}
 }
 
 // Pins yields the pins that follow a given ID, sorted by ID. Start with the zero ID. Do not change s during
 // the loop. Changing a clone is allowed.
 func (s *State) Pins(after content.ID) iter.Seq[Pin] {
-	return mapSeq(s.pins.allFrom(func(p *pin) int { return treatEqualAsLess(bytes.Compare(p.ref[:], after[:])) }), s.publicPin)
+	return mapSeq(s.pins.allFrom(func(p *pin) int { return treatEqualAsLess(bytes.Compare(p.ref[:], after[:])) }), s.exportPin)
 }
 
 // PinsAt yields, sorted by ID, the pins for which a member has a replica according to the state, and the pins
@@ -178,9 +178,9 @@ func (s *State) Pins(after content.ID) iter.Seq[Pin] {
 // not change s during the loop.
 func (s *State) PinsAt(member Peer, here func(*content.ID) bool) iter.Seq[Pin] {
 	return func(yield func(Pin) bool) {
-		x := s.slots.slotOf(member)
+		x := s.slots.findMemberSlot(member)
 		for p := range s.pins.all() {
-			if (x != 0 && slices.Contains(p.holderSlots(), x) || here(p.ref)) && !yield(s.publicPin(p)) {
+			if (x != 0 && slices.Contains(p.holderSlots(), x) || here(p.ref)) && !yield(s.exportPin(p)) {
 				return
 			}
 		}
@@ -191,12 +191,12 @@ func (s *State) PinsAt(member Peer, here func(*content.ID) bool) iter.Seq[Pin] {
 // NamesPerPinMax.
 func (s *State) NamesOf(id content.ID) iter.Seq2[string, Binding] {
 	return func(yield func(string, Binding) bool) {
-		p, pinned := s.pinOf(id)
+		p, pinned := s.findPin(id)
 		if !pinned {
 			return
 		}
 		for _, n := range p.boundNames() {
-			if !yield(n.lookupForm(), s.bindingOf(n)) {
+			if !yield(n.lookupForm(), s.makeBinding(n)) {
 				return
 			}
 		}
@@ -214,7 +214,7 @@ func treatEqualAsLess(compared int) int {
 // Members returns the members, sorted by peer ID.
 func (s *State) Members() []Member { return copyRecords(&s.members) }
 
-func (s *State) Member(p Peer) (Member, bool) { return copyIfFound(s.memberOf(p)) }
+func (s *State) Member(p Peer) (Member, bool) { return copyIfFound(s.findMember(p)) }
 
 // Holders returns the members with the role storage, sorted by peer ID.
 func (s *State) Holders() []Member {
@@ -227,7 +227,7 @@ func (s *State) Tombstone(p Peer) (Tombstone, bool) {
 }
 
 // Token returns a token, which may have been used already.
-func (s *State) Token(k Key) (Token, bool) { return copyIfFound(s.tokenOf(k)) }
+func (s *State) Token(k Key) (Token, bool) { return copyIfFound(s.findToken(k)) }
 
 // Tokens returns all tokens, including used ones, sorted by key.
 func (s *State) Tokens() []Token { return copyRecords(&s.tokens) }
@@ -236,7 +236,7 @@ func (s *State) Tokens() []Token { return copyRecords(&s.tokens) }
 // A member with NoStore never has RoleStorage.
 func (s *State) Roles(p Peer) Roles {
 	r := s.grantedRoles(p)
-	m, member := s.memberOf(p)
+	m, member := s.findMember(p)
 	if member && m.Vote == Voter {
 		r |= RoleWriter | RoleStorage
 	}
@@ -299,7 +299,7 @@ func (s *State) History(lookup string) []Binding {
 	if b, bound := s.Resolve(lookup); bound {
 		history = append(history, b)
 	}
-	if p := s.historyOf(lookup); p != nil {
+	if p := s.findNameHistory(lookup); p != nil {
 		for _, v := range slices.Backward(p.versions) {
 			history = append(history, v.toBinding())
 		}
@@ -387,7 +387,7 @@ func (s *State) Due(wall int64, now func(index uint64) int64) (at int64, alone [
 		case p.expiresAt() < before:
 			at = p.expiresAt()
 		case len(alone) < DropsMax:
-			alone = append(alone, s.publicPin(p))
+			alone = append(alone, s.exportPin(p))
 		}
 	}
 	if tokens < before {
@@ -416,7 +416,7 @@ const dueSearchMax = 4 * DropsMax
 
 // Result returns the result of an earlier command, if it is still stored.
 func (s *State) Result(client Client, seq uint64) (Result, bool) {
-	x, known := s.sessionOf(client, seq)
+	x, known := s.findSession(client, seq)
 	if !known {
 		return Result{}, false
 	}
@@ -426,6 +426,6 @@ func (s *State) Result(client Client, seq uint64) (Result, bool) {
 // MayJoin returns the result that the command c would have now. Check the result before proposing the
 // command, so that refused peers can't fill the list of stored results.
 func (s *State) MayJoin(c *Join) Result {
-	_, o := s.mayJoin(c)
+	_, o := s.checkJoinToken(c)
 	return (&session{index: s.applied, outcome: &o}).toResult()
 }

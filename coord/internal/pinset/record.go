@@ -18,7 +18,7 @@ type shared = unique.Handle[string]
 // record is not modified after it was added to a table.
 type record interface {
 	recordTag() tag
-	codeFields(*codec) // writes or reads all fields
+	readOrWriteFields(*codec) // writes or reads all fields
 }
 
 // tag is the first byte of an encoded record. Encoded records are sorted by tag.
@@ -55,7 +55,7 @@ type pin struct {
 // origin contains the peer that pinned the content, and a peer from which it can be downloaded. Many pins
 // have the same origin.
 type origin struct {
-	by, source shared // source is encoded by Source.toShared
+	by, source shared // source is encoded by Source.toInternedString
 }
 
 func newOrigin(by, source shared) unique.Handle[origin] {
@@ -147,8 +147,8 @@ func (p *pin) addName(n *name) {
 	p.setNames(names)
 }
 
-// keyOfID returns the first bytes of an ID, which are usually enough for a comparison.
-func keyOfID(id content.ID) uint32 { return binary.BigEndian.Uint32(id[:]) }
+// idSortKey returns the first bytes of an ID, which are usually enough for a comparison.
+func idSortKey(id content.ID) uint32 { return binary.BigEndian.Uint32(id[:]) }
 
 // name is the binding of a name to content. The size and kind of the content are in its pin.
 type name struct {
@@ -224,9 +224,9 @@ func compareNames(a, b *name) int { return strings.Compare(a.lookupForm(), b.loo
 func compareExpiries(a, b *pin) int {
 	return cmp.Or(cmp.Compare(a.expiresAt(), b.expiresAt()), comparePins(a, b))
 }
-func comparePasts(a, b *past) int { return strings.Compare(a.lookup, b.lookup) }
-func compareUnbound(a, b *past) int {
-	return cmp.Or(cmp.Compare(a.unbound, b.unbound), comparePasts(a, b))
+func compareHistories(a, b *past) int { return strings.Compare(a.lookup, b.lookup) }
+func compareByUnbindIndex(a, b *past) int {
+	return cmp.Or(cmp.Compare(a.unbound, b.unbound), compareHistories(a, b))
 }
 func compareMembers(a, b *Member) int { return cmp.Compare(a.Peer, b.Peer) }
 func compareGrants(a, b *grant) int   { return cmp.Compare(a.peer, b.peer) }
@@ -240,24 +240,24 @@ func compareByIndex(a, b *session) int { return cmp.Compare(a.index, b.index) }
 // Sessions are first sorted by a short hash of client and sequence number, so that most searches compare only
 // the hashes.
 func compareSessions(a, b *session) int { return a.compareTo(&b.client, b.seq) }
-func (s *session) sortKey() uint32      { return keyOfSession(&s.client, s.seq) }
+func (s *session) sortKey() uint32      { return sessionSortKey(&s.client, s.seq) }
 func (s *session) compareTo(c *Client, seq uint64) int {
-	return cmp.Or(cmp.Compare(s.sortKey(), keyOfSession(c, seq)), bytes.Compare(s.client[:], c[:]), cmp.Compare(s.seq, seq))
+	return cmp.Or(cmp.Compare(s.sortKey(), sessionSortKey(c, seq)), bytes.Compare(s.client[:], c[:]), cmp.Compare(s.seq, seq))
 }
-func keyOfSession(c *Client, seq uint64) uint32 {
+func sessionSortKey(c *Client, seq uint64) uint32 {
 	return binary.BigEndian.Uint32(c[:]) ^ uint32(seq)*0x9e3779b9
 }
 
-// toShared and splitSource convert a source to a shared string and back. The string has the peer ID and each
-// address on a line of its own, because they can't contain line breaks.
-func (s *Source) toShared() shared {
+// toInternedString and decodeSharedSource convert a source to a shared string and back. The string has the peer ID and
+// each address on a line of its own, because they can't contain line breaks.
+func (s *Source) toInternedString() shared {
 	if s == nil {
 		return unique.Make("")
 	}
 	return unique.Make(strings.Join(append([]string{string(s.Peer)}, s.Addrs...), "\n"))
 }
 
-func splitSource(v shared) *Source {
+func decodeSharedSource(v shared) *Source {
 	if v.Value() == "" {
 		return nil
 	}

@@ -33,7 +33,7 @@ const (
 var codeWords = words[Code]{"", "ok", "conflict", "denied", "not_found", "token_unknown",
 	"token_used", "token_expired", "exists", "invalid"}
 
-func (c Code) String() string                { return codeWords.wordFor(c) }
+func (c Code) String() string                { return codeWords.enumName(c) }
 func (c Code) MarshalText() ([]byte, error)  { return codeWords.marshalWord(c) }
 func (c *Code) UnmarshalText(b []byte) error { return codeWords.unmarshalWord(c, b) }
 

@@ -20,7 +20,7 @@ func TestSharesByLevel(t *testing.T) {
 		slices.Reverse(capacities)
 		var classes []class
 		for range 1 + rng.IntN(3) {
-			classes = addToClass(classes, 1+rng.IntN(len(capacities)), 1+rng.Uint64N(1<<40))
+			classes = addBytesByReplicaCount(classes, 1+rng.IntN(len(capacities)), 1+rng.Uint64N(1<<40))
 		}
 		room := func(members int) (sum uint64) {
 			for _, c := range classes {
@@ -89,7 +89,7 @@ func TestFittedRatesMatchShares(t *testing.T) {
 		for i, x := range test.wanted {
 			wanted[i] = uint64(x * one)
 		}
-		rates := fitRates(wanted, test.classes)
+		rates := fitClockRates(wanted, test.classes)
 		const draws = 200_000
 		got := make([]int, len(rates))
 		clocks := make([]float64, len(rates))

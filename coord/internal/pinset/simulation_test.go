@@ -156,20 +156,20 @@ func checkInvariants(t *testing.T, s *State) {
 			t.Fatalf("%s is pinned for nobody", p.id())
 		}
 		for _, n := range p.boundNames() {
-			if bound, _ := s.nameOf(n.lookupForm()); bound != n {
+			if bound, _ := s.findName(n.lookupForm()); bound != n {
 				t.Fatalf("%s has a name %q that is not that of the table", p.id(), n.lookupForm())
 			}
 		}
 	}
 	for p := range s.pins.all() {
 		for _, x := range p.holderSlots() {
-			if slices.Contains(p.unprovenSlots(), x) || s.slots.peerAt(x) == (shared{}) {
+			if slices.Contains(p.unprovenSlots(), x) || s.slots.peerInSlot(x) == (shared{}) {
 				t.Fatalf("%s is held by slot %d, which is nobody's or could not prove it", p.id(), x)
 			}
 		}
 	}
 	for _, m := range s.Members() {
-		if x := s.slots.slotOf(m.Peer); x == 0 || s.slots.peerAt(x).Value() != string(m.Peer) {
+		if x := s.slots.findMemberSlot(m.Peer); x == 0 || s.slots.peerInSlot(x).Value() != string(m.Peer) {
 			t.Fatalf("%s has slot %d of %v", m.Peer, x, s.slots.peers)
 		}
 	}
@@ -181,7 +181,7 @@ func checkInvariants(t *testing.T, s *State) {
 	}
 	var fresh sum
 	for r := range s.allRecords() {
-		fresh.add(s.digestOf(r))
+		fresh.add(s.hashRecord(r))
 	}
 	if fresh != s.sum {
 		t.Fatal("the hash is not that of the records")

@@ -125,7 +125,7 @@ func decodeState(in *blockReader) (*State, error) {
 		return nil, err
 	}
 	s.applied = applied
-	if err := s.loadAll(in, version); err != nil {
+	if err := s.loadAllRecords(in, version); err != nil {
 		return nil, err
 	}
 	h := s.Hash()
@@ -143,7 +143,7 @@ func decodeState(in *blockReader) (*State, error) {
 	return s, s.deriveIndexes()
 }
 
-func (s *State) loadAll(in *blockReader, version byte) error {
+func (s *State) loadAllRecords(in *blockReader, version byte) error {
 	d := &codec{reading: true, numbers: map[shared]uint64{}, slots: s.slots, version: version}
 	var before tag
 	for {
@@ -173,11 +173,11 @@ func (s *State) loadRecord(t tag, d *codec) bool {
 	switch t {
 	case tagGroup:
 		g := new(Group)
-		g.codeFields(d)
+		g.readOrWriteFields(d)
 		return replaceRecord(s, &s.group, g)
 	case tagMark:
 		m := new(mark)
-		m.codeFields(d)
+		m.readOrWriteFields(d)
 		return replaceRecord(s, &s.mark, m)
 	case tagMember:
 		m := new(Member)
@@ -208,7 +208,7 @@ func (s *State) loadRecord(t tag, d *codec) bool {
 // appendRecord reads the next record into r, which is empty, and adds r to t. It returns false if r is not in
 // order, or if the table has too many records.
 func appendRecord[T record](s *State, d *codec, t *table[T], r T, most int) bool {
-	if r.codeFields(d); d.err != nil {
+	if r.readOrWriteFields(d); d.err != nil {
 		return false
 	}
 	if end, found := t.lastRecord(); found && t.compare(end, r) >= 0 {
@@ -238,15 +238,15 @@ func (s *State) deriveIndexes() error {
 			return errInconsistent
 		}
 	}
-	if !s.deriveNames() || !s.deriveHistories() {
+	if !s.attachNamesToPins() || !s.rebuildUnboundIndex() {
 		return errInconsistent
 	}
 	return nil
 }
 
-// deriveNames adds the names to their pins. It sorts the names by content ID, like the pins. Then a single
+// attachNamesToPins adds the names to their pins. It sorts the names by content ID, like the pins. Then a single
 // pass over both lists is enough, which is faster than millions of lookups.
-func (s *State) deriveNames() bool {
+func (s *State) attachNamesToPins() bool {
 	type keyed struct {
 		key  uint64 // first bytes of the content ID; usually enough for a comparison
 		at   int    // index in the table of names, so that names of the same content stay sorted
@@ -278,11 +278,11 @@ func (s *State) deriveNames() bool {
 	return len(names) == 0 // if names are left, they have no pin
 }
 
-// deriveHistories rebuilds s.unbound from the histories of names. It returns false if they contradict the
+// rebuildUnboundIndex rebuilds s.unbound from the histories of names. It returns false if they contradict the
 // bindings, for example if a name has a binding although its history ends with a removal.
-func (s *State) deriveHistories() bool {
+func (s *State) rebuildUnboundIndex() bool {
 	for p := range s.pasts.all() {
-		_, bound := s.nameOf(p.lookup)
+		_, bound := s.findName(p.lookup)
 		if bound != (p.unbound == 0) || p.unbound > s.applied || bound && len(p.versions) >= HistoryMax {
 			return false
 		}

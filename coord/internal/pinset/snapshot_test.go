@@ -70,8 +70,8 @@ func TestDecodeChecksConsistency(t *testing.T) {
 			id := idOf(777)
 			putRecord(s, &s.pins, &pin{ref: &id, kind: KindFile, replicas: 1, origin: newOrigin(internPeer("a"), internPeer(""))})
 		},
-		"no group":      func(s *State) { s.sum.subtract(s.digestOf(s.group)); s.group = nil },
-		"no admin":      func(s *State) { s.setGranted("ann", RoleReader) },
+		"no group":      func(s *State) { s.sum.subtract(s.hashRecord(s.group)); s.group = nil },
+		"no admin":      func(s *State) { s.setGrantedRoles("ann", RoleReader) },
 		"future change": func(s *State) { putRecord(s, &s.changes, &Change{Index: s.applied + 1, By: "a", Op: OpPin}) },
 		"future result": func(s *State) { putRecord(s, &s.sessions, &session{client: Client{1}, seq: 1, index: s.applied + 1}) },
 		"bound history": func(s *State) {
@@ -88,7 +88,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"source of two lines for a peer": func(s *State) {
 			p, _ := s.pins.firstRecord()
 			q := *p
-			q.origin = newOrigin((&Source{Peer: "a", Addrs: []string{"/a"}}).toShared(), q.origin.Value().source)
+			q.origin = newOrigin((&Source{Peer: "a", Addrs: []string{"/a"}}).toInternedString(), q.origin.Value().source)
 			putRecord(s, &s.pins, &q)
 		},
 		"source with a control character": func(s *State) {
@@ -100,7 +100,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"copy of nobody": func(s *State) {
 			p, _ := s.pins.firstRecord()
 			q := *p
-			q.setHolders([]slot{s.slots.withMember("eve").slotOf("eve")})
+			q.setHolders([]slot{s.slots.withMember("eve").findMemberSlot("eve")})
 			s.slots = s.slots.withMember("eve")
 			putRecord(s, &s.pins, &q)
 		},
@@ -169,7 +169,7 @@ func FuzzDecode(f *testing.F) {
 		in := append(append([]byte(stateMagic), stateVersion, 100), data...)
 		in = append(in, 0)
 		s := New()
-		_ = s.loadAll(&blockReader{r: bytes.NewReader(in[len(stateMagic)+2:]), sum: sha256.New()}, stateVersion)
+		_ = s.loadAllRecords(&blockReader{r: bytes.NewReader(in[len(stateMagic)+2:]), sum: sha256.New()}, stateVersion)
 		h := s.Hash()
 		in = append(in, h[:]...)
 		sum := sha256.Sum256(in)

@@ -45,7 +45,7 @@ func newTable[T any](compare func(a, b T) int) table[T] {
 	return table[T]{compare: compare, owner: new(owner)}
 }
 
-func (t *table[T]) keyOf(r T) uint32 {
+func (t *table[T]) recordSortKey(r T) uint32 {
 	if t.key == nil {
 		return 0
 	}
@@ -59,7 +59,7 @@ func (t *table[T]) clone() table[T] {
 }
 
 // get finds a record. at(r) compares the record r with the wanted one: it returns 0 if r is the wanted
-// record, and -1 if r sorts before it. key is the result of keyOf for the wanted record.
+// record, and -1 if r sorts before it. key is the result of recordSortKey for the wanted record.
 func (t *table[T]) get(key uint32, at func(T) int) (r T, found bool) {
 	for n := t.root; n != nil; {
 		if n.children != nil {
@@ -137,7 +137,7 @@ func (t *table[T]) set(r T) (old T, replaced bool) {
 }
 
 func (t *table[T]) insertBelow(n *node[T], r T) (old T, replaced bool) {
-	key, at := t.keyOf(r), func(x T) int { return t.compare(x, r) }
+	key, at := t.recordSortKey(r), func(x T) int { return t.compare(x, r) }
 	if n.children == nil {
 		i, found := n.searchItems(key, at)
 		if found {

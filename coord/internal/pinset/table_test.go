@@ -72,13 +72,13 @@ func TestTableIsASortedSet(t *testing.T) {
 				}
 				model[v] = true
 			} else {
-				if _, found := tree.remove(tree.keyOf(&v), at); found != model[v] {
+				if _, found := tree.remove(tree.recordSortKey(&v), at); found != model[v] {
 					t.Fatalf("seed %d: remove(%d) found %t, want %t", seed, v, found, model[v])
 				}
 				delete(model, v)
 			}
 			w := rng.IntN(3000)
-			if _, found := tree.get(tree.keyOf(&w), func(x *int) int { return cmp.Compare(*x, w) }); found != model[w] {
+			if _, found := tree.get(tree.recordSortKey(&w), func(x *int) int { return cmp.Compare(*x, w) }); found != model[w] {
 				t.Fatalf("seed %d: get(%d) found %t, want %t", seed, w, found, model[w])
 			}
 			if step%3000 == 0 {

@@ -31,7 +31,7 @@ const (
 var opWords = words[Op]{"", "found", "pin", "unpin", "member", "remove", "grant", "revoke",
 	"invite", "join", "uninvite", "expire", "mark", "epoch", "copies", "away", "settings"}
 
-func (o Op) String() string                { return opWords.wordFor(o) }
+func (o Op) String() string                { return opWords.enumName(o) }
 func (o Op) MarshalText() ([]byte, error)  { return opWords.marshalWord(o) }
 func (o *Op) UnmarshalText(b []byte) error { return opWords.unmarshalWord(o, b) }
 
@@ -49,7 +49,7 @@ const (
 
 var kindWords = words[Kind]{"", "file", "dir"}
 
-func (k Kind) String() string                { return kindWords.wordFor(k) }
+func (k Kind) String() string                { return kindWords.enumName(k) }
 func (k Kind) MarshalText() ([]byte, error)  { return kindWords.marshalWord(k) }
 func (k *Kind) UnmarshalText(b []byte) error { return kindWords.unmarshalWord(k, b) }
 
@@ -64,7 +64,7 @@ const (
 
 var voteWords = words[Vote]{"", "learner", "voter"}
 
-func (v Vote) String() string                { return voteWords.wordFor(v) }
+func (v Vote) String() string                { return voteWords.enumName(v) }
 func (v Vote) MarshalText() ([]byte, error)  { return voteWords.marshalWord(v) }
 func (v *Vote) UnmarshalText(b []byte) error { return voteWords.unmarshalWord(v, b) }
 
@@ -81,7 +81,7 @@ const (
 
 var admissionWords = words[Admission]{"", "voter", "storage", "writer", "reader", "voter_at_once"}
 
-func (a Admission) String() string                { return admissionWords.wordFor(a) }
+func (a Admission) String() string                { return admissionWords.enumName(a) }
 func (a Admission) MarshalText() ([]byte, error)  { return admissionWords.marshalWord(a) }
 func (a *Admission) UnmarshalText(b []byte) error { return admissionWords.unmarshalWord(a, b) }
 
@@ -138,7 +138,7 @@ type words[T ~uint8] []string
 
 func (w words[T]) isKnown(v T) bool { return v > 0 && int(v) < len(w) }
 
-func (w words[T]) wordFor(v T) string {
+func (w words[T]) enumName(v T) string {
 	if v > 0 && !w.isKnown(v) {
 		return fmt.Sprintf("unknown(%d)", v)
 	}

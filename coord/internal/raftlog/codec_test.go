@@ -31,7 +31,7 @@ func TestCodecWritesWhatBinaryCodecWrites(t *testing.T) {
 			if err := new(wal.BinaryCodec).Encode(&read, &again); err != nil || !bytes.Equal(again.Bytes(), written[i].Bytes()) {
 				t.Errorf("entry %d is written as %x, by BinaryCodec as %x, %v", e.Index, written[i].Bytes(), again.Bytes(), err)
 			}
-			place, err := unsealEntry(&read)
+			place, err := verifyAndStripChecksum(&read)
 			if err != nil || place != uint32(i) || !cmp.Equal(&read, e) {
 				t.Errorf("entry %d is read as %+v at place %d, %v, want %+v at %d", e.Index, read, place, err, e, i)
 			}

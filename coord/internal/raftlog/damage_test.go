@@ -212,7 +212,7 @@ func TestFlipBeforeTheLastBatchIsNoTornTail(t *testing.T) {
 	used := len(bytes.TrimRight(im[name], "\x00"))
 	lastBatch := 0
 	for at := segmentHeader; at < used; {
-		kind, payload, _ := frameAt(im[name], at)
+		kind, payload, _ := parseFrameAt(im[name], at)
 		at += frameHeader + len(payload) + paddingAfter(len(payload))
 		if kind == frameCommit && at < used {
 			lastBatch = at

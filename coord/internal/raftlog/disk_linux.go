@@ -34,9 +34,9 @@ func syncData(f *os.File) error {
 	}
 }
 
-// dropCache drops the cached pages of a file, so that the next read is from the disk. Pages that were not
+// dropPageCache drops the cached pages of a file, so that the next read is from the disk. Pages that were not
 // written to the disk yet stay in the cache.
-func dropCache(path string) error {
+func dropPageCache(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err

@@ -8,8 +8,8 @@ import "os"
 // yet, so an error damages nothing.
 func allocateSpace(f *os.File, from, to int64) error { return zeroFill(f, from, to) }
 
-// dropCache does nothing, because cached pages can't be dropped on this system.
-func dropCache(string) error { return nil }
+// dropPageCache does nothing, because cached pages can't be dropped on this system.
+func dropPageCache(string) error { return nil }
 
 // disableCopyOnWrite does nothing, because it is only needed on Linux.
 func disableCopyOnWrite(string) {}

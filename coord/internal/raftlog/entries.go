@@ -35,14 +35,14 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 }
 
 func (l *Log) readEntry(index uint64) (e raft.Log, err error) {
-	defer recoverError(&err)
+	defer recoverPanicAsError(&err)
 	if err := l.rawLog.GetLog(index, &e); err != nil {
 		return e, err
 	}
 	if e.Index != index {
 		return e, fmt.Errorf("found entry %d in its place", e.Index)
 	}
-	_, err = unsealEntry(&e)
+	_, err = verifyAndStripChecksum(&e)
 	return e, err
 }
 
@@ -71,7 +71,7 @@ func (l *Log) appendEntries(logs []*raft.Log) error {
 			return err
 		}
 		// An empty log can continue at any index, but may need a new segment for that.
-		if err := l.files.ensureRoom(logs, last == 0); err != nil {
+		if err := l.files.ensureSpaceForBatch(logs, last == 0); err != nil {
 			return err
 		}
 		l.codec.beginBatch()
@@ -88,7 +88,7 @@ func (l *Log) DeleteRange(min, max uint64) error {
 	if min <= l.synced.Load() && max >= l.synced.Load() {
 		l.synced.Store(min - 1)
 	}
-	return l.writeWatched("delete from the log", func() error {
+	return l.writeUnderWatchdog("delete from the log", func() error {
 		l.appending <- struct{}{}
 		defer func() { <-l.appending }()
 		last, err := l.rawLog.LastIndex()
@@ -96,7 +96,7 @@ func (l *Log) DeleteRange(min, max uint64) error {
 			return err
 		}
 		if max >= last { // deleting the end of the log needs a new segment, deleting only its beginning does not
-			if err := l.files.ensureSpare(); err != nil {
+			if err := l.files.ensureSpareSegment(); err != nil {
 				return err
 			}
 		}
@@ -117,17 +117,17 @@ func (l *Log) SetUint64(key []byte, val uint64) error {
 	return l.writeAfterSync("store "+string(key), func() error { return l.rawLog.SetUint64(key, val) })
 }
 
-// writeAfterSync is like writeWatched, but first waits until all batches are synced.
+// writeAfterSync is like writeUnderWatchdog, but first waits until all batches are synced.
 func (l *Log) writeAfterSync(what string, fn func() error) error {
 	if err := l.awaitSyncedOrStopped(); err != nil {
 		return err
 	}
-	return l.writeWatched(what, fn)
+	return l.writeUnderWatchdog(what, fn)
 }
 
-// writeWatched runs fn, which writes to the disk, while the watchdog monitors it. It does not call fn if an earlier
-// write has failed.
-func (l *Log) writeWatched(what string, fn func() error) error {
+// writeUnderWatchdog runs fn, which writes to the disk, while the watchdog monitors it. It does not call fn if an
+// earlier write has failed.
+func (l *Log) writeUnderWatchdog(what string, fn func() error) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
@@ -236,7 +236,7 @@ func (l *Log) startSyncing() {
 	go func() {
 		defer close(l.ahead.ended)
 		for j := range l.ahead.jobs {
-			if l.writeWatched("append to the log", j.file.syncWithDir) == nil {
+			if l.writeUnderWatchdog("append to the log", j.file.syncWithDir) == nil {
 				l.synced.Store(j.last)
 			}
 			close(j.done)
@@ -324,13 +324,13 @@ func (l *Log) Synced() uint64 { return l.synced.Load() }
 // copied, and because Raft does not read it. The seal is added when entries are encoded (codec.Encode) and
 // removed when they are decoded. Raft, other members and the state machine never see it.
 //
-// Open uses place to distinguish an interrupted batch from damage, see findLaterBatch.
+// Open uses place to distinguish an interrupted batch from damage, see findEntryAfterTornBatch.
 const sealSize = 8
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// unsealEntry verifies and removes the seal of an entry. It returns the entry's position in its batch.
-func unsealEntry(l *raft.Log) (place uint32, err error) {
+// verifyAndStripChecksum verifies and removes the seal of an entry. It returns the entry's position in its batch.
+func verifyAndStripChecksum(l *raft.Log) (place uint32, err error) {
 	n := len(l.Extensions) - sealSize
 	if n < 0 {
 		return 0, errors.New("not sealed")

@@ -56,10 +56,10 @@ const (
 	entryOverhead = 128
 )
 
-// ensureRoom returns nil if a batch can be appended, either because the next segment is already allocated (the
+// ensureSpaceForBatch returns nil if a batch can be appended, either because the next segment is already allocated (the
 // file "spare") or because the current segment has enough space.
-func (d *files) ensureRoom(logs []*raft.Log, newSegment bool) error {
-	err := d.ensureSpare()
+func (d *files) ensureSpaceForBatch(logs []*raft.Log, newSegment bool) error {
+	err := d.ensureSpareSegment()
 	if newSegment || !errors.Is(err, ErrDiskFull) {
 		return err
 	}
@@ -74,9 +74,9 @@ func (d *files) ensureRoom(logs []*raft.Log, newSegment bool) error {
 	return err
 }
 
-// ensureSpare allocates the next segment, the file "spare", unless it exists. It returns ErrDiskFull if there
+// ensureSpareSegment allocates the next segment, the file "spare", unless it exists. It returns ErrDiskFull if there
 // is no space.
-func (d *files) ensureSpare() error {
+func (d *files) ensureSpareSegment() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
@@ -85,14 +85,14 @@ func (d *files) ensureSpare() error {
 	case d.reason != nil && time.Since(d.triedAt) < retryAfter:
 		return d.reason
 	}
-	d.reason = wrapFull(d.makeSpare())
+	d.reason = wrapDiskFullError(d.allocateSpareSegment())
 	d.spare, d.triedAt = d.reason == nil, time.Now()
 	return d.reason
 }
 
-// makeSpare allocates the next segment, the file "spare". The caller holds mu. After a crash, Open deletes an
-// incomplete file.
-func (d *files) makeSpare() error {
+// allocateSpareSegment allocates the next segment, the file "spare". The caller holds mu. After a crash, Open deletes
+// an incomplete file.
+func (d *files) allocateSpareSegment() error {
 	name := filepath.Join(d.dir, spareName)
 	f, err := osfile.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
@@ -113,16 +113,16 @@ func HasRoom(dir string, c Config) error {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return wrapFull(err)
+		return wrapDiskFullError(err)
 	}
 	f, err := osfile.CreateTemp(dir, "room-*.tmp")
 	if err != nil {
-		return wrapFull(err)
+		return wrapDiskFullError(err)
 	}
 	d := &files{c: c}
 	// A new log consists of a segment, a spare segment, and the small files.
 	err = d.allocateSpace(f, 0, 2*(int64(c.SegmentSize)+overshoot)+2*(stateRoom+watermarkRoom+rejoinRoom)+1<<20)
-	return wrapFull(errors.Join(err, f.Close(), os.Remove(f.Name())))
+	return wrapDiskFullError(errors.Join(err, f.Close(), os.Remove(f.Name())))
 }
 
 func (d *files) allocateSpace(f *os.File, from, to int64) error {
@@ -132,8 +132,8 @@ func (d *files) allocateSpace(f *os.File, from, to int64) error {
 	return allocateSpace(f, from, to)
 }
 
-// discardSpare deletes the file "spare" of an earlier process, which may be incomplete.
-func (d *files) discardSpare() error {
+// discardSpareSegment deletes the file "spare" of an earlier process, which may be incomplete.
+func (d *files) discardSpareSegment() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.spare, d.reason = false, nil
@@ -167,14 +167,14 @@ func (d *files) Create(dir, name string, limit uint64) (types.WritableFile, erro
 		d.fail(err) // raft-wal has this segment in its table already, and can't continue without the file
 		return nil, err
 	}
-	if err := d.ensureSpare(); err != nil && !errors.Is(err, ErrDiskFull) {
+	if err := d.ensureSpareSegment(); err != nil && !errors.Is(err, ErrDiskFull) {
 		d.fail(err)
 	}
 	return f, nil
 }
 
 func (d *files) createSegment(path string, limit int64) (*segmentFile, error) {
-	if err := d.ensureSpare(); err != nil {
+	if err := d.ensureSpareSegment(); err != nil {
 		return nil, err
 	}
 	d.mu.Lock()
@@ -259,7 +259,7 @@ func (f *segmentFile) WriteAt(b []byte, off int64) (int, error) {
 			if !IsFull(err) {
 				f.in.fail(err)
 			}
-			return 0, wrapFull(err)
+			return 0, wrapDiskFullError(err)
 		}
 		f.reserved = to
 	}
@@ -300,7 +300,7 @@ func (f *segmentFile) syncWithDir() error {
 	return err
 }
 
-func wrapFull(err error) error {
+func wrapDiskFullError(err error) error {
 	if err != nil && IsFull(err) {
 		return fmt.Errorf("%w (%w)", ErrDiskFull, err)
 	}

@@ -208,7 +208,7 @@ func Open(dir string, c Config) (*Log, *Snapshots, error) {
 }
 
 func (l *Log) openFiles(dir string, snapshots *Snapshots) error {
-	if err := dropCaches(dir); err != nil {
+	if err := dropPageCaches(dir); err != nil {
 		return err
 	}
 	if err := createMemberFiles(dir, l.c, snapshots); err != nil {
@@ -249,7 +249,7 @@ func (l *Log) openFiles(dir string, snapshots *Snapshots) error {
 	l.files = &files{dir: filepath.Join(dir, logDir), size: int64(l.c.SegmentSize), c: l.c, fail: l.fail, flush: l.awaitSyncedOrStopped, settle: l.awaitSynced}
 	l.files.tail.Store(found.tail.end)
 	l.files.limit.Store(int64(found.info.SizeLimit))
-	if err := l.files.discardSpare(); err != nil {
+	if err := l.files.discardSpareSegment(); err != nil {
 		return err
 	}
 	l.rawLog, err = wal.Open(l.files.dir, wal.WithSegmentSize(l.c.SegmentSize), wal.WithLogger(hclog.NewNullLogger()),
@@ -271,13 +271,13 @@ func (l *Log) openFiles(dir string, snapshots *Snapshots) error {
 	return nil
 }
 
-// dropCaches drops the cached pages of files that are written in place, so that they are read from the disk.
+// dropPageCaches drops the cached pages of files that are written in place, so that they are read from the disk.
 // After a failed fsync, the system may still have data in memory that the disk has refused, and the next
 // process would read it. Data that is not written yet stays in memory.
-func dropCaches(dir string) error {
+func dropPageCaches(dir string) error {
 	segments, err := filepath.Glob(filepath.Join(dir, logDir, "*.wal"))
 	for _, path := range append(segments, filepath.Join(dir, logDir, stateName), filepath.Join(dir, watermarkName)) {
-		if err := dropCache(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := dropPageCache(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -354,7 +354,7 @@ func (l *Log) Room() error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	return l.files.ensureSpare()
+	return l.files.ensureSpareSegment()
 }
 
 // SetCommitted records that all entries up to index are committed and stored here, or are in a snapshot
@@ -389,7 +389,7 @@ func (l *Log) Run(ctx context.Context) error {
 			return l.Err()
 		case <-l.committedRaised:
 		}
-		if err := l.writeWatched("store the watermark", l.writeWatermark); err != nil {
+		if err := l.writeUnderWatchdog("store the watermark", l.writeWatermark); err != nil {
 			return err
 		}
 		select {
@@ -413,7 +413,7 @@ func (l *Log) Close() error {
 	}
 	var err error
 	if l.awaitSyncedOrStopped() == nil { // if the sync fails, the disk has failed, so write nothing more to it
-		err = l.writeWatched("store the watermark", l.writeWatermark)
+		err = l.writeUnderWatchdog("store the watermark", l.writeWatermark)
 	}
 	return errors.Join(err, l.closeFiles())
 }

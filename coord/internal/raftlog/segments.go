@@ -110,7 +110,7 @@ func verifyClosedSegment(b []byte, info types.SegmentInfo) error {
 			return fmt.Errorf("the place of entry %d is behind the end", index)
 		}
 		offset := int(binary.LittleEndian.Uint32(b[at:]))
-		kind, payload, ok := frameAt(b, offset)
+		kind, payload, ok := parseFrameAt(b, offset)
 		if !ok || kind != frameEntry {
 			return fmt.Errorf("entry %d is not where the index says", index)
 		}
@@ -131,7 +131,7 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 		begin   int    // start of the current batch
 	)
 	for at := segmentHeader; ; {
-		kind, payload, ok := frameAt(b, at)
+		kind, payload, ok := parseFrameAt(b, at)
 		if !ok || kind == frameCommit && crc32.Checksum(b[begin:at], castagnoli) != binary.LittleEndian.Uint32(b[at+4:]) {
 			break
 		}
@@ -160,7 +160,7 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 	rest := b[t.end:]
 	t.torn = len(bytes.TrimLeft(rest, "\x00")) > 0
 	if t.torn {
-		if later := findLaterBatch(rest, info.BaseIndex+t.entries); later > 0 {
+		if later := findEntryAfterTornBatch(rest, info.BaseIndex+t.entries); later > 0 {
 			return t, fmt.Errorf("entry %d is not readable, and entry %d, written after it was acknowledged, is there",
 				info.BaseIndex+t.entries, later)
 		}
@@ -168,15 +168,15 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 	return t, nil
 }
 
-// findLaterBatch looks for a valid entry that follows an incomplete batch, and returns its log index, or 0 if
+// findEntryAfterTornBatch looks for a valid entry that follows an incomplete batch, and returns its log index, or 0 if
 // there is none. The argument b begins with the incomplete batch, and next is the log index of its first
 // entry.
-func findLaterBatch(b []byte, next uint64) uint64 {
+func findEntryAfterTornBatch(b []byte, next uint64) uint64 {
 	for at := 0; at+frameHeader < len(b); at += frameHeader {
 		if b[at] != frameEntry {
 			continue
 		}
-		_, payload, ok := frameAt(b, at)
+		_, payload, ok := parseFrameAt(b, at)
 		if !ok {
 			continue
 		}
@@ -184,16 +184,16 @@ func findLaterBatch(b []byte, next uint64) uint64 {
 		if err != nil {
 			continue
 		}
-		if place, err := unsealEntry(&e); err == nil && e.Index > next+uint64(place) {
+		if place, err := verifyAndStripChecksum(&e); err == nil && e.Index > next+uint64(place) {
 			return e.Index
 		}
 	}
 	return 0
 }
 
-// frameAt returns the type and payload of the frame at an offset. A commit has no payload. ok is false if
+// parseFrameAt returns the type and payload of the frame at an offset. A commit has no payload. ok is false if
 // there is no valid frame.
-func frameAt(b []byte, at int) (kind byte, payload []byte, ok bool) {
+func parseFrameAt(b []byte, at int) (kind byte, payload []byte, ok bool) {
 	if at > len(b)-frameHeader {
 		return 0, nil, false
 	}
@@ -228,7 +228,7 @@ func checkHeader(b []byte, info types.SegmentInfo) error {
 func checkEntry(payload []byte, index uint64) error {
 	e, err := decodeEntry(payload)
 	if err == nil {
-		_, err = unsealEntry(&e)
+		_, err = verifyAndStripChecksum(&e)
 	}
 	if err == nil && e.Index != index {
 		err = fmt.Errorf("found entry %d in its place", e.Index)
@@ -240,7 +240,7 @@ func checkEntry(payload []byte, index uint64) error {
 }
 
 func decodeEntry(payload []byte) (e raft.Log, err error) {
-	defer recoverError(&err)
+	defer recoverPanicAsError(&err)
 	err = new(wal.BinaryCodec).Decode(payload, &e)
 	return e, err
 }

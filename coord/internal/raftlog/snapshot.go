@@ -250,7 +250,7 @@ func (h header) encode() []byte {
 }
 
 func readHeader(r io.Reader) (h header, err error) {
-	defer recoverError(&err) // raft.DecodeConfiguration panics if its input is invalid
+	defer recoverPanicAsError(&err) // raft.DecodeConfiguration panics if its input is invalid
 	var b [snapshotHeader]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
 		return h, err
@@ -347,7 +347,7 @@ func (k *sink) Write(b []byte) (int, error) {
 		}
 	}
 	if err != nil {
-		k.err = wrapFull(err)
+		k.err = wrapDiskFullError(err)
 	}
 	return n, k.err
 }
@@ -378,7 +378,7 @@ func (k *sink) Close() error {
 	if err := syncDir(k.store.dir); err != nil {
 		return err
 	}
-	k.store.deleteOld()
+	k.store.deleteOldSnapshots()
 	return nil
 }
 
@@ -387,7 +387,7 @@ func (k *sink) finishFile() error {
 		return k.err
 	}
 	if err := k.buffer.Flush(); err != nil {
-		return wrapFull(err)
+		return wrapDiskFullError(err)
 	}
 	if _, err := k.file.WriteAt(k.header.encode(), 0); err != nil {
 		return err
@@ -398,9 +398,9 @@ func (k *sink) finishFile() error {
 	return k.file.Close() // Cancel may close the file again, which does no harm
 }
 
-// deleteOld deletes all snapshots that are older than the newest two valid ones. Errors are only logged, because
-// the new snapshot is valid anyway.
-func (s *Snapshots) deleteOld() {
+// deleteOldSnapshots deletes all snapshots that are older than the newest two valid ones. Errors are only logged,
+// because the new snapshot is valid anyway.
+func (s *Snapshots) deleteOldSnapshots() {
 	ids, err := s.listIDs()
 	if err != nil {
 		s.log.Warn("deleting old snapshots failed", "err", err)

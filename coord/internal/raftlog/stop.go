@@ -54,8 +54,8 @@ func damageError(what string, err error, known DamagedError) error {
 	return &known
 }
 
-// recoverError converts a panic to an error. raft-wal's decoder panics if a length is invalid.
-func recoverError(err *error) {
+// recoverPanicAsError converts a panic to an error. raft-wal's decoder panics if a length is invalid.
+func recoverPanicAsError(err *error) {
 	if r := recover(); r != nil {
 		*err = fmt.Errorf("not decodable: %v", r)
 	}

@@ -40,7 +40,7 @@ func (w *watchdog) beginWrite(what string) *pendingWrite {
 	switch {
 	case w.set: // the timer is still running for an earlier write
 	case w.timer == nil:
-		w.timer = time.AfterFunc(w.c.SlowAfter, w.checkWrites)
+		w.timer = time.AfterFunc(w.c.SlowAfter, w.reportOverdueWrites)
 	default:
 		w.timer.Reset(w.c.SlowAfter)
 	}
@@ -55,8 +55,8 @@ func (w *watchdog) endWrite(p *pendingWrite) {
 	w.pending = slices.Delete(w.pending, i, i+1)
 }
 
-// checkWrites handles the writes that take too long. It restarts the timer if necessary.
-func (w *watchdog) checkWrites() {
+// reportOverdueWrites handles the writes that take too long. It restarts the timer if necessary.
+func (w *watchdog) reportOverdueWrites() {
 	slow, stuck := w.overdueWrites(time.Now())
 	for _, p := range stuck {
 		w.fail(fmt.Errorf("%s: still pending after %s", p.what, w.c.StopAfter))
@@ -64,7 +64,7 @@ func (w *watchdog) checkWrites() {
 	for _, p := range slow {
 		w.c.Log.Warn("a write to the Raft log is slow", "write", p.what, "took", w.c.SlowAfter)
 		if w.c.OnSlow != nil {
-			go w.c.OnSlow() // in its own goroutine, because checkWrites must not wait for OnSlow
+			go w.c.OnSlow() // in its own goroutine, because reportOverdueWrites must not wait for OnSlow
 		}
 	}
 }

@@ -58,12 +58,12 @@ type ack struct {
 func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	capCommitIndex(args, t.synced())
 	sent := time.Now()
-	if isHeartbeat(args) && t.heardRecently(id, args.Term, sent) {
+	if isHeartbeat(args) && t.maySkipHeartbeat(id, args.Term, sent) {
 		resp.Term, resp.Success = args.Term, true
 		return nil
 	}
 	if !isHeartbeat(args) {
-		t.recordSent(id, target, args)
+		t.recordSentAppend(id, target, args)
 	}
 	err := t.Carrier.AppendEntries(id, target, args, resp)
 	if err != nil && !isHeartbeat(args) && t.awaitMemberOnline(id, args.Term) {

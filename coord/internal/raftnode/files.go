@@ -52,7 +52,7 @@ func (f *Files) readState(group pinset.Digest) error {
 			return
 		}
 		for c := range f.State.Log(0) {
-			if isLogged(f.log, c) {
+			if logHasChange(f.log, c) {
 				f.Changes = append(f.Changes, c)
 			}
 		}

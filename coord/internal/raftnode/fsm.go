@@ -68,7 +68,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	f.mu.Lock()
 	for i, l := range logs {
 		members = members || l.Type == raft.LogConfiguration || changesMembers(l.Data)
-		if results[i] = f.applyOne(l); f.broken != nil {
+		if results[i] = f.applyLogEntry(l); f.broken != nil {
 			results[i] = f.broken
 		}
 	}
@@ -83,7 +83,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 }
 
 // The caller holds f.mu.
-func (f *FSM) applyOne(l *raft.Log) any {
+func (f *FSM) applyLogEntry(l *raft.Log) any {
 	if f.broken != nil {
 		return f.broken
 	}
@@ -285,9 +285,9 @@ func (fsmSnapshot) Release() {}
 // ErrDiverged stops a Node if the leader lacks entries that are known to be committed.
 var ErrDiverged = errors.New("the group's leader lacks committed changes: a member's disk was reset to an older state")
 
-// isLogged reports whether the log has the command that made a change. After a fault of this program or of
+// logHasChange reports whether the log has the command that made a change. After a fault of this program or of
 // the memory, a state may have changes that were never committed.
-func isLogged(log raft.LogStore, c pinset.Change) bool {
+func logHasChange(log raft.LogStore, c pinset.Change) bool {
 	var e raft.Log
 	return log.GetLog(c.Index, &e) == nil && e.Type == raft.LogCommand && c.MadeBy(e.Data)
 }
@@ -296,7 +296,7 @@ func isLogged(log raft.LogStore, c pinset.Change) bool {
 // result logged is false if the change's command is no longer in the log.
 func (n *Node) LastChange(upTo uint64) (c pinset.Change, logged bool) {
 	n.FSM.View(func(s *pinset.State) { c, logged = s.LastChange(upTo) })
-	return c, logged && isLogged(n.recent, c)
+	return c, logged && logHasChange(n.recent, c)
 }
 
 // errNotCompared rejects a leader's snapshot. The leader sends the snapshot again later.
@@ -332,10 +332,10 @@ var (
 	keyVote     = []byte("LastVoteCand")
 )
 
-// repairTerm raises the stored term if it is lower than the term of the last entry. A lower term means that the
+// raiseStaleTerm raises the stored term if it is lower than the term of the last entry. A lower term means that the
 // file with term and vote is an old copy. The member may already have voted in the term of the last entry, so
 // it must not vote in that term again.
-func repairTerm(log *raftlog.Log, snapshots *raftlog.Snapshots) error {
+func raiseStaleTerm(log *raftlog.Log, snapshots *raftlog.Snapshots) error {
 	stored, err := log.GetUint64(keyTerm)
 	if err != nil {
 		return err

@@ -54,7 +54,7 @@ type proposal struct {
 	done     func(pinset.Result, error)
 }
 
-func (p *proposal) answerOnce(r pinset.Result, err error) {
+func (p *proposal) deliverFirstResult(r pinset.Result, err error) {
 	if !p.answered.Swap(true) {
 		p.done(r, err)
 	}
@@ -97,7 +97,7 @@ func (n *Node) sendBatch(batch []*proposal) {
 			return
 		}
 		for _, p := range batch {
-			p.answerOnce(pinset.Result{}, refused)
+			p.deliverFirstResult(pinset.Result{}, refused)
 		}
 		batch = n.proposals.takeBatch()
 	}
@@ -113,7 +113,7 @@ func (n *Node) commitBatch(batch []*proposal) {
 	next := sync.OnceFunc(func() { n.sendBatch(n.proposals.takeBatch()) })
 	late := time.AfterFunc(proposeWait, func() {
 		for _, p := range batch {
-			p.answerOnce(pinset.Result{}, HandedOnError{context.DeadlineExceeded})
+			p.deliverFirstResult(pinset.Result{}, HandedOnError{context.DeadlineExceeded})
 		}
 		next()
 	})
@@ -121,12 +121,12 @@ func (n *Node) commitBatch(batch []*proposal) {
 	go func() {
 		outcomes := make([]outcome, len(futures))
 		for i, f := range futures {
-			outcomes[i] = n.outcomeOf(f)
+			outcomes[i] = n.awaitApplyOutcome(f)
 		}
 		late.Stop()
-		full := n.proposals.beginGathering(len(batch))
+		full := n.proposals.beginBatchWait(len(batch))
 		for i, o := range outcomes {
-			batch[i].answerOnce(o.result, o.err)
+			batch[i].deliverFirstResult(o.result, o.err)
 		}
 		if full != nil {
 			wait := time.NewTimer(min(gatherMax, time.Since(began)/2))
@@ -135,16 +135,16 @@ func (n *Node) commitBatch(batch []*proposal) {
 			case <-wait.C:
 			}
 			wait.Stop()
-			n.proposals.endGathering()
+			n.proposals.endBatchWait()
 		}
 		next()
 	}()
 }
 
-// beginGathering starts a wait for more commands from the clients of the last batch. The returned channel is closed
+// beginBatchWait starts a wait for more commands from the clients of the last batch. The returned channel is closed
 // when they have arrived. It is nil if there is no reason to wait: there is only one client, or too few
 // commands arrived during an earlier wait.
-func (q *proposals) beginGathering(batch int) (full chan struct{}) {
+func (q *proposals) beginBatchWait(batch int) (full chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	g := &q.gather
@@ -159,9 +159,9 @@ func (q *proposals) beginGathering(batch int) (full chan struct{}) {
 	return g.full
 }
 
-// endGathering ends a wait that was started by beginGathering. If too few commands arrived during the wait,
+// endBatchWait ends a wait that was started by beginBatchWait. If too few commands arrived during the wait,
 // there is no wait after each of the next 2 batches. If this happens repeatedly, this number grows up to 64.
-func (q *proposals) endGathering() {
+func (q *proposals) endBatchWait() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	g := &q.gather
@@ -184,7 +184,7 @@ func (q *proposals) takeBatch() []*proposal {
 	return batch
 }
 
-func (n *Node) outcomeOf(f raft.ApplyFuture) outcome {
+func (n *Node) awaitApplyOutcome(f raft.ApplyFuture) outcome {
 	err := f.Error()
 	if err == nil {
 		if r, ok := f.Response().(pinset.Result); ok {
@@ -196,7 +196,7 @@ func (n *Node) outcomeOf(f raft.ApplyFuture) outcome {
 		err = ErrDiskFull // Raft returns the log's errors only as text
 	}
 	// After these errors, the command was not added to the log.
-	refused := isAny(err, raft.ErrNotLeader, raft.ErrLeadershipTransferInProgress, raft.ErrEnqueueTimeout, ErrDiskFull)
+	refused := matchesAnyError(err, raft.ErrNotLeader, raft.ErrLeadershipTransferInProgress, raft.ErrEnqueueTimeout, ErrDiskFull)
 	if stopped := n.Log.Err(); stopped != nil {
 		err = stopped // Raft returns the log's errors only as text
 	}
@@ -206,7 +206,7 @@ func (n *Node) outcomeOf(f raft.ApplyFuture) outcome {
 	return outcome{err: err}
 }
 
-func isAny(err error, targets ...error) bool {
+func matchesAnyError(err error, targets ...error) bool {
 	return slices.ContainsFunc(targets, func(t error) bool { return errors.Is(err, t) })
 }
 
@@ -244,7 +244,7 @@ func (e HandedOnError) Unwrap() error { return e.Err }
 // leader whose disk has failed, because that leader is about to stop. In both cases the request may already
 // be in the leader's log.
 func leadershipError(err error) error {
-	if isAny(err, raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress,
+	if matchesAnyError(err, raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress,
 		raft.ErrEnqueueTimeout, raft.ErrRaftShutdown, raft.ErrAbortedByRestore, raftlog.ErrStopped) {
 		return fmt.Errorf("%w (%w)", ErrNoLeader, err)
 	}

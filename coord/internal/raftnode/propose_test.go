@@ -69,7 +69,7 @@ func TestBatchWaitsForRecentWriters(t *testing.T) {
 	q.inFlight = true
 	write := func() { n.Propose(nil, nil) }
 	write()
-	full := q.beginGathering(2)
+	full := q.beginBatchWait(2)
 	write()
 	select {
 	case <-full:
@@ -78,18 +78,18 @@ func TestBatchWaitsForRecentWriters(t *testing.T) {
 	}
 	write()
 	<-full
-	q.endGathering()
+	q.endBatchWait()
 	if batch := q.takeBatch(); len(batch) != 3 {
 		t.Errorf("%d commands are in the next batch, want 3", len(batch))
 	}
 
-	q.beginGathering(3) // no command arrives
-	q.endGathering()
-	if q.beginGathering(3) != nil {
+	q.beginBatchWait(3) // no command arrives
+	q.endBatchWait()
+	if q.beginBatchWait(3) != nil {
 		t.Error("writers that did not come are waited for at once again")
 	}
 	q.inFlight, q.gather = true, gathering{}
-	if q.beginGathering(1) != nil {
+	if q.beginBatchWait(1) != nil {
 		t.Error("a single writer has to wait")
 	}
 }

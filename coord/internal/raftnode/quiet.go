@@ -32,9 +32,9 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return len(args.Entries) == 0 && args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0
 }
 
-// heardRecently reports whether the next heartbeat to a member can be skipped. This is the case if the member
+// maySkipHeartbeat reports whether the next heartbeat to a member can be skipped. This is the case if the member
 // has acknowledged a message that was sent less than t.pause ago, and after the last call of forceHeartbeats.
-func (t *ackCarrier) heardRecently(id raft.ServerID, term uint64, now time.Time) bool {
+func (t *ackCarrier) maySkipHeartbeat(id raft.ServerID, term uint64, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := t.acks[id]
@@ -60,10 +60,10 @@ type quietPipeline struct {
 // AppendEntries may return a nil future, because its only caller ignores the future.
 func (p *quietPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	capCommitIndex(args, p.acks.synced())
-	news := p.acks.recordSent(p.id, p.to, args)
+	news := p.acks.recordSentAppend(p.id, p.to, args)
 	idle := args.LeaderCommitIndex == args.PrevLogEntry // otherwise answers are on their way, and the caller must handle them
 	if again := p.sent.Add(p.acks.commitInterval); !news && time.Now().Before(again) && !(idle && p.acks.awaitIdleUntil(args.PrevLogEntry, again)) {
-		if p.acks.isHandingOver() {
+		if p.acks.isTransferringLeadership() {
 			time.Sleep(time.Millisecond) // during the transfer, Raft calls this method in a loop
 		}
 		return nil, nil
@@ -100,9 +100,9 @@ func (t *ackCarrier) onEntryStored(index uint64) {
 	t.changed.Ring()
 }
 
-// beginHandOver ends the waits of awaitIdleUntil until end is called. During a transfer of the leadership, Raft waits
-// for its senders.
-func (t *ackCarrier) beginHandOver() (end func()) {
+// beginLeadershipTransfer ends the waits of awaitIdleUntil until end is called. During a transfer of the leadership,
+// Raft waits for its senders.
+func (t *ackCarrier) beginLeadershipTransfer() (end func()) {
 	change := func(by int) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -113,7 +113,7 @@ func (t *ackCarrier) beginHandOver() (end func()) {
 	return func() { change(-1) }
 }
 
-func (t *ackCarrier) isHandingOver() bool {
+func (t *ackCarrier) isTransferringLeadership() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.handing > 0
@@ -134,13 +134,13 @@ func (t *ackCarrier) roleObserver() *raft.Observer {
 
 type sentState struct {
 	commit  uint64                    // highest commit index that was sent
-	last    raft.AppendEntriesRequest // template for sendCommit: the last message that had entries, without these entries; PrevLogEntry is the index of the last of them
+	last    raft.AppendEntriesRequest // template for sendCommitIndex: the last message that had entries, without these entries; PrevLogEntry is the index of the last of them
 	at      time.Time                 // time of the last message with entries
-	waiting bool                      // a call of sendCommit is scheduled
+	waiting bool                      // a call of sendCommitIndex is scheduled
 }
 
-// recordSent stores what a message tells a member, and reports whether any of it is new to the member.
-func (t *ackCarrier) recordSent(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) (news bool) {
+// recordSentAppend stores what a message tells a member, and reports whether any of it is new to the member.
+func (t *ackCarrier) recordSentAppend(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) (news bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m := t.lastSent[id]
@@ -156,15 +156,15 @@ func (t *ackCarrier) recordSent(id raft.ServerID, to raft.ServerAddress, args *r
 		m.last.Entries, m.last.PrevLogEntry, m.last.PrevLogTerm = nil, last.Index, last.Term
 		if !m.waiting {
 			m.waiting = true
-			time.AfterFunc(t.commitDelay, func() { t.sendCommit(id, to, m) })
+			time.AfterFunc(t.commitDelay, func() { t.sendCommitIndex(id, to, m) })
 		}
 	}
 	return news
 }
 
-// sendCommit waits until the last entries sent to a member are committed. It then sends the new commit index
+// sendCommitIndex waits until the last entries sent to a member are committed. It then sends the new commit index
 // to the member, unless another message has already done so.
-func (t *ackCarrier) sendCommit(id raft.ServerID, to raft.ServerAddress, m *sentState) {
+func (t *ackCarrier) sendCommitIndex(id raft.ServerID, to raft.ServerAddress, m *sentState) {
 	r := t.raft.Load()
 	if r == nil {
 		return
@@ -178,7 +178,7 @@ func (t *ackCarrier) sendCommit(id raft.ServerID, to raft.ServerAddress, m *sent
 	case over || m.commit == args.PrevLogEntry:
 		m.waiting = false
 	case args.LeaderCommitIndex < args.PrevLogEntry || time.Since(m.at) < t.commitDelay:
-		time.AfterFunc(t.commitDelay, func() { t.sendCommit(id, to, m) })
+		time.AfterFunc(t.commitDelay, func() { t.sendCommitIndex(id, to, m) })
 	default:
 		m.waiting, m.commit = false, args.LeaderCommitIndex
 		t.mu.Unlock()
@@ -188,17 +188,17 @@ func (t *ackCarrier) sendCommit(id raft.ServerID, to raft.ServerAddress, m *sent
 	t.mu.Unlock()
 }
 
-// shortenTimeout shortens the election timeout when all streams from the leader have ended. This happens at
+// shortenElectionTimeout shortens the election timeout when all streams from the leader have ended. This happens at
 // once when the leader's process dies. Raft itself only notices missing heartbeats. The end of the streams is
 // only a hint: if the leader is fine, the other members that still hear it reject the pre-vote.
-func (n *Node) shortenTimeout(lost peer.ID) {
+func (n *Node) shortenElectionTimeout(lost peer.ID) {
 	if lost == n.Leader() && !n.Leads() {
 		n.shortenedAt.Store(time.Now().UnixNano())
 		n.setElectionTimeout(leaseTimeout)
 	}
 }
 
-// Calm restores the normal election timeout if this member has heard from a leader since shortenTimeout was
+// Calm restores the normal election timeout if this member has heard from a leader since shortenElectionTimeout was
 // called.
 func (n *Node) Calm() {
 	if since := n.shortenedAt.Load(); since > 0 && (n.Leads() || n.Raft.LastContact().UnixNano() > since) {

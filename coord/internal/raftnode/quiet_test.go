@@ -108,7 +108,7 @@ func TestPipelineDelaysOldCommitIndex(t *testing.T) {
 		}
 
 		// Raft waits for this call before it hands over the leadership.
-		time.AfterFunc(time.Millisecond, func() { a.beginHandOver() })
+		time.AfterFunc(time.Millisecond, func() { a.beginLeadershipTransfer() })
 		before, began := inner.count, time.Now()
 		for range 2 {
 			if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 4, LeaderCommitIndex: 4}, new(raft.AppendEntriesResponse)); err != nil {

@@ -108,7 +108,7 @@ type Node struct {
 	planner     planner
 	acks        *ackCarrier
 	logRuns     sync.WaitGroup // running calls of Log.Run
-	shortenedAt atomic.Int64   // time of the last call of shortenTimeout in Unix nanoseconds; reset to 0 by Calm
+	shortenedAt atomic.Int64   // time of the last call of shortenElectionTimeout in Unix nanoseconds; reset to 0 by Calm
 	caughtUp    atomic.Bool    // see CaughtUp
 	// compared is the term that was last passed to the method Compared.
 	compared atomic.Uint64
@@ -145,7 +145,7 @@ func Open(c Config) (*Node, error) {
 	recent, err := raft.NewLogCache(RecentLogs, own)
 	n.recent = recent
 	if err == nil {
-		err = repairTerm(log, snapshots)
+		err = raiseStaleTerm(log, snapshots)
 	}
 	if err == nil {
 		err = n.bootstrapIfNew(c, config, snapshots)
@@ -164,7 +164,7 @@ func Open(c Config) (*Node, error) {
 		}
 		return nil, errors.Join(err, n.acks.Close(), log.Close())
 	}
-	n.acks.OnLost(n.shortenTimeout)
+	n.acks.OnLost(n.shortenElectionTimeout)
 	return n, nil
 }
 
@@ -241,14 +241,14 @@ func (n *Node) Close(handOver bool) error {
 
 func (n *Node) stopRaft(handOver bool) error {
 	if handOver && n.Leads() && n.OtherVoters() {
-		defer n.acks.beginHandOver()()
-		awaitFutureFor(n.config.scaleTimeout(handOverTimeout), n.Raft.LeadershipTransfer())
+		defer n.acks.beginLeadershipTransfer()()
+		awaitFutureWithTimeout(n.config.scaleTimeout(handOverTimeout), n.Raft.LeadershipTransfer())
 	}
 	n.Log.SetCommitted(n.Raft.AppliedIndex())
 	// Close the streams first. Otherwise Raft waits for other members before it ends.
 	n.acks.Close()
 	shutdown := n.Raft.Shutdown()
-	down := awaitFutureFor(shutdownTimeout, shutdown)
+	down := awaitFutureWithTimeout(shutdownTimeout, shutdown)
 	n.acks.Close() // closes streams that were opened in the meantime
 	if n.Log.Err() != nil && (down != nil || !n.awaitLogStopped(shutdownTimeout)) {
 		// A write hangs, and Log.Close waits for it. So close the log in the background. The process is about
@@ -278,7 +278,7 @@ func (n *Node) awaitLogStopped(atMost time.Duration) bool {
 // future is the result of Raft's asynchronous calls.
 type future interface{ Error() error }
 
-func awaitFutureFor(d time.Duration, f future) error {
+func awaitFutureWithTimeout(d time.Duration, f future) error {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	return awaitFuture(ctx, f)
@@ -329,7 +329,7 @@ func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
 func (n *Node) TransferLeadership(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
 	defer cancel()
-	defer n.acks.beginHandOver()()
+	defer n.acks.beginLeadershipTransfer()()
 	return leadershipError(awaitFuture(ctx, n.Raft.LeadershipTransfer()))
 }
 
@@ -343,7 +343,7 @@ func (n *Node) TransferLeadershipToAny(ctx context.Context) error {
 	to := voters[rand.IntN(len(voters))]
 	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
 	defer cancel()
-	defer n.acks.beginHandOver()()
+	defer n.acks.beginLeadershipTransfer()()
 	return leadershipError(awaitFuture(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))
 }
 

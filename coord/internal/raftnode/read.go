@@ -26,22 +26,22 @@ func (n *Node) ReadIndex(ctx context.Context) error {
 	if err := n.verifyLeadership(ctx, term); err != nil {
 		return err
 	}
-	if n.Raft.CurrentTerm() != term || !n.isFenced(term) {
+	if n.Raft.CurrentTerm() != term || !n.hasPassedBarrier(term) {
 		return ErrNoLeader // this member was elected again in a later term, in which no barrier was applied yet
 	}
 	return n.FSM.Wait(ctx, commit)
 }
 
 // Fenced reports whether Fence has already applied a barrier in this term.
-func (n *Node) Fenced() bool { return n.isFenced(n.Raft.CurrentTerm()) }
+func (n *Node) Fenced() bool { return n.hasPassedBarrier(n.Raft.CurrentTerm()) }
 
-func (n *Node) isFenced(term uint64) bool { return n.fenceTerm.Load() == term }
+func (n *Node) hasPassedBarrier(term uint64) bool { return n.fenceTerm.Load() == term }
 
 // Fence applies a barrier once in each term. Raft passes all entries after the barrier to the FSM, so callers
 // can wait until the FSM has applied an entry. Raft's own applied index can't be used for this, because it
 // increases too early.
 func (n *Node) Fence(ctx context.Context) error {
-	if n.isFenced(n.Raft.CurrentTerm()) {
+	if n.hasPassedBarrier(n.Raft.CurrentTerm()) {
 		return nil
 	}
 	select {
@@ -51,7 +51,7 @@ func (n *Node) Fence(ctx context.Context) error {
 		return ctx.Err()
 	}
 	term := n.Raft.CurrentTerm()
-	if n.isFenced(term) {
+	if n.hasPassedBarrier(term) {
 		return nil
 	}
 	f := n.Raft.Barrier(enqueueTimeout)

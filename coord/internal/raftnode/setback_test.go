@@ -28,7 +28,7 @@ func TestTermIsNotBehindTheLog(t *testing.T) {
 		again      bool // it may vote for ann in term want
 	}{{3, 7, false}, {7, 7, true}, {9, 9, true}} {
 		set(test.term, "ann")
-		if err := repairTerm(log, snapshots); err != nil {
+		if err := raiseStaleTerm(log, snapshots); err != nil {
 			t.Fatal(err)
 		}
 		term, err := log.GetUint64(keyTerm)

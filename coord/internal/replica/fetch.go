@@ -32,7 +32,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		if !ok {
 			continue // another group of this peer is already downloading this content
 		}
-		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.sourcesFor(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.willAdopt(id)}
+		o := share.HoldOptions{Kind: share.Kind(pin.Kind.String()), Size: pin.Size, Sources: r.listDownloadSources(r.State, r.plan, pin), Adopt: r.Member.Adopts() || r.Copies.isAdoptionPending(id)}
 		fetchCtx, cancel := context.WithCancel(ctx)
 		r.active[id] = cancel
 		r.fetches.Go(func() { r.fetchReplica(fetchCtx, id, o, m) })
@@ -56,7 +56,7 @@ func (r *Replicator) fetchReplica(ctx context.Context, id content.ID, o share.Ho
 	_, err := r.Copies.Store.Hold(ctx, id, o)
 	r.Log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
 	r.Copies.Refresh(id)
-	r.Copies.setPartial(id, err != nil)
+	r.Copies.setPartlyDownloaded(id, err != nil)
 	r.results <- fetchResult{id, err}
 }
 
@@ -86,10 +86,10 @@ func (r *Replicator) finishFetch(f fetchResult) {
 		return
 	}
 	r.retries.recordFailure(f.id, time.Now())
-	r.setProblem(f.id, problemOf(f.err))
+	r.setProblem(f.id, classifyFetchError(f.err))
 }
 
-func problemOf(err error) wire.Problem {
+func classifyFetchError(err error) wire.Problem {
 	var file *fs.PathError
 	var link *os.LinkError
 	switch {
@@ -135,9 +135,9 @@ func (r *Replicator) HasProblem(p wire.Problem) bool {
 
 const sourcesMax = 16
 
-// sourcesFor returns the peers that a download asks first: members with a verified replica, the peer that pinned
-// the content, and members that download it at the same time.
-func (r *Replicator) sourcesFor(state *pinset.State, plan *pinset.Plan, pin pinset.Pin) []peer.AddrInfo {
+// listDownloadSources returns the peers that a download asks first: members with a verified replica, the peer that
+// pinned the content, and members that download it at the same time.
+func (r *Replicator) listDownloadSources(state *pinset.State, plan *pinset.Plan, pin pinset.Pin) []peer.AddrInfo {
 	var list []peer.AddrInfo
 	seen := map[pinset.Peer]bool{r.Self: true}
 	add := func(p pinset.Peer, addrs []string) {
@@ -202,9 +202,9 @@ type try struct {
 	after time.Time
 }
 
-// dueContent returns the missing content that can be downloaded now. New content comes first, followed by the
+// listDueDownloads returns the missing content that can be downloaded now. New content comes first, followed by the
 // content that has waited longest. So unavailable content does not block anything else.
-func (t *retries) dueContent(missing []content.ID, now time.Time) []content.ID {
+func (t *retries) listDueDownloads(missing []content.ID, now time.Time) []content.ID {
 	var list, again []content.ID
 	for _, id := range missing {
 		if x, failed := t.tries[id]; !failed {

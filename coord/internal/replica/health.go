@@ -85,7 +85,7 @@ func HealthOf(p wire.Pin, has map[pinset.Peer]wire.Holding) PinHealth {
 		h.Health = HealthUnknown
 	case downloading && (h.Verified > 0 || len(p.Absent) == 0):
 		h.Health = HealthCopying
-	case h.Verified == 0 && (len(p.Absent) > 0 || noSource || isHeldByNone(p, has)):
+	case h.Verified == 0 && (len(p.Absent) > 0 || noSource || isMissingEverywhere(p, has)):
 		h.Health = HealthLost
 	case noRoom || p.Lack != "":
 		h.Health = HealthNoRoom
@@ -100,9 +100,9 @@ func HealthOf(p wire.Pin, has map[pinset.Peer]wire.Holding) PinHealth {
 	return h
 }
 
-// isHeldByNone reports whether the plan has no members for a pin, and all members that answered lack the
+// isMissingEverywhere reports whether the plan has no members for a pin, and all members that answered lack the
 // content.
-func isHeldByNone(p wire.Pin, has map[pinset.Peer]wire.Holding) bool {
+func isMissingEverywhere(p wire.Pin, has map[pinset.Peer]wire.Holding) bool {
 	for _, x := range has {
 		if !x.Nothing {
 			return false

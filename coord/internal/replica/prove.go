@@ -28,8 +28,8 @@ const (
 	challengeWait      = 15 * time.Second
 )
 
-// keepChallenging regularly asks random members to prove a replica.
-func (r *Replicator) keepChallenging(ctx context.Context) error {
+// keepRequestingProofs regularly asks random members to prove a replica.
+func (r *Replicator) keepRequestingProofs(ctx context.Context) error {
 	tick := time.Tick(min(max(r.Scrub/ChallengesPerScrub, challengeEveryMin), challengeEveryMax))
 	for node.Await(ctx, tick) == nil {
 		state := r.Raft.FSM.Clone()
@@ -38,7 +38,7 @@ func (r *Replicator) keepChallenging(ctx context.Context) error {
 			continue
 		}
 		for _, id := range SomeCopies(state, p, 1) {
-			if err := r.challengeMember(ctx, state, p, id); errors.Is(err, share.ErrUnproven) {
+			if err := r.requestReplicaProof(ctx, state, p, id); errors.Is(err, share.ErrUnproven) {
 				r.Log.Info("a member failed to prove a replica", "peer", p, "id", id, "err", err)
 				r.Accuse(wire.Accusation{Peer: p, ID: id})
 			}
@@ -47,7 +47,7 @@ func (r *Replicator) keepChallenging(ctx context.Context) error {
 	return nil
 }
 
-func (r *Replicator) challengeMember(ctx context.Context, state *pinset.State, p pinset.Peer, id content.ID) error {
+func (r *Replicator) requestReplicaProof(ctx context.Context, state *pinset.State, p pinset.Peer, id content.ID) error {
 	return r.Copies.Challenge(ctx, state, p, id, r.Member.AddrsOf)
 }
 
@@ -62,7 +62,7 @@ func (cs *Inventory) Challenge(ctx context.Context, state *pinset.State, p pinse
 	if err != nil {
 		return err
 	}
-	return cs.challengeHolder(ctx, to, id, share.Kind(pin.Kind.String()), addrsOf(to))
+	return cs.requestHolderProof(ctx, to, id, share.Kind(pin.Kind.String()), addrsOf(to))
 }
 
 // pinsSearchedMax limits how many pins are searched for a replica of one member.
@@ -89,16 +89,16 @@ func SomeCopies(state *pinset.State, p pinset.Peer, n int) (ids []content.ID) {
 		for i := range from {
 			from[i] = byte(rand.Uint32())
 		}
-		if id, ok := nextReplicaOf(state, p, from); ok && !slices.Contains(ids, id) {
+		if id, ok := findNextMemberReplica(state, p, from); ok && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// nextReplicaOf returns the ID of a replica that the member p has. It searches the pins from the given ID to the
-// end of the list, and then from the beginning. It gives up after pinsSearchedMax pins.
-func nextReplicaOf(state *pinset.State, p pinset.Peer, from content.ID) (content.ID, bool) {
+// findNextMemberReplica returns the ID of a replica that the member p has. It searches the pins from the given ID to
+// the end of the list, and then from the beginning. It gives up after pinsSearchedMax pins.
+func findNextMemberReplica(state *pinset.State, p pinset.Peer, from content.ID) (content.ID, bool) {
 	looked := 0
 	for _, after := range []content.ID{from, {}} {
 		for pin := range state.Pins(after) {
@@ -120,14 +120,14 @@ func (cs *Inventory) Proves(ctx context.Context, who peer.ID, p wire.Pin, at pee
 		times = 1
 	}
 	for range times {
-		if err := cs.challengeHolder(ctx, who, p.ID, share.Kind(p.Kind.String()), at); err != nil {
+		if err := cs.requestHolderProof(ctx, who, p.ID, share.Kind(p.Kind.String()), at); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (cs *Inventory) challengeHolder(ctx context.Context, who peer.ID, id content.ID, kind share.Kind, at peer.AddrInfo) error {
+func (cs *Inventory) requestHolderProof(ctx context.Context, who peer.ID, id content.ID, kind share.Kind, at peer.AddrInfo) error {
 	ctx, cancel := context.WithTimeout(ctx, challengeWait)
 	defer cancel()
 	if who != cs.self {

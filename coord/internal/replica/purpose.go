@@ -44,7 +44,7 @@ type purposeStore interface {
 	SetHeldFor(put, drop []share.HeldFor) error
 }
 
-func (cs *Inventory) loadPurposes(ctx context.Context, have map[content.ID]share.Held) (map[content.ID][]Purpose, error) {
+func (cs *Inventory) loadGroupsPerReplica(ctx context.Context, have map[content.ID]share.Held) (map[content.ID][]Purpose, error) {
 	purposes := map[content.ID][]Purpose{}
 	s, remembers := cs.Store.(purposeStore)
 	if !remembers {
@@ -74,7 +74,7 @@ func (cs *Inventory) PurposesOf(id content.ID) []Purpose {
 	return cs.purposes[id]
 }
 
-func (cs *Inventory) isKeptFor(id content.ID, group record.GroupID, epoch pinset.Digest) bool {
+func (cs *Inventory) isKeptForGroup(id content.ID, group record.GroupID, epoch pinset.Digest) bool {
 	return slices.ContainsFunc(cs.PurposesOf(id), func(p Purpose) bool { return p.Group == group && p.Epoch == epoch })
 }
 
@@ -83,8 +83,8 @@ func (cs *Inventory) IsForOthers(id content.ID, group record.GroupID) bool {
 	return slices.ContainsFunc(cs.PurposesOf(id), func(p Purpose) bool { return p.Group != group })
 }
 
-// addPurpose records that replicas are kept for a group.
-func (cs *Inventory) addPurpose(ids []content.ID, group record.GroupID, epoch pinset.Digest, nameOf func(content.ID) string) error {
+// markKeptForGroup records that replicas are kept for a group.
+func (cs *Inventory) markKeptForGroup(ids []content.ID, group record.GroupID, epoch pinset.Digest, nameOf func(content.ID) string) error {
 	var put []share.HeldFor
 	now := time.Now()
 	cs.mu.Lock()
@@ -102,7 +102,7 @@ func (cs *Inventory) addPurpose(ids []content.ID, group record.GroupID, epoch pi
 			list = append(list, p)
 		}
 		cs.purposes[id] = list
-		put = append(put, p.heldFor(id))
+		put = append(put, p.toHeldForRecord(id))
 	}
 	cs.mu.Unlock()
 	if s, remembers := cs.Store.(purposeStore); remembers && len(put) > 0 {
@@ -111,7 +111,7 @@ func (cs *Inventory) addPurpose(ids []content.ID, group record.GroupID, epoch pi
 	return nil
 }
 
-func (cs *Inventory) removePurpose(id content.ID, group record.GroupID) error {
+func (cs *Inventory) unmarkKeptForGroup(id content.ID, group record.GroupID) error {
 	cs.mu.Lock()
 	list := cs.purposes[id]
 	i := slices.IndexFunc(list, func(p Purpose) bool { return p.Group == group })
@@ -119,7 +119,7 @@ func (cs *Inventory) removePurpose(id content.ID, group record.GroupID) error {
 		cs.mu.Unlock()
 		return nil
 	}
-	gone := list[i].heldFor(id)
+	gone := list[i].toHeldForRecord(id)
 	cs.purposes[id] = slices.Delete(slices.Clone(list), i, i+1)
 	cs.mu.Unlock()
 	if s, remembers := cs.Store.(purposeStore); remembers {
@@ -128,7 +128,7 @@ func (cs *Inventory) removePurpose(id content.ID, group record.GroupID) error {
 	return nil
 }
 
-func (p Purpose) heldFor(id content.ID) share.HeldFor {
+func (p Purpose) toHeldForRecord(id content.ID) share.HeldFor {
 	return share.HeldFor{ID: id, Owner: p.Group, Stamp: p.Epoch, Since: p.Since, Name: p.Name}
 }
 

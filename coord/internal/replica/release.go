@@ -61,7 +61,7 @@ func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now 
 		return
 	}
 	self := r.Group
-	if len(r.queue) == 0 && len(ids) <= len(r.unpinned) && now.Sub(r.released) < releaseAgain && !r.mustDiscard() {
+	if len(r.queue) == 0 && len(ids) <= len(r.unpinned) && now.Sub(r.released) < releaseAgain && !r.hasDiscardRequests() {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
 	r.released, r.room = now, r.Copies.mergeSpaceNeeds(r.checkSpaceNeed(), now)
@@ -73,7 +73,7 @@ func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now 
 			continue
 		}
 		if r.Copies.IsForOthers(id, self) {
-			if err := r.Copies.removePurpose(id, self); err != nil {
+			if err := r.Copies.unmarkKeptForGroup(id, self); err != nil {
 				r.Log.Warn("recording that a replica is no longer needed failed", "id", id, "err", err)
 			}
 			continue
@@ -93,11 +93,11 @@ func (r *Replicator) mayDelete(id content.ID, now time.Time) bool {
 	case pinned:
 		place, _ := r.plan.Place(id)
 		return !slices.Contains(place.Holders, r.Self) && r.isRecentlyProved(id, now)
-	case !r.Copies.isKeptFor(id, r.Group, r.epoch):
+	case !r.Copies.isKeptForGroup(id, r.Group, r.epoch):
 		return false
 	}
 	if r.unpinned[id].IsZero() {
-		r.unpinned[id] = r.unpinnedAt(id, now)
+		r.unpinned[id] = r.estimateUnpinTime(id, now)
 	}
 	stays := r.Regret
 	if r.room == roomScarce || r.hasNewVersion(id) {
@@ -111,15 +111,15 @@ func (r *Replicator) mayDelete(id content.ID, now time.Time) bool {
 	return replaced
 }
 
-// unpinnedAt returns when a content was unpinned that this member has just found unpinned. After a start, this can be
-// long ago. Then the time is from the leader's clock, so it is only used within limits.
-func (r *Replicator) unpinnedAt(id content.ID, now time.Time) time.Time {
+// estimateUnpinTime returns when a content was unpinned that this member has just found unpinned. After a start, this
+// can be long ago. Then the time is from the leader's clock, so it is only used within limits.
+func (r *Replicator) estimateUnpinTime(id content.ID, now time.Time) time.Time {
 	if r.regretted {
 		return now
 	}
 	at := now
 	for _, p := range r.Copies.PurposesOf(id) {
-		if lookup, named := r.pinnedNameOf(p); named {
+		if lookup, named := r.findPinnedName(p); named {
 			if h := r.State.History(lookup); len(h) > 0 && h[0].ID != id {
 				at = time.UnixMilli(h[0].At)
 			}
@@ -155,7 +155,7 @@ func (r *Replicator) Discard(ids []content.ID) {
 	r.Nudge()
 }
 
-func (r *Replicator) mustDiscard() bool {
+func (r *Replicator) hasDiscardRequests() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.discarded) > 0
@@ -170,7 +170,7 @@ func (r *Replicator) isDiscarded(id content.ID) bool {
 // hasNewVersion reports whether a name of some unpinned content now refers to another one.
 func (r *Replicator) hasNewVersion(id content.ID) bool {
 	return slices.ContainsFunc(r.Copies.PurposesOf(id), func(p Purpose) bool {
-		b, bound := r.currentBindingOf(p)
+		b, bound := r.findCurrentBinding(p)
 		return bound && b.ID != id
 	})
 }
@@ -180,7 +180,7 @@ func (r *Replicator) hasNewVersion(id content.ID) bool {
 // there is none, isSafelyReplaced returns true.
 func (r *Replicator) isSafelyReplaced(id content.ID, now time.Time) bool {
 	for _, p := range r.Copies.PurposesOf(id) {
-		b, bound := r.currentBindingOf(p)
+		b, bound := r.findCurrentBinding(p)
 		if !bound || b.ID == id {
 			continue
 		}
@@ -193,18 +193,18 @@ func (r *Replicator) isSafelyReplaced(id content.ID, now time.Time) bool {
 	return true
 }
 
-// currentBindingOf returns the present binding of the name under which a replica was pinned. It returns false if
+// findCurrentBinding returns the present binding of the name under which a replica was pinned. It returns false if
 // another group pinned it, or if the name was removed later.
-func (r *Replicator) currentBindingOf(p Purpose) (b pinset.Binding, bound bool) {
-	lookup, named := r.pinnedNameOf(p)
+func (r *Replicator) findCurrentBinding(p Purpose) (b pinset.Binding, bound bool) {
+	lookup, named := r.findPinnedName(p)
 	if !named {
 		return b, false
 	}
 	return r.State.Resolve(lookup)
 }
 
-// pinnedNameOf returns the name under which a replica was pinned in this group.
-func (r *Replicator) pinnedNameOf(p Purpose) (lookup string, named bool) {
+// findPinnedName returns the name under which a replica was pinned in this group.
+func (r *Replicator) findPinnedName(p Purpose) (lookup string, named bool) {
 	_, name, _ := strings.Cut(p.Name, "/")
 	if p.Group != r.Group || name == "" {
 		return "", false
@@ -255,9 +255,9 @@ func (cs *Inventory) mergeSpaceNeeds(found room, now time.Time) room {
 	return found
 }
 
-// updatePurposes records which replicas are kept or planned for this group. Content that was pinned again is
+// recordReplicasForGroup records which replicas are kept or planned for this group. Content that was pinned again is
 // no longer counted as unpinned.
-func (r *Replicator) updatePurposes(useful []content.ID) {
+func (r *Replicator) recordReplicasForGroup(useful []content.ID) {
 	for id := range r.unpinned {
 		if _, pinned := r.State.Pin(id); pinned || !r.Copies.Has(id) {
 			delete(r.unpinned, id)
@@ -271,7 +271,7 @@ func (r *Replicator) updatePurposes(useful []content.ID) {
 	})
 	r.mu.Unlock()
 	group := r.Member.Name() + "/"
-	err := r.Copies.addPurpose(useful, r.Group, r.epoch, func(id content.ID) string {
+	err := r.Copies.markKeptForGroup(useful, r.Group, r.epoch, func(id content.ID) string {
 		for _, b := range r.State.NamesOf(id) {
 			return group + b.Name
 		}
@@ -310,15 +310,15 @@ type proof struct {
 	by          []pinset.Peer
 }
 
-// proveOthers asks other members to prove their replicas of the contents in r.toProve.
-func (r *Replicator) proveOthers(ctx context.Context) error {
+// requestQueuedProofs asks other members to prove their replicas of the contents in r.toProve.
+func (r *Replicator) requestQueuedProofs(ctx context.Context) error {
 	var tasks errgroup.Group
 	for range proofsMax {
 		tasks.Go(func() error {
 			for {
 				select {
 				case id := <-r.toProve:
-					r.recordProof(id, r.proveHolders(ctx, id))
+					r.recordProof(id, r.requestHolderProofs(ctx, id))
 				case <-ctx.Done():
 					return nil
 				}
@@ -349,9 +349,9 @@ func (r *Replicator) recordProof(id content.ID, by []pinset.Peer) {
 	}
 }
 
-// proveHolders asks the planned holders of some content to prove their replicas. It returns the holders if
+// requestHolderProofs asks the planned holders of some content to prove their replicas. It returns the holders if
 // all succeed, otherwise nil. It reports failures to the leader.
-func (r *Replicator) proveHolders(ctx context.Context, id content.ID) []pinset.Peer {
+func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) []pinset.Peer {
 	state, plan := r.Raft.Plan()
 	place, pinned := plan.Place(id)
 	if !pinned || len(place.Holders) == 0 {
@@ -361,7 +361,7 @@ func (r *Replicator) proveHolders(ctx context.Context, id content.ID) []pinset.P
 		if p == r.Self && r.Copies.Has(id) {
 			continue
 		}
-		err := r.challengeMember(ctx, state, p, id)
+		err := r.requestReplicaProof(ctx, state, p, id)
 		if errors.Is(err, share.ErrUnproven) {
 			r.Log.Warn("a replica is kept because another member failed to prove its own", "peer", p, "id", id, "err", err)
 			r.Accuse(wire.Accusation{Peer: p, ID: id})

@@ -48,12 +48,12 @@ func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 		{3 * time.Hour, 3 * time.Hour}, {240 * time.Hour, RegretFor - regretLeast}, {-time.Hour, 0},
 	} {
 		now := noon.Add(x.after)
-		if ago := now.Sub(r.unpinnedAt(film, now)); ago != x.want {
+		if ago := now.Sub(r.estimateUnpinTime(film, now)); ago != x.want {
 			t.Errorf("%v after the unpin, it counts as %v ago, want %v", x.after, ago, x.want)
 		}
 	}
 	r.regretted = true
-	if now := noon.Add(time.Hour); !r.unpinnedAt(film, now).Equal(now) {
+	if now := noon.Add(time.Hour); !r.estimateUnpinTime(film, now).Equal(now) {
 		t.Error("a content that was just unpinned counts as unpinned earlier")
 	}
 }

@@ -87,7 +87,7 @@ type Replicator struct {
 	fetches sync.WaitGroup
 	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
 
-	// Only used by the goroutine that runs the method runSteps:
+	// Only used by the goroutine that runs the method runReconcileLoop:
 	retries  retries
 	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
 	leader   peer.ID                  // the group's leader at the last step of the loop
@@ -138,19 +138,19 @@ func Open(ctx context.Context, c Config) *Replicator {
 
 func (r *Replicator) Run(ctx context.Context) error {
 	tasks, ctx := errgroup.WithContext(ctx)
-	tasks.Go(func() error { return r.runSteps(ctx) })
+	tasks.Go(func() error { return r.runReconcileLoop(ctx) })
 	tasks.Go(func() error { return r.sendHeartbeats(ctx) })
 	tasks.Go(func() error { return r.keepScrubbing(ctx) })
-	tasks.Go(func() error { return r.watchDamage(ctx) })
-	tasks.Go(func() error { return r.keepChallenging(ctx) })
-	tasks.Go(func() error { return r.proveOthers(ctx) })
+	tasks.Go(func() error { return r.watchForDamagedReplicas(ctx) })
+	tasks.Go(func() error { return r.keepRequestingProofs(ctx) })
+	tasks.Go(func() error { return r.requestQueuedProofs(ctx) })
 	return tasks.Wait()
 }
 
 // Nudge makes the Replicator compare its replicas with the plan again soon.
 func (r *Replicator) Nudge() { node.TrySend(r.wake, struct{}{}) }
 
-func (r *Replicator) runSteps(ctx context.Context) error {
+func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 	defer r.finishFetches()
 	defer r.fetches.Wait()
 	timer := time.NewTimer(0)
@@ -202,9 +202,9 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	have := r.Copies.Snapshot()
 	d := compareWithStore(state, plan, self, have)
 	took = time.Since(now)
-	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.dueContent(d.missing, now)
-	r.updatePurposes(append(d.useful, d.missing...)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
-	r.cancelUnplanned(d)
+	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.listDueDownloads(d.missing, now)
+	r.recordReplicasForGroup(append(d.useful, d.missing...)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
+	r.cancelUnplannedDownloads(d)
 	for _, id := range r.Copies.Partials() {
 		if !d.planned[id] {
 			d.drop = append(d.drop, id)
@@ -213,13 +213,13 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.releaseReplicas(ctx, d.drop, now) // before the downloads, which may need the space
 	r.startFetches(ctx)
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.isRecentlyProved(id, now) })
-	r.reportDifference(ctx, d, now)
-	r.setRepairs(d.repair)
+	r.reportChangesToLeader(ctx, d, now)
+	r.queueReplicaRepairs(d.repair)
 	r.leader = r.Raft.Leader()
 	return len(d.missing)+len(d.gone)+len(d.held)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
 }
 
-func (r *Replicator) cancelUnplanned(d difference) {
+func (r *Replicator) cancelUnplannedDownloads(d difference) {
 	for id, cancel := range r.active {
 		if !d.planned[id] {
 			cancel()

@@ -21,7 +21,7 @@ const (
 	ownTimerBelow = time.Second
 )
 
-func (r *Replicator) reportDifference(ctx context.Context, d difference, now time.Time) {
+func (r *Replicator) reportChangesToLeader(ctx context.Context, d difference, now time.Time) {
 	leader := r.Raft.Leader()
 	if leader == "" {
 		return

@@ -54,15 +54,15 @@ func TestUntriedDownloadsStartFirst(t *testing.T) {
 		ids[i] = content.Root([]byte(fmt.Sprint(i)))
 	}
 	list := retries{tries: map[content.ID]try{ids[0]: after(-1), ids[1]: after(1), ids[2]: after(-9), ids[4]: after(0)}}
-	if got, want := list.dueContent(ids, now), []content.ID{ids[3], ids[5], ids[2], ids[0], ids[4]}; !slices.Equal(got, want) {
-		t.Errorf("dueContent = %v, want %v", got, want)
+	if got, want := list.listDueDownloads(ids, now), []content.ID{ids[3], ids[5], ids[2], ids[0], ids[4]}; !slices.Equal(got, want) {
+		t.Errorf("listDueDownloads = %v, want %v", got, want)
 	}
 	list.recordSuccess(ids[3], now) // it never failed, so it says nothing about the others
-	if got := len(list.dueContent(ids[:3], now)); got != 2 {
+	if got := len(list.listDueDownloads(ids[:3], now)); got != 2 {
 		t.Errorf("%d are due, want 2", got)
 	}
 	list.recordSuccess(ids[0], now)
-	if got, want := list.dueContent(ids[1:3], now), []content.ID{ids[2], ids[1]}; !slices.Equal(got, want) {
+	if got, want := list.listDueDownloads(ids[1:3], now), []content.ID{ids[2], ids[1]}; !slices.Equal(got, want) {
 		t.Errorf("due after a success = %v, want %v", got, want)
 	}
 }

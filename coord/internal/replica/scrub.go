@@ -31,9 +31,9 @@ type damageFinder interface {
 	Damaged(context.Context) ([]content.ID, error)
 }
 
-// watchDamage checks once for replicas that are missing on the disk, and then regularly for replicas that
+// watchForDamagedReplicas checks once for replicas that are missing on the disk, and then regularly for replicas that
 // were found to be damaged, or that the store has recovered.
-func (r *Replicator) watchDamage(ctx context.Context) error {
+func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 	s, can := r.Copies.Store.(damageFinder)
 	if !can {
 		return nil
@@ -66,7 +66,7 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 	tick := time.Tick(min(time.Minute, max(period/100, 200*time.Millisecond)))
 	again := map[content.ID]time.Time{} // replicas that could not be repaired, with the time of the next attempt
 	for {
-		id, urgent, wait := r.nextScrub(period, again, time.Now())
+		id, urgent, wait := r.nextReplicaToScrub(period, again, time.Now())
 		if wait {
 			select {
 			case <-tick:
@@ -88,12 +88,12 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 	}
 }
 
-// nextScrub returns the next replica to verify. The result wait is true if nothing is due.
-func (r *Replicator) nextScrub(period time.Duration, again map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
+// nextReplicaToScrub returns the next replica to verify. The result wait is true if nothing is due.
+func (r *Replicator) nextReplicaToScrub(period time.Duration, again map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
 	if r.Copies.Away() {
 		return id, false, true
 	}
-	if id, ok := r.nextRepair(again, now); ok {
+	if id, ok := r.nextReplicaToRepair(again, now); ok {
 		return id, true, false
 	}
 	id, oldest := r.Copies.leastRecentlyVerified(again, now)
@@ -113,7 +113,7 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 	}
 	state := r.Raft.FSM.Clone()
 	if pin, pinned := state.Pin(id); pinned {
-		o.Sources = r.sourcesFor(state, nil, pin)
+		o.Sources = r.listDownloadSources(state, nil, pin)
 	}
 	s, err := r.Copies.Store.Scrub(ctx, id, o)
 	r.Copies.Refresh(id)
@@ -122,14 +122,14 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 	}
 	problem := wire.Problem("")
 	if x, _ := r.Copies.Held(id); x.Damaged {
-		problem = problemOf(err)
+		problem = classifyFetchError(err)
 	}
 	r.setProblem(id, problem)
 	r.Nudge()
 	return err
 }
 
-func (r *Replicator) setRepairs(ids []content.ID) {
+func (r *Replicator) queueReplicaRepairs(ids []content.ID) {
 	r.mu.Lock()
 	r.repairs = ids
 	r.mu.Unlock()
@@ -146,9 +146,9 @@ func (r *Replicator) AddMend(id content.ID) {
 	node.TrySend(r.urgent, struct{}{})
 }
 
-// nextRepair returns the next replica to repair, and removes it from its list. It drops replicas whose next
+// nextReplicaToRepair returns the next replica to repair, and removes it from its list. It drops replicas whose next
 // attempt is not due yet.
-func (r *Replicator) nextRepair(again map[content.ID]time.Time, now time.Time) (content.ID, bool) {
+func (r *Replicator) nextReplicaToRepair(again map[content.ID]time.Time, now time.Time) (content.ID, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, list := range []*[]content.ID{&r.suspected, &r.repairs} {

@@ -97,7 +97,7 @@ func (cs *Inventory) Load(ctx context.Context) error {
 		}
 		partial[x.ID] = true
 	}
-	purposes, err := cs.loadPurposes(ctx, have)
+	purposes, err := cs.loadGroupsPerReplica(ctx, have)
 	if err != nil {
 		return err
 	}
@@ -286,8 +286,10 @@ func (cs *Inventory) endFetch(id content.ID) {
 	<-cs.slots
 }
 
-// setPartial records whether the store has data of a download that ended early.
-func (cs *Inventory) setPartial(id content.ID, partial bool) { cs.setFlag(&cs.partial, id, partial) }
+// setPartlyDownloaded records whether the store has data of a download that ended early.
+func (cs *Inventory) setPartlyDownloaded(id content.ID, partial bool) {
+	cs.setFlag(&cs.partial, id, partial)
+}
 
 // Partials returns the partial downloads that are not running.
 func (cs *Inventory) Partials() (ids []content.ID) {
@@ -305,7 +307,7 @@ func (cs *Inventory) Partials() (ids []content.ID) {
 // replica.
 func (cs *Inventory) Adopt(id content.ID, will bool) { cs.setFlag(&cs.pendingAdoptions, id, will) }
 
-func (cs *Inventory) willAdopt(id content.ID) bool {
+func (cs *Inventory) isAdoptionPending(id content.ID) bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	return cs.pendingAdoptions[id]
@@ -342,6 +344,6 @@ func (cs *Inventory) Drop(ctx context.Context, id content.ID) {
 		return
 	}
 	cs.Refresh(id)
-	cs.setPartial(id, false)
+	cs.setPartlyDownloaded(id, false)
 	cs.log.Debug("a replica was deleted", "id", id)
 }

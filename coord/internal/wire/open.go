@@ -127,7 +127,7 @@ func DialGroup(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.I
 	ctx, cancel := context.WithTimeout(ctx, OpeningWait)
 	defer cancel()
 	var a Admission
-	s, err := openGroup(ctx, n, to, proto)
+	s, err := openGroupStream(ctx, n, to, proto)
 	if err != nil {
 		return nil, a, err
 	}
@@ -135,7 +135,7 @@ func DialGroup(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.I
 	stop := context.AfterFunc(ctx, func() { s.Reset() })
 	err = errors.Join(s.SetDeadline(time.Now().Add(OpeningWait)), writeLine(s, o))
 	if err == nil {
-		err = readOpening(s, admissionMax, &a)
+		err = readOpeningLine(s, admissionMax, &a)
 	}
 	if err == nil && !a.OK {
 		err = &RefusedError{Why: a.Error[:min(len(a.Error), WhyMax)], Message: a.Message[:min(len(a.Message), MessageMax)], Peer: to.ID, Epoch: a.Epoch, By: a.By, Index: a.Index,
@@ -161,8 +161,8 @@ type Opener interface {
 	Open(context.Context, peer.ID, protocol.ID, node.OpenOptions) (network.Stream, error)
 }
 
-// openGroup first tries the addresses that the node knows, and then the given ones.
-func openGroup(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.ID) (network.Stream, error) {
+// openGroupStream first tries the addresses that the node knows, and then the given ones.
+func openGroupStream(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.ID) (network.Stream, error) {
 	s, err := n.Open(ctx, to.ID, proto, node.OpenOptions{Redial: true})
 	if err == nil || len(to.Addrs) == 0 || ctx.Err() != nil {
 		return s, err
@@ -180,7 +180,7 @@ func Admit(s network.Stream, decide func(Opening) Admission) (Opening, Admission
 	if err := s.SetDeadline(time.Now().Add(OpeningWait)); err != nil {
 		return o, Admission{}, err
 	}
-	if err := readOpening(s, openingMax, &o); err != nil {
+	if err := readOpeningLine(s, openingMax, &o); err != nil {
 		return o, Admission{}, err
 	}
 	a := decide(o)
@@ -196,9 +196,9 @@ func Admit(s network.Stream, decide func(Opening) Admission) (Opening, Admission
 	return o, a, s.SetDeadline(time.Time{})
 }
 
-// readOpening reads one line of at most max bytes. It reads byte by byte, because the rest of the stream is
+// readOpeningLine reads one line of at most max bytes. It reads byte by byte, because the rest of the stream is
 // for another reader.
-func readOpening(r io.Reader, max int, v any) error {
+func readOpeningLine(r io.Reader, max int, v any) error {
 	var line []byte
 	var b [1]byte
 	for {

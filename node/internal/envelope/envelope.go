@@ -83,14 +83,14 @@ func Seal(key crypto.PrivKey, kind Kind, content []byte) (Envelope, error) {
 	if key == nil || key.Type() != crypto.Ed25519 {
 		return Envelope{}, fmt.Errorf("seal %s: the key is not Ed25519", kind)
 	}
-	if err := checkStrict(content, nil); err != nil {
+	if err := checkStrictJSON(content, nil); err != nil {
 		return Envelope{}, fmt.Errorf("seal %s: %w", kind, err)
 	}
 	sender, err := peer.IDFromPrivateKey(key)
 	if err != nil {
 		return Envelope{}, fmt.Errorf("seal %s: %w", kind, err)
 	}
-	signature, err := key.Sign(signedBytes(kind, content))
+	signature, err := key.Sign(bytesToSign(kind, content))
 	if err != nil {
 		return Envelope{}, fmt.Errorf("seal %s: %w", kind, err)
 	}
@@ -113,10 +113,10 @@ func (e Envelope) Open(kind Kind) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBad, err)
 	}
-	if ok, err := public.Verify(signedBytes(kind, e.Content), e.Signature); err != nil || !ok {
+	if ok, err := public.Verify(bytesToSign(kind, e.Content), e.Signature); err != nil || !ok {
 		return nil, fmt.Errorf("%w: not signed by %s as %s", ErrBad, e.Sender, kind)
 	}
-	if err := checkStrict(e.Content, nil); err != nil {
+	if err := checkStrictJSON(e.Content, nil); err != nil {
 		return nil, fmt.Errorf("%w: content signed by %s: %w", ErrBad, e.Sender, err)
 	}
 	return e.Content, nil
@@ -203,7 +203,7 @@ func (e *Envelope) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-func signedBytes(kind Kind, content []byte) []byte {
+func bytesToSign(kind Kind, content []byte) []byte {
 	return slices.Concat([]byte(envelopePrefix), []byte(kind), []byte{0}, content)
 }
 

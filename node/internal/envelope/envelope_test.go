@@ -59,7 +59,7 @@ sender %s
 `, bytes.Repeat([]byte{7}, 32), mustSeal(t, KindBackup, "{}").Sender)
 	for _, kind := range allKinds {
 		e := mustSeal(t, kind, contents[kind])
-		fmt.Fprintf(&b, "\nkind %s\ncontent %s\nsigned %x\nenvelope %s\n", kind, contents[kind], signedBytes(kind, e.Content), e.Encode())
+		fmt.Fprintf(&b, "\nkind %s\ncontent %s\nsigned %x\nenvelope %s\n", kind, contents[kind], bytesToSign(kind, e.Content), e.Encode())
 	}
 	if *updateEnvelopes {
 		if err := os.WriteFile(file, []byte(b.String()), 0o666); err != nil {
@@ -195,7 +195,7 @@ func TestOpenRefusesSignedContentThatIsNotStrict(t *testing.T) {
 		if _, err := Seal(key, KindName, []byte(content)); !errors.Is(err, ErrBadJSON) {
 			t.Errorf("Seal(%q) = %v, want ErrBadJSON", content, err)
 		}
-		signature, _ := key.Sign(signedBytes(KindName, []byte(content)))
+		signature, _ := key.Sign(bytesToSign(KindName, []byte(content)))
 		_, err := Envelope{sender, []byte(content), signature}.Open(KindName)
 		if !errors.Is(err, ErrBad) || !errors.Is(err, ErrBadJSON) {
 			t.Errorf("Open of signed %q = %v, want ErrBadEnvelope and ErrBadJSON", content, err)

@@ -49,7 +49,7 @@ const jsonDepthMax = 16
 // method. After an error, v may contain some of the values. DecodeStrict panics if a struct in v's type has
 // two JSON fields whose names are equal or differ only by case.
 func DecodeStrict(data []byte, v any) error {
-	if err := checkStrict(data, reflect.TypeOf(v)); err != nil {
+	if err := checkStrictJSON(data, reflect.TypeOf(v)); err != nil {
 		return err
 	}
 	err := json.Unmarshal(data, v)
@@ -71,9 +71,9 @@ func DecodeStrict(data []byte, v any) error {
 	return fmt.Errorf("%w: %w", ErrBadJSON, err)
 }
 
-// checkStrict applies DecodeStrict's rules to data, which will be decoded into a value of type t. If t is
+// checkStrictJSON applies DecodeStrict's rules to data, which will be decoded into a value of type t. If t is
 // nil, it does not check field names.
-func checkStrict(data []byte, t reflect.Type) error {
+func checkStrictJSON(data []byte, t reflect.Type) error {
 	s := jsonScan{data: data}
 	if !utf8.Valid(data) {
 		return s.errorf(validUTF8Len(data), "invalid UTF-8")

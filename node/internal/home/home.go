@@ -100,15 +100,15 @@ func Open(dir string) (*Home, error) {
 	if !locked {
 		return nil, &HomeLockedError{Dir: dir, PID: readPID(h.lock.Path())}
 	}
-	if err := h.openLocked(); err != nil {
+	if err := h.finishOpenUnderLock(); err != nil {
 		h.Close()
 		return nil, err
 	}
 	return h, nil
 }
 
-// openLocked does the part of Open that needs the lock.
-func (h *Home) openLocked() error {
+// finishOpenUnderLock does the part of Open that needs the lock.
+func (h *Home) finishOpenUnderLock() error {
 	if err := writePID(h.lock.Path(), strconv.Itoa(os.Getpid())); err != nil {
 		return homeError(h.dir, err)
 	}

@@ -71,7 +71,7 @@ func readIdentity(path string) (crypto.PrivKey, error) {
 	if info, err = f.Stat(); err != nil {
 		return nil, err
 	}
-	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o077 != 0 && storesModes(filepath.Dir(path)) {
+	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o077 != 0 && supportsFileModes(filepath.Dir(path)) {
 		return nil, fmt.Errorf("identity key %s: mode %04o lets other users read or change it: run chmod 600 on it, or move it away if someone may have its contents", path, mode)
 	}
 	data, err := io.ReadAll(io.LimitReader(f, identityMax+1))
@@ -85,8 +85,8 @@ func readIdentity(path string) (crypto.PrivKey, error) {
 	return key, nil
 }
 
-// storesModes reports whether the disk of dir stores the mode of each file.
-func storesModes(dir string) bool {
+// supportsFileModes reports whether the disk of dir stores the mode of each file.
+func supportsFileModes(dir string) bool {
 	f, err := osfile.CreateTemp(dir, ".mode-*.tmp") // with the mode 0600
 	if err != nil {
 		return true

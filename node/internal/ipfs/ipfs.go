@@ -169,7 +169,7 @@ func Key(key mh.Multihash) mh.Multihash {
 // Run enters the DHT, and stays in it until ctx ends.
 func (p *Client) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	for _, task := range []func(context.Context){p.stayJoined, p.awaitJoined, p.trimConns, p.keepSavingPeers} {
+	for _, task := range []func(context.Context){p.keepRejoiningDHT, p.awaitJoined, p.trimConns, p.keepSavingPeers} {
 		g.Go(func() error {
 			task(ctx)
 			return nil
@@ -201,9 +201,9 @@ func (p *Client) awaitJoined(ctx context.Context) {
 	close(p.entered)
 }
 
-// stayJoined dials the saved peers of the program's previous run and the DHT's bootstrap peers whenever the
+// keepRejoiningDHT dials the saved peers of the program's previous run and the DHT's bootstrap peers whenever the
 // routing table has too few peers.
-func (p *Client) stayJoined(ctx context.Context) {
+func (p *Client) keepRejoiningDHT(ctx context.Context) {
 	tried := sync.OnceFunc(func() { close(p.tried) })
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffMin, Max: backoffMax, Jitter: true}, p.Moved) {
 		if p.dht.RoutingTable().Size() < tableEnough {

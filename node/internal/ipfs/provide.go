@@ -256,7 +256,7 @@ func (p *announcer) watchAddrs(ctx context.Context) error {
 			p.mu.Unlock()
 		case <-sub.Out():
 		case <-look.C:
-			p.announceAgain(p.net.dht.FilteredAddrs())
+			p.reannounceIfNewAddr(p.net.dht.FilteredAddrs())
 			continue
 		}
 		p.mu.Lock()
@@ -265,8 +265,8 @@ func (p *announcer) watchAddrs(ctx context.Context) error {
 	}
 }
 
-// announceAgain announces the newest keys if addrs contains a new address.
-func (p *announcer) announceAgain(addrs []ma.Multiaddr) {
+// reannounceIfNewAddr announces the newest keys if addrs contains a new address.
+func (p *announcer) reannounceIfNewAddr(addrs []ma.Multiaddr) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return !slices.ContainsFunc(p.announced, a.Equal) }) {
@@ -292,7 +292,7 @@ func (p *announcer) announceQueuedKeys(ctx context.Context) error {
 		}
 		retry = nil
 		for ctx.Err() == nil && len(p.net.dht.FilteredAddrs()) > 0 {
-			if err := p.beginSweep(); err != nil {
+			if err := p.startSweepingProvider(); err != nil {
 				return err
 			}
 			keys := p.takeNewestKeys(ctx)
@@ -310,9 +310,9 @@ func (p *announcer) announceQueuedKeys(ctx context.Context) error {
 	}
 }
 
-// beginSweep starts kad-dht's SweepingProvider if it is not running yet. The provider first announces keys
+// startSweepingProvider starts kad-dht's SweepingProvider if it is not running yet. The provider first announces keys
 // whose announcements became due since the last run.
-func (p *announcer) beginSweep() error {
+func (p *announcer) startSweepingProvider() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.sweep != nil {

@@ -14,7 +14,7 @@ func TestNewAddressesAreAnnouncedWithTheNewestKeys(t *testing.T) {
 	p.queueKeys(keys)
 	for _, addr := range []string{"/ip4/192.0.2.1/tcp/1", "/ip4/192.0.2.2/tcp/1"} {
 		p.queue = nil
-		p.announceAgain([]ma.Multiaddr{ma.StringCast(addr)})
+		p.reannounceIfNewAddr([]ma.Multiaddr{ma.StringCast(addr)})
 		if !slices.EqualFunc(p.queue, keys, func(a, b mh.Multihash) bool { return string(a) == string(b) }) {
 			t.Errorf("at %s, %q is announced, want %q", addr, p.queue, keys)
 		}

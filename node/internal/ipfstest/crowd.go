@@ -93,7 +93,7 @@ func NewCrowd(t testing.TB, count int, seed uint64) *Crowd {
 			h.SetStreamHandler(kadProtocol, []network.StreamHandler{answerNothing, answerNonsense}[i%wrongOf30])
 		}
 	}
-	c.fillTables()
+	c.fillRoutingTables()
 	return c
 }
 
@@ -110,8 +110,8 @@ func answerNonsense(s network.Stream) {
 	io.Copy(io.Discard, s)
 }
 
-// fillTables gives each server up to bucketSize random peers at each distance.
-func (c *Crowd) fillTables() {
+// fillRoutingTables gives each server up to bucketSize random peers at each distance.
+func (c *Crowd) fillRoutingTables() {
 	places := make([]kb.ID, len(c.servers))
 	for i, p := range c.servers {
 		places[i] = kb.ConvertPeerID(p)

@@ -166,7 +166,7 @@ func newDiversity(h host.Host) *diversity {
 func (d *diversity) Allow(g peerdiversity.PeerGroupInfo) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, p := range d.placesOf(g) {
+	for _, p := range d.networksAndBuckets(g) {
 		if d.taken[p] >= sameNetworkMax {
 			return false
 		}
@@ -181,7 +181,7 @@ func (d *diversity) Increment(g peerdiversity.PeerGroupInfo) {
 	if _, counted := d.places[g.Id]; counted { // the table calls Increment for each address of the peer
 		return
 	}
-	d.places[g.Id] = d.placesOf(g)
+	d.places[g.Id] = d.networksAndBuckets(g)
 	for _, p := range d.places[g.Id] {
 		d.taken.Add(p)
 	}
@@ -199,8 +199,8 @@ func (d *diversity) Decrement(g peerdiversity.PeerGroupInfo) {
 
 func (d *diversity) PeerAddresses(p peer.ID) []ma.Multiaddr { return d.connected(p) }
 
-// placesOf returns the place (network and bucket) of each address from which a peer is connected.
-func (d *diversity) placesOf(g peerdiversity.PeerGroupInfo) (places []place) {
+// networksAndBuckets returns the place (network and bucket) of each address from which a peer is connected.
+func (d *diversity) networksAndBuckets(g peerdiversity.PeerGroupInfo) (places []place) {
 	for _, a := range d.connected(g.Id) {
 		if p := (place{g.Cpl, netaddr.NetworkOf(a)}); !slices.Contains(places, p) {
 			places = append(places, p)

@@ -24,8 +24,8 @@ const (
 	againKeys = 1000
 )
 
-// announceAgain repeats announcements when many members of the routing tables have changed, until ctx ends.
-func (r *DHT) announceAgain(ctx context.Context) error {
+// reannounceAfterChurn repeats announcements when many members of the routing tables have changed, until ctx ends.
+func (r *DHT) reannounceAfterChurn(ctx context.Context) error {
 	var known map[peer.ID]bool // the members at the last repetition; nil before the first one
 	for wait := againFirst; lifecycle.Sleep(ctx, lifecycle.Jitter(wait)) == nil; {
 		members := r.tablePeers()

@@ -262,7 +262,7 @@ func (r *DHT) Run(ctx context.Context) error {
 	if err := r.Dual.Bootstrap(ctx); err != nil {
 		return fmt.Errorf("refresh DHT tables: %w", err)
 	}
-	return r.announceAgain(ctx)
+	return r.reannounceAfterChurn(ctx)
 }
 
 func (r *DHT) Close() error {

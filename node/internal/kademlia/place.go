@@ -62,7 +62,7 @@ type member struct {
 func (p *placer) SendMessage(ctx context.Context, to peer.ID, m *pb.Message) error {
 	err := p.MessageSender.SendMessage(ctx, to, m)
 	if m.GetType() == pb.Message_ADD_PROVIDER {
-		closer := p.secondRecipient(to, kb.ConvertKey(string(m.GetKey())))
+		closer := p.chooseSecondRecipient(to, kb.ConvertKey(string(m.GetKey())))
 		if closer != to && p.MessageSender.SendMessage(ctx, closer, m) == nil {
 			return nil
 		}
@@ -70,9 +70,9 @@ func (p *placer) SendMessage(ctx context.Context, to peer.ID, m *pb.Message) err
 	return err
 }
 
-// secondRecipient returns a second peer to which a record should be sent, in addition to the peer that kad-dht has
-// chosen. If no second peer is necessary, secondRecipient returns the chosen peer.
-func (p *placer) secondRecipient(to peer.ID, key kb.ID) peer.ID {
+// chooseSecondRecipient returns a second peer to which a record should be sent, in addition to the peer that kad-dht
+// has chosen. If no second peer is necessary, chooseSecondRecipient returns the chosen peer.
+func (p *placer) chooseSecondRecipient(to peer.ID, key kb.ID) peer.ID {
 	near := nearestMembers(p.knownMembers(), key, placeRegionMax)
 	rank := slices.IndexFunc(near, func(m member) bool { return m.ID == to })
 	if rank < placeReplicas {

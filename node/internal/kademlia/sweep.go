@@ -47,7 +47,7 @@ func newSweeper(r *DHT) (*sweeper, error) {
 	}{{r.Dual.LAN, protocolLAN, "lan"}, {r.Dual.WAN, protocolWAN, "wan"}} {
 		view := &sweepView{IpfsDHT: of.dht}
 		one, err := provider.New(
-			provider.WithHost(r.Host), provider.WithRouter(view), provider.WithSelfAddrs(view.lastKnownAddrs),
+			provider.WithHost(r.Host), provider.WithRouter(view), provider.WithSelfAddrs(view.currentOrLastAddrs),
 			provider.WithAddLocalRecord(func(ctx context.Context, k mh.Multihash) error { return of.dht.Provide(ctx, KeyCID(k), false) }),
 			provider.WithMessageSender(NewPlacer(of.dht, of.protocol)),
 			provider.WithKeystore(keys), provider.WithDatastore(namespace.Wrap(store, datastore.NewKey(of.store))),
@@ -84,7 +84,7 @@ type sweepView struct {
 	last atomic.Pointer[[]ma.Multiaddr]
 }
 
-func (v *sweepView) lastKnownAddrs() []ma.Multiaddr {
+func (v *sweepView) currentOrLastAddrs() []ma.Multiaddr {
 	if now := v.FilteredAddrs(); len(now) > 0 {
 		v.last.Store(&now)
 	}
@@ -97,7 +97,7 @@ func (v *sweepView) lastKnownAddrs() []ma.Multiaddr {
 // GetClosestPeers implements provider.KadClosestPeersRouter. While it returns an error, kad-dht's provider
 // considers itself offline.
 func (v *sweepView) GetClosestPeers(ctx context.Context, key string) ([]peer.ID, error) {
-	if len(v.lastKnownAddrs()) == 0 {
+	if len(v.currentOrLastAddrs()) == 0 {
 		return nil, ErrNoAddress
 	}
 	return v.IpfsDHT.GetClosestPeers(ctx, key)

@@ -161,11 +161,11 @@ func (b *Beacon) readDatagrams(ctx context.Context, f *family, s *socket, handle
 		if p.n > DatagramMax {
 			continue // the datagram was truncated
 		}
-		group := f.isToGroup(s, p.dst)
+		group := f.isSentToMulticastGroup(s, p.dst)
 		if p.dst.IsMulticast() && !group {
 			continue // the datagram was sent to another multicast group, which another program on this machine has joined
 		}
-		link, ok := b.linkOf(p)
+		link, ok := b.findArrivalLink(p)
 		if !ok {
 			continue
 		}
@@ -178,15 +178,15 @@ func (b *Beacon) readDatagrams(ctx context.Context, f *family, s *socket, handle
 	}
 }
 
-// isToGroup reports whether a datagram on s was sent to the multicast group. If the system does not report
-// its destination, isToGroup returns true for each datagram on the group's port.
-func (f *family) isToGroup(s *socket, dst netip.Addr) bool {
+// isSentToMulticastGroup reports whether a datagram on s was sent to the multicast group. If the system does not report
+// its destination, isSentToMulticastGroup returns true for each datagram on the group's port.
+func (f *family) isSentToMulticastGroup(s *socket, dst netip.Addr) bool {
 	return dst == f.address || !dst.IsValid() && s == f.group
 }
 
-// linkOf returns the link on which p arrived, or false if the source address of p does not belong to this
+// findArrivalLink returns the link on which p arrived, or false if the source address of p does not belong to this
 // link.
-func (b *Beacon) linkOf(p packet) (Link, bool) {
+func (b *Beacon) findArrivalLink(p packet) (Link, bool) {
 	for _, l := range b.Links() {
 		if (p.ifIndex == 0 || l.Index == p.ifIndex) && l.OnLink(p.src.Addr()) {
 			return l, true
@@ -236,7 +236,7 @@ func (b *Beacon) SendError(l Link, v6 bool) error {
 }
 
 func (b *Beacon) Send(data []byte, to netip.AddrPort) error {
-	f := b.familyOf(to.Addr())
+	f := b.findIPFamily(to.Addr())
 	if f == nil {
 		return fmt.Errorf("send to %s: %w", to, errors.ErrUnsupported)
 	}
@@ -288,7 +288,7 @@ func (b *Beacon) rescanInterfaces() {
 			l.join4, l.join6 = old.join4, old.join6
 		}
 		for _, f := range b.families {
-			b.updateMembership(l, f, again)
+			b.updateMulticastMembership(l, f, again)
 		}
 		news = news || !known || !old.equal(*l)
 	}
@@ -311,10 +311,10 @@ func (b *Beacon) rescanInterfaces() {
 	}
 }
 
-// updateMembership joins or leaves the multicast group of f on the interface l, depending on the addresses of l. A
-// failed join is repeated at the next check. If the argument again is true, a successful join is repeated,
+// updateMulticastMembership joins or leaves the multicast group of f on the interface l, depending on the addresses of
+// l. A failed join is repeated at the next check. If the argument again is true, a successful join is repeated,
 // too.
-func (b *Beacon) updateMembership(l *Link, f *family, again bool) {
+func (b *Beacon) updateMulticastMembership(l *Link, f *family, again bool) {
 	state := l.joinErrorField(f.isIPv6())
 	if *state == nil && again {
 		f.group.leaveGroup(&net.Interface{Index: l.Index, Name: l.Name})

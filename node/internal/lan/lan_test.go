@@ -197,7 +197,7 @@ func TestOwnDatagramsAreOfTheLinkWithTheirSource(t *testing.T) {
 		{"192.168.1.1:1", 2, ""},
 		{"8.8.8.8:1", 0, ""},
 	} {
-		link, ok := b.linkOf(packet{src: netip.MustParseAddrPort(test.src), ifIndex: test.ifIndex})
+		link, ok := b.findArrivalLink(packet{src: netip.MustParseAddrPort(test.src), ifIndex: test.ifIndex})
 		if ok != (test.want != "") || link.Name != test.want {
 			t.Errorf("from %s over interface %d: link %q, %v, want %q", test.src, test.ifIndex, link.Name, ok, test.want)
 		}
@@ -225,7 +225,7 @@ func TestWindowsTellsNoDestination(t *testing.T) {
 		{f.group, group4, true}, {f.own, group4, true}, {f.group, netip.MustParseAddr("192.0.2.1"), false},
 		{f.group, netip.Addr{}, true}, {f.own, netip.Addr{}, false},
 	} {
-		if got := f.isToGroup(c.at, c.dst); got != c.want {
+		if got := f.isSentToMulticastGroup(c.at, c.dst); got != c.want {
 			t.Errorf("to %s at the group's socket %v: to the group %v, want %v", c.dst, c.at == f.group, got, c.want)
 		}
 	}
@@ -245,7 +245,7 @@ func TestGroupsAreJoinedAgain(t *testing.T) {
 	b, f := &Beacon{}, &family{address: group4, group: &socket{packets: m}}
 	l := Link{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}, join4: errNotTried}
 	for i, again := range []bool{false, false, true, false} {
-		b.updateMembership(&l, f, again)
+		b.updateMulticastMembership(&l, f, again)
 		if left := i / 2; l.Joined(false) != nil || m.left != min(left, 1) || m.joined != m.left+1 {
 			t.Errorf("look %d: joined %d times, left %d, now %v", i, m.joined, m.left, l.Joined(false))
 		}

@@ -31,7 +31,7 @@ var ErrNoRoute = errors.New("no route leads there")
 // each answer. After the last datagram, it waits for further answers for the duration linger. The function
 // build returns the datagram to send on the given network interface.
 func (b *Beacon) Probe(ctx context.Context, r netip.Prefix, linger time.Duration, build func(Link) []byte, handle func(Datagram)) error {
-	f := b.familyOf(r.Addr())
+	f := b.findIPFamily(r.Addr())
 	if f == nil {
 		return fmt.Errorf("probe %s: %w", r, errors.ErrUnsupported)
 	}
@@ -57,7 +57,7 @@ func (b *Beacon) Probe(ctx context.Context, r netip.Prefix, linger time.Duration
 	}
 	for _, s := range sockets {
 		readers.Go(func() { b.readDatagrams(reading, f, s, handle) })
-		senders.Go(func() error { return b.probeFrom(sending, s, targets, build, &sent) })
+		senders.Go(func() error { return b.sendUnicastProbes(sending, s, targets, build, &sent) })
 	}
 	senders.Go(func() error {
 		defer close(targets)
@@ -79,7 +79,7 @@ func (b *Beacon) Probe(ctx context.Context, r netip.Prefix, linger time.Duration
 	return lifecycle.Sleep(ctx, linger)
 }
 
-func (b *Beacon) probeFrom(ctx context.Context, s *socket, targets <-chan netip.Addr, build func(Link) []byte, sent *atomic.Int64) error {
+func (b *Beacon) sendUnicastProbes(ctx context.Context, s *socket, targets <-chan netip.Addr, build func(Link) []byte, sent *atomic.Int64) error {
 	pace := time.Tick(probeEvery)
 	for a := range targets {
 		// Ignore errors, because most addresses are unused.
@@ -93,7 +93,7 @@ func (b *Beacon) probeFrom(ctx context.Context, s *socket, targets <-chan netip.
 	return nil
 }
 
-func (b *Beacon) familyOf(a netip.Addr) *family {
+func (b *Beacon) findIPFamily(a netip.Addr) *family {
 	if i := slices.IndexFunc(b.families, func(f *family) bool { return f.address.Is4() == a.Is4() }); i >= 0 {
 		return b.families[i]
 	}

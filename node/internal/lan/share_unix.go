@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharePort lets several processes use the port of the multicast group. Each process receives all multicasts. BSD and
-// macOS need SO_REUSEPORT for this, and some other systems do not have it.
-func sharePort(_, _ string, c syscall.RawConn) error {
+// enablePortReuse lets several processes use the port of the multicast group. Each process receives all multicasts. BSD
+// and macOS need SO_REUSEPORT for this, and some other systems do not have it.
+func enablePortReuse(_, _ string, c syscall.RawConn) error {
 	var failed error
 	err := c.Control(func(fd uintptr) {
 		failed = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)

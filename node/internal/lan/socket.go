@@ -82,7 +82,7 @@ func listenUnshared(network string, port int) (*net.UDPConn, error) {
 func listenUDP(network string, port int, shared bool) (*net.UDPConn, error) {
 	var c net.ListenConfig
 	if shared {
-		c.Control = sharePort
+		c.Control = enablePortReuse
 	}
 	// ListenPacket needs no deadline, because it has no name to resolve and does not block.
 	p, err := c.ListenPacket(context.Background(), network, ":"+strconv.Itoa(port))

@@ -63,7 +63,7 @@ func New(h host.Host, mock bool, movesContent func(network.Conn) bool, log *slog
 }
 
 // TestAll closes all dead connections.
-func (n *Checker) TestAll(ctx context.Context) { n.Test(ctx, n.host.Network().Conns(), n.maxWait) }
+func (n *Checker) TestAll(ctx context.Context) { n.Test(ctx, n.host.Network().Conns(), n.probeTimeout) }
 
 // EndDead closes the dead connections to p, within a few seconds.
 func (n *Checker) EndDead(ctx context.Context, p peer.ID) {
@@ -83,7 +83,7 @@ func (n *Checker) Refresh(ctx context.Context, p peer.ID) {
 	}
 }
 
-func (n *Checker) maxWait(c network.Conn) time.Duration {
+func (n *Checker) probeTimeout(c network.Conn) time.Duration {
 	if n.movesContent(c) {
 		return aliveBusyWait
 	}
@@ -164,7 +164,7 @@ func (n *Checker) probeOlderConns(ctx context.Context, c network.Conn) {
 	older := slices.DeleteFunc(n.host.Network().ConnsToPeer(c.RemotePeer()), func(o network.Conn) bool {
 		return o == c || o.Stat().Opened.After(c.Stat().Opened)
 	})
-	maxWait := n.maxWait
+	maxWait := n.probeTimeout
 	if netaddr.Relayed(c.RemoteMultiaddr()) && c.Stat().Direction == network.DirInbound {
 		maxWait = func(network.Conn) time.Duration { return aliveRelayWait }
 	}

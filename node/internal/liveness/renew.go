@@ -26,7 +26,7 @@ const (
 // see node.Node.Renew.
 func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 	since := time.Now()
-	if old, addrs := n.connsOlderThan(since, to); len(old) == 0 || len(addrs) == 0 || machineAnswers(ctx, addrs) {
+	if old, addrs := n.connsOlderThan(since, to); len(old) == 0 || len(addrs) == 0 || isAnyHostResponding(ctx, addrs) {
 		return
 	}
 	answers := make(chan struct{}, 1)
@@ -41,7 +41,7 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 			return
 		}
 		tries.Go(func() {
-			if machineAnswers(ctx, addrs) {
+			if isAnyHostResponding(ctx, addrs) {
 				lifecycle.Signal(answers)
 			}
 		})
@@ -60,7 +60,7 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 // responds; see node.Node.EndSilent.
 func (n *Checker) EndSilent(ctx context.Context, to peer.AddrInfo) {
 	since := time.Now()
-	if old, addrs := n.connsOlderThan(since, to); len(old) > 0 && len(addrs) > 0 && machineAnswers(ctx, addrs) {
+	if old, addrs := n.connsOlderThan(since, to); len(old) > 0 && len(addrs) > 0 && isAnyHostResponding(ctx, addrs) {
 		n.closeOldConns(since, to)
 	}
 }
@@ -91,8 +91,8 @@ func (n *Checker) closeOldConns(since time.Time, to peer.AddrInfo) {
 	}
 }
 
-// machineAnswers reports whether one of the addresses answers, even if it refuses the connection.
-func machineAnswers(ctx context.Context, addrs []ma.Multiaddr) bool {
+// isAnyHostResponding reports whether one of the addresses answers, even if it refuses the connection.
+func isAnyHostResponding(ctx context.Context, addrs []ma.Multiaddr) bool {
 	ctx, cancel := patience.WithTimeout(ctx, RenewWait)
 	defer cancel()
 	answers := make(chan struct{}, silenceAddrsMax)

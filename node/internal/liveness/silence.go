@@ -26,8 +26,8 @@ var (
 	ErrSlow      = errors.New("the peer's machine answers, but the peer is too slow")
 )
 
-// onOtherNetworks reports whether all of addrs are private addresses on networks that this machine is not on.
-func onOtherNetworks(addrs []ma.Multiaddr) bool {
+// areAllForeignPrivate reports whether all of addrs are private addresses on networks that this machine is not on.
+func areAllForeignPrivate(addrs []ma.Multiaddr) bool {
 	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool {
 		s, at, plain := netaddr.ScopeOf(a)
 		return !plain || s != netaddr.ScopePrivate || netaddr.OnOwnNetwork(at)
@@ -55,9 +55,9 @@ type silence struct {
 	accepted atomic.Bool // an address has accepted a connection
 }
 
-// After the delay silenceAfter, startSilenceTest begins to test whether anything answers at the given addresses.
+// After the delay silenceAfter, startReachabilityProbe begins to test whether anything answers at the given addresses.
 // The caller must call stopProbes on the result.
-func startSilenceTest(ctx context.Context, addrs []ma.Multiaddr) *silence {
+func startReachabilityProbe(ctx context.Context, addrs []ma.Multiaddr) *silence {
 	ctx, stop := context.WithCancel(ctx)
 	s := &silence{stop: stop}
 	s.ended.Go(func() {
@@ -128,7 +128,7 @@ func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.wasSilentRecently
 // Explain calls dial(), which connects to p at some of addrs. If dial() fails, Explain adds the reason to the
 // error: ErrNoAnswer, ErrElsewhere or ErrSlow.
 func (n *Checker) Explain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, dial func() error) error {
-	s, begun := startSilenceTest(ctx, addrs), time.Now()
+	s, begun := startReachabilityProbe(ctx, addrs), time.Now()
 	err := dial()
 	silent := s.stopProbes()
 	switch {
@@ -148,7 +148,7 @@ func (n *Checker) Explain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, 
 	if silent || errors.Is(err, swarm.ErrDialBackoff) && n.silences.wasSilentRecently(p) {
 		err = fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
-	if onOtherNetworks(n.host.Peerstore().Addrs(p)) {
+	if areAllForeignPrivate(n.host.Peerstore().Addrs(p)) {
 		err = fmt.Errorf("%w: %w", ErrElsewhere, err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) && s.accepted.Load() {

@@ -91,7 +91,7 @@ func (a *attacker) answer() (peer.ID, presence, int) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	id, p, err := openPresence(buf[:n])
+	id, p, err := verifyAndDecodePresence(buf[:n])
 	if err != nil {
 		a.t.Fatalf("the answer %q: %v", buf[:n], err)
 	}
@@ -104,7 +104,7 @@ func (a *attacker) silence(what string) {
 	a.t.Helper()
 	const mark = "00000000deadbeef"
 	a.say(presence{Type: presenceHello, Ask: mark, Boot: int64(1000 + a.n)}) // a new boot is answered at once
-	if _, p, _ := a.answer(); p.Echo != echoOf(mark, a.id()) {
+	if _, p, _ := a.answer(); p.Echo != computeNonceEcho(mark, a.id()) {
 		a.t.Errorf("%s is answered with %+v", what, p)
 	}
 }
@@ -119,7 +119,7 @@ func TestForgedAndReplayedDatagramsChangeNothing(t *testing.T) {
 	// An unknown sender gets one answer with a nonce, and is no neighbor yet.
 	eve.say(presence{Type: presenceHello, Addrs: attackerAddrs, Ask: "0011"})
 	_, p, _ := eve.answer()
-	if p.Echo != echoOf("0011", eve.id()) || p.Ask == "" {
+	if p.Echo != computeNonceEcho("0011", eve.id()) || p.Ask == "" {
 		t.Fatalf("the answer to a stranger's hello = %+v, want an echo and a nonce", p)
 	}
 	if got := victim.Neighbors(); len(got) != 0 {
@@ -128,7 +128,7 @@ func TestForgedAndReplayedDatagramsChangeNothing(t *testing.T) {
 
 	// An invented echo does not verify a sender, nor does one in another peer's name.
 	eve.say(presence{Type: presenceHere, Addrs: attackerAddrs, Echo: "0123456789abcdef"})
-	real := presence{Type: presenceHere, Addrs: attackerAddrs, Echo: echoOf(p.Ask, victim.ID()), Boot: 1, N: 500}
+	real := presence{Type: presenceHere, Addrs: attackerAddrs, Echo: computeNonceEcho(p.Ask, victim.ID()), Boot: 1, N: 500}
 	data, err := real.seal(eve.key)
 	if err != nil {
 		t.Fatal(err)
@@ -165,7 +165,7 @@ func TestForgedAndReplayedDatagramsChangeNothing(t *testing.T) {
 	}
 
 	// While the peer is present, a recording of its earlier goodbye does not remove it.
-	again, err := presence{Type: presenceHere, Addrs: attackerAddrs, Echo: echoOf(p.Ask, victim.ID()), Boot: 1, N: 502}.seal(eve.key)
+	again, err := presence{Type: presenceHere, Addrs: attackerAddrs, Echo: computeNonceEcho(p.Ask, victim.ID()), Boot: 1, N: 502}.seal(eve.key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,7 +187,7 @@ func TestANonceServesOneIdentityOnly(t *testing.T) {
 	_, p, _ := eve.answer()
 	for i := range 20 { // other peers, which did not receive the nonce
 		newAttackerAt(t, port, fmt.Sprintf("127.0.1.%d", i+1)).say(
-			presence{Type: presenceHere, Addrs: attackerAddrs, Echo: echoOf(p.Ask, victim.ID())})
+			presence{Type: presenceHere, Addrs: attackerAddrs, Echo: computeNonceEcho(p.Ask, victim.ID())})
 	}
 	// A peer on another network is made to sign an echo of this nonce.
 	there := newAttacker(t, far)
@@ -198,11 +198,11 @@ func TestANonceServesOneIdentityOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if id, _, err := openPresence(buf[:n]); err != nil || id != zoe.ID() {
+	if id, _, err := verifyAndDecodePresence(buf[:n]); err != nil || id != zoe.ID() {
 		t.Fatalf("%s answers there: %v", id, err)
 	}
 	eve.send(buf[:n])
-	eve.say(presence{Type: presenceHere, Addrs: attackerAddrs, Echo: echoOf(p.Ask, victim.ID())})
+	eve.say(presence{Type: presenceHere, Addrs: attackerAddrs, Echo: computeNonceEcho(p.Ask, victim.ID())})
 	got := awaitNeighbors(t, victim, "the attacker", hasNeighbor(eve.id()))
 	if len(got) != 1 {
 		t.Errorf("neighbors = %v, want the one who was asked", got)
@@ -225,7 +225,7 @@ func TestOnlyOnLinkAddressesAreTakenFromANeighbor(t *testing.T) {
 	eve := newAttacker(t, port)
 	eve.say(presence{Type: presenceHello, Addrs: attackerAddrs, Ask: "0011"})
 	_, p, _ := eve.answer()
-	eve.say(presence{Type: presenceHere, Echo: echoOf(p.Ask, victim.ID()), Addrs: []ma.Multiaddr{
+	eve.say(presence{Type: presenceHere, Echo: computeNonceEcho(p.Ask, victim.ID()), Addrs: []ma.Multiaddr{
 		ma.StringCast("/ip4/8.8.8.8/tcp/53"), ma.StringCast("/ip4/10.0.0.1/tcp/22"), ma.StringCast("/dns/example.org/tcp/443"),
 		ma.StringCast("/ip6/::1/tcp/1"), ma.StringCast("/ip4/127.0.0.1/udp/53"), ma.StringCast("/unix/tmp/x"),
 		ma.StringCast("/ip4/0.0.0.0/tcp/6666"), ma.StringCast("/ip6/::/tcp/6666"),

@@ -38,7 +38,7 @@ type limits struct {
 	known     *rate.Limiter
 	strangers *rate.Limiter
 	newcomers *rate.Limiter
-	refused   bool // a datagram of an unknown source was refused; takeFloodEnded resets this
+	refused   bool // a datagram of an unknown source was refused; consumeFloodEndFlag resets this
 }
 
 type source struct {
@@ -56,7 +56,7 @@ func (l *limits) init() {
 func (l *limits) admitDatagram(from netip.Addr, known bool, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := trackSource(l.sources, from, perSourceRate, perSourceBurst)
+	s := getOrAddSource(l.sources, from, perSourceRate, perSourceBurst)
 	if !s.AllowN(now, 1) {
 		return false
 	}
@@ -74,9 +74,9 @@ func (l *limits) admitDatagram(from netip.Addr, known bool, now time.Time) bool 
 	return false
 }
 
-// takeFloodEnded returns true once after each flood of datagrams from unknown sources. The caller then sends a
+// consumeFloodEndFlag returns true once after each flood of datagrams from unknown sources. The caller then sends a
 // hello, because some of the refused datagrams may have come from new neighbors.
-func (l *limits) takeFloodEnded(now time.Time) bool {
+func (l *limits) consumeFloodEndFlag(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.refused || !l.strangers.AllowN(now, 1) || l.strangers.TokensAt(now) < strangersRate/4 {
@@ -90,13 +90,13 @@ func (l *limits) takeFloodEnded(now time.Time) bool {
 func (l *limits) admitAnswer(to netip.Addr, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return trackSource(l.answers, to, answerRate, answerBurst).AllowN(now, 1)
+	return getOrAddSource(l.answers, to, answerRate, answerBurst).AllowN(now, 1)
 }
 
-// trackSource returns the state of a source, and creates it if necessary. If too many sources are tracked, it
+// getOrAddSource returns the state of a source, and creates it if necessary. If too many sources are tracked, it
 // forgets one of them. The forgotten source may then send a full burst again, but the shared budgets still
 // limit it.
-func trackSource(sources map[netip.Addr]*source, a netip.Addr, perSecond rate.Limit, burst int) *source {
+func getOrAddSource(sources map[netip.Addr]*source, a netip.Addr, perSecond rate.Limit, burst int) *source {
 	if s := sources[a]; s != nil {
 		return s
 	}
@@ -139,7 +139,7 @@ func (l *Network) Probe(ctx context.Context, r netip.Prefix) error {
 		return err
 	}
 	hello := func(link lan.Link) []byte {
-		return l.sealPresence(presence{Type: presenceHello, Ask: l.currentNonce("", time.Now())}, link, lan.DatagramMax)
+		return l.fillAndSignPresence(presence{Type: presenceHello, Ask: l.currentNonce("", time.Now())}, link, lan.DatagramMax)
 	}
-	return l.beacon.Probe(ctx, r, probeLinger, hello, l.handleDatagram)
+	return l.beacon.Probe(ctx, r, probeLinger, hello, l.processReceivedDatagram)
 }

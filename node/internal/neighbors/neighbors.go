@@ -103,7 +103,7 @@ func Open(c Config) (*Network, error) {
 func (l *Network) Run(ctx context.Context) error {
 	var announcing sync.WaitGroup
 	announcing.Go(func() { l.keepAnnouncing(ctx) })
-	l.beacon.Run(ctx, l.handleDatagram)
+	l.beacon.Run(ctx, l.processReceivedDatagram)
 	announcing.Wait()
 	if l.isAnnouncing() {
 		l.multicastPresence(presence{Type: presenceBye})
@@ -131,7 +131,7 @@ func (l *Network) keepAnnouncing(ctx context.Context) {
 			return
 		case <-tick.C:
 			l.expireNeighbors(time.Now())
-			if l.limits.takeFloodEnded(time.Now()) && l.isAnnouncing() {
+			if l.limits.consumeFloodEndFlag(time.Now()) && l.isAnnouncing() {
 				plan.startHellos(time.Now()) // find neighbors that started during a flood of datagrams, when messages of unknown peers were refused
 			}
 		case <-l.beacon.Changed():
@@ -157,7 +157,7 @@ func (l *Network) keepAnnouncing(ctx context.Context) {
 // sends p by unicast to neighbors from which no multicast arrives, because multicasts of this peer may not
 // reach them either.
 func (l *Network) multicastPresence(p presence) {
-	err := l.beacon.Multicast(func(link lan.Link) []byte { return l.sealPresence(p, link, lan.DatagramMax) })
+	err := l.beacon.Multicast(func(link lan.Link) []byte { return l.fillAndSignPresence(p, link, lan.DatagramMax) })
 	if err != nil {
 		l.config.Log.Debug("multicast", "type", p.Type, "err", err)
 	}
@@ -170,7 +170,7 @@ func (l *Network) multicastPresence(p presence) {
 }
 
 func (l *Network) sendPresence(p presence, to netip.AddrPort, link lan.Link) {
-	data := l.sealPresence(p, link, lan.DatagramMax)
+	data := l.fillAndSignPresence(p, link, lan.DatagramMax)
 	if data == nil {
 		return
 	}
@@ -179,15 +179,15 @@ func (l *Network) sendPresence(p presence, to netip.AddrPort, link lan.Link) {
 	}
 }
 
-// sealPresence fills in the fields that all datagrams have, with the addresses that are valid on the given network
-// interface. It returns the signed datagram, or nil if that fails.
-func (l *Network) sealPresence(p presence, link lan.Link, max int) []byte {
+// fillAndSignPresence fills in the fields that all datagrams have, with the addresses that are valid on the given
+// network interface. It returns the signed datagram, or nil if that fails.
+func (l *Network) fillAndSignPresence(p presence, link lan.Link, max int) []byte {
 	p.Boot, p.N, p.Time, p.Rev = l.boot, l.count.Add(1), time.Now(), l.rev.Load()
 	if l.isAnnouncing() {
 		p.Alias = l.config.Alias
-		p.Addrs = l.addrsOn(link)
+		p.Addrs = l.dialableAddrsOnLink(link)
 	}
-	data, err := p.sealWithin(l.config.Key, max)
+	data, err := p.signWithinSize(l.config.Key, max)
 	if err != nil {
 		l.config.Log.Warn("sign a datagram", "err", err)
 		return nil
@@ -195,7 +195,7 @@ func (l *Network) sealPresence(p presence, link lan.Link, max int) []byte {
 	return data
 }
 
-func (l *Network) handleDatagram(d lan.Datagram) {
+func (l *Network) processReceivedDatagram(d lan.Datagram) {
 	now := time.Now()
 	if d.Own {
 		l.echoes.recordEcho(d)
@@ -207,15 +207,15 @@ func (l *Network) handleDatagram(d lan.Datagram) {
 	if !l.limits.admitDatagram(d.From.Addr(), known, now) {
 		return
 	}
-	sender, p, err := openPresence(d.Data)
+	sender, p, err := verifyAndDecodePresence(d.Data)
 	if err != nil {
 		return
 	}
 	if sender == l.self {
-		l.handleOwnDatagram(p, d.From.Addr(), now)
+		l.checkForDuplicateIdentity(p, d.From.Addr(), now)
 		return
 	}
-	h := message{sender: sender, presence: p, from: d.From, link: d.Link.Name, group: d.Group, addrs: addrsOf(p, d),
+	h := message{sender: sender, presence: p, from: d.From, link: d.Link.Name, group: d.Group, addrs: addrsInSenderNetwork(p, d),
 		proven: l.isFreshEcho(p.Echo, sender, now), answers: l.isFreshEcho(p.Echo, "", now)}
 	l.mu.Lock()
 	what := l.table.applyMessage(h, now)
@@ -223,7 +223,7 @@ func (l *Network) handleDatagram(d lan.Datagram) {
 		l.change.Ring()
 	}
 	l.mu.Unlock()
-	l.reportEffect(what, h)
+	l.reportNeighborChange(what, h)
 	if what == effectNone || what == effectLeft {
 		return
 	}
@@ -233,7 +233,7 @@ func (l *Network) handleDatagram(d lan.Datagram) {
 	l.answerDatagram(what, h, d, now)
 }
 
-func (l *Network) reportEffect(what effect, h message) {
+func (l *Network) reportNeighborChange(what effect, h message) {
 	switch what {
 	case effectJoined:
 		l.config.Log.Info("neighbor joined", "peer", h.sender, "link", h.link)
@@ -247,7 +247,7 @@ func (l *Network) reportEffect(what effect, h message) {
 // The reply to an unverified sender also asks for an echo.
 func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now time.Time) {
 	unknown := what == effectUnverified
-	reply := presence{Type: presenceHere, Echo: echoOf(h.Ask, h.sender)}
+	reply := presence{Type: presenceHere, Echo: computeNonceEcho(h.Ask, h.sender)}
 	switch {
 	case h.Type == presenceHave || h.Type == presenceBye:
 		if h.Ask == "" || d.Group {
@@ -263,11 +263,11 @@ func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now tim
 	if !l.isAnnouncing() && reply.Type != presenceHave && len(h.Addrs) == 0 {
 		return // neither this peer nor the sender can become a neighbor
 	}
-	if unknown && !l.admitAnswer(h, now) {
+	if unknown && !l.allowUnverifiedAnswer(h, now) {
 		return
 	}
 	if h.Type == presenceWant {
-		if reply.Want = l.providedPrefixes(h); len(reply.Want) == 0 {
+		if reply.Want = l.matchWantedKeyPrefixes(h); len(reply.Want) == 0 {
 			return
 		}
 	}
@@ -278,7 +278,7 @@ func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now tim
 			reply.Ask = l.currentNonce(h.sender, now)
 		}
 	}
-	data := l.sealPresence(reply, d.Link, max)
+	data := l.fillAndSignPresence(reply, d.Link, max)
 	if data == nil {
 		return
 	}
@@ -287,9 +287,9 @@ func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now tim
 	}
 }
 
-// admitAnswer limits the answers to unverified senders, because an attacker may forge the source address, and
+// allowUnverifiedAnswer limits the answers to unverified senders, because an attacker may forge the source address, and
 // another machine would receive the answers.
-func (l *Network) admitAnswer(h message, now time.Time) bool {
+func (l *Network) allowUnverifiedAnswer(h message, now time.Time) bool {
 	if !l.limits.admitAnswer(h.from.Addr(), now) {
 		return false
 	}

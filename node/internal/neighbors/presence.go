@@ -35,7 +35,7 @@ type presence struct {
 	Rev   int64       // changes when the sender provides other keys than before
 	Want  []keyPrefix // the requested keys; in an answer, those that the sender provides
 	Ask   string      // a nonce of at most nonceMax bytes; empty: none
-	Echo  string      // the echo of a received nonce; see echoOf
+	Echo  string      // the echo of a received nonce; see computeNonceEcho
 }
 
 type presenceType string
@@ -76,9 +76,9 @@ type presenceJSON struct {
 
 var errBadPresence = errors.New("bad presence")
 
-// sealWithin encodes and signs p. If the datagram is longer than max bytes, sealWithin removes addresses from
+// signWithinSize encodes and signs p. If the datagram is longer than max bytes, signWithinSize removes addresses from
 // the end of the list.
-func (p presence) sealWithin(key crypto.PrivKey, max int) ([]byte, error) {
+func (p presence) signWithinSize(key crypto.PrivKey, max int) ([]byte, error) {
 	j := presenceJSON{V: presenceVersion, Type: string(p.Type), Boot: p.Boot, N: p.N,
 		Time: p.Time.UTC().Format(time.RFC3339), Alias: p.Alias, Rev: p.Rev, Ask: p.Ask, Echo: p.Echo}
 	for _, w := range p.Want {
@@ -104,7 +104,7 @@ func (p presence) sealWithin(key crypto.PrivKey, max int) ([]byte, error) {
 	}
 }
 
-func openPresence(data []byte) (sender peer.ID, p presence, err error) {
+func verifyAndDecodePresence(data []byte) (sender peer.ID, p presence, err error) {
 	e, err := envelope.Decode(data)
 	if err != nil {
 		return "", p, err
@@ -117,10 +117,10 @@ func openPresence(data []byte) (sender peer.ID, p presence, err error) {
 	return e.Sender, p, err
 }
 
-// echoOf returns the echo of a nonce: a hash of the nonce and of the ID of the peer that has sent it. Because
+// computeNonceEcho returns the echo of a nonce: a hash of the nonce and of the ID of the peer that has sent it. Because
 // of the ID, a peer can't forward a nonce to another peer, and present the echo of that peer as its own. The
 // echo of an empty nonce is empty.
-func echoOf(nonce string, asker peer.ID) string {
+func computeNonceEcho(nonce string, asker peer.ID) string {
 	if nonce == "" {
 		return ""
 	}
@@ -203,8 +203,8 @@ func (l *Network) listensOn(a netip.Addr) bool {
 	})
 }
 
-// addrsOn returns the addresses at which other peers on a link can dial this peer.
-func (l *Network) addrsOn(link lan.Link) []ma.Multiaddr {
+// dialableAddrsOnLink returns the addresses at which other peers on a link can dial this peer.
+func (l *Network) dialableAddrsOnLink(link lan.Link) []ma.Multiaddr {
 	var addrs []ma.Multiaddr
 	for _, m := range l.config.Listens() {
 		on, ok := netaddr.IPOf(m)
@@ -223,9 +223,9 @@ func (l *Network) addrsOn(link lan.Link) []ma.Multiaddr {
 	return addrs
 }
 
-// addrsOf returns the addresses in a datagram that are in the network from which the datagram came. An
+// addrsInSenderNetwork returns the addresses in a datagram that are in the network from which the datagram came. An
 // unspecified address is replaced by the datagram's source.
-func addrsOf(p presence, d lan.Datagram) []ma.Multiaddr {
+func addrsInSenderNetwork(p presence, d lan.Datagram) []ma.Multiaddr {
 	var addrs []ma.Multiaddr
 	source := d.From.Addr().WithZone("")
 	for _, m := range p.Addrs {
@@ -251,14 +251,14 @@ const nonceBucket = 10 * time.Second
 // which all peers may echo. Nonces are not stored. They are computed again to check an echo, so that a flood
 // of datagrams can't fill the memory.
 func (l *Network) currentNonce(asked peer.ID, now time.Time) string {
-	return l.nonceAt(asked, l.nonceBucketAt(now))
+	return l.deriveNonce(asked, l.noncePeriodIndex(now))
 }
 
-// nonceBucketAt returns how many periods of nonceBucket have passed since the start of this process. It does not
+// noncePeriodIndex returns how many periods of nonceBucket have passed since the start of this process. It does not
 // use the wall clock, because setting that back would make old echoes valid again.
-func (l *Network) nonceBucketAt(now time.Time) int64 { return int64(now.Sub(l.start) / nonceBucket) }
+func (l *Network) noncePeriodIndex(now time.Time) int64 { return int64(now.Sub(l.start) / nonceBucket) }
 
-func (l *Network) nonceAt(asked peer.ID, bucket int64) string {
+func (l *Network) deriveNonce(asked peer.ID, bucket int64) string {
 	mac := hmac.New(sha256.New, l.secret[:])
 	mac.Write(binary.BigEndian.AppendUint64(nil, uint64(bucket)))
 	mac.Write([]byte(asked))
@@ -271,9 +271,9 @@ func (l *Network) isFreshEcho(echo string, asked peer.ID, now time.Time) bool {
 	if echo == "" {
 		return false
 	}
-	bucket := l.nonceBucketAt(now)
+	bucket := l.noncePeriodIndex(now)
 	return slices.ContainsFunc([]int64{bucket, bucket - 1}, func(b int64) bool {
-		return hmac.Equal([]byte(echo), []byte(echoOf(l.nonceAt(asked, b), l.self)))
+		return hmac.Equal([]byte(echo), []byte(computeNonceEcho(l.deriveNonce(asked, b), l.self)))
 	})
 }
 
@@ -304,10 +304,10 @@ type twins struct {
 	found Twin
 }
 
-// detectTwin processes a datagram that is signed with this peer's key. It returns true when a Twin (another
-// process with the same identity) is newly detected. The arguments start, boot and count are the start time
+// detectDuplicateIdentity processes a datagram that is signed with this peer's key. It returns true when a Twin
+// (another process with the same identity) is newly detected. The arguments start, boot and count are the start time
 // of this process, and its current values of presence.Boot and presence.N.
-func (t *twins) detectTwin(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (news bool) {
+func (t *twins) detectDuplicateIdentity(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (news bool) {
 	if p.Boot == boot && p.N <= count {
 		return false // this process has sent the datagram, and another interface or a repeater returned it
 	}
@@ -332,9 +332,10 @@ func (t *twins) detectTwin(p presence, from netip.Addr, start time.Time, boot, c
 	return news
 }
 
-// handleOwnDatagram processes a datagram that is signed with this peer's key, but may come from another process.
-func (l *Network) handleOwnDatagram(p presence, from netip.Addr, now time.Time) {
-	if !l.twins.detectTwin(p, from, l.start, l.boot, l.count.Load(), now) {
+// checkForDuplicateIdentity processes a datagram that is signed with this peer's key, but may come from another
+// process.
+func (l *Network) checkForDuplicateIdentity(p presence, from netip.Addr, now time.Time) {
+	if !l.twins.detectDuplicateIdentity(p, from, l.start, l.boot, l.count.Load(), now) {
 		return
 	}
 	l.config.Log.Warn("another machine runs with the same identity: others find only one of the two. Its data directory is a copy, and needs an identity of its own",

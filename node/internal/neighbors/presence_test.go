@@ -47,7 +47,7 @@ func TestPresenceFitsADatagram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, got, err := openPresence(data)
+	_, got, err := verifyAndDecodePresence(data)
 	if err != nil || len(data) > lan.DatagramMax {
 		t.Fatalf("a datagram of %d bytes: %v", len(data), err)
 	}
@@ -113,9 +113,9 @@ func FuzzOpenPresence(f *testing.F) {
 	f.Add(data[:len(data)/2])
 	f.Add([]byte(`{"sender":"","content":"","signature":""}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		sender, p, err := openPresence(data)
+		sender, p, err := verifyAndDecodePresence(data)
 		if err == nil && (sender == "" || len(p.Addrs) > presenceAddrsMax || len(p.Want) > wantMax) {
-			t.Errorf("openPresence = %q, %+v", sender, p)
+			t.Errorf("verifyAndDecodePresence = %q, %+v", sender, p)
 		}
 	})
 }
@@ -142,7 +142,7 @@ func FuzzDecodePresence(f *testing.F) {
 		if err != nil {
 			t.Fatalf("seal %+v: %v", p, err)
 		}
-		_, again, err := openPresence(data)
+		_, again, err := verifyAndDecodePresence(data)
 		if err != nil || again.Type != p.Type || again.N != p.N || len(again.Want) != len(p.Want) || again.Alias != p.Alias {
 			t.Errorf("decoded %+v, and after sealing %+v, %v", p, again, err)
 		}
@@ -150,4 +150,6 @@ func FuzzDecodePresence(f *testing.F) {
 }
 
 // seal returns p as a signed datagram.
-func (p presence) seal(key crypto.PrivKey) ([]byte, error) { return p.sealWithin(key, lan.DatagramMax) }
+func (p presence) seal(key crypto.PrivKey) ([]byte, error) {
+	return p.signWithinSize(key, lan.DatagramMax)
+}

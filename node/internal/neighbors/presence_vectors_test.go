@@ -79,7 +79,7 @@ func TestPresenceVectors(t *testing.T) {
 	}{
 		About: "Datagrams of the local network, signed by the Ed25519 key with this seed, and what is echoed when asker asks for a nonce.",
 		Seed:  strings.Repeat("07", 32),
-		Echo:  []echo{{"00112233aabbccdd", asker.String(), echoOf("00112233aabbccdd", asker)}, {"a nonce is any text", asker.String(), echoOf("a nonce is any text", asker)}},
+		Echo:  []echo{{"00112233aabbccdd", asker.String(), computeNonceEcho("00112233aabbccdd", asker)}, {"a nonce is any text", asker.String(), computeNonceEcho("a nonce is any text", asker)}},
 		Good: []datagram{
 			{Content: string(e.Content), Datagram: string(whole)},
 			seal(head+`}`, ""),
@@ -100,17 +100,17 @@ func TestPresenceVectors(t *testing.T) {
 	}
 	compareVectors(t, "presence.json", vectors)
 	for _, v := range vectors.Good {
-		if _, _, err := openPresence([]byte(v.Datagram)); err != nil {
+		if _, _, err := verifyAndDecodePresence([]byte(v.Datagram)); err != nil {
 			t.Errorf("%s: %v", v.Content, err)
 		}
 	}
 	for _, v := range vectors.Bad {
-		if _, p, err := openPresence([]byte(v.Datagram)); err == nil {
+		if _, p, err := verifyAndDecodePresence([]byte(v.Datagram)); err == nil {
 			t.Errorf("%s: it is taken, as %+v", v.Why, p)
 		}
 	}
-	if sender, p, err := openPresence(whole); err != nil || sender != e.Sender || !reflect.DeepEqual(p, testPresence()) {
-		t.Errorf("openPresence = %s, %+v, %v, want %s, %+v", sender, p, err, e.Sender, testPresence())
+	if sender, p, err := verifyAndDecodePresence(whole); err != nil || sender != e.Sender || !reflect.DeepEqual(p, testPresence()) {
+		t.Errorf("verifyAndDecodePresence = %s, %+v, %v, want %s, %+v", sender, p, err, e.Sender, testPresence())
 	}
 	// as described in the manual
 	if id := hex.EncodeToString([]byte(asker)[:6]); len(asker) != 38 || id != "002408011220" {

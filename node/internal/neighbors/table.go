@@ -34,7 +34,7 @@ const (
 	// neighborsMax is the maximum number of neighbors. It is enough for a school.
 	neighborsMax = 512
 	// neighborsPerHost is how many neighbors can have the same IPv4 address, and neighborsPerNetwork how many
-	// can be in the same IPv6 network; see sourceRangeOf. Usually each device has its own address, but a machine
+	// can be in the same IPv6 network; see sourceAddrPrefix. Usually each device has its own address, but a machine
 	// with containers may run many peers at one address.
 	neighborsPerHost    = 64
 	neighborsPerNetwork = 256
@@ -133,7 +133,7 @@ func (l *Network) Greet() {
 // table contains the neighbors. It does no I/O. The caller locks it.
 type table struct {
 	byID map[peer.ID]*neighbor
-	// These maps count the neighbors at each IP address, and for each source as defined by sourceRangeOf. They
+	// These maps count the neighbors at each IP address, and for each source as defined by sourceAddrPrefix. They
 	// have no zero entries.
 	byIP     limit.Counter[netip.Addr]
 	bySource limit.Counter[netip.Prefix]
@@ -215,7 +215,7 @@ func (t *table) applyMessage(h message, now time.Time) effect {
 		if k != nil {
 			t.remove(k, now)
 		}
-		t.makeRoom(h.from.Addr(), now)
+		t.evictNeighborIfFull(h.from.Addr(), now)
 		k = &neighbor{Neighbor: Neighbor{ID: h.sender, First: now}, boot: h.Boot,
 			addrs: map[string]timedAddr{}, links: map[string]time.Time{}}
 		k.window = window{h.N, ^uint64(0)} // accept no earlier datagrams, because they may be replayed
@@ -302,12 +302,12 @@ func (t *table) updateAddr(k *neighbor, h message) {
 
 func (t *table) countAddr(a netip.Addr) {
 	t.byIP.Add(a)
-	t.bySource.Add(sourceRangeOf(a))
+	t.bySource.Add(sourceAddrPrefix(a))
 }
 
 func (t *table) uncountAddr(a netip.Addr) {
 	t.byIP.Leave(a)
-	t.bySource.Leave(sourceRangeOf(a))
+	t.bySource.Leave(sourceAddrPrefix(a))
 }
 
 func (t *table) remove(k *neighbor, now time.Time) {
@@ -328,13 +328,13 @@ func (t *table) isReplay(h message) bool {
 	return ok && (h.Boot < d.boot && h.proven || h.Boot == d.boot && !d.window.acceptIfNew(h.N))
 }
 
-// makeRoom removes a neighbor if there is no room for another one at ip. The neighbors are grouped by source,
-// which is an IPv4 address or an IPv6 network. If the source of ip has reached its limit, makeRoom removes
-// one of its neighbors, and otherwise a neighbor of a source with the most neighbors. So an attacker with
+// evictNeighborIfFull removes a neighbor if there is no room for another one at ip. The neighbors are grouped by
+// source, which is an IPv4 address or an IPv6 network. If the source of ip has reached its limit, evictNeighborIfFull
+// removes one of its neighbors, and otherwise a neighbor of a source with the most neighbors. So an attacker with
 // hundreds of identities only replaces its own. Among the neighbors of a source, it removes the one that has
 // not provided a requested key for the longest time, and among equals the newest.
-func (t *table) makeRoom(ip netip.Addr, now time.Time) {
-	source, sourceMax := sourceRangeOf(ip), neighborsPerHost
+func (t *table) evictNeighborIfFull(ip netip.Addr, now time.Time) {
+	source, sourceMax := sourceAddrPrefix(ip), neighborsPerHost
 	if ip.Is6() {
 		sourceMax = neighborsPerNetwork
 	}
@@ -345,7 +345,7 @@ func (t *table) makeRoom(ip netip.Addr, now time.Time) {
 	most := slices.Max(slices.Collect(maps.Values(t.bySource)))
 	var least *neighbor
 	for _, k := range t.byID {
-		s := sourceRangeOf(k.from.Addr())
+		s := sourceAddrPrefix(k.from.Addr())
 		if full && s != source || !full && t.bySource[s] < most {
 			continue
 		}
@@ -356,9 +356,9 @@ func (t *table) makeRoom(ip netip.Addr, now time.Time) {
 	t.remove(least, now)
 }
 
-// sourceRangeOf returns the range of addresses that counts as one source: a single IPv4 address, or the network of
+// sourceAddrPrefix returns the range of addresses that counts as one source: a single IPv4 address, or the network of
 // an IPv6 address, because a machine can use any number of addresses there.
-func sourceRangeOf(a netip.Addr) netip.Prefix {
+func sourceAddrPrefix(a netip.Addr) netip.Prefix {
 	if a.Is4() {
 		return netip.PrefixFrom(a, 32)
 	}

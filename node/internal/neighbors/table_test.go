@@ -226,7 +226,7 @@ func TestLimits(t *testing.T) {
 	if got := count(50, 10_000, false); got != want {
 		t.Errorf("500,000 datagrams of 50 sources: %d looked at, want %d", got, want)
 	}
-	if l.takeFloodEnded(now) {
+	if l.consumeFloodEndFlag(now) {
 		t.Error("the flood is said to be over while it lasts")
 	}
 	now = now.Add(time.Second)
@@ -237,7 +237,7 @@ func TestLimits(t *testing.T) {
 		}
 	}
 	now = now.Add(time.Second)
-	if !l.takeFloodEnded(now) || l.takeFloodEnded(now) {
+	if !l.consumeFloodEndFlag(now) || l.consumeFloodEndFlag(now) {
 		t.Error("that the flood is over is not said once")
 	}
 	l.init()

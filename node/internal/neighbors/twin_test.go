@@ -30,7 +30,7 @@ func TestOwnDatagramsAreNoTwin(t *testing.T) {
 		found := false
 		for _, d := range row.list {
 			p := presence{Boot: d.boot, N: d.n, Time: start.Add(d.signed)}
-			found = twins.detectTwin(p, from, start, own, 10, start.Add(d.heard)) || found
+			found = twins.detectDuplicateIdentity(p, from, start, own, 10, start.Add(d.heard)) || found
 		}
 		if found != row.want {
 			t.Errorf("%s: a twin is found: %v", name, found)

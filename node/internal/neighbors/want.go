@@ -27,13 +27,13 @@ type want struct {
 // Want asks the local networks for providers of keys; see Node.Want of package node.
 func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return func(yield func(peer.AddrInfo) bool) {
-		w := &want{prefixes: keyPrefixesOf(keys), found: make(chan peer.AddrInfo, foundMax)}
+		w := &want{prefixes: truncateKeysToPrefixes(keys), found: make(chan peer.AddrInfo, foundMax)}
 		if l == nil || len(w.prefixes) == 0 {
 			return
 		}
 		l.mu.Lock()
 		l.wants[w] = struct{}{}
-		asked := l.neighborRevs()
+		asked := l.snapshotNeighborRevisions()
 		l.mu.Unlock()
 		defer func() {
 			l.mu.Lock()
@@ -72,7 +72,7 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 	}
 }
 
-func keyPrefixesOf(keys []mh.Multihash) []keyPrefix {
+func truncateKeysToPrefixes(keys []mh.Multihash) []keyPrefix {
 	var prefixes []keyPrefix
 	for _, k := range keys[:min(len(keys), wantMax)] {
 		d, err := mh.Decode(k)
@@ -89,9 +89,9 @@ func keyPrefixesOf(keys []mh.Multihash) []keyPrefix {
 // neighborRev changes when a neighbor restarts or provides other keys than before.
 type neighborRev struct{ boot, rev int64 }
 
-// neighborRevs returns a neighborRev for each neighbor, to find out later which neighbors have changed. The caller
-// holds l.mu.
-func (l *Network) neighborRevs() map[peer.ID]neighborRev {
+// snapshotNeighborRevisions returns a neighborRev for each neighbor, to find out later which neighbors have changed.
+// The caller holds l.mu.
+func (l *Network) snapshotNeighborRevisions() map[peer.ID]neighborRev {
 	revs := map[peer.ID]neighborRev{}
 	for id, k := range l.table.byID {
 		revs[id] = neighborRev{k.boot, k.Rev}
@@ -106,7 +106,7 @@ func (l *Network) askNeighbors(w *want, asked map[peer.ID]neighborRev) map[peer.
 	var to []netip.AddrPort
 	now := time.Now()
 	l.mu.Lock()
-	revs := l.neighborRevs()
+	revs := l.snapshotNeighborRevisions()
 	for id, r := range revs {
 		if before, ok := asked[id]; ok && before == r {
 			continue
@@ -145,7 +145,7 @@ func (l *Network) deliverAnswer(h message, now time.Time) {
 	}
 }
 
-func (l *Network) providedPrefixes(h message) []keyPrefix {
+func (l *Network) matchWantedKeyPrefixes(h message) []keyPrefix {
 	match := l.config.Match
 	if match == nil || !l.isAnnouncing() {
 		return nil

@@ -54,7 +54,7 @@ func (k *LinkChooser) currentRoles() addrRoles {
 // Anywhere reports whether peers outside this machine's networks can probably dial one of addrs.
 func Anywhere(addrs []ma.Multiaddr) bool {
 	return slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool {
-		class := addrRoles{}.classOf(a)
+		class := addrRoles{}.classifyAddr(a)
 		return class == linkPublic4 || class == linkRelay
 	})
 }
@@ -64,7 +64,7 @@ type addrRoles struct {
 	containers []netip.Addr // this machine's addresses in the networks of its containers and virtual machines
 }
 
-func (o addrRoles) classOf(a ma.Multiaddr) linkClass {
+func (o addrRoles) classifyAddr(a ma.Multiaddr) linkClass {
 	ip, ok := IPOf(a)
 	public := !ok || IsPublic(ip) // a relay's address may begin with a DNS name, which counts as public
 	switch {
@@ -95,7 +95,7 @@ func (o addrRoles) classOf(a ma.Multiaddr) linkClass {
 func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b ma.Multiaddr) int {
-		return cmp.Or(int(o.classOf(a)-o.classOf(b)), DialClass(a)-DialClass(b), a[0].Protocol().Size-b[0].Protocol().Size)
+		return cmp.Or(int(o.classifyAddr(a)-o.classifyAddr(b)), DialClass(a)-DialClass(b), a[0].Protocol().Size-b[0].Protocol().Size)
 	})
 	type way struct {
 		class   linkClass
@@ -104,7 +104,7 @@ func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	}
 	var ways []way
 	for _, a := range all {
-		w := way{class: o.classOf(a)}
+		w := way{class: o.classifyAddr(a)}
 		if _, w.to = PortOf(a); Relayed(a) {
 			w.to, _ = a.ValueForProtocol(ma.P_P2P)
 		}
@@ -121,7 +121,7 @@ func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	}
 	for _, a := range all {
 		first, _ := PortOf(chosen[0])
-		if other, _ := PortOf(a); other != first && o.classOf(a) == o.classOf(chosen[0]) && !ma.Contains(chosen, a) && o.classOf(a) <= linkRelay {
+		if other, _ := PortOf(a); other != first && o.classifyAddr(a) == o.classifyAddr(chosen[0]) && !ma.Contains(chosen, a) && o.classifyAddr(a) <= linkRelay {
 			return append(chosen, a)
 		}
 	}

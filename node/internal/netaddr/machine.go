@@ -84,7 +84,7 @@ func containerAddrs() (addrs []netip.Addr) {
 // a tunnel. It is invalid if the machine has no private IPv4 address.
 func HomeAddr() netip.Addr {
 	_, source := Gateway()
-	return homeAddr(interfaceAddrs(), source)
+	return chooseHomeNetworkAddr(interfaceAddrs(), source)
 }
 
 type interfaceAddr struct {
@@ -104,9 +104,9 @@ func interfaceAddrs() (all []interfaceAddr) {
 	return all
 }
 
-// homeAddr implements HomeAddr for a list of addresses. source is this machine's address towards the
+// chooseHomeNetworkAddr implements HomeAddr for a list of addresses. source is this machine's address towards the
 // internet, which may belong to a tunnel.
-func homeAddr(all []interfaceAddr, source netip.Addr) netip.Addr {
+func chooseHomeNetworkAddr(all []interfaceAddr, source netip.Addr) netip.Addr {
 	all = slices.DeleteFunc(slices.Clone(all), func(a interfaceAddr) bool {
 		return a.flags&net.FlagUp == 0 || !a.addr.Is4() || !a.addr.IsPrivate()
 	})

@@ -33,7 +33,7 @@ func TestHomeAddrIsWhatAPhoneReaches(t *testing.T) {
 		{"nothing but containers", []interfaceAddr{loopback, docker}, interfaceAddr{}, "172.17.0.1"},
 		{"a server in a data centre", []interfaceAddr{loopback, public}, public, "invalid IP"},
 	} {
-		if got := homeAddr(c.all, c.source.addr); got.String() != c.want {
+		if got := chooseHomeNetworkAddr(c.all, c.source.addr); got.String() != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}

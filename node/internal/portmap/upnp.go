@@ -168,7 +168,7 @@ func parseGatewayURL(gateway netip.Addr, base *url.URL, text string) (*url.URL, 
 
 // External implements Router. Some routers return 0.0.0.0 although they forward ports.
 func (r *upnp) External(ctx context.Context) (netip.Addr, error) {
-	answer, err := r.callAction(ctx, "GetExternalIPAddress", nil)
+	answer, err := r.sendSOAPAction(ctx, "GetExternalIPAddress", nil)
 	if err != nil {
 		return netip.Addr{}, err
 	}
@@ -188,11 +188,11 @@ func (r *upnp) Map(ctx context.Context, m Mapping, lease time.Duration) (Mapping
 		{"NewInternalPort", fmt.Sprint(m.Inside)}, {"NewInternalClient", r.source.String()}, {"NewEnabled", "1"},
 		{"NewPortMappingDescription", "p2pshare"}, {"NewLeaseDuration", fmt.Sprint(int(lease / time.Second))},
 	}
-	_, err := r.callAction(ctx, "AddPortMapping", args)
+	_, err := r.sendSOAPAction(ctx, "AddPortMapping", args)
 	var no refusal
 	if errors.As(err, &no) && no == upnpPermanent {
 		args[len(args)-1][1] = "0"
-		_, err = r.callAction(ctx, "AddPortMapping", args)
+		_, err = r.sendSOAPAction(ctx, "AddPortMapping", args)
 	}
 	if errors.As(err, &no) && (no == upnpTaken || no == upnpTakenElse) {
 		return m, ErrTaken
@@ -201,7 +201,7 @@ func (r *upnp) Map(ctx context.Context, m Mapping, lease time.Duration) (Mapping
 }
 
 func (r *upnp) Unmap(ctx context.Context, m Mapping) error {
-	_, err := r.callAction(ctx, "DeletePortMapping", [][2]string{
+	_, err := r.sendSOAPAction(ctx, "DeletePortMapping", [][2]string{
 		{"NewRemoteHost", ""}, {"NewExternalPort", fmt.Sprint(m.Outside)}, {"NewProtocol", string(m.Protocol)}})
 	return err
 }
@@ -210,7 +210,7 @@ type refusal string
 
 func (r refusal) Error() string { return "the router refuses: UPnP error " + string(r) }
 
-func (r *upnp) callAction(ctx context.Context, action string, args [][2]string) ([]byte, error) {
+func (r *upnp) sendSOAPAction(ctx context.Context, action string, args [][2]string) ([]byte, error) {
 	var b bytes.Buffer
 	b.WriteString(`<?xml version="1.0"?><s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/" s:encodingStyle="http://schemas.xmlsoap.org/soap/encoding/"><s:Body><u:` + action + ` xmlns:u="`)
 	xml.EscapeText(&b, []byte(r.service))

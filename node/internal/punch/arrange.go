@@ -40,10 +40,10 @@ func (x *Puncher) exchangeAddrs(ctx context.Context, p peer.ID) (to target, half
 	defer in.Close()
 	out := util.NewDelimitedWriter(s)
 	sent := time.Now()
-	if err := out.WriteMsg(x.connectMessage(own)); err != nil {
+	if err := out.WriteMsg(x.newConnectMessage(own)); err != nil {
 		return to, 0, fmt.Errorf("%w: %w", errPunchRefused, err)
 	}
-	if to, err = readConnect(in); err != nil {
+	if to, err = readConnectMessage(in); err != nil {
 		return to, 0, fmt.Errorf("%w: %w", errPunchRefused, err)
 	}
 	half = time.Since(sent) / 2
@@ -62,7 +62,7 @@ func (x *Puncher) answerPunch(ctx context.Context, s network.Stream) error {
 	s.SetDeadline(time.Now().Add(punchWait))
 	in := util.NewDelimitedReader(s, punchMessageMax)
 	defer in.Close()
-	to, err := readConnect(in)
+	to, err := readConnectMessage(in)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (x *Puncher) answerPunch(ctx context.Context, s network.Stream) error {
 		return err
 	}
 	defer done()
-	if err := util.NewDelimitedWriter(s).WriteMsg(x.connectMessage(own)); err != nil {
+	if err := util.NewDelimitedWriter(s).WriteMsg(x.newConnectMessage(own)); err != nil {
 		return err
 	}
 	var m pb.HolePunch
@@ -89,9 +89,9 @@ func (x *Puncher) answerPunch(ctx context.Context, s network.Stream) error {
 	return x.dialAndAwaitConn(ctx, p, to, true)
 }
 
-// connectMessage returns the message with this peer's addresses. It also contains those for web pages, because
+// newConnectMessage returns the message with this peer's addresses. It also contains those for web pages, because
 // this peer does not know yet whether the other side is one.
-func (x *Puncher) connectMessage(own []ma.Multiaddr) *pb.HolePunch {
+func (x *Puncher) newConnectMessage(own []ma.Multiaddr) *pb.HolePunch {
 	if x.pages != nil {
 		own = slices.Concat(own, webrtc.AddrsFor(own, x.pages.Certhash()))
 	}
@@ -108,9 +108,9 @@ type target struct {
 	page  []netip.AddrPort // addresses of a web page, which dials itself
 }
 
-// readConnect reads the addresses of the other side. It accepts only a few, and only public ones, because the
+// readConnectMessage reads the addresses of the other side. It accepts only a few, and only public ones, because the
 // other side could name any machine.
-func readConnect(in *util.DelimitedReader) (to target, err error) {
+func readConnectMessage(in *util.DelimitedReader) (to target, err error) {
 	var m pb.HolePunch
 	if err := in.ReadMsg(&m); err != nil {
 		return to, err
@@ -126,7 +126,7 @@ func readConnect(in *util.DelimitedReader) (to target, err error) {
 		if netaddr.Punchable(a) && len(to.addrs) < punchAddrsMax {
 			to.addrs = append(to.addrs, a)
 		}
-		if at, ok := pageAddr(a); ok && len(to.page) < punchAddrsMax {
+		if at, ok := parseWebRTCAddr(a); ok && len(to.page) < punchAddrsMax {
 			to.page = append(to.page, at)
 		}
 	}
@@ -136,9 +136,9 @@ func readConnect(in *util.DelimitedReader) (to target, err error) {
 	return to, nil
 }
 
-// pageAddr returns the public address in a multiaddr of the form /ip4/IP/udp/PORT/webrtc-direct. Only pages
+// parseWebRTCAddr returns the public address in a multiaddr of the form /ip4/IP/udp/PORT/webrtc-direct. Only pages
 // have such addresses. Those of other peers end with the hash of a certificate.
-func pageAddr(a ma.Multiaddr) (at netip.AddrPort, ok bool) {
+func parseWebRTCAddr(a ma.Multiaddr) (at netip.AddrPort, ok bool) {
 	scope, ip, direct := netaddr.ScopeOf(a)
 	if !direct || scope != netaddr.ScopePublic || len(a) != 3 || a[2].Protocol().Code != ma.P_WEBRTC_DIRECT {
 		return at, false

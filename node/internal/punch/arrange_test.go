@@ -31,7 +31,7 @@ func TestAPageIsOnlyMetAtPublicAddresses(t *testing.T) {
 	if err := util.NewDelimitedWriter(&sent).WriteMsg(m); err != nil {
 		t.Fatal(err)
 	}
-	to, err := readConnect(util.NewDelimitedReader(&sent, punchMessageMax))
+	to, err := readConnectMessage(util.NewDelimitedReader(&sent, punchMessageMax))
 	if err != nil {
 		t.Fatal(err)
 	}

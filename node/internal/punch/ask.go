@@ -18,10 +18,10 @@ import (
 // identifyMax is the size of the largest message in libp2p's identify protocol.
 const identifyMax = 8 << 10
 
-// askRelay asks a relay for the address at which the relay sees this peer's listening port. transport is ma.P_TCP
-// or ma.P_UDP. ask opens its own connection from the listening port, because libp2p opens only one connection
+// askRelayForOwnAddr asks a relay for the address at which the relay sees this peer's listening port. transport is
+// ma.P_TCP or ma.P_UDP. It opens its own connection from the listening port, because libp2p opens only one connection
 // to a peer. This connection has a temporary identity. Otherwise the relay might use it to reach this peer.
-func (s *observedAddrs) askRelay(ctx context.Context, relay peer.AddrInfo, transport int) (ma.Multiaddr, error) {
+func (s *observedAddrs) askRelayForOwnAddr(ctx context.Context, relay peer.AddrInfo, transport int) (ma.Multiaddr, error) {
 	t, err := s.transports.Stranger(transport)
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (s *observedAddrs) askRelay(ctx context.Context, relay peer.AddrInfo, trans
 		return nil, fmt.Errorf("dial %s: %w", relay.Addrs[0], err)
 	}
 	defer c.Close()
-	if !s.listensAt(c.LocalMultiaddr()) {
+	if !s.isListenAddr(c.LocalMultiaddr()) {
 		return nil, errors.New("the listener's port could not be dialled from")
 	}
 	stream, err := c.OpenStream(ctx)

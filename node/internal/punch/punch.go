@@ -129,7 +129,7 @@ func (x *Puncher) Serve() error {
 			x.updateAttempt(p, func(*attempt) {})
 			return
 		}
-		x.withAttempt(p, func(d *attempt) { d.last = time.Now() }) // no effect if there are already punchedMax peers
+		x.withPeerPunchState(p, func(d *attempt) { d.last = time.Now() }) // no effect if there are already punchedMax peers
 		if c.Stat().Direction == network.DirInbound {
 			x.handlers.Spawn(func(ctx context.Context) {
 				if err := x.punchUntilDirect(ctx, p); err != nil {
@@ -141,9 +141,9 @@ func (x *Puncher) Serve() error {
 	return nil
 }
 
-// withAttempt calls fn with the state of the hole punch to p. It creates this state if necessary. It returns
+// withPeerPunchState calls fn with the state of the hole punch to p. It creates this state if necessary. It returns
 // false if there are already punchedMax peers.
-func (x *Puncher) withAttempt(p peer.ID, fn func(*attempt)) bool {
+func (x *Puncher) withPeerPunchState(p peer.ID, fn func(*attempt)) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	d := x.peers[p]
@@ -195,7 +195,7 @@ func (x *Puncher) punchUntilDirect(ctx context.Context, p peer.ID) error {
 		if netaddr.ConnectedDirectly(x.host.Network(), p) {
 			return nil
 		}
-		err := x.punchOnce(ctx, p)
+		err := x.attemptHolePunch(ctx, p)
 		wait := punchPause
 		if errors.Is(err, errPunchRefused) {
 			refused++
@@ -212,7 +212,7 @@ func (x *Puncher) punchUntilDirect(ctx context.Context, p peer.ID) error {
 	}
 }
 
-func (x *Puncher) punchOnce(ctx context.Context, p peer.ID) error {
+func (x *Puncher) attemptHolePunch(ctx context.Context, p peer.ID) error {
 	ctx, done, err := x.registerPunch(ctx, p, true)
 	if err != nil {
 		return err
@@ -235,7 +235,7 @@ func (x *Puncher) punchOnce(ctx context.Context, p peer.ID) error {
 func (x *Puncher) registerPunch(ctx context.Context, p peer.ID, own bool) (try context.Context, done func(), err error) {
 	for {
 		var changed <-chan struct{}
-		ok := x.withAttempt(p, func(d *attempt) {
+		ok := x.withPeerPunchState(p, func(d *attempt) {
 			if d.cancel == nil {
 				try, d.cancel = context.WithCancel(ctx)
 				d.own = own
@@ -281,7 +281,7 @@ func (x *Puncher) dialAndAwaitConn(ctx context.Context, p peer.ID, to target, cl
 	}
 	for {
 		var changed <-chan struct{}
-		x.withAttempt(p, func(d *attempt) { changed = d.change.Next() })
+		x.withPeerPunchState(p, func(d *attempt) { changed = d.change.Next() })
 		if netaddr.ConnectedDirectly(x.host.Network(), p) {
 			return nil
 		}
@@ -323,7 +323,7 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 	for {
 		var d attempt
 		var changed <-chan struct{}
-		if !x.withAttempt(p, func(now *attempt) { d, changed = *now, now.change.Next() }) {
+		if !x.withPeerPunchState(p, func(now *attempt) { d, changed = *now, now.change.Next() }) {
 			return ErrRelayOnly
 		}
 		if before < 0 {
@@ -336,7 +336,7 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 		case !busy && d.tries-before >= punchTries:
 			return ErrRelayOnly
 		case !busy && quiet >= punchQuiet && !refused:
-			err := x.punchOnce(ctx, p)
+			err := x.attemptHolePunch(ctx, p)
 			if errors.Is(err, errNoAddress) {
 				return ErrRelayOnly
 			}

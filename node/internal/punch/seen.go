@@ -82,7 +82,7 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 			return
 		case e := <-told.Out():
 			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok {
-				s.recordReport(e.Conn, e.ObservedAddr)
+				s.recordObservedAddr(e.Conn, e.ObservedAddr)
 				if slices.Contains(e.Protocols, relayProtocol) && netaddr.Punchable(e.Conn.RemoteMultiaddr()) {
 					s.handlers.Spawn(func(ctx context.Context) { s.askForMissingAddrs(ctx) })
 				}
@@ -91,10 +91,10 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 	}
 }
 
-// recordReport stores the address at which the other end of c sees this peer, if it is public and c uses a
+// recordObservedAddr stores the address at which the other end of c sees this peer, if it is public and c uses a
 // listening port.
-func (s *observedAddrs) recordReport(c network.Conn, at ma.Multiaddr) {
-	if at == nil || !netaddr.Punchable(at) || netaddr.Relayed(c.RemoteMultiaddr()) || !s.listensAt(c.LocalMultiaddr()) {
+func (s *observedAddrs) recordObservedAddr(c network.Conn, at ma.Multiaddr) {
+	if at == nil || !netaddr.Punchable(at) || netaddr.Relayed(c.RemoteMultiaddr()) || !s.isListenAddr(c.LocalMultiaddr()) {
 		return
 	}
 	s.mu.Lock()
@@ -106,7 +106,7 @@ func (s *observedAddrs) recordReport(c network.Conn, at ma.Multiaddr) {
 	}
 }
 
-func (s *observedAddrs) listensAt(a ma.Multiaddr) bool {
+func (s *observedAddrs) isListenAddr(a ma.Multiaddr) bool {
 	return slices.ContainsFunc(s.host.Network().ListenAddresses(), func(l ma.Multiaddr) bool {
 		return netaddr.SamePort(a, l)
 	})
@@ -189,14 +189,14 @@ func (s *observedAddrs) directAddrs() []ma.Multiaddr {
 func (s *observedAddrs) askForMissingAddrs(ctx context.Context) {
 	var questions sync.WaitGroup
 	for _, transport := range []int{ma.P_TCP, ma.P_UDP} {
-		if !s.hasAddrFor(transport) {
-			questions.Go(func() { s.askRelaysOnce(ctx, transport) })
+		if !s.hasAddrForTransport(transport) {
+			questions.Go(func() { s.askRelaysForOwnAddr(ctx, transport) })
 		}
 	}
 	questions.Wait()
 }
 
-func (s *observedAddrs) hasAddrFor(transport int) bool {
+func (s *observedAddrs) hasAddrForTransport(transport int) bool {
 	of := func(a ma.Multiaddr) bool {
 		kind, _ := netaddr.PortOf(a)
 		return kind == transport && a[0].Protocol().Code == ma.P_IP4
@@ -218,9 +218,9 @@ func (s *observedAddrs) hasAddrFor(transport int) bool {
 	return time.Since(a.at) < answerAge
 }
 
-// askRelaysOnce asks the relays at which address they see this peer, for one transport protocol. If another
+// askRelaysForOwnAddr asks the relays at which address they see this peer, for one transport protocol. If another
 // goroutine is already asking, it waits for that goroutine.
-func (s *observedAddrs) askRelaysOnce(ctx context.Context, transport int) {
+func (s *observedAddrs) askRelaysForOwnAddr(ctx context.Context, transport int) {
 	ctx, cancel := patience.WithTimeout(ctx, askMax)
 	defer cancel()
 	s.mu.Lock()
@@ -238,7 +238,7 @@ func (s *observedAddrs) askRelaysOnce(ctx context.Context, transport int) {
 	err := errors.New("no relay is connected")
 	relays := s.connectedRelays(transport)
 	for _, r := range relays {
-		if answer, err = s.askRelay(ctx, r, transport); err == nil {
+		if answer, err = s.askRelayForOwnAddr(ctx, r, transport); err == nil {
 			break
 		}
 	}

@@ -102,21 +102,21 @@ func (c *circuit) connectTarget(ctx context.Context, to peer.ID) pb.Status {
 	if err != nil {
 		return pb.Status_CONNECTION_FAILED
 	}
-	other, ok := remotePeerOf(s.Conn())
+	other, ok := directRemotePeer(s.Conn())
 	if !ok || r.config.Blocked(to, other.at) {
 		s.Reset()
 		return pb.Status_PERMISSION_DENIED
 	}
 	c.to = end{other, s}
 	var done func()
-	c.terms, done = r.grantTerms(wait, c.from.asker, other)
+	c.terms, done = r.grantCircuitLimits(wait, c.from.asker, other)
 	leave := c.free
 	c.free = func() { done(); leave() }
 	if err := c.reserveMemory(); err != nil {
 		s.Reset()
 		return pb.Status_RESOURCE_LIMIT_EXCEEDED
 	}
-	if err := c.askTarget(ctx); err != nil {
+	if err := c.askTargetToAccept(ctx); err != nil {
 		s.Reset()
 		return pb.Status_CONNECTION_FAILED
 	}
@@ -135,9 +135,9 @@ func (c *circuit) reserveMemory() error {
 	return scope.ReserveMemory(2*c.terms.buffer, network.ReservationPriorityHigh) // released when the stream ends
 }
 
-// askTarget asks the other end whether it accepts the circuit. The wait is limited, because a sleeping machine
+// askTargetToAccept asks the other end whether it accepts the circuit. The wait is limited, because a sleeping machine
 // does not answer, and would delay the relay's shutdown.
-func (c *circuit) askTarget(ctx context.Context) error {
+func (c *circuit) askTargetToAccept(ctx context.Context) error {
 	s := c.to.stream
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	s.SetDeadline(time.Now().Add(messageWait))

@@ -85,7 +85,7 @@ type Relay struct {
 // New returns a relay on h. The caller must pass each inbound stream of the protocol to Serve, and finally
 // call Close.
 func New(h host.Host, c Config) *Relay {
-	r := &Relay{host: h, config: c, days: days{most: c.Daily}, slots: newSlots(), carrying: newRoom(contentCircuitsMax(c.Rate))}
+	r := &Relay{host: h, config: c, days: days{most: c.Daily}, slots: newSlots(), carrying: newRoom(maxContentCircuits(c.Rate))}
 	r.pacer.SetRate(c.Rate)
 	r.watch = &network.NotifyBundle{DisconnectedF: r.onDisconnect}
 	h.Network().Notify(r.watch)
@@ -105,11 +105,11 @@ func (r *Relay) Serve(ctx context.Context, s network.Stream) error {
 	if err := s.Scope().SetService(ServiceName); err != nil {
 		return fmt.Errorf("attach stream to the relay: %w", err)
 	}
-	m, err := readHop(s)
+	m, err := readHopMessage(s)
 	if err != nil {
 		return err
 	}
-	from, ok := remotePeerOf(s.Conn())
+	from, ok := directRemotePeer(s.Conn())
 	switch {
 	case !ok || r.config.Blocked(from.id, from.at):
 		return writeRefusal(s, pb.Status_PERMISSION_DENIED)
@@ -135,15 +135,15 @@ type asker struct {
 	network netip.Prefix
 }
 
-// remotePeerOf returns the peer at the other end of c. The result ok is false if this peer is itself connected
+// directRemotePeer returns the peer at the other end of c. The result ok is false if this peer is itself connected
 // through a relay.
-func remotePeerOf(c network.Conn) (_ asker, ok bool) {
+func directRemotePeer(c network.Conn) (_ asker, ok bool) {
 	a := c.RemoteMultiaddr()
 	at, ok := netaddr.IPOf(a)
 	return asker{c.RemotePeer(), at, netaddr.NetworkOf(a)}, ok && !netaddr.Relayed(a)
 }
 
-func readHop(s network.Stream) (*pb.HopMessage, error) {
+func readHopMessage(s network.Stream) (*pb.HopMessage, error) {
 	if err := s.Scope().ReserveMemory(messageMax, network.ReservationPriorityAlways); err != nil {
 		return nil, err
 	}

@@ -34,8 +34,8 @@ func (s *slots) takeSlot(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok
 		s.freeExpired(now)
 	}
 	if renewed = s.freeSlot(p); renewed {
-		s.room.takePlace(in)
-	} else if !s.room.tryTakePlace(in) {
+		s.room.reserveForNetwork(in)
+	} else if !s.room.reserveIfUnderLimit(in) {
 		return false, false
 	}
 	s.held[p] = slot{in, now.Add(slotTime)}
@@ -48,7 +48,7 @@ func (s *slots) freeSlot(p peer.ID) bool {
 	of, ok := s.held[p]
 	if ok {
 		delete(s.held, p)
-		s.room.freePlace(of.network)
+		s.room.releaseForNetwork(of.network)
 	}
 	return ok
 }
@@ -75,7 +75,7 @@ func (r *Relay) reserveSlot(s network.Stream, from asker) pb.Status {
 	}
 	r.host.ConnManager().TagPeer(from.id, "relay-reservation", tagSlot)
 	until := time.Now().Add(slotTime)
-	terms := r.circuitLimitsFor()
+	terms := r.computeCircuitLimits()
 	m := &pb.HopMessage{Reservation: r.signReservation(from.id, until), Limit: terms.limitMessage()}
 	if err := writeStatus(s, m, pb.Status_OK); err != nil {
 		s.Reset() // the peer keeps its reservation, and can request the answer again

@@ -36,9 +36,9 @@ const (
 // arranging hole punches.
 var plain = terms{bytes: 512 << 10, lasts: 2 * time.Minute, buffer: 4 << 10}
 
-// circuitLimitsFor returns the limits of a circuit, which depend on how many bytes the networks of its peers may still
-// use today.
-func (r *Relay) circuitLimitsFor(ends ...asker) terms {
+// computeCircuitLimits returns the limits of a circuit, which depend on how many bytes the networks of its peers may
+// still use today.
+func (r *Relay) computeCircuitLimits(ends ...asker) terms {
 	if r.config.Rate == 0 {
 		return plain
 	}
@@ -55,26 +55,26 @@ func (r *Relay) circuitLimitsFor(ends ...asker) terms {
 	return t
 }
 
-// grantTerms returns the limits of a new circuit. The caller must call done when the circuit ends.
-func (r *Relay) grantTerms(ctx context.Context, from, to asker) (t terms, done func()) {
-	t = r.circuitLimitsFor(from, to)
+// grantCircuitLimits returns the limits of a new circuit. The caller must call done when the circuit ends.
+func (r *Relay) grantCircuitLimits(ctx context.Context, from, to asker) (t terms, done func()) {
+	t = r.computeCircuitLimits(from, to)
 	if !t.content || !r.config.Ours(ctx, from.id) || !r.config.Ours(ctx, to.id) {
 		return plain, func() {}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.carrying.tryTakePlace(from.network) {
+	if !r.carrying.reserveIfUnderLimit(from.network) {
 		return plain, func() {}
 	}
 	return t, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.carrying.freePlace(from.network)
+		r.carrying.releaseForNetwork(from.network)
 	}
 }
 
-// contentCircuitsMax returns how many circuits may carry content at the same time.
-func contentCircuitsMax(rate int64) int { return int(min(max(rate/shareMin, 1), carryingMax)) }
+// maxContentCircuits returns how many circuits may carry content at the same time.
+func maxContentCircuits(rate int64) int { return int(min(max(rate/shareMin, 1), carryingMax)) }
 
 func (t terms) limitMessage() *pb.Limit {
 	seconds, bytes := uint32(t.lasts/time.Second), uint64(t.bytes)
@@ -164,21 +164,21 @@ type room struct {
 
 func newRoom(places int) room { return room{places: places} }
 
-func (r *room) tryTakePlace(of netip.Prefix) bool {
+func (r *room) reserveIfUnderLimit(of netip.Prefix) bool {
 	if r.by[of] >= r.places-r.taken {
 		return false
 	}
-	r.takePlace(of)
+	r.reserveForNetwork(of)
 	return true
 }
 
-// takePlace assigns a place to a network, without checking the limit.
-func (r *room) takePlace(of netip.Prefix) {
+// reserveForNetwork assigns a place to a network, without checking the limit.
+func (r *room) reserveForNetwork(of netip.Prefix) {
 	r.taken++
 	r.by.Add(of)
 }
 
-func (r *room) freePlace(of netip.Prefix) {
+func (r *room) releaseForNetwork(of netip.Prefix) {
 	r.taken--
 	r.by.Leave(of)
 }

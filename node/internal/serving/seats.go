@@ -100,7 +100,7 @@ func NewSeats(conns connmgr.ConnManager, proto protocol.ID, c HandlerConfig) *Se
 
 func (ps *Seats) serveAdmittedStream(ctx context.Context, s network.Stream, fn func(context.Context, network.Stream) error) error {
 	for {
-		p := ps.awaitSeat(ctx, s.Conn().RemotePeer(), s.Reset)
+		p := ps.awaitStreamSlot(ctx, s.Conn().RemotePeer(), s.Reset)
 		if p != nil {
 			defer ps.Leave(p)
 			return fn(WithSeat(ctx, p), s)
@@ -138,9 +138,9 @@ func (ps *Seats) Take(who peer.ID, reset func() error) *seat {
 	return p
 }
 
-// awaitSeat puts a stream into the queue until it can be served, and returns its seat. It returns nil after
+// awaitStreamSlot puts a stream into the queue until it can be served, and returns its seat. It returns nil after
 // seatWait, if ctx ends, or if the queue is full.
-func (ps *Seats) awaitSeat(ctx context.Context, who peer.ID, reset func() error) *seat {
+func (ps *Seats) awaitStreamSlot(ctx context.Context, who peer.ID, reset func() error) *seat {
 	p := &seat{of: ps, peer: who, reset: reset, assigned: make(chan struct{})}
 	full := false
 	ps.withLock(func() {
@@ -202,13 +202,13 @@ func (ps *Seats) leaveQueue(p *seat) bool {
 // Leave must be called when a stream has ended. The next waiting stream is then served.
 func (ps *Seats) Leave(p *seat) {
 	ps.withLock(func() {
-		ps.freeSeat(p)
+		ps.releaseStreamSlot(p)
 		ps.admitWaitingStreams(time.Now())
 	})
 }
 
-// freeSeat ends the right of a stream to be served, unless it has ended already. The caller holds ps.mu.
-func (ps *Seats) freeSeat(p *seat) {
+// releaseStreamSlot ends the right of a stream to be served, unless it has ended already. The caller holds ps.mu.
+func (ps *Seats) releaseStreamSlot(p *seat) {
 	mine := ps.taken[p.peer]
 	i := slices.Index(mine, p)
 	if i < 0 {
@@ -251,7 +251,7 @@ func (ps *Seats) admitWaitingStreams(now time.Time) {
 func (ps *Seats) tryAdmitStream(p *seat, now time.Time) bool {
 	mine := ps.taken[p.peer]
 	switch {
-	case len(mine) >= ps.seatsPerPeer():
+	case len(mine) >= ps.maxStreamsPerPeer():
 		if !ps.evictLongestIdle(mine, now) {
 			return false
 		}
@@ -275,8 +275,8 @@ func (ps *Seats) tryAdmitStream(p *seat, now time.Time) bool {
 	return true
 }
 
-// seatsPerPeer returns how many streams of one peer may be served now. The caller holds ps.mu.
-func (ps *Seats) seatsPerPeer() int {
+// maxStreamsPerPeer returns how many streams of one peer may be served now. The caller holds ps.mu.
+func (ps *Seats) maxStreamsPerPeer() int {
 	if ps.config.Sure > 0 && ps.total >= ps.config.Total/2 {
 		return min(ps.config.Sure, ps.config.PerPeer)
 	}
@@ -295,7 +295,7 @@ func (ps *Seats) evictLongestIdle(of []*seat, now time.Time) bool {
 	if oldest == nil {
 		return false
 	}
-	ps.freeSeat(oldest)
+	ps.releaseStreamSlot(oldest)
 	ps.ended = append(ps.ended, oldest)
 	return true
 }

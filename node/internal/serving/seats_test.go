@@ -20,7 +20,7 @@ func testSeats(perPeer, total int) *Seats {
 // *ended.
 func sit(t *testing.T, ps *Seats, who peer.ID, idle bool, ended *[]peer.ID) *seat {
 	t.Helper()
-	s := ps.awaitSeat(t.Context(), who, func() error { *ended = append(*ended, who); return nil })
+	s := ps.awaitStreamSlot(t.Context(), who, func() error { *ended = append(*ended, who); return nil })
 	if s == nil {
 		t.Fatalf("%s gets no seat", who)
 	}
@@ -64,7 +64,7 @@ func TestSeatsGoToThePeerWithTheFewest(t *testing.T) {
 		got := make(chan peer.ID)
 		for _, who := range []peer.ID{"many", "many", "one"} {
 			go func() {
-				if s := ps.awaitSeat(t.Context(), who, nil); s != nil {
+				if s := ps.awaitStreamSlot(t.Context(), who, nil); s != nil {
 					got <- who
 				}
 			}()
@@ -93,7 +93,7 @@ func TestWaitForASeatEndsInTime(t *testing.T) {
 		ps := testSeats(1, 1)
 		sit(t, ps, "a", false, &ended)
 		start := time.Now()
-		if ps.awaitSeat(t.Context(), "b", nil) != nil {
+		if ps.awaitStreamSlot(t.Context(), "b", nil) != nil {
 			t.Error("there are two seats")
 		}
 		if took := time.Since(start); took != seatWait {
@@ -101,7 +101,7 @@ func TestWaitForASeatEndsInTime(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if ps.awaitSeat(ctx, "b", nil) != nil || time.Since(start) != seatWait {
+		if ps.awaitStreamSlot(ctx, "b", nil) != nil || time.Since(start) != seatWait {
 			t.Error("a stream waits on after the end")
 		}
 	})

@@ -338,11 +338,11 @@ func (l *line) recordSent(n int, now time.Time) {
 
 // messageMax returns the maximum size of one message, and queueMax the maximum amount of queued data, both in
 // bytes.
-func (l *line) messageMax() int { return int(max(l.bytesWithin(messageTime), messageLeast)) }
-func (l *line) queueMax() int   { return int(max(l.bytesWithin(queueTime), queueLeast)) }
+func (l *line) messageMax() int { return int(max(l.bytesSentWithin(messageTime), messageLeast)) }
+func (l *line) queueMax() int   { return int(max(l.bytesSentWithin(queueTime), queueLeast)) }
 
-// bytesWithin returns how many bytes the connection sends in the given time.
-func (l *line) bytesWithin(d time.Duration) int64 { return l.rate.Load() / int64(time.Second/d) }
+// bytesSentWithin returns how many bytes the connection sends in the given time.
+func (l *line) bytesSentWithin(d time.Duration) int64 { return l.rate.Load() / int64(time.Second/d) }
 
 // tuneForBulk prepares config for large transfers. By default crypto/tls starts with small records that fit one
 // packet, and uses them again after each second without data.

@@ -80,8 +80,8 @@ func (m *muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (net
 // The type unsent counts the connections with a send queue that is not empty.
 type unsent struct{ conns atomic.Int64 }
 
-// queueShare returns the maximum size of one connection's send queue.
-func (u *unsent) queueShare() int {
+// perConnQueueLimit returns the maximum size of one connection's send queue.
+func (u *unsent) perConnQueueLimit() int {
 	return min(max(unsentMax/max(int(u.conns.Load()), 1), unsentLeast), unsentMost)
 }
 
@@ -131,7 +131,7 @@ func (q *sendQueue) close() {
 func (q *sendQueue) freeBytes() (bytes int, change <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	part := min(q.all.queueShare(), q.line.queueMax())
+	part := min(q.all.perConnQueueLimit(), q.line.queueMax())
 	if q.closed || q.bytes < part {
 		return part, nil
 	}

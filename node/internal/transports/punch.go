@@ -52,16 +52,16 @@ func (t *sharedTCP) DialWithUpdates(ctx context.Context, a ma.Multiaddr, p peer.
 	case !netaddr.Punchable(a):
 		return nil, errNotPunched
 	case !client:
-		return t.dialPunch(ctx, a, p)
+		return t.dialForHolePunch(ctx, a, p)
 	}
 	return t.TcpTransport.DialWithUpdates(ctx, a, p, updates)
 }
 
-// dialPunch dials p in a hole punch. If both sides dial at the same time, the result is one TCP connection, on
+// dialForHolePunch dials p in a hole punch. If both sides dial at the same time, the result is one TCP connection, on
 // which this side acts as the server. If the other side has not dialled, its listener accepts the connection.
-// Then both sides act as servers, and the handshake can't succeed. So after otherPortAfter, dialPunch also dials
+// Then both sides act as servers, and the handshake can't succeed. So after otherPortAfter, dialForHolePunch also dials
 // as a client, from another port.
-func (t *sharedTCP) dialPunch(ctx context.Context, a ma.Multiaddr, p peer.ID) (transport.CapableConn, error) {
+func (t *sharedTCP) dialForHolePunch(ctx context.Context, a ma.Multiaddr, p peer.ID) (transport.CapableConn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {

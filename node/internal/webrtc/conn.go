@@ -68,7 +68,7 @@ func (c *conn) run() {
 
 // closeWhenSilent closes the connection when the page has sent nothing for silenceMax.
 func (c *conn) closeWhenSilent() {
-	for wait := silenceMax; wait > 0; wait = silenceMax - c.session.silentFor() {
+	for wait := silenceMax; wait > 0; wait = silenceMax - c.session.timeSinceLastPacket() {
 		select {
 		case <-c.closed:
 			return
@@ -133,7 +133,7 @@ func (c *conn) reserveMemory() (network.ResourceScopeSpan, error) {
 }
 
 func (c *conn) OpenStream(context.Context) (network.MuxedStream, error) {
-	id, err := c.freeID()
+	id, err := c.findFreeStreamID()
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (c *conn) OpenStream(context.Context) (network.MuxedStream, error) {
 
 var errStreams = errors.New("the connection to the page has too many streams")
 
-func (c *conn) freeID() (uint16, error) {
+func (c *conn) findFreeStreamID() (uint16, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for range idsMax / 2 {

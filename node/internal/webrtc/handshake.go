@@ -87,7 +87,7 @@ var silent = &logging.DefaultLoggerFactory{Writer: io.Discard, DefaultLogLevel: 
 
 func (t *Transport) openDTLS(s *session) (*dtls.Conn, error) {
 	return dtls.ServerWithOptions(s, s.page.Load(), dtls.WithCertificates(t.certificate), dtls.WithLoggerFactory(silent),
-		dtls.WithClientAuth(dtls.RequireAnyClientCert), // see identifyPage
+		dtls.WithClientAuth(dtls.RequireAnyClientCert), // see runNoiseHandshake
 		// Browsers offer these profiles for audio and video, and pion refuses them if it supports none.
 		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_256_GCM, dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
 		dtls.WithServerHelloMessageHook(func(m handshake.MessageServerHello) handshake.Message {
@@ -115,7 +115,7 @@ func (t *Transport) openSCTP(ctx context.Context, s *session, secure *dtls.Conn)
 	}
 	c := &conn{transport: t, session: s, secure: secure, association: association, scope: scope, local: ma.Join(s.listener.addr, webrtcDirect), from: from,
 		incoming: make(chan *stream), closed: make(chan struct{}), streams: map[uint16]bool{}, next: 1}
-	if err = c.identifyPage(ctx); err == nil {
+	if err = c.runNoiseHandshake(ctx); err == nil {
 		err = scope.SetPeer(c.remote)
 	}
 	if err == nil {
@@ -128,9 +128,9 @@ func (t *Transport) openSCTP(ctx context.Context, s *session, secure *dtls.Conn)
 	return c, err
 }
 
-// identifyPage runs the Noise handshake in the first stream. It binds the peer IDs to the certificates of both
+// runNoiseHandshake runs the Noise handshake in the first stream. It binds the peer IDs to the certificates of both
 // sides, so that nobody between them can use certificates of his own.
-func (c *conn) identifyPage(ctx context.Context) error {
+func (c *conn) runNoiseHandshake(ctx context.Context) error {
 	state, ok := c.secure.ConnectionState()
 	if !ok || len(state.PeerCertificates) == 0 {
 		return errors.New("the page has no certificate")

@@ -25,8 +25,8 @@ const (
 	version2 = "libp2p+webrtc+v2/"
 )
 
-// handleSTUN handles a STUN packet.
-func (l *listener) handleSTUN(p []byte, from netip.AddrPort) {
+// dispatchSTUNPacket handles a STUN packet.
+func (l *listener) dispatchSTUNPacket(p []byte, from netip.AddrPort) {
 	m := &stun.Message{Raw: p}
 	if !stun.IsMessage(p) || m.Decode() != nil {
 		return
@@ -39,7 +39,7 @@ func (l *listener) handleSTUN(p []byte, from netip.AddrPort) {
 			l.answerSTUNRequest(m, from)
 		}
 	case stun.BindingSuccess:
-		l.handleCheckAnswer(m, from)
+		l.acceptICECheckResponse(m, from)
 	}
 }
 
@@ -82,13 +82,13 @@ func (l *listener) recordPageAddr(from netip.AddrPort, name string) (ok, moved b
 	c := l.callers[from]
 	if c.name != name {
 		c = caller{name: name}
-		l.rememberCaller(from, c)
+		l.recordSessionlessAddr(from, c)
 	}
 	return !c.lost, l.names[name] != nil
 }
 
-// rememberCaller records an address without a session. The caller holds l.mu.
-func (l *listener) rememberCaller(at netip.AddrPort, c caller) {
+// recordSessionlessAddr records an address without a session. The caller holds l.mu.
+func (l *listener) recordSessionlessAddr(at netip.AddrPort, c caller) {
 	if len(l.callers) >= addrsMax {
 		clear(l.callers) // browsers repeat their checks
 	}
@@ -106,9 +106,9 @@ func (t *Transport) transactionID(to netip.AddrPort) stun.Setter {
 // addrsPerPage is how many addresses a page can add to its session.
 const addrsPerPage = 8
 
-// handleCheckAnswer handles the answer to a check of this peer. The page uses an additional address from now on.
+// acceptICECheckResponse handles the answer to a check of this peer. The page uses an additional address from now on.
 // Without the check, a page could send this peer's packets to another machine, by forging the sender's address.
-func (l *listener) handleCheckAnswer(m *stun.Message, from netip.AddrPort) {
+func (l *listener) acceptICECheckResponse(m *stun.Message, from netip.AddrPort) {
 	want := stun.New()
 	l.transport.transactionID(from).AddTo(want)
 	l.mu.Lock()
@@ -144,7 +144,7 @@ func (r *reports) allowReport(to netip.Prefix, now time.Time) bool {
 // answerSTUNRequest answers a STUN request with the address that it has come from.
 func (l *listener) answerSTUNRequest(m *stun.Message, from netip.AddrPort) {
 	l.mu.Lock()
-	ok := l.reports.allowReport(networkOf(from), time.Now())
+	ok := l.reports.allowReport(rateLimitPrefix(from), time.Now())
 	l.mu.Unlock()
 	if ok {
 		l.sendSTUN(from, stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess, mappedAddress(from))
@@ -161,7 +161,7 @@ func (l *listener) sendSTUN(to netip.AddrPort, parts ...stun.Setter) {
 	}
 }
 
-// newIndication returns a STUN packet that nobody answers.
-func newIndication() []byte {
+// newSTUNIndication returns a STUN packet that nobody answers.
+func newSTUNIndication() []byte {
 	return stun.MustBuild(stun.TransactionID, stun.NewType(stun.MethodBinding, stun.ClassIndication)).Raw
 }

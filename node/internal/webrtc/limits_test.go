@@ -37,9 +37,9 @@ func TestRepeatedFINsGetOneAnswer(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := open.(*stream)
-		s.handleFlag(pb.Message_FIN, 0)
+		s.applyControlFlag(pb.Message_FIN, 0)
 		once := s.sctp.BufferedAmount()
-		s.handleFlag(pb.Message_FIN, 0)
+		s.applyControlFlag(pb.Message_FIN, 0)
 		if twice := s.sctp.BufferedAmount(); twice != once {
 			t.Errorf("%d bytes wait for the page after one FIN, and %d after two", once, twice)
 		}
@@ -363,7 +363,7 @@ func TestAddressesOfAPageAreLimited(t *testing.T) {
 	for port := range uint16(2 * addrsPerPage) {
 		at := netip.AddrPortFrom(netip.MustParseAddr("198.51.100.1"), port)
 		l.recordPageAddr(at, "page")
-		l.handleCheckAnswer(stun.MustBuild(l.transport.transactionID(at)), at)
+		l.acceptICECheckResponse(stun.MustBuild(l.transport.transactionID(at)), at)
 	}
 	if len(l.sessions) != addrsPerPage {
 		t.Errorf("a page has added %d addresses, want %d", len(l.sessions), addrsPerPage)
@@ -373,8 +373,8 @@ func TestAddressesOfAPageAreLimited(t *testing.T) {
 func TestStreamIDsSuitFirefox(t *testing.T) {
 	c := &conn{streams: map[uint16]bool{1: true}, next: 1}
 	for range 1000 {
-		if id, err := c.freeID(); err != nil || id%2 != 1 || id == 1 || id >= 256 {
-			t.Fatalf("freeID() = %d, %v, want a free odd ID below 256", id, err)
+		if id, err := c.findFreeStreamID(); err != nil || id%2 != 1 || id == 1 || id >= 256 {
+			t.Fatalf("findFreeStreamID() = %d, %v, want a free odd ID below 256", id, err)
 		}
 	}
 }

@@ -75,18 +75,18 @@ func (l *listener) readPackets() {
 		at = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
 		switch p := buf[:n]; {
 		case p[0] < 4: // the ranges are from RFC 9443
-			l.handleSTUN(p, at)
+			l.dispatchSTUNPacket(p, at)
 		case 20 <= p[0] && p[0] < 64:
-			if s := l.sessionOf(p, at); s != nil {
+			if s := l.findOrStartSession(p, at); s != nil {
 				s.receivePacket(bytes.Clone(p), at)
 			}
 		}
 	}
 }
 
-// sessionOf returns the session for a DTLS packet, or nil if the packet must be ignored. A ClientHello begins
+// findOrStartSession returns the session for a DTLS packet, or nil if the packet must be ignored. A ClientHello begins
 // a new session.
-func (l *listener) sessionOf(p []byte, from netip.AddrPort) *session {
+func (l *listener) findOrStartSession(p []byte, from netip.AddrPort) *session {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.sessions[from]; s != nil {
@@ -108,7 +108,7 @@ func (l *listener) sessionOf(p []byte, from netip.AddrPort) *session {
 	if err != nil {
 		return nil
 	}
-	l.makeRoom(networkOf(from))
+	l.evictHandshakeIfFull(rateLimitPrefix(from))
 	s := newSession(l, from, c.name)
 	delete(l.callers, from)
 	l.sessions[from] = s
@@ -123,9 +123,9 @@ func (l *listener) sessionOf(p []byte, from netip.AddrPort) *session {
 	return s
 }
 
-// makeRoom ends a handshake if there are too many for another one from the given network. The caller holds
+// evictHandshakeIfFull ends a handshake if there are too many for another one from the given network. The caller holds
 // l.mu.
-func (l *listener) makeRoom(network netip.Prefix) {
+func (l *listener) evictHandshakeIfFull(network netip.Prefix) {
 	by := map[netip.Prefix]int{}
 	for _, s := range l.shaking {
 		by[s.network]++
@@ -164,7 +164,7 @@ func (l *listener) removeSession(s *session) {
 		if o == s {
 			delete(l.sessions, at)
 			if s.name != "" {
-				l.rememberCaller(at, caller{s.name, true})
+				l.recordSessionlessAddr(at, caller{s.name, true})
 			}
 		}
 	}

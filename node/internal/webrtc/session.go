@@ -42,7 +42,7 @@ type session struct {
 }
 
 func newSession(l *listener, from netip.AddrPort, name string) *session {
-	s := &session{listener: l, network: networkOf(from), name: name, packets: make(chan []byte, packetsMax),
+	s := &session{listener: l, network: rateLimitPrefix(from), name: name, packets: make(chan []byte, packetsMax),
 		closed: make(chan struct{}), late: make(chan struct{})}
 	s.page.Store(net.UDPAddrFromAddrPort(from))
 	s.heard.Store(time.Now().UnixNano())
@@ -82,8 +82,10 @@ func isEncrypted(p []byte) bool {
 	return true
 }
 
-// silentFor returns for how long the page has sent nothing.
-func (s *session) silentFor() time.Duration { return time.Since(time.Unix(0, s.heard.Load())) }
+// timeSinceLastPacket returns for how long the page has sent nothing.
+func (s *session) timeSinceLastPacket() time.Duration {
+	return time.Since(time.Unix(0, s.heard.Load()))
+}
 
 func (s *session) ReadFrom(p []byte) (int, net.Addr, error) {
 	s.mu.Lock()
@@ -138,8 +140,8 @@ func (s *session) SetWriteDeadline(time.Time) error { return nil }
 
 func (s *session) SetDeadline(t time.Time) error { return s.SetReadDeadline(t) }
 
-// networkOf returns the network whose machines share the limits: a /24 of IPv4 or a /48 of IPv6.
-func networkOf(a netip.AddrPort) netip.Prefix {
+// rateLimitPrefix returns the network whose machines share the limits: a /24 of IPv4 or a /48 of IPv6.
+func rateLimitPrefix(a netip.AddrPort) netip.Prefix {
 	bits := 48
 	if a.Addr().Is4() {
 		bits = 24

@@ -134,7 +134,7 @@ func (s *stream) readMessages() {
 			s.deliverData(m.Message)
 		}
 		if m.Flag != nil {
-			s.handleFlag(m.GetFlag(), network.StreamErrorCode(m.GetErrorCode()))
+			s.applyControlFlag(m.GetFlag(), network.StreamErrorCode(m.GetErrorCode()))
 		}
 	}
 }
@@ -185,7 +185,7 @@ func (s *stream) deliverData(data []byte) {
 	}
 }
 
-func (s *stream) handleFlag(flag pb.Message_Flag, code network.StreamErrorCode) {
+func (s *stream) applyControlFlag(flag pb.Message_Flag, code network.StreamErrorCode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	reset := &network.StreamError{Remote: true, ErrorCode: code}
@@ -282,7 +282,7 @@ func (s *stream) Read(p []byte) (int, error) {
 
 func (s *stream) Write(p []byte) (n int, err error) {
 	for n < len(p) {
-		if err := s.awaitRoom(); err != nil {
+		if err := s.awaitSendBufferSpace(); err != nil {
 			return n, err
 		}
 		piece := p[n:min(n+dataMax, len(p))]
@@ -301,8 +301,8 @@ func (s *stream) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// awaitRoom waits until the connection can send another message soon.
-func (s *stream) awaitRoom() error {
+// awaitSendBufferSpace waits until the connection can send another message soon.
+func (s *stream) awaitSendBufferSpace() error {
 	for {
 		s.conn.mu.Lock()
 		drained := s.conn.drained.Next()

@@ -131,7 +131,7 @@ func (t *Transport) Punch(page netip.AddrPort) {
 	defer t.mu.Unlock()
 	for _, l := range t.listeners {
 		if page.Addr().Is4() == (l.addr[0].Protocol().Code == ma.P_IP4) {
-			l.socket.WriteTo(newIndication(), net.UDPAddrFromAddrPort(page))
+			l.socket.WriteTo(newSTUNIndication(), net.UDPAddrFromAddrPort(page))
 		}
 	}
 }

@@ -109,7 +109,7 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	if err != nil {
 		return nil, err
 	}
-	if scope := scopeOf(shares, from.Allows); scope != nil {
+	if scope := combineShareScopes(shares, from.Allows); scope != nil {
 		return scope, nil
 	}
 	if _, stored, err := ru.Catalog.Holds.Stored(id); stored || err != nil {
@@ -122,9 +122,9 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	return nil, nil
 }
 
-// scopeOf returns the scope of content that is in the given shares. It considers only the shares for which
+// combineShareScopes returns the scope of content that is in the given shares. It considers only the shares for which
 // allow returns true, and returns nil if there are none. If one of them is public, the content is public.
-func scopeOf(shares []catalog.Record, allow func(catalog.Record) bool) (scope *report.Scope) {
+func combineShareScopes(shares []catalog.Record, allow func(catalog.Record) bool) (scope *report.Scope) {
 	for _, r := range shares {
 		if allow(r) && r.Scope.Public() {
 			return &r.Scope

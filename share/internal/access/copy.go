@@ -88,7 +88,7 @@ func (ru *Rules) Known(id content.ID, told *report.Scope) (*report.Scope, error)
 	if err != nil {
 		return nil, err
 	}
-	if scope := scopeOf(shares, Any); scope != nil {
+	if scope := combineShareScopes(shares, Any); scope != nil {
 		return scope, nil
 	}
 	scope, err := ru.Catalog.Restricted(id)

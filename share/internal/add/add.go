@@ -63,12 +63,12 @@ type Options struct {
 // Add shares the file or directory at path; see Library.Add of package share.
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
-	s, _, err := (&addJob{adder: ad, path: path, options: o}).runForUser(ctx)
+	s, _, err := (&addJob{adder: ad, path: path, options: o}).runUserRequest(ctx)
 	return s, err
 }
 
-// runForUser runs the job for the user. It also returns the key of the share if its record was kept, otherwise 0.
-func (a *addJob) runForUser(ctx context.Context) (_ report.Share, kept catalog.Key, err error) {
+// runUserRequest runs the job for the user. It also returns the key of the share if its record was kept, otherwise 0.
+func (a *addJob) runUserRequest(ctx context.Context) (_ report.Share, kept catalog.Key, err error) {
 	if a.path == "" {
 		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
 	}
@@ -118,7 +118,7 @@ func (a *addJob) checkRequest() error {
 // last run, and its result.
 func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, error) {
 	for try := 1; ; try++ {
-		last, s, err := a.tryOnce(ctx)
+		last, s, err := a.compareThenShare(ctx)
 		if !errors.Is(err, disk.ErrIgnoreChanged) || try == ignoreTries || ctx.Err() != nil {
 			return last, s, err
 		}
@@ -126,7 +126,7 @@ func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, err
 	}
 }
 
-func (a *addJob) tryOnce(ctx context.Context) (*addJob, report.Share, error) {
+func (a *addJob) compareThenShare(ctx context.Context) (*addJob, report.Share, error) {
 	known, err := a.adder.Catalog.Known(a.path)
 	if err != nil {
 		return a, report.Share{}, err
@@ -238,14 +238,14 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if err != nil {
 		return report.Share{}, err
 	}
-	if err := a.findPrevious(info); err != nil {
+	if err := a.loadPreviousShare(info); err != nil {
 		return report.Share{}, err
 	}
 	if a.options.Narrow {
-		if why, err := a.restrictionAt(a.path); err != nil {
+		if why, err := a.findPathRestriction(a.path); err != nil {
 			return report.Share{}, err
 		} else if why != nil {
-			a.withholdEntry(a.path, why)
+			a.omitRestrictedEntry(a.path, why)
 			return report.Share{}, a.refused
 		}
 	}
@@ -253,14 +253,14 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		a.watch.Disk = catalog.MarkDisk(a.path, info)
 	}
 	if info.IsDir() {
-		end, err := a.beginReading(ctx, manyBytes)
+		end, err := a.acquireReadSlot(ctx, manyBytes)
 		if err != nil {
 			return report.Share{}, err
 		}
 		defer end()
 	}
 	if a.limits != nil {
-		return a.reviseShare(ctx, s)
+		return a.publishChangedFiles(ctx, s)
 	}
 	if a.compare {
 		return a.republishUnchanged(ctx, s, info)
@@ -305,8 +305,8 @@ func (a *addJob) describeShare() (s report.Share, info fs.FileInfo, err error) {
 	return s, info, a.refuseDataDir(plain)
 }
 
-func (a *addJob) findPrevious(info fs.FileInfo) (err error) {
-	if !a.compare { // otherwise tryOnce has just read the previous share
+func (a *addJob) loadPreviousShare(info fs.FileInfo) (err error) {
+	if !a.compare { // otherwise compareThenShare has just read the previous share
 		a.previous, _, err = a.adder.Catalog.ByPath(a.path)
 	}
 	if !a.movedID.IsZero() && a.previous.Key != 0 {
@@ -331,7 +331,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 	}
 	err := a.hashContent(ctx, &s, info)
 	if err == nil {
-		err = cmp.Or(ctx.Err(), a.checkMoved(s)) // the hashing of small files does not check whether ctx has ended
+		err = cmp.Or(ctx.Err(), a.checkMovedSharePublishable(s)) // the hashing of small files does not check whether ctx has ended
 	}
 	old := a.previous
 	if err == nil && a.only != 0 && a.key != 0 && s.ID == old.ID && s.Attrs == old.Attrs && a.named.Load()+a.found.Load() == 0 {

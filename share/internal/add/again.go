@@ -29,7 +29,7 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 		return report.Share{}, catalog.ErrChanged
 	}
 	// If another share with this name is newer, this share must be recorded anew to become the newest.
-	if a.only == 0 && !a.wasAlone() {
+	if a.only == 0 && !a.hadNoRelatedShares() {
 		if newest, err := ad.Catalog.NewestOf(s.Name.Digest()); err != nil || newest != old.Key {
 			return report.Share{}, cmp.Or(err, catalog.ErrChanged)
 		}
@@ -56,8 +56,8 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 	return s, nil
 }
 
-// wasAlone reports whether the job compares a share that was alone in the catalog; see catalog.Known.
-func (a *addJob) wasAlone() bool { return a.known != nil && a.known.Alone }
+// hadNoRelatedShares reports whether the job compares a share that was alone in the catalog; see catalog.Known.
+func (a *addJob) hadNoRelatedShares() bool { return a.known != nil && a.known.Alone }
 
 // checkSameListing returns the ID of list. It returns catalog.ErrChanged if the previous share has another
 // listing, or if the stored file with that listing is damaged or missing. It accepts a stored file whose
@@ -125,9 +125,9 @@ func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.
 	return was, ad.Files.CheckGroups(ctx, ad.Catalog.NewGroupCheck(was.ID, size), file, local.Ends(size)) == nil
 }
 
-// mayGrow reports whether a file that has grown while it was read may be shared without the new part. A scan
-// does not share a new file in this way, because another program may still be copying it.
-func (a *addJob) mayGrow(ctx context.Context, path string, now disk.Identity) bool {
+// mayShareWithoutAppended reports whether a file that has grown while it was read may be shared without the new part. A
+// scan does not share a new file in this way, because another program may still be copying it.
+func (a *addJob) mayShareWithoutAppended(ctx context.Context, path string, now disk.Identity) bool {
 	if a.only == 0 {
 		return true
 	}

@@ -61,7 +61,7 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	}
 	defer attrs.Discard()
 
-	if err := a.listFiles(ctx, s, root, list, attrs); err != nil {
+	if err := a.writeListingAndAttrs(ctx, s, root, list, attrs); err != nil {
 		return err
 	}
 	if a.compare {
@@ -78,8 +78,8 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	return errors.Join(err, a.flushBatch())
 }
 
-// listFiles writes the listing and the attributes of the directory root.
-func (a *addJob) listFiles(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
+// writeListingAndAttrs writes the listing and the attributes of the directory root.
+func (a *addJob) writeListingAndAttrs(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
 	if info, err := root.Stat("."); err == nil {
 		attrs.BeginAttrs(disk.PrivateDir(disk.AttrsRoot, info.Mode()))
 	}
@@ -108,7 +108,7 @@ func (a *addJob) listFiles(ctx context.Context, s *report.Share, root *os.Root, 
 	}
 	g.Go(func() error {
 		for j := range ordered {
-			if err := a.listEntry(working, s, list, attrs, j); err != nil {
+			if err := a.writeListingEntry(working, s, list, attrs, j); err != nil {
 				return err
 			}
 		}
@@ -261,9 +261,9 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 	return err
 }
 
-// listEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
+// writeListingEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
 // changing, the listing keeps the previous version of the file or leaves it out. The other files are shared.
-func (a *addJob) listEntry(ctx context.Context, s *report.Share, list, attrs *listing.File, j treeJob) error {
+func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, attrs *listing.File, j treeJob) error {
 	var r treeResult
 	select {
 	case r = <-j.result:
@@ -271,7 +271,7 @@ func (a *addJob) listEntry(ctx context.Context, s *report.Share, list, attrs *li
 		return ctx.Err()
 	}
 	if r.kept != nil {
-		return a.listFile(s, list, attrs, *r.kept, r.file, r.attrs)
+		return a.writeAndRecordFile(s, list, attrs, *r.kept, r.file, r.attrs)
 	}
 	if r.err != nil {
 		if ctx.Err() != nil {
@@ -284,7 +284,7 @@ func (a *addJob) listEntry(ctx context.Context, s *report.Share, list, attrs *li
 			return nil
 		}
 		p := report.ProblemOf(j.entry.Local, r.err)
-		r.file, p.Kept = a.previousIfBusy(j, r.err)
+		r.file, p.Kept = a.previousRecordIfBusy(j, r.err)
 		a.reportProblem(p)
 		if !p.Kept {
 			return nil
@@ -299,12 +299,12 @@ func (a *addJob) listEntry(ctx context.Context, s *report.Share, list, attrs *li
 	}
 	e.Kind, e.ID, e.Size = names.KindFile, r.file.Record.ID, r.file.Record.Identity.Size
 	e.Executable = j.entry.Info.Mode()&0o100 != 0
-	return a.listFile(s, list, attrs, e, r.file, disk.AttrsOf(e.Path, j.entry.Info, r.file.Record.Identity))
+	return a.writeAndRecordFile(s, list, attrs, e, r.file, disk.AttrsOf(e.Path, j.entry.Info, r.file.Record.Identity))
 }
 
-// listFile writes the entry e to the listing. It also records the file h that belongs to e, unless h is
+// writeAndRecordFile writes the entry e to the listing. It also records the file h that belongs to e, unless h is
 // empty.
-func (a *addJob) listFile(s *report.Share, list, attrs *listing.File, e names.Entry, h catalog.HashedFile, more disk.Attrs) error {
+func (a *addJob) writeAndRecordFile(s *report.Share, list, attrs *listing.File, e names.Entry, h catalog.HashedFile, more disk.Attrs) error {
 	if e.Kind == names.KindFile {
 		s.Size += e.Size
 		s.Files++

@@ -29,7 +29,7 @@ type earlier struct {
 	attrs *listing.AttrsWalk
 }
 
-func (a *addJob) openEarlier() (*earlier, error) {
+func (a *addJob) openPreviousListing() (*earlier, error) {
 	list, err := a.adder.Listings.Open(a.previous.ID)
 	if err != nil {
 		return nil, err
@@ -59,9 +59,9 @@ func (e *earlier) close() {
 	}
 }
 
-// entriesOf returns the entries that the previous listing has for l, a file or directory that can't be read now.
-// The calls must be in the order of the paths.
-func (e *earlier) entriesOf(l disk.Lost) (entries []names.Entry, err error) {
+// entriesForUnreadablePath returns the entries that the previous listing has for l, a file or directory that can't be
+// read now. The calls must be in the order of the paths.
+func (e *earlier) entriesForUnreadablePath(l disk.Lost) (entries []names.Entry, err error) {
 	from := string(l.Path)
 	if l.Dir {
 		from += "/"
@@ -83,18 +83,18 @@ func (e *earlier) entriesOf(l disk.Lost) (entries []names.Entry, err error) {
 func (a *addJob) keepEarlierEntries(ctx context.Context, ordered chan<- treeJob, l disk.Lost) (bool, error) {
 	if a.earlier == nil {
 		var err error
-		if a.earlier, err = a.openEarlier(); err != nil {
+		if a.earlier, err = a.openPreviousListing(); err != nil {
 			return false, err
 		}
 	}
-	entries, err := a.earlier.entriesOf(l)
+	entries, err := a.earlier.entriesForUnreadablePath(l)
 	if err != nil {
 		return false, err
 	}
 	for _, e := range entries {
 		r := treeResult{kept: &e, attrs: a.earlier.attrs.Of(e.Path)}
 		if e.Kind == names.KindFile {
-			if r.file, err = a.earlierFile(e.Path); err != nil {
+			if r.file, err = a.previousFileRecord(e.Path); err != nil {
 				return false, err
 			}
 		}
@@ -109,8 +109,8 @@ func (a *addJob) keepEarlierEntries(ctx context.Context, ordered chan<- treeJob,
 	return len(entries) > 0, nil
 }
 
-// earlierFile returns the previous record of the file p, or an empty record if there is none.
-func (a *addJob) earlierFile(p names.Path) (catalog.HashedFile, error) {
+// previousFileRecord returns the previous record of the file p, or an empty record if there is none.
+func (a *addJob) previousFileRecord(p names.Path) (catalog.HashedFile, error) {
 	for _, local := range []string{names.NFC(string(p)), names.NFD(string(p))} { // disks use one of these two Unicode forms
 		path := filepath.Join(a.path, filepath.FromSlash(local))
 		record, ok, err := a.adder.Catalog.File(a.previous.Key, path)
@@ -121,9 +121,9 @@ func (a *addJob) earlierFile(p names.Path) (catalog.HashedFile, error) {
 	return catalog.HashedFile{}, nil
 }
 
-// previousIfBusy returns the previous record of a file that can't be hashed because of err. It returns false if the
-// file must be left out instead.
-func (a *addJob) previousIfBusy(j treeJob, err error) (catalog.HashedFile, bool) {
+// previousRecordIfBusy returns the previous record of a file that can't be hashed because of err. It returns false if
+// the file must be left out instead.
+func (a *addJob) previousRecordIfBusy(j treeJob, err error) (catalog.HashedFile, bool) {
 	path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
 	forFewer := new(forFewerError) // matches the error for a restricted file, which must be left out
 	if a.only == 0 || errors.Is(err, report.ErrNotShareable) || errors.As(err, &forFewer) {

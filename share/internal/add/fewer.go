@@ -25,9 +25,9 @@ func (e *forFewerError) Error() string {
 	return fmt.Sprintf("it is shared with %s until you add it separately", e.who)
 }
 
-// withholdEntry returns the given error, so that the job leaves out the entry at path. With Options.Narrow,
-// withholdEntry also makes the whole job fail.
-func (a *addJob) withholdEntry(path string, why *forFewerError) error {
+// omitRestrictedEntry returns the given error, so that the job leaves out the entry at path. With Options.Narrow,
+// omitRestrictedEntry also makes the whole job fail.
+func (a *addJob) omitRestrictedEntry(path string, why *forFewerError) error {
 	what := "it"
 	if path != a.path {
 		local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
@@ -81,14 +81,14 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 		return err
 	}
 	if h == nil { // the file was not hashed yet, so first check whether its path is restricted
-		meantAt := a.restrictionAt
+		meantAt := a.findPathRestriction
 		if known { // the user may have edited the file, so ignore its old restriction, and check only for a restricted download that is replacing it
-			meantAt = a.downloadRestrictionAt
+			meantAt = a.findDownloadRestriction
 		}
 		if why, err := meantAt(path); err != nil {
 			return err
 		} else if why != nil {
-			return a.withholdEntry(path, why)
+			return a.omitRestrictedEntry(path, why)
 		}
 		id, ok := ad.withheld.get(path, now)
 		if !ok {
@@ -100,7 +100,7 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 	if known {
 		at = ""
 	}
-	by, err := a.checkAudience(at, now, h.Record.ID)
+	by, err := a.checkAudienceNotWidened(at, now, h.Record.ID)
 	switch {
 	case by == nil || err != nil:
 		return err
@@ -113,13 +113,13 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 		return nil
 	}
 	ad.withheld.put(path, now, h.Record.ID)
-	return a.withholdEntry(path, &forFewerError{ad.Access.Who(by.Scope)})
+	return a.omitRestrictedEntry(path, &forFewerError{ad.Access.Who(by.Scope)})
 }
 
-// checkAudience checks whether the new share would offer a file to more people than before. If another share
-// offers the same file to fewer people, checkAudience returns that other share. If only a restriction of the file
-// or of its path is recorded, the result has the recorded scope and no path. Otherwise the result is nil.
-func (a *addJob) checkAudience(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
+// checkAudienceNotWidened checks whether the new share would offer a file to more people than before. If another share
+// offers the same file to fewer people, checkAudienceNotWidened returns that other share. If only a restriction of the
+// file or of its path is recorded, the result has the recorded scope and no path. Otherwise the result is nil.
+func (a *addJob) checkAudienceNotWidened(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
 	ad := a.adder
 	files, shares, err := ad.Catalog.Files(id)
 	if err != nil {
@@ -146,9 +146,9 @@ func (a *addJob) checkAudience(path string, now disk.Identity, id content.ID) (b
 	return &catalog.Record{Share: report.Share{Scope: *known}}, nil
 }
 
-// restrictionAt returns a *forFewerError if the file or directory at path is restricted to fewer people than the
+// findPathRestriction returns a *forFewerError if the file or directory at path is restricted to fewer people than the
 // new share, otherwise nil.
-func (a *addJob) restrictionAt(path string) (*forFewerError, error) {
+func (a *addJob) findPathRestriction(path string) (*forFewerError, error) {
 	known, err := a.adder.Catalog.RestrictedAt(path)
 	if err != nil {
 		return nil, err
@@ -163,11 +163,11 @@ func (a *addJob) restrictionAt(path string) (*forFewerError, error) {
 	if known != nil && a.effectiveScope().Wider(*known) {
 		return &forFewerError{a.adder.Access.Who(*known)}, nil
 	}
-	return a.downloadRestrictionAt(path)
+	return a.findDownloadRestriction(path)
 }
 
-// downloadRestrictionAt is like restrictionAt, but considers only downloads that are being saved at path.
-func (a *addJob) downloadRestrictionAt(path string) (*forFewerError, error) {
+// findDownloadRestriction is like findPathRestriction, but considers only downloads that are being saved at path.
+func (a *addJob) findDownloadRestriction(path string) (*forFewerError, error) {
 	if scope, comes := a.adder.Access.Arrives(path, a.effectiveScope()); comes {
 		return &forFewerError{a.adder.Access.Who(scope)}, nil
 	}
@@ -178,7 +178,7 @@ func (a *addJob) downloadRestrictionAt(path string) (*forFewerError, error) {
 // If the directory must be left out, the error is a forFewerError.
 func (a *addJob) checkDirRestriction(local string) error {
 	path := filepath.Join(a.path, filepath.FromSlash(local))
-	why, err := a.restrictionAt(path)
+	why, err := a.findPathRestriction(path)
 	if why == nil || err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (a *addJob) checkDirRestriction(local string) error {
 		}
 		break
 	}
-	return a.withholdEntry(path, why)
+	return a.omitRestrictedEntry(path, why)
 }
 
 // warnNoLongerRestricted warns about the files in a.fewer: they were restricted to fewer people before, and more people

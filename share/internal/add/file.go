@@ -33,7 +33,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 			return a.addToBatch(h)
 		}
 	}
-	end, err := a.beginReading(ctx, info.Size())
+	end, err := a.acquireReadSlot(ctx, info.Size())
 	if err != nil {
 		return err
 	}
@@ -138,14 +138,14 @@ const hashTries = 3
 
 func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	for try := 1; ; try++ {
-		h, err := a.hashOnce(ctx, path, parallel, open)
+		h, err := a.openAndHashFile(ctx, path, parallel, open)
 		if err == nil || try == hashTries || a.only != 0 || !errors.Is(err, report.ErrModified) { // a scan does not hash the file again, because the next scan will
 			return h, err
 		}
 	}
 }
 
-func (a *addJob) hashOnce(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
+func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	f, info, err := disk.OpenShared(open)
 	if err != nil {
 		return catalog.HashedFile{}, err
@@ -166,7 +166,7 @@ func (a *addJob) hashOnce(ctx context.Context, path string, parallel bool, open 
 		return a.recordIfOnlyCtimeChanged(ctx, path, f, before)
 	}
 	start, written := time.Now(), disk.HasWriter(f)
-	if written && a.isIncomplete(ctx, path, before) {
+	if written && a.isStillBeingWritten(ctx, path, before) {
 		a.grows.Store(true)
 		return catalog.HashedFile{}, errBeingWritten
 	}
@@ -185,7 +185,7 @@ func (a *addJob) hashOnce(ctx context.Context, path string, parallel bool, open 
 		return catalog.HashedFile{}, err
 	}
 	switch now := disk.IdentityOf(after); {
-	case now != before && !shorter && before.MayHaveGrown(now) && a.mayGrow(ctx, path, before) && stillBeginsWith(f, id, before.Size, outboard):
+	case now != before && !shorter && before.MayHaveGrown(now) && a.mayShareWithoutAppended(ctx, path, before) && samplesStillMatch(f, id, before.Size, outboard):
 		growing = true
 	case now != before:
 		return catalog.HashedFile{}, fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
@@ -207,10 +207,10 @@ var errBeingWritten = errors.New("a program is still writing it")
 // writing. A slow download may stop for some seconds.
 const newFileRest = time.Minute
 
-// isIncomplete reports whether a scan must not share the present version of a file that a program has open for
+// isStillBeingWritten reports whether a scan must not share the present version of a file that a program has open for
 // writing, because the program has changed it recently. A file that has only grown is shared, because its
 // previous version was also a part of it; see versionBeforeGrowth.
-func (a *addJob) isIncomplete(ctx context.Context, path string, now disk.Identity) bool {
+func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.Identity) bool {
 	if a.only == 0 || a.watch == nil {
 		return false
 	}
@@ -229,8 +229,8 @@ func changedWithin(f disk.Identity, last time.Duration) bool {
 	return time.Since(time.Unix(0, cmp.Or(f.Ctime, f.Mtime))) <= last
 }
 
-// stillBeginsWith reports whether r still begins with the data that was just hashed. It checks only samples.
-func stillBeginsWith(r io.ReaderAt, id content.ID, size int64, o *content.Outboard) bool {
+// samplesStillMatch reports whether r still begins with the data that was just hashed. It checks only samples.
+func samplesStillMatch(r io.ReaderAt, id content.ID, size int64, o *content.Outboard) bool {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	for i := range local.Sampled(size) {

@@ -28,7 +28,7 @@ type ownFiles struct {
 func (a *addJob) refuseDataDir(plain bool) error {
 	known := a.adder.own.Load()
 	if known == nil || time.Now().After(known.till) {
-		files, err := a.adder.homeFiles()
+		files, err := a.adder.dataDirIdentities()
 		if err != nil {
 			return err
 		}
@@ -37,7 +37,7 @@ func (a *addJob) refuseDataDir(plain bool) error {
 	a.own = known.files
 	dir := filepath.Dir(a.path)
 	if plain && known.outside == dir {
-		return nil // dir is known to be outside the data directory; hashOnce still refuses a hard link to a file inside it
+		return nil // dir is known to be outside the data directory; openAndHashFile still refuses a hard link to a file inside it
 	}
 	inside, err := disk.InsideHome(a.path, a.isInDataDir)
 	if err == nil && inside && !a.adder.Files.Temporary(a.path) {
@@ -50,8 +50,8 @@ func (a *addJob) refuseDataDir(plain bool) error {
 	return err
 }
 
-// homeFiles returns the identities of this peer's data directories and of their entries.
-func (ad *Adder) homeFiles() ([]disk.Identity, error) {
+// dataDirIdentities returns the identities of this peer's data directories and of their entries.
+func (ad *Adder) dataDirIdentities() ([]disk.Identity, error) {
 	own := []disk.Identity{ad.Home}
 	for _, dir := range ad.Dirs {
 		if dir == "" {
@@ -80,6 +80,6 @@ func (a *addJob) isInDataDir(id disk.Identity) bool {
 	if !slices.ContainsFunc(a.own, id.SameFile) {
 		return false
 	}
-	files, err := a.adder.homeFiles()
+	files, err := a.adder.dataDirIdentities()
 	return err != nil || slices.ContainsFunc(files, id.SameFile)
 }

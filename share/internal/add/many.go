@@ -46,9 +46,9 @@ func (ad *Adder) AddMany(ctx context.Context, paths []string, o Options) []Outco
 	var rest []int
 	var err error
 	if !o.Watch && !o.Narrow {
-		rest, err = ad.addTogether(ctx, paths, o, all)
+		rest, err = ad.addFilesInBatch(ctx, paths, o, all)
 	}
-	if o.Watch || o.Narrow || err != nil { // use Add for all paths; if addTogether has failed, Add finds out which path caused the error
+	if o.Watch || o.Narrow || err != nil { // use Add for all paths; if addFilesInBatch has failed, Add finds out which path caused the error
 		rest = nil
 		for i := range paths {
 			rest = append(rest, i)
@@ -68,7 +68,7 @@ func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options,
 		o := o
 		o.WarnMessage = all[i].addWarning
 		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
-		all[i].Share, all[i].key, all[i].Err = a.runForUser(ctx)
+		all[i].Share, all[i].key, all[i].Err = a.runUserRequest(ctx)
 	}
 	busy, first := map[string]bool{}, 0
 	for at, i := range which {
@@ -98,9 +98,9 @@ func forEachParallel(which []int, goroutines int, do func(int)) {
 	g.Wait()
 }
 
-// beginReading waits until the job may read a file or directory of this size. If there is no error, the caller
+// acquireReadSlot waits until the job may read a file or directory of this size. If there is no error, the caller
 // must call end().
-func (a *addJob) beginReading(ctx context.Context, size int64) (end func(), err error) {
+func (a *addJob) acquireReadSlot(ctx context.Context, size int64) (end func(), err error) {
 	if a.reading == nil {
 		return func() {}, nil
 	}
@@ -108,10 +108,10 @@ func (a *addJob) beginReading(ctx context.Context, size int64) (end func(), err 
 	return func() { a.reading.Release(size) }, a.reading.Acquire(ctx, size)
 }
 
-// addTogether shares the single files whose path and name are new to the catalog, and those that are shared
+// addFilesInBatch shares the single files whose path and name are new to the catalog, and those that are shared
 // already and have not changed. It returns the indices of the other paths.
-func (ad *Adder) addTogether(ctx context.Context, paths []string, o Options, all []Outcome) (rest []int, err error) {
-	known, err := ad.knownOf(paths)
+func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options, all []Outcome) (rest []int, err error) {
+	known, err := ad.loadPathRecords(paths)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func (ad *Adder) addTogether(ctx context.Context, paths []string, o Options, all
 	forEachParallel(fresh, goroutines, func(i int) {
 		if ctx.Err() == nil {
 			works[i] = &addJob{adder: ad, path: paths[i], options: o, progress: meter}
-			files[i] = works[i].newFile(ctx)
+			files[i] = works[i].hashNewSmallFile(ctx)
 		}
 	})
 	if err := ctx.Err(); err != nil {
@@ -169,9 +169,9 @@ func (ad *Adder) addTogether(ctx context.Context, paths []string, o Options, all
 	return rest, nil
 }
 
-// knownOf reads the records of all paths. If a base name occurs several times, only its first path can be New
+// loadPathRecords reads the records of all paths. If a base name occurs several times, only its first path can be New
 // or Alone, because the name must refer to the last file.
-func (ad *Adder) knownOf(paths []string) ([]catalog.Known, error) {
+func (ad *Adder) loadPathRecords(paths []string) ([]catalog.Known, error) {
 	of, seen := make([]names.Name, len(paths)), map[[32]byte]bool{}
 	twice := make([]bool, len(paths))
 	for i, path := range paths {
@@ -213,9 +213,9 @@ func (a *addJob) isUnchanged(k *catalog.Known) bool {
 	return a.adder.Publisher.IsCurrent(catalog.Record{Share: s, Key: k.Share.Key}, k.Share)
 }
 
-// newFile hashes the single file at a.path. It returns nil for a directory, a large file, or a file that
+// hashNewSmallFile hashes the single file at a.path. It returns nil for a directory, a large file, or a file that
 // can't be shared. The caller then passes the path to Add, which also returns the error.
-func (a *addJob) newFile(ctx context.Context) *catalog.NewFile {
+func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 	if a.checkRequest() != nil {
 		return nil
 	}

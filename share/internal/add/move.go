@@ -13,12 +13,12 @@ import (
 // catalog.ErrReplaced if path is shared already. The caller removes old.
 func (ad *Adder) AddMoved(ctx context.Context, old catalog.Record, path string) (report.Share, error) {
 	o, _ := OptionsOf(old) // if the options are unknown and matter, the content differs
-	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).runForUser(ctx)
+	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).runUserRequest(ctx)
 	return s, err
 }
 
-// checkMoved returns an error if a job of AddMoved must not publish s.
-func (a *addJob) checkMoved(s report.Share) error {
+// checkMovedSharePublishable returns an error if a job of AddMoved must not publish s.
+func (a *addJob) checkMovedSharePublishable(s report.Share) error {
 	if a.movedID.IsZero() {
 		return nil
 	}

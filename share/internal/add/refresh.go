@@ -134,7 +134,7 @@ func (a *addJob) warnScopeChanged(s report.Share) {
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
 	}
-	kept := a.wasAlone() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
+	kept := a.hadNoRelatedShares() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
 	if !kept {
 		a.warnEarlierRestriction(s)
 	}

@@ -29,8 +29,8 @@ type limits struct {
 	lines []names.Path        // the lines that may change in the listing and in the attributes, sorted
 }
 
-// limitScan prepares a scan that visits only the given files. It adds hard links and symbolic links to them.
-func (a *addJob) limitScan(files []string) error {
+// limitScanToFiles prepares a scan that visits only the given files. It adds hard links and symbolic links to them.
+func (a *addJob) limitScanToFiles(files []string) error {
 	old, l := a.previous, &limits{names: map[string][]string{}, lines: []names.Path{disk.AttrsRoot}}
 	if newest, err := a.adder.Catalog.NewestOf(old.Name.Digest()); err != nil || newest != old.Key || old.ProblemCount > int64(len(old.Problems)) {
 		return errors.Join(err, watch.ErrWhole) // the new version must become the newest share of its name
@@ -89,8 +89,8 @@ func (a *addJob) limitScan(files []string) error {
 	return nil
 }
 
-// reviseShare publishes a new version of the share, in which only the files in a.limits may have changed.
-func (a *addJob) reviseShare(ctx context.Context, s report.Share) (report.Share, error) {
+// publishChangedFiles publishes a new version of the share, in which only the files in a.limits may have changed.
+func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (report.Share, error) {
 	old, listings := a.previous, a.adder.Listings
 	a.watch.Scanned = old.Watch.Scanned // a later scan may recognise a moved file only if a whole scan has seen it
 	root, err := os.OpenRoot(a.path)
@@ -105,7 +105,7 @@ func (a *addJob) reviseShare(ctx context.Context, s report.Share) (report.Share,
 		}
 		defer files[i].Discard()
 	}
-	if err := a.listFiles(ctx, &s, root, files[0], files[1]); err != nil {
+	if err := a.writeListingAndAttrs(ctx, &s, root, files[0], files[1]); err != nil {
 		return s, err
 	}
 	if a.problems.Count > 0 || a.away || len(a.watch.Mounts) > 0 {
@@ -156,7 +156,7 @@ func (a *addJob) reviseShare(ctx context.Context, s report.Share) (report.Share,
 func (ad *Adder) scanFiles(ctx context.Context, r catalog.Record, files []string, enter func(dir string)) (*addJob, report.Share, error) {
 	o, _ := OptionsOf(r)
 	a := &addJob{adder: ad, path: r.Path, only: r.Key, seq: r.Seq, enter: enter, options: o, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
-	err := a.limitScan(files)
+	err := a.limitScanToFiles(files)
 	if err != nil {
 		return a, r.Share, err
 	}

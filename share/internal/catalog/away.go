@@ -72,8 +72,9 @@ func (c *Catalog) CheckAway(r Record, info fs.FileInfo) error {
 // awayTries is the maximum number of files to check when recognising a disk.
 const awayTries = 1000
 
-// AnyInPlace reports whether one of the first files of r still exists unchanged. other(dev) reports whether
-// these files were recorded on a different device than dev.
+// AnyInPlace reports whether at least one file of the share r still exists with its recorded size and modification
+// time. It checks only the first awayTries files. It also returns a function that takes a device number, and reports
+// whether the share's files were recorded on another device.
 func (c *Catalog) AnyInPlace(r Record) (there bool, other func(dev uint64) bool, err error) {
 	files, err := c.FirstFiles(r, awayTries)
 	there = slices.ContainsFunc(files, func(f File) bool {
@@ -119,7 +120,7 @@ func (c *Catalog) FirstFiles(r Record, most int) (files []File, err error) {
 
 // DeviceOf returns the device number that is recorded for the first file of r, or 0 if r has no files.
 func (c *Catalog) DeviceOf(r Record) (uint64, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (uint64, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (uint64, error) {
 		k, v := tx.Bucket(bucketFiles).Cursor().Seek(append(r.Key.Bytes(), r.Path...))
 		if !bytes.HasPrefix(k, append(r.Key.Bytes(), r.Path...)) {
 			return 0, nil

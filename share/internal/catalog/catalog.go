@@ -79,7 +79,7 @@ func Open(path string) (_ *Catalog, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = &DamagedError{path, fmt.Errorf("%v", r)}
-		} else if isDamage(err) {
+		} else if isDamagedFileError(err) {
 			err = &DamagedError{path, err}
 		}
 	}()
@@ -101,20 +101,20 @@ func Open(path string) (_ *Catalog, err error) {
 				return err
 			}
 		}
-		return errors.Join(makeWordIndex(tx), makeListedIndex(tx))
+		return errors.Join(makeWordIndex(tx), makeAudienceIndex(tx))
 	})
 	var misplaced []listingAt
 	if err == nil {
-		misplaced, err = c.clearUnfinished(ListingDir(filepath.Dir(path)))
+		misplaced, err = c.deleteUnfinishedShares(ListingDir(filepath.Dir(path)))
 	}
 	if err == nil {
-		err = c.moveListings(misplaced)
+		err = c.updateListingPaths(misplaced)
 	}
 	if err == nil {
 		err = c.markUnsyncedForReread()
 	}
 	if err == nil {
-		err = c.clearListings(ListingDir(filepath.Dir(path)))
+		err = c.deleteOrphanListings(ListingDir(filepath.Dir(path)))
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open catalog %s: %w", path, err), db.Close())
@@ -161,9 +161,9 @@ func checkNotTruncated(path string) error {
 // Close closes the file. All changes are on the disk already.
 func (c *Catalog) Close() error { return c.db.Close() }
 
-// clearUnfinished deletes the shares that a crash has left partly added or partly removed. It also returns the listings
-// whose recorded path is not in the directory dir.
-func (c *Catalog) clearUnfinished(dir string) (misplaced []listingAt, err error) {
+// deleteUnfinishedShares deletes the shares that a crash has left partly added or partly removed. It also returns the
+// listings whose recorded path is not in the directory dir.
+func (c *Catalog) deleteUnfinishedShares(dir string) (misplaced []listingAt, err error) {
 	var stale []Key
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(bucketShares).ForEach(func(k, v []byte) error {
@@ -184,9 +184,9 @@ func (c *Catalog) clearUnfinished(dir string) (misplaced []listingAt, err error)
 	return misplaced, err
 }
 
-// clearListings deletes the listings in dir that have no file record. A crash can leave such a listing,
+// deleteOrphanListings deletes the listings in dir that have no file record. A crash can leave such a listing,
 // because the record is written after the listing and deleted before it.
-func (c *Catalog) clearListings(dir string) error {
+func (c *Catalog) deleteOrphanListings(dir string) error {
 	entries, err := disk.ReadDir(dir)
 	if err != nil {
 		return err
@@ -212,7 +212,7 @@ func (c *Catalog) Unsynced() { c.db.NoSync = true }
 
 // Writes returns the number of write transactions. It is for tests.
 func (c *Catalog) Writes() (int, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (int, error) { return tx.ID(), nil })
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (int, error) { return tx.ID(), nil })
 }
 
 // PagesWritten returns the number of pages that write transactions have allocated. It is for tests.
@@ -224,7 +224,7 @@ func (c *Catalog) PagesWritten() int64 {
 // Sizes returns the number of records in each bucket that is not empty, except bucketWithdrawals. Tests use
 // it to check that no record is left behind.
 func (c *Catalog) Sizes() (map[string]int, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
 		sizes := map[string]int{}
 		return sizes, tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
 			return b.ForEach(func(k, v []byte) error {
@@ -262,9 +262,9 @@ func deletePrefix(b *bbolt.Bucket, prefix []byte) error {
 	return nil
 }
 
-// putBounded adds an entry to a bucket with at most max entries. If the bucket is full, it first deletes the
+// putEvictingRandom adds an entry to a bucket with at most max entries. If the bucket is full, it first deletes the
 // entry with the next key. The keys are hashes, so that is a random entry.
-func putBounded(b *bbolt.Bucket, key, value []byte, max uint64) error {
+func putEvictingRandom(b *bbolt.Bucket, key, value []byte, max uint64) error {
 	if b.Get(key) == nil && b.Sequence() >= max {
 		cursor := b.Cursor()
 		k, _ := cursor.Seek(key)
@@ -282,7 +282,7 @@ func putBounded(b *bbolt.Bucket, key, value []byte, max uint64) error {
 	return b.Put(key, value)
 }
 
-func deleteBounded(b *bbolt.Bucket, key []byte) error {
+func deleteFromBoundedBucket(b *bbolt.Bucket, key []byte) error {
 	if b.Get(key) == nil {
 		return nil
 	}
@@ -300,11 +300,11 @@ type database struct {
 }
 
 func (d database) View(fn func(*bbolt.Tx) error) error {
-	return d.runGuarded(func() error { return d.DB.View(fn) })
+	return d.runRecoveringFromDamage(func() error { return d.DB.View(fn) })
 }
 
 func (d database) Update(fn func(*bbolt.Tx) error) error {
-	return d.runGuarded(func() error {
+	return d.runRecoveringFromDamage(func() error {
 		return d.DB.Update(func(tx *bbolt.Tx) error {
 			// AllocSize is the number of bytes by which the file grows. bbolt's default of 16 MiB is too much
 			// for a small file. bbolt does not notice that a file is small, because it looks at the size of
@@ -315,7 +315,7 @@ func (d database) Update(fn func(*bbolt.Tx) error) error {
 	})
 }
 
-func translateClosed(err error) error {
+func translateClosedError(err error) error {
 	if errors.Is(err, bbolterrors.ErrDatabaseNotOpen) {
 		return node.ErrClosed
 	}
@@ -396,9 +396,9 @@ type table[V any] struct {
 var (
 	shares  = table[Record]{bucketShares, decodeShare}
 	files   = table[File]{bucketFiles, decodeFile}
-	holds   = table[Hold]{bucketHolds, decodeHold}
+	holds   = table[Hold]{bucketHolds, decodeReplicaEntry}
 	parts   = table[Part]{bucketParts, decodePart}
-	stored  = table[Stored]{bucketStored, decodeStored}
+	stored  = table[Stored]{bucketStored, decodeStoredEntry}
 	heldFor = table[report.HeldFor]{bucketHeldFor, decodeHeldFor}
 
 	followed      = table[Followed]{bucketFollowed, decodeFollowed}
@@ -468,7 +468,7 @@ func (t table[V]) iterateRecords(db database, prefix, at []byte, backwards bool)
 	}
 }
 
-func viewResult[T any](db database, fn func(*bbolt.Tx) (T, error)) (result T, err error) {
+func queryInReadTx[T any](db database, fn func(*bbolt.Tx) (T, error)) (result T, err error) {
 	err = db.View(func(tx *bbolt.Tx) error {
 		result, err = fn(tx)
 		return err

@@ -77,8 +77,8 @@ func TestOpenGoesOnWithARemoval(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if complete, err := c.removeContents(t.Context(), gone.Key); !complete || err != nil {
-		t.Errorf("removeContents = %v, %v", complete, err)
+	if complete, err := c.deleteContentIndexEntries(t.Context(), gone.Key); !complete || err != nil {
+		t.Errorf("deleteContentIndexEntries = %v, %v", complete, err)
 	}
 	c.Close()
 	c = reopen(t, path)

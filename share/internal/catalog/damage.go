@@ -28,7 +28,7 @@ const (
 // AddDamage records that a chunk group (256 KiB) of a file in the replica store is damaged.
 func (h Holds) AddDamage(id content.ID, group int64) error {
 	key := binary.BigEndian.AppendUint64(bytes.Clone(id[:]), uint64(group))
-	known, err := viewResult(h.db, func(tx *bbolt.Tx) (bool, error) {
+	known, err := queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) {
 		k, _ := tx.Bucket(bucketDamaged).Cursor().Seek(key)
 		return bytes.Equal(k, key), nil
 	})
@@ -80,7 +80,7 @@ func (h Holds) ClearDamage(id content.ID) error {
 // DamageOf returns the numbers of the damaged chunk groups of a file in the replica store, in ascending
 // order.
 func (h Holds) DamageOf(id content.ID) ([]int64, error) {
-	return viewResult(h.db, func(tx *bbolt.Tx) (groups []int64, _ error) {
+	return queryInReadTx(h.db, func(tx *bbolt.Tx) (groups []int64, _ error) {
 		for k := range entriesWithPrefix(tx.Bucket(bucketDamaged), id[:]) {
 			groups = append(groups, int64(binary.BigEndian.Uint64(k[32:])))
 		}
@@ -90,7 +90,7 @@ func (h Holds) DamageOf(id content.ID) ([]int64, error) {
 
 // Damaged returns the IDs of the damaged files in the replica store, in ascending order.
 func (h Holds) Damaged() ([]content.ID, error) {
-	return viewResult(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
+	return queryInReadTx(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
 		cursor := tx.Bucket(bucketDamaged).Cursor()
 		for k, _ := cursor.First(); len(k) == 40 && len(ids) < damagedMax; {
 			id := content.ID(k[:32])
@@ -114,7 +114,7 @@ func (h Holds) IsDamaged(hold content.ID, kind names.Kind, damaged []content.ID)
 		_, yes := slices.BinarySearchFunc(damaged, hold, func(a, b content.ID) int { return bytes.Compare(a[:], b[:]) })
 		return yes, nil
 	}
-	return viewResult(h.db, func(tx *bbolt.Tx) (bool, error) {
+	return queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) {
 		for _, id := range damaged {
 			if p, _, err := parts.getInTx(tx, partKey(hold, id)); p.There || err != nil {
 				return p.There, err
@@ -171,7 +171,7 @@ func (c *Catalog) Saved(share, key Key, files []HashedFile) error {
 			if err != nil || was.ID != f.Record.ID {
 				continue
 			}
-			err = errors.Join(tx.Bucket(bucketFiles).Put(at, f.Record.encode()), moveInode(tx, was.Identity, File{f.Record, f.Path, share}))
+			err = errors.Join(tx.Bucket(bucketFiles).Put(at, f.Record.encode()), updateInodeIndex(tx, was.Identity, File{f.Record, f.Path, share}))
 			if err != nil {
 				return err
 			}

@@ -40,8 +40,8 @@ func asBadRecord(err error) error {
 	return fmt.Errorf("%w: %w", errBadRecord, err)
 }
 
-// isDamage reports whether an error of Open means that the file is damaged.
-func isDamage(err error) bool {
+// isDamagedFileError reports whether an error of Open means that the file is damaged.
+func isDamagedFileError(err error) bool {
 	for _, e := range []error{errTruncated, errBadRecord, bbolterrors.ErrInvalid, bbolterrors.ErrChecksum, bbolterrors.ErrVersionMismatch} {
 		if errors.Is(err, e) {
 			return true
@@ -73,9 +73,9 @@ func (c *Catalog) Damaged() <-chan struct{} { return c.db.damage.signal }
 // Damage returns a *DamagedError if a damaged page was found.
 func (c *Catalog) Damage() error { return c.db.damage.get() }
 
-// runGuarded runs a transaction. At a damaged page, bbolt panics or reads from an invalid address. runGuarded then
-// returns an error, and runs no more transactions, because they could spread the damage.
-func (d database) runGuarded(transaction func() error) (err error) {
+// runRecoveringFromDamage runs a transaction. At a damaged page, bbolt panics or reads from an invalid address.
+// runRecoveringFromDamage then returns an error, and runs no more transactions, because they could spread the damage.
+func (d database) runRecoveringFromDamage(transaction func() error) (err error) {
 	if err := d.damage.get(); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (d database) runGuarded(transaction func() error) (err error) {
 		}
 		err = d.damage.err
 	}()
-	return translateClosed(transaction())
+	return translateClosedError(transaction())
 }
 
 // isDamagedPage reports whether the panic r comes from a damaged page, and not from a mistake in our code: it is

@@ -37,7 +37,7 @@ func hasExactlyOneFile(tx *bbolt.Tx, id content.ID) bool {
 // Has reports whether any share contains a file with this content ID, including shares that are still being
 // added or removed.
 func (c *Catalog) Has(id content.ID) (bool, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (bool, error) { return hasFile(tx, id), nil })
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return hasFile(tx, id), nil })
 }
 
 // ErrOutboardGone is returned if the recorded outboard (hash tree) of a file was removed in the meantime,
@@ -137,7 +137,7 @@ func (c *Catalog) UpdateFile(f File) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(tx.Bucket(bucketFiles).Put(k, f.FileRecord.encode()), moveInode(tx, was.Identity, f))
+		return errors.Join(tx.Bucket(bucketFiles).Put(k, f.FileRecord.encode()), updateInodeIndex(tx, was.Identity, f))
 	})
 }
 
@@ -225,8 +225,8 @@ func inodeKey(f disk.Identity, key Key, path string) []byte {
 	return append(append(b, key.Bytes()...), path...)
 }
 
-// moveInode replaces the recorded inode of f by its current one, if the share is watched.
-func moveInode(tx *bbolt.Tx, was disk.Identity, f File) error {
+// updateInodeIndex replaces the recorded inode of f by its current one, if the share is watched.
+func updateInodeIndex(tx *bbolt.Tx, was disk.Identity, f File) error {
 	inodes := tx.Bucket(bucketInodes)
 	old := inodeKey(was, f.Share, f.Path)
 	if c, _ := inodes.Cursor().Seek(old); !bytes.Equal(c, old) {
@@ -248,7 +248,7 @@ type Inode struct {
 // ByInode returns up to inodeTries records of files that have the inode of f, in all completely added shares.
 func (c *Catalog) ByInode(f disk.Identity) ([]Inode, error) {
 	prefix := inodeKey(f, 0, "")[:16]
-	return viewResult(c.db, func(tx *bbolt.Tx) (found []Inode, _ error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Inode, _ error) {
 		cursor := tx.Bucket(bucketInodes).Cursor()
 		for k, _ := cursor.Seek(prefix); bytes.HasPrefix(k, prefix) && len(found) < inodeTries; k, _ = cursor.Next() {
 			v := tx.Bucket(bucketFiles).Get(k[16:])
@@ -280,7 +280,7 @@ type Holders struct {
 // the shares takes most of the time for the small files of a directory. IDs without a file are not in the
 // result.
 func (c *Catalog) FilesOf(ids []content.ID) (map[content.ID]Holders, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (map[content.ID]Holders, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[content.ID]Holders, error) {
 		found, shares := map[content.ID]Holders{}, liveShares{tx, map[Key]*Record{}}
 		for _, id := range ids {
 			if _, again := found[id]; again {

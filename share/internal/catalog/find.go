@@ -14,15 +14,15 @@ import (
 )
 
 // Shares yields the live shares, which are those that were added completely, in the order they were added.
-func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.liveSharesFrom(nil, false) }
+func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.iterateLiveShares(nil, false) }
 
 // Newest yields the shares that are completely added (live), newest first.
 func (c *Catalog) Newest() iter.Seq2[Record, error] {
-	return c.liveSharesFrom(NewestShare.Bytes(), true)
+	return c.iterateLiveShares(NewestShare.Bytes(), true)
 }
 
-// liveSharesFrom yields the shares that are neither being added nor being removed, beginning at the given key.
-func (c *Catalog) liveSharesFrom(at []byte, backwards bool) iter.Seq2[Record, error] {
+// iterateLiveShares yields the shares that are neither being added nor being removed, beginning at the given key.
+func (c *Catalog) iterateLiveShares(at []byte, backwards bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for r, err := range shares.iterateRecords(c.db, nil, at, backwards) {
 			if (err != nil || r.Stage == StageLive) && !yield(r, err) {
@@ -32,11 +32,11 @@ func (c *Catalog) liveSharesFrom(at []byte, backwards bool) iter.Seq2[Record, er
 	}
 }
 
-// sharesByKey returns completely added (live) shares whose key in an index bucket begins with prefix, newest
+// findSharesInIndex returns completely added (live) shares whose key in an index bucket begins with prefix, newest
 // first. The argument max limits their number.
-func (c *Catalog) sharesByKey(bucket, prefix []byte, max int) ([]Record, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (found []Record, _ error) {
-		for r, err := range liveSharesInTx(tx, bucket, prefix) {
+func (c *Catalog) findSharesInIndex(bucket, prefix []byte, max int) ([]Record, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Record, _ error) {
+		for r, err := range iterateSharesInIndex(tx, bucket, prefix) {
 			if err != nil {
 				return nil, err
 			}
@@ -48,10 +48,10 @@ func (c *Catalog) sharesByKey(bucket, prefix []byte, max int) ([]Record, error) 
 	})
 }
 
-// liveSharesInTx yields the shares that sharesByKey returns, in a transaction.
-func liveSharesInTx(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record, error] {
+// iterateSharesInIndex yields the shares that findSharesInIndex returns, in a transaction.
+func iterateSharesInIndex(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		for key := range newestKeys(tx.Bucket(bucket), prefix) {
+		for key := range shareKeysNewestFirst(tx.Bucket(bucket), prefix) {
 			r, ok, err := shares.getInTx(tx, key)
 			if (err != nil || ok && r.Stage == StageLive) && !yield(r, err) {
 				return
@@ -60,8 +60,8 @@ func liveSharesInTx(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record, error
 	}
 }
 
-// newestKeys yields the keys of the shares that an index bucket has for prefix, newest first.
-func newestKeys(b *bbolt.Bucket, prefix []byte) iter.Seq[[]byte] {
+// shareKeysNewestFirst yields the keys of the shares that an index bucket has for prefix, newest first.
+func shareKeysNewestFirst(b *bbolt.Bucket, prefix []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		cursor := b.Cursor()
 		k, _ := cursor.Seek(append(bytes.Clone(prefix), NewestShare.Bytes()...))
@@ -79,7 +79,7 @@ func newestKeys(b *bbolt.Bucket, prefix []byte) iter.Seq[[]byte] {
 // Matches reports whether a completely added share has a name or word whose digest begins with prefix, or a
 // file whose content ID begins with it. It considers only shares for which allow returns true.
 func (c *Catalog) Matches(prefix []byte, allow func(Record) bool) (bool, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (bool, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
 		for _, bucket := range [][]byte{bucketNames, bucketContents, bucketWords} {
 			cursor := tx.Bucket(bucket).Cursor()
 			k, _ := cursor.Seek(prefix)
@@ -108,16 +108,16 @@ const LookupMax = 1000
 // ByName returns up to max shares whose name has this digest, newest first. It ignores shares that are still
 // being added or removed.
 func (c *Catalog) ByName(digest [32]byte, max int) ([]Record, error) {
-	return c.sharesByKey(bucketNames, digest[:], max)
+	return c.findSharesInIndex(bucketNames, digest[:], max)
 }
 
 // NewestOf returns the key of the newest share whose name has this digest, or 0 if there is none.
 func (c *Catalog) NewestOf(digest [32]byte) (Key, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (Key, error) { return newestShareNamed(tx, digest), nil })
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Key, error) { return newestShareNamed(tx, digest), nil })
 }
 
 func newestShareNamed(tx *bbolt.Tx, digest [32]byte) Key {
-	for key := range newestKeys(tx.Bucket(bucketNames), digest[:]) {
+	for key := range shareKeysNewestFirst(tx.Bucket(bucketNames), digest[:]) {
 		return Key(binary.BigEndian.Uint64(key))
 	}
 	return 0
@@ -126,7 +126,7 @@ func newestShareNamed(tx *bbolt.Tx, digest [32]byte) Key {
 // ByID returns up to max live shares with this content ID, newest first. For files in shared directories see
 // Files.
 func (c *Catalog) ByID(id content.ID, max int) ([]Record, error) {
-	return c.sharesByKey(bucketIDs, id[:], max)
+	return c.findSharesInIndex(bucketIDs, id[:], max)
 }
 
 // ByPath returns the share of the file or directory at path. It ignores shares that are still being added or
@@ -182,7 +182,7 @@ func (c *Catalog) Share(key Key) (r Record, ok bool, err error) {
 }
 
 func (c *Catalog) Count() (int64, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (n int64, _ error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (n int64, _ error) {
 		for range entriesWithPrefix(tx.Bucket(bucketPaths), nil) {
 			n++
 		}

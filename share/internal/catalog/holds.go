@@ -39,7 +39,7 @@ func addUsedSpace(tx *bbolt.Tx, c Charge) error {
 	return tx.Bucket(bucketStore).Put(keyUsed, v)
 }
 
-func putHold(tx *bbolt.Tx, id content.ID, r HoldRecord) error {
+func putReplicaRecord(tx *bbolt.Tx, id content.ID, r HoldRecord) error {
 	return tx.Bucket(bucketHolds).Put(id[:], r.encode())
 }
 
@@ -51,7 +51,7 @@ func (h Holds) Get(id content.ID) (HoldRecord, bool, error) {
 }
 
 func (h Holds) Put(id content.ID, r HoldRecord) error {
-	return h.db.Update(func(tx *bbolt.Tx) error { return putHold(tx, id, r) })
+	return h.db.Update(func(tx *bbolt.Tx) error { return putReplicaRecord(tx, id, r) })
 }
 
 // Hold is the record of a replica, with its content ID.
@@ -60,7 +60,7 @@ type Hold struct {
 	HoldRecord
 }
 
-func decodeHold(k, v []byte) (Hold, error) {
+func decodeReplicaEntry(k, v []byte) (Hold, error) {
 	r, err := decodeHoldRecord(v)
 	if err != nil || len(k) != 32 {
 		return Hold{}, errors.Join(err, fmt.Errorf("catalog: hold %x", k))
@@ -77,7 +77,7 @@ type Stored struct {
 	StoredRecord
 }
 
-func decodeStored(k, v []byte) (Stored, error) {
+func decodeStoredEntry(k, v []byte) (Stored, error) {
 	s, err := decodeStoredRecord(v)
 	if err != nil || len(k) != 32 {
 		return Stored{}, errors.Join(err, fmt.Errorf("catalog: stored content %x", k))
@@ -123,7 +123,7 @@ func (h Holds) AddParts(hold content.ID, parts []Part) (missing Charge, err erro
 			return errors.Join(err, errors.New("catalog: no such hold"))
 		}
 		for _, p := range parts {
-			there, err := addPart(tx, hold, &r.HoldRecord, p)
+			there, err := addFileToReplica(tx, hold, &r.HoldRecord, p)
 			if err != nil {
 				return err
 			}
@@ -131,13 +131,13 @@ func (h Holds) AddParts(hold content.ID, parts []Part) (missing Charge, err erro
 				missing = missing.Plus(ChargeOf(p.Size))
 			}
 		}
-		return putHold(tx, hold, r.HoldRecord)
+		return putReplicaRecord(tx, hold, r.HoldRecord)
 	})
 	return missing, err
 }
 
-// addPart adds a file to the replica r, and reports whether the file is already in the store.
-func addPart(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (there bool, err error) {
+// addFileToReplica adds a file to the replica r, and reports whether the file is already in the store.
+func addFileToReplica(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (there bool, err error) {
 	key := partKey(hold, p.ID)
 	known, ok, err := parts.getInTx(tx, key)
 	if ok && known.Size != p.Size {
@@ -177,12 +177,12 @@ func (h Holds) PutStored(hold content.ID, files []HashedFile, change func(*HoldR
 				return err
 			}
 			used = used.Plus(added)
-			if _, err := addPart(tx, hold, &r.HoldRecord, Part{f.Record.ID, PartRecord{Size: f.Record.Identity.Size}}); err != nil {
+			if _, err := addFileToReplica(tx, hold, &r.HoldRecord, Part{f.Record.ID, PartRecord{Size: f.Record.Identity.Size}}); err != nil {
 				return err
 			}
 		}
 		change(&r.HoldRecord)
-		return errors.Join(putHold(tx, hold, r.HoldRecord), addUsedSpace(tx, used))
+		return errors.Join(putReplicaRecord(tx, hold, r.HoldRecord), addUsedSpace(tx, used))
 	})
 	return used, err
 }
@@ -221,7 +221,7 @@ func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, mo
 				continue
 			}
 			id := content.ID(k[32:])
-			last, err := unrefStored(tx, id)
+			last, err := unrefStoredFile(tx, id)
 			if err != nil {
 				return err
 			}
@@ -239,9 +239,9 @@ func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, mo
 	return gone, freed, more, err
 }
 
-// unrefStored records that a replica no longer needs a file in the store. If it was the last replica with
-// this file, unrefStored removes the record of the file.
-func unrefStored(tx *bbolt.Tx, id content.ID) (last bool, err error) {
+// unrefStoredFile records that a replica no longer needs a file in the store. If it was the last replica with
+// this file, unrefStoredFile removes the record of the file.
+func unrefStoredFile(tx *bbolt.Tx, id content.ID) (last bool, err error) {
 	s, ok, err := stored.getInTx(tx, id[:])
 	if err != nil || !ok {
 		return false, err
@@ -259,17 +259,17 @@ func unrefStored(tx *bbolt.Tx, id content.ID) (last bool, err error) {
 // deleted.
 func (h Holds) Forget(id content.ID, removed []content.ID) error {
 	return h.db.Update(func(tx *bbolt.Tx) error {
-		return errors.Join(forgetRemoved(tx, removed), tx.Bucket(bucketHolds).Delete(id[:]))
+		return errors.Join(clearRemovalMarks(tx, removed), tx.Bucket(bucketHolds).Delete(id[:]))
 	})
 }
 
-func (h Holds) Used() (Charge, error) { return viewResult(h.db, getUsedSpace) }
+func (h Holds) Used() (Charge, error) { return queryInReadTx(h.db, getUsedSpace) }
 
 func (h Holds) Parts(hold content.ID) iter.Seq2[Part, error] { return h.PartsFrom(hold, content.ID{}) }
 
 // StoresPrefix reports whether the store has a file whose content ID begins with prefix.
 func (h Holds) StoresPrefix(prefix []byte) (bool, error) {
-	return viewResult(h.db, func(tx *bbolt.Tx) (bool, error) {
+	return queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) {
 		k, _ := tx.Bucket(bucketStored).Cursor().Seek(prefix)
 		return bytes.HasPrefix(k, prefix), nil
 	})
@@ -283,7 +283,7 @@ func (h Holds) SetVerified(id content.ID, at time.Time) error {
 			return err
 		}
 		r.Verified = at.UnixNano()
-		return putHold(tx, id, r.HoldRecord)
+		return putReplicaRecord(tx, id, r.HoldRecord)
 	})
 }
 

@@ -23,8 +23,8 @@ type Audience struct {
 	To  peer.ID // the only peer that may know of the share; empty: everybody
 }
 
-// audiencesOf returns the audiences that may know of a share.
-func audiencesOf(s report.Scope) []Audience {
+// scopeAudiences returns the audiences that may know of a share.
+func scopeAudiences(s report.Scope) []Audience {
 	if s.To == "" {
 		return []Audience{{LAN: s.LANOnly}}
 	}
@@ -46,20 +46,20 @@ func (a Audience) keyPrefix() []byte {
 	return append(b, a.To...)
 }
 
-// listedKeys returns the keys of a share in the index, one for each audience.
-func listedKeys(r Record) (keys [][]byte) {
-	for _, a := range audiencesOf(r.Scope) {
+// audienceIndexKeys returns the keys of a share in the index, one for each audience.
+func audienceIndexKeys(r Record) (keys [][]byte) {
+	for _, a := range scopeAudiences(r.Scope) {
 		keys = append(keys, append(a.keyPrefix(), r.Key.Bytes()...))
 	}
 	return keys
 }
 
-func listShare(tx *bbolt.Tx, r Record) error {
+func addToAudienceIndex(tx *bbolt.Tx, r Record) error {
 	if !r.Listable() {
 		return nil
 	}
 	expires := binary.BigEndian.AppendUint64(nil, uint64(r.Expires.Unix()))
-	for _, key := range listedKeys(r) {
+	for _, key := range audienceIndexKeys(r) {
 		if err := tx.Bucket(bucketListed).Put(key, expires); err != nil {
 			return err
 		}
@@ -67,8 +67,8 @@ func listShare(tx *bbolt.Tx, r Record) error {
 	return indexWords(tx, r)
 }
 
-func unlistShare(tx *bbolt.Tx, r Record) error {
-	for _, key := range listedKeys(r) {
+func removeFromAudienceIndex(tx *bbolt.Tx, r Record) error {
+	for _, key := range audienceIndexKeys(r) {
 		if err := tx.Bucket(bucketListed).Delete(key); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func unlistShare(tx *bbolt.Tx, r Record) error {
 	return unindexWords(tx, r)
 }
 
-func makeListedIndex(tx *bbolt.Tx) error { return makeIndex(tx, bucketListed, listShare) }
+func makeAudienceIndex(tx *bbolt.Tx) error { return makeIndex(tx, bucketListed, addToAudienceIndex) }
 
 // makeIndex creates the bucket of an index, which catalogs of the first versions lack, and adds all live
 // shares.
@@ -131,7 +131,7 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 // CountListed returns the number of shares that are listed for the given audiences at time now, up to max. It
 // reads only keys and expiry dates, so that counting 10,000 shares takes a quarter of a millisecond.
 func (c *Catalog) CountListed(to []Audience, now time.Time, max int) (int, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (n int, _ error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (n int, _ error) {
 		cursor := tx.Bucket(bucketListed).Cursor()
 		for _, a := range to {
 			prefix := a.keyPrefix()
@@ -176,8 +176,8 @@ func misplacedListings(tx *bbolt.Tx, r Record, dir string) (all []listingAt) {
 	return all
 }
 
-// moveListings corrects the recorded paths of listings after the data directory has moved.
-func (c *Catalog) moveListings(all []listingAt) error {
+// updateListingPaths corrects the recorded paths of listings after the data directory has moved.
+func (c *Catalog) updateListingPaths(all []listingAt) error {
 	for batch := range slices.Chunk(all, BatchMax) {
 		err := c.db.Update(func(tx *bbolt.Tx) error {
 			files, contents := tx.Bucket(bucketFiles), tx.Bucket(bucketContents)

@@ -144,7 +144,7 @@ const withdrawalsMax = 10_000
 var bucketWithdrawals = []byte("withdrawals")
 
 // Withdraw returns the withdrawal that must be recorded for a name after a share of that name was added, changed
-// or removed; nil: none. changed is the new share, or the previous record of the share. liveSharesFrom yields the
+// or removed; nil: none. changed is the new share, or the previous record of the share. iterateLiveShares yields the
 // present shares of the name, newest first. recorded is the withdrawal so far, or nil.
 type Withdraw func(changed Record, live iter.Seq2[Record, error], recorded []byte) ([]byte, error)
 
@@ -160,18 +160,18 @@ func (c *Catalog) updateWithdrawal(tx *bbolt.Tx, changed Record) error {
 	if b != nil {
 		recorded = b.Get(name[:])
 	}
-	data, err := c.Withdraw(changed, liveSharesInTx(tx, bucketNames, name[:]), recorded)
+	data, err := c.Withdraw(changed, iterateSharesInIndex(tx, bucketNames, name[:]), recorded)
 	switch {
 	case err != nil || bytes.Equal(data, recorded):
 		return err
 	case data == nil:
-		return deleteBounded(b, name[:])
+		return deleteFromBoundedBucket(b, name[:])
 	case b == nil:
 		if b, err = tx.CreateBucket(bucketWithdrawals); err != nil {
 			return err
 		}
 	}
-	return putBounded(b, name[:], data, withdrawalsMax)
+	return putEvictingRandom(b, name[:], data, withdrawalsMax)
 }
 
 // PruneWithdrawals deletes the withdrawals for which the given function returns false.
@@ -190,7 +190,7 @@ func (c *Catalog) PruneWithdrawals(stands func(data []byte) bool) error {
 		})
 		for _, name := range over {
 			if err == nil {
-				err = deleteBounded(b, name)
+				err = deleteFromBoundedBucket(b, name)
 			}
 		}
 		return err
@@ -198,7 +198,7 @@ func (c *Catalog) PruneWithdrawals(stands func(data []byte) bool) error {
 }
 
 func (c *Catalog) Withdrawal(name [32]byte) ([]byte, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (data []byte, _ error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (data []byte, _ error) {
 		if b := tx.Bucket(bucketWithdrawals); b != nil {
 			data = bytes.Clone(b.Get(name[:]))
 		}
@@ -246,7 +246,7 @@ func (c *Catalog) SweptPairs(max int) (pairs []names.WordPair, err error) {
 
 // NeedsPair reports whether the sweep, the regular announcement in the DHT, must include a word pair.
 func (c *Catalog) NeedsPair(p names.WordPair) (bool, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (needed bool, err error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (needed bool, err error) {
 		j := joining{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
 		err = j.forEachMatch(p[:], nil, func(r Record) bool {
 			needed = slices.Contains(r.SweptPairs(), p)

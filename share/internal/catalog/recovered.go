@@ -29,7 +29,7 @@ func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID
 				continue
 			}
 			r = HoldRecord{Stage: HoldWhole, Kind: names.KindFile, Size: f.Record.Identity.Size, Verified: now.UnixNano()}
-			added, err := putRecovered(tx, f, &r)
+			added, err := putRecoveredReplica(tx, f, &r)
 			if err != nil {
 				return err
 			}
@@ -52,7 +52,7 @@ func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error]
 			return errors.Join(err, missing)
 		}
 		r = HoldRecord{Stage: HoldWhole, Kind: names.KindDir, Bytes: r.Bytes, Verified: now.UnixNano()}
-		if used, err = putRecovered(tx, list, &r); err != nil {
+		if used, err = putRecoveredReplica(tx, list, &r); err != nil {
 			return err
 		}
 		for e, err := range entries {
@@ -62,12 +62,12 @@ func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error]
 			if e.Kind != names.KindFile {
 				continue
 			}
-			if there, err := addPart(tx, id, &r, Part{e.ID, PartRecord{Size: e.Size}}); err != nil || !there {
+			if there, err := addFileToReplica(tx, id, &r, Part{e.ID, PartRecord{Size: e.Size}}); err != nil || !there {
 				return errors.Join(err, missing)
 			}
 			r.Size, r.Files = r.Size+e.Size, r.Files+1
 		}
-		return errors.Join(putHold(tx, id, r), addUsedSpace(tx, used))
+		return errors.Join(putReplicaRecord(tx, id, r), addUsedSpace(tx, used))
 	})
 	if errors.Is(err, missing) {
 		return false, Charge{}, nil
@@ -88,15 +88,15 @@ func checkRecoverable(tx *bbolt.Tx, id content.ID) (r HoldRecord, free bool, err
 	return hold.HoldRecord, !hold.Adopted && hold.Stage != HoldDropping, err
 }
 
-// putRecovered records a file, and the replica with the same ID.
-func putRecovered(tx *bbolt.Tx, f HashedFile, r *HoldRecord) (used Charge, err error) {
+// putRecoveredReplica records a file, and the replica with the same ID.
+func putRecoveredReplica(tx *bbolt.Tx, f HashedFile, r *HoldRecord) (used Charge, err error) {
 	if used, err = putStoredFile(tx, f); err != nil {
 		return used, err
 	}
-	if _, err := addPart(tx, f.Record.ID, r, Part{f.Record.ID, PartRecord{Size: f.Record.Identity.Size}}); err != nil {
+	if _, err := addFileToReplica(tx, f.Record.ID, r, Part{f.Record.ID, PartRecord{Size: f.Record.Identity.Size}}); err != nil {
 		return used, err
 	}
-	return used, putHold(tx, f.Record.ID, *r)
+	return used, putReplicaRecord(tx, f.Record.ID, *r)
 }
 
 // IsRecovered reports whether Recover has made the replica, and no call of Hold has asked for it since.
@@ -148,7 +148,7 @@ func markFilesRemoved(tx *bbolt.Tx, ids []content.ID) error {
 
 // Removed returns the files whose record was removed, and which may still be in the store.
 func (h Holds) Removed() ([]content.ID, error) {
-	return viewResult(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
+	return queryInReadTx(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
 		b := tx.Bucket(bucketRemoved)
 		if b == nil {
 			return nil, nil
@@ -160,8 +160,8 @@ func (h Holds) Removed() ([]content.ID, error) {
 	})
 }
 
-// forgetRemoved records that files were deleted.
-func forgetRemoved(tx *bbolt.Tx, ids []content.ID) error {
+// clearRemovalMarks records that files were deleted.
+func clearRemovalMarks(tx *bbolt.Tx, ids []content.ID) error {
 	b := tx.Bucket(bucketRemoved)
 	if b == nil {
 		return nil
@@ -176,5 +176,5 @@ func forgetRemoved(tx *bbolt.Tx, ids []content.ID) error {
 
 // ForgetRemoved records that files were deleted.
 func (h Holds) ForgetRemoved(ids []content.ID) error {
-	return h.db.Update(func(tx *bbolt.Tx) error { return forgetRemoved(tx, ids) })
+	return h.db.Update(func(tx *bbolt.Tx) error { return clearRemovalMarks(tx, ids) })
 }

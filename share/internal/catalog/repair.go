@@ -72,7 +72,7 @@ func (c *Catalog) salvageFrom(path string) (r Repaired, err error) {
 	readUntilDamage(func() {
 		old, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockWait, ReadOnly: true})
 	})
-	if err != nil && !isDamage(err) {
+	if err != nil && !isDamagedFileError(err) {
 		return r, err
 	}
 	if old == nil || err != nil {
@@ -86,7 +86,7 @@ func (c *Catalog) salvageFrom(path string) (r Repaired, err error) {
 			return r, err
 		}
 	}
-	if r.Replicas, err = s.checkHolds(); err != nil {
+	if r.Replicas, err = s.dropReplicasIfIncomplete(); err != nil {
 		return r, err
 	}
 	return r, s.copyShares(&r)
@@ -209,9 +209,9 @@ func (s *salvage) copyBucket(name []byte) error {
 	return flush()
 }
 
-// checkHolds deletes the records of all replicas if some of them are missing, because they depend on each other.
-// It returns false then.
-func (s *salvage) checkHolds() (whole bool, err error) {
+// dropReplicasIfIncomplete deletes the records of all replicas if some of them are missing, because they depend on each
+// other. It returns false then.
+func (s *salvage) dropReplicasIfIncomplete() (whole bool, err error) {
 	buckets := [][]byte{bucketHolds, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved}
 	if !slices.ContainsFunc(append(buckets, bucketOutboards), func(name []byte) bool {
 		_, damaged := s.gaps[string(name)]
@@ -249,8 +249,8 @@ func (s *salvage) copyShares(r *Repaired) error {
 	}
 	lost := map[Key]string{}
 	if _, err := s.readBucket(bucketPaths, func(path, k []byte) error {
-		if _, ok := found[shareKeyIn(k)]; !ok {
-			lost[shareKeyIn(k)] = string(path)
+		if _, ok := found[parseShareKeyPrefix(k)]; !ok {
+			lost[parseShareKeyPrefix(k)] = string(path)
 		}
 		return nil
 	}); err != nil {
@@ -258,7 +258,7 @@ func (s *salvage) copyShares(r *Repaired) error {
 	}
 	single := map[Key]bool{} // shares of one file whose record was read
 	if _, err := s.readBucket(bucketFiles, func(k, v []byte) error {
-		key := shareKeyIn(k)
+		key := parseShareKeyPrefix(k)
 		f, err := decodeFile(k, v)
 		if x, ok := found[key]; ok && (err != nil || !s.hasOutboard(f)) {
 			lost[key] = x.Path
@@ -317,8 +317,8 @@ func (s *salvage) copyShares(r *Repaired) error {
 	return nil
 }
 
-// shareKeyIn returns the key of a share at the beginning of k; 0: k is too short.
-func shareKeyIn(k []byte) Key {
+// parseShareKeyPrefix returns the key of a share at the beginning of k; 0: k is too short.
+func parseShareKeyPrefix(k []byte) Key {
 	if len(k) < 8 {
 		return 0
 	}

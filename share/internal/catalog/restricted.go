@@ -49,7 +49,7 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 			if err != nil {
 				return err
 			}
-			return putBounded(b, key, data, restrictedMax)
+			return putEvictingRandom(b, key, data, restrictedMax)
 		}
 		if path != "" {
 			if err := put(restrictionKeyOfPath(path), &scope); err != nil {
@@ -129,7 +129,7 @@ func (c *Catalog) Unrestrict(path string, ids ...content.ID) error {
 	}
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		for _, key := range keys {
-			if err := deleteBounded(tx.Bucket(bucketRestricted), key); err != nil {
+			if err := deleteFromBoundedBucket(tx.Bucket(bucketRestricted), key); err != nil {
 				return err
 			}
 		}

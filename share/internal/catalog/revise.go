@@ -13,7 +13,7 @@ import (
 // number than r.InsteadSeq.
 func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped []FileRecord, err error) {
 	r.Stage = StageLive
-	return dropped, c.changeLive(r.Key, ErrReplaced, func(tx *bbolt.Tx, now Record) error {
+	return dropped, c.updateShareUnlessRemoved(r.Key, ErrReplaced, func(tx *bbolt.Tx, now Record) error {
 		if now.Seq != r.InsteadSeq {
 			return ErrReplaced
 		}

@@ -80,7 +80,7 @@ func (c *Catalog) PutVersion(publisher peer.ID, name names.Name, v Version) erro
 		if err != nil {
 			return err
 		}
-		return putBounded(b, key, data, versionsMax)
+		return putEvictingRandom(b, key, data, versionsMax)
 	})
 }
 
@@ -101,7 +101,7 @@ func (c *Catalog) FirstSeen(name names.Name, ids []content.ID, now time.Time) (m
 				continue
 			}
 			seen[id] = now.UTC().Truncate(time.Second)
-			if err := putBounded(b, key, binary.BigEndian.AppendUint64(nil, uint64(now.Unix())), sightingsMax); err != nil {
+			if err := putEvictingRandom(b, key, binary.BigEndian.AppendUint64(nil, uint64(now.Unix())), sightingsMax); err != nil {
 				return err
 			}
 		}

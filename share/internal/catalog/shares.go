@@ -130,7 +130,7 @@ func indexShare(tx *bbolt.Tx, r Record) error {
 		tx.Bucket(bucketPaths).Put([]byte(r.Path), r.Key.Bytes()),
 		tx.Bucket(bucketNames).Put(append(name[:], r.Key.Bytes()...), nil),
 		tx.Bucket(bucketIDs).Put(append(r.ID[:], r.Key.Bytes()...), nil),
-		listShare(tx, r))
+		addToAudienceIndex(tx, r))
 }
 
 // Update replaces the record of a share that is not being added or removed. Its name, content ID and path
@@ -142,23 +142,23 @@ func (c *Catalog) Update(r Record) error { return c.replaceShare(r, nil) }
 func (c *Catalog) Renew(r Record) error { return c.replaceShare(r, ErrChanged) }
 
 func (c *Catalog) replaceShare(r Record, removed error) error {
-	return c.changeLive(r.Key, removed, func(tx *bbolt.Tx, now Record) error {
-		return errors.Join(unlistShare(tx, now), putShare(tx, r), listShare(tx, r), c.updateWithdrawal(tx, now))
+	return c.updateShareUnlessRemoved(r.Key, removed, func(tx *bbolt.Tx, now Record) error {
+		return errors.Join(removeFromAudienceIndex(tx, now), putShare(tx, r), addToAudienceIndex(tx, r), c.updateWithdrawal(tx, now))
 	})
 }
 
 // Amend changes fields of a share's record that have no index, such as the list of problems. It may call the
 // function change more than once. Amend returns ErrReplaced if the share was removed.
 func (c *Catalog) Amend(key Key, change func(*Record)) error {
-	return c.changeLive(key, ErrReplaced, func(tx *bbolt.Tx, now Record) error {
+	return c.updateShareUnlessRemoved(key, ErrReplaced, func(tx *bbolt.Tx, now Record) error {
 		change(&now)
 		return putShare(tx, now)
 	})
 }
 
-// changeLive calls change with the record of a share. If the share was removed, changeLive returns the error
-// that was passed as the argument removed.
-func (c *Catalog) changeLive(key Key, removed error, change func(tx *bbolt.Tx, now Record) error) error {
+// updateShareUnlessRemoved calls change with the record of a share. If the share was removed, updateShareUnlessRemoved
+// returns the error that was passed as the argument removed.
+func (c *Catalog) updateShareUnlessRemoved(key Key, removed error, change func(tx *bbolt.Tx, now Record) error) error {
 	return c.updateBatched(func(tx *bbolt.Tx) error {
 		now, ok, err := shares.getInTx(tx, key.Bytes())
 		if err != nil {
@@ -176,7 +176,7 @@ func unindexShare(tx *bbolt.Tx, r Record) error {
 	err := errors.Join(
 		tx.Bucket(bucketNames).Delete(append(name[:], r.Key.Bytes()...)),
 		tx.Bucket(bucketIDs).Delete(append(r.ID[:], r.Key.Bytes()...)),
-		unlistShare(tx, r))
+		removeFromAudienceIndex(tx, r))
 	if paths := tx.Bucket(bucketPaths); bytes.Equal(paths.Get([]byte(r.Path)), r.Key.Bytes()) {
 		err = errors.Join(err, paths.Delete([]byte(r.Path)))
 	}
@@ -191,7 +191,7 @@ func (c *Catalog) Remove(key Key) error { return c.RemoveUntil(context.Backgroun
 // RemoveUntil is like Remove, but stops after a batch if ctx has ended, because removing a million files
 // takes many seconds. The next Open removes the remaining files.
 func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
-	batch, tried := BatchMax, false // tried: removeContents was called
+	batch, tried := BatchMax, false // tried: deleteContentIndexEntries was called
 	for more := true; more; more = more && ctx.Err() == nil {
 		err := c.updateBatched(func(tx *bbolt.Tx) error {
 			more = false
@@ -219,7 +219,7 @@ func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 		if err == nil && more && !tried {
 			tried = true
 			var complete bool
-			if complete, err = c.removeContents(ctx, key); complete {
+			if complete, err = c.deleteContentIndexEntries(ctx, key); complete {
 				batch = removeMax
 			}
 		}
@@ -240,13 +240,13 @@ const (
 	sweepShare = 50
 )
 
-// removeContents deletes the entries of a large share in the bucket "contents", in the order of their content
-// IDs. In the order of the files, each entry would be on another page, and each transaction would write a
+// deleteContentIndexEntries deletes the entries of a large share in the bucket "contents", in the order of their
+// content IDs. In the order of the files, each entry would be on another page, and each transaction would write a
 // large part of the bucket.
 //
-// complete is false if removeContents stops early, because few entries belong to the share or ctx has ended.
+// complete is false if deleteContentIndexEntries stops early, because few entries belong to the share or ctx has ended.
 // removeFiles then deletes the other entries.
-func (c *Catalog) removeContents(ctx context.Context, key Key) (complete bool, err error) {
+func (c *Catalog) deleteContentIndexEntries(ctx context.Context, key Key) (complete bool, err error) {
 	for from := []byte{}; from != nil; {
 		if ctx.Err() != nil {
 			return false, nil
@@ -403,16 +403,16 @@ type Known struct {
 
 // Known reads in one transaction what is needed to add a path, which may be shared already.
 func (c *Catalog) Known(path string) (Known, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (Known, error) { return knownShareAt(tx, path) })
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Known, error) { return loadShareByPath(tx, path) })
 }
 
 // KnownAll is like Known for several paths with their names.
 func (c *Catalog) KnownAll(paths []string, of []names.Name) ([]Known, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) ([]Known, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) ([]Known, error) {
 		all := make([]Known, len(paths))
 		for i, path := range paths {
 			var err error
-			if all[i], err = knownShareAt(tx, path); err != nil {
+			if all[i], err = loadShareByPath(tx, path); err != nil {
 				return nil, err
 			}
 			all[i].New = all[i].Share.Key == 0 && isNewPathAndName(tx, path, of[i])
@@ -421,7 +421,7 @@ func (c *Catalog) KnownAll(paths []string, of []names.Name) ([]Known, error) {
 	})
 }
 
-func knownShareAt(tx *bbolt.Tx, path string) (Known, error) {
+func loadShareByPath(tx *bbolt.Tx, path string) (Known, error) {
 	key := tx.Bucket(bucketPaths).Get([]byte(path))
 	if key == nil {
 		return Known{}, nil
@@ -442,7 +442,7 @@ const overlappingMax = 100
 // with the same content ID, directories that contain s, and shares inside s.
 func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 	if s.Kind == names.KindFile {
-		alone, err := viewResult(c.db, func(tx *bbolt.Tx) (bool, error) { return hasExactlyOneFile(tx, s.ID), nil })
+		alone, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return hasExactlyOneFile(tx, s.ID), nil })
 		if alone || err != nil {
 			return nil, err // only s has the file
 		}
@@ -518,7 +518,7 @@ func (c *Catalog) PutTarget(path string, name names.Name, id content.ID) error {
 		if err != nil {
 			return err
 		}
-		return putBounded(b, key[:], value, targetsMax)
+		return putEvictingRandom(b, key[:], value, targetsMax)
 	})
 }
 

@@ -56,11 +56,13 @@ func decodePosting(v []byte) (p posting) {
 	return posting{announced: v[0] == 1, audiences: v[1:]}
 }
 
-// isSwept reports whether the word is announced regularly in the DHT (the sweep) for this share.
-func (p posting) isSwept() bool { return p.announced && len(p.audiences) > 0 && p.audiences[0] == 0 }
+// isAnnouncedRegularly reports whether the word is announced regularly in the DHT (the sweep) for this share.
+func (p posting) isAnnouncedRegularly() bool {
+	return p.announced && len(p.audiences) > 0 && p.audiences[0] == 0
+}
 
-// isFor reports whether one of the posting's audiences is in this list of results of Audience.keyPrefix.
-func (p posting) isFor(allowed [][]byte) bool {
+// matchesAnyAudience reports whether one of the posting's audiences is in this list of results of Audience.keyPrefix.
+func (p posting) matchesAnyAudience(allowed [][]byte) bool {
 	for rest := p.audiences; len(rest) >= 3; {
 		end := min(3+int(binary.BigEndian.Uint16(rest[1:])), len(rest))
 		if slices.ContainsFunc(allowed, func(a []byte) bool { return bytes.Equal(a, rest[:end]) }) {
@@ -81,7 +83,7 @@ func indexWords(tx *bbolt.Tx, r Record) error {
 		words = names.Rarest(words, func(w string) int { return countPostings(cursor, names.WordDigest(w)) })
 	}
 	p := posting{announced: true}
-	for _, a := range audiencesOf(r.Scope) {
+	for _, a := range scopeAudiences(r.Scope) {
 		p.audiences = append(p.audiences, a.keyPrefix()...)
 	}
 	for i, w := range words {
@@ -115,7 +117,7 @@ func countPostings(cursor *bbolt.Cursor, digest [32]byte) (n int) {
 
 // CountWords returns for each word how many shares have it, up to wordCountMax.
 func (c *Catalog) CountWords(words []string) (map[string]int, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
 		counts, cursor := map[string]int{}, tx.Bucket(bucketWords).Cursor()
 		for _, w := range words {
 			counts[w] = countPostings(cursor, names.WordDigest(w))
@@ -129,11 +131,11 @@ func (c *Catalog) WordKeysOf(r Record) ([]multihash.Multihash, error) {
 	if !r.Listable() || !r.Swept() {
 		return nil, nil
 	}
-	return viewResult(c.db, func(tx *bbolt.Tx) (keys []multihash.Multihash, _ error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (keys []multihash.Multihash, _ error) {
 		bucket := tx.Bucket(bucketWords)
 		for _, w := range names.IndexWords(r.Name.Lookup()) {
 			d := names.WordDigest(w)
-			if decodePosting(bucket.Get(append(d[:], r.Key.Bytes()...))).isSwept() {
+			if decodePosting(bucket.Get(append(d[:], r.Key.Bytes()...))).isAnnouncedRegularly() {
 				keys = append(keys, names.KeyOf(d))
 			}
 		}
@@ -144,9 +146,9 @@ func (c *Catalog) WordKeysOf(r Record) ([]multihash.Multihash, error) {
 // NeedsWord reports whether the sweep, the regular announcement in the DHT, must include the word with this
 // digest.
 func (c *Catalog) NeedsWord(digest [32]byte) (bool, error) {
-	return viewResult(c.db, func(tx *bbolt.Tx) (bool, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
 		for _, v := range entriesWithPrefix(tx.Bucket(bucketWords), digest[:]) {
-			if decodePosting(v).isSwept() {
+			if decodePosting(v).isAnnouncedRegularly() {
 				return true, nil
 			}
 		}
@@ -173,7 +175,7 @@ func (c *Catalog) SweptWords(max int) (keys []multihash.Multihash, err error) {
 				last, shares, swept = digest, 0, false
 			}
 			shares++
-			swept = swept || decodePosting(v).isSwept()
+			swept = swept || decodePosting(v).isAnnouncedRegularly()
 		}
 		offer()
 		return nil
@@ -242,7 +244,7 @@ func (j *joining) forEachMatch(words []string, allowed [][]byte, fn func(Record)
 	agreed := 0 // number of consecutive lookups that have found the same share
 	for turn := 0; j.steps > 0 && j.looks > 0; turn++ {
 		j.steps--
-		key, value, ok := cursors[turn%len(cursors)].atOrBefore(at)
+		key, value, ok := cursors[turn%len(cursors)].seekAtOrBefore(at)
 		if !ok {
 			return nil
 		}
@@ -253,7 +255,7 @@ func (j *joining) forEachMatch(words []string, allowed [][]byte, fn func(Record)
 			continue
 		}
 		agreed = 0
-		if !j.seen[key] && (allowed == nil || decodePosting(value).isFor(allowed)) {
+		if !j.seen[key] && (allowed == nil || decodePosting(value).matchesAnyAudience(allowed)) {
 			j.looks--
 			r, live, err := shares.getInTx(j.tx, key.Bytes())
 			if err != nil {
@@ -278,8 +280,8 @@ type wordCursor struct {
 	digest [32]byte
 }
 
-// atOrBefore returns the newest share whose key is not higher than the parameter key.
-func (c *wordCursor) atOrBefore(key Key) (at Key, value []byte, ok bool) {
+// seekAtOrBefore returns the newest share whose key is not higher than the parameter key.
+func (c *wordCursor) seekAtOrBefore(key Key) (at Key, value []byte, ok bool) {
 	want := append(c.digest[:], key.Bytes()...)
 	k, v := c.Seek(want)
 	switch {

@@ -22,7 +22,7 @@ import (
 // of the attributes document, which is described below. The zero value means that the attributes are unknown.
 type Attrs struct {
 	Path  names.Path  // the path in the listing
-	Mtime int64       // Unix nanoseconds; for times before 1970 and after 2200 see attrsMtime
+	Mtime int64       // Unix nanoseconds; for times before 1970 and after 2200 see mtimeForAttrs
 	Mode  fs.FileMode // permission bits (0777)
 }
 
@@ -33,7 +33,7 @@ func AttrsOf(p names.Path, info fs.FileInfo, identity Identity) Attrs {
 	if mtime.UnixNano() != identity.Mtime {
 		mtime = time.Unix(0, identity.Mtime)
 	}
-	return Attrs{p, attrsMtime(mtime), info.Mode().Perm()}
+	return Attrs{p, mtimeForAttrs(mtime), info.Mode().Perm()}
 }
 
 // The attributes of a directory are a separate document beside its listing, so that directories that differ
@@ -72,7 +72,7 @@ const (
 // years.
 const attrsFarMax = 9_467_000_000
 
-func attrsMtime(t time.Time) int64 {
+func mtimeForAttrs(t time.Time) int64 {
 	const last = attrsMtimeMax / int64(time.Second)
 	s := t.Unix()
 	switch {
@@ -213,7 +213,7 @@ func (a Attrs) HasTime(identity Identity) bool {
 
 // NewFileMode returns the permissions that a new file gets in dir if it is created with mode.
 func NewFileMode(root *os.Root, dir string, mode fs.FileMode) (fs.FileMode, error) {
-	name := probeName(dir)
+	name := newProbeFileName(dir)
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return 0, NoSpace(err)
@@ -228,7 +228,7 @@ func NewFileMode(root *os.Root, dir string, mode fs.FileMode) (fs.FileMode, erro
 
 // NewDirMode is like NewFileMode, but for a directory. The result includes the setgid bit.
 func NewDirMode(root *os.Root, dir string, mode fs.FileMode) (fs.FileMode, error) {
-	name := probeName(dir)
+	name := newProbeFileName(dir)
 	if err := root.Mkdir(name, mode); err != nil {
 		return 0, NoSpace(err)
 	}
@@ -241,8 +241,8 @@ func NewDirMode(root *os.Root, dir string, mode fs.FileMode) (fs.FileMode, error
 
 const probePrefix = PartialPrefix + "Probe-"
 
-// probeName returns an unused file name in dir. A file with such a name is never shared.
-func probeName(dir string) string {
+// newProbeFileName returns an unused file name in dir. A file with such a name is never shared.
+func newProbeFileName(dir string) string {
 	return path.Join(dir, probePrefix+rand.Text()+PartialSuffix)
 }
 

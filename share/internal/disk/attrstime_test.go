@@ -16,7 +16,7 @@ func TestTimesBeforeAndAfterTheirRange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := Attrs{Path: "a", Mtime: attrsMtime(want), Mode: 0o600}
+		a := Attrs{Path: "a", Mtime: mtimeForAttrs(want), Mode: 0o600}
 		if got := a.Time(); !got.Equal(want) || !a.Fits() {
 			t.Errorf("%s becomes %s (%d)", text, got.UTC(), a.Mtime)
 		}

@@ -46,11 +46,11 @@ short
 		if want != "" {
 			want = in(want)
 		}
-		if at := missingMount(in(home), fstab, info); at != want {
+		if at := findUnmountedFstabEntry(in(home), fstab, info); at != want {
 			t.Errorf("%s: the disk at %q is missing, want %q", home, at, want)
 		}
 		for _, files := range [][2]string{{in("none"), info}, {fstab, in("none")}} {
-			if at := missingMount(in(home), files[0], files[1]); at != "" {
+			if at := findUnmountedFstabEntry(in(home), files[0], files[1]); at != "" {
 				t.Errorf("%s: the disk at %q is missing without one of the lists", home, at)
 			}
 		}

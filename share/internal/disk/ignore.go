@@ -27,14 +27,14 @@ const ignoreMax = 4 << 20
 // IsIgnoreFile reports whether name is IgnoreFile, in upper or lower case.
 func IsIgnoreFile(name string) bool { return strings.EqualFold(name, IgnoreFile) }
 
-// ignorePatternsIn returns the ignore patterns that apply in a directory: those of its parent directories, and those
+// loadIgnorePatterns returns the ignore patterns that apply in a directory: those of its parent directories, and those
 // of its own ignore file. base is the path of the directory, empty or with a trailing slash, and names lists
 // its entries.
-func (w *Walker) ignorePatternsIn(in *os.Root, base string, names []string, ignored *patterns) (*patterns, error) {
+func (w *Walker) loadIgnorePatterns(in *os.Root, base string, names []string, ignored *patterns) (*patterns, error) {
 	found := false
 	for _, name := range names {
 		if IsIgnoreFile(name) {
-			more, err := w.readIgnore(base, name)
+			more, err := w.readIgnoreFile(base, name)
 			if err != nil {
 				return nil, err
 			}
@@ -44,14 +44,14 @@ func (w *Walker) ignorePatternsIn(in *os.Root, base string, names []string, igno
 	if !found {
 		w.Ignores.recordHash(base+IgnoreFile, false, nil)
 	}
-	if (ignored != nil || w.excluded != nil) && foldsCase(in, names) {
+	if (ignored != nil || w.excluded != nil) && isCaseInsensitiveDir(in, names) {
 		// From now on, w.excluded ignores case everywhere, even in directories on other disks.
 		ignored, w.excluded = ignored.ignoringCase(), w.excluded.ignoringCase()
 	}
 	return ignored, nil
 }
 
-func (w *Walker) readIgnore(base, name string) ([]Pattern, error) {
+func (w *Walker) readIgnoreFile(base, name string) ([]Pattern, error) {
 	text, err := readIgnoreText(w.Root, base+name)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", report.ErrIgnoreFile, names.Escape(base+name), err)

@@ -37,7 +37,7 @@ func (w *Walker) isRepeatedLink(local string) bool {
 	if above == 0 || real == "" {
 		return false
 	}
-	if elsewhere := w.reachesDirectly(real); elsewhere || above == 1 {
+	if elsewhere := w.isReachedWithoutLinks(real); elsewhere || above == 1 {
 		return elsewhere
 	}
 	been := w.linked.deep[real]
@@ -45,9 +45,9 @@ func (w *Walker) isRepeatedLink(local string) bool {
 	return been
 }
 
-// reachesDirectly reports whether the walk also reaches a directory by its real path, without following links. The
-// caller has checked that no pattern excludes the directory.
-func (w *Walker) reachesDirectly(real string) bool {
+// isReachedWithoutLinks reports whether the walk also reaches a directory by its real path, without following links.
+// The caller has checked that no pattern excludes the directory.
+func (w *Walker) isReachedWithoutLinks(real string) bool {
 	_, err := names.ParsePath(real)
 	return err == nil && (w.Hidden || !strings.HasPrefix(real, ".") && !strings.Contains(real, "/."))
 }
@@ -77,7 +77,7 @@ func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
 		if end += next; next < 0 {
 			end = len(real)
 		}
-		ignored, err := w.ignorePatternsAt(path.Dir(real[:end]))
+		ignored, err := w.loadPatternsAlongPath(path.Dir(real[:end]))
 		seen, isDir := names.NFC(real[:end]), dir || end < len(real)
 		if err != nil || w.isExcluded(seen, isDir, ignored) {
 			return true // err is not reported here, because the walk reports it when it reaches that directory
@@ -104,8 +104,8 @@ func (w *Walker) realPath(local string) string {
 	return filepath.ToSlash(real)
 }
 
-// ignorePatternsAt returns the ignore patterns that apply in the directory dir, which must not be a link.
-func (w *Walker) ignorePatternsAt(dir string) (*patterns, error) {
+// loadPatternsAlongPath returns the ignore patterns that apply in the directory dir, which must not be a link.
+func (w *Walker) loadPatternsAlongPath(dir string) (*patterns, error) {
 	if list, ok := w.linked.ignored[dir]; ok {
 		return list, nil
 	}
@@ -113,7 +113,7 @@ func (w *Walker) ignorePatternsAt(dir string) (*patterns, error) {
 	base := ""
 	if dir != "." {
 		var err error
-		if around, err = w.ignorePatternsAt(path.Dir(dir)); err != nil {
+		if around, err = w.loadPatternsAlongPath(path.Dir(dir)); err != nil {
 			return nil, err
 		}
 		base = dir + "/"
@@ -125,7 +125,7 @@ func (w *Walker) ignorePatternsAt(dir string) (*patterns, error) {
 	defer in.Close()
 	quiet := *w // report no problems here, because the walk reports them when it reaches dir
 	quiet.Problem = func(report.Problem) {}
-	list, err := quiet.ignorePatternsIn(in, base, entryNames(in, "."), around)
+	list, err := quiet.loadIgnorePatterns(in, base, entryNames(in, "."), around)
 	if err != nil {
 		return nil, err
 	}

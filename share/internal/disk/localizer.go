@@ -82,10 +82,10 @@ func (l *Localizer) Path(p names.Path) (local string, renamed bool, err error) {
 	l.dirs = l.dirs[:depth]
 	for _, dir := range above[depth-1:] {
 		parent := &l.dirs[len(l.dirs)-1]
-		l.enterDir(dir, parent.local+parent.takeName(l.sys, dir)+"/")
+		l.enterDir(dir, parent.local+parent.reserveLocalName(l.sys, dir)+"/")
 	}
 	dir := &l.dirs[len(l.dirs)-1]
-	local = dir.local + dir.takeName(l.sys, name)
+	local = dir.local + dir.reserveLocalName(l.sys, name)
 	return local, local != string(p), nil
 }
 
@@ -96,16 +96,16 @@ func (l *Localizer) enterDir(name, local string) {
 	if l.There != nil && l.sys.FoldCase && !l.sys.respells {
 		d.own, d.ownKeys = map[string]struct{}{}, map[siblingKey]struct{}{}
 		for _, own := range l.There(local) {
-			d.own[own], d.ownKeys[keyOfSibling(own)] = struct{}{}, struct{}{}
+			d.own[own], d.ownKeys[nameCollisionKey(own)] = struct{}{}, struct{}{}
 		}
 	}
 	l.dirs = append(l.dirs, d)
 }
 
-// takeName returns an unused local name for a new entry of the directory, and marks it as used.
-func (d *localDir) takeName(sys System, name string) string {
+// reserveLocalName returns an unused local name for a new entry of the directory, and marks it as used.
+func (d *localDir) reserveLocalName(sys System, name string) string {
 	local, _ := sys.Name(names.Name(name))
-	key := keyOfSibling(local)
+	key := nameCollisionKey(local)
 	if d.hasCollision(key, local) {
 		local, key = d.numberedName(local)
 	}
@@ -142,10 +142,10 @@ func splitForNumber(name string) (stem, ext string) {
 // numberedName returns name with the first free number, for example "README (2).md".
 func (d *localDir) numberedName(name string) (string, siblingKey) {
 	stem, ext := splitForNumber(name)
-	counter := keyOfSibling(stem + "/" + ext) // the '/' makes this key differ from the key of any name
+	counter := nameCollisionKey(stem + "/" + ext) // the '/' makes this key differ from the key of any name
 	for i := max(d.next[counter], 2); ; i++ {
 		local := fmt.Sprintf("%s (%d)%s", stem, i, ext)
-		key := keyOfSibling(local)
+		key := nameCollisionKey(local)
 		if !d.hasCollision(key, local) {
 			d.next[counter] = i + 1
 			return local, key
@@ -153,10 +153,10 @@ func (d *localDir) numberedName(name string) (string, siblingKey) {
 	}
 }
 
-// keyOfSibling returns the same key for all names that some file system treats as equal. File systems differ:
+// nameCollisionKey returns the same key for all names that some file system treats as equal. File systems differ:
 // NTFS compares upper-case letters by a table of its own, APFS folds case, and HFS+ also ignores invisible
 // characters. Some names therefore get a number that they would not need on this disk.
-func keyOfSibling(name string) siblingKey {
+func nameCollisionKey(name string) siblingKey {
 	sum := sha256.Sum256([]byte(names.Caseless(name)))
 	return siblingKey(sum[:])
 }

@@ -41,13 +41,13 @@ func NewMounts(home string) *Mounts {
 // Check returns report.ErrNotMounted if dir is at or below a recorded mount point where no disk is mounted
 // now. Otherwise it records the mount point of dir. dir need not exist.
 func (m *Mounts) Check(dir string) error {
-	known, real, mounted := m.readList(), realPath(dir), mountPoints(mountInfo, 4)
+	known, real, mounted := m.readSavedMountPoints(), realPath(dir), mountPoints(mountInfo, 4)
 	for _, at := range known {
 		if !IsWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted, at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
 			continue
 		}
 		if IsWithin(at, m.home) && IsGone(at) { // the user must have deleted this mount point in the data directory, so it is no longer expected
-			m.editList(func(list []string) []string {
+			m.editSavedMountPoints(func(list []string) []string {
 				return slices.DeleteFunc(list, func(line string) bool { return line == at })
 			})
 			continue
@@ -72,7 +72,7 @@ func notMountedError(dir, at, list string) error {
 // rememberMount records a mount point, unless another goroutine has already done so. If there are too many, it
 // removes the oldest one. This may happen if each daily backup has its own mount point.
 func (m *Mounts) rememberMount(at string) {
-	m.editList(func(list []string) []string {
+	m.editSavedMountPoints(func(list []string) []string {
 		if slices.Contains(list, at) {
 			return list
 		}
@@ -80,7 +80,7 @@ func (m *Mounts) rememberMount(at string) {
 	})
 }
 
-func (m *Mounts) readList() (list []string) {
+func (m *Mounts) readSavedMountPoints() (list []string) {
 	data, _ := os.ReadFile(m.file) // if the file is missing, no mount points are recorded
 	for line := range strings.Lines(string(data)) {
 		if line = strings.TrimRight(line, "\r\n"); line != "" {
@@ -90,13 +90,13 @@ func (m *Mounts) readList() (list []string) {
 	return list
 }
 
-// editList rewrites the text file with the mount points. It ignores errors, because they must not keep the user
-// from saving files.
-func (m *Mounts) editList(edit func([]string) []string) {
+// editSavedMountPoints rewrites the text file with the mount points. It ignores errors, because they must not keep the
+// user from saving files.
+func (m *Mounts) editSavedMountPoints(edit func([]string) []string) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	text := ""
-	for _, line := range edit(m.readList()) {
+	for _, line := range edit(m.readSavedMountPoints()) {
 		text += line + "\n"
 	}
 	_ = node.WriteFile(m.file, []byte(text))
@@ -175,15 +175,15 @@ func CheckHome(dir string) error {
 	if node.IsHome(dir) {
 		return nil
 	}
-	if at := missingMount(dir, fstab, mountInfo); at != "" {
+	if at := findUnmountedFstabEntry(dir, fstab, mountInfo); at != "" {
 		return notMountedError(dir, at, fstab)
 	}
 	return nil
 }
 
-// missingMount returns the mount point of the disk to which dir belongs according to fstab, if that disk is
+// findUnmountedFstabEntry returns the mount point of the disk to which dir belongs according to fstab, if that disk is
 // not mounted. Otherwise it returns "".
-func missingMount(dir, fstab, mountInfo string) string {
+func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
 	real, mounted, on := realPath(dir), mountPoints(mountInfo, 4), ""
 	for _, at := range mounted {
 		if IsWithin(real, at) && len(at) > len(on) {

@@ -14,12 +14,12 @@ func TestMountsAreRememberedOnce(t *testing.T) {
 		all.Go(func() { m.rememberMount("/mnt/usb") })
 	}
 	all.Wait()
-	if list := m.readList(); len(list) != 1 {
+	if list := m.readSavedMountPoints(); len(list) != 1 {
 		t.Errorf("%q, want one line", list)
 	}
-	m.editList(func([]string) []string { return slices.Repeat([]string{"/mnt/old"}, rememberMax) })
+	m.editSavedMountPoints(func([]string) []string { return slices.Repeat([]string{"/mnt/old"}, rememberMax) })
 	m.rememberMount("/mnt/new")
-	if list := m.readList(); len(list) != rememberMax || list[rememberMax-1] != "/mnt/new" {
+	if list := m.readSavedMountPoints(); len(list) != rememberMax || list[rememberMax-1] != "/mnt/new" {
 		t.Errorf("%d lines, want %d with the newest", len(list), rememberMax)
 	}
 }

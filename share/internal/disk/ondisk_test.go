@@ -67,7 +67,7 @@ func TestOldProbesAreRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	old, fresh, full, dir := probeName("."), probeName("."), probeName("."), probeName(".")
+	old, fresh, full, dir := newProbeFileName("."), newProbeFileName("."), newProbeFileName("."), newProbeFileName(".")
 	if err := errors.Join(root.WriteFile(old, nil, 0o600), root.WriteFile(fresh, nil, 0o600), root.WriteFile(full, []byte("a"), 0o600), root.Mkdir(dir, 0o700)); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ type fileOwner struct {
 	known       bool
 }
 
-func ownerOf(info fs.FileInfo) fileOwner {
+func readFileOwner(info fs.FileInfo) fileOwner {
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
 		return fileOwner{}
@@ -33,7 +33,7 @@ func (o fileOwner) applyTo(f *os.File) bool {
 	if err != nil || !o.known {
 		return false
 	}
-	is := ownerOf(info)
+	is := readFileOwner(info)
 	if is.user != o.user && f.Chown(o.user, o.group) == nil {
 		return true
 	}

@@ -12,7 +12,7 @@ import (
 // fileOwner is empty, because files on Windows inherit their permissions from the directory.
 type fileOwner struct{}
 
-func ownerOf(fs.FileInfo) fileOwner { return fileOwner{} }
+func readFileOwner(fs.FileInfo) fileOwner { return fileOwner{} }
 
 func (fileOwner) applyTo(*os.File) bool { return true }
 

@@ -41,7 +41,7 @@ func ReadReplaced(root *os.Root, name string) (*Replaced, error) {
 		}
 		open = func(flag int) (*os.File, error) { return osfile.OpenFile(at, flag, 0) }
 	}
-	r := &Replaced{mode: info.Mode() & fs.ModePerm, owner: ownerOf(info)}
+	r := &Replaced{mode: info.Mode() & fs.ModePerm, owner: readFileOwner(info)}
 	f, _, err := OpenShared(open)
 	if err != nil {
 		r.mode &^= 0o070 // remove the group's permissions, because they may be the mask of an ACL that can't be read
@@ -60,7 +60,7 @@ func (r *Replaced) Hand(f *os.File, mode fs.FileMode) error {
 	if mode == 0 {
 		mode = r.mode
 	} else {
-		mode = mode&0o700 | narrowMode(mode, r.mode)
+		mode = mode&0o700 | limitModeToPrevious(mode, r.mode)
 	}
 	if !r.owner.applyTo(f) || !writeAttributes(f, r.access, r.notes) {
 		mode = mode&^0o070 | mode&0o007<<3&mode // the group gets only permissions that all other users also have
@@ -68,10 +68,10 @@ func (r *Replaced) Hand(f *os.File, mode fs.FileMode) error {
 	return SetMode(f, mode)
 }
 
-// narrowMode returns the permissions of a new file for its group and for other users. They can read or write
+// limitModeToPrevious returns the permissions of a new file for its group and for other users. They can read or write
 // the file only if both arguments allow it: the intended mode, and the mode of the replaced file. They can
 // execute it only if the intended mode allows it and they can read the file.
-func narrowMode(mode, was fs.FileMode) fs.FileMode {
+func limitModeToPrevious(mode, was fs.FileMode) fs.FileMode {
 	kept := mode & was & 0o066
 	return kept | mode&(kept&0o044>>2)
 }

@@ -55,7 +55,7 @@ func (r *Rules) readDirRules(dir string) dirRules {
 	}
 	if _, err := r.walker.Root.Lstat(base + IgnoreFile); err == nil && !rules.excluded && rules.err == nil {
 		var more []Pattern
-		more, rules.err = r.walker.readIgnore(base, IgnoreFile)
+		more, rules.err = r.walker.readIgnoreFile(base, IgnoreFile)
 		if rules.ignored = newPatterns(base, more, rules.ignored); r.foldCase {
 			rules.ignored = rules.ignored.ignoringCase()
 		}

@@ -40,7 +40,7 @@ type place struct {
 	path string
 }
 
-func (s *Silence) placeOf(dev uint64, path string) place {
+func (s *Silence) identifyDisk(dev uint64, path string) place {
 	switch dev {
 	case 0:
 		return place{path: filepath.VolumeName(path)}
@@ -61,7 +61,7 @@ type question struct {
 // call to the disk has already taken longer than limit. dev is the device number of the disk, or 0 if it is
 // unknown.
 func (s *Silence) Begin(dev uint64, path string, limit time.Duration) (end func(), err error) {
-	disk := s.placeOf(dev, path)
+	disk := s.identifyDisk(dev, path)
 	if !s.awaitResponse(disk, limit) {
 		return nil, ErrSilent
 	}

@@ -17,7 +17,7 @@ func TestFreeSpaceOfDisksThatReportOddSizes(t *testing.T) {
 		"blocks of another size":   {unix.Statfs_t{Bsize: 1 << 20, Frsize: 4096, Blocks: 1000, Bavail: 500}, 500*4096 - spaceKept},
 		"all that a number can be": {unix.Statfs_t{Bsize: 4096, Frsize: 4096, Blocks: math.MaxUint64, Bavail: math.MaxUint64}, math.MaxInt64},
 	} {
-		if got := freeBytesOf(&row.st); got != row.want {
+		if got := freeBytesFromStatfs(&row.st); got != row.want {
 			t.Errorf("%s: %d bytes are free, want %d", name, got, row.want)
 		}
 	}

@@ -24,7 +24,7 @@ func CheckSpace(f *os.File, need int64) error {
 	if err := unix.Fstatfs(int(f.Fd()), &st); err != nil {
 		return nil // the free space is unknown; writing reports the error
 	}
-	if free := freeBytesOf(&st); need > 0 && free >= 0 && need > free {
+	if free := freeBytesFromStatfs(&st); need > 0 && free >= 0 && need > free {
 		err := fmt.Errorf("%d bytes are needed, and %d are free: %w", need, free, report.ErrNoSpace)
 		return report.WithKey(err, "error.space", report.Values{"needed_bytes": need, "free_bytes": free})
 	}
@@ -45,12 +45,12 @@ func FreeSpace(dir string) int64 {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return -1
 	}
-	return freeBytesOf(&st)
+	return freeBytesFromStatfs(&st)
 }
 
-// freeBytesOf returns how many bytes are free for this user; -1 for a disk that does not report its size, such as
-// ramfs and some FUSE disks. Such a disk reports that it has 0 blocks.
-func freeBytesOf(st *unix.Statfs_t) int64 {
+// freeBytesFromStatfs returns how many bytes are free for this user; -1 for a disk that does not report its size, such
+// as ramfs and some FUSE disks. Such a disk reports that it has 0 blocks.
+func freeBytesFromStatfs(st *unix.Statfs_t) int64 {
 	if st.Blocks == 0 {
 		return -1
 	}

@@ -20,11 +20,11 @@ var zeros [content.GroupSize]byte
 // WriteSparse writes data to f at an offset, but skips runs of zeros. So f must still have only zeros there.
 func WriteSparse(f *os.File, data []byte, at int64) error {
 	for from := 0; from < len(data); {
-		for from < len(data) && isZero(data, from) {
+		for from < len(data) && isZeroBlock(data, from) {
 			from += sparseBlock
 		}
 		end := from
-		for end < len(data) && !isZero(data, end) {
+		for end < len(data) && !isZeroBlock(data, end) {
 			end += sparseBlock
 		}
 		end = min(end, len(data))
@@ -38,7 +38,7 @@ func WriteSparse(f *os.File, data []byte, at int64) error {
 	return nil
 }
 
-func isZero(data []byte, from int) bool {
+func isZeroBlock(data []byte, from int) bool {
 	block := data[from:min(from+sparseBlock, len(data))]
 	return block[0] == 0 && bytes.Equal(block, zeros[:len(block)])
 }

@@ -109,7 +109,7 @@ func cutBytes(s string, bytesMax int) string {
 // If On can't create files, it returns sys unchanged. Saving a file then fails as well, and that error gives
 // the reason.
 func (sys System) On(root *os.Root) System {
-	name := probeName(".")
+	name := newProbeFileName(".")
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return sys
@@ -147,20 +147,20 @@ func (sys System) OtherSpelling(root *os.Root, name string) string {
 	if _, err := root.Lstat(name); err != nil {
 		return ""
 	}
-	there, key := NamesIn(root, "."), keyOfSibling(name)
+	there, key := NamesIn(root, "."), nameCollisionKey(name)
 	if slices.Contains(there, names.NFC(name)) {
 		return ""
 	}
-	i := slices.IndexFunc(there, func(n string) bool { return keyOfSibling(n) == key })
+	i := slices.IndexFunc(there, func(n string) bool { return nameCollisionKey(n) == key })
 	if i < 0 || sys.On(root).respells {
 		return ""
 	}
 	return there[i]
 }
 
-// foldsCase reports whether a directory with these entries ignores case. It creates no files, but looks up an
-// entry with its letters in the other case. If no name has a letter, it returns false.
-func foldsCase(in *os.Root, names []string) bool {
+// isCaseInsensitiveDir reports whether a directory with these entries ignores case. It creates no files, but looks up
+// an entry with its letters in the other case. If no name has a letter, it returns false.
+func isCaseInsensitiveDir(in *os.Root, names []string) bool {
 	for _, name := range names {
 		other := strings.Map(func(r rune) rune { // only ASCII letters, because some disks distinguish the case of all other letters
 			if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {

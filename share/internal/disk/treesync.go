@@ -46,7 +46,7 @@ func OpenTreeSync(root *os.Root, files int64) (*TreeSync, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &TreeSync{root: root, dir: dir, whole: files >= syncTreeFrom && syncsAll(dir), early: make(chan error, 1)}
+	t := &TreeSync{root: root, dir: dir, whole: files >= syncTreeFrom && supportsSyncfs(dir), early: make(chan error, 1)}
 	t.early <- nil
 	return t, nil
 }
@@ -55,20 +55,20 @@ func OpenTreeSync(root *os.Root, files int64) (*TreeSync, error) {
 // descriptor that wrote it.
 func (t *TreeSync) Written(f *os.File) error {
 	if !t.whole {
-		return syncError(syncOne(f))
+		return filterSyncError(syncSingleFile(f))
 	}
 	if t.written.Add(1)%earlySyncEvery == 0 {
 		select {
 		case err := <-t.early:
-			go func() { t.early <- cmp.Or(err, syncAll(t.dir)) }() // Sync and Close wait for it
+			go func() { t.early <- cmp.Or(err, syncWholeFileSystem(t.dir)) }() // Sync and Close wait for it
 		default:
 		}
 	}
 	return nil
 }
 
-// awaitEarlySync waits for a sync in the background, and returns the first error of all of them.
-func (t *TreeSync) awaitEarlySync() error {
+// awaitBackgroundSync waits for a sync in the background, and returns the first error of all of them.
+func (t *TreeSync) awaitBackgroundSync() error {
 	err := <-t.early
 	t.early <- err
 	return err
@@ -92,8 +92,8 @@ func (t *TreeSync) Together(ctx context.Context, files []*os.File) error {
 func (t *TreeSync) Sync() error {
 	switch {
 	case t.whole:
-		if err := cmp.Or(syncAll(t.dir), t.awaitEarlySync(), findWriteError(t.root)); err != nil {
-			return syncError(&fs.PathError{Op: "sync", Path: t.root.Name(), Err: err})
+		if err := cmp.Or(syncWholeFileSystem(t.dir), t.awaitBackgroundSync(), findWriteError(t.root)); err != nil {
+			return filterSyncError(&fs.PathError{Op: "sync", Path: t.root.Name(), Err: err})
 		}
 		return nil
 	case t.dir == nil || runtime.GOOS == "windows": // Windows can't sync directories
@@ -104,12 +104,12 @@ func (t *TreeSync) Sync() error {
 
 func (t *TreeSync) Close() {
 	if t.dir != nil {
-		t.awaitEarlySync() // only Sync reports errors
+		t.awaitBackgroundSync() // only Sync reports errors
 		t.dir.Close()
 	}
 }
 
-func syncError(err error) error {
+func filterSyncError(err error) error {
 	if isUnsupportedCall(err) || errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
@@ -153,7 +153,7 @@ func isBlockDevice(f *os.File) bool {
 // Windows if the file is open only for reading.
 func SyncOpen(f *os.File) error {
 	if err := f.Sync(); !errors.Is(err, fs.ErrPermission) {
-		return syncError(err)
+		return filterSyncError(err)
 	}
 	return nil
 }

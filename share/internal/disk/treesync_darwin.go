@@ -6,12 +6,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func syncsAll(*os.File) bool { return false }
+func supportsSyncfs(*os.File) bool { return false }
 
-// syncOne sends the data of f to the drive. The drive empties its own cache when TreeSync.Sync syncs the
+// syncSingleFile sends the data of f to the drive. The drive empties its own cache when TreeSync.Sync syncs the
 // directory, once for all files.
-func syncOne(f *os.File) error { return unix.Fsync(int(f.Fd())) }
+func syncSingleFile(f *os.File) error { return unix.Fsync(int(f.Fd())) }
 
-func syncAll(*os.File) error { return nil }
+func syncWholeFileSystem(*os.File) error { return nil }
 
 func findWriteError(*os.Root) error { return nil }

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncsAll reports whether syncAll makes files in dir durable. On FUSE and some network disks, syncfs sends
-// nothing to the server, and its errors may be about files of other users.
-func syncsAll(dir *os.File) bool {
+// supportsSyncfs reports whether syncWholeFileSystem makes files in dir durable. On FUSE and some network disks, syncfs
+// sends nothing to the server, and its errors may be about files of other users.
+func supportsSyncfs(dir *os.File) bool {
 	var at unix.Statfs_t
 	if err := unix.Fstatfs(int(dir.Fd()), &at); err != nil {
 		return false
@@ -20,12 +20,13 @@ func syncsAll(dir *os.File) bool {
 	return kind != fuse && !remoteTypes[kind]
 }
 
-func syncOne(f *os.File) error { return f.Sync() }
+func syncSingleFile(f *os.File) error { return f.Sync() }
 
-// syncAll writes all pending data of the file system that contains dir to the disk.
-func syncAll(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
+// syncWholeFileSystem writes all pending data of the file system that contains dir to the disk.
+func syncWholeFileSystem(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
 
-// findWriteError returns the error of a failed write below root, on kernels where syncAll does not report it.
+// findWriteError returns the error of a failed write below root, on kernels where syncWholeFileSystem does not
+// report it.
 func findWriteError(root *os.Root) error {
 	if syncfsReports() {
 		return nil

@@ -4,10 +4,10 @@ package disk
 
 import "os"
 
-func syncsAll(*os.File) bool { return false }
+func supportsSyncfs(*os.File) bool { return false }
 
-func syncOne(f *os.File) error { return f.Sync() }
+func syncSingleFile(f *os.File) error { return f.Sync() }
 
-func syncAll(*os.File) error { return nil }
+func syncWholeFileSystem(*os.File) error { return nil }
 
 func findWriteError(*os.Root) error { return nil }

@@ -131,7 +131,7 @@ func (w *Walker) forEachChild(dir string, ignored *patterns, each func(Walked) b
 		return nil, err
 	}
 	defer in.Close()
-	names, err := w.namesIn(in, dir)
+	names, err := w.readDirNames(in, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -139,14 +139,14 @@ func (w *Walker) forEachChild(dir string, ignored *patterns, each func(Walked) b
 	if dir != "." {
 		base = dir + "/"
 	}
-	if ignored, err = w.ignorePatternsIn(in, base, names, ignored); err != nil {
+	if ignored, err = w.loadIgnorePatterns(in, base, names, ignored); err != nil {
 		return nil, err
 	}
 	for _, name := range names {
 		if err := w.ctx.Err(); err != nil {
 			return nil, err
 		}
-		if c, ok := w.examineChild(in, base, name, ignored); ok && !each(c) {
+		if c, ok := w.decideWhetherToShare(in, base, name, ignored); ok && !each(c) {
 			break
 		}
 	}
@@ -156,7 +156,7 @@ func (w *Walker) forEachChild(dir string, ignored *patterns, each func(Walked) b
 // errHidden is returned by stat for a file that file managers hide because of its attribute.
 var errHidden = errors.New("hidden")
 
-func (w *Walker) namesIn(in *os.Root, dir string) ([]string, error) {
+func (w *Walker) readDirNames(in *os.Root, dir string) ([]string, error) {
 	if w.Only != nil {
 		return w.Only(dir), nil
 	}
@@ -191,9 +191,9 @@ func isOwnFileName(name string) bool {
 	return IsIgnoreFile(name) || HasPartialName(name) || strings.HasPrefix(name, ".p2pshare-")
 }
 
-// examineChild decides whether to share one directory entry. It reports a problem if the entry is left out for a
-// reason that the user did not choose.
-func (w *Walker) examineChild(in *os.Root, base, name string, ignored *patterns) (Walked, bool) {
+// decideWhetherToShare decides whether to share one directory entry. It reports a problem if the entry is left out for
+// a reason that the user did not choose.
+func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *patterns) (Walked, bool) {
 	local := base + name
 	seen := names.NFC(local)
 	switch {
@@ -283,7 +283,7 @@ type closedDir struct{ err error }
 
 func (e *closedDir) Error() string { return e.err.Error() }
 
-func (w *Walker) endsWalk(err error) bool {
+func (w *Walker) isFatalWalkError(err error) bool {
 	return w.ctx.Err() != nil || errors.Is(err, report.ErrIgnoreFile)
 }
 
@@ -295,7 +295,7 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		entries = append(entries, &c)
 		return true
 	})
-	if err != nil && w.endsWalk(err) {
+	if err != nil && w.isFatalWalkError(err) {
 		return err
 	}
 	if err != nil {
@@ -322,7 +322,7 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 				}
 			}
 			switch {
-			case err != nil && w.endsWalk(err):
+			case err != nil && w.isFatalWalkError(err):
 				return err
 			case err != nil:
 				f.trouble = err
@@ -365,14 +365,14 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		case f.Passing:
 			err = w.Visit(*f.Walked)
 		case f.trouble != nil:
-			err = w.handleUnreadable(f, ignored)
+			err = w.keepOrReportUnreadable(f, ignored)
 		case f.Dir && !f.empty && f.Link && w.isRepeatedLink(f.Local):
 		case f.Dir && !f.empty:
 			err = w.walkDir(f.Local, ignored, append(slices.Clip(chain), IdentityOf(f.Info)))
 			var closed *closedDir
 			if errors.As(err, &closed) {
 				f.trouble, f.kept, f.last = closed.err, new(bool), true
-				err = w.handleUnreadable(f, ignored)
+				err = w.keepOrReportUnreadable(f, ignored)
 			}
 		default:
 			err = w.Visit(*f.Walked)
@@ -385,10 +385,10 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 	return nil
 }
 
-// handleUnreadable handles an entry that can't be read. If the previous version of the share had entries at this path,
-// they stay shared. If it is unknown whether f is a directory or a file, handleUnreadable is called twice, because the
-// listing sorts directories and files differently.
-func (w *Walker) handleUnreadable(f found, ignored *patterns) error {
+// keepOrReportUnreadable handles an entry that can't be read. If the previous version of the share had entries at this
+// path, they stay shared. If it is unknown whether f is a directory or a file, keepOrReportUnreadable is called twice,
+// because the listing sorts directories and files differently.
+func (w *Walker) keepOrReportUnreadable(f found, ignored *patterns) error {
 	if errors.Is(f.trouble, fs.ErrNotExist) {
 		return nil // deleted in the meantime
 	}

@@ -70,7 +70,7 @@ func TestTreeSyncWritesEarly(t *testing.T) {
 				t.Fatal("can't write: ", err)
 			}
 		}
-		return tree.awaitEarlySync()
+		return tree.awaitBackgroundSync()
 	}
 	if err := writeMany(); err != nil || cacheOf(t, f).Dirty > 0 {
 		t.Errorf("%d pages are not written, error %v; want none", cacheOf(t, f).Dirty, err)

@@ -109,7 +109,7 @@ func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *l
 	if err != nil {
 		return nil, err
 	}
-	if err = d.transferAttrs(ctx, id, f); err == nil {
+	if err = d.downloadAttrs(ctx, id, f); err == nil {
 		err = checkAttrs(f, checked)
 	}
 	if err == nil {
@@ -122,7 +122,7 @@ func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *l
 	return nil, ctx.Err()
 }
 
-func (d *Download) transferAttrs(ctx context.Context, id content.ID, f *listing.File) error {
+func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.File) error {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	sink := attrsSink{listing.Sink{File: f}, time.AfterFunc(attrsWait, cancel)}

@@ -160,13 +160,13 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	d.Meter.Flush()
 
 	if err == nil {
-		d.describeResharing(&got)
+		d.setSharingStatus(&got)
 		d.Done.Add(1)
 	} else {
 		d.Failed.Add(1)
 	}
 	got.Took = time.Since(start)
-	d.describeSources(&got)
+	d.addSourcesToResult(&got)
 	return got, err
 }
 
@@ -200,7 +200,7 @@ func (d *Download) downloadContent(ctx context.Context, c resolve.Candidate) (go
 		return got, err
 	}
 	d.crowd.Scoped.Store(d.Scope.To != "" || d.Scope.LANOnly)
-	if d.isForOthers() {
+	if d.isDownloadableByOthers() {
 		d.crowd.LeaveOutScoped()
 	}
 	if d.options.Path == "" {
@@ -273,7 +273,7 @@ func (d *Download) writeFile(ctx context.Context, c resolve.Candidate) (got Got,
 // NewJob returns the settings with which package saving writes the files.
 func (d *Download) NewJob() *saving.Job {
 	j := &saving.Job{
-		Crowd: d.crowd, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isForOthers()), System: d.System,
+		Crowd: d.crowd, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isDownloadableByOthers()), System: d.System,
 		Replace: d.options.Force, Kept: d.serving.Keep, Plain: d.openPlain,
 	}
 	if !d.options.NoServe { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
@@ -285,8 +285,8 @@ func (d *Download) NewJob() *saving.Job {
 	return j
 }
 
-// describeSources adds the sources and the peers that have lied to the result, and calls options.Tried.
-func (d *Download) describeSources(got *Got) {
+// addSourcesToResult adds the sources and the peers that have lied to the result, and calls options.Tried.
+func (d *Download) addSourcesToResult(got *Got) {
 	got.Sources, got.Corrupt, got.CorruptMirrors = d.crowd.Report()
 	for _, p := range d.request.Liars() {
 		if !slices.Contains(got.Corrupt, p) {

@@ -94,14 +94,14 @@ func (t *offerDownload) downloadOffer(ctx context.Context) error {
 	err = t.downloadAll(following)
 	release(t.arrivedBytes())
 	if err == nil && t.isHolder(o) {
-		err = t.recordStored()
+		err = t.markSealedOfferStored()
 	}
 	complete := err == nil // otherwise the code still works for the missing files
-	if complete && !hasEnded(following) {
+	if complete && !hasSenderEndedOffer(following) {
 		t.Offers.TellArrived(ctx, o)
 	}
 	if ended := leave(complete); !complete {
-		return t.explainLoss(err, ended)
+		return t.explainInterruption(err, ended)
 	}
 	return t.Offers.Took(o, report.OfferDelivered, "")
 }
@@ -159,8 +159,8 @@ func (t *offerDownload) unsealItems() error {
 	return nil
 }
 
-// recordStored records that this peer, the holder of a sealed offer, has all its files.
-func (t *offerDownload) recordStored() error {
+// markSealedOfferStored records that this peer, the holder of a sealed offer, has all its files.
+func (t *offerDownload) markSealedOfferStored() error {
 	var paths []string
 	for _, item := range t.items { // the receivers expect the order of the offer
 		i := slices.IndexFunc(t.taken, func(f Got) bool { return f.Name == item.Name })
@@ -172,8 +172,8 @@ func (t *offerDownload) recordStored() error {
 	return t.Offers.Stored(t.offer.ID, paths)
 }
 
-// hasEnded reports whether the sender has ended the offer, for a context of Desk.Follow.
-func hasEnded(following context.Context) bool {
+// hasSenderEndedOffer reports whether the sender has ended the offer, for a context of Desk.Follow.
+func hasSenderEndedOffer(following context.Context) bool {
 	return errors.Is(context.Cause(following), offer.ErrEnded)
 }
 
@@ -199,9 +199,9 @@ func (e *lostError) Error() string { return e.text }
 
 func (e *lostError) Unwrap() error { return e.why }
 
-// explainLoss returns the error of a download that ended early with err. If the sender has ended the offer or
+// explainInterruption returns the error of a download that ended early with err. If the sender has ended the offer or
 // can't be reached any more, the error says so, with the progress.
-func (t *offerDownload) explainLoss(err error, ended bool) error {
+func (t *offerDownload) explainInterruption(err error, ended bool) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	text, why := "%s stopped sending at %d %%", ErrSenderStopped
@@ -225,7 +225,7 @@ func (t *offerDownload) downloadAll(ctx context.Context) error {
 		err = t.downloadItems(ctx, 1, func(item report.OfferItem) bool { return !small(item) })
 	}
 	all := len(t.taken)+t.missing == len(t.items) // the sender may have ended the offer just after the last byte
-	if ctx.Err() != nil && !(all && hasEnded(ctx)) {
+	if ctx.Err() != nil && !(all && hasSenderEndedOffer(ctx)) {
 		err = ctx.Err()
 	}
 	if err == nil && t.failed != nil && len(t.taken) > 0 {
@@ -347,7 +347,7 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 		Progress: func(p report.Progress) { t.reportProgress(i, p) }, Note: t.sendNote}
 	mayNumber := !o.Force && o.Target == "" && o.Output == nil
 	for number := 1; number <= copiesMax; number++ {
-		if mayNumber && hasOtherSize(o.Dir, item, number) {
+		if mayNumber && isTakenByOtherSize(o.Dir, item, number) {
 			continue
 		}
 		got, err := t.GetItem(ctx, Item{OfferItem: item, Offer: t.offer, Sender: t.sender, Number: number, Sealed: t.sealed[i]}, o)
@@ -358,9 +358,9 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 	return Got{}, fmt.Errorf("%s: %w", names.Escape(string(item.Name)), report.ErrExists)
 }
 
-// hasOtherSize reports whether the name of an item with this number belongs to a file of another size. Without this
-// check, a request to the sender would find that out for each number.
-func hasOtherSize(dir string, item report.OfferItem, number int) bool {
+// isTakenByOtherSize reports whether the name of an item with this number belongs to a file of another size. Without
+// this check, a request to the sender would find that out for each number.
+func isTakenByOtherSize(dir string, item report.OfferItem, number int) bool {
 	info, err := os.Lstat(filepath.Join(dir, NumberName(Unhidden(string(item.Name)), number)))
 	return err == nil && item.Kind == names.KindFile && info.Mode().IsRegular() && info.Size() != item.Size
 }

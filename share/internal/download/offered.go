@@ -37,7 +37,7 @@ func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, e
 	d.copyNumber, d.inHome = item.Number, dl.isHolder(item.Offer)
 	var kind Kind = offered{Plain{d}, item}
 	if s := item.Sealed; s != nil {
-		kind = &sealed{Kind: kind, d: d, head: s.Head, data: reader.Offered(s.Data, o.Peers, d.crowd.Patience, d.ownScope())}
+		kind = &sealed{Kind: kind, d: d, head: s.Head, data: reader.Offered(s.Data, o.Peers, d.crowd.Patience, d.selfOnlyScope())}
 	}
 	return d.Run(ctx, kind)
 }
@@ -68,7 +68,7 @@ func (o offered) FindContent(ctx context.Context) (c resolve.Candidate, err erro
 }
 
 func (o offered) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
-	return o.ownScope(), ctx.Err()
+	return o.selfOnlyScope(), ctx.Err()
 }
 
 // SaveDir refuses a directory that is larger than it was offered. Without Force, it adds no files to an existing

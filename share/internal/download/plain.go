@@ -41,7 +41,7 @@ func (p Plain) ChooseScope(ctx context.Context, c resolve.Candidate) (report.Sco
 func (p Plain) SaveContent(ctx context.Context, c resolve.Candidate) (Got, error) {
 	got, err := p.downloadFileOrDir(ctx, c)
 	if errors.Is(err, report.ErrNotFound) && p.options.Output == nil && p.crowd.AcceptScoped() {
-		p.Scope = p.ownScope()
+		p.Scope = p.selfOnlyScope()
 		return p.downloadFileOrDir(ctx, c)
 	}
 	return got, err

@@ -15,12 +15,12 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// ownScope returns the scope of a copy that is for this peer alone.
-func (d *Download) ownScope() report.Scope { return report.Scope{To: d.Node.ID()} }
+// selfOnlyScope returns the scope of a copy that is for this peer alone.
+func (d *Download) selfOnlyScope() report.Scope { return report.Scope{To: d.Node.ID()} }
 
-// isForOthers reports whether other peers may download the copy. If so, it must not contain data that was
+// isDownloadableByOthers reports whether other peers may download the copy. If so, it must not contain data that was
 // shared with some peers only.
-func (d *Download) isForOthers() bool { return !d.Access.Kept(d.Scope) }
+func (d *Download) isDownloadableByOthers() bool { return !d.Access.Kept(d.Scope) }
 
 // WillReshare reports whether the finished download is entered into the catalog and re-shared.
 func (d *Download) WillReshare() bool {
@@ -41,7 +41,7 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 		}
 		return d.Catalog.Unrestrict(path) // an earlier file at path may have been restricted
 	}
-	kept := !d.isForOthers()
+	kept := !d.isDownloadableByOthers()
 	var ids []content.ID
 	if kept || d.options.Path == "" {
 		ids = append(ids, id)
@@ -63,7 +63,7 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 
 // NewRecord returns the catalog's record for the saved copy of c, with the publisher's manifest if there is one.
 func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
-	r := catalog.Record{Kept: !d.isForOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
+	r := catalog.Record{Kept: !d.isDownloadableByOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
 		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second), Scope: d.Scope}}
 	if m := OpenManifest(c); !m.ID.IsZero() {
 		r.Envelope, r.Name, r.Seq, r.Expires = &c.Envelope, m.Name, m.Seq, m.Expires
@@ -111,9 +111,9 @@ func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.Has
 	return false, nil
 }
 
-// describeResharing sets got.Shared or got.Kept if the download is in the catalog. The scope in the catalog
+// setSharingStatus sets got.Shared or got.Kept if the download is in the catalog. The scope in the catalog
 // differs from d.Scope if the file was already shared.
-func (d *Download) describeResharing(got *Got) {
+func (d *Download) setSharingStatus(got *Got) {
 	if got.Path == "" || !d.WillReshare() {
 		return
 	}

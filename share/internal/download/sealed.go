@@ -26,7 +26,7 @@ type sealed struct {
 }
 
 func (s *sealed) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
-	return s.d.ownScope(), ctx.Err()
+	return s.d.selfOnlyScope(), ctx.Err()
 }
 
 func (s *sealed) SaveContent(ctx context.Context, c resolve.Candidate) (got Got, err error) {
@@ -48,7 +48,7 @@ func (s *sealed) SaveContent(ctx context.Context, c resolve.Candidate) (got Got,
 }
 
 func (s *sealed) downloadDir(ctx context.Context, c resolve.Candidate) (Got, error) {
-	data, err := s.openData(ctx)
+	data, err := s.openDecryptedData(ctx)
 	if err != nil {
 		return Got{}, err
 	}
@@ -65,30 +65,30 @@ func (s *sealed) downloadDir(ctx context.Context, c resolve.Candidate) (Got, err
 	return s.d.downloadDir(ctx, c)
 }
 
-// openData sets s.plain, which can be read until the caller closes the result.
-func (s *sealed) openData(ctx context.Context) (data *reader.Reader, err error) {
+// openDecryptedData sets s.plain, which can be read until the caller closes the result.
+func (s *sealed) openDecryptedData(ctx context.Context) (data *reader.Reader, err error) {
 	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.crowd.Patience})
 	return data, err
 }
 
 func (s *sealed) openFile(id content.ID, size int64) io.ReaderAt {
-	return s.openPart([2]int64{s.offsets[id], size})
+	return s.openPlaintextSection([2]int64{s.offsets[id], size})
 }
 
-// openPart returns a part of the plain bytes, given by its offset and length.
-func (s *sealed) openPart(part [2]int64) *io.SectionReader {
+// openPlaintextSection returns a part of the plain bytes, given by its offset and length.
+func (s *sealed) openPlaintextSection(part [2]int64) *io.SectionReader {
 	return io.NewSectionReader(s.plain, part[0], part[1])
 }
 
 func (s *sealed) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
 	if s.plain == nil {
-		data, err := s.openData(ctx)
+		data, err := s.openDecryptedData(ctx)
 		if err != nil {
 			return c.Size, err
 		}
 		defer data.Close()
 	}
-	return c.Size, seal.Copy(s.d.options.Output, s.openPart([2]int64{s.offsets[c.ID], c.Size}), c.Size, c.ID)
+	return c.Size, seal.Copy(s.d.options.Output, s.openPlaintextSection([2]int64{s.offsets[c.ID], c.Size}), c.Size, c.ID)
 }
 
 // SaveFile lets package saving download and decrypt the file, unless it is part of a sealed directory.
@@ -108,10 +108,10 @@ func (s *sealed) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) er
 
 func (s *sealed) FetchListing(ctx context.Context, _ content.ID, f *listing.File) (*names.Entry, error) {
 	file, err := s.d.findSelectedFile(ctx, func(_ context.Context, p names.Path) (names.Entry, bool, error) {
-		return listing.Find(s.openPart(s.head.Index), s.head.Index[1], p)
+		return listing.Find(s.openPlaintextSection(s.head.Index), s.head.Index[1], p)
 	})
 	if file == nil && err == nil {
-		err = f.CopyFrom(s.openPart(s.head.Index))
+		err = f.CopyFrom(s.openPlaintextSection(s.head.Index))
 	}
 	return file, err
 }
@@ -124,7 +124,7 @@ func (s *sealed) FetchAttrs(context.Context, resolve.Candidate, *listing.File) (
 	if err != nil {
 		return nil, err
 	}
-	if err := f.CopyFrom(s.openPart(s.head.Attrs)); err != nil {
+	if err := f.CopyFrom(s.openPlaintextSection(s.head.Attrs)); err != nil {
 		f.Discard()
 		return nil, err
 	}

@@ -35,24 +35,24 @@ const (
 	HavesMin = 9
 )
 
-// shouldAskHaves reports whether sources are asked which chunk groups they have.
-func (f *Fetch) shouldAskHaves() bool {
+// shouldAskAvailability reports whether sources are asked which chunk groups they have.
+func (f *Fetch) shouldAskAvailability() bool {
 	return f.Crowd.engine != nil && !f.Crowd.Private && content.GroupCount(f.Size) >= HavesMin
 }
 
-// watchHaves repeatedly asks the source which chunk groups it has, until the source is removed. A source that
+// pollAvailableGroups repeatedly asks the source which chunk groups it has, until the source is removed. A source that
 // does not support the request is assumed to have all groups.
-func (p *participant) watchHaves(ctx context.Context) {
+func (p *participant) pollAvailableGroups(ctx context.Context) {
 	ask := &havesStream{engine: p.fetch.Crowd.engine, peer: p.remote.id}
 	defer ask.close()
 	var reserve []peer.AddrInfo // peers that were not dialled because the source is fast
 	defer func() {
 		if done, _, _, _ := p.fetch.sourceStatus(); !done && p.fetch.Dials.Err() == nil { // the source is lost, and these peers may have the rest
-			p.fetch.Crowd.offerHints(p.fetch.Dials, reserve, p.remote)
+			p.fetch.Crowd.dialReportedPeers(p.fetch.Dials, reserve, p.remote)
 		}
 	}()
 	for asked, empty := 0, 0; ; asked++ {
-		h, err := ask.askHaves(ctx, p.fetch.ID, p.fetch.Size)
+		h, err := ask.askAvailableGroups(ctx, p.fetch.ID, p.fetch.Size)
 		var wait time.Duration
 		switch {
 		case ctx.Err() != nil:
@@ -62,21 +62,21 @@ func (p *participant) watchHaves(ctx context.Context) {
 				p.cancel()
 				return
 			}
-			p.recordHaves(havesAnswer{})
+			p.recordAvailableGroups(havesAnswer{})
 			wait = havesInterval << (empty - 1)
 		case errors.Is(err, wire.ErrMalformed):
 			p.fetch.Crowd.Drop(p.source, p.remote.corruptError(p.fetch.ID, "its list of available data is invalid"))
 			p.cancel()
 			return
 		case err != nil:
-			p.recordHaves(havesAnswer{all: true, size: p.fetch.Size})
+			p.recordAvailableGroups(havesAnswer{all: true, size: p.fetch.Size})
 			return // the source may not support wire.OpHaves; its answers to data requests will show what it has
 		default:
 			empty = 0
-			p.recordHaves(h)
-			p.fetch.Crowd.filterHints(h.peers, p.remote)
-			if reserve = h.peers; !h.all || !p.remote.measureIfFast(h.peers) {
-				p.fetch.Crowd.offerHints(p.fetch.Dials, h.peers, p.remote)
+			p.recordAvailableGroups(h)
+			p.fetch.Crowd.dropImplausibleAddrs(h.peers, p.remote)
+			if reserve = h.peers; !h.all || !p.remote.measureAndCheckSpeed(h.peers) {
+				p.fetch.Crowd.dialReportedPeers(p.fetch.Dials, h.peers, p.remote)
 				reserve = nil
 			}
 			if wait = havesInterval; h.all && asked > 0 {
@@ -93,7 +93,7 @@ func (p *participant) watchHaves(ctx context.Context) {
 	}
 }
 
-func (p *participant) recordHaves(h havesAnswer) {
+func (p *participant) recordAvailableGroups(h havesAnswer) {
 	f := p.fetch
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -142,10 +142,10 @@ func (s *havesStream) close() {
 	}
 }
 
-// askHaves asks which chunk groups of id the peer has, in as many requests as needed. If the peer reports
+// askAvailableGroups asks which chunk groups of id the peer has, in as many requests as needed. If the peer reports
 // another size, the result has no groups. It returns ErrNotHeld if the peer does not have the content, and
 // wire.ErrMalformed for an invalid answer.
-func (s *havesStream) askHaves(ctx context.Context, id content.ID, size int64) (h havesAnswer, err error) {
+func (s *havesStream) askAvailableGroups(ctx context.Context, id content.ID, size int64) (h havesAnswer, err error) {
 	ctx, cancel := patience.WithTimeout(ctx, havesTimeout)
 	defer cancel()
 	if s.stream == nil {
@@ -211,7 +211,7 @@ func (h *havesAnswer) mergeAnswer(a wire.MetaAnswer, first int64) (more int64, e
 		next = r[0] + r[1] + 1
 	}
 	if h.peers == nil {
-		h.peers = parseHints(a.Peers)
+		h.peers = parseReportedPeers(a.Peers)
 	}
 	if a.More != 0 && (len(a.Haves) == 0 || a.More < next || a.More >= groups) {
 		return 0, wire.ErrMalformed
@@ -219,8 +219,8 @@ func (h *havesAnswer) mergeAnswer(a wire.MetaAnswer, first int64) (more int64, e
 	return a.More, nil
 }
 
-// parseHints converts the peers that a source reported. It leaves out invalid peer IDs and addresses.
-func parseHints(named []wire.Peer) (peers []peer.AddrInfo) {
+// parseReportedPeers converts the peers that a source reported. It leaves out invalid peer IDs and addresses.
+func parseReportedPeers(named []wire.Peer) (peers []peer.AddrInfo) {
 	for _, t := range named {
 		id, err := peer.Decode(t.ID)
 		if err != nil {

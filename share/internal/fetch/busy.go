@@ -44,7 +44,7 @@ func (c *Crowd) reportBusy(s Source, rest time.Duration) {
 	c.Meter.Queued(fmt.Sprintf("%s is busy; next attempt in %.0f s", who, math.Ceil(rest.Seconds())))
 }
 
-func (f *Fetch) getProofWhenFree(ctx context.Context, s Source) (*proof, error) {
+func (f *Fetch) getProofRetryingBusy(ctx context.Context, s Source) (*proof, error) {
 	for begun := time.Now(); ; {
 		p, err := f.getSizeProof(ctx, s)
 		switch {
@@ -62,9 +62,9 @@ func (f *Fetch) getProofWhenFree(ctx context.Context, s Source) (*proof, error) 
 	}
 }
 
-// handleBusy handles a "busy" answer: it waits, and meanwhile dials peers that were not needed before. It reports
-// whether to ask the source again.
-func (p *participant) handleBusy(ctx context.Context, err error) (again bool) {
+// waitForBusySource handles a "busy" answer: it waits, and meanwhile dials peers that were not needed before. It
+// reports whether to ask the source again.
+func (p *participant) waitForBusySource(ctx context.Context, err error) (again bool) {
 	f, rest := p.fetch, retryDelay(p.source, err)
 	f.mu.Lock()
 	if p.busySince.IsZero() {
@@ -99,7 +99,7 @@ func (s *SmallFetch) pauseSource(p pipeline, f *SmallFile, err error) (rest time
 		src.pausedUntil = now.Add(rest)
 	}
 	if now.Sub(src.busySince) < busyMax { // ask p for f again, unless p has been busy for busyMax; then the download of f can fail
-		f.allowRetryAt(p)
+		f.allowRetryFromSource(p)
 	}
 	s.queue.requeueFailed(f)
 	s.wakeAll()

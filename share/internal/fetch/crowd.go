@@ -159,7 +159,7 @@ func (c *Crowd) endAddingSources() {
 	c.changed.Ring()
 }
 
-func (c *Crowd) moveToEnd(s Source) {
+func (c *Crowd) moveSourceToEnd(s Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if i := slices.Index(c.live, s); i >= 0 {
@@ -182,7 +182,7 @@ func (c *Crowd) Gave(s Source, bytes int64) {
 	}
 	st.Bytes += bytes
 	st.Via = s.Via() // a better connection may have replaced the first one
-	c.tallyOf(s.Peer()).right++
+	c.peerTally(s.Peer()).right++
 	c.mu.Unlock()
 	c.Meter.Gave(report.SourceKey{Peer: s.Peer()}, s.Via(), bytes) // this may wait for the function that receives progress reports, so c.mu is not held
 }

@@ -38,13 +38,13 @@ const (
 // of the download.
 func (c *Crowd) Offer(ctx context.Context, p peer.AddrInfo) {
 	if p.ID == "" {
-		c.offerUnidentifiedPeer(ctx, p)
+		c.identifyAndDialPeer(ctx, p)
 		return
 	}
-	c.offerPeer(ctx, p, false)
+	c.addCandidatePeer(ctx, p, false)
 }
 
-func (c *Crowd) offerUnidentifiedPeer(ctx context.Context, p peer.AddrInfo) {
+func (c *Crowd) identifyAndDialPeer(ctx context.Context, p peer.AddrInfo) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -63,9 +63,9 @@ func (c *Crowd) offerUnidentifiedPeer(ctx context.Context, p peer.AddrInfo) {
 	})
 }
 
-// offerRequestingPeer is like Offer, but for a peer that has asked this peer for the content. Any peer can ask, so the
-// number of such peers is limited.
-func (c *Crowd) offerRequestingPeer(ctx context.Context, p peer.ID) {
+// addRequesterAsCandidate is like Offer, but for a peer that has asked this peer for the content. Any peer can ask, so
+// the number of such peers is limited.
+func (c *Crowd) addRequesterAsCandidate(ctx context.Context, p peer.ID) {
 	c.mu.Lock()
 	admit := !c.seen[p] && c.askerCount < askersMax && !slices.ContainsFunc(c.live, isFastSource)
 	if admit {
@@ -81,8 +81,8 @@ func (c *Crowd) offerRequestingPeer(ctx context.Context, p peer.ID) {
 // the same content.
 const askersMax = 16
 
-// offerPeer starts a goroutine that dials p when a slot is free, unless there are enough sources by then.
-func (c *Crowd) offerPeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
+// addCandidatePeer starts a goroutine that dials p when a slot is free, unless there are enough sources by then.
+func (c *Crowd) addCandidatePeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	head := time.Until(c.othersFrom)
@@ -117,15 +117,15 @@ func (c *Crowd) offerPeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 				return
 			}
 		}
-		r := c.dialInTurn(ctx, p, neighbor, d.slots)
+		r := c.dialWhenSlotFree(ctx, p, neighbor, d.slots)
 		done()
-		c.keepConnected(ctx, p, r)
+		c.keepSourceConnected(ctx, p, r)
 	})
 }
 
-// dialInTurn dials p when a slot is free, unless there are enough sources by then. If p responds too slowly,
+// dialWhenSlotFree dials p when a slot is free, unless there are enough sources by then. If p responds too slowly,
 // it is dialled again later, like a busy source.
-func (c *Crowd) dialInTurn(ctx context.Context, p peer.AddrInfo, neighbor bool, slots chan struct{}) *Remote {
+func (c *Crowd) dialWhenSlotFree(ctx context.Context, p peer.AddrInfo, neighbor bool, slots chan struct{}) *Remote {
 	for begun := time.Now(); ; {
 		select {
 		case slots <- struct{}{}:
@@ -195,7 +195,7 @@ func (c *Crowd) dialSparePeers(ctx context.Context) bool {
 		c.startAddingSources(func(done func()) {
 			r, _ := c.dialSource(ctx, p, false)
 			done()
-			c.keepConnected(ctx, p, r)
+			c.keepSourceConnected(ctx, p, r)
 		})
 	}
 	c.spares = c.spares[n:]
@@ -213,7 +213,7 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 		r, err = c.engine.OpenRemote(ctx, p.ID, c.Pace)
 	}
 	if err == nil {
-		r.lanes, r.wasUseful, r.removed = c.lanesPerSource, known, make(chan struct{})
+		r.lanes, r.wasUseful, r.removed = c.bulkConnsPerSource, known, make(chan struct{})
 		if c.engine.node.Speaks(p.ID, wire.PassedOnProtocol) {
 			r.passedOn, r.refused = c.mayShareWithAll, func() { c.restricted.Store(true) }
 		}
@@ -225,8 +225,8 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 	count, expected := 0, int64(0)
 	defer func() {
 		if count > 0 {
-			r.widenIfWorthwhile(ctx, expected) // called after c.mu is unlocked, because it calls lanesPerSource
-			c.Meter.Sources(count)             // called after c.mu is unlocked, because it may wait for the function that receives progress reports
+			r.openBulkConnsIfLarge(ctx, expected) // called after c.mu is unlocked, because it calls bulkConnsPerSource
+			c.Meter.Sources(count)                // called after c.mu is unlocked, because it may wait for the function that receives progress reports
 		}
 	}()
 	c.mu.Lock()
@@ -261,9 +261,9 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 	return r, nil
 }
 
-// lanesPerSource returns how many bulk connections to open to each source. With several sources, one is enough to
+// bulkConnsPerSource returns how many bulk connections to open to each source. With several sources, one is enough to
 // keep all processors busy.
-func (c *Crowd) lanesPerSource() int {
+func (c *Crowd) bulkConnsPerSource() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.live) > 3 { // at least three sources in addition to this peer's own files

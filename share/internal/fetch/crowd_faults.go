@@ -60,10 +60,10 @@ func (c *Crowd) removeSource(s Source, err error) (removed bool) {
 	return true
 }
 
-// handleFault records a fault of a source and removes the source. If the fault concerns only one content ID,
+// recordFaultAndDrop records a fault of a source and removes the source. If the fault concerns only one content ID,
 // it keeps the source, because the source's other files may be correct. It reports whether the source is
 // still in use.
-func (c *Crowd) handleFault(s Source, err error) (asked bool) {
+func (c *Crowd) recordFaultAndDrop(s Source, err error) (asked bool) {
 	bad := asSingleFileFault(err)
 	if bad == nil {
 		c.Drop(s, err)
@@ -75,7 +75,7 @@ func (c *Crowd) handleFault(s Source, err error) (asked bool) {
 	}
 	c.mu.Lock()
 	c.recordFault(bad)
-	t := c.tallyOf(bad.Peer)
+	t := c.peerTally(bad.Peer)
 	if bad.Stale {
 		t.wrong++
 	}
@@ -104,7 +104,7 @@ type tally struct {
 }
 
 // The caller holds c.mu.
-func (c *Crowd) tallyOf(p peer.ID) *tally {
+func (c *Crowd) peerTally(p peer.ID) *tally {
 	t := c.tallies[p]
 	if t == nil {
 		if c.tallies == nil {
@@ -145,9 +145,9 @@ func (c *Crowd) mustAvoid(s Source, id content.ID) bool {
 	return true
 }
 
-// finalError returns the reason why id can't be downloaded after all sources were tried, or the cause if ctx
+// exhaustedSourcesError returns the reason why id can't be downloaded after all sources were tried, or the cause if ctx
 // has ended.
-func (c *Crowd) finalError(ctx context.Context, id content.ID) error {
+func (c *Crowd) exhaustedSourcesError(ctx context.Context, id content.ID) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -20,10 +20,10 @@ import (
 func (c *Crowd) OfferMirror(ctx context.Context, u *url.URL, id content.ID, size int64, anywhere bool) {
 	m := newMirror(u, id, anywhere)
 	m.needsTree = size > content.GroupSize
-	c.offerMirror(ctx, m)
+	c.addCandidateMirror(ctx, m)
 }
 
-func (c *Crowd) offerMirror(ctx context.Context, m *mirror) {
+func (c *Crowd) addCandidateMirror(ctx context.Context, m *mirror) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	same := func(o *mirror) bool { return o.url == m.url && o.id == m.id }
@@ -36,7 +36,7 @@ func (c *Crowd) offerMirror(ctx context.Context, m *mirror) {
 	m.notify = c.Meter.NoteOnce
 	c.mirrors = append(c.mirrors, m)
 	c.startAddingSources(func(func()) {
-		if err := m.openWhenFree(ctx, c.waitForMirror); err == nil {
+		if err := m.probeUntilNotBusy(ctx, c.waitForMirror); err == nil {
 			c.addMirror(m)
 		} else if ctx.Err() == nil {
 			c.Drop(m, err)
@@ -76,7 +76,7 @@ func (c *Crowd) addMirror(m *mirror) {
 // counts as unreachable. The caller does not hold c.mu.
 func (c *Crowd) closeMirror(m *mirror, err error) {
 	m.Close()
-	err = withMissingSetup(err)
+	err = addCertOrDNSHint(err)
 	reason := err.Error()
 	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 		reason = bad.Reason

@@ -36,9 +36,9 @@ const (
 
 var errSilent = fmt.Errorf("it no longer responds: %w", report.ErrUnreachable)
 
-// keepConnected redials a connected source when the connection breaks, until the source is dropped permanently or
+// keepSourceConnected redials a connected source when the connection breaks, until the source is dropped permanently or
 // ctx ends. r is nil if the peer was not reached.
-func (c *Crowd) keepConnected(ctx context.Context, p peer.AddrInfo, r *Remote) {
+func (c *Crowd) keepSourceConnected(ctx context.Context, p peer.AddrInfo, r *Remote) {
 	for gave := time.Now(); r != nil; {
 		missed := c.awaitDropped(ctx, r)
 		if r.hasAnswered() {
@@ -72,16 +72,16 @@ func (c *Crowd) awaitDropped(ctx context.Context, r *Remote) (missed bool) {
 		}
 		if c.engine.node.Connected(r.id) {
 			connected = true
-		} else if r.silentFor() <= silentMax { // it was idle, because the data comes over the bulk connections
+		} else if r.timeWaitingForData() <= silentMax { // it was idle, because the data comes over the bulk connections
 			connected = false
 		}
-		if r.silentFor() > silentMax && time.Since(tested) > testIntervalMin {
+		if r.timeWaitingForData() > silentMax && time.Since(tested) > testIntervalMin {
 			tested = time.Now()
 			late := time.AfterFunc(waitNoticeAfter, func() { c.reportWaiting(r.id, r) }) // EndDead takes some seconds
 			c.engine.node.EndDead(ctx, r.id)
 			late.Stop()
 		}
-		if connected && !c.engine.node.Connected(r.id) && r.silentFor() > deadAfter {
+		if connected && !c.engine.node.Connected(r.id) && r.timeWaitingForData() > deadAfter {
 			c.Drop(r, errSilent) // the bulk connections are dead as well, and would time out much later
 		}
 	}
@@ -127,14 +127,14 @@ func (c *Crowd) redialSource(ctx context.Context, p peer.AddrInfo, gave time.Tim
 		if r, _ := c.dialSource(ctx, p, true); r != nil {
 			return r
 		}
-		if ctx.Err() != nil || time.Since(gave) > c.Patience || c.engine.blocked(p.ID) || c.isLive(p.ID) { // isLive: another dial has reached the peer
+		if ctx.Err() != nil || time.Since(gave) > c.Patience || c.engine.blocked(p.ID) || c.isActiveSource(p.ID) { // isActiveSource: another dial has reached the peer
 			c.Meter.Waiting(false)
 			return nil
 		}
 	}
 }
 
-func (c *Crowd) isLive(p peer.ID) bool {
+func (c *Crowd) isActiveSource(p peer.ID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.hasSource(p)
@@ -183,11 +183,11 @@ func (c *Crowd) retrySources(ctx context.Context) {
 			}
 			r, _ := c.dialSource(ctx, p, false)
 			<-c.farDials.slots
-			c.keepConnected(ctx, p, r)
+			c.keepSourceConnected(ctx, p, r)
 		})
 	}
 	c.unreached = nil
 	for id := range c.searched {
-		c.group.Go(func() { c.searchOnce(ctx, id) })
+		c.group.Go(func() { c.searchForSources(ctx, id) })
 	}
 }

@@ -62,7 +62,7 @@ func (c *Crowd) Listen(ctx context.Context, id content.ID) {
 	c.startAddingSources(func(done func()) {
 		patience.AfterFunc(LANSearchMax, done)
 		for p := range c.engine.node.Want(ctx, id.Multihash()) {
-			c.offerPeer(ctx, p, true)
+			c.addCandidatePeer(ctx, p, true)
 		}
 	})
 }
@@ -80,7 +80,7 @@ func (c *Crowd) Search(ctx context.Context, id content.ID) {
 	again := len(c.searched) <= researchedMax && c.engine.node.HasDHT()
 	c.startAddingSources(func(done func()) {
 		for attempt := range retry.Attempts(ctx, retry.Plan{Min: SearchAgain, Max: researchInterval}) {
-			asked, named := c.searchOnce(ctx, id)
+			asked, named := c.searchForSources(ctx, id)
 			if named || !again {
 				return
 			}
@@ -91,7 +91,7 @@ func (c *Crowd) Search(ctx context.Context, id content.ID) {
 	})
 }
 
-func (c *Crowd) searchOnce(ctx context.Context, id content.ID) (asked, named bool) {
+func (c *Crowd) searchForSources(ctx context.Context, id content.ID) (asked, named bool) {
 	search, cancel := patience.WithTimeout(ctx, contentSearchMax)
 	defer cancel()
 	if !c.engine.node.WaitDHT(search) {
@@ -119,26 +119,26 @@ const (
 	hintHostsMax = 2
 )
 
-// filterHints removes the addresses that are not plausible for the source that reported them. Call it while that
-// source is connected, because otherwise no address is.
-func (c *Crowd) filterHints(peers []peer.AddrInfo, by *Remote) {
+// dropImplausibleAddrs removes the addresses that are not plausible for the source that reported them. Call it while
+// that source is connected, because otherwise no address is.
+func (c *Crowd) dropImplausibleAddrs(peers []peer.AddrInfo, by *Remote) {
 	for i, p := range peers {
 		peers[i].Addrs = c.engine.node.AcceptAddrs(by.id, p.Addrs)
 	}
 }
 
-// offerHints dials the peers that a source reported, after filterHints has checked them.
-func (c *Crowd) offerHints(ctx context.Context, peers []peer.AddrInfo, by *Remote) {
+// dialReportedPeers dials the peers that a source reported, after dropImplausibleAddrs has checked them.
+func (c *Crowd) dialReportedPeers(ctx context.Context, peers []peer.AddrInfo, by *Remote) {
 	for _, p := range peers {
-		if p.Addrs = c.admitHint(by.id, p); len(p.Addrs) > 0 {
+		if p.Addrs = c.admitReportedPeer(by.id, p); len(p.Addrs) > 0 {
 			c.Offer(ctx, p)
 		}
 	}
 }
 
-// admitHint is called when a source has reported p as another source. It returns the addresses at which p may
+// admitReportedPeer is called when a source has reported p as another source. It returns the addresses at which p may
 // be dialled, or nil if p should not be dialled.
-func (c *Crowd) admitHint(by peer.ID, p peer.AddrInfo) []ma.Multiaddr {
+func (c *Crowd) admitReportedPeer(by peer.ID, p peer.AddrInfo) []ma.Multiaddr {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.seen[p.ID] {
@@ -167,7 +167,7 @@ func (t *hints) admitAddrs(by peer.ID, p peer.ID, addrs []ma.Multiaddr) (admitte
 	}
 	var hosts []netip.Prefix
 	for _, a := range addrs {
-		host, ok := machinePrefixOf(a)
+		host, ok := hostIPPrefix(a)
 		if !ok {
 			continue
 		}
@@ -196,9 +196,9 @@ func (t *hints) admitAddrs(by peer.ID, p peer.ID, addrs []ma.Multiaddr) (admitte
 	return admitted
 }
 
-// machinePrefixOf returns an IP prefix that identifies a machine: an IPv4 address, or an IPv6 /64 network, because a
+// hostIPPrefix returns an IP prefix that identifies a machine: an IPv4 address, or an IPv6 /64 network, because a
 // machine can use any address in its /64 network.
-func machinePrefixOf(a ma.Multiaddr) (netip.Prefix, bool) {
+func hostIPPrefix(a ma.Multiaddr) (netip.Prefix, bool) {
 	ip, ok := node.IPOf(a)
 	if !ok {
 		return netip.Prefix{}, false

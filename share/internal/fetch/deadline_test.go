@@ -85,7 +85,7 @@ func TestRateLimitIsNoSilence(t *testing.T) {
 		longest := time.Duration(0)
 		for range 60 {
 			time.Sleep(time.Second) // fake
-			longest = max(longest, r.silentFor())
+			longest = max(longest, r.timeWaitingForData())
 		}
 		if longest > 0 {
 			t.Errorf("the source counts as silent for %s while the limit holds its data back", longest)

@@ -45,7 +45,7 @@ func TestSourceOfWrongDataIsDropped(t *testing.T) {
 	c.live = append(c.live, s)
 	asked := 0
 	for i := range 100 {
-		if !c.handleFault(s, &report.CorruptError{ID: content.Root([]byte{byte(i)}), Peer: s.id, Stale: true}) {
+		if !c.recordFaultAndDrop(s, &report.CorruptError{ID: content.Root([]byte{byte(i)}), Peer: s.id, Stale: true}) {
 			break
 		}
 		asked++
@@ -53,7 +53,7 @@ func TestSourceOfWrongDataIsDropped(t *testing.T) {
 	if asked != wrongMax {
 		t.Errorf("it was asked after %d wrong contents, want %d", asked, wrongMax)
 	}
-	if err := c.finalError(t.Context(), content.ID{}); !errors.Is(err, report.ErrCorrupt) {
+	if err := c.exhaustedSourcesError(t.Context(), content.ID{}); !errors.Is(err, report.ErrCorrupt) {
 		t.Errorf("verdict = %v, want ErrCorrupt", err)
 	}
 	c.Close()

@@ -28,9 +28,9 @@ const (
 	newsTimeout = 20 * time.Second
 )
 
-// driveSources keeps all sources busy with the requests that the picker chooses, until the content is complete.
+// runRequestsOnSources keeps all sources busy with the requests that the picker chooses, until the content is complete.
 // opener is the source that has proved the size, or nil.
-func (f *Fetch) driveSources(run context.Context, opener Source) error {
+func (f *Fetch) runRequestsOnSources(run context.Context, opener Source) error {
 	ctx, cancel := context.WithCancel(run)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
@@ -55,7 +55,7 @@ func (f *Fetch) driveSources(run context.Context, opener Source) error {
 			if err := ignoreCancelled(g.Wait()); err != nil {
 				return err // the goroutines ended because a write to the sink failed
 			}
-			return f.Crowd.finalError(run, f.ID)
+			return f.Crowd.exhaustedSourcesError(run, f.ID)
 		}
 		select {
 		case <-changed:
@@ -114,7 +114,7 @@ func (f *Fetch) sourceStatus() (done, useful, hope bool, progress <-chan struct{
 // has. Until it answers, it is assumed to have no groups, or all of them if it has proved the size.
 func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, proved bool) {
 	p := &participant{fetch: f, source: s, lacks: make(chan struct{}, 1)}
-	if r, ok := s.(*Remote); ok && f.shouldAskHaves() {
+	if r, ok := s.(*Remote); ok && f.shouldAskAvailability() {
 		p.remote = r
 	}
 	f.mu.Lock()
@@ -128,7 +128,7 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	case proved:
 		join = f.download.JoinGuessed
 	}
-	join(p.number, peerTag(s.Peer()))
+	join(p.number, peerHashNumber(s.Peer()))
 	if p.remote != nil && p.remote.wasUseful { // the peer has reconnected and will report its chunk groups soon, so restart newsTimeout
 		f.lastNews = f.elapsedTime()
 	}
@@ -137,11 +137,11 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	ctx, p.cancel = context.WithCancel(ctx)
 	left := new(sync.WaitGroup)
 	if p.remote != nil {
-		left.Go(func() { p.watchHaves(ctx) })
+		left.Go(func() { p.pollAvailableGroups(ctx) })
 	}
 	workers := 0              // guarded by f.mu
 	p.startWorkers = func() { // the caller holds f.mu; must not be called after all workers have ended
-		for ; workers < maxRequestsFor(s); workers++ {
+		for ; workers < maxRequestsPerSource(s); workers++ {
 			left.Add(1)
 			g.Go(func() error {
 				defer left.Done()
@@ -164,9 +164,9 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	})
 }
 
-// peerTag returns a number for a peer. Downloading peers use these numbers to divide the content among
+// peerHashNumber returns a number for a peer. Downloading peers use these numbers to divide the content among
 // themselves.
-func peerTag(p peer.ID) uint64 {
+func peerHashNumber(p peer.ID) uint64 {
 	id := content.Root([]byte(p))
 	return binary.BigEndian.Uint64(id[:])
 }
@@ -268,7 +268,7 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	case err == nil:
 		return true, nil
 	case errors.Is(err, ErrBusy):
-		return p.handleBusy(ctx, err), nil
+		return p.waitForBusySource(ctx, err), nil
 	case errors.Is(err, ErrNotHeld) && p.remote != nil && refused < refusedMax:
 		node.TrySend(p.lacks, struct{}{})
 		return true, nil
@@ -280,7 +280,7 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	case cancelled && errors.Is(err, context.Canceled):
 		return true, nil
 	}
-	f.Crowd.handleFault(p.source, err)
+	f.Crowd.recordFaultAndDrop(p.source, err)
 	p.cancel()
 	return false, nil
 }

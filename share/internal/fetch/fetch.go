@@ -118,7 +118,7 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 		if err := f.startPicker(); err != nil {
 			return err
 		}
-		return f.driveSources(ctx, nil)
+		return f.runRequestsOnSources(ctx, nil)
 	}
 	opener, first, err := f.openWithProof(ctx)
 	if err != nil {
@@ -137,7 +137,7 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 			return err
 		}
 	}
-	return f.driveSources(ctx, opener)
+	return f.runRequestsOnSources(ctx, opener)
 }
 
 func (f *Fetch) prepareSink() (err error) {
@@ -158,7 +158,7 @@ func (f *Fetch) prepareSink() (err error) {
 func (f *Fetch) startPicker() error {
 	c := picker.Config{Window: f.Window, OnDemand: f.OnDemand, Seed: rand.Uint64()}
 	if f.Crowd.engine != nil {
-		c.Self = peerTag(f.Crowd.engine.node.ID())
+		c.Self = peerHashNumber(f.Crowd.engine.node.ID())
 	}
 	f.download = picker.New(f.Have, c)
 	f.lastNews = f.elapsedTime() // sources have not reported their chunk groups yet, so newsTimeout starts now
@@ -287,12 +287,12 @@ var ErrAnswered = errors.New("peer responded")
 // NotHeldText is the error text in the answer to wire.OpHaves for content that the peer does not have.
 const NotHeldText = "not held here"
 
-func maxRequestsFor(s Source) int {
+func maxRequestsPerSource(s Source) int {
 	switch s := s.(type) {
 	case *mirror:
 		return 1 // a mirror has one connection; further requests would only reserve chunk groups that other sources could send
 	case *Remote:
-		return max(requestsPerSource, s.requestsInFlight())
+		return max(requestsPerSource, s.maxPendingRequests())
 	}
 	return requestsPerSource
 }

@@ -34,10 +34,10 @@ type madeSource struct {
 	onSpan   func(context.Context) error
 }
 
-func (s *madeSource) Peer() peer.ID { return s.id }
-func (s *madeSource) Via() node.Via { return node.ViaLAN }
-func (s *madeSource) Close()        {}
-func (s *madeSource) isLost() bool  { return false }
+func (s *madeSource) Peer() peer.ID        { return s.id }
+func (s *madeSource) Via() node.Via        { return node.ViaLAN }
+func (s *madeSource) Close()               {}
+func (s *madeSource) isDisconnected() bool { return false }
 
 func (s *madeSource) Size(context.Context, content.ID) (int64, error) {
 	if s.notHeld {
@@ -242,7 +242,7 @@ func TestDropRecordsFaultAfterOtherErrors(t *testing.T) {
 	if _, corrupt, _ := c.Report(); !slices.Equal(corrupt, []peer.ID{"liar"}) {
 		t.Errorf("corrupt = %v, want the liar once", corrupt)
 	}
-	if err := c.finalError(t.Context(), id); !errors.Is(err, report.ErrCorrupt) {
+	if err := c.exhaustedSourcesError(t.Context(), id); !errors.Is(err, report.ErrCorrupt) {
 		t.Errorf("verdict = %v, want ErrCorrupt", err)
 	}
 }

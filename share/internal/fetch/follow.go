@@ -88,7 +88,7 @@ func (f *Fetch) copyFromDownload(ctx context.Context, t *Transfer) (whole bool, 
 		begun, over, changed := t.file != nil, t.ended, t.changed.Next()
 		t.mu.Unlock()
 		if begun {
-			if err := f.joinTransfer(t); err != nil {
+			if err := f.adoptSizeAndOutboard(t); err != nil {
 				return false, err
 			}
 			complete := t.Whole()
@@ -127,15 +127,15 @@ func (t *Transfer) isPreparing(begun bool) bool {
 	return !begun && t.crowd != nil && t.crowd.Meter.Still() < followTimeout
 }
 
-// joinTransfer copies the verified size and outboard of the transfer t to f, and prepares the sink of f.
-func (f *Fetch) joinTransfer(t *Transfer) error {
+// adoptSizeAndOutboard copies the verified size and outboard of the transfer t to f, and prepares the sink of f.
+func (f *Fetch) adoptSizeAndOutboard(t *Transfer) error {
 	if f.Have != nil {
 		return nil
 	}
 	if f.Size >= 0 && f.Size != t.size {
 		return fmt.Errorf("%w: a file's size is not what it says", names.ErrBadListing)
 	}
-	if err := f.admitSize(t.size); err != nil {
+	if err := f.checkSizeLimits(t.size); err != nil {
 		return err
 	}
 	f.Size, f.Outboard = t.size, t.outboard

@@ -122,7 +122,7 @@ func (l *lane) awaitFrame(in *bufio.Reader, by *patientReader) error {
 			return err
 		}
 		now := time.Now()
-		since, owes := l.pendingSince()
+		since, owes := l.waitingForAnswerSince()
 		if by.until = now.Add(answerStall); owes {
 			by.until = since.Add(answerStall)
 		}
@@ -132,7 +132,7 @@ func (l *lane) awaitFrame(in *bufio.Reader, by *patientReader) error {
 	}
 }
 
-func (l *lane) pendingSince() (since time.Time, owes bool) {
+func (l *lane) waitingForAnswerSince() (since time.Time, owes bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.since, len(l.pending) > 0
@@ -187,9 +187,9 @@ func (l *lane) deliverFrame(tag uint32, a wire.DataAnswer) error {
 	return nil
 }
 
-// isBrokenBy reports whether err, the result of a request, comes from a broken connection and not from the
+// isConnectionError reports whether err, the result of a request, comes from a broken connection and not from the
 // peer's answer.
-func (l *lane) isBrokenBy(err error) bool {
+func (l *lane) isConnectionError(err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return err != nil && err == l.failed && !errors.Is(err, report.ErrCorrupt)
@@ -204,8 +204,8 @@ func (l *lane) streamError() error {
 	return l.failed
 }
 
-// roundTrip returns the shortest time between a request and the beginning of its answer; 0: unknown.
-func (l *lane) roundTrip() time.Duration {
+// minRoundTripTime returns the shortest time between a request and the beginning of its answer; 0: unknown.
+func (l *lane) minRoundTripTime() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.rtt
@@ -369,7 +369,7 @@ type smallAnswer func(f *SmallFile, data []byte, err error)
 func (l *lane) requestSmallFiles(files []*SmallFile, passedOn bool, answer smallAnswer) (cancel func()) {
 	asked := make([]*request, len(files))
 	for i, f := range files {
-		asked[i] = l.smallRequest(f, answer)
+		asked[i] = l.newSmallFileRequest(f, answer)
 	}
 	first, err := l.registerRequests(asked)
 	if err != nil {
@@ -386,7 +386,7 @@ func (l *lane) requestSmallFiles(files []*SmallFile, passedOn bool, answer small
 	return func() { l.cancelRequests(asked, first) }
 }
 
-func (l *lane) smallRequest(f *SmallFile, answer smallAnswer) *request {
+func (l *lane) newSmallFileRequest(f *SmallFile, answer smallAnswer) *request {
 	return &request{
 		frames: 2, // the chunk group, possibly followed by an error frame
 		span:   true,

@@ -93,7 +93,7 @@ func (m *mirror) probeSize(ctx context.Context) error {
 		return err
 	}
 	defer func() { <-m.turn }()
-	return m.tryWithRetry(ctx, func() (moved bool, err error) {
+	return m.requestWithRetries(ctx, func() (moved bool, err error) {
 		err = m.requestBytes(ctx, 0, 1, func(a *mirrorAnswer) error {
 			if m.total = a.total; m.total >= 0 {
 				return a.readFull(make([]byte, 1))
@@ -105,9 +105,9 @@ func (m *mirror) probeSize(ctx context.Context) error {
 	})
 }
 
-// openWhenFree calls m.probeSize again and again until the mirror is no longer busy. Between two attempts it calls
+// probeUntilNotBusy calls m.probeSize again and again until the mirror is no longer busy. Between two attempts it calls
 // waitFor, and passes a function that sleeps until the next attempt.
-func (m *mirror) openWhenFree(ctx context.Context, waitFor func(m *mirror, rest func())) error {
+func (m *mirror) probeUntilNotBusy(ctx context.Context, waitFor func(m *mirror, rest func())) error {
 	for {
 		bounded, cancel := context.WithTimeoutCause(ctx, DialMax, errMirrorStalls)
 		err := m.probeSize(bounded)
@@ -153,7 +153,7 @@ func (m *mirror) Span(ctx context.Context, id content.ID, size int64, span conte
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	next := span.First
-	return m.tryWithRetry(ctx, func() (moved bool, err error) {
+	return m.requestWithRetries(ctx, func() (moved bool, err error) {
 		for begun := next; next < span.End(); begun = next {
 			err := m.fetchGroups(ctx, size, &next, span.End(), buf, fn)
 			if err == nil && next == begun {
@@ -245,16 +245,16 @@ func parseContentRange(s string) (r contentRange, ok bool) {
 	return r, true
 }
 
-// withMissingSetup adds a hint to err if this machine has no CA certificates or no DNS configuration, as in
+// addCertOrDNSHint adds a hint to err if this machine has no CA certificates or no DNS configuration, as in
 // many minimal containers.
-func withMissingSetup(err error) error {
-	if lack := explainMissingSetup(err, runtime.GOOS, "/etc/resolv.conf", x509.SystemCertPool); lack != "" {
+func addCertOrDNSHint(err error) error {
+	if lack := explainMissingCertsOrDNS(err, runtime.GOOS, "/etc/resolv.conf", x509.SystemCertPool); lack != "" {
 		return fmt.Errorf("%w: %s", err, lack)
 	}
 	return err
 }
 
-func explainMissingSetup(err error, system, resolvers string, authorities func() (*x509.CertPool, error)) string {
+func explainMissingCertsOrDNS(err error, system, resolvers string, authorities func() (*x509.CertPool, error)) string {
 	switch {
 	case system == "windows" || system == "darwin": // these systems do not store certificates and DNS servers in files
 	case errors.As(err, new(x509.UnknownAuthorityError)):
@@ -298,7 +298,7 @@ func mirrorClient(trustedHost string) *http.Client {
 			}
 			d := net.Dialer{Timeout: mirrorConnectMax}
 			if trustedHost == "" || !strings.EqualFold(host, trustedHost) {
-				d.Control = refusePrivate
+				d.Control = refusePrivateAddr
 			}
 			return d.DialContext(ctx, network, address)
 		},
@@ -346,9 +346,9 @@ func escapeQuery(query string) string {
 	return b.String()
 }
 
-// refusePrivate implements net.Dialer.Control. It checks the address that is actually dialled, so DNS answers
+// refusePrivateAddr implements net.Dialer.Control. It checks the address that is actually dialled, so DNS answers
 // can't bypass it.
-func refusePrivate(network, address string, _ syscall.RawConn) error {
+func refusePrivateAddr(network, address string, _ syscall.RawConn) error {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil || !node.IsPublic(a.Addr()) {
 		return errPrivateAddress

@@ -67,16 +67,16 @@ var errMirrorStalls = errors.New("it did not send the requested data")
 // the beginning of it. The caller holds m.turn.
 func (m *mirror) requestBytes(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
 	if m.sequential == nil {
-		err := m.askRange(ctx, first, length, fn)
+		err := m.sendRangeRequest(ctx, first, length, fn)
 		if !errors.Is(err, errNoRanges) {
 			return err
 		}
 		m.sequential = &sequentialFile{}
 	}
-	return m.askSequential(ctx, first, fn)
+	return m.readWithoutRanges(ctx, first, fn)
 }
 
-func (m *mirror) askRange(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
+func (m *mirror) sendRangeRequest(ctx context.Context, first, length int64, fn func(*mirrorAnswer) error) error {
 	asked, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	timer := time.AfterFunc(m.stall, func() { cancel(errMirrorStalls) })
@@ -159,7 +159,7 @@ func (m *mirror) checkHeaders(r *http.Response, first, length int64) (total, fol
 	case http.StatusOK:
 		return 0, 0, errNoRanges
 	default:
-		return 0, 0, statusErrorOf(r, m.url)
+		return 0, 0, newHTTPStatusError(r, m.url)
 	}
 	values := r.Header.Values("Content-Range")
 	if len(values) != 1 {
@@ -188,6 +188,6 @@ type statusError struct {
 
 func (e *statusError) Error() string { return fmt.Sprintf("it responded with status %d", e.code) }
 
-func statusErrorOf(r *http.Response, asked string) error {
+func newHTTPStatusError(r *http.Response, asked string) error {
 	return &statusError{r.StatusCode, r.Request.URL.String() != asked, retryAfter(r.Header, time.Now())}
 }

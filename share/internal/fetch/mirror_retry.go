@@ -42,10 +42,10 @@ func (m *mirror) remainingPause() time.Duration {
 	return max(0, time.Until(m.failures.until))
 }
 
-// tryWithRetry calls try(), which sends a request and reports whether any data arrived. If the connection broke,
+// requestWithRetries calls try(), which sends a request and reports whether any data arrived. If the connection broke,
 // it repeats the call once. It returns ErrBusy if the mirror should be asked again later. The caller holds
 // m.turn.
-func (m *mirror) tryWithRetry(ctx context.Context, try func() (moved bool, err error)) error {
+func (m *mirror) requestWithRetries(ctx context.Context, try func() (moved bool, err error)) error {
 	if time.Until(m.failures.until) > 0 {
 		return ErrBusy
 	}
@@ -178,7 +178,7 @@ func (m *mirror) reportPause(err error, pause time.Duration) {
 		m.notify(fmt.Sprintf("mirror %s is busy; next attempt in %s", m.displayURL(), pauseText(pause)))
 		return
 	}
-	m.notify(fmt.Sprintf("mirror %s failed; next attempt in %s: %s", m.displayURL(), pauseText(pause), names.Escape(withMissingSetup(err).Error())))
+	m.notify(fmt.Sprintf("mirror %s failed; next attempt in %s: %s", m.displayURL(), pauseText(pause), names.Escape(addCertOrDNSHint(err).Error())))
 }
 
 func pauseText(d time.Duration) string {

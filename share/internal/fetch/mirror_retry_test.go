@@ -69,7 +69,7 @@ func fetchBeside(t *testing.T, m *mirror, data []byte) (took time.Duration, note
 	id, o := peertest.HashOf(t, data)
 	m.notify = func(line string) { notes = append(notes, line) }
 	begun := time.Now()
-	if err := m.openWhenFree(t.Context(), func(_ *mirror, rest func()) { rest() }); err != nil {
+	if err := m.probeUntilNotBusy(t.Context(), func(_ *mirror, rest func()) { rest() }); err != nil {
 		return time.Since(begun), notes, err
 	}
 	sink := &peertest.Memory{}
@@ -222,7 +222,7 @@ func TestFetchWaitsOnlyForUsefulMirror(t *testing.T) {
 			m.needsTree = needsTree
 			ctx, cancel := context.WithCancel(t.Context())
 			c := CrowdOf(id)
-			c.offerMirror(ctx, m)
+			c.addCandidateMirror(ctx, m)
 			_, err := newFetch(id, c, &peertest.Memory{}).Run(ctx)
 			took := time.Since(begun)
 			cancel()

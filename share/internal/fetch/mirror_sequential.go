@@ -41,12 +41,12 @@ func (w *sequentialFile) closeResponse() {
 	*w = sequentialFile{}
 }
 
-// askSequential is like requestBytes, but for a server without range support.
-func (m *mirror) askSequential(ctx context.Context, first int64, fn func(*mirrorAnswer) error) error {
+// readWithoutRanges is like requestBytes, but for a server without range support.
+func (m *mirror) readWithoutRanges(ctx context.Context, first int64, fn func(*mirrorAnswer) error) error {
 	w := m.sequential
 	if w.answer == nil || w.at > first {
 		w.closeResponse()
-		if err := m.openSequential(ctx); err != nil {
+		if err := m.requestWholeFile(ctx); err != nil {
 			return err
 		}
 	}
@@ -66,9 +66,9 @@ func (m *mirror) askSequential(ctx context.Context, first int64, fn func(*mirror
 	return requestError(ctx, context.Background(), err)
 }
 
-// openSequential requests the complete file. After the headers have arrived, ctx no longer cancels the
+// requestWholeFile requests the complete file. After the headers have arrived, ctx no longer cancels the
 // request.
-func (m *mirror) openSequential(ctx context.Context) error {
+func (m *mirror) requestWholeFile(ctx context.Context) error {
 	asked, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	within := context.AfterFunc(ctx, func() { cancel(ctx.Err()) })
 	timer := time.AfterFunc(m.stall, func() { cancel(errMirrorStalls) })
@@ -76,7 +76,7 @@ func (m *mirror) openSequential(ctx context.Context) error {
 	timer.Stop()
 	if err == nil && r.StatusCode != http.StatusOK {
 		r.Body.Close()
-		err = statusErrorOf(r, m.url)
+		err = newHTTPStatusError(r, m.url)
 	}
 	if err != nil {
 		within()

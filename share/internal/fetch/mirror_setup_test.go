@@ -38,7 +38,7 @@ func TestMissingSetup(t *testing.T) {
 		{unresolved, "windows", away, some, ""},
 		{errors.New("other"), "linux", away, none, ""},
 	} {
-		if got := explainMissingSetup(c.err, c.system, c.resolvers, c.known); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		if got := explainMissingCertsOrDNS(c.err, c.system, c.resolvers, c.known); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("lackOf(%v) on %s = %q, want %q in it", c.err, c.system, got, c.want)
 		}
 	}

@@ -67,7 +67,7 @@ func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 			running, due = running+1, false
 			hedge.Reset(firstAnswerMax)
 			asking.Go(func() {
-				p, err := f.getProofWhenFree(within, s)
+				p, err := f.getProofRetryingBusy(within, s)
 				results <- proveResult{s, p, err}
 			})
 			continue
@@ -76,7 +76,7 @@ func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 		case !more && running == 0 && refused != nil:
 			return nil, nil, refused
 		case !more && running == 0:
-			return nil, nil, f.Crowd.finalError(ctx, f.ID)
+			return nil, nil, f.Crowd.exhaustedSourcesError(ctx, f.ID)
 		case running == 0 && len(tried) <= 1:
 			f.Crowd.Meter.Phase(report.PhaseDialling)
 		}
@@ -94,11 +94,11 @@ func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 					return nil, nil, r.err // the listing determines the size, so all other sources would lead to the same error
 				}
 			} else if !errors.Is(r.err, ErrNotHeld) && ctx.Err() == nil {
-				f.Crowd.handleFault(r.source, r.err)
+				f.Crowd.recordFaultAndDrop(r.source, r.err)
 			}
 		case <-hedge.C:
 			if running > 0 {
-				f.Crowd.moveToEnd(last)
+				f.Crowd.moveSourceToEnd(last)
 			}
 			due = true
 		case <-change:
@@ -155,7 +155,7 @@ func (f *Fetch) getProofOfReportedSize(ctx context.Context, s Source) (*proof, e
 	var proving sync.WaitGroup
 	defer proving.Wait()
 	defer cancel()
-	if f.Hint > 0 && f.admitSize(f.Hint) == nil {
+	if f.Hint > 0 && f.checkSizeLimits(f.Hint) == nil {
 		proving.Go(func() { p, _ = f.proveSize(hinted, s, f.Hint) })
 	}
 	size, err := s.Size(ctx, f.ID)
@@ -171,7 +171,7 @@ func (f *Fetch) getProofOfReportedSize(ctx context.Context, s Source) (*proof, e
 	return f.proveSize(ctx, s, size)
 }
 
-func (f *Fetch) admitSize(size int64) error {
+func (f *Fetch) checkSizeLimits(size int64) error {
 	if size > SizeMax {
 		return sizeError{fmt.Errorf("%s: the given size of %d bytes exceeds the maximum of %d: %w", f.ID, size, int64(SizeMax), report.ErrRefused)}
 	}
@@ -186,7 +186,7 @@ func (f *Fetch) admitSize(size int64) error {
 // proveSize lets s prove the size of the content, with the outboard and the last chunk group. Without the
 // last group, a shorter outboard with the same root would look valid.
 func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, error) {
-	if err := f.admitSize(size); err != nil {
+	if err := f.checkSizeLimits(size); err != nil {
 		if f.Size < 0 && size <= SizeMax {
 			if lie := f.demandProofOfRefusedSize(ctx, s, size); lie != nil {
 				return nil, lie

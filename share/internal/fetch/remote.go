@@ -49,7 +49,7 @@ type Remote struct {
 	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see hitStreamLimit
 	atLimit           bool           // guarded by mu: the last connection was reset because the peer was at its stream limit
 	bulkOpening       int            // guarded by mu: number of bulk connections that are being opened, and will be used
-	replaced          int            // guarded by mu: how often replaceMain has ended all other connections
+	replaced          int            // guarded by mu: how often replaceMainConn has ended all other connections
 	flow              flow           // guarded by mu
 	speed             speedCheck     // guarded by mu
 	adjusting         bool           // guarded by mu: adjustLaneCount is running
@@ -75,7 +75,7 @@ func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Rem
 	}
 	paced := func(s node.Stream) node.Stream { return paceDownload(s, limits...) }
 	w := &streamOpener{node: e.node, to: p, paced: paced, reopening: make(chan struct{}, 1)}
-	l, err := w.openRetrying(ctx, p)
+	l, err := w.openStreamWithRetries(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Rem
 	}}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.setMain(ctx, l)
+	r.setMainConn(ctx, l)
 	return r, nil
 }
 
@@ -109,8 +109,8 @@ func (r *Remote) Via() node.Via {
 
 func (r *Remote) Size(ctx context.Context, id content.ID) (int64, error) {
 	var size int64
-	err := r.tryOnLane(ctx, r.controlLane, func(l *lane) error {
-		return l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id, PassedOn: r.isPassedOn()}, func(a wire.DataAnswer) error {
+	err := r.requestWithFailover(ctx, r.controlLane, func(l *lane) error {
+		return l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo, ID: id, PassedOn: r.willBeReshared()}, func(a wire.DataAnswer) error {
 			if a.Kind != wire.FrameSize {
 				return r.corruptError(id, "unexpected response to a request for the size")
 			}
@@ -130,8 +130,8 @@ func (r *Remote) Values(ctx context.Context, id content.ID, level byte, first, c
 		n := min(left, wire.OutboardCountMax)
 		from := len(got)
 		want := from + int(32*n)
-		q := wire.DataRequest{Kind: wire.FrameOutboard, ID: id, Level: level, First: first, Count: n, PassedOn: r.isPassedOn()}
-		err := r.tryOnLane(ctx, r.controlLane, func(l *lane) error {
+		q := wire.DataRequest{Kind: wire.FrameOutboard, ID: id, Level: level, First: first, Count: n, PassedOn: r.willBeReshared()}
+		err := r.requestWithFailover(ctx, r.controlLane, func(l *lane) error {
 			got = got[:from]
 			return l.askAndWait(ctx, q, func(a wire.DataAnswer) error {
 				if a.Kind == wire.FrameSize || a.Index != first+int64(len(got)-from)/32 ||
@@ -155,8 +155,8 @@ func (r *Remote) Values(ctx context.Context, id content.ID, level byte, first, c
 
 func (r *Remote) Span(ctx context.Context, id content.ID, size int64, span content.Span, fn func(int64, []byte) error) error {
 	next := span.First
-	return r.tryOnLane(ctx, r.spanLane, func(l *lane) error {
-		q := wire.DataRequest{Kind: wire.FrameSpan, ID: id, First: next, Count: span.End() - next, PassedOn: r.isPassedOn()}
+	return r.requestWithFailover(ctx, r.spanLane, func(l *lane) error {
+		q := wire.DataRequest{Kind: wire.FrameSpan, ID: id, First: next, Count: span.End() - next, PassedOn: r.willBeReshared()}
 		return l.askAndWait(ctx, q, func(a wire.DataAnswer) error {
 			switch {
 			case a.Kind == wire.FrameSize || a.Index != next || next >= span.End():
@@ -171,15 +171,15 @@ func (r *Remote) Span(ctx context.Context, id content.ID, size int64, span conte
 	})
 }
 
-func (r *Remote) isPassedOn() bool { return r.passedOn != nil && r.passedOn() }
+func (r *Remote) willBeReshared() bool { return r.passedOn != nil && r.passedOn() }
 
 func (r *Remote) corruptError(id content.ID, format string, args ...any) error {
 	return &report.CorruptError{ID: id, Peer: r.id, Reason: fmt.Sprintf(format, args...)}
 }
 
-// tryOnLane calls pick() to choose a connection and do() to send a request on it. If the connection breaks, it
-// repeats both calls. It returns the last error of do(), or ErrBusy if the peer is at its stream limit.
-func (r *Remote) tryOnLane(ctx context.Context, pick func() *lane, do func(*lane) error) error {
+// requestWithFailover calls pick() to choose a connection and do() to send a request on it. If the connection breaks,
+// it repeats both calls. It returns the last error of do(), or ErrBusy if the peer is at its stream limit.
+func (r *Remote) requestWithFailover(ctx context.Context, pick func() *lane, do func(*lane) error) error {
 	for {
 		l := pick()
 		err := do(l)
@@ -187,9 +187,9 @@ func (r *Remote) tryOnLane(ctx context.Context, pick func() *lane, do func(*lane
 			r.refused()
 		}
 		switch {
-		case ctx.Err() != nil, !l.isBrokenBy(err) && !errors.Is(err, errRetired):
+		case ctx.Err() != nil, !l.isConnectionError(err) && !errors.Is(err, errRetired):
 			return err
-		case !r.removeLane(l) && !r.renewMain(ctx, l):
+		case !r.removeLane(l) && !r.renewMainConn(ctx, l):
 			if r.hitStreamLimit(l) {
 				return ErrBusy
 			}
@@ -233,17 +233,17 @@ func (r *Remote) spanLane() *lane {
 func (r *Remote) hasAnswered() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.received > 0 || r.main.roundTrip() > 0
+	return r.received > 0 || r.main.minRoundTripTime() > 0
 }
 
-// silentFor returns how long r has waited for data. It is 0 if no request is pending.
-func (r *Remote) silentFor() time.Duration {
+// timeWaitingForData returns how long r has waited for data. It is 0 if no request is pending.
+func (r *Remote) timeWaitingForData() time.Duration {
 	r.mu.Lock()
 	lanes := append([]*lane{r.main}, r.bulk...)
 	r.mu.Unlock()
 	silent := time.Duration(math.MaxInt64)
 	for _, l := range lanes {
-		if since, owes := l.pendingSince(); owes {
+		if since, owes := l.waitingForAnswerSince(); owes {
 			silent = min(silent, time.Since(since), time.Since(l.waitingForDataSince()))
 		}
 	}
@@ -352,23 +352,23 @@ func (r *Remote) Close() {
 	}
 }
 
-// requestsInFlight returns how many requests, each for a range of chunk groups, may be pending at the source. They
+// maxPendingRequests returns how many requests, each for a range of chunk groups, may be pending at the source. They
 // cover twice the amount of data that is in transit on the path. If bulk connections are open, requests that are
 // still pending on the libp2p stream are added.
-func (r *Remote) requestsInFlight() int {
+func (r *Remote) maxPendingRequests() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	trip := r.main.roundTrip()
+	trip := r.main.minRoundTripTime()
 	depth := 0
 	if len(r.bulk) > 0 {
 		depth = int(r.main.pendingBytes.Load() / spanBytes)
 	}
 	for _, l := range r.bulk {
-		if t := l.roundTrip(); t > 0 {
+		if t := l.minRoundTripTime(); t > 0 {
 			trip = min(trip, t)
 		}
 	}
-	return max(min(spansMax, depth+r.flow.requestsInFlight(trip)), r.requestMin)
+	return max(min(spansMax, depth+r.flow.maxPendingRequests(trip)), r.requestMin)
 }
 
 // flow measures the rate of received data.
@@ -400,9 +400,9 @@ func (f *flow) addBytes(bytes int64, now time.Time) {
 	}
 }
 
-// requestsInFlight returns how many ranges of chunk groups to request at a time: twice the bandwidth-delay product. If
-// more requests increase the measured rate, the next result is larger.
-func (f *flow) requestsInFlight(roundTrip time.Duration) int {
+// maxPendingRequests returns how many ranges of chunk groups to request at a time: twice the bandwidth-delay product.
+// If more requests increase the measured rate, the next result is larger.
+func (f *flow) maxPendingRequests(roundTrip time.Duration) int {
 	underWay := cmp.Or(f.rate, flowFirst) * roundTrip.Seconds()
 	return max(spansMin, min(spansMax, int(2*underWay/spanBytes)+1))
 }

@@ -48,8 +48,8 @@ func (c *speedCheck) measureRate(received int64, others []peer.AddrInfo, now tim
 	c.since, c.received = now, received
 }
 
-// measureIfFast measures the rate of a complete source, and reports whether it is fast.
-func (r *Remote) measureIfFast(others []peer.AddrInfo) bool {
+// measureAndCheckSpeed measures the rate of a complete source, and reports whether it is fast.
+func (r *Remote) measureAndCheckSpeed(others []peer.AddrInfo) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()

@@ -58,8 +58,8 @@ func isReset(err error) bool {
 	return errors.As(err, &reset) && reset.Remote
 }
 
-// openRetrying opens a stream and retries if the peer is at its stream limit.
-func (w *streamOpener) openRetrying(ctx context.Context, p peer.ID) (l *lane, err error) {
+// openStreamWithRetries opens a stream and retries if the peer is at its stream limit.
+func (w *streamOpener) openStreamWithRetries(ctx context.Context, p peer.ID) (l *lane, err error) {
 	for tries := 0; ; tries++ {
 		l, err = w.openBestLane(ctx, node.OpenOptions{})
 		if !isReset(err) || tries == turnedAwayMax || !w.node.Connected(p) {

@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 )
 
-// While renewMain dials the lost peer, upgradeConn replaces the connection. Then the dial fails.
+// While renewMainConn dials the lost peer, upgradeConn replaces the connection. Then the dial fails.
 func TestRenewalUsesABetterConnectionAfterAFailedDial(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -34,7 +34,7 @@ func TestRenewalUsesABetterConnectionAfterAFailedDial(t *testing.T) {
 	theirs.Reset()
 	<-lost.done
 	renewed := make(chan bool, 1)
-	go func() { renewed <- r.renewMain(t.Context(), lost) }()
+	go func() { renewed <- r.renewMainConn(t.Context(), lost) }()
 	dial, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestEndedRequestDoesNotWaitForARenewal(t *testing.T) {
 	r.opener.lockReopening(t.Context())
 	ctx, end := context.WithCancel(t.Context())
 	end()
-	if r.renewMain(ctx, nil) {
+	if r.renewMainConn(ctx, nil) {
 		t.Error("renew reports a connection, although the lost one was not replaced")
 	}
 }

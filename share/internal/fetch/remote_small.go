@@ -11,27 +11,27 @@ import (
 // runs over QUIC. If its packets are delayed or lost while it starts, it stays slow for many seconds. So small
 // files also come over the bulk connections.
 
-// isLost reports whether r has no connection. Then the next request opens one, which may take seconds.
-func (r *Remote) isLost() bool { return r.controlLane().isBroken() }
+// isDisconnected reports whether r has no connection. Then the next request opens one, which may take seconds.
+func (r *Remote) isDisconnected() bool { return r.controlLane().isBroken() }
 
 // requestSmallFiles requests several files of one chunk group each, in a single write for each connection. If a
 // connection is lost, its missing files fail with errRetired, and can be requested again.
 //
 // The returned function cancels the requests. Once it has returned, answer is not called any more.
 func (r *Remote) requestSmallFiles(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func()) {
-	if err := r.tryOnLane(ctx, r.controlLane, (*lane).streamError); err != nil { // no connection is left, and none can be opened
+	if err := r.requestWithFailover(ctx, r.controlLane, (*lane).streamError); err != nil { // no connection is left, and none can be opened
 		for _, f := range files {
 			answer(f, nil, err)
 		}
 		return func() {}
 	}
-	passedOn := r.isPassedOn()
+	passedOn := r.willBeReshared()
 	var cancels []func()
 	for l, assigned := range r.spreadOverLanes(files) {
 		cancels = append(cancels, l.requestSmallFiles(assigned, passedOn, func(f *SmallFile, data []byte, err error) {
 			if err == nil {
 				r.countReceived(ctx, f.Entry.ID, int64(len(data)))
-			} else if l.isBrokenBy(err) {
+			} else if l.isConnectionError(err) {
 				r.removeLane(l)
 				err = errRetired
 			}
@@ -76,12 +76,12 @@ func (c *Crowd) Expect(ctx context.Context, bytes int64) {
 	c.mu.Unlock()
 	for _, s := range live {
 		if r, ok := s.(*Remote); ok {
-			r.widenIfWorthwhile(ctx, bytes)
+			r.openBulkConnsIfLarge(ctx, bytes)
 		}
 	}
 }
 
-func (r *Remote) widenIfWorthwhile(ctx context.Context, bytes int64) {
+func (r *Remote) openBulkConnsIfLarge(ctx context.Context, bytes int64) {
 	if bytes >= r.bulkThreshold() {
 		r.Widen(ctx, content.ID{})
 	}

@@ -148,7 +148,7 @@ func TestBulkConnectionsAreOpenedAfterReplacement(t *testing.T) {
 	defer r.Close()
 	r.Widen(t.Context(), content.ID{})
 	old := r.main
-	if !r.replaceMain(t.Context(), old, newLane(node.StreamOf(second))) || !r.replaceMain(t.Context(), old, newLane(node.StreamOf(third))) {
+	if !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(second))) || !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(third))) {
 		t.Error("there is no usable connection after the replacement")
 	}
 	close(replaced)
@@ -264,7 +264,7 @@ func TestDepthFollowsRateAndRoundTrip(t *testing.T) {
 		start := time.Now()
 		f.addBytes(0, start)
 		f.addBytes(int64(test.rate*1e6/10), start.Add(100*time.Millisecond))
-		if got := f.requestsInFlight(test.roundTrip); got != test.want {
+		if got := f.maxPendingRequests(test.roundTrip); got != test.want {
 			t.Errorf("depth at %.0f MB/s and %s = %d, want %d", test.rate, test.roundTrip, got, test.want)
 		}
 	}

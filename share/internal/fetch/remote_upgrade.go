@@ -106,9 +106,9 @@ func (l *lane) respondsWithin(ctx context.Context, within time.Duration) bool {
 	return ctx.Err() == nil && !l.isBroken()
 }
 
-// setMain makes l the main connection for requests, and starts watching for a better one. The caller holds
+// setMainConn makes l the main connection for requests, and starts watching for a better one. The caller holds
 // r.mu.
-func (r *Remote) setMain(ctx context.Context, l *lane) {
+func (r *Remote) setMainConn(ctx context.Context, l *lane) {
 	r.main = l
 	if l.stream.Via() == node.ViaLAN {
 		return // a connection over the local network is already the best one
@@ -132,16 +132,16 @@ func (r *Remote) upgradeConn(ctx context.Context, l *lane) {
 		done()
 		if err == nil && better.stream.Via() == l.stream.Via() { // no better connection could be opened
 			better.close()
-		} else if err == nil && r.replaceMain(ctx, l, better) {
+		} else if err == nil && r.replaceMainConn(ctx, l, better) {
 			return
 		}
 		node.Await(ctx, time.After(upgradeRetry))
 	}
 }
 
-// replaceMain makes l the main connection, and closes all other connections after their pending answers. If old was
+// replaceMainConn makes l the main connection, and closes all other connections after their pending answers. If old was
 // already replaced, it closes l. It reports whether there is a usable main connection.
-func (r *Remote) replaceMain(ctx context.Context, old, l *lane) bool {
+func (r *Remote) replaceMainConn(ctx context.Context, old, l *lane) bool {
 	r.mu.Lock()
 	if r.closed || r.main != old {
 		usable := !r.closed
@@ -153,7 +153,7 @@ func (r *Remote) replaceMain(ctx context.Context, old, l *lane) bool {
 	r.broken = append(r.broken, retired...)
 	r.bulk, r.bulkOpening, r.widenFrom = nil, 0, 0
 	r.replaced++
-	r.setMain(ctx, l)
+	r.setMainConn(ctx, l)
 	r.mu.Unlock()
 	for _, o := range retired {
 		o.drainAndClose()
@@ -161,7 +161,7 @@ func (r *Remote) replaceMain(ctx context.Context, old, l *lane) bool {
 	return true
 }
 
-// renewMain opens a new main connection after the last one was lost, in these cases:
+// renewMainConn opens a new main connection after the last one was lost, in these cases:
 //   - A relay closed the connection, and data arrived since the last renewal.
 //   - No data has arrived at all. This is accepted once, because if two hole punches
 //     succeed at the same time, one of the connections is closed.
@@ -169,18 +169,18 @@ func (r *Remote) replaceMain(ctx context.Context, old, l *lane) bool {
 //     not even that it is busy, it may close turnedAwayMax connections.
 //
 // It reports whether there is another main connection than lost.
-func (r *Remote) renewMain(ctx context.Context, lost *lane) bool {
+func (r *Remote) renewMainConn(ctx context.Context, lost *lane) bool {
 	if r.opener == nil || !r.opener.lockReopening(ctx) {
 		return false
 	}
 	defer r.opener.unlockReopening()
-	if r.mayRenew(lost) {
+	if r.mayRenewMainConn(lost) {
 		if l, err := r.opener.reopenLane(ctx, lost, node.OpenOptions{Relay: true}); err == nil {
 			r.mu.Lock()
 			r.receivedAtRenewal = r.received
 			r.renewedInRow++
 			r.mu.Unlock()
-			r.replaceMain(ctx, lost, l)
+			r.replaceMainConn(ctx, lost, l)
 		}
 	}
 	r.mu.Lock()
@@ -188,8 +188,8 @@ func (r *Remote) renewMain(ctx context.Context, lost *lane) bool {
 	return !r.closed && r.main != lost // even if no connection could be opened, upgradeConn may have replaced lost
 }
 
-// mayRenew reports whether one of the cases of renewMain applies.
-func (r *Remote) mayRenew(lost *lane) bool {
+// mayRenewMainConn reports whether one of the cases of renewMainConn applies.
+func (r *Remote) mayRenewMainConn(lost *lane) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed || r.main != lost {

@@ -37,16 +37,16 @@ func (r *Remote) startAdjustingLanes(ctx context.Context, id content.ID) {
 		return
 	}
 	r.adjusting = true
-	r.setRequestMin(r.flow.rate, len(r.bulk))
+	r.setMinGroupsInFlight(r.flow.rate, len(r.bulk))
 	ctx = r.contextUntilClose(ctx)
 	r.opening.Go(func() { r.adjustLaneCount(ctx, id) })
 }
 
 // minRoundTrip returns the shortest round trip to r, or 0. The caller holds r.mu.
 func (r *Remote) minRoundTrip() time.Duration {
-	trip := r.main.roundTrip()
+	trip := r.main.minRoundTripTime()
 	for _, l := range r.bulk {
-		if t := l.roundTrip(); t > 0 && (trip == 0 || t < trip) {
+		if t := l.minRoundTripTime(); t > 0 && (trip == 0 || t < trip) {
 			trip = t
 		}
 	}
@@ -74,7 +74,7 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		if node.Await(ctx, tick) != nil {
 			return
 		}
-		r.reopenMain(ctx)
+		r.reopenMainConnIfLost(ctx)
 		full, known := r.isCongested(ctx, id)
 		g := measurement{congested: full}
 		now, sum := time.Now(), r.receivedBytes()
@@ -90,13 +90,13 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		} else if known && g.rate > 0 && r.retireBusiestLane(g.rate) {
 			r.setLaneCount(ctx, id, g.lanes)
 		}
-		n := w.chooseLanes(g)
+		n := w.chooseConnCount(g)
 		changes := n != g.lanes && !g.idle
 		if changes {
 			r.setLaneCount(ctx, id, n)
 		}
 		r.mu.Lock()
-		r.setRequestMin(g.rate, len(r.bulk))
+		r.setMinGroupsInFlight(g.rate, len(r.bulk))
 		r.mu.Unlock()
 		if changes {
 			at, came = time.Now(), r.receivedBytes()
@@ -104,9 +104,9 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 	}
 }
 
-// reopenMain reopens the main connection if it was lost while bulk connections still work, for example after
+// reopenMainConnIfLost reopens the main connection if it was lost while bulk connections still work, for example after
 // a network failure. Without a libp2p connection to the peer, no more bulk connections can be opened.
-func (r *Remote) reopenMain(ctx context.Context) {
+func (r *Remote) reopenMainConnIfLost(ctx context.Context) {
 	if r.opener == nil || !r.opener.lockReopening(ctx) {
 		return
 	}
@@ -125,7 +125,7 @@ func (r *Remote) reopenMain(ctx context.Context) {
 	usable := !r.closed && r.main == lost
 	if usable {
 		r.broken = append(r.broken, lost)
-		r.setMain(ctx, l)
+		r.setMainConn(ctx, l)
 	}
 	r.mu.Unlock()
 	if !usable {
@@ -213,8 +213,9 @@ func (r *Remote) setLaneCount(ctx context.Context, id content.ID, n int) {
 	}
 }
 
-// addLane adds a bulk connection that setLaneCount has opened. It closes the connection if replaceMain has been called
-// since then, because the connection may use the previous path to the peer. l is nil if no connection could be opened.
+// addLane adds a bulk connection that setLaneCount has opened. It closes the connection if replaceMainConn has been
+// called since then, because the connection may use the previous path to the peer. l is nil if no connection
+// could be opened.
 func (r *Remote) addLane(l *lane, replaced int) {
 	r.mu.Lock()
 	current := r.replaced == replaced
@@ -231,9 +232,9 @@ func (r *Remote) addLane(l *lane, replaced int) {
 	}
 }
 
-// setRequestMin sets the minimum number of chunk groups to keep requested, so that no connection is idle.
+// setMinGroupsInFlight sets the minimum number of chunk groups to keep requested, so that no connection is idle.
 // There is no minimum if the source is too slow to keep all its connections busy. The caller holds r.mu.
-func (r *Remote) setRequestMin(rate float64, lanes int) {
+func (r *Remote) setMinGroupsInFlight(rate float64, lanes int) {
 	if r.requestMin = 0; rate == 0 || rate >= laneRateMin*float64(lanes) {
 		r.requestMin = groupsPerLane * lanes
 	}

@@ -70,7 +70,7 @@ type smallArrival struct {
 // pipeline is a source that accepts many requests in one write.
 type pipeline interface {
 	Source
-	isLost() bool
+	isDisconnected() bool
 	requestSmallFiles(ctx context.Context, files []*SmallFile, answer smallAnswer) (cancel func())
 }
 
@@ -148,7 +148,7 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 	defer cancel()
 	for {
 		live, more, change := s.crowd.Members()
-		able := s.pipelineSources(live, func(p pipeline, src *smallSource) {
+		able := s.selectPipeliningSources(live, func(p pipeline, src *smallSource) {
 			g.Go(func() { s.keepRequestingFiles(sources, p, src) })
 		})
 		var lost []*SmallFile
@@ -179,9 +179,9 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 	}
 }
 
-// pipelineSources returns those of the given sources that implement pipeline. It calls the function begin for each
-// new source.
-func (s *SmallFetch) pipelineSources(live []Source, begin func(p pipeline, src *smallSource)) (able []Source) {
+// selectPipeliningSources returns those of the given sources that implement pipeline. It calls the function begin for
+// each new source.
+func (s *SmallFetch) selectPipeliningSources(live []Source, begin func(p pipeline, src *smallSource)) (able []Source) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range live {
@@ -208,7 +208,7 @@ func (s *SmallFetch) keepRequestingFiles(ctx context.Context, p pipeline, src *s
 	}()
 	for window := smallWindowMin; ; {
 		var files []*SmallFile
-		lost := p.isLost()
+		lost := p.isDisconnected()
 		s.mu.Lock()
 		owed, gone, rest := src.pending, src.useless, time.Until(src.pausedUntil)
 		if owed <= window/2 && !gone && rest <= 0 {
@@ -255,18 +255,18 @@ func (s *SmallFetch) requestFiles(ctx context.Context, p pipeline, files []*Smal
 	b.pending.Store(int64(len(files)))
 	b.cancel = p.requestSmallFiles(ctx, files, func(f *SmallFile, data []byte, err error) {
 		defer b.pending.Add(-1)
-		s.handleAnswer(ctx, p, f, data, err)
+		s.passAnswerToWorker(ctx, p, f, data, err)
 	})
 	return b
 }
 
-// handleAnswer passes an answer from the stream's reader to a worker.
-func (s *SmallFetch) handleAnswer(ctx context.Context, p pipeline, f *SmallFile, data []byte, err error) {
+// passAnswerToWorker passes an answer from the stream's reader to a worker.
+func (s *SmallFetch) passAnswerToWorker(ctx context.Context, p pipeline, f *SmallFile, data []byte, err error) {
 	if err == nil && len(data) > content.GroupSize {
 		err = &report.CorruptError{ID: f.Entry.ID, Peer: p.Peer(), Reason: "chunk group 0 is too large", Stale: true}
 	}
 	if err != nil && ctx.Err() == nil {
-		s.requeueRefused(p, f, err)
+		s.requeueRefusedFile(p, f, err)
 	}
 	s.countAnswer(p)
 	if err != nil {
@@ -291,8 +291,8 @@ func (s *SmallFetch) countAnswer(p pipeline) {
 	}
 }
 
-// requeueRefused puts f back into the queue after p failed to send it.
-func (s *SmallFetch) requeueRefused(p pipeline, f *SmallFile, err error) {
+// requeueRefusedFile puts f back into the queue after p failed to send it.
+func (s *SmallFetch) requeueRefusedFile(p pipeline, f *SmallFile, err error) {
 	if errors.Is(err, ErrBusy) {
 		if rest := s.pauseSource(p, f, err); rest > 0 {
 			s.crowd.reportBusy(p, rest)
@@ -300,13 +300,13 @@ func (s *SmallFetch) requeueRefused(p pipeline, f *SmallFile, err error) {
 		return
 	}
 	lost := errors.Is(err, errRetired) // only one connection to p was lost, so ask p again
-	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.crowd.handleFault(p, err)
+	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.crowd.recordFaultAndDrop(p, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	src := s.sources[p]
 	src.useless = src.useless || useless
 	if lost {
-		f.allowRetryAt(p)
+		f.allowRetryFromSource(p)
 	}
 	s.queue.requeueFailed(f)
 	s.wakeAll()
@@ -323,7 +323,7 @@ func (s *SmallFetch) runWorker(ctx, asking context.Context, g *errgroup.Group, w
 				g.Go(func() error { return s.blameSourceOrListing(asking, a.source, a.file) })
 				continue
 			}
-			err := s.saveVerified(ctx, worker, a)
+			err := s.saveVerifiedFile(ctx, worker, a)
 			disk.GroupBuffers.Put(a.buf)
 			if err != nil {
 				return err
@@ -341,8 +341,8 @@ func (s *SmallFetch) countAsPending(p pipeline) {
 	s.sources[p].pending++
 }
 
-// saveVerified saves a verified file.
-func (s *SmallFetch) saveVerified(ctx context.Context, worker int, a smallArrival) error {
+// saveVerifiedFile saves a verified file.
+func (s *SmallFetch) saveVerifiedFile(ctx context.Context, worker int, a smallArrival) error {
 	data := a.buf[:a.size]
 	if int64(len(data)) != a.file.Entry.Size {
 		return report.ErrSizeInListing
@@ -375,7 +375,7 @@ func (s *SmallFetch) blameSourceOrListing(ctx context.Context, p pipeline, file 
 	case errors.As(err, new(sizeError)):
 		return err
 	case err != nil:
-		s.requeueRefused(p, file, err)
+		s.requeueRefusedFile(p, file, err)
 		return nil
 	}
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
@@ -412,8 +412,8 @@ type SmallFile struct {
 	done    bool
 }
 
-// allowRetryAt allows another request for f to s.
-func (f *SmallFile) allowRetryAt(s Source) {
+// allowRetryFromSource allows another request for f to s.
+func (f *SmallFile) allowRetryFromSource(s Source) {
 	f.tried = slices.DeleteFunc(f.tried, func(o Source) bool { return o == s })
 }
 

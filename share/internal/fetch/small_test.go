@@ -205,7 +205,7 @@ type lostPipeline struct {
 	asked int
 }
 
-func (s *lostPipeline) isLost() bool { return true }
+func (s *lostPipeline) isDisconnected() bool { return true }
 
 func (s *lostPipeline) requestSmallFiles(ctx context.Context, files []*SmallFile, _ smallAnswer) (cancel func()) {
 	s.asked += len(files)

@@ -71,8 +71,8 @@ type measurement struct {
 	idle      bool // a connection had no pending requests
 }
 
-// chooseLanes evaluates a measurement and returns how many connections there should be.
-func (w *width) chooseLanes(g measurement) int {
+// chooseConnCount evaluates a measurement and returns how many connections there should be.
+func (w *width) chooseConnCount(g measurement) int {
 	last := w.last
 	w.last = g.rate
 	if w.congestedLeft--; !g.congested || g.idle {
@@ -85,58 +85,58 @@ func (w *width) chooseLanes(g measurement) int {
 	switch {
 	case g.idle:
 	case w.trialFrom > 0:
-		w.judgeTrial(g)
+		w.evaluateConnCountTrial(g)
 	case g.lanes != w.lanes: // some connections opened late or were lost
 		w.lanes = g.lanes
 	case w.rest > 0:
 		w.rest--
 	case g.congested:
 		if w.congestedRow >= fullLooks && w.lanes > w.least {
-			w.beginTrial(max(w.lanes/2, w.least), (g.rate+last)/2)
+			w.beginConnCountTrial(max(w.lanes/2, w.least), (g.rate+last)/2)
 		}
 	case g.rate > growing*last || w.lanes == w.least && g.rate < falling*last: // do not change the number of connections before their rate is stable
 	case w.congestedLeft > 0:
 	case w.lanes < w.most && g.rate >= laneRateMin*float64(w.lanes):
-		w.beginTrial(min(2*w.lanes, w.most), (g.rate+last)/2)
+		w.beginConnCountTrial(min(2*w.lanes, w.most), (g.rate+last)/2)
 	case w.lanes > max(w.useful, w.least):
-		w.beginTrial(max(w.lanes/2, w.least), (g.rate+last)/2)
+		w.beginConnCountTrial(max(w.lanes/2, w.least), (g.rate+last)/2)
 	}
 	return w.lanes
 }
 
-func (w *width) beginTrial(lanes int, rate float64) {
+func (w *width) beginConnCountTrial(lanes int, rate float64) {
 	w.trialFrom, w.lanes, w.before = w.lanes, lanes, rate
 	w.looks, w.best = 0, 0
 }
 
-// judgeTrial ends the trial of a different number of connections once its result is clear.
-func (w *width) judgeTrial(g measurement) {
+// evaluateConnCountTrial ends the trial of a different number of connections once its result is clear.
+func (w *width) evaluateConnCountTrial(g measurement) {
 	w.looks++
 	w.best = max(w.best, g.rate)
 	if w.lanes < w.trialFrom { // the trial uses fewer connections
 		if w.looks > trialLooks {
-			w.endTrial(g.rate >= w.before*(1-lossMax))
+			w.endConnCountTrial(g.rate >= w.before*(1-lossMax))
 		}
 		return
 	}
 	if g.lanes <= w.trialFrom { // the peer accepts no more connections
-		w.endTrial(false)
+		w.endConnCountTrial(false)
 		return
 	}
 	added := float64(g.lanes-w.trialFrom) / float64(w.trialFrom)
 	switch {
 	case g.rate >= w.before*(1+gainMin*added):
 		w.useful, w.failedTrials = w.lanes, 0
-		w.endTrial(true)
+		w.endConnCountTrial(true)
 	case w.looks > trialLooks && w.failedTrials == 0 && g.rate < falling*max(w.best, w.before):
-		w.endTrial(true) // the rate fell for another reason, so this does not count against the new number of connections
+		w.endConnCountTrial(true) // the rate fell for another reason, so this does not count against the new number of connections
 	case w.looks > trialLooks:
-		w.endTrial(false)
+		w.endConnCountTrial(false)
 	}
 }
 
-// endTrial ends the trial of another number of connections. If stay is false, it restores the previous number.
-func (w *width) endTrial(stay bool) {
+// endConnCountTrial ends the trial of another number of connections. If stay is false, it restores the previous number.
+func (w *width) endConnCountTrial(stay bool) {
 	if !stay {
 		if w.lanes < w.trialFrom {
 			w.useful = w.trialFrom

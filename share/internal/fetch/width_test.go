@@ -73,7 +73,7 @@ func lanesOver(l *lossyLine, w width, looks int) (lanes []int, came float64) {
 		came += sum
 		const trip = 0.1
 		g := measurement{rate: sum * 1448 / (lookRTTs * trip), lanes: at, congested: l.queue > 0.25*l.room && waits*l.queue > 0.25*l.room}
-		at = w.chooseLanes(g)
+		at = w.chooseConnCount(g)
 		lanes = append(lanes, at)
 	}
 	return lanes, came
@@ -131,7 +131,7 @@ func TestLanesAreRarelyTriedWherePeerRefuses(t *testing.T) {
 	w := newWidth(BulkLanes)
 	at, refused := BulkLanes, 0
 	for range 500 {
-		n := w.chooseLanes(measurement{rate: 1e6 * float64(at), lanes: at})
+		n := w.chooseConnCount(measurement{rate: 1e6 * float64(at), lanes: at})
 		if n > 4 {
 			refused++
 		}

@@ -29,9 +29,9 @@ type Changed struct {
 // changedPathsMax is the number of changed files from which an update visits all files.
 const changedPathsMax = catalog.BatchMax
 
-// isDivisible reports whether the next update of the followed directory may visit only the changed files.
-func isDivisible(f *catalog.Followed, root *os.Root, system disk.System) bool {
-	return f.Plain && !f.Unfinished && system == disk.System{} && f.Journal.ID != "" && int64(f.Journal.Lines) <= 2*f.Files+outdatedMax && isAsLeft(f, root)
+// allowsIncrementalUpdate reports whether the next update of the followed directory may visit only the changed files.
+func allowsIncrementalUpdate(f *catalog.Followed, root *os.Root, system disk.System) bool {
+	return f.Plain && !f.Unfinished && system == disk.System{} && f.Journal.ID != "" && int64(f.Journal.Lines) <= 2*f.Files+outdatedMax && isUnchangedSinceUpdate(f, root)
 }
 
 // Version is the listing of a directory with its attributes.

@@ -184,7 +184,7 @@ func (fo *Follower) Remove(dir string) (report.Followed, error) {
 	j := fo.findJob(dir)
 	if j == nil {
 		fo.mu.Unlock()
-		return report.Followed{}, notFollowed(dir)
+		return report.Followed{}, notFollowedError(dir)
 	}
 	fo.jobs = slices.DeleteFunc(fo.jobs, func(other *job) bool { return other == j })
 	fo.changed.Ring()
@@ -197,7 +197,7 @@ func (fo *Follower) Remove(dir string) (report.Followed, error) {
 	return j.status, fo.Catalog.RemoveFollowed(j.record.Key)
 }
 
-func notFollowed(dir string) error {
+func notFollowedError(dir string) error {
 	return fmt.Errorf("%s: %w", names.Escape(dir), report.ErrNotFollowed)
 }
 
@@ -220,7 +220,7 @@ func (fo *Follower) Accept(dir string) error {
 	defer fo.mu.Unlock()
 	j := fo.findJob(dir)
 	if j == nil {
-		return notFollowed(dir)
+		return notFollowedError(dir)
 	}
 	if j.question == nil {
 		return fmt.Errorf("%s: there is nothing to accept: %w", names.Escape(dir), report.ErrRefused)
@@ -285,7 +285,7 @@ func (fo *Follower) watchNeighbors(ctx context.Context) {
 func (fo *Follower) runJob(ctx context.Context, j *job) {
 	retry, began := retryMin, time.Now()
 	for ctx.Err() == nil {
-		err := fo.updateOnce(ctx, j, time.Since(began))
+		err := fo.updateDirectory(ctx, j, time.Since(began))
 		began = time.Now()
 		next, most := searchEvery, retryHere
 		if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) || errors.Is(err, saving.ErrPartial) {
@@ -296,13 +296,13 @@ func (fo *Follower) runJob(ctx context.Context, j *job) {
 		} else {
 			retry = retryMin
 		}
-		fo.awaitNews(ctx, j, next)
+		fo.awaitNewVersion(ctx, j, next)
 	}
 }
 
-// updateOnce brings a directory up to date once. The last argument is the time since the previous call for this
+// updateDirectory brings a directory up to date once. The last argument is the time since the previous call for this
 // directory.
-func (fo *Follower) updateOnce(ctx context.Context, j *job, ran time.Duration) error {
+func (fo *Follower) updateDirectory(ctx context.Context, j *job, ran time.Duration) error {
 	fo.mu.Lock()
 	f := j.record
 	if j.accepted != nil {
@@ -384,8 +384,8 @@ func checkConfirmed(f catalog.Followed, since time.Time) error {
 	return nil
 }
 
-// awaitNews waits until the publisher of a directory has a new version, or the given time has passed.
-func (fo *Follower) awaitNews(ctx context.Context, j *job, most time.Duration) {
+// awaitNewVersion waits until the publisher of a directory has a new version, or the given time has passed.
+func (fo *Follower) awaitNewVersion(ctx context.Context, j *job, most time.Duration) {
 	due, news := time.NewTimer(most), time.NewTicker(newsEvery)
 	defer due.Stop()
 	defer news.Stop()

@@ -52,10 +52,10 @@ type journalLine struct {
 // outdatedMax is the number of outdated lines that a journal may have in addition to one for each file.
 const outdatedMax = 1000
 
-// isAsLeft reports whether the followed directory in root is in the state in which the last update left it,
-// except for changes by the user. It returns false if the directory or the data directory was restored from a
+// isUnchangedSinceUpdate reports whether the followed directory in root is in the state in which the last update left
+// it, except for changes by the user. It returns false if the directory or the data directory was restored from a
 // backup, or if another disk is mounted.
-func isAsLeft(f *catalog.Followed, root *os.Root) bool {
+func isUnchangedSinceUpdate(f *catalog.Followed, root *os.Root) bool {
 	if f.Journal.ID == "" {
 		return true // no state is recorded
 	}
@@ -99,11 +99,11 @@ func (u *Update) readJournal() map[string]*catalog.FollowedFile {
 	}
 }
 
-// checkRecords compares the catalog's records in u.written with the journal, and corrects them if the directory
-// is not as the last update left it.
-func (u *Update) checkRecords(ctx context.Context) error {
+// reconcileRecordsWithJournal compares the catalog's records in u.written with the journal, and corrects them if the
+// directory is not as the last update left it.
+func (u *Update) reconcileRecordsWithJournal(ctx context.Context) error {
 	known := u.Record.Journal
-	if known.ID != "" && isAsLeft(u.Record, u.Root) {
+	if known.ID != "" && isUnchangedSinceUpdate(u.Record, u.Root) {
 		if known.Lines > 2*len(u.written)+outdatedMax {
 			u.writeJournal()
 		}
@@ -113,11 +113,11 @@ func (u *Update) checkRecords(ctx context.Context) error {
 	switch {
 	case known.ID == "" && len(before) > 0: // an earlier version of this program has written the records
 	case known.ID == "" && journal != nil: // the user follows the directory again, or has lost the data directory
-		u.written = u.doubtRecords(journal, catalog.Users)
+		u.written = u.markRecordsUncertain(journal, catalog.Users)
 	case journal != nil:
 		u.written = journal
-	case !slices.ContainsFunc(slices.Collect(maps.Values(before)), u.isInPlace): // otherwise the user has only deleted the journal
-		u.written = u.doubtRecords(before, catalog.PerhapsUsers)
+	case !slices.ContainsFunc(slices.Collect(maps.Values(before)), u.isSameFileAsWritten): // otherwise the user has only deleted the journal
+		u.written = u.markRecordsUncertain(before, catalog.PerhapsUsers)
 	}
 	u.Record.Journal = catalog.JournalMark{} // so that flushBatch does not append to the old journal
 	if err := u.replaceRecords(ctx, before); err != nil {
@@ -146,10 +146,10 @@ func (u *Update) replaceRecords(ctx context.Context, before map[string]*catalog.
 	return u.flushBatch(ctx)
 }
 
-// doubtRecords returns records for a directory that may not be the one in which the files were written. Missing
+// markRecordsUncertain returns records for a directory that may not be the one in which the files were written. Missing
 // files have no record, so that they are downloaded again. The other files are read, and count as edited only
 // if their content differs from the recorded one. They belong to the given origin.
-func (u *Update) doubtRecords(records map[string]*catalog.FollowedFile, origin catalog.Origin) map[string]*catalog.FollowedFile {
+func (u *Update) markRecordsUncertain(records map[string]*catalog.FollowedFile, origin catalog.Origin) map[string]*catalog.FollowedFile {
 	doubted := map[string]*catalog.FollowedFile{}
 	for path, w := range records {
 		if _, err := u.Root.Lstat(path); err != nil || w.Dir {
@@ -163,8 +163,8 @@ func (u *Update) doubtRecords(records map[string]*catalog.FollowedFile, origin c
 	return doubted
 }
 
-// isInPlace reports whether a file is still the one that was written, and not a copy of it.
-func (u *Update) isInPlace(w *catalog.FollowedFile) bool {
+// isSameFileAsWritten reports whether a file is still the one that was written, and not a copy of it.
+func (u *Update) isSameFileAsWritten(w *catalog.FollowedFile) bool {
 	info, err := u.Root.Lstat(w.Path)
 	return err == nil && !w.Dir && placing.IsSame(w.Identity, disk.IdentityOf(info))
 }

@@ -31,9 +31,9 @@ func (e *NestedError) Error() string {
 
 func (e *NestedError) Unwrap() error { return report.ErrRefused }
 
-// checkNested returns a NestedError if a followed directory is in a watched share of this peer, and the
+// checkNestedInWatchedShare returns a NestedError if a followed directory is in a watched share of this peer, and the
 // publisher's version contains a copy of this share.
-func (k *followed) checkNested(list *listing.File) error {
+func (k *followed) checkNestedInWatchedShare(list *listing.File) error {
 	f, nested := k.record, k.record.Nested
 	f.Nested = false
 	for dir := filepath.Dir(f.Dir); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {

@@ -45,9 +45,9 @@ func (q *Question) askUnlessAccepted(f *catalog.Followed) error {
 	return report.WithKey(q, "followed.older", nil)
 }
 
-// askAboutOlder returns a Question if the publisher has gone back to an older version than the one that is here,
+// askAboutRollback returns a Question if the publisher has gone back to an older version than the one that is here,
 // or has edited an older one. The argument m is the manifest of the new version.
-func askAboutOlder(f *catalog.Followed, m report.Manifest) error {
+func askAboutRollback(f *catalog.Followed, m report.Manifest) error {
 	edited := m.Since > f.Since && m.After != 0 && m.After < f.Since
 	if m.Since == 0 || m.Since >= f.Since && !edited {
 		return nil
@@ -55,15 +55,15 @@ func askAboutOlder(f *catalog.Followed, m report.Manifest) error {
 	return (&Question{Version: m.ID, Text: "the publisher has gone back to an older version, maybe from a backup"}).askUnlessAccepted(f)
 }
 
-// askAboutRemoval returns a Question if more than half of the files would disappear. It compares with the largest
+// askAboutMassRemoval returns a Question if more than half of the files would disappear. It compares with the largest
 // number of files during the last day, because a publisher may remove a directory in several steps. Files that
 // were replaced by as many others do not count.
-func (u *Update) askAboutRemoval() error {
+func (u *Update) askAboutMassRemoval() error {
 	f := u.Record
 	if age := u.Now.Sub(f.MostAt); u.had > f.Most || age < 0 || age > 24*time.Hour {
 		f.Most, f.MostAt = u.had, u.Now
 	}
-	if !slices.ContainsFunc(u.gone, u.isLost) || 2*u.has >= f.Most {
+	if !slices.ContainsFunc(u.gone, u.isContentGoneUpstream) || 2*u.has >= f.Most {
 		return nil
 	}
 	text := fmt.Sprintf("the publisher has removed more than half of %s", report.Count(f.Most, "file"))
@@ -74,15 +74,15 @@ func (u *Update) askAboutRemoval() error {
 	return err
 }
 
-// isLost reports whether the publisher no longer has the content of a removed file at any path.
-func (u *Update) isLost(s *placing.Source) bool { return !u.ids[s.ID] }
+// isContentGoneUpstream reports whether the publisher no longer has the content of a removed file at any path.
+func (u *Update) isContentGoneUpstream(s *placing.Source) bool { return !u.ids[s.ID] }
 
-// keepLost excludes the lost files from the update.
-func (u *Update) keepLost() {
+// keepFilesGoneUpstream excludes the lost files from the update.
+func (u *Update) keepFilesGoneUpstream() {
 	for _, s := range u.gone {
-		if u.isLost(s) {
+		if u.isContentGoneUpstream(s) {
 			delete(u.Leaving, s.Path)
 		}
 	}
-	u.gone = slices.DeleteFunc(u.gone, u.isLost)
+	u.gone = slices.DeleteFunc(u.gone, u.isContentGoneUpstream)
 }

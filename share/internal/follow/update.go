@@ -72,9 +72,9 @@ func (u *Update) Run(ctx context.Context) error {
 	if err := u.readVersions(ctx); err != nil {
 		return err
 	}
-	asked := u.askAboutRemoval()
+	asked := u.askAboutMassRemoval()
 	if asked != nil {
-		u.keepLost()
+		u.keepFilesGoneUpstream()
 	}
 	u.Record.Unfinished = true
 	if err := u.Catalog.PutFollowed(u.Record); err != nil {
@@ -85,7 +85,7 @@ func (u *Update) Run(ctx context.Context) error {
 		w.Next = s.ID
 		u.batch.put = append(u.batch.put, w)
 	}
-	for _, step := range []func(context.Context) error{u.flushBatch, u.clearWay, u.compareFiles, u.recordIntent, u.MoveLocal} {
+	for _, step := range []func(context.Context) error{u.flushBatch, u.moveBlockingFiles, u.compareFiles, u.recordPlannedWrites, u.MoveLocal} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (u *Update) readVersions(ctx context.Context) error {
 		if w.Beside != "" || u.isFile[local] && !w.Dir || w.Dir && u.modes[local] != 0 {
 			continue
 		}
-		if err := u.releaseFile(ctx, w); err != nil {
+		if err := u.planFileRemoval(ctx, w); err != nil {
 			return err
 		}
 	}
@@ -174,7 +174,7 @@ func (u *Update) readRecords(ctx context.Context) error {
 		}
 		u.written[f.Path] = &f
 	}
-	err := u.checkRecords(ctx)
+	err := u.reconcileRecordsWithJournal(ctx)
 	u.Record.Plain = u.System == disk.System{}
 	for _, w := range u.written {
 		if !w.Dir && w.Beside == "" {
@@ -185,15 +185,15 @@ func (u *Update) readRecords(ctx context.Context) error {
 	return err
 }
 
-// releaseFile is called for a file that the publisher no longer has. It adds the file to u.gone, unless the user
+// planFileRemoval is called for a file that the publisher no longer has. It adds the file to u.gone, unless the user
 // has edited or deleted the file here.
-func (u *Update) releaseFile(ctx context.Context, w *catalog.FollowedFile) error {
+func (u *Update) planFileRemoval(ctx context.Context, w *catalog.FollowedFile) error {
 	found, err := u.examineFile(ctx, w.Path, -1, w.ID) // before the file is moved away, removeFile calls CheckUnedited
 	if err != nil {
 		return u.CollectProblem(w.Path, err)
 	}
 	if found.untouched && w.Origin != catalog.Users {
-		u.gone = append(u.gone, u.markLeaving(w.Path, found))
+		u.gone = append(u.gone, u.markForReplacement(w.Path, found))
 		return nil
 	}
 	if dir := path.Dir(w.Path); w.Dir {
@@ -205,8 +205,8 @@ func (u *Update) releaseFile(ctx context.Context, w *catalog.FollowedFile) error
 	return nil
 }
 
-// markLeaving records that the file at a local path will be replaced or removed.
-func (u *Update) markLeaving(local string, found present) *placing.Source {
+// markForReplacement records that the file at a local path will be replaced or removed.
+func (u *Update) markForReplacement(local string, found present) *placing.Source {
 	s := &placing.Source{Path: local, At: local, ID: found.id, Found: found.identity, Read: found.read, Origin: found.origin}
 	u.Leaving[local] = s
 	return s
@@ -288,9 +288,9 @@ func (u *Update) examineFile(ctx context.Context, local string, size int64, want
 	return p, nil
 }
 
-// clearWay moves files that are in the way to the directory for old versions. A file is in the way if the
+// moveBlockingFiles moves files that are in the way to the directory for old versions. A file is in the way if the
 // publisher now has a directory at its path, or a file at the path of one of its parent directories.
-func (u *Update) clearWay(ctx context.Context) error {
+func (u *Update) moveBlockingFiles(ctx context.Context) error {
 	for _, s := range u.gone {
 		blocks := u.modes[s.Path] != 0
 		for dir := path.Dir(s.Path); dir != "." && !blocks; dir = path.Dir(dir) {
@@ -313,7 +313,7 @@ func (u *Update) compareFiles(ctx context.Context) error {
 			beside[w.Beside] = append(beside[w.Beside], w)
 		}
 	}
-	all, respelled := u.Targets, u.findRespelled()
+	all, respelled := u.Targets, u.indexRemovedByLowerCase()
 	u.Targets = nil
 	for _, t := range all {
 		if t.Entry.Kind == names.KindDir {
@@ -345,11 +345,11 @@ func (u *Update) compareFiles(ctx context.Context) error {
 		same := w != nil && w.ID == t.Entry.ID && w.Next.IsZero() // the publisher still has the version that was last written here
 		switch {
 		case found.exists && found.id == t.Entry.ID && found.exactly && (w.Executable != t.Entry.Executable || w.Time != t.Attrs.Mtime):
-			u.markLeaving(t.Local, found) // only the file's attributes have changed, so MoveLocal saves the file again with the new attributes
+			u.markForReplacement(t.Local, found) // only the file's attributes have changed, so MoveLocal saves the file again with the new attributes
 			u.Targets = append(u.Targets, t)
 		case found.exists && found.id == t.Entry.ID:
 			if !found.untouched {
-				found.origin = u.originOf(t)
+				found.origin = u.existingFileOrigin(t)
 			}
 			t.Identity = found.identity
 			u.recordSaved(t, found.outboard, found.origin)
@@ -357,7 +357,7 @@ func (u *Update) compareFiles(ctx context.Context) error {
 		case !found.exists || found.untouched:
 			u.Targets = append(u.Targets, t)
 			if found.exists {
-				u.markLeaving(t.Local, found)
+				u.markForReplacement(t.Local, found)
 			}
 		case copied >= 0: // this version was already saved beside the edited file
 			beside[t.Local] = slices.Delete(beside[t.Local], copied, copied+1)
@@ -365,22 +365,22 @@ func (u *Update) compareFiles(ctx context.Context) error {
 			return errWhole // to find an unused name, all records are needed
 		default:
 			u.Record.Plain = false
-			t.Beside, t.Local = t.Local, u.nameBeside(t.Local)
+			t.Beside, t.Local = t.Local, u.conflictCopyName(t.Local)
 			u.Targets = append(u.Targets, t)
 		}
 	}
 	for _, w := range slices.Concat(slices.Collect(maps.Values(beside))...) { // w was saved beside a file that the user had edited; now the edited file is gone, or there is a newer version than w
-		if err := u.releaseFile(ctx, w); err != nil {
+		if err := u.planFileRemoval(ctx, w); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// findRespelled returns the files that the publisher no longer has, by their lower-case paths. The publisher may
-// still have such a file under a path that differs only in case. The result is nil if the disk distinguishes
+// indexRemovedByLowerCase returns the files that the publisher no longer has, by their lower-case paths. The publisher
+// may still have such a file under a path that differs only in case. The result is nil if the disk distinguishes
 // case.
-func (u *Update) findRespelled() map[string]*placing.Source {
+func (u *Update) indexRemovedByLowerCase() map[string]*placing.Source {
 	if !u.System.FoldCase {
 		return nil
 	}
@@ -391,9 +391,9 @@ func (u *Update) findRespelled() map[string]*placing.Source {
 	return byName
 }
 
-// nameBeside returns an unused name for the publisher's version of a file that was edited here, such as "plan
+// conflictCopyName returns an unused name for the publisher's version of a file that was edited here, such as "plan
 // (ann, 2026-12-20).txt".
-func (u *Update) nameBeside(local string) string {
+func (u *Update) conflictCopyName(local string) string {
 	dir, base := path.Split(local)
 	ext := path.Ext(base)
 	if ext == base {
@@ -410,9 +410,9 @@ func (u *Update) nameBeside(local string) string {
 	}
 }
 
-// recordIntent records which content each file is about to get. After a crash, a file with this content is then not
-// mistaken for one that the user has edited.
-func (u *Update) recordIntent(ctx context.Context) error {
+// recordPlannedWrites records which content each file is about to get. After a crash, a file with this content is then
+// not mistaken for one that the user has edited.
+func (u *Update) recordPlannedWrites(ctx context.Context) error {
 	for _, t := range u.Targets {
 		next := catalog.FollowedFile{Path: t.Local}
 		if w := u.written[t.Local]; w != nil {
@@ -430,9 +430,9 @@ func (u *Update) recordIntent(ctx context.Context) error {
 	return u.flushBatch(ctx)
 }
 
-// originOf returns who has written a file that was already at the target, with the publisher's content. An
+// existingFileOrigin returns who has written a file that was already at the target, with the publisher's content. An
 // earlier download may have saved it.
-func (u *Update) originOf(t *placing.Target) catalog.Origin {
+func (u *Update) existingFileOrigin(t *placing.Target) catalog.Origin {
 	if u.Earlier != 0 {
 		if f, ok, err := u.Catalog.File(u.Earlier, u.absolutePath(t.Local)); err == nil && ok && f.ID == t.Entry.ID {
 			return catalog.PerhapsUsers

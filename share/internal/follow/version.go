@@ -37,9 +37,9 @@ func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, he
 	return err == nil && m.Seq > f.Seq && (m.ID != f.Tried || m.Scope != f.Scope), err == nil
 }
 
-// askPublisher records in f whether the publisher itself has confirmed its current version. The version that
-// was found may come from other peers, or from the followed directory itself.
-func (fo *Follower) askPublisher(ctx context.Context, f *catalog.Followed) {
+// confirmVersionWithPublisher records in f whether the publisher itself has confirmed its current version. The version
+// that was found may come from other peers, or from the followed directory itself.
+func (fo *Follower) confirmVersionWithPublisher(ctx context.Context, f *catalog.Followed) {
 	var err error
 	if f.Group == "" {
 		_, err = fo.Resolver.Newest(ctx, f.Publisher, f.Name)
@@ -59,11 +59,11 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 		f.Withdrawn = errors.Is(err, report.ErrNotFound)
 		return got, err
 	}
-	fo.askPublisher(ctx, f)
+	fo.confirmVersionWithPublisher(ctx, f)
 	m := download.OpenManifest(found[0])
 	f.Tried, f.Seq = found[0].ID, max(f.Seq, m.Seq)
 	if found[0].Kind != names.KindDir {
-		return got, refuseFile(f)
+		return got, notDirectoryError(f)
 	}
 	root, err := fo.openDir(f)
 	if err != nil {
@@ -73,7 +73,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	if err := placing.ExpireOld(&f.OldVersions, root, time.Now(), ran, fo.KeepOld); err != nil {
 		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
 	}
-	if f.Tried == f.Version && !f.Unfinished && f.Scope == m.Scope && isAsLeft(f, root) {
+	if f.Tried == f.Version && !f.Unfinished && f.Scope == m.Scope && isUnchangedSinceUpdate(f, root) {
 		return got, nil
 	}
 	d := fo.NewDownload(what, download.Options{AcceptChange: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
@@ -83,7 +83,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	return d.Run(ctx, &followed{Plain: download.Plain{Download: d}, record: f, root: root})
 }
 
-func refuseFile(f *catalog.Followed) error {
+func notDirectoryError(f *catalog.Followed) error {
 	return fmt.Errorf("%s is a file, and only directories can be followed: %w", names.Escape(string(f.Name)), report.ErrRefused)
 }
 
@@ -115,13 +115,13 @@ type followed struct {
 
 // SaveFile is called only if the publisher has just replaced the directory by a file.
 func (k *followed) SaveFile(context.Context, resolve.Candidate, *download.Got) error {
-	return refuseFile(k.record)
+	return notDirectoryError(k.record)
 }
 
 // SaveDir updates the directory to the version c. If it can, it visits only the files that have changed.
 func (k *followed) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *download.Got) (err error) {
 	f, m := k.record, download.OpenManifest(c)
-	if err := cmp.Or(k.checkNested(list), askAboutOlder(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
+	if err := cmp.Or(k.checkNestedInWatchedShare(list), askAboutRollback(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
 		return err
 	}
 	defer k.Access.Arriving(f.Dir, k.Scope)()
@@ -184,7 +184,7 @@ func (k *followed) updateAll(ctx context.Context) (u *Update, err error) {
 // the share. It returns errWhole if that is not possible. m is the manifest of the new version.
 func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Update, err error) {
 	sameShare := k.WillReshare() && !k.share.Own && k.share.Scope == k.Scope && k.share.Name == m.Name
-	if k.saved.Attrs == nil || k.now.Attrs == nil || !sameShare || !isDivisible(k.record, k.root, k.system) {
+	if k.saved.Attrs == nil || k.now.Attrs == nil || !sameShare || !allowsIncrementalUpdate(k.record, k.root, k.system) {
 		return nil, errWhole
 	}
 	if k.saved.List, err = k.Listings.Open(k.share.ID); err != nil {
@@ -206,7 +206,7 @@ func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Upd
 		return nil, err
 	}
 	u.Tree.Files, u.Tree.Size = u.Changed.Files, u.Changed.Size
-	return u, errors.Join(err, k.reviseShare(context.WithoutCancel(ctx), u))
+	return u, errors.Join(err, k.updateVisitedFileRecords(context.WithoutCancel(ctx), u))
 }
 
 func (k *followed) newUpdate() *Update {
@@ -242,8 +242,8 @@ func (k *followed) replaceShare(ctx context.Context, u *Update) error {
 	return k.Publisher.AnnounceLater(k.record.Dir)
 }
 
-// reviseShare changes the records of the files that u has visited.
-func (k *followed) reviseShare(ctx context.Context, u *Update) error {
+// updateVisitedFileRecords changes the records of the files that u has visited.
+func (k *followed) updateVisitedFileRecords(ctx context.Context, u *Update) error {
 	old, changed := k.share, u.Shared
 	gone := []string{k.Listings.Path(old.ID), k.Listings.Path(old.Attrs)}
 	for _, p := range u.Changed.Paths {

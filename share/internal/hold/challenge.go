@@ -62,7 +62,7 @@ type challengeRun struct {
 // challengeDir requests a chunk group of one of the files in a directory, or of its listing. Larger files are
 // more likely to be chosen, so that all bytes are equally likely.
 func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
-	parts, err := c.knownParts(id)
+	parts, err := c.listLocalReplicaFiles(id)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
 			return nil
 		}
 	}
-	p := pickPart(parts)
+	p := pickWeightedRandomFile(parts)
 	_, err = c.challengeGroup(ctx, p.ID, p.Size)
 	return err
 }
@@ -86,9 +86,9 @@ func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
 // consecutive in the catalog, beginning at a random ID.
 const challengePartsMax = 4096
 
-// knownParts returns some files of a directory from this peer's replica; nil if the store has no complete
+// listLocalReplicaFiles returns some files of a directory from this peer's replica; nil if the store has no complete
 // replica.
-func (c *challengeRun) knownParts(id content.ID) ([]catalog.Part, error) {
+func (c *challengeRun) listLocalReplicaFiles(id content.ID) ([]catalog.Part, error) {
 	r, ok, err := c.store.Catalog.Holds.Get(id)
 	if err != nil || !ok || r.Stage != catalog.HoldWhole || r.Adopted {
 		return nil, err
@@ -122,8 +122,8 @@ func parseListingPart(data []byte) (parts []catalog.Part) {
 	return parts
 }
 
-// pickPart chooses a part at random, weighted by the number of chunk groups.
-func pickPart(parts []catalog.Part) catalog.Part {
+// pickWeightedRandomFile chooses a part at random, weighted by the number of chunk groups.
+func pickWeightedRandomFile(parts []catalog.Part) catalog.Part {
 	var groups int64
 	for _, p := range parts {
 		groups += content.GroupCount(p.Size)
@@ -210,7 +210,7 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 	if err := s.checkMounted(); err != nil {
 		return fmt.Errorf("%s: %w: %w", id, report.ErrUnproven, err)
 	}
-	parts, err := (&challengeRun{store: s}).knownParts(id)
+	parts, err := (&challengeRun{store: s}).listLocalReplicaFiles(id)
 	if err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if info, err := os.Stat(s.pathOf(p.ID)); err != nil || info.Size() != p.Size {
+		if info, err := os.Stat(s.storedFilePath(p.ID)); err != nil || info.Size() != p.Size {
 			s.recordDamage(p.ID, 0, ErrDamaged)
 			return fmt.Errorf("%s: %w", id, report.ErrUnproven)
 		}
@@ -226,7 +226,7 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 	if len(parts) == 0 {
 		return fmt.Errorf("%s: %w", id, report.ErrUnproven)
 	}
-	p := pickPart(parts)
+	p := pickWeightedRandomFile(parts)
 	h, err := s.Open(p.ID)
 	if err == nil {
 		defer h.File.Close()
@@ -249,7 +249,7 @@ func (s *Store) FindMissing(ctx context.Context) error {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if info, err := os.Stat(s.pathOf(at.ID)); err != nil || info.Size() != at.Size {
+		if info, err := os.Stat(s.storedFilePath(at.ID)); err != nil || info.Size() != at.Size {
 			s.recordDamage(at.ID, 0, ErrDamaged)
 		}
 	}

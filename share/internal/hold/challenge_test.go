@@ -18,7 +18,7 @@ func TestPickPartIsByGroups(t *testing.T) {
 	}
 	large := 0
 	for range 1000 {
-		if pickPart(parts).Size > 1 {
+		if pickWeightedRandomFile(parts).Size > 1 {
 			large++
 		}
 	}

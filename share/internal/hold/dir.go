@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// claimMax is the maximum number of files that are recorded in one transaction; see recordListedParts.
+	// claimMax is the maximum number of files that are recorded in one transaction; see recordListedFiles.
 	claimMax = 8192
 	// flushBytes and catalog.BatchMax limit how much downloaded data is not recorded yet. After a crash, this
 	// data is downloaded again.
@@ -30,7 +30,7 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f, err := osfile.Open(h.store.pathOf(h.id))
+	f, err := osfile.Open(h.store.storedFilePath(h.id))
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 	if h.options.Size > 0 && t.Size > h.options.Size {
 		return fmt.Errorf("%s: its files have %d bytes, but the given size is %d: %w", h.id, t.Size, h.options.Size, report.ErrOversize)
 	}
-	missing, err := h.recordListedParts(list)
+	missing, err := h.recordListedFiles(list)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 		return err
 	}
 	defer h.written.Close()
-	if err := h.downloadMissing(ctx, t, missing.Bytes); err != nil {
+	if err := h.downloadMissingFiles(ctx, t, missing.Bytes); err != nil {
 		return err
 	}
 	h.batch = append(h.batch, found...)
@@ -79,7 +79,7 @@ func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, foun
 		_, err := h.store.Catalog.Holds.AddParts(h.id, []catalog.Part{part})
 		return stored.Size, nil, err
 	}
-	if f, ok, err := h.findStray(ctx); ok || err != nil {
+	if f, ok, err := h.verifyUnrecordedFile(ctx); ok || err != nil {
 		return f.Record.Identity.Size, []catalog.HashedFile{f}, err
 	}
 	f, err := h.downloadContent(ctx, h.id, &room{replicaDownload: h, max: listing.SizeMax})
@@ -89,9 +89,9 @@ func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, foun
 	return f.Record.Identity.Size, nil, h.commitFiles([]catalog.HashedFile{f}, func(*catalog.HoldRecord) {})
 }
 
-// recordListedParts records all files in the listing as parts of the replica, and returns the space that the missing
+// recordListedFiles records all files in the listing as parts of the replica, and returns the space that the missing
 // files need.
-func (h *replicaDownload) recordListedParts(list *listing.File) (missing catalog.Charge, err error) {
+func (h *replicaDownload) recordListedFiles(list *listing.File) (missing catalog.Charge, err error) {
 	batch := make([]catalog.Part, 0, claimMax)
 	flush := func() error {
 		_, err := h.store.Catalog.Holds.AddParts(h.id, batch)
@@ -125,14 +125,14 @@ func (h *replicaDownload) recordListedParts(list *listing.File) (missing catalog
 	return missing, nil
 }
 
-// downloadMissing downloads the missing files, which have the given total size in bytes.
-func (h *replicaDownload) downloadMissing(ctx context.Context, t *saving.Tree, missing int64) error {
+// downloadMissingFiles downloads the missing files, which have the given total size in bytes.
+func (h *replicaDownload) downloadMissingFiles(ctx context.Context, t *saving.Tree, missing int64) error {
 	inside, err := disk.ReadDir(h.dir)
 	if err != nil {
 		return err
 	}
 	fresh := len(inside) == 0
-	if err := checkSpaceIn(h.dir, missing); fresh && err != nil {
+	if err := checkFreeSpaceInDir(h.dir, missing); fresh && err != nil {
 		return err
 	}
 	h.job.Meter.Begin(report.PhaseFetching, missing)
@@ -183,8 +183,8 @@ func (h *replicaDownload) flushBatch(change func(*catalog.HoldRecord)) error {
 	return h.commitFiles(batch, change)
 }
 
-// checkSpaceIn is disk.CheckSpace for the path of a directory.
-func checkSpaceIn(dir string, need int64) error {
+// checkFreeSpaceInDir is disk.CheckSpace for the path of a directory.
+func checkFreeSpaceInDir(dir string, need int64) error {
 	d, err := osfile.Open(dir)
 	if err != nil {
 		return err

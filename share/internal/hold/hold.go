@@ -52,8 +52,8 @@ func (s *Store) Hold(ctx context.Context, id content.ID, o Options) (report.Held
 		return s.describeReplica(id, r)
 	}
 	if o.Adopt {
-		if r, ok, err := s.adoptShare(ctx, id, o.Kind); ok || err != nil {
-			return heldOf(id, r), err
+		if r, ok, err := s.reuseShareAsReplica(ctx, id, o.Kind); ok || err != nil {
+			return recordToHeldReport(id, r), err
 		}
 	}
 	if !known || r.Adopted || r.Kind != o.Kind {
@@ -65,9 +65,9 @@ func (s *Store) Hold(ctx context.Context, id content.ID, o Options) (report.Held
 	return s.fetchReplica(ctx, id, o)
 }
 
-// adoptShare makes a share of this content serve as the replica, if all files of the share are unchanged. It then
-// removes the store's own files of the content.
-func (s *Store) adoptShare(ctx context.Context, id content.ID, kind names.Kind) (r catalog.HoldRecord, ok bool, err error) {
+// reuseShareAsReplica makes a share of this content serve as the replica, if all files of the share are unchanged. It
+// then removes the store's own files of the content.
+func (s *Store) reuseShareAsReplica(ctx context.Context, id content.ID, kind names.Kind) (r catalog.HoldRecord, ok bool, err error) {
 	share, err := s.Shares.Whole(ctx, id, kind)
 	if err != nil || share == nil {
 		return r, false, err
@@ -116,7 +116,7 @@ func (s *Store) fetchReplica(ctx context.Context, id content.ID, o Options) (_ r
 	}}
 	var ticking sync.WaitGroup
 	ticking.Go(func() { m.TickUntil(ctx) })
-	s.clearUnfinished(id)
+	s.forgetIncompleteSize(id)
 	err = h.run(ctx)
 	serving.End(&s.Engine.Transfers)
 	cancel()
@@ -128,7 +128,7 @@ func (s *Store) fetchReplica(ctx context.Context, id content.ID, o Options) (_ r
 		if whole.Err() != nil {
 			err = whole.Err() // the end of the caller's context has caused err
 		}
-		return report.Held{}, errors.Join(err, s.setUnfinished(id))
+		return report.Held{}, errors.Join(err, s.recordIncompleteSize(id))
 	}
 	if err := osfile.RemoveAll(h.dir); err != nil {
 		return report.Held{}, err
@@ -138,7 +138,7 @@ func (s *Store) fetchReplica(ctx context.Context, id content.ID, o Options) (_ r
 		return report.Held{}, err
 	}
 	s.announceReplica(id)
-	return heldOf(id, r), nil
+	return recordToHeldReport(id, r), nil
 }
 
 func (h *replicaDownload) run(ctx context.Context) (err error) {
@@ -185,13 +185,13 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 		}
 		return h.recordFiles(nil, whole)
 	}
-	if f, ok, err := h.findStray(ctx); ok || err != nil {
+	if f, ok, err := h.verifyUnrecordedFile(ctx); ok || err != nil {
 		return errors.Join(err, h.commitFiles([]catalog.HashedFile{f}, whole))
 	}
 	room := &room{replicaDownload: h, max: h.options.Size}
 	if room.max == 0 {
 		room.max = content.SizeMax
-	} else if err := room.reserveFor(room.max); err != nil {
+	} else if err := room.reserveSpaceForSize(room.max); err != nil {
 		return err
 	}
 	f, err := h.downloadContent(ctx, h.id, room)
@@ -201,14 +201,14 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 	return h.commitFiles([]catalog.HashedFile{f}, whole)
 }
 
-// findStray verifies the file that the store has for the content without a record. It returns false if there is
-// none, or a damaged one.
-func (h *replicaDownload) findStray(ctx context.Context) (f catalog.HashedFile, ok bool, err error) {
-	if stray, err := h.store.isStray(h.id); !stray || err != nil {
+// verifyUnrecordedFile verifies the file that the store has for the content without a record. It returns false if there
+// is none, or a damaged one.
+func (h *replicaDownload) verifyUnrecordedFile(ctx context.Context) (f catalog.HashedFile, ok bool, err error) {
+	if stray, err := h.store.isUnrecordedFile(h.id); !stray || err != nil {
 		return f, false, err
 	}
 	h.job.Meter.Phase(report.PhaseVerifying)
-	f, err = h.store.verifyStray(ctx, h.id, func(n int) { h.job.Meter.Add(int64(n)) })
+	f, err = h.store.verifyUnrecordedFile(ctx, h.id, func(n int) { h.job.Meter.Add(int64(n)) })
 	return f, err == nil, ctx.Err()
 }
 
@@ -248,10 +248,10 @@ func (r *room) Prepare(size int64) error {
 	if err := r.Admit(size); err != nil {
 		return err
 	}
-	return r.reserveFor(size)
+	return r.reserveSpaceForSize(size)
 }
 
-func (r *room) reserveFor(size int64) error {
+func (r *room) reserveSpaceForSize(size int64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	need := catalog.ChargeOf(size)
@@ -312,9 +312,9 @@ func (s *Store) moveIntoPlace(files []catalog.HashedFile) error {
 	}
 	dirs := map[string]bool{}
 	for _, f := range files {
-		to := s.pathOf(f.Record.ID)
+		to := s.storedFilePath(f.Record.ID)
 		if f.Path == to {
-			continue // findStray has found it
+			continue // verifyUnrecordedFile has found it
 		}
 		_, there, err := s.Catalog.Holds.Stored(f.Record.ID)
 		if err != nil {
@@ -422,7 +422,7 @@ func (s *Store) removeReplica(ctx context.Context, id content.ID) error {
 	if err := osfile.RemoveAll(s.incompleteDir(id)); err != nil {
 		return err
 	}
-	s.clearUnfinished(id) // stop counting the deleted files as an incomplete download
+	s.forgetIncompleteSize(id) // stop counting the deleted files as an incomplete download
 	var removed []content.ID
 	for more := true; more; {
 		if err := ctx.Err(); err != nil {
@@ -447,7 +447,7 @@ func (s *Store) removeFileBatch(id content.ID, removed []content.ID) (_ []conten
 		return removed, false, err
 	}
 	for _, id := range gone {
-		if e := os.Remove(s.pathOf(id)); e != nil && !errors.Is(e, fs.ErrNotExist) {
+		if e := os.Remove(s.storedFilePath(id)); e != nil && !errors.Is(e, fs.ErrNotExist) {
 			err = errors.Join(err, e)
 		}
 	}

@@ -88,7 +88,7 @@ func (s *Store) listReplicas(ctx context.Context, which func(catalog.Hold) bool)
 			if err == nil && !which(at) {
 				continue
 			}
-			h := heldOf(at.ID, at.HoldRecord)
+			h := recordToHeldReport(at.ID, at.HoldRecord)
 			if err == nil {
 				h.Damaged, err = s.isDamaged(at.ID, at.HoldRecord, damage)
 			}
@@ -104,7 +104,7 @@ func (s *Store) listReplicas(ctx context.Context, which func(catalog.Hold) bool)
 }
 
 func (s *Store) describeReplica(id content.ID, r catalog.HoldRecord) (report.Held, error) {
-	h := heldOf(id, r)
+	h := recordToHeldReport(id, r)
 	damage, err := s.Catalog.Holds.Damaged()
 	if err == nil {
 		h.Damaged, err = s.isDamaged(id, r, damage)
@@ -163,7 +163,7 @@ func (s *Store) announceReplica(id content.ID) {
 	}
 }
 
-func heldOf(id content.ID, r catalog.HoldRecord) report.Held {
+func recordToHeldReport(id content.ID, r catalog.HoldRecord) report.Held {
 	h := report.Held{ID: id, Kind: r.Kind, Size: r.Size, Files: r.Files, Bytes: r.Bytes, Adopted: r.Adopted}
 	if r.IsRecovered() {
 		h.Files = 1

@@ -13,7 +13,7 @@ import (
 // cleanUpAfterCrash cleans up after a crash. It deletes only files that were being removed. Recover handles other files
 // without a record.
 func (s *Store) cleanUpAfterCrash() error {
-	if err := s.clearRemoved(); err != nil {
+	if err := s.finishInterruptedRemovals(); err != nil {
 		return err
 	}
 	var dropping, fetching []content.ID
@@ -33,19 +33,19 @@ func (s *Store) cleanUpAfterCrash() error {
 			return err
 		}
 	}
-	if err := s.clearDownloads(); err != nil {
+	if err := s.deleteLeftoverDownloads(); err != nil {
 		return err
 	}
 	for _, id := range fetching {
-		if err := s.setUnfinished(id); err != nil {
+		if err := s.recordIncompleteSize(id); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// clearRemoved deletes the files whose removal was interrupted.
-func (s *Store) clearRemoved() error {
+// finishInterruptedRemovals deletes the files whose removal was interrupted.
+func (s *Store) finishInterruptedRemovals() error {
 	removed, err := s.Catalog.Holds.Removed()
 	if err != nil || len(removed) == 0 {
 		return err
@@ -58,8 +58,8 @@ func (s *Store) clearRemoved() error {
 	return s.Catalog.Holds.ForgetRemoved(removed)
 }
 
-// clearDownloads removes downloaded files, except those of incomplete replicas, from which Hold can resume.
-func (s *Store) clearDownloads() error {
+// deleteLeftoverDownloads removes downloaded files, except those of incomplete replicas, from which Hold can resume.
+func (s *Store) deleteLeftoverDownloads() error {
 	dir := filepath.Join(s.Dir, "new")
 	entries, err := disk.ReadDir(dir)
 	for _, e := range entries {
@@ -88,7 +88,7 @@ func (s *Store) Collect(ctx context.Context) (holds, bytes int64, err error) {
 			return holds, bytes, err
 		}
 		before := s.Usage()
-		collected, err := s.collectHold(ctx, h.ID)
+		collected, err := s.removeIncompleteReplica(ctx, h.ID)
 		if err != nil {
 			return holds, bytes, err
 		}
@@ -101,8 +101,8 @@ func (s *Store) Collect(ctx context.Context) (holds, bytes int64, err error) {
 	return holds, bytes, s.checkMounted()
 }
 
-// collectHold removes an incomplete replica, unless it is in use.
-func (s *Store) collectHold(ctx context.Context, id content.ID) (bool, error) {
+// removeIncompleteReplica removes an incomplete replica, unless it is in use.
+func (s *Store) removeIncompleteReplica(ctx context.Context, id content.ID) (bool, error) {
 	leave, busy := s.tryLockReplica(id)
 	if busy != nil {
 		return false, nil

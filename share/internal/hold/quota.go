@@ -82,8 +82,8 @@ func (s *Store) sizeOfIncomplete(id content.ID) (catalog.Charge, error) {
 	return c, err
 }
 
-// setUnfinished records the disk space of an incomplete replica that is not being downloaded.
-func (s *Store) setUnfinished(id content.ID) error {
+// recordIncompleteSize records the disk space of an incomplete replica that is not being downloaded.
+func (s *Store) recordIncompleteSize(id content.ID) error {
 	c, err := s.sizeOfIncomplete(id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,9 +94,9 @@ func (s *Store) setUnfinished(id content.ID) error {
 	return err
 }
 
-// clearUnfinished removes the record that setUnfinished has made. Otherwise the existing files would be counted
-// twice, because a resumed download reserves space for them as well.
-func (s *Store) clearUnfinished(id content.ID) {
+// forgetIncompleteSize removes the record that recordIncompleteSize has made. Otherwise the existing files would be
+// counted twice, because a resumed download reserves space for them as well.
+func (s *Store) forgetIncompleteSize(id content.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.unfinished, id)

@@ -54,8 +54,8 @@ func (s *Store) Run(ctx context.Context) error {
 func (s *Store) Recover(ctx context.Context) error {
 	s.recovering.Lock()
 	defer s.recovering.Unlock()
-	strays, err := s.findStrays(ctx)
-	s.setStrays(strays)
+	strays, err := s.findUnrecordedFiles(ctx)
+	s.setUnrecordedFiles(strays)
 	if err != nil || len(strays) == 0 {
 		return err
 	}
@@ -66,7 +66,7 @@ func (s *Store) Recover(ctx context.Context) error {
 	var bytes int64
 	var listings []catalog.HashedFile
 	for i := range strays {
-		f, err := s.verifyStray(ctx, strays[i].ID, hashed)
+		f, err := s.verifyUnrecordedFile(ctx, strays[i].ID, hashed)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -79,27 +79,27 @@ func (s *Store) Recover(ctx context.Context) error {
 			batch, bytes = append(batch, f), bytes+strays[i].Size
 		}
 		if len(batch) == catalog.BatchMax || bytes >= flushBytes || i == len(strays)-1 {
-			if err := s.recordFiles(batch); err != nil {
+			if err := s.recordFilesAsReplicas(batch); err != nil {
 				return err
 			}
 			batch, bytes = nil, 0
 		}
 	}
 	for _, f := range listings {
-		if err := s.recordDir(f); err != nil {
+		if err := s.recordDirAsReplica(f); err != nil {
 			return err
 		}
 	}
-	s.setStrays(strays)
+	s.setUnrecordedFiles(strays)
 	left, err := s.Strays()
 	for _, h := range left {
-		s.Log.Warn("a file in the store of replicas is not a complete replica, and stays as it is", "path", s.pathOf(h.ID), "damaged", h.Damaged)
+		s.Log.Warn("a file in the store of replicas is not a complete replica, and stays as it is", "path", s.storedFilePath(h.ID), "damaged", h.Damaged)
 	}
 	return err
 }
 
-// findStrays returns the files of the store that have no record.
-func (s *Store) findStrays(ctx context.Context) (strays []report.Held, err error) {
+// findUnrecordedFiles returns the files of the store that have no record.
+func (s *Store) findUnrecordedFiles(ctx context.Context) (strays []report.Held, err error) {
 	if err := s.checkMounted(); err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (s *Store) findStrays(ctx context.Context) (strays []report.Held, err error
 			if err != nil || !f.Type().IsRegular() || id.Hex()[:2] != d.Name() {
 				continue
 			}
-			if stray, err := s.isStray(id); err != nil {
+			if stray, err := s.isUnrecordedFile(id); err != nil {
 				return nil, err
 			} else if info, err := f.Info(); stray && err == nil {
 				strays = append(strays, report.Held{ID: id, Kind: names.KindFile, Size: info.Size(), Bytes: info.Size(), Files: 1})
@@ -130,20 +130,20 @@ func (s *Store) findStrays(ctx context.Context) (strays []report.Held, err error
 	return strays, nil
 }
 
-// isStray reports whether the store has a file for id, but the catalog has no record of it.
-func (s *Store) isStray(id content.ID) (bool, error) {
+// isUnrecordedFile reports whether the store has a file for id, but the catalog has no record of it.
+func (s *Store) isUnrecordedFile(id content.ID) (bool, error) {
 	s.changing.RLock() // otherwise, the file may be one that is just being recorded or removed
 	defer s.changing.RUnlock()
 	if _, ok, err := s.Catalog.Holds.Stored(id); ok || err != nil {
 		return false, err
 	}
-	info, err := os.Lstat(s.pathOf(id))
+	info, err := os.Lstat(s.storedFilePath(id))
 	return err == nil && info.Mode().IsRegular(), nil
 }
 
-// recordFiles records verified strays as replicas. It skips those that Hold or Release is using, because Hold
+// recordFilesAsReplicas records verified strays as replicas. It skips those that Hold or Release is using, because Hold
 // finds them.
-func (s *Store) recordFiles(files []catalog.HashedFile) error {
+func (s *Store) recordFilesAsReplicas(files []catalog.HashedFile) error {
 	s.changing.RLock()
 	defer s.changing.RUnlock()
 	var free []catalog.HashedFile
@@ -160,11 +160,11 @@ func (s *Store) recordFiles(files []catalog.HashedFile) error {
 		return nil
 	}
 	recorded, used, err := s.Catalog.Holds.Recover(free, time.Now())
-	return s.accountStrays(recorded, used, err)
+	return s.countRecoveredSpace(recorded, used, err)
 }
 
-// recordDir records a directory as a replica, if all its files are in the store.
-func (s *Store) recordDir(list catalog.HashedFile) error {
+// recordDirAsReplica records a directory as a replica, if all its files are in the store.
+func (s *Store) recordDirAsReplica(list catalog.HashedFile) error {
 	id := list.Record.ID
 	leave, busy := s.tryLockReplica(id)
 	if busy != nil {
@@ -185,10 +185,10 @@ func (s *Store) recordDir(list catalog.HashedFile) error {
 	if err != nil || !whole {
 		return disk.NoSpace(err)
 	}
-	return s.accountStrays([]content.ID{id}, used, nil)
+	return s.countRecoveredSpace([]content.ID{id}, used, nil)
 }
 
-func (s *Store) accountStrays(ids []content.ID, used catalog.Charge, err error) error {
+func (s *Store) countRecoveredSpace(ids []content.ID, used catalog.Charge, err error) error {
 	if err != nil {
 		return disk.NoSpace(err)
 	}
@@ -240,9 +240,9 @@ func (s *Store) MergeRecovered(ctx context.Context) error {
 	return nil
 }
 
-// verifyStray reads the file of the store with this name. It returns an error if the file has other content.
-func (s *Store) verifyStray(ctx context.Context, id content.ID, hashed func(n int)) (catalog.HashedFile, error) {
-	path := s.pathOf(id)
+// verifyUnrecordedFile reads the file of the store with this name. It returns an error if the file has other content.
+func (s *Store) verifyUnrecordedFile(ctx context.Context, id content.ID, hashed func(n int)) (catalog.HashedFile, error) {
+	path := s.storedFilePath(id)
 	f, err := osfile.Open(path)
 	if err != nil {
 		return catalog.HashedFile{}, err
@@ -276,7 +276,7 @@ func isListing(file catalog.HashedFile) bool {
 	return true
 }
 
-func (s *Store) setStrays(all []report.Held) {
+func (s *Store) setUnrecordedFiles(all []report.Held) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.strays = slices.Clone(all)
@@ -289,7 +289,7 @@ func (s *Store) Strays() (all []report.Held, err error) {
 	known := s.strays
 	s.mu.Unlock()
 	for _, h := range known {
-		stray, err := s.isStray(h.ID)
+		stray, err := s.isUnrecordedFile(h.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -310,7 +310,7 @@ func (s *Store) RemoveStray(id content.ID) error {
 	if _, ok, err := s.Catalog.Holds.Stored(id); ok || err != nil {
 		return err
 	}
-	if err := os.Remove(s.pathOf(id)); !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(s.storedFilePath(id)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

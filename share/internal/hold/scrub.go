@@ -109,7 +109,7 @@ func (s *scrubRun) verifiedOutboard(ctx context.Context, p catalog.Part) (*conte
 		return o, nil
 	}
 	s.found.Damaged++
-	f := &fetch.Fetch{Crowd: s.repairSources(ctx), Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size}
+	f := &fetch.Fetch{Crowd: s.sourcesForRepair(ctx), Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size}
 	if err := f.Open(ctx); err != nil {
 		return nil, fmt.Errorf("outboard of %s: %w", p.ID, err)
 	}
@@ -122,7 +122,7 @@ func (s *scrubRun) verifiedOutboard(ctx context.Context, p catalog.Part) (*conte
 // the meantime.
 func (s *scrubRun) findIntactGroups(ctx context.Context, p catalog.Part, o *content.Outboard) (*bitfield.Bitfield, error) {
 	good := bitfield.New(content.GroupCount(p.Size))
-	f, err := osfile.Open(s.store.pathOf(p.ID))
+	f, err := osfile.Open(s.store.storedFilePath(p.ID))
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, ok, err := s.store.Catalog.Holds.Stored(p.ID); !ok || err != nil {
 			return nil, err
@@ -160,8 +160,8 @@ func (s *scrubRun) findIntactGroups(ctx context.Context, p catalog.Part, o *cont
 	return good, nil
 }
 
-// repairSources returns the sources from which damaged data is downloaded again.
-func (s *scrubRun) repairSources(ctx context.Context) *fetch.Crowd {
+// sourcesForRepair returns the sources from which damaged data is downloaded again.
+func (s *scrubRun) sourcesForRepair(ctx context.Context) *fetch.Crowd {
 	if s.crowd == nil {
 		s.crowd = s.store.Engine.NewCrowd(report.NewMeter(nil, report.PhaseDialling))
 		s.crowd.Pace = &s.store.rate
@@ -180,7 +180,7 @@ func (s *scrubRun) repairGroups(ctx context.Context, p catalog.Part, o *content.
 		return err
 	}
 	defer f.Close()
-	crowd := s.repairSources(ctx)
+	crowd := s.sourcesForRepair(ctx)
 	before := crowd.Fetched()
 	get := &fetch.Fetch{Crowd: crowd, Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size,
 		Sink: repairSink{file: f}, Outboard: o, Have: good.Clone()}
@@ -224,7 +224,7 @@ func (s *Store) openForRepair(p catalog.Part) (*os.File, error) {
 	if _, ok, err := s.Catalog.Holds.Stored(p.ID); err != nil || !ok {
 		return nil, errors.Join(err, report.ErrNotHeld) // the replica was released meanwhile
 	}
-	path := s.pathOf(p.ID)
+	path := s.storedFilePath(p.ID)
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		if err := osfile.RemoveAll(path); err != nil {
 			return nil, err

@@ -145,8 +145,8 @@ func (s *Store) lockReplica(ctx context.Context, id content.ID) (leave func(), e
 	}
 }
 
-// tryLockReplica is enter, but does not wait. If another call uses the replica, it returns a channel that is closed
-// when that call ends.
+// tryLockReplica is like lockReplica, but does not wait. If another call uses the replica, it returns a channel that
+// is closed when that call ends.
 func (s *Store) tryLockReplica(id content.ID) (leave func(), busy <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,7 +163,7 @@ func (s *Store) tryLockReplica(id content.ID) (leave func(), busy <-chan struct{
 	}, nil
 }
 
-func (s *Store) pathOf(id content.ID) string {
+func (s *Store) storedFilePath(id content.ID) string {
 	name := id.Hex()
 	return filepath.Join(s.Dir, name[:2], name)
 }
@@ -195,7 +195,7 @@ func (s *Store) Open(id content.ID) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(s.pathOf(id), flag, 0) })
+	file, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(s.storedFilePath(id), flag, 0) })
 	if err != nil {
 		s.recordDamage(id, 0, err)
 		return nil, report.ErrNotShared

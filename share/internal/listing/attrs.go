@@ -17,7 +17,7 @@ import (
 func (f *File) BeginAttrs(root disk.Attrs) { f.root = root }
 
 // EndAttrs must be called after the last WriteAttrs.
-func (f *File) EndAttrs() error { return f.writeRoot("") }
+func (f *File) EndAttrs() error { return f.writeRootDirLine("") }
 
 // WriteAttrs writes the attributes of one entry. It skips an entry without a path, one whose time or mode is
 // out of range, and a second entry with the same path.
@@ -25,7 +25,7 @@ func (f *File) WriteAttrs(a disk.Attrs) error {
 	if a.Path == "" || !a.Fits() {
 		return nil
 	}
-	if err := f.writeRoot(a.Path); err != nil {
+	if err := f.writeRootDirLine(a.Path); err != nil {
 		return err
 	}
 	if a.Path <= f.last {
@@ -36,9 +36,9 @@ func (f *File) WriteAttrs(a disk.Attrs) error {
 	return f.writeLine()
 }
 
-// writeRoot writes the line for the shared directory itself, unless it belongs after the next line. The
+// writeRootDirLine writes the line for the shared directory itself, unless it belongs after the next line. The
 // parameter next is the path of the next line, or empty after the last one.
-func (f *File) writeRoot(next names.Path) error {
+func (f *File) writeRootDirLine(next names.Path) error {
 	a := f.root
 	if a.Path == "" || next != "" && next < a.Path {
 		return nil

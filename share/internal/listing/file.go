@@ -198,7 +198,7 @@ func (s Sink) Prepare(size int64, _ *content.Outboard) (*bitfield.Bitfield, erro
 }
 
 func (s Sink) Write(index int64, data []byte) error {
-	if err := checkGroup(index, data); err != nil {
+	if err := checkGroupIsListing(index, data); err != nil {
 		return err
 	}
 	_, err := s.File.file.WriteAt(data, index*content.GroupSize)
@@ -208,9 +208,9 @@ func (s Sink) Write(index int64, data []byte) error {
 // Every listing begins with this text, and so does every list of attributes, unless it is empty.
 var begin = []byte(`{"path":"`)
 
-// checkGroup returns an error for a chunk group that can't be part of a listing, so that a large file that
+// checkGroupIsListing returns an error for a chunk group that can't be part of a listing, so that a large file that
 // was announced as a directory is not downloaded completely.
-func checkGroup(index int64, data []byte) error {
+func checkGroupIsListing(index int64, data []byte) error {
 	if index == 0 && len(data) > 0 && !bytes.HasPrefix(data, begin) || bytes.IndexByte(data, 0) >= 0 {
 		return fmt.Errorf("%w: it has another type", names.ErrBadListing)
 	}

@@ -15,7 +15,7 @@ func TestListingGroupsAreKnown(t *testing.T) {
 	}{
 		{0, "", true}, {0, `{"path":"a"`, true}, {1, `"a"}`, true}, {0, `{"name"`, false}, {0, "ID3", false}, {1, "a\x00b", false},
 	} {
-		if err := checkGroup(tt.index, []byte(tt.data)); (err == nil) != tt.ok {
+		if err := checkGroupIsListing(tt.index, []byte(tt.data)); (err == nil) != tt.ok {
 			t.Errorf("group %d, %q: %v", tt.index, tt.data, err)
 		}
 	}

@@ -66,7 +66,7 @@ type diskAndSize struct {
 	large bool
 }
 
-func versionOf(f catalog.File) sharedVersion { return sharedVersion{f.Path, f.ID} }
+func fileVersionKey(f catalog.File) sharedVersion { return sharedVersion{f.Path, f.ID} }
 
 const (
 	rechecksQueuedMax = 64
@@ -128,8 +128,8 @@ func (fl *Files) StillHolds(ctx context.Context, f *catalog.File, file *os.File,
 		return nil
 	}
 	fl.rechecks.mu.Lock()
-	fine := fl.rechecks.fine[versionOf(*f)] == now && !f.Modified
-	wrong, known := fl.rechecks.wrong[versionOf(*f)]
+	fine := fl.rechecks.fine[fileVersionKey(*f)] == now && !f.Modified
+	wrong, known := fl.rechecks.wrong[fileVersionKey(*f)]
 	fl.rechecks.mu.Unlock()
 	if fine {
 		return nil
@@ -210,8 +210,8 @@ func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File
 		return err
 	}
 	fl.rechecks.mu.Lock()
-	putBounded(fl.rechecks.fine, versionOf(*f), now)
-	delete(fl.rechecks.wrong, versionOf(*f))
+	putBounded(fl.rechecks.fine, fileVersionKey(*f), now)
+	delete(fl.rechecks.wrong, fileVersionKey(*f))
 	fl.rechecks.mu.Unlock()
 	if !settles {
 		return nil
@@ -240,8 +240,8 @@ func (fl *Files) Compare(ctx context.Context, f *catalog.File, file *os.File, no
 // recordModified records that a file was modified, and the index of a chunk group that has changed.
 func (fl *Files) recordModified(f *catalog.File, now disk.Identity, index int64) error {
 	fl.rechecks.mu.Lock()
-	putBounded(fl.rechecks.wrong, versionOf(*f), index)
-	delete(fl.rechecks.fine, versionOf(*f))
+	putBounded(fl.rechecks.wrong, fileVersionKey(*f), index)
+	delete(fl.rechecks.fine, fileVersionKey(*f))
 	fl.rechecks.mu.Unlock()
 	now.Size = f.Identity.Size // record the size of the content, because the file may have grown
 	f.Modified, f.Identity = true, now

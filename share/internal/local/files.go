@@ -78,17 +78,17 @@ func (fl *Files) Open(ctx context.Context, id content.ID, allow func(catalog.Rec
 	if err != nil {
 		return nil, err
 	}
-	return fl.openFirstAllowed(ctx, id, found[id], allow, true)
+	return fl.openFirstAllowedCopy(ctx, id, found[id], allow, true)
 }
 
 // OpenForPeer is like Open, but for the request of another peer. The argument found has the shared files with
 // this content. OpenForPeer does not wait long. If a disk does not respond, it returns disk.ErrSilent. If a
 // large file must first be read again, it returns ErrRereading.
 func (fl *Files) OpenForPeer(ctx context.Context, id content.ID, found catalog.Holders, allow func(catalog.Record) bool) (Content, error) {
-	return fl.openFirstAllowed(ctx, id, found, allow, false)
+	return fl.openFirstAllowedCopy(ctx, id, found, allow, false)
 }
 
-func (fl *Files) openFirstAllowed(ctx context.Context, id content.ID, found catalog.Holders, allow func(catalog.Record) bool, patient bool) (file, error) {
+func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found catalog.Holders, allow func(catalog.Record) bool, patient bool) (file, error) {
 	reason := report.ErrNotShared
 	if fl.Book.Blocked("", id) {
 		return nil, fmt.Errorf("%s: %w", id, reason)

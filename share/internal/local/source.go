@@ -123,7 +123,7 @@ func (s source) Small(ctx context.Context, files []*fetch.SmallFile) (saving.Cop
 		return nil, err
 	}
 	return func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool {
-		h, err := s.files.openFirstAllowed(ctx, file.Entry.ID, found[file.Entry.ID], s.mayRead, true)
+		h, err := s.files.openFirstAllowedCopy(ctx, file.Entry.ID, found[file.Entry.ID], s.mayRead, true)
 		if err != nil {
 			return false
 		}

@@ -102,7 +102,7 @@ func Open(e node.Envelope, now time.Time) (report.Manifest, error) {
 // that already know the content ID.
 func OpenAnytime(e node.Envelope) (report.Manifest, error) {
 	var m report.Manifest
-	if err := openSigned(e, node.KindManifest, &m); err != nil {
+	if err := verifyAndDecodeEnvelope(e, node.KindManifest, &m); err != nil {
 		return report.Manifest{}, err
 	}
 	if reason := whyInvalid(m); reason != "" {
@@ -111,9 +111,9 @@ func OpenAnytime(e node.Envelope) (report.Manifest, error) {
 	return m, nil
 }
 
-// openSigned verifies an envelope of this kind and decodes its body into v, a *report.Manifest or a
+// verifyAndDecodeEnvelope verifies an envelope of this kind and decodes its body into v, a *report.Manifest or a
 // *Withdrawal.
-func openSigned(e node.Envelope, kind node.Kind, v any) error {
+func verifyAndDecodeEnvelope(e node.Envelope, kind node.Kind, v any) error {
 	body, err := e.Open(kind)
 	if err != nil {
 		return err

@@ -173,7 +173,7 @@ func Withdraw(m report.Manifest, key crypto.PrivKey, now time.Time) (node.Envelo
 // OpenWithdrawal is like Open, but for a withdrawal. now is the present time. The error matches
 // ErrBadManifest or node.ErrBadEnvelope.
 func OpenWithdrawal(e node.Envelope, now time.Time) (w Withdrawal, err error) {
-	if err := openSigned(e, node.KindName, &w); err != nil {
+	if err := verifyAndDecodeEnvelope(e, node.KindName, &w); err != nil {
 		return w, err
 	}
 	reason := whyNameInvalid(w.Name, w.Seq)

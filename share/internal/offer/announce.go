@@ -34,17 +34,17 @@ const (
 // DHT key that begins with prefix. Offers that have ended also match, so that the receiver learns why the
 // code is refused.
 func (d *Desk) Matches(prefix []byte) bool {
-	return len(d.selectSent(func(s *sentOffer) bool {
-		return s.asKind().answersCode() && slices.ContainsFunc(listNumberKeys(s.parseCode()), func(key multihash.Multihash) bool {
+	return len(d.filterSentOffers(func(s *sentOffer) bool {
+		return s.asKind().opensByCode() && slices.ContainsFunc(codeNumberDHTKeys(s.parseCode()), func(key multihash.Multihash) bool {
 			decoded, err := multihash.Decode(key)
 			return err == nil && bytes.HasPrefix(decoded.Digest, prefix)
 		})
 	})) > 0
 }
 
-// listNumberKeys returns the DHT keys of the number of a code. Users of earlier versions type all its digits, and others only
-// the first four.
-func listNumberKeys(code names.Code) []multihash.Multihash {
+// codeNumberDHTKeys returns the DHT keys of the number of a code. Users of earlier versions type all its digits, and
+// others only the first four.
+func codeNumberDHTKeys(code names.Code) []multihash.Multihash {
 	return slices.CompactFunc([]multihash.Multihash{code.Key(), names.Code{Number: code.ShortNumber()}.Key()}, slices.Equal)
 }
 
@@ -53,7 +53,7 @@ func (s codedOffer) announceCode(ctx context.Context) {
 	var public sync.WaitGroup
 	defer public.Wait()
 	public.Go(func() { s.announceInIPFS(ctx) })
-	n, keys := s.desk.cfg.Node, listNumberKeys(s.copyOffer().parseCode())
+	n, keys := s.desk.cfg.Node, codeNumberDHTKeys(s.snapshotOffer().parseCode())
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: announceSoon, Max: announceEvery}, n.NextChange) {
 		bounded, cancel := context.WithTimeout(ctx, announceMax)
 		sent := 0
@@ -95,11 +95,11 @@ func (s codedOffer) announceInIPFS(ctx context.Context) {
 // listKeysInIPFS locks desk.mu, and returns the DHT keys under which the code of an open offer is announced in the public IPFS
 // DHT: at once, and after numberDelay for receivers with earlier versions.
 func (s *sentOffer) listKeysInIPFS() (first, later []multihash.Multihash) {
-	for _, r := range s.computeRendezvous() {
+	for _, r := range s.computeIPFSRendezvous() {
 		first = append(first, r.Key)
 	}
 	if first != nil && !s.HideNumber {
-		later = append(later, s.copyOffer().parseCode().Key())
+		later = append(later, s.snapshotOffer().parseCode().Key())
 	}
 	return first, later
 }

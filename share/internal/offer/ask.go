@@ -100,9 +100,9 @@ func (d *Desk) sendRequest(ctx context.Context, p peer.ID, m message) (*requestS
 	return a, nil
 }
 
-// askPatiently is like askPeer, but repeats the request if p can't be reached, because one of the two peers may just have
-// entered the network.
-func (d *Desk) askPatiently(ctx context.Context, p peer.ID, m message) (answer message, err error) {
+// askPeerWithRetries is like askPeer, but repeats the request if p can't be reached, because one of the two peers may
+// just have entered the network.
+func (d *Desk) askPeerWithRetries(ctx context.Context, p peer.ID, m message) (answer message, err error) {
 	for range retry.Attempts(ctx, retry.Plan{Min: askPause, Tries: openTries}) {
 		if answer, err = d.askPeer(ctx, p, m); err == nil || errors.Is(err, errRefused) || errors.Is(err, report.ErrBlocked) {
 			break
@@ -111,8 +111,8 @@ func (d *Desk) askPatiently(ctx context.Context, p peer.ID, m message) (answer m
 	return answer, err
 }
 
-// newReport returns the request that reports the state of an offer to its sender.
-func (d *Desk) newReport(id string, state report.OfferState) message {
+// newStateReport returns the request that reports the state of an offer to its sender.
+func (d *Desk) newStateReport(id string, state report.OfferState) message {
 	return message{Op: opTell, ID: id, Alias: d.cfg.Node.Alias(), State: state}
 }
 
@@ -130,7 +130,7 @@ func (d *Desk) notifyPeer(ctx context.Context, p peer.ID, m message) bool {
 // TellArrived reports to the sender that this peer has received the complete offer.
 func (d *Desk) TellArrived(ctx context.Context, o report.Offer) {
 	for range retry.Attempts(ctx, retry.Plan{Min: askPause, Tries: arrivedTries}) {
-		if d.notifyPeer(ctx, o.From, d.newReport(o.ID, report.OfferDelivered)) {
+		if d.notifyPeer(ctx, o.From, d.newStateReport(o.ID, report.OfferDelivered)) {
 			return
 		}
 	}
@@ -154,7 +154,7 @@ func Listed(o report.Offer) []report.OfferItem {
 // Items waits, and calls hashed with the number of bytes so far.
 func (d *Desk) Items(ctx context.Context, o report.Offer, hashed func(bytes int64)) ([]report.OfferItem, error) {
 	if o.Count == 0 { // the offer is only a text, which has already arrived
-		_, err := d.askPeer(ctx, o.From, d.newReport(o.ID, report.OfferDelivered))
+		_, err := d.askPeer(ctx, o.From, d.newStateReport(o.ID, report.OfferDelivered))
 		return nil, err
 	}
 	var answered, told time.Time // time of the last answer, and when hashed was last called
@@ -217,7 +217,7 @@ func (d *Desk) requestItems(ctx context.Context, o report.Offer, hashed func(byt
 		case m.Item == nil || len(items) == report.OfferItemsMax:
 			return nil, &report.CorruptError{Peer: o.From, Reason: "its offer can't be understood"}
 		}
-		if fault := findFault(*m.Item); fault != "" {
+		if fault := whyItemInvalid(*m.Item); fault != "" {
 			return nil, &report.CorruptError{Peer: o.From, Reason: "its offer can't be understood: " + fault}
 		}
 		items = append(items, *m.Item)

@@ -115,8 +115,8 @@ func (b *book) writeFile(dir string) error {
 	return node.WriteFile(filepath.Join(dir, bookName), data)
 }
 
-// findSent returns the offer from this peer with the given ID, or nil.
-func (b *book) findSent(id string) *sentOffer {
+// findSentOffer returns the offer from this peer with the given ID, or nil.
+func (b *book) findSentOffer(id string) *sentOffer {
 	return findFirst(b.Sent, func(s *sentOffer) bool { return s.ID == id })
 }
 
@@ -132,8 +132,8 @@ func findFirst[T any](list []*T, match func(*T) bool) *T {
 	return nil
 }
 
-// indexPaths returns the open offers from this peer by the path of each offered file or directory.
-func (b *book) indexPaths() map[string][]*sentOffer {
+// indexOffersByPath returns the open offers from this peer by the path of each offered file or directory.
+func (b *book) indexOffersByPath() map[string][]*sentOffer {
 	paths := map[string][]*sentOffer{}
 	for _, s := range b.Sent {
 		if s.State.Open() {
@@ -145,8 +145,8 @@ func (b *book) indexPaths() map[string][]*sentOffer {
 	return paths
 }
 
-// hasNumber reports whether an offer of this peer has a code with the same first four digits.
-func (b *book) hasNumber(c names.Code) bool {
+// isCodeNumberTaken reports whether an offer of this peer has a code with the same first four digits.
+func (b *book) isCodeNumberTaken(c names.Code) bool {
 	return slices.ContainsFunc(b.Sent, func(s *sentOffer) bool { return s.parseCode().ShortNumber() == c.ShortNumber() })
 }
 

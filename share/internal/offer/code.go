@@ -20,11 +20,13 @@ import (
 // codedOffer is an offer for the peers that know its code.
 type codedOffer struct{ *sentOffer }
 
-func (s codedOffer) run(ctx context.Context) { s.desk.runWhile(ctx, s.isOpen, s.announceCode) }
+func (s codedOffer) run(ctx context.Context) {
+	s.desk.runWhileConditionHolds(ctx, s.isOpen, s.announceCode)
+}
 
-func (s codedOffer) answersCode() bool { return true }
+func (s codedOffer) opensByCode() bool { return true }
 
-func (s codedOffer) applyState(t *report.OfferTaker, state report.OfferState) report.OfferState {
+func (s codedOffer) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
 	if state == report.OfferDelivered && s.incomplete[t.Peer] { // web pages and earlier versions report this although they lack some files
 		state = report.OfferWaiting
 	}
@@ -32,7 +34,7 @@ func (s codedOffer) applyState(t *report.OfferTaker, state report.OfferState) re
 		return "" // a request that was late, or the receiver downloads the files again
 	}
 	setTakerState(t, state)
-	return s.findEnd()
+	return s.endStateIfFull()
 }
 
 // parseCode returns the code of the offer. After the end, and at a holder, it has only the number, which is not secret.
@@ -66,13 +68,13 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	}
 	var o *sentOffer
 	var code names.Code
-	_, err := checkReceiver(s, func(number string) (_ codeCheck, err error) {
-		o, code, err = d.findByNumber(number, p)
+	_, err := authenticateReceiver(s, func(number string) (_ codeCheck, err error) {
+		o, code, err = d.findOfferByCodeNumber(number, p)
 		byToken := len(number) == names.TokenLen
-		return codeCheck{Words: code.Words, Judge: func(right bool) (int, error) { return o.recordProof(p, right, byToken) }}, err
+		return codeCheck{Words: code.Words, Judge: func(right bool) (int, error) { return o.recordCodeAttempt(p, right, byToken) }}, err
 	}, d.cfg.Node.ID(), p, rand.Reader)
 	if errors.As(err, new(*wrongWordsError)) {
-		o.handleWrongCode(func() { awaitClose(s) })
+		o.endIfNoTriesLeft(func() { closeAndAwaitPeer(s) })
 	}
 	if isRefusal(err) || errors.Is(err, errNoCode) {
 		return nil // the refusal was already sent; an error would reset the stream, and the other side might never read the refusal
@@ -83,7 +85,7 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	o.awaitSize(ctx)
 	var checking sync.WaitGroup
 	defer checking.Wait()
-	return wire.WriteLine(s, d.describeOffer(ctx, o.copyOffer(), code.Number, &checking))
+	return wire.WriteLine(s, d.describeOffer(ctx, o.snapshotOffer(), code.Number, &checking))
 }
 
 // unchangedMax is how long the receiver waits for the check whether the offered files have changed. If the disk is
@@ -118,9 +120,9 @@ func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, c
 	return message{Offer: h}
 }
 
-// awaitClose closes this side of a stream, and waits a moment until the other side has read everything.
+// closeAndAwaitPeer closes this side of a stream, and waits a moment until the other side has read everything.
 // Otherwise the last answer could be lost, because this process may exit right after it.
-func awaitClose(s network.Stream) {
+func closeAndAwaitPeer(s network.Stream) {
 	if s.CloseWrite() == nil && s.SetReadDeadline(time.Now().Add(awaitCloseMax)) == nil {
 		io.Copy(io.Discard, io.LimitReader(s, awaitCloseBytes))
 	}
@@ -131,9 +133,9 @@ const (
 	awaitCloseBytes = 4096 // limit for what the other side may still send
 )
 
-// findByNumber returns the offer whose code has this number or token, and the code, or the reason why p can't open it.
-// Web pages send only the first four digits of a number.
-func (d *Desk) findByNumber(number string, p peer.ID) (_ *sentOffer, _ names.Code, err error) {
+// findOfferByCodeNumber returns the offer whose code has this number or token, and the code, or the reason why p can't
+// open it. Web pages send only the first four digits of a number.
+func (d *Desk) findOfferByCodeNumber(number string, p peer.ID) (_ *sentOffer, _ names.Code, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	err = errNoCode
@@ -142,7 +144,7 @@ func (d *Desk) findByNumber(number string, p peer.ID) (_ *sentOffer, _ names.Cod
 			if number != code.Number && number != code.ShortNumber() && (i >= len(s.rendezvous) || number != s.rendezvous[i].Token(p, d.cfg.Node.ID())) {
 				continue
 			}
-			if s.asKind().answersCode() {
+			if s.asKind().opensByCode() {
 				return s, code, s.checkAdmission(p, len(number) == names.TokenLen)
 			}
 			if _, arrives := s.asKind().(custody); arrives {
@@ -163,7 +165,7 @@ func (s *sentOffer) checkAdmission(p peer.ID, byToken bool) error {
 		return ErrCodeExpired
 	case !s.State.Open():
 		return errCodeUsed
-	case s.hasAdmitted(p) || s.Left > 0 || s.findIdleTaker() >= 0:
+	case s.hasAdmitted(p) || s.Left > 0 || s.findIdleReceiver() >= 0:
 		return nil
 	case s.hasOpenReceiver() && !s.hasExpired():
 		return ErrCodeBusy
@@ -171,9 +173,9 @@ func (s *sentOffer) checkAdmission(p peer.ID, byToken bool) error {
 	return errCodeUsed
 }
 
-// recordProof locks desk.mu, and records whether p knew the words of the code. It returns how many more wrong codes p can
-// try. If p has opened the offer before, it does not count as another receiver.
-func (s *sentOffer) recordProof(p peer.ID, right, byToken bool) (left int, err error) {
+// recordCodeAttempt locks desk.mu, and records whether p knew the words of the code. It returns how many more wrong
+// codes p can try. If p has opened the offer before, it does not count as another receiver.
+func (s *sentOffer) recordCodeAttempt(p peer.ID, right, byToken bool) (left int, err error) {
 	d := s.desk
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -182,7 +184,7 @@ func (s *sentOffer) recordProof(p peer.ID, right, byToken bool) (left int, err e
 	}
 	if !right {
 		s.countWrongCode(p, byToken)
-		d.saveBook()
+		d.saveOffers()
 		return s.countTriesLeft(p, byToken), nil
 	}
 	delete(s.incomplete, p)
@@ -193,9 +195,9 @@ func (s *sentOffer) recordProof(p peer.ID, right, byToken bool) (left int, err e
 				taker.Alias = names.Escape(n.Alias)
 			}
 		}
-		s.takePlace()
-		s.addTaker(taker)
-		d.saveBook()
+		s.reserveReceiverSlot()
+		s.addReceiver(taker)
+		d.saveOffers()
 	}
 	return 0, nil
 }

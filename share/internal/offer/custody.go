@@ -29,9 +29,9 @@ const (
 // custody is a sealed offer at its holder. The field From is the sender.
 type custody struct{ codedOffer }
 
-// findCustody returns the sealed offer with this ID that p has left here. The caller holds d.mu.
-func (d *Desk) findCustody(id string, p peer.ID) (_ custody, ok bool) {
-	if s := d.book.findSent(id); s != nil && s.From == p {
+// findStoredSealedOffer returns the sealed offer with this ID that p has left here. The caller holds d.mu.
+func (d *Desk) findStoredSealedOffer(id string, p peer.ID) (_ custody, ok bool) {
+	if s := d.book.findSentOffer(id); s != nil && s.From == p {
 		c, ok := s.asKind().(custody)
 		return c, ok
 	}
@@ -39,12 +39,12 @@ func (d *Desk) findCustody(id string, p peer.ID) (_ custody, ok bool) {
 }
 
 func (s custody) run(ctx context.Context) {
-	if s.desk.checkState(s.lacksFiles) {
-		s.desk.runWhile(ctx, s.isOpen, s.downloadFiles) // not only while it lacks files, because the sender must learn that they are here
-		if now := s.copyOffer(); !now.State.Open() {    // tell the sender, which otherwise learns it later
-			s.desk.notifyPeer(context.WithoutCancel(ctx), s.From, s.desk.newReport(s.ID, custody{codedOffer{now}}.getStateForSender()))
+	if s.desk.evaluateUnderLock(s.lacksFiles) {
+		s.desk.runWhileConditionHolds(ctx, s.isOpen, s.downloadFiles) // not only while it lacks files, because the sender must learn that they are here
+		if now := s.snapshotOffer(); !now.State.Open() {              // tell the sender, which otherwise learns it later
+			s.desk.notifyPeer(context.WithoutCancel(ctx), s.From, s.desk.newStateReport(s.ID, custody{codedOffer{now}}.getStateForSender()))
 		}
-		s.desk.ringBell(&s.desk.changed) // unneeded files have been removed
+		s.desk.wakeWaiters(&s.desk.changed) // unneeded files have been removed
 	}
 	s.codedOffer.run(ctx)
 }
@@ -52,7 +52,7 @@ func (s custody) run(ctx context.Context) {
 // lacksFiles reports whether the offer is open, and this peer does not have all its files yet.
 func (s custody) lacksFiles() bool { return s.Stored != nil && len(s.Paths) < len(s.Stored.Items) }
 
-func (s custody) answersCode() bool { return !s.lacksFiles() }
+func (s custody) opensByCode() bool { return !s.lacksFiles() }
 
 // isAbandoned reports whether nothing has arrived for idleMax, so that the offer takes up room for that long only.
 func (s custody) isAbandoned(now time.Time) bool {
@@ -75,8 +75,8 @@ func (s custody) getStateForSender() report.OfferState {
 	return report.OfferDeclined
 }
 
-// confirmOffer returns the answer to the request opLeave that has delivered the offer.
-func (s custody) confirmOffer() message {
+// makeDepositConfirmation returns the answer to the request opLeave that has delivered the offer.
+func (s custody) makeDepositConfirmation() message {
 	return message{State: s.getStateForSender(), Number: s.Code}
 }
 
@@ -84,12 +84,12 @@ func (s custody) confirmOffer() message {
 // remove the reason of a failure, the list of offers shows it.
 func (s custody) downloadFiles(ctx context.Context) {
 	d := s.desk
-	for range d.keepTrying(ctx) {
-		err := d.cfg.Store(ctx, s.copyOffer().Offer)
+	for range d.retryAttempts(ctx) {
+		err := d.cfg.Store(ctx, s.snapshotOffer().Offer)
 		if errors.Is(err, report.ErrRefused) { // the sender breaks its promise, so don't try again
 			s.finishOffer(report.OfferDeclined)
 		}
-		if ctx.Err() != nil || !d.checkState(s.lacksFiles) {
+		if ctx.Err() != nil || !d.evaluateUnderLock(s.lacksFiles) {
 			return
 		}
 		problem, key, level := "", "", slog.LevelDebug
@@ -101,16 +101,16 @@ func (s custody) downloadFiles(ctx context.Context) {
 	}
 }
 
-// receiveSealed answers the request opLeave of p. Without an offer, the answer is how much p can leave here.
-func (d *Desk) receiveSealed(p peer.ID, m message) message {
+// answerDepositRequest answers the request opLeave of p. Without an offer, the answer is how much p can leave here.
+func (d *Desk) answerDepositRequest(p peer.ID, m message) message {
 	may := d.cfg.MayLeave(p)
 	most, free := d.cfg.Room() // before d.mu is locked, because the disk may be slow
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if m.Offer != nil {
-		if c, ok := d.findCustody(m.Offer.ID, p); ok {
+		if c, ok := d.findStoredSealedOffer(m.Offer.ID, p); ok {
 			d.near.Ring() // p is online, so continue the download
-			return c.confirmOffer()
+			return c.makeDepositConfirmation()
 		}
 	}
 	count, size, missing := 0, int64(0), int64(0)
@@ -131,24 +131,24 @@ func (d *Desk) receiveSealed(p peer.ID, m message) message {
 	case m.Offer == nil:
 		return message{Room: room}
 	}
-	s, err := d.parseCustody(p, m)
+	s, err := d.parseSealedOffer(p, m)
 	switch {
 	case err != nil:
 		return message{Error: err.Error()}
 	case s.Size > room:
 		return message{Error: fmt.Sprintf("it has room for %d bytes only", room)}
-	case d.book.findSent(s.ID) != nil:
+	case d.book.findSentOffer(s.ID) != nil:
 		return message{Error: "the ID is in use"}
-	case d.book.hasNumber(s.parseCode()):
+	case d.book.isCodeNumberTaken(s.parseCode()):
 		return message{Error: errorNumber}
-	case d.addSent(s) != nil:
+	case d.addSentOffer(s) != nil:
 		return message{Error: "its disk is full"}
 	}
-	return custody{codedOffer{s}}.confirmOffer()
+	return custody{codedOffer{s}}.makeDepositConfirmation()
 }
 
-// parseCustody returns the record of a sealed offer from p, or an error if the offer is invalid.
-func (d *Desk) parseCustody(p peer.ID, m message) (*sentOffer, error) {
+// parseSealedOffer returns the record of a sealed offer from p, or an error if the offer is invalid.
+func (d *Desk) parseSealedOffer(p peer.ID, m message) (*sentOffer, error) {
 	o, err := m.Offer.parseOffer()
 	switch {
 	case err != nil:
@@ -179,10 +179,10 @@ func isSealedCode(number, verifier string) bool {
 	return names.IsCodeNumber(number) && len(verifier) == seal.VerifierLen && strings.Trim(verifier, "0123456789abcdef") == ""
 }
 
-// useArriving calls fn with a sealed offer whose files this peer still downloads, and with d.mu locked. It returns
-// errNoOffer if there is none.
-func (d *Desk) useArriving(id string, fn func(custody) error) error {
-	return d.useOpenOffer(id, func(s *sentOffer) error {
+// withArrivingSealedOffer calls fn with a sealed offer whose files this peer still downloads, and with d.mu locked. It
+// returns errNoOffer if there is none.
+func (d *Desk) withArrivingSealedOffer(id string, fn func(custody) error) error {
+	return d.withOpenOffer(id, func(s *sentOffer) error {
 		if c, ok := s.asKind().(custody); ok && c.lacksFiles() {
 			return fn(c)
 		}
@@ -192,7 +192,7 @@ func (d *Desk) useArriving(id string, fn func(custody) error) error {
 
 // Arrived records how many bytes of a sealed offer are here, so that it does not end for lack of progress.
 func (d *Desk) Arrived(id string, bytes int64) {
-	d.useArriving(id, func(s custody) error {
+	d.withArrivingSealedOffer(id, func(s custody) error {
 		if bytes > s.arrived {
 			s.arrived, s.given = bytes, time.Now()
 		}
@@ -203,7 +203,7 @@ func (d *Desk) Arrived(id string, bytes int64) {
 // AdmitStored returns an error if the items of a sealed offer are not those that its sender has announced.
 func (d *Desk) AdmitStored(id string, items []report.OfferItem) error {
 	same := func(a, b report.OfferItem) bool { return a.Name == b.Name && a.Kind == b.Kind && a.Size == b.Size }
-	return d.useArriving(id, func(s custody) error {
+	return d.withArrivingSealedOffer(id, func(s custody) error {
 		if !slices.EqualFunc(items, s.Stored.Items, same) {
 			return fmt.Errorf("the sealed files are not those that were announced: %w", report.ErrRefused)
 		}
@@ -213,12 +213,12 @@ func (d *Desk) AdmitStored(id string, items []report.OfferItem) error {
 
 // Stored records that all files of a sealed offer are here, so that its code works from now on.
 func (d *Desk) Stored(id string, paths []string) error {
-	return d.useArriving(id, func(s custody) error {
+	return d.withArrivingSealedOffer(id, func(s custody) error {
 		s.Paths, s.Shares, s.Problem, s.ProblemKey = paths, slices.Clone(paths), "", ""
-		err := d.saveBook()
+		err := d.saveOffers()
 		if err != nil { // the sender must keep its files until this is stored
 			s.Paths, s.Shares = nil, nil
-			d.allowed = d.book.indexPaths()
+			d.allowed = d.book.indexOffersByPath()
 		}
 		return err
 	})
@@ -226,6 +226,6 @@ func (d *Desk) Stored(id string, paths []string) error {
 
 // Needs reports whether the files of a sealed offer are still needed on this disk.
 func (d *Desk) Needs(id string) bool {
-	s := d.findSent(id)
-	return s != nil && s.Sealed && d.checkState(s.isOpen)
+	s := d.findSentOffer(id)
+	return s != nil && s.Sealed && d.evaluateUnderLock(s.isOpen)
 }

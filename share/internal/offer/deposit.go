@@ -55,15 +55,15 @@ func (f *sealedFiles) newHead(o report.Offer, alias, number string) *head {
 }
 
 func (s deposit) run(ctx context.Context) {
-	s.pushOffer(ctx, s.newRequest)
-	s.desk.runWhile(ctx, func() bool { return s.State == report.OfferLeft }, s.watchHolder)
-	s.desk.runWhile(ctx, func() bool { return s.Untold }, s.withdrawOffer)
+	s.keepSendingOffer(ctx, s.newRequest)
+	s.desk.runWhileConditionHolds(ctx, func() bool { return s.State == report.OfferLeft }, s.awaitHolderReport)
+	s.desk.runWhileConditionHolds(ctx, func() bool { return s.Untold }, s.withdrawOffer)
 }
 
 // newRequest locks desk.mu, and returns the request that delivers the offer to its holder. It is empty if the offer has
 // just ended.
 func (s deposit) newRequest() message {
-	now := s.copyOffer()
+	now := s.snapshotOffer()
 	f, number := now.Stored, now.parseCode().ShortNumber()
 	if f == nil {
 		return message{}
@@ -71,24 +71,24 @@ func (s deposit) newRequest() message {
 	return message{Op: opLeave, Offer: f.newHead(now.Offer, s.desk.cfg.Node.Alias(), number), Number: number, Verifier: f.Verifier, Longer: f.Longer, Receivers: now.Left}
 }
 
-func (s deposit) applyState(t *report.OfferTaker, state report.OfferState) report.OfferState {
-	if end := s.directOffer.applyState(t, state); end != report.OfferDelivered {
+func (s deposit) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
+	if end := s.directOffer.applyReceiverState(t, state); end != report.OfferDelivered {
 		return end
 	}
 	return report.OfferLeft
 }
 
-func (s deposit) showOffer() report.Offer {
+func (s deposit) offerForDisplay() report.Offer {
 	o := s.Offer
 	o.To, o.Takers = "", nil // the sender does not know the receivers
 	return o
 }
 
-// watchHolder waits until the holder reports how the offer has ended.
-func (s deposit) watchHolder(ctx context.Context) {
-	for attempt := range s.desk.keepTrying(ctx) {
+// awaitHolderReport waits until the holder reports how the offer has ended.
+func (s deposit) awaitHolderReport(ctx context.Context) {
+	for attempt := range s.desk.retryAttempts(ctx) {
 		begun := time.Now()
-		state, err := s.desk.followOffer(ctx, context.Background(), s.Holder, s.ID)
+		state, err := s.desk.awaitOfferEndAtSender(ctx, context.Background(), s.Holder, s.ID)
 		if err == nil {
 			if !s.isValidReport(state) {
 				state = report.OfferEnded
@@ -105,19 +105,19 @@ func (s deposit) watchHolder(ctx context.Context) {
 // endEarly fails if the holder has everything and can't be reached, because receivers could still use the code.
 func (s deposit) endEarly(ctx context.Context) error {
 	d := s.desk
-	if d.checkState(func() bool { s.Untold = s.Untold || s.State.Open(); return s.Untold }) {
+	if d.evaluateUnderLock(func() bool { s.Untold = s.Untold || s.State.Open(); return s.Untold }) {
 		err := s.sentOffer.endEarly(ctx)
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if s.Untold {
 			s.Problem, s.ProblemKey = "the device that stores it can't be reached yet, so the code may still work", "offer.holder_away"
-			d.saveBook()
+			d.saveOffers()
 		}
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
 	defer cancel()
-	if _, err := d.askPatiently(ctx, s.Holder, s.newEndRequest()); err != nil {
+	if _, err := d.askPeerWithRetries(ctx, s.Holder, s.newEndRequest()); err != nil {
 		return fmt.Errorf("the peer that stores the offer can't be reached, so the code still works: %w", errors.Join(report.ErrUnreachable, err))
 	}
 	return s.finishOffer(report.OfferEnded)
@@ -127,12 +127,12 @@ func (s deposit) endEarly(ctx context.Context) error {
 // because the holder may have everything without the sender knowing it, and its code would still work.
 func (s deposit) withdrawOffer(ctx context.Context) {
 	d := s.desk
-	for range d.keepTrying(ctx) {
-		if _, err := d.askPeer(ctx, s.Holder, s.newEndRequest()); err == nil || d.checkState(s.hasExpired) {
+	for range d.retryAttempts(ctx) {
+		if _, err := d.askPeer(ctx, s.Holder, s.newEndRequest()); err == nil || d.evaluateUnderLock(s.hasExpired) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			s.Untold, s.Problem, s.ProblemKey = false, "", ""
-			d.saveBook()
+			d.saveOffers()
 			return
 		}
 	}
@@ -182,7 +182,7 @@ func (d *Desk) Rooms(ctx context.Context, peers []peer.ID, enough int64) []Room 
 				slots <- struct{}{}
 				defer func() { <-slots }()
 			}
-			answer, err := d.askPatiently(ctx, p, message{Op: opLeave})
+			answer, err := d.askPeerWithRetries(ctx, p, message{Op: opLeave})
 			if ctx.Err() == nil {
 				rooms[i] = Room{Peer: p, Bytes: max(0, answer.Room), Err: err}
 			}
@@ -233,7 +233,7 @@ func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
 	s.To, s.Sealed, s.Stored = s.Holder, true, &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
 	m := s.newRequest() // now, because Run may deliver the offer as soon as it is in the book
 	d.mu.Lock()
-	err := d.addSent(s.sentOffer)
+	err := d.addSentOffer(s.sentOffer)
 	d.mu.Unlock()
 	if err != nil {
 		return report.Offer{}, err
@@ -248,14 +248,14 @@ func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
 	defer d.mu.Unlock()
 	if err != nil {
 		s.removeFromBook()
-		return report.Offer{}, errors.Join(err, d.saveBook())
+		return report.Offer{}, errors.Join(err, d.saveOffers())
 	}
-	s.Keep, s.HolderPages = true, filterPages(answer.Pages)
+	s.Keep, s.HolderPages = true, filterBrowserAddrs(answer.Pages)
 	if l.Longer != nil && l.Longer.Note != "" && answer.Number == l.Longer.Number && s.canBeReceived() {
 		s.Code = names.Code{Number: answer.Number, Words: s.parseCode().Words}.String()
 	}
-	d.saveBook() // if it fails, only a restart ends the offer early
-	return s.showOffer(), nil
+	d.saveOffers() // if it fails, only a restart ends the offer early
+	return s.offerForDisplay(), nil
 }
 
 const (
@@ -263,9 +263,9 @@ const (
 	pageAddrMax = 250 // bytes of one address; with a relay, an address has about 150
 )
 
-// filterPages returns the addresses in the answer of a holder that a web page can dial. A page has no DHT to find the
-// holder, so the sender puts them into the link.
-func filterPages(told []string) (pages []string) {
+// filterBrowserAddrs returns the addresses in the answer of a holder that a web page can dial. A page has no DHT to
+// find the holder, so the sender puts them into the link.
+func filterBrowserAddrs(told []string) (pages []string) {
 	for _, text := range told[:min(len(told), pagesMax)] {
 		a, err := ma.NewMultiaddr(text)
 		if err != nil || len(a.Bytes()) > pageAddrMax {

@@ -63,7 +63,7 @@ func Open(cfg Config) (*Desk, error) {
 	if damaged != "" {
 		cfg.Log.Warn("the offers of the home can't be read, and new ones are begun", "kept", damaged)
 	}
-	d := &Desk{cfg: cfg, book: b, allowed: b.indexPaths(), notes: map[string]*note{}}
+	d := &Desk{cfg: cfg, book: b, allowed: b.indexOffersByPath(), notes: map[string]*note{}}
 	for _, s := range b.Sent {
 		s.desk = d
 	}
@@ -82,7 +82,7 @@ func (d *Desk) Serve() {
 
 // Run announces and delivers the offers of this peer, and ends those that expire, until ctx ends.
 func (d *Desk) Run(ctx context.Context) error {
-	for _, s := range d.selectSent((*sentOffer).isLeftOver) {
+	for _, s := range d.filterSentOffers((*sentOffer).isStaleAfterRestart) {
 		s.finishOffer(report.OfferEnded)
 	}
 	var running sync.WaitGroup
@@ -101,25 +101,26 @@ func (d *Desk) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// selectSent returns the offers from this peer for which match returns true. It calls match with d.mu locked.
-func (d *Desk) selectSent(match func(*sentOffer) bool) []*sentOffer {
+// filterSentOffers returns the offers from this peer for which match returns true. It calls match with d.mu locked.
+func (d *Desk) filterSentOffers(match func(*sentOffer) bool) []*sentOffer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(d.book.Sent), func(s *sentOffer) bool { return !match(s) })
 }
 
-// findSent returns the offer from this peer with the given ID, or nil.
-func (d *Desk) findSent(id string) *sentOffer {
+// findSentOffer returns the offer from this peer with the given ID, or nil.
+func (d *Desk) findSentOffer(id string) *sentOffer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.book.findSent(id)
+	return d.book.findSentOffer(id)
 }
 
-// useOpenOffer calls fn with an open offer from this peer, and with d.mu locked. It returns errNoOffer if there is none.
-func (d *Desk) useOpenOffer(id string, fn func(*sentOffer) error) error {
+// withOpenOffer calls fn with an open offer from this peer, and with d.mu locked. It returns errNoOffer if
+// there is none.
+func (d *Desk) withOpenOffer(id string, fn func(*sentOffer) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s := d.book.findSent(id); s != nil && s.State.Open() {
+	if s := d.book.findSentOffer(id); s != nil && s.State.Open() {
 		return fn(s)
 	}
 	return errNoOffer
@@ -128,8 +129,8 @@ func (d *Desk) useOpenOffer(id string, fn func(*sentOffer) error) error {
 // errNoOffer is returned if there is no offer with the given ID, or it has ended.
 var errNoOffer = fmt.Errorf("no such offer: %w", report.ErrNotFound)
 
-// checkState calls holds with d.mu locked, and returns its result.
-func (d *Desk) checkState(holds func() bool) bool {
+// evaluateUnderLock calls holds with d.mu locked, and returns its result.
+func (d *Desk) evaluateUnderLock(holds func() bool) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return holds()
@@ -137,14 +138,15 @@ func (d *Desk) checkState(holds func() bool) bool {
 
 // awaitState waits until the function reached returns true, or until ctx ends. It calls reached with d.mu locked.
 func (d *Desk) awaitState(ctx context.Context, reached func() bool) {
-	for changed := d.Changed(); !d.checkState(reached) && node.Await(ctx, changed) == nil; {
+	for changed := d.Changed(); !d.evaluateUnderLock(reached) && node.Await(ctx, changed) == nil; {
 		changed = d.Changed()
 	}
 }
 
-// runWhile calls work if the function holds returns true, and cancels its context when that no longer is so.
-func (d *Desk) runWhile(ctx context.Context, holds func() bool, work func(context.Context)) {
-	if ctx.Err() != nil || !d.checkState(holds) {
+// runWhileConditionHolds calls work if the function holds returns true, and cancels its context when that no
+// longer is so.
+func (d *Desk) runWhileConditionHolds(ctx context.Context, holds func() bool, work func(context.Context)) {
+	if ctx.Err() != nil || !d.evaluateUnderLock(holds) {
 		return
 	}
 	var watching sync.WaitGroup
@@ -168,12 +170,12 @@ func (d *Desk) watchNeighbors(ctx context.Context) {
 			news = news || !known[n.ID]
 		}
 		if known = now; news {
-			d.ringBell(&d.near)
+			d.wakeWaiters(&d.near)
 		}
 	}
 }
 
-func (d *Desk) ringBell(b *node.Bell) {
+func (d *Desk) wakeWaiters(b *node.Bell) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	b.Ring()
@@ -185,9 +187,9 @@ const (
 	pushMax = 5 * time.Minute
 )
 
-// keepTrying yields the attempts to reach a peer that may be offline, until ctx ends. The pauses begin again when a peer
-// appears on the local network, and when this peer moves to another network.
-func (d *Desk) keepTrying(ctx context.Context) iter.Seq[*retry.Attempt] {
+// retryAttempts yields the attempts to reach a peer that may be offline, until ctx ends. The pauses begin again when a
+// peer appears on the local network, and when this peer moves to another network.
+func (d *Desk) retryAttempts(ctx context.Context) iter.Seq[*retry.Attempt] {
 	return retry.Attempts(ctx, retry.Plan{Min: pushMin, Max: pushMax}, d.cfg.Node.Moved, func() <-chan struct{} {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -208,7 +210,7 @@ const (
 func (d *Desk) expireOffers(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := d.Changed()
-		expired, tick := d.findExpired(time.Now())
+		expired, tick := d.findExpiredOffers(time.Now())
 		for _, s := range expired {
 			s.finishOffer(report.OfferExpired)
 		}
@@ -220,9 +222,9 @@ func (d *Desk) expireOffers(ctx context.Context) {
 	}
 }
 
-// findExpired returns the expired offers of this peer, and a timer for the next check, which is nil if no offer is open.
-// It also marks expired offers in the inbox.
-func (d *Desk) findExpired(now time.Time) (expired []*sentOffer, tick <-chan time.Time) {
+// findExpiredOffers returns the expired offers of this peer, and a timer for the next check, which is nil if no offer
+// is open. It also marks expired offers in the inbox.
+func (d *Desk) findExpiredOffers(now time.Time) (expired []*sentOffer, tick <-chan time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var waits []time.Duration
@@ -236,7 +238,7 @@ func (d *Desk) findExpired(now time.Time) (expired []*sentOffer, tick <-chan tim
 		case !s.canBeReceived() || s.Hashing: // the lifetime begins after the hashing
 		case s.asKind().isAbandoned(now):
 			expired = append(expired, s)
-		case !hasPassed(end, s.clock, now):
+		case !isDeadlinePassed(end, s.clock, now):
 			waits = append(waits, end.Sub(now))
 		case s.isDownloading(now):
 			late, s.Left = late || s.Left > 0, 0 // accept no further receivers
@@ -252,14 +254,14 @@ func (d *Desk) findExpired(now time.Time) (expired []*sentOffer, tick <-chan tim
 		}
 		switch {
 		case !t.State.Open():
-		case !hasPassed(end, t.clock, now):
+		case !isDeadlinePassed(end, t.clock, now):
 			waits = append(waits, end.Sub(now))
 		default:
 			t.State, late = report.OfferExpired, true
 		}
 	}
 	if late {
-		d.saveBook()
+		d.saveOffers()
 	}
 	if waits != nil {
 		tick = time.After(min(slices.Min(waits), expireEvery) + time.Millisecond)
@@ -267,24 +269,24 @@ func (d *Desk) findExpired(now time.Time) (expired []*sentOffer, tick <-chan tim
 	return expired, tick
 }
 
-// hasPassed reports whether the end of an offer has come. clock is a reading of the monotonic clock from its beginning, or
-// zero. With it, an offer does not last longer if the clock is set back or the machine sleeps.
-func hasPassed(end, clock, now time.Time) bool {
+// isDeadlinePassed reports whether the end of an offer has come. clock is a reading of the monotonic clock from its
+// beginning, or zero. With it, an offer does not last longer if the clock is set back or the machine sleeps.
+func isDeadlinePassed(end, clock, now time.Time) bool {
 	return !now.Round(0).Before(end) || !clock.IsZero() && now.Sub(clock) >= end.Sub(clock.Round(0))
 }
 
 // makeTimestamp returns the current time as offers show it.
 func makeTimestamp() time.Time { return time.Now().UTC().Truncate(time.Second) }
 
-// saveBook writes the book to the disk, and wakes the goroutines that wait for a change. The caller holds d.mu.
-func (d *Desk) saveBook() error {
+// saveOffers writes the book to the disk, and wakes the goroutines that wait for a change. The caller holds d.mu.
+func (d *Desk) saveOffers() error {
 	d.book.dropOldOffers()
 	for _, t := range d.book.Inbox {
 		if !t.State.Open() {
 			t.Note = nil // it has the keys of the files
 		}
 	}
-	d.allowed = d.book.indexPaths()
+	d.allowed = d.book.indexOffersByPath()
 	err := d.book.writeFile(d.cfg.Dir)
 	if err != nil {
 		d.cfg.Log.Warn("record the offers", "err", err)

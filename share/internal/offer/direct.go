@@ -11,19 +11,20 @@ import (
 // directOffer is an offer to one peer, which is in the field To.
 type directOffer struct{ *sentOffer }
 
-func (s directOffer) run(ctx context.Context) { s.pushOffer(ctx, s.newRequest) }
+func (s directOffer) run(ctx context.Context) { s.keepSendingOffer(ctx, s.newRequest) }
 
-func (s directOffer) answersCode() bool { return false }
+func (s directOffer) opensByCode() bool { return false }
 
 // newRequest locks desk.mu, and returns the request that delivers the offer to its receiver.
 func (s directOffer) newRequest() message {
-	return message{Op: opOffer, Offer: newHead(s.copyOffer().Offer, s.desk.cfg.Node.Alias())}
+	return message{Op: opOffer, Offer: newHead(s.snapshotOffer().Offer, s.desk.cfg.Node.Alias())}
 }
 
-// pushOffer sends the offer to its receiver again and again while it is open, because the receiver may be offline.
-func (s directOffer) pushOffer(ctx context.Context, newRequest func() message) {
-	s.desk.runWhile(ctx, s.isOpen, func(ctx context.Context) {
-		for range s.desk.keepTrying(ctx) {
+// keepSendingOffer sends the offer to its receiver again and again while it is open, because the receiver may
+// be offline.
+func (s directOffer) keepSendingOffer(ctx context.Context, newRequest func() message) {
+	s.desk.runWhileConditionHolds(ctx, s.isOpen, func(ctx context.Context) {
+		for range s.desk.retryAttempts(ctx) {
 			m := newRequest()
 			if m.Offer == nil || m.Offer.Life <= 0 { // after it has expired, the offer stays open only for a download that has begun
 				continue
@@ -46,11 +47,11 @@ func (s directOffer) recordAnswer(answer message, err error) {
 		s.setProblem("the receiver can't be reached yet", "offer.unreachable")
 	default:
 		s.setProblem("", "")
-		s.recordState(s.To, answer.Alias, answer.State)
+		s.recordReceiverState(s.To, answer.Alias, answer.State)
 	}
 }
 
-func (s directOffer) applyState(t *report.OfferTaker, state report.OfferState) report.OfferState {
+func (s directOffer) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
 	if setTakerState(t, state); !state.Open() {
 		return state
 	}
@@ -60,7 +61,7 @@ func (s directOffer) applyState(t *report.OfferTaker, state report.OfferState) r
 
 // endEarly also notifies a receiver that has the offer in its inbox, and does not download it now.
 func (s directOffer) endEarly(ctx context.Context) error {
-	if s.desk.checkState(func() bool { t := s.findTaker(s.To); return t != nil && t.State.Open() && s.followers[s.To] == 0 }) {
+	if s.desk.evaluateUnderLock(func() bool { t := s.findReceiver(s.To); return t != nil && t.State.Open() && s.followers[s.To] == 0 }) {
 		defer s.desk.notifyPeer(ctx, s.To, s.newEndRequest())
 	}
 	return s.sentOffer.endEarly(ctx)

@@ -4,4 +4,4 @@ package offer
 
 type Opening = codeCheck
 
-var Check = checkReceiver
+var Check = authenticateReceiver

@@ -78,13 +78,13 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	if code.Long() {
 		keys := seal.KeysOfCode(code)
 		f.code.Words, f.note = keys.Verifier, &keys.Note
-		if _, own, err := d.findByNumber(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
+		if _, own, err := d.findOfferByCodeNumber(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
 			return report.Offer{}, fmt.Errorf("this peer stores the files of the code for others: use the code on another one: %w", report.ErrRefused)
 		}
 	}
 	f.rendezvous = sync.OnceValue(f.code.Rendezvous)
 	f.askPeers(search, slices.Values(peers), false)
-	f.group.Go(func() { f.askNetwork(search) })
+	f.group.Go(func() { f.keepAskingLAN(search) })
 	f.group.Go(func() { f.searchDHTs(search, searching) })
 	<-search.Done()
 	f.group.Wait()
@@ -101,9 +101,9 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	return report.Offer{}, ctx.Err()
 }
 
-// askNetwork asks the local network repeatedly, because datagrams get lost, the peers of a busy network
+// keepAskingLAN asks the local network repeatedly, because datagrams get lost, the peers of a busy network
 // answer only some of them, and the sender may just be starting.
-func (f *codeSearch) askNetwork(ctx context.Context) {
+func (f *codeSearch) keepAskingLAN(ctx context.Context) {
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: searchAgain, Max: searchEvery}) {
 		round, cancel := patience.WithTimeout(ctx, attempt.Pause)
 		attempt.Pause = 0
@@ -157,7 +157,7 @@ func (f *codeSearch) askPeers(ctx context.Context, peers iter.Seq[peer.AddrInfo]
 		}
 		f.group.Go(func() {
 			for range retry.Attempts(ctx, retry.Plan{Min: askAgain, Max: askAgainMax}) {
-				if o, err := f.askInTurn(ctx, p, rendezvous); f.recordResult(p, o, err) {
+				if o, err := f.askPeerWhenSlotFree(ctx, p, rendezvous); f.recordResult(p, o, err) {
 					return
 				}
 			}
@@ -176,7 +176,7 @@ func (f *codeSearch) admitPeer(p peer.ID) bool {
 	return true
 }
 
-func (f *codeSearch) askInTurn(ctx context.Context, p peer.AddrInfo, rendezvous bool) (report.Offer, error) {
+func (f *codeSearch) askPeerWhenSlotFree(ctx context.Context, p peer.AddrInfo, rendezvous bool) (report.Offer, error) {
 	select {
 	case f.slots <- struct{}{}:
 		defer func() { <-f.slots }()
@@ -223,9 +223,9 @@ func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) bo
 	return true
 }
 
-// limitProofs is called for each peer that claims to have an offer with the number or, with byToken, also the first word. It
-// returns an error after provedMax peers, because each of them can test one guess of the secret words.
-func (f *codeSearch) limitProofs(byToken bool) error {
+// limitCodeAttempts is called for each peer that claims to have an offer with the number or, with byToken, also the
+// first word. It returns an error after provedMax peers, because each of them can test one guess of the secret words.
+func (f *codeSearch) limitCodeAttempts(byToken bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.proved.Enter(byToken, provedMax) {
@@ -273,7 +273,7 @@ func (f *codeSearch) proveCode(ctx context.Context, p peer.AddrInfo, byToken boo
 	if byToken {
 		code.Number = f.rendezvous().Token(n.ID(), p.ID)
 	}
-	proof := &admissionWriter{ReadWriter: s, admit: func() error { return f.limitProofs(byToken) }}
+	proof := &admissionWriter{ReadWriter: s, admit: func() error { return f.limitCodeAttempts(byToken) }}
 	in, err := Prove(proof, code, n.ID(), p.ID, rand.Reader)
 	if err != nil {
 		return report.Offer{}, err
@@ -282,15 +282,16 @@ func (f *codeSearch) proveCode(ctx context.Context, p peer.AddrInfo, byToken boo
 	if err != nil {
 		return report.Offer{}, err
 	}
-	o, err := f.openOffer(p.ID, m.Offer)
+	o, err := f.verifyAndDecryptOffer(p.ID, m.Offer)
 	if err != nil {
 		return report.Offer{}, &report.CorruptError{Peer: p.ID, Reason: err.Error()}
 	}
 	return o, nil // the receiver sends no confirmation, because the sender reads nothing more
 }
 
-// openOffer checks the offer that p has sent after the proof, and decrypts its description if the code is long.
-func (f *codeSearch) openOffer(p peer.ID, h *head) (report.Offer, error) {
+// verifyAndDecryptOffer checks the offer that p has sent after the proof, and decrypts its description if the
+// code is long.
+func (f *codeSearch) verifyAndDecryptOffer(p peer.ID, h *head) (report.Offer, error) {
 	if h == nil {
 		return report.Offer{}, errors.New("it says nothing of what it offers")
 	}
@@ -300,7 +301,7 @@ func (f *codeSearch) openOffer(p peer.ID, h *head) (report.Offer, error) {
 	case o.Sealed != (f.note != nil):
 		err = errors.New("its offer does not belong to the code")
 	case o.Sealed:
-		err = f.desk.openNote(&o, *f.note, h.Sealed)
+		err = f.desk.decryptOfferDescription(&o, *f.note, h.Sealed)
 	}
 	return o, err
 }
@@ -318,13 +319,13 @@ func explainRefusal(err error, c names.Code, long bool) error {
 		if long { // wrong tries never end a sealed offer
 			err = report.WithKey(err, "code.wrong", nil)
 		} else {
-			err = report.WithKey(fmt.Errorf("%w: %s", err, describeTries(wrong.Left)), "code.wrong_tries", report.Values{"left": max(0, min(wrong.Left, triesMax))})
+			err = report.WithKey(fmt.Errorf("%w: %s", err, triesLeftText(wrong.Left)), "code.wrong_tries", report.Values{"left": max(0, min(wrong.Left, triesMax))})
 		}
 	}
 	return fmt.Errorf("%w: %w", err, report.ErrRefused)
 }
 
-func describeTries(left int) string {
+func triesLeftText(left int) string {
 	switch {
 	case left <= 0:
 		return "no try is left"

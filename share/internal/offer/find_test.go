@@ -81,7 +81,7 @@ func TestARequestSurvivesALostConnection(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ann.book.findSent(o.ID).To = nodes[1].ID()
+		ann.book.findSentOffer(o.ID).To = nodes[1].ID()
 		if err := nodes[1].Connect(t.Context(), nodes[0].AddrInfo()); err != nil {
 			t.Fatal(err)
 		}

@@ -69,7 +69,7 @@ func (d *Desk) watchSender(ctx, stopped context.Context, o report.Offer) (ended 
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: followAgain, Max: followAgainMax}, stopped.Done) {
 		begun := time.Now()
 		last := attempt.Number > 1 && stopped.Err() != nil // ask once more after the stop, because the download may have failed because the offer has ended
-		state, err := d.followOffer(ctx, stopped, o.From, o.ID)
+		state, err := d.awaitOfferEndAtSender(ctx, stopped, o.From, o.ID)
 		if err == nil || last || errors.Is(err, errRefused) { // a sender of an earlier version does not know this request
 			return err == nil && state != report.OfferDelivered
 		}
@@ -80,9 +80,10 @@ func (d *Desk) watchSender(ctx, stopped context.Context, o report.Offer) (ended 
 	return false
 }
 
-// followOffer opens one stream to p, and returns the state in which its offer ended. It returns an error if the stream
-// ended before the offer did. When the context stopped ends, it reports that this peer no longer downloads the offer.
-func (d *Desk) followOffer(ctx, stopped context.Context, p peer.ID, id string) (report.OfferState, error) {
+// awaitOfferEndAtSender opens one stream to p, and returns the state in which its offer ended. It returns an error if
+// the stream ended before the offer did. When the context stopped ends, it reports that this peer no longer
+// downloads the offer.
+func (d *Desk) awaitOfferEndAtSender(ctx, stopped context.Context, p peer.ID, id string) (report.OfferState, error) {
 	s, err := d.openRequest(ctx, p, message{Op: opFollow, ID: id, Alias: d.cfg.Node.Alias()})
 	if err != nil {
 		return "", err
@@ -111,7 +112,7 @@ func (d *Desk) hasEnded(ctx context.Context, o report.Offer) bool {
 	defer cancel()
 	stopped, stop := context.WithCancel(ctx)
 	stop()
-	state, err := d.followOffer(ctx, stopped, o.From, o.ID)
+	state, err := d.awaitOfferEndAtSender(ctx, stopped, o.From, o.ID)
 	if err != nil || state == report.OfferDelivered {
 		return false
 	}

@@ -49,10 +49,10 @@ func (s *sentOffer) countWrongCode(p peer.ID, byToken bool) {
 	}
 }
 
-// computeRendezvous locks desk.mu, and returns how receivers find the offer in the public IPFS DHT by each of its codes, or nil
-// if the offer has ended. The first call takes a moment.
-func (s *sentOffer) computeRendezvous() (all []names.Rendezvous) {
-	now := s.copyOffer()
+// computeIPFSRendezvous locks desk.mu, and returns how receivers find the offer in the public IPFS DHT by each of its
+// codes, or nil if the offer has ended. The first call takes a moment.
+func (s *sentOffer) computeIPFSRendezvous() (all []names.Rendezvous) {
+	now := s.snapshotOffer()
 	if !now.State.Open() {
 		return nil
 	}
@@ -67,12 +67,12 @@ func (s *sentOffer) computeRendezvous() (all []names.Rendezvous) {
 	return all
 }
 
-// handleWrongCode locks desk.mu, and ends the offer if nobody can try a code any more. Before that, it prepares the offer for
-// receivers that use the token because strangers have used up the tries for the number.
-func (s *sentOffer) handleWrongCode(awaitAnswered func()) {
-	if s.copyOffer().Tries >= 2*guessesMax {
+// endIfNoTriesLeft locks desk.mu, and ends the offer if nobody can try a code any more. Before that, it prepares the
+// offer for receivers that use the token because strangers have used up the tries for the number.
+func (s *sentOffer) endIfNoTriesLeft(awaitAnswered func()) {
+	if s.snapshotOffer().Tries >= 2*guessesMax {
 		awaitAnswered()
 		s.finishOffer(report.OfferLocked)
 	}
-	s.computeRendezvous()
+	s.computeIPFSRendezvous()
 }

@@ -33,7 +33,7 @@ func makeOffer(t *testing.T, d *Desk) (report.Offer, names.Code) {
 func guess(d *Desk, id string, byToken bool) (count int) {
 	for stranger := 0; ; stranger++ {
 		for try := 0; ; try++ {
-			if _, err := d.findSent(id).recordProof(peer.ID(fmt.Sprint(stranger, byToken)), false, byToken); err != nil {
+			if _, err := d.findSentOffer(id).recordCodeAttempt(peer.ID(fmt.Sprint(stranger, byToken)), false, byToken); err != nil {
 				if try == 0 {
 					return count
 				}
@@ -74,7 +74,7 @@ func TestGuessesAreLimited(t *testing.T) {
 		if tries := guess(ann, o.ID, false) + guess(ann, o.ID, true); tries != 2*guessesMax {
 			t.Errorf("%d wrong codes were accepted, want %d", tries, 2*guessesMax)
 		}
-		ann.findSent(o.ID).handleWrongCode(func() {})
+		ann.findSentOffer(o.ID).endIfNoTriesLeft(func() {})
 		if now := ann.Sent()[0]; now.State != report.OfferLocked {
 			t.Errorf("after all guesses, the offer is %s", now.State)
 		}
@@ -93,15 +93,15 @@ func TestKeysInIPFS(t *testing.T) {
 		d := openDesk(t, n)
 		o, code := makeOffer(t, d)
 		r := code.Rendezvous()
-		if first, later := d.findSent(o.ID).listKeysInIPFS(); len(first) != 1 || len(later) != want || string(first[0]) != string(r.Key) || len(code.Number) != 4+2*want {
+		if first, later := d.findSentOffer(o.ID).listKeysInIPFS(); len(first) != 1 || len(later) != want || string(first[0]) != string(r.Key) || len(code.Number) != 4+2*want {
 			t.Errorf("with IPFS %t, the code %s has the keys %v and %v, want 1 and %d", ipfs, code, first, later, want)
 		}
 		for _, number := range []string{code.Number, code.ShortNumber(), r.Token("bob", n.ID())} {
-			if s, _, err := d.findByNumber(number, "bob"); err != nil || s.ID != o.ID {
-				t.Errorf("findByNumber(%q) = %+v, %v", number, s, err)
+			if s, _, err := d.findOfferByCodeNumber(number, "bob"); err != nil || s.ID != o.ID {
+				t.Errorf("findOfferByCodeNumber(%q) = %+v, %v", number, s, err)
 			}
 		}
-		if _, _, err := d.findByNumber(r.Token("bob", "ann"), "bob"); !errors.Is(err, errNoCode) {
+		if _, _, err := d.findOfferByCodeNumber(r.Token("bob", "ann"), "bob"); !errors.Is(err, errNoCode) {
 			t.Errorf("the token for another sender: %v", err)
 		}
 	}

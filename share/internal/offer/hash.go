@@ -27,7 +27,7 @@ const (
 
 // RecordHashed records how many bytes of an offer have been hashed.
 func (d *Desk) RecordHashed(id string, bytes int64) {
-	d.useOpenOffer(id, func(s *sentOffer) error {
+	d.withOpenOffer(id, func(s *sentOffer) error {
 		s.hashed = bytes
 		return nil
 	})
@@ -36,12 +36,12 @@ func (d *Desk) RecordHashed(id string, bytes int64) {
 // SetSizes sets the items of an offer that was made with the field Hashing, when the sizes of its directories are known.
 // The items have no IDs yet.
 func (d *Desk) SetSizes(id string, items []report.OfferItem) {
-	d.useOpenOffer(id, func(s *sentOffer) error {
+	d.withOpenOffer(id, func(s *sentOffer) error {
 		if !s.Hashing {
 			return nil
 		}
 		s.setItems(items)
-		return d.saveBook()
+		return d.saveOffers()
 	})
 }
 
@@ -55,31 +55,31 @@ func (s *sentOffer) awaitSize(ctx context.Context) {
 // SetItems completes an offer that was made with the field Hashing. The arguments shares and keep are those of
 // Make. The lifetime of the offer begins now. SetItems returns report.ErrNotFound if the offer has ended.
 func (d *Desk) SetItems(id string, items []report.OfferItem, shares []string, life time.Duration, keep bool) (o report.Offer, err error) {
-	err = d.useOpenOffer(id, func(s *sentOffer) error {
+	err = d.withOpenOffer(id, func(s *sentOffer) error {
 		s.setItems(items)
 		s.clock = time.Now()
 		s.Hashing, s.Expires, s.Keep, s.items = false, s.clock.Add(life).UTC().Round(0), keep, items
-		s.Shares, o = append(s.Shares, shares...), s.showOffer()
-		return d.saveBook()
+		s.Shares, o = append(s.Shares, shares...), s.offerForDisplay()
+		return d.saveOffers()
 	})
 	return o, err
 }
 
 // AwaitEnd waits until the offer of this peer has ended, or until ctx ends.
 func (d *Desk) AwaitEnd(ctx context.Context, id string) {
-	s := d.findSent(id)
+	s := d.findSentOffer(id)
 	d.awaitState(ctx, func() bool { return s == nil || !s.State.Open() })
 }
 
 // Offered returns all items of an open offer of this peer, as they are on the disk now. If they are still being
 // hashed, it waits. It returns report.ErrNotFound if there is no such offer.
 func (d *Desk) Offered(ctx context.Context, id string) ([]report.OfferItem, error) {
-	s := d.findSent(id)
+	s := d.findSentOffer(id)
 	if s == nil {
 		return nil, errNoOffer
 	}
 	d.awaitState(ctx, func() bool { return !s.Hashing })
-	switch s = s.copyOffer(); {
+	switch s = s.snapshotOffer(); {
 	case !s.State.Open():
 		return nil, errNoOffer
 	case s.Sealed: // the files at Paths are encrypted
@@ -88,9 +88,9 @@ func (d *Desk) Offered(ctx context.Context, id string) ([]report.OfferItem, erro
 	return d.cfg.Items(ctx, s.Paths)
 }
 
-// awaitHash locks desk.mu, and waits until the files of the offer are hashed. If the offer ends before that, it sends an error
-// to the receiver and returns nil. With progress, the receiver learns how many bytes have been hashed.
-func (s *sentOffer) awaitHash(ctx context.Context, stream network.Stream, progress bool) (items []report.OfferItem, err error) {
+// awaitFilesHashed locks desk.mu, and waits until the files of the offer are hashed. If the offer ends before that, it
+// sends an error to the receiver and returns nil. With progress, the receiver learns how many bytes have been hashed.
+func (s *sentOffer) awaitFilesHashed(ctx context.Context, stream network.Stream, progress bool) (items []report.OfferItem, err error) {
 	tick := time.NewTicker(hashedEvery)
 	defer tick.Stop()
 	var late <-chan time.Time
@@ -99,9 +99,9 @@ func (s *sentOffer) awaitHash(ctx context.Context, stream network.Stream, progre
 	}
 	for last := (time.Time{}); ; {
 		changed := s.desk.Changed()
-		switch now := s.copyOffer(); {
+		switch now := s.snapshotOffer(); {
 		case !now.State.Open():
-			defer awaitClose(stream)
+			defer closeAndAwaitPeer(stream)
 			return nil, sendLine(stream, message{Error: errorOver, State: now.State})
 		case !now.Hashing:
 			return now.items, nil

@@ -34,7 +34,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ann.book.findSent(o.ID).To = nodes[1].ID()
+		ann.book.findSentOffer(o.ID).To = nodes[1].ID()
 		ann.RecordHashed(o.ID, 2)
 		if err := nodes[1].Connect(t.Context(), nodes[0].AddrInfo()); err != nil {
 			t.Fatal(err)
@@ -62,7 +62,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 				t.Fatalf("a newer version gets %+v, %v after %s", m, err, time.Since(begun))
 			}
 		}
-		if ended, _ := ann.findExpired(time.Now()); len(ended) > 0 {
+		if ended, _ := ann.findExpiredOffers(time.Now()); len(ended) > 0 {
 			t.Error("the offer expires during the hashing")
 		}
 		if _, err := ann.SetItems(o.ID, o.Items, nil, time.Minute, false); err != nil {
@@ -73,7 +73,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 				t.Errorf("after the hashing: %+v, %v, want the item %q", m, err, want)
 			}
 		}
-		if ended, _ := ann.findExpired(time.Now().Add(time.Hour)); len(ended) != 1 {
+		if ended, _ := ann.findExpiredOffers(time.Now().Add(time.Hour)); len(ended) != 1 {
 			t.Errorf("expired after the lifetime: %d offers, want 1", len(ended))
 		}
 	})
@@ -121,7 +121,7 @@ func TestSharedPathsAreHandedOver(t *testing.T) {
 		if want := []string{"/photo"}; !slices.Equal(released, want) {
 			t.Errorf("released %q, want %q", released, want)
 		}
-		ann.findSent(o.ID).finishOffer(report.OfferEnded)
+		ann.findSentOffer(o.ID).finishOffer(report.OfferEnded)
 		if want := []string{"/photo", "/film"}; !slices.Equal(released, want) {
 			t.Errorf("after the offer released %q, want %q", released, want)
 		}
@@ -138,13 +138,13 @@ func TestDeliveredStaysDelivered(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, p := range []peer.ID{"bob", "cat"} {
-			if _, err := ann.findSent(o.ID).recordProof(p, true, false); err != nil {
+			if _, err := ann.findSentOffer(o.ID).recordCodeAttempt(p, true, false); err != nil {
 				t.Fatal(err)
 			}
 		}
-		ann.findSent(o.ID).recordState("bob", "", report.OfferDelivered)
-		ann.findSent(o.ID).recordState("bob", "", report.OfferAccepted)
-		ann.findSent(o.ID).recordState("cat", "", report.OfferDelivered)
+		ann.findSentOffer(o.ID).recordReceiverState("bob", "", report.OfferDelivered)
+		ann.findSentOffer(o.ID).recordReceiverState("bob", "", report.OfferAccepted)
+		ann.findSentOffer(o.ID).recordReceiverState("cat", "", report.OfferDelivered)
 		if now := ann.Sent()[0]; now.State != report.OfferDelivered {
 			t.Errorf("the offer is %s, want delivered: %+v", now.State, now.Takers)
 		}

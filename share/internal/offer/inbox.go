@@ -52,9 +52,9 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 		return message{Error: "the ID is in use"}
 	}
 	refusal := ""
-	if r, ok := d.findRequest(p); ok {
+	if r, ok := d.findOpenFileRequest(p); ok {
 		refusal = r.acceptOffer(&o) // the sender is told later when a text has arrived, too
-	} else if refusal = d.checkInbox(p, friend || always); always || friend && (d.cfg.Policy == report.InboxTrusted || d.cfg.Policy == report.InboxKnown) {
+	} else if refusal = d.inboxRefusalReason(p, friend || always); always || friend && (d.cfg.Policy == report.InboxTrusted || d.cfg.Policy == report.InboxKnown) {
 		o.State = report.OfferAccepted
 		if o.Count == 0 { // the text has arrived with the offer
 			o.State = report.OfferDelivered
@@ -73,15 +73,15 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 // addToInbox records a new offer to this peer. The caller holds d.mu.
 func (d *Desk) addToInbox(t *inboxOffer) error {
 	t.clock, d.book.Inbox = time.Now(), append(d.book.Inbox, t)
-	err := d.saveBook()
+	err := d.saveOffers()
 	if err != nil {
 		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(other *inboxOffer) bool { return other == t })
 	}
 	return err
 }
 
-// checkInbox returns the reason why the inbox takes no offer of p, or "". The caller holds d.mu.
-func (d *Desk) checkInbox(p peer.ID, friend bool) string {
+// inboxRefusalReason returns the reason why the inbox takes no offer of p, or "". The caller holds d.mu.
+func (d *Desk) inboxRefusalReason(p peer.ID, friend bool) string {
 	if d.cfg.Policy == report.InboxOff {
 		return "it takes no offers"
 	}
@@ -122,10 +122,10 @@ func (d *Desk) Inbox() (all []report.Offer) {
 // recordWithdrawal ends an offer in the inbox, or a sealed offer that is stored here, because its sender p has ended it.
 func (d *Desk) recordWithdrawal(id string, p peer.ID) {
 	d.mu.Lock()
-	c, stored := d.findCustody(id, p)
+	c, stored := d.findStoredSealedOffer(id, p)
 	if t := d.book.findInInbox(id, p); !stored && t != nil && t.State.Open() {
 		t.State = report.OfferEnded
-		d.saveBook()
+		d.saveOffers()
 	}
 	d.mu.Unlock()
 	if stored {
@@ -146,7 +146,7 @@ func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 	if always && !slices.Contains(d.book.Always, t.From) {
 		d.book.Always = append(d.book.Always, t.From)
 	}
-	return t.Offer, d.saveBook()
+	return t.Offer, d.saveOffers()
 }
 
 // Release sets an accepted offer back to waiting.
@@ -158,7 +158,7 @@ func (d *Desk) Release(id string) error {
 		return errNoOffer
 	}
 	t.State = report.OfferWaiting
-	return d.saveBook()
+	return d.saveOffers()
 }
 
 // Decline declines an open offer, or removes an ended one from the inbox. If the sender of an open offer
@@ -179,7 +179,7 @@ func (d *Desk) Decline(ctx context.Context, id string) error {
 	default:
 		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(other *inboxOffer) bool { return other == t })
 	}
-	o, err := t.Offer, d.saveBook()
+	o, err := t.Offer, d.saveOffers()
 	d.mu.Unlock()
 	if open {
 		d.Refuse(ctx, o)
@@ -231,10 +231,10 @@ func (d *Desk) Took(o report.Offer, state report.OfferState, problem string) err
 		return fmt.Errorf("no such offer: it is %s", t.State)
 	}
 	t.State, t.Problem = state, problem
-	if r = d.book.findSent(t.Request); r != nil && state == report.OfferDelivered {
-		end = r.recordArrival(t.From)
+	if r = d.book.findSentOffer(t.Request); r != nil && state == report.OfferDelivered {
+		end = r.recordOfferArrival(t.From)
 	}
-	return d.saveBook()
+	return d.saveOffers()
 }
 
 // Keep adds an offer to the inbox, and accepts it; see Accept. The caller has received the offer from Find.
@@ -258,9 +258,9 @@ type note struct {
 	Key  []byte `json:"key"`
 }
 
-// openNote replaces the description of a sealed offer by that of the plain files, and stores the keys for
-// Desk.Note.
-func (d *Desk) openNote(o *report.Offer, key seal.Key, text string) error {
+// decryptOfferDescription replaces the description of a sealed offer by that of the plain files, and stores the keys
+// for Desk.Note.
+func (d *Desk) decryptOfferDescription(o *report.Offer, key seal.Key, text string) error {
 	opened, err := seal.OpenNote(key, text)
 	if err != nil {
 		return err

@@ -11,24 +11,25 @@ import (
 // which calls Redeem. As with a request, the code works again if a peer has mistaken it for that of an offer.
 type invitation struct{ request }
 
-// invitationText is the message of an invitation for web pages and earlier versions, which mistake it for an offer.
+// Web pages and earlier versions mistake an invitation for an offer. They show invitationText, which tells the user
+// how to join the folder.
 const invitationText = "This code is for syncing a folder, not for receiving files. To join, update p2pshare and run: p2pshare sync CODE"
 
 // Redeem reports whether p has proved the code of the invitation with this ID to this folder, and then uses up the code.
 func (d *Desk) Redeem(id, folder string, p peer.ID) (admitted bool) {
-	if s := d.findSent(id); s != nil {
+	if s := d.findSentOffer(id); s != nil {
 		s.changeOffer(func() report.OfferState {
-			if admitted = s.invitesTo(folder) && s.claimPlace(p) && s.hasAdmitted(p); !admitted {
+			if admitted = s.isInvitationToFolder(folder) && s.claimReceiverSlot(p) && s.hasAdmitted(p); !admitted {
 				return ""
 			}
-			setTakerState(s.findTaker(p), report.OfferDelivered)
+			setTakerState(s.findReceiver(p), report.OfferDelivered)
 			return report.OfferDelivered
 		})
 	}
 	return admitted
 }
 
-func (s *sentOffer) invitesTo(folder string) bool {
+func (s *sentOffer) isInvitationToFolder(folder string) bool {
 	return s.Sync != nil && s.Sync.ID == folder && s.State.Open()
 }
 
@@ -37,8 +38,8 @@ func (d *Desk) Invitations(folder string) (open []report.Offer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, s := range slices.Backward(d.book.Sent) {
-		if s.invitesTo(folder) {
-			open = append(open, s.showOffer())
+		if s.isInvitationToFolder(folder) {
+			open = append(open, s.offerForDisplay())
 		}
 	}
 	return open

@@ -122,13 +122,13 @@ func (h *head) parseOffer() (report.Offer, error) {
 		fault = "it both asks for files and has some"
 	case len(h.Sealed) > seal.NoteTextMax || h.Sealed != "" && (h.Receive || h.Text != "" || h.Count > report.OfferItemsShown):
 		fault = "it can't be a sealed one"
-	case h.Sync != nil && (len(h.Sync.ID) > idMax || findFault(report.OfferItem{Name: h.Sync.Name, Kind: names.KindDir}) != ""):
+	case h.Sync != nil && (len(h.Sync.ID) > idMax || whyItemInvalid(report.OfferItem{Name: h.Sync.Name, Kind: names.KindDir}) != ""):
 		fault = "it invites to an impossible folder"
 	case h.Size < 0 || h.Count == 0 && (h.Text == "" && !h.Receive && h.Sealed == "" || h.Size != 0):
 		fault = "nothing is in it"
 	}
 	for _, item := range h.Items {
-		fault = cmp.Or(fault, findFault(item))
+		fault = cmp.Or(fault, whyItemInvalid(item))
 	}
 	if fault != "" {
 		return report.Offer{}, fmt.Errorf("the offer can't be understood: %s", fault)
@@ -137,7 +137,7 @@ func (h *head) parseOffer() (report.Offer, error) {
 		Made: makeTimestamp(), Expires: time.Now().Add(time.Duration(h.Life * float64(time.Second))).UTC().Round(0), State: report.OfferWaiting}, nil
 }
 
-func findFault(item report.OfferItem) string {
+func whyItemInvalid(item report.OfferItem) string {
 	name, err := names.ParseName(string(item.Name))
 	switch {
 	case err != nil:

@@ -22,8 +22,8 @@ func TestAddressesForPagesAreChecked(t *testing.T) {
 		{[]string{long, direct}, []string{direct}},
 		{[]string{direct, direct, direct, direct, direct}, []string{direct, direct, direct, direct}},
 	} {
-		if got := filterPages(c.told); !slices.Equal(got, c.want) {
-			t.Errorf("filterPages(%q) = %q, want %q", c.told, got, c.want)
+		if got := filterBrowserAddrs(c.told); !slices.Equal(got, c.want) {
+			t.Errorf("filterBrowserAddrs(%q) = %q, want %q", c.told, got, c.want)
 		}
 	}
 }

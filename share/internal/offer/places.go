@@ -15,14 +15,14 @@ import (
 // formerMax is the maximum length of the list Former. Peers that are no longer in the list must prove the code again.
 const formerMax = 32
 
-// takePlace uses a free place of the offer, or that of a peer that transfers nothing now. It returns false if there
-// is none.
-func (s *sentOffer) takePlace() bool {
+// reserveReceiverSlot uses a free place of the offer, or that of a peer that transfers nothing now. It returns false if
+// there is none.
+func (s *sentOffer) reserveReceiverSlot() bool {
 	if s.Left > 0 {
 		s.Left--
 		return true
 	}
-	i := s.findIdleTaker()
+	i := s.findIdleReceiver()
 	if i < 0 {
 		return false
 	}
@@ -32,15 +32,15 @@ func (s *sentOffer) takePlace() bool {
 	return true
 }
 
-// addTaker adds a peer that has a place of the offer to the receivers.
-func (s *sentOffer) addTaker(t report.OfferTaker) {
+// addReceiver adds a peer that has a place of the offer to the receivers.
+func (s *sentOffer) addReceiver(t report.OfferTaker) {
 	same := func(other report.OfferTaker) bool { return other.Peer == t.Peer }
 	s.Former = slices.DeleteFunc(s.Former, same)
 	s.Takers = append(slices.DeleteFunc(s.Takers, same), t)
 }
 
-// findIdleTaker returns the index of a peer in s.Takers that has proved the code, but transfers nothing now, or -1.
-func (s *sentOffer) findIdleTaker() int {
+// findIdleReceiver returns the index of a peer in s.Takers that has proved the code, but transfers nothing now, or -1.
+func (s *sentOffer) findIdleReceiver() int {
 	if s.To != "" || s.hasExpired() {
 		return -1
 	}
@@ -56,29 +56,31 @@ func findPeer(list []report.OfferTaker, p peer.ID) *report.OfferTaker {
 	return nil
 }
 
-// findTaker returns the entry of p in s.Takers, or nil.
-func (s *sentOffer) findTaker(p peer.ID) *report.OfferTaker { return findPeer(s.Takers, p) }
+// findReceiver returns the entry of p in s.Takers, or nil.
+func (s *sentOffer) findReceiver(p peer.ID) *report.OfferTaker { return findPeer(s.Takers, p) }
 
-func (s *sentOffer) isFor(p peer.ID) bool { return s.To == p && p != "" || s.findTaker(p) != nil }
+func (s *sentOffer) hasReceiver(p peer.ID) bool {
+	return s.To == p && p != "" || s.findReceiver(p) != nil
+}
 
 // hasAdmitted reports whether p has proved the code of the offer or request, and still uses it.
 func (s *sentOffer) hasAdmitted(p peer.ID) bool {
-	return s.isFor(p) && !((s.Receive || s.Sync != nil) && s.findTaker(p).State == report.OfferDeclined)
+	return s.hasReceiver(p) && !((s.Receive || s.Sync != nil) && s.findReceiver(p).State == report.OfferDeclined)
 }
 
-// claimPlace reports whether p may download the offer, or send files for the request. If p has lost its place to a
-// peer that transfers nothing now, p gets it back.
-func (s *sentOffer) claimPlace(p peer.ID) bool {
+// claimReceiverSlot reports whether p may download the offer, or send files for the request. If p has lost its place to
+// a peer that transfers nothing now, p gets it back.
+func (s *sentOffer) claimReceiverSlot(p peer.ID) bool {
 	former := findPeer(s.Former, p)
-	if s.isFor(p) || former == nil || !s.State.Open() {
-		return s.isFor(p)
+	if s.hasReceiver(p) || former == nil || !s.State.Open() {
+		return s.hasReceiver(p)
 	}
 	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp()}
-	if !s.takePlace() {
+	if !s.reserveReceiverSlot() {
 		return false
 	}
-	s.addTaker(t)
-	s.desk.saveBook()
+	s.addReceiver(t)
+	s.desk.saveOffers()
 	return true
 }
 
@@ -86,15 +88,16 @@ func (s *sentOffer) claimPlace(p peer.ID) bool {
 func (d *Desk) Allows(path string, p peer.ID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.claimPlace(p) })
+	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.claimReceiverSlot(p) })
 }
 
 func (s *sentOffer) hasOpenReceiver() bool {
 	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State.Open() })
 }
 
-// findEnd returns the state in which an offer or request with a code ends because all its places are used up, or "".
-func (s *sentOffer) findEnd() report.OfferState {
+// endStateIfFull returns the state in which an offer or request with a code ends because all its places are
+// used up, or "".
+func (s *sentOffer) endStateIfFull() report.OfferState {
 	switch {
 	case s.Left > 0 || s.hasOpenReceiver():
 		return ""
@@ -107,15 +110,15 @@ func (s *sentOffer) findEnd() report.OfferState {
 // Loaded records that the browser at the given address has downloaded a whole offer of this peer. The browser
 // counts as one receiver. Peers that already download the offer by its code can complete that.
 func (d *Desk) Loaded(id, address string) error {
-	s := d.findSent(id)
-	if s == nil || !d.checkState(s.isOpen) {
+	s := d.findSentOffer(id)
+	if s == nil || !d.evaluateUnderLock(s.isOpen) {
 		return errNoOffer
 	}
 	s.changeOffer(func() report.OfferState {
-		s.takePlace() // without a place, the browser has downloaded the offer in addition to the other receivers
+		s.reserveReceiverSlot() // without a place, the browser has downloaded the offer in addition to the other receivers
 		s.Takers = append(s.Takers, report.OfferTaker{Alias: address, State: report.OfferDelivered, At: makeTimestamp()})
-		d.saveBook()
-		return s.findEnd()
+		d.saveOffers()
+		return s.endStateIfFull()
 	})
 	return nil
 }

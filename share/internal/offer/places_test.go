@@ -32,14 +32,14 @@ func TestOnlyADeliveryUsesUpACode(t *testing.T) {
 		o := makeFilm(t, d)
 		prove := func(p peer.ID, want error) {
 			t.Helper()
-			if _, err := d.findSent(o.ID).recordProof(p, true, false); !errors.Is(err, want) {
+			if _, err := d.findSentOffer(o.ID).recordCodeAttempt(p, true, false); !errors.Is(err, want) {
 				t.Errorf("the code of %s is answered with %v, want %v", p, err, want)
 			}
 		}
 		download := func(p peer.ID) (stop func()) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			return d.book.findSent(o.ID).addFollower(p)
+			return d.book.findSentOffer(o.ID).addStateWatcher(p)
 		}
 		prove("phone", nil)
 		prove("laptop", nil)
@@ -56,7 +56,7 @@ func TestOnlyADeliveryUsesUpACode(t *testing.T) {
 		if d.Allows("/film", "stranger") || !d.Allows("/film", "phone") || d.Allows("/film", "stranger") {
 			t.Error("the phone does not get its place back, or a stranger gets one")
 		}
-		d.findSent(o.ID).recordState("phone", "", report.OfferDelivered)
+		d.findSentOffer(o.ID).recordReceiverState("phone", "", report.OfferDelivered)
 		prove("laptop", errCodeUsed)
 		if now := d.Sent()[0]; now.State != report.OfferDelivered || d.Allows("/film", "laptop") {
 			t.Errorf("after the delivery the offer is %+v", now)
@@ -70,14 +70,14 @@ func TestAnExpiredCodeAdmitsNobodyElse(t *testing.T) {
 		d := openDesk(t, nodetest.New(t, 1)[0])
 		o := makeFilm(t, d)
 		time.Sleep(59 * time.Minute)
-		if _, err := d.findSent(o.ID).recordProof("phone", true, false); err != nil {
+		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("phone", true, false); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute)
-		if _, err := d.findSent(o.ID).recordProof("laptop", true, false); !errors.Is(err, errCodeUsed) {
+		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("laptop", true, false); !errors.Is(err, errCodeUsed) {
 			t.Errorf("after the expiry the code is answered with %v", err)
 		}
-		if _, err := d.findSent(o.ID).recordProof("phone", true, false); err != nil {
+		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("phone", true, false); err != nil {
 			t.Errorf("the first receiver can't resume: %v", err)
 		}
 	})
@@ -88,11 +88,11 @@ func TestAnIncompleteDeliveryCountsAsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := openDesk(t, nodetest.New(t, 1)[0])
 		o := makeFilm(t, d)
-		if _, err := d.findSent(o.ID).recordProof("phone", true, false); err != nil {
+		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("phone", true, false); err != nil {
 			t.Fatal(err)
 		}
-		d.findSent(o.ID).recordMissing("phone", []report.OfferItem{{Name: "film", Kind: names.KindFile}})
-		d.findSent(o.ID).recordState("phone", "", report.OfferDelivered)
+		d.findSentOffer(o.ID).recordMissingItems("phone", []report.OfferItem{{Name: "film", Kind: names.KindFile}})
+		d.findSentOffer(o.ID).recordReceiverState("phone", "", report.OfferDelivered)
 		if now := d.Sent()[0]; now.State != report.OfferWaiting || now.Takers[0].State != report.OfferWaiting || now.Problem == "" {
 			t.Errorf("the offer is %+v, want it open with a problem", now)
 		}
@@ -108,7 +108,7 @@ func TestADeliveredPageIsNotRecordedAsStopped(t *testing.T) {
 		ann.Serve()
 		defer nodetest.Run(t, nodes)()
 		o := makeFilm(t, ann)
-		if _, err := ann.findSent(o.ID).recordProof(nodes[1].ID(), true, false); err != nil {
+		if _, err := ann.findSentOffer(o.ID).recordCodeAttempt(nodes[1].ID(), true, false); err != nil {
 			t.Fatal(err)
 		}
 		ask := func(m message) *requestStream {

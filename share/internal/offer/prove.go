@@ -59,7 +59,7 @@ func Prove(s io.ReadWriter, c names.Code, self, remote peer.ID, random io.Reader
 		return nil, err
 	}
 	t := newCodeStream(s)
-	x, err := cpace.Initiate(makeInputs(c, self, remote, nonce, nil), random)
+	x, err := cpace.Initiate(makeCPaceInputs(c, self, remote, nonce, nil), random)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func Prove(s io.ReadWriter, c names.Code, self, remote peer.ID, random io.Reader
 		if len(told.Nonce) != nonceLen {
 			return nil, fmt.Errorf("%w: no nonce", errMalformed)
 		}
-		if x, err = cpace.Initiate(makeInputs(c, self, remote, nonce, told.Nonce), random); err != nil {
+		if x, err = cpace.Initiate(makeCPaceInputs(c, self, remote, nonce, told.Nonce), random); err != nil {
 			return nil, err
 		}
 		if told, err = t.askSender(line{Share: x.Share()}); err != nil {
@@ -110,14 +110,14 @@ type codeCheck struct {
 	Judge func(right bool) (left int, refusal error)
 }
 
-// checkReceiver lets the other peer prove that it knows the words of a code of this peer. Then this peer proves the
-// same. The function open returns the codeCheck for the number at the beginning of a code, or one of the
+// authenticateReceiver lets the other peer prove that it knows the words of a code of this peer. Then this peer proves
+// the same. The function open returns the codeCheck for the number at the beginning of a code, or one of the
 // refusals above. The caller reads the rest of the stream from the returned reader. The caller sets deadlines
 // on s, and closes s after an error. The error is the refusal that was sent, a *wrongWordsError,
 // errMalformed, or an error of s. If s fails, codeCheck.Judge may already have accepted the receiver,
 // although the receiver did not get the answer and has to try again. It reads its secret from random, and
 // before it a nonce if the receiver's first line has no share.
-func checkReceiver(s io.ReadWriter, open func(number string) (codeCheck, error), self, remote peer.ID, random io.Reader) (*bufio.Reader, error) {
+func authenticateReceiver(s io.ReadWriter, open func(number string) (codeCheck, error), self, remote peer.ID, random io.Reader) (*bufio.Reader, error) {
 	t := newCodeStream(s)
 	asked, err := t.readLine()
 	if err != nil {
@@ -142,7 +142,7 @@ func checkReceiver(s io.ReadWriter, open func(number string) (codeCheck, error),
 		}
 	}
 	c := names.Code{Number: asked.Number, Words: o.Words}
-	x, err := cpace.Respond(makeInputs(c, remote, self, asked.Nonce, nonce), random)
+	x, err := cpace.Respond(makeCPaceInputs(c, remote, self, asked.Nonce, nonce), random)
 	if err != nil {
 		return nil, err
 	}
@@ -271,10 +271,10 @@ func (t codeStream) exchangeLines(l line) (line, error) {
 	return t.readLine()
 }
 
-// makeInputs returns the inputs of CPace, which must be the same at the sender and the receiver. senderNonce is nil if
-// the receiver's first line has its share.
+// makeCPaceInputs returns the inputs of CPace, which must be the same at the sender and the receiver. senderNonce is
+// nil if the receiver's first line has its share.
 // cli/manual/protocols-offers.md describes their format.
-func makeInputs(c names.Code, receiver, sender peer.ID, receiverNonce, senderNonce []byte) cpace.Inputs {
+func makeCPaceInputs(c names.Code, receiver, sender peer.ID, receiverNonce, senderNonce []byte) cpace.Inputs {
 	channel := []string{string(CodeProtocol), c.Number, receiver.String(), sender.String()}
 	return cpace.Inputs{
 		Password:  []byte(c.Words),

@@ -75,7 +75,7 @@ func (r *record) pretendSender(t *testing.T, s io.ReadWriter, guess string, step
 		t.Error(err)
 		return
 	}
-	r.begin, r.in = cpace.Respond, makeInputs(names.Code{Number: asked.Number, Words: guess}, receiver, sender, asked.Nonce, nonce)
+	r.begin, r.in = cpace.Respond, makeCPaceInputs(names.Code{Number: asked.Number, Words: guess}, receiver, sender, asked.Nonce, nonce)
 	x, err := r.begin(r.in, bytes.NewReader(r.secret))
 	if err != nil {
 		t.Error(err)
@@ -114,7 +114,7 @@ func (r *record) pretendReceiver(t *testing.T, s io.ReadWriter, guess string, st
 		theirs = ask(first).Nonce
 		first = line{}
 	}
-	r.begin, r.in = cpace.Initiate, makeInputs(names.Code{Number: lamp.Number, Words: guess}, receiver, sender, nonce, theirs)
+	r.begin, r.in = cpace.Initiate, makeCPaceInputs(names.Code{Number: lamp.Number, Words: guess}, receiver, sender, nonce, theirs)
 	x, err := r.begin(r.in, bytes.NewReader(r.secret))
 	if err != nil {
 		t.Error(err)
@@ -164,7 +164,7 @@ func TestAnImpostorHasOneGuess(t *testing.T) {
 					close(done)
 				}()
 				d := &door{code: code}
-				_, err := checkReceiver(far, d.open, sender, receiver, rand.Reader)
+				_, err := authenticateReceiver(far, d.open, sender, receiver, rand.Reader)
 				<-done
 				if got := asReceiver.suspects(t); !slices.Equal(got, want) || (err == nil) != (guess == words) || d.right+d.wrong != 1 {
 					t.Errorf("the words are %s: a false receiver that guessed %s suspects %q, want %q; Check = %v", words, guess, got, want, err)
@@ -185,7 +185,7 @@ func TestAnExchangeCannotBePassedOn(t *testing.T) {
 	near, far := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		_, err := checkReceiver(far, (&door{code: lamp}).open, sender, middle, rand.Reader)
+		_, err := authenticateReceiver(far, (&door{code: lamp}).open, sender, middle, rand.Reader)
 		done <- err
 	}()
 	_, proved := Prove(near, lamp, receiver, middle, rand.Reader)
@@ -247,12 +247,12 @@ func TestBadLinesEndTheExchange(t *testing.T) {
 		}
 		for _, before := range []string{"", hello, hello + share, early} {
 			d := &door{code: lamp}
-			if _, err := checkReceiver(half{strings.NewReader(before + said), io.Discard}, d.open, sender, receiver, rand.Reader); !refused(err) || d.right+d.wrong > 0 {
+			if _, err := authenticateReceiver(half{strings.NewReader(before + said), io.Discard}, d.open, sender, receiver, rand.Reader); !refused(err) || d.right+d.wrong > 0 {
 				t.Errorf("Check, told %q and %s: %v, judged %d times", before, what, err, d.right+d.wrong)
 			}
 		}
 	}
-	if _, err := checkReceiver(half{strings.NewReader(share + hello), io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) {
+	if _, err := authenticateReceiver(half{strings.NewReader(share + hello), io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) {
 		t.Errorf("Check of lines in another order = %v", err)
 	}
 	for _, said := range []string{nonce + share + nonce, share + nonce} {
@@ -261,7 +261,7 @@ func TestBadLinesEndTheExchange(t *testing.T) {
 		}
 	}
 	long := &counted{Reader: endless{}}
-	if _, err := checkReceiver(half{long, io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) || long.n > lineMax {
+	if _, err := authenticateReceiver(half{long, io.Discard}, (&door{code: lamp}).open, sender, receiver, rand.Reader); !refused(err) || long.n > lineMax {
 		t.Errorf("of an endless line Check reads %d bytes and returns %v", long.n, err)
 	}
 }

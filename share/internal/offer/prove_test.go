@@ -47,7 +47,7 @@ func meet(t *testing.T, typed names.Code, open func(string) (codeCheck, error)) 
 	near, far := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		_, err := checkReceiver(far, open, sender, receiver, rand.Reader)
+		_, err := authenticateReceiver(far, open, sender, receiver, rand.Reader)
 		far.Close()
 		done <- err
 	}()

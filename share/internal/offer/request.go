@@ -36,9 +36,9 @@ const (
 // requestText is the message of a request for receivers of earlier versions, which mistake it for an offer.
 const requestText = "This code is for sending files to this device, not for receiving any. To send files, open its link in a browser, or update p2pshare and run: p2pshare send FILE --to CODE"
 
-// applyState lets another peer use the code if t reports a final state, and so that it will send nothing. This also happens
-// if a user has mistaken the code for that of an offer.
-func (r request) applyState(t *report.OfferTaker, state report.OfferState) report.OfferState {
+// applyReceiverState lets another peer use the code if t reports a final state, and so that it will send nothing. This
+// also happens if a user has mistaken the code for that of an offer.
+func (r request) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
 	sends := slices.ContainsFunc(r.desk.book.Inbox, func(o *inboxOffer) bool { return o.Request == r.ID && o.From == t.Peer })
 	if !state.Open() && !sends && t.State == report.OfferAccepted {
 		t.State = report.OfferDeclined
@@ -49,10 +49,10 @@ func (r request) applyState(t *report.OfferTaker, state report.OfferState) repor
 	return ""
 }
 
-// findRequest returns the open request for which p may send files. The caller holds d.mu.
-func (d *Desk) findRequest(p peer.ID) (_ request, ok bool) {
+// findOpenFileRequest returns the open request for which p may send files. The caller holds d.mu.
+func (d *Desk) findOpenFileRequest(p peer.ID) (_ request, ok bool) {
 	for _, s := range slices.Backward(d.book.Sent) {
-		if r, ok := s.asKind().(request); ok && r.State.Open() && r.claimPlace(p) && r.hasAdmitted(p) {
+		if r, ok := s.asKind().(request); ok && r.State.Open() && r.claimReceiverSlot(p) && r.hasAdmitted(p) {
 			return r, true
 		}
 	}
@@ -91,7 +91,7 @@ func (r request) acceptOffer(o *report.Offer) (refusal string) {
 	}
 	o.State, o.Dir, o.Request = report.OfferAccepted, r.Dir, r.ID
 	r.Count += o.Count
-	t := r.findTaker(o.From)
+	t := r.findReceiver(o.From)
 	t.State, t.At, t.Alias = report.OfferAccepted, makeTimestamp(), cmp.Or(names.Escape(o.Alias), t.Alias)
 	return ""
 }
@@ -116,7 +116,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t, r := d.book.findInInbox(o.ID, o.From), d.book.findSent(o.Request)
+	t, r := d.book.findInInbox(o.ID, o.From), d.book.findSentOffer(o.Request)
 	if t == nil || t.State != report.OfferAccepted {
 		return nil, errNoOffer
 	}
@@ -145,7 +145,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	use := func(bytes int64) {
 		r.Size += bytes - t.Used
 		t.Used = bytes
-		d.saveBook()
+		d.saveOffers()
 	}
 	use(size)
 	r.arriving++
@@ -165,7 +165,7 @@ func (d *Desk) AdmitEntries(o report.Offer, entries int) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t, r := d.book.findInInbox(o.ID, o.From), d.book.findSent(o.Request)
+	t, r := d.book.findInInbox(o.ID, o.From), d.book.findSentOffer(o.Request)
 	if t == nil {
 		return errNoOffer
 	}
@@ -177,17 +177,17 @@ func (d *Desk) AdmitEntries(o report.Offer, entries int) error {
 	}
 	r.Entries += entries
 	t.Entries += entries
-	d.saveBook()
+	d.saveOffers()
 	return nil
 }
 
-// recordArrival records that an offer of p for a request has arrived. It returns the state in which the request ends if all
-// senders have sent everything.
-func (s *sentOffer) recordArrival(p peer.ID) (end report.OfferState) {
+// recordOfferArrival records that an offer of p for a request has arrived. It returns the state in which the request
+// ends if all senders have sent everything.
+func (s *sentOffer) recordOfferArrival(p peer.ID) (end report.OfferState) {
 	if !s.State.Open() {
 		return ""
 	}
-	if t := s.findTaker(p); t != nil && s.countOpenOffers(p) == 0 {
+	if t := s.findReceiver(p); t != nil && s.countOpenOffers(p) == 0 {
 		t.State, t.At = report.OfferDelivered, makeTimestamp()
 	}
 	if s.Left > 0 || s.hasOpenReceiver() {
@@ -198,5 +198,5 @@ func (s *sentOffer) recordArrival(p peer.ID) (end report.OfferState) {
 
 // Refuse reports to the peer that made the request or offer r that this peer declines it.
 func (d *Desk) Refuse(ctx context.Context, r report.Offer) {
-	d.notifyPeer(ctx, r.From, d.newReport(r.ID, report.OfferDeclined))
+	d.notifyPeer(ctx, r.From, d.newStateReport(r.ID, report.OfferDeclined))
 }

@@ -38,7 +38,7 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 		leave := func(change func(*message)) message {
 			m := leaveMessage()
 			change(&m)
-			return nas.receiveSealed(ann, m)
+			return nas.answerDepositRequest(ann, m)
 		}
 		for why, change := range map[string]func(*message){
 			"not sealed":           func(m *message) { m.Offer.Sealed, m.Offer.Text = "", "plain" },
@@ -65,16 +65,16 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 				t.Fatalf("a valid offer: %+v", answer)
 			}
 		}
-		if _, _, err := nas.findByNumber(leaveMessage().Number, eve); !errors.Is(err, errCodeEarly) || encodeRefusal(err).Error != "early" {
+		if _, _, err := nas.findOfferByCodeNumber(leaveMessage().Number, eve); !errors.Is(err, errCodeEarly) || encodeRefusal(err).Error != "early" {
 			t.Errorf("the code of an offer whose files are arriving: %v", err)
 		}
 		if answer := leave(func(m *message) { m.Offer.ID, m.Offer.Size, m.Offer.Items[0].Size = "a2", 5, 5 }); answer.Error != errorNumber {
 			t.Errorf("the same number: %+v", answer)
 		}
-		if answer := nas.receiveSealed(ann, message{Op: opLeave}); answer.Room != 400 {
+		if answer := nas.answerDepositRequest(ann, message{Op: opLeave}); answer.Room != 400 {
 			t.Errorf("the room is %+v, want 400", answer)
 		}
-		if answer := nas.receiveSealed(eve, message{Op: opLeave}); answer.Error == "" {
+		if answer := nas.answerDepositRequest(eve, message{Op: opLeave}); answer.Error == "" {
 			t.Errorf("a stranger is told %+v", answer)
 		}
 		if nas.recordWithdrawal("a1", eve); !nas.Needs("a1") {
@@ -93,7 +93,7 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 			t.Errorf("the code is not answered when the files are here: %v", err)
 		}
 		for range 2 * triesMax {
-			if left, err := nas.findSent("a1").recordProof(eve, false, false); left < 1 || err != nil {
+			if left, err := nas.findSentOffer("a1").recordCodeAttempt(eve, false, false); left < 1 || err != nil {
 				t.Errorf("after a wrong code, %d tries are left, %v", left, err)
 			}
 		}
@@ -104,10 +104,10 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 			t.Errorf("after a restart the holder has %+v", nas.book.Sent)
 		}
 		time.Sleep(time.Hour)
-		if ended, _ := nas.findExpired(time.Now()); len(ended) != 1 {
+		if ended, _ := nas.findExpiredOffers(time.Now()); len(ended) != 1 {
 			t.Errorf("after an hour %d offers have expired", len(ended))
 		}
-		nas.findSent("a1").finishOffer(report.OfferExpired)
+		nas.findSentOffer("a1").finishOffer(report.OfferExpired)
 		if answer := leave(same); answer.State != report.OfferExpired {
 			t.Errorf("the sender of an expired offer is told %+v", answer)
 		}
@@ -128,7 +128,7 @@ func storeWith(t *testing.T, n *node.Node, store func(context.Context, report.Of
 	nas.cfg.Store = store
 	m := leaveMessage()
 	m.Offer.Life = 3 * 24 * 3600
-	if answer := nas.receiveSealed("ann", m); answer.State != report.OfferAccepted {
+	if answer := nas.answerDepositRequest("ann", m); answer.State != report.OfferAccepted {
 		t.Fatalf("the offer is answered with %+v", answer)
 	}
 	return nas
@@ -168,7 +168,7 @@ func TestStoredOfferNeedsProgress(t *testing.T) {
 		nas := storeWith(t, nodetest.New(t, 1)[0], nil)
 		hours := 0
 		for bytes := int64(0); ; hours++ {
-			if ended, _ := nas.findExpired(time.Now()); len(ended) > 0 {
+			if ended, _ := nas.findExpiredOffers(time.Now()); len(ended) > 0 {
 				break
 			}
 			bytes = min(bytes+1, 5)
@@ -231,7 +231,7 @@ func TestHolderLearnsTheEndLater(t *testing.T) {
 		})
 		nas := nodes[1].ID()
 		o := report.Offer{ID: "a1", To: nas, Holder: nas, Sealed: true, State: report.OfferAccepted, Expires: time.Now().Add(time.Hour)}
-		if err := ann.addSent(&sentOffer{Offer: o, Keep: true}); err != nil {
+		if err := ann.addSentOffer(&sentOffer{Offer: o, Keep: true}); err != nil {
 			t.Fatal(err)
 		}
 		defer nodetest.Run(t, nodes, func(ctx context.Context) error {
@@ -257,10 +257,10 @@ func TestSenderLearnsThatItsOfferHasExpired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ann := openDesk(t, nodetest.New(t, 1)[0])
 		o := report.Offer{ID: "a1", To: "nas", Holder: "nas", Sealed: true, State: report.OfferAccepted, Expires: time.Now().Add(time.Hour)}
-		if err := ann.addSent(&sentOffer{Offer: o}); err != nil {
+		if err := ann.addSentOffer(&sentOffer{Offer: o}); err != nil {
 			t.Fatal(err)
 		}
-		ann.findSent("a1").recordState("nas", "", report.OfferExpired)
+		ann.findSentOffer("a1").recordReceiverState("nas", "", report.OfferExpired)
 		if got := ann.Sent()[0].State; got != report.OfferExpired {
 			t.Errorf("the state is %s", got)
 		}
@@ -275,7 +275,7 @@ func TestNameOfTheSenderIsSealed(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := report.Offer{ID: "a1", From: "nas", Alias: "bob"}
-	if err := d.openNote(&o, key, text); err != nil || o.Alias != "" || o.Text != "hello" {
+	if err := d.decryptOfferDescription(&o, key, text); err != nil || o.Alias != "" || o.Text != "hello" {
 		t.Errorf("the receiver has %+v, %v", o, err)
 	}
 }
@@ -411,7 +411,7 @@ func TestHolderHidesTheShortNumber(t *testing.T) {
 		nas.cfg.Room = func() (int64, int64) { return 1000, math.MaxInt64 }
 		m := leaveMessage()
 		m.Longer = c.longer
-		answer := nas.receiveSealed("ann", m)
+		answer := nas.answerDepositRequest("ann", m)
 		if (answer.Error != "") != (c.announced == "error") || (answer.Number == longer.Number) != (c.announced == longer.Number) {
 			t.Errorf("%s: the answer is %+v", why, answer)
 		}
@@ -422,7 +422,7 @@ func TestHolderHidesTheShortNumber(t *testing.T) {
 		if c.announced != "" {
 			want = append(want, names.Code{Number: c.announced}.Key())
 		}
-		if _, later := nas.findSent("a1").listKeysInIPFS(); !slices.EqualFunc(later, want, slices.Equal) {
+		if _, later := nas.findSentOffer("a1").listKeysInIPFS(); !slices.EqualFunc(later, want, slices.Equal) {
 			t.Errorf("%s: the keys %v are announced, want that of %q", why, later, c.announced)
 		}
 	}

@@ -42,7 +42,7 @@ type sentOffer struct {
 	desk       *Desk
 	started    bool                   // Desk.Run has called kind.run
 	wrong      limit.Counter[peer.ID] // number of wrong codes of each peer since the last start
-	rendezvous []names.Rendezvous     // of each code; nil until it is needed; see computeRendezvous
+	rendezvous []names.Rendezvous     // of each code; nil until it is needed; see computeIPFSRendezvous
 
 	clock time.Time // when the offer was made, by the monotonic clock; zero after a restart
 	given time.Time // when a receiver was last seen to download the offer; for a holder that stores the files, when the last bytes arrived
@@ -54,7 +54,7 @@ type sentOffer struct {
 
 	arriving int // for a request: number of running downloads
 
-	incomplete map[peer.ID]bool // receivers whose last list of the items had some that can't be sent; see recordMissing
+	incomplete map[peer.ID]bool // receivers whose last list of the items had some that can't be sent; see recordMissingItems
 
 	followers limit.Counter[peer.ID] // number of open streams of each receiver that downloads the offer; see Follow
 }
@@ -74,15 +74,15 @@ type kind interface {
 	run(ctx context.Context)
 	// endEarly ends the offer because the user wants it.
 	endEarly(ctx context.Context) error
-	// applyState changes the offer after the receiver t has reported a state. It returns the state in which the offer
-	// ends, if it does.
-	applyState(t *report.OfferTaker, state report.OfferState) (end report.OfferState)
-	// answersCode reports whether this peer checks the code of the offer, or reports why the offer has ended.
-	answersCode() bool
+	// applyReceiverState changes the offer after the receiver t has reported a state. It returns the state in which the
+	// offer ends, if it does.
+	applyReceiverState(t *report.OfferTaker, state report.OfferState) (end report.OfferState)
+	// opensByCode reports whether this peer checks the code of the offer, or reports why the offer has ended.
+	opensByCode() bool
 	// isAbandoned reports whether the offer must end before it expires.
 	isAbandoned(now time.Time) bool
-	// showOffer returns the offer for the user.
-	showOffer() report.Offer
+	// offerForDisplay returns the offer for the user.
+	offerForDisplay() report.Offer
 }
 
 // asKind returns the offer as its kind, which never changes.
@@ -102,8 +102,8 @@ func (s *sentOffer) asKind() kind {
 	return codedOffer{s}
 }
 
-// copyOffer locks desk.mu, and returns the current values. The caller must not use their maps and Takers.
-func (s *sentOffer) copyOffer() *sentOffer {
+// snapshotOffer locks desk.mu, and returns the current values. The caller must not use their maps and Takers.
+func (s *sentOffer) snapshotOffer() *sentOffer {
 	s.desk.mu.Lock()
 	defer s.desk.mu.Unlock()
 	now := *s
@@ -116,10 +116,13 @@ func (s *sentOffer) isOpen() bool { return s.State.Open() }
 func (s *sentOffer) canBeReceived() bool { return s.State.Open() || s.State == report.OfferLeft }
 
 // hasExpired reports whether the time of the offer is over, so that only downloads that have begun continue.
-func (s *sentOffer) hasExpired() bool { return !s.Hashing && hasPassed(s.Expires, s.clock, time.Now()) }
+func (s *sentOffer) hasExpired() bool {
+	return !s.Hashing && isDeadlinePassed(s.Expires, s.clock, time.Now())
+}
 
-// isLeftOver reports whether the offer is from an earlier process, and was not meant to continue after a restart.
-func (s *sentOffer) isLeftOver() bool {
+// isStaleAfterRestart reports whether the offer is from an earlier process, and was not meant to continue after
+// a restart.
+func (s *sentOffer) isStaleAfterRestart() bool {
 	return s.State.Open() && !s.Keep && s.Suspended.IsZero() && s.clock.IsZero()
 }
 
@@ -138,7 +141,7 @@ func (s *sentOffer) isDownloading(now time.Time) bool {
 	})
 }
 
-func (s *sentOffer) showOffer() report.Offer {
+func (s *sentOffer) offerForDisplay() report.Offer {
 	o := s.Offer
 	o.Takers = slices.Clone(o.Takers)
 	return o
@@ -152,8 +155,8 @@ func (d *Desk) Sent() (all []report.Offer) {
 		if s.Sync != nil {
 			continue
 		}
-		o := s.asKind().showOffer()
-		if o.Left == 0 && !o.Receive && o.State.Open() && s.findIdleTaker() >= 0 {
+		o := s.asKind().offerForDisplay()
+		if o.Left == 0 && !o.Receive && o.State.Open() && s.findIdleReceiver() >= 0 {
 			o.Left = 1 // the code still works for another peer
 		}
 		all = append(all, o)
@@ -175,14 +178,14 @@ func (d *Desk) Make(o report.Offer, paths, shares []string, keep bool) (report.O
 	s.setItems(o.Items)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for s.To == "" && (s.Code == "" || d.book.hasNumber(s.parseCode())) { // receivers find an offer by its number
+	for s.To == "" && (s.Code == "" || d.book.isCodeNumberTaken(s.parseCode())) { // receivers find an offer by its number
 		code := names.NewCode()
 		if !s.HideNumber {
 			code = code.AddDigits()
 		}
 		s.Code = code.String()
 	}
-	return s.Offer, d.addSent(s)
+	return s.Offer, d.addSentOffer(s)
 }
 
 func (d *Desk) newSentOffer(o report.Offer, paths, shares []string) *sentOffer {
@@ -202,10 +205,10 @@ func sumSizes(items []report.OfferItem) (size int64) {
 	return size
 }
 
-// addSent records a new offer. The caller holds d.mu.
-func (d *Desk) addSent(s *sentOffer) error {
+// addSentOffer records a new offer. The caller holds d.mu.
+func (d *Desk) addSentOffer(s *sentOffer) error {
 	s.desk, d.book.Sent = d, append(d.book.Sent, s)
-	if err := d.saveBook(); err != nil {
+	if err := d.saveOffers(); err != nil {
 		s.removeFromBook()
 		return fmt.Errorf("record the offer: %w", err)
 	}
@@ -217,23 +220,23 @@ func (s *sentOffer) removeFromBook() {
 	b := s.desk.book
 	s.State = report.OfferEnded // ends kind.run
 	b.Sent = slices.DeleteFunc(b.Sent, func(other *sentOffer) bool { return other == s })
-	s.desk.allowed = b.indexPaths()
+	s.desk.allowed = b.indexOffersByPath()
 }
 
-// recordState locks desk.mu, and stores the state of the offer as its receiver p has reported it.
-func (s *sentOffer) recordState(p peer.ID, alias string, state report.OfferState) {
+// recordReceiverState locks desk.mu, and stores the state of the offer as its receiver p has reported it.
+func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.OfferState) {
 	s.changeOffer(func() (end report.OfferState) {
-		if !s.State.Open() || !s.isFor(p) && !(state == report.OfferDelivered && s.claimPlace(p)) || !s.isValidReport(state) {
+		if !s.State.Open() || !s.hasReceiver(p) && !(state == report.OfferDelivered && s.claimReceiverSlot(p)) || !s.isValidReport(state) {
 			return ""
 		}
-		if s.findTaker(p) == nil {
+		if s.findReceiver(p) == nil {
 			s.Takers = append(s.Takers, report.OfferTaker{Peer: p})
 		}
-		t := s.findTaker(p)
+		t := s.findReceiver(p)
 		before := *t
 		t.Alias = cmp.Or(names.Escape(alias[:min(len(alias), aliasMax)]), t.Alias)
-		if end = s.asKind().applyState(t, state); end == "" && *t != before {
-			s.desk.saveBook()
+		if end = s.asKind().applyReceiverState(t, state); end == "" && *t != before {
+			s.desk.saveOffers()
 		}
 		return end
 	})
@@ -257,7 +260,7 @@ func (s *sentOffer) setProblem(problem, key string) {
 	defer s.desk.mu.Unlock()
 	if s.State.Open() && s.Problem != problem {
 		s.Problem, s.ProblemKey = problem, key
-		s.desk.saveBook()
+		s.desk.saveOffers()
 	}
 }
 
@@ -274,7 +277,7 @@ func (s *sentOffer) changeOffer(change func() (end report.OfferState)) {
 // End ends an offer of this peer, so that it can't be received any more. It notifies the receivers that are
 // downloading the offer, or have it in their inbox, and waits at most tellMax for their confirmations.
 func (d *Desk) End(ctx context.Context, id string) error {
-	if s := d.findSent(id); s != nil && d.checkState(s.canBeReceived) {
+	if s := d.findSentOffer(id); s != nil && d.evaluateUnderLock(s.canBeReceived) {
 		return s.asKind().endEarly(ctx)
 	}
 	return errNoOffer
@@ -300,7 +303,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	defer d.mu.Unlock()
 	if paths := s.Shares; s.Sealed && len(paths) > 0 { // remove the encrypted files first, because the user relies on the next state, and this process may exit right after it
 		s.Shares = nil
-		d.releasePaths(paths)
+		d.unsharePaths(paths)
 	}
 	if !s.canBeReceived() {
 		return nil
@@ -311,11 +314,11 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	} else {
 		s.Code = s.parseCode().Number
 	}
-	d.allowed = d.book.indexPaths()
-	unneeded := d.handOverPaths(s.Shares)
+	d.allowed = d.book.indexOffersByPath()
+	unneeded := d.passPathsToOtherOffers(s.Shares)
 	s.Paths, s.Shares, s.items, s.Former = nil, nil, nil, nil
-	err := d.saveBook()
-	d.releasePaths(unneeded)
+	err := d.saveOffers()
+	d.unsharePaths(unneeded)
 	d.changed.Ring()
 	if !s.Keep { // ignore the error, because the offer ends with this process anyway
 		return nil
@@ -323,16 +326,16 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	return err
 }
 
-// releasePaths stops sharing paths. The caller holds d.mu, which is unlocked meanwhile.
-func (d *Desk) releasePaths(paths []string) {
+// unsharePaths stops sharing paths. The caller holds d.mu, which is unlocked meanwhile.
+func (d *Desk) unsharePaths(paths []string) {
 	d.mu.Unlock()
 	defer d.mu.Lock()
 	d.cfg.Release(paths)
 }
 
-// handOverPaths gives paths that were shared only for one offer to other open offers that need them, and returns the
-// rest. The caller holds d.mu.
-func (d *Desk) handOverPaths(paths []string) (unneeded []string) {
+// passPathsToOtherOffers gives paths that were shared only for one offer to other open offers that need them, and
+// returns the rest. The caller holds d.mu.
+func (d *Desk) passPathsToOtherOffers(paths []string) (unneeded []string) {
 	for _, p := range paths {
 		if others := d.allowed[p]; len(others) > 0 {
 			others[0].Shares = append(others[0].Shares, p) // stops sharing the path when it ends
@@ -347,7 +350,7 @@ func (d *Desk) handOverPaths(paths []string) (unneeded []string) {
 func (d *Desk) StopSharing(paths []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.releasePaths(d.handOverPaths(paths))
+	d.unsharePaths(d.passPathsToOtherOffers(paths))
 }
 
 // suspendedMax is how long a suspended offer waits for Resume.
@@ -355,9 +358,9 @@ const suspendedMax = time.Minute
 
 // Suspend lets an open offer continue after a restart of this peer, if Resume is called within suspendedMax.
 func (d *Desk) Suspend(id string) error {
-	return d.useOpenOffer(id, func(s *sentOffer) error {
+	return d.withOpenOffer(id, func(s *sentOffer) error {
 		s.Suspended = time.Now().Add(suspendedMax).UTC().Round(0)
-		return d.saveBook()
+		return d.saveOffers()
 	})
 }
 
@@ -365,10 +368,10 @@ func (d *Desk) Suspend(id string) error {
 func (d *Desk) Resume(id string) (report.Offer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	s := d.book.findSent(id)
+	s := d.book.findSentOffer(id)
 	if s == nil || s.Suspended.IsZero() {
 		return report.Offer{}, errNoOffer
 	}
 	s.Suspended, s.clock = time.Time{}, time.Now()
-	return s.showOffer(), d.saveBook()
+	return s.offerForDisplay(), d.saveOffers()
 }

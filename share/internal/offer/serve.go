@@ -31,7 +31,7 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 	if d.cfg.Blocked(p) {
 		return wire.WriteLine(s, message{Error: "refused"})
 	}
-	o := d.findSent(q.ID)
+	o := d.findSentOffer(q.ID)
 	switch q.Op {
 	case opOffer:
 		return wire.WriteLine(s, d.receiveOffer(p, q.Offer))
@@ -44,25 +44,25 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 		// Answer before recording that the offer has arrived, because this process may exit right after
 		// that. Meanwhile p may close its other streams, and must not be recorded as stopped.
 		d.mu.Lock()
-		if o != nil && o.mayFollow(p) {
-			defer o.addFollower(p)()
+		if o != nil && o.mayWatchState(p) {
+			defer o.addStateWatcher(p)()
 		}
 		d.mu.Unlock()
 		err := wire.WriteLine(s, message{End: true})
-		awaitClose(s)
+		closeAndAwaitPeer(s)
 		if q.State == report.OfferEnded {
 			d.recordWithdrawal(q.ID, p)
 		} else if o != nil {
-			o.recordState(p, q.Alias, q.State)
+			o.recordReceiverState(p, q.Alias, q.State)
 		}
 		return err
 	case opFollow:
 		if o == nil {
 			return wire.WriteLine(s, message{State: report.OfferEnded})
 		}
-		return o.serveFollower(ctx, s, in, p, q)
+		return o.streamStateToWatcher(ctx, s, in, p, q)
 	case opLeave:
-		answer := d.receiveSealed(p, q)
+		answer := d.answerDepositRequest(p, q)
 		if q.Offer != nil && answer.Error == "" {
 			for _, self := range d.cfg.Node.BrowserAddrs() { // the sender can't learn these addresses from others
 				for _, a := range self.Addrs {
@@ -87,7 +87,7 @@ const errorOver = "no such offer, or it is over"
 func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p peer.ID, q message) (err error) {
 	d := s.desk
 	d.mu.Lock()
-	if !s.State.Open() || !s.claimPlace(p) {
+	if !s.State.Open() || !s.claimReceiverSlot(p) {
 		refusal := errorOver
 		if findPeer(s.Former, p) != nil {
 			refusal = ErrCodeBusy.Error()
@@ -97,22 +97,22 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 	}
 	paths, leave := s.Paths, (func())(nil)
 	if s.Hashing {
-		leave = s.addFollower(p)
+		leave = s.addStateWatcher(p)
 	}
 	d.mu.Unlock()
-	s.recordState(p, q.Alias, report.OfferAccepted)
+	s.recordReceiverState(p, q.Alias, report.OfferAccepted)
 	var items []report.OfferItem
 	if leave != nil { // many receivers may wait, so don't check the files again for each of them
-		items, err = s.awaitHash(ctx, stream, q.Progress)
+		items, err = s.awaitFilesHashed(ctx, stream, q.Progress)
 		if leave(); items == nil {
-			s.recordStop(p)
+			s.recordDownloadStopped(p)
 			return err
 		}
 	} else if items, err = d.cfg.Items(ctx, paths); err != nil {
 		d.cfg.Log.Warn("the offered files can't be sent", "err", err)
 		return wire.WriteLine(stream, message{Error: "the offered files no longer exist"})
 	}
-	s.recordMissing(p, items)
+	s.recordMissingItems(p, items)
 	out := bufio.NewWriter(stream)
 	for _, item := range items {
 		if err := errors.Join(stream.SetDeadline(time.Now().Add(exchangeMax)), wire.WriteLine(out, message{Item: &item})); err != nil {
@@ -122,9 +122,9 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 	return errors.Join(wire.WriteLine(out, message{End: true}), out.Flush())
 }
 
-// recordMissing locks desk.mu, and records a problem if p gets a list in which some items can't be sent any more, so that
-// the sender can put them back.
-func (s *sentOffer) recordMissing(p peer.ID, items []report.OfferItem) {
+// recordMissingItems locks desk.mu, and records a problem if p gets a list in which some items can't be sent any more,
+// so that the sender can put them back.
+func (s *sentOffer) recordMissingItems(p peer.ID, items []report.OfferItem) {
 	problem, key := "", ""
 	if i := slices.IndexFunc(items, lacksID); i >= 0 && !s.Sealed {
 		problem = names.Escape(string(items[i].Name)) + " can't be read any more, so the receiver does not get it: put it back, and the receiver can try again"
@@ -141,12 +141,12 @@ func (s *sentOffer) recordMissing(p peer.ID, items []report.OfferItem) {
 
 func lacksID(item report.OfferItem) bool { return item.ID.IsZero() }
 
-// mayFollow reports whether p may learn the state of the offer: a receiver, or the sender of a sealed offer.
-func (s *sentOffer) mayFollow(p peer.ID) bool { return s.isFor(p) || s.From == p }
+// mayWatchState reports whether p may learn the state of the offer: a receiver, or the sender of a sealed offer.
+func (s *sentOffer) mayWatchState(p peer.ID) bool { return s.hasReceiver(p) || s.From == p }
 
-// addFollower records that p waits for news of the offer, so that End waits until p has received them. The function leave
-// locks desk.mu.
-func (s *sentOffer) addFollower(p peer.ID) (leave func()) {
+// addStateWatcher records that p waits for news of the offer, so that End waits until p has received them. The function
+// leave locks desk.mu.
+func (s *sentOffer) addStateWatcher(p peer.ID) (leave func()) {
 	d := s.desk
 	s.followers.Add(p)
 	return func() {
@@ -157,14 +157,14 @@ func (s *sentOffer) addFollower(p peer.ID) (leave func()) {
 	}
 }
 
-// serveFollower locks desk.mu, and reports the state of the offer to p, which downloads it, until the offer ends or p stops
-// downloading. If p stops first, serveFollower records that.
-func (s *sentOffer) serveFollower(ctx context.Context, stream network.Stream, in *bufio.Reader, p peer.ID, q message) error {
+// streamStateToWatcher locks desk.mu, and reports the state of the offer to p, which downloads it, until the offer ends
+// or p stops downloading. If p stops first, streamStateToWatcher records that.
+func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Stream, in *bufio.Reader, p peer.ID, q message) error {
 	s.desk.mu.Lock()
 	state := report.OfferEnded
 	switch {
-	case s.State.Open() && s.claimPlace(p) || s.mayFollow(p):
-		state = s.getStateForFollower() // also a final state, because a short download may be complete before this request arrives
+	case s.State.Open() && s.claimReceiverSlot(p) || s.mayWatchState(p):
+		state = s.stateForWatcher() // also a final state, because a short download may be complete before this request arrives
 	case findPeer(s.Former, p) != nil:
 		state = report.OfferWaiting // another peer downloads now, and p can ask again
 	}
@@ -172,20 +172,20 @@ func (s *sentOffer) serveFollower(ctx context.Context, stream network.Stream, in
 		s.desk.mu.Unlock()
 		return wire.WriteLine(stream, message{State: state})
 	}
-	leave := s.addFollower(p)
+	leave := s.addStateWatcher(p)
 	s.desk.mu.Unlock()
 	node.Resting(ctx) // the stream may be closed to make room for another one; then the receiver opens a new one
-	s.recordState(p, q.Alias, report.OfferAccepted)
+	s.recordReceiverState(p, q.Alias, report.OfferAccepted)
 	last, err := s.sendStates(stream, in)
 	leave()
 	if last.State == report.OfferWaiting || node.Await(ctx, time.After(returnMax)) == nil {
-		s.recordStop(p)
+		s.recordDownloadStopped(p)
 	}
 	return err
 }
 
-// getStateForFollower returns the state of the offer for a receiver that downloads it.
-func (s *sentOffer) getStateForFollower() report.OfferState {
+// stateForWatcher returns the state of the offer for a receiver that downloads it.
+func (s *sentOffer) stateForWatcher() report.OfferState {
 	switch {
 	case s.State.Open():
 		return report.OfferAccepted
@@ -208,7 +208,7 @@ func (s *sentOffer) sendStates(stream network.Stream, in *bufio.Reader) (last me
 	}()
 	for told := report.OfferState(""); ; {
 		changed := s.desk.Changed()
-		state := s.copyOffer().getStateForFollower()
+		state := s.snapshotOffer().stateForWatcher()
 		if state != told || last.State != "" {
 			if err := sendLine(stream, message{State: state}); err != nil || last.State != "" {
 				return last, err
@@ -231,12 +231,12 @@ func (s *sentOffer) sendStates(stream network.Stream, in *bufio.Reader) (last me
 	}
 }
 
-// recordStop locks desk.mu, and records that p no longer downloads the offer, unless p has another stream.
-func (s *sentOffer) recordStop(p peer.ID) {
-	if s.desk.checkState(func() bool {
-		t := s.findTaker(p)
+// recordDownloadStopped locks desk.mu, and records that p no longer downloads the offer, unless p has another stream.
+func (s *sentOffer) recordDownloadStopped(p peer.ID) {
+	if s.desk.evaluateUnderLock(func() bool {
+		t := s.findReceiver(p)
 		return s.followers[p] == 0 && (t == nil || t.State == report.OfferAccepted)
 	}) {
-		s.recordState(p, "", report.OfferWaiting)
+		s.recordReceiverState(p, "", report.OfferWaiting)
 	}
 }

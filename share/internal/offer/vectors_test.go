@@ -109,7 +109,7 @@ func TestVectorsOfCodes(t *testing.T) {
 	}
 
 	begin := func(sid []byte) *cpace.Exchange {
-		in := makeInputs(lamp, receiver, sender, sid[:nonceLen], sid[nonceLen:])
+		in := makeCPaceInputs(lamp, receiver, sender, sid[:nonceLen], sid[nonceLen:])
 		vectors.PRS, vectors.CI, vectors.ADa, vectors.ADb = string(in.Password), string(in.Channel), string(in.Initiator), string(in.Responder)
 		x, err := cpace.Initiate(in, bytes.NewReader(ofReceiver[nonceLen:]))
 		if err != nil {
@@ -133,7 +133,7 @@ func TestVectorsOfCodes(t *testing.T) {
 		near, far := net.Pipe()
 		done := make(chan error, 1)
 		go func() {
-			_, err := checkReceiver(half{far, noted{far, "sender", &e.Lines}}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
+			_, err := authenticateReceiver(half{far, noted{far, "sender", &e.Lines}}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
 			done <- err
 		}()
 		_, err := Prove(half{near, said(noted{near, "receiver", &e.Lines})}, lamp, receiver, sender, bytes.NewReader(drawn))
@@ -141,7 +141,7 @@ func TestVectorsOfCodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		e.SID = hex.EncodeToString(sid)
-		y, err := cpace.Respond(makeInputs(lamp, receiver, sender, sid[:nonceLen], sid[nonceLen:]), bytes.NewReader(ofSender[nonceLen:]))
+		y, err := cpace.Respond(makeCPaceInputs(lamp, receiver, sender, sid[:nonceLen], sid[nonceLen:]), bytes.NewReader(ofSender[nonceLen:]))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -173,7 +173,7 @@ func TestVectorsOfCodes(t *testing.T) {
 		rest, err := Prove(half{strings.NewReader(all["sender"] + follows), said(&wrote)}, lamp, receiver, sender, bytes.NewReader(drawn))
 		compare("receiver", wrote.String(), rest, err)
 		wrote.Reset()
-		rest, err = checkReceiver(half{strings.NewReader(all["receiver"] + follows), &wrote}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
+		rest, err = authenticateReceiver(half{strings.NewReader(all["receiver"] + follows), &wrote}, (&door{code: lamp}).open, sender, receiver, bytes.NewReader(bySender))
 		compare("sender", wrote.String(), rest, err)
 		return e
 	}

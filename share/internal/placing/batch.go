@@ -135,7 +135,7 @@ func ShareFiles(ctx context.Context, files []catalog.HashedFile, put func([]cata
 	}
 	for _, f := range files { // hash the files whose hash trees are missing, because an update was killed
 		if err = put([]catalog.HashedFile{f}); errors.Is(err, catalog.ErrOutboardGone) {
-			f.Outboard, err = outboardOf(ctx, f)
+			f.Outboard, err = loadOutboardIfUnchanged(ctx, f)
 			if err == nil && f.Outboard != nil {
 				err = put([]catalog.HashedFile{f})
 			}
@@ -147,8 +147,8 @@ func ShareFiles(ctx context.Context, files []catalog.HashedFile, put func([]cata
 	return nil
 }
 
-// outboardOf returns the hash tree of a file, or nil if the file has changed.
-func outboardOf(ctx context.Context, of catalog.HashedFile) (*content.Outboard, error) {
+// loadOutboardIfUnchanged returns the hash tree of a file, or nil if the file has changed.
+func loadOutboardIfUnchanged(ctx context.Context, of catalog.HashedFile) (*content.Outboard, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(of.Path, flag, 0) })
 	if err != nil {
 		return nil, nil // the file was removed or replaced in the meantime

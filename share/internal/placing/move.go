@@ -239,7 +239,7 @@ func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
 		if err == nil {
 			b.changed[path.Dir(local)], b.changed[path.Dir(at)] = true, true
 			if !own {
-				b.Old.Old[name] = keptSince(b.Old, b.Now)
+				b.Old.Old[name] = oldVersionTimestamp(b.Old, b.Now)
 			}
 			return at, nil
 		}

@@ -14,9 +14,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
-// keptSince returns the time to record for old versions that are moved now. ExpireOld compares this time with
-// f.Clock, which never goes back. So if the clock of this machine was set back, keptSince returns f.Clock.
-func keptSince(f *catalog.OldVersions, now time.Time) time.Time {
+// oldVersionTimestamp returns the time to record for old versions that are moved now. ExpireOld compares this time with
+// f.Clock, which never goes back. So if the clock of this machine was set back, oldVersionTimestamp returns f.Clock.
+func oldVersionTimestamp(f *catalog.OldVersions, now time.Time) time.Time {
 	if now.After(f.Clock) {
 		return now
 	}
@@ -40,7 +40,7 @@ func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep t
 		}
 		since, known := f.Old[day]
 		if !known {
-			since = keptSince(f, now)
+			since = oldVersionTimestamp(f, now)
 		}
 		if f.Clock.Sub(since) >= keep {
 			if changedSince(root, path.Join(disk.OldDir, day), since) {

@@ -71,7 +71,7 @@ type Keys struct {
 }
 
 func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
-	k, err := pb.nameKeys(r)
+	k, err := pb.keysWithoutDirFiles(r)
 	if err != nil || r.Kept || r.Kind != names.KindDir || r.Scope.To != "" {
 		return k, err // do not announce the files of a share for one peer, because other peers would learn which files that peer gets
 	}
@@ -87,12 +87,12 @@ func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
 	return k, err
 }
 
-// nameKeys is like KeysOf, but without the keys of the files in a directory.
-func (pb *Publisher) nameKeys(r catalog.Record) (k Keys, err error) {
+// keysWithoutDirFiles is like KeysOf, but without the keys of the files in a directory.
+func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
 	if r.Kept {
 		return k, nil
 	}
-	k = Keys{First: []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}, Reach: r.Reach(), record: pb.recordOf(r), publisher: publisherOf(r), name: r.Name,
+	k = Keys{First: []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}, Reach: r.Reach(), record: pb.nameRecordForShare(r), publisher: publicManifestPublisher(r), name: r.Name,
 		share: r.Key, scope: r.Scope}
 	k.Pairs = r.SweptPairs()
 	k.Words, err = pb.Catalog.WordKeysOf(r)
@@ -109,12 +109,12 @@ func (pb *Publisher) Announce(ctx context.Context, s report.Share) Announced {
 	if err != nil {
 		return AnnouncedNone
 	}
-	pb.keepProviding(k)
-	return pb.announceKeysOnce(ctx, r.Key, k)
+	pb.scheduleReannouncing(k)
+	return pb.announceWithoutScheduling(ctx, r.Key, k)
 }
 
-// announceKeysOnce is like Announce, but does not schedule the regular announcement of the keys.
-func (pb *Publisher) announceKeysOnce(ctx context.Context, key catalog.Key, k Keys) Announced {
+// announceWithoutScheduling is like Announce, but does not schedule the regular announcement of the keys.
+func (pb *Publisher) announceWithoutScheduling(ctx context.Context, key catalog.Key, k Keys) Announced {
 	select {
 	case pb.announcing <- struct{}{}:
 		defer func() { <-pb.announcing }()
@@ -174,7 +174,7 @@ func (pb *Publisher) AnnounceMany(ctx context.Context, shares []catalog.Key) []A
 				return
 			}
 			if k, err := pb.KeysOf(r); err == nil {
-				results[i] = pb.announceKeysOnce(ctx, r.Key, k)
+				results[i] = pb.announceWithoutScheduling(ctx, r.Key, k)
 			}
 		})
 	}
@@ -199,7 +199,7 @@ func (pb *Publisher) AnnounceLater(path string) error {
 	if err != nil {
 		return err
 	}
-	pb.keepProviding(k)
+	pb.scheduleReannouncing(k)
 	pb.later.add(r.Key)
 	return nil
 }
@@ -249,9 +249,9 @@ func (pb *Publisher) provideKeys(ctx context.Context, k Keys) (sent int, err err
 	return min(counts[0], counts[1]), err
 }
 
-// keepProviding makes package node announce the keys of shares regularly. It leaves out LAN-only shares,
+// scheduleReannouncing makes package node announce the keys of shares regularly. It leaves out LAN-only shares,
 // because package node announces all keys in all networks.
-func (pb *Publisher) keepProviding(shares ...Keys) {
+func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
 	var all, ipfs multihashes // collect all keys first, because each call of KeepProviding writes to the disk
 	for _, k := range shares {
 		if k.Reach != node.ReachAll {
@@ -325,7 +325,7 @@ func (pb *Publisher) Unneeded(k Keys) ([]multihash.Multihash, error) {
 			stop = append(stop, p.Key())
 		}
 	}
-	word, err := pb.unneededWordKey(k)
+	word, err := pb.unneededPublisherNameKey(k)
 	return append(stop, word...), err
 }
 
@@ -359,7 +359,7 @@ func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
 // announces them regularly. It also announces the newest shares whenever the peer enters a network, and
 // renews manifests.
 func (pb *Publisher) Run(ctx context.Context) error {
-	if err := errors.Join(pb.resetProviding(ctx), pb.resetIPFS(ctx)); err != nil && ctx.Err() == nil {
+	if err := errors.Join(pb.resetAnnouncedKeys(ctx), pb.resetIPFSKeys(ctx)); err != nil && ctx.Err() == nil {
 		pb.Log.Warn("restoring announcements failed", "err", err)
 	}
 	begun := time.Now()
@@ -383,22 +383,22 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 		case <-ctx.Done():
 			return nil
 		case <-pb.later.news:
-			err = pb.announceEach(ctx, pb.later.takeBatch(laterAtOnce))
+			err = pb.announceSharesConcurrently(ctx, pb.later.takeBatch(laterAtOnce))
 		case <-pb.toProvide.news:
 			keep.postponeTimer()
 		case <-keep.C:
 			keep.C = nil
-			err = pb.keepProvidingEach(ctx, pb.toProvide.takeBatch(math.MaxInt))
+			err = pb.scheduleReannouncingShares(ctx, pb.toProvide.takeBatch(math.MaxInt))
 		case <-pb.Node.Changed():
 			node.TrySend(pb.withdrawn, struct{}{})
-			err = pb.announceNewest(ctx)
+			err = pb.announceNewestShares(ctx)
 		case <-pb.wordLimitReached:
 			if choose == nil {
 				choose = time.After(chooseWordsAfter)
 			}
 		case <-choose:
 			choose = nil
-			err = pb.resetProviding(ctx)
+			err = pb.resetAnnouncedKeys(ctx)
 		case now := <-clock:
 			due, set := refresh.checkDue(now)
 			if due || set {
@@ -440,9 +440,9 @@ func (pb *Publisher) keepRefreshingRecords(ctx context.Context) error {
 	}
 }
 
-// resetProviding makes package node regularly announce the keys of the catalog, and no others. Keys that
+// resetAnnouncedKeys makes package node regularly announce the keys of the catalog, and no others. Keys that
 // package node has stored in an earlier run may be outdated.
-func (pb *Publisher) resetProviding(ctx context.Context) error {
+func (pb *Publisher) resetAnnouncedKeys(ctx context.Context) error {
 	var failed error
 	err := pb.Node.ResetProviding(ctx, pb.SweptKeys(&failed))
 	return errors.Join(err, failed)
@@ -496,7 +496,7 @@ func (pb *Publisher) SweptKeys(failed *error) iter.Seq[multihash.Multihash] {
 	}
 }
 
-func (pb *Publisher) announceNewest(ctx context.Context) error {
+func (pb *Publisher) announceNewestShares(ctx context.Context) error {
 	left, err := pb.Catalog.Count()
 	if err != nil {
 		return err
@@ -519,7 +519,7 @@ func (pb *Publisher) announceShares(ctx context.Context, which func(catalog.Reco
 			keys = append(keys, r.Key)
 		}
 	}
-	return pb.announceEach(ctx, keys)
+	return pb.announceSharesConcurrently(ctx, keys)
 }
 
 // announceShare announces a share, unless it was removed. It takes at most announceMax. It is not an error if
@@ -531,7 +531,7 @@ func (pb *Publisher) announceShare(ctx context.Context, key catalog.Key) error {
 	if err != nil || !ok {
 		return err
 	}
-	k, err := pb.nameKeys(r)
+	k, err := pb.keysWithoutDirFiles(r)
 	if err != nil {
 		return err
 	}
@@ -573,7 +573,7 @@ func (pb *Publisher) Renew(ctx context.Context) error {
 		same = slices.DeleteFunc(same, func(s catalog.Record) bool { return !s.Own || s.Seq < r.Seq })
 		slices.SortFunc(same, func(a, b catalog.Record) int { return cmp.Compare(a.Seq, b.Seq) })
 		for _, s := range same {
-			if err := pb.signAgain(s); err != nil {
+			if err := pb.renewManifest(s); err != nil {
 				return err
 			}
 		}

@@ -20,8 +20,8 @@ import (
 // Instead, every peer that has the manifest and may pass it on announces itself under manifest.WordKey. Other
 // peers then ask it for the manifests of the name.
 
-// publisherOf returns the publisher of r's manifest, or an empty ID if the manifest is not for everybody.
-func publisherOf(r catalog.Record) peer.ID {
+// publicManifestPublisher returns the publisher of r's manifest, or an empty ID if the manifest is not for everybody.
+func publicManifestPublisher(r catalog.Record) peer.ID {
 	if !r.Swept() || !r.Listable() || r.Scope.To != "" {
 		return ""
 	}
@@ -39,7 +39,7 @@ func (pb *Publisher) UseIPFS(ctx context.Context) error {
 	return errors.Join(failed, pb.Node.KeepProvidingIPFS(keys...))
 }
 
-func (pb *Publisher) resetIPFS(ctx context.Context) error {
+func (pb *Publisher) resetIPFSKeys(ctx context.Context) error {
 	if !pb.inIPFS.Load() {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 				continue
 			}
 			first := []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}
-			for _, key := range (Keys{First: first, publisher: publisherOf(r), name: r.Name}).ipfsKeys() {
+			for _, key := range (Keys{First: first, publisher: publicManifestPublisher(r), name: r.Name}).ipfsKeys() {
 				if !yield(key) {
 					return
 				}
@@ -70,14 +70,14 @@ func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 	}
 }
 
-// unneededWordKey returns the DHT key for the publisher and the name in k (see manifest.WordKey) if this peer no
-// longer has a share of this publisher with this name. Otherwise it returns nil.
-func (pb *Publisher) unneededWordKey(k Keys) ([]multihash.Multihash, error) {
+// unneededPublisherNameKey returns the DHT key for the publisher and the name in k (see manifest.WordKey) if this peer
+// no longer has a share of this publisher with this name. Otherwise it returns nil.
+func (pb *Publisher) unneededPublisherNameKey(k Keys) ([]multihash.Multihash, error) {
 	if k.publisher == "" || !pb.Node.HasIPFS() {
 		return nil, nil
 	}
 	same, err := pb.Catalog.ByName(k.name.Digest(), catalog.LookupMax)
-	if err != nil || slices.ContainsFunc(same, func(r catalog.Record) bool { return publisherOf(r) == k.publisher }) {
+	if err != nil || slices.ContainsFunc(same, func(r catalog.Record) bool { return publicManifestPublisher(r) == k.publisher }) {
 		return nil, err
 	}
 	return []multihash.Multihash{manifest.WordKey(k.publisher, k.name)}, nil

@@ -74,8 +74,9 @@ func (l *lull) postponeTimer() {
 	l.C = time.After(min(keepAfter, time.Until(l.by)))
 }
 
-// keepProvidingEach makes package node announce the keys of shares regularly. It skips shares that no longer exist.
-func (pb *Publisher) keepProvidingEach(ctx context.Context, shares []catalog.Key) error {
+// scheduleReannouncingShares makes package node announce the keys of shares regularly. It skips shares that no
+// longer exist.
+func (pb *Publisher) scheduleReannouncingShares(ctx context.Context, shares []catalog.Key) error {
 	slices.Sort(shares)
 	shares = slices.Compact(shares) // a share may have been added again meanwhile
 	for batch := range slices.Chunk(shares, catalog.BatchMax) {
@@ -94,12 +95,12 @@ func (pb *Publisher) keepProvidingEach(ctx context.Context, shares []catalog.Key
 			}
 			all = append(all, k)
 		}
-		pb.keepProviding(all...)
+		pb.scheduleReannouncing(all...)
 	}
 	return nil
 }
 
-func (pb *Publisher) announceEach(ctx context.Context, shares []catalog.Key) error {
+func (pb *Publisher) announceSharesConcurrently(ctx context.Context, shares []catalog.Key) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(announceParallel)
 	for _, key := range shares {

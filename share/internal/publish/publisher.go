@@ -56,7 +56,7 @@ type Publisher struct {
 // New returns a Publisher. Until Run is called, it only announces the shares that are passed to Announce. From now on,
 // the catalog records the withdrawals of names.
 func New(c Config) *Publisher {
-	pb := &Publisher{Config: c, signing: newNameTurns(),
+	pb := &Publisher{Config: c, signing: newNameLocks(),
 		later: newShareQueue(laterMax), toProvide: newShareQueue(math.MaxInt),
 		announcing: make(chan struct{}, announceParallel), wordLimitReached: make(chan struct{}, 1), withdrawn: make(chan struct{}, 1)}
 	pb.inIPFS.Store(c.Node.HasIPFS())
@@ -123,7 +123,7 @@ type nameTurns struct {
 	taken map[[32]byte]bool // guarded by mu: digests of the locked names
 }
 
-func newNameTurns() *nameTurns {
+func newNameLocks() *nameTurns {
 	t := &nameTurns{taken: map[[32]byte]bool{}}
 	t.freed = sync.NewCond(&t.mu)
 	return t

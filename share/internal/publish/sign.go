@@ -37,24 +37,24 @@ func (pb *Publisher) signAndPublish(r catalog.Record, rest ...catalog.HashedFile
 // signAndRecord signs a new manifest of this peer for r, and calls the function record to store it.
 func (pb *Publisher) signAndRecord(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
 	defer pb.HoldName(r.Name.Digest())()
-	return pb.signLocked(r, record)
+	return pb.signWithNameLocked(r, record)
 }
 
-// signAgain signs a new manifest for a share that was published before. It reads the share again after it has
+// renewManifest signs a new manifest for a share that was published before. It reads the share again after it has
 // locked the name, because the share's scope may just have changed.
-func (pb *Publisher) signAgain(s catalog.Record) error {
+func (pb *Publisher) renewManifest(s catalog.Record) error {
 	defer pb.HoldName(s.Name.Digest())()
 	now, ok, err := pb.Catalog.Share(s.Key)
 	if err != nil || !ok {
 		return err
 	}
-	_, err = pb.signLocked(&now, func() (catalog.Key, error) { return 0, pb.Catalog.Update(now) })
+	_, err = pb.signWithNameLocked(&now, func() (catalog.Key, error) { return 0, pb.Catalog.Update(now) })
 	return err
 }
 
-// signLocked is like signAndRecord, but the caller has locked r's name with HoldName.
-func (pb *Publisher) signLocked(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
-	w, _, err := withdrawalOf(pb.Catalog, r.Name)
+// signWithNameLocked is like signAndRecord, but the caller has locked r's name with HoldName.
+func (pb *Publisher) signWithNameLocked(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
+	w, _, err := loadWithdrawal(pb.Catalog, r.Name)
 	if err != nil {
 		return 0, err
 	}
@@ -122,7 +122,7 @@ func (pb *Publisher) Publish(old, r catalog.Record, rest ...catalog.HashedFile) 
 func (pb *Publisher) Republish(r, old catalog.Record) (report.Share, error) {
 	r.Since, r.After = old.Since, old.After
 	if pb.IsCurrent(r, old) {
-		if _, withdrawn, err := withdrawalOf(pb.Catalog, old.Name); err != nil || !withdrawn {
+		if _, withdrawn, err := loadWithdrawal(pb.Catalog, old.Name); err != nil || !withdrawn {
 			return old.Share, err
 		}
 	}
@@ -159,7 +159,7 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 		return err
 	}
 	pb.Changed()
-	k, err := pb.nameKeys(r)
+	k, err := pb.keysWithoutDirFiles(r)
 	k.Words, k.Pairs = nil, nil // they are the same as before
 	if !r.Kept && r.Scope.To == "" {
 		for _, f := range changed {
@@ -168,7 +168,7 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 			}
 		}
 	}
-	pb.keepProviding(k)
+	pb.scheduleReannouncing(k)
 	pb.later.add(r.Key)
 	var outdated []multihash.Multihash
 	for _, f := range dropped {
@@ -267,8 +267,8 @@ type nameRecord struct {
 	value []byte
 }
 
-// recordOf returns the DHT record for the name of a share, or nil if the name is not published in the DHT.
-func (pb *Publisher) recordOf(r catalog.Record) *nameRecord {
+// nameRecordForShare returns the DHT record for the name of a share, or nil if the name is not published in the DHT.
+func (pb *Publisher) nameRecordForShare(r catalog.Record) *nameRecord {
 	if !r.Own || r.Envelope == nil || r.Scope.Unlisted || r.Scope.To != "" || time.Until(r.Expires) < 0 {
 		return nil
 	}
@@ -301,7 +301,7 @@ func (pb *Publisher) refreshRecords(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if pb.recordOf(r) != nil {
+		if pb.nameRecordForShare(r) != nil {
 			own = append(own, r.Key)
 		}
 	}
@@ -317,7 +317,7 @@ func (pb *Publisher) refreshRecords(ctx context.Context) error {
 			continue // the share was removed meanwhile
 		}
 		one, cancel := context.WithTimeout(ctx, announceMax)
-		pb.putRecord(one, Keys{record: pb.recordOf(r), Reach: r.Reach()})
+		pb.putRecord(one, Keys{record: pb.nameRecordForShare(r), Reach: r.Reach()})
 		cancel()
 	}
 	return nil

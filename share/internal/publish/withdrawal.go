@@ -26,11 +26,11 @@ type pendingWithdrawal struct {
 // makeWithdrawal implements catalog.Withdraw. It withdraws a name if a share with a value record has ended, and no
 // newer share has a record of the name in the same DHTs.
 func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catalog.Record, error], recorded []byte) ([]byte, error) {
-	old, known, err := openWithdrawal(recorded)
+	old, known, err := decodeWithdrawal(recorded)
 	if err != nil {
 		return nil, err
 	}
-	ended := pb.recordOf(changed) != nil
+	ended := pb.nameRecordForShare(changed) != nil
 	if ended {
 		replaced, err := pb.hasRecordSince(live, changed.Scope.LANOnly, changed.Seq)
 		if err != nil {
@@ -66,7 +66,7 @@ func (pb *Publisher) hasRecordSince(live iter.Seq2[catalog.Record, error], lanOn
 		if err != nil {
 			return false, err
 		}
-		if r.Seq >= seq && (lanOnly || !r.Scope.LANOnly) && pb.recordOf(r) != nil {
+		if r.Seq >= seq && (lanOnly || !r.Scope.LANOnly) && pb.nameRecordForShare(r) != nil {
 			return true, nil
 		}
 		if n++; n == catalog.LookupMax {
@@ -82,10 +82,10 @@ func (pb *Publisher) hasRecordSince(live iter.Seq2[catalog.Record, error], lanOn
 func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err error) {
 	same, err := pb.Catalog.ByName(p.Name.Digest(), catalog.LookupMax)
 	for _, r := range slices.Backward(same) { // the newest share stays the newest
-		if err != nil || pb.recordOf(r) == nil || r.Scope.LANOnly && !p.LANOnly {
+		if err != nil || pb.nameRecordForShare(r) == nil || r.Scope.LANOnly && !p.LANOnly {
 			continue
 		}
-		err, renewed = pb.signAgain(r), true
+		err, renewed = pb.renewManifest(r), true
 		pb.later.add(r.Key)
 	}
 	return renewed, err
@@ -139,16 +139,16 @@ func Withdrawals(c *catalog.Catalog, now time.Time) (pending []pendingWithdrawal
 }
 
 // ok is false if there is no withdrawal, or it has expired.
-func withdrawalOf(c *catalog.Catalog, n names.Name) (p pendingWithdrawal, ok bool, err error) {
+func loadWithdrawal(c *catalog.Catalog, n names.Name) (p pendingWithdrawal, ok bool, err error) {
 	data, err := c.Withdrawal(n.Digest())
 	if err != nil {
 		return p, false, err
 	}
-	return openWithdrawal(data)
+	return decodeWithdrawal(data)
 }
 
-// openWithdrawal decodes a withdrawal of the catalog. ok is false if data is nil, or the withdrawal has expired.
-func openWithdrawal(data []byte) (p pendingWithdrawal, ok bool, err error) {
+// decodeWithdrawal decodes a withdrawal of the catalog. ok is false if data is nil, or the withdrawal has expired.
+func decodeWithdrawal(data []byte) (p pendingWithdrawal, ok bool, err error) {
 	if data == nil {
 		return p, false, nil
 	}

@@ -67,7 +67,7 @@ type cachedGroup struct {
 func openCache(op *Opener, quota int64) *cache {
 	c := &cache{opener: op, dir: op.Dir, entries: map[content.ID]*cacheEntry{}, slots: make(chan struct{}, SessionsMax)}
 	c.ctx, c.stop = context.WithCancel(context.Background())
-	c.setMax(quota)
+	c.setQuota(quota)
 	return c
 }
 
@@ -79,7 +79,7 @@ func (c *cache) close() {
 	c.running.Wait()
 }
 
-func (c *cache) setMax(bytes int64) {
+func (c *cache) setQuota(bytes int64) {
 	bytes = cmp.Or(bytes, CacheMaxDefault)
 	c.changeAndTrim(func() { c.quota.Store(max(bytes, CacheMaxMin)) })
 }
@@ -93,7 +93,7 @@ func (c *cache) changeAndTrim(fn func()) {
 	c.deleteGroupFiles(victims)
 }
 
-func (c *cache) loadOnce() error {
+func (c *cache) ensureIndexLoaded() error {
 	if err := c.opener.Mounts.Check(c.dir); err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (c *cache) freeSpace() bool {
 
 // acquireEntry returns the cache entry for a content ID. The caller must call releaseEntry.
 func (c *cache) acquireEntry(id content.ID) (*cacheEntry, error) {
-	if err := c.loadOnce(); err != nil {
+	if err := c.ensureIndexLoaded(); err != nil {
 		return nil, fmt.Errorf("read the cache: %w", err)
 	}
 	c.mu.Lock()
@@ -300,7 +300,7 @@ func (op *Opener) CacheUsage() (CacheUsage, error) {
 	if err := op.Life.Err(); err != nil {
 		return CacheUsage{}, err
 	}
-	err := op.cache.loadOnce()
+	err := op.cache.ensureIndexLoaded()
 	if errors.Is(err, report.ErrNotMounted) {
 		err = nil // a cache on a disk that is not mounted uses no space
 	}
@@ -311,11 +311,11 @@ func (op *Opener) CacheUsage() (CacheUsage, error) {
 
 // SetCacheMax sets the maximum size of the readers' cache, in bytes, and removes what exceeds it. 0 means
 // CacheMaxDefault, and less than CacheMaxMin means CacheMaxMin.
-func (op *Opener) SetCacheMax(bytes int64) { op.cache.setMax(bytes) }
+func (op *Opener) SetCacheMax(bytes int64) { op.cache.setQuota(bytes) }
 
 // deleteAll implements Opener.ClearCache.
 func (c *cache) deleteAll() (freed int64, err error) {
-	if err := c.loadOnce(); err != nil {
+	if err := c.ensureIndexLoaded(); err != nil {
 		return 0, err
 	}
 	c.mu.Lock()

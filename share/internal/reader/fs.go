@@ -47,7 +47,7 @@ func (op *Opener) FS(ctx context.Context, w names.What, o Options) (*FS, error) 
 	f := &FS{opener: op, ctx: ctx, of: m, options: o}
 	if m.Kind != names.KindDir {
 		if m.Size < 0 {
-			if m.Size, err = op.sizeOf(ctx, m, o); err != nil {
+			if m.Size, err = op.contentSize(ctx, m, o); err != nil {
 				return nil, err
 			}
 		}
@@ -88,7 +88,7 @@ func (f *FS) findEntry(op, name string) (fileInfo, error) {
 		return fileInfo{name: ".", entry: names.Entry{Kind: names.KindDir}}, nil
 	}
 	if i, is := f.searchPath(name); is {
-		return f.infoAt(i), nil
+		return f.entryFileInfo(i), nil
 	}
 	if i, _ := f.searchPath(name + "/"); i < len(f.entries) && strings.HasPrefix(string(f.entries[i].Path), name+"/") {
 		return fileInfo{name: path.Base(name), entry: names.Entry{Kind: names.KindDir}}, nil
@@ -102,7 +102,7 @@ func (f *FS) searchPath(p string) (int, bool) {
 	return slices.BinarySearchFunc(f.entries, p, func(e names.Entry, p string) int { return strings.Compare(string(e.Path), p) })
 }
 
-func (f *FS) infoAt(i int) fileInfo {
+func (f *FS) entryFileInfo(i int) fileInfo {
 	info := fileInfo{name: path.Base(string(f.entries[i].Path)), entry: f.entries[i]}
 	if f.times != nil {
 		info.changed = f.times[i]
@@ -164,7 +164,7 @@ func (f *FS) listDir(dir string) []fs.DirEntry {
 		}
 		name, _, deeper := strings.Cut(rest, "/")
 		if !deeper {
-			list = append(list, f.infoAt(i))
+			list = append(list, f.entryFileInfo(i))
 			i++
 			continue
 		}
@@ -262,7 +262,7 @@ func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptio
 			return
 		}
 		if err == nil && m.Size < 0 {
-			m.Size, err = op.sizeOf(ctx, m, open)
+			m.Size, err = op.contentSize(ctx, m, open)
 		}
 		if err != nil {
 			yield(names.Entry{}, err)
@@ -272,7 +272,7 @@ func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptio
 	}
 }
 
-func (op *Opener) sizeOf(ctx context.Context, m Meant, o Options) (int64, error) {
+func (op *Opener) contentSize(ctx context.Context, m Meant, o Options) (int64, error) {
 	r, err := op.OpenMeant(ctx, m, o)
 	if err != nil {
 		return 0, err

@@ -89,7 +89,7 @@ func (op *Opener) resolveWithPath(ctx context.Context, w names.What, o lookOptio
 		return Meant{}, err
 	}
 	defer end(&err)
-	m, err := op.resolveWhat(ctx, w, o)
+	m, err := op.resolveIgnoringPath(ctx, w, o)
 	if err != nil || o.Path == "" {
 		return m, err
 	}
@@ -124,8 +124,8 @@ func (op *Opener) LookIn(ctx context.Context, m Meant, p names.Path, o Options) 
 	return m, nil
 }
 
-// resolveWhat is like Look, but ignores o.Path.
-func (op *Opener) resolveWhat(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
+// resolveIgnoringPath is like Look, but ignores o.Path.
+func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
 	if w.ID.IsZero() {
 		return op.resolveName(ctx, w, o)
 	}

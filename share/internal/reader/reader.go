@@ -120,7 +120,7 @@ func (r *Reader) Close() error {
 	if e := r.entry; e != nil {
 		e.mu.Lock()
 		delete(e.readers, r)
-		e.updateWanted()
+		e.requestWantedGroups()
 		e.mu.Unlock()
 		r.opener.cache.releaseEntry(e)
 	}
@@ -133,7 +133,7 @@ func (r *Reader) loadGroup(index int64) error {
 	}
 	last := r.index
 	r.index = -1
-	if r.here != nil && !r.readLocal(index) {
+	if r.here != nil && !r.readGroupFromLocalFile(index) {
 		r.here.Close()
 		r.here = nil // the file has changed, so read the content from other peers
 	}
@@ -146,7 +146,7 @@ func (r *Reader) loadGroup(index int64) error {
 	return nil
 }
 
-func (r *Reader) readLocal(index int64) bool {
+func (r *Reader) readGroupFromLocalFile(index int64) bool {
 	if err := r.here.ReadGroup(index, r.buf); err != nil {
 		return false
 	}
@@ -191,7 +191,7 @@ func (r *Reader) fetchGroup(index int64, next bool) error {
 		r.inOrder = 0
 	}
 	e.readers[r] = index
-	e.updateWanted()
+	e.requestWantedGroups()
 	e.mu.Unlock()
 	for {
 		if e.readGroup(index, r.buf) != nil || r.readFromDownload(index) {
@@ -338,7 +338,7 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if offset >= r.size && len(p) > 0 {
 		return 0, io.EOF
 	}
-	place, err := r.readerFor(ctx, offset/content.GroupSize)
+	place, err := r.pickReaderForGroup(ctx, offset/content.GroupSize)
 	if err != nil {
 		return 0, err
 	}
@@ -351,9 +351,9 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, err
 }
 
-// readerFor returns an internal reader for a chunk group. It prefers a reader whose position is in this chunk
+// pickReaderForGroup returns an internal reader for a chunk group. It prefers a reader whose position is in this chunk
 // group or in the one before it.
-func (r *Reader) readerFor(ctx context.Context, index int64) (*Reader, error) {
+func (r *Reader) pickReaderForGroup(ctx context.Context, index int64) (*Reader, error) {
 	s := &r.places
 	for {
 		s.mu.Lock()

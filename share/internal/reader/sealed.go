@@ -50,7 +50,7 @@ func (op *Opener) openDecrypted(ctx context.Context, m Meant, o Options) (*Reade
 	if err != nil {
 		return nil, err
 	}
-	at, size, err := rangeOf(s.Head, plain, m.ID)
+	at, size, err := findPlaintextRange(s.Head, plain, m.ID)
 	if err != nil {
 		data.Close()
 		return nil, err
@@ -59,8 +59,8 @@ func (op *Opener) openDecrypted(ctx context.Context, m Meant, o Options) (*Reade
 		plain: io.NewSectionReader(plain, at, size), sealed: data}, nil
 }
 
-// rangeOf returns the offset and the length of a content in the plain bytes.
-func rangeOf(h seal.Head, plain *seal.ReaderAt, id content.ID) (at, size int64, err error) {
+// findPlaintextRange returns the offset and the length of a content in the plain bytes.
+func findPlaintextRange(h seal.Head, plain *seal.ReaderAt, id content.ID) (at, size int64, err error) {
 	switch {
 	case h.ID != id:
 	case h.Kind == names.KindDir:

@@ -104,7 +104,7 @@ func (e *cacheEntry) ensureSession() (*session, error) {
 func (e *cacheEntry) runSession(ctx context.Context, s *session) {
 	c := e.cache
 	var err error
-	if c.takeSlot(ctx) {
+	if c.acquireSessionSlot(ctx) {
 		err = e.serveReaders(ctx, s)
 		<-c.slots
 	}
@@ -160,8 +160,8 @@ func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.Crowd) {
 	e.restrictTo(found.Scope) // found.Scope is nil if AskKind has failed
 }
 
-// takeSlot waits until fewer than SessionsMax sessions are running. It returns false if ctx ends.
-func (c *cache) takeSlot(ctx context.Context) bool {
+// acquireSessionSlot waits until fewer than SessionsMax sessions are running. It returns false if ctx ends.
+func (c *cache) acquireSessionSlot(ctx context.Context) bool {
 	tick := time.Tick(preemptEvery)
 	for {
 		select {
@@ -287,8 +287,8 @@ func (e *cacheEntry) attachFetch(s *session, f *fetch.Fetch) {
 	e.changed.Ring()
 }
 
-// updateWanted requests what the readers need now. The caller holds e.mu.
-func (e *cacheEntry) updateWanted() {
+// requestWantedGroups requests what the readers need now. The caller holds e.mu.
+func (e *cacheEntry) requestWantedGroups() {
 	if e.session != nil && e.session.fetch != nil {
 		e.session.fetch.Focus(e.wantedSpans())
 	}

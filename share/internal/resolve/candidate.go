@@ -102,9 +102,9 @@ func (r *Resolver) Find(ctx context.Context, w names.What, o FindOptions) ([]Can
 	return f.Candidates, err
 }
 
-// candidatesFrom groups the manifests of the selected publishers by content. All peers that reported some
+// groupClaimsByContent groups the manifests of the selected publishers by content. All peers that reported some
 // content are its holders, even if they sent the manifest of a publisher that is not selected.
-func (s *search) candidatesFrom(which func(peer.ID) bool, tier int) []Candidate {
+func (s *search) groupClaimsByContent(which func(peer.ID) bool, tier int) []Candidate {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	byID := map[content.ID]*Candidate{}

@@ -12,20 +12,20 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// resolveByChoice resolves a name for which the user has chosen a publisher before. It returns false if the request
-// also contains an ID prefix, and this publisher has no content with this prefix under the name.
-func (r *tiers) resolveByChoice(f *Outcome, choice report.Choice) (decided bool, err error) {
+// resolveByChosenPublisher resolves a name for which the user has chosen a publisher before. It returns false if the
+// request also contains an ID prefix, and this publisher has no content with this prefix under the name.
+func (r *tiers) resolveByChosenPublisher(f *Outcome, choice report.Choice) (decided bool, err error) {
 	r.search.trail.Note("trust book", func(e *report.Tried) { e.Count, e.Issued = 1, choice.Since })
 	of := func(p peer.ID) bool { return p == choice.Publisher }
-	now := r.search.candidatesFrom(of, report.TierBook)
-	q := r.search.resultOfAsking(choice.Publisher)
+	now := r.search.groupClaimsByContent(of, report.TierBook)
+	q := r.search.publisherInquiryResult(choice.Publisher)
 	if len(now) == 0 && !q.answered {
 		<-r.strangers // wait for the other peers, because one of them may have the publisher's manifest
-		now, q = r.search.candidatesFrom(of, report.TierBook), r.search.resultOfAsking(choice.Publisher)
+		now, q = r.search.groupClaimsByContent(of, report.TierBook), r.search.publisherInquiryResult(choice.Publisher)
 	}
 	f.choice = &choice
 	if len(now) == 0 {
-		if now, err = r.rememberedContent(f, choice, q); err != nil {
+		if now, err = r.lastDownloadedOrChosen(f, choice, q); err != nil {
 			return false, err
 		}
 	}
@@ -39,16 +39,16 @@ func (r *tiers) resolveByChoice(f *Outcome, choice report.Choice) (decided bool,
 	}
 	f.Candidates = now
 	if choice.Among > 1 && (len(now) > 1 || now[0].ID != choice.ID) && r.what.Prefix == "" {
-		r.handleChangedChoice(f, choice)
+		r.reportChangedContentConflict(f, choice)
 		return true, nil
 	}
-	return true, r.checkTrustedTiers(f, choice)
+	return true, r.checkTrustedSourcesAgree(f, choice)
 }
 
-// rememberedContent returns the content that this peer last downloaded from the chosen publisher, or else the
+// lastDownloadedOrChosen returns the content that this peer last downloaded from the chosen publisher, or else the
 // content that the user chose. This content is used if the publisher can't be reached, or no longer publishes
 // the name.
-func (r *tiers) rememberedContent(f *Outcome, choice report.Choice, q inquiry) ([]Candidate, error) {
+func (r *tiers) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q inquiry) ([]Candidate, error) {
 	held, err := r.lastDownloadedFrom(choice.Publisher)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (r *tiers) rememberedContent(f *Outcome, choice report.Choice, q inquiry) (
 	held.Tier = report.TierBook
 	why := "no longer publishes it"
 	switch {
-	case r.search.firstValidSeqOf(choice.Publisher) > 0:
+	case r.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case !q.answered:
 		why = "is unreachable"
@@ -71,10 +71,10 @@ func (r *tiers) rememberedContent(f *Outcome, choice report.Choice, q inquiry) (
 	return []Candidate{*held}, nil
 }
 
-// handleChangedChoice is called if the user chose a content that several publishers had, and the chosen publisher now
-// publishes another one. This publisher may have copied the chosen content only to gain the user's trust. So
-// the chosen content becomes a candidate too, and the user is told about the conflict.
-func (r *tiers) handleChangedChoice(f *Outcome, choice report.Choice) {
+// reportChangedContentConflict is called if the user chose a content that several publishers had, and the chosen
+// publisher now publishes another one. This publisher may have copied the chosen content only to gain the user's trust.
+// So the chosen content becomes a candidate too, and the user is told about the conflict.
+func (r *tiers) reportChangedContentConflict(f *Outcome, choice report.Choice) {
 	if r.options.AcceptChange {
 		return
 	}
@@ -85,7 +85,7 @@ func (r *tiers) handleChangedChoice(f *Outcome, choice report.Choice) {
 
 // chosenContent returns the content that the user chose, with the publishers that claim it now.
 func (r *tiers) chosenContent(choice report.Choice) Candidate {
-	for _, c := range r.search.candidatesFrom(anyPublisher, report.TierBook) {
+	for _, c := range r.search.groupClaimsByContent(anyPublisher, report.TierBook) {
 		if c.ID == choice.ID {
 			return c
 		}
@@ -93,9 +93,9 @@ func (r *tiers) chosenContent(choice report.Choice) Candidate {
 	return Candidate{ID: choice.ID, Name: choice.Name, Size: -1, Publishers: []peer.ID{choice.Publisher}, Tier: report.TierBook, held: choice.Since}
 }
 
-// checkTrustedTiers checks whether groups, or publishers with a petname, now contradict an earlier choice of
+// checkTrustedSourcesAgree checks whether groups, or publishers with a petname, now contradict an earlier choice of
 // the user. It only considers sources that are more trusted than the publisher was when it was chosen.
-func (r *tiers) checkTrustedTiers(f *Outcome, choice report.Choice) error {
+func (r *tiers) checkTrustedSourcesAgree(f *Outcome, choice report.Choice) error {
 	made := choice.Tier
 	if made == report.TierStrangers && r.trust.Petname(choice.Publisher) != "" {
 		made = report.TierFriends // the publisher got a petname after it was chosen
@@ -115,7 +115,7 @@ func (r *tiers) checkTrustedTiers(f *Outcome, choice report.Choice) error {
 		}
 		above = known.Candidates
 		if len(above) == 0 {
-			known.noteUnasked(missing)
+			known.noteUnreachableFriends(missing)
 		}
 		f.notes = append(f.notes, known.notes...)
 	}

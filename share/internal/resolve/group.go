@@ -91,13 +91,13 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 			continue
 		}
 		if len(found) == 0 || found[len(found)-1].ID != e.ID {
-			found = append(found, candidateOf(e))
+			found = append(found, groupPinToCandidate(e))
 		}
 	}
 	return found, nil
 }
 
-func candidateOf(e Indexed) Candidate {
+func groupPinToCandidate(e Indexed) Candidate {
 	return Candidate{ID: e.ID, Name: e.Name, Kind: e.Kind, Size: e.Size, Tier: report.TierGroups, Group: e.Group,
 		Publishers: []peer.ID{}, Reachable: true, indexed: &e,
 		details: details{Holders: e.Holders, Scope: &report.Scope{Unlisted: true}}}
@@ -121,10 +121,10 @@ func (e *Indexed) describeOrigin(trust report.Trust) string {
 	return s
 }
 
-// mayNameMirrors reports whether to use the mirrors in the manifests of a publisher. By default, only this
+// trustsPublisherMirrors reports whether to use the mirrors in the manifests of a publisher. By default, only this
 // peer and publishers that the user named are trusted, because other publishers could make all downloading
 // peers send requests to a victim.
-func (q *Request) mayNameMirrors(publisher peer.ID) bool {
+func (q *Request) trustsPublisherMirrors(publisher peer.ID) bool {
 	return q.options.AnyMirrors || publisher == q.resolver.Node.ID() ||
 		publisher != "" && (publisher == q.options.From || publisher == q.what.Publisher)
 }
@@ -133,7 +133,7 @@ func (q *Request) storeMirrors(m report.Manifest) {
 	if len(m.Mirrors) == 0 {
 		return
 	}
-	if !q.mayNameMirrors(m.Publisher) {
+	if !q.trustsPublisherMirrors(m.Publisher) {
 		q.meter.NoteOnce("mirrors named by an unknown publisher are not used; to use them: --mirrors, or --from with the publisher")
 		return
 	}
@@ -171,7 +171,7 @@ func (q *Request) OfferMirrors(ctx context.Context, id content.ID, size int64) e
 }
 
 // AddMirrors adds mirrors of a content. The caller must have checked that they may be used; see
-// mayNameMirrors.
+// trustsPublisherMirrors.
 func (q *Request) AddMirrors(id content.ID, urls []string) {
 	q.mirrors[id] = append(q.mirrors[id], urls...)
 }

@@ -40,10 +40,10 @@ func (k Candidate) Disputed() bool { return len(k.kinds) > 1 && k.ID != content.
 // reported a file with the same ID.
 const kindWait = 300 * time.Millisecond
 
-// checkForDir is called after one source has reported that c is a file. It asks the other sources whether c
+// askOthersWhetherDir is called after one source has reported that c is a file. It asks the other sources whether c
 // is a directory, and waits at most kindWait until all peers that the user named were asked. It believes the
 // first source that reports a directory, because the downloaded data will prove it.
-func (q *Request) checkForDir(ctx context.Context, c *Candidate, asked map[peer.ID]bool) {
+func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked map[peer.ID]bool) {
 	ctx, cancel := patience.WithTimeout(ctx, kindWait)
 	defer cancel()
 	for {
@@ -89,7 +89,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 			return c, nil
 		}
 		if e, ok := q.resolver.Sealed(ctx, c.ID); ok {
-			return candidateOf(e), nil
+			return groupPinToCandidate(e), nil
 		}
 		q.meter.Begin(report.PhaseLAN, 0)
 	}
@@ -147,7 +147,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 				unsure = fmt.Errorf("%s does not say whether this is a file or a directory: %w: %w", s.Peer(), report.ErrUnreachable, err)
 			}
 			if known && c.Kind == names.KindFile {
-				q.checkForDir(ctx, c, asked)
+				q.askOthersWhetherDir(ctx, c, asked)
 			}
 			if known {
 				return nil

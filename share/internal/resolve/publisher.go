@@ -62,8 +62,8 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) *inquiry {
 			return
 		}
 		late := sync.OnceFunc(func() {
-			patience.AfterFunc(s.resolver.waitAfterFirst(), func() {
-				if !s.isDisputedBy(p) {
+			patience.AfterFunc(s.resolver.waitAfterFirstResult(), func() {
+				if !s.isAnswerOlderThanRecord(p) {
 					cancel()
 				}
 			})
@@ -92,7 +92,7 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) *inquiry {
 		}
 	}
 	q.answered = q.err == nil
-	if q.answered && s.isConfirmedBy(p) {
+	if q.answered && s.isPublisherAnswerCurrent(p) {
 		recordEnd()
 	}
 	g.Wait()
@@ -120,9 +120,9 @@ func (s *search) findNeighbor(ctx context.Context, p peer.ID) (addrs []ma.Multia
 	return nil
 }
 
-// isConfirmedBy reports whether the answer of p is as new as the manifests of p from other sources. If so, DHT
-// records of p that are found later are ignored, because p may have withdrawn them.
-func (s *search) isConfirmedBy(p peer.ID) bool {
+// isPublisherAnswerCurrent reports whether the answer of p is as new as the manifests of p from other sources. If so,
+// DHT records of p that are found later are ignored, because p may have withdrawn them.
+func (s *search) isPublisherAnswerCurrent(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known, own := s.newest[p], s.itself[p]
@@ -133,18 +133,18 @@ func (s *search) isConfirmedBy(p peer.ID) bool {
 	return true
 }
 
-// isDisputedBy reports whether p has answered with an older manifest than the one in its DHT record. Then the
-// lookup of the record continues, because a newer record may withdraw the name.
-func (s *search) isDisputedBy(p peer.ID) bool {
+// isAnswerOlderThanRecord reports whether p has answered with an older manifest than the one in its DHT record. Then
+// the lookup of the record continues, because a newer record may withdraw the name.
+func (s *search) isAnswerOlderThanRecord(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known, own := s.newest[p], s.itself[p]
 	return len(known) > 0 && len(own) > 0 && own[0].manifest.Seq < known[0].manifest.Seq
 }
 
-// resultOfAsking returns the current result of asking p. If askPublisher did not reach p, the result may come from
-// askStrangers, which also asks p if the local network or a DHT reports it.
-func (s *search) resultOfAsking(p peer.ID) inquiry {
+// publisherInquiryResult returns the current result of asking p. If askPublisher did not reach p, the result may come
+// from askAllSources, which also asks p if the local network or a DHT reports it.
+func (s *search) publisherInquiryResult(p peer.ID) inquiry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var i inquiry
@@ -187,9 +187,9 @@ func (s *search) recordWithdrawal(p peer.ID, seq int64) {
 	}
 }
 
-// firstValidSeqOf returns the sequence number below which p has withdrawn its manifests for the name; 0: none are
+// firstUnwithdrawnSeq returns the sequence number below which p has withdrawn its manifests for the name; 0: none are
 // withdrawn.
-func (s *search) firstValidSeqOf(p peer.ID) int64 {
+func (s *search) firstUnwithdrawnSeq(p peer.ID) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.withdrawn[p]

@@ -96,7 +96,7 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	if q.decided = f.choice; f.conflict != "" { // the sources contradict the user's earlier choice, so this choice did not decide the result
 		q.decided = nil
 	}
-	return c, q.checkOrigin(c, trust)
+	return c, q.reportAndCheckPublisher(c, trust)
 }
 
 // applyUserPick returns the candidate that the user picked. If the user has not picked one, it returns all
@@ -148,9 +148,9 @@ const SeenMax = 64
 // can create another file whose ID begins with the same 128 bits.
 const strictDigits = 32
 
-// checkOrigin tells the user who publishes the content, unless the user has named the publisher. If
+// reportAndCheckPublisher tells the user who publishes the content, unless the user has named the publisher. If
 // Options.Strict is set, it refuses unknown publishers.
-func (q *Request) checkOrigin(c Candidate, trust report.Trust) error {
+func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error {
 	if c.Mixed != "" {
 		q.meter.Note("warning: the name %s mixes %s letters and may imitate another name", names.Escape(string(c.Name)), c.Mixed)
 	}
@@ -209,7 +209,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		return
 	}
 	late := make(chan struct{})
-	patience.AfterFunc(q.resolver.lanWaitAfterFirst(), func() { close(late) })
+	patience.AfterFunc(q.resolver.lanWaitAfterFirstResult(), func() { close(late) })
 	select {
 	case <-f.work.strangers:
 	case <-late:
@@ -217,7 +217,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		return
 	}
 	told := 0
-	for _, c := range f.work.search.candidatesFrom(anyPublisher, report.TierStrangers) {
+	for _, c := range f.work.search.groupClaimsByContent(anyPublisher, report.TierStrangers) {
 		if slices.ContainsFunc(f.Candidates, func(k Candidate) bool { return k.ID == c.ID }) {
 			continue
 		}

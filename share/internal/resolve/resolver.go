@@ -46,8 +46,12 @@ type Resolver struct {
 
 func New(c Config) *Resolver { return &Resolver{Config: c} }
 
-func (r *Resolver) waitAfterFirst() time.Duration    { return cmp.Or(r.AfterFirst, searchAfterFirst) }
-func (r *Resolver) lanWaitAfterFirst() time.Duration { return cmp.Or(r.LANAfterFirst, lanAfterFirst) }
+func (r *Resolver) waitAfterFirstResult() time.Duration {
+	return cmp.Or(r.AfterFirst, searchAfterFirst)
+}
+func (r *Resolver) lanWaitAfterFirstResult() time.Duration {
+	return cmp.Or(r.LANAfterFirst, lanAfterFirst)
+}
 
 const (
 	// searchMax is the maximum duration of a search for a name. A DHT lookup among reachable peers takes well
@@ -86,7 +90,7 @@ type Request struct {
 	trail    *report.Trail
 
 	liars   []peer.ID
-	mirrors map[content.ID][]string // by content: mirrors that are named in manifests and may be used; see mayNameMirrors
+	mirrors map[content.ID][]string // by content: mirrors that are named in manifests and may be used; see trustsPublisherMirrors
 	outcome *Outcome                // result of the search for the name; nil before the search
 	decided *report.Choice          // entry of the trust book that decided which content to use; nil: none
 }

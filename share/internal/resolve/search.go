@@ -75,36 +75,36 @@ func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) 
 	}
 }
 
-// openTimeWindows returns the context for askStrangers, and sets s.finding and s.lan, the contexts for the local
-// network. They end with ctx, or a short time after the first answers. The caller calls end when askStrangers
+// startSearchDeadlines returns the context for askAllSources, and sets s.finding and s.lan, the contexts for the local
+// network. They end with ctx, or a short time after the first answers. The caller calls end when askAllSources
 // has returned.
-func (s *search) openTimeWindows(ctx context.Context) (strangers context.Context, end func()) {
+func (s *search) startSearchDeadlines(ctx context.Context) (strangers context.Context, end func()) {
 	strangers, cancel := context.WithCancel(ctx)
 	lan, lanEnd := context.WithCancel(strangers)
 	finding, findingEnd := context.WithCancel(lan)
 	s.lan, s.finding = lan, finding
-	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.waitAfterFirst(), cancel) })
+	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.waitAfterFirstResult(), cancel) })
 	s.onClaim = sync.OnceFunc(func() {
-		wait := s.resolver.lanWaitAfterFirst()
+		wait := s.resolver.lanWaitAfterFirstResult()
 		patience.AfterFunc(wait, findingEnd)
 		patience.AfterFunc(max(wait, lanAnswerMax), lanEnd)
 	})
 	return strangers, func() { findingEnd(); lanEnd(); cancel() }
 }
 
-// askStrangers asks this peer's catalog, the peers that the request names, the local network and the DHTs,
+// askAllSources asks this peer's catalog, the peers that the request names, the local network and the DHTs,
 // until all have answered or ctx ends.
-func (s *search) askStrangers(ctx context.Context) error {
+func (s *search) askAllSources(ctx context.Context) error {
 	if err := s.searchOwnShares(); err != nil {
 		return err
 	}
 	again := time.After(fetch.SearchAgain)
-	s.askAll(ctx, s.peers)
+	s.askPeersLANAndDHT(ctx, s.peers)
 	if s.mayRetry() {
 		select {
 		case <-again:
 			before := s.resetResults()
-			s.askAll(ctx, s.peers)
+			s.askPeersLANAndDHT(ctx, s.peers)
 			if ctx.Err() != nil {
 				s.restoreReport(before)
 			}
@@ -133,7 +133,7 @@ func (s *search) searchOwnShares() error {
 	return nil
 }
 
-func (s *search) askAll(ctx context.Context, peers []peer.AddrInfo) {
+func (s *search) askPeersLANAndDHT(ctx context.Context, peers []peer.AddrInfo) {
 	var g sync.WaitGroup
 	for _, p := range peers {
 		g.Go(func() { s.askNamedPeer(ctx, p) })
@@ -180,7 +180,7 @@ func (s *search) mayRetry() bool {
 	return s.report.DHT && len(s.newest) == 0 && len(s.report.Corrupt) == 0 && !errors.Is(s.report.DialErr, node.ErrNoAnswer)
 }
 
-// resetResults resets the results before the second call of askAll, and returns the report of the first one.
+// resetResults resets the results before the second call of askPeersLANAndDHT, and returns the report of the first one.
 func (s *search) resetResults() (before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -190,8 +190,8 @@ func (s *search) resetResults() (before report.SearchReport) {
 	return before
 }
 
-// restoreReport restores the report of the first call of askAll if that call found providers, and the second call
-// was interrupted before it found any.
+// restoreReport restores the report of the first call of askPeersLANAndDHT if that call found providers, and the second
+// call was interrupted before it found any.
 func (s *search) restoreReport(before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +201,7 @@ func (s *search) restoreReport(before report.SearchReport) {
 }
 
 // countUnanswered returns how many peers were reported as having the name, but were not asked or did not answer in
-// time. Call it after askStrangers.
+// time. Call it after askAllSources.
 func (s *search) countUnanswered() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -235,7 +235,7 @@ func (s *search) countProvider(a *askers) bool {
 // already, askPeer waits for that answer. It asks again only if the first request failed because no address of p
 // was known, and one is known now.
 func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askers) error {
-	q, other := s.registerQuestion(p, found, nil)
+	q, other := s.registerPeerRequest(p, found, nil)
 	for other != nil {
 		if err := node.Await(ctx, other.done); err != nil {
 			return err
@@ -243,7 +243,7 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 		if other.err == nil || other.located || len(p.Addrs) == 0 {
 			return other.err
 		}
-		q, other = s.registerQuestion(p, found, other)
+		q, other = s.registerPeerRequest(p, found, other)
 	}
 	defer close(q.done)
 	if p.ID == s.resolver.Node.ID() {
@@ -268,10 +268,10 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 	return q.err
 }
 
-// registerQuestion registers a new request to p, and returns it as the first result. The new request may replace an
-// earlier one that has failed. If another goroutine has registered a request to p in the meantime, registerQuestion
+// registerPeerRequest registers a new request to p, and returns it as the first result. The new request may replace an
+// earlier one that has failed. If another goroutine has registered a request to p in the meantime, registerPeerRequest
 // returns only that request, as the second result.
-func (s *search) registerQuestion(p peer.AddrInfo, found bool, failed *question) (mine, other *question) {
+func (s *search) registerPeerRequest(p peer.AddrInfo, found bool, failed *question) (mine, other *question) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if q := s.asked[p.ID]; q != failed {

@@ -35,7 +35,7 @@ type Outcome struct {
 // End ends the search if it is still running. f may be nil, and End may be called twice.
 func (f *Outcome) End() {
 	if f != nil && f.work != nil {
-		f.work.stopAsking()
+		f.work.stopQueryingSources()
 	}
 }
 
@@ -97,8 +97,8 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 		return f, err
 	case o.From != "":
 		s.known = []peer.ID{o.From}
-		t.startAsking(ctx)
-		err = t.resolveOfPublisher(ctx, f)
+		t.startQueryingSources(ctx)
+		err = t.resolvePublisherName(ctx, f)
 	default:
 		choice, chosen := trust.Choice(w.Name)
 		if chosen && r.Book.Blocked(choice.Publisher, choice.ID) {
@@ -113,7 +113,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 		if chosen && !slices.Contains(s.known, choice.Publisher) {
 			s.known = append(s.known, choice.Publisher)
 		}
-		t.startAsking(ctx)
+		t.startQueryingSources(ctx)
 		err = t.resolveBareName(ctx, f, choice, chosen)
 	}
 	s.settled.Store(true)
@@ -134,12 +134,12 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	return f, err
 }
 
-// startAsking asks all sources at the same time: the groups, the known publishers and other peers. Its goroutines
-// end when the sources have answered or timed out, or when stopAsking is called.
-func (r *tiers) startAsking(ctx context.Context) {
+// startQueryingSources asks all sources at the same time: the groups, the known publishers and other peers. Its
+// goroutines end when the sources have answered or timed out, or when stopQueryingSources is called.
+func (r *tiers) startQueryingSources(ctx context.Context) {
 	ctx, r.stop = context.WithCancel(ctx)
 	bounded, free := patience.WithTimeout(ctx, r.resolver.SearchMax)
-	windows, freeWindows := r.search.openTimeWindows(bounded)
+	windows, freeWindows := r.search.startSearchDeadlines(bounded)
 	r.tasks.Go(func() {
 		defer close(r.known)
 		r.search.askKnownPublishers(bounded)
@@ -147,7 +147,7 @@ func (r *tiers) startAsking(ctx context.Context) {
 	r.tasks.Go(func() {
 		defer freeWindows()
 		defer close(r.strangers)
-		r.strangerErr = r.search.askStrangers(windows)
+		r.strangerErr = r.search.askAllSources(windows)
 	})
 	r.tasks.Go(func() {
 		defer close(r.groups)
@@ -168,33 +168,33 @@ func (r *tiers) startAsking(ctx context.Context) {
 	})
 }
 
-func (r *tiers) stopAsking() {
+func (r *tiers) stopQueryingSources() {
 	r.stop()
 	r.tasks.Wait()
 }
 
-// resolveOfPublisher resolves a name of one publisher. It waits for other peers only if the publisher sends no
+// resolvePublisherName resolves a name of one publisher. It waits for other peers only if the publisher sends no
 // manifest.
-func (r *tiers) resolveOfPublisher(ctx context.Context, f *Outcome) error {
+func (r *tiers) resolvePublisherName(ctx context.Context, f *Outcome) error {
 	p := r.options.From
 	<-r.known
-	q := r.search.resultOfAsking(p)
+	q := r.search.publisherInquiryResult(p)
 	of := func(id peer.ID) bool { return id == p }
-	f.Candidates = r.search.candidatesFrom(of, r.trust.Tier(p))
+	f.Candidates = r.search.groupClaimsByContent(of, r.trust.Tier(p))
 	if !q.answered || len(f.Candidates) == 0 {
 		<-r.strangers
 		if r.strangerErr != nil {
 			return r.strangerErr
 		}
-		f.Candidates = r.search.candidatesFrom(of, r.trust.Tier(p))
+		f.Candidates = r.search.groupClaimsByContent(of, r.trust.Tier(p))
 	}
 	if len(f.Candidates) > 0 || ctx.Err() != nil {
 		return nil
 	}
-	if r.search.firstValidSeqOf(p) > 0 {
+	if r.search.firstUnwithdrawnSeq(p) > 0 {
 		return fmt.Errorf("%q: %w: %s: %w", names.Escape(r.what.String()), ErrWithdrawn, r.trust.Who(p), report.ErrNotFound)
 	}
-	if q = r.search.resultOfAsking(p); q.answered {
+	if q = r.search.publisherInquiryResult(p); q.answered {
 		return nil // the publisher is online and does not share anything under this name
 	}
 	held, err := r.lastDownloadedFrom(p)
@@ -226,7 +226,7 @@ var errNoAddress = errors.New("its address is unknown")
 // prefix and p has not withdrawn it since.
 func (r *tiers) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
 	v, ok, err := r.resolver.Catalog.LastVersion(p, r.what.Name)
-	if err != nil || !ok || v.Seq < r.search.firstValidSeqOf(p) || !strings.HasPrefix(v.ID.Hex(), r.what.Prefix) || r.resolver.Book.Blocked("", v.ID) {
+	if err != nil || !ok || v.Seq < r.search.firstUnwithdrawnSeq(p) || !strings.HasPrefix(v.ID.Hex(), r.what.Prefix) || r.resolver.Book.Blocked("", v.ID) {
 		return nil, err
 	}
 	return &Candidate{ID: v.ID, Name: r.what.Name, Kind: v.Kind, Size: v.Size, Publishers: []peer.ID{p},
@@ -239,7 +239,7 @@ func (r *tiers) resolveBareName(ctx context.Context, f *Outcome, choice report.C
 	<-r.groups
 	if chosen {
 		<-r.known
-		decided, err := r.resolveByChoice(f, choice)
+		decided, err := r.resolveByChosenPublisher(f, choice)
 		if decided || err != nil || ctx.Err() != nil {
 			return err
 		}
@@ -272,11 +272,11 @@ func (r *tiers) resolveBareName(ctx context.Context, f *Outcome, choice report.C
 	if r.strangerErr != nil {
 		return r.strangerErr
 	}
-	f.Candidates, f.silent = r.search.candidatesFrom(anyPublisher, report.TierStrangers), r.search.countUnanswered()
+	f.Candidates, f.silent = r.search.groupClaimsByContent(anyPublisher, report.TierStrangers), r.search.countUnanswered()
 	if len(f.Candidates) > 0 {
 		return nil
 	}
-	return r.handleOutdated(f)
+	return r.fallBackToDownloadedVersions(f)
 }
 
 func anyPublisher(peer.ID) bool { return true }
@@ -293,17 +293,17 @@ func (r *tiers) unreachableFriendsError(missing []report.Friend) error {
 		who[i] = names.Escape(string(f.Name))
 	}
 	return fmt.Errorf("%q: %w: %s: %w: %s", names.Escape(r.what.String()), ErrMustKnow, strings.Join(who, ", "),
-		report.ErrUnreachable, report.ErrorText(cmp.Or(r.search.resultOfAsking(missing[0].Peer).err, errNoAddress)))
+		report.ErrUnreachable, report.ErrorText(cmp.Or(r.search.publisherInquiryResult(missing[0].Peer).err, errNoAddress)))
 }
 
 // addFriendAnswers adds the answers of the publishers with a petname. If such a publisher is unreachable, or offers
 // only older versions (for example after its data directory was restored), addFriendAnswers uses the version that
 // was last downloaded from it. If nothing was downloaded from it, addFriendAnswers returns the publisher as missing.
 func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error) {
-	f.Candidates = r.search.candidatesFrom(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
+	f.Candidates = r.search.groupClaimsByContent(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
 	for _, friend := range r.trust.Friends {
 		says := slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return slices.Contains(c.Publishers, friend.Peer) })
-		q, refused := r.search.resultOfAsking(friend.Peer), r.search.hasOnlyOlderVersions(friend.Peer)
+		q, refused := r.search.publisherInquiryResult(friend.Peer), r.search.hasOnlyOlderVersions(friend.Peer)
 		if says || q.answered && !refused || !slices.Contains(r.search.known, friend.Peer) {
 			continue
 		}
@@ -312,7 +312,7 @@ func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error
 			return nil, err
 		}
 		if held == nil {
-			if r.search.firstValidSeqOf(friend.Peer) == 0 {
+			if r.search.firstUnwithdrawnSeq(friend.Peer) == 0 {
 				missing = append(missing, friend)
 			}
 			continue
@@ -326,12 +326,12 @@ func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error
 		f.addCandidate(*held)
 	}
 	if len(f.Candidates) > 0 {
-		f.noteUnasked(missing)
+		f.noteUnreachableFriends(missing)
 	}
 	return missing, nil
 }
 
-func (f *Outcome) noteUnasked(missing []report.Friend) {
+func (f *Outcome) noteUnreachableFriends(missing []report.Friend) {
 	for _, m := range missing {
 		f.notes = append(f.notes, fmt.Sprintf("%s is unreachable, so its meaning of this name was not checked", names.Escape(string(m.Name))))
 	}
@@ -353,9 +353,9 @@ func (f *Outcome) addCandidate(c Candidate) {
 	f.Candidates = append(f.Candidates, c)
 }
 
-// handleOutdated handles a search without candidates. If peers offer only older versions than those that were
-// downloaded before, it adds the downloaded versions as candidates.
-func (r *tiers) handleOutdated(f *Outcome) error {
+// fallBackToDownloadedVersions handles a search without candidates. If peers offer only older versions than those that
+// were downloaded before, it adds the downloaded versions as candidates.
+func (r *tiers) fallBackToDownloadedVersions(f *Outcome) error {
 	r.search.mu.Lock()
 	publishers := slices.Collect(maps.Keys(r.search.outdated))
 	r.search.mu.Unlock()

@@ -38,7 +38,7 @@ func (t *Tree) run(ctx context.Context) error {
 		return InTheWay(fmt.Sprintf("%s is %s, but a directory is needed there", names.Escape(t.Target), disk.DescribeMode(info.Mode())))
 	}
 	t.inPlace = true
-	root, err := t.openInPlace()
+	root, err := t.openOrCreateTargetDir()
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (t *Tree) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := t.fillDir(ctx, root); err != nil {
+	if err := t.saveFilesIntoDir(ctx, root); err != nil {
 		return err
 	}
 	t.job.Meter.Phase(report.PhaseWriting)
@@ -99,7 +99,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	}
 	defer t.disk.Close()
 	if !t.fresh {
-		if err := t.pruneStrays(ctx, root); err != nil {
+		if err := t.removeUnlistedFiles(ctx, root); err != nil {
 			return err
 		}
 	} else if t.job.Seeds == nil && !t.duplicates.hasRepeated() { // check the free space, unless data may be copied from local files, because a copy may share disk space with its original
@@ -108,7 +108,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 			return err
 		}
 	}
-	if err := t.fillDir(ctx, root); err != nil {
+	if err := t.saveFilesIntoDir(ctx, root); err != nil {
 		return err
 	}
 	if t.Problems.Count > 0 && t.Problems.Count == t.Files {
@@ -158,7 +158,7 @@ func (t *Tree) forEachFile(ctx context.Context, total int64, fn func(ctx context
 	t.job.Meter.Begin(report.PhaseVerifying, total)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(filesParallel)
-	failed := t.forEachWanted(func(e names.Entry, local string) error {
+	failed := t.forEachWantedEntry(func(e names.Entry, local string) error {
 		g.Go(func() error { return fn(ctx, e, local) })
 		return ctx.Err()
 	})

@@ -58,7 +58,7 @@ func (s *File) saveFile(ctx context.Context) error {
 		}
 		p, err := openPartial(ctx, s.Root, s.Name, s.Meter)
 		if err == nil {
-			err = s.fetchInto(ctx, p)
+			err = s.downloadIntoPartial(ctx, p)
 		}
 		if !errors.Is(err, fs.ErrExist) {
 			return err
@@ -67,9 +67,9 @@ func (s *File) saveFile(ctx context.Context) error {
 	}
 }
 
-// newMode returns the mode for the new file. 0 means the mode of the file that it replaces or, if there is none,
+// modeForNewFile returns the mode for the new file. 0 means the mode of the file that it replaces or, if there is none,
 // the default mode.
-func (s *File) newMode() fs.FileMode {
+func (s *File) modeForNewFile() fs.FileMode {
 	if s.tree != nil {
 		return s.attrs.FileMode(s.exec)
 	}
@@ -93,7 +93,7 @@ func (s *File) compareTarget(ctx context.Context) (same bool, err error) {
 		return false, InTheWay(fmt.Sprintf("%s is %s, but a file must be saved there", names.Escape(s.Name), disk.DescribeMode(info.Mode())))
 	}
 	if info.Mode().IsRegular() && (s.Size < 0 || s.Size == info.Size()) {
-		if same, err = s.hasContent(ctx, info); same || err != nil {
+		if same, err = s.hasWantedContent(ctx, info); same || err != nil {
 			return same, err
 		}
 	}
@@ -108,7 +108,7 @@ func (s *File) compareTarget(ctx context.Context) (same bool, err error) {
 	return false, nil
 }
 
-func (s *File) hasContent(ctx context.Context, info fs.FileInfo) (bool, error) {
+func (s *File) hasWantedContent(ctx context.Context, info fs.FileInfo) (bool, error) {
 	f, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return s.Root.OpenFile(s.Name, flag, 0) })
 	if errors.Is(err, fs.ErrPermission) && s.Replace {
 		return false, nil // the existing file may be replaced, whatever it contains
@@ -138,20 +138,20 @@ func (s *File) hasContent(ctx context.Context, info fs.FileInfo) (bool, error) {
 	return true, nil
 }
 
-// fetchInto completes the partial file p and moves it to the target. After an error, p is kept for the next
+// downloadIntoPartial completes the partial file p and moves it to the target. After an error, p is kept for the next
 // download unless it is empty.
-func (s *File) fetchInto(ctx context.Context, p *partial) error {
+func (s *File) downloadIntoPartial(ctx context.Context, p *partial) error {
 	p.room = s.Room
 	if s.tree != nil && !s.tree.inPlace {
 		p.tree, p.reading = s.tree.disk, &s.tree.reading
 	}
-	p.mode, p.attrs = s.newMode(), s.attrs
+	p.mode, p.attrs = s.modeForNewFile(), s.attrs
 	p.local = &localGroups{target: s, ctx: ctx}
 	seeded, err := s.copyFromSeed(ctx, p)
 	switch {
 	case err != nil || seeded:
 	case s.Sealed != nil:
-		err = s.unsealInto(ctx, p)
+		err = s.downloadAndDecrypt(ctx, p)
 	case s.Job.Plain != nil:
 		err = s.copyDecryptedFile(ctx, p)
 	default:
@@ -191,7 +191,7 @@ func (s *File) copyFromSeed(ctx context.Context, p *partial) (bool, error) {
 	}
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
-	if !s.Job.Seeds.readSmall(ctx, s.ID, size, buf) || content.VerifyData(s.ID, buf[:size]) != nil {
+	if !s.Job.Seeds.readSmallFile(ctx, s.ID, size, buf) || content.VerifyData(s.ID, buf[:size]) != nil {
 		return false, ctx.Err()
 	}
 	if err := p.file.Truncate(size); err != nil {

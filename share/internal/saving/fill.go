@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-func (t *Tree) fillDir(ctx context.Context, root *os.Root) error {
+func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 	if t.job.Catalog != nil {
 		key, err := t.job.Catalog.Begin(t.Target)
 		if err = disk.NoSpace(err); err != nil && !errors.Is(err, report.ErrNoSpace) {
@@ -68,7 +68,7 @@ func (t *Tree) FillStore(ctx context.Context, store Store, root *os.Root, on *di
 	return newFiller(t, root, false).run(ctx)
 }
 
-func (t *Tree) recordSaved(ctx context.Context, local string, f catalog.HashedFile, already bool) error {
+func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.HashedFile, already bool) error {
 	if t.store != nil {
 		return t.store.Saved(local, f)
 	}
@@ -132,7 +132,7 @@ func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 		checking:   make(chan struct{}, fetch.SmallWorkers()),
 	}
 	f.names = nameQueue{disk: t.disk, renamed: f.finishRename}
-	f.small.Save = f.saveSmall
+	f.small.Save = f.saveSmallFile
 	f.small.Lost = func(file *fetch.SmallFile) error { return f.startLarge(file) }
 	return f
 }
@@ -145,7 +145,7 @@ func (f *filler) run(ctx context.Context) error {
 		}
 	}()
 	f.group, ctx = errgroup.WithContext(ctx)
-	f.startLarge = func(file *fetch.SmallFile) error { return f.saveLarge(ctx, file) }
+	f.startLarge = func(file *fetch.SmallFile) error { return f.saveLargeFile(ctx, file) }
 	saved := make(chan struct{})
 	f.group.Go(func() error {
 		defer close(saved)
@@ -194,10 +194,10 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 			return attrs.DirMode(names.Path(above))
 		}
 	}
-	err := f.tree.forEachWanted(func(e names.Entry, local string) error {
+	err := f.tree.forEachWantedEntry(func(e names.Entry, local string) error {
 		own := attrs.Of(e.Path)
 		if !f.secondPass && !strings.HasSuffix("/"+string(e.Path), "/"+local) && local != "." {
-			f.tree.noteRenamed(e.Path, local)
+			f.tree.noteRenamedEntry(e.Path, local)
 		}
 		if e.Kind == names.KindDir {
 			if f.secondPass {
@@ -208,7 +208,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 			}
 			return nil
 		}
-		twin := f.tree.duplicates.firstCopyOf(e, local)
+		twin := f.tree.duplicates.firstPathWithContent(e, local)
 		if f.secondPass != (twin != "") {
 			return ctx.Err()
 		}
@@ -230,8 +230,8 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 	return flush()
 }
 
-// saveLarge saves a file individually. It waits while filesParallel files are being saved this way.
-func (f *filler) saveLarge(ctx context.Context, file *fetch.SmallFile) error {
+// saveLargeFile saves a file individually. It waits while filesParallel files are being saved this way.
+func (f *filler) saveLargeFile(ctx context.Context, file *fetch.SmallFile) error {
 	select {
 	case f.individual <- struct{}{}:
 	case <-ctx.Done():
@@ -261,7 +261,7 @@ func (f *filler) finishFile(ctx context.Context, file *fetch.SmallFile, h catalo
 	if !already && !file.Attrs.HasTime(h.Record.Identity) {
 		f.tree.wrongTimes.Add(1)
 	}
-	return f.tree.recordSaved(ctx, file.Local, h, already)
+	return f.tree.recordSavedFile(ctx, file.Local, h, already)
 }
 
 // copyOrRequestFiles saves small files from data on this machine and adds the others to the download.
@@ -278,7 +278,7 @@ func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFil
 			continue
 		}
 		if !there && file.Entry.Size == 0 {
-			there, err = true, f.saveEmpty(ctx, &dir, file)
+			there, err = true, f.saveEmptyFile(ctx, &dir, file)
 		}
 		if err != nil {
 			return err
@@ -320,11 +320,11 @@ func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (b
 	return true, f.finishFile(ctx, file, s.Hashed(""), true)
 }
 
-func (f *filler) saveEmpty(ctx context.Context, dir *openDir, file *fetch.SmallFile) error {
+func (f *filler) saveEmptyFile(ctx context.Context, dir *openDir, file *fetch.SmallFile) error {
 	if content.VerifyData(file.Entry.ID, nil) != nil {
 		return report.ErrSizeInListing
 	}
-	return f.saveInDir(ctx, dir, file, nil)
+	return f.saveSmallFileInDir(ctx, dir, file, nil)
 }
 
 // copyFiles calls read() for each file, saves the files whose data is right, and returns the others. If read is
@@ -346,7 +346,7 @@ func (f *filler) copyFiles(ctx context.Context, dir *openDir, files []*fetch.Sma
 			continue
 		}
 		f.tree.job.countCopied(file.Entry.Size)
-		if err := f.saveInDir(ctx, dir, file, data); err != nil {
+		if err := f.saveSmallFileInDir(ctx, dir, file, data); err != nil {
 			return nil, err
 		}
 	}
@@ -374,15 +374,15 @@ func (f *filler) seedCopier(ctx context.Context, _ []*fetch.SmallFile) (Copier, 
 		return nil, nil
 	}
 	return func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool {
-		return s.readSmall(ctx, file.Entry.ID, file.Entry.Size, buf)
+		return s.readSmallFile(ctx, file.Entry.ID, file.Entry.Size, buf)
 	}, nil
 }
 
-func (f *filler) saveSmall(ctx context.Context, worker int, file *fetch.SmallFile, data []byte) error {
-	return f.saveInDir(ctx, &f.dirs[worker], file, data)
+func (f *filler) saveSmallFile(ctx context.Context, worker int, file *fetch.SmallFile, data []byte) error {
+	return f.saveSmallFileInDir(ctx, &f.dirs[worker], file, data)
 }
 
-func (f *filler) saveInDir(ctx context.Context, dir *openDir, file *fetch.SmallFile, data []byte) error {
+func (f *filler) saveSmallFileInDir(ctx context.Context, dir *openDir, file *fetch.SmallFile, data []byte) error {
 	parent, base := path.Split(file.Local)
 	in, err := dir.open(f.root, path.Clean(parent))
 	if err != nil {

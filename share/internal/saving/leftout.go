@@ -74,7 +74,7 @@ func AboutOne(err error) bool {
 // returns the error if it also affects other files.
 func (t *Tree) leaveOutFile(e names.Entry, err error) error {
 	err = Explain(string(e.Path), err)
-	if t.store != nil && !t.SkipBad || !AboutOne(err) && !t.isMissing(err) {
+	if t.store != nil && !t.SkipBad || !AboutOne(err) && !t.isFileUnavailable(err) {
 		return t.addDirToError(err)
 	}
 	why := err.Error()
@@ -94,9 +94,9 @@ func (t *Tree) leaveOutFile(e names.Entry, err error) error {
 	return nil
 }
 
-// isMissing reports whether err means that no source has this file, although there are sources for other
+// isFileUnavailable reports whether err means that no source has this file, although there are sources for other
 // files.
-func (t *Tree) isMissing(err error) bool {
+func (t *Tree) isFileUnavailable(err error) bool {
 	if !errors.Is(err, report.ErrNotFound) {
 		return false
 	}

@@ -52,7 +52,7 @@ func (n *nameQueue) add(ctx context.Context, u stagedFile) error {
 	if !full {
 		return nil
 	}
-	return n.renameWaiting(ctx)
+	return n.renameWaitingFiles(ctx)
 }
 
 // keepRenamingFiles renames the waiting files every stagedDelay until done is closed. After that, it calls saveLarge
@@ -69,7 +69,7 @@ func (n *nameQueue) keepRenamingFiles(ctx context.Context, done <-chan struct{},
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := n.renameWaiting(ctx); err != nil {
+		if err := n.renameWaitingFiles(ctx); err != nil {
 			return err
 		}
 	}
@@ -92,7 +92,7 @@ func (n *nameQueue) queueForComparison(file *fetch.SmallFile) {
 	n.taken = append(n.taken, file)
 }
 
-func (n *nameQueue) renameWaiting(ctx context.Context) error {
+func (n *nameQueue) renameWaitingFiles(ctx context.Context) error {
 	n.flushing.Lock()
 	defer n.flushing.Unlock()
 	all := n.takeWaiting()

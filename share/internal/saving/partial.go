@@ -424,7 +424,7 @@ func (p *partial) close() {
 	p.file.Close()
 }
 
-// truncateToEmpty empties the partial file, so that File.fetchInto discards it.
+// truncateToEmpty empties the partial file, so that File.downloadIntoPartial discards it.
 func (p *partial) truncateToEmpty() error {
 	p.fresh = true
 	p.written.Store(0)

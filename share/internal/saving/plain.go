@@ -109,7 +109,7 @@ func (f *filler) saveDecryptedFiles(ctx context.Context, dir *openDir, files []*
 		if err != nil {
 			return fmt.Errorf("%s: read its sealed replica: %w", names.Escape(string(file.Entry.Path)), err)
 		}
-		if err := f.saveInDir(ctx, dir, file, data); err != nil {
+		if err := f.saveSmallFileInDir(ctx, dir, file, data); err != nil {
 			return err
 		}
 	}

@@ -28,7 +28,7 @@ func TestPruneEndsWithItsContext(t *testing.T) {
 	defer root.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := (&Tree{store: emptyStore{}}).pruneStrays(ctx, root); !errors.Is(err, context.Canceled) {
+	if err := (&Tree{store: emptyStore{}}).removeUnlistedFiles(ctx, root); !errors.Is(err, context.Canceled) {
 		t.Errorf("prune after its context has ended: %v", err)
 	}
 	if _, err := os.Stat(file); err != nil {

@@ -36,10 +36,10 @@ type unsealer struct {
 	missing  []atomic.Int32    // for each chunk group of the plain file, how many segments with a part of it are missing
 }
 
-// unsealInto downloads s.Sealed, and decrypts it into p. If the result is wrong, another program may have changed p in
-// the meantime, so unsealInto verifies it once more. If it is still wrong, the owner has sealed other bytes, and p is
-// useless.
-func (s *File) unsealInto(ctx context.Context, p *partial) error {
+// downloadAndDecrypt downloads s.Sealed, and decrypts it into p. If the result is wrong, another program may have
+// changed p in the meantime, so downloadAndDecrypt verifies it once more. If it is still wrong, the owner has sealed
+// other bytes, and p is useless.
+func (s *File) downloadAndDecrypt(ctx context.Context, p *partial) error {
 	head := s.Sealed.Head
 	for range 2 {
 		u := &unsealer{partial: p, size: s.Size, segments: head.Segments()}
@@ -64,8 +64,8 @@ func (s *File) unsealInto(ctx context.Context, p *partial) error {
 // segmentCount returns the number of segments that have bytes of a file, and not only padding.
 func segmentCount(size int64) int64 { return (size + seal.SegmentLen - 1) / seal.SegmentLen }
 
-// groupsOf yields the chunk groups of the plain file that have bytes of a segment.
-func (u *unsealer) groupsOf(segment int64) func(yield func(group int64) bool) {
+// groupsInSegment yields the chunk groups of the plain file that have bytes of a segment.
+func (u *unsealer) groupsInSegment(segment int64) func(yield func(group int64) bool) {
 	return func(yield func(int64) bool) {
 		start := segment * seal.SegmentLen
 		end := min(start+seal.SegmentLen, u.size)
@@ -80,7 +80,7 @@ func (u *unsealer) allocateHashes() {
 	u.outboard = content.NewOutboard(u.size)
 	u.missing = make([]atomic.Int32, u.outboard.Groups())
 	for i := range segmentCount(u.size) {
-		for g := range u.groupsOf(i) {
+		for g := range u.groupsInSegment(i) {
 			u.missing[g].Add(1)
 		}
 	}
@@ -166,7 +166,7 @@ func (u *unsealer) Write(index int64, data []byte) error {
 
 // hashCompletedGroups hashes the chunk groups of the plain file that this segment has completed.
 func (u *unsealer) hashCompletedGroups(segment int64) error {
-	for g := range u.groupsOf(segment) {
+	for g := range u.groupsInSegment(segment) {
 		if u.missing[g].Add(-1) > 0 {
 			continue
 		}

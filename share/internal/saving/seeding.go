@@ -26,9 +26,9 @@ type localGroups struct {
 	files []*os.File // guarded by mu: local files that may contain parts of the wanted content; nil until opened
 }
 
-// openCandidates opens the files that may have matching chunk groups. size is the expected size of the content. The
+// openCandidateFiles opens the files that may have matching chunk groups. size is the expected size of the content. The
 // most likely files come first.
-func (s *localGroups) openCandidates(size int64) ([]*os.File, error) {
+func (s *localGroups) openCandidateFiles(size int64) ([]*os.File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.files != nil {
@@ -62,7 +62,7 @@ func (s *localGroups) close() {
 
 // findLastGroup returns the last chunk group, which proves the size, or nil if no file has it.
 func (s *localGroups) findLastGroup(size int64, o *content.Outboard) ([]byte, error) {
-	files, err := s.openCandidates(size)
+	files, err := s.openCandidateFiles(size)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (s *localGroups) findLastGroup(size int64, o *content.Outboard) ([]byte, er
 
 // copyMissingGroups copies missing chunk groups from local files to p, and marks them in the bitfield.
 func (s *localGroups) copyMissingGroups(p *partial, size int64, o *content.Outboard, have *bitfield.Bitfield) error {
-	files, err := s.openCandidates(size)
+	files, err := s.openCandidateFiles(size)
 	if err != nil {
 		return err
 	}

@@ -214,9 +214,9 @@ func (s *Seeds) similarFiles(ctx context.Context, at names.Path, size int64) ([]
 	return found, nil
 }
 
-// readSmall reads the content with this ID, which has at most one chunk group, into buf. It returns false if no
+// readSmallFile reads the content with this ID, which has at most one chunk group, into buf. It returns false if no
 // seed file has it.
-func (s *Seeds) readSmall(ctx context.Context, id content.ID, size int64, buf *[content.GroupSize]byte) bool {
+func (s *Seeds) readSmallFile(ctx context.Context, id content.ID, size int64, buf *[content.GroupSize]byte) bool {
 	seed, ok, err := s.findByID(ctx, id, size)
 	if !ok || err != nil {
 		return false
@@ -230,10 +230,10 @@ func (s *Seeds) readSmall(ctx context.Context, id content.ID, size int64, buf *[
 }
 
 // duplicates finds files with the same content in a listing, so that equal files are downloaded once and then
-// copied. Call the method add for every entry, then findRepeated. After that, it only needs memory for IDs that occur
-// more than once. It is not safe for concurrent use.
+// copied. Call the method add for every entry, then indexRepeatedContent. After that, it only needs memory for IDs that
+// occur more than once. It is not safe for concurrent use.
 type duplicates struct {
-	seen     []uint64            // the first 8 bytes of the ID of each file; nil after findRepeated
+	seen     []uint64            // the first 8 bytes of the ID of each file; nil after indexRepeatedContent
 	repeated map[uint64]struct{} // the first 8 bytes of each ID that occurs more than once
 	first    map[content.ID]string
 }
@@ -250,7 +250,7 @@ func (t *duplicates) add(e names.Entry) {
 	}
 }
 
-func (t *duplicates) findRepeated() {
+func (t *duplicates) indexRepeatedContent() {
 	slices.Sort(t.seen)
 	t.repeated, t.first = map[uint64]struct{}{}, map[content.ID]string{}
 	for i := 1; i < len(t.seen) && len(t.repeated) < duplicatesMax; i++ {
@@ -263,10 +263,10 @@ func (t *duplicates) findRepeated() {
 
 func (t *duplicates) hasRepeated() bool { return len(t.repeated) > 0 }
 
-// firstCopyOf returns the local path of the first file with the same content as e, or "" if e is that file or has no
-// duplicate. local is the path of e. Call the method for each file in the order of the listing. Later calls
+// firstPathWithContent returns the local path of the first file with the same content as e, or "" if e is that file or
+// has no duplicate. local is the path of e. Call the method for each file in the order of the listing. Later calls
 // for the same file return the same result.
-func (t *duplicates) firstCopyOf(e names.Entry, local string) string {
+func (t *duplicates) firstPathWithContent(e names.Entry, local string) string {
 	if _, ok := t.repeated[idPrefix(e.ID)]; !ok || e.Size == 0 {
 		return ""
 	}

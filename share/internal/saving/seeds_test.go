@@ -92,7 +92,7 @@ func TestSeedsStayInTheirDirectory(t *testing.T) {
 		f.Close()
 		t.Error("a directory that became a link out of the seeds was followed")
 	}
-	if s.readSmall(t.Context(), id, 6, new([content.GroupSize]byte)) {
+	if s.readSmallFile(t.Context(), id, 6, new([content.GroupSize]byte)) {
 		t.Error("a seed was read that lies outside by now")
 	}
 }

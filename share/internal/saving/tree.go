@@ -47,7 +47,7 @@ type Tree struct {
 	system     disk.System // rules for file names in root
 	disk       *disk.TreeSync
 	reading    openFiles
-	inPlace    bool // files are written directly to the target; see openInPlace
+	inPlace    bool // files are written directly to the target; see openOrCreateTargetDir
 	fresh      bool // the directory is still empty
 	duplicates duplicates
 	store      Store        // if set, the files are saved there, and not as a directory
@@ -108,7 +108,7 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 	if !found {
 		return nil, fmt.Errorf("it does not contain %q: %w", names.Escape(string(t.sub)), report.ErrNotFound)
 	}
-	t.duplicates.findRepeated()
+	t.duplicates.indexRepeatedContent()
 	return t, nil
 }
 
@@ -172,8 +172,8 @@ func (t *Tree) setRoot(root *os.Root, files int64) (err error) {
 	return err
 }
 
-// forEachWanted calls fn with every wanted entry and its local path, in order. It stops at the first error.
-func (t *Tree) forEachWanted(fn func(e names.Entry, local string) error) error {
+// forEachWantedEntry calls fn with every wanted entry and its local path, in order. It stops at the first error.
+func (t *Tree) forEachWantedEntry(fn func(e names.Entry, local string) error) error {
 	if t.store != nil {
 		return t.store.Wanted(fn)
 	}
@@ -225,16 +225,16 @@ func (t *Tree) existingNames(p names.Path, dir string) []string {
 	return disk.NamesIn(t.root, path.Join(".", path.Join(parts[below:]...)))
 }
 
-// pruneStrays removes files from a partial directory that do not belong there. The directory may come from an
+// removeUnlistedFiles removes files from a partial directory that do not belong there. The directory may come from an
 // earlier download of another directory with the same name, and other programs may have put links into it.
-func (t *Tree) pruneStrays(ctx context.Context, root *os.Root) error {
+func (t *Tree) removeUnlistedFiles(ctx context.Context, root *os.Root) error {
 	inside, err := fs.ReadDir(root.FS(), ".")
 	if err != nil || len(inside) == 0 {
 		return err
 	}
 	isDir := map[[sha256.Size]byte]bool{} // keyed by the hash of the path, to save memory if there are millions of entries
 	add := func(local string, dir bool) { isDir[sha256.Sum256([]byte(local))] = dir }
-	err = t.forEachWanted(func(e names.Entry, local string) error {
+	err = t.forEachWantedEntry(func(e names.Entry, local string) error {
 		add(local, e.Kind == names.KindDir)
 		if e.Kind == names.KindFile {
 			add(partialName(local), false)
@@ -293,9 +293,9 @@ func (t *Tree) newFile(root *os.Root, e names.Entry, local string) *File {
 	}
 }
 
-// noteRenamed counts an entry whose name on this disk differs from the name in the listing. It tells the user
+// noteRenamedEntry counts an entry whose name on this disk differs from the name in the listing. It tells the user
 // about the first one.
-func (t *Tree) noteRenamed(p names.Path, local string) {
+func (t *Tree) noteRenamedEntry(p names.Path, local string) {
 	if t.renamed++; t.renamed == 1 && t.store == nil {
 		t.job.Note("this disk does not support some of its names: for example, %s was saved as %s", names.Escape(string(p)), names.Escape(local))
 	}
@@ -339,10 +339,10 @@ func (in includes) matchPath(p names.Path, dir bool) bool {
 	return false
 }
 
-// openInPlace opens the target directory and creates it if necessary. Files are written directly to the
+// openOrCreateTargetDir opens the target directory and creates it if necessary. Files are written directly to the
 // target if it already exists, or if patterns select only some of its files, so that a later download can add
 // more.
-func (t *Tree) openInPlace() (*os.Root, error) {
+func (t *Tree) openOrCreateTargetDir() (*os.Root, error) {
 	if err := t.parent.Mkdir(t.base, t.dirMode()); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, disk.NoSpace(err)
 	}

@@ -54,7 +54,7 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (Sh
 	defer cancel()
 	b := &shareListing{limit: min(max(limit, 1), sharedMax), seen: map[named]bool{}, cursors: map[string]bool{}}
 	for !b.done {
-		err := r.askPage(ctx, p, b)
+		err := r.requestSharePage(ctx, p, b)
 		var bad *report.CorruptError
 		switch {
 		case err == nil:
@@ -72,7 +72,7 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (Sh
 	return b.shared, nil
 }
 
-func (r *Searcher) askPage(ctx context.Context, p peer.AddrInfo, b *shareListing) error {
+func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *shareListing) error {
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
 	if err := r.Node.Connect(ctx, p); err != nil {

@@ -34,8 +34,8 @@ func newBudget() *budget {
 	return b
 }
 
-// reserveLookup reports whether a lookup may send a message, and counts it.
-func (b *budget) reserveLookup() bool {
+// reserveLookupMessage reports whether a lookup may send a message, and counts it.
+func (b *budget) reserveLookupMessage() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.reserved == 0 {
@@ -53,9 +53,9 @@ func (b *budget) endLookup() {
 	b.reserved = 0
 }
 
-// reservePeer reports whether another peer may be asked, and counts it. If it returns true, the caller must call
+// reservePeerQuery reports whether another peer may be asked, and counts it. If it returns true, the caller must call
 // endDial once.
-func (b *budget) reservePeer() bool {
+func (b *budget) reservePeerQuery() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.isSpent() {
@@ -66,9 +66,9 @@ func (b *budget) reservePeer() bool {
 	return true
 }
 
-// awaitPeer is like reservePeer, but if the budget is spent, it first waits for running dials. If one of them
-// fails, its part of the budget is free again.
-func (b *budget) awaitPeer(ctx context.Context) bool {
+// awaitPeerQueryBudget is like reservePeerQuery, but if the budget is spent, it first waits for running dials. If one
+// of them fails, its part of the budget is free again.
+func (b *budget) awaitPeerQueryBudget(ctx context.Context) bool {
 	defer context.AfterFunc(ctx, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -79,7 +79,7 @@ func (b *budget) awaitPeer(ctx context.Context) bool {
 		b.dialled.Wait()
 	}
 	b.mu.Unlock()
-	return b.reservePeer()
+	return b.reservePeerQuery()
 }
 
 // isSpent reports whether no further peer may be asked. The caller holds b.mu.

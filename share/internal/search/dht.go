@@ -187,7 +187,7 @@ func (p *providers) unaskedProviders() (rest []peer.AddrInfo) {
 
 func (s *search) lookUpKey(ctx context.Context, key searchKey, all *providers, g *sync.WaitGroup) {
 	named := 0
-	for p := range s.searcher.Node.FindProvidersWithin(ctx, key.key, key.closest, s.budget.reserveLookup) {
+	for p := range s.searcher.Node.FindProvidersWithin(ctx, key.key, key.closest, s.budget.reserveLookupMessage) {
 		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
 		s.trail.Found(p, report.FoundDHT)
 		s.mu.Lock()
@@ -200,7 +200,7 @@ func (s *search) lookUpKey(ctx context.Context, key searchKey, all *providers, g
 		if isNew {
 			s.report.Announced++
 		}
-		now := all.isLikelyMatch(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0 && s.budget.reservePeer()
+		now := all.isLikelyMatch(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0 && s.budget.reservePeerQuery()
 		if now {
 			k.taken, s.asked[p.ID] = true, true
 			s.networks[claimedNetwork(p)]++
@@ -218,7 +218,7 @@ func (s *search) askWaitingProviders(ctx context.Context) {
 	for p, ok := s.nextWaitingProvider(); ok; p, ok = s.nextWaitingProvider() {
 		switch {
 		case !s.markAsked(p.ID):
-		case !s.budget.awaitPeer(ctx):
+		case !s.budget.awaitPeerQueryBudget(ctx):
 			s.countSkippedPeer()
 		default:
 			s.askReservedPeer(ctx, p, whereDHT)

@@ -143,7 +143,7 @@ func rankHits(hits []Hit) {
 		for end < len(hits) && like(hits[start], hits[end]) == 0 {
 			end++
 		}
-		alternateNetworks(hits[start:end])
+		interleaveHitsByNetwork(hits[start:end])
 		start = end
 	}
 }
@@ -158,9 +158,9 @@ func compareTrueFirst(a, b bool) int {
 	return 1
 }
 
-// alternateNetworks sorts hits so that the networks take turns: first the best hit from each network, then
+// interleaveHitsByNetwork sorts hits so that the networks take turns: first the best hit from each network, then
 // the second best, and so on.
-func alternateNetworks(hits []Hit) {
+func interleaveHitsByNetwork(hits []Hit) {
 	before := map[netip.Prefix]int{}
 	turn := make(map[content.ID]int, len(hits))
 	for _, h := range hits {

@@ -121,22 +121,22 @@ func TestBudget(t *testing.T) {
 	const peers = MessagesMax - probesMax*probeHoldersMax // the rest of the budget is for probes and lookups
 	b := newBudget()
 	asked := 0
-	for b.reservePeer() {
+	for b.reservePeerQuery() {
 		asked++
 	}
 	if want := peers - lookupMessagesMax; asked != want {
 		t.Errorf("%d peers are asked before the lookup, want %d", asked, want)
 	}
 	for range lookupMessagesMax {
-		if !b.reserveLookup() {
+		if !b.reserveLookupMessage() {
 			t.Fatal("the lookup does not get what is reserved for it")
 		}
 	}
-	if b.reserveLookup() {
+	if b.reserveLookupMessage() {
 		t.Error("the lookup goes on")
 	}
 	b.endLookup()
-	if b.reservePeer() || b.reserveLookup() {
+	if b.reservePeerQuery() || b.reserveLookupMessage() {
 		t.Errorf("more is asked than there is")
 	}
 	for range probesMax {
@@ -148,10 +148,10 @@ func TestBudget(t *testing.T) {
 
 	b = newBudget() // a lookup that needs few messages leaves the others
 	for range 3 {
-		b.reserveLookup()
+		b.reserveLookupMessage()
 	}
 	b.endLookup()
-	for asked = 0; b.reservePeer(); asked++ {
+	for asked = 0; b.reservePeerQuery(); asked++ {
 	}
 	if want := peers - 3; asked != want {
 		t.Errorf("%d peers are asked after a short lookup, want %d", asked, want)
@@ -170,11 +170,11 @@ func TestBudgetWaitsForDials(t *testing.T) {
 	b := newBudget()
 	b.endLookup()
 	asked := 0
-	for b.reservePeer() {
+	for b.reservePeerQuery() {
 		asked++
 	}
 	got := make(chan bool)
-	soon := func() { got <- b.awaitPeer(t.Context()) }
+	soon := func() { got <- b.awaitPeerQueryBudget(t.Context()) }
 	go soon()
 	b.endDial(false)
 	if !<-got {
@@ -190,10 +190,10 @@ func TestBudgetWaitsForDials(t *testing.T) {
 	}
 	b = newBudget()
 	b.endLookup()
-	for b.reservePeer() {
+	for b.reservePeerQuery() {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	go func() { got <- b.awaitPeer(ctx) }()
+	go func() { got <- b.awaitPeerQueryBudget(ctx) }()
 	cancel()
 	if <-got {
 		t.Error("a search that is over asks on")

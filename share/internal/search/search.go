@@ -30,7 +30,7 @@ const (
 	lanSeekAfterFirst = 500 * time.Millisecond
 	// lanSeekMax is how many neighbors one search asks.
 	lanSeekMax = 16
-	// probeWait is the maximum time for all test downloads of results; see probeBestHits.
+	// probeWait is the maximum time for all test downloads of results; see verifyBestHits.
 	probeWait = 2 * time.Second
 )
 
@@ -74,12 +74,12 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (Result
 	if err := s.searchOwnShares(); err != nil {
 		return Result{}, err
 	}
-	s.askAll(ctx)
+	s.askAllSources(ctx)
 	if whole.Err() != nil {
 		return Result{}, whole.Err()
 	}
 	hits := s.rankedHits()
-	s.probeBestHits(whole, hits)
+	s.verifyBestHits(whole, hits)
 	result := Result{Hits: s.rankedHits(), Asked: s.report.Asked, Messages: s.budget.sentCount()}
 	result.Partial, result.PartialKeys = s.whyIncomplete()
 	if o.Tried != nil {
@@ -152,13 +152,13 @@ func (s *search) searchOwnShares() error {
 			tier = report.TierBook
 		}
 		s.trail.Note("this machine", func(e *report.Tried) { e.Count, e.Issued, e.Via = e.Count+1, m.Issued, report.ViaLocal })
-		s.addReports([]peerReport{{manifest: m, by: self, where: whereLocal, tier: tier}})
+		s.addPeerReports([]peerReport{{manifest: m, by: self, where: whereLocal, tier: tier}})
 	}
 	return nil
 }
 
-// askAll asks all sources except this peer, until they have answered or ctx ends.
-func (s *search) askAll(ctx context.Context) {
+// askAllSources asks all sources except this peer, until they have answered or ctx ends.
+func (s *search) askAllSources(ctx context.Context) {
 	var g sync.WaitGroup
 	for _, p := range s.options.Peers {
 		g.Go(func() { s.askNamedPeer(ctx, p) })
@@ -179,7 +179,7 @@ func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 	if !s.markAsked(p.ID) {
 		return
 	}
-	if !s.budget.reservePeer() {
+	if !s.budget.reservePeerQuery() {
 		s.countSkippedPeer()
 		return
 	}
@@ -202,7 +202,7 @@ func (s *search) addGroupHit(e resolve.Indexed) {
 	s.trail.Note("group "+names.Escape(e.Group), func(t *report.Tried) { t.Count++ })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.hitFor(e.ID)
+	h := s.getOrAddHit(e.ID)
 	if h == nil || s.searcher.Book.Blocked("", e.ID) {
 		return
 	}
@@ -237,7 +237,7 @@ func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 			continue
 		}
 		s.meter.Sources(s.countFoundPeer())
-		if count == lanSeekMax || !s.budget.reservePeer() {
+		if count == lanSeekMax || !s.budget.reservePeerQuery() {
 			s.countSkippedPeer()
 			continue
 		}
@@ -324,7 +324,7 @@ func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where str
 	s.mu.Unlock()
 	s.meter.Asked()
 	if len(claims) > 0 {
-		s.addReports(claims)
+		s.addPeerReports(claims)
 		s.first()
 	}
 }
@@ -342,7 +342,7 @@ func (s *search) recordFailure(p peer.ID, err error) {
 	s.report.DialErr = err
 }
 
-func (s *search) addReports(claims []peerReport) {
+func (s *search) addPeerReports(claims []peerReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var changed []*Hit
@@ -351,7 +351,7 @@ func (s *search) addReports(claims []peerReport) {
 		if s.searcher.Book.Blocked(m.Publisher, m.ID) {
 			continue
 		}
-		h := s.hitFor(m.ID)
+		h := s.getOrAddHit(m.ID)
 		if h == nil {
 			continue
 		}
@@ -377,9 +377,9 @@ func (s *search) isOutdated(h *Hit) bool {
 		!slices.ContainsFunc(h.versions, func(v published) bool { return v.seq == s.newest[v.publishedName] })
 }
 
-// hitFor finds or creates the result for id. It returns nil if the search already has hitsMax other results.
+// getOrAddHit finds or creates the result for id. It returns nil if the search already has hitsMax other results.
 // The caller holds s.mu.
-func (s *search) hitFor(id content.ID) *Hit {
+func (s *search) getOrAddHit(id content.ID) *Hit {
 	h := s.hits[id]
 	if h == nil && len(s.hits) == hitsMax {
 		s.full = true
@@ -413,9 +413,9 @@ func (s *search) rankedHits() []Hit {
 	return hits
 }
 
-// probeBestHits downloads one chunk group of each of the best results that are not on this machine. If the download
+// verifyBestHits downloads one chunk group of each of the best results that are not on this machine. If the download
 // fails, the result gets a lower rank.
-func (s *search) probeBestHits(ctx context.Context, hits []Hit) {
+func (s *search) verifyBestHits(ctx context.Context, hits []Hit) {
 	ctx, cancel := patience.WithTimeout(ctx, probeWait)
 	defer cancel()
 	var g sync.WaitGroup

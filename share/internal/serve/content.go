@@ -193,7 +193,7 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 				return err
 			}
 		}
-		if err := d.makeRoom(wire.HeaderLen + wire.AnswerMax); err != nil {
+		if err := d.ensureBufferSpace(wire.HeaderLen + wire.AnswerMax); err != nil {
 			return err
 		}
 		// Read the chunk group directly into its frame. If that fails, the next frame overwrites the

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// dataServer answers one data stream: readRequests puts the requests into a bounded queue, and answerAll() answers
-// them in order. Only a cancellation takes effect immediately.
+// dataServer answers one data stream: readRequests puts the requests into a bounded queue, and answerQueuedRequests
+// answers them in order. Only a cancellation takes effect immediately.
 type dataServer struct {
 	server *Server
 	stream node.Stream
@@ -72,12 +72,12 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 		defer close(d.queue)
 		err := d.readRequests(ctx)
 		if err != nil {
-			stream.Reset() // ends answerAll()
+			stream.Reset() // ends answerQueuedRequests
 		}
 		return err
 	})
 	g.Go(func() error {
-		err := d.answerAll(ctx)
+		err := d.answerQueuedRequests(ctx)
 		if err != nil {
 			stream.Reset() // ends readRequests
 		}
@@ -179,7 +179,7 @@ func (d *dataServer) releaseTag(tag uint32) {
 	delete(d.open, tag)
 }
 
-func (d *dataServer) answerAll(ctx context.Context) error {
+func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 	for {
 		var err error
 		if d.batch, err = d.nextBatch(ctx); err != nil {
@@ -244,7 +244,7 @@ func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []by
 		d.releaseTag(tag)
 	}
 	n := wire.HeaderLen + len(head) + len(body)
-	if err := d.makeRoom(n); err != nil {
+	if err := d.ensureBufferSpace(n); err != nil {
 		return err
 	}
 	if kind == wire.FrameError || kind == wire.FrameSize {
@@ -260,7 +260,7 @@ func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []by
 	return nil
 }
 
-func (d *dataServer) makeRoom(n int) error {
+func (d *dataServer) ensureBufferSpace(n int) error {
 	if d.out == nil {
 		d.out = serveBatches.Get().(*[serveBatch]byte)
 	}

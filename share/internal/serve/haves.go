@@ -18,13 +18,14 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// answerHaves reports which parts of some content this peer has, and which other peers want the same content.
-func (s *Server) answerHaves(ctx context.Context, w io.Writer, q wire.MetaRequest, from access.Asker) error {
+// answerAvailabilityRequest reports which parts of some content this peer has, and which other peers want the
+// same content.
+func (s *Server) answerAvailabilityRequest(ctx context.Context, w io.Writer, q wire.MetaRequest, from access.Asker) error {
 	id, err := content.Parse(q.ID)
 	if err != nil || q.First < 0 {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "malformed content ID or first"})
 	}
-	c, err := s.openForHavesRequest(ctx, id, from)
+	c, err := s.openForAvailabilityRequest(ctx, id, from)
 	switch {
 	case errors.Is(err, local.ErrRereading):
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: errReading.text})
@@ -69,9 +70,9 @@ func (s *Server) Askers(id content.ID) (peers []peer.ID) {
 	return peers
 }
 
-// openForHavesRequest opens content if the requesting peer may download it. The caller then reports which parts this
-// peer has.
-func (s *Server) openForHavesRequest(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
+// openForAvailabilityRequest opens content if the requesting peer may download it. The caller then reports which parts
+// this peer has.
+func (s *Server) openForAvailabilityRequest(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
 	if t := s.Access.Serving(id, from.Allows); t != nil {
 		return local.Download{Transfer: t}, nil
 	}

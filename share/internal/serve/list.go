@@ -47,7 +47,7 @@ func (s *Server) answerList(ctx context.Context, w io.Writer, after string, from
 			return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "unknown cursor"})
 		}
 	}
-	return s.lists.answerInTurn(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from) })
+	return s.lists.answerExclusively(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from) })
 }
 
 // writePage writes one page of the list: the shares that were added before the share with the given key, the
@@ -129,9 +129,9 @@ func newTurns() turns {
 	return t
 }
 
-// runInTurn waits for its turn and calls fn. It returns false without calling fn if its turn does not come within
+// runExclusively waits for its turn and calls fn. It returns false without calling fn if its turn does not come within
 // listWait, or if ctx ends first.
-func (t turns) runInTurn(ctx context.Context, fn func()) bool {
+func (t turns) runExclusively(ctx context.Context, fn func()) bool {
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
 	var next time.Time
@@ -152,12 +152,12 @@ func (t turns) runInTurn(ctx context.Context, fn func()) bool {
 	return true
 }
 
-// answerInTurn waits for its turn, calls write(), and sends the output of write(). If the turn does not come in
+// answerExclusively waits for its turn, calls write(), and sends the output of write(). If the turn does not come in
 // time, it sends the error "busy" instead.
-func (t turns) answerInTurn(ctx context.Context, w io.Writer, write func(io.Writer) error) error {
+func (t turns) answerExclusively(ctx context.Context, w io.Writer, write func(io.Writer) error) error {
 	var answer bytes.Buffer
 	var err error
-	if !t.runInTurn(ctx, func() { err = write(&answer) }) {
+	if !t.runExclusively(ctx, func() { err = write(&answer) }) {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "busy: ask again later"})
 	}
 	if err != nil {
@@ -176,7 +176,7 @@ func (s *Server) answerSearch(ctx context.Context, w io.Writer, q *names.Query, 
 	if err := q.Check(); err != nil {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: err.Error()})
 	}
-	return s.searches.answerInTurn(ctx, w, func(found io.Writer) error { return s.writeSearchResults(found, *q, from) })
+	return s.searches.answerExclusively(ctx, w, func(found io.Writer) error { return s.writeSearchResults(found, *q, from) })
 }
 
 func (s *Server) writeSearchResults(w io.Writer, q names.Query, from access.Asker) error {

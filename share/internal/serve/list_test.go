@@ -63,7 +63,7 @@ func TestTurnsRestFourTimesAsLongAsTheyTake(t *testing.T) {
 		for range 8 { // number of streams of one peer
 			wg.Go(func() {
 				for time.Since(start) < time.Minute {
-					ok := turns.runInTurn(t.Context(), func() {
+					ok := turns.runExclusively(t.Context(), func() {
 						if !mu.TryLock() {
 							t.Error("two at a time")
 							return
@@ -90,25 +90,25 @@ func TestTurnsAreNotWaitedForForever(t *testing.T) {
 		turns := newTurns()
 		hung := make(chan struct{})
 		var wg sync.WaitGroup
-		wg.Go(func() { turns.runInTurn(t.Context(), func() { <-hung }) })
+		wg.Go(func() { turns.runExclusively(t.Context(), func() { <-hung }) })
 		synctest.Wait()
 		start := time.Now()
-		if turns.runInTurn(t.Context(), func() {}) || time.Since(start) != listWait {
+		if turns.runExclusively(t.Context(), func() {}) || time.Since(start) != listWait {
 			t.Errorf("a turn while another hangs, or refused after %s, want %s", time.Since(start), listWait)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if turns.runInTurn(ctx, func() {}) {
+		if turns.runExclusively(ctx, func() {}) {
 			t.Error("a turn after the end")
 		}
 		close(hung)
 		wg.Wait()
 		// The pause after a turn is limited, and still applies if a caller gives up during it.
 		start = time.Now()
-		if turns.runInTurn(ctx, func() {}) {
+		if turns.runExclusively(ctx, func() {}) {
 			t.Error("a turn after the end")
 		}
-		if !turns.runInTurn(t.Context(), func() {}) || time.Since(start) != listRestMax {
+		if !turns.runExclusively(t.Context(), func() {}) || time.Since(start) != listRestMax {
 			t.Errorf("the next turn came after %s, want %s", time.Since(start), listRestMax)
 		}
 	})

@@ -50,7 +50,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 	case err != nil:
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "malformed request"})
 	case q.Op == wire.OpHaves:
-		return s.answerHaves(ctx, w, q, from)
+		return s.answerAvailabilityRequest(ctx, w, q, from)
 	case s.Visitor:
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "a visitor, who shares nothing"})
 	case q.Op == wire.OpList:

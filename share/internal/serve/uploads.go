@@ -102,10 +102,12 @@ func (u *uploads) countSent(p peer.ID, id content.ID, bytes int) {
 }
 
 // Uploads returns the running uploads, the largest first.
-func (s *Server) Uploads() ([]Upload, error) { return s.withNames(s.uploads.listRunning(time.Now())) }
+func (s *Server) Uploads() ([]Upload, error) {
+	return s.addNamesToUploads(s.uploads.listRunning(time.Now()))
+}
 
 // EndedUploads returns the uploads that have ended since the last call, 100 at most.
-func (s *Server) EndedUploads() ([]Upload, error) { return s.withNames(s.uploads.takeEnded()) }
+func (s *Server) EndedUploads() ([]Upload, error) { return s.addNamesToUploads(s.uploads.takeEnded()) }
 
 // UploadsTo reports whether p has a data stream open.
 func (s *Server) UploadsTo(p peer.ID) bool {
@@ -121,7 +123,7 @@ func (s *Server) CountUploads() int64 {
 	return int64(len(s.uploads.byPeer))
 }
 
-func (s *Server) withNames(list []Upload) ([]Upload, error) {
+func (s *Server) addNamesToUploads(list []Upload) ([]Upload, error) {
 	for i := range list {
 		var err error
 		if list[i].Name, err = s.Catalog.NameOf(list[i].ID); err != nil {

@@ -77,7 +77,7 @@ func Read(dir string) report.Trust {
 	if err != nil {
 		return report.Trust{}
 	}
-	return entriesOf(lines)
+	return linesToTrust(lines)
 }
 
 // Check returns the error of Book.Usable for the book in the data directory dir.
@@ -222,7 +222,7 @@ func (b *Book) All() (report.Trust, error) {
 
 // currentTrust returns the entries and the problems of the lines. The caller holds b.mu.
 func (b *Book) currentTrust() report.Trust {
-	t := entriesOf(b.lines)
+	t := linesToTrust(b.lines)
 	t.Damaged, _ = filepath.Glob(escapeGlob(b.filePath()) + ".damaged-*") // the pattern is always valid
 	for i, l := range b.lines {
 		if l.problem != "" {
@@ -235,7 +235,7 @@ func (b *Book) currentTrust() report.Trust {
 	return t
 }
 
-func entriesOf(lines []bookLine) (t report.Trust) {
+func linesToTrust(lines []bookLine) (t report.Trust) {
 	for _, l := range lines {
 		switch e := l.entry.(type) {
 		case report.Friend:

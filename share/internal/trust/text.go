@@ -205,7 +205,7 @@ func parseBookEntry(line string) (any, error) {
 		f := report.Friend{Peer: p.readPeer()}
 		p.expectWord("as")
 		f.Name = readQuoted(p, names.ParsePetname, "%q is not a valid petname")
-		f.Since = p.readSince()
+		f.Since = p.readSinceTime()
 		entry = f
 	case "name":
 		c := report.Choice{Name: readQuoted(p, names.ParseName, "%q is not a valid name")}
@@ -217,7 +217,7 @@ func parseBookEntry(line string) (any, error) {
 		c.Tier = p.readNumber(0, report.TierStrangers)
 		p.expectWord("among")
 		c.Among = p.readNumber(1, 1<<20)
-		c.Since = p.readSince()
+		c.Since = p.readSinceTime()
 		entry = c
 	case "block":
 		var b report.Blocked
@@ -226,7 +226,7 @@ func parseBookEntry(line string) (any, error) {
 		} else {
 			b.Peer = p.readPeer()
 		}
-		b.Since = p.readSince()
+		b.Since = p.readSinceTime()
 		entry = b
 	default:
 		return nil, fmt.Errorf("unknown kind of entry %q", names.Escape(shortenText(kind)))
@@ -317,7 +317,7 @@ func (p *entryParser) readNumber(low, high int) int {
 	return n
 }
 
-func (p *entryParser) readSince() time.Time {
+func (p *entryParser) readSinceTime() time.Time {
 	if len(p.words) == 0 {
 		return time.Time{} // the user has omitted the time
 	}

@@ -32,18 +32,18 @@ func newDirEvents() dirEvents {
 // dirNumber identifies a directory that may have several paths, for example because of a bind mount.
 type dirNumber struct{ dev, ino uint64 }
 
-func numberOf(id disk.Identity) dirNumber { return dirNumber{id.Dev, id.Ino} }
+func dirDeviceAndInode(id disk.Identity) dirNumber { return dirNumber{id.Dev, id.Ino} }
 
 // IsReported reports whether the system reports changes in dir under this path. If the directory was added under
 // another path before, the system reports them only there. dir must have been added.
 func (d *dirEvents) IsReported(dir string) bool {
 	id := d.found[dir]
-	return id.Ino == 0 || d.named[numberOf(id)] == dir
+	return id.Ino == 0 || d.named[dirDeviceAndInode(id)] == dir
 }
 
-// forgetName lets another path of the directory get the notifications, when it is added again.
-func (d *dirEvents) forgetName(dir string) {
-	if at := numberOf(d.found[dir]); d.named[at] == dir {
+// forgetWatchedPath lets another path of the directory get the notifications, when it is added again.
+func (d *dirEvents) forgetWatchedPath(dir string) {
+	if at := dirDeviceAndInode(d.found[dir]); d.named[at] == dir {
 		delete(d.named, at)
 	}
 	delete(d.found, dir)
@@ -85,7 +85,7 @@ func (d *dirEvents) Add(dir string, more bool) error {
 	if _, known := d.found[dir]; !known {
 		d.found[dir], _ = disk.Identify(dir)
 	}
-	if at := numberOf(d.found[dir]); d.named[at] == "" {
+	if at := dirDeviceAndInode(d.found[dir]); d.named[at] == "" {
 		d.named[at] = dir
 	}
 	return nil
@@ -103,7 +103,7 @@ func (d *dirEvents) Sift(dirs iter.Seq[string]) {
 		if now, err := disk.Identify(dir); err == nil && (now.Ino == 0 || now.SameFile(was)) {
 			continue
 		}
-		d.forgetName(dir)
+		d.forgetWatchedPath(dir)
 		d.notify.Remove(dir) // ignore the error: the watch has already ended if the directory itself was renamed
 	}
 }
@@ -115,7 +115,7 @@ func (d *dirEvents) Release(dir string) {
 		return
 	}
 	delete(d.uses, dir)
-	d.forgetName(dir)
+	d.forgetWatchedPath(dir)
 	if d.notify != nil {
 		d.notify.Remove(dir) // ignore the error: the watch of a deleted directory has already ended
 	}

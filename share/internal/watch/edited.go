@@ -76,10 +76,10 @@ func (e *edits) isUneditedSince(from time.Time, was, now string) bool {
 	return true
 }
 
-// watchedSince returns the start time of the last scan of the share at root, or the zero time if the system may
-// not have reported all later writes to files in dir. Only a scan may call it, because the watcher's loop
+// uninterruptedWatchStart returns the start time of the last scan of the share at root, or the zero time if the system
+// may not have reported all later writes to files in dir. Only a scan may call it, because the watcher's loop
 // then waits and does not change the root.
-func (w *Watcher) watchedSince(root, dir string) time.Time {
+func (w *Watcher) uninterruptedWatchStart(root, dir string) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.roots[root]
@@ -92,7 +92,7 @@ func (w *Watcher) watchedSince(root, dir string) time.Time {
 // Edited reports whether the system has reported a write to the file at path since the last scan of the share
 // at root. Only a scan may call it.
 func (w *Watcher) Edited(root, path string) bool {
-	began := w.watchedSince(root, filepath.Dir(path))
+	began := w.uninterruptedWatchStart(root, filepath.Dir(path))
 	w.edits.mu.Lock()
 	defer w.edits.mu.Unlock()
 	at := w.edits.at[path]
@@ -106,6 +106,6 @@ func (w *Watcher) OnlyMoved(was catalog.Inode, path string, changed int64) bool 
 	if changed > time.Now().Add(-eventsLate).UnixNano() {
 		return false
 	}
-	began := w.watchedSince(was.Root, filepath.Dir(was.Path))
+	began := w.uninterruptedWatchStart(was.Root, filepath.Dir(was.Path))
 	return !began.IsZero() && w.edits.isUneditedSince(began, was.Path, path)
 }

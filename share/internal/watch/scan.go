@@ -15,9 +15,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// checkDisk returns disk.ErrSilent if the share's disk does not respond. A scan would then block the scans of
+// checkDiskResponds returns disk.ErrSilent if the share's disk does not respond. A scan would then block the scans of
 // all other shares. The Result has the share as it is in the catalog.
-func (w *Watcher) checkDisk(path string) (Result, error) {
+func (w *Watcher) checkDiskResponds(path string) (Result, error) {
 	r, ok, err := w.Catalog.ByPath(path)
 	if err != nil || !ok {
 		return Result{}, err
@@ -38,7 +38,7 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	files := r.changedFiles(time.Now())
 	r.now, r.first, r.last, r.came, r.left, r.changed = false, time.Time{}, time.Time{}, false, false, changes{}
 	w.mu.Unlock()
-	result, err := w.checkDisk(r.path)
+	result, err := w.checkDiskResponds(r.path)
 	nothingTold = nothingTold && result.Share.ProblemCount == 0 // a share with problems can also change without a notification, because a file has become readable
 	if err != nil {
 		w.finishScan(r, 0, result, false, nil, err)
@@ -60,7 +60,7 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 		w.Reload()
 		return
 	}
-	r.disks = w.disksOf(r.path)
+	r.disks = w.shareMountDevices(r.path)
 	took := time.Since(start)
 	if nothingTold && result.Share.ID != result.Was {
 		select {
@@ -161,9 +161,9 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, complet
 	}
 }
 
-// disksOf returns the disks that the share at path is on, as a map from mount point to device number. It
+// shareMountDevices returns the disks that the share at path is on, as a map from mount point to device number. It
 // returns nil for a share that is only on the system's disk, which can't be unmounted.
-func (w *Watcher) disksOf(path string) map[string]uint64 {
+func (w *Watcher) shareMountDevices(path string) map[string]uint64 {
 	r, ok, err := w.Catalog.ByPath(path)
 	if err != nil || !ok || r.Watch == nil {
 		return nil

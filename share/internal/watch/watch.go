@@ -230,8 +230,8 @@ func (w *Watcher) Run(ctx context.Context) error {
 	defer collecting.Wait()
 	defer w.close()
 	for ctx.Err() == nil {
-		w.loadRoots(ctx, &collecting)
-		w.checkMounts()
+		w.reloadWatchedShares(ctx, &collecting)
+		w.rescanOnMountChange()
 		r, wait := w.nextToScan(time.Now())
 		if r != nil && wait <= 0 {
 			w.scanShare(ctx, r)
@@ -256,7 +256,7 @@ func (w *Watcher) close() {
 	w.dirs = dirEvents{}
 }
 
-func (w *Watcher) loadRoots(ctx context.Context, collecting *sync.WaitGroup) {
+func (w *Watcher) reloadWatchedShares(ctx context.Context, collecting *sync.WaitGroup) {
 	w.mu.Lock()
 	changed := w.changed
 	w.changed = false
@@ -451,9 +451,9 @@ func (w *Watcher) nextToScan(now time.Time) (first *root, wait time.Duration) {
 	return first, min(wait, due)
 }
 
-// checkMounts schedules scans of those shares where a disk was mounted or unmounted, because the system
+// rescanOnMountChange schedules scans of those shares where a disk was mounted or unmounted, because the system
 // reports neither.
-func (w *Watcher) checkMounts() {
+func (w *Watcher) rescanOnMountChange() {
 	w.mu.Lock()
 	roots := slices.Collect(maps.Values(w.roots))
 	w.mu.Unlock()

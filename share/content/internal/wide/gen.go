@@ -32,10 +32,10 @@ func main() {
 	Package("github.com/p2pshare/p2pshare/share/content/internal/wide")
 	ConstraintExpr("!purego")
 	k := constants{
-		iv:     words("iv", iv[:]...),
-		scalar: words("scalar", blockSize, flagEnd, flagParent, 1),
-		lane:   words("lane", 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15),
-		flags:  words("flags", flagStart, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, flagEnd),
+		iv:     declareWords("iv", iv[:]...),
+		scalar: declareWords("scalar", blockSize, flagEnd, flagParent, 1),
+		lane:   declareWords("lane", 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15),
+		flags:  declareWords("flags", flagStart, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, flagEnd),
 	}
 	generateAVX512(k)
 	generateAVX2(k)
@@ -59,8 +59,8 @@ const (
 	constOne
 )
 
-// words declares read-only data.
-func words(name string, values ...uint32) Mem {
+// declareWords declares read-only data.
+func declareWords(name string, values ...uint32) Mem {
 	m := GLOBL(name, RODATA|NOPTR)
 	for i, v := range values {
 		DATA(4*i, U32(v))

@@ -42,16 +42,16 @@ func generateAVX2(common constants) {
 	}
 	k := avx2{
 		constants: common,
-		laneBit:   words("laneBit", 1, 2, 4, 8, 16, 32, 64, 128),
-		rotate16:  words("rotate16", rotation(2)...),
-		rotate8:   words("rotate8", rotation(1)...),
+		laneBit:   declareWords("laneBit", 1, 2, 4, 8, 16, 32, 64, 128),
+		rotate16:  declareWords("rotate16", rotation(2)...),
+		rotate8:   declareWords("rotate8", rotation(1)...),
 	}
-	k.chunks()
-	k.parents()
+	k.emitChunksFunc()
+	k.emitParentsFunc()
 }
 
-// vectors reserves memory for count registers on the stack, aligned to their size.
-func vectors(count int) Mem {
+// reserveStackVectors reserves memory for count registers on the stack, aligned to their size.
+func reserveStackVectors(count int) Mem {
 	frame := AllocLocal((count + 1) * ymmSize)
 	base := GP64()
 	LEAQ(frame.Offset(ymmSize-1), base)
@@ -59,7 +59,7 @@ func vectors(count int) Mem {
 	return Mem{Base: base}
 }
 
-func (k avx2) chunks() {
+func (k avx2) emitChunksFunc() {
 	TEXT("chunksAVX2", 0, "func(cvs *[8][8]uint32, data *byte, counter uint64, lastLane, lastBlock, lastLen uint64)")
 	Pragma("noescape")
 	Doc("chunksAVX2 is chunksAVX512 for 8 chunks. It reads 8 KiB of data.")
@@ -67,7 +67,7 @@ func (k avx2) chunks() {
 	data := Load(Param("data"), GP64())
 	counter := Load(Param("counter"), GP64())
 	lastBlock := Load(Param("lastBlock"), GP64())
-	memory := vectors(16 + 8 + 1 + 8 + 5)
+	memory := reserveStackVectors(16 + 8 + 1 + 8 + 5)
 	next := func(count int) Mem {
 		m := memory
 		memory = memory.Offset(count * ymmSize)
@@ -107,7 +107,7 @@ func (k avx2) chunks() {
 	VPBLENDVB(Y0, Y1, Y2, Y1)
 	VMOVDQU(Y1, lastLen)
 
-	k.startChaining()
+	k.initChainingValues()
 	flags := GP64()
 	LEAQ(k.flags, flags)
 	block := GP64()
@@ -156,16 +156,16 @@ func (k avx2) chunks() {
 	RET()
 }
 
-func (k avx2) parents() {
+func (k avx2) emitParentsFunc() {
 	TEXT("parentsAVX2", 0, "func(cvs *[8][8]uint32, children *[16][8]uint32)")
 	Pragma("noescape")
 	Doc("parentsAVX2 is parentsAVX512 for 8 parents.")
 	cvs := Load(Param("cvs"), GP64())
 	children := Load(Param("children"), GP64())
-	k.message = vectors(16 + 8 + 1)
+	k.message = reserveStackVectors(16 + 8 + 1)
 	k.chaining = k.message.Offset(16 * ymmSize)
 	k.parked = k.chaining.Offset(8 * ymmSize)
-	k.startChaining()
+	k.initChainingValues()
 	k.loadMessage(children, blockSize)
 	VPXOR(Y12, Y12, Y12)
 	VPXOR(Y13, Y13, Y13)
@@ -177,8 +177,8 @@ func (k avx2) parents() {
 	RET()
 }
 
-// startChaining sets the chaining values to those before the first block.
-func (k avx2) startChaining() {
+// initChainingValues sets the chaining values to those before the first block.
+func (k avx2) initChainingValues() {
 	for i := range 8 {
 		VPBROADCASTD(k.iv.Offset(4*i), Y0)
 		VMOVDQU(Y0, k.chaining.Offset(i*ymmSize))

@@ -23,11 +23,11 @@ var zmm = []VecPhysical{
 }
 
 func generateAVX512(k constants) {
-	k.chunks()
-	k.parents()
+	k.emitChunksFunc()
+	k.emitParentsFunc()
 }
 
-func (k constants) chunks() {
+func (k constants) emitChunksFunc() {
 	TEXT("chunksAVX512", NOSPLIT, "func(cvs *[16][8]uint32, data *byte, counter uint64, lastLane, lastBlock, lastLen uint64)")
 	Pragma("noescape")
 	Doc("chunksAVX512 sets cvs to the chaining values of 16 neighboring chunks, starting with",
@@ -104,7 +104,7 @@ func (k constants) chunks() {
 	RET()
 }
 
-func (k constants) parents() {
+func (k constants) emitParentsFunc() {
 	TEXT("parentsAVX512", NOSPLIT, "func(cvs *[16][8]uint32, children *[32][8]uint32)")
 	Pragma("noescape")
 	Doc("parentsAVX512 sets cvs to the chaining values of 16 parents, computed from those of",

@@ -26,7 +26,7 @@ const (
 	// 1/othersPart of the usual number. So a slow partial source causes no long delay, and only few groups
 	// are sent twice.
 	othersPart = 8
-	// The blocks of the content are divided among the downloading peers; see isOwnBlock. If a complete source
+	// The blocks of the content are divided among the downloading peers; see isBlockAssignedHere. If a complete source
 	// would take longer than surplusAfter to answer a request in another peer's block, the request is
 	// cancelled. The peer to which the block is assigned will have the chunk groups sooner, and can then send
 	// them.
@@ -44,8 +44,8 @@ const (
 	lookMax = 256
 )
 
-// rateOf returns a source's measured or assumed rate in chunk groups per second.
-func rateOf(src *source) float64 {
+// estimatedSourceRate returns a source's measured or assumed rate in chunk groups per second.
+func estimatedSourceRate(src *source) float64 {
 	if r := src.rate.perSecond(); r > 0 {
 		return r
 	}
@@ -73,8 +73,8 @@ func (d *Download) spanLength(src *source) int64 {
 	return max(1, min(d.config.SpanMax, share, part))
 }
 
-// silenceLimit returns how long a source with pending requests may be silent.
-func silenceLimit(src *source) time.Duration {
+// stallTimeout returns how long a source with pending requests may be silent.
+func stallTimeout(src *source) time.Duration {
 	r := src.rate.perSecond()
 	if r == 0 {
 		return silenceMin
@@ -83,11 +83,11 @@ func silenceLimit(src *source) time.Duration {
 	return min(silenceMax, silenceMin+time.Duration(between*float64(time.Second)))
 }
 
-// findStalled finds sources that have stalled and makes their chunk groups available to other sources.
-func (d *Download) findStalled(now time.Duration) {
+// markStalledSources finds sources that have stalled and makes their chunk groups available to other sources.
+func (d *Download) markStalledSources(now time.Duration) {
 	for _, s := range d.order {
 		src := d.sources[s]
-		if src.pending == 0 || src.stalled || now-src.since < silenceLimit(src) {
+		if src.pending == 0 || src.stalled || now-src.since < stallTimeout(src) {
 			continue
 		}
 		src.stalled = true
@@ -134,7 +134,7 @@ func (d *Download) pickSpan(s Source, src *source, room int64) (content.Span, bo
 	if first >= end {
 		return content.Span{}, false
 	}
-	if src.holds == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isOwnBlock(first)) {
+	if src.holds == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isBlockAssignedHere(first)) {
 		room = min(room, max(1, d.requestAllowance(src)/othersPart)-src.pending)
 	}
 	if room < 1 {
@@ -167,7 +167,7 @@ func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
 	}
 	consider := func(i int64) bool {
 		bad := 2 * int(d.partialCount[i])
-		if src.holds == nil && !d.isOwnBlock(i) {
+		if src.holds == nil && !d.isBlockAssignedHere(i) {
 			bad++
 		}
 		if bad < least && !d.prefersPartialSource(src, i) {
@@ -209,12 +209,12 @@ func (d *Download) blockLength() int64 {
 	return max(1, min(d.config.SpanMax, d.have.Len()/blocksMin))
 }
 
-// isOwnBlock reports whether the block of chunk group i is assigned to this peer. Each downloading peer
+// isBlockAssignedHere reports whether the block of chunk group i is assigned to this peer. Each downloading peer
 // hashes its tag with the block's number, and the peer with the highest hash gets the block. So all peers
 // that know each other agree. Peers that know only some of the other peers mostly agree as well.
 //
 // Source: Thaler and Ravishankar 1998, rendezvous hashing.
-func (d *Download) isOwnBlock(i int64) bool {
+func (d *Download) isBlockAssignedHere(i int64) bool {
 	block := uint64(i / d.blockLength())
 	mine := mixBits(d.config.Self, block)
 	for _, s := range d.order {
@@ -280,21 +280,21 @@ func (d *Download) hasPending(s Source, group int64) bool {
 // gainMin is the minimum time that a duplicate request must save to be worth its cost.
 const gainMin = 50 * time.Millisecond
 
-// requestAgain returns a range of chunk groups that was already requested from slower sources and that s can
+// pickDuplicateRequest returns a range of chunk groups that was already requested from slower sources and that s can
 // deliver much sooner. This prevents a slow source from delaying the end of the download.
-func (d *Download) requestAgain(s Source, src *source, room int64, now time.Duration) (content.Span, bool) {
+func (d *Download) pickDuplicateRequest(s Source, src *source, room int64, now time.Duration) (content.Span, bool) {
 	var best content.Span
 	latest := 0.0
 	end := d.windowEnd()
 	for _, o := range d.pending {
-		if o.source == s || d.config.OnDemand && !d.isFocused(o.span) {
+		if o.source == s || d.config.OnDemand && !d.overlapsPrioritySpan(o.span) {
 			continue
 		}
 		due := d.secondsUntilDone(o, now)
 		if due <= latest {
 			continue
 		}
-		if span, ok := d.missingTail(s, src, o.span, min(room, d.groupsWorthRequestingAgain(src, due)), end); ok {
+		if span, ok := d.findTailToDuplicate(s, src, o.span, min(room, d.groupsWorthRequestingAgain(src, due)), end); ok {
 			best, latest = span, due
 		}
 	}
@@ -315,7 +315,7 @@ func (d *Download) secondsUntilDone(o *pendingRequest, now time.Duration) float6
 			break
 		}
 	}
-	r := rateOf(src)
+	r := estimatedSourceRate(src)
 	if silent := (now - src.since).Seconds(); silent*r > 1 {
 		r = 1 / silent // the source has slowed down, but the measured rate does not show this yet
 	}
@@ -339,13 +339,13 @@ func (d *Download) groupsWorthRequestingAgain(src *source, due float64) int64 {
 	if due/2 < gainMin.Seconds() {
 		return 0
 	}
-	return int64(due/2*rateOf(src)) - src.pending
+	return int64(due/2*estimatedSourceRate(src)) - src.pending
 }
 
-// missingTail finds missing chunk groups in span that may be requested from s, although another source was asked
-// for them first. It returns the last run of such groups before the group with the index end, but at most n
+// findTailToDuplicate finds missing chunk groups in span that may be requested from s, although another source was
+// asked for them first. It returns the last run of such groups before the group with the index end, but at most n
 // groups.
-func (d *Download) missingTail(s Source, src *source, span content.Span, n, end int64) (content.Span, bool) {
+func (d *Download) findTailToDuplicate(s Source, src *source, span content.Span, n, end int64) (content.Span, bool) {
 	var run content.Span
 	for i := min(span.End(), end) - 1; i >= span.First && run.Count < n; i-- {
 		ok := !d.have.Has(i) && (src.holds == nil || src.holds.Has(i)) && d.mayRequestAgain(s, i)
@@ -412,7 +412,7 @@ func (d *Download) pickWantedSpan(s Source, src *source, room int64) (content.Sp
 	return content.Span{}, false
 }
 
-func (d *Download) isFocused(span content.Span) bool {
+func (d *Download) overlapsPrioritySpan(span content.Span) bool {
 	return slices.ContainsFunc(d.focus, func(f content.Span) bool {
 		return f.First < span.End() && span.First < f.End()
 	})

@@ -25,7 +25,7 @@
 //   - If a source is silent for much longer than expected from its rate, its groups are
 //     requested from other sources as if they had never been requested.
 //   - If nothing else is left, groups that are pending at slower sources are requested again
-//     from faster ones (requestAgain).
+//     from faster ones (pickDuplicateRequest).
 //
 // Invariants: A received group is never requested again. A group is requested from a second source only if
 // all sources that were asked for it have stalled, or if every missing group is already requested. A group is
@@ -132,7 +132,7 @@ func (d *Download) Missing() int64 { return d.have.Len() - d.have.Count() }
 
 // Join adds a source that has all chunk groups. It has no effect if the source was already added or was
 // expelled. tag is a number that identifies the source on all downloading peers. They use it to agree on
-// which peer requests which block first; see isOwnBlock.
+// which peer requests which block first; see isBlockAssignedHere.
 func (d *Download) Join(s Source, tag uint64) { d.addSource(s, tag, nil) }
 
 // JoinPartial adds a source whose chunk groups are not known yet; see Join.
@@ -257,7 +257,7 @@ func (d *Download) Useful(s Source) bool {
 // requests, or if there is nothing useful to request from it now. Call it again after each event and from
 // time to time. Call Settled for each range when its request has ended.
 func (d *Download) Next(s Source, now time.Duration) (content.Span, bool) {
-	d.findStalled(now)
+	d.markStalledSources(now)
 	src := d.sources[s]
 	if src == nil || src.stalled {
 		return content.Span{}, false
@@ -268,7 +268,7 @@ func (d *Download) Next(s Source, now time.Duration) (content.Span, bool) {
 	}
 	span, ok := d.pickSpan(s, src, room)
 	if !ok {
-		span, ok = d.requestAgain(s, src, room, now)
+		span, ok = d.pickDuplicateRequest(s, src, room, now)
 	}
 	if !ok {
 		return span, false
@@ -340,8 +340,8 @@ type Request struct {
 //   - for groups that are no longer wanted, if OnDemand is set.
 func (d *Download) Pointless(now time.Duration) (requests []Request) {
 	for _, o := range d.pending {
-		if o.returned || bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End() && !d.isSurplus(o, now) &&
-			(!d.config.OnDemand || d.isFocused(o.span)) {
+		if o.returned || bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End() && !d.isRequestSurplus(o, now) &&
+			(!d.config.OnDemand || d.overlapsPrioritySpan(o.span)) {
 			continue
 		}
 		o.returned = true
@@ -350,10 +350,10 @@ func (d *Download) Pointless(now time.Duration) (requests []Request) {
 	return requests
 }
 
-func (d *Download) isSurplus(o *pendingRequest, now time.Duration) bool {
+func (d *Download) isRequestSurplus(o *pendingRequest, now time.Duration) bool {
 	src := d.sources[o.source]
 	return d.partial > 0 && d.config.Window == 0 && !d.config.OnDemand && src != nil && src.holds == nil && src.pending > 1 &&
-		!d.isOwnBlock(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.countReceivedIn(o.span) == 0
+		!d.isBlockAssignedHere(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.countReceivedIn(o.span) == 0
 }
 
 // rateMemory is the time over which a rate is averaged. It is short enough to follow changes of the network
