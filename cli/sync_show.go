@@ -50,7 +50,7 @@ func (a *app) printJoined(d *control.SyncedDir) {
 	a.printSynced(d, syncStateText(d, false))
 }
 
-// printSynced prints a folder with a text about it, and what the user has to look at.
+// printSynced prints the path of a folder and the given text, and below them its question, conflict copies and problems.
 func (a *app) printSynced(d *control.SyncedDir, text string) {
 	a.printResult(d, "%s", strings.Join(append([]string{"syncs     " + a.folderText(d.Dir) + "  " + text}, a.attentionLines(d)...), "\n"))
 }

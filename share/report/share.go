@@ -62,7 +62,7 @@ func (c Scope) Wider(old Scope) bool {
 	return includesMore || old.LANOnly && !c.LANOnly || old.Unlisted && !c.Unlisted && c.To == ""
 }
 
-// Allows reports whether the peer p may download the share over such a connection.
+// Allows reports whether the peer p may download the share over a connection of the kind via.
 func (c Scope) Allows(p peer.ID, via node.Via) bool {
 	return c.Includes(p) && (!c.LANOnly || via == node.ViaLAN)
 }

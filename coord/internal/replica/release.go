@@ -142,7 +142,7 @@ func (r *Replicator) updateReclaimableBytes() {
 // Reclaimable returns the size of the unpinned replicas that are deleted as soon as space is needed.
 func (r *Replicator) Reclaimable() int64 { return r.reclaimable.Load() }
 
-// Discard deletes replicas as soon as the other rules allow it, without waiting for RegretFor. It ignores content
+// Discard lets unpinned replicas be deleted without the usual delay of RegretFor. It ignores content
 // that is pinned.
 func (r *Replicator) Discard(ids []content.ID) {
 	r.mu.Lock()

@@ -78,7 +78,7 @@ func (u *update) searchOldVersions(ctx context.Context, missing map[content.ID]i
 		}
 	}
 	var found []catalog.HashedFile
-	fs.WalkDir(u.Root.FS(), disk.OldDir, func(local string, d fs.DirEntry, err error) error { // what can't be read is not found
+	fs.WalkDir(u.Root.FS(), disk.OldDir, func(local string, d fs.DirEntry, err error) error { // ignore errors: an unreadable file is no source
 		if len(sizes) == 0 || ctx.Err() != nil {
 			return fs.SkipAll
 		}
