@@ -36,6 +36,7 @@ type update struct {
 	shared  []catalog.HashedFile // saved files that are not in the catalog yet
 	dropped map[string]bool      // absolute paths of the files that were moved away
 	done    int64                // number of changes that were made
+	fetches bool                 // the renamed files are in place, and the downloads have begun
 	again   bool                 // an ignore file has changed, so that other files may be wanted now
 }
 
@@ -380,7 +381,9 @@ func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, orig
 	u.putHere(p, localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written,
 		Executable: t.Entry.Executable, SeemExecutable: u.seemsExecutable(t.Local)})
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
-	delete(u.dropped, absolute)
+	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
+		u.vanished.noteDownloaded(p)
+	}
 	u.countDone(t.Local)
 }
 

@@ -29,7 +29,7 @@ var errInterrupted = errors.New("other changes come first")
 // earlier version, and gets the rest from the devices that are online. No other peer learns about it.
 func (u *update) downloadTargets(whole context.Context) error {
 	online := u.listOnline()
-	if len(online) == 0 {
+	if u.fetches = true; len(online) == 0 {
 		u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 			has, _ := u.syncer.Catalog.Has(t.Entry.ID) // after an error, the file is tried again later
 			return !has && t.Entry.Size > 0

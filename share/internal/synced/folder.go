@@ -147,6 +147,7 @@ func (f *folder) keepUpdated(ctx context.Context) {
 		f.finishUpdate(err)
 		select {
 		case <-f.tree.Quiet():
+			f.vanished.taken = true
 			for local, written := range f.tree.Take() {
 				f.rescan[local] = f.rescan[local] || written
 			}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -38,6 +39,9 @@ type vanishings struct {
 	last   time.Time                // when the last of them was noticed
 	most   int64                    // the largest value of state.counted since mostAt
 	mostAt time.Time
+
+	added map[names.Path]bool // the files that were downloaded since a scan has last known all changes
+	taken bool                // the next scan knows the changes up to the last of these downloads
 }
 
 // countsForQuestion reports whether it matters if this entry vanishes. Git replaces most of its files whenever it packs them.
@@ -62,7 +66,10 @@ func (s *scan) askIfMostVanished() error {
 		v.most, v.mostAt = s.state.counted, time.Now()
 	}
 	left := s.state.counted - lost - outdated
-	if lost == 0 || 2*left >= v.most-outdated && !s.hasAsked() {
+	if lost == 0 || 2*left >= v.most-outdated && !s.wasEmptiedDuringDownload() && !s.hasAsked() {
+		if _, whole := s.scope["."]; whole || v.taken {
+			v.added = nil
+		}
 		s.setAsked(false)
 		if s.restored {
 			s.cancelDeletions()
@@ -77,6 +84,7 @@ func (s *scan) askIfMostVanished() error {
 	answer := s.getAnswer()
 	s.setAsked(answer == "")
 	if answer != "" {
+		v.added = nil
 		s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
 	}
 	switch answer {
@@ -93,6 +101,33 @@ func (s *scan) askIfMostVanished() error {
 		return report.WithKey(question(text), "sync.most_vanished", report.Values{"n": v.most - left, "of": v.most})
 	}
 	return nil
+}
+
+// noteDownloaded records a file that was saved where there was none.
+func (v *vanishings) noteDownloaded(p names.Path) {
+	if v.added == nil {
+		v.added = map[names.Path]bool{}
+	}
+	v.added[p], v.taken = true, false
+}
+
+// wasEmptiedDuringDownload reports whether all files from before the last downloads were deleted. The files that have arrived
+// since then must not outweigh them.
+func (s *scan) wasEmptiedDuringDownload() bool {
+	added := s.vanished.added
+	if len(added) == 0 {
+		return false
+	}
+	earlier := s.state.counted
+	for p := range added {
+		if countsForQuestion(p, s.state.here[p]) {
+			earlier--
+		}
+	}
+	without := *s
+	without.gone = slices.DeleteFunc(slices.Clone(s.gone), func(g goneFile) bool { return added[g.path] })
+	lost, outdated := without.countLost()
+	return lost > 0 && lost >= earlier-outdated
 }
 
 // cancelDeletions has the files that are gone downloaded again.

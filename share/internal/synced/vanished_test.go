@@ -187,3 +187,27 @@ func TestEmptiedFolderAlsoAsksIfItIsBehind(t *testing.T) {
 	bob.answer(share.SyncRestore)
 	awaitFiles(t, with(filler, edits), ann, bob)
 }
+
+func TestFolderThatIsEmptiedDuringADownloadAsks(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	more := tree{}
+	for _, name := range strings.Fields("a b c d e f") {
+		more[name] = strings.Repeat(name, 100<<10)
+	}
+	bob.stop()
+	ann.write(more)
+	ann.awaitStatus("the new files", func(s share.Synced) bool { return s.Files == 11 })
+	ann.Lib.SetLimits(64<<10, 0)
+	bob.start()
+	await(t, func() string {
+		if _, err := os.Stat(bob.path(".p2pshare-old/.new")); err != nil {
+			return "the download does not begin"
+		}
+		return ""
+	})
+	bob.remove("1", "2", "3", "4", "5")
+	ann.Lib.SetLimits(0, 0)
+	bob.answer(share.SyncRestore)
+	awaitFiles(t, with(filler, more), ann, bob)
+}
