@@ -321,19 +321,24 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 	late := time.After(punchWait)
 	before, refused := -1, false
 	for {
-		var d attempt
-		var changed <-chan struct{}
-		if !x.withPeerPunchState(p, func(now *attempt) { d, changed = *now, now.change.Next() }) {
+		var (
+			busy    bool
+			tries   int
+			quiet   time.Duration
+			changed <-chan struct{}
+		)
+		if !x.withPeerPunchState(p, func(now *attempt) {
+			busy, tries, quiet, changed = now.cancel != nil, now.tries, time.Since(now.last), now.change.Next()
+		}) {
 			return ErrRelayOnly
 		}
 		if before < 0 {
-			before = d.tries
+			before = tries
 		}
-		busy, quiet := d.cancel != nil, time.Since(d.last)
 		switch {
 		case netaddr.ConnectedDirectly(x.host.Network(), p):
 			return nil
-		case !busy && d.tries-before >= punchTries:
+		case !busy && tries-before >= punchTries:
 			return ErrRelayOnly
 		case !busy && quiet >= punchQuiet && !refused:
 			err := x.attemptHolePunch(ctx, p)
