@@ -382,7 +382,7 @@ func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, orig
 		Executable: t.Entry.Executable, SeemExecutable: u.seemsExecutable(t.Local)})
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
-		u.vanished.noteDownloaded(p)
+		u.noteDownloaded(p)
 	}
 	u.countDone(t.Local)
 }

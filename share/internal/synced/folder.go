@@ -231,6 +231,7 @@ func (f *folder) replaceState(loaded *state) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.state, f.heard, f.settled = cmp.Or(loaded, newState()), false, false
+	f.vanished.added = f.state.listAddedSince(f.record.AddedSince)
 	if loaded == nil && len(f.members.changes) > 1 {
 		f.record.Joining = true
 		return f.saveRecord()

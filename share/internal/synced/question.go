@@ -68,7 +68,7 @@ func (s *scan) askIfMostVanished() error {
 	left := s.state.counted - lost - outdated
 	if lost == 0 || 2*left >= v.most-outdated && !s.wasEmptiedDuringDownload() && !s.hasAsked() {
 		if _, whole := s.scope["."]; whole || v.taken {
-			v.added = nil
+			s.forgetDownloaded()
 		}
 		s.setAsked(false)
 		if s.restored {
@@ -84,7 +84,7 @@ func (s *scan) askIfMostVanished() error {
 	answer := s.getAnswer()
 	s.setAsked(answer == "")
 	if answer != "" {
-		v.added = nil
+		s.forgetDownloaded()
 		s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
 	}
 	switch answer {
@@ -104,11 +104,41 @@ func (s *scan) askIfMostVanished() error {
 }
 
 // noteDownloaded records a file that was saved where there was none.
-func (v *vanishings) noteDownloaded(p names.Path) {
+func (f *folder) noteDownloaded(p names.Path) {
+	v := &f.vanished
 	if v.added == nil {
 		v.added = map[names.Path]bool{}
+		f.setAddedSince(f.state.here[p].Identity.Ctime)
 	}
 	v.added[p], v.taken = true, false
+}
+
+func (f *folder) forgetDownloaded() {
+	f.vanished.added = nil
+	f.setAddedSince(0)
+}
+
+func (f *folder) setAddedSince(ctime int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.record.AddedSince != ctime {
+		f.record.AddedSince = ctime
+		f.saveRecord()
+	}
+}
+
+// listAddedSince returns vanishings.added as it was when this peer ended.
+func (s *state) listAddedSince(ctime int64) map[names.Path]bool {
+	if ctime == 0 {
+		return nil
+	}
+	added := map[names.Path]bool{}
+	for p, file := range s.here {
+		if file.Identity.Ctime >= ctime {
+			added[p] = true
+		}
+	}
+	return added
 }
 
 // wasEmptiedDuringDownload reports whether all files from before the last downloads were deleted. The files that have arrived

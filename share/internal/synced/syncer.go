@@ -65,6 +65,8 @@ type record struct {
 	Joining bool `json:"joining,omitempty"`
 	// Asked is true from the question about vanished files until all are back, or the user has answered.
 	Asked bool `json:"asked,omitempty"`
+	// AddedSince is the ctime of the first file in vanishings.added; 0: there is none, or the system has no ctimes.
+	AddedSince int64 `json:"added_since,omitempty"`
 	// Files and Size are shown while the folder is not synced.
 	Files int64 `json:"files"`
 	Size  int64 `json:"size"`
