@@ -60,8 +60,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		f.pause = retryMin
 	}
 	if err == nil {
-		f.withLock(func() { f.settled = true })
-		u.again = u.recoverMissing(ctx) || u.again
+		u.again = u.recoverMissing(ctx, wanted) || u.again
 	}
 	if u.again || errors.Is(err, errInterrupted) {
 		f.applyAt = time.Now()

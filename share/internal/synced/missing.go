@@ -22,14 +22,21 @@ import (
 
 // recoverMissing looks for the contents that were not downloaded among the old versions, and gives up those that no device has.
 // It reports whether the index must be applied again.
-func (u *update) recoverMissing(ctx context.Context) bool {
+func (u *update) recoverMissing(ctx context.Context, wanted []names.Path) bool {
 	missing := map[content.ID]int64{} // with their sizes
 	for t := range u.paths {
 		if t.Identity == (disk.Identity{}) {
 			missing[t.Entry.ID] = t.Entry.Size
 		}
 	}
-	if u.searchOldVersions(ctx, missing) {
+	waiting := maps.Clone(missing)
+	for _, p := range wanted { // a renamed file is among the old versions while its new place is not ready
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID {
+			waiting[v.ID] = v.Size
+		}
+	}
+	found := u.searchOldVersions(ctx, waiting)
+	if u.withLock(func() { u.settled = true }); found { // only now may other devices ask what this one has
 		return true
 	}
 	lost := slices.Collect(maps.Keys(missing))
