@@ -1,0 +1,85 @@
+package e2e
+
+import (
+	"debug/elf"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Linux has one wall clock for all processes, and a static Go program loads no library that could replace it. But its runtime
+// reads the clocks through a pointer to the kernel's function clock_gettime. setClock changes that pointer in the running
+// process, as a debugger could. So the program is the one that users get, and has no hook for tests.
+
+// findClockPointer returns the address of the runtime's pointer.
+var findClockPointer = sync.OnceValues(func() (int64, error) {
+	f, err := elf.Open(program)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	symbols, err := f.Symbols()
+	i := slices.IndexFunc(symbols, func(s elf.Symbol) bool { return s.Name == "runtime.vdsoClockgettimeSym" })
+	if i < 0 || f.Type != elf.ET_EXEC {
+		return 0, fmt.Errorf("the program has no fixed address for the runtime's clock (%v)", err)
+	}
+	return int64(symbols[i].Value), nil
+})
+
+// findSpareCode returns the address of 48 bytes that can be executed: the padding after the kernel's functions. The daemon would
+// drop changes of its own code when it frees memory.
+func (p *process) findSpareCode(t testing.TB) int64 {
+	t.Helper()
+	for line := range strings.Lines(p.proc(t, "maps")) {
+		var start, end uint64
+		if fmt.Sscanf(line, "%x-%x", &start, &end); strings.HasSuffix(line, "[vdso]\n") {
+			return int64(end) - 48
+		}
+	}
+	t.Skip("this kernel gives programs no function for its clocks")
+	return 0
+}
+
+// canSetClock reports whether setClock works on this machine.
+const canSetClock = runtime.GOARCH == "amd64"
+
+// setClock makes the wall clock of a running process wrong by the given time, in whole seconds. That moves time.Now, and nothing
+// else: neither the monotonic clock, which timers use, nor the times that the kernel gives to files.
+func (p *process) setClock(t testing.TB, wrongBy time.Duration) {
+	t.Helper()
+	pointer, err := findClockPointer()
+	noError(t, err)
+	spare := p.findSpareCode(t)
+	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", p.cmd.Process.Pid), os.O_RDWR, 0)
+	noError(t, err)
+	defer memory.Close()
+	write := func(address int64, data any) {
+		noError(t, binary.Write(io.NewOffsetWriter(memory, address), binary.LittleEndian, data))
+	}
+	var function int64
+	noError(t, binary.Read(io.NewSectionReader(memory, pointer, 8), binary.LittleEndian, &function))
+	write(spare+40, int64(wrongBy/time.Second))
+	if function == spare {
+		return
+	}
+	write(spare, []byte{
+		0x85, 0xff, //                   test edi, edi    the clock; 0 is the wall clock
+		0x74, 0x06, //                   jz   wall
+		0xff, 0x25, 22, 0, 0, 0, //      jmp  [spare+32]
+		0x56,                    // wall push rsi         address of the result
+		0xff, 0x15, 15, 0, 0, 0, //      call [spare+32]
+		0x5e,                          // pop  rsi
+		0x48, 0x8b, 0x0d, 15, 0, 0, 0, // mov  rcx, [spare+40]
+		0x48, 0x01, 0x0e, //             add  [rsi], rcx
+		0xc3, //                         ret
+	})
+	write(spare+32, function)
+	write(pointer, spare)
+}
