@@ -356,6 +356,14 @@ func TestUpdateFile(t *testing.T) {
 	if err != nil || len(held) != 1 {
 		t.Fatal(held, err)
 	}
+	outdated := held[0]
+	outdated.ID[0]++
+	if err := c.UpdateFile(outdated); err != nil {
+		t.Fatal(err)
+	}
+	if now, _, err := c.File(outdated.Share, outdated.Path); err != nil || now != held[0].FileRecord {
+		t.Errorf("after an update for another content, the record is %v, %v; want it unchanged", now, err)
+	}
 	held[0].Modified = true
 	if err := c.UpdateFile(held[0]); err != nil {
 		t.Fatal(err)

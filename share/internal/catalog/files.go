@@ -126,7 +126,11 @@ func (c *Catalog) File(key Key, path string) (FileRecord, bool, error) {
 	return f.FileRecord, ok, err
 }
 
-func (c *Catalog) UpdateFile(f File) error {
+// UpdateFile changes the record of a file, unless the file was removed or hashed again since the caller has read it.
+func (c *Catalog) UpdateFile(f File) error { return c.UpdateFileIf(f, f.ID) }
+
+// UpdateFileIf changes the record of a file if it still has this content ID.
+func (c *Catalog) UpdateFileIf(f File, id content.ID) error {
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		k := append(f.Share.Bytes(), f.Path...)
 		v := tx.Bucket(bucketFiles).Get(k)
@@ -134,7 +138,7 @@ func (c *Catalog) UpdateFile(f File) error {
 			return nil
 		}
 		was, err := decodeFileRecord(v)
-		if err != nil {
+		if err != nil || was.ID != id {
 			return err
 		}
 		return errors.Join(tx.Bucket(bucketFiles).Put(k, f.FileRecord.encode()), updateInodeIndex(tx, was.Identity, f))
