@@ -8,13 +8,15 @@
 // Begin with folder.updateOnce in folder.go, which calls the other steps.
 //
 //	syncer.go, join.go     the list of folders; how a device begins, joins and leaves
-//	scan.go, walk.go       enters the user's changes into the index
+//	scan.go, walk.go       finds the user's changes
+//	read.go, enter.go      hashes the files that were found, and enters the changes into the index
 //	question.go            holds them back if most files have vanished
 //	apply.go, download.go  makes the disk like the index, with package placing
 //	missing.go             gives up content that no device has any more
-//	local.go, inuse.go     what is on this disk, under which names, and what must wait
+//	local.go, names.go     what is on this disk, and under which names
+//	inuse.go               which files must wait, because a program is using them
 //	journal.go             stores the index, in the data directory and in the folder
-//	members.go             the signed changes of the set of devices
+//	members.go, addrs.go   the signed changes of the set of devices, and where each was last reached
 //	pull.go, serve.go      the two sides of the protocol, whose lines are in wire.go
 //	status.go              what the user sees
 //
