@@ -136,6 +136,9 @@ func (l *Library) Syncing() []Synced { return l.syncer.List() }
 
 // DescribeSync returns the synced folder dir, or ErrNotSynced.
 func (l *Library) DescribeSync(dir string) (Synced, error) {
+	if err := l.life.Err(); err != nil {
+		return Synced{}, err
+	}
 	return l.syncer.Describe(resolveLinks(filepath.Clean(dir)))
 }
 
