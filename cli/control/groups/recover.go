@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -97,10 +98,14 @@ func runRecoveryOp(ctx context.Context, c *coord.Coord, op string, req GroupRequ
 }
 
 // recoveryLabel finds the recovery key in the output of "p2pshare group create", which is text or JSON.
-var recoveryLabel = regexp.MustCompile(`(?im)^\W*recovery(?: key)?\b|"recovery_key"`)
+var recoveryLabel = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?im)^\W*recovery(?: key)?\b|"recovery_key"`)
+})
 
 // recoveryDigits matches 64 hexadecimal digits. On paper they are often written in groups, or on several lines.
-var recoveryDigits = regexp.MustCompile(`^[\s:"]*((?:[0-9A-Fa-f][\s:-]*){64})(?:\W|$)`)
+var recoveryDigits = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[\s:"]*((?:[0-9A-Fa-f][\s:-]*){64})(?:\W|$)`)
+})
 
 // ParseRecoveryKey finds a recovery key in a text: either in the output of the command "p2pshare group create",
 // or the key alone. It returns nil if text is empty.
@@ -109,10 +114,10 @@ func ParseRecoveryKey(text string) (ed25519.PrivateKey, error) {
 		return nil, nil
 	}
 	alone := true
-	if at := recoveryLabel.FindStringIndex(text); at != nil {
+	if at := recoveryLabel().FindStringIndex(text); at != nil {
 		text, alone = text[at[1]:], false
 	}
-	found := recoveryDigits.FindStringSubmatch(text)
+	found := recoveryDigits().FindStringSubmatch(text)
 	if found == nil || alone && strings.TrimSpace(text) != strings.TrimSpace(found[1]) {
 		return nil, fault.Errorf(fault.Usage, "invalid recovery key").WithHint("p2pshare group create prints one: 64 hex digits")
 	}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -109,12 +110,14 @@ func cutText(s string, bytesMax int) string {
 	return strings.ToValidUTF8(s[:min(len(s), bytesMax)], "")
 }
 
-var copyMark = regexp.MustCompile(` \([\pL\pN-]+, \d{4}-\d\d-\d\d [0-9a-f]{4}\)(\.[^./]*)?$`)
+var copyMark = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(` \([\pL\pN-]+, \d{4}-\d\d-\d\d [0-9a-f]{4}\)(\.[^./]*)?$`)
+})
 
 // findOriginal returns the path of the file of which p is a conflict copy, or p.
 func findOriginal(p names.Path) names.Path {
 	if !strings.Contains(string(p), ", ") { // saves the time for the regular expression
 		return p
 	}
-	return names.Path(copyMark.ReplaceAllString(string(p), "$1"))
+	return names.Path(copyMark().ReplaceAllString(string(p), "$1"))
 }
