@@ -281,6 +281,8 @@ func (p placeholders) match(lines []string, text string) int {
 			case secret.MatchString(token):
 				names = append(names, token)
 				expr.WriteString(`(\S+)`)
+			case strings.Contains(token, ":"): // a time of day, which has a date if it is after midnight
+				expr.WriteString(`(?:\d{4}-\d\d-\d\d )?[\d.:]+`)
 			default:
 				expr.WriteString(`[\d.,:]+(?: (?:[KMGT]?i?B|ms|s|min|h)\b)?`)
 			}
