@@ -29,7 +29,8 @@ func TestDownloadInBrowsers(t *testing.T) {
 		nas.netns = inet.public("nas"+name, fmt.Sprint("44.0.0.", 50+i))
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			disk := smallDisk(t, "tmpfs", 400)
+			// Firefox stores at most a tenth of the disk, and frees deleted downloads late. So all cases must fit together.
+			disk := smallDisk(t, "tmpfs", 600)
 			v := visitors[name](t, inet.public(name, fmt.Sprint("44.0.0.", 40+i)), disk)
 			for _, c := range []struct {
 				what    string
@@ -197,7 +198,7 @@ func sendSlowly(t *testing.T, ann *peer, name, rate string) (daemon *process, li
 // reloadPage reloads the page in the middle of a download, which must continue.
 func reloadPage(t *testing.T, v visitor, ann *peer) {
 	film := filepath.Join(ann.dir, "film.mkv")
-	writeRandom(t, film, 24*mib, "film") // Firefox stores at most a tenth of this disk
+	writeRandom(t, film, 24*mib, "film")
 	daemon, link := sendSlowly(t, ann, "film.mkv", "2M")
 	defer daemon.end(t, syscall.SIGTERM)
 	downloads := t.TempDir()
@@ -238,7 +239,7 @@ func stopSender(t *testing.T, v visitor, ann *peer) {
 // space again.
 func fillVisitorDisk(t *testing.T, v visitor, ann *peer, disk string) {
 	films, photos := filepath.Join(ann.dir, "films.tar"), filepath.Join(ann.dir, "photos.tar")
-	if err := errors.Join(os.WriteFile(films, nil, 0o600), os.Truncate(films, 300*mib)); err != nil {
+	if err := errors.Join(os.WriteFile(films, nil, 0o600), os.Truncate(films, 450*mib)); err != nil {
 		t.Fatal(err)
 	}
 	writeRandom(t, photos, 16*mib, "photos")
