@@ -26,8 +26,8 @@ const hashRun = 16
 
 // Hash returns the content ID and the outboard (the hash tree) of the first size bytes of r. The outboard is
 // nil if there is only one chunk group. If parallel is true, Hash uses all processors. It calls the function
-// hashed after each chunk group, with its length, from several goroutines. It returns ErrModified if r ends
-// early.
+// hashed after each part of at most 4 MiB, with its length, from several goroutines. It returns ErrModified if
+// r ends early.
 func Hash(ctx context.Context, r io.ReaderAt, size int64, parallel bool, hashed func(n int)) (content.ID, *content.Outboard, error) {
 	if size > content.SizeMax {
 		return content.ID{}, nil, fmt.Errorf("larger than %d bytes: %w", int64(content.SizeMax), report.ErrNotShareable)
@@ -46,39 +46,61 @@ func Hash(ctx context.Context, r io.ReaderAt, size int64, parallel bool, hashed 
 		return content.Root(buf[:size]), nil, nil
 	}
 	o := content.NewOutboard(size)
-	workers := int64(1)
+	workers := 1
 	if parallel {
-		workers = min(int64(runtime.GOMAXPROCS(0)), (groups+hashRun-1)/hashRun)
+		workers = runtime.GOMAXPROCS(0)
 	}
-	var next atomic.Int64
-	g, ctx := errgroup.WithContext(ctx)
-	for range workers {
-		g.Go(func() error {
-			buf := GroupBuffers.Get().(*[content.GroupSize]byte)
-			defer GroupBuffers.Put(buf)
-			for {
-				first := next.Add(hashRun) - hashRun
-				if first >= groups {
-					return nil
-				}
-				for i := first; i < min(first+hashRun, groups); i++ {
-					if err := ctx.Err(); err != nil {
-						return err
-					}
-					if err := ReadGroup(r, size, i, buf); err != nil {
-						return err
-					}
-					n := content.GroupLen(size, i)
-					o.Set(i, content.GroupCV(buf[:n], i))
-					hashed(n)
-				}
-			}
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return content.ID{}, nil, err
+	for i := range content.SegmentCount(size) {
+		if err := hashSegment(ctx, r, content.SegmentSpan(size, i), o, workers, hashed); err != nil {
+			return content.ID{}, nil, err
+		}
 	}
 	return o.ID(), o, nil
+}
+
+// hashSegment enters the chunk groups of a segment into o. Only one segment is mapped into memory at a time, because
+// the system needs 2 MiB for each mapped GiB.
+func hashSegment(ctx context.Context, r io.ReaderAt, segment content.Span, o *content.Outboard, workers int, hashed func(n int)) error {
+	// The last group of a file is always read, because a mapping shows zeros behind an early end.
+	mapped := mapGroups(r, content.Span{First: segment.First, Count: min(segment.End(), o.Groups()-1) - segment.First})
+	defer mapped.close()
+	var taken atomic.Int64
+	g, ctx := errgroup.WithContext(ctx)
+	for range min(workers, int(segment.Count+hashRun-1)/hashRun) {
+		g.Go(func() error {
+			for ctx.Err() == nil {
+				first := segment.First + taken.Add(hashRun) - hashRun
+				run := content.Span{First: first, Count: min(hashRun, segment.End()-first)}
+				if run.Count <= 0 {
+					return nil
+				}
+				if mapped.hashGroups(run, o) {
+					hashed(int(run.Bytes(o.Size())))
+				} else if err := readAndHashGroups(ctx, r, run, o, hashed); err != nil {
+					return err
+				}
+			}
+			return ctx.Err()
+		})
+	}
+	return g.Wait()
+}
+
+func readAndHashGroups(ctx context.Context, r io.ReaderAt, run content.Span, o *content.Outboard, hashed func(n int)) error {
+	buf := GroupBuffers.Get().(*[content.GroupSize]byte)
+	defer GroupBuffers.Put(buf)
+	for i := run.First; i < run.End(); i++ {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := ReadGroup(r, o.Size(), i, buf); err != nil {
+			return err
+		}
+		n := content.GroupLen(o.Size(), i)
+		o.SetGroup(i, buf[:n])
+		hashed(n)
+	}
+	return nil
 }
 
 func ReadGroup(r io.ReaderAt, size, index int64, buf *[content.GroupSize]byte) error {

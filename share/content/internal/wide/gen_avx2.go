@@ -113,6 +113,9 @@ func (k avx2) emitChunksFunc() {
 	block := GP64()
 	XORQ(block, block)
 
+	ahead := GP64()
+	LEAQ(Mem{Base: data, Disp: 8 * chunkSize}, ahead)
+
 	Label("block")
 	k.loadMessage(data, chunkSize)
 	VMOVDQU(counterLow, Y12)
@@ -127,7 +130,12 @@ func (k avx2) emitChunksFunc() {
 	VPOR(Y0, Y15, Y15)
 
 	Label("compress")
-	k.compress()
+	Comment("Prefetch a sixteenth of the next 8 chunks, for the same reason as in chunksAVX512.")
+	k.compress(func(half int) {
+		if half < 8 {
+			PREFETCHT0(Mem{Base: ahead, Disp: half * blockSize})
+		}
+	})
 	CMPQ(block, lastBlock)
 	JNE(LabelRef("next"))
 	Comment("Save the chaining value of the lane that ends here.")
@@ -138,6 +146,7 @@ func (k avx2) emitChunksFunc() {
 
 	Label("next")
 	ADDQ(U8(blockSize), data)
+	ADDQ(U32(8*blockSize), ahead)
 	INCQ(block)
 	CMPQ(block, U8(chunkSize/blockSize))
 	JNE(LabelRef("block"))
@@ -171,7 +180,7 @@ func (k avx2) emitParentsFunc() {
 	VPXOR(Y13, Y13, Y13)
 	VPBROADCASTD(k.scalar.Offset(constBlockSize), Y14)
 	VPBROADCASTD(k.scalar.Offset(constFlagParent), Y15)
-	k.compress()
+	k.compress(func(int) {})
 	k.storeCVs(cvs)
 	VZEROUPPER()
 	RET()
@@ -217,7 +226,8 @@ func transpose4() [4]VecPhysical {
 
 // compress replaces the chaining values in memory. The caller sets the registers 12 to 15
 // to the last words of the state: the counter, the length of the block, and the flags.
-func (k avx2) compress() {
+// The function before may add instructions before each of the 14 half rounds.
+func (k avx2) compress(before func(half int)) {
 	for i := range 8 {
 		VMOVDQU(k.chaining.Offset(i*ymmSize), ymm[i])
 	}
@@ -226,7 +236,8 @@ func (k avx2) compress() {
 	}
 	v, parked := ymm, -1 // the register of each word, and the word that has none
 	var spare VecPhysical
-	for _, half := range halfRounds() {
+	for i, half := range halfRounds() {
+		before(i)
 		for word, rotate := range [2]struct {
 			bytes Mem
 			bits  uint64

@@ -2050,7 +2050,7 @@ DATA rotate8<>+28(SB)/4, $0x0c0f0e0d
 GLOBL rotate8<>(SB), RODATA|NOPTR, $32
 
 // func chunksAVX2(cvs *[8][8]uint32, data *byte, counter uint64, lastLane uint64, lastBlock uint64, lastLen uint64)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·chunksAVX2(SB), $1248-48
 	MOVQ cvs+0(FP), AX
 	MOVQ data+8(FP), CX
@@ -2107,6 +2107,7 @@ TEXT ·chunksAVX2(SB), $1248-48
 	VMOVDQU      Y0, 736(SI)
 	LEAQ         flags<>+0(SB), DI
 	XORQ         R8, R8
+	LEAQ         8192(CX), R9
 
 block:
 	VMOVDQU      (CX), X0
@@ -2201,6 +2202,7 @@ block:
 	VPOR         Y0, Y15, Y15
 
 compress:
+	// Prefetch a sixteenth of the next 8 chunks, for the same reason as in chunksAVX512.
 	VMOVDQU      512(SI), Y0
 	VMOVDQU      544(SI), Y1
 	VMOVDQU      576(SI), Y2
@@ -2213,6 +2215,7 @@ compress:
 	VPBROADCASTD iv<>+4(SB), Y9
 	VPBROADCASTD iv<>+8(SB), Y10
 	VPBROADCASTD iv<>+12(SB), Y11
+	PREFETCHT0   (R9)
 	VPADDD       (SI), Y0, Y0
 	VPADDD       64(SI), Y1, Y1
 	VPADDD       128(SI), Y2, Y2
@@ -2287,6 +2290,7 @@ compress:
 	VPSRLD       $0x07, Y7, Y11
 	VPSLLD       $0x19, Y7, Y7
 	VPOR         Y11, Y7, Y7
+	PREFETCHT0   64(R9)
 	VPADDD       448(SI), Y3, Y3
 	VPADDD       256(SI), Y0, Y0
 	VPADDD       320(SI), Y1, Y1
@@ -2361,6 +2365,7 @@ compress:
 	VPSRLD       $0x07, Y7, Y8
 	VPSLLD       $0x19, Y7, Y7
 	VPOR         Y8, Y7, Y7
+	PREFETCHT0   128(R9)
 	VPADDD       64(SI), Y0, Y0
 	VPADDD       96(SI), Y1, Y1
 	VPADDD       224(SI), Y2, Y2
@@ -2435,6 +2440,7 @@ compress:
 	VPSRLD       $0x07, Y7, Y11
 	VPSLLD       $0x19, Y7, Y7
 	VPOR         Y11, Y7, Y7
+	PREFETCHT0   192(R9)
 	VPADDD       480(SI), Y3, Y3
 	VPADDD       32(SI), Y0, Y0
 	VPADDD       384(SI), Y1, Y1
@@ -2509,6 +2515,7 @@ compress:
 	VPSRLD       $0x07, Y7, Y8
 	VPSLLD       $0x19, Y7, Y7
 	VPOR         Y8, Y7, Y7
+	PREFETCHT0   256(R9)
 	VPADDD       96(SI), Y0, Y0
 	VPADDD       320(SI), Y1, Y1
 	VPADDD       416(SI), Y2, Y2
@@ -2583,6 +2590,7 @@ compress:
 	VPSRLD       $0x07, Y7, Y11
 	VPSLLD       $0x19, Y7, Y7
 	VPOR         Y11, Y7, Y7
+	PREFETCHT0   320(R9)
 	VPADDD       256(SI), Y3, Y3
 	VPADDD       192(SI), Y0, Y0
 	VPADDD       288(SI), Y1, Y1
@@ -2657,6 +2665,7 @@ compress:
 	VPSRLD       $0x07, Y7, Y8
 	VPSLLD       $0x19, Y7, Y7
 	VPOR         Y8, Y7, Y7
+	PREFETCHT0   384(R9)
 	VPADDD       320(SI), Y0, Y0
 	VPADDD       384(SI), Y1, Y1
 	VPADDD       448(SI), Y2, Y2
@@ -2731,6 +2740,7 @@ compress:
 	VPSRLD       $0x07, Y7, Y11
 	VPSLLD       $0x19, Y7, Y7
 	VPOR         Y11, Y7, Y7
+	PREFETCHT0   448(R9)
 	VPADDD       32(SI), Y3, Y3
 	VPADDD       128(SI), Y0, Y0
 	VPADDD       352(SI), Y1, Y1
@@ -3288,6 +3298,7 @@ compress:
 
 next:
 	ADDQ      $0x40, CX
+	ADDQ      $0x00000200, R9
 	INCQ      R8
 	CMPQ      R8, $0x10
 	JNE       block
