@@ -13,6 +13,7 @@ import (
 // TestConcurrentRequestsShareOneStream starts more requests than a member allows streams, all at the same
 // time through one peer. They have to share a stream.
 func TestConcurrentRequestsShareOneStream(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 2)
 	g := w.createGroup(1)[0]
 	if err := w.peers[0].Client(g.ID()).Grant(t.Context(), w.peers[1].n.ID(), RoleReader); err != nil {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestClosedCoordReturnsErrClosed(t *testing.T) {
+	t.Parallel()
 	n, err := node.New(t.Context(), node.Config{Dir: t.TempDir(), Offline: true, NoMulticast: true})
 	if err != nil {
 		t.Fatal(err)

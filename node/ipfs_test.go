@@ -12,6 +12,7 @@ import (
 )
 
 func TestPeersMeetInIPFS(t *testing.T) {
+	t.Parallel()
 	servers := ipfstest.Servers(t, 6)
 	entries := []peer.AddrInfo{ipfstest.AddrInfo(servers[0]), ipfstest.AddrInfo(servers[1])}
 	ann, _ := start(t, Config{Dir: t.TempDir(), IPFS: true, IPFSPeers: entries})
@@ -50,6 +51,7 @@ func TestPeersMeetInIPFS(t *testing.T) {
 }
 
 func TestRunningPeersJoinIPFS(t *testing.T) {
+	t.Parallel()
 	servers := ipfstest.Servers(t, 5)
 	entries := []peer.AddrInfo{ipfstest.AddrInfo(servers[0])}
 	ann, _ := start(t, Config{Dir: t.TempDir(), IPFSPeers: entries})

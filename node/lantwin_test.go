@@ -9,6 +9,7 @@ import (
 )
 
 func TestMachinesWithOneIdentityFindEachOther(t *testing.T) {
+	t.Parallel()
 	port, dir, copied := lanPort(t), t.TempDir(), t.TempDir()
 	a := onLAN(t, port, Config{Dir: dir})
 	key, err := os.ReadFile(filepath.Join(dir, home.IdentityFile))

@@ -324,6 +324,7 @@ const echo = "/test/echo/1"
 // TestAPeerThatWasAloneAnnouncesWhenOthersCome has others enter the DHT by a peer that has no bootstrap peer
 // itself.
 func TestAPeerThatWasAloneAnnouncesWhenOthersCome(t *testing.T) {
+	t.Parallel()
 	first, _ := start(t, Config{})
 	changed := func(why string) {
 		t.Helper()

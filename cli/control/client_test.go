@@ -283,6 +283,7 @@ func TestListing(t *testing.T) {
 }
 
 func TestBadRequests(t *testing.T) {
+	t.Parallel()
 	home, _ := startFake(t, func(w http.ResponseWriter, r *http.Request) {
 		if _, ok := api.Decode[RemoveRequest](w, r); ok {
 			api.WriteJSON(w, struct{}{})

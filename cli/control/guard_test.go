@@ -18,6 +18,7 @@ import (
 // TestGuardOnTCP sends raw requests over a TCP connection. The guard must stop those of hostile pages, of DNS
 // rebinding and of programs without the token.
 func TestGuardOnTCP(t *testing.T) {
+	t.Parallel()
 	const token = "0123456789abcdef"
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {

@@ -45,6 +45,7 @@ func TestChangesAreNoGet(t *testing.T) {
 }
 
 func TestGatewayRefusesManyRanges(t *testing.T) {
+	t.Parallel()
 	p := startRunning(t)
 	s := p.add(t, "a.bin", seeded(2*content.GroupSize, "a"))
 	many := func(n int) string {

@@ -35,6 +35,7 @@ func (c *absentCarrier) Close() error { return nil }
 
 // While a member is offline, the delays between Raft's attempts must not grow.
 func TestReturningMemberGetsEntriesImmediately(t *testing.T) {
+	t.Parallel()
 	n := lone(t) // the leader and only voter
 	inner := &absentCarrier{absent: failuresMax + 1}
 	a := newAckCarrier(inner, asItIs)
@@ -66,6 +67,7 @@ func TestReturningMemberGetsEntriesImmediately(t *testing.T) {
 }
 
 func TestNoWaitForMemberOfAnotherLeader(t *testing.T) {
+	t.Parallel()
 	n := lone(t)
 	a := newAckCarrier(&absentCarrier{absent: math.MaxInt32}, asItIs)
 	a.synced = func() uint64 { return 0 }

@@ -8,6 +8,7 @@ import (
 
 // The commands in this test wait while another batch is being committed.
 func TestEachCommandOfABatchGetsItsAnswer(t *testing.T) {
+	t.Parallel()
 	n := lone(t)
 	frame := func(seq uint64, c pinset.Command, h *pinset.Header) []byte {
 		*h = pinset.Header{Client: pinset.Client{1}, Seq: seq, By: "ann", At: 1}

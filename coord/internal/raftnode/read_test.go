@@ -40,6 +40,7 @@ func lone(t *testing.T) *Node {
 // A barrier never completes while the leader's disk hangs. Other readers that wait for it must still return
 // when their context ends.
 func TestReadDoesNotWaitForAnothersBarrier(t *testing.T) {
+	t.Parallel()
 	n := lone(t)
 	n.fenceTerm.Store(0)
 	n.fencing <- struct{}{}

@@ -92,6 +92,7 @@ func TestStopProvidingForgetsAKey(t *testing.T) {
 // TestAMoveIsAnnouncedAtOnce moves a peer away from a NAT that has assigned new addresses so often that the
 // peer announced them only once an hour.
 func TestAMoveIsAnnouncedAtOnce(t *testing.T) {
+	t.Parallel()
 	servers := ipfstest.Servers(t, 3)
 	var mu sync.Mutex
 	var moved lifecycle.Bell
@@ -126,6 +127,7 @@ func TestAMoveIsAnnouncedAtOnce(t *testing.T) {
 }
 
 func TestTheDHTIsEnteredThroughPeersOfTheLastRun(t *testing.T) {
+	t.Parallel()
 	servers := ipfstest.Servers(t, 5)
 	entry := ipfstest.AddrInfo(servers[0])
 	dir := t.TempDir()
@@ -196,6 +198,7 @@ func TestRelaysThatCarryContentAreFound(t *testing.T) {
 }
 
 func TestConnectionsToStrangersAreFew(t *testing.T) {
+	t.Parallel()
 	servers := ipfstest.Servers(t, 4)
 	ann, _ := enter(t, Config{}, ipfstest.AddrInfo(servers[0]))
 	bob := newTestHost(t)
