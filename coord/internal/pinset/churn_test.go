@@ -377,9 +377,7 @@ func TestChurn(t *testing.T) {
 // grace time or failed most proofs.
 func (s *State) Sound(id content.ID) (n int) {
 	if p, pinned := s.findPin(id); pinned {
-		for range s.reliableHolders(p) {
-			n++
-		}
+		n = len(s.otherReliableHolders(p, ""))
 	}
 	return n
 }

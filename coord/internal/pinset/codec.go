@@ -2,6 +2,7 @@ package pinset
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
@@ -49,7 +50,7 @@ func (c *codec) fail(err error) {
 
 // failOnReason makes reading fail with the first reason that is not empty. It does nothing while writing.
 func (c *codec) failOnReason(reasons ...string) {
-	if reason := firstReason(reasons...); reason != "" && c.reading {
+	if reason := cmp.Or(reasons...); reason != "" && c.reading {
 		c.fail(errors.New(reason))
 	}
 }

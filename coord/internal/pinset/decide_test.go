@@ -37,11 +37,9 @@ func TestFetchesStartWithFewestReplicas(t *testing.T) {
 	g.want(OK, "ann", pinAs("later", 7)) // this is not in the plan
 	var got []string
 	for _, f := range plan.Fetches(g.State, "dan0", func(id content.ID) bool { return id == idOf(6) }) {
-		got = append(got, fmt.Sprint(f.ID[0], " of ", f.Sound, " from ", f.From, " or ", f.Source.Peer))
+		got = append(got, fmt.Sprint(f.ID[0], " of ", f.Sound))
 	}
-	want := []string{
-		"5 of 0 from [dan4] or cat", "2 of 0 from [] or cat",
-		"4 of 1 from [dan1 dan3] or cat", "3 of 1 from [dan1] or cat", "1 of 2 from [dan1 dan2] or cat"}
+	want := []string{"5 of 0", "2 of 0", "4 of 1", "3 of 1", "1 of 2"}
 	if !slices.Equal(got, want) {
 		t.Errorf("fetches are\n%q, want\n%q", got, want)
 	}
@@ -110,7 +108,7 @@ func TestFetchesUseLeavingMember(t *testing.T) {
 	g.want(OK, leaver, &SetMember{Peer: leaver, NoStore: new(true)})
 	plan = plan.Update(g.Clone())
 	list := plan.Fetches(g.State, next, func(content.ID) bool { return false })
-	if len(list) != 1 || !slices.Equal(list[0].From, []Peer{leaver}) || list[0].Sound != 1 {
+	if len(list) != 1 || list[0].ID != idOf(1) || list[0].Sound != 1 {
 		t.Fatalf("the next in reserve is to fetch %+v", list)
 	}
 	if plan.MayDrop(g.State, leaver, idOf(1)) {

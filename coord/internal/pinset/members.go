@@ -105,9 +105,7 @@ func (s *State) maySetMember(c *SetMember, old *Member) bool {
 }
 
 func (m *Member) applyChange(c *SetMember) {
-	if c.Vote != 0 {
-		m.Vote = c.Vote
-	}
+	m.Vote = cmp.Or(c.Vote, m.Vote)
 	setIfGiven(&m.MayVote, c.MayVote)
 	setIfGiven(&m.Capacity, c.Capacity)
 	setIfGiven(&m.Zone, c.Zone)
@@ -148,16 +146,10 @@ func (s *State) removeMember(p Peer, h *Header) {
 	dropRecord(s, &s.members, &Member{Peer: p})
 	s.setGrantedRoles(p, 0)
 	putRecord(s, &s.tombstones, &Tombstone{Peer: p, By: h.By, At: h.At, Index: s.applied})
-	if s.tombstones.length <= TombstonesMax {
-		return
+	if s.tombstones.length > TombstonesMax {
+		oldest := slices.MinFunc(slices.Collect(s.tombstones.all()), func(a, b *Tombstone) int { return cmp.Compare(a.Index, b.Index) })
+		dropRecord(s, &s.tombstones, oldest)
 	}
-	var oldest *Tombstone
-	for t := range s.tombstones.all() {
-		if oldest == nil || t.Index < oldest.Index {
-			oldest = t
-		}
-	}
-	dropRecord(s, &s.tombstones, oldest)
 }
 
 func (c *Grant) applyTo(s *State) (outcome, string) {
@@ -327,12 +319,10 @@ func (s *State) isSignedByRecoveryKey(c *Epoch) bool {
 // keepsAdmin reports whether the group still has an admin after the command c. An admin does not count if it
 // is a member that c.Members leaves out.
 func (s *State) keepsAdmin(c *Epoch) bool {
-	for g := range s.grants.all() {
-		if _, member := s.findMember(g.peer); g.roles.Has(RoleAdmin) && (!member || c.hasMember(g.peer)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Admins(), func(p Peer) bool {
+		_, member := s.findMember(p)
+		return !member || c.hasMember(p)
+	})
 }
 
 func (c *Epoch) hasMember(p Peer) bool {

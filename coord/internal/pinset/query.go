@@ -204,12 +204,7 @@ func (s *State) NamesOf(id content.ID) iter.Seq2[string, Binding] {
 }
 
 // treatEqualAsLess turns the comparison result 0 into -1, so that table.allFrom skips the equal record.
-func treatEqualAsLess(compared int) int {
-	if compared == 0 {
-		return -1
-	}
-	return compared
-}
+func treatEqualAsLess(compared int) int { return cmp.Or(compared, -1) }
 
 // Members returns the members, sorted by peer ID.
 func (s *State) Members() []Member { return copyRecords(&s.members) }

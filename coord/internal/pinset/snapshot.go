@@ -224,9 +224,7 @@ func (s *State) deriveIndexes() error {
 	if s.group == nil && s.members.length+s.grants.length+s.tokens.length+s.pins.length+s.changes.length > 0 {
 		return errInconsistent
 	}
-	for g := range s.grants.all() {
-		s.admins += int(boolToByte(g.roles.Has(RoleAdmin)))
-	}
+	s.admins = len(s.Admins())
 	newest, _ := s.sessions.lastRecord()
 	change, _ := s.changes.lastRecord()
 	if s.group != nil && s.admins == 0 ||
