@@ -68,9 +68,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	f.mu.Lock()
 	for i, l := range logs {
 		members = members || l.Type == raft.LogConfiguration || changesMembers(l.Data)
-		if results[i] = f.applyLogEntry(l); f.broken != nil {
-			results[i] = f.broken
-		}
+		results[i] = f.applyLogEntry(l)
 	}
 	last := f.applied
 	f.rise.Ring()
@@ -82,7 +80,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	return results
 }
 
-// The caller holds f.mu.
+// applyLogEntry returns the result of one entry, or f.broken if the FSM is broken. The caller holds f.mu.
 func (f *FSM) applyLogEntry(l *raft.Log) any {
 	if f.broken != nil {
 		return f.broken
@@ -116,7 +114,7 @@ func (f *FSM) CatchUp(log raft.LogStore, committed uint64) error {
 	var next uint64
 	f.View(func(s *pinset.State) { next = max(first, s.Index()+1) })
 	// Reading and applying take about the same time, so do them in parallel.
-	reading, ctx := errgroup.WithContext(context.Background())
+	var reading errgroup.Group
 	batches := make(chan []*raft.Log, 4)
 	reading.Go(func() error {
 		defer close(batches)
@@ -128,20 +126,13 @@ func (f *FSM) CatchUp(log raft.LogStore, committed uint64) error {
 					return err
 				}
 			}
-			select {
-			case batches <- batch:
-			case <-ctx.Done():
-				return nil
-			}
+			batches <- batch
 		}
 		return nil
 	})
-	reading.Go(func() error {
-		for batch := range batches {
-			f.ApplyBatch(batch)
-		}
-		return nil
-	})
+	for batch := range batches {
+		f.ApplyBatch(batch)
+	}
 	return reading.Wait()
 }
 

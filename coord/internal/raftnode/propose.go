@@ -129,12 +129,10 @@ func (n *Node) commitBatch(batch []*proposal) {
 			batch[i].deliverFirstResult(o.result, o.err)
 		}
 		if full != nil {
-			wait := time.NewTimer(min(gatherMax, time.Since(began)/2))
 			select {
 			case <-full:
-			case <-wait.C:
+			case <-time.After(min(gatherMax, time.Since(began)/2)):
 			}
-			wait.Stop()
 			n.proposals.endBatchWait()
 		}
 		next()
@@ -294,19 +292,15 @@ type planner struct {
 
 // Plan returns the current state and its plan. The caller must not change them.
 func (n *Node) Plan() (*pinset.State, *pinset.Plan) {
-	plan := n.planner.currentPlan(n.FSM)
-	return plan.State(), plan
-}
-
-func (p *planner) currentPlan(f *FSM) *pinset.Plan {
+	p := &n.planner
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := f.Clone()
+	s := n.FSM.Clone()
 	switch {
 	case p.last == nil:
 		p.last = pinset.NewPlan(s)
 	case p.last.State().Index() != s.Index():
 		p.last = p.last.Update(s)
 	}
-	return p.last
+	return p.last.State(), p.last
 }

@@ -82,9 +82,8 @@ func (t *ackCarrier) awaitIdleUntil(index uint64, until time.Time) bool {
 	if r := t.raft.Load(); busy || r != nil && r.State() != raft.Leader {
 		return false
 	}
-	timer := time.After(time.Until(until))
 	select {
-	case <-timer:
+	case <-time.After(time.Until(until)):
 		return true
 	case <-next:
 	case <-t.closed:

@@ -275,10 +275,7 @@ func (n *Node) awaitLogStopped(atMost time.Duration) bool {
 	}
 }
 
-// future is the result of Raft's asynchronous calls.
-type future interface{ Error() error }
-
-func awaitFutureWithTimeout(d time.Duration, f future) error {
+func awaitFutureWithTimeout(d time.Duration, f raft.Future) error {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	return awaitFuture(ctx, f)
@@ -286,7 +283,7 @@ func awaitFutureWithTimeout(d time.Duration, f future) error {
 
 // awaitFuture waits for a future until ctx ends. Its goroutine continues until the future is complete, at the
 // latest when Raft is shut down.
-func awaitFuture(ctx context.Context, f future) error {
+func awaitFuture(ctx context.Context, f raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
 	select {
