@@ -82,10 +82,9 @@ func (r *Replicator) finishFetch(f fetchResult) {
 	delete(r.active, f.id)
 	if f.err == nil {
 		r.retries.recordSuccess(f.id, time.Now())
-		r.setProblem(f.id, "")
-		return
+	} else {
+		r.retries.recordFailure(f.id, time.Now())
 	}
-	r.retries.recordFailure(f.id, time.Now())
 	r.setProblem(f.id, classifyFetchError(f.err))
 }
 

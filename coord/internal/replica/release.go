@@ -60,7 +60,6 @@ func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now 
 	if len(ids) == 0 || r.Copies.Away() {
 		return
 	}
-	self := r.Group
 	if len(r.queue) == 0 && len(ids) <= len(r.unpinned) && now.Sub(r.released) < releaseAgain && !r.hasDiscardRequests() {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
@@ -72,8 +71,8 @@ func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now 
 		if r.active[id] != nil || !r.mayDelete(id, now) || r.Member.WantedElsewhere(id) {
 			continue
 		}
-		if r.Copies.IsForOthers(id, self) {
-			if err := r.Copies.unmarkKeptForGroup(id, self); err != nil {
+		if r.Copies.IsForOthers(id, r.Group) {
+			if err := r.Copies.unmarkKeptForGroup(id, r.Group); err != nil {
 				r.Log.Warn("recording that a replica is no longer needed failed", "id", id, "err", err)
 			}
 			continue

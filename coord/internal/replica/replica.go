@@ -195,12 +195,11 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.finishFetches()
 	r.Member.SettleQuota()
 	state, plan := r.Raft.Plan()
-	self := r.Self
-	if _, member := state.Member(self); !member {
+	if _, member := state.Member(r.Self); !member {
 		return false, 0
 	}
 	have := r.Copies.Snapshot()
-	d := compareWithStore(state, plan, self, have)
+	d := compareWithStore(state, plan, r.Self, have)
 	took = time.Since(now)
 	r.State, r.plan, r.epoch, r.queue = state, plan, EpochOfState(state), r.retries.listDueDownloads(d.missing, now)
 	r.recordReplicasForGroup(append(d.useful, d.missing...)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned

@@ -50,10 +50,8 @@ func (r *Replicator) reportChangesToLeader(ctx context.Context, d difference, no
 	if room == wire.ReportMax && len(p.Accused) == 0 || !r.sendReport(ctx, leader, p) {
 		return
 	}
-	for _, list := range [][]content.ID{p.Gone, p.Held, p.Spare} {
-		for _, id := range list {
-			r.reported[id] = now
-		}
+	for _, id := range slices.Concat(p.Gone, p.Held, p.Spare) {
+		r.reported[id] = now
 	}
 	if room == 0 {
 		r.Nudge() // some differences did not fit into this report

@@ -62,11 +62,10 @@ func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 // half of the period. During downloads, it can wait until three quarters of the period. So all replicas are
 // verified within the period. Replicas that are damaged or failed a proof come before all others.
 func (r *Replicator) keepScrubbing(ctx context.Context) error {
-	period := r.Scrub
-	tick := time.Tick(min(time.Minute, max(period/100, 200*time.Millisecond)))
+	tick := time.Tick(min(time.Minute, max(r.Scrub/100, 200*time.Millisecond)))
 	again := map[content.ID]time.Time{} // replicas that could not be repaired, with the time of the next attempt
 	for {
-		id, urgent, wait := r.nextReplicaToScrub(period, again, time.Now())
+		id, urgent, wait := r.nextReplicaToScrub(again, time.Now())
 		if wait {
 			select {
 			case <-tick:
@@ -76,7 +75,7 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 			}
 			continue
 		}
-		if err := r.scrubReplica(ctx, id, urgent, period); err != nil && ctx.Err() == nil {
+		if err := r.scrubReplica(ctx, id, urgent); err != nil && ctx.Err() == nil {
 			r.Log.Warn("verifying a replica failed", "id", id, "err", err)
 			again[id] = time.Now().Add(scrubRetry)
 		} else {
@@ -89,7 +88,7 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 }
 
 // nextReplicaToScrub returns the next replica to verify. The result wait is true if nothing is due.
-func (r *Replicator) nextReplicaToScrub(period time.Duration, again map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
+func (r *Replicator) nextReplicaToScrub(again map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
 	if r.Copies.Away() {
 		return id, false, true
 	}
@@ -98,18 +97,15 @@ func (r *Replicator) nextReplicaToScrub(period time.Duration, again map[content.
 	}
 	id, oldest := r.Copies.leastRecentlyVerified(again, now)
 	age := now.Sub(oldest)
-	if id.IsZero() || age < period/2 || age < 3*period/4 && r.Copies.isFetching() {
-		return id, false, true
-	}
-	return id, false, false
+	return id, false, id.IsZero() || age < r.Scrub/2 || age < 3*r.Scrub/4 && r.Copies.isFetching()
 }
 
-func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent bool, period time.Duration) error {
+func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent bool) error {
 	ctx, cancel := context.WithTimeout(ctx, scrubWait)
 	defer cancel()
 	o := share.ScrubOptions{}
 	if !urgent {
-		o.Rate = max(scrubRateMin, int64(4*float64(r.Copies.storedBytes())/period.Seconds()))
+		o.Rate = max(scrubRateMin, int64(4*float64(r.Copies.storedBytes())/r.Scrub.Seconds()))
 	}
 	state := r.Raft.FSM.Clone()
 	if pin, pinned := state.Pin(id); pinned {
