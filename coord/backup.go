@@ -129,26 +129,22 @@ func (c *Coord) AskMembers(ctx context.Context, r io.Reader) (found BackupMember
 	ctx, cancel := context.WithTimeout(ctx, surveyWait)
 	defer cancel()
 	var mu sync.Mutex
-	var asked sync.WaitGroup
-	for _, m := range members[:min(len(members), livingMax)] {
-		asked.Go(func() {
-			to, err := record.KnownMember{Peer: m.Peer, Addrs: m.Addrs}.Info()
-			if err != nil {
-				return
-			}
-			led, changed := c.askWhetherLeaderExists(ctx, to, h.Group, h.Epoch)
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case led == ledUnreachable:
-			case led != wire.LedNo:
-				found.Living = append(found.Living, m.Peer)
-			case changed > last.Index && isOrWillBeVoter(m):
-				found.Newer = append(found.Newer, m.Peer)
-			}
-		})
-	}
-	asked.Wait()
+	forEachConcurrently(members[:min(len(members), livingMax)], livingMax, func(m pinset.Member) {
+		to, err := record.KnownMember{Peer: m.Peer, Addrs: m.Addrs}.Info()
+		if err != nil {
+			return
+		}
+		led, changed := c.askWhetherLeaderExists(ctx, to, h.Group, h.Epoch)
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case led == ledUnreachable:
+		case led != wire.LedNo:
+			found.Living = append(found.Living, m.Peer)
+		case changed > last.Index && isOrWillBeVoter(m):
+			found.Newer = append(found.Newer, m.Peer)
+		}
+	})
 	slices.Sort(found.Living)
 	slices.Sort(found.Newer)
 	return found, nil
@@ -303,10 +299,8 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}, false, asks
 	// Delete this peer's old data of the group as late as possible. After this, only a disk error can make
 	// Restore fail.
-	if _, err := c.groupByID(f.ID); err == nil {
-		if err := c.forgetGroup(ctx, f.ID); err != nil {
-			return nil, err
-		}
+	if err := c.forgetGroup(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
+		return nil, err
 	}
 	if err := files.Create(filepath.Join(c.dir, f.ID.String()), c.selfPeer()); err != nil {
 		return nil, err

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/ask"
 	"github.com/p2pshare/p2pshare/coord/internal/follower"
 	"github.com/p2pshare/p2pshare/coord/internal/invite"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node/retry"
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -38,7 +38,6 @@ type Client struct {
 	c       *Coord
 	group   GroupID
 	via     []peer.AddrInfo    // members to ask if this peer is not a member
-	epoch   uint64             // epoch that is sent when a stream to a member is opened
 	follows *follower.Follower // set only while Coord.Follow runs, because the group is not in Coord.followed yet
 
 	id  pinset.Client // identifies this Client's writes, together with seq
@@ -48,7 +47,7 @@ type Client struct {
 // Client returns a Client for a group. If this peer is not a member itself, the Client asks the given
 // members.
 func (c *Coord) Client(g GroupID, via ...peer.AddrInfo) *Client {
-	cl := &Client{c: c, group: g, via: via, epoch: 1}
+	cl := &Client{c: c, group: g, via: via}
 	rand.Read(cl.id[:])
 	return cl
 }
@@ -180,7 +179,7 @@ func (cl *Client) listMembersToAsk() ([]peer.AddrInfo, wire.Opening) {
 	}
 	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
-		return cl.c.links.SilentLast(cl.via), wire.Opening{Group: cl.group, Epoch: cl.epoch}
+		return cl.c.links.SilentLast(cl.via), wire.Opening{Group: cl.group, Epoch: 1}
 	}
 	var list []peer.AddrInfo
 	if _, err := g.activeNode(); err == nil {
@@ -212,13 +211,26 @@ func (cl *Client) askMemberBriefly(ctx context.Context, to peer.AddrInfo, others
 
 func (cl *Client) askMember(ctx context.Context, to peer.AddrInfo, o wire.Opening, r wire.Request) (wire.Answer, error) {
 	if to.ID != cl.c.node.ID() {
-		return cl.c.links.Ask(ctx, ask.Member{Group: cl.group, Peer: to.ID}, to, o, r)
+		return cl.c.links.Ask(ctx, to, o, r)
 	}
 	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
 		return wire.Answer{}, err
 	}
 	return server{g}.serveRequest(ctx, pinset.Peer(to.ID.String()), wire.Nonce{}, r), nil
+}
+
+// forEachConcurrently calls do for each item, with at most atOnce calls at the same time, and waits for all calls.
+func forEachConcurrently[T any](items []T, atOnce int, do func(T)) {
+	var tasks errgroup.Group
+	tasks.SetLimit(atOnce)
+	for _, item := range items {
+		tasks.Go(func() error {
+			do(item)
+			return nil
+		})
+	}
+	tasks.Wait()
 }
 
 // Link returns a link for a peer that wants to follow or join the group.

@@ -11,7 +11,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
-	"golang.org/x/sync/errgroup"
 )
 
 // Plan predicts the effect of a membership change. It also returns the members before and after the change,
@@ -75,23 +74,17 @@ func (cl *Client) Poll(ctx context.Context, members []Member) map[Peer]Status {
 	defer cancel()
 	var mu sync.Mutex
 	found := map[Peer]Status{}
-	var tasks errgroup.Group
-	tasks.SetLimit(wire.PollsMax)
-	for _, m := range members {
-		tasks.Go(func() error {
-			id, err := peer.Decode(string(m.Peer))
-			if err != nil {
-				return nil
-			}
-			if st, err := cl.StatusOf(ctx, id); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				found[m.Peer] = st
-			}
-			return nil
-		})
-	}
-	tasks.Wait()
+	forEachConcurrently(members, wire.PollsMax, func(m Member) {
+		id, err := peer.Decode(string(m.Peer))
+		if err != nil {
+			return
+		}
+		if st, err := cl.StatusOf(ctx, id); err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			found[m.Peer] = st
+		}
+	})
 	return found
 }
 

@@ -102,22 +102,16 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 		return Proved{Copies: len(p.Copies)}, nil // this peer can't check proofs, and relies on the state
 	}
 	var mu sync.Mutex
-	var tasks errgroup.Group
-	tasks.SetLimit(provesAtOnce)
-	for _, name := range p.Copies {
-		tasks.Go(func() error {
-			if !cl.memberProvesReplica(ctx, name, p) {
-				return nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			proved.Copies++
-			if x, _ := cl.c.copies.Held(p.ID); name == cl.c.selfPeer() && x.Adopted {
-				proved.InPlace++
-			}
-			return nil
-		})
-	}
-	tasks.Wait()
+	forEachConcurrently(p.Copies, provesAtOnce, func(name Peer) {
+		if !cl.memberProvesReplica(ctx, name, p) {
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		proved.Copies++
+		if x, _ := cl.c.copies.Held(p.ID); name == cl.c.selfPeer() && x.Adopted {
+			proved.InPlace++
+		}
+	})
 	return proved, ctx.Err()
 }

@@ -230,8 +230,8 @@ func (cl *Client) Removed(id content.ID) (last Binding, found bool) {
 
 // viewOwnState calls a function with this member's state, unless this peer is no member.
 func (cl *Client) viewOwnState(view func(*pinset.State)) {
-	if n, err := cl.c.activeRaftNode(cl.group); err == nil {
-		n.FSM.View(view)
+	if g, err := cl.c.groupByID(cl.group); err == nil {
+		g.viewState(view)
 	}
 }
 

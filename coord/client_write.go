@@ -17,7 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
-	"golang.org/x/sync/errgroup"
 )
 
 // PinOptions describe the content to pin, and how to store it. Coord.PinOf returns them for a share.
@@ -96,23 +95,17 @@ func (cl *Client) Discard(ctx context.Context, ids []content.ID, index uint64) (
 	defer cancel()
 	_, o := cl.listMembersToAsk()
 	var mu sync.Mutex
-	var tasks errgroup.Group
-	tasks.SetLimit(wire.PollsMax)
-	for _, m := range members {
-		tasks.Go(func() error {
-			id, err := peer.Decode(string(m.Peer))
-			if err == nil { // members with an older version answer with an error, and delete the replicas after ten seconds
-				_, err = cl.askMember(ctx, cl.memberAddrInfo(id), o, wire.Request{Op: wire.OpDiscard, IDs: ids, After: index})
-			}
-			if err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				silent = append(silent, m.Peer)
-			}
-			return nil
-		})
-	}
-	tasks.Wait()
+	forEachConcurrently(members, wire.PollsMax, func(m Member) {
+		id, err := peer.Decode(string(m.Peer))
+		if err == nil { // members with an older version answer with an error, and delete the replicas after ten seconds
+			_, err = cl.askMember(ctx, cl.memberAddrInfo(id), o, wire.Request{Op: wire.OpDiscard, IDs: ids, After: index})
+		}
+		if err != nil {
+			mu.Lock()
+			defer mu.Unlock()
+			silent = append(silent, m.Peer)
+		}
+	})
 	return silent, nil
 }
 
@@ -225,11 +218,7 @@ func (cl *Client) ChangeMember(ctx context.Context, c MemberChange) error {
 
 // offersNoCapacity reports whether this member offers no capacity to the group, because it joined with NoStore.
 func (g *Group) offersNoCapacity() bool {
-	n, err := g.activeNode()
-	if err != nil {
-		return false
-	}
-	own, member := n.FSM.Member(g.c.selfPeer())
+	own, member := g.findMember(g.c.selfPeer())
 	return member && own.Capacity == 0
 }
 

@@ -60,12 +60,8 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, other b
 	if r := f.Removed; r != nil && r.Epoch > 0 {
 		a.By, a.Index = r.By, r.Index // the other peer does not know the new epoch, so the recovery has removed both this member and the other peer
 	}
-	if n, err := g.activeNode(); err == nil {
-		n.FSM.View(func(s *pinset.State) {
-			if t, removed := s.Tombstone(pinset.Peer(p.String())); removed {
-				a.By, a.Index = t.By, t.Index
-			}
-		})
+	if t, removed := g.findTombstone(p); removed {
+		a.By, a.Index = t.By, t.Index
 	}
 	return a, true
 }
@@ -79,12 +75,10 @@ func (g *Group) knowsPeer(f record.File, p peer.ID) bool {
 		return true
 	}
 	known := false
-	if n, err := g.activeNode(); err == nil {
-		n.FSM.View(func(s *pinset.State) {
-			_, removed := s.Tombstone(name)
-			known = removed || s.Roles(name) != 0
-		})
-	}
+	g.viewState(func(s *pinset.State) {
+		_, removed := s.Tombstone(name)
+		known = removed || s.Roles(name) != 0
+	})
 	return known
 }
 

@@ -122,7 +122,7 @@ func (c *Coord) Survey(ctx context.Context, id GroupID) (_ Survey, err error) {
 		wg.Go(func() { g.askLogPosition(ctx, &s.Members[i]) })
 	}
 	wg.Wait()
-	s.NoAdmin = !slices.ContainsFunc(admins, func(p pinset.Peer) bool { return s.mayBeReachable(p) })
+	s.NoAdmin = !slices.ContainsFunc(admins, s.mayBeReachable)
 	return s, nil
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/coord/internal/ask"
 	"github.com/p2pshare/p2pshare/coord/internal/lead"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
@@ -61,21 +60,20 @@ type Group struct {
 	id            GroupID
 	dir           string
 	log           *slog.Logger
-	pulse         node.Bell         // rings for the regular checks; see triggerPeriodicChecks
-	restarts      chan struct{}     // capacity 1; signals that group.json has changed, so the member has to restart
-	offlineTasks  chan *offlineTask // tasks for which Raft has to be stopped; Run receives them in all states
-	greetQueue    chan peer.ID      // peers in another epoch that should be contacted
-	unknownVoters chan peer.ID      // capacity 1; a peer that opened a Raft stream, but is not a voter as far as this member knows
-	abrupt        atomic.Bool       // set by tests that simulate a crash, so that leadership is not handed over
-	unreadable    atomic.Bool       // group.json can't be read at the moment, but may be intact
-	stop          chan struct{}     // closed to end Run permanently
-	ended         chan struct{}     // closed when Run has ended
+	pulse         node.Bell          // rings for the regular checks; see triggerPeriodicChecks
+	restarts      chan struct{}      // capacity 1; signals that group.json has changed, so the member has to restart
+	offlineTasks  chan *offlineTask  // tasks for which Raft has to be stopped; Run receives them in all states
+	greetQueue    chan peer.ID       // peers in another epoch that should be contacted
+	unknownVoters chan peer.ID       // capacity 1; a peer that opened a Raft stream, but is not a voter as far as this member knows
+	abrupt        atomic.Bool        // set by tests that simulate a crash, so that leadership is not handed over
+	unreadable    atomic.Bool        // group.json can't be read at the moment, but may be intact
+	stopped       context.Context    // cancelled by endRun
+	endRun        context.CancelFunc // ends Run permanently
+	ended         chan struct{}      // closed when Run has ended
 
 	fullness   fullness
 	leader     *lead.Leader
 	replicator atomic.Pointer[replica.Replicator] // maintains this member's replicas; nil while the member is stopped
-
-	endOnce sync.Once
 
 	writing sync.Mutex // held by updateFile while it writes group.json
 
@@ -101,7 +99,8 @@ type Group struct {
 func newGroup(c *Coord, dir string, f record.File) *Group {
 	g := &Group{c: c, id: f.ID, dir: dir, log: c.log.With("group", f.Name),
 		restarts: make(chan struct{}, 1), offlineTasks: make(chan *offlineTask), greetQueue: make(chan peer.ID, greetQueueMax), unknownVoters: make(chan peer.ID, 1),
-		stop: make(chan struct{}), ended: make(chan struct{}), file: f, stopReason: errStarting}
+		ended: make(chan struct{}), file: f, stopReason: errStarting}
+	g.stopped, g.endRun = context.WithCancel(context.Background())
 	g.leader = lead.New(lead.Config{Group: g.id, Self: c.selfPeer(), Dir: dir, Scrub: c.scrubPeriod(), Wall: func() time.Time { return c.wall() }, Member: leadMember{g}, Log: g.log})
 	return g
 }
@@ -152,6 +151,25 @@ func (g *Group) activeNode() (*raftnode.Node, error) {
 	return n, err
 }
 
+// viewState calls a function with this member's state, unless the member can't answer requests.
+func (g *Group) viewState(view func(*pinset.State)) {
+	if n, err := g.activeNode(); err == nil {
+		n.FSM.View(view)
+	}
+}
+
+// findMember returns the entry of a peer in this member's state; see viewState.
+func (g *Group) findMember(p pinset.Peer) (m pinset.Member, member bool) {
+	g.viewState(func(s *pinset.State) { m, member = s.Member(p) })
+	return m, member
+}
+
+// findTombstone returns the record of a peer's removal in this member's state; see viewState.
+func (g *Group) findTombstone(p peer.ID) (t pinset.Tombstone, removed bool) {
+	g.viewState(func(s *pinset.State) { t, removed = s.Tombstone(pinset.Peer(p.String())) })
+	return t, removed
+}
+
 func (g *Group) raftNode() (*raftnode.Node, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -183,10 +201,8 @@ func (g *Group) memberAddrInfo(p peer.ID) peer.AddrInfo {
 			}
 		}
 	}
-	if n, err := g.activeNode(); err == nil {
-		member, _ := n.FSM.Member(name)
-		add(member.Addrs)
-	}
+	member, _ := g.findMember(name)
+	add(member.Addrs)
 	f := g.groupFile()
 	for _, k := range slices.Concat(f.Members, f.Former) {
 		if k.Peer == name {
@@ -235,5 +251,5 @@ func (g *Group) askMember(ctx context.Context, p pinset.Peer, r wire.Request) (w
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	return g.c.links.Ask(ctx, ask.Member{Group: g.id, Peer: id}, g.memberAddrInfo(id), g.newStreamOpening(), r)
+	return g.c.links.Ask(ctx, g.memberAddrInfo(id), g.newStreamOpening(), r)
 }

@@ -38,7 +38,7 @@ type resetError struct {
 
 func (e *resetError) Error() string { return e.reason }
 
-func (g *Group) resetIfDamaged(err error) error {
+func resetIfDamaged(err error) error {
 	if d, damaged := errors.AsType[*raftlog.DamagedError](err); damaged {
 		return &resetError{reason: d.Error(), committed: d.Watermark}
 	}

@@ -39,6 +39,7 @@ func (g *Group) Run(ctx context.Context) (err error) {
 	defer close(g.ended)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer context.AfterFunc(g.stopped, cancel)()
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error {
 		defer cancel()
@@ -46,11 +47,6 @@ func (g *Group) Run(ctx context.Context) (err error) {
 	})
 	tasks.Go(func() error { return g.exchangeEpochRecords(ctx) })
 	tasks.Go(func() error { return g.askAboutUnknownVoters(ctx) })
-	tasks.Go(func() error {
-		node.Await(ctx, g.stop)
-		cancel()
-		return nil
-	})
 	return tasks.Wait()
 }
 
@@ -79,9 +75,6 @@ func (g *Group) runWithMemberStopped(ctx context.Context, do func(context.Contex
 		return ctx.Err()
 	}
 }
-
-// endRun ends Run permanently.
-func (g *Group) endRun() { g.endOnce.Do(func() { close(g.stop) }) }
 
 // errRestart makes the member restart, because group.json has changed.
 var errRestart = errors.New("the member's part in the group has changed")
@@ -141,7 +134,7 @@ func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	}
 	if f.Begin {
 		if err := g.enterEpoch(); err != nil {
-			return g.resetIfDamaged(err)
+			return resetIfDamaged(err)
 		}
 	}
 	if err := g.checkDivergedMarker(); err != nil {
@@ -149,7 +142,7 @@ func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	}
 	rejoin, err := raftlog.ReadRejoin(g.dir)
 	if err != nil {
-		return g.resetIfDamaged(err)
+		return resetIfDamaged(err)
 	}
 	if rejoin != nil {
 		g.setDamage(nil)
@@ -157,7 +150,7 @@ func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	}
 	n, err := g.openRaft()
 	if err != nil {
-		return g.resetIfDamaged(err)
+		return resetIfDamaged(err)
 	}
 	g.setDamage(nil)
 	g.setRaft(n, nil)

@@ -34,7 +34,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 		g.mu.Unlock()
 		err := g.saveMembers(n)
 		g.logProblems(n, &told, raftlog.IsFull(err))
-		if err := ignoreDiskFull(err); err != nil {
+		if err != nil && !raftlog.IsFull(err) { // if the disk is full, a later round writes group.json again
 			return err
 		}
 		n.Carrier.Reset(func(p peer.ID, accepted bool) bool { return !server{g}.mayKeepRaftStream(n, p, accepted) })
@@ -54,7 +54,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 				if err == nil {
 					return errRestart
 				}
-				if err := ignoreDiskFull(err); err != nil {
+				if !raftlog.IsFull(err) {
 					return err
 				}
 			}
@@ -63,14 +63,6 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 			return nil
 		}
 	}
-}
-
-// ignoreDiskFull drops the error of a full disk, because watchMembership writes group.json again later.
-func ignoreDiskFull(err error) error {
-	if raftlog.IsFull(err) {
-		return nil
-	}
-	return err
 }
 
 func (g *Group) saveMembers(n *raftnode.Node) error {

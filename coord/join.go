@@ -198,10 +198,8 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 		return nil, err
 	}
 	f.Name, f.Adopt = name, o.Adopt
-	if _, err := c.groupByID(f.ID); err == nil {
-		if err := c.forgetGroup(ctx, f.ID); err != nil {
-			return nil, err
-		}
+	if err := c.forgetGroup(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
+		return nil, err
 	}
 	g, err := c.addGroup(f)
 	if err != nil {

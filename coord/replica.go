@@ -20,7 +20,6 @@ import (
 
 func (g *Group) runReplicator(ctx context.Context, n *raftnode.Node) error {
 	if g.c.copies == nil {
-		<-ctx.Done()
 		return nil
 	}
 	r := replica.Open(ctx, replica.Config{Group: g.id, Self: g.c.selfPeer(), Raft: n, Copies: g.c.copies, Scrub: g.c.scrubPeriod(), Regret: g.c.regret, Member: replicaMember{g}, Log: g.log})
@@ -119,27 +118,18 @@ func (c *Coord) unplannedBytes() (bytes int64) {
 // follows within a second.
 func (c *Coord) Capacity() (bytes int64) {
 	for _, g := range c.Groups() {
-		if f := g.groupFile(); f.Parked() == nil {
-			bytes += g.ownCapacity(f.Capacity)
+		f := g.groupFile()
+		if f.Parked() != nil {
+			continue
+		}
+		switch own, member := g.findMember(c.selfPeer()); {
+		case !member: // the member is stopped or has no state yet, so use the last known value
+			bytes += f.Capacity
+		case !own.NoStore:
+			bytes += own.Capacity
 		}
 	}
 	return bytes
-}
-
-// ownCapacity returns the bytes that this member offers according to the group's state. If the member is
-// stopped, it returns the argument known, which is the last known value.
-func (g *Group) ownCapacity(known int64) int64 {
-	n, err := g.activeNode()
-	if err != nil {
-		return known
-	}
-	switch own, member := n.FSM.Member(g.c.selfPeer()); {
-	case member && own.NoStore:
-		return 0
-	case member:
-		return own.Capacity
-	}
-	return known
 }
 
 // WillAdopt announces a call of Adopt. Call it before pinning the content. Otherwise, if the plan assigns the

@@ -243,9 +243,6 @@ func (g server) applyUnlessRepeated(ctx context.Context, n *raftnode.Node, origi
 }
 
 func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
-	if r.Op == wire.OpPins || r.Op == wire.OpMembers {
-		return g.answerPinsOrMembers(n, origin, r)
-	}
 	a.Index = n.FSM.View(func(s *pinset.State) {
 		if err = g.checkMayRead(s, origin); err != nil {
 			return
@@ -265,34 +262,21 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 			answer.Changes(&a, s, r.After, answer.Limited(r.Limit))
 		}
 	})
-	g.setAnswerAge(n, r, &a)
-	return a, err
-}
-
-// answerPinsOrMembers answers a request for the pins or the members. The answer depends on the plan, which says
-// where replicas are stored. The plan is computed without holding the state's lock.
-func (g server) answerPinsOrMembers(n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
-	a.Index = n.FSM.View(func(s *pinset.State) { err = g.checkMayRead(s, origin) })
-	if err != nil {
-		g.setAnswerAge(n, r, &a)
-		return a, err
+	// Pins and members depend on the plan, which is computed without holding the state's lock.
+	if err == nil && (r.Op == wire.OpPins || r.Op == wire.OpMembers) {
+		state, plan := n.Plan()
+		heard := g.leader.Hearing(n, state)
+		if r.Op == wire.OpPins {
+			answer.Pins(&a, state, plan, heard, r)
+		} else {
+			answer.Members(&a, state, plan, heard.Silent, r.Peer, answer.Limited(r.Limit))
+		}
 	}
-	state, plan := n.Plan()
-	heard := g.leader.Hearing(n, state)
-	if r.Op == wire.OpPins {
-		answer.Pins(&a, state, plan, heard, r)
-	} else {
-		answer.Members(&a, state, plan, heard.Silent, r.Peer, answer.Limited(r.Limit))
-	}
-	g.setAnswerAge(n, r, &a)
-	return a, nil
-}
-
-func (g server) setAnswerAge(n *raftnode.Node, r wire.Request, a *wire.Answer) {
 	if r.Read == wire.ReadStale {
 		a.Stale = !n.Leads()
 		a.Age = n.Age().Milliseconds()
 	}
+	return a, err
 }
 
 // answerStatus returns the status of this member, and the group's state as this member knows it. It needs no

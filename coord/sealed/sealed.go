@@ -86,8 +86,7 @@ func IsSealed(name string) bool {
 // none.
 func (x *Index) nameKey() (*seal.Key, error) {
 	if x.cfg.Recovery != nil {
-		key := x.cfg.Recovery.NameKey()
-		return &key, nil
+		return new(x.cfg.Recovery.NameKey()), nil
 	}
 	o, err := x.Owner()
 	if errors.Is(err, ErrNoOwner) {
@@ -96,8 +95,7 @@ func (x *Index) nameKey() (*seal.Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	key := seal.Key(o.NameKey)
-	return &key, nil
+	return new(seal.Key(o.NameKey)), nil
 }
 
 // othersMax limits the time for opening the contents of other owners, because one unreachable content must not
@@ -226,8 +224,11 @@ func (x *Index) hasUnsealedPin(ctx context.Context, group string, name share.Nam
 }
 
 // All returns the sealed contents in a group that this peer can open, or those in all groups if group is "".
+// If some of them can't be reached, it returns the others with the error.
 func (x *Index) All(ctx context.Context, group string) ([]share.Indexed, error) {
-	return x.findByHead(ctx, group, matchAnyHead)
+	pins, err := x.sealedPins(ctx, group)
+	found, unopened := x.openMatchingPins(ctx, pins, matchAnyHead)
+	return found, errors.Join(err, unopened)
 }
 
 const (
@@ -260,14 +261,6 @@ func (x *Index) Listed(ctx context.Context, group string) []share.Indexed {
 
 // openParallel is the number of sealed contents that are opened at the same time.
 const openParallel = 16
-
-// findByHead returns the sealed contents whose heads match. If some of them can't be reached, it returns the others
-// with the error.
-func (x *Index) findByHead(ctx context.Context, group string, match func(seal.Head) bool) (found []share.Indexed, err error) {
-	pins, err := x.sealedPins(ctx, group)
-	found, unopened := x.openMatchingPins(ctx, pins, match)
-	return found, errors.Join(err, unopened)
-}
 
 // openMatchingPins opens some of the pins that sealedPins has returned, and returns those whose heads match.
 func (x *Index) openMatchingPins(ctx context.Context, pins []share.Indexed, match func(seal.Head) bool) (found []share.Indexed, err error) {

@@ -26,10 +26,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// Member identifies a stream of requests. There is one for each member of each group.
-type Member struct {
-	Group record.GroupID
-	Peer  peer.ID
+// member identifies a stream of requests. There is one for each member of each group.
+type member struct {
+	group record.GroupID
+	peer  peer.ID
 }
 
 // Links has the open streams. The first request to a member opens a stream, and later ones reuse it.
@@ -38,15 +38,15 @@ type Links struct {
 	onRefused func(record.GroupID, *wire.RefusedError) // called when a member does not admit this peer
 
 	mu     sync.Mutex
-	open   map[Member]*Conn        // guarded by mu
-	dials  map[Member]*dialAttempt // guarded by mu: streams that are being opened
+	open   map[member]*Conn        // guarded by mu
+	dials  map[member]*dialAttempt // guarded by mu: streams that are being opened
 	silent map[peer.ID]time.Time   // guarded by mu: when a peer last failed to answer
 	closed bool                    // guarded by mu
 	wg     sync.WaitGroup
 }
 
 func NewLinks(n wire.Opener, onRefused func(record.GroupID, *wire.RefusedError)) *Links {
-	return &Links{Node: n, onRefused: onRefused, open: map[Member]*Conn{}, dials: map[Member]*dialAttempt{}, silent: map[peer.ID]time.Time{}}
+	return &Links{Node: n, onRefused: onRefused, open: map[member]*Conn{}, dials: map[member]*dialAttempt{}, silent: map[peer.ID]time.Time{}}
 }
 
 // Read the other fields only after the channel done was closed.
@@ -58,9 +58,9 @@ type dialAttempt struct {
 }
 
 // Ask sends a request to a member, on a new stream if necessary, and returns the answer.
-func (l *Links) Ask(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening, r wire.Request) (wire.Answer, error) {
+func (l *Links) Ask(ctx context.Context, to peer.AddrInfo, o wire.Opening, r wire.Request) (wire.Answer, error) {
 	var a wire.Answer
-	c, err := l.getOrDialMember(ctx, k, to, o)
+	c, err := l.getOrDialMember(ctx, to, o)
 	if err == nil {
 		if a, err = c.Ask(ctx, r); err != nil {
 			err = raftnode.HandedOnError{Err: err}
@@ -69,9 +69,9 @@ func (l *Links) Ask(ctx context.Context, k Member, to peer.AddrInfo, o wire.Open
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err == nil {
-		delete(l.silent, k.Peer)
+		delete(l.silent, to.ID)
 	} else if !errors.Is(ctx.Err(), context.Canceled) {
-		l.silent[k.Peer] = time.Now()
+		l.silent[to.ID] = time.Now()
 	}
 	return a, err
 }
@@ -94,7 +94,8 @@ func (l *Links) SilentLast(members []peer.AddrInfo) []peer.AddrInfo {
 
 // getOrDialMember returns the stream to a member, and opens it if there is none. Concurrent callers wait for the same
 // stream, because a member limits the streams of each peer.
-func (l *Links) getOrDialMember(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening) (*Conn, error) {
+func (l *Links) getOrDialMember(ctx context.Context, to peer.AddrInfo, o wire.Opening) (*Conn, error) {
+	k := member{o.Group, to.ID}
 	for {
 		l.mu.Lock()
 		if c := l.open[k]; c != nil && c.Alive() {
@@ -120,10 +121,10 @@ func (l *Links) getOrDialMember(ctx context.Context, k Member, to peer.AddrInfo,
 }
 
 // dialMember opens a stream, and stores the result in d. The caller has added d to l.dials.
-func (l *Links) dialMember(ctx context.Context, k Member, to peer.AddrInfo, o wire.Opening, d *dialAttempt) {
+func (l *Links) dialMember(ctx context.Context, k member, to peer.AddrInfo, o wire.Opening, d *dialAttempt) {
 	s, a, err := wire.DialGroup(ctx, l.Node, to, wire.GroupProtocol, o)
 	if refused, is := errors.AsType[*wire.RefusedError](err); is {
-		l.onRefused(k.Group, refused)
+		l.onRefused(k.group, refused)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -154,7 +155,7 @@ func (l *Links) Drop(group record.GroupID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for k, c := range l.open {
-		if k.Group == group {
+		if k.group == group {
 			c.Stream.Reset()
 		}
 	}

@@ -122,7 +122,7 @@ func (f *Follower) Members() (_ []wire.Member, _ wire.Freshness, ok bool) {
 
 // CacheStatus caches a member's status, and updates the epoch.
 func (f *Follower) CacheStatus(st wire.Status) {
-	if st.Group != f.id || !isPlausibleStatus(st) {
+	if st.Group != f.file.ID || !isPlausibleStatus(st) {
 		return
 	}
 	f.mu.Lock()

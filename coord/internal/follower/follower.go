@@ -61,7 +61,6 @@ type Set struct {
 // Follower is one followed group. Its methods may be called concurrently.
 type Follower struct {
 	set *Set
-	id  record.GroupID
 	dir string
 
 	writing sync.Mutex // held while files are written or removed
@@ -85,7 +84,7 @@ func Open(config Config) (*Set, error) {
 		if err != nil {
 			continue
 		}
-		f := &Follower{set: s, id: id, dir: filepath.Join(config.Dir, e.Name())}
+		f := &Follower{set: s, dir: filepath.Join(config.Dir, e.Name())}
 		err = readChecksummed(f.dir, followFileName, &f.file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -148,7 +147,7 @@ func (s *Set) Get(id record.GroupID) *Follower {
 
 // New returns a Follower for the group of a link. Add stores it.
 func (s *Set) New(l invite.Link, name string) *Follower {
-	f := &Follower{set: s, id: l.Group, dir: filepath.Join(s.config.Dir, l.Group.String()),
+	f := &Follower{set: s, dir: filepath.Join(s.config.Dir, l.Group.String()),
 		file: followFile{ID: l.Group, Name: name, Epoch: l.Epoch}}
 	for _, m := range l.Members {
 		f.file.Members = append(f.file.Members, record.KnownAs(m))
@@ -168,7 +167,7 @@ func (s *Set) Add(f *Follower) error {
 	f.saved = time.Time{} // write the next answer to disk, because f.writeFile did nothing before f was in the set
 	f.mu.Unlock()
 	s.mu.Lock()
-	s.groups[f.id] = f
+	s.groups[f.file.ID] = f
 	s.mu.Unlock()
 	return nil
 }
@@ -189,7 +188,7 @@ func (s *Set) Remove(id record.GroupID) error {
 	return errors.Join(os.Remove(filepath.Join(f.dir, followFileName)), osfile.RemoveAll(f.dir))
 }
 
-func (f *Follower) ID() record.GroupID { return f.id }
+func (f *Follower) ID() record.GroupID { return f.file.ID }
 
 // Name returns the group's local name.
 func (f *Follower) Name() string { return f.file.Name }
@@ -203,7 +202,7 @@ func (f *Follower) Targets() (list []peer.AddrInfo, o wire.Opening) {
 			list = append(list, info)
 		}
 	}
-	return list, wire.Opening{Group: f.id, Epoch: f.file.Epoch}
+	return list, wire.Opening{Group: f.file.ID, Epoch: f.file.Epoch}
 }
 
 func (f *Follower) AddrsOf(p peer.ID) peer.AddrInfo {
@@ -248,7 +247,7 @@ func (f *Follower) updateMembers(members []wire.Member, epoch uint64) {
 func (f *Follower) writeFile(name string, v any) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	if f.set.Get(f.id) != f {
+	if f.set.Get(f.file.ID) != f {
 		return nil
 	}
 	return writeChecksummed(f.dir, name, v)

@@ -168,17 +168,17 @@ func (plan *Plan) planAdmission(v View, as pinset.Admission) {
 			coming++ // this learner is waiting to become a voter
 		}
 	}
-	n := min(coming, votersMax-plan.Before.Voters)
-	if as == pinset.AsVoter && n > 0 && (plan.Before.Voters+n)%2 == 0 {
-		n--
+	n := countLearnersToPromote(plan.Before.Voters, 0, coming)
+	if as == pinset.AsVoterAtOnce {
+		n = countLearnersToPromote(plan.Before.Voters, coming, 0)
 	}
-	if n <= 0 && plan.Before.Voters >= votersMax {
+	if n == 0 && plan.Before.Voters >= votersMax {
 		plan.addWarning("the group has %d voters, and takes no more: it waits as learner", plan.Before.Voters)
-	} else if n <= 0 {
+	} else if n == 0 {
 		plan.addWarning("%d voters would be an even count: it waits as learner until another one is invited, or --force invites it", plan.Before.Voters+1)
 	}
-	plan.After.Voters += max(0, n)
-	plan.After.Up += max(0, n)
+	plan.After.Voters += n
+	plan.After.Up += n
 }
 
 func (plan *Plan) addWarnings(v View) {

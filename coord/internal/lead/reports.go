@@ -7,6 +7,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -42,14 +43,14 @@ type reports struct {
 	awake awakeClock
 
 	mu          sync.Mutex
-	term        uint64                    // guarded by mu: Raft term in which the other fields were set
-	heard       map[pinset.Peer]time.Time // guarded by mu: time of the last report
-	awaited     map[pinset.Peer]time.Time // guarded by mu: since when the leader has waited for a member's first report
-	membersSeen bool                      // guarded by mu: the maps heard and awaited include all members at the start of the term, so any other member has just joined
-	grace       time.Duration             // guarded by mu: the group's grace time (see pinset.State.Grace) at the last call of timeSinceLastReport
-	changed     time.Time                 // guarded by mu: when the grace time last became shorter
-	streams     map[pinset.Peer]int       // guarded by mu: number of open streams, which can be from earlier terms
-	lost        map[pinset.Peer]bool      // guarded by mu: members whose last stream was closed, and that have not reported since then
+	term        uint64                     // guarded by mu: Raft term in which the other fields were set
+	heard       map[pinset.Peer]time.Time  // guarded by mu: time of the last report
+	awaited     map[pinset.Peer]time.Time  // guarded by mu: since when the leader has waited for a member's first report
+	membersSeen bool                       // guarded by mu: the maps heard and awaited include all members at the start of the term, so any other member has just joined
+	grace       time.Duration              // guarded by mu: the group's grace time (see pinset.State.Grace) at the last call of timeSinceLastReport
+	changed     time.Time                  // guarded by mu: when the grace time last became shorter
+	streams     limit.Counter[pinset.Peer] // guarded by mu: number of open streams, which can be from earlier terms
+	lost        map[pinset.Peer]bool       // guarded by mu: members whose last stream was closed, and that have not reported since then
 	// pending has the reported changes and results of proofs that are not committed yet, by member.
 	pending   map[pinset.Peer]copyChanges // guarded by mu
 	committed time.Time                   // guarded by mu: time of the last commit
@@ -84,20 +85,19 @@ func (r *reports) beginTerm(term uint64) {
 	r.heard, r.lost, r.pending = map[pinset.Peer]time.Time{}, map[pinset.Peer]bool{}, map[pinset.Peer]copyChanges{}
 }
 
-// countStreams changes the number of a member's open streams by the given difference. When the last stream
-// ends, the member is suspected to be offline.
-func (r *reports) countStreams(p pinset.Peer, by int) {
+// CountStream counts an open stream of a member until end is called. When its last stream ends, the member is
+// suspected to be offline.
+func (l *Leader) CountStream(p pinset.Peer) (end func()) {
+	r := &l.reports
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.streams == nil {
-		r.streams = map[pinset.Peer]int{}
-	}
-	if r.streams[p] += by; r.streams[p] > 0 {
-		return
-	}
-	delete(r.streams, p)
-	if _, reported := r.heard[p]; reported {
-		r.lost[p] = true
+	r.streams.Add(p)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if _, reported := r.heard[p]; r.streams.Leave(p) && reported {
+			r.lost[p] = true
+		}
 	}
 }
 
@@ -236,5 +236,3 @@ func (l *Leader) Hearing(n *raftnode.Node, s *pinset.State) (h Hearing) {
 	}
 	return h
 }
-
-func (l *Leader) Connected(p pinset.Peer, by int) { l.reports.countStreams(p, by) }

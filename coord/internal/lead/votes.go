@@ -102,16 +102,14 @@ func learnersToPromote(members []pinset.Member, atOnce map[pinset.Peer]bool, ste
 		switch {
 		case x.Vote == pinset.Voter:
 			voters++
-		case x.MayVote && caughtUp && now.Sub(since) >= SteadyFor:
-			if atOnce[x.Peer] {
-				first = append(first, x.Peer)
-			} else {
-				ready = append(ready, x.Peer)
-			}
+		case !x.MayVote || !caughtUp || now.Sub(since) < SteadyFor:
+		case atOnce[x.Peer]:
+			first = append(first, x.Peer)
+		default:
+			ready = append(ready, x.Peer)
 		}
 	}
-	ready = append(first, ready...)
-	return ready[:countLearnersToPromote(voters, len(first), len(ready)-len(first))]
+	return append(first, ready...)[:countLearnersToPromote(voters, len(first), len(ready))]
 }
 
 // pollLearnerProgress asks learners for their applied index, because Raft does not report it.

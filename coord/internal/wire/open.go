@@ -156,7 +156,6 @@ func DialGroup(ctx context.Context, n Opener, to peer.AddrInfo, proto protocol.I
 
 // Opener opens streams. *node.Node implements it.
 type Opener interface {
-	ID() peer.ID
 	Connect(context.Context, peer.AddrInfo) error
 	Open(context.Context, peer.ID, protocol.ID, node.OpenOptions) (network.Stream, error)
 }
