@@ -214,5 +214,15 @@ type (
 // TrySend sends v to a channel unless that would block. It reports whether v was sent.
 func TrySend[T any](to chan<- T, v T) bool { return lifecycle.TrySend(to, v) }
 
+// Send sends v to a channel. If ctx ends first, it returns the error of ctx.
+func Send[T any](ctx context.Context, to chan<- T, v T) error {
+	select {
+	case to <- v:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // Await waits for a value from a channel, or until it is closed. If ctx ends first, it returns the error of ctx.
 func Await[T any](ctx context.Context, from <-chan T) error { return lifecycle.Await(ctx, from) }

@@ -127,9 +127,7 @@ func (c *Crowd) addCandidatePeer(ctx context.Context, p peer.AddrInfo, neighbor 
 // it is dialled again later, like a busy source.
 func (c *Crowd) dialWhenSlotFree(ctx context.Context, p peer.AddrInfo, neighbor bool, slots chan struct{}) *Remote {
 	for begun := time.Now(); ; {
-		select {
-		case slots <- struct{}{}:
-		case <-ctx.Done():
+		if node.Send(ctx, slots, struct{}{}) != nil {
 			return nil
 		}
 		var r *Remote

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -176,9 +177,7 @@ func (c *Crowd) retrySources(ctx context.Context) {
 	c.retriedAt = time.Now()
 	for _, p := range c.unreached {
 		c.group.Go(func() { // retrySources can't wait for a free slot itself, because it holds c.mu
-			select {
-			case c.farDials.slots <- struct{}{}:
-			case <-ctx.Done():
+			if node.Send(ctx, c.farDials.slots, struct{}{}) != nil {
 				return
 			}
 			r, _ := c.dialSource(ctx, p, false)

@@ -77,14 +77,7 @@ func (m *mirror) Close() {
 
 // acquireTurn waits until no other request to the mirror is running, or ctx ends. If it returns nil, the caller
 // must release m.turn after its request.
-func (m *mirror) acquireTurn(ctx context.Context) error {
-	select {
-	case m.turn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func (m *mirror) acquireTurn(ctx context.Context) error { return node.Send(ctx, m.turn, struct{}{}) }
 
 // probeSize requests the first byte to check that the mirror is usable and to get the size of its file. It
 // returns ErrBusy if it should be called again after the time that remainingPause returns.

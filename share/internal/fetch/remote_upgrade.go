@@ -39,12 +39,7 @@ type streamOpener struct {
 // lockReopening waits until no other goroutine replaces a lost connection. It returns false if ctx ends first.
 // Otherwise the caller must call unlockReopening.
 func (w *streamOpener) lockReopening(ctx context.Context) bool {
-	select {
-	case w.reopening <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return node.Send(ctx, w.reopening, struct{}{}) == nil
 }
 
 func (w *streamOpener) unlockReopening() { <-w.reopening }

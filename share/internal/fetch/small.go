@@ -91,10 +91,8 @@ func SmallWorkers() int { return runtime.GOMAXPROCS(0) }
 // Put adds files to the queue. It waits while the queue is full.
 func (s *SmallFetch) Put(ctx context.Context, files []*SmallFile) error {
 	for range files {
-		select {
-		case s.room <- struct{}{}:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Send(ctx, s.room, struct{}{}); err != nil {
+			return err
 		}
 	}
 	s.mu.Lock()
@@ -269,13 +267,15 @@ func (s *SmallFetch) passAnswerToWorker(ctx context.Context, p pipeline, f *Smal
 		s.requeueRefusedFile(p, f, err)
 	}
 	s.countAnswer(p)
-	if err != nil {
-		return
+	if err == nil {
+		s.passDataToWorker(ctx, p, f, data)
 	}
+}
+
+// passDataToWorker copies data, so the caller may use it again.
+func (s *SmallFetch) passDataToWorker(ctx context.Context, p pipeline, f *SmallFile, data []byte) {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-	select {
-	case s.arrivals <- smallArrival{f, p, buf, copy(buf[:], data)}:
-	case <-ctx.Done():
+	if node.Send(ctx, s.arrivals, smallArrival{f, p, buf, copy(buf[:], data)}) != nil {
 		disk.GroupBuffers.Put(buf)
 	}
 }
@@ -376,13 +376,8 @@ func (s *SmallFetch) blameSourceOrListing(ctx context.Context, p pipeline, file 
 		return err
 	case err != nil:
 		s.requeueRefusedFile(p, file, err)
-		return nil
-	}
-	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-	select {
-	case s.arrivals <- smallArrival{file, p, buf, copy(buf[:], proved.last)}:
-	case <-ctx.Done():
-		disk.GroupBuffers.Put(buf)
+	default:
+		s.passDataToWorker(ctx, p, file, proved.last)
 	}
 	return nil
 }

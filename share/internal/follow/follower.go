@@ -109,12 +109,7 @@ func (j *job) setStatus(s report.FollowState, problem error) {
 		Changed: f.Changed, Checked: j.status.Checked, State: s, Problem: text, Err: problem}
 }
 
-func (j *job) wakeUp() {
-	select {
-	case j.wake <- struct{}{}:
-	default:
-	}
-}
+func (j *job) wakeUp() { node.TrySend(j.wake, struct{}{}) }
 
 // List returns the followed directories in the order in which they were added.
 func (fo *Follower) List() []report.Followed {

@@ -163,13 +163,8 @@ func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.Crowd) {
 // acquireSessionSlot waits until fewer than SessionsMax sessions are running. It returns false if ctx ends.
 func (c *cache) acquireSessionSlot(ctx context.Context) bool {
 	tick := time.Tick(preemptEvery)
-	for {
-		select {
-		case c.slots <- struct{}{}:
-			return true
-		default:
-			c.endIdlestSession()
-		}
+	for !node.TrySend(c.slots, struct{}{}) {
+		c.endIdlestSession()
 		select {
 		case c.slots <- struct{}{}:
 			return true
@@ -178,6 +173,7 @@ func (c *cache) acquireSessionSlot(ctx context.Context) bool {
 			return false
 		}
 	}
+	return true
 }
 
 // endIdlestSession ends the least recently used session for which no reader waits.

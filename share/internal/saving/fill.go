@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -90,12 +91,7 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 	if full == nil {
 		return nil
 	}
-	select {
-	case t.records <- full:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return node.Send(ctx, t.records, full)
 }
 
 // filler saves the files of a directory. Small files, which have only one chunk group, are processed in
@@ -169,10 +165,8 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 	flush := func() error {
 		files := batch
 		batch = nil
-		select {
-		case f.checking <- struct{}{}:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Send(ctx, f.checking, struct{}{}); err != nil {
+			return err
 		}
 		checks.Go(func() error {
 			defer func() { <-f.checking }()
@@ -232,10 +226,8 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 
 // saveLargeFile saves a file individually. It waits while filesParallel files are being saved this way.
 func (f *filler) saveLargeFile(ctx context.Context, file *fetch.SmallFile) error {
-	select {
-	case f.individual <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := node.Send(ctx, f.individual, struct{}{}); err != nil {
+		return err
 	}
 	f.group.Go(func() error {
 		defer func() { <-f.individual }()

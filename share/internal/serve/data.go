@@ -111,10 +111,8 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 		if q.Kind == wire.FrameCancel {
 			continue
 		}
-		select {
-		case d.queue <- taggedRequest{h.Tag, q}:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := node.Send(ctx, d.queue, taggedRequest{h.Tag, q}); err != nil {
+			return err
 		}
 	}
 }
