@@ -76,7 +76,7 @@ share/internal/serve   <- share/internal/local share/internal/access share/inter
 share/internal/add     <- share/internal/local share/internal/access share/internal/watch share/internal/publish share/internal/manifest share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/offer   <- share/seal share/internal/cpace share/internal/wire share/report share/names share/content node node/patience
 share/internal/download <- share/seal share/internal/offer share/internal/reader share/internal/local share/internal/access share/internal/publish share/internal/resolve share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/disk share/report share/names share/content node
-share/internal/placing <- share/internal/download share/internal/saving share/internal/catalog share/internal/disk share/report share/names share/content
+share/internal/placing <- share/internal/saving share/internal/catalog share/internal/disk share/report share/names share/content
 share/internal/follow  <- share/internal/placing share/internal/download share/internal/resolve share/internal/saving share/internal/listing share/internal/catalog share/internal/disk share/report share/names share/content node
 share/internal/synced/index <- share/names share/content
 share/internal/synced  <- share/internal/synced/index share/internal/placing share/internal/download share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/patience

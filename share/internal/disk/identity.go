@@ -153,6 +153,15 @@ func Identify(path string) (Identity, error) {
 	return IdentityOf(info), nil
 }
 
+// IdentifyOpen returns the identity of an open file.
+func IdentifyOpen(f *os.File) (Identity, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return Identity{}, err
+	}
+	return IdentityOf(info), nil
+}
+
 // OpenShared opens a file for hashing or serving. It accepts only regular files, and never blocks, even if a
 // FIFO has replaced the file.
 func OpenShared(open func(flag int) (*os.File, error)) (*os.File, fs.FileInfo, error) {

@@ -125,8 +125,11 @@ func (d *localDir) hasCollision(key siblingKey, local string) bool {
 }
 
 // Numbered returns name with a number, for example "README (2).md". It shortens a name that would be too
-// long.
+// long. The first file has no number, so a number below 2 leaves name unchanged.
 func Numbered(name string, number int) string {
+	if number < 2 {
+		return name
+	}
 	stem, ext := splitForNumber(name)
 	return fmt.Sprintf("%s (%d)%s", stem, number, ext)
 }

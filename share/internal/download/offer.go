@@ -13,6 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -361,6 +362,6 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 // isTakenByOtherSize reports whether the name of an item with this number belongs to a file of another size. Without
 // this check, a request to the sender would find that out for each number.
 func isTakenByOtherSize(dir string, item report.OfferItem, number int) bool {
-	info, err := os.Lstat(filepath.Join(dir, NumberName(Unhidden(string(item.Name)), number)))
+	info, err := os.Lstat(filepath.Join(dir, disk.Numbered(Unhidden(string(item.Name)), number)))
 	return err == nil && item.Kind == names.KindFile && info.Mode().IsRegular() && info.Size() != item.Size
 }

@@ -126,7 +126,7 @@ func (d *Download) localName(name names.Name, root *os.Root) string {
 	if d.what.Name == "" {
 		base = Unhidden(base)
 	}
-	return NumberName(base, d.copyNumber)
+	return disk.Numbered(base, d.copyNumber)
 }
 
 // Unhidden returns the name under which a file is saved if another person has chosen its name. The user did not ask for a
@@ -140,14 +140,6 @@ func Unhidden(name string) string {
 
 // copiesMax is the highest number that is added to a file name that is already used.
 const copiesMax = 10_000
-
-// NumberName returns the name of the file with this number. The first file has no number in its name.
-func NumberName(name string, number int) string {
-	if number > 1 {
-		return disk.Numbered(name, number)
-	}
-	return name
-}
 
 // FreeBeside adds the first unused number to the file name in path, for example "talk (2).mp4". It returns an
 // empty string if all numbers up to 10,000 are taken.

@@ -17,7 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
@@ -401,7 +400,7 @@ func (u *Update) conflictCopyName(local string) string {
 	}
 	first := fmt.Sprintf("%s (%s, %s)%s", base[:len(base)-len(ext)], u.Who, u.Now.Format(time.DateOnly), ext)
 	for n := 1; ; n++ {
-		name := dir + download.NumberName(first, n)
+		name := dir + disk.Numbered(first, n)
 		_, err := u.Root.Lstat(name)
 		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !u.isFile[name] && u.written[name] == nil) {
 			u.isFile[name] = true

@@ -90,11 +90,11 @@ func (f *File) Keep(ctx context.Context) (catalog.HashedFile, error) {
 	if err := f.dir.renameFile(f, path); err != nil {
 		return catalog.HashedFile{}, err
 	}
-	info, err := f.file.Stat()
+	identity, err := disk.IdentifyOpen(f.file)
 	if err != nil {
 		return catalog.HashedFile{}, err
 	}
-	return catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: id, Identity: disk.IdentityOf(info)}, Outboard: outboard}, nil
+	return catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: id, Identity: identity}, Outboard: outboard}, nil
 }
 
 // Discard closes the file, and removes it unless Keep was called. A file that is kept must be recorded in the

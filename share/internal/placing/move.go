@@ -16,7 +16,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/download"
 )
 
 // MoveLocal saves new files by moving local files that have the same content and are no longer needed at
@@ -137,10 +136,7 @@ func (b *Batch) applyAttrs(name string, t *Target, old *disk.Replaced) (disk.Ide
 	if !info.ModTime().Equal(t.Attrs.Time()) {
 		t.Attrs.SetTime(b.Root, name)
 	}
-	if info, err = f.Stat(); err != nil {
-		return disk.Identity{}, err
-	}
-	return disk.IdentityOf(info), nil
+	return disk.IdentifyOpen(f)
 }
 
 // readAgainAfter is how long the result of reading a file is valid, on disks where its times do not prove that
@@ -226,7 +222,7 @@ func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
 		return "", disk.NoSpace(err)
 	}
 	for {
-		name := download.NumberName(first, b.oldDirs[first])
+		name := disk.Numbered(first, b.oldDirs[first])
 		at = path.Join(disk.OldDir, name, local)
 		err = b.Root.MkdirAll(path.Dir(at), 0o700)
 		if err == nil {

@@ -170,10 +170,7 @@ func (s *File) downloadIntoPartial(ctx context.Context, p *partial) error {
 		return nil
 	}
 	if err == nil {
-		var info fs.FileInfo
-		if info, err = p.file.Stat(); err == nil {
-			s.identity = disk.IdentityOf(info)
-		}
+		s.identity, err = disk.IdentifyOpen(p.file)
 	}
 	if err != nil && p.fresh && p.written.Load() == 0 {
 		p.removeAndClose()

@@ -128,11 +128,7 @@ func (u stagedFile) renameToTarget() (now disk.Identity, err error) {
 		return now, err
 	}
 	defer u.close()
-	info, err := u.partial.file.Stat()
-	if err != nil {
-		return now, err
-	}
-	return disk.IdentityOf(info), nil
+	return disk.IdentifyOpen(u.partial.file)
 }
 
 func (n *nameQueue) takeWaiting() []stagedFile {

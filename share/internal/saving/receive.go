@@ -134,9 +134,6 @@ func receiveBytes(f *os.File, in io.Reader, max int64) (size int64, err error) {
 // numberedName returns p with a file name that sys supports. If number is 2 or more, it is added to the name.
 func numberedName(sys disk.System, p names.Path, number int) string {
 	dir, base := path.Split(string(p))
-	if number > 1 {
-		base = disk.Numbered(base, number)
-	}
-	local, _ := sys.Name(names.Name(base))
+	local, _ := sys.Name(names.Name(disk.Numbered(base, number)))
 	return dir + local
 }

@@ -42,11 +42,7 @@ func createSmallFile(in *os.Root, base string, f *fetch.SmallFile, data []byte, 
 	if err := on.Written(file); err != nil {
 		return now, err
 	}
-	info, err := file.Stat()
-	if err != nil {
-		return now, err
-	}
-	return disk.IdentityOf(info), nil
+	return disk.IdentifyOpen(file)
 }
 
 func writeWhole(file *os.File, data []byte) error {

@@ -3,7 +3,7 @@ package synced
 import (
 	"path"
 
-	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -44,7 +44,7 @@ func (u *update) reserveName(p names.Path) bool {
 	dir := index.Parent(p)
 	allowed, _ := u.system.Name(names.Name(path.Base(string(p))))
 	for number := 1; ; number++ {
-		name := download.NumberName(allowed, number)
+		name := disk.Numbered(allowed, number)
 		other, taken := u.taken[u.nameKey(dir, name)]
 		if taken && u.state.Get(other).ID.IsZero() {
 			return false
