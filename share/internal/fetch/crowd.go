@@ -59,12 +59,13 @@ type Crowd struct {
 	failedDials   int
 	corrupt       []*report.CorruptError // faults of sources in this download, one per source and content ID
 	earlierFaults []*report.CorruptError // faults in earlier downloads; this download does not use the peers that caused them
-	tallies       map[peer.ID]*tally
-	tooMuchWrong  *report.CorruptError // set if a source was dropped because it sent too much wrong data
-	unreached     []peer.AddrInfo      // peers to dial again later
-	retriedAt     time.Time            // time of the last call to retrySources that dialled
-	pending       int                  // number of running searches and dials
-	expected      int64                // number of bytes that will be requested, as far as known; see Expect
+	right         map[peer.ID]int        // number of times that correct data was used; see wrongMax
+	wrong         map[peer.ID]int        // number of files and listings that did not match their IDs
+	tooMuchWrong  *report.CorruptError   // set if a source was dropped because it sent too much wrong data
+	unreached     []peer.AddrInfo        // peers to dial again later
+	retriedAt     time.Time              // time of the last call to retrySources that dialled
+	pending       int                    // number of running searches and dials
+	expected      int64                  // number of bytes that will be requested, as far as known; see Expect
 	searched      map[content.ID]bool
 	listening     map[content.ID]bool // IDs of content that neighbors are asked for
 	othersFrom    time.Time           // time from which peers outside the local network may be dialled
@@ -93,6 +94,8 @@ func (e *Engine) NewCrowd(m *report.Meter) *Crowd {
 		searched:  map[content.ID]bool{},
 		listening: map[content.ID]bool{},
 		hinted:    map[peer.ID]bool{},
+		right:     map[peer.ID]int{},
+		wrong:     map[peer.ID]int{},
 		closing:   make(chan struct{}),
 		farDials:  dials{slots: make(chan struct{}, dialParallel)},
 		lanDials:  dials{slots: make(chan struct{}, dialParallel)},
@@ -104,6 +107,7 @@ func CrowdOf(id content.ID, sources ...Source) *Crowd {
 	return &Crowd{
 		Meter: report.NewMeter(nil, report.PhaseLocal), live: sources,
 		stats: map[peer.ID]*report.SourceStat{}, seen: map[peer.ID]bool{}, addrsOf: map[peer.ID][]ma.Multiaddr{},
+		right: map[peer.ID]int{}, wrong: map[peer.ID]int{},
 		searched: map[content.ID]bool{id: true}, farDials: dials{slots: make(chan struct{}, dialParallel)},
 	}
 }
@@ -182,7 +186,7 @@ func (c *Crowd) Gave(s Source, bytes int64) {
 	}
 	st.Bytes += bytes
 	st.Via = s.Via() // a better connection may have replaced the first one
-	c.peerTally(s.Peer()).right++
+	c.right[s.Peer()]++
 	c.mu.Unlock()
 	c.Meter.Gave(report.SourceKey{Peer: s.Peer()}, s.Via(), bytes) // this may wait for the function that receives progress reports, so c.mu is not held
 }

@@ -86,19 +86,15 @@ func (c *Crowd) addCandidatePeer(ctx context.Context, p peer.AddrInfo, neighbor 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	head := time.Until(c.othersFrom)
-	d := &c.farDials
+	d, where := &c.farDials, report.FoundNamed
 	if neighbor {
-		d = &c.lanDials
+		d, where = &c.lanDials, report.FoundLAN
 	}
 	if c.closed || c.seen[p.ID] && !c.hasNewAddr(p) || d.tried == TriedMax {
 		return
 	}
 	c.seen[p.ID] = true
 	c.addrsOf[p.ID] = append(c.addrsOf[p.ID], p.Addrs...)
-	where := report.FoundNamed
-	if neighbor {
-		where = report.FoundLAN
-	}
 	c.Trail.Found(p, where)
 	if c.engine != nil {
 		if c.engine.blocked(p.ID) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -75,11 +74,10 @@ func (c *Crowd) recordFaultAndDrop(s Source, err error) (asked bool) {
 	}
 	c.mu.Lock()
 	c.recordFault(bad)
-	t := c.peerTally(bad.Peer)
 	if bad.Stale {
-		t.wrong++
+		c.wrong[bad.Peer]++
 	}
-	much := t.wrong > wrongMax+t.right
+	much := c.wrong[bad.Peer] > wrongMax+c.right[bad.Peer]
 	if much {
 		c.tooMuchWrong = bad
 	}
@@ -97,24 +95,6 @@ func (c *Crowd) recordFaultAndDrop(s Source, err error) (asked bool) {
 // version of an edited directory, which still has most of the files. A peer that sends only wrong data is
 // removed soon.
 const wrongMax = 16
-
-type tally struct {
-	right int // number of times that correct data was used
-	wrong int // number of files and listings that did not match their IDs
-}
-
-// The caller holds c.mu.
-func (c *Crowd) peerTally(p peer.ID) *tally {
-	t := c.tallies[p]
-	if t == nil {
-		if c.tallies == nil {
-			c.tallies = map[peer.ID]*tally{}
-		}
-		t = new(tally)
-		c.tallies[p] = t
-	}
-	return t
-}
 
 const corruptMax = 1000
 

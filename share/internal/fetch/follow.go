@@ -2,12 +2,10 @@ package fetch
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -133,7 +131,7 @@ func (f *Fetch) adoptSizeAndOutboard(t *Transfer) error {
 		return nil
 	}
 	if f.Size >= 0 && f.Size != t.size {
-		return fmt.Errorf("%w: a file's size is not what it says", names.ErrBadListing)
+		return report.ErrSizeInListing
 	}
 	if err := f.checkSizeLimits(t.size); err != nil {
 		return err

@@ -78,11 +78,10 @@ func (l *lane) close() {
 }
 
 func (l *lane) readFrames() error {
-	by := &l.in
-	in := bufio.NewReaderSize(by, 32<<10)
+	in := bufio.NewReaderSize(&l.in, 32<<10)
 	var buf []byte // starts small, because a peer without the content sends only short answers
 	for {
-		if err := l.awaitFrame(in, by); err != nil {
+		if err := l.awaitFrame(in); err != nil {
 			return err
 		}
 		h, err := wire.ReadHeader(in, wire.AnswerMax)
@@ -111,11 +110,11 @@ func (l *lane) readFrames() error {
 
 // awaitFrame waits for the first byte of a frame, for at most answerStall. Time without a pending request does not
 // count.
-func (l *lane) awaitFrame(in *bufio.Reader, by *patientReader) error {
-	for by.until = time.Now().Add(answerStall); ; {
+func (l *lane) awaitFrame(in *bufio.Reader) error {
+	for l.in.until = time.Now().Add(answerStall); ; {
 		_, err := in.Peek(1)
 		if err == nil {
-			by.until = time.Now().Add(answerStall)
+			l.in.until = time.Now().Add(answerStall)
 			return nil
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -123,10 +122,10 @@ func (l *lane) awaitFrame(in *bufio.Reader, by *patientReader) error {
 		}
 		now := time.Now()
 		since, owes := l.waitingForAnswerSince()
-		if by.until = now.Add(answerStall); owes {
-			by.until = since.Add(answerStall)
+		if l.in.until = now.Add(answerStall); owes {
+			l.in.until = since.Add(answerStall)
 		}
-		if !by.until.After(now) {
+		if !l.in.until.After(now) {
 			return err
 		}
 	}

@@ -88,7 +88,7 @@ func (m *mirror) probeSize(ctx context.Context) error {
 	defer func() { <-m.turn }()
 	return m.requestWithRetries(ctx, func() (moved bool, err error) {
 		err = m.requestBytes(ctx, 0, 1, func(a *mirrorAnswer) error {
-			if m.total = a.total; m.total >= 0 {
+			if m.total = a.total; m.total >= 0 || m.sequential == nil { // with ranges, an unreported size stays unknown
 				return a.readFull(make([]byte, 1))
 			}
 			m.total, err = m.sequential.measureSize(a)

@@ -25,7 +25,6 @@ type mirrorAnswer struct {
 	total  int64 // size of the complete file; -1: unknown
 	length int64 // number of bytes to read
 	body   io.Reader
-	stall  time.Duration
 	timer  *time.Timer // cancels the request; runs only while waiting for the mirror
 
 	ctx context.Context // context of the request
@@ -34,7 +33,7 @@ type mirrorAnswer struct {
 
 // readFull fills data. Time spent waiting for the rate limit does not count as a delay of the mirror.
 func (a *mirrorAnswer) readFull(data []byte) error {
-	left := a.stall // remaining time to fill the whole slice
+	left := a.of.stall // remaining time to fill the whole slice
 	for len(data) > 0 {
 		piece := data
 		limited := a.of.down != nil && a.of.down.Limits()
@@ -85,7 +84,7 @@ func (m *mirror) sendRangeRequest(ctx context.Context, first, length int64, fn f
 	if err == nil {
 		defer r.Body.Close()
 		timer.Stop()
-		a := &mirrorAnswer{body: r.Body, stall: m.stall, timer: timer, ctx: asked, of: m}
+		a := &mirrorAnswer{body: r.Body, timer: timer, ctx: asked, of: m}
 		if a.total, a.length, err = m.checkHeaders(r, first, length); err == nil {
 			err = fn(a)
 		}

@@ -85,7 +85,7 @@ func (m *mirror) requestWholeFile(ctx context.Context) error {
 		return err
 	}
 	*m.sequential = sequentialFile{body: r.Body, cancel: cancel}
-	m.sequential.answer = &mirrorAnswer{total: r.ContentLength, length: 1 << 62, body: m.sequential, stall: m.stall, timer: timer, of: m}
+	m.sequential.answer = &mirrorAnswer{total: r.ContentLength, length: 1 << 62, body: m.sequential, timer: timer, of: m}
 	if !within() { // ctx has ended
 		m.sequential.closeResponse()
 		return ctx.Err()
@@ -103,12 +103,8 @@ func (w *sequentialFile) skipTo(to int64) error {
 	return nil
 }
 
-// measureSize returns the size of a file of at most one chunk group, or -1 for a larger one. w is nil if the
-// server supports ranges but did not report the size.
+// measureSize returns the size of a file of at most one chunk group, or -1 for a larger one.
 func (w *sequentialFile) measureSize(a *mirrorAnswer) (int64, error) {
-	if w == nil {
-		return -1, a.readFull(make([]byte, 1))
-	}
 	err := a.readFull(make([]byte, content.GroupSize+1))
 	if w.ended && w.at > 0 {
 		return w.at, nil

@@ -11,7 +11,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -144,7 +143,7 @@ func (f *Fetch) getSizeProof(ctx context.Context, s Source) (*proof, error) {
 	if _, err2 := f.proveSize(ctx, s, size); err2 != nil {
 		return nil, err
 	}
-	return nil, sizeError{fmt.Errorf("%w: a file's size is not what it says", names.ErrBadListing)}
+	return nil, sizeError{report.ErrSizeInListing}
 }
 
 // getProofOfReportedSize gets a proof for the size that s reports. If f.Hint is set, it also requests a proof for the

@@ -75,7 +75,7 @@ func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Rem
 	}
 	paced := func(s node.Stream) node.Stream { return paceDownload(s, limits...) }
 	w := &streamOpener{node: e.node, to: p, paced: paced, reopening: make(chan struct{}, 1)}
-	l, err := w.openStreamWithRetries(ctx, p)
+	l, err := w.openStreamWithRetries(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 )
@@ -59,10 +58,10 @@ func isReset(err error) bool {
 }
 
 // openStreamWithRetries opens a stream and retries if the peer is at its stream limit.
-func (w *streamOpener) openStreamWithRetries(ctx context.Context, p peer.ID) (l *lane, err error) {
+func (w *streamOpener) openStreamWithRetries(ctx context.Context) (l *lane, err error) {
 	for tries := 0; ; tries++ {
 		l, err = w.openBestLane(ctx, node.OpenOptions{})
-		if !isReset(err) || tries == turnedAwayMax || !w.node.Connected(p) {
+		if !isReset(err) || tries == turnedAwayMax || !w.node.Connected(w.to) {
 			return l, err
 		}
 		node.Await(ctx, time.After(BusyRetry))

@@ -66,10 +66,7 @@ func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*l
 	}
 	l := newLane(w.paced(node.StreamOf(s)))
 	l.addrs = []ma.Multiaddr{s.Conn().RemoteMultiaddr()}
-	if l.stream.Via() != node.ViaRelay {
-		return l, nil
-	}
-	if l.respondsWithin(ctx, relayAnswerMax) {
+	if l.stream.Via() != node.ViaRelay || l.respondsWithin(ctx, relayAnswerMax) {
 		return l, nil
 	}
 	l.close()

@@ -474,12 +474,10 @@ func (q *smallQueue) takeUnavailable(live []Source) (lost []*SmallFile) {
 				return false
 			}
 		}
+		f.done = true
 		lost = append(lost, f)
 		return true
 	})
-	for _, f := range lost {
-		f.done = true
-	}
 	q.remaining -= len(lost)
 	return lost
 }

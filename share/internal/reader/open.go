@@ -240,7 +240,7 @@ func (op *Opener) openContent(ctx context.Context, m Meant, o Options) (*Reader,
 	}
 	if m.Size >= 0 && r.size != m.Size && m.origin.within != (content.ID{}) {
 		r.Close()
-		return nil, fmt.Errorf("%w: a file's size is not what it says", names.ErrBadListing)
+		return nil, report.ErrSizeInListing
 	}
 	return r, nil
 }

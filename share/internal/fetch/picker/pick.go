@@ -1,6 +1,7 @@
 package picker
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -45,12 +46,7 @@ const (
 )
 
 // estimatedSourceRate returns a source's measured or assumed rate in chunk groups per second.
-func estimatedSourceRate(src *source) float64 {
-	if r := src.rate.perSecond(); r > 0 {
-		return r
-	}
-	return guessedRate
-}
+func estimatedSourceRate(src *source) float64 { return cmp.Or(src.rate.perSecond(), guessedRate) }
 
 // requestAllowance returns how many chunk groups may be requested from a source at a time.
 func (d *Download) requestAllowance(src *source) int64 {
