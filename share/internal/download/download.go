@@ -189,7 +189,7 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 		got, err = d.downloadContent(ctx, c)
 		return err
 	})
-	if err == nil || errors.Is(err, saving.ErrPartial) {
+	if err == nil || errors.Is(err, report.ErrPartial) {
 		d.request.Remember(c)
 	}
 	return got, err

@@ -250,7 +250,7 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 			got, err := t.downloadItem(whole, i)
 			t.mu.Lock()
 			defer t.mu.Unlock()
-			if errors.Is(err, saving.ErrPartial) { // the item does not count as missing; its Got lists the missing files
+			if errors.Is(err, report.ErrPartial) { // the item does not count as missing; its Got lists the missing files
 				t.partial, err = err, nil
 			}
 			if err != nil {

@@ -24,7 +24,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
-	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -283,7 +282,7 @@ func (fo *Follower) runJob(ctx context.Context, j *job) {
 		err := fo.updateDirectory(ctx, j, time.Since(began))
 		began = time.Now()
 		next, most := searchEvery, retryHere
-		if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) || errors.Is(err, saving.ErrPartial) {
+		if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) || errors.Is(err, report.ErrPartial) {
 			most = retryMax
 		}
 		if err != nil && !errors.As(err, new(*Question)) && !errors.As(err, new(*NestedError)) {

@@ -152,7 +152,7 @@ func (k *followed) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 		u.Problems.Add(p)
 	}
 	if got.Problems, got.ProblemCount = u.Problems.First, u.Problems.Count; got.ProblemCount > 0 {
-		return fmt.Errorf("%w: %s: %s", saving.ErrPartial, got.Problems[0].Path, got.Problems[0].Why)
+		return fmt.Errorf("%w: %s: %s", report.ErrPartial, got.Problems[0].Path, got.Problems[0].Why)
 	}
 	f.Version, f.Tried, f.Since, f.Scope, f.Unfinished, f.Accepted = c.ID, c.ID, m.Since, m.Scope, false, nil
 	f.Changed, f.Files, f.Size = time.Now().UTC().Truncate(time.Second), u.Tree.Files, u.Tree.Size

@@ -144,7 +144,7 @@ func (w *AttrsWalk) DirMode(dir names.Path) fs.FileMode {
 }
 
 // DirMode returns the mode with which to create the directory at p; the empty path is the shared directory
-// itself.
+// itself. If f is nil, there are no attributes.
 func (f *File) DirMode(p names.Path) fs.FileMode {
 	p = cmp.Or(p, disk.AttrsRoot)
 	w := WalkAttrs(f)

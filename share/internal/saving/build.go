@@ -48,9 +48,7 @@ func (t *Tree) run(ctx context.Context) error {
 	}
 	defer t.disk.Close()
 	if !t.job.Replace {
-		if err := t.forEachFile(ctx, t.Size, func(ctx context.Context, e names.Entry, local string) error {
-			return t.checkNoConflict(ctx, root, e, local)
-		}); err != nil {
+		if err := t.checkNoConflicts(ctx, root); err != nil {
 			return err
 		}
 	}
@@ -121,7 +119,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	if err := t.disk.Sync(); err != nil {
 		return Explain(t.Target, err)
 	}
-	mode, err := disk.NewDirMode(t.parent, ".", t.dirMode())
+	mode, err := disk.NewDirMode(t.parent, ".", t.Attrs.DirMode(t.sub))
 	if err != nil {
 		return Explain(t.Target, err)
 	}
@@ -154,12 +152,13 @@ func hasData(root *os.Root) (some bool) {
 	return some || err != nil
 }
 
-func (t *Tree) forEachFile(ctx context.Context, total int64, fn func(ctx context.Context, e names.Entry, local string) error) error {
-	t.job.Meter.Begin(report.PhaseVerifying, total)
+// checkNoConflicts calls checkNoConflict for all wanted entries, several at a time.
+func (t *Tree) checkNoConflicts(ctx context.Context, root *os.Root) error {
+	t.job.Meter.Begin(report.PhaseVerifying, t.Size)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(filesParallel)
 	failed := t.forEachWantedEntry(func(e names.Entry, local string) error {
-		g.Go(func() error { return fn(ctx, e, local) })
+		g.Go(func() error { return t.checkNoConflict(ctx, root, e, local) })
 		return ctx.Err()
 	})
 	if err := g.Wait(); err != nil {

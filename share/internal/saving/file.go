@@ -67,15 +67,6 @@ func (s *File) saveFile(ctx context.Context) error {
 	}
 }
 
-// modeForNewFile returns the mode for the new file. 0 means the mode of the file that it replaces or, if there is none,
-// the default mode.
-func (s *File) modeForNewFile() fs.FileMode {
-	if s.tree != nil {
-		return s.attrs.FileMode(s.exec)
-	}
-	return 0
-}
-
 // compareTarget compares the target with the wanted file. It returns true if they are equal, false if the target is
 // missing or may be replaced, and ErrExists if it must not be replaced.
 func (s *File) compareTarget(ctx context.Context) (same bool, err error) {
@@ -141,11 +132,13 @@ func (s *File) hasWantedContent(ctx context.Context, info fs.FileInfo) (bool, er
 // downloadIntoPartial completes the partial file p and moves it to the target. After an error, p is kept for the next
 // download unless it is empty.
 func (s *File) downloadIntoPartial(ctx context.Context, p *partial) error {
-	p.room = s.Room
-	if s.tree != nil && !s.tree.inPlace {
-		p.tree, p.reading = s.tree.disk, &s.tree.reading
+	p.room, p.attrs = s.Room, s.attrs
+	if s.tree != nil {
+		p.mode = s.attrs.FileMode(s.exec)
+		if !s.tree.inPlace {
+			p.tree, p.reading = s.tree.disk, &s.tree.reading
+		}
 	}
-	p.mode, p.attrs = s.modeForNewFile(), s.attrs
 	p.local = &localGroups{target: s, ctx: ctx}
 	seeded, err := s.copyFromSeed(ctx, p)
 	switch {

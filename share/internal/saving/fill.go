@@ -263,20 +263,17 @@ func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFil
 	var missing []*fetch.SmallFile
 	for _, file := range files {
 		there, err := f.recordIfComplete(ctx, file)
-		if err != nil {
-			if err = f.tree.leaveOutFile(file.Entry, err); err != nil {
-				return err
-			}
-			continue
-		}
-		if !there && file.Entry.Size == 0 {
-			there, err = true, f.saveEmptyFile(ctx, &dir, file)
+		switch {
+		case err != nil:
+			err = f.tree.leaveOutFile(file.Entry, err)
+		case there:
+		case file.Entry.Size == 0:
+			err = f.saveEmptyFile(ctx, &dir, file)
+		default:
+			missing = append(missing, file)
 		}
 		if err != nil {
 			return err
-		}
-		if !there {
-			missing = append(missing, file)
 		}
 	}
 	for _, from := range []func(context.Context, []*fetch.SmallFile) (Copier, error){f.duplicateCopier, f.tree.job.Here.Small, f.seedCopier} {

@@ -13,9 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// ErrPartial is report.ErrPartial.
-var ErrPartial = report.ErrPartial
-
 // ErrInTheWay means that the target exists and can't be replaced, even on request, for example because it is
 // a directory and not a file. Such errors also match ErrExists.
 var ErrInTheWay = errors.New("the existing item can't be replaced")
@@ -113,9 +110,9 @@ func (t *Tree) Partial() error {
 	}
 	first := t.Problems.First[0]
 	if t.Problems.Count == 1 {
-		return fmt.Errorf("%s: %w: %s: %s", names.Escape(t.Target), ErrPartial, first.Path, first.Why)
+		return fmt.Errorf("%s: %w: %s: %s", names.Escape(t.Target), report.ErrPartial, first.Path, first.Why)
 	}
-	return fmt.Errorf("%s: %w: %s: %s, and %d more", names.Escape(t.Target), ErrPartial, first.Path, first.Why, t.Problems.Count-1)
+	return fmt.Errorf("%s: %w: %s: %s, and %d more", names.Escape(t.Target), report.ErrPartial, first.Path, first.Why, t.Problems.Count-1)
 }
 
 func (t *Tree) noneSavedError() error {

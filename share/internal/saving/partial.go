@@ -225,12 +225,12 @@ func (p *partial) Proof(size int64, o *content.Outboard) ([]byte, error) {
 	return p.local.findLastGroup(size, o)
 }
 
-// cancelError returns an error if the download was cancelled. The methods of fetch.Sink have no context.
-func (p *partial) cancelError() error {
+// downloadContext returns the context of the download, because the methods of fetch.Sink have none.
+func (p *partial) downloadContext() context.Context {
 	if p.local == nil {
-		return nil
+		return context.Background()
 	}
-	return p.local.ctx.Err()
+	return p.local.ctx
 }
 
 // findIntactParts reads the partial file in parts of the given length, such as chunk groups, and returns those for
@@ -251,33 +251,44 @@ func (p *partial) findIntactParts(size, length int64, right func(i int64, data [
 	})
 	disk.ZeroRuns(written, size, length, right)
 	var mu sync.Mutex // guards the bitfield of valid parts
+	return have, forEachPart(p.downloadContext(), have.Len(), func(i int64, buf []byte) error {
+		n := min(length, size-i*length)
+		p.meter.Add(n)
+		if !written.Has(i) {
+			return nil
+		}
+		got, _ := p.file.ReadAt(buf[:n], i*length)
+		clear(buf[got:n]) // the missing end of the file counts as zeros, because Prepare fills it with zeros
+		if right(i, buf[:n]) {
+			mu.Lock()
+			have.Set(i)
+			mu.Unlock()
+		}
+		return nil
+	})
+}
+
+// forEachPart calls fn with each index below count, on all processors, until fn fails or ctx ends. buf has the size
+// of a chunk group, and fn must not retain it.
+func forEachPart(ctx context.Context, count int64, fn func(i int64, buf []byte) error) error {
 	var next atomic.Int64
-	var g errgroup.Group
+	g, ctx := errgroup.WithContext(ctx)
 	for range runtime.GOMAXPROCS(0) {
 		g.Go(func() error {
 			buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 			defer disk.GroupBuffers.Put(buf)
-			for i := next.Add(1) - 1; i < have.Len(); i = next.Add(1) - 1 {
-				if err := p.cancelError(); err != nil {
+			for i := next.Add(1) - 1; i < count; i = next.Add(1) - 1 {
+				if err := ctx.Err(); err != nil {
 					return err
 				}
-				n := min(length, size-i*length)
-				p.meter.Add(n)
-				if !written.Has(i) {
-					continue
-				}
-				got, _ := p.file.ReadAt(buf[:n], i*length)
-				clear(buf[got:n]) // the missing end of the file counts as zeros, because Prepare fills it with zeros
-				if right(i, buf[:n]) {
-					mu.Lock()
-					have.Set(i)
-					mu.Unlock()
+				if err := fn(i, buf[:]); err != nil {
+					return err
 				}
 			}
 			return nil
 		})
 	}
-	return have, g.Wait()
+	return g.Wait()
 }
 
 // Write implements fetch.Sink.

@@ -133,7 +133,7 @@ func (u *unsealer) hashExistingSegments(have *bitfield.Bitfield) error {
 	var g errgroup.Group
 	g.SetLimit(fetch.SmallWorkers())
 	for i := have.NextSet(0); i < have.Len(); i = have.NextSet(i + 1) {
-		if err := u.partial.cancelError(); err != nil {
+		if err := u.partial.downloadContext().Err(); err != nil {
 			return errors.Join(err, g.Wait())
 		}
 		g.Go(func() error {

@@ -4,14 +4,11 @@ import (
 	"context"
 	"io/fs"
 	"os"
-	"runtime"
 	"sync"
-	"sync/atomic"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"golang.org/x/sync/errgroup"
 )
 
 // localGroups finds chunk groups of the wanted file that are already on this machine, so that they are copied
@@ -106,39 +103,28 @@ func (s *localGroups) copyMatchingGroups(p *partial, from *os.File, size int64, 
 		p.zeroed, from = false, p.file // the clone is unaffected by later changes to the original
 	}
 	var mu sync.Mutex // guards the bitfield and the number of copied bytes
-	var next atomic.Int64
-	g, ctx := errgroup.WithContext(s.ctx)
-	for range runtime.GOMAXPROCS(0) {
-		g.Go(func() error {
-			buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-			defer disk.GroupBuffers.Put(buf)
-			for i := next.Add(1) - 1; i < o.Groups(); i = next.Add(1) - 1 {
-				if err := ctx.Err(); err != nil {
-					return err
-				}
-				mu.Lock()
-				known := have.Has(i)
-				mu.Unlock()
-				n := content.GroupLen(size, i)
-				if known {
-					continue
-				}
-				if got, _ := from.ReadAt(buf[:n], i*content.GroupSize); got < n || o.VerifyGroup(i, buf[:n]) != nil {
-					continue
-				}
-				if !cloned {
-					if err := p.Write(i, buf[:n]); err != nil {
-						return err
-					}
-				}
-				p.meter.Add(int64(n))
-				mu.Lock()
-				have.Set(i)
-				copied += int64(n)
-				mu.Unlock()
-			}
+	err = forEachPart(s.ctx, o.Groups(), func(i int64, buf []byte) error {
+		mu.Lock()
+		known := have.Has(i)
+		mu.Unlock()
+		if known {
 			return nil
-		})
-	}
-	return copied, g.Wait()
+		}
+		n := content.GroupLen(size, i)
+		if got, _ := from.ReadAt(buf[:n], i*content.GroupSize); got < n || o.VerifyGroup(i, buf[:n]) != nil {
+			return nil
+		}
+		if !cloned {
+			if err := p.Write(i, buf[:n]); err != nil {
+				return err
+			}
+		}
+		p.meter.Add(int64(n))
+		mu.Lock()
+		defer mu.Unlock()
+		have.Set(i)
+		copied += int64(n)
+		return nil
+	})
+	return copied, err
 }

@@ -103,13 +103,8 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 	if dir == m.last {
 		return nil
 	}
-	for end := 0; end < len(dir); end++ {
-		if next := strings.IndexByte(dir[end:], '/'); next >= 0 {
-			end += next
-		} else {
-			end = len(dir)
-		}
-		if strings.HasPrefix(m.last, dir[:end]+"/") {
+	for end, c := range dir + "/" {
+		if c != '/' || strings.HasPrefix(m.last, dir[:end]+"/") {
 			continue
 		}
 		err := m.root.Mkdir(filepath.FromSlash(dir[:end]), mode(dir[:end]))

@@ -158,13 +158,6 @@ func (t *Tree) wantedPath(e names.Entry) (names.Path, bool) {
 	return rest, ok && t.include.matchPath(rest, e.Kind == names.KindDir)
 }
 
-func (t *Tree) dirMode() fs.FileMode {
-	if t.Attrs == nil {
-		return 0o777
-	}
-	return t.Attrs.DirMode(t.sub)
-}
-
 // setRoot sets the directory to be filled. The caller closes t.disk.
 func (t *Tree) setRoot(root *os.Root, files int64) (err error) {
 	t.root, t.system = root, t.job.System.On(root)
@@ -343,7 +336,7 @@ func (in includes) matchPath(p names.Path, dir bool) bool {
 // target if it already exists, or if patterns select only some of its files, so that a later download can add
 // more.
 func (t *Tree) openOrCreateTargetDir() (*os.Root, error) {
-	if err := t.parent.Mkdir(t.base, t.dirMode()); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := t.parent.Mkdir(t.base, t.Attrs.DirMode(t.sub)); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, disk.NoSpace(err)
 	}
 	return t.parent.OpenRoot(t.base)
