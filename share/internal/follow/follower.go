@@ -380,18 +380,16 @@ func checkConfirmed(f catalog.Followed, since time.Time) error {
 
 // awaitNewVersion waits until the publisher of a directory has a new version, or the given time has passed.
 func (fo *Follower) awaitNewVersion(ctx context.Context, j *job, most time.Duration) {
-	due, news := time.NewTimer(most), time.NewTicker(newsEvery)
-	defer due.Stop()
-	defer news.Stop()
+	due, ask := time.After(most), time.Tick(newsEvery)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-j.wake:
 			return
-		case <-due.C:
+		case <-due:
 			return
-		case <-news.C:
+		case <-ask:
 			news, heard := fo.CheckNews(ctx, j.record)
 			if news || heard && fo.recordConfirmation(j) {
 				return

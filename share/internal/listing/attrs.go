@@ -1,7 +1,6 @@
 package listing
 
 import (
-	"bytes"
 	"cmp"
 	"io"
 	"io/fs"
@@ -85,12 +84,7 @@ func SeekAttrs(f *File) *AttrsWalk {
 func (w *AttrsWalk) skipTo(p names.Path) {
 	w.stop()
 	r := io.NewSectionReader(w.seek.file, 0, w.seek.size)
-	if err := seekLine(r, w.seek.size, string(p), func(line []byte) (names.Path, error) {
-		for a, err := range disk.ReadAttrs(bytes.NewReader(line)) {
-			return a.Path, err
-		}
-		return "", disk.ErrBadAttrs
-	}); err != nil {
+	if err := seekLine(r, w.seek.size, string(p), attrsPath); err != nil {
 		w.next = nil
 		return
 	}

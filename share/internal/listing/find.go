@@ -42,11 +42,7 @@ func firstEntryFrom(r io.ReadSeeker, size int64, p string) (names.Entry, error) 
 // entriesFrom yields the entries whose path is p or sorts after it.
 func entriesFrom(r io.ReadSeeker, size int64, p string) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
-		err := seekLine(r, size, p, func(line []byte) (names.Path, error) {
-			e, err := names.ParseEntry(line)
-			return e.Path, err
-		})
-		if err != nil {
+		if err := seekLine(r, size, p, entryPath); err != nil {
 			yield(names.Entry{}, err)
 			return
 		}

@@ -45,7 +45,7 @@ type cache struct {
 	dir      string
 	ctx      context.Context // context of the sessions, which download for readers; ends with Opener.Close
 	stop     context.CancelFunc
-	starting sync.Mutex     // held while a session is started or ctx is ended, so that close can't miss a new session
+	starting sync.Mutex     // held while a session is started or ctx is ended, so that Opener.Close can't miss a new session
 	running  sync.WaitGroup // counts the running sessions
 	slots    chan struct{}  // one token for each running session; capacity SessionsMax
 	once     sync.Once
@@ -71,8 +71,9 @@ func openCache(op *Opener, quota int64) *cache {
 	return c
 }
 
-// close ends the sessions and waits for them. It may be called twice.
-func (c *cache) close() {
+// Close stops the downloads for readers, and waits until they have ended. It may be called twice.
+func (op *Opener) Close() {
+	c := op.cache
 	c.starting.Lock()
 	c.stop()
 	c.starting.Unlock()
@@ -186,19 +187,18 @@ func (c *cache) forgetGroup(e *cacheEntry, index int64) {
 }
 
 // The caller holds c.mu.
-func (c *cache) removeElement(at *list.Element) {
+func (c *cache) removeElement(at *list.Element) cachedGroup {
 	g := c.order.Remove(at).(cachedGroup)
 	delete(g.entry.groups, g.index)
 	c.used -= g.bytes
+	return g
 }
 
 // shrinkTo removes groups from the index until the remaining ones have at most the given total size. The caller
-// holds c.mu, and passes the removed groups to drop.
+// holds c.mu, and passes the removed groups to deleteGroupFiles.
 func (c *cache) shrinkTo(to int64) (victims []cachedGroup) {
 	for c.used > to && c.order.Len() > 0 {
-		g := c.order.Front().Value.(cachedGroup)
-		c.removeElement(c.order.Front())
-		victims = append(victims, g)
+		victims = append(victims, c.removeElement(c.order.Front()))
 	}
 	return victims
 }
@@ -313,8 +313,9 @@ func (op *Opener) CacheUsage() (CacheUsage, error) {
 // CacheMaxDefault, and less than CacheMaxMin means CacheMaxMin.
 func (op *Opener) SetCacheMax(bytes int64) { op.cache.setQuota(bytes) }
 
-// deleteAll implements Opener.ClearCache.
-func (c *cache) deleteAll() (freed int64, err error) {
+// ClearCache empties the cache, except for files and directories that are being read.
+func (op *Opener) ClearCache() (freed int64, err error) {
+	c := op.cache
 	if err := c.ensureIndexLoaded(); err != nil {
 		return 0, err
 	}
@@ -326,8 +327,7 @@ func (c *cache) deleteAll() (freed int64, err error) {
 			continue
 		}
 		for _, at := range e.groups {
-			victims = append(victims, at.Value.(cachedGroup))
-			c.removeElement(at)
+			victims = append(victims, c.removeElement(at))
 		}
 	}
 	c.mu.Unlock()

@@ -88,11 +88,11 @@ func (e *cacheEntry) loadFromDisk() {
 	if err != nil {
 		return
 	}
-	e.ensureTransfer(about, about.Size, o)
+	e.ensureTransfer(about, o)
 }
 
-func (e *cacheEntry) ensureTransfer(about aboutCached, size int64, o *content.Outboard) *fetch.Transfer {
-	have := bitfield.New(content.GroupCount(size))
+func (e *cacheEntry) ensureTransfer(about aboutCached, o *content.Outboard) *fetch.Transfer {
+	have := bitfield.New(content.GroupCount(about.Size))
 	e.cache.mu.Lock()
 	for i := range e.groups {
 		if i < have.Len() {
@@ -107,10 +107,10 @@ func (e *cacheEntry) ensureTransfer(about aboutCached, size int64, o *content.Ou
 			e.about.Kind, e.about.Name = about.Kind, about.Name
 		}
 		e.about.Scope = cmp.Or(e.about.Scope, about.Scope)
-		e.about.V, e.about.Size = 1, size
+		e.about.V, e.about.Size = 1, about.Size
 		e.live = &fetch.Transfer{ID: e.id, OnDemand: true}
 		e.live.ServeTo(e.allowedScope())
-		e.live.Begin(size, o, cachedFile{e}, have)
+		e.live.Begin(about.Size, o, cachedFile{e}, have)
 		e.changed.Ring()
 	}
 	e.cache.opener.Engine.Transfers.Offer(e.live)
@@ -221,7 +221,7 @@ func (e *cacheEntry) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfiel
 	if err := e.writeDescription(o); err != nil {
 		return nil, err
 	}
-	return e.ensureTransfer(about, size, o).Have(), nil
+	return e.ensureTransfer(about, o).Have(), nil
 }
 
 // Write implements fetch.Sink. If the disk is full, it removes a part of the cache.

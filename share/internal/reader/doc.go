@@ -62,9 +62,3 @@ func New(c Config) *Opener {
 	op.cache = openCache(op, c.CacheMax)
 	return op
 }
-
-// Close stops the downloads for readers, and waits until they have ended. It may be called twice.
-func (op *Opener) Close() { op.cache.close() }
-
-// ClearCache empties the cache, except for files and directories that are being read.
-func (op *Opener) ClearCache() (freed int64, err error) { return op.cache.deleteAll() }

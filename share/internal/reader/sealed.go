@@ -62,13 +62,11 @@ func (op *Opener) openDecrypted(ctx context.Context, m Meant, o Options) (*Reade
 // findPlaintextRange returns the offset and the length of a content in the plain bytes.
 func findPlaintextRange(h seal.Head, plain *seal.ReaderAt, id content.ID) (at, size int64, err error) {
 	switch {
-	case h.ID != id:
-	case h.Kind == names.KindDir:
+	case h.ID == id && h.Kind == names.KindDir:
 		return h.Index[0], h.Index[1], nil
-	default:
+	case h.ID == id:
 		return 0, h.Size, nil
-	}
-	if h.Kind == names.KindDir {
+	case h.Kind == names.KindDir:
 		for f, err := range h.Files(plain) {
 			if err != nil {
 				return 0, 0, err

@@ -64,7 +64,7 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 		server: s, stream: stream, allow: s.Access.MayDownload(access.Asker{ID: stream.Peer(), Via: stream.Via()}),
 		queue: make(chan taggedRequest, wire.RequestsOpenMax), open: map[uint32]bool{},
 	}
-	d.recordWrite(time.Now())
+	d.sent.Store(new(time.Now()))
 	defer d.releaseBuffer()
 	defer d.closeContent()
 	g, ctx := errgroup.WithContext(ctx)
@@ -277,13 +277,11 @@ func (d *dataServer) flush() error {
 	}
 	d.sending.Store(true)
 	_, err := d.stream.Write(d.out[:d.used])
-	d.recordWrite(time.Now())
+	d.sent.Store(new(time.Now()))
 	d.sending.Store(false)
 	d.used = 0
 	return err
 }
-
-func (d *dataServer) recordWrite(now time.Time) { d.sent.Store(&now) }
 
 // releaseBuffer frees the buffer, because an idle stream needs none.
 func (d *dataServer) releaseBuffer() {
