@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/patience"
 )
@@ -70,9 +71,7 @@ const reachWait = 3 * time.Second
 // three seconds after the listeners have opened. It returns early if neither port forwarding nor a relay can
 // make this peer reachable.
 func (n *Node) AwaitReach(ctx context.Context) {
-	select {
-	case <-n.listening:
-	default:
+	if !lifecycle.IsClosed(n.listening) {
 		return
 	}
 	if n.cfg.Role != RolePeer || n.cfg.Offline || n.cfg.Host != nil || netaddr.OnlyLoopback(n.cfg.Listen) {
@@ -83,8 +82,9 @@ func (n *Node) AwaitReach(ctx context.Context) {
 		return
 	}
 	defer news.Close()
-	late := make(chan struct{})
-	patience.AfterFunc(time.Until(n.listenedAt.Add(reachWait)), func() { close(late) })
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	patience.AfterFunc(time.Until(n.listenedAt.Add(reachWait)), cancel)
 	mapped, entered := n.ports.settled, n.entry.tried // each variable is set to nil when its channel was closed, so that select ignores it
 	if !n.cfg.mapsPorts() {
 		mapped = nil
@@ -96,8 +96,6 @@ func (n *Node) AwaitReach(ctx context.Context) {
 			mapped = nil
 		case <-entered:
 			entered = nil
-		case <-late:
-			return
 		case <-ctx.Done():
 			return
 		}

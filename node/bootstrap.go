@@ -138,7 +138,7 @@ func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried
 			}
 			found = append(found, answers...)
 		}
-		found = slices.DeleteFunc(found, func(a ma.Multiaddr) bool { _, err := a.ValueForProtocol(ma.P_P2P); return err != nil })
+		found = slices.DeleteFunc(found, func(a ma.Multiaddr) bool { return !netaddr.Has(a, ma.P_P2P) })
 		if peers, err := peer.AddrInfosFromP2pAddrs(found...); err == nil && len(peers) > 0 {
 			return peers
 		}
@@ -250,10 +250,8 @@ func (e *entry) waitDHT(ctx context.Context) bool {
 	if e.dht == nil {
 		return false
 	}
-	select {
-	case <-e.dht.Joined():
+	if lifecycle.IsClosed(e.dht.Joined()) {
 		return true
-	default:
 	}
 	select {
 	case <-e.dht.Joined():

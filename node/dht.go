@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 )
 
 // ErrNoDHT is returned by UseIPFS if this peer is in no DHT.
@@ -37,12 +38,10 @@ func (n *Node) joinDHT(ctx context.Context) (err error) {
 	// Return no bootstrap peers before the listeners are open. A dial before that would not use the listening
 	// port, and other peers would learn a wrong address of this peer.
 	entries := func() []peer.AddrInfo {
-		select {
-		case <-n.listening:
-			return n.entry.knownPeers()
-		default:
+		if !lifecycle.IsClosed(n.listening) {
 			return nil
 		}
+		return n.entry.knownPeers()
 	}
 	n.dht, err = kademlia.New(ctx, kademlia.Config{Host: n.host, Role: role, Dir: n.home.Dir(), Values: n.cfg.Values,
 		Entries: entries, IsEntry: n.entry.isBootstrapPeer, Entered: n.signalAddrsChanged, Log: n.log})

@@ -88,17 +88,14 @@ func speaksP2pshare(ctx context.Context, on host.Host, p peer.ID) bool {
 		return false
 	}
 	defer updates.Close()
-	late := time.After(time.Until(opened.Add(updateWait)))
+	ctx, stop := context.WithDeadline(ctx, opened.Add(updateWait))
+	defer stop()
 	for {
 		spoken, err := on.Peerstore().GetProtocols(p)
 		if err == nil && slices.ContainsFunc(spoken, func(id protocol.ID) bool { return strings.HasPrefix(string(id), "/p2pshare/") }) {
 			return true
 		}
-		select {
-		case <-updates.Out():
-		case <-late:
-			return false
-		case <-ctx.Done():
+		if lifecycle.Await(ctx, updates.Out()) != nil {
 			return false
 		}
 	}

@@ -221,10 +221,8 @@ func (p *Client) joinDHT(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*dialWait)
 	defer cancel()
 	entered := p.entered
-	select {
-	case <-entered:
+	if lifecycle.IsClosed(entered) {
 		entered = nil // the DHT was entered earlier, and a closed channel would end the selects below at once
-	default:
 	}
 	var dials sync.WaitGroup
 	var answered atomic.Bool
@@ -280,12 +278,7 @@ func (p *Client) Wait(ctx context.Context) bool {
 	case <-p.tried:
 	case <-ctx.Done():
 	}
-	select {
-	case <-p.entered:
-		return true
-	default:
-		return false
-	}
+	return lifecycle.IsClosed(p.entered)
 }
 
 // Entered returns a channel that is closed once lookups can begin.

@@ -222,15 +222,10 @@ func (p *announcer) awaitReachable(ctx context.Context) error {
 		return fmt.Errorf("watch own addresses: %w", err)
 	}
 	defer sub.Close()
-	late := time.After(relayWait)
-	for !p.net.Reachable() && !slices.ContainsFunc(p.net.Host.Addrs(), netaddr.Relayed) {
-		select {
-		case <-sub.Out():
-		case <-late:
-			return nil
-		case <-ctx.Done():
-			return nil
-		}
+	ctx, cancel := context.WithTimeout(ctx, relayWait)
+	defer cancel()
+	for ctx.Err() == nil && !p.net.Reachable() && !slices.ContainsFunc(p.net.Host.Addrs(), netaddr.Relayed) {
+		lifecycle.Await(ctx, sub.Out())
 	}
 	return nil
 }

@@ -130,10 +130,7 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 				}
 			})
 		}
-		if len(next)+awaited == 0 {
-			return
-		}
-		if lifecycle.Await(ctx, news) != nil {
+		if len(next)+awaited == 0 || lifecycle.Await(ctx, news) != nil {
 			return
 		}
 	}

@@ -194,6 +194,16 @@ func Await[T any](ctx context.Context, c <-chan T) error {
 	}
 }
 
+// IsClosed reports whether c is closed. Nothing may be sent to c, because IsClosed would take the value.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
 // Sleep waits for the duration d. If ctx ends first, it returns the error of ctx.
 func Sleep(ctx context.Context, d time.Duration) error { return Await(ctx, time.After(d)) }
 

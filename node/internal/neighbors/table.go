@@ -113,10 +113,7 @@ func (l *Network) Watch(ctx context.Context) iter.Seq[[]Neighbor] {
 			l.mu.Lock()
 			all, change := slices.Collect(l.table.all()), l.change.Next()
 			l.mu.Unlock()
-			if !yield(all) {
-				return
-			}
-			if lifecycle.Await(ctx, change) != nil {
+			if !yield(all) || lifecycle.Await(ctx, change) != nil {
 				return
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
+	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 )
 
 // wantAt lists when Want multicasts its question, counted from the start of the call.
@@ -132,15 +133,12 @@ func (l *Network) deliverAnswer(h message, now time.Time) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	k := l.table.byID[h.sender]
 	for w := range l.wants {
-		if slices.ContainsFunc(h.Want, func(p keyPrefix) bool { return slices.Contains(w.prefixes, p) }) {
-			select {
-			case w.found <- peer.AddrInfo{ID: h.sender, Addrs: h.addrs}:
-				if k := l.table.byID[h.sender]; k != nil {
-					k.useful = now
-				}
-			default: // drop the answer, because the caller of Want has enough unread ones
-			}
+		asked := slices.ContainsFunc(h.Want, func(p keyPrefix) bool { return slices.Contains(w.prefixes, p) })
+		// A full channel drops the answer, because the caller of Want has enough unread ones.
+		if asked && lifecycle.TrySend(w.found, peer.AddrInfo{ID: h.sender, Addrs: h.addrs}) && k != nil {
+			k.useful = now
 		}
 	}
 }

@@ -274,7 +274,10 @@ func (x *Puncher) dialAndAwaitConn(ctx context.Context, p peer.ID, to target, cl
 	defer cancel()
 	var err error
 	if len(to.page) > 0 {
-		defer x.openNATForPage(ctx, to.page)()
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		defer cancel()
+		sending.Go(func() { x.openNATForPage(ctx, to.page) })
 	} else {
 		direct := network.WithSimultaneousConnect(network.WithForceDirectDial(ctx, "hole punch"), client, "hole punch")
 		err = x.host.Connect(direct, peer.AddrInfo{ID: p, Addrs: to.addrs})
@@ -291,27 +294,15 @@ func (x *Puncher) dialAndAwaitConn(ctx context.Context, p peer.ID, to target, cl
 	}
 }
 
-// openNATForPage makes this peer's NAT accept the packets of a web page, until ctx ends or the returned function is
-// called.
-func (x *Puncher) openNATForPage(ctx context.Context, page []netip.AddrPort) (stop func()) {
+// openNATForPage makes this peer's NAT accept the packets of a web page, until ctx ends.
+func (x *Puncher) openNATForPage(ctx context.Context, page []netip.AddrPort) {
 	if x.pages == nil {
-		return func() {}
+		return
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	var sending sync.WaitGroup
-	sending.Go(func() {
-		for {
-			for _, at := range page {
-				x.pages.Punch(at)
-			}
-			if lifecycle.Sleep(ctx, pageStep) != nil {
-				return
-			}
+	for range retry.Attempts(ctx, retry.Plan{Min: pageStep}) {
+		for _, at := range page {
+			x.pages.Punch(at)
 		}
-	})
-	return func() {
-		cancel()
-		sending.Wait()
 	}
 }
 

@@ -84,7 +84,7 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok {
 				s.recordObservedAddr(e.Conn, e.ObservedAddr)
 				if slices.Contains(e.Protocols, relayProtocol) && netaddr.Punchable(e.Conn.RemoteMultiaddr()) {
-					s.handlers.Spawn(func(ctx context.Context) { s.askForMissingAddrs(ctx) })
+					s.handlers.Spawn(s.askForMissingAddrs)
 				}
 			}
 		}
@@ -116,7 +116,8 @@ func (s *observedAddrs) isListenAddr(a ma.Multiaddr) bool {
 // after a hole punch. If the address for a transport is unknown, it first asks relays. If no address is known
 // at all, it waits up to a second, because a new connection may report one.
 func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
-	late := time.After(askMax)
+	waiting, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
 	for {
 		s.mu.Lock()
 		heard := s.change.Next()
@@ -125,11 +126,7 @@ func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
 		if addrs := s.knownAddrs(); len(addrs) > 0 {
 			return addrs
 		}
-		select {
-		case <-heard:
-		case <-late:
-			return nil
-		case <-ctx.Done():
+		if lifecycle.Await(waiting, heard) != nil {
 			return nil
 		}
 	}

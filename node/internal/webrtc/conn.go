@@ -191,15 +191,7 @@ func (c *conn) Close() error {
 // CloseWithError ignores the code, because there is no way to send it.
 func (c *conn) CloseWithError(network.ConnErrorCode) error { return c.Close() }
 
-func (c *conn) IsClosed() bool {
-	select {
-	case <-c.closed:
-		return true
-	default:
-		return false
-	}
-}
-
+func (c *conn) IsClosed() bool                 { return lifecycle.IsClosed(c.closed) }
 func (c *conn) As(any) bool                    { return false }
 func (c *conn) LocalPeer() peer.ID             { return c.transport.local }
 func (c *conn) RemotePeer() peer.ID            { return c.remote }

@@ -103,12 +103,10 @@ func (s *session) ReadFrom(p []byte) (int, net.Addr, error) {
 
 // WriteTo ignores the address, because DTLS only knows the first one of the page.
 func (s *session) WriteTo(p []byte, _ net.Addr) (int, error) {
-	select {
-	case <-s.closed:
+	if lifecycle.IsClosed(s.closed) {
 		return 0, net.ErrClosed
-	default:
-		return s.listener.socket.WriteTo(p, s.page.Load())
 	}
+	return s.listener.socket.WriteTo(p, s.page.Load())
 }
 
 func (s *session) Close() error {
@@ -122,15 +120,11 @@ func (s *session) LocalAddr() net.Addr { return s.listener.Addr() }
 func (s *session) SetReadDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	select {
-	case <-s.late:
-		if t.IsZero() {
-			s.late = make(chan struct{})
-		}
-	default:
-		if !t.IsZero() {
-			close(s.late)
-		}
+	switch passed := lifecycle.IsClosed(s.late); {
+	case passed && t.IsZero():
+		s.late = make(chan struct{})
+	case !passed && !t.IsZero():
+		close(s.late)
 	}
 	return nil
 }
