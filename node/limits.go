@@ -66,6 +66,7 @@ func (l limits) newResourceManager() (network.ResourceManager, error) {
 	defaults := rcmgr.DefaultLimits
 	libp2p.SetDefaultServiceLimits(&defaults)
 	conns := rcmgr.LimitVal(2 * l.connsInbound)
+	greeting := rcmgr.ResourceLimits{Streams: 2 * greetings, StreamsInbound: greetings, StreamsOutbound: greetings, Memory: 64 << 20}
 	partial := rcmgr.PartialLimitConfig{
 		System: rcmgr.ResourceLimits{
 			Conns: conns, ConnsInbound: rcmgr.LimitVal(l.connsInbound), ConnsOutbound: conns,
@@ -92,13 +93,8 @@ func (l limits) newResourceManager() (network.ResourceManager, error) {
 		ProtocolPeerDefault: rcmgr.ResourceLimits{
 			Streams: streamsPerPeer, StreamsInbound: peerStreams, StreamsOutbound: streamsPerPeer, Memory: peerMemory,
 		},
-		Service:  map[string]rcmgr.ResourceLimits{},
-		Protocol: map[protocol.ID]rcmgr.ResourceLimits{},
-	}
-	greeting := rcmgr.ResourceLimits{Streams: 2 * greetings, StreamsInbound: greetings, StreamsOutbound: greetings, Memory: 64 << 20}
-	partial.Service[identify.ServiceName] = greeting
-	for _, id := range []protocol.ID{identify.ID, identify.IDPush} {
-		partial.Protocol[id] = greeting
+		Service:  map[string]rcmgr.ResourceLimits{identify.ServiceName: greeting},
+		Protocol: map[protocol.ID]rcmgr.ResourceLimits{identify.ID: greeting, identify.IDPush: greeting},
 	}
 	if l.relay {
 		relay.Allow(&partial)

@@ -28,6 +28,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -184,7 +185,6 @@ type Node struct {
 	moves      moves
 
 	checker    *liveness.Checker
-	routes     *routes
 	streams    *serving.Handlers
 	punch      *punch.Puncher
 	ports      ports
@@ -209,14 +209,11 @@ type Node struct {
 func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n := &Node{
 		cfg:       cfg,
-		log:       cfg.Log,
+		log:       cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
 		listening: make(chan struct{}),
 		changed:   make(chan struct{}, 1),
 
 		joinedIPFS: make(chan struct{}),
-	}
-	if n.log == nil {
-		n.log = slog.New(slog.DiscardHandler)
 	}
 	defer func() {
 		if err != nil {
@@ -245,7 +242,6 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.entry = newEntry(entryConfig{Host: n.host, Peers: cfg.Bootstrap, Place: n.moves.networkContext, Entered: n.signalAddrsChanged, Log: n.log})
-	n.routes = &routes{host: n.host, log: n.log, noRelay: cfg.NoRelay}
 	n.checker = liveness.New(n.host, cfg.Host != nil, n.bulk.MovesContent, n.log)
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	switch {
@@ -465,19 +461,17 @@ func (n *Node) AddrInfo() peer.AddrInfo { return peer.AddrInfo{ID: n.ID(), Addrs
 // is known or none answers, it asks the DHTs for newer addresses. If p has no ID, it calls Learn first. ctx
 // limits the time for all steps. The error matches ErrNoAnswer if nothing answers at p's addresses.
 func (n *Node) Connect(ctx context.Context, p peer.AddrInfo) error {
-	return n.connectPeer(ctx, p, n.dht != nil)
+	return n.connectPeer(ctx, p, n.dht != nil, n.host.Connect)
 }
 
 // Dial is like Connect, but does not ask the DHTs for addresses. It is for callers that limit their DHT
 // requests.
-func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error { return n.connectPeer(ctx, p, false) }
-
-func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, lookUp bool) error {
-	return n.connectPeerUsingDialer(ctx, p, lookUp, n.host.Connect)
+func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error {
+	return n.connectPeer(ctx, p, false, n.host.Connect)
 }
 
-// connectPeerUsingDialer connects to p by calls of dial, which is libp2p's host.Connect or does the same.
-func (n *Node) connectPeerUsingDialer(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
+// connectPeer connects to p by calls of dial, which is libp2p's host.Connect or does the same.
+func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
 	ctx, end, err := n.life.Use(ctx)
 	if err != nil {
 		return err
@@ -491,7 +485,7 @@ func (n *Node) connectPeerUsingDialer(ctx context.Context, p peer.AddrInfo, look
 		return fmt.Errorf("connect to %s: it is this peer itself", p.ID)
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID))
-	if n.host.Network().Connectedness(p.ID) == network.Connected {
+	if n.Connected(p.ID) {
 		return n.dialOrLookUp(ctx, p, lookUp, dial)
 	}
 	return n.checker.Explain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {

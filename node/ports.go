@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,18 +143,14 @@ func (p *ports) mapAllPorts(ctx context.Context, n *Node) error {
 // mapPort opens the external port that was used before, or otherwise the one with the same number as the
 // internal port. If this port is taken, mapPort tries a few others, always in the same order.
 func (p *ports) mapPort(ctx context.Context, m portmap.Mapping) (portmap.Mapping, error) {
-	if m.Outside == 0 {
-		m.Outside = m.Inside
-	}
-	var err error
-	for range 1 + portsOthers {
-		opened, openErr := p.router.Map(ctx, m, portsLease)
-		if err = openErr; !errors.Is(err, portmap.ErrTaken) {
+	m.Outside = cmp.Or(m.Outside, m.Inside)
+	for others := 0; ; others++ {
+		opened, err := p.router.Map(ctx, m, portsLease)
+		if !errors.Is(err, portmap.ErrTaken) || others == portsOthers {
 			return opened, err
 		}
 		m.Outside = 10000 + (m.Outside+7919)%50000
 	}
-	return m, err
 }
 
 func (p *ports) close(ctx context.Context) {

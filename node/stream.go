@@ -96,7 +96,7 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	if p, err = n.Learn(ctx, p); err != nil {
 		return nil, err
 	}
-	if err := n.connectPeerUsingDialer(ctx, p, n.dht != nil, n.connectWithoutIdentify); err != nil {
+	if err := n.connectPeer(ctx, p, n.dht != nil, n.connectWithoutIdentify); err != nil {
 		return nil, err
 	}
 	ctx = network.WithNoDial(network.WithAllowLimitedConn(ctx, "metadata"), "connected")

@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
@@ -41,17 +39,10 @@ const (
 	openTries = 3
 )
 
-// The type routes selects the connections over which a host may transfer content.
-type routes struct {
-	host    host.Host
-	log     *slog.Logger
-	noRelay bool // see Config.NoRelay
-}
-
 // allowsFileTransfer reports whether content may be transferred over the connection c.
-func (n *routes) allowsFileTransfer(c network.Conn) bool {
+func (n *Node) allowsFileTransfer(c network.Conn) bool {
 	limit, _ := c.Stat().Extra[client.StatLimitData].(uint64) // announced by the relay, in bytes for each direction
-	return !netaddr.Relayed(c.RemoteMultiaddr()) || !n.noRelay && limit >= CarriedMin
+	return !netaddr.Relayed(c.RemoteMultiaddr()) || !n.cfg.NoRelay && limit >= CarriedMin
 }
 
 // routeRank returns the rank of a route; 0 is the best.
@@ -61,7 +52,7 @@ func routeRank(v Via) int {
 
 // bestConn returns the connection to p with the best route (see routeRank), or the oldest of several. It returns
 // nil if no connection to p may carry content.
-func (n *routes) bestConn(p peer.ID) network.Conn {
+func (n *Node) bestConn(p peer.ID) network.Conn {
 	conns := slices.DeleteFunc(n.host.Network().ConnsToPeer(p), func(c network.Conn) bool {
 		return c.IsClosed() || !n.allowsFileTransfer(c)
 	})
@@ -76,7 +67,7 @@ func (n *routes) bestConn(p peer.ID) network.Conn {
 // ContentVia returns the route that a transfer from p would use now. ok is false if content may not use any
 // connection to p.
 func (n *Node) ContentVia(p peer.ID) (via Via, ok bool) {
-	if c := n.routes.bestConn(p); c != nil {
+	if c := n.bestConn(p); c != nil {
 		return netaddr.ViaConn(c), true
 	}
 	return "", false
@@ -123,14 +114,14 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 }
 
 func (n *Node) openContentStream(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {
-	c := n.routes.bestConn(p)
+	c := n.bestConn(p)
 	if c == nil {
 		s, err := n.Open(ctx, p, proto, OpenOptions{})
 		if err == nil {
 			return s, nil
 		}
-		if c = n.routes.bestConn(p); c == nil && errors.Is(err, ErrRelayOnly) {
-			c = n.routes.connectViaOtherRelay(ctx, p)
+		if c = n.bestConn(p); c == nil && errors.Is(err, ErrRelayOnly) {
+			c = n.connectViaOtherRelay(ctx, p)
 		}
 		if c == nil {
 			return nil, err
@@ -144,14 +135,14 @@ func (n *Node) openContentStream(ctx context.Context, p peer.ID, proto protocol.
 		if err == nil {
 			return s, nil
 		}
-		if c = n.routes.bestConn(p); c == nil || ctx.Err() != nil {
+		if c = n.bestConn(p); c == nil || ctx.Err() != nil {
 			return nil, cmp.Or(ctx.Err(), err)
 		}
 	}
-	return n.routes.openStreamOn(ctx, c, proto)
+	return n.openStreamOn(ctx, c, proto)
 }
 
-func (n *routes) openStreamOn(ctx context.Context, c network.Conn, proto protocol.ID) (network.Stream, error) {
+func (n *Node) openStreamOn(ctx context.Context, c network.Conn, proto protocol.ID) (network.Stream, error) {
 	ctx = network.WithAllowLimitedConn(ctx, "content")
 	if len(n.host.Network().ConnsToPeer(c.RemotePeer())) == 1 {
 		return n.host.NewStream(ctx, c.RemotePeer(), proto) // c is the only connection that libp2p can choose, and this call saves a round trip
@@ -223,8 +214,8 @@ const (
 //
 // libp2p dials all addresses at once and keeps only one connection, so connectViaOtherRelay gives it the addresses of
 // one relay at a time.
-func (n *routes) connectViaOtherRelay(ctx context.Context, p peer.ID) network.Conn {
-	if n.noRelay || n.host.Network().Connectedness(p) != network.Limited {
+func (n *Node) connectViaOtherRelay(ctx context.Context, p peer.ID) network.Conn {
+	if n.cfg.NoRelay || n.host.Network().Connectedness(p) != network.Limited {
 		return nil
 	}
 	known := n.host.Peerstore().Addrs(p)

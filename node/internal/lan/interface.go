@@ -82,6 +82,8 @@ type linkKey struct {
 
 func (l Link) key() linkKey { return linkKey{l.Index, l.Name} }
 
+func (l Link) netInterface() *net.Interface { return &net.Interface{Index: l.Index, Name: l.Name} }
+
 func (l Link) equal(m Link) bool {
 	return slices.Equal(l.Prefixes, m.Prefixes) && (l.join4 == nil) == (m.join4 == nil) && (l.join6 == nil) == (m.join6 == nil)
 }

@@ -77,8 +77,9 @@ type Beacon struct {
 	port     int
 	usable   func(netip.Addr) bool
 	families []*family
-	missing  map[bool]error // why IPv4 (false) or IPv6 (true) is not available
-	changed  chan struct{}  // returned by Changed; capacity 1, so that signals are merged
+	missing4 error         // why IPv4 is not available
+	missing6 error         // why IPv6 is not available
+	changed  chan struct{} // returned by Changed; capacity 1, so that signals are merged
 	system   Changes
 	found    []Link    // the interfaces at the last check; nil if that check failed; only used by rescanInterfaces
 	joinedAt time.Time // when all multicast groups were last joined; only used by rescanInterfaces
@@ -99,20 +100,14 @@ type sendKey struct {
 // Only interfaces with such an address are used.
 func Open(port int, usable func(netip.Addr) bool) (*Beacon, error) {
 	b := &Beacon{port: cmp.Or(port, DefaultPort), usable: usable,
-		changed: make(chan struct{}, 1), failed: map[sendKey]error{}, missing: map[bool]error{}}
-	var errs []error
-	for i, open := range []func(int) (*family, error){openFamily4, openFamily6} {
-		f, err := open(b.port)
-		if err != nil {
-			b.missing[i == 1] = err
-			errs = append(errs, err)
-			continue
-		}
-		b.families = append(b.families, f)
+		changed: make(chan struct{}, 1), failed: map[sendKey]error{}}
+	v4, err4 := openFamily("udp4", group4, b.port, newPacketConn4)
+	v6, err6 := openFamily("udp6", group6, b.port, newPacketConn6)
+	if err4 != nil && err6 != nil {
+		return nil, errors.Join(err4, err6)
 	}
-	if len(b.families) == 0 {
-		return nil, errors.Join(errs...)
-	}
+	b.families = slices.DeleteFunc([]*family{v4, v6}, func(f *family) bool { return f == nil })
+	b.missing4, b.missing6 = err4, err6
 	b.rescanInterfaces()
 	select {
 	case <-b.changed: // the links at the start do not count as a change
@@ -270,7 +265,6 @@ func (b *Beacon) rescanInterfaces() {
 	if b.system.Any() || b.found == nil {
 		var err error
 		if b.found, err = usableLinks(b.usable); err != nil {
-			b.found = nil
 			return // try again at the next check
 		}
 	}
@@ -283,7 +277,7 @@ func (b *Beacon) rescanInterfaces() {
 		l := &found[i]
 		old, known := before[l.key()]
 		delete(before, l.key())
-		l.join4, l.join6 = cmp.Or(b.missing[false], errNotTried), cmp.Or(b.missing[true], errNotTried)
+		l.join4, l.join6 = cmp.Or(b.missing4, errNotTried), cmp.Or(b.missing6, errNotTried)
 		if known {
 			l.join4, l.join6 = old.join4, old.join6
 		}
@@ -295,7 +289,7 @@ func (b *Beacon) rescanInterfaces() {
 	for _, gone := range before {
 		for _, f := range b.families {
 			if gone.Joined(f.isIPv6()) == nil {
-				f.group.leaveGroup(&net.Interface{Index: gone.Index, Name: gone.Name}) // ignore the error, because the interface may no longer exist
+				f.group.leaveGroup(gone.netInterface()) // ignore the error, because the interface may no longer exist
 			}
 		}
 	}
@@ -316,17 +310,13 @@ func (b *Beacon) rescanInterfaces() {
 // too.
 func (b *Beacon) updateMulticastMembership(l *Link, f *family, again bool) {
 	state := l.joinErrorField(f.isIPv6())
-	if *state == nil && again {
-		f.group.leaveGroup(&net.Interface{Index: l.Index, Name: l.Name})
-		*state = errNotTried
+	hasAddr := l.sourceAddr(f.isIPv6()).IsValid()
+	if *state == nil && (again || !hasAddr) {
+		f.group.leaveGroup(l.netInterface())
 	}
-	switch {
-	case !l.sourceAddr(f.isIPv6()).IsValid():
-		if *state == nil {
-			f.group.leaveGroup(&net.Interface{Index: l.Index, Name: l.Name})
-		}
+	if !hasAddr {
 		*state = ErrNoAddress
-	case *state != nil:
-		*state = f.group.joinGroup(&net.Interface{Index: l.Index, Name: l.Name})
+	} else if *state != nil || again {
+		*state = f.group.joinGroup(l.netInterface())
 	}
 }

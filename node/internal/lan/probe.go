@@ -49,7 +49,7 @@ func (b *Beacon) Probe(ctx context.Context, r netip.Prefix, linger time.Duration
 	senders, sending := errgroup.WithContext(ctx)
 	targets := make(chan netip.Addr)
 	for range probeSockets {
-		s, err := f.open(0)
+		s, err := f.open()
 		if err != nil {
 			return err
 		}

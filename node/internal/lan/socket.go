@@ -18,8 +18,8 @@ import (
 type family struct {
 	address    netip.Addr
 	group, own *socket
-	port       uint16                          // UDP port of the process's own socket
-	open       func(port int) (*socket, error) // opens another socket that only this process uses
+	port       uint16                  // UDP port of the process's own socket
+	open       func() (*socket, error) // opens another socket that only this process uses
 }
 
 func (f *family) isIPv6() bool { return f.address.Is6() }
@@ -29,14 +29,6 @@ type packet struct {
 	src     netip.AddrPort
 	dst     netip.Addr // invalid if the system does not report it
 	ifIndex int        // 0 if the system does not report it
-}
-
-func openFamily4(port int) (*family, error) {
-	return openFamily("udp4", group4, port, newPacketConn4)
-}
-
-func openFamily6(port int) (*family, error) {
-	return openFamily("udp6", group6, port, newPacketConn6)
 }
 
 func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPConn) (packetConn, error)) (*family, error) {
@@ -52,8 +44,8 @@ func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPCo
 		p, err := wrap(c)
 		return &socket{conn: c, packets: p, group: &net.UDPAddr{IP: group.AsSlice()}}, err
 	}
-	f := &family{address: group, port: addrPort(own.LocalAddr()).Port(), open: func(port int) (*socket, error) {
-		c, err := listenUDP(network, port, false)
+	f := &family{address: group, port: addrPort(own.LocalAddr()).Port(), open: func() (*socket, error) {
+		c, err := listenUDP(network, 0, false)
 		if err != nil {
 			return nil, err
 		}
@@ -113,7 +105,7 @@ func (s *socket) write(data []byte, to netip.AddrPort, link *Link) error {
 	if link != nil && !controls {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if err := s.packets.SetMulticastInterface(&net.Interface{Index: link.Index, Name: link.Name}); err != nil {
+		if err := s.packets.SetMulticastInterface(link.netInterface()); err != nil {
 			return err
 		}
 		link = nil
