@@ -36,7 +36,7 @@ node/internal/home     <-
 node/internal/envelope <-
 node/internal/neighbors <- node/internal/lan node/internal/envelope node/internal/lifecycle node/internal/netaddr
 node/internal/serving  <-
-node/internal/webrtc   <- node/internal/lifecycle
+node/internal/webrtc   <- node/internal/lifecycle node/internal/netaddr
 node/internal/transports <- node/internal/lifecycle node/internal/netaddr node/internal/serving
 node/internal/kademlia <- node/internal/lifecycle node/internal/netaddr node/patience node/errno
 node/internal/ipfstest <-

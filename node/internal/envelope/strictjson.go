@@ -1,6 +1,7 @@
 package envelope
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -80,10 +81,9 @@ func checkStrictJSON(data []byte, t reflect.Type) error {
 	}
 	// encoding/json checks the syntax, so that the scan below does not have to.
 	if !json.Valid(data) {
-		var syntax *json.SyntaxError
 		var raw json.RawMessage
 		err := json.Unmarshal(data, &raw) // unlike json.Valid, this returns the position of the error
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			return s.errorf(int(max(syntax.Offset-1, 0)), "%s", syntax)
 		}
 		return fmt.Errorf("%w: %w", ErrBadJSON, err)
@@ -369,8 +369,7 @@ func addJSONFields(fields map[string]jsonField, t reflect.Type, outer []reflect.
 	if slices.Contains(outer, t) {
 		return
 	}
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		tag := f.Tag.Get("json")
 		embedded := f.Type
 		if embedded.Kind() == reflect.Pointer {
@@ -385,9 +384,7 @@ func addJSONFields(fields map[string]jsonField, t reflect.Type, outer []reflect.
 			addJSONFields(fields, embedded, append(outer, t))
 			continue
 		}
-		if name == "" {
-			name = f.Name
-		}
+		name = cmp.Or(name, f.Name)
 		folded := foldJSONKey(name)
 		if old, ok := fields[folded]; ok {
 			panic(fmt.Sprintf("node: DecodeStrict into %s: JSON fields %q and %q can't be told apart", t, old.name, name))

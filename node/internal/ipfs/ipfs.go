@@ -156,10 +156,12 @@ func (p *Client) filterAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 
 // Key returns the multihash under which a key of p2pshare is announced in the public DHT.
 func Key(key mh.Multihash) mh.Multihash {
-	h := sha256.New()
-	h.Write([]byte("p2pshare/public/1\x00"))
-	h.Write(key)
-	hashed, err := mh.Encode(h.Sum(nil), mh.SHA2_256)
+	return hashKey(append([]byte("p2pshare/public/1\x00"), key...))
+}
+
+func hashKey(data []byte) mh.Multihash {
+	sum := sha256.Sum256(data)
+	hashed, err := mh.Encode(sum[:], mh.SHA2_256)
 	if err != nil { // impossible: the code and the length are valid
 		panic(err)
 	}
@@ -346,10 +348,4 @@ const RelayPatience = 3 * time.Second
 
 // RelayKey identifies relays that carry content. They announce themselves in the public IPFS DHT under a
 // second key, which the function Key derives from this one.
-func RelayKey() mh.Multihash {
-	key, err := mh.Sum([]byte("p2pshare/relay/1"), mh.SHA2_256, -1)
-	if err != nil {
-		panic(err) // impossible: the hash function is built in
-	}
-	return key
-}
+func RelayKey() mh.Multihash { return hashKey([]byte("p2pshare/relay/1")) }

@@ -106,8 +106,7 @@ func (p *Client) savePeers() error {
 		if count == metMax {
 			break
 		}
-		addrs := p.filterAddrs(p.Host.Peerstore().Addrs(q))
-		addrs = slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return netaddr.Relayed(a) })
+		addrs := slices.DeleteFunc(p.filterAddrs(p.Host.Peerstore().Addrs(q)), netaddr.Relayed)
 		if len(addrs) == 0 {
 			continue
 		}

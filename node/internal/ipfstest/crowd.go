@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/bits"
 	randv2 "math/rand/v2"
 	"testing"
 	"time"
@@ -125,21 +124,12 @@ func (c *Crowd) fillRoutingTables() {
 			if j == i {
 				continue
 			}
-			at := commonPrefixLen(places[i], places[j])
+			at := kb.CommonPrefixLen(places[i], places[j])
 			if known[at]++; known[at] <= bucketSize {
 				d.RoutingTable().TryAddPeer(c.servers[j], false, false)
 			}
 		}
 	}
-}
-
-func commonPrefixLen(a, b kb.ID) int {
-	for i := range a {
-		if x := a[i] ^ b[i]; x != 0 {
-			return 8*i + bits.LeadingZeros8(x)
-		}
-	}
-	return 255
 }
 
 // Entries returns reachable servers as bootstrap peers.

@@ -166,12 +166,7 @@ func newDiversity(h host.Host) *diversity {
 func (d *diversity) Allow(g peerdiversity.PeerGroupInfo) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, p := range d.networksAndBuckets(g) {
-		if d.taken[p] >= sameNetworkMax {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(d.networksAndBuckets(g), func(p place) bool { return d.taken[p] >= sameNetworkMax })
 }
 
 // Increment counts a peer that enters the table.

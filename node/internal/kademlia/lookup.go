@@ -2,6 +2,7 @@ package kademlia
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -297,16 +298,12 @@ func readKadMessage(r *bufio.Reader) (*pb.Message, error) {
 	if size > lookupAnswerMax {
 		return nil, fmt.Errorf("%w: it has %d bytes", errKadMessage, size)
 	}
-	b := make([]byte, 0, min(size, 64<<10)) // the buffer grows with the data, not with the announced size
-	for n := uint64(0); n < size; n = uint64(len(b)) {
-		part := make([]byte, min(size-n, 64<<10))
-		if _, err := io.ReadFull(r, part); err != nil {
-			return nil, err
-		}
-		b = append(b, part...)
+	var b bytes.Buffer // grows with the data, not with the announced size
+	if _, err := io.CopyN(&b, r, int64(size)); err != nil {
+		return nil, err
 	}
 	var m pb.Message
-	if err := proto.Unmarshal(b, &m); err != nil {
+	if err := proto.Unmarshal(b.Bytes(), &m); err != nil {
 		return nil, fmt.Errorf("%w: %w", errKadMessage, err)
 	}
 	return &m, nil

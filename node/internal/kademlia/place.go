@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
 const (
@@ -92,7 +93,7 @@ func (p *placer) knownMembers() []member {
 	}
 	var members []member
 	for _, id := range p.host.Peerstore().PeersWithAddrs() {
-		if spoken, err := p.host.Peerstore().SupportsProtocols(id, p.protocol); err == nil && len(spoken) > 0 && id != p.host.ID() {
+		if netaddr.Supports(p.host, id, p.protocol) && id != p.host.ID() {
 			members = append(members, member{id, kb.ConvertPeerID(id)})
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"sync"
 
 	"github.com/ipfs/go-cid"
@@ -123,15 +124,11 @@ func (r *DHT) sendToEachDHT(reach Reach, send func(*dht.IpfsDHT) error) (sent in
 		wg.Go(func() { errs[i] = send(d) })
 	}
 	wg.Wait()
-	for _, err := range errs {
-		if err == nil {
-			sent++
-		}
+	failed := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	if len(failed) == len(targets) {
+		return 0, errors.Join(failed...)
 	}
-	if sent > 0 {
-		return sent, nil
-	}
-	return 0, errors.Join(errs...)
+	return len(targets) - len(failed), nil
 }
 
 // Providers asks both DHTs for the providers of key, and finds each peer once. An AddrInfo may have no

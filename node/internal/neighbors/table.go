@@ -52,7 +52,7 @@ func (l *Network) Neighbors() []Neighbor {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Collect(l.table.all())
+	return l.table.snapshotAll()
 }
 
 // withNeighbor locks the table. If p is a neighbor, it calls do() with the state of p.
@@ -111,7 +111,7 @@ func (l *Network) Watch(ctx context.Context) iter.Seq[[]Neighbor] {
 	return func(yield func([]Neighbor) bool) {
 		for l != nil {
 			l.mu.Lock()
-			all, change := slices.Collect(l.table.all()), l.change.Next()
+			all, change := l.table.snapshotAll(), l.change.Next()
 			l.mu.Unlock()
 			if !yield(all) || lifecycle.Await(ctx, change) != nil {
 				return
@@ -374,14 +374,11 @@ func (t *table) removeExpired(now time.Time) (gone []peer.ID) {
 	return gone
 }
 
-func (t *table) all() iter.Seq[Neighbor] {
-	return func(yield func(Neighbor) bool) {
-		for _, id := range slices.Sorted(maps.Keys(t.byID)) {
-			if !yield(t.byID[id].snapshot()) {
-				return
-			}
-		}
+func (t *table) snapshotAll() (all []Neighbor) {
+	for _, id := range slices.Sorted(maps.Keys(t.byID)) {
+		all = append(all, t.byID[id].snapshot())
 	}
+	return all
 }
 
 // window detects repeated numbers among the last 64 of a growing sequence. The numbers may be out of order,
@@ -395,12 +392,7 @@ type window struct {
 func (w *window) acceptIfNew(n int64) bool {
 	switch ahead := n - w.top; {
 	case ahead > 0:
-		if ahead < 64 {
-			w.seen <<= uint(ahead)
-		} else {
-			w.seen = 0
-		}
-		w.seen |= 1
+		w.seen = w.seen<<ahead | 1 // a shift by 64 or more leaves 0
 		w.top = n
 		return true
 	case ahead > -64:

@@ -127,6 +127,11 @@ func IPOf(a ma.Multiaddr) (netip.Addr, bool) {
 // same network do not count as independent of each other.
 func NetworkOf(a ma.Multiaddr) netip.Prefix {
 	ip, _ := IPOf(a)
+	return NetworkOfIP(ip)
+}
+
+// NetworkOfIP is like NetworkOf, for an IP address.
+func NetworkOfIP(ip netip.Addr) netip.Prefix {
 	bits := 48
 	if ip.Is4() {
 		bits = 24

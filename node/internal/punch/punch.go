@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"sync"
 	"time"
@@ -172,11 +173,7 @@ func (x *Puncher) updateAttempt(p peer.ID, fn func(*attempt)) {
 
 // forgetIdlePeers removes peers without recent attempts. The caller holds x.mu.
 func (x *Puncher) forgetIdlePeers() {
-	for p, d := range x.peers {
-		if d.cancel == nil && time.Since(d.last) > 2*punchWait {
-			delete(x.peers, p)
-		}
-	}
+	maps.DeleteFunc(x.peers, func(_ peer.ID, d *attempt) bool { return d.cancel == nil && time.Since(d.last) > 2*punchWait })
 }
 
 var (

@@ -116,11 +116,7 @@ func (c *circuit) connectTarget(ctx context.Context, to peer.ID) pb.Status {
 		s.Reset()
 		return pb.Status_RESOURCE_LIMIT_EXCEEDED
 	}
-	if err := c.askTargetToAccept(ctx); err != nil {
-		s.Reset()
-		return pb.Status_CONNECTION_FAILED
-	}
-	if err := writeStatus(c.from.stream, &pb.HopMessage{Limit: c.terms.limitMessage()}, pb.Status_OK); err != nil {
+	if c.askTargetToAccept(ctx) != nil || writeStatus(c.from.stream, &pb.HopMessage{Limit: c.terms.limitMessage()}, pb.Status_OK) != nil {
 		s.Reset()
 		return pb.Status_CONNECTION_FAILED
 	}

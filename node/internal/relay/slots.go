@@ -86,8 +86,7 @@ func (r *Relay) reserveSlot(s network.Stream, from asker) pb.Status {
 // signReservation returns the proof of a peer's slot. It contains this relay's addresses, through which other peers
 // can reach that peer.
 func (r *Relay) signReservation(p peer.ID, until time.Time) *pb.Reservation {
-	expire := uint64(until.Unix())
-	v := &pb.Reservation{Expire: &expire}
+	v := &pb.Reservation{Expire: new(uint64(until.Unix()))}
 	self := ma.StringCast("/p2p/" + r.host.ID().String())
 	for _, a := range r.host.Addrs() {
 		if manet.IsPublicAddr(a) {

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -77,8 +78,7 @@ func (r *Relay) grantCircuitLimits(ctx context.Context, from, to asker) (t terms
 func maxContentCircuits(rate int64) int { return int(min(max(rate/shareMin, 1), carryingMax)) }
 
 func (t terms) limitMessage() *pb.Limit {
-	seconds, bytes := uint32(t.lasts/time.Second), uint64(t.bytes)
-	return &pb.Limit{Duration: &seconds, Data: &bytes}
+	return &pb.Limit{Duration: new(uint32(t.lasts / time.Second)), Data: new(uint64(t.bytes))}
 }
 
 const (
@@ -144,11 +144,7 @@ func (d *days) forgetLeastUsed() {
 		had = append(had, u.bytes)
 	}
 	slices.Sort(had)
-	for of, u := range d.used {
-		if u.bytes <= had[len(had)/2] {
-			delete(d.used, of)
-		}
-	}
+	maps.DeleteFunc(d.used, func(_ netip.Prefix, u usedDay) bool { return u.bytes <= had[len(had)/2] })
 }
 
 // room divides a limited number of places among networks. A place is a reservation, or a circuit that carries

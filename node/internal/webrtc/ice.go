@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/pion/stun/v3"
 )
@@ -144,7 +145,7 @@ func (r *reports) allowReport(to netip.Prefix, now time.Time) bool {
 // answerSTUNRequest answers a STUN request with the address that it has come from.
 func (l *listener) answerSTUNRequest(m *stun.Message, from netip.AddrPort) {
 	l.mu.Lock()
-	ok := l.reports.allowReport(rateLimitPrefix(from), time.Now())
+	ok := l.reports.allowReport(netaddr.NetworkOfIP(from.Addr()), time.Now())
 	l.mu.Unlock()
 	if ok {
 		l.sendSTUN(from, stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess, mappedAddress(from))

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/transport"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
 const (
@@ -108,7 +109,7 @@ func (l *listener) findOrStartSession(p []byte, from netip.AddrPort) *session {
 	if err != nil {
 		return nil
 	}
-	l.evictHandshakeIfFull(rateLimitPrefix(from))
+	l.evictHandshakeIfFull(netaddr.NetworkOfIP(from.Addr()))
 	s := newSession(l, from, c.name)
 	delete(l.callers, from)
 	l.sessions[from] = s

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
 // packetsMax is how many received packets wait for DTLS. Further ones are dropped, and SCTP sends them again.
@@ -42,7 +43,7 @@ type session struct {
 }
 
 func newSession(l *listener, from netip.AddrPort, name string) *session {
-	s := &session{listener: l, network: rateLimitPrefix(from), name: name, packets: make(chan []byte, packetsMax),
+	s := &session{listener: l, network: netaddr.NetworkOfIP(from.Addr()), name: name, packets: make(chan []byte, packetsMax),
 		closed: make(chan struct{}), late: make(chan struct{})}
 	s.page.Store(net.UDPAddrFromAddrPort(from))
 	s.heard.Store(time.Now().UnixNano())
@@ -133,13 +134,3 @@ func (s *session) SetReadDeadline(t time.Time) error {
 func (s *session) SetWriteDeadline(time.Time) error { return nil }
 
 func (s *session) SetDeadline(t time.Time) error { return s.SetReadDeadline(t) }
-
-// rateLimitPrefix returns the network whose machines share the limits: a /24 of IPv4 or a /48 of IPv6.
-func rateLimitPrefix(a netip.AddrPort) netip.Prefix {
-	bits := 48
-	if a.Addr().Is4() {
-		bits = 24
-	}
-	network, _ := a.Addr().Prefix(bits) // zero if the address is invalid
-	return network
-}

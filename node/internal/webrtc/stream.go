@@ -402,8 +402,7 @@ func (s *stream) ResetWithError(code network.StreamErrorCode) error {
 	if s.acked && s.readErr != nil {
 		return nil
 	}
-	number := uint32(code)
-	err := s.sendMessage(&pb.Message{Flag: pb.Message_RESET.Enum(), ErrorCode: &number})
+	err := s.sendMessage(&pb.Message{Flag: pb.Message_RESET.Enum(), ErrorCode: new(uint32(code))})
 	s.endLocally(&network.StreamError{ErrorCode: code})
 	return err
 }
