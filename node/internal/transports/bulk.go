@@ -212,8 +212,7 @@ func (b *Bulk) handshakeInbound(ctx context.Context, c manet.Conn, scope network
 	defer cancel()
 	config, key := b.Identity.ConfigForPeer("")
 	config.NextProtos = b.protos
-	below := &recordConn{Conn: c}
-	conn, err := newBulkConn(ctx, below, tls.Server(below, tuneForBulk(config)), key)
+	conn, err := newBulkConn(ctx, c, tls.Server, config, key)
 	if err != nil {
 		return nil, "", err
 	}
@@ -258,8 +257,7 @@ func (b *Bulk) dialAddr(ctx context.Context, p peer.ID, proto protocol.ID, addr 
 	}
 	config, key := b.Identity.ConfigForPeer(p)
 	config.NextProtos = []string{string(proto)}
-	below := &recordConn{Conn: c}
-	conn, err := newBulkConn(ctx, below, tls.Client(below, tuneForBulk(config)), key)
+	conn, err := newBulkConn(ctx, c, tls.Client, config, key)
 	if err != nil {
 		c.Close()
 		return nil, err
@@ -344,13 +342,6 @@ func (l *line) queueMax() int   { return int(max(l.bytesSentWithin(queueTime), q
 // bytesSentWithin returns how many bytes the connection sends in the given time.
 func (l *line) bytesSentWithin(d time.Duration) int64 { return l.rate.Load() / int64(time.Second/d) }
 
-// tuneForBulk prepares config for large transfers. By default crypto/tls starts with small records that fit one
-// packet, and uses them again after each second without data.
-func tuneForBulk(config *tls.Config) *tls.Config {
-	config.DynamicRecordSizingDisabled = true
-	return config
-}
-
 type BulkConn struct {
 	tls   *tls.Conn
 	below *recordConn
@@ -359,13 +350,14 @@ type BulkConn struct {
 	free  func() // called when the connection ends; may be called repeatedly
 }
 
-// newBulkConn performs the handshake. If it fails, the caller must close the TCP connection.
-func newBulkConn(ctx context.Context, below *recordConn, c *tls.Conn, key <-chan crypto.PubKey) (*BulkConn, error) {
-	remote, err := shakeHands(ctx, c, key)
-	if err != nil {
-		return nil, err
-	}
-	id, err := peer.IDFromPublicKey(remote)
+// newBulkConn performs the handshake as one side, tls.Client or tls.Server. If it fails, the caller must close tcp.
+func newBulkConn(ctx context.Context, tcp net.Conn, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config, key <-chan crypto.PubKey) (*BulkConn, error) {
+	// By default crypto/tls starts with small records that fit one packet, and uses them again after each second
+	// without data.
+	config.DynamicRecordSizingDisabled = true
+	below := &recordConn{Conn: tcp}
+	c := side(below, config)
+	id, _, err := shakeHands(ctx, c, key)
 	if err != nil {
 		return nil, err
 	}

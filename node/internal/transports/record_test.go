@@ -32,8 +32,7 @@ func tlsPair(t *testing.T) (a, b *BulkConn) {
 			return nil
 		}
 		config, keys := identity.ConfigForPeer("")
-		below := &recordConn{Conn: c}
-		conn, err := newBulkConn(t.Context(), below, side(below, tuneForBulk(config)), keys)
+		conn, err := newBulkConn(t.Context(), c, side, config, keys)
 		if err != nil {
 			t.Error(err)
 		}

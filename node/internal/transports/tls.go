@@ -87,17 +87,18 @@ func verifyPeerKey(certificates [][]byte) (crypto.PubKey, error) {
 	return libp2ptls.PubKeyFromCertChain(chain)
 }
 
-// shakeHands performs the TLS handshake and returns the other side's public key. The argument proved is the
-// channel that ConfigForPeer has returned.
-func shakeHands(ctx context.Context, c *tls.Conn, proved <-chan crypto.PubKey) (crypto.PubKey, error) {
+// shakeHands performs the TLS handshake and returns the other side's ID and public key. The argument proved is
+// the channel that ConfigForPeer has returned.
+func shakeHands(ctx context.Context, c *tls.Conn, proved <-chan crypto.PubKey) (peer.ID, crypto.PubKey, error) {
 	if err := c.HandshakeContext(ctx); err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	key := <-proved // the handshake has sent the key, or closed the channel
 	if key == nil {
-		return nil, errors.New("peer has shown no key")
+		return "", nil, errors.New("peer has shown no key")
 	}
-	return key, nil
+	id, err := peer.IDFromPublicKey(key)
+	return id, key, err
 }
 
 // tlsTransport is libp2p's TLS security protocol with tlsIdentity and recordConn.
@@ -142,12 +143,7 @@ func (t *tlsTransport) secureConn(ctx context.Context, insecure net.Conn, p peer
 	config.NextProtos = slices.Clone(t.protos)
 	below := &recordConn{Conn: insecure}
 	c := side(below, config)
-	key, err := shakeHands(ctx, c, proved)
-	if err != nil {
-		insecure.Close()
-		return nil, err
-	}
-	remote, err := peer.IDFromPublicKey(key)
+	remote, key, err := shakeHands(ctx, c, proved)
 	if err != nil {
 		insecure.Close()
 		return nil, err
