@@ -8,6 +8,8 @@ package osfile
 
 import (
 	"crypto/rand"
+	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,4 +26,15 @@ func CreateTemp(dir, pattern string) (*os.File, error) {
 		name = pattern[:i] + random + pattern[i+1:]
 	}
 	return OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+}
+
+// ReadJSON decodes the JSON value at the start of a file into v. It reads at most limit bytes. After an error, v may
+// have a part of the value.
+func ReadJSON(name string, limit int64, v any) error {
+	f, err := Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return json.NewDecoder(io.LimitReader(f, limit)).Decode(v)
 }
