@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"path/filepath"
@@ -101,14 +100,9 @@ func labelKey(e TrustEntry) string {
 }
 
 // readBlockLabels returns the labels of blocks. A missing or damaged file has none.
-func (s *Server) readBlockLabels() map[string]string {
-	labels := map[string]string{}
-	if f, err := osfile.Open(filepath.Join(s.cfg.Home, labelsName)); err == nil {
-		defer f.Close()
-		var saved map[string]string
-		if json.NewDecoder(io.LimitReader(f, 8*api.BodyMax)).Decode(&saved) == nil {
-			maps.Copy(labels, saved)
-		}
+func (s *Server) readBlockLabels() (labels map[string]string) {
+	if osfile.ReadJSON(filepath.Join(s.cfg.Home, labelsName), 8*api.BodyMax, &labels) != nil {
+		return nil
 	}
 	return labels
 }

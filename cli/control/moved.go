@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"path/filepath"
 	"slices"
 
@@ -27,10 +26,7 @@ func (s *Server) moveSharesWithHome(ctx context.Context) {
 	}
 	path, present := filepath.Join(s.cfg.Home, homesName), filepath.Clean(s.cfg.UserHome)
 	var saved, keep []string
-	if f, err := osfile.Open(path); err == nil {
-		json.NewDecoder(io.LimitReader(f, api.BodyMax)).Decode(&saved) // after an error, the user has to add missing shares again
-		f.Close()
-	}
+	osfile.ReadJSON(path, api.BodyMax, &saved) // after an error, the user has to add missing shares again
 	for _, earlier := range saved[max(0, len(saved)-homesMax):] {
 		if earlier == present {
 			continue

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"path/filepath"
 
@@ -73,23 +72,11 @@ func (s *Server) saveTransferList() {
 	}
 }
 
-func readTransferList(path string) (list []recordedTransfer, err error) {
-	f, err := osfile.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	err = json.NewDecoder(io.LimitReader(f, recordedMax)).Decode(&list)
-	return list, err
-}
-
 // resumeRecordedTransfers continues the background transfers of an earlier run. Those that were paused stay paused.
 func (s *Server) resumeRecordedTransfers(ctx context.Context, g *errgroup.Group) {
-	list, err := readTransferList(filepath.Join(s.cfg.Home, transfersName))
-	if err != nil {
+	var list []recordedTransfer
+	err := osfile.ReadJSON(filepath.Join(s.cfg.Home, transfersName), recordedMax, &list)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.cfg.Log.Warn("reading the list of background transfers failed", "err", err)
 	}
 	for _, r := range list {
