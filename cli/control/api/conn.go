@@ -93,8 +93,8 @@ func (c *Client) Do(ctx context.Context, method, path string, req any) (io.ReadC
 	}
 	for omitted := false; ; omitted = true {
 		body, err := c.sendRequest(ctx, method, path, payload)
-		var refused *fault.Error
-		if !errors.As(err, &refused) {
+		refused, ok := errors.AsType[*fault.Error](err)
+		if !ok {
 			return body, err
 		}
 		unknown, ok := findUnknownFieldOrOp(refused)
@@ -132,10 +132,9 @@ func (c *Client) sendRequest(ctx context.Context, method, path string, payload [
 	if err != nil {
 		return nil, GoneUnlessDone(ctx, err)
 	}
-	if e, _ := DecodeEvent(data); e != nil {
-		if failed, ok := e.(*fault.Error); ok {
-			return nil, failed
-		}
+	e, _ := DecodeEvent(data) // nil if the body is not an event
+	if failed, ok := e.(*fault.Error); ok {
+		return nil, failed
 	}
 	return nil, c.unexpectedResponseError(answer)
 }

@@ -90,7 +90,7 @@ func EncodeEvent(e Event) ([]byte, error) {
 		return nil, err
 	}
 	line := fmt.Appendf(nil, "{%q:%q", "event", e.Event())
-	if rest := body[1:]; len(rest) > 1 {
+	if len(body) > len("{}") {
 		line = append(line, ',')
 	}
 	return append(line, body[1:]...), nil
@@ -202,14 +202,10 @@ func (e *EventStream) writeRaw(text []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	control := http.NewResponseController(e.W)
-	err := control.SetWriteDeadline(time.Now().Add(eventStall))
-	if errors.Is(err, http.ErrNotSupported) {
-		err = nil
+	if err := control.SetWriteDeadline(time.Now().Add(eventStall)); err != nil && !errors.Is(err, http.ErrNotSupported) {
+		return err
 	}
-	if err == nil {
-		_, err = e.W.Write(text)
-	}
-	if err != nil {
+	if _, err := e.W.Write(text); err != nil {
 		return err
 	}
 	return control.Flush()

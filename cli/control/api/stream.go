@@ -338,31 +338,18 @@ func (l *LineReader) copyData(ctx context.Context, out io.Writer, n int64) error
 	if n < 0 || n > frameMax || out == nil {
 		return errors.New("the running peer sent unrequested data")
 	}
-	frame := io.LimitedReader{R: l.r, N: n}
-	w := &recordingWriter{w: out}
-	if _, err := io.Copy(w, &frame); err != nil {
-		if w.err != nil {
-			return w.err
+	for left := int(n); left > 0; {
+		if _, err := l.r.Peek(1); err == io.EOF { // Peek waits until data has arrived
+			return GoneUnlessDone(ctx, io.ErrUnexpectedEOF)
+		} else if err != nil {
+			return GoneUnlessDone(ctx, err)
 		}
-		return GoneUnlessDone(ctx, err)
-	}
-	if frame.N > 0 {
-		return GoneUnlessDone(ctx, io.ErrUnexpectedEOF)
+		data, _ := l.r.Peek(min(left, l.r.Buffered())) // can't fail: these bytes are in the buffer
+		if _, err := out.Write(data); err != nil {
+			return err
+		}
+		l.r.Discard(len(data))
+		left -= len(data)
 	}
 	return nil
-}
-
-// recordingWriter records the error of its writer, so that copyData can distinguish it from an error of the
-// reader.
-type recordingWriter struct {
-	w   io.Writer
-	err error
-}
-
-func (w *recordingWriter) Write(p []byte) (int, error) {
-	n, err := w.w.Write(p)
-	if err != nil {
-		w.err = err
-	}
-	return n, err
 }
