@@ -176,8 +176,6 @@ func duplicateIdentityText(t node.Twin) string {
 	return "another machine runs with the same identity: " + name + ". Other peers find only one of the two"
 }
 
-const twinRemedy = groups.TwinRemedy
-
 func examineStore(u share.Usage) []Finding {
 	if u.NotMounted == nil {
 		return nil

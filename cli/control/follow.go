@@ -51,7 +51,7 @@ type Following struct {
 // followDir answers POST /follow when the first update has ended, or immediately if the request is detached.
 func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) (api.Event, error) {
 	if req.Accept {
-		return s.describeFollowedDir(req.Dir, s.cfg.Library.AcceptFollowed(req.Dir))
+		return s.acceptFollowedUpdate(req.Dir)
 	}
 	what, err := share.ParseWhat(req.What)
 	if err != nil {
@@ -81,8 +81,8 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	return newFollowedDir(f), nil
 }
 
-func (s *Server) describeFollowedDir(dir string, err error) (api.Event, error) {
-	if err != nil {
+func (s *Server) acceptFollowedUpdate(dir string) (api.Event, error) {
+	if err := s.cfg.Library.AcceptFollowed(dir); err != nil {
 		return nil, err
 	}
 	for _, f := range s.followedDirs() {

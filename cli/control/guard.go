@@ -368,7 +368,7 @@ func CheckToken(token string) error {
 // newToken creates a random token and saves it in home. If the disk is full, it overwrites the previous token
 // in place, which needs no space.
 func newToken(home string) (string, error) {
-	token, _ := newSecret()
+	token := newSecret()
 	path := filepath.Join(home, tokenName)
 	err := node.WriteFile(path, []byte(token+"\n"))
 	if errors.Is(err, errno.NoSpace) || errors.Is(err, errno.QuotaExceeded) {

@@ -51,7 +51,7 @@ func (s *Server) registerWebInterface(mux *http.ServeMux) {
 				http.SetCookie(w, s.sessionCookie(key, int(sessionLife.Seconds())))
 			}
 			setPageHeaders(w.Header(), pagePolicy)
-			w.Write(s.insertChosenLanguage(insertLanguageNames(index)))
+			w.Write(s.insertLanguages(index))
 			return
 		}
 		setPageHeaders(w.Header(), policy)
@@ -112,10 +112,16 @@ func (s *Server) pageFile(name string) []byte {
 	return data
 }
 
-// insertLanguageNames adds the names of all languages to the first element of the web interface.
-func insertLanguageNames(index []byte) []byte {
+// insertLanguages adds the language of the settings, and the names of all languages, to the first element of the web
+// interface.
+func (s *Server) insertLanguages(index []byte) []byte {
+	start := "<html "
+	if tag := *s.language.Load(); tag != "" && isSupportedLanguage(tag) {
+		start += `data-language="` + tag + `" `
+	}
 	names, _ := json.Marshal(language.Names()) // can't fail: these are strings
-	return bytes.Replace(index, []byte("<html "), fmt.Appendf(nil, `<html data-languages="%s" `, template.HTMLEscapeString(string(names))), 1)
+	start += `data-languages="` + template.HTMLEscapeString(string(names)) + `" `
+	return bytes.Replace(index, []byte("<html "), []byte(start), 1)
 }
 
 // hashElementForCSP returns the hash of the page's only <kind> element, in the format of a Content-Security-Policy.

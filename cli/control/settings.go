@@ -1,7 +1,6 @@
 package control
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -219,15 +218,6 @@ func (s *Server) withConfiguredLanguage(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
-}
-
-// insertChosenLanguage adds the language of the settings to the first element of the web interface.
-func (s *Server) insertChosenLanguage(index []byte) []byte {
-	tag := *s.language.Load()
-	if tag == "" || !isSupportedLanguage(tag) {
-		return index
-	}
-	return bytes.Replace(index, []byte("<html "), []byte(`<html data-language="`+tag+`" `), 1)
 }
 
 func isSupportedLanguage(tag string) bool { return language.Of(tag).Say("lang") == tag }

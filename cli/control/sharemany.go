@@ -89,13 +89,13 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	out.Begin(api.ContentTypeLines)
 	var done AddedMany
 	took := func(path string, added *Added, err error) {
-		o := &AddOutcome{Path: path, Added: added}
-		if done.Count++; err != nil {
-			o.Added, o.Error = nil, fault.Of(err)
-			done.Count--
+		if err != nil {
 			done.Failed++
+			out.SendLater(&AddOutcome{Path: path, Error: fault.Of(err)})
+			return
 		}
-		out.SendLater(o)
+		done.Count++
+		out.SendLater(&AddOutcome{Path: path, Added: added})
 	}
 	for paths := req.Paths; len(paths) > 0 && r.Context().Err() == nil; {
 		files := batchablePaths(paths)
@@ -167,9 +167,7 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths
 			advised = true
 		}
 		link.ID, link.Name, link.Kind = o.Share.ID, o.Share.Name, o.Share.Kind
-		added := newAdded(o.Share, announced[i], link.String(), reach)
-		added.WebLink = s.links.ShareOnPage(o.Share, req.WebPage)
-		took(paths[i], added, nil)
+		took(paths[i], s.describeAdded(o.Share, announced[i], link, reach, req.WebPage), nil)
 	}
 }
 

@@ -181,9 +181,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	}
 	link, reach := s.makeShareLink(ctx, added)
 	s.adviseIfUnreachable(added, out)
-	a := newAdded(added, announced, link.String(), reach)
-	a.WebLink = s.links.ShareOnPage(added, req.WebPage)
-	return a, nil
+	return s.describeAdded(added, announced, link, reach, req.WebPage), nil
 }
 
 // addNamedPeersToScope adds the peers that the user has named to those that may download a share.
@@ -214,10 +212,10 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 	}
 }
 
-func newAdded(sh share.Share, announced share.Announced, link string, reach share.LinkReach) *Added {
+func (s *Server) describeAdded(sh share.Share, announced share.Announced, link share.Link, reach share.LinkReach, webPage string) *Added {
 	return &Added{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Files: sh.Files,
-		Announced: announced, Link: link, Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
-		Problems: api.ProblemsOf(sh)}
+		Announced: announced, Link: link.String(), Reach: reach, Path: sh.Path, Scope: sh.Scope, Watched: sh.Watched,
+		WebLink: s.links.ShareOnPage(sh, webPage), Problems: api.ProblemsOf(sh)}
 }
 
 // quickAdd is how long sharing a file may take before its progress is reported.

@@ -108,7 +108,7 @@ func removeStaleSocket(path string) error {
 // makePrivateDir creates a directory that only this user can access. An existing directory must be private
 // already, because another user may have created it in a temporary directory.
 func makePrivateDir(dir string) error {
-	if err := os.Mkdir(dir, 0o700); err == nil || !errors.Is(err, fs.ErrExist) {
+	if err := os.Mkdir(dir, 0o700); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	info, err := os.Lstat(dir)

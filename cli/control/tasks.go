@@ -62,13 +62,13 @@ func (t *tasks) addTask(task *api.Task) (end func()) {
 	}
 }
 
-// yieldToOtherPeer ends this peer if all commands that use it continue with another one. Otherwise it returns a task
-// that does not, or nil if there are no tasks, because the peer is then about to stop.
-func (t *tasks) yieldToOtherPeer() (replaced bool, busy *api.Task) {
+// yieldToOtherPeer ends this peer if all commands that use it continue with another one. Otherwise the result names
+// a task that does not. A peer without tasks is not replaced, because it is about to stop.
+func (t *tasks) yieldToOtherPeer() *Replaced {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.CanMove() }); i >= 0 {
-		return false, t.open[i]
+		return &Replaced{Busy: t.open[i].What()}
 	}
 	for _, task := range t.open {
 		task.Move()
@@ -76,7 +76,7 @@ func (t *tasks) yieldToOtherPeer() (replaced bool, busy *api.Task) {
 	if len(t.open) > 0 {
 		t.stop()
 	}
-	return t.running.Err() != nil, nil
+	return &Replaced{Replaced: t.running.Err() != nil}
 }
 
 // NextForOthers returns what this peer does for a command that did not start it and can't continue without it, or "".
@@ -129,10 +129,5 @@ func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.E
 	if !s.cfg.Temporary || req.Service < s.cfg.Service || req.Service == s.cfg.Service && !req.Stays {
 		return &Replaced{}, nil // this peer can do it itself
 	}
-	replaced, busy := s.tasks.yieldToOtherPeer()
-	answer := &Replaced{Replaced: replaced}
-	if busy != nil {
-		answer.Busy = busy.What()
-	}
-	return answer, nil
+	return s.tasks.yieldToOtherPeer(), nil
 }
