@@ -70,18 +70,26 @@ func listPinningPeers(cl *coord.Client, name string, id content.ID) (list []coor
 // adaptToOldPin adapts o to an existing pin, and reports whether that pin would change. Unless replace is true, a pin
 // never gets fewer replicas or an earlier expiry.
 func adaptToOldPin(o *coord.PinOptions, old coord.Pin, replace bool) bool {
-	var expires time.Time // zero: never
-	if old.Expires != 0 {
-		expires = time.UnixMilli(old.Expires)
-	}
+	expires := pinExpiry(old)
 	if o.Replicas == 0 || !replace {
 		o.Replicas = max(o.Replicas, old.Replicas)
 	}
-	if !replace && !o.Expires.IsZero() && (expires.IsZero() || expires.After(o.Expires)) {
+	if !replace && expiresLater(expires, o.Expires) {
 		o.Expires = expires
 	}
 	return o.Replicas != old.Replicas || !o.Expires.Equal(expires)
 }
+
+// pinExpiry returns the time at which a pin ends. The zero time means never.
+func pinExpiry(p coord.Pin) time.Time {
+	if p.Expires == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(p.Expires)
+}
+
+// expiresLater reports whether the expiry a comes after b. The zero time means never.
+func expiresLater(a, b time.Time) bool { return !b.IsZero() && (a.IsZero() || a.After(b)) }
 
 // expiryNote returns a note for the user if a pin lasts longer than its user has requested. This happens if a
 // content is pinned under several names, because all of them end at the latest expiry time.
@@ -103,14 +111,10 @@ func expiryNote(o coord.PinOptions, old coord.Pin) string {
 		}
 		return "until " + at.Local().Format("2006-01-02 15:04:05")
 	}
-	var before time.Time
-	if old.Expires != 0 {
-		before = time.UnixMilli(old.Expires)
-	}
-	switch {
-	case !o.Expires.IsZero() && (before.IsZero() || before.After(o.Expires)):
+	switch before := pinExpiry(old); {
+	case expiresLater(before, o.Expires):
 		return fmt.Sprintf("the same content is also pinned as %s, %s, so this name does not expire earlier; to remove it: p2pshare unpin", other, until(before))
-	case !before.IsZero() && (o.Expires.IsZero() || o.Expires.After(before)):
+	case expiresLater(o.Expires, before):
 		return fmt.Sprintf("the same content is also pinned as %s, %s: that pin now also stays %s", other, until(before), until(o.Expires))
 	}
 	return ""

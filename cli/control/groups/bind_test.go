@@ -96,7 +96,7 @@ func TestFailedGrantIsReported(t *testing.T) {
 
 func TestRemedyForLostSealedPin(t *testing.T) {
 	for name, sealed := range map[string]bool{"taxes": false, seal.PinPrefix + strings.Repeat("a", 26): true} {
-		text := remedyText(coord.Pin{Names: []string{name}}, coord.PinHealth{Health: coord.HealthLost}, false)
+		text, _ := suggestRemedy(coord.Pin{Names: []string{name}}, coord.PinHealth{Health: coord.HealthLost}, false)
 		if strings.Contains(text, "--sealed") != sealed {
 			t.Errorf("%s: %s", name, text)
 		}

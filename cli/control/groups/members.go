@@ -211,7 +211,7 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 			WithHint("invite another member, or raise a member's capacity: p2pshare group set --capacity SIZE; to leave %q anyway: p2pshare group leave --drain --force; to stay: p2pshare group set --no-store=false", share.Escape(g.Name()))
 	}
 	if !req.Force { // the other members report that they have all replicas; now they must prove it
-		if err := refuseIfLastReplica(ctx, cl, coord.Peer(s.cfg.Node.ID().String()), true); err != nil {
+		if err := s.refuseIfLastReplica(ctx, cl, coord.Peer(s.cfg.Node.ID().String())); err != nil {
 			return nil, err
 		}
 	}

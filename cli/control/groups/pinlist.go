@@ -147,7 +147,7 @@ func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage,
 	h := coord.HealthOf(p, has)
 	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
 		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
-	line.Remedy, line.RemedyKey = remedyWithKey(p, h, how.idle)
+	line.Remedy, line.RemedyKey = suggestRemedy(p, h, how.idle)
 	if p.Replicas == coord.ReplicasAll {
 		line.Replicas, line.All = p.Wanted, true
 	}
@@ -164,9 +164,7 @@ func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage,
 	if how.Stale {
 		line.Age = page.Age.Seconds()
 	}
-	if p.Expires != 0 {
-		line.Expires = time.UnixMilli(p.Expires).UTC()
-	}
+	line.Expires = pinExpiry(p).UTC()
 	if len(p.Names) == 0 {
 		p.Names = []string{""}
 	}

@@ -229,7 +229,8 @@ func expectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coord.Pi
 
 func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, idle bool) {
 	d.Holders = append([]coord.Peer{}, p.Holders...)
-	d.State, d.Verified, d.Wanted, d.Remedy = h.String(), h.Verified, h.Wanted, remedyText(p, h, idle)
+	d.State, d.Verified, d.Wanted = h.String(), h.Verified, h.Wanted
+	d.Remedy, _ = suggestRemedy(p, h, idle)
 }
 
 // kindPinConflict is the kind of the error for a name that already refers to another content.

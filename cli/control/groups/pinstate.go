@@ -35,14 +35,9 @@ func pinState(h coord.PinHealth) PinState {
 	return PinState{h.String(), string(h.Health), h.Verified, h.Wanted, h.Done, h.Total, h.Left, h.DiskFull, h.DiskBroken}
 }
 
-// remedyText returns what the user can do for a pin that does not get its replicas automatically. The last
+// suggestRemedy returns what the user can do for a pin that does not get its replicas automatically. The last
 // argument is true if some member could store replicas but does not.
-func remedyText(p coord.Pin, h coord.PinHealth, idle bool) string {
-	text, _ := remedyWithKey(p, h, idle)
-	return text
-}
-
-func remedyWithKey(p coord.Pin, h coord.PinHealth, idle bool) (text, key string) {
+func suggestRemedy(p coord.Pin, h coord.PinHealth, idle bool) (text, key string) {
 	if h.DiskFull != "" {
 		return "free space on the disk of " + share.Escape(string(h.DiskFull)) + " (replication then continues automatically), or invite another member", "group.disk_full"
 	}
@@ -101,9 +96,9 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 				out.Send(&Copied{ID: done.ID, PinState: now})
 				last = now
 			}
-			if want := copies; h.Verified >= max(1, want) && (want > 0 || h.Health == coord.HealthOK) {
+			if h.Verified >= max(1, copies) && (copies > 0 || h.Health == coord.HealthOK) {
 				done.setHealth(p, h, false)
-				if done.proveReplicas(ctx, cl, p) >= cmp.Or(want, h.Wanted) {
+				if done.proveReplicas(ctx, cl, p) >= cmp.Or(copies, h.Wanted) {
 					return nil
 				}
 			}
@@ -145,7 +140,7 @@ func (d *Pinned) sufficientReplicaCount(p coord.Pin) int {
 }
 
 func (d *Pinned) shortageError(p coord.Pin, h coord.PinHealth, idle bool) error {
-	code, why, hint := fault.NoSpace, "no other member has room", remedyText(p, h, idle)
+	code, why := fault.NoSpace, "no other member has room"
 	switch {
 	case h.DiskFull != "":
 		why = "the disk of " + share.Escape(string(h.DiskFull)) + " has not enough free space"
@@ -154,6 +149,7 @@ func (d *Pinned) shortageError(p coord.Pin, h coord.PinHealth, idle bool) error 
 	case p.Lack == "members":
 		why = "the group has too few members that store replicas"
 	}
+	hint, _ := suggestRemedy(p, h, idle)
 	switch {
 	case d.asked > 0 && d.asked < h.Wanted:
 		hint = fmt.Sprintf("the existing pin asks for %d replicas: use --replace to change that to %d; or %s", h.Wanted, d.asked, hint)
@@ -194,15 +190,15 @@ func isReplicationStuck(p coord.Pin, h coord.PinHealth, copies int) bool {
 	if h.Health != coord.HealthNoRoom && h.Health != coord.HealthLost || p.Lack == "" || copies > 0 && copies <= len(p.Holders) {
 		return false
 	}
-	return !slices.ContainsFunc(p.Holders, lacksReplica(p))
+	return areHoldersComplete(p)
 }
 
-// lacksReplica returns a function that reports whether a member has no verified replica of p.
-func lacksReplica(p coord.Pin) func(coord.Peer) bool {
-	return func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) }
+// areHoldersComplete reports whether each planned member has a verified replica of p.
+func areHoldersComplete(p coord.Pin) bool {
+	return !slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) })
 }
 
 // isFullyCopied reports whether all planned members have their replicas, and at least one does.
 func isFullyCopied(p coord.Pin) bool {
-	return len(p.Copies) > 0 && !slices.ContainsFunc(p.Holders, lacksReplica(p))
+	return len(p.Copies) > 0 && areHoldersComplete(p)
 }

@@ -170,10 +170,10 @@ func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req P
 	if !copies {
 		return nil
 	}
-	return refuseIfLastReplica(ctx, cl, proposal.Peer, proposal.Peer == self)
+	return s.refuseIfLastReplica(ctx, cl, proposal.Peer)
 }
 
-func refuseIfLastReplica(ctx context.Context, cl *coord.Client, who coord.Peer, self bool) error {
+func (s *Server) refuseIfLastReplica(ctx context.Context, cl *coord.Client, who coord.Peer) error {
 	id, err := peer.Decode(string(who))
 	if err != nil {
 		return err
@@ -186,7 +186,7 @@ func refuseIfLastReplica(ctx context.Context, cl *coord.Client, who coord.Peer, 
 		return err
 	case last.Contents == 0:
 		return nil
-	case self:
+	case s.isSelf(who):
 		return fault.Errorf(fault.Refused, "%s: this peer has not left", lastCopiesText(last)).
 			WithHint("to move the replicas to other members first: p2pshare group leave --drain; to leave anyway: --force (the replicas stay on this disk, and p2pshare gc lists them)")
 	}

@@ -42,10 +42,6 @@ type SealedPin struct {
 	api.Problems
 }
 
-func describeSealedPin(p share.Indexed) *SealedPin {
-	return &SealedPin{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size, Readers: p.Sealed.Head.Readers, Own: p.Sealed.Own}
-}
-
 // Sealed reports that a sealed pin exists, before it has its replicas. So the client can show the warnings even
 // if the user does not wait.
 type Sealed struct {
@@ -191,7 +187,7 @@ func (s *Server) listOpenableSealedPins(ctx context.Context, g coord.Known) map[
 	}
 	plain := map[content.ID]*SealedPin{}
 	for _, p := range s.cfg.Sealed.Listed(ctx, g.Name) { // the others have only the name that all members see
-		plain[p.Sealed.ID] = describeSealedPin(p)
+		plain[p.Sealed.ID] = &SealedPin{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size, Readers: p.Sealed.Head.Readers, Own: p.Sealed.Own}
 	}
 	return plain
 }
