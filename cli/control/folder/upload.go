@@ -275,7 +275,7 @@ func (f *Folder) chooseUploadPath(root *os.Root, r *http.Request) (name, top str
 	if forSend, _ := strconv.ParseBool(query.Get("for_send")); forSend {
 		dir = path.Join(sentDir, dir)
 	}
-	if top, err = f.batches.ensureBatchDir(root, root.Name(), id, dir); err != nil {
+	if top, err = f.batches.ensureBatchDir(root, id, dir); err != nil {
 		return "", "", err
 	}
 	name = path.Join(top, rest)
@@ -283,7 +283,7 @@ func (f *Folder) chooseUploadPath(root *os.Root, r *http.Request) (name, top str
 }
 
 // ensureBatchDir returns the directory of a batch. It creates the directory for the first file.
-func (b *batches) ensureBatchDir(root *os.Root, folder, id, name string) (string, error) {
+func (b *batches) ensureBatchDir(root *os.Root, id, name string) (string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
@@ -295,21 +295,21 @@ func (b *batches) ensureBatchDir(root *os.Root, folder, id, name string) (string
 	if err := root.MkdirAll(path.Dir(name), 0o755); err != nil { // also creates sentDir, if the files will be sent
 		return "", err
 	}
-	made, err := mkdirWithFreeName(root, folder, name)
+	made, err := mkdirWithFreeName(root, name)
 	if err != nil {
 		return "", err
 	}
-	b.list = append(b.list, batch{id, name, made, folder, 1})
+	b.list = append(b.list, batch{id, name, made, root.Name(), 1})
 	b.list = b.list[max(0, len(b.list)-batchesMax):]
 	return made, nil
 }
 
 // mkdirWithFreeName creates the directory name in the folder. If the name is taken, it creates "name (2)" or the like,
 // and returns that name.
-func mkdirWithFreeName(root *os.Root, folder, name string) (made string, err error) {
+func mkdirWithFreeName(root *os.Root, name string) (made string, err error) {
 	made = name
 	for err := root.Mkdir(made, 0o755); err != nil; err = root.Mkdir(made, 0o755) {
-		free := share.FreeBeside(filepath.Join(folder, filepath.FromSlash(name)))
+		free := share.FreeBeside(filepath.Join(root.Name(), filepath.FromSlash(name)))
 		if !errors.Is(err, fs.ErrExist) || free == "" {
 			return "", err
 		}
@@ -330,7 +330,7 @@ func (f *Folder) NewDir(name share.Name) (string, error) {
 		return "", err
 	}
 	defer root.Close()
-	made, err := mkdirWithFreeName(root, dir, string(name))
+	made, err := mkdirWithFreeName(root, string(name))
 	return filepath.Join(dir, made), err
 }
 
@@ -373,7 +373,7 @@ func (b *batches) forgetBatch(id string) (folder, dir string) {
 	defer b.mu.Unlock()
 	for i, known := range b.list {
 		if known.name == id {
-			b.list = append(b.list[:i:i], b.list[i+1:]...)
+			b.list = slices.Delete(b.list, i, i+1)
 			return known.folder, known.root
 		}
 	}
@@ -504,19 +504,15 @@ func syncFile(path string) error {
 	if err != nil {
 		return ignoreNotExist(err)
 	}
-	return errors.Join(ignoreSyncUnsupported(f.Sync()), f.Close())
+	err = f.Sync()
+	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) { // the file system does not support syncing
+		err = nil
+	}
+	return errors.Join(err, f.Close())
 }
 
 func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
-// ignoreSyncUnsupported returns the error of a file's sync, or nil if the file system does not support syncing.
-func ignoreSyncUnsupported(err error) error {
-	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
 	return err

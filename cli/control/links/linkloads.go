@@ -98,15 +98,9 @@ func (t *linkLoads) setCloseCallback(remote string, note func(g *linkLoad, confi
 	}
 }
 
-// recordDownload records a download after its connection has ended. If everything has now been downloaded to this
-// address, recordDownload calls t.told.
-func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) {
-	if t.updateClientDownload(from, note, confirmed) {
-		t.told(from)
-	}
-}
-
-func (t *linkLoads) updateClientDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (last bool) {
+// recordDownload records a download after its connection has ended. It returns true if this download was the last
+// that the address needed to have everything.
+func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (last bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g := t.by[from]
@@ -187,9 +181,7 @@ func (c *loadWriter) sentRange() (r byteRange, ok bool) {
 	return r, true
 }
 
-// wrapListener returns a listener whose connections report what the other end has received.
-func (t *linkLoads) wrapListener(l net.Listener) net.Listener { return &confirmingListener{l, t} }
-
+// confirmingListener is a listener whose connections report what the other end has received.
 type confirmingListener struct {
 	net.Listener
 	taken *linkLoads
@@ -226,7 +218,9 @@ func (c *confirmedConn) Close() error {
 	c.taken.mu.Unlock()
 	if note := c.note.Swap(nil); note != nil {
 		from, _ := netip.ParseAddrPort(remote)
-		c.taken.recordDownload(from.Addr(), *note, c.closeAndConfirm())
+		if c.taken.recordDownload(from.Addr(), *note, c.closeAndConfirm()) {
+			c.taken.told(from.Addr())
+		}
 	}
 	return c.Conn.Close()
 }

@@ -114,10 +114,9 @@ func (l *servedLink) receiveForm(w http.ResponseWriter, r *http.Request) {
 
 func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader) (saved string, err error) {
 	l.mu.Lock()
-	l.files++
-	full := l.files > l.req.ReceiveFiles
-	if full {
-		l.files--
+	full := l.files >= l.req.ReceiveFiles
+	if !full {
+		l.files++
 	}
 	l.mu.Unlock()
 	if full {

@@ -41,7 +41,7 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	if err := l.listenOn(o.Address, port); err != nil {
 		return nil, err
 	}
-	l.listener = l.taken.wrapListener(l.listener)
+	l.listener = &confirmingListener{l.listener, l.taken}
 	if err := s.served.add(l); err != nil {
 		l.listener.Close()
 		return nil, err

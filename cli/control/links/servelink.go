@@ -193,8 +193,7 @@ func (s *Server) serveLink(
 			out.Warn("link.private", "it is for "+api.ScopeText(s.Cfg.Contents.Library, *scope)+", and whoever has this link gets it, too")
 		}
 	}
-	if req.Detached {
-		l.told = func(api.Event) {} // report no events, because the request ends now; GET /serve-link lists the received files
+	if req.Detached { // report no events, because the request ends now; GET /serve-link lists the received files
 		g.Go(func() error { return s.RunLink(ctx, l) })
 		return l.servingEvent(), nil
 	}

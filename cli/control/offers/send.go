@@ -156,13 +156,17 @@ func (s *Server) sendOffer(
 		defer served.Wait()
 	}
 	var offered *Offered
-	early := &earlyNews{server: s, out: out}
-	options.Progress, options.WarnMessage = early.reportProgress, out.WarnMessage
+	var early atomic.Pointer[share.Offer]
+	options.WarnMessage = out.WarnMessage
+	options.Progress = func(p share.Progress) {
+		out.Progress(p)
+		s.reportWrongCodes(&early, out)
+	}
 	if !req.Detached { // a detached offer depends on the connection until its files are hashed, so its code must not be passed on before
 		options.Opened = func(o share.Offer) {
 			offered = s.openOfferLinks(ctx, g, o, req, out)
 			out.Send(&Opened{*offered})
-			early.told.Store(&o)
+			early.Store(&o)
 		}
 	}
 	offer, err := s.cfg.Library.Send(r.Context(), options)
@@ -174,7 +178,7 @@ func (s *Server) sendOffer(
 		return nil, nil
 	}
 	told := offer
-	if before := early.told.Load(); before != nil {
+	if before := early.Load(); before != nil {
 		told, offered.Offer = *before, offer
 	} else {
 		offered = s.openOfferLinks(ctx, g, offer, req, out)
@@ -251,23 +255,16 @@ func (s *Server) resumeOffer(ctx context.Context, req SendRequest, out *api.Stre
 	return nil
 }
 
-// earlyNews reports the progress of an offer whose files are being hashed.
-type earlyNews struct {
-	server *Server
-	out    *api.Stream
-	told   atomic.Pointer[share.Offer] // the offer as the client knows it; nil: its code does not work yet
-}
-
-// reportProgress also reports wrong codes, because streamOfferEvents begins only after the hashing.
-func (n *earlyNews) reportProgress(p share.Progress) {
-	n.out.Progress(p)
-	if before := n.told.Load(); before != nil {
-		now, _ := n.server.FindSent(before.ID)
+// reportWrongCodes reports wrong codes for an offer whose files are being hashed, because streamOfferEvents begins only
+// after that. known has the offer as the client knows it, or nil if its code does not work yet.
+func (s *Server) reportWrongCodes(known *atomic.Pointer[share.Offer], out *api.Stream) {
+	if before := known.Load(); before != nil {
+		now, _ := s.FindSent(before.ID)
 		for _, e := range AskNews(*before, now) {
-			n.out.Send(e)
+			out.Send(e)
 			told := *before
 			told.Tries = now.Tries
-			n.told.Store(&told)
+			known.Store(&told)
 		}
 	}
 }
