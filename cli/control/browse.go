@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -65,8 +66,7 @@ func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	if !info.IsDir() {
 		return nil, fault.Errorf(fault.Usage, "%s is not a directory", share.Escape(dir))
 	}
-	files, _ := strconv.ParseBool(query.Get("files"))
-	keys, partial, err := scanFolder(dir, files, query.Get("after"), scanMax)
+	keys, partial, err := scanFolder(dir, api.QueryFlag(r, "files"), query.Get("after"), scanMax)
 	if err != nil {
 		return nil, explainLocalPathError(dir, err)
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -82,7 +81,7 @@ const (
 // listNeighbors answers GET /neighbors with the peers on the local network and their shares. With watch=true
 // it sends a line for each change instead.
 func (s *Server) listNeighbors(r *http.Request, out *api.Stream) error {
-	watch, _ := strconv.ParseBool(r.URL.Query().Get("watch"))
+	watch := api.QueryFlag(r, "watch")
 	if watch {
 		api.DescribeTask(r.Context(), "watching the network", true)
 	}

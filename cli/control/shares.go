@@ -237,7 +237,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 	query := r.URL.Query()
 	part := strings.ToLower(query.Get("name"))
 	o := share.ListOptions{Match: func(name share.Name, _ int64) bool { return strings.Contains(strings.ToLower(string(name)), part) }}
-	o.Newest, _ = strconv.ParseBool(query.Get("newest"))
+	o.Newest = api.QueryFlag(r, "newest")
 	for name, n := range map[string]*int{"offset": &o.Offset, "limit": &o.Limit} {
 		if text := query.Get(name); text != "" {
 			value, err := strconv.ParseUint(text, 10, 31)
@@ -295,7 +295,7 @@ const stateRemote = "remote"
 func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	query := r.URL.Query()
 	text := query.Get("what")
-	literal, _ := strconv.ParseBool(query.Get("literal"))
+	literal := api.QueryFlag(r, "literal")
 	state := stateRemote
 	if here, err := s.cfg.Library.Lookup(text); err == nil && len(here) > 0 {
 		state = string(here[0].State)

@@ -92,7 +92,7 @@ func (o Object) Handler(handle http.HandlerFunc) http.HandlerFunc {
 			handle(w, r)
 			return
 		}
-		if watch, _ := strconv.ParseBool(r.URL.Query().Get("watch")); watch {
+		if QueryFlag(r, "watch") {
 			WriteError(w, ErrEndless)
 			return
 		}

@@ -166,6 +166,12 @@ func (s *Stream) AbortIfCutOff() {
 // proxies and generated clients may leave out the body (RFC 9110, section 9.3.5).
 func HasBody(r *http.Request) bool { return r.Method != http.MethodDelete || r.ContentLength != 0 }
 
+// QueryFlag reports whether a query parameter of a request is true. A missing or invalid value counts as false.
+func QueryFlag(r *http.Request, name string) bool {
+	on, _ := strconv.ParseBool(r.URL.Query().Get(name))
+	return on
+}
+
 // queryAsBody returns the fields of a T in a query as a JSON object. A field is a text or a truth value.
 func queryAsBody[T any](query url.Values) ([]byte, error) {
 	fields := map[string]any{}

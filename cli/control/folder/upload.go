@@ -15,7 +15,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -272,7 +271,7 @@ func (f *Folder) chooseUploadPath(root *os.Root, r *http.Request) (name, top str
 	if !ok || id == "" || len(id) > BatchMax || dir == sentDir {
 		return "", "", fault.Errorf(fault.Usage, "a name, or a path inside a directory and a batch, are needed")
 	}
-	if forSend, _ := strconv.ParseBool(query.Get("for_send")); forSend {
+	if api.QueryFlag(r, "for_send") {
 		dir = path.Join(sentDir, dir)
 	}
 	if top, err = f.batches.ensureBatchDir(root, id, dir); err != nil {

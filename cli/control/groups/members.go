@@ -59,10 +59,8 @@ type freshness struct {
 	fresh bool // return an error if the group can't confirm the answer
 }
 
-func parseFreshness(r *http.Request) (f freshness) {
-	f.stale, _ = strconv.ParseBool(r.URL.Query().Get("stale"))
-	f.fresh, _ = strconv.ParseBool(r.URL.Query().Get("fresh"))
-	return f
+func parseFreshness(r *http.Request) freshness {
+	return freshness{stale: api.QueryFlag(r, "stale"), fresh: api.QueryFlag(r, "fresh")}
 }
 
 // allowsStaleAnswer reports whether the last known state may be returned after this error.

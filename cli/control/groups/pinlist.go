@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -77,12 +76,13 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 		return err
 	}
 	how := parseFreshness(r)
-	explain, _ := strconv.ParseBool(r.URL.Query().Get("explain"))
-	plain := s.listOpenableSealedPins(r.Context(), g)
+	o := pinListing{explain: api.QueryFlag(r, "explain"), sealed: s.listOpenableSealedPins(r.Context(), g)}
+	o.Stale = how.stale
 	out.Begin(api.ContentTypeLines)
-	sent, err := sendPins(r.Context(), c.Client(g.ID), pinListing{ReadOptions: coord.ReadOptions{Stale: how.stale}, explain: explain, sealed: plain}, out)
+	sent, err := sendPins(r.Context(), c.Client(g.ID), o, out)
 	if !sent && how.allowsStaleAnswer(err) {
-		_, err = sendPins(r.Context(), c.Client(g.ID), pinListing{ReadOptions: coord.ReadOptions{Stale: true}, explain: explain, sealed: plain}, out)
+		o.Stale = true
+		_, err = sendPins(r.Context(), c.Client(g.ID), o, out)
 	}
 	if err != nil {
 		return how.convertReadError(err)

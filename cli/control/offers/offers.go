@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"reflect"
-	"strconv"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -170,7 +169,7 @@ type InboxRequest struct {
 // listInbox answers GET /inbox with the offers to this peer, oldest first. With watch=true it then sends a
 // line for each new or changed offer.
 func (s *Server) listInbox(r *http.Request, out *api.Stream) error {
-	watch, _ := strconv.ParseBool(r.URL.Query().Get("watch"))
+	watch := api.QueryFlag(r, "watch")
 	api.DescribeTask(r.Context(), "waiting for files", true)
 	out.Begin(api.ContentTypeLines)
 	told := map[string]share.Offer{}
