@@ -98,10 +98,7 @@ func (in *incoming) awaitRequestEnd(ctx context.Context) (share.OfferState, erro
 	problems := map[string]string{} // last reason why an offer is delayed, by its ID
 	for told := in.request; ; {
 		changed := in.cfg.Library.OffersChanged()
-		now, ok := in.cfg.Offers.FindSent(in.request.ID)
-		if !ok {
-			now, now.State = told, share.OfferEnded
-		}
+		now := in.cfg.Offers.RereadSent(told)
 		for _, e := range offers.AskNews(told, now) {
 			in.out.Send(e)
 		}

@@ -34,10 +34,7 @@ func (s *Server) streamOfferEvents(ctx context.Context, told share.Offer, reach 
 	pausing := pauses{}
 	for {
 		changed := s.cfg.Library.OffersChanged()
-		now, ok := s.FindSent(told.ID)
-		if !ok {
-			now, now.State = told, share.OfferEnded
-		}
+		now := s.RereadSent(told)
 		for _, e := range offerChangeEvents(told, now) {
 			tell(e)
 		}

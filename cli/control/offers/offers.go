@@ -80,11 +80,7 @@ func (s *Server) endOffer(r *http.Request, req OfferRequest) (api.Event, error) 
 	if err != nil {
 		return nil, explainUnknownOffer(err, req.ID)
 	}
-	now, ok := s.FindSent(req.ID)
-	if !ok {
-		now, now.State = before, share.OfferEnded
-	}
-	return &OfferChanged{now}, nil
+	return &OfferChanged{s.RereadSent(before)}, nil
 }
 
 // explainUnknownOffer returns the error for a user who has named an unknown offer. It returns other errors unchanged.
@@ -244,6 +240,15 @@ func (s *Server) Asked(ctx context.Context, g *errgroup.Group, r share.Offer, pa
 // FindSent finds an offer or a request for files by this peer.
 func (s *Server) FindSent(id string) (share.Offer, bool) {
 	return findOffer(s.cfg.Library.Offers(), id)
+}
+
+// RereadSent returns the present state of an offer or a request by this peer. One that is not listed any more has ended.
+func (s *Server) RereadSent(o share.Offer) share.Offer {
+	if now, ok := s.FindSent(o.ID); ok {
+		return now
+	}
+	o.State = share.OfferEnded
+	return o
 }
 
 // FindInbox finds an offer to this peer.
