@@ -101,7 +101,7 @@ func Open(path string) (_ *Catalog, err error) {
 				return err
 			}
 		}
-		return errors.Join(makeWordIndex(tx), makeAudienceIndex(tx))
+		return errors.Join(makeIndex(tx, bucketWords, indexWords), makeIndex(tx, bucketListed, addToAudienceIndex))
 	})
 	var misplaced []listingAt
 	if err == nil {
@@ -235,61 +235,6 @@ func (c *Catalog) Sizes() (map[string]int, error) {
 			})
 		})
 	})
-}
-
-// entriesWithPrefix yields the keys that begin with prefix, and their values. The bucket must not be changed during
-// the iteration.
-func entriesWithPrefix(b *bbolt.Bucket, prefix []byte) iter.Seq2[[]byte, []byte] {
-	return func(yield func(k, v []byte) bool) {
-		cursor := b.Cursor()
-		k, v := cursor.Seek(prefix)
-		for k != nil && bytes.HasPrefix(k, prefix) && yield(k, v) {
-			k, v = cursor.Next()
-		}
-	}
-}
-
-func deletePrefix(b *bbolt.Bucket, prefix []byte) error {
-	var keys [][]byte // collected before the first deletion, because a deletion invalidates the cursor
-	for k := range entriesWithPrefix(b, prefix) {
-		keys = append(keys, bytes.Clone(k))
-	}
-	for _, k := range keys {
-		if err := b.Delete(k); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// putEvictingRandom adds an entry to a bucket with at most max entries. If the bucket is full, it first deletes the
-// entry with the next key. The keys are hashes, so that is a random entry.
-func putEvictingRandom(b *bbolt.Bucket, key, value []byte, max uint64) error {
-	if b.Get(key) == nil && b.Sequence() >= max {
-		cursor := b.Cursor()
-		k, _ := cursor.Seek(key)
-		if k == nil {
-			k, _ = cursor.First()
-		}
-		if err := b.Delete(k); err != nil {
-			return err
-		}
-	} else if b.Get(key) == nil { // count the new entry in the bucket's sequence number, because bbolt can't count entries cheaply
-		if err := b.SetSequence(b.Sequence() + 1); err != nil {
-			return err
-		}
-	}
-	return b.Put(key, value)
-}
-
-func deleteFromBoundedBucket(b *bbolt.Bucket, key []byte) error {
-	if b.Get(key) == nil {
-		return nil
-	}
-	if err := b.Delete(key); err != nil {
-		return err
-	}
-	return b.SetSequence(b.Sequence() - 1)
 }
 
 // database is a bbolt database that returns node.ErrClosed after Close, and a *DamagedError after it has found a

@@ -28,10 +28,7 @@ const (
 // AddDamage records that a chunk group (256 KiB) of a file in the replica store is damaged.
 func (h Holds) AddDamage(id content.ID, group int64) error {
 	key := binary.BigEndian.AppendUint64(bytes.Clone(id[:]), uint64(group))
-	known, err := queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) {
-		k, _ := tx.Bucket(bucketDamaged).Cursor().Seek(key)
-		return bytes.Equal(k, key), nil
-	})
+	known, err := queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) { return hasKeyWithPrefix(tx.Bucket(bucketDamaged), key), nil })
 	if known || err != nil {
 		return err // the damage is already recorded, so repeated requests of other peers cause no write
 	}
@@ -40,11 +37,7 @@ func (h Holds) AddDamage(id content.ID, group int64) error {
 			return err
 		}
 		damaged := tx.Bucket(bucketDamaged)
-		n := 0
-		for range entriesWithPrefix(damaged, id[:]) {
-			n++
-		}
-		if n >= damageMax {
+		if countKeys(damaged.Cursor(), id[:], damageMax) == damageMax {
 			return nil
 		}
 		return damaged.Put(key, nil)

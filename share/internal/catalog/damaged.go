@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 
@@ -42,12 +43,8 @@ func asBadRecord(err error) error {
 
 // isDamagedFileError reports whether an error of Open means that the file is damaged.
 func isDamagedFileError(err error) bool {
-	for _, e := range []error{errTruncated, errBadRecord, bbolterrors.ErrInvalid, bbolterrors.ErrChecksum, bbolterrors.ErrVersionMismatch} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	signs := []error{errTruncated, errBadRecord, bbolterrors.ErrInvalid, bbolterrors.ErrChecksum, bbolterrors.ErrVersionMismatch}
+	return slices.ContainsFunc(signs, func(e error) bool { return errors.Is(err, e) })
 }
 
 // damageFound has the damage that was found while the catalog was in use.
@@ -55,15 +52,12 @@ type damageFound struct {
 	signal chan struct{} // closed when err is set
 
 	mu  sync.Mutex
-	err *DamagedError // guarded by mu; nil: none
+	err error // guarded by mu: a *DamagedError; nil: none
 }
 
 func (d *damageFound) get() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.err == nil {
-		return nil
-	}
 	return d.err
 }
 

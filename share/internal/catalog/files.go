@@ -19,19 +19,12 @@ import (
 )
 
 func hasFile(tx *bbolt.Tx, id content.ID) bool {
-	k, _ := tx.Bucket(bucketContents).Cursor().Seek(id[:])
-	return bytes.HasPrefix(k, id[:])
+	return hasKeyWithPrefix(tx.Bucket(bucketContents), id[:])
 }
 
 // hasExactlyOneFile reports whether the catalog has exactly one file with this content ID.
 func hasExactlyOneFile(tx *bbolt.Tx, id content.ID) bool {
-	n := 0
-	for range entriesWithPrefix(tx.Bucket(bucketContents), id[:]) {
-		if n++; n > 1 {
-			break
-		}
-	}
-	return n == 1
+	return countKeys(tx.Bucket(bucketContents).Cursor(), id[:], 2) == 1
 }
 
 // Has reports whether any share contains a file with this content ID, including shares that are still being
@@ -47,14 +40,16 @@ var ErrOutboardGone = errors.New("removed while it was being added again")
 // PutFiles records files of a share that is being added. If an outboard is neither given nor recorded, it
 // returns ErrOutboardGone and records no file.
 func (c *Catalog) PutFiles(key Key, files []HashedFile) error {
-	return c.db.Update(func(tx *bbolt.Tx) error {
-		for _, f := range files {
-			if err := putFile(tx, key, f); err != nil {
-				return err
-			}
+	return c.db.Update(func(tx *bbolt.Tx) error { return putFiles(tx, key, files) })
+}
+
+func putFiles(tx *bbolt.Tx, key Key, files []HashedFile) error {
+	for _, f := range files {
+		if err := putFile(tx, key, f); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func putFile(tx *bbolt.Tx, key Key, f HashedFile) error {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"iter"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,12 +65,7 @@ func iterateSharesInIndex(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record,
 func shareKeysNewestFirst(b *bbolt.Bucket, prefix []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		cursor := b.Cursor()
-		k, _ := cursor.Seek(append(bytes.Clone(prefix), NewestShare.Bytes()...))
-		if k == nil {
-			k, _ = cursor.Last()
-		} else {
-			k, _ = cursor.Prev()
-		}
+		k, _ := seekBefore(cursor, append(bytes.Clone(prefix), NewestShare.Bytes()...))
 		for bytes.HasPrefix(k, prefix) && yield(k[len(prefix):]) {
 			k, _ = cursor.Prev()
 		}
@@ -182,11 +178,8 @@ func (c *Catalog) Share(key Key) (r Record, ok bool, err error) {
 }
 
 func (c *Catalog) Count() (int64, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (n int64, _ error) {
-		for range entriesWithPrefix(tx.Bucket(bucketPaths), nil) {
-			n++
-		}
-		return n, nil
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (int64, error) {
+		return int64(countKeys(tx.Bucket(bucketPaths).Cursor(), nil, math.MaxInt)), nil
 	})
 }
 

@@ -138,14 +138,12 @@ func (c *Catalog) Followed() iter.Seq2[Followed, error] {
 
 // PutFollowed records a followed directory. If it has no key, PutFollowed assigns one.
 func (c *Catalog) PutFollowed(f *Followed) error {
-	return c.db.Update(func(tx *bbolt.Tx) error {
+	return c.db.Update(func(tx *bbolt.Tx) (err error) {
 		b := tx.Bucket(bucketFollowed)
 		if f.Key == 0 {
-			n, err := b.NextSequence()
-			if err != nil {
+			if f.Key, err = nextKey(b); err != nil {
 				return err
 			}
-			f.Key = Key(n)
 		} else if b.Get(f.Key.Bytes()) == nil {
 			return ErrReplaced // the directory's record was removed in the meantime
 		}

@@ -62,9 +62,7 @@ func (r HoldRecord) encode() []byte {
 	if r.Kind == names.KindDir {
 		b[2] = 2
 	}
-	if r.Adopted {
-		b[3] = 1
-	}
+	b[3] = encodeBool(r.Adopted)
 	for _, v := range []int64{r.Size, r.Files, r.Bytes, r.Verified} {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
 	}
@@ -96,11 +94,7 @@ type PartRecord struct {
 }
 
 func (p PartRecord) encode() []byte {
-	b := []byte{0}
-	if p.There {
-		b[0] = 1
-	}
-	return binary.BigEndian.AppendUint64(b, uint64(p.Size))
+	return binary.BigEndian.AppendUint64([]byte{encodeBool(p.There)}, uint64(p.Size))
 }
 
 func decodePartRecord(b []byte) (PartRecord, error) {

@@ -114,26 +114,20 @@ func (h Holds) PartsFrom(hold, from content.ID) iter.Seq2[Part, error] {
 	return parts.iterateRecords(h.db, hold[:], partKey(hold, from), false)
 }
 
-// AddParts adds files to a replica. It returns the total size of the files that are not in the store yet.
-func (h Holds) AddParts(hold content.ID, parts []Part) (missing Charge, err error) {
-	err = h.db.Update(func(tx *bbolt.Tx) error {
-		missing = Charge{}
+// AddParts adds files to a replica.
+func (h Holds) AddParts(hold content.ID, parts []Part) error {
+	return h.db.Update(func(tx *bbolt.Tx) error {
 		r, ok, err := holds.getInTx(tx, hold[:])
 		if err != nil || !ok {
 			return errors.Join(err, errors.New("catalog: no such hold"))
 		}
 		for _, p := range parts {
-			there, err := addFileToReplica(tx, hold, &r.HoldRecord, p)
-			if err != nil {
+			if _, err := addFileToReplica(tx, hold, &r.HoldRecord, p); err != nil {
 				return err
-			}
-			if !there {
-				missing = missing.Plus(ChargeOf(p.Size))
 			}
 		}
 		return putReplicaRecord(tx, hold, r.HoldRecord)
 	})
-	return missing, err
 }
 
 // addFileToReplica adds a file to the replica r, and reports whether the file is already in the store.
@@ -166,7 +160,6 @@ func addFileToReplica(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (the
 // the store before.
 func (h Holds) PutStored(hold content.ID, files []HashedFile, change func(*HoldRecord)) (used Charge, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
-		used = Charge{}
 		r, ok, err := holds.getInTx(tx, hold[:])
 		if err != nil || !ok {
 			return errors.Join(err, errors.New("catalog: no such hold"))
@@ -204,7 +197,6 @@ func putStoredFile(tx *bbolt.Tx, f HashedFile) (Charge, error) {
 // are deleted.
 func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, more bool, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
-		gone, freed, more = nil, Charge{}, false
 		parts := tx.Bucket(bucketParts)
 		var keys [][]byte
 		for k, v := range entriesWithPrefix(parts, hold[:]) {
@@ -229,10 +221,8 @@ func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, mo
 				gone, freed = append(gone, id), freed.Plus(ChargeOf(p.Size))
 			}
 		}
-		for _, k := range keys {
-			if err := parts.Delete(k); err != nil {
-				return err
-			}
+		if err := deleteKeys(parts, keys); err != nil {
+			return err
 		}
 		return errors.Join(markFilesRemoved(tx, gone), addUsedSpace(tx, Charge{}.Minus(freed)))
 	})
@@ -270,8 +260,7 @@ func (h Holds) Parts(hold content.ID) iter.Seq2[Part, error] { return h.PartsFro
 // StoresPrefix reports whether the store has a file whose content ID begins with prefix.
 func (h Holds) StoresPrefix(prefix []byte) (bool, error) {
 	return queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) {
-		k, _ := tx.Bucket(bucketStored).Cursor().Seek(prefix)
-		return bytes.HasPrefix(k, prefix), nil
+		return hasKeyWithPrefix(tx.Bucket(bucketStored), prefix), nil
 	})
 }
 

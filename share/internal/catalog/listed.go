@@ -38,11 +38,7 @@ func scopeAudiences(s report.Scope) []Audience {
 // keyPrefix returns the beginning of the audience's keys in the index. It is never the beginning of another
 // audience's keys.
 func (a Audience) keyPrefix() []byte {
-	b := []byte{0}
-	if a.LAN {
-		b[0] = 1
-	}
-	b = binary.BigEndian.AppendUint16(b, uint16(len(a.To)))
+	b := binary.BigEndian.AppendUint16([]byte{encodeBool(a.LAN)}, uint16(len(a.To)))
 	return append(b, a.To...)
 }
 
@@ -68,15 +64,11 @@ func addToAudienceIndex(tx *bbolt.Tx, r Record) error {
 }
 
 func removeFromAudienceIndex(tx *bbolt.Tx, r Record) error {
-	for _, key := range audienceIndexKeys(r) {
-		if err := tx.Bucket(bucketListed).Delete(key); err != nil {
-			return err
-		}
+	if err := deleteKeys(tx.Bucket(bucketListed), audienceIndexKeys(r)); err != nil {
+		return err
 	}
 	return unindexWords(tx, r)
 }
-
-func makeAudienceIndex(tx *bbolt.Tx) error { return makeIndex(tx, bucketListed, addToAudienceIndex) }
 
 // makeIndex creates the bucket of an index, which catalogs of the first versions lack, and adds all live
 // shares.
@@ -108,12 +100,7 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 		var newest []byte
 		for _, a := range to {
 			prefix := a.keyPrefix()
-			k, _ := cursor.Seek(append(prefix, before.Bytes()...))
-			if k == nil {
-				k, _ = cursor.Last()
-			} else {
-				k, _ = cursor.Prev()
-			}
+			k, _ := seekBefore(cursor, append(prefix, before.Bytes()...))
 			if bytes.HasPrefix(k, prefix) && bytes.Compare(k[len(prefix):], newest) > 0 {
 				newest = k[len(prefix):]
 			}
@@ -153,7 +140,6 @@ func (c *Catalog) CountListed(to []Audience, now time.Time, max int) (int, error
 // for it.
 type listingAt struct {
 	share    Key
-	id       content.ID
 	old, now string
 }
 
@@ -168,7 +154,7 @@ func misplacedListings(tx *bbolt.Tx, r Record, dir string) (all []listingAt) {
 		prefix := contentKey(id, r.Key, "")
 		for k := range entriesWithPrefix(tx.Bucket(bucketContents), prefix) {
 			if old := string(k[len(prefix):]); filepath.Base(old) == id.Hex() && filepath.Base(filepath.Dir(old)) == filepath.Base(dir) {
-				all = append(all, listingAt{r.Key, id, old, now})
+				all = append(all, listingAt{r.Key, old, now})
 				break
 			}
 		}
@@ -180,20 +166,12 @@ func misplacedListings(tx *bbolt.Tx, r Record, dir string) (all []listingAt) {
 func (c *Catalog) updateListingPaths(all []listingAt) error {
 	for batch := range slices.Chunk(all, BatchMax) {
 		err := c.db.Update(func(tx *bbolt.Tx) error {
-			files, contents := tx.Bucket(bucketFiles), tx.Bucket(bucketContents)
 			for _, l := range batch {
-				was := append(l.share.Bytes(), l.old...)
-				f, err := decodeFileRecord(files.Get(was))
+				f, err := decodeFileRecord(tx.Bucket(bucketFiles).Get(append(l.share.Bytes(), l.old...)))
 				if err != nil {
 					return err
 				}
-				if err := files.Delete(was); err != nil {
-					return err
-				}
-				if err := contents.Delete(contentKey(l.id, l.share, l.old)); err != nil {
-					return err
-				}
-				if err := putFile(tx, l.share, HashedFile{Path: l.now, Record: f}); err != nil {
+				if _, err := changeFiles(tx, l.share, []HashedFile{{Path: l.now, Record: f}}, []string{l.old}); err != nil {
 					return err
 				}
 			}

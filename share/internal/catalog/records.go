@@ -96,10 +96,14 @@ const fileRecordLen = 32 + disk.IdentityLen + 1
 func (f FileRecord) encode() []byte {
 	b := append(make([]byte, 0, fileRecordLen), f.ID[:]...)
 	b = f.Identity.Append(b)
-	if f.Modified {
-		return append(b, 1)
+	return append(b, encodeBool(f.Modified))
+}
+
+func encodeBool(yes bool) byte {
+	if yes {
+		return 1
 	}
-	return append(b, 0)
+	return 0
 }
 
 func decodeFileRecord(b []byte) (FileRecord, error) {
@@ -198,11 +202,8 @@ func (c *Catalog) PruneWithdrawals(stands func(data []byte) bool) error {
 }
 
 func (c *Catalog) Withdrawal(name [32]byte) ([]byte, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (data []byte, _ error) {
-		if b := tx.Bucket(bucketWithdrawals); b != nil {
-			data = bytes.Clone(b.Get(name[:]))
-		}
-		return data, nil
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) ([]byte, error) {
+		return bytes.Clone(getOptional(tx, bucketWithdrawals, name[:])), nil
 	})
 }
 

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"bytes"
 	"errors"
 	"iter"
 	"time"
@@ -19,7 +18,6 @@ import (
 // those whose replica is a share or is being removed. It returns the IDs of the others, and their total size.
 func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID, used Charge, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
-		recorded, used = nil, Charge{}
 		for _, f := range files {
 			r, free, err := checkRecoverable(tx, f.Record.ID)
 			if err != nil {
@@ -81,7 +79,7 @@ func checkRecoverable(tx *bbolt.Tx, id content.ID) (r HoldRecord, free bool, err
 	if _, there, err := stored.getInTx(tx, id[:]); there || err != nil {
 		return r, false, err
 	}
-	if b := tx.Bucket(bucketRemoved); b != nil && b.Get(id[:]) != nil {
+	if getOptional(tx, bucketRemoved, id[:]) != nil {
 		return r, false, nil
 	}
 	hold, _, err := holds.getInTx(tx, id[:])
@@ -108,7 +106,6 @@ func (r HoldRecord) IsRecovered() bool {
 // replica contains the same file. It returns how many it has removed.
 func (h Holds) MergeRecovered(ids []content.ID) (merged int64, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
-		merged = 0
 		for _, id := range ids {
 			r, ok, err := holds.getInTx(tx, id[:])
 			if err != nil {
@@ -118,7 +115,7 @@ func (h Holds) MergeRecovered(ids []content.ID) (merged int64, err error) {
 			if err != nil {
 				return err
 			}
-			if k, _ := tx.Bucket(bucketHeldFor).Cursor().Seek(id[:]); !ok || !r.IsRecovered() || s.Refs < 2 || bytes.HasPrefix(k, id[:]) {
+			if !ok || !r.IsRecovered() || s.Refs < 2 || hasKeyWithPrefix(tx.Bucket(bucketHeldFor), id[:]) {
 				continue
 			}
 			s.Refs--

@@ -33,10 +33,8 @@ func changeFiles(tx *bbolt.Tx, key Key, changed []HashedFile, gone []string) (dr
 	if dropped, err = deleteFiles(tx, key, paths); err != nil {
 		return nil, err
 	}
-	for _, f := range changed {
-		if err := putFile(tx, key, f); err != nil {
-			return nil, err
-		}
+	if err := putFiles(tx, key, changed); err != nil {
+		return nil, err
 	}
 	for _, f := range dropped { // now, because a changed file may have the content of another one
 		if err := dropOutboard(tx, f.ID); err != nil {

@@ -48,11 +48,7 @@ func versionKey(publisher peer.ID, name names.Name) []byte {
 
 func (c *Catalog) LastVersion(publisher peer.ID, name names.Name) (v Version, ok bool, err error) {
 	err = c.db.View(func(tx *bbolt.Tx) error {
-		b := tx.Bucket(bucketVersions)
-		if b == nil {
-			return nil
-		}
-		data := b.Get(versionKey(publisher, name))
+		data := getOptional(tx, bucketVersions, versionKey(publisher, name))
 		ok = data != nil
 		if !ok {
 			return nil
@@ -70,11 +66,9 @@ func (c *Catalog) PutVersion(publisher peer.ID, name names.Name, v Version) erro
 			return err
 		}
 		key := versionKey(publisher, name)
-		if data := b.Get(key); data != nil {
-			var known Version
-			if json.Unmarshal(data, &known) == nil && known.Seq >= v.Seq {
-				return nil
-			}
+		var known Version
+		if json.Unmarshal(b.Get(key), &known) == nil && known.Seq >= v.Seq {
+			return nil
 		}
 		data, err := json.Marshal(v)
 		if err != nil {

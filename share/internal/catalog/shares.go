@@ -49,16 +49,21 @@ func putShare(tx *bbolt.Tx, r Record) error {
 
 // Begin records that the file or directory at path is being added, and returns the key for its share.
 func (c *Catalog) Begin(path string) (Key, error) {
-	var key Key
-	err := c.db.Update(func(tx *bbolt.Tx) error {
-		n, err := tx.Bucket(bucketShares).NextSequence()
-		if err != nil {
+	return c.insertRecord(Record{Share: report.Share{Path: path}, Stage: stageAdding})
+}
+
+// insertRecord stores r under a new key, without index entries, and returns the key.
+func (c *Catalog) insertRecord(r Record) (Key, error) {
+	err := c.db.Update(func(tx *bbolt.Tx) (err error) {
+		if r.Key, err = nextKey(tx.Bucket(bucketShares)); err != nil {
 			return err
 		}
-		key = Key(n)
-		return putShare(tx, Record{Share: report.Share{Path: path}, Stage: stageAdding, Key: key})
+		return putShare(tx, r)
 	})
-	return key, err
+	if err != nil {
+		return 0, err
+	}
+	return r.Key, nil
 }
 
 // Finish makes a share live, and removes the previous share of its path. The argument rest has the files that
@@ -77,18 +82,14 @@ func (c *Catalog) Finish(r *Record, rest ...HashedFile) error {
 func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 	r.Stage = StageLive
 	given := r.Key
-	err = c.updateBatched(func(tx *bbolt.Tx) error {
+	err = c.updateBatched(func(tx *bbolt.Tx) (err error) {
 		if given == 0 {
-			n, err := tx.Bucket(bucketShares).NextSequence()
-			if err != nil {
+			if r.Key, err = nextKey(tx.Bucket(bucketShares)); err != nil {
 				return err
 			}
-			r.Key = Key(n)
 		}
-		for _, f := range rest {
-			if err := putFile(tx, r.Key, f); err != nil {
-				return err
-			}
+		if err := putFiles(tx, r.Key, rest); err != nil {
+			return err
 		}
 		previous, err := endPreviousShare(tx, *r)
 		if err != nil {
@@ -271,12 +272,7 @@ func (c *Catalog) deleteContentIndexEntries(ctx context.Context, key Key) (compl
 			if next != nil && len(own)*sweepShare < read { // IDs are hashes, so the rest of the bucket is alike
 				next, complete = nil, false
 			}
-			for _, k := range own {
-				if err := contents.Delete(k); err != nil {
-					return err
-				}
-			}
-			return nil
+			return deleteKeys(contents, own)
 		})
 		if err != nil {
 			return false, err
@@ -313,10 +309,8 @@ func removeFiles(tx *bbolt.Tx, key Key, max int) (more bool, err error) {
 			return false, err
 		}
 	}
-	for _, k := range gone {
-		if err := files.Delete(k); err != nil {
-			return false, err
-		}
+	if err := deleteKeys(files, gone); err != nil {
+		return false, err
 	}
 	for id := range ids {
 		if err := dropOutboard(tx, id); err != nil {
@@ -349,24 +343,19 @@ func (f *NewFile) Encode() (err error) {
 
 func isNewPathAndName(tx *bbolt.Tx, path string, name names.Name) bool {
 	digest := name.Digest()
-	if tx.Bucket(bucketPaths).Get([]byte(path)) != nil {
-		return false
-	}
-	if k, _ := tx.Bucket(bucketNames).Cursor().Seek(digest[:]); bytes.HasPrefix(k, digest[:]) {
-		return false
-	}
-	return !isWithdrawn(tx, digest)
+	return tx.Bucket(bucketPaths).Get([]byte(path)) == nil &&
+		!hasKeyWithPrefix(tx.Bucket(bucketNames), digest[:]) &&
+		!isWithdrawn(tx, digest)
 }
 
 func isWithdrawn(tx *bbolt.Tx, name [32]byte) bool {
-	b := tx.Bucket(bucketWithdrawals)
-	return b != nil && b.Get(name[:]) != nil
+	return getOptional(tx, bucketWithdrawals, name[:]) != nil
 }
 
 // AddNew adds the shares whose path and name are new to the catalog, in one transaction, and sets the field
 // Added of their files. The caller must have called Encode for each file.
 func (c *Catalog) AddNew(files []*NewFile) error {
-	return c.updateBatched(func(tx *bbolt.Tx) error {
+	return c.updateBatched(func(tx *bbolt.Tx) (err error) {
 		for _, f := range files {
 			f.Added = isNewPathAndName(tx, f.Record.Path, f.Record.Name)
 			f.Alone = tx.Bucket(bucketRestricted) == nil && !hasFile(tx, f.File.Record.ID)
@@ -375,11 +364,9 @@ func (c *Catalog) AddNew(files []*NewFile) error {
 			if !f.Added {
 				continue
 			}
-			n, err := tx.Bucket(bucketShares).NextSequence()
-			if err != nil {
+			if f.Record.Key, err = nextKey(tx.Bucket(bucketShares)); err != nil {
 				return err
 			}
-			f.Record.Key = Key(n)
 			err = errors.Join(putFile(tx, f.Record.Key, f.File), tx.Bucket(bucketShares).Put(f.Record.Key.Bytes(), f.encoded), indexShare(tx, f.Record))
 			if err != nil {
 				return err
@@ -536,11 +523,7 @@ const (
 func (c *Catalog) SavedAs(path string, name names.Name, id content.ID) (at Copy) {
 	key, digest := sha256.Sum256([]byte(path)), name.Digest()
 	c.db.View(func(tx *bbolt.Tx) error {
-		b := tx.Bucket(bucketTargets)
-		if b == nil {
-			return nil
-		}
-		value := b.Get(key[:])
+		value := getOptional(tx, bucketTargets, key[:])
 		named, same := bytes.HasPrefix(value, digest[:]), bytes.HasSuffix(value, id[:])
 		switch {
 		case named && same:

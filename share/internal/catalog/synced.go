@@ -12,23 +12,13 @@ import (
 // package synced then records the files again.
 
 // OpenSynced returns the key for the files of the synced folder at dir, and creates it if necessary. self is this peer.
-func (c *Catalog) OpenSynced(dir string, self peer.ID) (key Key, err error) {
+func (c *Catalog) OpenSynced(dir string, self peer.ID) (Key, error) {
 	for r, err := range shares.iterateRecords(c.db, nil, nil, false) {
 		if err != nil || r.Stage == StageSynced && r.Path == dir {
 			return r.Key, err
 		}
 	}
-	err = c.db.Update(func(tx *bbolt.Tx) error {
-		n, err := tx.Bucket(bucketShares).NextSequence()
-		if key = Key(n); err != nil {
-			return err
-		}
-		return putShare(tx, Record{Key: key, Stage: StageSynced, Kept: true, Share: report.Share{Path: dir, Kind: names.KindDir, Scope: report.Scope{To: self}}})
-	})
-	if err != nil {
-		return 0, err
-	}
-	return key, nil
+	return c.insertRecord(Record{Stage: StageSynced, Kept: true, Share: report.Share{Path: dir, Kind: names.KindDir, Scope: report.Scope{To: self}}})
 }
 
 // ChangeSynced records the changed files of a synced folder, and deletes the records of the paths in gone. It returns

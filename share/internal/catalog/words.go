@@ -42,11 +42,7 @@ type posting struct {
 }
 
 func (p posting) encode() []byte {
-	b := []byte{0}
-	if p.announced {
-		b[0] = 1
-	}
-	return append(b, p.audiences...)
+	return append([]byte{encodeBool(p.announced)}, p.audiences...)
 }
 
 func decodePosting(v []byte) (p posting) {
@@ -106,13 +102,8 @@ func unindexWords(tx *bbolt.Tx, r Record) error {
 	return nil
 }
 
-func makeWordIndex(tx *bbolt.Tx) error { return makeIndex(tx, bucketWords, indexWords) }
-
-func countPostings(cursor *bbolt.Cursor, digest [32]byte) (n int) {
-	for k, _ := cursor.Seek(digest[:]); n < wordCountMax && bytes.HasPrefix(k, digest[:]); k, _ = cursor.Next() {
-		n++
-	}
-	return n
+func countPostings(cursor *bbolt.Cursor, digest [32]byte) int {
+	return countKeys(cursor, digest[:], wordCountMax)
 }
 
 // CountWords returns for each word how many shares have it, up to wordCountMax.

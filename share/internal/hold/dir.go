@@ -76,13 +76,12 @@ func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, foun
 		if err := (&scrubRun{store: h.store, crowd: h.job.Crowd, meter: h.job.Meter}).scrubContent(ctx, part); err != nil {
 			return 0, nil, err
 		}
-		_, err := h.store.Catalog.Holds.AddParts(h.id, []catalog.Part{part})
-		return stored.Size, nil, err
+		return stored.Size, nil, h.store.Catalog.Holds.AddParts(h.id, []catalog.Part{part})
 	}
 	if f, ok, err := h.verifyUnrecordedFile(ctx); ok || err != nil {
 		return f.Record.Identity.Size, []catalog.HashedFile{f}, err
 	}
-	f, err := h.downloadContent(ctx, h.id, &room{replicaDownload: h, max: listing.SizeMax})
+	f, err := h.downloadContent(ctx, &room{replicaDownload: h, max: listing.SizeMax})
 	if err != nil {
 		return 0, nil, err
 	}
@@ -94,7 +93,7 @@ func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, foun
 func (h *replicaDownload) recordListedFiles(list *listing.File) (missing catalog.Charge, err error) {
 	batch := make([]catalog.Part, 0, claimMax)
 	flush := func() error {
-		_, err := h.store.Catalog.Holds.AddParts(h.id, batch)
+		err := h.store.Catalog.Holds.AddParts(h.id, batch)
 		batch = batch[:0]
 		return err
 	}

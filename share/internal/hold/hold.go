@@ -180,7 +180,7 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 		return err
 	}
 	if there {
-		if _, err := h.store.Catalog.Holds.AddParts(h.id, []catalog.Part{{ID: h.id, PartRecord: catalog.PartRecord{Size: stored.Size}}}); err != nil {
+		if err := h.store.Catalog.Holds.AddParts(h.id, []catalog.Part{{ID: h.id, PartRecord: catalog.PartRecord{Size: stored.Size}}}); err != nil {
 			return err
 		}
 		return h.recordFiles(nil, whole)
@@ -194,7 +194,7 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 	} else if err := room.reserveSpaceForSize(room.max); err != nil {
 		return err
 	}
-	f, err := h.downloadContent(ctx, h.id, room)
+	f, err := h.downloadContent(ctx, room)
 	if err != nil {
 		return err
 	}
@@ -213,9 +213,9 @@ func (h *replicaDownload) verifyUnrecordedFile(ctx context.Context) (f catalog.H
 }
 
 // downloadContent downloads a file, or the listing of a directory, into the directory h.dir.
-func (h *replicaDownload) downloadContent(ctx context.Context, id content.ID, room *room) (catalog.HashedFile, error) {
+func (h *replicaDownload) downloadContent(ctx context.Context, room *room) (catalog.HashedFile, error) {
 	s := &saving.File{
-		Job: h.job, Root: h.root, Name: id.Hex(), ID: id, Size: -1, Hint: -1,
+		Job: h.job, Root: h.root, Name: h.id.Hex(), ID: h.id, Size: -1, Hint: -1,
 		Meter: h.job.Meter, Replace: true, Room: room,
 	}
 	if err := s.Run(ctx); err != nil {
@@ -224,7 +224,7 @@ func (h *replicaDownload) downloadContent(ctx context.Context, id content.ID, ro
 	if err := room.Prepare(s.Size); err != nil { // saving.File does not call Prepare if the file exists already
 		return catalog.HashedFile{}, err
 	}
-	return s.Hashed(filepath.Join(h.dir, id.Hex())), nil
+	return s.Hashed(filepath.Join(h.dir, h.id.Hex())), nil
 }
 
 // room limits and reserves the disk space for one file of a replica.
