@@ -149,8 +149,7 @@ func (a *addJob) compareThenShare(ctx context.Context) (*addJob, report.Share, e
 		s, err = begin(false)
 	}
 	if err != nil {
-		var inner *fs.PathError
-		if errors.As(err, &inner) && inner.Path == a.path {
+		if inner, ok := errors.AsType[*fs.PathError](err); ok && inner.Path == a.path {
 			return a, report.Share{}, err // the error already contains the path
 		}
 		return a, report.Share{}, fmt.Errorf("%s: %w", names.Escape(a.path), err)

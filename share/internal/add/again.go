@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -116,7 +115,7 @@ func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.
 	if err != nil || !ok || was.Modified || !was.Identity.MayHaveGrown(now) {
 		return was, false
 	}
-	file, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })
+	file, _, err := disk.OpenSharedPath(path)
 	if err != nil {
 		return was, false
 	}

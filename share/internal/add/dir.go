@@ -64,14 +64,12 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	if err := a.writeListingAndAttrs(ctx, s, root, list, attrs); err != nil {
 		return err
 	}
+	finish := a.storeListing
 	if a.compare {
-		if s.ID, err = a.checkSameListing(ctx, list); err == nil && attrs.Size() > 0 {
-			s.Attrs, err = a.checkSameListing(ctx, attrs)
-		}
-		return err
+		finish = a.checkSameListing
 	}
-	if s.ID, err = a.storeListing(ctx, list); err == nil && attrs.Size() > 0 {
-		s.Attrs, err = a.storeListing(ctx, attrs)
+	if s.ID, err = finish(ctx, list); err == nil && attrs.Size() > 0 {
+		s.Attrs, err = finish(ctx, attrs)
 	}
 	// The listing and the attributes must be recorded before Discard, because after that, listings without a
 	// record may be removed.

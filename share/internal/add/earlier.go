@@ -42,12 +42,8 @@ func (a *addJob) openPreviousListing() (*earlier, error) {
 	return e, e.readNextEntry()
 }
 
-func (e *earlier) readNextEntry() error {
-	at, err, ok := e.next()
-	if !ok {
-		at = names.Entry{}
-	}
-	e.at = at
+func (e *earlier) readNextEntry() (err error) {
+	e.at, err, _ = e.next()
 	return err
 }
 

@@ -97,7 +97,7 @@ func (a *addJob) verifiedUnchangedFile(ctx context.Context, path string, now dis
 	case path != a.path:
 		groups = local.Ends(now.Size)
 	}
-	file, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })
+	file, _, err := disk.OpenSharedPath(path)
 	if err != nil {
 		return h, false, nil // the caller then tries to hash the file and returns the error
 	}
@@ -122,7 +122,7 @@ func (a *addJob) recordIfOnlyCtimeChanged(ctx context.Context, path string, file
 	case f.Identity == now: // verifiedUnchangedFile has doubted the identity, because programs can restore it on this disk
 		err = a.adder.Files.Compare(ctx, &h, file, now, local.AllGroups(now.Size))
 	case f.Identity.Ctime == disk.CtimeUnknown:
-		err = a.adder.Files.LookAgain(ctx, &h, file, now, local.AllGroups(now.Size), true)
+		err = a.adder.Files.LookAgain(ctx, &h, file, now)
 	default:
 		err = a.adder.Files.StillHolds(ctx, &h, file, now, true)
 	}

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -90,12 +91,7 @@ func (f Identity) Like(g Identity) Identity {
 
 // lastChangeTime returns the time that changes with each modification: the ctime, or the mtime if the system has no
 // ctimes.
-func (f Identity) lastChangeTime() int64 {
-	if f.Ctime != 0 {
-		return f.Ctime
-	}
-	return f.Mtime
-}
+func (f Identity) lastChangeTime() int64 { return cmp.Or(f.Ctime, f.Mtime) }
 
 // Settable reports whether programs can probably restore both times of the file. This is the case if the
 // operating system has no ctime, or if the file system derives the ctime from the mtime, as FAT and exFAT do.
@@ -178,6 +174,11 @@ func OpenShared(open func(flag int) (*os.File, error)) (*os.File, fs.FileInfo, e
 		return nil, nil, err
 	}
 	return f, info, nil
+}
+
+// OpenSharedPath is like OpenShared, for the file at path.
+func OpenSharedPath(path string) (*os.File, fs.FileInfo, error) {
+	return OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })
 }
 
 // ReadWholeMax is the largest file that is read completely after a change that probably did not affect its

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -70,9 +69,7 @@ func (w *Walker) readIgnoreFile(base, name string) ([]Pattern, error) {
 // readIgnoreText returns the text of an ignore file in UTF-8. The ignore file may be a link to a file outside
 // the shared directory, so that several directories can use the same one.
 func readIgnoreText(root *os.Root, local string) ([]byte, error) {
-	f, _, err := OpenShared(func(flag int) (*os.File, error) {
-		return osfile.OpenFile(filepath.Join(root.Name(), filepath.FromSlash(local)), flag, 0)
-	})
+	f, _, err := OpenSharedPath(filepath.Join(root.Name(), filepath.FromSlash(local)))
 	if err != nil {
 		return nil, err
 	}

@@ -125,7 +125,8 @@ func (w *Walker) loadPatternsAlongPath(dir string) (*patterns, error) {
 	defer in.Close()
 	quiet := *w // report no problems here, because the walk reports them when it reaches dir
 	quiet.Problem = func(report.Problem) {}
-	list, err := quiet.loadIgnorePatterns(in, base, entryNames(in, "."), around)
+	entries, _ := entryNames(in, ".")
+	list, err := quiet.loadIgnorePatterns(in, base, entries, around)
 	if err != nil {
 		return nil, err
 	}

@@ -22,5 +22,16 @@ func FillsCache(int64) bool { return false }
 
 func HasWriter(*os.File) bool { return false }
 
+func supportsSyncfs(*os.File) bool { return false }
+
+func syncWholeFileSystem(*os.File) error { return nil }
+
+func findWriteError(*os.Root) error { return nil }
+
+// readAttributes returns nothing, because only modes and owners are copied on this system.
+func readAttributes(*os.File) (access []byte, notes map[string][]byte) { return nil, nil }
+
+func writeAttributes(*os.File, []byte, map[string][]byte) bool { return true }
+
 // compactInfo returns info.
 func compactInfo(info fs.FileInfo) fs.FileInfo { return info }

@@ -20,8 +20,6 @@ func supportsSyncfs(dir *os.File) bool {
 	return kind != fuse && !remoteTypes[kind]
 }
 
-func syncSingleFile(f *os.File) error { return f.Sync() }
-
 // syncWholeFileSystem writes all pending data of the file system that contains dir to the disk.
 func syncWholeFileSystem(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
 

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +65,7 @@ type Walker struct {
 	linked   linkedDirs
 }
 
-// The path local must be in NFC.
+// isExcluded reports whether patterns exclude the entry at the path local, which must be in NFC.
 func (w *Walker) isExcluded(local string, dir bool, ignored *patterns) bool {
 	return w.excluded.excludesPath(local, dir) || ignored.excludesPath(local, dir)
 }
@@ -160,12 +161,7 @@ func (w *Walker) readDirNames(in *os.Root, dir string) ([]string, error) {
 	if w.Only != nil {
 		return w.Only(dir), nil
 	}
-	d, err := in.Open(".")
-	if err != nil {
-		return nil, err
-	}
-	defer d.Close()
-	return d.Readdirnames(-1) // ReadDir would also read the file information of each entry
+	return entryNames(in, ".")
 }
 
 // statInRoot follows links, but never out of the root.
@@ -261,8 +257,7 @@ func (w *Walker) Walk(ctx context.Context) error {
 		return err
 	}
 	err = w.walkDir(".", nil, []Identity{IdentityOf(info)})
-	var closed *closedDir
-	if errors.As(err, &closed) {
+	if closed, ok := errors.AsType[*closedDir](err); ok {
 		return closed.err
 	}
 	return err
@@ -316,10 +311,8 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 				continue
 			}
 			holds, err := w.hasSharedEntry(c.Local, ignored, append(slices.Clip(chain), id))
-			if away := error(nil); !c.Link {
-				if away = w.recordMount(c.Local, id.Dev != chain[len(chain)-1].Dev); away != nil && err == nil {
-					err = away
-				}
+			if !c.Link {
+				err = cmp.Or(err, w.recordMount(c.Local, id.Dev != chain[len(chain)-1].Dev))
 			}
 			switch {
 			case err != nil && w.isFatalWalkError(err):
@@ -369,8 +362,7 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		case f.Dir && !f.empty && f.Link && w.isRepeatedLink(f.Local):
 		case f.Dir && !f.empty:
 			err = w.walkDir(f.Local, ignored, append(slices.Clip(chain), IdentityOf(f.Info)))
-			var closed *closedDir
-			if errors.As(err, &closed) {
+			if closed, ok := errors.AsType[*closedDir](err); ok {
 				f.trouble, f.kept, f.last = closed.err, new(bool), true
 				err = w.keepOrReportUnreadable(f, ignored)
 			}
@@ -460,20 +452,19 @@ func ReadDir(dir string) ([]fs.DirEntry, error) {
 
 // NamesIn returns the names of the entries of a directory in root, in the Unicode form of listings (NFC).
 func NamesIn(root *os.Root, dir string) []string {
-	entries := entryNames(root, dir)
+	entries, _ := entryNames(root, dir) // the directory may not exist yet
 	for i := range entries {
 		entries[i] = names.NFC(entries[i])
 	}
 	return entries
 }
 
-// entryNames is like NamesIn, but returns the names in the Unicode form of the disk.
-func entryNames(root *os.Root, dir string) []string {
+// entryNames returns the names of the entries of a directory in root, in the Unicode form of the disk.
+func entryNames(root *os.Root, dir string) ([]string, error) {
 	d, err := root.Open(dir)
 	if err != nil {
-		return nil // the directory does not exist yet
+		return nil, err
 	}
 	defer d.Close()
-	names, _ := d.Readdirnames(-1)
-	return names
+	return d.Readdirnames(-1) // ReadDir would also read the file information of each entry
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -195,7 +194,7 @@ func (s *Store) Open(id content.ID) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(s.storedFilePath(id), flag, 0) })
+	file, _, err := disk.OpenSharedPath(s.storedFilePath(id))
 	if err != nil {
 		s.recordDamage(id, 0, err)
 		return nil, report.ErrNotShared

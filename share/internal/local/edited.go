@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -88,13 +89,8 @@ func putBounded[V any](m map[sharedVersion]V, of sharedVersion, v V) {
 func (s *rechecks) requestRecheck(f catalog.File) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.asked[f.Path] {
-		return
-	}
-	select {
-	case s.wanted <- f:
+	if !s.asked[f.Path] && node.TrySend(s.wanted, f) {
 		s.asked[f.Path] = true
-	default:
 	}
 }
 
@@ -153,12 +149,7 @@ func (fl *Files) StillHolds(ctx context.Context, f *catalog.File, file *os.File,
 		fl.rechecks.requestRecheck(*f)
 		return ErrRereading
 	}
-	end, err := fl.rechecks.beginRecheck(ctx, now, patient)
-	if err != nil {
-		return err
-	}
-	defer end()
-	return fl.recheckFile(ctx, f, file, now, groups, settles)
+	return fl.recheckFile(ctx, f, file, now, groups, settles, patient)
 }
 
 // beginRecheck waits until no other file of this disk and size is read. The caller must call end. If patient is false,
@@ -180,20 +171,20 @@ func (s *rechecks) beginRecheck(ctx context.Context, now disk.Identity, patient 
 	}
 }
 
-// LookAgain reads the given chunk groups of a file, and returns ErrModified if one differs from the shared
-// content. If all groups match, the caller can let LookAgain record the file's new identity in the catalog
-// (argument settles), so that the file is not read again.
-func (fl *Files) LookAgain(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], settles bool) error {
-	end, err := fl.rechecks.beginRecheck(ctx, now, true)
+// LookAgain reads a whole file, and returns ErrModified if it differs from the shared content. Otherwise it records
+// the file's new identity in the catalog, so that the file is not read again.
+func (fl *Files) LookAgain(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity) error {
+	return fl.recheckFile(ctx, f, file, now, AllGroups(now.Size), true, true)
+}
+
+// recheckFile is like LookAgain, but reads only the given chunk groups, and records the new identity only if settles is
+// true. For patient see beginRecheck.
+func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], settles, patient bool) error {
+	end, err := fl.rechecks.beginRecheck(ctx, now, patient)
 	if err != nil {
 		return err
 	}
 	defer end()
-	return fl.recheckFile(ctx, f, file, now, groups, settles)
-}
-
-// The caller has called rechecks.beginRecheck.
-func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], settles bool) error {
 	// Another caller may have checked the file meanwhile.
 	if known, ok, err := fl.Catalog.File(f.Share, f.Path); err == nil && ok && known.Identity == now {
 		f.FileRecord = known

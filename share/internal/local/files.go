@@ -14,14 +14,12 @@ import (
 	"iter"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -161,7 +159,7 @@ func (fl *Files) openFile(ctx context.Context, f catalog.File, patient bool) (*s
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", f.Path, err)
 	}
-	file, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(f.Path, flag, 0) })
+	file, info, err := disk.OpenSharedPath(f.Path)
 	answered()
 	if err != nil {
 		return nil, err

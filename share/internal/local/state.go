@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -162,10 +163,7 @@ func (fl *Files) Whole(ctx context.Context, r catalog.Record) (bool, error) {
 		return false, err
 	}
 	for f, err := range fl.Catalog.FilesOfShare(r.Key) {
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return false, err
 		}
 		h, err := fl.openFile(ctx, f, true)

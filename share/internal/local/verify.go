@@ -39,10 +39,7 @@ func (fl *Files) Reread(progress func(report.Progress), size, rate int64) *Rerea
 func (fl *Files) Verify(ctx context.Context, s catalog.Record, progress func(report.Progress)) (read, damaged int64, wrong error) {
 	r := fl.Reread(progress, s.Size, 0)
 	for f, err := range fl.Catalog.FilesOfShare(s.Key) {
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return r.End(), damaged, err
 		}
 		if err := r.rereadFile(ctx, f); err != nil {
