@@ -22,7 +22,11 @@ import (
 // signAndPublish signs a manifest for r, and marks r in the catalog as live, that is, visible to other peers. The
 // argument rest has further files of r; see catalog.MakeLive.
 func (pb *Publisher) signAndPublish(r catalog.Record, rest ...catalog.HashedFile) error {
-	old, err := pb.signAndRecord(&r, func() (catalog.Key, error) { return pb.Catalog.MakeLive(&r, rest...) })
+	var old catalog.Key
+	err := pb.signAndRecord(&r, func() (err error) {
+		old, err = pb.Catalog.MakeLive(&r, rest...)
+		return err
+	})
 	if err != nil || old == 0 {
 		return err
 	}
@@ -35,9 +39,12 @@ func (pb *Publisher) signAndPublish(r catalog.Record, rest ...catalog.HashedFile
 }
 
 // signAndRecord signs a new manifest of this peer for r, and calls the function record to store it.
-func (pb *Publisher) signAndRecord(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
+func (pb *Publisher) signAndRecord(r *catalog.Record, record func() error) error {
 	defer pb.HoldName(r.Name.Digest())()
-	return pb.signWithNameLocked(r, record)
+	if err := pb.signShare(r); err != nil {
+		return err
+	}
+	return record()
 }
 
 // renewManifest signs a new manifest for a share that was published before. It reads the share again after it has
@@ -48,26 +55,19 @@ func (pb *Publisher) renewManifest(s catalog.Record) error {
 	if err != nil || !ok {
 		return err
 	}
-	_, err = pb.signWithNameLocked(&now, func() (catalog.Key, error) { return 0, pb.Catalog.Update(now) })
-	return err
-}
-
-// signWithNameLocked is like signAndRecord, but the caller has locked r's name with HoldName.
-func (pb *Publisher) signWithNameLocked(r *catalog.Record, record func() (catalog.Key, error)) (catalog.Key, error) {
-	w, _, err := loadWithdrawal(pb.Catalog, r.Name)
-	if err != nil {
-		return 0, err
+	if err := pb.signShare(&now); err != nil {
+		return err
 	}
-	if err := pb.signShare(r, w.Seq); err != nil {
-		return 0, err
-	}
-	return record()
+	return pb.Catalog.Update(now)
 }
 
 // signShare signs a new manifest of this peer for r. Its sequence number (seq) is higher than those of all
-// earlier manifests for the name. The argument withdrawn is the seq of the name's withdrawal, or 0. The
-// caller has locked the name with HoldName.
-func (pb *Publisher) signShare(r *catalog.Record, withdrawn int64) error {
+// earlier manifests for the name, and of its withdrawal. The caller has locked the name with HoldName.
+func (pb *Publisher) signShare(r *catalog.Record) error {
+	withdrawal, _, err := loadWithdrawal(pb.Catalog, r.Name)
+	if err != nil {
+		return err
+	}
 	previous, now := int64(0), time.Now()
 	after := func(seq int64) {
 		if isAcceptedSeq(seq, now) {
@@ -75,7 +75,7 @@ func (pb *Publisher) signShare(r *catalog.Record, withdrawn int64) error {
 		}
 	}
 	after(r.Seq)
-	after(withdrawn)
+	after(withdrawal.Seq)
 	same, err := pb.Catalog.ByName(r.Name.Digest(), wire.MetaManifestsMax)
 	if err != nil {
 		return err
@@ -126,10 +126,7 @@ func (pb *Publisher) Republish(r, old catalog.Record) (report.Share, error) {
 			return old.Share, err
 		}
 	}
-	renew := func() error {
-		_, err := pb.signAndRecord(&r, func() (catalog.Key, error) { return 0, pb.Catalog.Renew(r) })
-		return err
-	}
+	renew := func() error { return pb.signAndRecord(&r, func() error { return pb.Catalog.Renew(r) }) }
 	if r.Scope != old.Scope {
 		return r.Share, pb.Replace(old, renew)
 	}
@@ -144,16 +141,16 @@ func (pb *Publisher) Republish(r, old catalog.Record) (report.Share, error) {
 func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile, gone []string) error {
 	r.InsteadSeq = old.Seq
 	var dropped []catalog.FileRecord
-	record := func() (_ catalog.Key, err error) {
+	record := func() (err error) {
 		dropped, err = pb.Catalog.Revise(r, changed, gone)
-		return 0, err
+		return err
 	}
 	var err error
 	if old.Own {
 		r.Since, r.After = 0, old.Since
-		_, err = pb.signAndRecord(&r, record)
+		err = pb.signAndRecord(&r, record)
 	} else {
-		_, err = record()
+		err = record()
 	}
 	if err != nil {
 		return err

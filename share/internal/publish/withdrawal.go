@@ -26,7 +26,7 @@ type pendingWithdrawal struct {
 // makeWithdrawal implements catalog.Withdraw. It withdraws a name if a share with a value record has ended, and no
 // newer share has a record of the name in the same DHTs.
 func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catalog.Record, error], recorded []byte) ([]byte, error) {
-	old, known, err := decodeWithdrawal(recorded)
+	old, known, err := decodeWithdrawal(recorded, time.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -124,31 +124,27 @@ func (pb *Publisher) putWithdrawals(ctx context.Context) error {
 
 // Withdrawals returns the stored withdrawals, and removes those that have expired.
 func Withdrawals(c *catalog.Catalog, now time.Time) (pending []pendingWithdrawal, err error) {
-	err = c.PruneWithdrawals(func(data []byte) (stands bool) {
-		var p pendingWithdrawal
-		err := json.Unmarshal(data, &p)
-		if err == nil {
-			p.Withdrawal, err = manifest.OpenWithdrawal(p.Envelope, now)
-		}
-		if err == nil {
+	err = c.PruneWithdrawals(func(data []byte) bool {
+		p, stands, _ := decodeWithdrawal(data, now) // an invalid one is removed as well
+		if stands {
 			pending = append(pending, p)
 		}
-		return err == nil
+		return stands
 	})
 	return pending, err
 }
 
-// ok is false if there is no withdrawal, or it has expired.
+// loadWithdrawal returns the withdrawal of a name. ok is false if there is none, or it has expired.
 func loadWithdrawal(c *catalog.Catalog, n names.Name) (p pendingWithdrawal, ok bool, err error) {
 	data, err := c.Withdrawal(n.Digest())
 	if err != nil {
 		return p, false, err
 	}
-	return decodeWithdrawal(data)
+	return decodeWithdrawal(data, time.Now())
 }
 
 // decodeWithdrawal decodes a withdrawal of the catalog. ok is false if data is nil, or the withdrawal has expired.
-func decodeWithdrawal(data []byte) (p pendingWithdrawal, ok bool, err error) {
+func decodeWithdrawal(data []byte, now time.Time) (p pendingWithdrawal, ok bool, err error) {
 	if data == nil {
 		return p, false, nil
 	}
@@ -156,6 +152,6 @@ func decodeWithdrawal(data []byte) (p pendingWithdrawal, ok bool, err error) {
 		return p, false, err
 	}
 	var expired error
-	p.Withdrawal, expired = manifest.OpenWithdrawal(p.Envelope, time.Now())
+	p.Withdrawal, expired = manifest.OpenWithdrawal(p.Envelope, now)
 	return p, expired == nil, nil
 }
