@@ -93,8 +93,7 @@ func (ru *Rules) Known(id content.ID, told *report.Scope) (*report.Scope, error)
 	}
 	scope, err := ru.Catalog.Restricted(id)
 	if scope == nil && told != nil {
-		of := ru.OfCopy(told)
-		scope = &of
+		scope = new(ru.OfCopy(told))
 	}
 	return scope, err
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -156,12 +157,11 @@ func (w *Watcher) Count() (watched, polled int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range w.roots {
-		watched++
 		if !r.events {
 			polled++
 		}
 	}
-	return watched, polled
+	return int64(len(w.roots)), polled
 }
 
 // Changes yields the changes of watched shares until ctx ends; see share.Library.Changes.
@@ -194,15 +194,10 @@ func (w *Watcher) broadcastChange(change Change) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.observers {
-		for sent := false; !sent; {
+		for !node.TrySend(c, change) {
 			select {
-			case c <- change:
-				sent = true
+			case <-c:
 			default:
-				select {
-				case <-c:
-				default:
-				}
 			}
 		}
 	}
@@ -217,12 +212,7 @@ func (w *Watcher) Reload() {
 }
 
 // wakeUp makes the loop check immediately which share to scan next.
-func (w *Watcher) wakeUp() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
+func (w *Watcher) wakeUp() { node.TrySend(w.wake, struct{}{}) }
 
 // Run keeps the watched shares up to date until ctx ends, and then returns nil.
 func (w *Watcher) Run(ctx context.Context) error {
