@@ -263,8 +263,11 @@ func (s *Store) verifyUnrecordedFile(ctx context.Context, id content.ID, hashed 
 // isListing reports whether a file is the listing of a directory.
 func isListing(file catalog.HashedFile) bool {
 	size := file.Record.Identity.Size
+	if size == 0 || size > listing.SizeMax {
+		return false
+	}
 	f, err := osfile.Open(file.Path)
-	if err != nil || size == 0 || size > listing.SizeMax {
+	if err != nil {
 		return false
 	}
 	defer f.Close()
