@@ -102,8 +102,8 @@ type delivery struct {
 
 func drawRun() uint64 { return rand.Uint64() }
 
-// run keeps the folder in sync until ctx ends.
-func (f *folder) run(ctx context.Context) {
+// keepInSync runs the loop of the folder, watches its disk and asks its devices for news, until ctx ends.
+func (f *folder) keepInSync(ctx context.Context) {
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: journal{name: journalInFolder}, inHome: journal{name: f.id + journalSuffix},
 		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now()}
 	f.withLock(func() { f.old = cloneOld(f.record.OldVersions) })

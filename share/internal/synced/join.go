@@ -208,7 +208,7 @@ func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (
 		return known, err
 	}
 	more, err := known.addChanges(answer.members...)
-	if err != nil || !more.has(s.Node.ID()) || !more.has(o.From) {
+	if err != nil || !more.includesDevice(s.Node.ID()) || !more.includesDevice(o.From) {
 		return known, &report.CorruptError{Peer: o.From, Reason: "it has not added this device to the folder"}
 	}
 	return more, nil

@@ -113,7 +113,7 @@ func findMembers(folder string, changes []memberChange) map[peer.ID]memberChange
 	return byPeer
 }
 
-func (m members) has(p peer.ID) bool { return m.byPeer[p].Add != "" }
+func (m members) includesDevice(p peer.ID) bool { return m.byPeer[p].Add != "" }
 
 // describeRemoval returns the change that removes p, without the field As.
 func (m members) describeRemoval(p peer.ID) (removal memberChange) {

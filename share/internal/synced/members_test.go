@@ -97,7 +97,7 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	stranger := newSigner(t, "stranger")
 	for _, as := range []string{"", ann.folder, "unknown"} {
 		e, _, _ := signChange(stranger.key, memberChange{As: as, Add: stranger.id})
-		if m, err := ann.addChanges(e); err == nil || m.has(stranger.id) {
+		if m, err := ann.addChanges(e); err == nil || m.includesDevice(stranger.id) {
 			t.Errorf("a stranger has added itself as %q", as)
 		}
 	}

@@ -140,13 +140,13 @@ func (f *folder) admitChanges(p peer.ID, changes []node.Envelope) error {
 	defer f.mu.Unlock()
 	if len(changes) > 0 {
 		more, err := f.members.addChanges(changes...)
-		if err == nil && len(more.changes) > len(f.members.changes) && (f.members.has(p) || more.has(p)) {
+		if err == nil && len(more.changes) > len(f.members.changes) && (f.members.includesDevice(p) || more.includesDevice(p)) {
 			f.setMembers(more)
 			f.saveRecord()
 		}
 	}
 	switch {
-	case f.members.has(p):
+	case f.members.includesDevice(p):
 		return nil
 	case slices.ContainsFunc(f.members.changes, func(c memberChange) bool { return c.Add == p }):
 		return errRemoved
@@ -157,7 +157,7 @@ func (f *folder) admitChanges(p peer.ID, changes []node.Envelope) error {
 // setMembers changes the set of devices. The caller holds mu.
 func (f *folder) setMembers(m members) {
 	f.members = m
-	maps.DeleteFunc(f.devices, func(p peer.ID, _ *device) bool { return !m.has(p) })
+	maps.DeleteFunc(f.devices, func(p peer.ID, _ *device) bool { return !m.includesDevice(p) })
 	for p := range m.byPeer {
 		if f.devices[p] == nil && p != f.syncer.Node.ID() {
 			f.devices[p] = &device{contact: f.record.Contacts[p.String()]}

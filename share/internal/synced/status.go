@@ -153,7 +153,7 @@ func (f *folder) describeFolder() report.Synced {
 	if len(invitations) > 0 {
 		s.Code, s.Expires = invitations[0].Code, invitations[0].Expires
 	}
-	removed := !f.members.has(f.syncer.Node.ID())
+	removed := !f.members.includesDevice(f.syncer.Node.ID())
 	for p, d := range f.devices {
 		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online}
 		shown.Current = d.online && !d.behind && f.state != nil && d.known.Covers(f.state.Known)

@@ -176,7 +176,7 @@ func (s *Syncer) Run(ctx context.Context) error {
 		}
 		running.Go(func() {
 			defer close(done)
-			f.run(ctx)
+			f.keepInSync(ctx)
 		})
 	}
 	for _, f := range s.folders {
@@ -256,7 +256,7 @@ func (s *Syncer) Changed() <-chan struct{} { return s.changed.Next() }
 // HasMember reports whether p is one of the devices of the folder at dir.
 func (s *Syncer) HasMember(dir string, p peer.ID) bool {
 	f, err := s.findByDir(dir)
-	return err == nil && f.getMembers().has(p)
+	return err == nil && f.getMembers().includesDevice(p)
 }
 
 // Answer decides about the files that have vanished from the folder at dir. It returns ErrRefused if the folder does not ask.

@@ -22,7 +22,7 @@ import (
 // result is a new change, so that it replaces both on all devices.
 func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 	replaces := func(a, b Version) bool { return !a.Was.IsZero() && a.Was == b.ID && b.Was != a.ID }
-	if replaces(loser, winner) || !replaces(winner, loser) && beats(loser, winner) {
+	if replaces(loser, winner) || !replaces(winner, loser) && winsConflict(loser, winner) {
 		winner, loser = loser, winner
 	}
 	if !replaces(winner, loser) {
@@ -32,9 +32,9 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 	x.Enter(p, winner)
 }
 
-// beats reports whether a stays in place in a conflict with b. A directory beats a file, and a file a deletion. Of two
+// winsConflict reports whether a stays in place in a conflict with b. A directory beats a file, and a file a deletion. Of two
 // files, the later one wins.
-func beats(a, b Version) bool {
+func winsConflict(a, b Version) bool {
 	if !IsFile(a.ID) || !IsFile(b.ID) {
 		return a.ID == Dir || b.ID.IsZero()
 	}

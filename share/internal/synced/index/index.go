@@ -119,7 +119,7 @@ func (x *Index) Edit(p names.Path, v Version) {
 	case current.ID == v.ID || v.ID == v.Was || v.ID.IsZero():
 	case current.ID.IsZero():
 		x.Enter(p, v)
-	case beats(v, current):
+	case winsConflict(v, current):
 		x.keepCopy(p, current)
 		v.Was = current.ID
 		x.Enter(p, v)
