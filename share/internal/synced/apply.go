@@ -46,7 +46,7 @@ var errUnscanned = report.WithKey(errors.New("it was changed here, or something 
 // applyIndex carries out the changes of other devices. Those that fail are counted in f.missing, and are tried again later.
 func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
-		usable: map[names.Path]bool{}, dropped: map[string]bool{}}
+		usable: map[names.Path]bool{".": true}, dropped: map[string]bool{}}
 	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.flushRecords}
 	gone, wanted := u.findDifferences()
 	var err error
@@ -187,8 +187,8 @@ func (u *update) collectProblem(local string, err error) error {
 // be changed.
 func (u *update) isUsable(dir names.Path) bool {
 	usable, known := u.usable[dir]
-	if known || dir == "." {
-		return usable || dir == "."
+	if known {
+		return usable
 	}
 	if u.state.here[dir].ID == index.Dir && u.isUsable(index.Parent(dir)) {
 		local := u.state.findLocal(dir)

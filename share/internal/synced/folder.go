@@ -188,7 +188,7 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	defer func() { f.makeRoomIfFull(root, err) }()
 	f.checkClock()
 	f.expireOld(root)
-	if f.isJoining() && !f.learnNews() {
+	if f.getRecord().Joining && !f.learnNews() {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
 	if err := f.scanChanges(ctx, root); err != nil {
@@ -239,9 +239,9 @@ func (f *folder) replaceState(loaded *state) (err error) {
 	return nil
 }
 
-func (f *folder) isJoining() (joining bool) {
-	f.withLock(func() { joining = f.record.Joining })
-	return joining
+func (f *folder) getRecord() (r record) {
+	f.withLock(func() { r = f.record })
+	return r
 }
 
 // checkClock begins a new run if the clock has jumped since the last call.

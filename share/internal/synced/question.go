@@ -66,7 +66,7 @@ func (s *scan) askIfMostVanished() error {
 		v.most, v.mostAt = s.state.counted, time.Now()
 	}
 	left := s.state.counted - lost - outdated
-	if lost == 0 || 2*left >= v.most-outdated && !s.wasEmptiedDuringDownload() && !s.hasAsked() {
+	if lost == 0 || 2*left >= v.most-outdated && !s.wasEmptiedDuringDownload() && !s.getRecord().Asked {
 		if _, whole := s.scope["."]; whole || v.taken {
 			s.forgetDownloaded()
 		}
@@ -210,11 +210,6 @@ func (v *vanishings) startWaiting(gone []goneFile, isBack func(names.Path) bool,
 func (f *folder) getAnswer() (a Answer) {
 	f.withLock(func() { a = f.answer })
 	return a
-}
-
-func (f *folder) hasAsked() (asked bool) {
-	f.withLock(func() { asked = f.record.Asked })
-	return asked
 }
 
 func (f *folder) setAsked(asked bool) {

@@ -87,7 +87,7 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 }
 
 func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
-	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{}, joining: f.isJoining()}
+	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{}, joining: f.getRecord().Joining}
 	f.rescan = map[string]bool{}
 	s.rules = f.newRules(root, func(p report.Problem) { f.unscanned[p.Path] = p })
 	for local := range s.scope {
