@@ -118,8 +118,9 @@ func (r *rivals) mustGet(t *testing.T, what string, o GetOptions, want report.Sh
 // awaitAll lets each search of fn wait for all answers. Neighbors usually have a tenth of a second to contradict another
 // one, which is too short on a busy machine.
 func (r *rivals) awaitAll(fn func()) {
+	usual := r.getter.lib.resolver.LANAfterFirst
 	r.getter.lib.resolver.LANAfterFirst = time.Minute
-	defer func() { r.getter.lib.resolver.LANAfterFirst = 0 }()
+	defer func() { r.getter.lib.resolver.LANAfterFirst = usual }()
 	fn()
 }
 

@@ -75,14 +75,12 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 		}
 		return nil, nil
 	}
-	ctx, cancel := patience.WithTimeout(ctx, GroupsMax)
-	defer cancel()
 	m.Phase(report.PhaseGroup)
-	entries, err := r.index(ctx, w.Group, w.Name)
+	entries, err := r.Indexed(ctx, w.Group, w.Name)
+	if errors.Is(err, report.ErrNotFound) {
+		return nil, fmt.Errorf("%q: %w", names.Escape(w.String()), err)
+	}
 	if err != nil {
-		if errors.Is(err, report.ErrNotFound) {
-			return nil, fmt.Errorf("%q: %w", names.Escape(w.String()), err)
-		}
 		return nil, err
 	}
 	var found []Candidate

@@ -21,7 +21,6 @@ import (
 // inquiry is the result of asking a known publisher.
 type inquiry struct {
 	answered bool  // the publisher itself answered
-	recorded bool  // the DHTs have the publisher's record for the name
 	err      error // why the publisher did not answer
 }
 
@@ -43,13 +42,11 @@ func (s *search) askKnownPublishers(ctx context.Context) {
 }
 
 // askPublisher asks one publisher, and looks for its record of the name in the DHTs. The publisher's own answer is
-// sufficient if it is as new as the record. If the record is found first, inquire still waits up to
+// sufficient if it is as new as the record. If the record is found first, askPublisher still waits up to
 // searchAfterFirst for the publisher's answer, which may be newer.
-func (s *search) askPublisher(ctx context.Context, p peer.ID) *inquiry {
-	q := &inquiry{}
+func (s *search) askPublisher(ctx context.Context, p peer.ID) (q inquiry) {
 	if p == s.resolver.Node.ID() {
-		q.answered = true
-		return q
+		return inquiry{answered: true}
 	}
 	s.trail.Found(peer.AddrInfo{ID: p}, report.FoundPublisher)
 	ctx, cancel := context.WithCancel(ctx)
@@ -62,7 +59,7 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) *inquiry {
 			return
 		}
 		late := sync.OnceFunc(func() {
-			patience.AfterFunc(s.resolver.waitAfterFirstResult(), func() {
+			patience.AfterFunc(s.resolver.AfterFirst, func() {
 				if !s.isAnswerOlderThanRecord(p) {
 					cancel()
 				}
@@ -70,7 +67,7 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) *inquiry {
 		})
 		key := "record of " + p.String()
 		s.trail.Note(key, func(e *report.Tried) { e.Found = report.FoundDHT })
-		q.recorded = manifest.FindRecord(record, s.resolver.Node, p, s.name, func(w manifest.Word) {
+		manifest.FindRecord(record, s.resolver.Node, p, s.name, func(w manifest.Word) {
 			s.trail.Note(key, func(t *report.Tried) { t.Count, t.Issued = t.Count+1, w.Manifest.Issued })
 			if w.Withdrawn {
 				s.recordWithdrawal(p, w.Manifest.Seq)
@@ -147,10 +144,7 @@ func (s *search) isAnswerOlderThanRecord(p peer.ID) bool {
 func (s *search) publisherInquiryResult(p peer.ID) inquiry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var i inquiry
-	if q := s.inquiries[p]; q != nil {
-		i = *q
-	}
+	i := s.inquiries[p]
 	if q := s.asked[p]; q != nil && !i.answered {
 		select {
 		case <-q.done:

@@ -25,6 +25,17 @@ func (c Candidate) publisherForChoice(t report.Trust) peer.ID {
 	return c.Publishers[0]
 }
 
+// choosePublisher returns the publisher whose versions of the name are recorded, or "" if c has none.
+func (q *Request) choosePublisher(c Candidate, trust report.Trust) peer.ID {
+	switch {
+	case q.decided != nil:
+		return q.decided.Publisher
+	case q.options.From == "" && len(c.Publishers) > 0:
+		return c.publisherForChoice(trust)
+	}
+	return q.options.From
+}
+
 // Remember is called after a download. It records in the trust book which content the name refers to. It
 // shows an error to the user, but does not return it.
 func (q *Request) Remember(c Candidate) {
@@ -52,14 +63,8 @@ func (q *Request) recordInTrustBook(c Candidate) error {
 		return err
 	}
 	scoped := q.what.Publisher != "" || q.what.Petname != ""
-	publisher := q.options.From
-	if publisher == "" {
-		publisher = c.publisherForChoice(trust)
-	}
+	publisher := q.choosePublisher(c, trust)
 	choice, chosen := trust.Choice(q.what.Name)
-	if q.decided != nil {
-		publisher = q.decided.Publisher
-	}
 	if m, ok := c.signed[publisher]; ok {
 		v := catalog.Version{ID: c.ID, Kind: c.Kind, Size: c.Size, Seq: m.Seq, At: nowInSeconds()}
 		if err := q.resolver.Catalog.PutVersion(publisher, q.what.Name, v); err != nil {
@@ -93,13 +98,7 @@ func (q *Request) recordInTrustBook(c Candidate) error {
 
 // noteNewVersion tells the user which earlier version a publisher has replaced.
 func (q *Request) noteNewVersion(c Candidate, s *search, trust report.Trust) error {
-	publisher := q.options.From
-	switch {
-	case q.decided != nil:
-		publisher = q.decided.Publisher
-	case publisher == "" && len(c.Publishers) > 0:
-		publisher = c.publisherForChoice(trust)
-	}
+	publisher := q.choosePublisher(c, trust)
 	m, ok := c.signed[publisher]
 	if !ok {
 		return nil

@@ -209,7 +209,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		return
 	}
 	late := make(chan struct{})
-	patience.AfterFunc(q.resolver.lanWaitAfterFirstResult(), func() { close(late) })
+	patience.AfterFunc(q.resolver.LANAfterFirst, func() { close(late) })
 	select {
 	case <-f.work.strangers:
 	case <-late:

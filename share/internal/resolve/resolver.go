@@ -1,7 +1,6 @@
 package resolve
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,17 +39,12 @@ type Resolver struct {
 	indexed func() bool
 	// SealedByID implements Library.SetSealed of package share. Nil: there are no sealed contents.
 	SealedByID func(context.Context, content.ID) (Indexed, bool)
-	// AfterFirst and LANAfterFirst replace searchAfterFirst and lanAfterFirst in tests; 0: these constants.
+	// AfterFirst and LANAfterFirst are searchAfterFirst and lanAfterFirst, unless a test changes them.
 	AfterFirst, LANAfterFirst time.Duration
 }
 
-func New(c Config) *Resolver { return &Resolver{Config: c} }
-
-func (r *Resolver) waitAfterFirstResult() time.Duration {
-	return cmp.Or(r.AfterFirst, searchAfterFirst)
-}
-func (r *Resolver) lanWaitAfterFirstResult() time.Duration {
-	return cmp.Or(r.LANAfterFirst, lanAfterFirst)
+func New(c Config) *Resolver {
+	return &Resolver{Config: c, AfterFirst: searchAfterFirst, LANAfterFirst: lanAfterFirst}
 }
 
 const (

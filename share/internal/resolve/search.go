@@ -47,7 +47,7 @@ type search struct {
 	withdrawn map[peer.ID]int64           // by publisher: the sequence number below which its manifests for the name are withdrawn
 	itself    map[peer.ID][]claim         // by publisher: the newest manifests that came from the publisher and not from another peer, all with the same sequence number
 	asked     map[peer.ID]*question       // peers that were asked, or are being asked
-	inquiries map[peer.ID]*inquiry        // results of asking known publishers
+	inquiries map[peer.ID]inquiry         // results of asking known publishers
 	report    report.SearchReport
 	wide      askers // limits requests to peers that the user named or a DHT reported
 	near      askers // limits requests to peers on the local network
@@ -70,7 +70,7 @@ func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) 
 	return &search{
 		resolver: r, trail: t, name: name, meter: m, first: func() {}, onClaim: func() {},
 		newest: map[peer.ID][]claim{}, replaced: map[peer.ID]report.Manifest{}, outdated: map[peer.ID]int{}, withdrawn: map[peer.ID]int64{}, answered: map[peer.ID]bool{}, itself: map[peer.ID][]claim{},
-		asked: map[peer.ID]*question{}, inquiries: map[peer.ID]*inquiry{},
+		asked: map[peer.ID]*question{}, inquiries: map[peer.ID]inquiry{},
 		wide: askers{slots: make(chan struct{}, manifest.AskParallel)}, near: askers{slots: make(chan struct{}, report.AskedMax)},
 	}
 }
@@ -83,9 +83,9 @@ func (s *search) startSearchDeadlines(ctx context.Context) (strangers context.Co
 	lan, lanEnd := context.WithCancel(strangers)
 	finding, findingEnd := context.WithCancel(lan)
 	s.lan, s.finding = lan, finding
-	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.waitAfterFirstResult(), cancel) })
+	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.AfterFirst, cancel) })
 	s.onClaim = sync.OnceFunc(func() {
-		wait := s.resolver.lanWaitAfterFirstResult()
+		wait := s.resolver.LANAfterFirst
 		patience.AfterFunc(wait, findingEnd)
 		patience.AfterFunc(max(wait, lanAnswerMax), lanEnd)
 	})
@@ -99,12 +99,12 @@ func (s *search) askAllSources(ctx context.Context) error {
 		return err
 	}
 	again := time.After(fetch.SearchAgain)
-	s.askPeersLANAndDHT(ctx, s.peers)
+	s.askPeersLANAndDHT(ctx)
 	if s.mayRetry() {
 		select {
 		case <-again:
 			before := s.resetResults()
-			s.askPeersLANAndDHT(ctx, s.peers)
+			s.askPeersLANAndDHT(ctx)
 			if ctx.Err() != nil {
 				s.restoreReport(before)
 			}
@@ -133,9 +133,9 @@ func (s *search) searchOwnShares() error {
 	return nil
 }
 
-func (s *search) askPeersLANAndDHT(ctx context.Context, peers []peer.AddrInfo) {
+func (s *search) askPeersLANAndDHT(ctx context.Context) {
 	var g sync.WaitGroup
-	for _, p := range peers {
+	for _, p := range s.peers {
 		g.Go(func() { s.askNamedPeer(ctx, p) })
 	}
 	g.Go(func() { s.askLAN(&g) })

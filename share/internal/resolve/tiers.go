@@ -35,7 +35,8 @@ type Outcome struct {
 // End ends the search if it is still running. f may be nil, and End may be called twice.
 func (f *Outcome) End() {
 	if f != nil && f.work != nil {
-		f.work.stopQueryingSources()
+		f.work.stop()
+		f.work.tasks.Wait()
 	}
 }
 
@@ -83,23 +84,21 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	if o.From != "" && r.Book.Blocked(o.From, zeroID) {
 		return &Outcome{}, fmt.Errorf("%s is blocked: %w", trust.Who(o.From), report.ErrRefused)
 	}
+	if w.Group != "" {
+		found, err := r.findInGroups(ctx, w, m)
+		trail.Note("group "+names.Escape(w.Group), func(e *report.Tried) { e.Count, e.Error = len(found), report.ErrorText(err) })
+		return &Outcome{Candidates: found}, err
+	}
 	s := r.newSearch(w.Name, m, trail)
 	s.prefix, s.from, s.peers = w.Prefix, o.From, slices.Concat(o.Peers, w.Peers)
 	t := &tiers{resolver: r, search: s, what: w, options: o, trust: trust,
 		groups: make(chan struct{}), known: make(chan struct{}), strangers: make(chan struct{})}
 	f := &Outcome{work: t}
-	switch {
-	case w.Group != "":
-		t.trust, s.known = report.Trust{}, nil
-		t.indexed, err = r.findInGroups(ctx, w, m)
-		f.work, f.Candidates = nil, t.indexed
-		s.trail.Note("group "+names.Escape(w.Group), func(e *report.Tried) { e.Count, e.Error = len(t.indexed), report.ErrorText(err) })
-		return f, err
-	case o.From != "":
+	if o.From != "" {
 		s.known = []peer.ID{o.From}
 		t.startQueryingSources(ctx)
 		err = t.resolvePublisherName(ctx, f)
-	default:
+	} else {
 		choice, chosen := trust.Choice(w.Name)
 		if chosen && r.Book.Blocked(choice.Publisher, choice.ID) {
 			chosen = false
@@ -135,7 +134,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 }
 
 // startQueryingSources asks all sources at the same time: the groups, the known publishers and other peers. Its
-// goroutines end when the sources have answered or timed out, or when stopQueryingSources is called.
+// goroutines end when the sources have answered or timed out, or when Outcome.End is called.
 func (r *tiers) startQueryingSources(ctx context.Context) {
 	ctx, r.stop = context.WithCancel(ctx)
 	bounded, free := patience.WithTimeout(ctx, r.resolver.SearchMax)
@@ -166,11 +165,6 @@ func (r *tiers) startQueryingSources(ctx context.Context) {
 		<-r.known
 		<-r.strangers
 	})
-}
-
-func (r *tiers) stopQueryingSources() {
-	r.stop()
-	r.tasks.Wait()
 }
 
 // resolvePublisherName resolves a name of one publisher. It waits for other peers only if the publisher sends no
