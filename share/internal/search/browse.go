@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,15 +56,11 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (Sh
 	b := &shareListing{limit: min(max(limit, 1), sharedMax), seen: map[named]bool{}, cursors: map[string]bool{}}
 	for !b.done {
 		err := r.requestSharePage(ctx, p, b)
-		var bad *report.CorruptError
-		switch {
-		case err == nil:
-		case errors.As(err, &bad):
+		if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 			return Shared{}, bad
-		case whole.Err() != nil:
-			return b.shared, whole.Err()
-		default:
-			return b.shared, fmt.Errorf("list the shares of %s: %w", p.ID, err)
+		}
+		if err != nil {
+			return b.shared, cmp.Or(whole.Err(), fmt.Errorf("list the shares of %s: %w", p.ID, err))
 		}
 	}
 	if len(b.seen) == 0 && b.unread != nil {
@@ -86,9 +83,7 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 	if err != nil {
 		return err
 	}
-	if b.unread == nil {
-		b.unread = end.Unread(p.ID)
-	}
+	b.unread = cmp.Or(b.unread, end.Unread(p.ID))
 	if fault := b.addPage(page, end.MetaAnswer); fault != "" {
 		return &report.CorruptError{Peer: p.ID, Reason: fault}
 	}

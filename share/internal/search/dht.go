@@ -69,9 +69,9 @@ func searchKeys(alternatives [][]string) (keys []searchKey) {
 	for _, p := range names.QueryPairs(words) {
 		keys, count = append(keys, searchKey{key: p.Key(), pair: true, closest: closestFirst}), lookupPairWords
 	}
-	for i, w := range words[:min(len(words), count)] {
+	for _, w := range words[:min(len(words), count)] {
 		k := searchKey{key: names.WordKey(w), closest: closestFirst}
-		if i > 0 || len(words) > 1 {
+		if len(words) > 1 {
 			k.closest = closestOthers
 		}
 		keys = append(keys, k)
@@ -243,14 +243,8 @@ func (s *search) nextWaitingProvider() (peer.AddrInfo, bool) {
 	if len(s.waiting) == 0 {
 		return peer.AddrInfo{}, false
 	}
-	next := 0
-	for i, p := range s.waiting {
-		if s.networks[claimedNetwork(p)] < s.networks[claimedNetwork(s.waiting[next])] {
-			next = i
-		}
-	}
-	p := s.waiting[next]
-	s.waiting = slices.Delete(s.waiting, next, next+1)
+	p := slices.MinFunc(s.waiting, func(a, b peer.AddrInfo) int { return s.networks[claimedNetwork(a)] - s.networks[claimedNetwork(b)] })
+	s.waiting = slices.DeleteFunc(s.waiting, func(other peer.AddrInfo) bool { return other.ID == p.ID })
 	s.networks[claimedNetwork(p)]++
 	return p, true
 }

@@ -7,28 +7,11 @@
 // report about one content becomes one [Hit]; hit.go ranks them. Begin with search.go.
 package search
 
-import (
-	"log/slog"
-	"time"
+import "github.com/p2pshare/p2pshare/share/internal/resolve"
 
-	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/fetch"
-	"github.com/p2pshare/p2pshare/share/internal/trust"
-)
-
-// Searcher searches for shares. All fields are required, except Groups. Its methods are safe for concurrent
-// use.
+// Searcher searches for shares. Its methods are safe for concurrent use.
 type Searcher struct {
-	Node    *node.Node
-	Catalog *catalog.Catalog
-	Book    *trust.Book
-	Engine  *fetch.Engine
-	Log     *slog.Logger
-	// SearchMax bounds the time of one search.
-	SearchMax time.Duration
-	// Servable reports whether a share of this peer still exists on its disk.
-	Servable func(catalog.Record) bool
+	resolve.Config // its SearchMax also limits the time of one search by words
 	// Groups searches the indexes of groups; nil: there are none.
 	Groups GroupsFunc
 }

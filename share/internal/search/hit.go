@@ -111,13 +111,7 @@ func (h *Hit) countSpelling(n names.Name, network netip.Prefix) {
 		h.names = append(h.names, spelling{name: n})
 	}
 	h.names[i].networks = appendIfNew(h.names[i].networks, network)
-	best := 0
-	for i, s := range h.names {
-		if len(s.networks) > len(h.names[best].networks) {
-			best = i
-		}
-	}
-	h.Name = h.names[best].name
+	h.Name = slices.MaxFunc(h.names, func(a, b spelling) int { return len(a.networks) - len(b.networks) }).name
 	h.Mixed = strings.Join(names.MixedScripts(string(h.Name)), ", ")
 }
 
