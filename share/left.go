@@ -177,10 +177,7 @@ const codeTries = 20
 // depositAtFirstHolder gives a sealed offer to the first peer that accepts it. The argument life is how long it
 // is stored.
 func (l leftFiles) depositAtFirstHolder(ctx context.Context, sent offer.Leaving, note seal.Note, rooms []offer.Room, life time.Duration) (report.Offer, error) {
-	var size int64
-	for _, item := range sent.Items {
-		size += item.Size
-	}
+	size := offer.SumSizes(sent.Items)
 	refused := l.checkHoldersHaveSpace(rooms, size)
 	for _, r := range rooms {
 		if r.Err != nil || r.Bytes < size {

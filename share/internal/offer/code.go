@@ -113,7 +113,7 @@ func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, c
 	select {
 	case items := <-unchanged:
 		if len(items) == o.Count {
-			h.Items, h.Size = items, sumSizes(items)
+			h.Items, h.Size = items, SumSizes(items)
 		}
 	case <-ctx.Done():
 	}

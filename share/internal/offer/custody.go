@@ -161,7 +161,7 @@ func (d *Desk) parseSealedOffer(p peer.ID, m message) (*sentOffer, error) {
 		return nil, errors.New("it stores offers for 30 days at most")
 	case m.Receivers < 1 || m.Receivers > receiversMax:
 		return nil, fmt.Errorf("%d receivers are not possible", m.Receivers)
-	case sumSizes(o.Items) != o.Size || slices.ContainsFunc(o.Items, func(item report.OfferItem) bool { return item.Kind != names.KindFile }):
+	case SumSizes(o.Items) != o.Size || slices.ContainsFunc(o.Items, func(item report.OfferItem) bool { return item.Kind != names.KindFile }):
 		return nil, errors.New("the sealed files have another size")
 	}
 	st := &sealedFiles{Note: m.Offer.Sealed, Verifier: m.Verifier, Items: o.Items}

@@ -47,7 +47,7 @@ const twoNotesMax = 44 << 10
 
 // newHead describes the sealed offer o to a peer that has the code with the given number.
 func (f *sealedFiles) newHead(o report.Offer, alias, number string) *head {
-	h := newHead(report.Offer{ID: o.ID, Items: f.Items, Count: len(f.Items), Size: sumSizes(f.Items), Expires: o.Expires}, alias)
+	h := newHead(report.Offer{ID: o.ID, Items: f.Items, Count: len(f.Items), Size: SumSizes(f.Items), Expires: o.Expires}, alias)
 	if h.Sealed = f.Note; f.Longer != nil && f.Longer.Number == number {
 		h.Sealed = f.Longer.Note
 	}

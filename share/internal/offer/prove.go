@@ -3,16 +3,17 @@ package offer
 import (
 	"bufio"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/cpace"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -179,24 +180,20 @@ type line struct {
 	Nonce   []byte `json:"nonce,omitempty"`
 	Share   []byte `json:"share,omitempty"`
 	Confirm []byte `json:"confirm,omitempty"`
-	Error   string `json:"error,omitempty"` // code of an entry in refusals, or codeWrong
+	Error   string `json:"error,omitempty"` // a key of refusals, or codeWrong
 	Left    int    `json:"left,omitempty"`  // number of wrong codes that are still allowed; set if Error is codeWrong
 }
 
 // codeWrong is the value of line.Error if the words of the code are wrong.
 const codeWrong = "wrong"
 
-// refusals lists the errors with which a sender can refuse a receiver, and the text that the protocol uses
-// for each of them.
-var refusals = []struct {
-	code string
-	err  error
-}{
-	{"used", errCodeUsed},
-	{"expired", ErrCodeExpired},
-	{"tries", ErrCodeTries},
-	{"busy", ErrCodeBusy},
-	{"early", errCodeEarly},
+// refusals are the errors with which a sender can refuse a receiver, by their texts in the protocol.
+var refusals = map[string]error{
+	"used":    errCodeUsed,
+	"expired": ErrCodeExpired,
+	"tries":   ErrCodeTries,
+	"busy":    ErrCodeBusy,
+	"early":   errCodeEarly,
 }
 
 // codeNone is the value of line.Error for all other refusals.
@@ -210,18 +207,13 @@ func (l line) parseRefusal() error {
 	case codeWrong:
 		return &wrongWordsError{Left: max(l.Left, 0)}
 	}
-	for _, r := range refusals {
-		if r.code == l.Error {
-			return r.err
-		}
-	}
-	return errNoCode
+	return cmp.Or(refusals[l.Error], errNoCode)
 }
 
 func encodeRefusal(why error) line {
-	for _, r := range refusals {
-		if errors.Is(why, r.err) {
-			return line{Error: r.code}
+	for text, refusal := range refusals {
+		if errors.Is(why, refusal) {
+			return line{Error: text}
 		}
 	}
 	return line{Error: codeNone}
@@ -234,14 +226,7 @@ type codeStream struct {
 
 func newCodeStream(s io.ReadWriter) codeStream { return codeStream{bufio.NewReaderSize(s, lineMax), s} }
 
-func (t codeStream) writeLine(l line) error {
-	b, err := json.Marshal(l)
-	if err != nil {
-		return err
-	}
-	_, err = t.w.Write(append(b, '\n'))
-	return err
-}
+func (t codeStream) writeLine(l line) error { return wire.WriteLine(t.w, l) }
 
 func (t codeStream) readLine() (line, error) {
 	b, err := t.r.ReadSlice('\n')
@@ -279,7 +264,7 @@ func makeCPaceInputs(c names.Code, receiver, sender peer.ID, receiverNonce, send
 	return cpace.Inputs{
 		Password:  []byte(c.Words),
 		Channel:   []byte(strings.Join(channel, "\n")),
-		Session:   append(append([]byte{}, receiverNonce...), senderNonce...),
+		Session:   slices.Concat(receiverNonce, senderNonce),
 		Initiator: []byte("receiver"),
 		Responder: []byte("sender"),
 	}

@@ -76,16 +76,16 @@ func TestEachWrongWordIsRefused(t *testing.T) {
 }
 
 func TestRefusalsReachTheReceiver(t *testing.T) {
-	for _, r := range refusals {
-		refuse := func(string) (codeCheck, error) { return codeCheck{}, fmt.Errorf("said with more: %w", r.err) }
-		if proved, checked := meet(t, lamp, refuse); !errors.Is(proved, r.err) || !errors.Is(checked, r.err) {
-			t.Errorf("a code refused as %s: Prove = %v, Check = %v", r.code, proved, checked)
+	for text, refusal := range refusals {
+		refuse := func(string) (codeCheck, error) { return codeCheck{}, fmt.Errorf("said with more: %w", refusal) }
+		if proved, checked := meet(t, lamp, refuse); !errors.Is(proved, refusal) || !errors.Is(checked, refusal) {
+			t.Errorf("a code refused as %s: Prove = %v, Check = %v", text, proved, checked)
 		}
 		// Judge is called after the confirmation, so a receiver with the right words learns no more than
 		// others.
 		for _, typed := range []names.Code{lamp, {Number: lamp.Number, Words: "a-b-c"}} {
-			if proved, checked := meet(t, typed, (&door{code: lamp, refusal: r.err}).open); !errors.Is(proved, r.err) || !errors.Is(checked, r.err) {
-				t.Errorf("%v judged as %s: Prove = %v, Check = %v", typed, r.code, proved, checked)
+			if proved, checked := meet(t, typed, (&door{code: lamp, refusal: refusal}).open); !errors.Is(proved, refusal) || !errors.Is(checked, refusal) {
+				t.Errorf("%v judged as %s: Prove = %v, Check = %v", typed, text, proved, checked)
 			}
 		}
 	}

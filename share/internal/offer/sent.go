@@ -195,10 +195,10 @@ func (d *Desk) newSentOffer(o report.Offer, paths, shares []string) *sentOffer {
 }
 
 func (s *sentOffer) setItems(items []report.OfferItem) {
-	s.Count, s.Size, s.Items = len(items), sumSizes(items), items[:min(len(items), report.OfferItemsShown)]
+	s.Count, s.Size, s.Items = len(items), SumSizes(items), items[:min(len(items), report.OfferItemsShown)]
 }
 
-func sumSizes(items []report.OfferItem) (size int64) {
+func SumSizes(items []report.OfferItem) (size int64) {
 	for _, item := range items {
 		size += item.Size
 	}
