@@ -44,11 +44,11 @@ type Book struct {
 
 	mu     sync.Mutex // guards all below
 	lines  []bookLine
-	file   fs.FileInfo     // state of the file at the last read or write; nil: there was no file
-	sure   bool            // when the file was read, its last change was more than bookTick ago; so every later change also changes its time or size
-	blocks map[string]bool // blocked peers and contents, by blockKey
-	fault  *bookError      // why the list of blocked peers and contents can't be read; nil: no error
-	looked time.Time       // time of the last check of the file
+	file   fs.FileInfo             // state of the file at the last read or write; nil: there was no file
+	sure   bool                    // when the file was read, its last change was more than bookTick ago; so every later change also changes its time or size
+	blocks map[report.Blocked]bool // blocked peers and contents, without the field Since
+	fault  *bookError              // why the list of blocked peers and contents can't be read; nil: no error
+	looked time.Time               // time of the last check of the file
 }
 
 type bookLine struct {
@@ -145,18 +145,16 @@ func (b *Book) checkUsable() error {
 // replaceEntries replaces the entries of the book with the parsed lines of the file. The caller holds b.mu.
 func (b *Book) replaceEntries(lines []bookLine, file fs.FileInfo) {
 	b.lines, b.file, b.sure = lines, file, false
-	b.blocks, b.fault = map[string]bool{}, nil
+	b.blocks, b.fault = map[report.Blocked]bool{}, nil
 	for i, l := range lines {
 		if l.blocksUnknown && b.fault == nil {
 			b.fault = &bookError{i + 1, l.problem}
 		}
 		if e, ok := l.entry.(report.Blocked); ok {
-			b.blocks[blockKey(e.Peer, e.ID)] = true
+			b.blocks[report.Blocked{Peer: e.Peer, ID: e.ID}] = true
 		}
 	}
 }
-
-func blockKey(p peer.ID, id content.ID) string { return string(p) + "/" + string(id[:]) }
 
 // bookLookEvery is the minimum interval at which Blocked checks whether the file has changed, because Blocked
 // is called for each request of another peer.
@@ -176,7 +174,7 @@ func (b *Book) Blocked(p peer.ID, id content.ID) bool {
 	if b.fault != nil {
 		return true
 	}
-	return p != "" && b.blocks[blockKey(p, content.ID{})] || !id.IsZero() && b.blocks[blockKey("", id)]
+	return p != "" && b.blocks[report.Blocked{Peer: p}] || !id.IsZero() && b.blocks[report.Blocked{ID: id}]
 }
 
 // escapeGlob returns a pattern that matches only path.

@@ -82,15 +82,12 @@ func parseBook(data []byte) ([]bookLine, error) {
 	for text := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
 		l := bookLine{text: strings.TrimSuffix(text, "\n")}
 		l.parseText()
-		if l.entry != nil {
-			keys := entryKeys(l.entry)
-			_, blocks := l.entry.(report.Blocked)
-			if !blocks && slices.ContainsFunc(keys, func(k string) bool { return seen[k] }) {
-				l.entry, l.problem = nil, "it repeats an entry above"
-			} else {
-				for _, k := range keys {
-					seen[k] = true
-				}
+		keys := entryKeys(l.entry)
+		if slices.ContainsFunc(keys, func(k string) bool { return seen[k] }) {
+			l.entry, l.problem = nil, "it repeats an entry above"
+		} else {
+			for _, k := range keys {
+				seen[k] = true
 			}
 		}
 		lines = append(lines, l)
@@ -156,16 +153,14 @@ const bookLineMax = 8 << 10
 
 func shortenText(s string) string { return s[:min(len(s), 80)] }
 
-// entryKeys returns texts that identify an entry, to find duplicates. Only entries that block a peer or
-// content may occur more than once in a book.
+// entryKeys returns texts that identify an entry, to find duplicates. Entries that block a peer or
+// content have none, because they may occur more than once in a book.
 func entryKeys(entry any) []string {
 	switch e := entry.(type) {
 	case report.Friend:
 		return []string{"peer " + string(e.Peer), "petname " + names.Name(e.Name).Lookup()}
 	case report.Choice:
 		return []string{"name " + e.Name.Lookup()}
-	case report.Blocked:
-		return []string{"block " + string(e.Peer) + e.ID.Hex()}
 	}
 	return nil
 }
