@@ -49,7 +49,7 @@ func (k Link) String() string {
 
 // isLinkSafeName reports whether name can be part of a link without encoding.
 func isLinkSafeName(name string) bool {
-	return strings.IndexFunc(name, func(r rune) bool { return !isLinkRune(r) && r != '.' }) < 0
+	return !strings.ContainsFunc(name, func(r rune) bool { return !isLinkRune(r) && r != '.' })
 }
 
 // isLinkRune reports whether r is in the base64url alphabet.

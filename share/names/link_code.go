@@ -34,12 +34,10 @@ const (
 const linkSumLen = 2
 
 func (k Link) encodeCode(named bool) string {
-	header := byte(linkHeader)
+	b := append([]byte{linkHeader}, k.ID[:]...)
 	if k.Kind == KindDir {
-		header |= linkIsDir
+		b[0] |= linkIsDir
 	}
-	b := []byte{header}
-	b = append(b, k.ID[:]...)
 	if named && k.Name != "" {
 		b[0] |= linkHasName
 		b = append(binary.AppendUvarint(b, uint64(len(k.Name))), k.Name...)

@@ -23,11 +23,8 @@ import (
 const linkPeers = 0xC8
 
 // The first letter of the last part of a page link tells its kind, because it has the first six bits of the
-// first byte.
-const (
-	letterContent = "w"
-	letterPeers   = "y"
-)
+// first byte. It is letterContent for a file or directory, and "y" for an offer.
+const letterContent = "w"
 
 // OnPage returns the link that opens k on a web page with the URL page.
 func (k Link) OnPage(page string) string {

@@ -40,24 +40,16 @@ var combinedScripts = [][]string{
 // Source: UTS 39, revision 28, section 5.2, "Highly Restrictive", applied to each word. Digits and characters
 // common to several scripts match any script.
 func MixedScripts(name string) []string {
-	var word []string
-	mixed := func() bool {
-		return len(word) > 1 && !slices.ContainsFunc(combinedScripts, func(set []string) bool {
-			return !slices.ContainsFunc(word, func(s string) bool { return !slices.Contains(set, s) })
-		})
+	separates := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsMark(r) && !unicode.IsDigit(r) && !isIgnorable(r)
 	}
-	for _, r := range name + " " { // the space ends the last word
-		switch {
-		case unicode.IsMark(r) || unicode.IsDigit(r) || isIgnorable(r):
-		case !unicode.IsLetter(r):
-			if mixed() {
-				return word
-			}
-			word = nil
-		default:
-			if s := unicodeScriptName(r); s != "" && !slices.Contains(word, s) {
-				word = append(word, s)
-			}
+	for word := range strings.FieldsFuncSeq(name, separates) {
+		used := Scripts(word)
+		hasAll := func(set []string) bool {
+			return !slices.ContainsFunc(used, func(s string) bool { return !slices.Contains(set, s) })
+		}
+		if len(used) > 1 && !slices.ContainsFunc(combinedScripts, hasAll) {
+			return used
 		}
 	}
 	return nil

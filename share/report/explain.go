@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -152,7 +151,7 @@ func ShortError(err error) string {
 	}
 	s := err.Error()
 	if runes := []rune(s); len(runes) > 200 {
-		s = string(slices.Concat(runes[:200], []rune("…")))
+		s = string(runes[:200]) + "…"
 	}
 	return s
 }
