@@ -38,8 +38,7 @@ func sealPath(ctx context.Context, l *Library, path string, hidden bool, w io.Wr
 		return h, nil, 0, err
 	}
 	how, _ := add.OptionsOf(old)
-	how.Hidden = how.Hidden || hidden
-	h, left, err := sealing.Seal(ctx, path, sealing.Options{Hidden: how.Hidden, Exclude: how.Exclude}, w, progress)
+	h, left, err := sealing.Seal(ctx, path, how.Hidden || hidden, how.Exclude, w, progress)
 	if err != nil {
 		return h, nil, 0, err
 	}

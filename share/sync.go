@@ -136,10 +136,7 @@ func (l *Library) Syncing() []Synced { return l.syncer.List() }
 
 // DescribeSync returns the synced folder dir, or ErrNotSynced.
 func (l *Library) DescribeSync(dir string) (Synced, error) {
-	if err := l.life.Err(); err != nil {
-		return Synced{}, err
-	}
-	return l.syncer.Describe(resolveLinks(filepath.Clean(dir)))
+	return returnResultIfOpen(l, func() (Synced, error) { return l.syncer.Describe(resolveLinks(filepath.Clean(dir))) })
 }
 
 // SyncingChanged returns a channel that is closed when the result of Syncing may have changed. It is not closed when a code expires.

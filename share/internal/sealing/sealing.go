@@ -22,19 +22,14 @@ import (
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
-// Options are those with which a directory was shared.
-type Options struct {
-	Hidden  bool
-	Exclude []string
-}
-
 // Seal encrypts the file or directory at path, and writes the sealed data to w. The name in the returned head
 // is that of path, and Made and Readers are not set. Files of a directory that can't be read are left out and
-// reported as problems. The argument progress may be nil.
+// reported as problems. The arguments hidden and exclude are the options with which a directory was shared. The
+// argument progress may be nil.
 //
 // If w is a file, Seal first checks the free space on its disk. It returns ErrNoSpace if there is too little,
 // ErrModified if a file changes or disappears in the meantime, and ErrNotShareable for special files.
-func Seal(ctx context.Context, path string, o Options, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
+func Seal(ctx context.Context, path string, hidden bool, exclude []string, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return seal.Head{}, nil, err
@@ -47,7 +42,7 @@ func Seal(ctx context.Context, path string, o Options, w io.Writer, progress fun
 	var head seal.Head
 	switch {
 	case info.IsDir():
-		head, err = j.sealDir(path, info, o)
+		head, err = j.sealDir(path, info, hidden, exclude)
 	case info.Mode().IsRegular():
 		head, err = j.sealFile(path, info)
 	default:
@@ -82,7 +77,7 @@ func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
 	if err != nil {
 		return seal.Head{}, err
 	}
-	in := j.newReader(f, info)
+	in := &reader{j, f, info}
 	defer in.Close()
 	if err := j.startWithSize(info.Size()); err != nil {
 		return seal.Head{}, err
@@ -90,8 +85,8 @@ func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
 	return seal.WriteFile(j.w, info.Size(), in)
 }
 
-func (j *job) sealDir(path string, info fs.FileInfo, o Options) (seal.Head, error) {
-	excluded, err := disk.ReadPatterns(o.Exclude)
+func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []string) (seal.Head, error) {
+	excluded, err := disk.ReadPatterns(exclude)
 	if err != nil {
 		return seal.Head{}, err
 	}
@@ -104,7 +99,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, o Options) (seal.Head, erro
 	var entries []names.Entry
 	attrs := []disk.Attrs{disk.PrivateDir(disk.AttrsRoot, info.Mode())}
 	walked := map[names.Path]disk.Walked{}
-	w := &disk.Walker{Root: root, Hidden: o.Hidden, Exclude: excluded, Problem: j.problems.Add,
+	w := &disk.Walker{Root: root, Hidden: hidden, Exclude: excluded, Problem: j.problems.Add,
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
 			return dir && node.IsHome(filepath.Join(path, filepath.FromSlash(local)))
 		},
@@ -142,7 +137,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, o Options) (seal.Head, erro
 		if err != nil {
 			return nil, err
 		}
-		return j.newReader(f, walked[p].Info), nil
+		return &reader{j, f, walked[p].Info}, nil
 	})
 }
 
@@ -163,8 +158,6 @@ type reader struct {
 	file *os.File
 	info fs.FileInfo
 }
-
-func (j *job) newReader(f *os.File, info fs.FileInfo) *reader { return &reader{j, f, info} }
 
 func (r *reader) Close() error { return r.file.Close() }
 
