@@ -167,14 +167,18 @@ func (k *Candidate) addHolders(c claim) {
 // compareCandidates sorts the most trusted candidates first. Of two equally trusted candidates, a reachable
 // one comes first, then the one that was reported from more networks.
 func compareCandidates(a, b Candidate) int {
-	reach := func(c Candidate) int {
-		if c.Reachable {
-			return 0
-		}
-		return 1
-	}
-	return cmp.Or(cmp.Compare(a.Tier, b.Tier), cmp.Compare(reach(a), reach(b)),
+	return cmp.Or(cmp.Compare(a.Tier, b.Tier), CompareTrueFirst(a.Reachable, b.Reachable),
 		cmp.Compare(b.Networks, a.Networks), bytes.Compare(a.ID[:], b.ID[:]))
+}
+
+func CompareTrueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
 }
 
 func (s *search) notFoundError(w names.What) error {

@@ -33,19 +33,19 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	if c.Sealed() != nil {
 		return c, nil // no other peer may learn the ID of the plain bytes
 	}
-	if c.Size < 0 || c.Size > content.GroupSize || len(c.Holders) == 0 {
+	needsSources := c.Size < 0 || c.Size > content.GroupSize || len(c.Holders) == 0
+	if needsSources {
 		q.crowd.Listen(ctx, c.ID)
 	}
 	q.storeMirrors(c.manifest)
-	for _, p := range c.Holders {
+	peers := c.Holders
+	if len(peers) == 0 { // no peer has reported that it has the content, so try the peers that the request names
+		peers = slices.Concat(q.options.Peers, q.what.Peers)
+	}
+	for _, p := range peers {
 		q.crowd.Offer(ctx, p)
 	}
-	if len(c.Holders) == 0 { // no peer has reported that it has the content, so try the peers that the request names
-		for _, p := range slices.Concat(q.options.Peers, q.what.Peers) {
-			q.crowd.Offer(ctx, p)
-		}
-	}
-	if c.Size < 0 || c.Size > content.GroupSize || len(c.Holders) == 0 {
+	if needsSources {
 		q.crowd.Search(ctx, c.ID) // find more sources, except for a small content, which is complete before this search ends
 	}
 	if c.Kind == "" {
@@ -58,7 +58,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 // refer to several contents, it returns an AmbiguousError.
 func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	f, err := q.resolver.Search(ctx, q.what, q.options.FindOptions, q.meter, q.trail)
-	q.outcome, q.liars = f, f.liars
+	q.outcome = f
 	trust, bookErr := q.resolver.Book.View()
 	if err = errors.Join(err, bookErr); err != nil {
 		return Candidate{}, err
@@ -204,7 +204,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 // download, and waits at most lanAfterFirst for more answers.
 func (q *Request) NoteDissent(ctx context.Context) {
 	f := q.outcome
-	if f == nil || f.work == nil || len(f.Candidates) == 0 || q.options.From != "" || f.conflict != "" ||
+	if f.work == nil || len(f.Candidates) == 0 || q.options.From != "" || f.conflict != "" ||
 		f.Candidates[0].Tier == report.TierStrangers || q.meter.Notes == nil {
 		return
 	}

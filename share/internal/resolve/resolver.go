@@ -83,9 +83,8 @@ type Request struct {
 	crowd    *fetch.Crowd // receives the sources of the content
 	trail    *report.Trail
 
-	liars   []peer.ID
 	mirrors map[content.ID][]string // by content: mirrors that are named in manifests and may be used; see trustsPublisherMirrors
-	outcome *Outcome                // result of the search for the name; nil before the search
+	outcome *Outcome                // result of the search for the name; empty before the search
 	decided *report.Choice          // entry of the trust book that decided which content to use; nil: none
 }
 
@@ -93,14 +92,14 @@ type Request struct {
 // It also reports its progress through crowd. The caller closes the request.
 func (r *Resolver) NewRequest(w names.What, o Options, crowd *fetch.Crowd) *Request {
 	return &Request{resolver: r, what: w, options: o, meter: crowd.Meter, crowd: crowd, trail: crowd.Trail,
-		mirrors: map[content.ID][]string{}}
+		mirrors: map[content.ID][]string{}, outcome: &Outcome{}}
 }
 
 // Close ends the search, which may still be waiting for less trusted sources. It may be called twice.
 func (q *Request) Close() { q.outcome.End() }
 
 // Liars returns the peers that answered the search with invalid data.
-func (q *Request) Liars() []peer.ID { return q.liars }
+func (q *Request) Liars() []peer.ID { return q.outcome.liars }
 
 // ErrAmbiguous means that a name can refer to several contents. The error is an *AmbiguousError.
 var ErrAmbiguous = errors.New("ambiguous name")

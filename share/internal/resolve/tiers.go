@@ -32,9 +32,9 @@ type Outcome struct {
 	work *tiers // the running search; requests to less trusted sources may continue until End is called
 }
 
-// End ends the search if it is still running. f may be nil, and End may be called twice.
+// End ends the search if it is still running. It may be called twice.
 func (f *Outcome) End() {
-	if f != nil && f.work != nil {
+	if f.work != nil {
 		f.work.stop()
 		f.work.tasks.Wait()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -125,8 +126,8 @@ func rankHits(hits []Hit) {
 		words[h.ID] = len(names.WordsOf(h.Name.Lookup()))
 	}
 	like := func(a, b Hit) int {
-		return cmp.Or(cmp.Compare(a.Tier, b.Tier), compareTrueFirst(a.Reachable, b.Reachable),
-			compareTrueFirst(a.Verified, b.Verified), cmp.Compare(b.Networks, a.Networks))
+		return cmp.Or(cmp.Compare(a.Tier, b.Tier), resolve.CompareTrueFirst(a.Reachable, b.Reachable),
+			resolve.CompareTrueFirst(a.Verified, b.Verified), cmp.Compare(b.Networks, a.Networks))
 	}
 	near := func(a, b Hit) int {
 		return cmp.Or(cmp.Compare(words[a.ID], words[b.ID]), cmp.Compare(a.Name.Lookup(), b.Name.Lookup()), bytes.Compare(a.ID[:], b.ID[:]))
@@ -140,16 +141,6 @@ func rankHits(hits []Hit) {
 		interleaveHitsByNetwork(hits[start:end])
 		start = end
 	}
-}
-
-func compareTrueFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return -1
-	}
-	return 1
 }
 
 // interleaveHitsByNetwork sorts hits so that the networks take turns: first the best hit from each network, then
