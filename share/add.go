@@ -62,22 +62,21 @@ func (l *Library) AnnounceMany(ctx context.Context, added []AddOutcome) []Announ
 // It returns ErrNotShared, the system's error if path does not exist any more, and ErrModified if a directory
 // has changed and it is unknown with which options it was added.
 func (l *Library) Refresh(ctx context.Context, path string) (s report.Share, changed bool, err error) {
-	ctx, end, err := l.life.Use(ctx)
-	if err != nil {
-		return s, false, err
-	}
-	defer end(&err)
-	return l.adder.Refresh(ctx, path, true)
+	return l.refreshShare(ctx, path, true)
 }
 
 // ShareAgain is like Refresh, but the new version is for everybody who could find and download the earlier one.
 func (l *Library) ShareAgain(ctx context.Context, path string) (s report.Share, changed bool, err error) {
+	return l.refreshShare(ctx, path, false)
+}
+
+func (l *Library) refreshShare(ctx context.Context, path string, unlist bool) (s report.Share, changed bool, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {
 		return s, false, err
 	}
 	defer end(&err)
-	return l.adder.Refresh(ctx, path, false)
+	return l.adder.Refresh(ctx, path, unlist)
 }
 
 // Unchanged is like Refresh, but only reports whether the file or directory is the same as when it was

@@ -18,9 +18,7 @@ type Peer struct {
 	*Library
 	Node *node.Node
 
-	tasks *errgroup.Group
 	ended context.Context // ends when a task fails, at Close, and with the context of Start
-	stop  context.CancelFunc
 	parts []Part
 	close func() error // stops the tasks and calls closeParts; a second call only returns the same error
 
@@ -80,18 +78,19 @@ func Start(ctx context.Context, n node.Config, c Config, parts ...func(*node.Nod
 // startTasks starts the node, the library and the additional services (see Part). If one of them fails, all are
 // closed.
 func (p *Peer) startTasks(ctx context.Context) {
-	ctx, p.stop = context.WithCancel(ctx)
-	p.tasks, p.ended = errgroup.WithContext(ctx)
+	ctx, stop := context.WithCancel(ctx)
+	var tasks *errgroup.Group
+	tasks, p.ended = errgroup.WithContext(ctx)
 	p.close = sync.OnceValue(func() error {
-		p.stop()
-		return errors.Join(p.tasks.Wait(), p.closeParts())
+		stop()
+		return errors.Join(tasks.Wait(), p.closeParts())
 	})
 	run := []func(context.Context) error{p.Node.Run, p.Library.Run}
 	for _, part := range p.parts {
 		run = append(run, part.Run)
 	}
 	for _, task := range run {
-		p.tasks.Go(func() error { return task(p.ended) })
+		tasks.Go(func() error { return task(p.ended) })
 	}
 	p.unwatch = context.AfterFunc(p.ended, func() { p.close() })
 }

@@ -84,12 +84,10 @@ type term struct {
 // cutTerm splits the first term off s. An unclosed quote extends to the end of s.
 func cutTerm(s string) (t term, rest string) {
 	s = strings.TrimLeftFunc(s, unicode.IsSpace)
-	if minus, ok := strings.CutPrefix(s, "-"); ok {
-		t.not, s = true, minus
-	}
-	if open, ok := strings.CutPrefix(s, `"`); ok {
-		t.quoted = true
-		t.text, rest, _ = strings.Cut(open, `"`)
+	s, t.not = strings.CutPrefix(s, "-")
+	s, t.quoted = strings.CutPrefix(s, `"`)
+	if t.quoted {
+		t.text, rest, _ = strings.Cut(s, `"`)
 		return t, rest
 	}
 	end := strings.IndexFunc(s, unicode.IsSpace)

@@ -73,10 +73,7 @@ func Open(dir string, log *slog.Logger) (*Book, error) {
 
 // Read returns the entries of the book in dir, or none if there is no readable book.
 func Read(dir string) report.Trust {
-	lines, err := readBook(filepath.Join(dir, bookName))
-	if err != nil {
-		return report.Trust{}
-	}
+	lines, _ := readBook(filepath.Join(dir, bookName)) // after an error, there are no lines
 	return linesToTrust(lines)
 }
 
