@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -146,16 +147,13 @@ func (s autostart) enableAtLogin(program string, v service) error {
 			words = append(words, row.flagText()+"="+value)
 		}
 	}
-	for i, word := range words {
-		if _, err := quoteUnitWord(word); err != nil {
-			return fmt.Errorf("%s has a control character", share.Escape(word))
-		}
-		words[i] = s.quote(word)
+	if i := slices.IndexFunc(words, hasControlCharacter); i >= 0 {
+		return fmt.Errorf("%s has a control character", share.Escape(words[i]))
 	}
 	if err := os.MkdirAll(filepath.Dir(s.path), 0o755); err != nil {
 		return err
 	}
-	return writeAtomically(s.path, fmt.Appendf(nil, s.layout, strings.Join(words, " ")), 0o644)
+	return writeAtomically(s.path, fmt.Appendf(nil, s.layout, quoteWords(words, s.quote)), 0o644)
 }
 
 func (s autostart) enableUnit(program string, v service) error {
@@ -174,14 +172,6 @@ func (s autostart) enableUnit(program string, v service) error {
 		return err
 	}
 	return os.Symlink(s.path, s.link)
-}
-
-func quoteForUnit(word string) string {
-	quoted, err := quoteUnitWord(word)
-	if err != nil {
-		return "\x00" // no unit contains such a word
-	}
-	return quoted
 }
 
 // quoteForDesktop quotes twice: for the command line, and for the value that contains it.

@@ -309,6 +309,15 @@ func hintForArgument(word string) string {
 
 func quoteForShell(text string) string { return quoteForOS(runtime.GOOS, share.Escape(text)) }
 
+// quoteWords returns a command line with these words.
+func quoteWords(words []string, quote func(string) string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = quote(word)
+	}
+	return strings.Join(quoted, " ")
+}
+
 // quoteForOS returns text as one word for the shells of an operating system. cmd.exe and PowerShell have only double
 // quotes in common.
 func quoteForOS(goos, text string) string {

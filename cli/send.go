@@ -471,11 +471,7 @@ func receiverCommandText(flags []string, code string) string {
 }
 
 func commandWithFlags(flags []string, command, code string) string {
-	words := []string{"p2pshare"}
-	for _, word := range flags {
-		words = append(words, quoteForShell(word))
-	}
-	return strings.Join(append(words, command, code), " ")
+	return quoteWords(slices.Concat([]string{"p2pshare"}, flags, []string{command}), quoteForShell) + " " + code
 }
 
 // offerLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -299,71 +300,58 @@ RemoveIPC=yes
 
 // unitText returns the text of the unit file. See systemd.service(5).
 func (v service) unitText(program string) (string, error) {
-	w := unitWriter{}
-	if !v.packaged {
-		w.writeLine(unitMark)
+	for _, word := range slices.Concat([]string{program, v.home}, v.settings, v.writes) {
+		if hasControlCharacter(word) {
+			return "", usageError("%s can't stand in a unit: it has a control character", share.Escape(word))
+		}
 	}
-	w.writeLine("[Unit]\nDescription=p2pshare, which shares files between peers\nDocumentation=man:p2pshare(1)")
+	var b strings.Builder
+	writeLine := func(text string) { b.WriteString(text + "\n") }
+	if !v.packaged {
+		writeLine(unitMark)
+	}
+	writeLine("[Unit]\nDescription=p2pshare, which shares files between peers\nDocumentation=man:p2pshare(1)")
 	wanted := "default.target"
 	if v.system {
 		wanted = "multi-user.target"
-		w.writeLine("Wants=network-online.target\nAfter=network-online.target")
+		writeLine("Wants=network-online.target\nAfter=network-online.target")
 	}
-	w.writeLine("\n[Service]\nType=notify")
+	writeLine("\n[Service]\nType=notify")
 	args := []string{"daemon"}
 	if v.home != "" {
 		args = []string{"--home", v.home, "daemon"}
 	}
-	w.writeLine("ExecStart=" + w.quoteValue(program) + " " + w.quoteWords(args))
+	writeLine("ExecStart=" + quoteUnitValue(program) + " " + quoteWords(args, quoteForUnit))
 	for _, set := range v.settings {
-		w.writeLine("Environment=" + w.quoteValue(set))
+		writeLine("Environment=" + quoteUnitValue(set))
 	}
-	w.writeLine("Restart=on-failure\nRestartSec=5\nTimeoutStartSec=5min\nTimeoutStopSec=30")
-	w.b.WriteString(confined)
+	writeLine("Restart=on-failure\nRestartSec=5\nTimeoutStartSec=5min\nTimeoutStopSec=30")
+	b.WriteString(confined)
 	switch {
 	case v.user != "":
-		w.writeLine("User=" + v.user) // user names can't be quoted here
+		writeLine("User=" + v.user) // user names can't be quoted here
 	case v.system:
-		w.b.WriteString(isolated)
+		b.WriteString(isolated)
 		if len(v.writes) > 0 { // change the owner of these directories at each start, because the dynamic user's ID may change
 			for _, dir := range v.writes {
-				w.writeLine("ReadWritePaths=" + w.quoteValue(dir))
+				writeLine("ReadWritePaths=" + quoteUnitValue(dir))
 			}
-			w.writeLine("ExecStartPre=+chown --recursive --no-dereference --reference=" + systemHome + "/. -- " + w.quoteWords(v.writes))
+			writeLine("ExecStartPre=+chown --recursive --no-dereference --reference=" + systemHome + "/. -- " + quoteWords(v.writes, quoteForUnit))
 		}
 	}
-	w.writeLine("\n[Install]\nWantedBy=" + wanted)
-	return w.b.String(), w.err
+	writeLine("\n[Install]\nWantedBy=" + wanted)
+	return b.String(), nil
 }
 
-// unitWriter builds a unit file and keeps the first error.
-type unitWriter struct {
-	b   strings.Builder
-	err error
+func hasControlCharacter(word string) bool {
+	return strings.ContainsFunc(word, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-func (w *unitWriter) writeLine(text string) { w.b.WriteString(text + "\n") }
+// quoteForUnit quotes one argument of a command line in a unit file. The caller must refuse control characters.
+func quoteForUnit(word string) string { return strings.ReplaceAll(quoteUnitValue(word), "$", "$$") }
 
-func (w *unitWriter) quoteWords(args []string) string {
-	var quoted []string
-	for _, arg := range args {
-		word, err := quoteUnitWord(arg)
-		w.err = cmp.Or(w.err, err)
-		quoted = append(quoted, word)
-	}
-	return strings.Join(quoted, " ")
-}
-
-// quoteValue quotes a value in a unit file. It does not double $, because systemd expands variables only in the
+// quoteUnitValue quotes a value in a unit file. It does not double $, because systemd expands variables only in the
 // arguments of a command.
-func (w *unitWriter) quoteValue(text string) string {
-	return strings.ReplaceAll(w.quoteWords([]string{text}), "$$", "$")
-}
-
-// quoteUnitWord quotes one argument of a command line in a unit file.
-func quoteUnitWord(word string) (string, error) {
-	if strings.ContainsFunc(word, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return "", usageError("%s can't stand in a unit: it has a control character", share.Escape(word))
-	}
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, `$`, `$$`).Replace(word) + `"`, nil
+func quoteUnitValue(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`).Replace(text) + `"`
 }

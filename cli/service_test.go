@@ -19,12 +19,15 @@ func TestUnitWord(t *testing.T) {
 		`/a b/"c"\d`:        `"/a b/\"c\"\\d"`,
 		"/100%/$HOME":       `"/100%%/$$HOME"`,
 	} {
-		if got, err := quoteUnitWord(word); err != nil || got != want {
-			t.Errorf("quoteUnitWord(%q) = %s, %v, want %s", word, got, err, want)
+		if got := quoteForUnit(word); got != want {
+			t.Errorf("quoteForUnit(%q) = %s, want %s", word, got, want)
 		}
 	}
-	if got, err := quoteUnitWord("/a\nExecStartPre=/bin/evil"); err == nil {
-		t.Errorf("a line break becomes %q", got)
+	const bad = "/a\nExecStartPre=/bin/evil"
+	for program, v := range map[string]service{bad: {}, "/b": {home: bad}, "/c": {settings: []string{bad}}, "/d": {system: true, writes: []string{bad}}} {
+		if got, err := v.unitText(program); err == nil {
+			t.Errorf("a line break becomes %q", got)
+		}
 	}
 }
 
