@@ -3,8 +3,6 @@ package cli
 import (
 	"context"
 
-	"github.com/p2pshare/p2pshare/cli/control/api"
-
 	"golang.org/x/sync/errgroup"
 )
 
@@ -16,18 +14,15 @@ const (
 	batchMax    = 1000 // requests in one call of runRequestsConcurrently, which keeps their results in memory
 )
 
-type outcome[T any] struct {
-	events []api.Event // progress events
-	final  T
-	err    error
-	done   chan struct{} // closed when the request has ended
-}
-
 // runRequestsConcurrently runs all requests, several at a time, and calls handle with each outcome in the order of the
 // requests. It stops at the first error of handle, and returns the number of outcomes that handle accepted.
-func runRequestsConcurrently[R, T any](ctx context.Context, requests []R, do func(context.Context, R, func(api.Event)) (T, error), handle func(int, *outcome[T]) error) (int, error) {
+func runRequestsConcurrently[R, T any](ctx context.Context, requests []R, do func(context.Context, R) (T, error), handle func(R, T, error) error) (int, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	outcomes := make([]outcome[T], len(requests))
+	outcomes := make([]struct {
+		result T
+		err    error
+		done   chan struct{} // closed when the request has ended
+	}, len(requests))
 	for i := range outcomes {
 		outcomes[i].done = make(chan struct{})
 	}
@@ -38,10 +33,9 @@ func runRequestsConcurrently[R, T any](ctx context.Context, requests []R, do fun
 			g.Go(func() error {
 				o := &outcomes[i]
 				defer close(o.done)
-				if o.err = ctx.Err(); o.err != nil {
-					return nil
+				if o.err = ctx.Err(); o.err == nil {
+					o.result, o.err = do(ctx, r)
 				}
-				o.final, o.err = do(ctx, r, func(e api.Event) { o.events = append(o.events, e) })
 				return nil
 			})
 		}
@@ -51,7 +45,7 @@ func runRequestsConcurrently[R, T any](ctx context.Context, requests []R, do fun
 	defer cancel()
 	for i := range outcomes {
 		<-outcomes[i].done
-		if err := handle(i, &outcomes[i]); err != nil {
+		if err := handle(requests[i], outcomes[i].result, outcomes[i].err); err != nil {
 			return i, err
 		}
 	}

@@ -107,11 +107,7 @@ func (a *app) noteIfAddrsPrivate(r *control.Ready) {
 }
 
 func (a *app) printReady(r *control.Ready) {
-	if a.json {
-		a.emitJSON(r)
-		return
-	}
-	a.printInfo("ready  %s", r.PeerID)
+	a.printResult(r, "ready  %s", r.PeerID)
 	for _, addr := range r.Addrs {
 		a.printInfo("addr   %s", addr)
 	}

@@ -128,7 +128,7 @@ func (f *searchPrinter) printEvent(e api.Event) {
 		if a.json && !a.quiet {
 			a.emitJSON(e)
 		}
-		if !a.json && !a.quiet {
+		if !a.json {
 			for _, why := range e.Why {
 				a.printNote("partial: %s", why)
 			}
@@ -164,7 +164,7 @@ func (f *searchPrinter) showHit(e *control.Found) {
 // drawList prints the list, starting at the cursor's line.
 func (f *searchPrinter) drawList() {
 	a := f.progress.app
-	if f.progress.width == nil || a.quiet || a.json || len(f.hits) == 0 {
+	if f.progress.width == nil || len(f.hits) == 0 {
 		return
 	}
 	f.progress.eraseBar()
@@ -215,6 +215,5 @@ func hitLine(h share.Hit) string {
 	if h.Like != "" {
 		line += ", " + lookalikeWarning(string(h.Like))
 	}
-	line += noteText(h.Note)
-	return line
+	return line + noteText(h.Note)
 }

@@ -286,16 +286,13 @@ func isRequestByID(req jobs.GetRequest) bool {
 }
 
 func (a *app) getDetached(ctx context.Context, s *settings, req jobs.GetRequest) error {
-	var accepted *jobs.Accepted
-	err := a.withDaemon(ctx, s, func(client *control.Client) (err error) {
-		accepted, err = client.GetDetached(ctx, req)
+	return a.withDaemon(ctx, s, func(client *control.Client) error {
+		accepted, err := client.GetDetached(ctx, req)
+		if err == nil {
+			a.printResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
+		}
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	a.printResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
-	return nil
 }
 
 // printDownload prints the result of a download, and whether others can now download it from this peer.

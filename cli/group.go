@@ -291,15 +291,12 @@ p2pshare group set --no-store=false to stay.`,
 
 func (a *app) printDraining(d *groups.Drained) {
 	switch {
-	case a.quiet:
-	case a.json:
-		a.emitJSON(d)
 	case d.Contents == 0:
-		a.printNote("other members have all copies that are here")
+		a.printEventAsNote(d, "other members have all copies that are here")
 	case d.Short == d.Contents:
-		a.printNote("no other member has room for %s, %s", plural(d.Contents, "content"), sizeText(d.Bytes))
+		a.printEventAsNote(d, fmt.Sprintf("no other member has room for %s, %s", plural(d.Contents, "content"), sizeText(d.Bytes)))
 	default:
-		a.printNote("%s, %s, still to be copied to other members", plural(d.Contents, "content"), sizeText(d.Bytes))
+		a.printEventAsNote(d, fmt.Sprintf("%s, %s, still to be copied to other members", plural(d.Contents, "content"), sizeText(d.Bytes)))
 	}
 }
 

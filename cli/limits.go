@@ -46,11 +46,7 @@ the groups plan with it: p2pshare group set --capacity changes it permanently.`,
 }
 
 func (a *app) printLimits(limits *control.Limits) {
-	if a.json {
-		a.emitJSON(limits)
-		return
-	}
-	a.printInfo("max_up    %s", limitText(limits.MaxUp))
+	a.printResult(limits, "max_up    %s", limitText(limits.MaxUp))
 	a.printInfo("max_down  %s", limitText(limits.MaxDown))
 	a.printInfo("cache     %s", sizeText(limits.CacheMax))
 	if limits.StoreMax > 0 {

@@ -79,14 +79,12 @@ func escapeInvisible(line []byte) []byte {
 	}
 	out := make([]byte, 0, len(line)+32)
 	for _, r := range string(line) {
-		switch {
-		case !isInvisible(r):
+		if !isInvisible(r) {
 			out = utf8.AppendRune(out, r)
-		case r > 0xffff:
-			hi, lo := utf16.EncodeRune(r)
-			out = fmt.Appendf(out, `\u%04x\u%04x`, hi, lo)
-		default:
-			out = fmt.Appendf(out, `\u%04x`, r)
+			continue
+		}
+		for _, unit := range utf16.Encode([]rune{r}) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
 		}
 	}
 	return out

@@ -68,7 +68,7 @@ this peer, peers named with --reader and the owner of the recovery phrase can op
 				return err
 			}
 			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
-				done, err := use.Pin(ctx, req, a.newCopyEventPrinter())
+				done, err := use.Pin(ctx, req, a.printPinEvent)
 				if err != nil {
 					return err
 				}
@@ -114,27 +114,23 @@ func parseReplicas(cmd *cobra.Command, text string) (int, error) {
 	}
 }
 
-func (a *app) newCopyEventPrinter() func(api.Event) {
-	return func(e api.Event) {
-		if s, ok := e.(*groups.Sealed); ok {
-			a.printSealed(s)
-			return
-		}
-		c, ok := e.(*groups.Copied)
-		switch {
-		case !ok || a.quiet:
-		case a.json:
-			a.emitJSON(c)
-		default:
-			text := pinStateText(c.PinState)
-			if c.DiskFull != "" {
-				text += ": the disk of " + share.Escape(string(c.DiskFull)) + " is too full for it"
-			} else if c.DiskBroken != "" {
-				text += ": the disk of " + share.Escape(string(c.DiskBroken)) + " fails, is read-only or is not mounted"
-			}
-			a.printNote("%s", text)
-		}
+func (a *app) printPinEvent(e api.Event) {
+	switch e := e.(type) {
+	case *groups.Sealed:
+		a.printSealed(e)
+	case *groups.Copied:
+		a.printEventAsNote(e, copiedText(e))
 	}
+}
+
+func copiedText(c *groups.Copied) string {
+	text := pinStateText(c.PinState)
+	if c.DiskFull != "" {
+		text += ": the disk of " + share.Escape(string(c.DiskFull)) + " is too full for it"
+	} else if c.DiskBroken != "" {
+		text += ": the disk of " + share.Escape(string(c.DiskBroken)) + " fails, is read-only or is not mounted"
+	}
+	return text
 }
 
 func (a *app) printPinned(d *groups.Pinned, waited bool) {
@@ -338,10 +334,7 @@ func holderText(h groups.PinHolder, total int64) string {
 	return strings.ReplaceAll(h.State, "_", " ")
 }
 
-const (
-	pinLineMax  = 64 << 10 // maximum length of a line in bytes
-	pinBatchMax = 1000     // number of lines that are read before they are pinned
-)
+const pinLineMax = 64 << 10 // maximum length of a line in bytes
 
 // pinFromStdin pins each line of standard input. It reports errors and continues, unless the error affects all
 // remaining lines.
@@ -352,24 +345,24 @@ func (a *app) pinFromStdin(cmd *cobra.Command, req groups.PinRequest) error {
 	t := pinTally{app: a, printed: time.Now()}
 	var list []string // lines without a result yet; if the daemon stops, runWithPeer repeats the function below, which then pins them
 	err := a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
-		pin := func(ctx context.Context, what string, on func(api.Event)) (*groups.Pinned, error) {
+		pin := func(ctx context.Context, what string) (*groups.Pinned, error) {
 			one, err := makePinRequest(req, what)
 			if err != nil {
 				return nil, err
 			}
-			return use.Pin(ctx, one, on)
+			return use.Pin(ctx, one, func(api.Event) {})
 		}
 		for more := true; more || len(list) > 0; {
-			for len(list) < pinBatchMax && more {
+			for len(list) < batchMax && more {
 				if more = lines.Scan(); more && strings.TrimSpace(lines.Text()) != "" {
 					list = append(list, strings.TrimSuffix(lines.Text(), "\r"))
 				}
 			}
-			n, err := runRequestsConcurrently(ctx, list, pin, func(i int, o *outcome[*groups.Pinned]) error {
+			n, err := runRequestsConcurrently(ctx, list, pin, func(what string, done *groups.Pinned, err error) error {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
-				return t.addResult(list[i], o.final, o.err)
+				return t.addResult(what, done, err)
 			})
 			if list = list[n:]; err != nil {
 				return err

@@ -162,7 +162,7 @@ func progressFields(e *api.Progress) []string {
 	parts := []string{phase}
 	switch {
 	case e.Total > 0:
-		parts = append(parts, fmt.Sprintf("%3d %%", percentDone(e)), sizeText(e.Done)+" of "+sizeText(e.Total))
+		parts = append(parts, fmt.Sprintf("%3d %%", percentDone(e.Done, e.Total)), sizeText(e.Done)+" of "+sizeText(e.Total))
 	case e.Done > 0:
 		parts = append(parts, sizeText(e.Done))
 	}
@@ -185,11 +185,11 @@ func progressFields(e *api.Progress) []string {
 }
 
 // percentDone returns the progress in percent. It rounds down, so 100 means complete.
-func percentDone(e *api.Progress) int64 {
-	if e.Done >= e.Total {
+func percentDone(done, total int64) int64 {
+	if done >= total {
 		return 100
 	}
-	return int64(float64(e.Done) / float64(e.Total) * 100)
+	return int64(float64(done) / float64(total) * 100)
 }
 
 // plainProgressLine formats progress as a line for a pipe or a file.
@@ -213,7 +213,7 @@ func progressBarLine(e *api.Progress, width int) string {
 		return string([]rune(line)[:max(width, 0)])
 	}
 	if room := min(width-utf8.RuneCountInString(line)-4, barMax); e.Total > 0 && room >= barMin {
-		full := int(percentDone(e)) * room / 100
+		full := int(percentDone(e.Done, e.Total)) * room / 100
 		line += "  [" + strings.Repeat("#", full) + strings.Repeat("-", room-full) + "]"
 	}
 	return line

@@ -177,9 +177,8 @@ func (a *app) receiveDetached(ctx context.Context, s *settings, client *control.
 	if err != nil {
 		return err
 	}
-	if show.printEvent(offered); !a.json {
-		a.printInfo("begun     in the background, into %s; p2pshare transfers shows how far it is", share.Escape(req.Dir))
-	}
+	show.printEvent(offered)
+	a.printInfo("begun     in the background, into %s; p2pshare transfers shows how far it is", share.Escape(req.Dir))
 	a.printText(offered.Text)
 	return nil
 }

@@ -35,27 +35,29 @@ const rmHints = 10
 func (a *app) newRemoveAttempt(whats []string) func(context.Context, *session) error {
 	few := len(whats) <= rmHints
 	return func(ctx context.Context, use *session) error {
-		remove := func(ctx context.Context, arg string, on func(api.Event)) (struct{}, error) {
+		remove := func(ctx context.Context, arg string) (removed []api.Event, _ error) {
 			what, err := absoluteIfPath(arg)
-			if err == nil {
-				if err = use.Remove(ctx, control.RemoveRequest{What: what}, on); err != nil && few {
-					err = hintForShare(ctx, use, arg, err)
-				}
+			if err != nil {
+				return nil, err
 			}
-			return struct{}{}, err
+			err = use.Remove(ctx, control.RemoveRequest{What: what}, func(e api.Event) { removed = append(removed, e) })
+			if err != nil && few {
+				err = hintForShare(ctx, use, arg, err)
+			}
+			return removed, err
 		}
-		printResult := func(_ int, o *outcome[struct{}]) error {
-			if o.err != nil && ctx.Err() != nil {
+		printResult := func(_ string, removed []api.Event, err error) error {
+			if err != nil && ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if isDaemonStopped(o.err) {
-				return o.err
+			if isDaemonStopped(err) {
+				return err
 			}
-			for _, e := range o.events {
+			for _, e := range removed {
 				a.printRemoved(e)
 			}
-			if o.err != nil {
-				a.reportError(o.err)
+			if err != nil {
+				a.reportError(err)
 			}
 			return nil
 		}

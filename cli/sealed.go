@@ -91,10 +91,9 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 				return err
 			}
 		}
-		copied := a.newCopyEventPrinter()
 		on := func(e api.Event) {
 			begun = true
-			copied(e)
+			a.printPinEvent(e)
 			if s, ok := e.(*groups.Sealed); ok {
 				a.saveOrPrintGroupLink(s, f.recoveryFile)
 			}

@@ -143,6 +143,9 @@ func (a *app) printLinkEvent(e api.Event) {
 	}
 }
 
+// halfBlocks has a character for each pair of an upper and a lower square; true is black.
+var halfBlocks = map[[2]bool]string{{false, false}: " ", {true, false}: "▀", {false, true}: "▄", {true, true}: "█"}
+
 // qrLines draws a QR code with half-block characters, in black on white regardless of the terminal's colors.
 // It returns nil if the text is too long.
 func qrLines(text string) (lines []string) {
@@ -155,16 +158,9 @@ func qrLines(text string) (lines []string) {
 		var b strings.Builder
 		b.WriteString("\x1b[30;107m")
 		for x := -quiet; x < code.Size+quiet; x++ {
-			b.WriteString([]string{" ", "▀", "▄", "█"}[boolToInt(code.Black(x, y))+2*boolToInt(code.Black(x, y+1))])
+			b.WriteString(halfBlocks[[2]bool{code.Black(x, y), code.Black(x, y+1)}])
 		}
 		lines = append(lines, b.String()+"\x1b[0m")
 	}
 	return lines
-}
-
-func boolToInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }

@@ -211,12 +211,18 @@ func (a *app) warnIgnoredFlags(ctx context.Context, s *settings, running *contro
 
 // printNote prints a message that is not an error: on stderr or, with --json, as an event.
 func (a *app) printNote(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	a.printEventAsNote(&api.Note{Message: text}, text)
+}
+
+// printEventAsNote prints text as a note or, with --json, the event that it describes.
+func (a *app) printEventAsNote(e api.Event, text string) {
 	switch {
 	case a.quiet:
 	case a.json:
-		a.emitJSON(&api.Note{Message: fmt.Sprintf(format, args...)})
+		a.emitJSON(e)
 	default:
-		text := noteLine(fmt.Sprintf(format, args...))
+		text = noteLine(text)
 		a.noted += countTerminalRows([]string{text})
 		fmt.Fprintln(a.io.Err, text)
 	}

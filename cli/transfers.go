@@ -138,5 +138,5 @@ func transferDoneText(t jobs.Transfer) string {
 	if t.Total == 0 {
 		return sizeText(t.Done)
 	}
-	return fmt.Sprintf("%d %%", percentDone(api.NewProgress(share.Progress{Done: t.Done, Total: t.Total})))
+	return fmt.Sprintf("%d %%", percentDone(t.Done, t.Total))
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,10 +163,7 @@ func (a *app) changeTrust(cmd *cobra.Command, op string, req control.NamesReques
 }
 
 func trustChangeLine(d *control.NamesChanged) string {
-	what := d.Peer.String()
-	if d.Peer == "" {
-		what = d.ID.String()
-	}
+	what := cmp.Or(d.Peer.String(), d.ID.String())
 	switch d.Op {
 	case "trust":
 		if d.Kind == "petname" {
@@ -209,10 +207,7 @@ func trustLine(e control.TrustEntry) string {
 		}
 		return fmt.Sprintf("name     %s  of %s, %s, %s, since %s%s", share.Escape(string(e.Name)), e.Peer, means, tier, since, warning)
 	case "block":
-		if e.Peer == "" {
-			return fmt.Sprintf("block    %s  since %s", e.ID, since)
-		}
-		return fmt.Sprintf("block    %s  since %s", e.Peer, since)
+		return fmt.Sprintf("block    %s  since %s", cmp.Or(e.Peer.String(), e.ID.String()), since)
 	case "unread":
 		return "unread   " + e.Problem + ": correct it in trust.txt"
 	case "damaged":

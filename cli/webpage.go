@@ -55,14 +55,10 @@ func (a *app) runWeb(cmd *cobra.Command, output string, force bool) error {
 		return err
 	}
 	config := filepath.Join(home.joinedText(), configName)
-	if a.json {
-		a.emitJSON(struct {
-			Path   string `json:"path"`
-			Config string `json:"config"`
-		}{dir, config})
-		return nil
-	}
-	a.printInfo("written  %s", share.Escape(dir))
+	a.printResult(struct {
+		Path   string `json:"path"`
+		Config string `json:"config"`
+	}{dir, config}, "written  %s", share.Escape(dir))
 	a.printInfo("host     copy these files to a web host with https://")
 	a.printInfo("setting  web_page = \"https://YOUR-HOST/\"  in %s", share.Escape(config))
 	return nil
