@@ -204,7 +204,7 @@ func (a *app) readSettings(cmd *cobra.Command) (*settings, error) {
 		return nil, err
 	}
 	s.home = s.values["home"].joinedText()
-	file, err := readConfig(filepath.Join(s.home, configName))
+	file, err := readConfig(s.configPath())
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -99,6 +98,6 @@ func configLine(row setting, texts []string) string {
 
 func (a *app) noteConfigFile(s *settings) {
 	if !a.json {
-		a.printNote("to keep a setting, write it into %s, for example max_up = \"10M\"; p2pshare config KEY explains one", share.Escape(filepath.Join(s.home, configName)))
+		a.printNote("to keep a setting, write it into %s, for example max_up = \"10M\"; p2pshare config KEY explains one", share.Escape(s.configPath()))
 	}
 }

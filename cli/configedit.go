@@ -27,33 +27,33 @@ func writeConfig(path string, values map[string]any) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
+	if err := editConfigFile(path, values); err != nil {
+		return fault.Errorf(fault.Failed, "%s can't be changed from here: %s", share.Escape(path), fault.Of(err).Message).
+			WithHint("change that file with an editor").OfKind("config_not_editable")
+	}
+	return nil
+}
+
+func editConfigFile(path string, values map[string]any) error {
 	if _, err := readConfig(path); err != nil {
-		return errNotEditable(path, err)
+		return err
 	}
 	mode := fs.FileMode(0o600)
 	if info, err := os.Stat(path); err == nil {
 		mode = info.Mode().Perm()
 	}
 	if mode&0o200 == 0 { // replacing the file would work, but its user does not want that
-		return errNotEditable(path, errors.New("it is read-only"))
+		return errors.New("it is read-only")
 	}
 	old, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return errNotEditable(path, err)
+		return err
 	}
 	now, err := editConfig(old, values)
-	if err == nil && !bytes.Equal(now, old) {
-		err = writeAtomically(path, now, mode)
+	if err != nil || bytes.Equal(now, old) {
+		return err
 	}
-	if err != nil {
-		return errNotEditable(path, err)
-	}
-	return nil
-}
-
-func errNotEditable(path string, why error) error {
-	return fault.Errorf(fault.Failed, "%s can't be changed from here: %s", share.Escape(path), fault.Of(why).Message).
-		WithHint("change that file with an editor").OfKind("config_not_editable")
+	return writeAtomically(path, now, mode)
 }
 
 // editConfig returns the content of a settings file with other values. It checks that the result means

@@ -141,12 +141,10 @@ func parseListen(text string) (ma.Multiaddr, error) {
 	if err != nil {
 		return nil, errors.New("not a multiaddr like /ip4/0.0.0.0/tcp/4001 or /ip4/0.0.0.0/udp/4001/quic-v1")
 	}
-	_, tcp := a.ValueForProtocol(ma.P_TCP)
-	_, quic := a.ValueForProtocol(ma.P_QUIC_V1)
-	if tcp != nil && quic != nil {
+	if !hasProtocol(a, ma.P_TCP) && !hasProtocol(a, ma.P_QUIC_V1) {
 		return nil, errors.New("neither a tcp nor a quic-v1 address")
 	}
-	if _, err := a.ValueForProtocol(ma.P_P2P); err == nil {
+	if hasProtocol(a, ma.P_P2P) {
 		return nil, errors.New("a listen address has no /p2p part")
 	}
 	return a, nil
@@ -166,31 +164,22 @@ func parseAnnounce(text string) (ma.Multiaddr, error) {
 }
 
 func parseBootstrap(text string) (ma.Multiaddr, error) {
-	if err := checkHostPort(text); err != nil {
-		return nil, err
+	if _, _, err := net.SplitHostPort(text); err == nil && !strings.HasPrefix(text, "/") { // the most common mistake
+		return nil, fault.Errorf(fault.Usage, "HOST:PORT alone is not enough").
+			WithHint("give the full multiaddr, with /p2p/ID: p2pshare id on that machine prints it")
 	}
 	a, err := ma.NewMultiaddr(text)
 	if err != nil {
 		return nil, errors.New("not a multiaddr like /ip4/192.0.2.7/tcp/4001/p2p/12D3Koo…")
 	}
-	if _, err := a.ValueForProtocol(ma.P_P2P); err == nil {
-		return a, nil
-	}
-	if _, err := a.ValueForProtocol(ma.P_DNSADDR); err == nil {
+	if hasProtocol(a, ma.P_P2P) || hasProtocol(a, ma.P_DNSADDR) {
 		return a, nil
 	}
 	return nil, fault.Errorf(fault.Usage, "the /p2p/ID part is missing").
 		WithHint("p2pshare id on that machine prints its addresses in full")
 }
 
-// checkHostPort returns an error with a hint if text is HOST:PORT, the most common mistake.
-func checkHostPort(text string) error {
-	if strings.HasPrefix(text, "/") {
-		return nil
-	}
-	if _, _, err := net.SplitHostPort(text); err != nil {
-		return nil
-	}
-	return fault.Errorf(fault.Usage, "HOST:PORT alone is not enough").
-		WithHint("give the full multiaddr, with /p2p/ID: p2pshare id on that machine prints it")
+func hasProtocol(a ma.Multiaddr, code int) bool {
+	_, err := a.ValueForProtocol(code)
+	return err == nil
 }

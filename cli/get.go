@@ -217,7 +217,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, trust share.Trust, what strin
 		if err != nil {
 			return req, err
 		}
-		if info, err := os.Stat(abs); err != nil || !info.IsDir() {
+		if !isDir(abs) {
 			return req, commandUsageError(cmd, "--seed-from %q is not a directory", dir)
 		}
 		req.SeedFrom = append(req.SeedFrom, abs)
@@ -235,23 +235,21 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, trust share.Trust, what strin
 	case "":
 		req.Dir, err = absolutePath(".")
 	default:
-		req.Target, err = f.targetPath(cmd)
+		req.Target, err = resolveOutputFlag(cmd, f.output)
 	}
 	return req, err
 }
 
-// targetPath returns the absolute path of -o.
-func (f *getFlags) targetPath(cmd *cobra.Command) (string, error) {
-	if f.output != "" && os.IsPathSeparator(f.output[len(f.output)-1]) {
-		if info, err := os.Stat(f.output); err != nil || !info.IsDir() {
-			mkdir := "mkdir -p"
-			if runtime.GOOS == "windows" {
-				mkdir = "mkdir" // also makes the directories above
-			}
-			return "", commandUsageError(cmd, "-o %q is not a directory", f.output).WithHint("make it first: %s %s", mkdir, quoteForShell(f.output))
+// resolveOutputFlag returns the absolute path of -o, which must not be empty.
+func resolveOutputFlag(cmd *cobra.Command, output string) (string, error) {
+	if os.IsPathSeparator(output[len(output)-1]) && !isDir(output) {
+		mkdir := "mkdir -p"
+		if runtime.GOOS == "windows" {
+			mkdir = "mkdir" // also makes the directories above
 		}
+		return "", commandUsageError(cmd, "-o %q is not a directory", output).WithHint("make it first: %s %s", mkdir, quoteForShell(output))
 	}
-	return absolutePath(f.output)
+	return absolutePath(output)
 }
 
 // newDownloadAttempt returns a function that runs one download attempt. If the daemon stops during a download, another

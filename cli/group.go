@@ -122,19 +122,17 @@ func (a *app) groupOpCommand(op, args, short string) *cobra.Command {
 	var req groups.GroupRequest
 	count := len(strings.Fields(args))
 	cmd := &cobra.Command{
-		Use:   strings.TrimSpace(op + " " + args),
+		Use:   op + " " + args,
 		Short: short,
 		Args:  expectArgs(strings.ReplaceAll(args, " ", " and "), count, count),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if req.Everyone = count > 1 && args[0] == everyone; count > 0 && !req.Everyone {
-				p, err := parseMemberArgument(cmd, args[0])
-				if err != nil {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if count > 1 {
+				req.Everyone, req.Role = args[0] == everyone, args[1]
+			}
+			if !req.Everyone {
+				if req.Peer, err = parseMemberArgument(cmd, args[0]); err != nil {
 					return err
 				}
-				req.Peer = p
-			}
-			if count > 1 {
-				req.Role = args[1]
 			}
 			return a.changeGroup(cmd, op, req)
 		},

@@ -62,10 +62,8 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	}
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprint(w, "\nCommands:\n")
-		for _, sub := range cmd.Commands() {
-			if sub.IsAvailableCommand() {
-				fmt.Fprintf(w, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
-			}
+		for _, sub := range visibleSubcommands(cmd) {
+			fmt.Fprintf(w, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 		}
 	}
 	global := cmd.Root().PersistentFlags()
@@ -85,6 +83,10 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	if cmd.Flags().Lookup("max-repair") != nil {
 		fmt.Fprint(w, "All settings: p2pshare help settings\n")
 	}
+}
+
+func visibleSubcommands(cmd *cobra.Command) []*cobra.Command {
+	return slices.DeleteFunc(slices.Clone(cmd.Commands()), func(sub *cobra.Command) bool { return !sub.IsAvailableCommand() })
 }
 
 // reflowText wraps paragraphs at helpColumns. Paragraphs with an indented line stay unchanged.
@@ -241,10 +243,7 @@ the manual, and p2pshare help settings the settings of a peer.`,
 					return a.printPage(page)
 				}
 			}
-			topic, rest, err := cmd.Parent().Find(args)
-			if err != nil {
-				return rejectUnknownSubcommand(cmd.Parent(), args)
-			}
+			topic, rest, _ := cmd.Parent().Find(args) // its only error is about the words in rest
 			if len(rest) > 0 {
 				return rejectUnknownSubcommand(topic, rest)
 			}

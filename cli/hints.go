@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -90,7 +91,7 @@ func newExistsCheck(paths []string) func(path string) bool {
 
 // readDirNames returns at most max names of files in dir, or none if it can't be read.
 func readDirNames(dir string, max int) []string {
-	if info, err := os.Stat(dir); err != nil || !info.IsDir() { // opening a named pipe would block
+	if !isDir(dir) { // opening a named pipe would block
 		return nil
 	}
 	f, err := osfile.Open(dir)
@@ -272,9 +273,7 @@ func hintForWord(cmd *cobra.Command, word string) string {
 		return "did you mean " + lower + "?"
 	}
 	if of == "" {
-		if same, ok := synonyms[lower]; ok {
-			lower = same
-		}
+		lower = cmp.Or(synonyms[lower], lower)
 		if hint, ok := wordHints[lower]; ok {
 			return hint
 		}
@@ -349,8 +348,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	if text := err.Error(); strings.Contains(text, "missing unit in duration") || strings.Contains(text, errSpan.Error()) {
 		return e.WithHint("write a time with its unit, for example 90s, 5m or 24h")
 	}
-	var unknown *pflag.NotExistError
-	if !errors.As(err, &unknown) {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
 		return e
 	}
 	name := unknown.GetSpecifiedName()
@@ -380,10 +379,8 @@ func flagError(cmd *cobra.Command, err error) error {
 }
 
 func subcommandNames(cmd *cobra.Command) (names []string) {
-	for _, c := range cmd.Commands() {
-		if c.IsAvailableCommand() {
-			names = append(names, c.Name())
-		}
+	for _, c := range visibleSubcommands(cmd) {
+		names = append(names, c.Name())
 	}
 	return names
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 )
 
-func (s *settings) parseIPFSPeers() error {
+func (s *settings) parseIPFSPeers() (err error) {
 	if s.ipfs && s.noDHT && s.values["ipfs"].isFlag() && s.values["no_dht"].isFlag() {
 		return usageError("--ipfs and --no-dht exclude each other")
 	}
@@ -22,7 +22,6 @@ func (s *settings) parseIPFSPeers() error {
 	if err := parseList(s, "ipfs_peer", &addrs, parseIPFSPeer); err != nil {
 		return err
 	}
-	var err error
 	s.ipfsPeers, err = peer.AddrInfosFromP2pAddrs(addrs...)
 	return err
 }

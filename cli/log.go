@@ -55,22 +55,19 @@ type logFile struct {
 	size int64    // guarded by mu
 }
 
-var _ io.Writer = (*logFile)(nil)
-
 func (l *logFile) open() error {
 	f, err := osfile.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	info, err := f.Stat()
-	if err == nil && !info.Mode().IsRegular() && !info.Mode().IsDir() {
-		l.file, l.size = f, -1<<62 // never rename a pipe or a terminal
-		return nil
-	}
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
 	l.file, l.size = f, info.Size()
+	if !info.Mode().IsRegular() {
+		l.size = -1 << 62 // never rename a pipe or a terminal
+	}
 	return nil
 }
 

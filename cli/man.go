@@ -27,14 +27,11 @@ existing directory, for example share/man/man1.`,
 			if dir != "" {
 				return a.writeManPages(cmd.Root(), dir)
 			}
-			topic, rest, err := cmd.Root().Find(args)
-			if err != nil {
-				return rejectUnknownSubcommand(cmd.Root(), args)
-			}
+			topic, rest, _ := cmd.Root().Find(args) // its only error is about the words in rest
 			if len(rest) > 0 {
 				return rejectUnknownSubcommand(topic, rest)
 			}
-			_, err = a.out.WriteString(manPage(topic))
+			_, err := a.out.WriteString(manPage(topic))
 			return err
 		},
 	}
@@ -74,10 +71,8 @@ func manPage(cmd *cobra.Command) string {
 	}
 	if cmd.HasAvailableSubCommands() {
 		b.WriteString(".SH COMMANDS\n")
-		for _, sub := range cmd.Commands() {
-			if sub.IsAvailableCommand() {
-				fmt.Fprintf(&b, ".TP\n.B %s\n%s\n", quoteRoffWord(sub.Name()), escapeRoff(sub.Short))
-			}
+		for _, sub := range visibleSubcommands(cmd) {
+			fmt.Fprintf(&b, ".TP\n.B %s\n%s\n", quoteRoffWord(sub.Name()), escapeRoff(sub.Short))
 		}
 	}
 	writeRoffFlags(&b, "OPTIONS", cmd.NonInheritedFlags())
@@ -173,10 +168,8 @@ func Packaged(version string) (map[string]string, error) {
 
 func documentedCommands(cmd *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{cmd}
-	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() {
-			all = append(all, documentedCommands(sub)...)
-		}
+	for _, sub := range visibleSubcommands(cmd) {
+		all = append(all, documentedCommands(sub)...)
 	}
 	return all
 }

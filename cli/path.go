@@ -27,6 +27,11 @@ func absolutePath(path string) (string, error) {
 	return abs, err
 }
 
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
 func (a *app) userHome() string {
 	dir := a.io.Env("HOME")
 	if runtime.GOOS == "windows" {

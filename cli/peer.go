@@ -221,7 +221,7 @@ func (a *app) resolveBootstrap(ctx context.Context, addrs []ma.Multiaddr) []peer
 	found := make([][]ma.Multiaddr, len(addrs))
 	var wg sync.WaitGroup
 	for i, addr := range addrs {
-		if _, err := addr.ValueForProtocol(ma.P_P2P); err == nil {
+		if hasProtocol(addr, ma.P_P2P) {
 			found[i] = []ma.Multiaddr{addr}
 			continue
 		}
@@ -231,7 +231,7 @@ func (a *app) resolveBootstrap(ctx context.Context, addrs []ma.Multiaddr) []peer
 				a.ownLogger().Warn("bootstrap address does not resolve", "addr", addr, "err", err)
 			}
 			for _, answer := range answers {
-				if _, err := answer.ValueForProtocol(ma.P_P2P); err == nil {
+				if hasProtocol(answer, ma.P_P2P) {
 					found[i] = append(found[i], answer)
 				}
 			}

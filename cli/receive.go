@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -139,16 +138,13 @@ func (f *receiveFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest,
 		req.Dir, err = absolutePath(".")
 		return req, err
 	}
-	path, err := (&getFlags{output: f.output}).targetPath(cmd)
-	if err != nil {
-		return req, err
-	}
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
+	path, err := resolveOutputFlag(cmd, f.output)
+	if isDir(path) {
 		req.Dir = path
-		return req, nil
+	} else {
+		req.Target = path
 	}
-	req.Target = path
-	return req, nil
+	return req, err
 }
 
 func (a *app) receiveOffer(ctx context.Context, s *settings, use *session, req jobs.ReceiveRequest) error {

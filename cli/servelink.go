@@ -107,7 +107,7 @@ func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links
 		if req.Receive, err = absolutePath(f.Receive); err != nil {
 			return req, err
 		}
-		if info, err := os.Stat(req.Receive); err != nil || !info.IsDir() {
+		if !isDir(req.Receive) {
 			return req, commandUsageError(cmd, "--receive %q is not a directory", f.Receive)
 		}
 	}

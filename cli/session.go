@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -202,7 +201,7 @@ func (a *app) warnIgnoredFlags(ctx context.Context, s *settings, running *contro
 		return
 	}
 	a.warned = true
-	change := fmt.Sprintf("write %s into %s and restart it", strings.Join(lines, " and "), share.Escape(filepath.Join(s.home, configName)))
+	change := fmt.Sprintf("write %s into %s and restart it", strings.Join(lines, " and "), share.Escape(s.configPath()))
 	if onlyLimits {
 		change = "use p2pshare limits"
 	}

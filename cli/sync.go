@@ -3,8 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -87,9 +85,8 @@ func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err err
 		link, err := share.ParseCodeLink(text)
 		return err == nil && !link.Code.Long()
 	}
-	info, missing := os.Stat(last)
 	switch {
-	case len(args) == 1 && (missing == nil && info.IsDir() || !share.LooksLikeCode(last)):
+	case len(args) == 1 && (isDir(last) || !share.LooksLikeCode(last)):
 		return "", last, nil
 	case isCode(all) || share.LooksLikeCode(all) && !share.LooksLikeCode(front):
 		code = all
@@ -257,7 +254,7 @@ func (a *app) noteTemporaryNetworkSettings(ctx context.Context, use *session) {
 	}
 	if len(lines) > 0 {
 		a.printNote("warning: devices on other networks are found only until this peer stops; to keep them in sync, write %s into %s",
-			strings.Join(lines, " and "), share.Escape(filepath.Join(s.home, configName)))
+			strings.Join(lines, " and "), share.Escape(s.configPath()))
 	}
 }
 

@@ -39,31 +39,29 @@ are never changed: if a shared file no longer matches, this peer stops serving i
 					return commandUsageError(cmd, "an empty WHAT")
 				}
 			}
-			return a.connectAndRun(ctx, s, needNetwork, a.newVerifyAttempt(req))
+			return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.verifyShares(ctx, use, req) })
 		},
 	}
 	addNetworkFlags(cmd)
 	return cmd
 }
 
-func (a *app) newVerifyAttempt(req control.VerifyRequest) func(context.Context, *session) error {
-	return func(ctx context.Context, use *session) error {
-		show := a.newProgress()
-		done, err := use.Verify(ctx, req, func(e api.Event) {
-			if v, ok := e.(*control.Verified); ok {
-				show.eraseBar()
-				a.printVerified(v)
-				return
-			}
-			show.printEvent(e)
-		})
-		show.eraseBar()
-		if err != nil {
-			return hintForShare(ctx, use, req.What, err)
+func (a *app) verifyShares(ctx context.Context, use *session, req control.VerifyRequest) error {
+	show := a.newProgress()
+	done, err := use.Verify(ctx, req, func(e api.Event) {
+		if v, ok := e.(*control.Verified); ok {
+			show.eraseBar()
+			a.printVerified(v)
+			return
 		}
-		a.printResult(done, "%s read, in %s: %s", sizeText(done.Read), plural(int(done.Contents), "content"), damageText(done.Damaged, done.Repaired))
-		return nil
+		show.printEvent(e)
+	})
+	show.eraseBar()
+	if err != nil {
+		return hintForShare(ctx, use, req.What, err)
 	}
+	a.printResult(done, "%s read, in %s: %s", sizeText(done.Read), plural(int(done.Contents), "content"), damageText(done.Damaged, done.Repaired))
+	return nil
 }
 
 func (a *app) printVerified(v *control.Verified) {

@@ -389,13 +389,11 @@ func editDistance(a, b string) int {
 	rows := make([][]int, len(a)+1)
 	for i := range rows {
 		rows[i] = make([]int, len(b)+1)
-		rows[i][0] = i
-	}
-	for j := range rows[0] {
-		rows[0][j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		for j := 1; j <= len(b); j++ {
+		for j := range rows[i] {
+			if i == 0 || j == 0 { // the distance from an empty text
+				rows[i][j] = i + j
+				continue
+			}
 			changed := 1
 			if a[i-1] == b[j-1] {
 				changed = 0
