@@ -39,21 +39,16 @@ type archiveEntry struct {
 // AnswerAll sends several files and directories as one archive with this name. Each is stored under its own
 // name, and these names must differ.
 func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.Name, all []share.Meant) {
-	leave, ok := g.acquireRequestSlot(w, r)
-	if !ok {
-		return
-	}
-	defer leave()
 	var contents []archiveItem
 	for _, m := range all {
 		contents = append(contents, archiveItem{m, string(m.Name)})
 	}
-	g.serveArchive(w, r, name, contents, g.openOptions())
+	g.respond(w, r, func() error { return g.serveArchive(w, r, name, contents, g.openOptions()) })
 }
 
 // serveArchive sends several items as one archive, which archiver creates while sending. A first pass without the
 // file data determines the length of the archive and its ETag, which clients need to resume.
-func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name share.Name, contents []archiveItem, o share.OpenOptions) {
+func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name share.Name, contents []archiveItem, o share.OpenOptions) error {
 	sum := sha256.New()
 	plan := newArchiver(sum)
 	files := 0
@@ -65,13 +60,11 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 			err = plan.addWithoutData(p, sum)
 		}
 		if err != nil {
-			g.serveError(w, r, err)
-			return
+			return err
 		}
 	}
 	if err := plan.close(); err != nil {
-		g.serveError(w, r, err)
-		return
+		return err
 	}
 	h := w.Header()
 	Seal(h, policyFile)
@@ -79,7 +72,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	h.Set("ETag", tag)
 	if status := evaluatePreconditions(r, tag); status != 0 {
 		w.WriteHeader(status)
-		return
+		return nil
 	}
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", "attachment; "+filenameParams(name))
@@ -92,7 +85,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 		w.WriteHeader(http.StatusPartialContent)
 	}
 	if r.Method == http.MethodHead {
-		return
+		return nil
 	}
 	buffer := bufio.NewWriter(&patientWriter{ResponseWriter: w})
 	out := newArchiver(&skipWriter{to: buffer, skip: from})
@@ -107,6 +100,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	if errors.Join(out.close(), buffer.Flush()) != nil {
 		panic(http.ErrAbortHandler)
 	}
+	return nil
 }
 
 // evaluatePreconditions evaluates the request's If-Match and If-None-Match headers against the ETag of the

@@ -216,13 +216,12 @@ func dosTime(t time.Time) (date, clock uint16) {
 // skipWriter discards the bytes before an offset, and writes the others.
 type skipWriter struct {
 	to   io.Writer
-	skip int64
-	at   int64 // number of bytes received so far
+	skip int64 // number of bytes that are still to be discarded
 }
 
 func (s *skipWriter) Write(b []byte) (int, error) {
-	drop := min(max(0, s.skip-s.at), int64(len(b)))
-	s.at += int64(len(b))
+	drop := min(s.skip, int64(len(b)))
+	s.skip -= drop
 	if drop == int64(len(b)) {
 		return len(b), nil
 	}

@@ -23,14 +23,13 @@ const pageRows = 10_000
 type row struct {
 	name string
 	dir  bool
-	size int64
 	path share.Path
 	// entry describes a file; it is not set for directories.
 	entry share.Entry
 }
 
 // serveDirPage sends the listing of a directory as an HTML page. Its links work without a cookie.
-func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
+func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) error {
 	from, _ := strconv.Atoi(r.URL.Query().Get("from"))
 	var rows []row
 	seen, more := 0, false
@@ -46,14 +45,13 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 		return true
 	})
 	if err != nil {
-		g.serveError(w, r, err)
-		return
+		return err
 	}
 	h := w.Header()
 	Seal(h, g.cfg.PagePolicy)
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	if r.Method == http.MethodHead {
-		return
+		return nil
 	}
 	in := preferredLanguageTexts(r)
 	view := folderView{Texts: in, Style: template.CSS(g.cfg.Style), Title: share.Escape(cmp.Or(string(m.Name), m.ID.String())),
@@ -61,9 +59,9 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 	timeOf, end := g.cfg.Library.Times(m)
 	defer end()
 	for _, e := range rows {
-		x := folderEntry{Name: share.Escape(e.name), Href: hrefAttr(g.directoryURL(m, e.path, "")), Dir: e.dir}
+		x := folderEntry{Name: share.Escape(e.name), Href: hrefAttr(g.directoryURL(m, e.path)), Dir: e.dir}
 		if !e.dir {
-			x.Size = in.Size(e.size)
+			x.Size = in.Size(e.entry.Size)
 			if at := timeOf(e.path); !at.IsZero() {
 				x.Time = at.Format(in.Say("day"))
 			}
@@ -76,6 +74,7 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 	out := bufio.NewWriter(&patientWriter{ResponseWriter: w})
 	defer out.Flush()
 	folderTemplate().Execute(out, view) // ignore errors, which only mean that the connection has failed
+	return nil
 }
 
 type folderView struct {
@@ -108,26 +107,21 @@ func (g *Gateway) parentLinks(m share.Meant, top string) (all []folderEntry) {
 	if m.Path == "" {
 		return nil
 	}
-	all = append(all, folderEntry{Name: top, Href: hrefAttr(g.directoryURL(m, "", ""))})
+	all = append(all, folderEntry{Name: top, Href: hrefAttr(g.directoryURL(m, ""))})
 	parts := strings.Split(string(m.Path), "/")
 	for i := 1; i < len(parts); i++ {
-		all = append(all, folderEntry{Name: share.Escape(parts[i-1]), Href: hrefAttr(g.directoryURL(m, share.Path(strings.Join(parts[:i], "/")), ""))})
+		all = append(all, folderEntry{Name: share.Escape(parts[i-1]), Href: hrefAttr(g.directoryURL(m, share.Path(strings.Join(parts[:i], "/"))))})
 	}
 	return all
 }
 
-func (g *Gateway) directoryURL(m share.Meant, p share.Path, more string) string {
-	q := ""
+func (g *Gateway) directoryURL(m share.Meant, p share.Path, more ...string) string {
+	var query []string
 	if p != "" {
-		q = "path=" + url.QueryEscape(string(p))
+		query = append(query, "path="+url.QueryEscape(string(p)))
 	}
-	if q != "" && more != "" {
-		q += "&"
-	}
-	if q += more; q != "" {
-		q = "?" + q
-	}
-	return cmp.Or(g.cfg.Base, "/b3/"+m.ID.Hex()) + q
+	query = append(query, more...)
+	return strings.TrimSuffix(cmp.Or(g.cfg.Base, "/b3/"+m.ID.Hex())+"?"+strings.Join(query, "&"), "?")
 }
 
 // forEachChild calls fn for each entry of one directory, until fn returns false. The argument in is the path of
@@ -145,7 +139,7 @@ func forEachChild(entries iter.Seq2[share.Entry, error], in share.Path, fn func(
 		if below {
 			last = name
 		}
-		if !fn(row{name: name, dir: below || e.Kind == share.KindDir, size: e.Size, path: share.Path(path.Join(string(in), name)), entry: e}) {
+		if !fn(row{name: name, dir: below || e.Kind == share.KindDir, path: share.Path(path.Join(string(in), name)), entry: e}) {
 			return nil
 		}
 	}

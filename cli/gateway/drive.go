@@ -91,11 +91,10 @@ func requestDrivePath(r *http.Request) string {
 }
 
 func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	leave, ok := d.gateway.acquireRequestSlot(w, r)
-	if !ok {
-		return
-	}
-	defer leave()
+	d.gateway.respond(w, r, func() error { return d.serveMethod(w, r) })
+}
+
+func (d *drive) serveMethod(w http.ResponseWriter, r *http.Request) error {
 	h := w.Header()
 	switch r.Method {
 	case http.MethodOptions:
@@ -103,7 +102,7 @@ func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Set("MS-Author-Via", "DAV")
 		h.Set("Allow", driveMethods)
 	case http.MethodGet, http.MethodHead:
-		d.serveGet(w, r)
+		return d.serveGet(w, r)
 	case "PROPFIND":
 		d.servePropfind(w, r)
 	case http.MethodPut, http.MethodPost, http.MethodPatch, http.MethodDelete, "MKCOL", "COPY", "MOVE", "PROPPATCH", "LOCK", "UNLOCK":
@@ -114,22 +113,24 @@ func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Set("Allow", driveMethods)
 		d.gateway.serveMessage(w, r, http.StatusMethodNotAllowed, "the drive does not support this method")
 	}
+	return nil
 }
 
-func (d *drive) serveGet(w http.ResponseWriter, r *http.Request) {
+func (d *drive) serveGet(w http.ResponseWriter, r *http.Request) error {
 	n, err := d.findNode(r.Context(), requestDrivePath(r))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		d.gateway.serveMessage(w, r, http.StatusNotFound, "there is no such file in the drive")
 	case err != nil:
-		d.gateway.serveError(w, r, err)
+		return err
 	case n.dir:
 		w.Header().Set("Allow", driveDirMethods)
 		d.gateway.serveMessage(w, r, http.StatusMethodNotAllowed, "this is a directory: a WebDAV client lists it")
 	default:
 		w.Header().Set("Cache-Control", "no-cache")
-		d.gateway.serveContent(w, r, n.meant, d.gateway.openOptions())
+		return d.gateway.serveContent(w, r, n.meant, d.gateway.openOptions())
 	}
+	return nil
 }
 
 func (d *drive) rootNode() *driveNode {
@@ -316,7 +317,7 @@ func (d *drive) listSharedDir(ctx context.Context, n *driveNode) (nodes []*drive
 	timeOf, end := d.gateway.cfg.Library.Times(n.meant)
 	defer end()
 	err = forEachChild(d.gateway.cfg.Library.ReadChildren(ctx, n.meant, d.gateway.openOptions()), n.meant.Path, func(e row) bool {
-		child := &driveNode{name: e.name, dir: e.dir, size: e.size, at: n.at}
+		child := &driveNode{name: e.name, dir: e.dir, size: e.entry.Size, at: n.at}
 		if e.dir {
 			child.meant = n.meant
 			child.meant.Path, child.meant.Name = e.path, share.Name(e.name)

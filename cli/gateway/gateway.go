@@ -112,7 +112,7 @@ func (g *Gateway) serveByID(w http.ResponseWriter, r *http.Request) {
 	if name, err := share.ParseName(r.URL.Query().Get("filename")); err == nil {
 		what.Name = name
 	}
-	g.serveRequestedContent(w, r, what, r.PathValue("path"))
+	g.respond(w, r, func() error { return g.serveRequestedContent(w, r, what, r.PathValue("path")) })
 }
 
 // serveByName serves the file or directory that the request names. The name may contain slashes, as in
@@ -129,28 +129,20 @@ func (g *Gateway) serveByName(w http.ResponseWriter, r *http.Request) {
 		g.serveError(w, r, err)
 		return
 	}
-	g.serveRequestedContent(w, r, what, "")
+	g.respond(w, r, func() error { return g.serveRequestedContent(w, r, what, "") })
 }
 
-func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, what share.What, inside string) {
-	leave, ok := g.acquireRequestSlot(w, r)
-	if !ok {
-		return
-	}
-	defer leave()
+func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, what share.What, inside string) (err error) {
 	o := g.openOptions()
 	inside = cmp.Or(strings.TrimSuffix(inside, "/"), r.URL.Query().Get("path"))
 	if inside != "" {
-		var err error
 		if o.Path, err = share.ParsePath(inside); err != nil {
-			g.serveError(w, r, err)
-			return
+			return err
 		}
 	}
 	m, err := g.Look(r.Context(), what, o)
 	if err != nil {
-		g.serveError(w, r, err)
-		return
+		return err
 	}
 	if what.ID.IsZero() || m.Kind == share.KindDir {
 		// Clients must check for changes before they use a cached response: a name may soon refer to other
@@ -159,55 +151,54 @@ func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, 
 	} else {
 		w.Header().Set("Cache-Control", "private, max-age=31536000, immutable")
 	}
-	g.serveContent(w, r, m, o)
+	return g.serveContent(w, r, m, o)
 }
 
 func (g *Gateway) openOptions() share.OpenOptions {
 	return share.OpenOptions{Peers: g.cfg.Peers, StallMax: StallMax}
 }
 
-func (g *Gateway) acquireRequestSlot(w http.ResponseWriter, r *http.Request) (leave func(), ok bool) {
+// respond calls serve, unless too many responses are in progress, and sends its error. serve must return nil once it
+// has begun its response.
+func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, serve func() error) {
 	select {
 	case g.slots <- struct{}{}:
-		return func() { <-g.slots }, true
+		defer func() { <-g.slots }()
+		if err := serve(); err != nil {
+			g.serveError(w, r, err)
+		}
 	default:
 		w.Header().Set("Retry-After", "5")
 		g.serveMessage(w, r, http.StatusServiceUnavailable, "too many contents are being sent: try again soon")
-		return nil, false
 	}
 }
 
 // Answer serves a result of Look. If the URL has a query parameter "path", Answer serves the file at that
 // path inside the directory.
 func (g *Gateway) Answer(w http.ResponseWriter, r *http.Request, m share.Meant) {
-	leave, ok := g.acquireRequestSlot(w, r)
-	if !ok {
-		return
-	}
-	defer leave()
-	o := g.openOptions()
-	if inside := r.URL.Query().Get("path"); inside != "" {
-		p, err := share.ParsePath(inside)
-		if err == nil {
-			m, err = g.cfg.Library.LookIn(r.Context(), m, p, o)
+	g.respond(w, r, func() error {
+		o := g.openOptions()
+		if inside := r.URL.Query().Get("path"); inside != "" {
+			p, err := share.ParsePath(inside)
+			if err != nil {
+				return err
+			}
+			if m, err = g.cfg.Library.LookIn(r.Context(), m, p, o); err != nil {
+				return err
+			}
 		}
-		if err != nil {
-			g.serveError(w, r, err)
-			return
-		}
-	}
-	g.serveContent(w, r, m, o)
+		return g.serveContent(w, r, m, o)
+	})
 }
 
-func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
+func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) error {
 	switch {
 	case m.Kind != share.KindDir:
-		g.serveFile(w, r, m, o)
+		return g.serveFile(w, r, m, o)
 	case r.URL.Query().Get("format") == "zip":
-		g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{{meant: m}}, o)
-	default:
-		g.serveDirPage(w, r, m, o)
+		return g.serveArchive(w, r, cmp.Or(m.Name, share.Name(m.ID.Hex()))+".zip", []archiveItem{{meant: m}}, o)
 	}
+	return g.serveDirPage(w, r, m, o)
 }
 
 // Look calls Library.Look with the timeout lookTimeout, and caches the results for names.
@@ -254,18 +245,17 @@ func (c *cache[T]) get(key string, load func() (T, error)) (T, error) {
 	return v, nil
 }
 
-func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) {
+func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) error {
 	if !strings.HasPrefix(r.Header.Get("Range"), "bytes=") {
 		r.Header.Del("Range") // RFC 9110, section 14.2: ignore unknown units
 	}
 	if strings.Count(r.Header.Get("Range"), ",") >= RangesMax { // RFC 9110, section 15.5.17: requests with many ranges may be refused
 		g.serveMessage(w, r, http.StatusRequestedRangeNotSatisfiable, fmt.Sprintf("more than %d ranges", RangesMax))
-		return
+		return nil
 	}
 	opened, err := g.cfg.Library.OpenMeant(r.Context(), m, o)
 	if err != nil {
-		g.serveError(w, r, err)
-		return
+		return err
 	}
 	defer opened.Close()
 	name := cmp.Or(m.Name, opened.Name(), share.Name(m.ID.Hex()))
@@ -279,9 +269,7 @@ func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Mean
 		if err := awaitFirstByte(opened, r.Header.Get("Range")); err != nil {
 			h.Del("ETag")
 			h.Del("Content-Disposition")
-			h.Set("Cache-Control", "no-store")
-			g.serveError(w, r, err)
-			return
+			return err
 		}
 	}
 	if !strings.Contains(r.Header.Get("If-None-Match"), m.ID.Hex()) {
@@ -291,6 +279,7 @@ func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Mean
 	if body.err != nil {
 		panic(http.ErrAbortHandler) // abort the response, so that the client does not take it for complete
 	}
+	return nil
 }
 
 func awaitFirstByte(r *share.Reader, header string) error {
@@ -343,8 +332,6 @@ func errorHTTPStatus(err error) int {
 		return http.StatusGatewayTimeout
 	case errors.Is(err, share.ErrBadListing):
 		return http.StatusBadGateway
-	case errors.Is(err, share.ErrBadName), errors.Is(err, share.ErrBadWhat):
-		return http.StatusBadRequest
 	}
 	return fault.Of(err).Code.Status()
 }
