@@ -88,10 +88,8 @@ func makeZip(root string, files []file, made time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if err := w.Close(); err != nil {
-		return nil, err
-	}
-	return b.Bytes(), nil
+	err := w.Close()
+	return b.Bytes(), err
 }
 
 // maintainer is the package's maintainer, as required by the Debian policy, section 5.6.2.
@@ -195,11 +193,8 @@ Description: share files between peers, with no server
 	}
 	var b bytes.Buffer
 	b.WriteString("!<arch>\n")
-	for _, member := range []struct {
-		name string
-		data []byte
-	}{{"debian-binary", []byte("2.0\n")}, {"control.tar.gz", about}, {"data.tar.gz", data}} {
-		fmt.Fprintf(&b, "%-16s%-12d%-6d%-6d%-8o%-10d`\n%s", member.name, r.modTime.Unix(), 0, 0, 0o100644, len(member.data), member.data)
+	for _, member := range []file{{path: "debian-binary", data: []byte("2.0\n")}, {path: "control.tar.gz", data: about}, {path: "data.tar.gz", data: data}} {
+		fmt.Fprintf(&b, "%-16s%-12d%-6d%-6d%-8o%-10d`\n%s", member.path, r.modTime.Unix(), 0, 0, 0o100644, len(member.data), member.data)
 		if len(member.data)%2 == 1 {
 			b.WriteByte('\n')
 		}

@@ -3,9 +3,8 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -70,7 +69,7 @@ type part struct {
 
 // listLinkedModules returns the modules that are linked into the program for one system, sorted by name, without
 // the program's own module.
-func listLinkedModules(source, system, arch string) ([]part, error) {
+func listLinkedModules(source, system, arch string) ([]*part, error) {
 	env, err := commandOutput(source, "go", "env", "GOROOT", "GOVERSION")
 	if err != nil {
 		return nil, err
@@ -85,11 +84,9 @@ func listLinkedModules(source, system, arch string) ([]part, error) {
 		return nil, fmt.Errorf("go list: %w\n%s", err, problem.Bytes())
 	}
 	found := map[string]*part{}
-	for d := json.NewDecoder(bytes.NewReader(out)); ; {
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		var l goPackage
-		if err := d.Decode(&l); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
+		if err := d.Decode(&l); err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
 		name, root := "Go's standard library "+version, goRoot
@@ -107,13 +104,7 @@ func listLinkedModules(source, system, arch string) ([]part, error) {
 		}
 		found[name].addDir(l.Dir)
 	}
-	var parts []part
-	for _, p := range found {
-		slices.Sort(p.dirs)
-		parts = append(parts, *p)
-	}
-	slices.SortFunc(parts, func(a, b part) int { return strings.Compare(a.name, b.name) })
-	return parts, nil
+	return slices.SortedFunc(maps.Values(found), func(a, b *part) int { return strings.Compare(a.name, b.name) }), nil
 }
 
 func (p *part) addDir(dir string) {
@@ -125,7 +116,7 @@ func (p *part) addDir(dir string) {
 func (p part) licenceTexts() (string, error) {
 	var b strings.Builder
 	licensed := false
-	for _, dir := range p.dirs {
+	for _, dir := range slices.Sorted(slices.Values(p.dirs)) {
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			return "", err
