@@ -122,18 +122,6 @@ func TestAScanLeavesOutWhatTookAPlace(t *testing.T) {
 	}
 }
 
-// TestAddOfACommonFileIsQuiet: the same licence file is in a directory for a friend, and in others.
-func TestAddOfACommonFileIsQuiet(t *testing.T) {
-	t.Parallel()
-	l := openLibrary(t, Config{})
-	private, public := t.TempDir(), t.TempDir()
-	sharetest.WriteFile(t, private, "LICENSE", "as is")
-	sharetest.WriteFile(t, public, "LICENSE", "as is")
-	friend := openLibrary(t, Config{}).node.ID()
-	addTo(t, l, private, AddOptions{Scope: report.Scope{To: friend}})
-	addTo(t, l, public, AddOptions{Warn: func(s string) { t.Errorf("warned: %s", s) }})
-}
-
 // TestAScanLeavesOutWhatIsArriving: a watched directory may be scanned when a download for this peer only
 // already has its name there, but is not in the catalog yet.
 func TestAScanLeavesOutWhatIsArriving(t *testing.T) {

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/manifest"
@@ -89,15 +88,6 @@ func TestAddListsADirectory(t *testing.T) {
 	o, err := l.catalog.Outboard(blake3.Sum256(big), int64(len(big)))
 	if err != nil || o == nil || o.Verify(blake3.Sum256(big)) != nil {
 		t.Errorf("the large file's outboard: %v, %v", o, err)
-	}
-}
-
-func TestAddOfAnEmptyDirectory(t *testing.T) {
-	t.Parallel()
-	l := openLibrary(t, Config{})
-	s := addTo(t, l, t.TempDir(), AddOptions{Name: "nothing"})
-	if s.ID != content.Root(nil) || s.Files != 0 || s.Size != 0 || s.Kind != names.KindDir {
-		t.Errorf("Add = %+v, want the empty listing", s)
 	}
 }
 
@@ -272,58 +262,6 @@ func writeName(dir, name string) string {
 	return path
 }
 
-func TestAddRefusesBothHomes(t *testing.T) {
-	t.Parallel()
-	elsewhere := t.TempDir()
-	l := openLibrary(t, Config{Dir: elsewhere})
-	for _, path := range []string{elsewhere, filepath.Join(elsewhere, "catalog.db"), l.node.Dir(), filepath.Join(l.node.Dir(), "identity")} {
-		if _, err := l.Add(t.Context(), path, AddOptions{}); !errors.Is(err, report.ErrNotShareable) && !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("Add(%s) = %v, want ErrNotShareable", path, err)
-		}
-	}
-	entries, err := os.ReadDir(l.node.Dir())
-	if err != nil || len(entries) == 0 {
-		t.Fatalf("the home holds %v, %v", entries, err)
-	}
-	for _, e := range entries {
-		if _, err := l.Add(t.Context(), filepath.Join(l.node.Dir(), e.Name()), AddOptions{}); !errors.Is(err, report.ErrNotShareable) {
-			t.Errorf("Add of the home's %s = %v, want ErrNotShareable", e.Name(), err)
-		}
-	}
-}
-
-func TestAddLeavesTheHomeOutOfADirectoryAroundIt(t *testing.T) {
-	t.Parallel()
-	parent := t.TempDir()
-	n, err := node.New(t.Context(), node.Config{Dir: filepath.Join(parent, "d", "home"), Offline: true, NoMulticast: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
-	l, err := Open(n, Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	sharetest.WriteFile(t, parent, "d/file", "x")
-	if err := os.Link(filepath.Join(l.dir, "catalog.db"), filepath.Join(parent, "d", "hard")); err != nil {
-		t.Skipf("no hard links here: %v", err)
-	}
-	var warnings []string
-	s := addTo(t, l, parent, AddOptions{Name: "parent", Hidden: true, Warn: func(w string) { warnings = append(warnings, w) }})
-	if entries := l.listingOf(t, s); len(entries) != 1 || entries[0].Path != "d/file" {
-		t.Errorf("shared %+v, want d/file only", entries)
-	}
-	for i, w := range warnings {
-		warnings[i] = strings.TrimSuffix(w, ": can't be shared") // Windows shows only for open files that they are the same
-	}
-	slices.Sort(warnings)
-	want := []string{"left out d/hard: it is in a p2pshare data directory", "left out d/home: it is in a p2pshare data directory"}
-	if !cmp.Equal(warnings, want) {
-		t.Errorf("warnings %q, want %q", warnings, want)
-	}
-}
-
 func TestAddNames(t *testing.T) {
 	t.Parallel()
 	l := openLibrary(t, Config{})
@@ -364,17 +302,5 @@ func TestAddRefusesABadExclude(t *testing.T) {
 	s := addTo(t, l, dir, AddOptions{Exclude: []string{"*.log"}})
 	if entries := l.listingOf(t, s); len(entries) != 2 || entries[0].Path != "b" || entries[1] != (names.Entry{Path: "c", Kind: names.KindDir}) {
 		t.Errorf("shared %+v, want b and an empty c", entries)
-	}
-}
-
-func TestAddReportsProgress(t *testing.T) {
-	t.Parallel()
-	l := openLibrary(t, Config{})
-	dir := sharetest.MakeFiles(t, filepath.Join(t.TempDir(), "d"), "a", "b/c", "e/")
-	sharetest.WriteFile(t, dir, "large", string(sharetest.Bytes(20*content.GroupSize, "large")))
-	var p report.Progress // the last report
-	s := addTo(t, l, dir, AddOptions{Progress: func(now report.Progress) { p = now }})
-	if p.Phase != report.PhaseHashing || p.Done != s.Size || p.Total != s.Size || p.Files != 3 {
-		t.Errorf("the last report is %+v, want all of %+v", p, s)
 	}
 }

@@ -3,7 +3,6 @@ package share
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -140,38 +139,6 @@ func TestOneNeighborIsOneVoiceAmongMany(t *testing.T) {
 	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
 }
 
-// TestWhatIsAskedForIsKeptOfALongAnswer: the requested content, or the requested publisher, is at the end of
-// a neighbor's long answer.
-func TestWhatIsAskedForIsKeptOfALongAnswer(t *testing.T) {
-	t.Parallel()
-	getter, _ := startPeer(t, node.Config{NoDHT: true})
-	var answer []byte
-	last := peertest.NewPublisher(t)
-	id := content.Root([]byte("the last"))
-	for i := range wire.MetaManifestsMax - 1 {
-		p := peertest.NewPublisher(t)
-		answer = append(answer, peertest.ManifestLine(p.Sign(t, p.Manifest("x", content.Root([]byte{byte(i)}), 10)))...)
-	}
-	answer = append(answer, peertest.ManifestLine(last.Sign(t, last.Manifest("x", id, 10)))...)
-	teller := peertest.Start(t, nil, peertest.Handlers{wire.MetaProtocol: peertest.AnswerMeta(append(answer, peertest.EndLine...))})
-	for name, w := range map[string]names.What{
-		"prefix":    {Name: "x", Prefix: id.Hex()[:8]},
-		"publisher": {Name: "x", Publisher: last.ID},
-	} {
-		found, err := getter.lib.Find(t.Context(), w, FindOptions{Peers: []peer.AddrInfo{teller.AddrInfo()}})
-		if err != nil || len(found) != 1 || found[0].ID != id {
-			t.Errorf("by %s: Find = %v, %v, want the one that was told last", name, found, err)
-		}
-	}
-	if _, err := getter.lib.TrustPeer(last.ID, "last"); err != nil {
-		t.Fatal(err)
-	}
-	found, err := getter.lib.Find(t.Context(), names.What{Name: "x"}, FindOptions{Peers: []peer.AddrInfo{teller.AddrInfo()}})
-	if err != nil || len(found) != 1 || found[0].ID != id || found[0].Tier != report.TierFriends {
-		t.Errorf("with a petname: Find = %v, %v, want the one of the publisher that has it", found, err)
-	}
-}
-
 // TestAPublisherThatForgotIsNotReplacedByStrangers: a publisher with a petname offers an older version than
 // the one that was downloaded, as after a restore of its data directory.
 func TestAPublisherThatForgotIsNotReplacedByStrangers(t *testing.T) {
@@ -273,30 +240,6 @@ func TestAFloodIsNotRememberedInThePlaceOfOthers(t *testing.T) {
 	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
 	if n := r.getter.lib.buckets(t)["sightings"]; n > 2+resolve.SeenMax {
 		t.Errorf("%d contents are remembered, want %d at most", n, 2+resolve.SeenMax)
-	}
-}
-
-// TestWhatIsHiddenInANameIsNotSaved: a publisher uses invisible characters in a name.
-func TestWhatIsHiddenInANameIsNotSaved(t *testing.T) {
-	t.Parallel()
-	sharer, _ := startPeer(t, node.Config{NoDHT: true})
-	getter, _ := startPeer(t, node.Config{NoDHT: true})
-	peers := []peer.AddrInfo{sharer.AddrInfo()}
-	for spelled, want := range map[string]string{
-		"Report.pdf": "Report.pdf", "repo\u200drt.pdf": "report.pdf", "report.pdf\u3164": "report.pdf", "ｒeport.pdf": "ｒeport.pdf",
-	} {
-		s := sharer.add(t, sharer.write(t, "f", []byte(spelled)), AddOptions{Name: spelled})
-		getter.dir = t.TempDir()
-		got, err := getter.get(t, "report.pdf", GetOptions{NoServe: true, Peers: peers})
-		if err != nil || filepath.Base(got.Path) != want {
-			t.Errorf("Get of what is spelled %q saves %q, %v, want %q", spelled, got.Path, err, want)
-		}
-		// A user who types these characters gets them.
-		getter.dir = t.TempDir()
-		got, err = getter.get(t, spelled, GetOptions{NoServe: true, Peers: peers})
-		if err != nil || filepath.Base(got.Path) != string(s.Name) {
-			t.Errorf("Get(%q) saves %q, %v", spelled, got.Path, err)
-		}
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -84,37 +82,5 @@ func TestAFollowerOfAnEditedFileGoesOn(t *testing.T) {
 				t.Error("the end of one transfer made another one be forgotten")
 			}
 		})
-	}
-}
-
-// TestAGetDoesNotGiveAwayWhatIsScoped: a peer shares a file with one other peer only, and downloads an
-// unknown peer's directory that contains the same file.
-func TestAGetDoesNotGiveAwayWhatIsScoped(t *testing.T) {
-	t.Parallel()
-	secret := sharetest.Bytes(40*content.GroupSize, "secret")
-	small := sharetest.Bytes(1000, "small secret")
-	net := startNetwork(t, 2)
-	owner, friend := net[1], net[2]
-	var ids []content.ID
-	for name, data := range map[string][]byte{"secret": secret, "small": small} {
-		owner.write(t, name, data)
-		s := owner.add(t, filepath.Join(owner.dir, name), AddOptions{Scope: report.Scope{To: friend.ID()}})
-		ids = append(ids, s.ID)
-		friend.write(t, "bait/"+name, data) // a peer that may have it passes it on
-	}
-	friend.add(t, filepath.Join(friend.dir, "bait"), AddOptions{})
-	copied, err := owner.lib.Get(t.Context(), names.What{ID: ids[0]}, GetOptions{Target: filepath.Join(owner.dir, "copy")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r, ok, err := owner.lib.catalog.ByPath(copied.Path); err != nil || !ok || !owner.lib.Kept(r.Scope) {
-		t.Errorf("a copy of a file for one peer is for %+v (%v), want for its owner only", r.Scope, err)
-	}
-	got, err := owner.get(t, "bait", GetOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got.BytesFetched < int64(len(secret)+len(small)) {
-		t.Errorf("%d bytes were fetched: the rest came from what is not everybody's", got.BytesFetched)
 	}
 }

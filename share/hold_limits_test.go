@@ -350,23 +350,3 @@ func TestAdopt(t *testing.T) {
 	}
 	holder.mustBeInOrder(t)
 }
-
-func TestHoldRate(t *testing.T) {
-	testset.Long(t, "measures rates on the real clock")
-	sharer, _ := startPeer(t, node.Config{})
-	holder, _ := startPeer(t, node.Config{})
-	s := sharer.add(t, sharer.write(t, "slow", sharetest.Bytes(2<<20, "slow")), AddOptions{})
-	holder.lib.SetHoldRate(4 << 20)
-	start := time.Now()
-	holder.hold(t, s.ID, sharer.from(s))
-	if took := time.Since(start); took < 300*time.Millisecond {
-		t.Errorf("2 MiB at 4 MiB/s took %s", took)
-	}
-	// The limit does not apply to Get.
-	const slow, size = 256 << 10, 32 << 20
-	holder.lib.SetHoldRate(slow)
-	got, err := holder.get(t, sharer.lib.Link(sharer.add(t, sharer.write(t, "fast", sharetest.Bytes(size, "fast")), AddOptions{})).String(), GetOptions{})
-	if limited := size / slow * time.Second; err != nil || got.Took > limited/4 {
-		t.Errorf("get of 32 MiB = %+v, %v", got, err)
-	}
-}

@@ -1,11 +1,14 @@
 package share
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -34,6 +37,24 @@ func (p *testPeer) rot(t *testing.T, id content.ID, at int64) {
 	if _, err := f.WriteAt(b[:], at); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// getDamaged downloads content whose only replica is damaged. It cancels the download when the holder has found
+// the damage, and returns its result.
+func (p *testPeer) getDamaged(t *testing.T, id content.ID, holder *testPeer) (Got, error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	ended := p.start(ctx, What{ID: id, Peers: []peer.AddrInfo{holder.AddrInfo()}}, GetOptions{})
+	for ctx.Err() == nil {
+		if damaged, err := holder.lib.Damaged(ctx); err != nil || slices.Contains(damaged, id) {
+			break
+		}
+		time.Sleep(10 * time.Millisecond) // there is no event to wait for
+	}
+	cancel()
+	r := <-ended
+	return r.got, r.err
 }
 
 func TestDamageIsNeverServedAndScrubMendsIt(t *testing.T) {

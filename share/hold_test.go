@@ -307,26 +307,3 @@ func contentID(data []byte) content.ID {
 	}
 	return o.ID()
 }
-
-func TestVisitorCopiesWhatIsHeldAndServesNothing(t *testing.T) {
-	t.Parallel()
-	sharer, _ := startPeer(t, node.Config{})
-	home := t.TempDir()
-	holder, stop := startPeer(t, node.Config{Dir: home})
-	data := sharetest.Bytes(1<<20, "visitor")
-	s := sharer.add(t, sharer.write(t, "visitor", data), AddOptions{})
-	holder.hold(t, s.ID, sharer.from(s))
-	stop()
-	visitor, _ := startPeer(t, node.Config{Dir: home, Role: node.RoleVisitor})
-	got, err := visitor.get(t, s.ID.String(), GetOptions{})
-	if err != nil || got.BytesFetched != 0 {
-		t.Fatalf("get of what is held = %+v, %v, want nothing fetched", got, err)
-	}
-	sharetest.MustHold(t, got.Path, data)
-	if _, err := visitor.lib.Hold(t.Context(), contentID(nil), HoldOptions{}); !errors.Is(err, report.ErrRefused) {
-		t.Errorf("Hold of a visitor = %v, want ErrRefused", err)
-	}
-	if err := sharer.lib.Challenge(t.Context(), s.ID, names.KindFile, visitor.AddrInfo()); err == nil {
-		t.Error("a visitor gives what is held")
-	}
-}

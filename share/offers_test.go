@@ -10,8 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -120,5 +122,36 @@ func TestOffersThatCantBeRecorded(t *testing.T) {
 	}
 	if l.offers.Allows(path, friend) {
 		t.Error("what was not sent can be had")
+	}
+}
+
+// TestARequestLimitsItsEntries: files and directories count for all offers of a request together.
+func TestARequestLimitsItsEntries(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPeer(t, node.Config{NoDHT: true})
+	bob, _ := startPeer(t, node.Config{NoDHT: true})
+	r, err := ann.lib.RequestFiles(RequestOptions{Dir: ann.dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := bob.lib.ReceiveCode(t.Context(), peertest.ParseCode(t, r.Code), ReceiveOptions{Send: true, Peers: []peer.AddrInfo{ann.AddrInfo()}}); err != nil {
+		t.Fatal(err)
+	}
+	var accepted []report.Offer
+	for _, name := range []string{"photos", "films"} {
+		made, err := bob.lib.Send(t.Context(), SendOptions{Paths: []string{sharetest.MakeFiles(t, filepath.Join(bob.dir, name), "a/b/c/")}, To: ann.ID()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		accepted = append(accepted, awaitOffer(t, ann.lib, ann.lib.Inbox, made.ID, report.OfferAccepted))
+	}
+	if err := ann.lib.offers.AdmitEntries(accepted[0], 1_000_000-2); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ann.lib.Take(t.Context(), accepted[1], TakeOptions{}); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "only 2 more") {
+		t.Errorf("Take = %v", err)
+	}
+	if files, _ := os.ReadDir(ann.dir); len(files) > 0 {
+		t.Errorf("it has created %v", files)
 	}
 }

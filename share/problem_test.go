@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -166,20 +165,5 @@ func TestProblemsAreTheFirstByPath(t *testing.T) {
 	}
 	if list.Count != 100 || len(list.First) != report.ProblemsMax || list.First[0].Path != "A" || list.First[report.ProblemsMax-1].Path != string(rune('A'+report.ProblemsMax-1)) {
 		t.Errorf("%d problems, the first %v", list.Count, list.First)
-	}
-}
-
-// A link to a parent directory does not prevent the scan.
-func TestALinkInACircleIsNoProblem(t *testing.T) {
-	t.Parallel()
-	p, _ := startPeer(t, node.Config{NoDHT: true})
-	p.write(t, "t/a/f", nil)
-	p.write(t, "t/b/f", nil)
-	for link, to := range map[string]string{"t/self": ".", "t/a/b": "../b", "t/b/a": "../a"} {
-		sharetest.Symlink(t, to, filepath.Join(p.dir, link))
-	}
-	s := p.add(t, filepath.Join(p.dir, "t"), AddOptions{})
-	if want := []string{"a/b/f", "a/f", "b/a/f", "b/f"}; s.ProblemCount != 0 || !slices.Equal(sharedIn(t, p.lib, s.Path), want) {
-		t.Errorf("problems %v; shared are %q, want %q", s.Problems, sharedIn(t, p.lib, s.Path), want)
 	}
 }

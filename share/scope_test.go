@@ -4,8 +4,6 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -71,70 +69,6 @@ func TestACopyIsForNobodyElse(t *testing.T) {
 	}
 }
 
-// TestAFileOfAPrivateDirectoryIsKept: the file has no manifest of its own.
-func TestAFileOfAPrivateDirectoryIsKept(t *testing.T) {
-	t.Parallel()
-	net := startNetwork(t, 2)
-	owner, friend := net[1], net[2]
-	for dir, scope := range map[string]report.Scope{"private": {To: friend.ID()}, "public": {}} {
-		owner.write(t, dir+"/inside.txt", []byte("in "+dir))
-		owner.add(t, filepath.Join(owner.dir, dir), AddOptions{Scope: scope})
-		inside := owner.add(t, filepath.Join(owner.dir, dir, "inside.txt"), AddOptions{}).ID
-		if _, err := owner.lib.Remove(t.Context(), filepath.Join(owner.dir, dir, "inside.txt")); err != nil {
-			t.Fatal(err)
-		}
-		got, err := friend.get(t, inside.String(), GetOptions{Target: filepath.Join(friend.dir, dir+".txt"), Peers: []peer.AddrInfo{owner.AddrInfo()}})
-		if err != nil || got.Kept != (dir == "private") {
-			t.Errorf("a file of a %s directory: kept %v, %v", dir, got.Kept, err)
-		}
-	}
-}
-
-// TestAddTellsWhoMayHaveItNow checks the warning when files that were restricted are shared with more peers.
-func TestAddTellsWhoMayHaveItNow(t *testing.T) {
-	t.Parallel()
-	net := startNetwork(t, 2)
-	p, bob := net[1], net[2]
-	to := report.Scope{To: bob.ID()}
-	p.write(t, "docs/letter.txt", []byte("dear bob"))
-	p.write(t, "copy.txt", []byte("dear bob"))
-	for _, step := range []struct {
-		path  string
-		scope report.Scope
-		want  string // part of the warning; empty: there is none
-	}{
-		{"docs/letter.txt", to, ""},
-		{"docs/letter.txt", to, ""},
-		{"docs", report.Scope{}, "letter.txt is shared with " + bob.ID().String() + " only, but the same content is now also shared with everybody"},
-		{"docs", to, ""},
-		{"copy.txt", report.Scope{LANOnly: true}, "letter.txt is shared with"},
-		{"docs/letter.txt", to, "the same content is"},
-		{"docs/letter.txt", report.Scope{To: p.ID()}, "it was shared with " + bob.ID().String() + " only and is now shared with you only"},
-		{"docs/letter.txt", report.Scope{}, "it was shared with you only and is now shared with everybody"},
-		{"docs/letter.txt", report.Scope{Unlisted: true}, ""},
-		{"docs/letter.txt", report.Scope{}, "and is now shared with everybody"},
-	} {
-		var warned []string
-		o := AddOptions{Scope: step.scope, Warn: func(s string) { warned = append(warned, s) }}
-		if _, err := p.lib.Add(t.Context(), filepath.Join(p.dir, filepath.FromSlash(step.path)), o); err != nil {
-			t.Fatal(err)
-		}
-		all := strings.Join(warned, "\n")
-		if step.want == "" && step.path == "docs/letter.txt" && step.scope.Unlisted {
-			continue // the copy has it too
-		}
-		if step.want == "" && all != "" || !strings.Contains(all, step.want) {
-			t.Errorf("add %s for %+v warned %q, want %q", step.path, step.scope, all, step.want)
-		}
-	}
-	if _, err := p.lib.Add(t.Context(), "", AddOptions{}); !errors.Is(err, report.ErrNotShareable) {
-		t.Errorf("Add of no path: %v", err)
-	}
-	if _, err := p.lib.Add(t.Context(), filepath.Join(p.dir, "copy.txt"), AddOptions{Scope: report.Scope{To: "bob"}}); err == nil {
-		t.Error("Add for what is no peer ID has no error")
-	}
-}
-
 // TestScopeIsInferredWhereNobodyTells: peers with an earlier version do not report the scope.
 func TestScopeIsInferredWhereNobodyTells(t *testing.T) {
 	t.Parallel()
@@ -181,30 +115,6 @@ func TestWhatReadersHaveIsForNobodyElse(t *testing.T) {
 		}
 		if (served != nil) != scope.Public() {
 			t.Errorf("a stranger is served what a reader has of %s: %v", name, served != nil)
-		}
-	}
-}
-
-// TestAddTellsWhatItNoLongerLeavesOut checks the warning when a directory is added again with other options.
-func TestAddTellsWhatItNoLongerLeavesOut(t *testing.T) {
-	t.Parallel()
-	l := openLibrary(t, Config{})
-	dir := sharetest.MakeFiles(t, t.TempDir(), "a", "b.key", "c.tmp")
-	for _, step := range []struct {
-		options AddOptions
-		want    []string
-	}{
-		{AddOptions{Watch: true, Exclude: []string{"*.key", "*.tmp"}}, nil},
-		{AddOptions{Watch: true, Exclude: []string{"*.key"}}, []string{`"*.tmp" is no longer excluded`}},
-		{AddOptions{Exclude: []string{"*.key"}}, []string{"it is no longer watched for changes"}},
-		{AddOptions{}, []string{`"*.key" is no longer excluded`}},
-		{AddOptions{}, nil},
-	} {
-		var warned []string
-		step.options.Warn = func(line string) { warned = append(warned, line) }
-		addTo(t, l, dir, step.options)
-		if !slices.Equal(warned, step.want) {
-			t.Errorf("add with %q excluded warned %q, want %q", step.options.Exclude, warned, step.want)
 		}
 	}
 }

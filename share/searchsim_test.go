@@ -1,7 +1,6 @@
 package share
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,28 +10,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/manifest"
-	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/search"
-	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
-	"golang.org/x/sync/errgroup"
 )
 
-// simulated opens nodes of a mock network, whose links have no latency, and libraries on all but the first
-// bare of them.
-func simulated(t *testing.T, addrs []string, bare int) (nodes []*node.Node, libs []*Library) {
+// simulated opens nodes of a mock network, whose links have no latency, and a library on each.
+func simulated(t *testing.T, addrs []string) (nodes []*node.Node, libs []*Library) {
 	t.Helper()
 	nodes = nodetest.NewAt(t, addrs...)
-	for _, n := range nodes[bare:] {
+	for _, n := range nodes {
 		lib, err := Open(n, Config{Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
@@ -46,121 +38,6 @@ func simulated(t *testing.T, addrs []string, bare int) (nodes []*node.Node, libs
 		libs = append(libs, lib)
 	}
 	return nodes, libs
-}
-
-func runAll(libs []*Library) (runs []func(context.Context) error) {
-	for _, l := range libs {
-		runs = append(runs, l.Run)
-	}
-	return runs
-}
-
-func addFile(t *testing.T, l *Library, name string, data []byte) report.Share {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s, err := l.Add(t.Context(), path, AddOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
-// TestFloodFromOneNetworkDoesNotHideWhatOthersShare: 40 nodes in one /24 announce two words and their pair,
-// and answer each search for it with 64 of 500 fake results each, all signed correctly. 10 nodes in other
-// networks have one real match each.
-func TestFloodFromOneNetworkDoesNotHideWhatOthersShare(t *testing.T) {
-	testset.Long(t, "simulates a flood, which takes eight seconds of processor time")
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("52 nodes")
-	}
-	const hostile, honest, fakes = 40, 10, 500
-	addrs := []string{"10.0.0.1"}
-	for i := range hostile {
-		addrs = append(addrs, fmt.Sprintf("10.66.6.%d", i+1))
-	}
-	for i := range honest + 1 {
-		addrs = append(addrs, fmt.Sprintf("10.%d.1.1", 100+i))
-	}
-	nodes, libs := simulated(t, addrs, 1+hostile)
-	for i := 1; i <= hostile; i++ {
-		floodSearches(t, nodes[i], fakes)
-	}
-	good := map[content.ID]bool{}
-	for i := range honest {
-		l := libs[i]
-		good[addFile(t, l, fmt.Sprintf("report of honest node %d.pdf", i), []byte(fmt.Sprint("honest", i))).ID] = true
-	}
-	stop := nodetest.Run(t, nodes, runAll(libs)...)
-	defer stop()
-	var g errgroup.Group
-	g.SetLimit(8)
-	for i, n := range nodes[1 : len(nodes)-1] {
-		keys := []multihash.Multihash{names.WordKey("report"), names.WordKey("pdf")}
-		if i < hostile { // honest nodes have more names than are announced in pairs
-			keys = append(keys, names.PairOf("report", "pdf").Key())
-		}
-		for _, k := range keys {
-			g.Go(func() error {
-				_, err := n.Provide(t.Context(), k, node.ReachAll)
-				return err
-			})
-		}
-	}
-	if err := g.Wait(); err != nil {
-		t.Fatal(err)
-	}
-	asker := libs[len(libs)-1]
-	for _, query := range []string{"report", "report pdf"} {
-		r, err := asker.Search(t.Context(), peertest.ParseQuery(t, query), SearchOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		first := slices.IndexFunc(r.Hits, func(h Hit) bool { return good[h.ID] })
-		asked := 0
-		for _, h := range r.Hits {
-			if good[h.ID] {
-				asked++
-			}
-		}
-		t.Logf("%s: %d contents of %d peers, %d of 10 honest ones, the first as number %d; %d messages; %q",
-			query, len(r.Hits), r.Asked, asked, first+1, r.Messages, r.Partial)
-		if first < 0 || first > 2 {
-			t.Errorf("%s: the first honest result is number %d of %d, want among the first three", query, first+1, len(r.Hits))
-		}
-		if want := min(honest, search.OthersMax); asked < want || query == "report" && asked < honest {
-			t.Errorf("%s: %d of %d honest nodes were asked, want at least %d", query, asked, honest, want)
-		}
-		if r.Messages > search.MessagesMax || len(r.Partial) == 0 {
-			t.Errorf("%s: %d messages, partial %q; want at most %d, and to be told that not all were asked", query, r.Messages, r.Partial, search.MessagesMax)
-		}
-	}
-}
-
-// floodSearches lets n answer each search with 64 of its fake results.
-func floodSearches(t *testing.T, n *node.Node, fakes int) {
-	t.Helper()
-	fake := func(i int) (wire.MetaAnswer, error) {
-		id := content.Root([]byte(fmt.Sprint(n.ID(), i)))
-		m := manifest.New(report.Share{Name: names.Name(fmt.Sprintf("report %d.pdf", i)), ID: id, Kind: names.KindFile, Size: 1000}, n.ID(), 0, time.Now())
-		e, err := manifest.Sign(m, n.Key())
-		return wire.MetaAnswer{Manifest: e.Encode()}, err
-	}
-	n.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: 8}, func(_ context.Context, s network.Stream) error {
-		if _, err := wire.ReadLine(wire.NewLineReader(s)); err != nil {
-			return err
-		}
-		for _, i := range rand.Perm(fakes)[:wire.MetaManifestsMax] {
-			line, err := fake(i)
-			if err = errors.Join(err, wire.WriteLine(s, line)); err != nil {
-				return err
-			}
-		}
-		return wire.WriteLine(s, wire.MetaAnswer{End: true})
-	})
 }
 
 // vocabulary returns words of 3 to 12 letters. The first are the most common, as in Zipf's law.
@@ -198,7 +75,7 @@ func TestSearchRecall(t *testing.T) {
 	for i := range nodeCount {
 		addrs = append(addrs, fmt.Sprintf("10.1.%d.1", i))
 	}
-	nodes, libs := simulated(t, addrs, 0)
+	nodes, libs := simulated(t, addrs)
 	type file struct {
 		name  names.Name
 		size  int64

@@ -5,19 +5,15 @@ import (
 	"errors"
 	"net/netip"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -333,93 +329,6 @@ func TestBlockedPeersAndContentsAreNotDealtWith(t *testing.T) {
 	if id, err := r.get(t, r.ann.lib.Link(r.byAnn).String(), GetOptions{}); err == nil {
 		t.Errorf("a peer that is blocked gets %s", id)
 	}
-}
-
-// TestAFloodedNameIsAskedOfSome: one name has more providers than are asked, each with another content; on a
-// fake clock.
-func TestAFloodedNameIsAskedOfSome(t *testing.T) {
-	testset.Long(t, "runs seventy nodes")
-	if testing.Short() {
-		t.Skip("it runs seventy nodes")
-	}
-	flooders := report.AskedMax + testset.Count(0, 4, 20)
-	dirs := make([]string, 3)
-	for i := range dirs {
-		dirs[i] = t.TempDir()
-	}
-	synctest.Test(t, func(t *testing.T) {
-		nodes := nodetest.New(t, flooders+3)
-		ann, getter, rest := nodes[1], nodes[2], nodes[3:]
-		asked := 0
-		for i, n := range rest {
-			p := peertest.NewPublisher(t)
-			line := peertest.ManifestLine(p.Sign(t, p.Manifest("report.pdf", content.Root([]byte{byte(i), byte(i >> 8)}), 10)))
-			n.Handle(wire.MetaProtocol, node.HandlerConfig{}, peertest.AnswerMeta(append(line, peertest.EndLine...)))
-		}
-		var libs []*Library
-		for i, n := range []*node.Node{ann, getter} {
-			l, err := Open(n, Config{Dir: dirs[i]})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { l.Close() })
-			libs = append(libs, l)
-		}
-		var groups []Indexed
-		libs[1].SetIndex(func(context.Context, string, names.Name) ([]Indexed, error) { return groups, nil }, func() bool { return groups != nil })
-		stop := nodetest.Run(t, nodes, libs[0].Run, libs[1].Run)
-		defer stop()
-		annTest := &testPeer{ann, libs[0], dirs[2], new(sync.Mutex)}
-		byAnn := annTest.add(t, annTest.write(t, "report.pdf", []byte("ann's")), AddOptions{})
-		for _, n := range rest {
-			if _, err := n.Provide(t.Context(), names.Name("report.pdf").Key(), node.ReachAll); err != nil {
-				t.Fatal(err)
-			}
-		}
-		get := func(what string, o GetOptions) (content.ID, error) {
-			begun := time.Now()
-			o.Dir, o.NoServe = t.TempDir(), true
-			o.Tried = func(e report.Tried) {
-				if e.Source == "peer" && e.Found == report.FoundDHT {
-					asked++
-				}
-			}
-			w, err := names.ParseWhat(what)
-			if err != nil {
-				t.Fatal(err)
-			}
-			asked = 0
-			got, err := libs[1].Get(t.Context(), w, o)
-			if took := time.Since(begun); took > 10*time.Second {
-				t.Errorf("Get(%s) takes %s, want at most 10 s", what, took)
-			}
-			if asked > 2*report.AskedMax {
-				t.Errorf("Get(%s) asks %d peers", what, asked)
-			}
-			return got.ID, err
-		}
-		_, err := get("report.pdf", GetOptions{})
-		var two *AmbiguousError
-		if !errors.As(err, &two) || !two.Partial || !strings.Contains(err.Error(), "partial") {
-			t.Errorf("Get of a flooded name = %v, want it ambiguous, and partial", err)
-		}
-		groups = []Indexed{{Group: "office", Name: "report.pdf", ID: byAnn.ID, Kind: names.KindFile, Size: byAnn.Size}}
-		for _, what := range []string{"@office/report.pdf", "report.pdf"} {
-			if id, err := get(what, GetOptions{}); err != nil || id != byAnn.ID {
-				t.Errorf("Get(%s), which a group knows, = %s, %v, want %s", what, id, err, byAnn.ID)
-			}
-		}
-		groups = nil
-		if id, err := get(ann.ID().String()+"/report.pdf", GetOptions{}); err != nil || id != byAnn.ID {
-			t.Errorf("Get of the publisher's = %s, %v, want %s", id, err, byAnn.ID)
-		}
-		if id, err := get("report.pdf", GetOptions{From: ann.ID()}); err != nil || id != byAnn.ID {
-			t.Errorf("Get from the publisher = %s, %v, want %s", id, err, byAnn.ID)
-		}
-		if id, err := get("report.pdf", GetOptions{}); err != nil || id != byAnn.ID { // as chosen
-			t.Errorf("Get of what was chosen = %s, %v, want %s", id, err, byAnn.ID)
-		}
-	})
 }
 
 func TestOneNetworkCountsOnce(t *testing.T) {

@@ -15,7 +15,13 @@ import (
 // Open opens a library in its own data directory, without a network.
 func Open(t *testing.T, c share.Config) *share.Library {
 	t.Helper()
-	n, err := node.New(t.Context(), node.Config{Dir: t.TempDir(), Offline: true, NoMulticast: true})
+	return OpenIn(t, t.TempDir(), c)
+}
+
+// OpenIn is like Open, with home as the data directory of the node.
+func OpenIn(t *testing.T, home string, c share.Config) *share.Library {
+	t.Helper()
+	n, err := node.New(t.Context(), node.Config{Dir: home, Offline: true, NoMulticast: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,6 +31,11 @@ type Peer struct {
 	announcing *sync.Mutex
 }
 
+// NewPeer joins a node and its library, which the caller runs and closes.
+func NewPeer(n *node.Node, lib *share.Library, folder string) *Peer {
+	return &Peer{n, lib, folder, new(sync.Mutex)}
+}
+
 // Start runs a peer until the test ends, or stop is called. It uses a local network only if a LANPort is
 // given.
 func Start(t *testing.T, c node.Config) (p *Peer, stop func()) {
@@ -74,7 +79,7 @@ func StartWith(t *testing.T, c node.Config, lc share.Config) (p *Peer, stop func
 		}
 	}
 	t.Cleanup(stop)
-	return &Peer{n, lib, t.TempDir(), new(sync.Mutex)}, stop
+	return NewPeer(n, lib, t.TempDir()), stop
 }
 
 // Fresh returns the same peer with another download directory, for parallel tests.

@@ -351,3 +351,31 @@ func TestSendRefusesWhatMakesNoSense(t *testing.T) {
 		t.Errorf("shared: %+v", s)
 	}
 }
+
+// TestOffersOfABlockedPeer: its offers are not shown, and offers to it are not delivered.
+func TestOffersOfABlockedPeer(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	if err := ann.Connect(t.Context(), bob.AddrInfo()); err != nil {
+		t.Fatal(err)
+	}
+	o, err := ann.Lib.Send(t.Context(), share.SendOptions{Text: "hello", To: bob.ID()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	librarytest.AwaitOffer(t, bob.Lib, bob.Lib.Inbox, o.ID, report.OfferWaiting)
+	if err := bob.Lib.Block(ann.ID(), content.ID{}); err != nil {
+		t.Fatal(err)
+	}
+	if got := bob.Lib.Inbox(); len(got) > 0 {
+		t.Errorf("Inbox = %+v, want nothing of a blocked peer", got)
+	}
+	if _, err := bob.Lib.Send(t.Context(), share.SendOptions{Text: "hello", To: ann.ID()}); !errors.Is(err, report.ErrBlocked) {
+		t.Errorf("Send to a blocked peer = %v, want %v", err, report.ErrBlocked)
+	}
+	if err := bob.Lib.Unblock(ann.ID(), content.ID{}); err != nil {
+		t.Fatal(err)
+	}
+	librarytest.AwaitOffer(t, bob.Lib, bob.Lib.Inbox, o.ID, report.OfferWaiting)
+}

@@ -43,3 +43,30 @@ func FillDisk(t *testing.T, dir string) string {
 	}
 	return path
 }
+
+// MountAt mounts disk, a directory of another mount, at dir. It returns a function that unmounts it.
+func MountAt(t *testing.T, disk, dir string) (unmount func()) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(dir, 0o700), syscall.Mount(disk, dir, "", syscall.MS_BIND, "")); err != nil {
+		t.Fatal(err)
+	}
+	done := false
+	unmount = func() {
+		if !done {
+			done = true
+			if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
+				t.Errorf("unmount: %v", err)
+			}
+		}
+	}
+	t.Cleanup(unmount)
+	return unmount
+}
+
+// MustBeEmpty checks that nothing was saved in dir, on which no disk is mounted now.
+func MustBeEmpty(t *testing.T, dir string) {
+	t.Helper()
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("%d files are below the mount point, %v", len(left), err)
+	}
+}

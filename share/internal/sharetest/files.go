@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"flag"
 	"io/fs"
 	"math/rand/v2"
@@ -118,4 +119,17 @@ func ID(t testing.TB, key crypto.PrivKey) peer.ID {
 		t.Fatal(err)
 	}
 	return id
+}
+
+// Append writes text to the end of the file at path.
+func Append(t *testing.T, path, text string) {
+	t.Helper()
+	f, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
+	if err == nil {
+		_, err = f.WriteString(text)
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -1,4 +1,4 @@
-package share
+package download_test
 
 import (
 	"os"
@@ -7,6 +7,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -15,20 +17,20 @@ import (
 // name.
 func TestDirectoryIsNotItsListing(t *testing.T) {
 	t.Parallel()
-	ann, _ := startPeer(t, node.Config{NoDHT: true})
-	carol, _ := startPeer(t, node.Config{NoDHT: true})
-	ann.write(t, "photos/a.txt", []byte("hello"))
-	s := ann.add(t, filepath.Join(ann.dir, "photos"), AddOptions{})
-	listing, err := os.ReadFile(ann.lib.listings.Path(s.ID))
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	carol, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	ann.Write(t, "photos/a.txt", []byte("hello"))
+	s := ann.Add(t, filepath.Join(ann.Folder, "photos"), share.AddOptions{})
+	listing, err := os.ReadFile(listingPath(ann, s.ID))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if file := carol.add(t, carol.write(t, "photos", listing), AddOptions{}); file.ID != s.ID {
+	if file := carol.Add(t, carol.Write(t, "photos", listing), share.AddOptions{}); file.ID != s.ID {
 		t.Fatalf("the listing has the ID %s, and the directory %s", file.ID, s.ID)
 	}
 	for _, what := range []string{"photos", s.ID.String()} {
-		bob, _ := startPeer(t, node.Config{NoDHT: true})
-		got, err := bob.get(t, what, GetOptions{Peers: []peer.AddrInfo{carol.AddrInfo(), ann.AddrInfo()}})
+		bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+		got, err := bob.Get(t, what, share.GetOptions{Peers: []peer.AddrInfo{carol.AddrInfo(), ann.AddrInfo()}})
 		if err != nil || got.Kind != names.KindDir {
 			t.Errorf("Get(%s) = %+v, %v, want the directory", what, got, err)
 			continue

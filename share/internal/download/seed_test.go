@@ -1,4 +1,4 @@
-package share
+package download_test
 
 import (
 	"bytes"
@@ -12,7 +12,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 )
@@ -31,7 +34,7 @@ func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
 		}
 		return b
 	}
-	getter, _ := startPeer(t, node.Config{})
+	getter, _ := librarytest.Start(t, node.Config{})
 	g := peertest.StartGate(t, data, peertest.OpenGate)
 	type files map[string][]byte
 	for name, test := range map[string]struct {
@@ -52,7 +55,7 @@ func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
 		"seed that nothing points to": {seeds: files{"x": data[:len(data)-1]}, want: len(data)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			getter.dir = t.TempDir()
+			getter.Folder = t.TempDir()
 			seeds := t.TempDir()
 			for name, data := range test.seeds {
 				if err := os.MkdirAll(filepath.Dir(filepath.Join(seeds, name)), 0o755); err != nil {
@@ -63,26 +66,26 @@ func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
 				}
 			}
 			if test.target != nil {
-				getter.write(t, "film.mp4", test.target)
+				getter.Write(t, "film.mp4", test.target)
 			}
-			got := <-getter.start(t.Context(), g.Film(), GetOptions{Force: true, NoServe: true, SeedFrom: []string{seeds}})
-			if got.err != nil || got.got.BytesFetched != int64(test.want) {
-				t.Errorf("Get fetched %d bytes, %v, want %d", got.got.BytesFetched, got.err, test.want)
+			got := <-getter.StartGet(t.Context(), g.Film(), share.GetOptions{Force: true, NoServe: true, SeedFrom: []string{seeds}})
+			if got.Err != nil || got.Got.BytesFetched != int64(test.want) {
+				t.Errorf("Get fetched %d bytes, %v, want %d", got.Got.BytesFetched, got.Err, test.want)
 			}
-			sharetest.MustHold(t, filepath.Join(getter.dir, "film.mp4"), data)
+			sharetest.MustHold(t, filepath.Join(getter.Folder, "film.mp4"), data)
 			for name, data := range test.seeds {
 				sharetest.MustHold(t, filepath.Join(seeds, name), data)
 			}
-			if left := peertest.Partials(t, getter.dir); len(left) > 0 {
+			if left := peertest.Partials(t, getter.Folder); len(left) > 0 {
 				t.Errorf("left behind: %v", left)
 			}
 		})
 	}
 	t.Run("no such directory", func(t *testing.T) {
-		getter.dir = t.TempDir()
-		got := <-getter.start(t.Context(), g.Film(), GetOptions{SeedFrom: []string{filepath.Join(getter.dir, "none")}})
-		if !errors.Is(got.err, fs.ErrNotExist) {
-			t.Errorf("Get = %v, want the missing directory told", got.err)
+		getter.Folder = t.TempDir()
+		got := <-getter.StartGet(t.Context(), g.Film(), share.GetOptions{SeedFrom: []string{filepath.Join(getter.Folder, "none")}})
+		if !errors.Is(got.Err, fs.ErrNotExist) {
+			t.Errorf("Get = %v, want the missing directory told", got.Err)
 		}
 	})
 }
@@ -91,22 +94,22 @@ func TestGetFetchesOnlyWhatThisMachineLacks(t *testing.T) {
 // alone or inside a directory.
 func TestGetFetchesNothingThatIsShared(t *testing.T) {
 	t.Parallel()
-	net := startNetwork(t, 2)
+	net := librarytest.StartNetwork(t, 2)
 	sharer, getter := net[1], net[2]
 	data := sharetest.Bytes(3*content.GroupSize+1, "film")
-	tree := sharetest.MakeTree(t, sharer.dir, "album", 30)
-	sharer.write(t, "album/film.mp4", data)
-	sharer.add(t, tree, AddOptions{})
-	sharer.add(t, sharer.write(t, "film.mp4", data), AddOptions{})
-	getter.add(t, sharetest.MakeTree(t, getter.dir, "mine/photos", 20), AddOptions{})
-	getter.add(t, getter.write(t, "mine/talk.mp4", data), AddOptions{})
+	tree := sharetest.MakeTree(t, sharer.Folder, "album", 30)
+	sharer.Write(t, "album/film.mp4", data)
+	sharer.Add(t, tree, share.AddOptions{})
+	sharer.Add(t, sharer.Write(t, "film.mp4", data), share.AddOptions{})
+	getter.Add(t, sharetest.MakeTree(t, getter.Folder, "mine/photos", 20), share.AddOptions{})
+	getter.Add(t, getter.Write(t, "mine/talk.mp4", data), share.AddOptions{})
 
-	got, err := getter.get(t, "film.mp4", GetOptions{})
+	got, err := getter.Get(t, "film.mp4", share.GetOptions{})
 	if err != nil || got.BytesFetched != 0 {
 		t.Errorf("Get of a file = %d bytes fetched, %v, want none", got.BytesFetched, err)
 	}
-	sharetest.MustHold(t, filepath.Join(getter.dir, "film.mp4"), data)
-	got, err = getter.get(t, "album", GetOptions{})
+	sharetest.MustHold(t, filepath.Join(getter.Folder, "film.mp4"), data)
+	got, err = getter.Get(t, "album", share.GetOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,15 +122,20 @@ func TestGetFetchesNothingThatIsShared(t *testing.T) {
 	}
 }
 
+// listingPath returns the file in which p keeps a listing, or the attributes of a directory.
+func listingPath(p *librarytest.Peer, id content.ID) string {
+	return filepath.Join(catalog.ListingDir(p.Dir()), id.Hex())
+}
+
 // listingSize returns the size of the listing and the attributes of a shared directory.
-func listingSize(t *testing.T, p *testPeer, id content.ID) (size int64) {
+func listingSize(t *testing.T, p *librarytest.Peer, id content.ID) (size int64) {
 	t.Helper()
-	shares, err := p.lib.catalog.ByID(id, 1)
+	shares, err := p.Lib.Lookup(id.String())
 	if err != nil || len(shares) == 0 {
-		t.Fatalf("byID(%s) = %v, %v", id, shares, err)
+		t.Fatalf("Lookup(%s) = %v, %v", id, shares, err)
 	}
 	for _, id := range []content.ID{id, shares[0].Attrs} {
-		info, err := os.Stat(p.lib.listings.Path(id))
+		info, err := os.Stat(listingPath(p, id))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,26 +148,26 @@ func listingSize(t *testing.T, p *testPeer, id content.ID) (size int64) {
 // and other files on this machine have some of them.
 func TestGetDirectoryFetchesEqualFilesOnce(t *testing.T) {
 	t.Parallel()
-	net := startNetwork(t, 2)
+	net := librarytest.StartNetwork(t, 2)
 	sharer, getter := net[1], net[2]
 	var once int64
 	for i := range 5 {
 		data := sharetest.Bytes(1000+i*(content.GroupSize+7)/2, fmt.Sprint("equal ", i))
 		once += int64(len(data))
 		for j := range 8 {
-			sharer.write(t, fmt.Sprintf("album/%d/%d.bin", j, i), data)
+			sharer.Write(t, fmt.Sprintf("album/%d/%d.bin", j, i), data)
 		}
 	}
 	seeded := sharetest.Bytes(5000, "seeded")
-	sharer.write(t, "album/seeded.bin", seeded)
-	sharer.add(t, filepath.Join(sharer.dir, "album"), AddOptions{})
-	getter.write(t, "seeds/under another name", seeded)
+	sharer.Write(t, "album/seeded.bin", seeded)
+	sharer.Add(t, filepath.Join(sharer.Folder, "album"), share.AddOptions{})
+	getter.Write(t, "seeds/under another name", seeded)
 
-	got, err := getter.get(t, "album", GetOptions{SeedFrom: []string{filepath.Join(getter.dir, "seeds")}})
+	got, err := getter.Get(t, "album", share.GetOptions{SeedFrom: []string{filepath.Join(getter.Folder, "seeds")}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(sharetest.ReadTree(t, filepath.Join(sharer.dir, "album")), sharetest.ReadTree(t, got.Path)); diff != "" {
+	if diff := cmp.Diff(sharetest.ReadTree(t, filepath.Join(sharer.Folder, "album")), sharetest.ReadTree(t, got.Path)); diff != "" {
 		t.Errorf("the tree differs (-shared +got):\n%s", diff)
 	}
 	if fetched := got.BytesFetched - listingSize(t, sharer, got.ID); fetched != once {

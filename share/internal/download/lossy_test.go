@@ -1,4 +1,4 @@
-package share
+package download_test
 
 import (
 	"context"
@@ -12,7 +12,9 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -25,36 +27,36 @@ func TestGetOpensMoreConnectionsWhereEachIsSlow(t *testing.T) {
 		t.Skip("with the race detector, more connections are not faster")
 	}
 	t.Parallel()
-	sharer, _ := startPeer(t, node.Config{NoDHT: true})
-	s := sharer.add(t, sharer.write(t, "film.mkv", sharetest.Bytes(64<<20, "film")), AddOptions{})
+	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	s := sharer.Add(t, sharer.Write(t, "film.mkv", sharetest.Bytes(64<<20, "film")), share.AddOptions{})
 	_, address, err := manet.DialArgs(sharer.Node.Addrs()[0])
 	if err != nil {
 		t.Fatal(err)
 	}
 	const want = 1 + 4*fetch.BulkLanes // one of them belongs to libp2p
 	testset.Mostly(t, fmt.Sprint(want, " connections"), func() (any, bool) {
-		getter, stop := startPeer(t, node.Config{NoDHT: true})
+		getter, stop := librarytest.Start(t, node.Config{NoDHT: true})
 		defer stop()
 		// With two connections, the download would take more than a minute. So even a busy machine has time to
 		// try more connections.
-		proxy := startSlowProxy(t, address, 20*time.Millisecond, 4e5)
-		through, err := manet.FromNetAddr(proxy.listener.Addr())
+		proxy := sharetest.StartSlowProxy(t, address, 20*time.Millisecond, 4e5)
+		through, err := manet.FromNetAddr(proxy.Addr())
 		if err != nil {
 			t.Fatal(err)
 		}
 		w := names.What{ID: s.ID, Name: s.Name, Kind: names.KindFile, Peers: []peer.AddrInfo{{ID: sharer.ID(), Addrs: []ma.Multiaddr{through}}}}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		get := getter.start(ctx, w, GetOptions{Target: os.DevNull, Force: true})
+		get := getter.StartGet(ctx, w, share.GetOptions{Target: os.DevNull, Force: true})
 		look := time.NewTicker(20 * time.Millisecond)
 		defer look.Stop()
-		for proxy.carried() < want {
+		for proxy.Carried() < want {
 			select {
 			case got := <-get:
-				if got.err != nil {
-					t.Fatal(got.err)
+				if got.Err != nil {
+					t.Fatal(got.Err)
 				}
-				return proxy.carried(), false
+				return proxy.Carried(), false
 			case <-look.C:
 			}
 		}

@@ -1,4 +1,4 @@
-package share
+package download_test
 
 import (
 	"errors"
@@ -11,8 +11,35 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/names"
 )
+
+// The index of a group names the content of a directory, but has no manifest. A source may have one.
+func TestModesOfADirectoryFoundByItsIDAlone(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("no modes")
+	}
+	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	sharer.Write(t, "tree/a", []byte("a"))
+	from, then := filepath.Join(sharer.Folder, "tree/a"), time.Date(2001, 2, 3, 4, 5, 6, 0, time.UTC)
+	if err := errors.Join(os.Chmod(from, 0o600), os.Chtimes(from, then, then)); err != nil {
+		t.Fatal(err)
+	}
+	id := sharer.Add(t, filepath.Join(sharer.Folder, "tree"), share.AddOptions{}).ID
+	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	o := share.GetOptions{Peers: []peer.AddrInfo{sharer.AddrInfo()}, Dir: getter.Folder}
+	if _, err := getter.Lib.Get(t.Context(), names.What{ID: id, Kind: names.KindDir, Name: "tree"}, o); err != nil {
+		t.Fatal(err)
+	}
+	info, err := os.Stat(filepath.Join(getter.Folder, "tree/a"))
+	if err != nil || info.Mode() != 0o600 || !info.ModTime().Equal(then) {
+		t.Errorf("it is %v of %v, %v", info.Mode(), info.ModTime(), err)
+	}
+}
 
 // A directory that only its owner may enter has the same permission after a download, and photos keep their
 // dates.
@@ -21,12 +48,12 @@ func TestPrivateDirectoriesStayPrivate(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("there are no modes")
 	}
-	sharer, _ := startPeer(t, node.Config{NoDHT: true})
+	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	modes := map[string]fs.FileMode{".": 0o700, "a": 0o700, "a/b": 0o750, "a.d": 0o755, "empty": 0o700}
 	for _, name := range []string{"!first", "a/x", "a/b/y", "a b", "a.d/z", "a.txt"} {
-		sharer.write(t, filepath.Join("tree", name), []byte(name))
+		sharer.Write(t, filepath.Join("tree", name), []byte(name))
 	}
-	root := filepath.Join(sharer.dir, "tree")
+	root := filepath.Join(sharer.Folder, "tree")
 	taken := time.Date(1965, 7, 13, 12, 0, 0, 0, time.UTC)
 	err := errors.Join(os.Mkdir(filepath.Join(root, "empty"), 0o700), os.Chtimes(filepath.Join(root, "a/x"), taken, taken))
 	for name, mode := range modes {
@@ -35,8 +62,8 @@ func TestPrivateDirectoriesStayPrivate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sharer.add(t, root, AddOptions{})
-	getter, _ := startPeer(t, node.Config{NoDHT: true})
+	sharer.Add(t, root, share.AddOptions{})
+	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	check := func(dir string, modes map[string]fs.FileMode) {
 		t.Helper()
 		for name, mode := range modes {
@@ -45,8 +72,8 @@ func TestPrivateDirectoriesStayPrivate(t *testing.T) {
 			}
 		}
 	}
-	o := GetOptions{Peers: []peer.AddrInfo{sharer.AddrInfo()}}
-	got, err := getter.get(t, "tree", o)
+	o := share.GetOptions{Peers: []peer.AddrInfo{sharer.AddrInfo()}}
+	got, err := getter.Get(t, "tree", o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,12 +82,12 @@ func TestPrivateDirectoriesStayPrivate(t *testing.T) {
 		t.Errorf("the file of 1965 is of %v, %v", info.ModTime(), err)
 	}
 	o.Path = "a"
-	if got, err = getter.get(t, "tree", o); err != nil {
+	if got, err = getter.Get(t, "tree", o); err != nil {
 		t.Fatal(err)
 	}
 	check(got.Path, map[string]fs.FileMode{".": 0o700, "b": 0o750})
 	o.Path, o.Include, o.Dir = "", []string{"y"}, t.TempDir()
-	if got, err = getter.get(t, "tree", o); err != nil {
+	if got, err = getter.Get(t, "tree", o); err != nil {
 		t.Fatal(err)
 	}
 	check(got.Path, map[string]fs.FileMode{".": 0o700, "a": 0o700, "a/b": 0o750})

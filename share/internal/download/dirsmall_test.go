@@ -1,4 +1,4 @@
-package share
+package download_test
 
 import (
 	"fmt"
@@ -10,6 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -18,15 +20,15 @@ import (
 // files, incomplete ones, and files that don't belong there.
 func TestGetDirectoryGoesOnInABrokenOffOne(t *testing.T) {
 	t.Parallel()
-	net := startNetwork(t, 2)
+	net := librarytest.StartNetwork(t, 2)
 	sharer, getter := net[1], net[2]
 	var all, torn int64
 	for i := range 300 {
 		data := sharetest.Bytes(1000+i, fmt.Sprint("file ", i))
 		all += int64(len(data))
 		name := fmt.Sprintf("d%d/%d", i%7, i)
-		sharer.write(t, "album/"+name, data)
-		part := filepath.Join(getter.dir, ".album.p2p-part", name)
+		sharer.Write(t, "album/"+name, data)
+		part := filepath.Join(getter.Folder, ".album.p2p-part", name)
 		switch i % 3 {
 		case 0:
 			sharetest.WriteBelow(t, part, data)
@@ -36,13 +38,13 @@ func TestGetDirectoryGoesOnInABrokenOffOne(t *testing.T) {
 		}
 		torn += int64(len(data))
 	}
-	sharetest.WriteBelow(t, filepath.Join(getter.dir, ".album.p2p-part/d1/stranger"), []byte("not in it"))
-	sharer.add(t, filepath.Join(sharer.dir, "album"), AddOptions{})
-	got, err := getter.get(t, "album", GetOptions{})
+	sharetest.WriteBelow(t, filepath.Join(getter.Folder, ".album.p2p-part/d1/stranger"), []byte("not in it"))
+	sharer.Add(t, filepath.Join(sharer.Folder, "album"), share.AddOptions{})
+	got, err := getter.Get(t, "album", share.GetOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(sharetest.ReadTree(t, filepath.Join(sharer.dir, "album")), sharetest.ReadTree(t, got.Path)); diff != "" {
+	if diff := cmp.Diff(sharetest.ReadTree(t, filepath.Join(sharer.Folder, "album")), sharetest.ReadTree(t, got.Path)); diff != "" {
 		t.Errorf("the tree differs (-shared +got):\n%s", diff)
 	}
 	if fetched := got.BytesFetched - listingSize(t, sharer, got.ID); fetched != torn {
@@ -54,15 +56,15 @@ func TestGetDirectoryGoesOnInABrokenOffOne(t *testing.T) {
 func TestGetDirectoryFromTwo(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	t.Parallel()
-	net := startNetwork(t, 3)
+	net := librarytest.StartNetwork(t, 3)
 	var shares [2]report.Share
 	var ids [2]peer.AddrInfo
 	for n, p := range net[1:3] {
 		for i := range 200 {
-			p.write(t, fmt.Sprintf("album/%d", i), sharetest.Bytes(1000+i, fmt.Sprint("file ", i)))
+			p.Write(t, fmt.Sprintf("album/%d", i), sharetest.Bytes(1000+i, fmt.Sprint("file ", i)))
 		}
-		shares[n] = p.add(t, filepath.Join(p.dir, "album"), AddOptions{})
-		ids[n] = peer.AddrInfo{ID: p.lib.node.ID(), Addrs: p.lib.node.Addrs()}
+		shares[n] = p.Add(t, filepath.Join(p.Folder, "album"), share.AddOptions{})
+		ids[n] = peer.AddrInfo{ID: p.ID(), Addrs: p.Addrs()}
 	}
 	if shares[0].ID != shares[1].ID {
 		t.Fatal("the two directories differ")
@@ -70,13 +72,13 @@ func TestGetDirectoryFromTwo(t *testing.T) {
 	want := sharetest.ReadTree(t, shares[0].Path)
 	for i := range 200 {
 		if i%4 < 2 {
-			if err := os.Remove(filepath.Join(net[1+i%2].dir, fmt.Sprintf("album/%d", i))); err != nil {
+			if err := os.Remove(filepath.Join(net[1+i%2].Folder, fmt.Sprintf("album/%d", i))); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	getter, _ := startPeer(t, node.Config{})
-	got, err := getter.get(t, shares[0].ID.String(), GetOptions{Peers: ids[:]})
+	getter, _ := librarytest.Start(t, node.Config{})
+	got, err := getter.Get(t, shares[0].ID.String(), share.GetOptions{Peers: ids[:]})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package share
+package offer_test
 
 import (
 	"bufio"
@@ -26,6 +26,8 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/offer"
 	"github.com/p2pshare/p2pshare/share/internal/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
@@ -34,17 +36,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// startRelay runs a helper that relays connections, and uses no DHT.
-func startRelay(t *testing.T, c node.RelayConfig, listen string) *testPeer {
+func requestFiles(t *testing.T, p *librarytest.Peer, o share.RequestOptions) report.Offer {
 	t.Helper()
-	r, _ := startPeer(t, node.Config{Role: node.RoleHelper, Relay: c, NoDHT: true, Listen: []ma.Multiaddr{ma.StringCast(listen)}})
-	return r
-}
-
-func requestFiles(t *testing.T, p *testPeer, o RequestOptions) report.Offer {
-	t.Helper()
-	o.Dir = p.dir
-	r, err := p.lib.RequestFiles(o)
+	o.Dir = p.Folder
+	r, err := p.Lib.RequestFiles(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,53 +50,53 @@ func requestFiles(t *testing.T, p *testPeer, o RequestOptions) report.Offer {
 // nothing is replaced.
 func TestPeersSendForARequest(t *testing.T) {
 	t.Parallel()
-	net := startNetwork(t, 3)
+	net := librarytest.StartNetwork(t, 3)
 	ann, bob, eve := net[1], net[2], net[3]
-	ann.write(t, "letter.txt", []byte("mine"))
-	r := requestFiles(t, ann, RequestOptions{})
+	ann.Write(t, "letter.txt", []byte("mine"))
+	r := requestFiles(t, ann, share.RequestOptions{})
 	code := peertest.ParseCode(t, r.Code)
 
 	// A peer that mistakes the code for that of an offer does not use it up.
-	if o, err := eve.lib.ReceiveCode(t.Context(), code, ReceiveOptions{}); !errors.Is(err, ErrCodeSends) {
+	if o, err := eve.Lib.ReceiveCode(t.Context(), code, share.ReceiveOptions{}); !errors.Is(err, share.ErrCodeSends) {
 		t.Errorf("ReceiveCode = %+v, %v, want ErrCodeSends", o, err)
 	}
-	told, err := bob.lib.ReceiveCode(t.Context(), code, ReceiveOptions{Send: true})
+	told, err := bob.Lib.ReceiveCode(t.Context(), code, share.ReceiveOptions{Send: true})
 	if err != nil || !told.Receive || told.From != ann.ID() {
 		t.Fatalf("the request is %+v, %v", told, err)
 	}
-	strange, err := eve.lib.Send(t.Context(), SendOptions{Text: "without a code", To: ann.ID()})
+	strange, err := eve.Lib.Send(t.Context(), share.SendOptions{Text: "without a code", To: ann.ID()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	awaitOffer(t, ann.lib, ann.lib.Inbox, strange.ID, report.OfferWaiting)
+	librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, strange.ID, report.OfferWaiting)
 
-	bob.write(t, "photos/one.jpg", sharetest.Bytes(300_000, "one"))
-	made, err := bob.lib.Send(t.Context(), SendOptions{Paths: []string{bob.write(t, "letter.txt", []byte("dear ann")), filepath.Join(bob.dir, "photos")}, To: told.From})
+	bob.Write(t, "photos/one.jpg", sharetest.Bytes(300_000, "one"))
+	made, err := bob.Lib.Send(t.Context(), share.SendOptions{Paths: []string{bob.Write(t, "letter.txt", []byte("dear ann")), filepath.Join(bob.Folder, "photos")}, To: told.From})
 	if err != nil {
 		t.Fatal(err)
 	}
-	in := awaitOffer(t, ann.lib, ann.lib.Inbox, made.ID, report.OfferAccepted)
-	if in.Request != r.ID || in.Dir != ann.dir {
+	in := librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, made.ID, report.OfferAccepted)
+	if in.Request != r.ID || in.Dir != ann.Folder {
 		t.Errorf("accepted: %+v", in)
 	}
-	if _, err := eve.lib.ReceiveCode(t.Context(), code, ReceiveOptions{Send: true}); !errors.Is(err, ErrRefused) {
+	if _, err := eve.Lib.ReceiveCode(t.Context(), code, share.ReceiveOptions{Send: true}); !errors.Is(err, share.ErrRefused) {
 		t.Errorf("another peer uses the code while bob sends: %v", err)
 	}
-	if _, err := ann.lib.Take(t.Context(), in, TakeOptions{}); err != nil {
+	if _, err := ann.Lib.Take(t.Context(), in, share.TakeOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	sharetest.MustHold(t, filepath.Join(ann.dir, "letter.txt"), []byte("mine"))
-	sharetest.MustHold(t, filepath.Join(ann.dir, "letter (2).txt"), []byte("dear ann"))
-	sharetest.MustHold(t, filepath.Join(ann.dir, "photos", "one.jpg"), sharetest.Bytes(300_000, "one"))
-	awaitOffer(t, bob.lib, bob.lib.Offers, made.ID, report.OfferDelivered)
-	if end := awaitOffer(t, ann.lib, ann.lib.Offers, r.ID, report.OfferDelivered); end.Size != 300_008 || end.Count != 2 {
+	sharetest.MustHold(t, filepath.Join(ann.Folder, "letter.txt"), []byte("mine"))
+	sharetest.MustHold(t, filepath.Join(ann.Folder, "letter (2).txt"), []byte("dear ann"))
+	sharetest.MustHold(t, filepath.Join(ann.Folder, "photos", "one.jpg"), sharetest.Bytes(300_000, "one"))
+	librarytest.AwaitOffer(t, bob.Lib, bob.Lib.Offers, made.ID, report.OfferDelivered)
+	if end := librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Offers, r.ID, report.OfferDelivered); end.Size != 300_008 || end.Count != 2 {
 		t.Errorf("the request has got %+v", end)
 	}
-	later, err := bob.lib.Send(t.Context(), SendOptions{Text: "one more", To: told.From})
+	later, err := bob.Lib.Send(t.Context(), share.SendOptions{Text: "one more", To: told.From})
 	if err != nil {
 		t.Fatal(err)
 	}
-	awaitOffer(t, ann.lib, ann.lib.Inbox, later.ID, report.OfferWaiting) // like an offer of any other device
+	librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, later.ID, report.OfferWaiting) // like an offer of any other device
 }
 
 // webPage is a peer like a web page: it does not listen, speaks only the protocols that it needs to send one
@@ -210,18 +205,18 @@ func TestAWebPageSendsFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := node.Config{NoDHT: true}
-			var relay *testPeer
+			var relay *librarytest.Peer
 			if relayed {
-				relay = startRelay(t, node.RelayConfig{Rate: 100 << 20}, "/ip4/127.0.0.1/tcp/0")
+				relay = librarytest.StartRelay(t, node.RelayConfig{Rate: 100 << 20}, "/ip4/127.0.0.1/tcp/0")
 				c.Bootstrap = []peer.AddrInfo{relay.AddrInfo()}
 			}
-			ann, _ := startPeer(t, c)
+			ann, _ := librarytest.Start(t, c)
 			at := ann.AddrInfo()
 			if relayed {
 				peertest.AwaitSlot(t, relay.AddrInfo(), ann.ID())
 				at.Addrs = []ma.Multiaddr{peertest.Circuit(relay.AddrInfo())}
 			}
-			r := requestFiles(t, ann, RequestOptions{Max: 2 << 20})
+			r := requestFiles(t, ann, share.RequestOptions{Max: 2 << 20})
 			data := sharetest.Bytes(1_000_000, "photo")
 			page := startPage(t, at, data)
 			told, err := page.prove(t, r.Code)
@@ -231,32 +226,32 @@ func TestAWebPageSendsFiles(t *testing.T) {
 			if answer := page.offer(t, "1", page.item); !strings.Contains(answer, `"state":"accepted"`) {
 				t.Fatalf("the offer is answered with %s", answer)
 			}
-			in := awaitOffer(t, ann.lib, ann.lib.Inbox, "1", report.OfferAccepted)
-			if _, err := ann.lib.Take(t.Context(), in, TakeOptions{}); err != nil {
+			in := librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, "1", report.OfferAccepted)
+			if _, err := ann.Lib.Take(t.Context(), in, share.TakeOptions{}); err != nil {
 				t.Fatal(err)
 			}
-			sharetest.MustHold(t, filepath.Join(ann.dir, "photo.jpg"), data)
+			sharetest.MustHold(t, filepath.Join(ann.Folder, "photo.jpg"), data)
 			if state := <-page.told; state != "delivered" {
 				t.Errorf("the page is told %s", state)
 			}
-			awaitOffer(t, ann.lib, ann.lib.Offers, r.ID, report.OfferDelivered)
+			librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Offers, r.ID, report.OfferDelivered)
 
 			// From now on the page is a device like any other: the user decides once whether to trust it.
 			page.item.Name = "later.jpg"
 			if answer := page.offer(t, "2", page.item); !strings.Contains(answer, `"state":"waiting"`) {
 				t.Fatalf("a later offer is answered with %s", answer)
 			}
-			if p, err := ann.lib.ResolveReceiver("bob's phone"); err != nil || p != page.Host.ID() {
+			if p, err := ann.Lib.ResolveReceiver("bob's phone"); err != nil || p != page.Host.ID() {
 				t.Errorf("the name of the page means %s, %v", p, err)
 			}
-			later, err := ann.lib.AcceptOffer("2", ann.dir, true)
+			later, err := ann.Lib.AcceptOffer("2", ann.Folder, true)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := ann.lib.Take(t.Context(), later, TakeOptions{}); err != nil {
+			if _, err := ann.Lib.Take(t.Context(), later, share.TakeOptions{}); err != nil {
 				t.Fatal(err)
 			}
-			sharetest.MustHold(t, filepath.Join(ann.dir, "later.jpg"), data)
+			sharetest.MustHold(t, filepath.Join(ann.Folder, "later.jpg"), data)
 			if answer := page.offer(t, "3", page.item); !strings.Contains(answer, `"state":"accepted"`) {
 				t.Errorf("an offer of a trusted page is answered with %s", answer)
 			}
@@ -270,8 +265,8 @@ func TestARequestHasLimits(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	data := bytes.Repeat([]byte("x"), 600_000)
-	start := func(t *testing.T, o RequestOptions) (ann *testPeer, r report.Offer, page *webPage) {
-		ann, _ = startPeer(t, node.Config{NoDHT: true})
+	start := func(t *testing.T, o share.RequestOptions) (ann *librarytest.Peer, r report.Offer, page *webPage) {
+		ann, _ = librarytest.Start(t, node.Config{NoDHT: true})
 		r = requestFiles(t, ann, o)
 		page = startPage(t, ann.AddrInfo(), data)
 		if _, err := page.prove(t, r.Code); err != nil {
@@ -284,7 +279,7 @@ func TestARequestHasLimits(t *testing.T) {
 	}
 	t.Run("refused", func(t *testing.T) {
 		t.Parallel()
-		ann, _, page := start(t, RequestOptions{Max: 1_000_000})
+		ann, _, page := start(t, share.RequestOptions{Max: 1_000_000})
 		for why, items := range map[string][]report.OfferItem{
 			"1000000 bytes more":  {item("a", 1_000_001)},
 			"begin with a dot":    {item("a", 1), item(".profile", 1)},
@@ -294,7 +289,7 @@ func TestARequestHasLimits(t *testing.T) {
 				t.Errorf("%v is answered with %s, want %q", items, answer, why)
 			}
 		}
-		if in := ann.lib.Inbox(); len(in) > 0 {
+		if in := ann.Lib.Inbox(); len(in) > 0 {
 			t.Errorf("the inbox has %+v", in)
 		}
 	})
@@ -307,18 +302,18 @@ func TestARequestHasLimits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ann, _, page := start(t, RequestOptions{Max: 1_000_000, Senders: 2})
+			ann, _, page := start(t, share.RequestOptions{Max: 1_000_000, Senders: 2})
 			page.item.Size = 500
 			if answer := page.offer(t, "1", page.item); !strings.Contains(answer, "accepted") {
 				t.Fatal(answer)
 			}
 			change(page)
-			in := awaitOffer(t, ann.lib, ann.lib.Inbox, "1", report.OfferAccepted)
+			in := librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, "1", report.OfferAccepted)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			_, err := ann.lib.Take(ctx, in, TakeOptions{})
-			files, _ := os.ReadDir(ann.dir)
-			used := ann.lib.Offers()[0].Size
+			_, err := ann.Lib.Take(ctx, in, share.TakeOptions{})
+			files, _ := os.ReadDir(ann.Folder)
+			used := ann.Lib.Offers()[0].Size
 			if name == "a file that has grown" {
 				if err != nil || len(files) != 1 || used != 600_000 {
 					t.Errorf("Take = %v, with %v here and %d bytes counted", err, files, used)
@@ -330,34 +325,9 @@ func TestARequestHasLimits(t *testing.T) {
 			}
 		})
 	}
-	t.Run("many directories", func(t *testing.T) {
-		t.Parallel()
-		ann, _ := startPeer(t, node.Config{NoDHT: true})
-		r := requestFiles(t, ann, RequestOptions{})
-		page := startPage(t, ann.AddrInfo(), names.AppendEntry(nil, names.Entry{Path: "a/b/c", Kind: names.KindDir}))
-		if _, err := page.prove(t, r.Code); err != nil {
-			t.Fatal(err)
-		}
-		page.item.Name, page.item.Kind, page.item.Size = "photos", names.KindDir, 0
-		for _, id := range []string{"1", "2"} {
-			if answer := page.offer(t, id, page.item); !strings.Contains(answer, "accepted") {
-				t.Fatal(answer)
-			}
-		}
-		first, second := awaitOffer(t, ann.lib, ann.lib.Inbox, "1", report.OfferAccepted), awaitOffer(t, ann.lib, ann.lib.Inbox, "2", report.OfferAccepted)
-		if err := ann.lib.offers.AdmitEntries(first, 1_000_000-2); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := ann.lib.Take(t.Context(), second, TakeOptions{}); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "only 2 more") {
-			t.Errorf("Take = %v", err)
-		}
-		if files, _ := os.ReadDir(ann.dir); len(files) > 0 {
-			t.Errorf("it has created %v", files)
-		}
-	})
 	t.Run("a used code", func(t *testing.T) {
 		t.Parallel()
-		ann, r, page := start(t, RequestOptions{})
+		ann, r, page := start(t, share.RequestOptions{})
 		second := startPage(t, ann.AddrInfo(), data)
 		if _, err := second.prove(t, r.Code); err != nil {
 			t.Errorf("the first sender has only looked at the link: %v", err)
@@ -374,7 +344,7 @@ func TestARequestHasLimits(t *testing.T) {
 	})
 	t.Run("three wrong codes of another peer", func(t *testing.T) {
 		t.Parallel()
-		ann, r, page := start(t, RequestOptions{Senders: 2})
+		ann, r, page := start(t, share.RequestOptions{Senders: 2})
 		number, _, _ := strings.Cut(r.Code, "-")
 		guesser := startPage(t, ann.AddrInfo(), data)
 		for range 3 {
@@ -391,9 +361,9 @@ func TestARequestHasLimits(t *testing.T) {
 	})
 	t.Run("an expired code", func(t *testing.T) {
 		t.Parallel()
-		ann, _ := startPeer(t, node.Config{NoDHT: true})
-		r := requestFiles(t, ann, RequestOptions{Expire: time.Second})
-		awaitOffer(t, ann.lib, ann.lib.Offers, r.ID, report.OfferExpired)
+		ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+		r := requestFiles(t, ann, share.RequestOptions{Expire: time.Second})
+		librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Offers, r.ID, report.OfferExpired)
 		page := startPage(t, ann.AddrInfo(), data)
 		if _, err := page.prove(t, r.Code); !errors.Is(err, offer.ErrCodeExpired) {
 			t.Errorf("after the end: %v", err)
@@ -405,24 +375,24 @@ func TestARequestHasLimits(t *testing.T) {
 // does not prevent the end of the request.
 func TestAPageIsOpenedAgain(t *testing.T) {
 	t.Parallel()
-	ann, _ := startPeer(t, node.Config{NoDHT: true})
-	r := requestFiles(t, ann, RequestOptions{Max: 1_000_000})
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	r := requestFiles(t, ann, share.RequestOptions{Max: 1_000_000})
 	page := startPage(t, ann.AddrInfo(), bytes.Repeat([]byte("x"), 600_000))
 	if _, err := page.prove(t, r.Code); err != nil {
 		t.Fatal(err)
 	}
 	page.offer(t, "1", page.item)
-	first := awaitOffer(t, ann.lib, ann.lib.Inbox, "1", report.OfferAccepted)
+	first := librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, "1", report.OfferAccepted)
 	page.unsaid = true
-	if _, err := ann.lib.Take(t.Context(), first, TakeOptions{}); !errors.Is(err, ErrSenderStopped) {
+	if _, err := ann.Lib.Take(t.Context(), first, share.TakeOptions{}); !errors.Is(err, share.ErrSenderStopped) {
 		t.Errorf("Take = %v, want ErrSenderStopped", err)
 	}
-	awaitOffer(t, ann.lib, ann.lib.Inbox, "1", report.OfferEnded)
+	librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, "1", report.OfferEnded)
 	page.unsaid = false
 	page.offer(t, "2", page.item)
-	second := awaitOffer(t, ann.lib, ann.lib.Inbox, "2", report.OfferAccepted)
-	if _, err := ann.lib.Take(t.Context(), second, TakeOptions{}); err != nil {
+	second := librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Inbox, "2", report.OfferAccepted)
+	if _, err := ann.Lib.Take(t.Context(), second, share.TakeOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	awaitOffer(t, ann.lib, ann.lib.Offers, r.ID, report.OfferDelivered)
+	librarytest.AwaitOffer(t, ann.Lib, ann.Lib.Offers, r.ID, report.OfferDelivered)
 }
