@@ -97,7 +97,8 @@ func (cs *Inventory) markKeptForGroup(ids []content.ID, group record.GroupID, ep
 		p := Purpose{group, epoch, now, nameOf(id)}
 		list = slices.Clone(list)
 		if i >= 0 {
-			p.Since, list[i] = list[i].Since, p
+			p.Since = list[i].Since
+			list[i] = p
 		} else {
 			list = append(list, p)
 		}
