@@ -427,9 +427,8 @@ type patientReader struct {
 	set    time.Time // deadline currently set on the stream
 
 	begun    time.Time
-	lastRead atomic.Int64 // time of the last received byte, in nanoseconds after begun; readable by any goroutine
-	readFrom atomic.Int64 // time since when Read has waited for data, in the same form; 0: data is being processed or held back
-	received atomic.Int64
+	readFrom atomic.Int64 // since when Read has waited for data, in nanoseconds after begun; 0: data is being processed or held back
+	received atomic.Int64 // number of bytes; any goroutine may read this field and readFrom
 }
 
 func (p *patientReader) Read(b []byte) (int, error) {
@@ -444,7 +443,6 @@ func (p *patientReader) Read(b []byte) (int, error) {
 	n, err := p.stream.Read(b)
 	if n > 0 {
 		p.received.Add(int64(n))
-		p.lastRead.Store(int64(time.Since(p.begun)))
 		p.readFrom.Store(0)
 	}
 	p.until = p.until.Add(awaitRateLimit(p.stream, n) + time.Duration(n)*time.Second/rateMin)

@@ -41,7 +41,7 @@ func (r *Remote) hitStreamLimit(l *lane) bool {
 func (l *lane) wasResetAtOnce() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return isReset(l.failed) && l.in.lastRead.Load() == 0
+	return isReset(l.failed) && l.in.received.Load() == 0
 }
 
 // wasClosedWhenIdle reports whether the peer closed the stream of l while no request was pending, to make room
@@ -49,7 +49,7 @@ func (l *lane) wasResetAtOnce() bool {
 func (l *lane) wasClosedWhenIdle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.wasIdle && l.in.lastRead.Load() > 0
+	return l.wasIdle && l.in.received.Load() > 0
 }
 
 func isReset(err error) bool {
