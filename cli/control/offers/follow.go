@@ -156,7 +156,7 @@ type pauses map[peer.ID]time.Time
 // connection of a download before they report on another one that they have everything.
 const pauseMax = 3 * time.Second
 
-// findStoppedReceivers returns the receivers whose download has stopped pauseMax before the time at, and did not go on.
+// findStoppedReceivers returns the receivers whose download has been interrupted for at least pauseMax.
 func (ps pauses) findStoppedReceivers(before, now share.Offer, at time.Time) (stopped []share.OfferTaker) {
 	for _, t := range now.Takers {
 		since, pausing := ps[t.Peer]

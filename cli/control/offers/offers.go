@@ -83,7 +83,7 @@ func (s *Server) endOffer(r *http.Request, req OfferRequest) (api.Event, error) 
 	return &OfferChanged{s.RereadSent(before)}, nil
 }
 
-// explainUnknownOffer returns the error for a user who has named an unknown offer. It returns other errors unchanged.
+// explainUnknownOffer rewords the error about an unknown offer for the user. It returns other errors unchanged.
 func explainUnknownOffer(err error, id string) error {
 	if e := fault.Of(err); e.Code != fault.NotFound {
 		return e
