@@ -100,8 +100,14 @@ func rewriteExcludedWords(root *cobra.Command, args []string) []string {
 }
 
 func (a *app) runFind(cmd *cobra.Command, req control.FindRequest) error {
-	return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
-		req.Peers = use.settings.peersToAsk()
+	s, err := a.readSettings(cmd)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
+	defer cancel()
+	req.Peers = s.peersToAsk()
+	return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
 		live := &searchPrinter{progress: a.newProgress()}
 		err := printLines(a, use.Find(ctx, req, live.printEvent), "", hitLine)
 		live.eraseAll()

@@ -70,9 +70,15 @@ Ctrl-C.`,
 }
 
 func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
+	s, err := a.readSettings(cmd)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
+	defer cancel()
+	req.Peers = s.peersToAsk()
 	serving := false
-	err := a.runWithPeer(cmd, needServing, func(ctx context.Context, use *session) error {
-		req.Peers = use.settings.peersToAsk()
+	err = a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
 		progress := a.newProgress()
 		f, err := use.Follow(ctx, req, progress.printEvent)
 		progress.eraseBar()

@@ -141,7 +141,7 @@ func parseList[T any](s *settings, key string, field *[]T, parse func(string) (T
 }
 
 // peersToAsk returns the addresses in the setting "peer". The caller adds them to its request, so that a
-// running daemon asks these peers first.
+// running daemon asks these peers first. Call it before connecting, or the command warns that --peer is ignored.
 func (s *settings) peersToAsk() []string {
 	s.peersInRequest = true
 	return s.values["peer"].texts
