@@ -154,7 +154,7 @@ func (ru *Rules) Who(s report.Scope) string {
 // one of those shares, because downloading a share again must not make it available to more peers.
 func (ru *Rules) Serving(id content.ID, allow func(catalog.Record) bool) *fetch.Transfer {
 	t := ru.Transfers.Find(id)
-	if t == nil || AllowsTransfer(t, allow) && ru.mayServe(id, allow) && !(t.OnDemand && ru.hasCompleteContent(id)) {
+	if t == nil || AllowsTransfer(t, allow) && ru.isUnsharedOrAllowed(id, allow) && !(t.OnDemand && ru.hasCompleteContent(id)) {
 		return t
 	}
 	t.Release()
@@ -172,8 +172,8 @@ func (ru *Rules) hasCompleteContent(id content.ID) bool {
 	return stored || err != nil
 }
 
-// mayServe returns true if allow accepts one of the shares with this content, or if there is no such share.
-func (ru *Rules) mayServe(id content.ID, allow func(catalog.Record) bool) bool {
+// isUnsharedOrAllowed returns true if allow accepts one of the shares with this content, or if there is no such share.
+func (ru *Rules) isUnsharedOrAllowed(id content.ID, allow func(catalog.Record) bool) bool {
 	_, shares, err := ru.Catalog.Files(id)
 	return err == nil && (len(shares) == 0 || slices.ContainsFunc(shares, allow))
 }
@@ -182,7 +182,7 @@ func (ru *Rules) mayServe(id content.ID, allow func(catalog.Record) bool) bool {
 // with prefix.
 func (ru *Rules) Transferring(prefix []byte, allow func(catalog.Record) bool) bool {
 	return slices.ContainsFunc(ru.Transfers.List(), func(t *fetch.Transfer) bool {
-		return bytes.HasPrefix(t.ID[:], prefix) && AllowsTransfer(t, allow) && ru.mayServe(t.ID, allow)
+		return bytes.HasPrefix(t.ID[:], prefix) && AllowsTransfer(t, allow) && ru.isUnsharedOrAllowed(t.ID, allow)
 	})
 }
 

@@ -63,12 +63,13 @@ type Options struct {
 // Add shares the file or directory at path; see Library.Add of package share.
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
-	s, _, err := (&addJob{adder: ad, path: path, options: o}).runUserRequest(ctx)
+	s, _, err := (&addJob{adder: ad, path: path, options: o}).addPathForUser(ctx)
 	return s, err
 }
 
-// runUserRequest runs the job for the user. It also returns the key of the share if its record was kept, otherwise 0.
-func (a *addJob) runUserRequest(ctx context.Context) (_ report.Share, kept catalog.Key, err error) {
+// addPathForUser runs the job for the user. If the files are unchanged, the share keeps its record, and unchangedKey is the key
+// of that record. Otherwise unchangedKey is 0.
+func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedKey catalog.Key, err error) {
 	if a.path == "" {
 		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
 	}
@@ -84,14 +85,14 @@ func (a *addJob) runUserRequest(ctx context.Context) (_ report.Share, kept catal
 	if err != nil {
 		return s, 0, err
 	}
-	a.warnScopeChanged(s)
+	a.warnAndLiftRestriction(s)
 	if a.options.Watch || a.previous.Watch != nil {
 		a.adder.Watcher.Reload()
 	}
 	if a.compare {
-		kept = a.previous.Key
+		unchangedKey = a.previous.Key
 	}
-	return s, kept, nil
+	return s, unchangedKey, nil
 }
 
 // checkRequest returns an error if the user must not share a.path, which is absolute, or not with this scope.
@@ -118,7 +119,7 @@ func (a *addJob) checkRequest() error {
 // last run, and its result.
 func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, error) {
 	for try := 1; ; try++ {
-		last, s, err := a.compareThenShare(ctx)
+		last, s, err := a.republishOrRehash(ctx)
 		if !errors.Is(err, disk.ErrIgnoreChanged) || try == ignoreTries || ctx.Err() != nil {
 			return last, s, err
 		}
@@ -126,7 +127,9 @@ func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, err
 	}
 }
 
-func (a *addJob) compareThenShare(ctx context.Context) (*addJob, report.Share, error) {
+// republishOrRehash first compares a.path with its previous share, if there is one. If the files are unchanged, their
+// records are kept. Otherwise a second run hashes the changed files. It returns the job of the last run, and its result.
+func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, error) {
 	known, err := a.adder.Catalog.Known(a.path)
 	if err != nil {
 		return a, report.Share{}, err
@@ -233,18 +236,18 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano(),
 			HowAdded: catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude}}
 	}
-	s, info, err := a.describeShare()
+	s, info, err := a.checkAndDescribeShare()
 	if err != nil {
 		return report.Share{}, err
 	}
-	if err := a.loadPreviousShare(info); err != nil {
+	if err := a.loadAndCheckPreviousShare(info); err != nil {
 		return report.Share{}, err
 	}
 	if a.options.Narrow {
 		if why, err := a.findPathRestriction(a.path); err != nil {
 			return report.Share{}, err
 		} else if why != nil {
-			a.omitRestrictedEntry(a.path, why)
+			a.refuseRestrictedEntry(a.path, why)
 			return report.Share{}, a.refused
 		}
 	}
@@ -267,9 +270,9 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	return a.hashAndPublish(ctx, s, info)
 }
 
-// describeShare returns the share without its content ID and size. It returns an error if the path can't be
+// checkAndDescribeShare returns the share without its content ID and size. It returns an error if the path can't be
 // shared.
-func (a *addJob) describeShare() (s report.Share, info fs.FileInfo, err error) {
+func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err error) {
 	s = report.Share{
 		Path: a.path, Kind: names.KindFile, Files: 1,
 		State: report.StateShared, Scope: a.options.Scope, Added: time.Now().UTC().Truncate(time.Second),
@@ -304,8 +307,8 @@ func (a *addJob) describeShare() (s report.Share, info fs.FileInfo, err error) {
 	return s, info, a.refuseDataDir(plain)
 }
 
-func (a *addJob) loadPreviousShare(info fs.FileInfo) (err error) {
-	if !a.compare { // otherwise compareThenShare has just read the previous share
+func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
+	if !a.compare { // otherwise republishOrRehash has just read the previous share
 		a.previous, _, err = a.adder.Catalog.ByPath(a.path)
 	}
 	if !a.movedID.IsZero() && a.previous.Key != 0 {
@@ -338,7 +341,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		if err := a.adder.Remove(a.key); err != nil {
 			return report.Share{}, err
 		}
-		return a.unchangedResult(s)
+		return a.keepPreviousShare(s)
 	}
 	if a.editedUnlisted && s.ID != old.ID {
 		s.Scope.Unlisted, s.Mirrors = true, nil // remove the mirrors, because they have the previous content

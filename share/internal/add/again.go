@@ -44,7 +44,7 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 		return report.Share{}, err
 	}
 	if a.only != 0 {
-		return a.unchangedResult(s)
+		return a.keepPreviousShare(s)
 	}
 	r := catalog.Record{Share: s, Stage: catalog.StageLive, Watch: a.watch, How: a.optionsToRecord(s), Key: old.Key}
 	s, err := ad.Publisher.Republish(r, old)
@@ -92,9 +92,9 @@ const (
 	slowLine = 128 << 10
 )
 
-// versionBeforeGrowth returns the previous version of a growing file if that version must stay shared for now, because
-// downloads of it may still be running.
-func (a *addJob) versionBeforeGrowth(ctx context.Context, path string, now disk.Identity) (h catalog.HashedFile, ok bool) {
+// keepVersionBeforeGrowth returns the previous version of a growing file if that version must stay shared for now,
+// because downloads of it may still be running.
+func (a *addJob) keepVersionBeforeGrowth(ctx context.Context, path string, now disk.Identity) (h catalog.HashedFile, ok bool) {
 	if a.only == 0 || a.watch == nil || time.Since(time.Unix(0, now.Mtime)) > growthRest {
 		return h, false
 	}
@@ -134,10 +134,10 @@ func (a *addJob) mayShareWithoutAppended(ctx context.Context, path string, now d
 	return ok
 }
 
-// recordMount records the disk that is mounted at a path in a watched directory. It returns an error if the
+// checkAndRecordMount records the disk that is mounted at a path in a watched directory. It returns an error if the
 // earlier disk was replaced by one without the shared files, because the user has not asked to share the new
 // disk.
-func (a *addJob) recordMount(local string) error {
+func (a *addJob) checkAndRecordMount(local string) error {
 	at := filepath.Join(a.path, filepath.FromSlash(local))
 	info, err := os.Stat(at)
 	if err != nil {

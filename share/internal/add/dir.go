@@ -61,7 +61,7 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	}
 	defer attrs.Discard()
 
-	if err := a.writeListingAndAttrs(ctx, s, root, list, attrs); err != nil {
+	if err := a.hashTreeIntoListing(ctx, s, root, list, attrs); err != nil {
 		return err
 	}
 	finish := a.storeListing
@@ -76,8 +76,8 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	return errors.Join(err, a.flushBatch())
 }
 
-// writeListingAndAttrs writes the listing and the attributes of the directory root.
-func (a *addJob) writeListingAndAttrs(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
+// hashTreeIntoListing walks the directory root, hashes and records its files, and writes its listing and its attributes.
+func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
 	if info, err := root.Stat("."); err == nil {
 		attrs.BeginAttrs(disk.PrivateDir(disk.AttrsRoot, info.Mode()))
 	}
@@ -91,7 +91,7 @@ func (a *addJob) writeListingAndAttrs(ctx context.Context, s *report.Share, root
 	g.Go(func() error {
 		defer close(jobs)
 		defer close(ordered)
-		return a.walkTree(working, root, jobs, ordered)
+		return a.walkAndQueueEntries(working, root, jobs, ordered)
 	})
 	for range runtime.GOMAXPROCS(0) {
 		g.Go(func() error {
@@ -132,9 +132,9 @@ func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID,
 func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.Walked) (catalog.HashedFile, error) {
 	path := filepath.Join(a.path, filepath.FromSlash(e.Local))
 	now := disk.IdentityOf(e.Info)
-	h, known, err := a.verifiedUnchangedFile(ctx, path, now)
+	h, known, err := a.findAndVerifyRecord(ctx, path, now)
 	if !known && err == nil {
-		h, known = a.versionBeforeGrowth(ctx, path, now)
+		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
 	}
 	if !known && err == nil {
 		err = a.checkRestriction(path, now, nil)
@@ -194,7 +194,7 @@ func (t *treeOpener) close() {
 	}
 }
 
-func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan<- treeJob) error {
+func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, ordered chan<- treeJob) error {
 	defer func() {
 		if a.earlier != nil {
 			a.earlier.close()
@@ -244,7 +244,7 @@ func (a *addJob) walkTree(ctx context.Context, root *os.Root, jobs, ordered chan
 		if a.only != 0 && a.previous.Watch != nil {
 			maps.Copy(a.watch.MountIDs, a.previous.Watch.MountIDs)
 		}
-		w.Disk = a.recordMount
+		w.Disk = a.checkAndRecordMount
 	}
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
@@ -282,7 +282,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 			return nil
 		}
 		p := report.ProblemOf(j.entry.Local, r.err)
-		r.file, p.Kept = a.previousRecordIfBusy(j, r.err)
+		r.file, p.Kept = a.previousRecordAfterError(j, r.err)
 		a.reportProblem(p)
 		if !p.Kept {
 			return nil

@@ -76,7 +76,7 @@ func (e *earlier) entriesForUnreadablePath(l disk.Lost) (entries []names.Entry, 
 
 // keepEarlierEntries handles a file or directory that can't be read now. The new listing gets its entries from the
 // previous version of the share. keepEarlierEntries returns false if the previous version has none.
-func (a *addJob) keepEarlierEntries(ctx context.Context, ordered chan<- treeJob, l disk.Lost) (bool, error) {
+func (a *addJob) keepEarlierEntries(ctx context.Context, ordered chan<- treeJob, l disk.Lost) (anyKept bool, _ error) {
 	if a.earlier == nil {
 		var err error
 		if a.earlier, err = a.openPreviousListing(); err != nil {
@@ -117,9 +117,9 @@ func (a *addJob) previousFileRecord(p names.Path) (catalog.HashedFile, error) {
 	return catalog.HashedFile{}, nil
 }
 
-// previousRecordIfBusy returns the previous record of a file that can't be hashed because of err. It returns false if
-// the file must be left out instead.
-func (a *addJob) previousRecordIfBusy(j treeJob, err error) (catalog.HashedFile, bool) {
+// previousRecordAfterError returns the previous record of a file that can't be hashed because of err. It returns false
+// if the file must be left out instead.
+func (a *addJob) previousRecordAfterError(j treeJob, err error) (catalog.HashedFile, bool) {
 	path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
 	forFewer := new(forFewerError) // matches the error for a restricted file, which must be left out
 	if a.only == 0 || errors.Is(err, report.ErrNotShareable) || errors.As(err, &forFewer) {
@@ -129,9 +129,9 @@ func (a *addJob) previousRecordIfBusy(j treeJob, err error) (catalog.HashedFile,
 	return catalog.HashedFile{Path: path, Record: record, Watched: a.watch != nil}, ok && err == nil
 }
 
-// unchangedResult returns the result of a scan that has found no change: the previous share, with the problems
-// that the new scan has found.
-func (a *addJob) unchangedResult(s report.Share) (report.Share, error) {
+// keepPreviousShare ends a scan that has found no changed file, and returns the previous share. If the scan has found other
+// problems, disks or ignore files than before, keepPreviousShare saves them in the share's record.
+func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	a.same = true
 	a.progress.Flush()
 	old := a.previous

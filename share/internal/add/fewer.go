@@ -25,9 +25,9 @@ func (e *forFewerError) Error() string {
 	return fmt.Sprintf("it is shared with %s until you add it separately", e.who)
 }
 
-// omitRestrictedEntry returns the given error, so that the job leaves out the entry at path. With Options.Narrow,
-// omitRestrictedEntry also makes the whole job fail.
-func (a *addJob) omitRestrictedEntry(path string, why *forFewerError) error {
+// refuseRestrictedEntry returns why as the error for the entry at path, which the caller then leaves out. With Options.Narrow,
+// it also sets a.refused, so that the whole job fails.
+func (a *addJob) refuseRestrictedEntry(path string, why *forFewerError) error {
 	what := "it"
 	if path != a.path {
 		local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
@@ -88,7 +88,7 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 		if why, err := meantAt(path); err != nil {
 			return err
 		} else if why != nil {
-			return a.omitRestrictedEntry(path, why)
+			return a.refuseRestrictedEntry(path, why)
 		}
 		id, ok := ad.withheld.get(path, now)
 		if !ok {
@@ -100,7 +100,7 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 	if known {
 		at = ""
 	}
-	by, err := a.checkAudienceNotWidened(at, now, h.Record.ID)
+	by, err := a.findNarrowerShare(at, now, h.Record.ID)
 	switch {
 	case by == nil || err != nil:
 		return err
@@ -113,13 +113,13 @@ func (a *addJob) checkRestriction(path string, now disk.Identity, h *catalog.Has
 		return nil
 	}
 	ad.withheld.put(path, now, h.Record.ID)
-	return a.omitRestrictedEntry(path, &forFewerError{ad.Access.Who(by.Scope)})
+	return a.refuseRestrictedEntry(path, &forFewerError{ad.Access.Who(by.Scope)})
 }
 
-// checkAudienceNotWidened checks whether the new share would offer a file to more people than before. If another share
-// offers the same file to fewer people, checkAudienceNotWidened returns that other share. If only a restriction of the
-// file or of its path is recorded, the result has the recorded scope and no path. Otherwise the result is nil.
-func (a *addJob) checkAudienceNotWidened(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
+// findNarrowerShare returns another share that offers the same file to fewer people than the new share would. If there is only
+// a recorded restriction of the file or of its path, the result has that scope and no path. The result is nil if the new share
+// offers the file to no more people than before.
+func (a *addJob) findNarrowerShare(path string, now disk.Identity, id content.ID) (by *catalog.Record, err error) {
 	ad := a.adder
 	files, shares, err := ad.Catalog.Files(id)
 	if err != nil {
@@ -188,16 +188,15 @@ func (a *addJob) checkDirRestriction(local string) error {
 		}
 		break
 	}
-	return a.omitRestrictedEntry(path, why)
+	return a.refuseRestrictedEntry(path, why)
 }
 
-// warnNoLongerRestricted warns about the files in a.fewer: they were restricted to fewer people before, and more people
-// can download them now. It skips files inside the shares in the argument told, because the user was already
-// warned about these shares.
-func (a *addJob) warnNoLongerRestricted(s report.Share, told []catalog.Record) {
+// warnNoLongerRestricted warns about the files in a.fewer: they were restricted to fewer people before, and more people can
+// download them now. It skips files inside the shares in alreadyWarned.
+func (a *addJob) warnNoLongerRestricted(s report.Share, alreadyWarned []catalog.Record) {
 	for _, f := range a.fewer {
 		covered := false
-		for _, r := range told {
+		for _, r := range alreadyWarned {
 			covered = covered || f.path == r.Path || strings.HasPrefix(f.path, r.Path+string(filepath.Separator))
 		}
 		switch {

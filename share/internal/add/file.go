@@ -23,7 +23,7 @@ import (
 // the file.
 func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.FileInfo) error {
 	if now := disk.IdentityOf(info); !now.Settable() && !a.isInDataDir(now) { // for a settable identity, hashWithRetries also compares a part of the data
-		h, ok, err := a.unchangedFile(a.path, now)
+		h, ok, err := a.findUnchangedRecord(a.path, now)
 		if err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		if err != nil {
 			return err
 		}
-		if h, ok := a.versionBeforeGrowth(ctx, a.path, now); ok {
+		if h, ok := a.keepVersionBeforeGrowth(ctx, a.path, now); ok {
 			s.ID, s.Size = h.Record.ID, h.Record.Identity.Size
 			return a.addToBatch(h)
 		}
@@ -62,8 +62,8 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 	return a.addToBatch(h)
 }
 
-// unchangedFile returns the record of the file at path, if its identity is still the recorded one.
-func (a *addJob) unchangedFile(path string, identity disk.Identity) (h catalog.HashedFile, ok bool, err error) {
+// findUnchangedRecord returns the record of the file at path, if its identity is still the recorded one.
+func (a *addJob) findUnchangedRecord(path string, identity disk.Identity) (h catalog.HashedFile, ok bool, err error) {
 	if a.previous.Key == 0 {
 		return catalog.HashedFile{}, false, nil
 	}
@@ -80,11 +80,11 @@ func (a *addJob) unchangedFile(path string, identity disk.Identity) (h catalog.H
 	return catalog.HashedFile{Path: path, Record: was, Watched: a.watch != nil}, true, nil
 }
 
-// verifiedUnchangedFile is like unchangedFile, but also looks for changes that the identity of a file does not show.
-// Such changes are possible on a disk where programs can restore all times of a file. To find them, a scan relies
-// on the system's notifications, and other jobs usually read a part of the file.
-func (a *addJob) verifiedUnchangedFile(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
-	h, ok, err := a.unchangedFile(path, now)
+// findAndVerifyRecord is like findUnchangedRecord, but also looks for changes that the identity of a file does not show. The
+// identity can hide a change on a disk where programs can restore all times of a file. There, a scan relies on the system's
+// notifications, and other jobs usually read a part of the file.
+func (a *addJob) findAndVerifyRecord(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
+	h, ok, err := a.findUnchangedRecord(path, now)
 	if !ok || err != nil || !now.Settable() {
 		return h, ok, err
 	}
@@ -107,9 +107,9 @@ func (a *addJob) verifiedUnchangedFile(ctx context.Context, path string, now dis
 	return h, err == nil, ctx.Err()
 }
 
-// recordIfOnlyCtimeChanged returns the record of a file if only its ctime has changed, but not its data. Otherwise it
+// reuseRecordIfSameData returns the record of a file if only its ctime has changed, but not its data. Otherwise it
 // returns catalog.ErrChanged.
-func (a *addJob) recordIfOnlyCtimeChanged(ctx context.Context, path string, file *os.File, now disk.Identity) (catalog.HashedFile, error) {
+func (a *addJob) reuseRecordIfSameData(ctx context.Context, path string, file *os.File, now disk.Identity) (catalog.HashedFile, error) {
 	f, ok, err := a.adder.Catalog.File(a.previous.Key, path)
 	if err != nil {
 		return catalog.HashedFile{}, err
@@ -119,7 +119,7 @@ func (a *addJob) recordIfOnlyCtimeChanged(ctx context.Context, path string, file
 	}
 	h := catalog.File{FileRecord: f, Path: path, Share: a.previous.Key}
 	switch {
-	case f.Identity == now: // verifiedUnchangedFile has doubted the identity, because programs can restore it on this disk
+	case f.Identity == now: // findAndVerifyRecord has doubted the identity, because programs can restore it on this disk
 		err = a.adder.Files.Compare(ctx, &h, file, now, local.AllGroups(now.Size))
 	case f.Identity.Ctime == disk.CtimeUnknown:
 		err = a.adder.Files.LookAgain(ctx, &h, file, now)
@@ -155,7 +155,7 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 	if a.isInDataDir(disk.AddNumber(before, f)) {
 		return catalog.HashedFile{}, fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
-	if h, ok, err := a.verifiedUnchangedFile(ctx, path, before); ok || err != nil {
+	if h, ok, err := a.findAndVerifyRecord(ctx, path, before); ok || err != nil {
 		a.progress.Add(before.Size)
 		return h, err
 	}
@@ -163,7 +163,7 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 		return catalog.HashedFile{}, catalog.ErrChanged // the next run hashes the file
 	}
 	if a.compare {
-		return a.recordIfOnlyCtimeChanged(ctx, path, f, before)
+		return a.reuseRecordIfSameData(ctx, path, f, before)
 	}
 	start, written := time.Now(), disk.HasWriter(f)
 	if written && a.isStillBeingWritten(ctx, path, before) {
@@ -207,9 +207,9 @@ var errBeingWritten = errors.New("a program is still writing it")
 // writing. A slow download may stop for some seconds.
 const newFileRest = time.Minute
 
-// isStillBeingWritten reports whether a scan must not share the present version of a file that a program has open for
-// writing, because the program has changed it recently. A file that has only grown is shared, because its
-// previous version was also a part of it; see versionBeforeGrowth.
+// isStillBeingWritten is called for a file that a program has open for writing. It reports whether a scan must not share the
+// present version, because the file has changed recently. It returns false for a file that has only grown, because the previous
+// version was incomplete as well; see keepVersionBeforeGrowth.
 func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.Identity) bool {
 	if a.only == 0 || a.watch == nil {
 		return false

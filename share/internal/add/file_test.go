@@ -40,7 +40,7 @@ func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 	ad := &Adder{Config: Config{Catalog: c, Watcher: w, Files: local.New(local.Config{Catalog: c, Watcher: w})}}
 	known := func() bool {
 		a := &addJob{adder: ad, path: path, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
-		_, ok, err := a.verifiedUnchangedFile(t.Context(), path, now)
+		_, ok, err := a.findAndVerifyRecord(t.Context(), path, now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +53,7 @@ func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 		}
 		defer f.Close()
 		a := &addJob{adder: ad, path: path, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
-		_, err = a.recordIfOnlyCtimeChanged(t.Context(), path, f, now)
+		_, err = a.reuseRecordIfSameData(t.Context(), path, f, now)
 		return err
 	}
 	if err := stands(); !known() || err != nil {

@@ -23,9 +23,9 @@ type ownFiles struct {
 	till    time.Time
 }
 
-// refuseDataDir follows symbolic links in a.path, and returns ErrNotShareable if the result is in a data
-// directory. The parameter plain is true if a.path itself is a regular file, and not a link to one.
-func (a *addJob) refuseDataDir(plain bool) error {
+// refuseDataDir follows symbolic links in a.path, and returns ErrNotShareable if the result is in a data directory. regularFile
+// is true if a.path itself is a regular file, and not a link to one.
+func (a *addJob) refuseDataDir(regularFile bool) error {
 	known := a.adder.own.Load()
 	if known == nil || time.Now().After(known.till) {
 		files, err := a.adder.dataDirIdentities()
@@ -36,14 +36,14 @@ func (a *addJob) refuseDataDir(plain bool) error {
 	}
 	a.own = known.files
 	dir := filepath.Dir(a.path)
-	if plain && known.outside == dir {
+	if regularFile && known.outside == dir {
 		return nil // dir is known to be outside the data directory; openAndHashFile still refuses a hard link to a file inside it
 	}
 	inside, err := disk.InsideHome(a.path, a.isInDataDir)
 	if err == nil && inside && !a.adder.Files.Temporary(a.path) {
 		err = fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
-	if err == nil && plain {
+	if err == nil && regularFile {
 		known = &ownFiles{known.files, dir, known.till}
 	}
 	a.adder.own.Store(known)

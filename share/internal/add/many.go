@@ -68,7 +68,7 @@ func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options,
 		o := o
 		o.WarnMessage = all[i].addWarning
 		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
-		all[i].Share, all[i].key, all[i].Err = a.runUserRequest(ctx)
+		all[i].Share, all[i].key, all[i].Err = a.addPathForUser(ctx)
 	}
 	busy, first := map[string]bool{}, 0
 	for at, i := range which {
@@ -110,7 +110,7 @@ func (a *addJob) acquireReadSlot(ctx context.Context, size int64) (end func(), e
 
 // addFilesInBatch shares the single files whose path and name are new to the catalog, and those that are shared
 // already and have not changed. It returns the indices of the other paths.
-func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options, all []Outcome) (rest []int, err error) {
+func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options, all []Outcome) (unhandled []int, err error) {
 	known, err := ad.loadPathRecords(paths)
 	if err != nil {
 		return nil, err
@@ -156,17 +156,17 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 			continue
 		}
 		if f == nil || !f.Added {
-			rest = append(rest, i)
+			unhandled = append(unhandled, i)
 			continue
 		}
 		all[i].Share, all[i].key = f.Record.Share, f.Record.Key
 		if !f.Alone {
 			works[i].options.WarnMessage = all[i].addWarning
-			works[i].warnScopeChanged(f.Record.Share)
+			works[i].warnAndLiftRestriction(f.Record.Share)
 		}
 	}
 	meter.Flush()
-	return rest, nil
+	return unhandled, nil
 }
 
 // loadPathRecords reads the records of all paths. If a base name occurs several times, only its first path can be New
@@ -200,12 +200,12 @@ func (a *addJob) isUnchanged(k *catalog.Known) bool {
 	if a.checkRequest() != nil {
 		return false
 	}
-	s, info, err := a.describeShare()
+	s, info, err := a.checkAndDescribeShare()
 	if err != nil || s.Kind != names.KindFile || s.Name != k.Share.Name {
 		return false
 	}
 	now := disk.IdentityOf(info)
-	h, ok, err := a.unchangedFile(a.path, now)
+	h, ok, err := a.findUnchangedRecord(a.path, now)
 	if err != nil || !ok || now.Settable() || a.isInDataDir(now) {
 		return false
 	}
@@ -219,7 +219,7 @@ func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 	if a.checkRequest() != nil {
 		return nil
 	}
-	s, info, err := a.describeShare()
+	s, info, err := a.checkAndDescribeShare()
 	if err != nil || info.IsDir() || info.Size() > manyBytes/2 {
 		return nil
 	}

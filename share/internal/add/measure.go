@@ -15,7 +15,7 @@ import (
 // It uses only the fields Name, Hidden and Exclude of the options. The size is approximate if files change.
 func (ad *Adder) Measure(ctx context.Context, path string, o Options) (report.Share, error) {
 	a := &addJob{adder: ad, path: path, options: o}
-	s, info, err := a.describeShare()
+	s, info, err := a.checkAndDescribeShare()
 	if err != nil || s.Kind == names.KindFile {
 		if err == nil {
 			s.Size = info.Size()
@@ -49,7 +49,7 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 	return &disk.Walker{
 		Root: root, Hidden: a.options.Hidden, Exclude: excluded,
 		Skip: func(local string, id disk.Identity, dir bool) bool {
-			return a.isInDataDir(id) || a.options.Watch && !dir && isTemporary(local) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
+			return a.isInDataDir(id) || a.options.Watch && !dir && isEditorTempFile(local) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
 		},
 	}, err
 }

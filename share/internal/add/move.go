@@ -8,12 +8,12 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// AddMoved shares path with the options of old, a share whose files were moved there. It returns
-// report.ErrModified if the content differs, because the user has never chosen to share that, and
-// catalog.ErrReplaced if path is shared already. The caller removes old.
+// AddMoved shares path with the options of old, a share whose files were moved to path. It returns report.ErrModified if path
+// has other content than old, because the user has never chosen to share the other content. It returns catalog.ErrReplaced if
+// path is shared already. The caller removes old.
 func (ad *Adder) AddMoved(ctx context.Context, old catalog.Record, path string) (report.Share, error) {
 	o, _ := OptionsOf(old) // if the options are unknown and matter, the content differs
-	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).runUserRequest(ctx)
+	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).addPathForUser(ctx)
 	return s, err
 }
 

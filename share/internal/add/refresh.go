@@ -3,7 +3,7 @@
 //
 // An addition by the user, a scan of a watched share, and the refresh of an offered file all run as an addJob
 // (add.go). The job first compares path with its previous share, without reading unchanged files (again.go).
-// If something has changed, it hashes the new files (anew in add.go, dir.go, file.go). fewer.go handles files
+// If something has changed, it hashes the new files (hashAndPublish in add.go, dir.go, file.go). fewer.go handles files
 // that are restricted to fewer people than their directory.
 package add
 
@@ -126,9 +126,10 @@ func (ad *Adder) AddOnce(ctx context.Context, path string, o Options, meter *rep
 	return (&addJob{adder: ad, path: path, options: o, progress: meter}).readAndShare(ctx)
 }
 
-// warnScopeChanged warns if people can now download files of s that they could not download before. It also warns if
-// s is restricted, but other people can still download the same files through another share.
-func (a *addJob) warnScopeChanged(s report.Share) {
+// warnAndLiftRestriction warns if people can now download files of s that they could not download before, and calls
+// liftEarlierRestriction. It also warns about dropped options, and if s is restricted but other people can still download the
+// same files through another share.
+func (a *addJob) warnAndLiftRestriction(s report.Share) {
 	ad := a.adder
 	who := ad.Access.Who
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
@@ -136,7 +137,7 @@ func (a *addJob) warnScopeChanged(s report.Share) {
 	}
 	kept := a.hadNoRelatedShares() && a.previous.Scope == s.Scope // then no other share or restriction can need a warning
 	if !kept {
-		a.warnEarlierRestriction(s)
+		a.liftEarlierRestriction(s)
 	}
 	a.warnOptionsDropped()
 	if kept {
@@ -169,10 +170,10 @@ func (a *addJob) warnOptionsDropped() {
 	}
 }
 
-// warnEarlierRestriction compares s with the restriction that the catalog may have recorded for the same file or
-// directory before it was shared, for example during a download. If the scope of s is wider, warnEarlierRestriction
+// liftEarlierRestriction compares s with the restriction that the catalog may have recorded for the same file or
+// directory before it was shared, for example during a download. If the scope of s is wider, liftEarlierRestriction
 // warns the user and deletes the restriction, because the scope of s replaces it.
-func (a *addJob) warnEarlierRestriction(s report.Share) {
+func (a *addJob) liftEarlierRestriction(s report.Share) {
 	ad := a.adder
 	known, err := ad.Catalog.RestrictedFile(s.Path, s.ID)
 	if err == nil && (known == nil || !s.Scope.Wider(*known)) {

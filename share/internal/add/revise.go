@@ -29,7 +29,7 @@ type limits struct {
 	lines []names.Path        // the lines that may change in the listing and in the attributes, sorted
 }
 
-// limitScanToFiles prepares a scan that visits only the given files. It adds hard links and symbolic links to them.
+// limitScanToFiles prepares a scan that visits only the given files, and the hard links and symbolic links to these files.
 func (a *addJob) limitScanToFiles(files []string) error {
 	old, l := a.previous, &limits{names: map[string][]string{}, lines: []names.Path{disk.AttrsRoot}}
 	if newest, err := a.adder.Catalog.NewestOf(old.Name.Digest()); err != nil || newest != old.Key || old.ProblemCount > int64(len(old.Problems)) {
@@ -105,7 +105,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		}
 		defer files[i].Discard()
 	}
-	if err := a.writeListingAndAttrs(ctx, &s, root, files[0], files[1]); err != nil {
+	if err := a.hashTreeIntoListing(ctx, &s, root, files[0], files[1]); err != nil {
 		return s, err
 	}
 	if a.problems.Count > 0 || a.away || len(a.watch.Mounts) > 0 {

@@ -5,9 +5,9 @@ import "path"
 // temporary matches the names of files that Word, LibreOffice and vim create while a document is open.
 var temporary = []string{"~$*", "~WR[DL]*.tmp", ".~lock.*#", ".*.sw[op]"}
 
-// isTemporary reports whether a watched directory leaves out a file, because it disappears when the user closes a
+// isEditorTempFile reports whether a watched directory leaves out a file, because it disappears when the user closes a
 // document.
-func isTemporary(local string) bool {
+func isEditorTempFile(local string) bool {
 	for _, pattern := range temporary {
 		if ok, err := path.Match(pattern, path.Base(local)); ok && err == nil {
 			return true

@@ -7,8 +7,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// nextKey returns a key that the bucket has never had.
-func nextKey(b *bbolt.Bucket) (Key, error) {
+// allocateKey advances the bucket's sequence number, and returns it as a key that the bucket has never had.
+func allocateKey(b *bbolt.Bucket) (Key, error) {
 	n, err := b.NextSequence()
 	return Key(n), err
 }

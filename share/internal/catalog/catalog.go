@@ -101,7 +101,7 @@ func Open(path string) (_ *Catalog, err error) {
 				return err
 			}
 		}
-		return errors.Join(makeIndex(tx, bucketWords, indexWords), makeIndex(tx, bucketListed, addToAudienceIndex))
+		return errors.Join(buildIndexIfMissing(tx, bucketWords, indexWords), buildIndexIfMissing(tx, bucketListed, indexAudiencesAndWords))
 	})
 	var misplaced []listingAt
 	if err == nil {
@@ -245,11 +245,11 @@ type database struct {
 }
 
 func (d database) View(fn func(*bbolt.Tx) error) error {
-	return d.runRecoveringFromDamage(func() error { return d.DB.View(fn) })
+	return d.runDetectingDamage(func() error { return d.DB.View(fn) })
 }
 
 func (d database) Update(fn func(*bbolt.Tx) error) error {
-	return d.runRecoveringFromDamage(func() error {
+	return d.runDetectingDamage(func() error {
 		return d.DB.Update(func(tx *bbolt.Tx) error {
 			// AllocSize is the number of bytes by which the file grows. bbolt's default of 16 MiB is too much
 			// for a small file. bbolt does not notice that a file is small, because it looks at the size of

@@ -68,7 +68,7 @@ func TestOpenGoesOnWithARemoval(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = c.db.Update(func(tx *bbolt.Tx) error {
-		more, err := removeFiles(tx, gone.Key, BatchMax)
+		more, err := deleteFileRecordBatch(tx, gone.Key, BatchMax)
 		if !more {
 			t.Error("one batch was enough")
 		}

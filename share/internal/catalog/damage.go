@@ -144,8 +144,8 @@ func (c *Catalog) markUnsyncedForReread() error {
 	return c.db.Update(func(tx *bbolt.Tx) error { return tx.DeleteBucket(bucketUnsynced) })
 }
 
-// Saved updates the file records of a share that was downloaded again to the same path. If key is not 0, the
-// temporary share with this key has some of the new records. Saved removes this temporary share at the end.
+// Saved updates the file records of a share that was downloaded again to the same path. The new records are in files. If key is
+// not 0, it identifies a temporary share with further new records, which Saved removes at the end.
 func (c *Catalog) Saved(share, key Key, files []HashedFile) error {
 	for f, err := range c.FilesOfShare(key) {
 		if err != nil {

@@ -67,9 +67,9 @@ func (c *Catalog) Damaged() <-chan struct{} { return c.db.damage.signal }
 // Damage returns a *DamagedError if a damaged page was found.
 func (c *Catalog) Damage() error { return c.db.damage.get() }
 
-// runRecoveringFromDamage runs a transaction. At a damaged page, bbolt panics or reads from an invalid address.
-// runRecoveringFromDamage then returns an error, and runs no more transactions, because they could spread the damage.
-func (d database) runRecoveringFromDamage(transaction func() error) (err error) {
+// runDetectingDamage runs a transaction. At a damaged page, bbolt panics or reads from an invalid address.
+// runDetectingDamage then returns an error, and runs no more transactions, because they could spread the damage.
+func (d database) runDetectingDamage(transaction func() error) (err error) {
 	if err := d.damage.get(); err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (d database) runRecoveringFromDamage(transaction func() error) (err error) 
 		if r == nil {
 			return
 		}
-		if !isDamagedPage(r) {
+		if !isDamagedPagePanic(r) {
 			panic(r)
 		}
 		d.damage.mu.Lock()
@@ -93,10 +93,10 @@ func (d database) runRecoveringFromDamage(transaction func() error) (err error) 
 	return translateClosedError(transaction())
 }
 
-// isDamagedPage reports whether the panic r comes from a damaged page, and not from a mistake in our code: it is
-// a read from an invalid address, which is not nil, or happened in a function of bbolt. It must be called by the
-// deferred function that has recovered r.
-func isDamagedPage(r any) bool {
+// isDamagedPagePanic reports whether the panic r comes from a damaged page, and not from a mistake in our code. Two panics
+// count: a read from an invalid address other than nil, and a panic in a function of bbolt. Only the deferred function that has
+// recovered r may call isDamagedPagePanic.
+func isDamagedPagePanic(r any) bool {
 	if _, fault := r.(interface{ Addr() uintptr }); fault {
 		return true
 	}

@@ -98,8 +98,8 @@ func outboardKey(id content.ID, seg int) []byte {
 	return binary.BigEndian.AppendUint32(id[:], uint32(seg))
 }
 
-// dropOutboard deletes the outboard of a file, unless a share or the replica store still needs it.
-func dropOutboard(tx *bbolt.Tx, id content.ID) error {
+// dropOutboardIfUnused deletes the outboard of a file, unless a share or the replica store still needs it.
+func dropOutboardIfUnused(tx *bbolt.Tx, id content.ID) error {
 	if hasFile(tx, id) || tx.Bucket(bucketStored).Get(id[:]) != nil {
 		return nil
 	}

@@ -141,7 +141,7 @@ func (c *Catalog) PutFollowed(f *Followed) error {
 	return c.db.Update(func(tx *bbolt.Tx) (err error) {
 		b := tx.Bucket(bucketFollowed)
 		if f.Key == 0 {
-			if f.Key, err = nextKey(b); err != nil {
+			if f.Key, err = allocateKey(b); err != nil {
 				return err
 			}
 		} else if b.Get(f.Key.Bytes()) == nil {

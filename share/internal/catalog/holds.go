@@ -131,7 +131,7 @@ func (h Holds) AddParts(hold content.ID, parts []Part) error {
 }
 
 // addFileToReplica adds a file to the replica r, and reports whether the file is already in the store.
-func addFileToReplica(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (there bool, err error) {
+func addFileToReplica(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (inStore bool, err error) {
 	key := partKey(hold, p.ID)
 	known, ok, err := parts.getInTx(tx, key)
 	if ok && known.Size != p.Size {
@@ -140,11 +140,11 @@ func addFileToReplica(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (the
 	if err != nil || known.There {
 		return true, err
 	}
-	s, there, err := stored.getInTx(tx, p.ID[:])
+	s, inStore, err := stored.getInTx(tx, p.ID[:])
 	if err != nil {
 		return false, err
 	}
-	if there {
+	if inStore {
 		if s.Size != p.Size {
 			return false, report.ErrSizeInListing
 		}
@@ -152,7 +152,7 @@ func addFileToReplica(tx *bbolt.Tx, hold content.ID, r *HoldRecord, p Part) (the
 		r.Bytes += p.Size
 		err = tx.Bucket(bucketStored).Put(p.ID[:], s.encode())
 	}
-	return there, errors.Join(err, tx.Bucket(bucketParts).Put(key, PartRecord{there, p.Size}.encode()))
+	return inStore, errors.Join(err, tx.Bucket(bucketParts).Put(key, PartRecord{inStore, p.Size}.encode()))
 }
 
 // PutStored records files that were moved to the store, and adds them to a replica. It calls the function
@@ -231,7 +231,7 @@ func (h Holds) RemoveParts(hold content.ID) (gone []content.ID, freed Charge, mo
 
 // unrefStoredFile records that a replica no longer needs a file in the store. If it was the last replica with
 // this file, unrefStoredFile removes the record of the file.
-func unrefStoredFile(tx *bbolt.Tx, id content.ID) (last bool, err error) {
+func unrefStoredFile(tx *bbolt.Tx, id content.ID) (wasLastRef bool, err error) {
 	s, ok, err := stored.getInTx(tx, id[:])
 	if err != nil || !ok {
 		return false, err
@@ -242,7 +242,7 @@ func unrefStoredFile(tx *bbolt.Tx, id content.ID) (last bool, err error) {
 	if err := errors.Join(tx.Bucket(bucketStored).Delete(id[:]), clearDamage(tx, id)); err != nil {
 		return true, err
 	}
-	return true, dropOutboard(tx, id)
+	return true, dropOutboardIfUnused(tx, id)
 }
 
 // Forget deletes the record of a replica that has no files any more, and records that the removed files were

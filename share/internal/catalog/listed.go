@@ -50,7 +50,7 @@ func audienceIndexKeys(r Record) (keys [][]byte) {
 	return keys
 }
 
-func addToAudienceIndex(tx *bbolt.Tx, r Record) error {
+func indexAudiencesAndWords(tx *bbolt.Tx, r Record) error {
 	if !r.Listable() {
 		return nil
 	}
@@ -63,16 +63,16 @@ func addToAudienceIndex(tx *bbolt.Tx, r Record) error {
 	return indexWords(tx, r)
 }
 
-func removeFromAudienceIndex(tx *bbolt.Tx, r Record) error {
+func unindexAudiencesAndWords(tx *bbolt.Tx, r Record) error {
 	if err := deleteKeys(tx.Bucket(bucketListed), audienceIndexKeys(r)); err != nil {
 		return err
 	}
 	return unindexWords(tx, r)
 }
 
-// makeIndex creates the bucket of an index, which catalogs of the first versions lack, and adds all live
-// shares.
-func makeIndex(tx *bbolt.Tx, bucket []byte, add func(*bbolt.Tx, Record) error) error {
+// buildIndexIfMissing creates the bucket of an index, and calls add for each live share. It does nothing if the bucket exists.
+// Catalogs of the first versions lack some indexes.
+func buildIndexIfMissing(tx *bbolt.Tx, bucket []byte, add func(*bbolt.Tx, Record) error) error {
 	if tx.Bucket(bucket) != nil {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (c *Catalog) updateListingPaths(all []listingAt) error {
 				if err != nil {
 					return err
 				}
-				if _, err := changeFiles(tx, l.share, []HashedFile{{Path: l.now, Record: f}}, []string{l.old}); err != nil {
+				if _, err := changeFileRecords(tx, l.share, []HashedFile{{Path: l.now, Record: f}}, []string{l.old}); err != nil {
 					return err
 				}
 			}

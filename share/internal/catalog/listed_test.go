@@ -21,7 +21,7 @@ func TestListCountsUpToTheMost(t *testing.T) {
 		for i := range 6000 {
 			for _, s := range []report.Scope{{}, {LANOnly: true}} {
 				r := Record{Share: report.Share{Scope: s}, Envelope: &node.Envelope{}, Expires: later, Key: Key(i)}
-				if err := addToAudienceIndex(tx, r); err != nil {
+				if err := indexAudiencesAndWords(tx, r); err != nil {
 					return err
 				}
 			}

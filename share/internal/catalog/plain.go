@@ -44,9 +44,9 @@ type plainJSON struct {
 	failed bool
 }
 
-// readUpTo skips the text before, which must come next, and returns the text from there to the next byte end.
-func (p *plainJSON) readUpTo(before string, end byte) []byte {
-	rest, found := bytes.CutPrefix(p.rest, []byte(before))
+// readUpTo skips prefix, which must come next. It returns the text between prefix and the next occurrence of the byte end.
+func (p *plainJSON) readUpTo(prefix string, end byte) []byte {
+	rest, found := bytes.CutPrefix(p.rest, []byte(prefix))
 	n := bytes.IndexByte(rest, end)
 	if !found || n < 0 {
 		p.failed, p.rest = true, nil
@@ -57,14 +57,14 @@ func (p *plainJSON) readUpTo(before string, end byte) []byte {
 }
 
 // readString returns the content of a string. It fails if the string has escapes or is invalid.
-func (p *plainJSON) readString(before string) []byte {
-	s := p.readUpTo(before, '"')
+func (p *plainJSON) readString(prefix string) []byte {
+	s := p.readUpTo(prefix, '"')
 	p.failed = p.failed || !utf8.Valid(s) || slices.ContainsFunc(s, func(b byte) bool { return b < ' ' || b == '\\' })
 	return s
 }
 
-func (p *plainJSON) readNumber(before string, end byte) int64 {
-	digits := string(p.readUpTo(before, end))
+func (p *plainJSON) readNumber(prefix string, end byte) int64 {
+	digits := string(p.readUpTo(prefix, end))
 	n, err := strconv.ParseInt(digits, 10, 64)
 	p.failed = p.failed || err != nil || strconv.FormatInt(n, 10) != digits // JSON allows neither +5 nor 05
 	return n

@@ -147,9 +147,9 @@ const withdrawalsMax = 10_000
 // Package publish defines their format.
 var bucketWithdrawals = []byte("withdrawals")
 
-// Withdraw returns the withdrawal that must be recorded for a name after a share of that name was added, changed
-// or removed; nil: none. changed is the new share, or the previous record of the share. iterateLiveShares yields the
-// present shares of the name, newest first. recorded is the withdrawal so far, or nil.
+// Withdraw is called after a share was added, changed or removed. It returns the withdrawal to record for the share's name;
+// nil: none. changed is the new share, or the previous record of the share. live yields the present shares of the name, newest
+// first. recorded is the withdrawal so far, or nil.
 type Withdraw func(changed Record, live iter.Seq2[Record, error], recorded []byte) ([]byte, error)
 
 // updateWithdrawal calls c.Withdraw. It runs in the transaction that changes the share, so that a crash can't leave

@@ -10,12 +10,12 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Files that were found in the store without a record are recorded as replicas, because they may be the last
-// copies. Each file becomes a replica of its own, whose record has no Files. MergeRecovered removes it again if
-// a directory contains the file as well, and no group or call of Hold needs it.
+// Files that were found in the store without a record are recorded as replicas, because they may be the last copies. Each file
+// becomes a separate replica, with HoldRecord.Files set to 0. MergeRecovered removes this replica again if a directory also
+// contains the file, and no group or call of Hold needs the separate replica.
 
-// Recover records verified files of the store, each as a replica. It skips those that have a record, and
-// those whose replica is a share or is being removed. It returns the IDs of the others, and their total size.
+// Recover records verified files of the store, each as a replica. It skips a file that has a record, or whose replica is a
+// share, a directory, or being removed. It returns the IDs and the total size of the files that it has recorded.
 func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID, used Charge, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
 		for _, f := range files {
@@ -75,7 +75,7 @@ func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error]
 
 // checkRecoverable reports whether a file without a record can become a replica. It also returns the record of an
 // incomplete replica with this ID.
-func checkRecoverable(tx *bbolt.Tx, id content.ID) (r HoldRecord, free bool, err error) {
+func checkRecoverable(tx *bbolt.Tx, id content.ID) (r HoldRecord, recoverable bool, err error) {
 	if _, there, err := stored.getInTx(tx, id[:]); there || err != nil {
 		return r, false, err
 	}
@@ -102,8 +102,8 @@ func (r HoldRecord) IsRecovered() bool {
 	return r.Stage == HoldWhole && r.Kind == names.KindFile && !r.Adopted && r.Files == 0
 }
 
-// MergeRecovered removes those of the given replicas that Recover has made and no group needs, if another
-// replica contains the same file. It returns how many it has removed.
+// MergeRecovered removes each of the given replicas that meets three conditions: Recover has made it, no group needs it, and
+// another replica contains the same file. It returns the number of removed replicas.
 func (h Holds) MergeRecovered(ids []content.ID) (merged int64, err error) {
 	err = h.db.Update(func(tx *bbolt.Tx) error {
 		for _, id := range ids {

@@ -33,7 +33,7 @@ type Repaired struct {
 // Repair makes a new catalog of the readable parts of the damaged one at path, and keeps the damaged file under
 // another name. No process may have the catalog open.
 //
-// A share is lost if any of its records is. Indexes are made anew.
+// A share is lost if any of its records is unreadable. The indexes are rebuilt.
 func Repair(path string) (r Repaired, err error) {
 	// Open would delete the listings of all shares if it created an empty catalog beside them.
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".repair-")
@@ -98,7 +98,8 @@ type salvage struct {
 	gaps map[string]gap // by the name of the bucket
 }
 
-// gap is a range of keys whose records can't be read: those after after, and before before. nil: no limit.
+// gap is a range of keys whose records can't be read. Its fields are the readable keys on both sides of the range; nil: the
+// range is open on that side.
 type gap struct{ after, before []byte }
 
 // overlapsPrefix reports whether a record whose key begins with prefix may be missing.
@@ -111,7 +112,7 @@ func readUntilDamage(fn func()) (damaged bool) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			if !isDamagedPage(r) {
+			if !isDamagedPagePanic(r) {
 				panic(r)
 			}
 			damaged = true
@@ -121,10 +122,10 @@ func readUntilDamage(fn func()) (damaged bool) {
 	return false
 }
 
-// readBucket calls fn for each readable record of a bucket: first forward up to the first damaged page, then backward
-// from the end. So a single damaged page costs only its own records. It returns the sequence number of the
-// bucket, or 0 if it can't be read.
-func (s *salvage) readBucket(bucket []byte, fn func(k, v []byte) error) (sequence uint64, err error) {
+// readBucketAroundDamage calls fn for each readable record of a bucket: first forward up to the first damaged page,
+// then backward from the end. So a single damaged page costs only its own records. It returns the sequence number of
+// the bucket, or 0 if it can't be read.
+func (s *salvage) readBucketAroundDamage(bucket []byte, fn func(k, v []byte) error) (sequence uint64, err error) {
 	var last, first []byte // the keys beside the gap
 	exists, failed := false, error(nil)
 	visit := func(k, v []byte) bool {
@@ -164,7 +165,8 @@ func (s *salvage) readBucket(bucket []byte, fn func(k, v []byte) error) (sequenc
 	return sequence, failed
 }
 
-// newBatchWriter returns a function that records changes in large transactions, and one that records the rest.
+// newBatchWriter returns two functions. add queues a change, and writes the queue in one transaction when it has BatchMax
+// changes. flush writes the changes that are still queued.
 func (s *salvage) newBatchWriter() (add func(change func(*bbolt.Tx) error) error, flush func() error) {
 	var batch []func(*bbolt.Tx) error
 	flush = func() error {
@@ -190,7 +192,7 @@ func (s *salvage) newBatchWriter() (add func(change func(*bbolt.Tx) error) error
 func (s *salvage) copyBucket(name []byte) error {
 	add, flush := s.newBatchWriter()
 	some := false
-	sequence, err := s.readBucket(name, func(k, v []byte) error {
+	sequence, err := s.readBucketAroundDamage(name, func(k, v []byte) error {
 		some = true
 		return add(func(tx *bbolt.Tx) error {
 			b, err := tx.CreateBucketIfNotExists(name)
@@ -209,9 +211,9 @@ func (s *salvage) copyBucket(name []byte) error {
 	return flush()
 }
 
-// dropReplicasIfIncomplete deletes the records of all replicas if some of them are missing, because they depend on each
-// other. It returns false then.
-func (s *salvage) dropReplicasIfIncomplete() (whole bool, err error) {
+// dropReplicasIfIncomplete deletes the records of all replicas if a record of a replica or an outboard was unreadable, because
+// these records depend on each other.
+func (s *salvage) dropReplicasIfIncomplete() (kept bool, err error) {
 	buckets := [][]byte{bucketHolds, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved}
 	if !slices.ContainsFunc(append(buckets, bucketOutboards), func(name []byte) bool {
 		_, damaged := s.gaps[string(name)]
@@ -238,7 +240,7 @@ func (s *salvage) dropReplicasIfIncomplete() (whole bool, err error) {
 // copyShares adds the shares whose records are complete to the new catalog.
 func (s *salvage) copyShares(r *Repaired) error {
 	found := map[Key]Record{}
-	sequence, err := s.readBucket(bucketShares, func(k, v []byte) error {
+	sequence, err := s.readBucketAroundDamage(bucketShares, func(k, v []byte) error {
 		if x, err := decodeShare(k, v); err == nil && x.Stage == StageLive {
 			found[x.Key] = x
 		}
@@ -248,7 +250,7 @@ func (s *salvage) copyShares(r *Repaired) error {
 		return err
 	}
 	lost := map[Key]string{}
-	if _, err := s.readBucket(bucketPaths, func(path, k []byte) error {
+	if _, err := s.readBucketAroundDamage(bucketPaths, func(path, k []byte) error {
 		if _, ok := found[parseShareKeyPrefix(k)]; !ok {
 			lost[parseShareKeyPrefix(k)] = string(path)
 		}
@@ -257,10 +259,10 @@ func (s *salvage) copyShares(r *Repaired) error {
 		return err
 	}
 	single := map[Key]bool{} // shares of one file whose record was read
-	if _, err := s.readBucket(bucketFiles, func(k, v []byte) error {
+	if _, err := s.readBucketAroundDamage(bucketFiles, func(k, v []byte) error {
 		key := parseShareKeyPrefix(k)
 		f, err := decodeFile(k, v)
-		if x, ok := found[key]; ok && (err != nil || !s.hasOutboard(f)) {
+		if x, ok := found[key]; ok && (err != nil || !s.hasOutboardIfNeeded(f)) {
 			lost[key] = x.Path
 		} else if x.Kind == names.KindFile {
 			single[key] = true
@@ -287,7 +289,7 @@ func (s *salvage) copyShares(r *Repaired) error {
 			return err
 		}
 	}
-	if _, err := s.readBucket(bucketFiles, func(k, v []byte) error {
+	if _, err := s.readBucketAroundDamage(bucketFiles, func(k, v []byte) error {
 		f, err := decodeFile(k, v)
 		x, ok := found[f.Share]
 		if _, gone := lost[f.Share]; gone || !ok || err != nil {
@@ -325,8 +327,8 @@ func parseShareKeyPrefix(k []byte) Key {
 	return Key(binary.BigEndian.Uint64(k))
 }
 
-// hasOutboard reports whether the new catalog has the outboard of a file, if it needs one.
-func (s *salvage) hasOutboard(f File) bool {
+// hasOutboardIfNeeded reports whether the new catalog has the outboard of a file, or the file needs none.
+func (s *salvage) hasOutboardIfNeeded(f File) bool {
 	groups := content.GroupCount(f.Identity.Size)
 	if _, damaged := s.gaps[string(bucketOutboards)]; !damaged || groups == 1 {
 		return true

@@ -17,35 +17,36 @@ func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped
 		if now.Seq != r.InsteadSeq {
 			return ErrReplaced
 		}
-		if dropped, err = changeFiles(tx, r.Key, changed, gone); err != nil {
+		if dropped, err = changeFileRecords(tx, r.Key, changed, gone); err != nil {
 			return err
 		}
 		return errors.Join(unindexShare(tx, now), putShare(tx, r), indexShare(tx, r), c.updateWithdrawal(tx, r), c.updateWithdrawal(tx, now))
 	})
 }
 
-// changeFiles records the changed files of a share and deletes those in gone. It returns the deleted and replaced records.
-func changeFiles(tx *bbolt.Tx, key Key, changed []HashedFile, gone []string) (dropped []FileRecord, err error) {
+// changeFileRecords records the changed files of a share and deletes those in gone. It returns the deleted and
+// replaced records.
+func changeFileRecords(tx *bbolt.Tx, key Key, changed []HashedFile, gone []string) (dropped []FileRecord, err error) {
 	paths := slices.Clip(gone)
 	for _, f := range changed {
 		paths = append(paths, f.Path)
 	}
-	if dropped, err = deleteFiles(tx, key, paths); err != nil {
+	if dropped, err = deleteFileRecords(tx, key, paths); err != nil {
 		return nil, err
 	}
 	if err := putFiles(tx, key, changed); err != nil {
 		return nil, err
 	}
-	for _, f := range dropped { // now, because a changed file may have the content of another one
-		if err := dropOutboard(tx, f.ID); err != nil {
+	for _, f := range dropped { // only after putFiles, because a changed file may need the outboard of a dropped one
+		if err := dropOutboardIfUnused(tx, f.ID); err != nil {
 			return nil, err
 		}
 	}
 	return dropped, nil
 }
 
-// deleteFiles deletes the records of the files at these paths, except their outboards, and returns the records.
-func deleteFiles(tx *bbolt.Tx, key Key, paths []string) (deleted []FileRecord, err error) {
+// deleteFileRecords deletes the records of the files at these paths, except their outboards, and returns the records.
+func deleteFileRecords(tx *bbolt.Tx, key Key, paths []string) (deleted []FileRecord, err error) {
 	for _, path := range paths {
 		k := append(key.Bytes(), path...)
 		f, ok, err := files.getInTx(tx, k)

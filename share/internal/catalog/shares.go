@@ -55,7 +55,7 @@ func (c *Catalog) Begin(path string) (Key, error) {
 // insertRecord stores r under a new key, without index entries, and returns the key.
 func (c *Catalog) insertRecord(r Record) (Key, error) {
 	err := c.db.Update(func(tx *bbolt.Tx) (err error) {
-		if r.Key, err = nextKey(tx.Bucket(bucketShares)); err != nil {
+		if r.Key, err = allocateKey(tx.Bucket(bucketShares)); err != nil {
 			return err
 		}
 		return putShare(tx, r)
@@ -84,14 +84,14 @@ func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 	given := r.Key
 	err = c.updateBatched(func(tx *bbolt.Tx) (err error) {
 		if given == 0 {
-			if r.Key, err = nextKey(tx.Bucket(bucketShares)); err != nil {
+			if r.Key, err = allocateKey(tx.Bucket(bucketShares)); err != nil {
 				return err
 			}
 		}
 		if err := putFiles(tx, r.Key, rest); err != nil {
 			return err
 		}
-		previous, err := endPreviousShare(tx, *r)
+		previous, err := markPreviousShareRemoving(tx, *r)
 		if err != nil {
 			return err
 		}
@@ -104,9 +104,9 @@ func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 	return old, err
 }
 
-// endPreviousShare sets the stage of the share that r replaces to "removing", and returns its record. The key of the
-// result is 0 if r replaces no share.
-func endPreviousShare(tx *bbolt.Tx, r Record) (previous Record, err error) {
+// markPreviousShareRemoving sets the stage of the share that r replaces to "removing", and returns its record. The key
+// of the result is 0 if r replaces no share.
+func markPreviousShareRemoving(tx *bbolt.Tx, r Record) (previous Record, err error) {
 	k := tx.Bucket(bucketPaths).Get([]byte(r.Path))
 	if r.Instead != 0 && !bytes.Equal(k, r.Instead.Bytes()) {
 		return previous, ErrReplaced
@@ -131,7 +131,7 @@ func indexShare(tx *bbolt.Tx, r Record) error {
 		tx.Bucket(bucketPaths).Put([]byte(r.Path), r.Key.Bytes()),
 		tx.Bucket(bucketNames).Put(append(name[:], r.Key.Bytes()...), nil),
 		tx.Bucket(bucketIDs).Put(append(r.ID[:], r.Key.Bytes()...), nil),
-		addToAudienceIndex(tx, r))
+		indexAudiencesAndWords(tx, r))
 }
 
 // Update replaces the record of a share that is not being added or removed. Its name, content ID and path
@@ -142,9 +142,9 @@ func (c *Catalog) Update(r Record) error { return c.replaceShare(r, nil) }
 // the share was removed.
 func (c *Catalog) Renew(r Record) error { return c.replaceShare(r, ErrChanged) }
 
-func (c *Catalog) replaceShare(r Record, removed error) error {
-	return c.updateShareUnlessRemoved(r.Key, removed, func(tx *bbolt.Tx, now Record) error {
-		return errors.Join(removeFromAudienceIndex(tx, now), putShare(tx, r), addToAudienceIndex(tx, r), c.updateWithdrawal(tx, now))
+func (c *Catalog) replaceShare(r Record, errIfRemoved error) error {
+	return c.updateShareUnlessRemoved(r.Key, errIfRemoved, func(tx *bbolt.Tx, now Record) error {
+		return errors.Join(unindexAudiencesAndWords(tx, now), putShare(tx, r), indexAudiencesAndWords(tx, r), c.updateWithdrawal(tx, now))
 	})
 }
 
@@ -157,16 +157,15 @@ func (c *Catalog) Amend(key Key, change func(*Record)) error {
 	})
 }
 
-// updateShareUnlessRemoved calls change with the record of a share. If the share was removed, updateShareUnlessRemoved
-// returns the error that was passed as the argument removed.
-func (c *Catalog) updateShareUnlessRemoved(key Key, removed error, change func(tx *bbolt.Tx, now Record) error) error {
+// updateShareUnlessRemoved calls change with the record of a share. If the share was removed, it returns errIfRemoved.
+func (c *Catalog) updateShareUnlessRemoved(key Key, errIfRemoved error, change func(tx *bbolt.Tx, now Record) error) error {
 	return c.updateBatched(func(tx *bbolt.Tx) error {
 		now, ok, err := shares.getInTx(tx, key.Bytes())
 		if err != nil {
 			return err
 		}
 		if !ok || now.Stage != StageLive {
-			return removed
+			return errIfRemoved
 		}
 		return change(tx, now)
 	})
@@ -177,7 +176,7 @@ func unindexShare(tx *bbolt.Tx, r Record) error {
 	err := errors.Join(
 		tx.Bucket(bucketNames).Delete(append(name[:], r.Key.Bytes()...)),
 		tx.Bucket(bucketIDs).Delete(append(r.ID[:], r.Key.Bytes()...)),
-		removeFromAudienceIndex(tx, r))
+		unindexAudiencesAndWords(tx, r))
 	if paths := tx.Bucket(bucketPaths); bytes.Equal(paths.Get([]byte(r.Path)), r.Key.Bytes()) {
 		err = errors.Join(err, paths.Delete([]byte(r.Path)))
 	}
@@ -205,7 +204,7 @@ func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 					return err
 				}
 			}
-			if more, err = removeFiles(tx, key, batch); err != nil {
+			if more, err = deleteFileRecordBatch(tx, key, batch); err != nil {
 				return err
 			}
 			if !more {
@@ -236,8 +235,8 @@ const (
 	// removal reads. It is larger than BatchMax, because these entries are next to each other and fill few
 	// pages, and because each transaction also writes the list of all free pages.
 	removeMax = 10 * BatchMax
-	// sweepShare is the fraction of the bucket "contents", as its reciprocal, that must belong to a share so
-	// that reading the whole bucket is faster than searching for each entry.
+	// If at least one in sweepShare entries of the bucket "contents" belongs to a share, reading the whole bucket
+	// is faster than searching for each entry of the share.
 	sweepShare = 50
 )
 
@@ -246,7 +245,7 @@ const (
 // large part of the bucket.
 //
 // complete is false if deleteContentIndexEntries stops early, because few entries belong to the share or ctx has ended.
-// removeFiles then deletes the other entries.
+// deleteFileRecordBatch then deletes the other entries.
 func (c *Catalog) deleteContentIndexEntries(ctx context.Context, key Key) (complete bool, err error) {
 	for from := []byte{}; from != nil; {
 		if ctx.Err() != nil {
@@ -282,9 +281,9 @@ func (c *Catalog) deleteContentIndexEntries(ctx context.Context, key Key) (compl
 	return complete, nil
 }
 
-// removeFiles removes up to max files of a share, and the outboards that no file needs any more. It removes at
-// most BatchMax files with an outboard, because outboards are large and sorted by hashes.
-func removeFiles(tx *bbolt.Tx, key Key, max int) (more bool, err error) {
+// deleteFileRecordBatch removes up to max files of a share, and the outboards that no file needs any more. It removes
+// at most BatchMax files with an outboard, because outboards are large and sorted by hashes.
+func deleteFileRecordBatch(tx *bbolt.Tx, key Key, max int) (more bool, err error) {
 	files := tx.Bucket(bucketFiles)
 	var gone [][]byte
 	ids := map[content.ID]bool{}
@@ -313,7 +312,7 @@ func removeFiles(tx *bbolt.Tx, key Key, max int) (more bool, err error) {
 		return false, err
 	}
 	for id := range ids {
-		if err := dropOutboard(tx, id); err != nil {
+		if err := dropOutboardIfUnused(tx, id); err != nil {
 			return false, err
 		}
 	}
@@ -364,7 +363,7 @@ func (c *Catalog) AddNew(files []*NewFile) error {
 			if !f.Added {
 				continue
 			}
-			if f.Record.Key, err = nextKey(tx.Bucket(bucketShares)); err != nil {
+			if f.Record.Key, err = allocateKey(tx.Bucket(bucketShares)); err != nil {
 				return err
 			}
 			err = errors.Join(putFile(tx, f.Record.Key, f.File), tx.Bucket(bucketShares).Put(f.Record.Key.Bytes(), f.encoded), indexShare(tx, f.Record))
@@ -390,7 +389,7 @@ type Known struct {
 
 // Known reads in one transaction what is needed to add a path, which may be shared already.
 func (c *Catalog) Known(path string) (Known, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Known, error) { return loadShareByPath(tx, path) })
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Known, error) { return loadPathRecords(tx, path) })
 }
 
 // KnownAll is like Known for several paths with their names.
@@ -399,7 +398,7 @@ func (c *Catalog) KnownAll(paths []string, of []names.Name) ([]Known, error) {
 		all := make([]Known, len(paths))
 		for i, path := range paths {
 			var err error
-			if all[i], err = loadShareByPath(tx, path); err != nil {
+			if all[i], err = loadPathRecords(tx, path); err != nil {
 				return nil, err
 			}
 			all[i].New = all[i].Share.Key == 0 && isNewPathAndName(tx, path, of[i])
@@ -408,7 +407,7 @@ func (c *Catalog) KnownAll(paths []string, of []names.Name) ([]Known, error) {
 	})
 }
 
-func loadShareByPath(tx *bbolt.Tx, path string) (Known, error) {
+func loadPathRecords(tx *bbolt.Tx, path string) (Known, error) {
 	key := tx.Bucket(bucketPaths).Get([]byte(path))
 	if key == nil {
 		return Known{}, nil

@@ -28,7 +28,7 @@ func (c *Catalog) ChangeSynced(key Key, changed []HashedFile, gone []string) err
 		return nil
 	}
 	return c.db.Update(func(tx *bbolt.Tx) error {
-		_, err := changeFiles(tx, key, changed, gone)
+		_, err := changeFileRecords(tx, key, changed, gone)
 		return err
 	})
 }

@@ -246,8 +246,8 @@ func newProbeFileName(dir string) string {
 	return path.Join(dir, probePrefix+rand.Text()+PartialSuffix)
 }
 
-// removeOldProbes removes the empty files and directories with such names that a killed process has left in root. Newer
-// ones may be in use.
+// removeOldProbes removes the empty probe files and directories (see newProbeFileName) that a killed process has left in root.
+// It keeps those of the last hour, because they may be in use.
 func removeOldProbes(root *os.Root, entries []string) {
 	for _, name := range entries {
 		if !strings.HasPrefix(name, probePrefix) || !strings.HasSuffix(name, PartialSuffix) {

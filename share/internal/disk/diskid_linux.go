@@ -18,14 +18,14 @@ func VolumeID(path string, dev uint64) string {
 	}
 	id := st.Fsid.Val
 	if id[1] == 0 || uint64(uint32(id[0]))|uint64(uint32(id[1]))<<32 == dev {
-		return volumeID("/run/udev/data", dev)
+		return readUdevVolumeID("/run/udev/data", dev)
 	}
 	return fmt.Sprintf("%08x%08x", uint32(id[0]), uint32(id[1]))
 }
 
-// volumeID returns the ID of a FAT, exFAT, NTFS or XFS file system, which statfs does not report. It reads
+// readUdevVolumeID returns the ID of a FAT, exFAT, NTFS or XFS file system, which statfs does not report. It reads
 // the files of udev, because a service may have no access to the device itself.
-func volumeID(udev string, dev uint64) string {
+func readUdevVolumeID(udev string, dev uint64) string {
 	text, err := os.ReadFile(filepath.Join(udev, fmt.Sprintf("b%d:%d", unix.Major(dev), unix.Minor(dev))))
 	if err != nil {
 		return ""

@@ -14,7 +14,7 @@ func TestVolumeIDComesFromUdev(t *testing.T) {
 		t.Fatal(err)
 	}
 	for dev, want := range map[uint64]string{unix.Mkdev(8, 17): "1234-ABCD", unix.Mkdev(8, 18): ""} {
-		if got := volumeID(udev, dev); got != want {
+		if got := readUdevVolumeID(udev, dev); got != want {
 			t.Errorf("the disk of device %d has the ID %q, want %q", dev, got, want)
 		}
 	}

@@ -24,10 +24,9 @@ var GroupBuffers = sync.Pool{New: func() any { return new([content.GroupSize]byt
 // reading, and small enough for all workers to finish at about the same time.
 const hashRun = 16
 
-// Hash returns the content ID and the outboard (the hash tree) of the first size bytes of r. The outboard is
-// nil if there is only one chunk group. If parallel is true, Hash uses all processors. It calls the function
-// hashed after each part of at most 4 MiB, with its length, from several goroutines. It returns ErrModified if
-// r ends early.
+// Hash returns the content ID and the outboard (the hash tree) of the first size bytes of r. The outboard is nil if there is
+// only one chunk group. If parallel is true, Hash uses all processors. After each part of at most 4 MiB, Hash calls hashed()
+// with the length of the part. These calls come from several goroutines. Hash returns ErrModified if r ends early.
 func Hash(ctx context.Context, r io.ReaderAt, size int64, parallel bool, hashed func(n int)) (content.ID, *content.Outboard, error) {
 	if size > content.SizeMax {
 		return content.ID{}, nil, fmt.Errorf("larger than %d bytes: %w", int64(content.SizeMax), report.ErrNotShareable)

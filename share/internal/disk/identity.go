@@ -44,9 +44,9 @@ func (f Identity) SameFile(g Identity) bool {
 	return f.Dev == g.Dev && f.Ino == g.Ino && f.Ino != 0
 }
 
-// SameVersion reports whether a file that had the identity f, and has the identity now, is the same file without
-// changes. After a restart, btrfs, network disks and others may have another device number. It is ignored if the
-// ctime proves that the file is the same.
+// SameVersion reports whether the earlier identity f and the present identity now belong to the same, unchanged file. After a
+// restart, btrfs, network disks and others may have another device number. So the device number is ignored if the ctime proves
+// that the file is the same.
 func (f Identity) SameVersion(now Identity) bool {
 	if f.Ino != 0 && !f.Settable() && f.Ctime != CtimeUnknown && f.Ctime != CtimeDoubted {
 		f.Dev = now.Dev
@@ -124,11 +124,10 @@ func (f Identity) Settled(start time.Time) Identity {
 // minute.
 const mappedFor = 2 * time.Minute
 
-// SettledInPlace is like Settled, but for shared files. It accepts a time that is far ahead of the clock,
-// because otherwise a large file would be read again at each check. The parameter written is true if a
-// program had the file open for writing when the hashing began. Such a file is read again, unless it is
-// larger than ReadWholeMax. This is needed for disks in memory, where the times of a file may not change when
-// a program writes to it.
+// SettledInPlace is like Settled, but for shared files. It accepts a time that is far ahead of the clock, because otherwise a
+// large file would be read again at each check. The parameter written is true if a program had the file open for writing when
+// the hashing began. The file is then read again, unless it is larger than ReadWholeMax and its times are older than mappedFor.
+// The reason is that on disks in memory, a write may not change the times of a file.
 func (f Identity) SettledInPlace(written bool, start time.Time) Identity {
 	at, from := f.lastChangeTime(), start.Add(-f.timePrecision())
 	if written {

@@ -18,4 +18,4 @@ func BirthTime(_ string, info fs.FileInfo) (time.Time, bool) {
 	return time.Unix(st.Birthtimespec.Unix()), true
 }
 
-func changeTime(st *syscall.Stat_t) int64 { return st.Ctimespec.Nano() }
+func ctimeOf(st *syscall.Stat_t) int64 { return st.Ctimespec.Nano() }

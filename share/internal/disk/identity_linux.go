@@ -19,7 +19,7 @@ func BirthTime(path string, info fs.FileInfo) (time.Time, bool) {
 	return time.Unix(st.Btime.Sec, int64(st.Btime.Nsec)), true
 }
 
-func changeTime(st *syscall.Stat_t) int64 { return st.Ctim.Nano() }
+func ctimeOf(st *syscall.Stat_t) int64 { return st.Ctim.Nano() }
 
 // walkedInfo is the information about a file that a walk keeps until it visits the file. It takes a quarter of
 // the memory of the system's information, which matters for a directory with a million files.

@@ -4,5 +4,5 @@ package disk
 
 import "syscall"
 
-// changeTime is not implemented for this system, so files are recognised by size, mtime and inode.
-func changeTime(*syscall.Stat_t) int64 { return 0 }
+// ctimeOf is not implemented for this system, so files are recognised by size, mtime and inode.
+func ctimeOf(*syscall.Stat_t) int64 { return 0 }

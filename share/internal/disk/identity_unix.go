@@ -12,7 +12,7 @@ func IdentityOf(info fs.FileInfo) Identity {
 	id := Identity{Size: info.Size(), Mtime: info.ModTime().UnixNano()}
 	switch st := info.Sys().(type) {
 	case *syscall.Stat_t:
-		id.Dev, id.Ino, id.Ctime = uint64(st.Dev), uint64(st.Ino), changeTime(st)
+		id.Dev, id.Ino, id.Ctime = uint64(st.Dev), uint64(st.Ino), ctimeOf(st)
 	case *Identity: // info is a walkedInfo
 		return *st
 	}

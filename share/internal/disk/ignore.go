@@ -97,7 +97,7 @@ func parseIgnore(text []byte) (list []Pattern, problems []ignoreProblem) {
 	for line := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
 		n++
 		line = strings.TrimPrefix(line, names.ByteOrderMark) // a byte order mark may be on any line if files were concatenated
-		bare, exact := strings.TrimSpace(line), trimSpaces(line)
+		bare, exact := strings.TrimSpace(line), trimTrailingSpaces(line)
 		if bare == "" || line[0] == '#' {
 			continue
 		}
@@ -120,7 +120,7 @@ func parseIgnore(text []byte) (list []Pattern, problems []ignoreProblem) {
 	return list, problems
 }
 
-func trimSpaces(line string) string {
+func trimTrailingSpaces(line string) string {
 	end := 0
 	for i := 0; i < len(line); i++ {
 		switch line[i] {
@@ -150,12 +150,12 @@ func NewIgnoreFiles() *IgnoreFiles {
 }
 
 // recordHash stores the hash of an ignore file, or that there is none at this path.
-func (r *IgnoreFiles) recordHash(local string, there bool, text []byte) {
+func (r *IgnoreFiles) recordHash(local string, exists bool, text []byte) {
 	if r == nil {
 		return
 	}
 	id := [sha256.Size]byte{}
-	if there {
+	if exists {
 		id = sha256.Sum256(text)
 		r.Sizes[local] = int64(len(text))
 	}

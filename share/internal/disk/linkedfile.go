@@ -22,10 +22,10 @@ type linkedDirs struct {
 // HasLinkedDirs reports whether the last walk has reached directories through symbolic links.
 func (w *Walker) HasLinkedDirs() bool { return len(w.linked.at) > 0 }
 
-// isRepeatedLink reports whether to skip the symbolic link at a path. If the packages of one project link to each
-// other, the number of paths through their links grows exponentially. So a link below another link is skipped
-// if the walk also reaches the link's target without links. A link below two or more links is also skipped if
-// the walk has already followed another such link to the same target.
+// isRepeatedLink reports whether to skip the symbolic link at a path. If the packages of one project link to each other, the
+// number of paths through their links grows exponentially. So a link below another link is skipped if the walk also reaches the
+// link's target without links. Of the links below two or more other links, the walk follows only the first to each target.
+// isRepeatedLink records these targets.
 func (w *Walker) isRepeatedLink(local string) bool {
 	above := 0
 	for dir := path.Dir(local); dir != "."; dir = path.Dir(dir) {
@@ -57,7 +57,7 @@ func (w *Walker) isReachedWithoutLinks(real string) bool {
 func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
 	real := ""
 	if link {
-		real = w.realPath(local)
+		real = w.resolveLinkInRoot(local)
 	} else {
 		for above := path.Dir(local); above != "." && len(w.linked.at) > 0; above = path.Dir(above) {
 			if to, ok := w.linked.at[above]; ok {
@@ -86,9 +86,9 @@ func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
 	return false
 }
 
-// realPath returns the target of the link at local, relative to the root. It returns "" if the target can't
+// resolveLinkInRoot returns the target of the link at local, relative to the root. It returns "" if the target can't
 // be read or is outside the root.
-func (w *Walker) realPath(local string) string {
+func (w *Walker) resolveLinkInRoot(local string) string {
 	root, err := filepath.EvalSymlinks(w.Root.Name())
 	if err != nil {
 		return ""

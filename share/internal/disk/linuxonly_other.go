@@ -28,10 +28,10 @@ func syncWholeFileSystem(*os.File) error { return nil }
 
 func findWriteError(*os.Root) error { return nil }
 
-// readAttributes returns nothing, because only modes and owners are copied on this system.
-func readAttributes(*os.File) (access []byte, notes map[string][]byte) { return nil, nil }
+// readXattrs returns nothing, because only modes and owners are copied on this system.
+func readXattrs(*os.File) (access []byte, notes map[string][]byte) { return nil, nil }
 
-func writeAttributes(*os.File, []byte, map[string][]byte) bool { return true }
+func writeXattrs(*os.File, []byte, map[string][]byte) (sameACL bool) { return true }
 
 // compactInfo returns info.
 func compactInfo(info fs.FileInfo) fs.FileInfo { return info }

@@ -18,8 +18,8 @@ const (
 	faultAround = 64 << 10 // how much Linux maps at once when a page is needed
 )
 
-// A mapping hashes a part of a file where it is, in the page cache, because copying it out takes half as long as
-// hashing it. Several goroutines may use it. A nil mapping hashes nothing.
+// A mapping hashes a part of a file directly in the page cache, because copying the data out takes half as long as hashing it.
+// Several goroutines may use one mapping. A nil mapping hashes nothing.
 type mapping struct {
 	groups content.Span
 	data   []byte
@@ -72,8 +72,9 @@ func (m *mapping) hashGroups(run content.Span, o *content.Outboard) bool {
 	return false
 }
 
-// isCached reports whether all pages of data are in the page cache. Others must be read: that is faster, and a goroutine
-// that waits for a disk in a page fault blocks the garbage collector, and with it all other goroutines.
+// isCached reports whether all pages of data are in the page cache. Uncached data must be read instead of mapped, because
+// reading is faster. Also, a goroutine that waits for a disk in a page fault blocks the garbage collector, and so all other
+// goroutines.
 func isCached(data []byte) bool {
 	var pages [hashRun * content.GroupSize / pageSize]byte
 	states := pages[:len(data)/pageSize]

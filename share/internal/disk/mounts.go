@@ -41,7 +41,7 @@ func NewMounts(home string) *Mounts {
 // Check returns report.ErrNotMounted if dir is at or below a recorded mount point where no disk is mounted
 // now. Otherwise it records the mount point of dir. dir need not exist.
 func (m *Mounts) Check(dir string) error {
-	known, real, mounted := m.readSavedMountPoints(), realPath(dir), mountPoints(mountInfo, 4)
+	known, real, mounted := m.readSavedMountPoints(), realPath(dir), readMountPoints(mountInfo, 4)
 	for _, at := range known {
 		if !IsWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted, at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
 			continue
@@ -54,7 +54,7 @@ func (m *Mounts) Check(dir string) error {
 		}
 		return notMountedError(dir, at, m.file)
 	}
-	at := mountPoint(real, mounted)
+	at := findMountPoint(real, mounted)
 	if at == "" || slices.Contains(known, at) || IsWithin(m.home, at) || strings.ContainsAny(at, "\r\n") {
 		return nil
 	}
@@ -114,10 +114,10 @@ func IsMountPoint(dir string) bool {
 	return err != nil || above.Dev != here.Dev
 }
 
-// mountPoint returns the mount point of the disk that contains path, or "" for the system's disk. path need
-// not exist. mounted has all mount points, if the system lists them. It is needed because a subvolume of btrfs has
-// its own device number without being mounted.
-func mountPoint(path string, mounted []string) string {
+// findMountPoint returns the mount point of the disk that contains path, or "" for the system's disk. path need not exist.
+// mounted has all mount points, if the system lists them. Without this list, a subvolume of btrfs would look like a mount
+// point, because it has its own device number.
+func findMountPoint(path string, mounted []string) string {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if len(mounted) > 0 && !slices.Contains(mounted, path) {
 			continue
@@ -184,7 +184,7 @@ func CheckHome(dir string) error {
 // findUnmountedFstabEntry returns the mount point of the disk to which dir belongs according to fstab, if that disk is
 // not mounted. Otherwise it returns "".
 func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
-	real, mounted, on := realPath(dir), mountPoints(mountInfo, 4), ""
+	real, mounted, on := realPath(dir), readMountPoints(mountInfo, 4), ""
 	for _, at := range mounted {
 		if IsWithin(real, at) && len(at) > len(on) {
 			on = at
@@ -193,7 +193,7 @@ func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
 	if on == "" {
 		return ""
 	}
-	for _, at := range mountPoints(fstab, 1) {
+	for _, at := range readMountPoints(fstab, 1) {
 		if slices.Contains(mounted, at) { // skip mounted disks, because realPath could block forever on a file server that does not answer
 			continue
 		}
@@ -207,8 +207,8 @@ func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
 // unescapeMount decodes a path in fstab or mountinfo. Source: getmntent(3), fstab(5).
 var unescapeMount = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\043`, "#", `\134`, `\`)
 
-// mountPoints returns the absolute paths in one column of a file that lists mounts.
-func mountPoints(file string, column int) (list []string) {
+// readMountPoints returns the absolute paths in one column of a file that lists mounts.
+func readMountPoints(file string, column int) (list []string) {
 	data, _ := os.ReadFile(file) // the file may be missing in a container
 	for line := range strings.Lines(string(data)) {
 		fields := strings.Fields(line)

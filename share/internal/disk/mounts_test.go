@@ -33,7 +33,7 @@ func TestSubvolumeIsNoMountPoint(t *testing.T) {
 		mounted []string
 		want    string
 	}{{[]string{"/", "/proc"}, "/proc"}, {nil, "/proc"}, {[]string{"/", "/home"}, ""}} {
-		if got := mountPoint("/proc/1/none", tt.mounted); got != tt.want {
+		if got := findMountPoint("/proc/1/none", tt.mounted); got != tt.want {
 			t.Errorf("with the mounts %q, the mount point is %q, want %q", tt.mounted, got, tt.want)
 		}
 	}

@@ -28,7 +28,7 @@ func readFileOwner(info fs.FileInfo) fileOwner {
 
 // applyTo gives f this owner and group, as far as the system allows it. It reports whether f has the group
 // afterwards.
-func (o fileOwner) applyTo(f *os.File) bool {
+func (o fileOwner) applyTo(f *os.File) (hasGroup bool) {
 	info, err := f.Stat()
 	if err != nil || !o.known {
 		return false

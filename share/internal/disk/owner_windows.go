@@ -14,7 +14,7 @@ type fileOwner struct{}
 
 func readFileOwner(fs.FileInfo) fileOwner { return fileOwner{} }
 
-func (fileOwner) applyTo(*os.File) bool { return true }
+func (fileOwner) applyTo(*os.File) (hasGroup bool) { return true }
 
 // isUnsupportedCall reports whether err means that the disk does not support a call.
 func isUnsupportedCall(err error) bool {

@@ -48,7 +48,7 @@ func ReadReplaced(root *os.Root, name string) (*Replaced, error) {
 		return r, nil
 	}
 	defer f.Close()
-	r.access, r.notes = readAttributes(f)
+	r.access, r.notes = readXattrs(f)
 	return r, nil
 }
 
@@ -60,18 +60,18 @@ func (r *Replaced) Hand(f *os.File, mode fs.FileMode) error {
 	if mode == 0 {
 		mode = r.mode
 	} else {
-		mode = mode&0o700 | limitModeToPrevious(mode, r.mode)
+		mode = mode&0o700 | limitGroupAndOtherBits(mode, r.mode)
 	}
-	if !r.owner.applyTo(f) || !writeAttributes(f, r.access, r.notes) {
+	if !r.owner.applyTo(f) || !writeXattrs(f, r.access, r.notes) {
 		mode = mode&^0o070 | mode&0o007<<3&mode // the group gets only permissions that all other users also have
 	}
 	return SetMode(f, mode)
 }
 
-// limitModeToPrevious returns the permissions of a new file for its group and for other users. They can read or write
-// the file only if both arguments allow it: the intended mode, and the mode of the replaced file. They can
+// limitGroupAndOtherBits returns the permissions of a new file for its group and for other users. They can read or
+// write the file only if both arguments allow it: the intended mode, and the mode of the replaced file. They can
 // execute it only if the intended mode allows it and they can read the file.
-func limitModeToPrevious(mode, was fs.FileMode) fs.FileMode {
+func limitGroupAndOtherBits(mode, was fs.FileMode) fs.FileMode {
 	kept := mode & was & 0o066
 	return kept | mode&(kept&0o044>>2)
 }

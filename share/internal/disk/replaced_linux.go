@@ -20,7 +20,7 @@ const (
 	attributesMax = 64
 )
 
-func readAttributes(f *os.File) (access []byte, notes map[string][]byte) {
+func readXattrs(f *os.File) (access []byte, notes map[string][]byte) {
 	fd, buf := int(f.Fd()), make([]byte, attributeMax)
 	if n, err := unix.Fgetxattr(fd, accessACL, buf); err == nil {
 		access = append([]byte{}, buf[:n]...)
@@ -43,9 +43,9 @@ func readAttributes(f *os.File) (access []byte, notes map[string][]byte) {
 	return access, notes
 }
 
-// writeAttributes sets the attributes of f. It reports whether f has the same ACL as the previous file, or
+// writeXattrs sets the attributes of f. It reports whether f has the same ACL as the previous file, or
 // both have none.
-func writeAttributes(f *os.File, access []byte, notes map[string][]byte) bool {
+func writeXattrs(f *os.File, access []byte, notes map[string][]byte) (sameACL bool) {
 	fd := int(f.Fd())
 	for name, value := range notes {
 		unix.Fsetxattr(fd, name, value, 0) // an error is ignored, because the file matters more

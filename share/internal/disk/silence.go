@@ -66,7 +66,7 @@ func (s *Silence) Begin(dev uint64, path string, limit time.Duration) (end func(
 		return nil, ErrSilent
 	}
 	q := &question{time.Now(), make(chan struct{})}
-	late := time.AfterFunc(limit, func() { s.recordLateCall(disk, q) })
+	late := time.AfterFunc(limit, func() { s.markSilentUntilReturn(disk, q) })
 	return func() {
 		late.Stop()
 		close(q.over)
@@ -102,7 +102,7 @@ func (s *Silence) Stat(dev uint64, path string, limit time.Duration) (fs.FileInf
 
 // awaitResponse reports whether a disk responds, as far as this is known. If an earlier call to the disk is late,
 // awaitResponse waits until that call returns or has taken longer than limit.
-func (s *Silence) awaitResponse(disk place, limit time.Duration) bool {
+func (s *Silence) awaitResponse(disk place, limit time.Duration) (responds bool) {
 	s.mu.Lock()
 	q := s.disks[disk]
 	s.mu.Unlock()
@@ -122,9 +122,9 @@ func (s *Silence) awaitResponse(disk place, limit time.Duration) bool {
 	}
 }
 
-// recordLateCall records in s.disks that a call to a disk takes too long. It removes the record when the call
-// returns.
-func (s *Silence) recordLateCall(disk place, q *question) {
+// markSilentUntilReturn records in s.disks that a call to a disk takes too long. It then waits until the call returns, and
+// removes the record. It does nothing if another call to the disk is already recorded.
+func (s *Silence) markSilentUntilReturn(disk place, q *question) {
 	s.mu.Lock()
 	if s.disks[disk] != nil {
 		s.mu.Unlock()

@@ -47,10 +47,10 @@ func isZeroBlock(data []byte, from int) bool {
 // one chunk group takes 0.03 ms.
 const zeroSamples = 64
 
-// ZeroRuns marks holes in a partial file as written if samples show that the content has zeros there. The
-// bitfield has a bit for each chunk group, or for each other part of the same length. The function right
-// verifies such a part. Verifying zeros is cheaper than downloading them again. The hole after the last
-// written part is left unmarked, because nothing was downloaded there.
+// ZeroRuns marks holes in a partial file as written if samples show that the content has zeros there. The bitfield has a bit
+// for each part of the file. A part has length bytes, and is usually a chunk group. The function verify checks one part.
+// Verifying zeros is cheaper than downloading them again. The hole after the last written part is left unmarked, because
+// nothing was downloaded there.
 func ZeroRuns(written *bitfield.Bitfield, size, length int64, verify func(i int64, data []byte) bool) {
 	right := func(i int64) bool { return verify(i, zeros[:min(length, size-i*length)]) }
 	for start := written.NextClear(0); start < written.Len(); {

@@ -121,7 +121,7 @@ func (sys System) On(root *os.Root) System {
 		return err == nil
 	}
 	sys.FoldCase = sys.FoldCase || there(strings.Map(unicode.ToLower, name))
-	sys.reserved = sys.reserved || there(name+".") || !allowsName(root, strings.Replace(name, "-", ": ?", 1))
+	sys.reserved = sys.reserved || there(name+".") || !canCreateFileNamed(root, strings.Replace(name, "-", ": ?", 1))
 	entries := NamesIn(root, ".")
 	sys.respells = sys.respells || !slices.Contains(entries, name)
 	removeOldProbes(root, entries)
@@ -129,9 +129,9 @@ func (sys System) On(root *os.Root) System {
 	return sys
 }
 
-// allowsName reports whether a file in root can have this name. It must not be used on Windows, where some
+// canCreateFileNamed reports whether a file in root can have this name. It must not be used on Windows, where some
 // names are devices.
-func allowsName(root *os.Root, name string) bool {
+func canCreateFileNamed(root *os.Root, name string) bool {
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return false

@@ -55,7 +55,7 @@ func OpenTreeSync(root *os.Root, files int64) (*TreeSync, error) {
 // descriptor that wrote it.
 func (t *TreeSync) Written(f *os.File) error {
 	if !t.whole {
-		return filterSyncError(syncSingleFile(f))
+		return ignoreUnsupportedSync(syncSingleFile(f))
 	}
 	if t.written.Add(1)%earlySyncEvery == 0 {
 		select {
@@ -93,7 +93,7 @@ func (t *TreeSync) Sync() error {
 	switch {
 	case t.whole:
 		if err := cmp.Or(syncWholeFileSystem(t.dir), t.awaitBackgroundSync(), findWriteError(t.root)); err != nil {
-			return filterSyncError(&fs.PathError{Op: "sync", Path: t.root.Name(), Err: err})
+			return ignoreUnsupportedSync(&fs.PathError{Op: "sync", Path: t.root.Name(), Err: err})
 		}
 		return nil
 	case t.dir == nil || runtime.GOOS == "windows": // Windows can't sync directories
@@ -109,7 +109,7 @@ func (t *TreeSync) Close() {
 	}
 }
 
-func filterSyncError(err error) error {
+func ignoreUnsupportedSync(err error) error {
 	if isUnsupportedCall(err) || errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
@@ -136,15 +136,15 @@ func SyncRoot(root *os.Root, dir string) error {
 // machines return EIO because they do not support this. On a local disk, EIO is a real failure.
 func syncDirEntries(dir *os.File) error {
 	err := dir.Sync()
-	if errors.Is(err, syscall.EIO) && isBlockDevice(dir) {
+	if errors.Is(err, syscall.EIO) && isOnBlockDevice(dir) {
 		return err
 	}
 	return NoSpace(node.DirSynced(err))
 }
 
-// isBlockDevice reports whether f is on a local disk. Linux gives all other disks the major device number 0.
+// isOnBlockDevice reports whether f is on a local disk. Linux gives all other disks the major device number 0.
 // It does the same for btrfs, so the result is false there as well.
-func isBlockDevice(f *os.File) bool {
+func isOnBlockDevice(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && runtime.GOOS == "linux" && IdentityOf(info).Dev>>8&0xfff != 0
 }
@@ -153,7 +153,7 @@ func isBlockDevice(f *os.File) bool {
 // Windows if the file is open only for reading.
 func SyncOpen(f *os.File) error {
 	if err := f.Sync(); !errors.Is(err, fs.ErrPermission) {
-		return filterSyncError(err)
+		return ignoreUnsupportedSync(err)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func findWriteError(root *os.Root) error {
 		if err != nil || !d.Type().IsRegular() {
 			return nil // skip entries that can't be read, because this process did not write them
 		}
-		return writebackError(root, path)
+		return awaitWriteback(root, path)
 	})
 }
 
@@ -48,8 +48,8 @@ var syncfsReports = sync.OnceValue(func() bool {
 	return major > 5 || major == 5 && minor >= 8
 })
 
-// writebackError waits for writes to a file that are in progress, and returns their error.
-func writebackError(root *os.Root, path string) error {
+// awaitWriteback waits for writes to a file that are in progress, and returns their error.
+func awaitWriteback(root *os.Root, path string) error {
 	f, err := root.OpenFile(path, os.O_RDONLY|OpenNonblock, 0)
 	if err != nil {
 		return nil

@@ -74,19 +74,19 @@ const mountsMax = 100
 
 var errUnmounted = errors.New("its disk is no longer mounted")
 
-// recordMount adds a directory, given by its path, to w.Mounts if a disk is mounted there now, or was at the
-// previous walk. The second argument is true if the directory and its parent are on different disks. recordMount
-// returns an error if the disk is missing or was replaced.
-func (w *Walker) recordMount(local string, other bool) error {
+// checkAndRecordMount adds the directory local to w.Mounts if a disk is mounted there now, or was at the previous walk.
+// onOtherDisk is true if the directory and its parent are on different disks. If the disk is missing or was replaced,
+// checkAndRecordMount sets w.Away and returns an error.
+func (w *Walker) checkAndRecordMount(local string, onOtherDisk bool) error {
 	was := slices.Contains(w.Mounted, local)
-	if (other || was) && len(w.Mounts) < mountsMax {
+	if (onOtherDisk || was) && len(w.Mounts) < mountsMax {
 		w.Mounts = append(w.Mounts, local)
 	}
-	if was && !other {
+	if was && !onOtherDisk {
 		w.Away = true
 		return errUnmounted
 	}
-	if other && w.Disk != nil {
+	if onOtherDisk && w.Disk != nil {
 		if err := w.Disk(local); err != nil {
 			w.Away = true
 			return err
@@ -95,9 +95,9 @@ func (w *Walker) recordMount(local string, other bool) error {
 	return nil
 }
 
-// vanishedMounts returns the mount points in dir that have disappeared together with their disk. The last argument
-// lists the entries that still exist.
-func (w *Walker) vanishedMounts(dir string, ignored *patterns, there []*Walked) (gone []*Walked) {
+// recordVanishedMounts records and returns the mount points in dir that have disappeared together with their disk. The last
+// argument lists the entries that still exist.
+func (w *Walker) recordVanishedMounts(dir string, ignored *patterns, there []*Walked) (gone []*Walked) {
 	for _, local := range w.Mounted {
 		if path.Dir(local) != dir || slices.ContainsFunc(there, func(e *Walked) bool { return e.Local == local }) {
 			continue
@@ -105,7 +105,7 @@ func (w *Walker) vanishedMounts(dir string, ignored *patterns, there []*Walked) 
 		seen := names.NFC(local)
 		p, err := names.ParsePath(local)
 		if err == nil && !w.isExcluded(seen, true, ignored) {
-			gone = append(gone, &Walked{Local: local, Path: p, trouble: w.recordMount(local, false)})
+			gone = append(gone, &Walked{Local: local, Path: p, trouble: w.checkAndRecordMount(local, false)})
 		}
 	}
 	return gone
@@ -119,9 +119,9 @@ type Lost struct {
 	leaveOut func(p names.Path, dir bool) bool
 }
 
-// forEachChild calls each() for every entry of the directory dir ("." or "a/b") that belongs to the share, in any
+// forEachSharedChild calls each() for every entry of the directory dir ("." or "a/b") that belongs to the share, in any
 // order. It stops when each() returns false. It returns the ignore patterns that apply in dir.
-func (w *Walker) forEachChild(dir string, ignored *patterns, each func(Walked) bool) (*patterns, error) {
+func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(Walked) bool) (*patterns, error) {
 	if w.Enter != nil {
 		w.Enter(dir)
 	}
@@ -154,7 +154,7 @@ func (w *Walker) forEachChild(dir string, ignored *patterns, each func(Walked) b
 	return ignored, nil
 }
 
-// errHidden is returned by stat for a file that file managers hide because of its attribute.
+// errHidden is returned by statInRoot for a file that file managers hide because of its attribute.
 var errHidden = errors.New("hidden")
 
 func (w *Walker) readDirNames(in *os.Root, dir string) ([]string, error) {
@@ -181,9 +181,10 @@ func (w *Walker) statInRoot(in *os.Root, base, name string) (info fs.FileInfo, l
 // name is "Icon" and a carriage return; each folder of Dropbox and Google Drive has one.
 func isHidden(name string) bool { return strings.HasPrefix(name, ".") || name == "Icon\r" }
 
-// isOwnFileName reports whether this program has created an entry with this name for itself, for example for the copies
-// of sent files in the folder of the web interface.
-func isOwnFileName(name string) bool {
+// isInternalFileName reports whether name is one that this program uses for its own files: ignore files, partial files, and all
+// names that begin with ".p2pshare-". The copies of sent files in the folder of the web interface are an example. Only the name
+// is checked, not who has created the file.
+func isInternalFileName(name string) bool {
 	return IsIgnoreFile(name) || HasPartialName(name) || strings.HasPrefix(name, ".p2pshare-")
 }
 
@@ -193,7 +194,7 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	local := base + name
 	seen := names.NFC(local)
 	switch {
-	case isOwnFileName(name):
+	case isInternalFileName(name):
 		return Walked{}, false
 	case !w.Hidden && isHidden(name):
 		w.countHidden(seen, ignored)
@@ -286,7 +287,7 @@ func (w *Walker) isFatalWalkError(err error) bool {
 // symbolic link to one of them would cause an endless walk.
 func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error {
 	var entries []*Walked // allocated one by one, so that the memory of each is free after its visit
-	ignored, err := w.forEachChild(dir, ignored, func(c Walked) bool {
+	ignored, err := w.forEachSharedChild(dir, ignored, func(c Walked) bool {
 		entries = append(entries, &c)
 		return true
 	})
@@ -296,7 +297,7 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 	if err != nil {
 		return &closedDir{err}
 	}
-	entries = append(entries, w.vanishedMounts(dir, ignored, entries)...)
+	entries = append(entries, w.recordVanishedMounts(dir, ignored, entries)...)
 	order := make([]found, 0, len(entries))
 	spelled := map[names.Path]string{} // paths for which an entry has another spelling on the disk; each with the entry that is shared
 	for _, c := range entries {
@@ -312,7 +313,7 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 			}
 			holds, err := w.hasSharedEntry(c.Local, ignored, append(slices.Clip(chain), id))
 			if !c.Link {
-				err = cmp.Or(err, w.recordMount(c.Local, id.Dev != chain[len(chain)-1].Dev))
+				err = cmp.Or(err, w.checkAndRecordMount(c.Local, id.Dev != chain[len(chain)-1].Dev))
 			}
 			switch {
 			case err != nil && w.isFatalWalkError(err):
@@ -358,13 +359,13 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		case f.Passing:
 			err = w.Visit(*f.Walked)
 		case f.trouble != nil:
-			err = w.keepOrReportUnreadable(f, ignored)
+			err = w.keepAndReportUnreadable(f, ignored)
 		case f.Dir && !f.empty && f.Link && w.isRepeatedLink(f.Local):
 		case f.Dir && !f.empty:
 			err = w.walkDir(f.Local, ignored, append(slices.Clip(chain), IdentityOf(f.Info)))
 			if closed, ok := errors.AsType[*closedDir](err); ok {
 				f.trouble, f.kept, f.last = closed.err, new(bool), true
-				err = w.keepOrReportUnreadable(f, ignored)
+				err = w.keepAndReportUnreadable(f, ignored)
 			}
 		default:
 			err = w.Visit(*f.Walked)
@@ -377,10 +378,10 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 	return nil
 }
 
-// keepOrReportUnreadable handles an entry that can't be read. If the previous version of the share had entries at this
-// path, they stay shared. If it is unknown whether f is a directory or a file, keepOrReportUnreadable is called twice,
+// keepAndReportUnreadable handles an entry that can't be read. If the previous version of the share had entries at this
+// path, they stay shared. If it is unknown whether f is a directory or a file, keepAndReportUnreadable is called twice,
 // because the listing sorts directories and files differently.
-func (w *Walker) keepOrReportUnreadable(f found, ignored *patterns) error {
+func (w *Walker) keepAndReportUnreadable(f found, ignored *patterns) error {
 	if errors.Is(f.trouble, fs.ErrNotExist) {
 		return nil // deleted in the meantime
 	}
@@ -413,7 +414,7 @@ func (w *Walker) hasSharedEntry(dir string, ignored *patterns, chain []Identity)
 	quiet := *w
 	quiet.Only = nil
 	quiet.Problem = func(p report.Problem) { problems = append(problems, p) }
-	_, err = quiet.forEachChild(dir, ignored, func(c Walked) bool {
+	_, err = quiet.forEachSharedChild(dir, ignored, func(c Walked) bool {
 		// A directory counts as an entry, unless it is a link to a parent directory.
 		found = !c.Dir || !slices.ContainsFunc(chain, IdentityOf(c.Info).SameFile)
 		if !found {

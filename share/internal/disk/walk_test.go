@@ -240,7 +240,7 @@ func TestWalkWarnsOfSpecialFiles(t *testing.T) {
 		defer root.Close()
 		var warned []string
 		w := &Walker{Root: root, Skip: func(string, Identity, bool) bool { return false }, ctx: t.Context(), Problem: func(p report.Problem) { warned = append(warned, p.String()) }}
-		if _, err := w.forEachChild(".", nil, func(Walked) bool { return true }); err != nil {
+		if _, err := w.forEachSharedChild(".", nil, func(Walked) bool { return true }); err != nil {
 			t.Fatal(err)
 		}
 		if !slices.Contains(warned, "left out null: it is a device") {

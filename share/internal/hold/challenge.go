@@ -62,7 +62,7 @@ type challengeRun struct {
 // challengeDir requests a chunk group of one of the files in a directory, or of its listing. Larger files are
 // more likely to be chosen, so that all bytes are equally likely.
 func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
-	parts, err := c.listLocalReplicaFiles(id)
+	parts, err := c.sampleReplicaFiles(id)
 	if err != nil {
 		return err
 	}
@@ -86,9 +86,9 @@ func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
 // consecutive in the catalog, beginning at a random ID.
 const challengePartsMax = 4096
 
-// listLocalReplicaFiles returns some files of a directory from this peer's replica; nil if the store has no complete
+// sampleReplicaFiles returns some files of a directory from this peer's replica; nil if the store has no complete
 // replica.
-func (c *challengeRun) listLocalReplicaFiles(id content.ID) ([]catalog.Part, error) {
+func (c *challengeRun) sampleReplicaFiles(id content.ID) ([]catalog.Part, error) {
 	r, ok, err := c.store.Catalog.Holds.Get(id)
 	if err != nil || !ok || r.Stage != catalog.HoldWhole || r.Adopted {
 		return nil, err
@@ -140,7 +140,7 @@ func pickWeightedRandomFile(parts []catalog.Part) catalog.Part {
 // challengeGroup requests a random chunk group of a content, verifies it, and returns it. size is -1 if unknown.
 func (c *challengeRun) challengeGroup(ctx context.Context, id content.ID, size int64) ([]byte, error) {
 	f := &fetch.Fetch{ID: id, Size: size}
-	o, err := c.loadOutboard(ctx, f)
+	o, err := c.loadOrFetchOutboard(ctx, f)
 	if err != nil {
 		return nil, c.wrapUnproven(err)
 	}
@@ -153,10 +153,10 @@ func (c *challengeRun) challengeGroup(ctx context.Context, id content.ID, size i
 	return got, c.wrapUnproven(err)
 }
 
-// loadOutboard returns the outboard (the hash tree) of f.ID, from the catalog or from the peer, and sets
+// loadOrFetchOutboard returns the outboard (the hash tree) of f.ID, from the catalog or from the peer, and sets
 // f.Size. If the peer reports a wrong size, the verification of the outboard or of the last chunk group
 // fails.
-func (c *challengeRun) loadOutboard(ctx context.Context, f *fetch.Fetch) (*content.Outboard, error) {
+func (c *challengeRun) loadOrFetchOutboard(ctx context.Context, f *fetch.Fetch) (*content.Outboard, error) {
 	if s, ok, err := c.store.Catalog.Holds.Stored(f.ID); err != nil {
 		return nil, err
 	} else if ok {
@@ -210,7 +210,7 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 	if err := s.checkMounted(); err != nil {
 		return fmt.Errorf("%s: %w: %w", id, report.ErrUnproven, err)
 	}
-	parts, err := (&challengeRun{store: s}).listLocalReplicaFiles(id)
+	parts, err := (&challengeRun{store: s}).sampleReplicaFiles(id)
 	if err != nil {
 		return err
 	}

@@ -63,10 +63,10 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 	})
 }
 
-// downloadListing downloads the listing, or checks the stored one, and returns its size. If the store has the listing
-// without a record, the caller must record the returned file when the replica is complete. Until then, the
-// listing may be the last copy, and must not be deleted with an incomplete replica.
-func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, found []catalog.HashedFile, err error) {
+// downloadListing downloads the listing, or checks the stored one, and returns its size. If the store has the listing without a
+// record, the result unrecorded contains it. The caller must record it only when the replica is complete. The listing may be
+// the last copy, and an earlier record would let it be deleted together with an incomplete replica.
+func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, unrecorded []catalog.HashedFile, err error) {
 	stored, there, err := h.store.Catalog.Holds.Stored(h.id)
 	if err != nil {
 		return 0, nil, err
@@ -81,7 +81,7 @@ func (h *replicaDownload) downloadListing(ctx context.Context) (size int64, foun
 	if f, ok, err := h.verifyUnrecordedFile(ctx); ok || err != nil {
 		return f.Record.Identity.Size, []catalog.HashedFile{f}, err
 	}
-	f, err := h.downloadContent(ctx, &room{replicaDownload: h, max: listing.SizeMax})
+	f, err := h.downloadToIncompleteDir(ctx, &room{replicaDownload: h, max: listing.SizeMax})
 	if err != nil {
 		return 0, nil, err
 	}

@@ -194,7 +194,7 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 	} else if err := room.reserveSpaceForSize(room.max); err != nil {
 		return err
 	}
-	f, err := h.downloadContent(ctx, room)
+	f, err := h.downloadToIncompleteDir(ctx, room)
 	if err != nil {
 		return err
 	}
@@ -212,8 +212,8 @@ func (h *replicaDownload) verifyUnrecordedFile(ctx context.Context) (f catalog.H
 	return f, err == nil, ctx.Err()
 }
 
-// downloadContent downloads a file, or the listing of a directory, into the directory h.dir.
-func (h *replicaDownload) downloadContent(ctx context.Context, room *room) (catalog.HashedFile, error) {
+// downloadToIncompleteDir downloads a file, or the listing of a directory, into the directory h.dir.
+func (h *replicaDownload) downloadToIncompleteDir(ctx context.Context, room *room) (catalog.HashedFile, error) {
 	s := &saving.File{
 		Job: h.job, Root: h.root, Name: h.id.Hex(), ID: h.id, Size: -1, Hint: -1,
 		Meter: h.job.Meter, Replace: true, Room: room,

@@ -102,7 +102,7 @@ func (s *Store) Collect(ctx context.Context) (holds, bytes int64, err error) {
 }
 
 // removeIncompleteReplica removes an incomplete replica, unless it is in use.
-func (s *Store) removeIncompleteReplica(ctx context.Context, id content.ID) (bool, error) {
+func (s *Store) removeIncompleteReplica(ctx context.Context, id content.ID) (removed bool, _ error) {
 	leave, busy := s.tryLockReplica(id)
 	if busy != nil {
 		return false, nil

@@ -58,11 +58,11 @@ func (s *Store) reserveSpace(c catalog.Charge) error {
 	return nil
 }
 
-func (s *Store) settleReservation(reserved, used catalog.Charge) {
+func (s *Store) settleReservation(released, usedDelta catalog.Charge) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.reserved = s.reserved.Minus(reserved)
-	s.used = s.used.Plus(used)
+	s.reserved = s.reserved.Minus(released)
+	s.used = s.used.Plus(usedDelta)
 }
 
 func (s *Store) sizeOfIncomplete(id content.ID) (catalog.Charge, error) {

@@ -28,8 +28,8 @@ import (
 const (
 	// recoverRate limits how fast Recover reads, in bytes per second, because the disk has other work.
 	recoverRate = 100 << 20
-	// mergeAfter is the time until files that belong to a recovered directory are no longer replicas of their
-	// own. Meanwhile, groups can find those that they have also pinned separately.
+	// mergeAfter is how long each file of a recovered directory also remains a separate replica. During this time,
+	// a group can find the files that it has pinned separately.
 	mergeAfter = time.Minute
 )
 
@@ -141,8 +141,8 @@ func (s *Store) isUnrecordedFile(id content.ID) (bool, error) {
 	return err == nil && info.Mode().IsRegular(), nil
 }
 
-// recordFilesAsReplicas records verified strays as replicas. It skips those that Hold or Release is using, because Hold
-// finds them.
+// recordFilesAsReplicas records verified files without a record as replicas. It skips a file whose replica is locked by Hold or
+// Release, because Hold looks for unrecorded files itself.
 func (s *Store) recordFilesAsReplicas(files []catalog.HashedFile) error {
 	s.changing.RLock()
 	defer s.changing.RUnlock()
@@ -160,7 +160,7 @@ func (s *Store) recordFilesAsReplicas(files []catalog.HashedFile) error {
 		return nil
 	}
 	recorded, used, err := s.Catalog.Holds.Recover(free, time.Now())
-	return s.countRecoveredSpace(recorded, used, err)
+	return s.countAndAnnounceRecovered(recorded, used, err)
 }
 
 // recordDirAsReplica records a directory as a replica, if all its files are in the store.
@@ -185,10 +185,10 @@ func (s *Store) recordDirAsReplica(list catalog.HashedFile) error {
 	if err != nil || !whole {
 		return disk.NoSpace(err)
 	}
-	return s.countRecoveredSpace([]content.ID{id}, used, nil)
+	return s.countAndAnnounceRecovered([]content.ID{id}, used, nil)
 }
 
-func (s *Store) countRecoveredSpace(ids []content.ID, used catalog.Charge, err error) error {
+func (s *Store) countAndAnnounceRecovered(ids []content.ID, used catalog.Charge, err error) error {
 	if err != nil {
 		return disk.NoSpace(err)
 	}

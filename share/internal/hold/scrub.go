@@ -73,7 +73,7 @@ func (s *scrubRun) scrubReplica(ctx context.Context, id content.ID) error {
 
 // scrubContent verifies and repairs one content of the store.
 func (s *scrubRun) scrubContent(ctx context.Context, p catalog.Part) error {
-	o, err := s.verifiedOutboard(ctx, p)
+	o, err := s.verifyOrRefetchOutboard(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -95,9 +95,9 @@ func (s *scrubRun) scrubContent(ctx context.Context, p catalog.Part) error {
 	return s.store.Catalog.Holds.ClearDamage(p.ID)
 }
 
-// verifiedOutboard returns the verified outboard of the content; nil for a single chunk group. It downloads a
+// verifyOrRefetchOutboard returns the verified outboard of the content; nil for a single chunk group. It downloads a
 // damaged outboard again.
-func (s *scrubRun) verifiedOutboard(ctx context.Context, p catalog.Part) (*content.Outboard, error) {
+func (s *scrubRun) verifyOrRefetchOutboard(ctx context.Context, p catalog.Part) (*content.Outboard, error) {
 	if content.GroupCount(p.Size) == 1 {
 		return nil, nil
 	}
@@ -118,8 +118,8 @@ func (s *scrubRun) verifiedOutboard(ctx context.Context, p catalog.Part) (*conte
 	return f.Outboard, s.store.Catalog.Holds.ReplaceOutboard(p.ID, f.Outboard)
 }
 
-// findIntactGroups reads the content of p and returns its intact chunk groups, or nil if the content was released in
-// the meantime.
+// findIntactGroups reads the content of p and returns its intact chunk groups, or nil if the content was released in the
+// meantime. It truncates a file that is too long.
 func (s *scrubRun) findIntactGroups(ctx context.Context, p catalog.Part, o *content.Outboard) (*bitfield.Bitfield, error) {
 	good := bitfield.New(content.GroupCount(p.Size))
 	f, err := osfile.Open(s.store.storedFilePath(p.ID))

@@ -22,7 +22,7 @@ import (
 // If its share is watched, package watch starts a scan of the share, and a new version is published.
 //
 // Otherwise nothing happens until another peer needs the content, or the user runs p2pshare list, verify or
-// send. Then openFile compares the identity of the file (size, times, inode) with the recorded one:
+// send. Then openIfUnchanged compares the identity of the file (size, times, inode) with the recorded one:
 //
 //   - The same identity: the content is read from the file. ReadGroup verifies each chunk group, so
 //     that an edit that left the identity unchanged is also noticed.
@@ -152,9 +152,9 @@ func (fl *Files) StillHolds(ctx context.Context, f *catalog.File, file *os.File,
 	return fl.recheckFile(ctx, f, file, now, groups, settles, patient)
 }
 
-// beginRecheck waits until no other file of this disk and size is read. The caller must call end. If patient is false,
-// beginRecheck returns ErrRereading after disk.PeerPatience.
-func (s *rechecks) beginRecheck(ctx context.Context, now disk.Identity, patient bool) (end func(), err error) {
+// awaitRecheckTurn waits until no other file of this disk and size is read. The caller must call end. If patient is
+// false, awaitRecheckTurn returns ErrRereading after disk.PeerPatience.
+func (s *rechecks) awaitRecheckTurn(ctx context.Context, now disk.Identity, patient bool) (end func(), err error) {
 	reading, _ := s.reading.LoadOrStore(diskAndSize{now.Dev, now.Size > disk.ReadWholeMax}, make(chan struct{}, 1))
 	turn := reading.(chan struct{})
 	var late <-chan time.Time
@@ -177,10 +177,10 @@ func (fl *Files) LookAgain(ctx context.Context, f *catalog.File, file *os.File, 
 	return fl.recheckFile(ctx, f, file, now, AllGroups(now.Size), true, true)
 }
 
-// recheckFile is like LookAgain, but reads only the given chunk groups, and records the new identity only if settles is
-// true. For patient see beginRecheck.
-func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], settles, patient bool) error {
-	end, err := fl.rechecks.beginRecheck(ctx, now, patient)
+// recheckFile is like LookAgain, but reads only the given chunk groups, and records the new identity only if recordIdentity is
+// true. For patient see awaitRecheckTurn.
+func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], recordIdentity, patient bool) error {
+	end, err := fl.rechecks.awaitRecheckTurn(ctx, now, patient)
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File
 	putBounded(fl.rechecks.fine, fileVersionKey(*f), now)
 	delete(fl.rechecks.wrong, fileVersionKey(*f))
 	fl.rechecks.mu.Unlock()
-	if !settles {
+	if !recordIdentity {
 		return nil
 	}
 	f.Modified, f.Identity = false, now.SettledInPlace(written, start)

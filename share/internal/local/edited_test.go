@@ -14,18 +14,18 @@ func TestPeersDoNotWaitForALongRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		checks := newRechecks()
 		large, small := disk.Identity{Size: disk.ReadWholeMax + 1}, disk.Identity{Size: 1}
-		end, err := checks.beginRecheck(t.Context(), large, true)
+		end, err := checks.awaitRecheckTurn(t.Context(), large, true)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := checks.beginRecheck(t.Context(), large, false); !errors.Is(err, ErrRereading) {
+		if _, err := checks.awaitRecheckTurn(t.Context(), large, false); !errors.Is(err, ErrRereading) {
 			t.Errorf("another large file: %v, want %v", err, ErrRereading)
 		}
-		if _, err := checks.beginRecheck(t.Context(), small, false); err != nil {
+		if _, err := checks.awaitRecheckTurn(t.Context(), small, false); err != nil {
 			t.Errorf("a small file: %v", err)
 		}
 		end()
-		if _, err := checks.beginRecheck(t.Context(), large, false); err != nil {
+		if _, err := checks.awaitRecheckTurn(t.Context(), large, false); err != nil {
 			t.Errorf("a large file after the read: %v", err)
 		}
 	})

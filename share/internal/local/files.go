@@ -57,9 +57,9 @@ type Files struct {
 // background.
 func New(c Config) *Files { return &Files{Config: c, rechecks: newRechecks()} }
 
-// Temporary reports whether a share is only the source of the first replicas of a sealed content, or of a sealed
-// offer. It is removed when the others have it. These shares are the directories in those of the groups in
-// Sealed, and the files in those of the offers in SealedOffers.
+// Temporary reports whether the share at path only exists until other peers have downloaded a sealed content (as its first
+// replicas) or a sealed offer. The path of a temporary share is two levels below Sealed or SealedOffers: a directory inside a
+// group's directory, or a file inside an offer's directory.
 func (fl *Files) Temporary(path string) bool {
 	dir := filepath.Dir(filepath.Dir(path))
 	return dir == fl.Sealed || dir == fl.SealedOffers()
@@ -86,6 +86,8 @@ func (fl *Files) OpenForPeer(ctx context.Context, id content.ID, found catalog.H
 	return fl.openFirstAllowedCopy(ctx, id, found, allow, false)
 }
 
+// openFirstAllowedCopy opens the first unchanged file in found whose share allow accepts, or else a replica. If it finds
+// that the file of a single-file share was modified or deleted, it also stops announcing that share.
 func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found catalog.Holders, allow func(catalog.Record) bool, patient bool) (file, error) {
 	reason := report.ErrNotShared
 	if fl.Book.Blocked("", id) {
@@ -95,7 +97,7 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 		if !allow(found.Shares[i]) {
 			continue
 		}
-		h, err := fl.openFile(ctx, f, patient)
+		h, err := fl.openIfUnchanged(ctx, f, patient)
 		if err == nil {
 			return h, nil
 		}
@@ -110,7 +112,7 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 			reason = report.ErrModified
 		}
 		fl.Log.Info("shared file can't be served", "path", f.Path, "id", id, "err", err)
-		if errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) && fl.isMounted(f) {
+		if errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) && fl.isDiskMounted(f) {
 			fl.Publisher.WithdrawModified(found.Shares[i])
 		}
 	}
@@ -124,8 +126,8 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 	return replica{f, fl}, nil
 }
 
-// isMounted reports whether the disk of a missing file is there, so that the file was removed.
-func (fl *Files) isMounted(f catalog.File) bool {
+// isDiskMounted reports whether the disk of a missing file is still mounted. If it is, the file was deleted or moved.
+func (fl *Files) isDiskMounted(f catalog.File) bool {
 	for dir := filepath.Dir(f.Path); ; dir = filepath.Dir(dir) {
 		info, err := fl.Silence.Stat(f.Identity.Dev, dir, disk.PeerPatience)
 		if err == nil || !errors.Is(err, fs.ErrNotExist) || f.Identity.Dev == 0 || dir == filepath.Dir(dir) {
@@ -141,16 +143,16 @@ func (fl *Files) CheckUnchanged(ctx context.Context, f catalog.File) error {
 }
 
 func (fl *Files) checkUnchanged(ctx context.Context, f catalog.File, patient bool) error {
-	h, err := fl.openFile(ctx, f, patient)
+	h, err := fl.openIfUnchanged(ctx, f, patient)
 	if err == nil {
 		h.Close()
 	}
 	return err
 }
 
-// openFile opens a shared file if it still has the same content. If patient is true, openFile waits for a
+// openIfUnchanged opens a shared file if it still has the same content. If patient is true, openIfUnchanged waits for a
 // slow disk, and reads the file again if necessary.
-func (fl *Files) openFile(ctx context.Context, f catalog.File, patient bool) (*sharedFile, error) {
+func (fl *Files) openIfUnchanged(ctx context.Context, f catalog.File, patient bool) (*sharedFile, error) {
 	patience := disk.OwnerPatience
 	if !patient {
 		patience = disk.PeerPatience

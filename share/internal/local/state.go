@@ -38,7 +38,7 @@ const stateTouched report.State = "touched"
 // State returns the state of a share. If the times of a file have changed, State reads the file to find out
 // whether its data has also changed.
 func (fl *Files) State(ctx context.Context, r catalog.Record) (report.State, error) {
-	state, err := fl.shareState(r, disk.OwnerPatience)
+	state, err := fl.quickShareState(r, disk.OwnerPatience)
 	if err != nil || state != stateTouched {
 		return state, err
 	}
@@ -52,9 +52,10 @@ func (fl *Files) State(ctx context.Context, r catalog.Record) (report.State, err
 	return report.StateShared, nil
 }
 
-// shareState returns the state of a share without reading any file. For a directory, it checks only the directory
-// itself, not the files in it.
-func (fl *Files) shareState(r catalog.Record, patience time.Duration) (report.State, error) {
+// quickShareState returns the state of a share from the file information on the disk. It reads data only from a file that has
+// grown, and then only the first and the last chunk group. For a directory, it checks only the directory itself, not the files
+// in it.
+func (fl *Files) quickShareState(r catalog.Record, patience time.Duration) (report.State, error) {
 	dev, err := fl.Catalog.DeviceOf(r)
 	if err != nil {
 		return "", err
@@ -80,7 +81,7 @@ func (fl *Files) shareState(r catalog.Record, patience time.Duration) (report.St
 	switch {
 	case !ok || !osfile.IsRegular(info) || f.Modified && f.Identity.SameVersion(now):
 		return report.StateModified, nil
-	case f.Identity.MayHaveGrown(now) && fl.beginsWithContent(context.Background(), catalog.File{FileRecord: f, Path: r.Path, Share: r.Key}):
+	case f.Identity.MayHaveGrown(now) && fl.mayStillBeginWithContent(context.Background(), catalog.File{FileRecord: f, Path: r.Path, Share: r.Key}):
 		return stateTouched, nil
 	case f.Identity.Size != now.Size:
 		return report.StateModified, nil
@@ -94,7 +95,7 @@ func (fl *Files) shareState(r catalog.Record, patience time.Duration) (report.St
 // other peers get no manifest of the share, because they could not download it. A file whose times have
 // changed counts as existing, because it is checked when it is served.
 func (fl *Files) Servable(r catalog.Record) bool {
-	state, err := fl.shareState(r, disk.PeerPatience)
+	state, err := fl.quickShareState(r, disk.PeerPatience)
 	return err == nil && (state == report.StateShared || state == stateTouched)
 }
 
@@ -139,7 +140,7 @@ func (fl *Files) findChangedFiles(ctx context.Context, r catalog.Record) (*repor
 			found.Add(report.Problem{Path: names.Escape(local), Why: "it no longer exists", Key: "entry.gone"})
 		case err != nil:
 			found.Add(report.ProblemOf(local, err))
-		case f.Identity.MayHaveGrown(disk.IdentityOf(info)) && fl.beginsWithContent(ctx, f):
+		case f.Identity.MayHaveGrown(disk.IdentityOf(info)) && fl.mayStillBeginWithContent(ctx, f):
 			found.Add(report.Problem{Path: names.Escape(local), Why: "it has grown since it was added", Key: "entry.changed", Kept: true})
 		case info.Size() != f.Identity.Size || disk.IdentityOf(info).Mtime != f.Identity.Mtime:
 			found.Add(report.Problem{Path: names.Escape(local), Why: "it has changed since it was added", Key: "entry.changed"})
@@ -150,23 +151,23 @@ func (fl *Files) findChangedFiles(ctx context.Context, r catalog.Record) (*repor
 	return found, err
 }
 
-// beginsWithContent reports whether a file that has grown still begins with the content that was shared, or will be
-// read again.
-func (fl *Files) beginsWithContent(ctx context.Context, f catalog.File) bool {
+// mayStillBeginWithContent reports whether a file that has grown still begins with the content that was shared. It also returns
+// true if the check had to be postponed (ErrRereading).
+func (fl *Files) mayStillBeginWithContent(ctx context.Context, f catalog.File) bool {
 	err := fl.checkUnchanged(ctx, f, false)
 	return err == nil || errors.Is(err, ErrRereading)
 }
 
 // Whole reports whether all files of a share are unchanged.
 func (fl *Files) Whole(ctx context.Context, r catalog.Record) (bool, error) {
-	if state, err := fl.shareState(r, disk.OwnerPatience); err != nil || state == report.StateMissing {
+	if state, err := fl.quickShareState(r, disk.OwnerPatience); err != nil || state == report.StateMissing {
 		return false, err
 	}
 	for f, err := range fl.Catalog.FilesOfShare(r.Key) {
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return false, err
 		}
-		h, err := fl.openFile(ctx, f, true)
+		h, err := fl.openIfUnchanged(ctx, f, true)
 		if err != nil {
 			return false, ctx.Err()
 		}

@@ -42,7 +42,7 @@ func (fl *Files) Verify(ctx context.Context, s catalog.Record, progress func(rep
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return r.End(), damaged, err
 		}
-		if err := r.rereadFile(ctx, f); err != nil {
+		if err := r.verifyWholeFile(ctx, f); err != nil {
 			damaged++
 			wrong = cmp.Or(wrong, err)
 		}
@@ -63,17 +63,17 @@ func (r *Rereading) Share(ctx context.Context, s catalog.Record) (whole bool, er
 		if err != nil {
 			return false, err
 		}
-		if err := r.rereadFile(ctx, f); err != nil {
+		if err := r.verifyWholeFile(ctx, f); err != nil {
 			return false, ctx.Err()
 		}
 	}
 	return true, nil
 }
 
-// rereadFile reads a shared file. If it was modified, it returns ErrModified, and the file is not served any
-// more.
-func (r *Rereading) rereadFile(ctx context.Context, f catalog.File) error {
-	h, err := r.files.openFile(ctx, f, true)
+// verifyWholeFile reads and hashes a shared file. If the file was modified, the error is ErrModified, and the file is not
+// served any more.
+func (r *Rereading) verifyWholeFile(ctx context.Context, f catalog.File) error {
+	h, err := r.files.openIfUnchanged(ctx, f, true)
 	if errors.Is(err, report.ErrModified) {
 		return fmt.Errorf("%s: %w", names.Escape(f.Path), err)
 	}

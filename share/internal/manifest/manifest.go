@@ -149,7 +149,7 @@ func verifyAndDecodeEnvelope(e node.Envelope, kind node.Kind, v any) error {
 
 // whyInvalid returns the reason why m is invalid, or "" if it is valid. It does not check the times.
 func whyInvalid(m report.Manifest) string {
-	if reason := whyNameInvalid(m.Name, m.Seq); reason != "" {
+	if reason := whyNameOrSeqInvalid(m.Name, m.Seq); reason != "" {
 		return reason
 	}
 	switch {
@@ -170,8 +170,8 @@ func whyInvalid(m report.Manifest) string {
 	return ""
 }
 
-// whyNameInvalid is like whyInvalid, but checks only the fields that a Withdrawal has as well.
-func whyNameInvalid(n names.Name, seq int64) string {
+// whyNameOrSeqInvalid is like whyInvalid, but checks only the fields that a Withdrawal has as well.
+func whyNameOrSeqInvalid(n names.Name, seq int64) string {
 	name, err := names.ParseName(string(n))
 	switch {
 	case err != nil:

@@ -176,7 +176,7 @@ func OpenWithdrawal(e node.Envelope, now time.Time) (w Withdrawal, err error) {
 	if err := verifyAndDecodeEnvelope(e, node.KindName, &w); err != nil {
 		return w, err
 	}
-	reason := whyNameInvalid(w.Name, w.Seq)
+	reason := whyNameOrSeqInvalid(w.Name, w.Seq)
 	if reason == "" && !w.Withdrawn {
 		reason = "it withdraws nothing"
 	}

@@ -110,11 +110,12 @@ func (pb *Publisher) Announce(ctx context.Context, s report.Share) Announced {
 		return AnnouncedNone
 	}
 	pb.scheduleReannouncing(k)
-	return pb.announceWithoutScheduling(ctx, r.Key, k)
+	return pb.announceNowOrQueue(ctx, r.Key, k)
 }
 
-// announceWithoutScheduling is like Announce, but does not schedule the regular announcement of the keys.
-func (pb *Publisher) announceWithoutScheduling(ctx context.Context, key catalog.Key, k Keys) Announced {
+// announceNowOrQueue announces a share for at most announceWait. If that time is too short, or too many announcements are
+// running, it queues the share for Run. Unlike Announce, it does not schedule the regular announcement of the keys.
+func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k Keys) Announced {
 	select {
 	case pb.announcing <- struct{}{}:
 		defer func() { <-pb.announcing }()
@@ -130,7 +131,7 @@ func (pb *Publisher) announceWithoutScheduling(ctx context.Context, key catalog.
 	var sent int
 	var err error
 	if pb.Node.WaitDHT(ctx) {
-		sent, err = pb.provideKeys(ctx, k)
+		sent, err = pb.provideAndPutRecord(ctx, k)
 	}
 	if sent > 0 && ctx.Err() != nil { // some of the records may be missing
 		pb.later.add(key)
@@ -174,7 +175,7 @@ func (pb *Publisher) AnnounceMany(ctx context.Context, shares []catalog.Key) []A
 				return
 			}
 			if k, err := pb.KeysOf(r); err == nil {
-				results[i] = pb.announceWithoutScheduling(ctx, r.Key, k)
+				results[i] = pb.announceNowOrQueue(ctx, r.Key, k)
 			}
 		})
 	}
@@ -224,11 +225,11 @@ func (pb *Publisher) WithdrawModified(r catalog.Record) {
 
 // WithdrawKeys stops announcing keys, except those that a share or a replica needs.
 func (pb *Publisher) WithdrawKeys(k []multihash.Multihash) error {
-	return pb.stopProviding(Keys{First: k})
+	return pb.stopProvidingUnneeded(Keys{First: k})
 }
 
-// provideKeys announces a share's name and ID, and publishes the record of its name.
-func (pb *Publisher) provideKeys(ctx context.Context, k Keys) (sent int, err error) {
+// provideAndPutRecord announces a share's name and ID, and publishes the record of its name.
+func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int, err error) {
 	if len(k.First) == 0 {
 		return 0, nil
 	}
@@ -242,7 +243,7 @@ func (pb *Publisher) provideKeys(ctx context.Context, k Keys) (sent int, err err
 		})
 	}
 	g.Go(func() error {
-		pb.putRecord(ctx, k)
+		pb.putNameRecord(ctx, k)
 		return nil
 	})
 	err = g.Wait()
@@ -265,7 +266,7 @@ func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
 		if pb.wordCount.Add(int64(len(k.Words))) <= catalog.WordsMax {
 			all.add(k.Words...)
 		} else {
-			node.TrySend(pb.wordLimitReached, struct{}{}) // announceChanges later chooses again which words are announced
+			node.TrySend(pb.wordLimitReached, struct{}{}) // runAnnounceLoop later chooses again which words are announced
 		}
 		if pb.pairCount.Add(int64(len(k.Pairs))) <= catalog.PairsMax {
 			all.add(names.PairKeys(k.Pairs)...)
@@ -295,8 +296,8 @@ func (m *multihashes) add(keys ...multihash.Multihash) {
 	}
 }
 
-// stopProviding stops announcing the keys of a share, except those that another share needs.
-func (pb *Publisher) stopProviding(k Keys) error {
+// stopProvidingUnneeded stops announcing the keys of a share, except those that another share needs.
+func (pb *Publisher) stopProvidingUnneeded(k Keys) error {
 	stop, err := pb.Unneeded(k)
 	if err != nil {
 		return err
@@ -368,12 +369,12 @@ func (pb *Publisher) Run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return pb.keepRefreshingRecords(ctx) })
-	g.Go(func() error { return pb.announceChanges(ctx, rounds{last: begun}) })
+	g.Go(func() error { return pb.runAnnounceLoop(ctx, rounds{last: begun}) })
 	return g.Wait()
 }
 
-// announceChanges is the event loop of Run.
-func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error {
+// runAnnounceLoop is the event loop of Run.
+func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh rounds) error {
 	clock := time.Tick(clockLook)
 	var choose <-chan time.Time // fires when the words to announce must be chosen again; nil: not planned
 	var keep lull               // fires when package node must get the keys of new shares
@@ -400,7 +401,7 @@ func (pb *Publisher) announceChanges(ctx context.Context, refresh rounds) error 
 			choose = nil
 			err = pb.resetAnnouncedKeys(ctx)
 		case now := <-clock:
-			due, set := refresh.checkDue(now)
+			due, set := refresh.startRoundIfDue(now)
 			if due || set {
 				err = pb.Renew(ctx)
 			}
@@ -420,13 +421,13 @@ func (pb *Publisher) keepRefreshingRecords(ctx context.Context) error {
 	clock := time.Tick(clockLook)
 	for {
 		refresh := rounds{last: time.Now()}
-		if err := errors.Join(pb.putWithdrawals(ctx), pb.refreshRecords(ctx)); err != nil && ctx.Err() == nil {
+		if err := errors.Join(pb.putWithdrawals(ctx), pb.putAllNameRecords(ctx)); err != nil && ctx.Err() == nil {
 			pb.Log.Warn("publishing names failed", "err", err)
 		}
 		for waits := true; waits; {
 			select {
 			case now := <-clock:
-				due, _ := refresh.checkDue(now)
+				due, _ := refresh.startRoundIfDue(now)
 				waits = !due
 			case <-pb.withdrawn:
 				node.Await(ctx, time.After(withdrawAfter))
@@ -535,7 +536,7 @@ func (pb *Publisher) announceShare(ctx context.Context, key catalog.Key) error {
 	if err != nil {
 		return err
 	}
-	if _, err := pb.provideKeys(ctx, k); err != nil {
+	if _, err := pb.provideAndPutRecord(ctx, k); err != nil {
 		pb.Log.Debug("announce", "name", r.Name, "err", err)
 	}
 	return nil

@@ -28,8 +28,9 @@ func publicManifestPublisher(r catalog.Record) peer.ID {
 	return r.Envelope.Sender
 }
 
-// UseIPFS makes the node a client of the public IPFS DHT, and announces all shares there. Without it, a node that has
-// joined this DHT after New announces no shares there, because its user has only agreed to send or to get something.
+// UseIPFS makes the node a client of the public IPFS DHT, and announces all shares there. A node may also join this DHT after
+// New in order to send or download something. It then announces no shares there until UseIPFS is called, because its user has
+// not agreed to that.
 func (pb *Publisher) UseIPFS(ctx context.Context) error {
 	if err := pb.Node.UseIPFS(ctx); err != nil || pb.inIPFS.Swap(true) {
 		return err

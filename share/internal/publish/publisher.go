@@ -60,7 +60,7 @@ func New(c Config) *Publisher {
 		later: newShareQueue(laterMax), toProvide: newShareQueue(math.MaxInt),
 		announcing: make(chan struct{}, announceParallel), wordLimitReached: make(chan struct{}, 1), withdrawn: make(chan struct{}, 1)}
 	pb.inIPFS.Store(c.Node.HasIPFS())
-	c.Catalog.Withdraw = pb.makeWithdrawal
+	c.Catalog.Withdraw = pb.decideWithdrawal
 	return pb
 }
 
@@ -80,22 +80,22 @@ type rounds struct {
 	ahead time.Duration // how much further the wall clock has advanced than the monotonic clock since the last round; set by each check
 }
 
-// checkDue reports whether the next round is due, and whether the wall clock was changed or the machine has slept
-// since the last call.
-func (r *rounds) checkDue(now time.Time) (due, set bool) {
-	if due, set = r.checkDueAfter(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0))); due {
+// startRoundIfDue reports whether the next round is due, and if so, records now as its start. clockChanged is true if the wall
+// clock was changed, or the machine has slept, since the last call.
+func (r *rounds) startRoundIfDue(now time.Time) (due, clockChanged bool) {
+	if due, clockChanged = r.checkDueAfter(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0))); due {
 		*r = rounds{last: now}
 	}
-	return due, set
+	return due, clockChanged
 }
 
-// checkDueAfter reports whether the repeated task is due again, and whether the wall clock was set. The arguments
-// passed and byClock are the time since the task last ran, measured by timers and by the wall clock.
-func (r *rounds) checkDueAfter(passed, byClock time.Duration) (due, set bool) {
-	ahead := byClock - passed
-	set = (ahead - r.ahead).Abs() >= clockSet
+// checkDueAfter reports whether the repeated task is due again, and whether the wall clock was changed. Both arguments are the
+// time since the task last ran.
+func (r *rounds) checkDueAfter(byTimers, byWallClock time.Duration) (due, clockChanged bool) {
+	ahead := byWallClock - byTimers
+	clockChanged = (ahead - r.ahead).Abs() >= clockSet
 	r.ahead = ahead
-	return max(passed, byClock) >= refreshEvery, set
+	return max(byTimers, byWallClock) >= refreshEvery, clockChanged
 }
 
 // isAcceptedSeq reports whether other peers accept a sequence number (seq) of this peer. They refuse a number

@@ -19,9 +19,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// signAndPublish signs a manifest for r, and marks r in the catalog as live, that is, visible to other peers. The
+// signAndMakeLive signs a manifest for r, and marks r in the catalog as live, that is, visible to other peers. The
 // argument rest has further files of r; see catalog.MakeLive.
-func (pb *Publisher) signAndPublish(r catalog.Record, rest ...catalog.HashedFile) error {
+func (pb *Publisher) signAndMakeLive(r catalog.Record, rest ...catalog.HashedFile) error {
 	var old catalog.Key
 	err := pb.signAndRecord(&r, func() (err error) {
 		old, err = pb.Catalog.MakeLive(&r, rest...)
@@ -41,7 +41,7 @@ func (pb *Publisher) signAndPublish(r catalog.Record, rest ...catalog.HashedFile
 // signAndRecord signs a new manifest of this peer for r, and calls the function record to store it.
 func (pb *Publisher) signAndRecord(r *catalog.Record, record func() error) error {
 	defer pb.HoldName(r.Name.Digest())()
-	if err := pb.signShare(r); err != nil {
+	if err := pb.signWithNextSeq(r); err != nil {
 		return err
 	}
 	return record()
@@ -55,15 +55,15 @@ func (pb *Publisher) renewManifest(s catalog.Record) error {
 	if err != nil || !ok {
 		return err
 	}
-	if err := pb.signShare(&now); err != nil {
+	if err := pb.signWithNextSeq(&now); err != nil {
 		return err
 	}
 	return pb.Catalog.Update(now)
 }
 
-// signShare signs a new manifest of this peer for r. Its sequence number (seq) is higher than those of all
+// signWithNextSeq signs a new manifest of this peer for r. Its sequence number (seq) is higher than those of all
 // earlier manifests for the name, and of its withdrawal. The caller has locked the name with HoldName.
-func (pb *Publisher) signShare(r *catalog.Record) error {
+func (pb *Publisher) signWithNextSeq(r *catalog.Record) error {
 	withdrawal, _, err := loadWithdrawal(pb.Catalog, r.Name)
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func (pb *Publisher) Publish(old, r catalog.Record, rest ...catalog.HashedFile) 
 			r.Since, r.After = old.Since, old.After
 		}
 	}
-	return pb.Replace(old, func() error { return pb.signAndPublish(r, rest...) })
+	return pb.Replace(old, func() error { return pb.signAndMakeLive(r, rest...) })
 }
 
 // Republish signs a new manifest for r, the new record of a share whose files are the same as in old. If only
@@ -234,7 +234,7 @@ func (pb *Publisher) Retire(old catalog.Record, change func() error) (done bool,
 	if old.Key == 0 {
 		return true, nil
 	}
-	return true, errors.Join(pb.stopProviding(outdated), pb.DropListing(old.Share))
+	return true, errors.Join(pb.stopProvidingUnneeded(outdated), pb.DropListing(old.Share))
 }
 
 // DropListing removes the listing and the attributes of a directory, unless another share needs them.
@@ -276,7 +276,7 @@ func (pb *Publisher) nameRecordForShare(r catalog.Record) *nameRecord {
 	return &nameRecord{manifest.Key(pb.Node.ID(), r.Name.Digest()), value}
 }
 
-func (pb *Publisher) putRecord(ctx context.Context, k Keys) {
+func (pb *Publisher) putNameRecord(ctx context.Context, k Keys) {
 	if k.record == nil {
 		return
 	}
@@ -289,7 +289,7 @@ func (pb *Publisher) putRecord(ctx context.Context, k Keys) {
 // the DHT. The newest shares come first. Older shares are still found by their provider records.
 const recordsMax = 10_000
 
-func (pb *Publisher) refreshRecords(ctx context.Context) error {
+func (pb *Publisher) putAllNameRecords(ctx context.Context) error {
 	if !pb.Node.WaitDHT(ctx) {
 		return nil
 	}
@@ -314,7 +314,7 @@ func (pb *Publisher) refreshRecords(ctx context.Context) error {
 			continue // the share was removed meanwhile
 		}
 		one, cancel := context.WithTimeout(ctx, announceMax)
-		pb.putRecord(one, Keys{record: pb.nameRecordForShare(r), Reach: r.Reach()})
+		pb.putNameRecord(one, Keys{record: pb.nameRecordForShare(r), Reach: r.Reach()})
 		cancel()
 	}
 	return nil

@@ -23,16 +23,16 @@ type pendingWithdrawal struct {
 	manifest.Withdrawal `json:"-"` // the content of Envelope
 }
 
-// makeWithdrawal implements catalog.Withdraw. It withdraws a name if a share with a value record has ended, and no
+// decideWithdrawal implements catalog.Withdraw. It withdraws a name if a share with a value record has ended, and no
 // newer share has a record of the name in the same DHTs.
-func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catalog.Record, error], recorded []byte) ([]byte, error) {
+func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[catalog.Record, error], recorded []byte) ([]byte, error) {
 	old, known, err := decodeWithdrawal(recorded, time.Now())
 	if err != nil {
 		return nil, err
 	}
 	ended := pb.nameRecordForShare(changed) != nil
 	if ended {
-		replaced, err := pb.hasRecordSince(live, changed.Scope.LANOnly, changed.Seq)
+		replaced, err := pb.hasRecordWithMinSeq(live, changed.Scope.LANOnly, changed.Seq)
 		if err != nil {
 			return nil, err
 		}
@@ -42,7 +42,7 @@ func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catal
 		if !known {
 			return recorded, nil
 		}
-		replaced, err := pb.hasRecordSince(live, old.LANOnly, old.Seq+1)
+		replaced, err := pb.hasRecordWithMinSeq(live, old.LANOnly, old.Seq+1)
 		if replaced || err != nil {
 			return nil, err
 		}
@@ -58,9 +58,9 @@ func (pb *Publisher) makeWithdrawal(changed catalog.Record, live iter.Seq2[catal
 	return json.Marshal(p)
 }
 
-// hasRecordSince reports whether one of these shares has a value record with at least the sequence number seq, in all
-// DHTs or, with lanOnly, at least in that of the local network. It checks at most catalog.LookupMax shares.
-func (pb *Publisher) hasRecordSince(live iter.Seq2[catalog.Record, error], lanOnly bool, seq int64) (bool, error) {
+// hasRecordWithMinSeq reports whether one of these shares has a value record with the sequence number seq or a higher one.
+// LAN-only shares count only if lanOnly is true. It checks at most catalog.LookupMax shares.
+func (pb *Publisher) hasRecordWithMinSeq(live iter.Seq2[catalog.Record, error], lanOnly bool, seq int64) (bool, error) {
 	n := 0
 	for r, err := range live {
 		if err != nil {
@@ -91,8 +91,8 @@ func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err 
 	return renewed, err
 }
 
-// putWithdrawals publishes the withdrawals, the latest first, and removes expired ones. It returns early if
-// there is a new withdrawal, because the caller then calls it again.
+// putWithdrawals publishes the withdrawals, the latest first, and removes expired ones. If a name is still shared, it renews
+// the shares of that name instead. It returns early if there is a new withdrawal, because the caller then calls it again.
 func (pb *Publisher) putWithdrawals(ctx context.Context) error {
 	if !pb.Node.HasDHT() && !pb.Node.HasIPFS() {
 		return nil
@@ -116,7 +116,7 @@ func (pb *Publisher) putWithdrawals(ctx context.Context) error {
 			reach = node.ReachLAN
 		}
 		one, cancel := context.WithTimeout(ctx, announceMax)
-		pb.putRecord(one, Keys{Reach: reach, record: &nameRecord{manifest.Key(p.Publisher, p.Name.Digest()), p.Envelope.Encode()}})
+		pb.putNameRecord(one, Keys{Reach: reach, record: &nameRecord{manifest.Key(p.Publisher, p.Name.Digest()), p.Envelope.Encode()}})
 		cancel()
 	}
 	return nil

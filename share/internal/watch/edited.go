@@ -52,10 +52,9 @@ func (e *edits) markEventsLost(now time.Time) {
 	e.since = now
 }
 
-// isUneditedSince reports whether a moved file was certainly not edited since the given time. The last two
-// parameters are its old and its new path. The file may have been moved several times, so isUneditedSince also
-// returns false if a path was edited that no longer exists.
-func (e *edits) isUneditedSince(from time.Time, was, now string) bool {
+// isUneditedSince reports whether a moved file was certainly not edited since the given time. It also returns false if any
+// edited path no longer exists, because the file may have had that path between two moves.
+func (e *edits) isUneditedSince(from time.Time, oldPath, newPath string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !e.since.Before(from) {
@@ -66,7 +65,7 @@ func (e *edits) isUneditedSince(from time.Time, was, now string) bool {
 		if at.Before(from) {
 			continue
 		}
-		if seen++; seen > editsSeen || path == was || path == now {
+		if seen++; seen > editsSeen || path == oldPath || path == newPath {
 			return false
 		}
 		if _, err := os.Lstat(path); err != nil {
@@ -76,10 +75,10 @@ func (e *edits) isUneditedSince(from time.Time, was, now string) bool {
 	return true
 }
 
-// uninterruptedWatchStart returns the start time of the last scan of the share at root, or the zero time if the system
+// lastScanStartIfWatched returns the start time of the last scan of the share at root, or the zero time if the system
 // may not have reported all later writes to files in dir. Only a scan may call it, because the watcher's loop
 // then waits and does not change the root.
-func (w *Watcher) uninterruptedWatchStart(root, dir string) time.Time {
+func (w *Watcher) lastScanStartIfWatched(root, dir string) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.roots[root]
@@ -92,7 +91,7 @@ func (w *Watcher) uninterruptedWatchStart(root, dir string) time.Time {
 // Edited reports whether the system has reported a write to the file at path since the last scan of the share
 // at root. Only a scan may call it.
 func (w *Watcher) Edited(root, path string) bool {
-	began := w.uninterruptedWatchStart(root, filepath.Dir(path))
+	began := w.lastScanStartIfWatched(root, filepath.Dir(path))
 	w.edits.mu.Lock()
 	defer w.edits.mu.Unlock()
 	at := w.edits.at[path]
@@ -106,6 +105,6 @@ func (w *Watcher) OnlyMoved(was catalog.Inode, path string, changed int64) bool 
 	if changed > time.Now().Add(-eventsLate).UnixNano() {
 		return false
 	}
-	began := w.uninterruptedWatchStart(was.Root, filepath.Dir(was.Path))
+	began := w.lastScanStartIfWatched(was.Root, filepath.Dir(was.Path))
 	return !began.IsZero() && w.edits.isUneditedSince(began, was.Path, path)
 }

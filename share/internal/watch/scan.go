@@ -35,7 +35,7 @@ func (w *Watcher) checkDiskResponds(path string) (Result, error) {
 func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	w.mu.Lock()
 	nothingTold := r.events && !r.now && r.first.IsZero() && r.again.IsZero()
-	files := r.changedFiles(time.Now())
+	files := r.filesForPartialScan(time.Now())
 	r.now, r.first, r.last, r.came, r.left, r.changed = false, time.Time{}, time.Time{}, false, false, changes{}
 	w.mu.Unlock()
 	result, err := w.checkDiskResponds(r.path)
@@ -54,7 +54,7 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	if result, err = w.Config.Scan(ctx, r.path, nil, e.watchDir); ctx.Err() != nil {
 		return
 	}
-	w.unwatchDirs(r, e.dirs)
+	w.unwatchDirsExcept(r, e.dirs)
 	r.divisible = result.Divisible && err == nil
 	if errors.Is(err, catalog.ErrReplaced) {
 		w.Reload()
@@ -95,8 +95,9 @@ func (c *changes) add(path string) {
 	}
 }
 
-// changedFiles returns the changed files if a scan may visit them alone, and otherwise nil. The caller holds Watcher.mu.
-func (r *root) changedFiles(now time.Time) []string {
+// filesForPartialScan returns the changed files if a scan may visit them alone, and otherwise nil. The caller
+// holds Watcher.mu.
+func (r *root) filesForPartialScan(now time.Time) []string {
 	if !r.divisible || !r.events || r.now || r.changed.lost || !now.Before(r.scanned.Add(r.scanInterval())) {
 		return nil
 	}
@@ -109,7 +110,7 @@ func (r *root) changedFiles(now time.Time) []string {
 }
 
 // scanFiles visits only the changed files of a share. It returns false if the whole share must be scanned.
-func (w *Watcher) scanFiles(ctx context.Context, r *root, files []string) bool {
+func (w *Watcher) scanFiles(ctx context.Context, r *root, files []string) (done bool) {
 	start := time.Now()
 	result, err := w.Config.Scan(ctx, r.path, files, func(string) {})
 	if err != nil {
@@ -130,13 +131,12 @@ func (w *Watcher) scanFiles(ctx context.Context, r *root, files []string) bool {
 	return true
 }
 
-// finishScan records and reports the result of a scan. The argument complete is false if the disk may change
-// without a notification. The argument unwatched is the reason why the system does not report all changes,
-// and err the reason why the share was not updated.
-func (w *Watcher) finishScan(r *root, took time.Duration, result Result, complete bool, unwatched, err error) {
+// finishScan records and reports the result of a scan. allReported is false if the disk may change without a notification.
+// watchErr is the reason why the system does not report all changes, and err the reason why the share was not updated.
+func (w *Watcher) finishScan(r *root, took time.Duration, result Result, allReported bool, watchErr, err error) {
 	problem := ""
-	if unwatched != nil {
-		problem = "changes are detected by scanning: " + names.Escape(unwatched.Error())
+	if watchErr != nil {
+		problem = "changes are detected by scanning: " + names.Escape(watchErr.Error())
 	}
 	if err != nil {
 		problem = names.Escape(err.Error())
@@ -145,7 +145,7 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, complet
 	another := problem != r.problem
 	r.scanned, r.took, r.visited, r.problem = time.Now(), took, time.Time{}, problem
 	r.err = err
-	r.events, r.dirs = complete && unwatched == nil && err == nil, len(r.in)
+	r.events, r.dirs = allReported && watchErr == nil && err == nil, len(r.in)
 	r.files = result.Share.Files
 	if r.again = (time.Time{}); result.Again > 0 {
 		r.again = r.scanned.Add(max(result.Again, took))
@@ -218,8 +218,8 @@ func (e *scanDirs) watchDir(dir string) {
 	}
 }
 
-// unwatchDirs ends the notifications for the directories of r, except for those in keep.
-func (w *Watcher) unwatchDirs(r *root, keep map[string]bool) {
+// unwatchDirsExcept ends the notifications for the directories of r, except for those in keep.
+func (w *Watcher) unwatchDirsExcept(r *root, keep map[string]bool) {
 	for dir := range r.in {
 		if !keep[dir] {
 			w.dirs.Release(dir)

@@ -118,7 +118,7 @@ func (t *Tree) BeginScan(whole bool, files int64) {
 		}
 	}
 	if whole {
-		t.siftDirs()
+		t.unwatchStaleDirs()
 	}
 }
 
@@ -129,7 +129,7 @@ func (t *Tree) Enter(local string) {
 	}
 	dir := filepath.Join(t.root, filepath.FromSlash(local))
 	if now, _ := disk.Identify(dir); !t.sifted && !now.SameFile(t.dirs.found[dir]) {
-		t.siftDirs()
+		t.unwatchStaleDirs()
 	}
 	err := t.dirs.Add(dir, t.dirs.uses[dir] == 0)
 	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // the scan can't read these either
@@ -137,8 +137,8 @@ func (t *Tree) Enter(local string) {
 	}
 }
 
-// siftDirs ends the notifications for the directories that were moved, replaced or removed.
-func (t *Tree) siftDirs() {
+// unwatchStaleDirs ends the notifications for the directories that were moved, replaced or removed.
+func (t *Tree) unwatchStaleDirs() {
 	t.sifted = true
 	t.dirs.Sift(maps.Keys(t.dirs.uses))
 	maps.DeleteFunc(t.dirs.uses, func(dir string, _ int) bool {

@@ -285,7 +285,7 @@ func (w *Watcher) reloadWatchedShares(ctx context.Context, collecting *sync.Wait
 	}
 	w.mu.Unlock()
 	for _, r := range gone {
-		w.unwatchDirs(r, nil)
+		w.unwatchDirsExcept(r, nil)
 	}
 }
 
