@@ -20,9 +20,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// saveTree saves the files that t selects. A new directory is built as .NAME.p2p-part and renamed when it is
+// saveAndReshareTree saves the files that t selects. A new directory is built as .NAME.p2p-part and renamed when it is
 // complete. An existing directory is completed in place, after all its files were checked.
-func (d *Download) saveTree(ctx context.Context, c resolve.Candidate, list *listing.File, t *saving.Tree, at target, got *Got) (err error) {
+func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, list *listing.File, t *saving.Tree, at target, got *Got) (err error) {
 	d.warnIfSavedInsideCopy(at, list)
 	got.Path, got.Size, got.Files = at.path, t.Size, t.Files
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
@@ -70,8 +70,7 @@ func (d *Download) saveTree(ctx context.Context, c resolve.Candidate, list *list
 }
 
 // warnIfSavedInsideCopy tells the user if the target is inside a directory that seems to be an earlier copy of the same
-// content. It recognizes such a directory because all entries of the directory are also in the content's
-// listing.
+// content. A directory counts as a copy if all its entries are also in the content's listing.
 func (d *Download) warnIfSavedInsideCopy(at target, list *listing.File) {
 	if d.options.Target == "" || at.path == filepath.Clean(d.options.Target) || at.isTaken() {
 		return
@@ -95,8 +94,8 @@ func (d *Download) warnIfSavedInsideCopy(at target, list *listing.File) {
 	}
 }
 
-// attrsWait is how long to wait for more bytes of the attributes. It is short, because the files are more
-// important and are downloaded afterwards.
+// attrsWait is how long to wait for more bytes of the attributes. The wait is short, because it delays the
+// download of the files, which are more important.
 const attrsWait = 10 * time.Second
 
 // fetchAttrsByID implements Kind.FetchAttrs for attributes that are a content of their own. The ID is zero if there

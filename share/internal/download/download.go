@@ -160,7 +160,7 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	d.Meter.Flush()
 
 	if err == nil {
-		d.setSharingStatus(&got)
+		d.addSharingToResult(&got)
 		d.Done.Add(1)
 	} else {
 		d.Failed.Add(1)
@@ -227,7 +227,7 @@ func (d *Download) downloadDir(ctx context.Context, c resolve.Candidate) (Got, e
 		return got, err
 	}
 	if e != nil {
-		return d.writeFile(ctx, resolve.Candidate{ID: e.ID, Name: baseName(e.Path), Kind: names.KindFile, Size: e.Size})
+		return d.streamOrSaveFile(ctx, resolve.Candidate{ID: e.ID, Name: baseName(e.Path), Kind: names.KindFile, Size: e.Size})
 	}
 	err = d.Kind.SaveDir(ctx, c, list, &got)
 	return got, err
@@ -243,11 +243,11 @@ func (d *Download) downloadFile(ctx context.Context, c resolve.Candidate) (Got, 
 	if len(d.options.Include) > 0 {
 		return Got{}, fmt.Errorf("%s is a file, but patterns need a directory: %w", names.Escape(d.what.String()), report.ErrNotFound)
 	}
-	return d.writeFile(ctx, c)
+	return d.streamOrSaveFile(ctx, c)
 }
 
-// writeFile writes one file to a stream, a device or the disk.
-func (d *Download) writeFile(ctx context.Context, c resolve.Candidate) (got Got, err error) {
+// streamOrSaveFile writes one file to a stream, a device or the disk.
+func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (got Got, err error) {
 	got = Got{Name: c.Name, ID: c.ID, Kind: names.KindFile, Files: 1}
 	if err := d.request.OfferMirrors(ctx, c.ID, c.Size); err != nil {
 		return got, err

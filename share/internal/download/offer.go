@@ -29,8 +29,8 @@ type offerDownload struct {
 	sender  string // name of the sender in messages
 	items   []report.OfferItem
 	sealed  map[int]*SealedItem // for a sealed offer: the encrypted file of each item, by its index
-	// requestCurrent requests the items from the sender, once. It is nil if items was requested, and not nil if the
-	// sender has described the items before this download.
+	// requestCurrent requests the items from the sender, once. It is set only if the offer itself lists the
+	// items, because that list may be outdated.
 	requestCurrent func() ([]report.OfferItem, error)
 
 	mu      sync.Mutex // guards the fields below; held while the functions in the options are called
@@ -202,11 +202,11 @@ func (e *lostError) Unwrap() error { return e.why }
 
 // explainInterruption returns the error of a download that ended early with err. If the sender has ended the offer or
 // can't be reached any more, the error says so, with the progress.
-func (t *offerDownload) explainInterruption(err error, ended bool) error {
+func (t *offerDownload) explainInterruption(err error, senderEnded bool) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	text, why := "%s stopped sending at %d %%", ErrSenderStopped
-	if !ended {
+	if !senderEnded {
 		if t.arrived == 0 || !errors.Is(err, report.ErrUnreachable) {
 			return err
 		}
@@ -258,13 +258,13 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 				if whole.Err() != nil || !errors.Is(err, errItemGone) && !saving.AboutOne(err) {
 					return err
 				}
-				t.countBytes(i, item.Size)
+				t.setItemBytes(i, item.Size)
 				if t.missing++; t.failed == nil {
 					t.failed = err
 				}
 				return nil
 			}
-			t.countBytes(i, item.Size)
+			t.setItemBytes(i, item.Size)
 			t.taken = append(t.taken, got)
 			if t.options.Taken != nil {
 				t.options.Taken(got)
@@ -275,8 +275,8 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 	return g.Wait()
 }
 
-// countBytes records how many bytes of item i have arrived. The caller holds t.mu.
-func (t *offerDownload) countBytes(i int, bytes int64) {
+// setItemBytes records how many bytes of item i have arrived. The caller holds t.mu.
+func (t *offerDownload) setItemBytes(i int, bytes int64) {
 	bytes = max(t.done[i], min(bytes, t.items[i].Size))
 	t.arrived += bytes - t.done[i]
 	t.done[i] = bytes
@@ -297,7 +297,7 @@ func (t *offerDownload) reportProgress(i int, p report.Progress) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p.Phase == report.PhaseFetching {
-		t.countBytes(i, p.Done)
+		t.setItemBytes(i, p.Done)
 		t.begun = true
 	}
 	if t.begun && p.Phase != report.PhaseWaiting {
@@ -320,8 +320,9 @@ func (t *offerDownload) sendNote(text string) {
 
 var errItemGone = fmt.Errorf("its sender no longer has it: %w", report.ErrNotFound)
 
-// downloadItem downloads item i. If the sender has described the items early, and no longer has this one as described,
-// downloadItem requests the current items, and tries once more. It does not do so if t.options.Output already has data.
+// downloadItem downloads item i. The list of items in an offer may be outdated. If the sender no longer has the
+// item as listed, downloadItem requests the current list, and tries once more. There is no second attempt if
+// t.options.Output already has data.
 func (t *offerDownload) downloadItem(ctx context.Context, i int) (Got, error) {
 	got, err := t.downloadToFreeName(ctx, i, t.items[i])
 	bad, _ := errors.AsType[*report.CorruptError](err)
@@ -359,8 +360,8 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 	return Got{}, fmt.Errorf("%s: %w", names.Escape(string(item.Name)), report.ErrExists)
 }
 
-// isTakenByOtherSize reports whether the name of an item with this number belongs to a file of another size. Without
-// this check, a request to the sender would find that out for each number.
+// isTakenByOtherSize reports whether the name of an item with this number belongs to a file of another size.
+// This check saves a request to the sender for each number that is taken.
 func isTakenByOtherSize(dir string, item report.OfferItem, number int) bool {
 	info, err := os.Lstat(filepath.Join(dir, disk.Numbered(Unhidden(string(item.Name)), number)))
 	return err == nil && item.Kind == names.KindFile && info.Mode().IsRegular() && info.Size() != item.Size

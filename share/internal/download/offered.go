@@ -93,7 +93,7 @@ func (o offered) SaveDir(ctx context.Context, c resolve.Candidate, list *listing
 		return err
 	}
 	at.recorded = true
-	return o.saveTree(ctx, c, list, t, at, got)
+	return o.saveAndReshareTree(ctx, c, list, t, at, got)
 }
 
 func (o offered) FetchAttrs(ctx context.Context, _ resolve.Candidate, checked *listing.File) (*listing.File, error) {

@@ -36,8 +36,8 @@ func (p Plain) ChooseScope(ctx context.Context, c resolve.Candidate) (report.Sco
 	return p.Access.ForCopy(ctx, c.ID, c.Scope, c.Envelope)
 }
 
-// SaveContent first uses only sources whose data may be passed on. If they do not have the content, it also
-// uses those that share it with this peer only. The copy is then for this peer alone.
+// SaveContent first uses only sources whose data may be passed on. If they do not have the content, SaveContent
+// also uses sources that share the content with this peer only. The copy is then for this peer alone.
 func (p Plain) SaveContent(ctx context.Context, c resolve.Candidate) (Got, error) {
 	got, err := p.downloadFileOrDir(ctx, c)
 	if errors.Is(err, report.ErrNotFound) && p.options.Output == nil && p.crowd.AcceptScoped() {
@@ -87,7 +87,7 @@ func (p Plain) StreamFile(ctx context.Context, c resolve.Candidate) (int64, erro
 }
 
 func (p Plain) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) (err error) {
-	at, err := p.openTarget(c.Name, c.ID, names.KindFile)
+	at, err := p.chooseAndOpenTarget(c.Name, c.ID, names.KindFile)
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (p Plain) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.F
 		return err
 	}
 	defer at.close()
-	return p.saveTree(ctx, c, list, t, at, got)
+	return p.saveAndReshareTree(ctx, c, list, t, at, got)
 }
 
 // FetchAttrs downloads the attributes that a manifest of the directory names.

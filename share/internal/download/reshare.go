@@ -18,8 +18,8 @@ import (
 // selfOnlyScope returns the scope of a copy that is for this peer alone.
 func (d *Download) selfOnlyScope() report.Scope { return report.Scope{To: d.Node.ID()} }
 
-// isDownloadableByOthers reports whether other peers may download the copy. If so, it must not contain data that was
-// shared with some peers only.
+// isDownloadableByOthers reports whether other peers may download the copy. If so, the copy must not contain data that
+// was shared with some peers only.
 func (d *Download) isDownloadableByOthers() bool { return !d.Access.Kept(d.Scope) }
 
 // WillReshare reports whether the finished download is entered into the catalog and re-shared.
@@ -73,9 +73,9 @@ func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
 
 const unrecordedNote = "the disk of the data directory is full, so the download is not re-shared"
 
-// reshareCopy enters the download into the catalog, and schedules its announcement. r.Key is the key under which
-// some of its files are already recorded, or 0, and rest has the other files. wrote is false if the target
-// already had this content.
+// reshareCopy enters the download into the catalog, and schedules its announcement. Some files may be in the
+// catalog already, under the key r.Key; otherwise r.Key is 0. The argument rest lists the files that are not in
+// the catalog yet. wrote is false if the download wrote nothing, because the target already had this content.
 func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.HashedFile) error {
 	entered, err := d.addToCatalog(r, wrote, rest)
 	if err != nil && r.Key != 0 {
@@ -91,8 +91,8 @@ func (d *Download) reshareCopy(r catalog.Record, wrote bool, rest []catalog.Hash
 	return d.Publisher.AnnounceLater(r.Path)
 }
 
-// addToCatalog reports whether it has made a new share. A share of the same content at this path stays.
-func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.HashedFile) (bool, error) {
+// addToCatalog records the download as a share. If the same content is already shared at this path, that share stays.
+func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.HashedFile) (newShare bool, err error) {
 	if r.Name == "" {
 		r.Name, _ = names.ParseName(filepath.Base(r.Path))
 	}
@@ -111,9 +111,9 @@ func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.Has
 	return false, nil
 }
 
-// setSharingStatus sets got.Shared or got.Kept if the download is in the catalog. The scope in the catalog
+// addSharingToResult sets got.Shared or got.Kept if the download is in the catalog. The scope in the catalog
 // differs from d.Scope if the file was already shared.
-func (d *Download) setSharingStatus(got *Got) {
+func (d *Download) addSharingToResult(got *Got) {
 	if got.Path == "" || !d.WillReshare() {
 		return
 	}

@@ -20,8 +20,8 @@ type sealed struct {
 	Kind
 	d       *Download
 	head    seal.Head
-	data    reader.Meant         // the encrypted file; for a replica, SaveContent finds it
-	plain   *seal.ReaderAt       // the plain bytes; nil for a file that is saved, because package saving decrypts it
+	data    reader.Meant         // the encrypted file; set by GetItem for an offer, and by SaveContent for a group's replica
+	plain   *seal.ReaderAt       // the decrypted bytes; nil when a single file is saved, because package saving then decrypts it
 	offsets map[content.ID]int64 // for a directory: offset of each file in plain
 }
 
@@ -32,7 +32,7 @@ func (s *sealed) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.S
 func (s *sealed) SaveContent(ctx context.Context, c resolve.Candidate) (got Got, err error) {
 	d := s.d
 	d.Meter.Phase(report.PhaseFetching)
-	d.options.NoServe, d.sizeExact, d.openPlain = true, true, s.openFile
+	d.options.NoServe, d.sizeExact, d.openPlain = true, true, s.openPlaintextFile
 	if replica := c.Sealed(); replica != nil {
 		if s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.crowd.Patience}); err != nil {
 			return got, err
@@ -71,7 +71,7 @@ func (s *sealed) openDecryptedData(ctx context.Context) (data *reader.Reader, er
 	return data, err
 }
 
-func (s *sealed) openFile(id content.ID, size int64) io.ReaderAt {
+func (s *sealed) openPlaintextFile(id content.ID, size int64) io.ReaderAt {
 	return s.openPlaintextSection([2]int64{s.offsets[id], size})
 }
 

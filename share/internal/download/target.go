@@ -35,9 +35,9 @@ type target struct {
 	close    func()
 }
 
-// openTarget decides where the content is saved, and opens the directory above it. Until the target is closed,
-// a watched share around it knows who may download the files that arrive.
-func (d *Download) openTarget(name names.Name, id content.ID, kind names.Kind) (at target, err error) {
+// chooseAndOpenTarget decides where the content is saved, and opens the directory above it. The target may be
+// inside a watched share. Until the target is closed, that share applies d.Scope to the files that arrive.
+func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind names.Kind) (at target, err error) {
 	at.name = name
 	name = cmp.Or(name, names.Name(id.Hex()))
 	spelled := name
@@ -78,7 +78,7 @@ func (d *Download) openTarget(name names.Name, id content.ID, kind names.Kind) (
 	return at, nil
 }
 
-// openDirTarget is openTarget for the directory c, or for the subdirectory that options.Path selects.
+// openDirTarget is chooseAndOpenTarget for the directory c, or for the subdirectory that options.Path selects.
 func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	if d.options.Output != nil {
 		return at, fmt.Errorf("a directory can't be written to a stream; choose a file in it with --path: %w", report.ErrRefused)
@@ -86,7 +86,7 @@ func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	if d.options.Path != "" {
 		c.Name = baseName(d.options.Path)
 	}
-	if at, err = d.openTarget(c.Name, c.ID, names.KindDir); err != nil {
+	if at, err = d.chooseAndOpenTarget(c.Name, c.ID, names.KindDir); err != nil {
 		return at, err
 	}
 	if own := d.System.OtherSpelling(at.parent, at.base); own != "" && at.path != d.options.Target {

@@ -40,9 +40,9 @@ func (f *Fetch) shouldAskAvailability() bool {
 	return f.Crowd.engine != nil && !f.Crowd.Private && content.GroupCount(f.Size) >= HavesMin
 }
 
-// pollAvailableGroups repeatedly asks the source which chunk groups it has, until the source is removed. A source that
-// does not support the request is assumed to have all groups.
-func (p *participant) pollAvailableGroups(ctx context.Context) {
+// pollGroupsAndPeers repeatedly asks the source which chunk groups it has, until the source is removed. It also dials
+// the other peers that the source reports. A source that does not support the request is assumed to have all groups.
+func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 	ask := &havesStream{engine: p.fetch.Crowd.engine, peer: p.remote.id}
 	defer ask.close()
 	var reserve []peer.AddrInfo // peers that were not dialled because the source is fast
@@ -194,9 +194,9 @@ func (s *havesStream) sendRequest(q wire.MetaRequest) (wire.MetaAnswer, error) {
 	return a, nil
 }
 
-// mergeAnswer merges an answer into h. The parameter first is the chunk group at which the request began. The result
-// is the first group of the next request, or 0 if no more requests are needed.
-func (h *havesAnswer) mergeAnswer(a wire.MetaAnswer, first int64) (more int64, err error) {
+// mergeAnswer merges an answer into h. The parameter first is the chunk group at which the request began. The
+// result nextFirst is the first group of the next request, or 0 if no more requests are needed.
+func (h *havesAnswer) mergeAnswer(a wire.MetaAnswer, first int64) (nextFirst int64, err error) {
 	if a.Size < 0 || a.Size > content.SizeMax || len(a.Haves) > wire.HavesMax || len(a.Peers) > wire.PeersMax {
 		return 0, wire.ErrMalformed
 	}

@@ -24,7 +24,7 @@ const (
 
 var errBusyTooLong = fmt.Errorf("it has been busy for %s: %w", busyMax, report.ErrUnreachable)
 
-func retryDelay(s Source, err error) time.Duration {
+func busyRetryDelay(s Source, err error) time.Duration {
 	if m, ok := s.(*mirror); ok {
 		return m.remainingPause()
 	}
@@ -36,12 +36,12 @@ func retryDelay(s Source, err error) time.Duration {
 }
 
 // reportBusy tells the user that s is busy, if no other source delivers data.
-func (c *Crowd) reportBusy(s Source, rest time.Duration) {
+func (c *Crowd) reportBusy(s Source, retryIn time.Duration) {
 	who := s.Peer().String()
 	if m, ok := s.(*mirror); ok {
 		who = names.Escape(m.url)
 	}
-	c.Meter.Queued(fmt.Sprintf("%s is busy; next attempt in %.0f s", who, math.Ceil(rest.Seconds())))
+	c.Meter.Queued(fmt.Sprintf("%s is busy; next attempt in %.0f s", who, math.Ceil(retryIn.Seconds())))
 }
 
 func (f *Fetch) getProofRetryingBusy(ctx context.Context, s Source) (*proof, error) {
@@ -53,7 +53,7 @@ func (f *Fetch) getProofRetryingBusy(ctx context.Context, s Source) (*proof, err
 		case time.Since(begun) > busyMax:
 			return nil, errBusyTooLong
 		}
-		rest := retryDelay(s, err)
+		rest := busyRetryDelay(s, err)
 		f.Crowd.reportBusy(s, rest)
 		node.Await(ctx, time.After(rest))
 		if ctx.Err() != nil {
@@ -65,7 +65,7 @@ func (f *Fetch) getProofRetryingBusy(ctx context.Context, s Source) (*proof, err
 // waitForBusySource handles a "busy" answer: it waits, and meanwhile dials peers that were not needed before. It
 // reports whether to ask the source again.
 func (p *participant) waitForBusySource(ctx context.Context, err error) (again bool) {
-	f, rest := p.fetch, retryDelay(p.source, err)
+	f, rest := p.fetch, busyRetryDelay(p.source, err)
 	f.mu.Lock()
 	if p.busySince.IsZero() {
 		p.busySince = time.Now()
@@ -85,9 +85,9 @@ func (p *participant) waitForBusySource(ctx context.Context, err error) (again b
 	return true
 }
 
-// pauseSource returns the file f to the queue, because the source p was busy. p may be asked for f again. The
+// pauseSourceAndRequeue returns the file f to the queue, because the source p was busy. p may be asked for f again. The
 // result is how long p must pause, or 0 if it is already paused.
-func (s *SmallFetch) pauseSource(p pipeline, f *SmallFile, err error) (rest time.Duration) {
+func (s *SmallFetch) pauseSourceAndRequeue(p pipeline, f *SmallFile, err error) (pause time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, src := time.Now(), s.sources[p]
@@ -95,13 +95,13 @@ func (s *SmallFetch) pauseSource(p pipeline, f *SmallFile, err error) (rest time
 		src.busySince = now
 	}
 	if now.After(src.pausedUntil) {
-		rest = retryDelay(p, err)
-		src.pausedUntil = now.Add(rest)
+		pause = busyRetryDelay(p, err)
+		src.pausedUntil = now.Add(pause)
 	}
 	if now.Sub(src.busySince) < busyMax { // ask p for f again, unless p has been busy for busyMax; then the download of f can fail
 		f.allowRetryFromSource(p)
 	}
 	s.queue.requeueFailed(f)
 	s.wakeAll()
-	return rest
+	return pause
 }

@@ -41,7 +41,7 @@ func (c *Crowd) Offer(ctx context.Context, p peer.AddrInfo) {
 		c.identifyAndDialPeer(ctx, p)
 		return
 	}
-	c.addCandidatePeer(ctx, p, false)
+	c.startDialingPeer(ctx, p, false)
 }
 
 func (c *Crowd) identifyAndDialPeer(ctx context.Context, p peer.AddrInfo) {
@@ -63,9 +63,9 @@ func (c *Crowd) identifyAndDialPeer(ctx context.Context, p peer.AddrInfo) {
 	})
 }
 
-// addRequesterAsCandidate is like Offer, but for a peer that has asked this peer for the content. Any peer can ask, so
+// dialRequestingPeer is like Offer, but for a peer that has asked this peer for the content. Any peer can ask, so
 // the number of such peers is limited.
-func (c *Crowd) addRequesterAsCandidate(ctx context.Context, p peer.ID) {
+func (c *Crowd) dialRequestingPeer(ctx context.Context, p peer.ID) {
 	c.mu.Lock()
 	admit := !c.seen[p] && c.askerCount < askersMax && !slices.ContainsFunc(c.live, isFastSource)
 	if admit {
@@ -81,8 +81,8 @@ func (c *Crowd) addRequesterAsCandidate(ctx context.Context, p peer.ID) {
 // the same content.
 const askersMax = 16
 
-// addCandidatePeer starts a goroutine that dials p when a slot is free, unless there are enough sources by then.
-func (c *Crowd) addCandidatePeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
+// startDialingPeer starts a goroutine that dials p when a slot is free, unless there are enough sources by then.
+func (c *Crowd) startDialingPeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	head := time.Until(c.othersFrom)
@@ -161,7 +161,7 @@ func (c *Crowd) hasSource(p peer.ID) bool {
 }
 
 // keepAsSparePeer stores p for later if there are enough sources. It returns false if p must be dialled now.
-func (c *Crowd) keepAsSparePeer(p peer.AddrInfo, neighbor bool) bool {
+func (c *Crowd) keepAsSparePeer(p peer.AddrInfo, neighbor bool) (kept bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	room := SourcesMax + len(c.mirrors) // mirrors do not take the place of a peer
@@ -178,7 +178,7 @@ func (c *Crowd) keepAsSparePeer(p peer.AddrInfo, neighbor bool) bool {
 // dialSparePeers dials up to SourcesMax of the peers that keepAsSparePeer has stored, and reports whether there were
 // any. It is called when the current sources are busy or have nothing useful, because useless peers may have
 // taken all SourcesMax places.
-func (c *Crowd) dialSparePeers(ctx context.Context) bool {
+func (c *Crowd) dialSparePeers(ctx context.Context) (anyDialled bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := min(len(c.spares), SourcesMax)
@@ -197,8 +197,8 @@ func (c *Crowd) dialSparePeers(ctx context.Context) bool {
 }
 
 // dialSource connects to a peer and adds it to the sources. On failure it records and returns the error. The
-// parameter known is true if the peer was a useful source before.
-func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*Remote, error) {
+// parameter wasUseful is true if the peer was a useful source before.
+func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful bool) (*Remote, error) {
 	bounded, cancel := patience.WithTimeout(ctx, DialMax)
 	defer cancel()
 	err := c.engine.node.Connect(bounded, p)
@@ -207,7 +207,7 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 		r, err = c.engine.OpenRemote(ctx, p.ID, c.Pace)
 	}
 	if err == nil {
-		r.lanes, r.wasUseful, r.removed = c.bulkConnsPerSource, known, make(chan struct{})
+		r.lanes, r.wasUseful, r.removed = c.bulkConnsPerSource, wasUseful, make(chan struct{})
 		if c.engine.node.Speaks(p.ID, wire.PassedOnProtocol) {
 			r.passedOn, r.refused = c.mayShareWithAll, func() { c.restricted.Store(true) }
 		}
@@ -219,15 +219,15 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 	count, expected := 0, int64(0)
 	defer func() {
 		if count > 0 {
-			r.openBulkConnsIfLarge(ctx, expected) // called after c.mu is unlocked, because it calls bulkConnsPerSource
-			c.Meter.Sources(count)                // called after c.mu is unlocked, because it may wait for the function that receives progress reports
+			r.openBulkConnsIfLarge(ctx, expected) // c.mu must be unlocked, because bulkConnsPerSource locks it
+			c.Meter.Sources(count)                // c.mu must be unlocked, because this call may wait for the function that receives progress reports
 		}
 	}()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.hasSource(p.ID) { // another dial has reached the peer meanwhile, at another address
 		if err == nil {
-			r.cancelAllRequests()
+			r.disconnectWithoutWaiting()
 			c.dropped = append(c.dropped, r)
 		}
 		return nil, nil
@@ -239,7 +239,7 @@ func (c *Crowd) dialSource(ctx context.Context, p peer.AddrInfo, known bool) (*R
 		case c.hinted[p.ID]: // the source that reported p may have had a wrong address, so accept p again from another source
 			delete(c.hinted, p.ID)
 			delete(c.seen, p.ID)
-		case !known && c.Patience > 0 && !errors.Is(err, node.ErrSlow):
+		case !wasUseful && c.Patience > 0 && !errors.Is(err, node.ErrSlow):
 			c.unreached = append(c.unreached, p)
 		}
 		return nil, err

@@ -20,11 +20,11 @@ func (c *Crowd) Drop(s Source, err error) {
 	}
 	if c.removeSource(s, err) {
 		if r, ok := s.(*Remote); ok {
-			r.cancelAllRequests() // not Close, because Close waits for the reading goroutine, which may be the caller
+			r.disconnectWithoutWaiting() // not Close, because Close waits for the reading goroutine, which may be the caller
 		}
 	}
 	if m, ok := s.(*mirror); ok {
-		c.closeMirror(m, err)
+		c.closeAndReportMirror(m, err)
 	}
 }
 
@@ -59,10 +59,10 @@ func (c *Crowd) removeSource(s Source, err error) (removed bool) {
 	return true
 }
 
-// recordFaultAndDrop records a fault of a source and removes the source. If the fault concerns only one content ID,
-// it keeps the source, because the source's other files may be correct. It reports whether the source is
-// still in use.
-func (c *Crowd) recordFaultAndDrop(s Source, err error) (asked bool) {
+// penalizeSource records a failure of a source, and usually drops the source. If only one file is wrong, the
+// source stays, because its other files may be correct. A source with too many wrong files is dropped anyway;
+// see wrongMax.
+func (c *Crowd) penalizeSource(s Source, err error) (stillUsed bool) {
 	bad := asSingleFileFault(err)
 	if bad == nil {
 		c.Drop(s, err)
@@ -81,13 +81,13 @@ func (c *Crowd) recordFaultAndDrop(s Source, err error) (asked bool) {
 	if much {
 		c.tooMuchWrong = bad
 	}
-	asked = slices.Contains(c.live, s)
+	stillUsed = slices.Contains(c.live, s)
 	c.mu.Unlock()
 	if much {
 		c.Drop(s, err)
 		return false
 	}
-	return asked
+	return stillUsed
 }
 
 // A source is dropped if it has sent more than wrongMax files or listings that did not match their IDs. Each
@@ -108,8 +108,9 @@ func (c *Crowd) recordFault(bad *report.CorruptError) {
 	}
 }
 
-// mustAvoid reports whether s recently sent wrong data for id, and must not be asked for it.
-func (c *Crowd) mustAvoid(s Source, id content.ID) bool {
+// checkAndNoteDistrust reports whether s must not be asked for id, because s recently sent wrong data. It adds
+// that fault to the report of this download.
+func (c *Crowd) checkAndNoteDistrust(s Source, id content.ID) bool {
 	if c.engine == nil || s.Via() == report.ViaLocal || s.Via() == report.ViaMirror {
 		return false
 	}

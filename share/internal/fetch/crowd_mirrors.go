@@ -15,15 +15,15 @@ import (
 // OfferMirror asks the HTTP server at u for the content with this ID, and adds the server to the sources if
 // it is usable. It does not wait. ctx is the context of the download. size is the expected size of the
 // content, or 0. If the flag anywhere is set, the server may have a non-public address. A mirror does not
-// have the outboard, the list of hashes that verifies each chunk group. So it can't provide more than one
-// chunk group without the help of a peer. If such a mirror is busy, the download does not wait for it.
+// have the outboard, the list of hashes that verifies each chunk group. So a mirror can't provide more than one
+// chunk group without the help of a peer. The download does not wait for a busy mirror that needs this help.
 func (c *Crowd) OfferMirror(ctx context.Context, u *url.URL, id content.ID, size int64, anywhere bool) {
 	m := newMirror(u, id, anywhere)
 	m.needsTree = size > content.GroupSize
-	c.addCandidateMirror(ctx, m)
+	c.startProbingMirror(ctx, m)
 }
 
-func (c *Crowd) addCandidateMirror(ctx context.Context, m *mirror) {
+func (c *Crowd) startProbingMirror(ctx context.Context, m *mirror) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	same := func(o *mirror) bool { return o.url == m.url && o.id == m.id }
@@ -44,11 +44,11 @@ func (c *Crowd) addCandidateMirror(ctx context.Context, m *mirror) {
 	})
 }
 
-// waitForMirror calls rest(), which sleeps while m is busy. If m can only be used with an outboard from a peer, m
+// waitForMirror calls sleep(), which sleeps while m is busy. If m can only be used with an outboard from a peer, m
 // does not count as a possible source while it is busy. The download then fails if there is no other source.
-func (c *Crowd) waitForMirror(m *mirror, rest func()) {
+func (c *Crowd) waitForMirror(m *mirror, sleep func()) {
 	if !m.needsTree {
-		rest()
+		sleep()
 		return
 	}
 	c.mu.Lock()
@@ -57,7 +57,7 @@ func (c *Crowd) waitForMirror(m *mirror, rest func()) {
 	c.pending--
 	c.changed.Ring()
 	c.mu.Unlock()
-	rest()
+	sleep()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending++
@@ -72,9 +72,9 @@ func (c *Crowd) addMirror(m *mirror) {
 	c.Meter.Sources(count) // this may wait for the function that receives progress reports, so c.mu is not held
 }
 
-// closeMirror closes a dropped mirror and tells the user why. If the mirror did not send wrong data, it
+// closeAndReportMirror closes a dropped mirror and tells the user why. If the mirror did not send wrong data, it
 // counts as unreachable. The caller does not hold c.mu.
-func (c *Crowd) closeMirror(m *mirror, err error) {
+func (c *Crowd) closeAndReportMirror(m *mirror, err error) {
 	m.Close()
 	err = addCertOrDNSHint(err)
 	reason := err.Error()

@@ -23,8 +23,8 @@ const (
 	// testIntervalMin is the minimum time between two tests.
 	silentMax       = time.Second
 	testIntervalMin = 10 * time.Second
-	// deadAfter is how long a source may be silent after its last libp2p connection was closed. It is longer than
-	// EndDead takes.
+	// deadAfter is how long a source may be silent after its last libp2p connection was closed. This time is
+	// longer than a call of EndDead takes.
 	deadAfter = 5 * time.Second
 	// The time between two dials of an offline source is 1/redialFraction of the time that it has been
 	// offline, but at least redialMin and at most redialMax.
@@ -40,20 +40,21 @@ var errSilent = fmt.Errorf("it no longer responds: %w", report.ErrUnreachable)
 // keepSourceConnected redials a connected source when the connection breaks, until the source is dropped permanently or
 // ctx ends. r is nil if the peer was not reached.
 func (c *Crowd) keepSourceConnected(ctx context.Context, p peer.AddrInfo, r *Remote) {
-	for gave := time.Now(); r != nil; {
-		missed := c.awaitDropped(ctx, r)
+	for lastData := time.Now(); r != nil; {
+		redial := c.monitorUntilDropped(ctx, r)
 		if r.hasAnswered() {
-			gave = time.Now()
+			lastData = time.Now()
 		}
-		if !missed {
+		if !redial {
 			return
 		}
-		r = c.redialSource(ctx, p, gave)
+		r = c.redialSource(ctx, p, lastData)
 	}
 }
 
-// awaitDropped waits until r is dropped and reports whether to redial it. It drops r if the user blocks the peer.
-func (c *Crowd) awaitDropped(ctx context.Context, r *Remote) (missed bool) {
+// monitorUntilDropped waits until r is dropped and reports whether to redial it. It drops r if the user blocks
+// the peer.
+func (c *Crowd) monitorUntilDropped(ctx context.Context, r *Remote) (redial bool) {
 	tick := time.Tick(checkInterval)
 	var tested time.Time
 	connected := false // there was a libp2p connection when the source became silent
@@ -73,7 +74,7 @@ func (c *Crowd) awaitDropped(ctx context.Context, r *Remote) (missed bool) {
 		}
 		if c.engine.node.Connected(r.id) {
 			connected = true
-		} else if r.timeWaitingForData() <= silentMax { // it was idle, because the data comes over the bulk connections
+		} else if r.timeWaitingForData() <= silentMax { // the libp2p connection was only closed as idle, while data still arrives over the bulk connections
 			connected = false
 		}
 		if r.timeWaitingForData() > silentMax && time.Since(tested) > testIntervalMin {
@@ -102,15 +103,15 @@ func (c *Crowd) shouldRedial(r *Remote, err error) bool {
 	return true
 }
 
-// redialSource dials an offline source until it is reached. It returns nil when it gives up. The last argument is
-// the time when the source last sent data.
-func (c *Crowd) redialSource(ctx context.Context, p peer.AddrInfo, gave time.Time) *Remote {
+// redialSource dials an offline source until it is reached. It returns nil when it gives up. lastData is the
+// time when the source last sent data.
+func (c *Crowd) redialSource(ctx context.Context, p peer.AddrInfo, lastData time.Time) *Remote {
 	defer c.endAddingSources()
 	late := time.AfterFunc(waitNoticeAfter, func() { c.reportWaiting(p.ID, nil) }) // tells the user that the download waits, even if the first dial takes long
 	defer late.Stop()
-	for atOnce := time.Since(gave) < redialMin; ; atOnce = false {
+	for atOnce := time.Since(lastData) < redialMin; ; atOnce = false {
 		moved := c.engine.node.Moved()
-		away := time.Since(gave)
+		away := time.Since(lastData)
 		if away > waitNoticeAfter && c.noOtherSource(nil) {
 			c.reportWaiting(p.ID, nil)
 			c.retrySources(ctx)
@@ -119,7 +120,7 @@ func (c *Crowd) redialSource(ctx context.Context, p peer.AddrInfo, gave time.Tim
 			select {
 			case <-time.After(min(max(away/redialFraction, redialMin), redialMax)):
 			case <-moved: // this machine has joined another network, so start again with short delays
-				gave = time.Now()
+				lastData = time.Now()
 			case <-ctx.Done():
 				return nil
 			}
@@ -128,7 +129,7 @@ func (c *Crowd) redialSource(ctx context.Context, p peer.AddrInfo, gave time.Tim
 		if r, _ := c.dialSource(ctx, p, true); r != nil {
 			return r
 		}
-		if ctx.Err() != nil || time.Since(gave) > c.Patience || c.engine.blocked(p.ID) || c.isActiveSource(p.ID) { // isActiveSource: another dial has reached the peer
+		if ctx.Err() != nil || time.Since(lastData) > c.Patience || c.engine.blocked(p.ID) || c.isActiveSource(p.ID) { // isActiveSource: another dial has reached the peer
 			c.Meter.Waiting(false)
 			return nil
 		}
@@ -141,11 +142,11 @@ func (c *Crowd) isActiveSource(p peer.ID) bool {
 	return c.hasSource(p)
 }
 
-// r may be nil.
-func (c *Crowd) noOtherSource(r *Remote) bool {
+// noOtherSource reports whether the download has no peer or mirror as a source. It ignores except, which may be nil.
+func (c *Crowd) noOtherSource(except *Remote) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !slices.ContainsFunc(c.live, func(s Source) bool { return s.Via() != report.ViaLocal && s != Source(r) })
+	return !slices.ContainsFunc(c.live, func(s Source) bool { return s.Via() != report.ViaLocal && s != Source(except) })
 }
 
 // reportWaiting tells the user that the download waits for p, unless there is another source. r is the Remote
@@ -187,6 +188,6 @@ func (c *Crowd) retrySources(ctx context.Context) {
 	}
 	c.unreached = nil
 	for id := range c.searched {
-		c.group.Go(func() { c.searchForSources(ctx, id) })
+		c.group.Go(func() { c.findAndDialProviders(ctx, id) })
 	}
 }

@@ -99,7 +99,7 @@ func TestSourceWithoutPowerIsDroppedSoon(t *testing.T) {
 	c := getter.NewCrowd(report.NewMeter(nil, report.PhaseFetching))
 	defer c.Close()
 	c.live = append(c.live, r)
-	c.group.Go(func() { c.awaitDropped(t.Context(), r) })
+	c.group.Go(func() { c.monitorUntilDropped(t.Context(), r) })
 	cut()
 	err = r.Span(t.Context(), b.ID, int64(len(data)), content.Span{Count: 1}, func(int64, []byte) error { return nil })
 	select {
@@ -126,7 +126,7 @@ func TestPauseAfterAnIdleConnectionWasClosed(t *testing.T) {
 		c := NewEngine(self, func(peer.ID) bool { return false }, func(bool) Source { return &madeSource{id: self.ID()} }).NewCrowd(report.NewMeter(nil, report.PhaseFetching))
 		defer c.Close()
 		c.live = append(c.live, r)
-		c.group.Go(func() { c.awaitDropped(t.Context(), r) })
+		c.group.Go(func() { c.monitorUntilDropped(t.Context(), r) })
 		time.Sleep(10 * time.Minute) // fake
 		if self.Connected(other.ID()) {
 			t.Fatal("the idle connection is still open")

@@ -34,7 +34,7 @@ const (
 )
 
 // seekMoreSources starts a search for more sources of id. It returns false if nothing is left to try.
-func (c *Crowd) seekMoreSources(ctx context.Context, id content.ID) bool {
+func (c *Crowd) seekMoreSources(ctx context.Context, id content.ID) (started bool) {
 	if c.dialSparePeers(ctx) {
 		return true
 	}
@@ -62,7 +62,7 @@ func (c *Crowd) Listen(ctx context.Context, id content.ID) {
 	c.startAddingSources(func(done func()) {
 		patience.AfterFunc(LANSearchMax, done)
 		for p := range c.engine.node.Want(ctx, id.Multihash()) {
-			c.addCandidatePeer(ctx, p, true)
+			c.startDialingPeer(ctx, p, true)
 		}
 	})
 }
@@ -80,7 +80,7 @@ func (c *Crowd) Search(ctx context.Context, id content.ID) {
 	again := len(c.searched) <= researchedMax && c.engine.node.HasDHT()
 	c.startAddingSources(func(done func()) {
 		for attempt := range retry.Attempts(ctx, retry.Plan{Min: SearchAgain, Max: researchInterval}) {
-			asked, named := c.searchForSources(ctx, id)
+			asked, named := c.findAndDialProviders(ctx, id)
 			if named || !again {
 				return
 			}
@@ -91,18 +91,18 @@ func (c *Crowd) Search(ctx context.Context, id content.ID) {
 	})
 }
 
-func (c *Crowd) searchForSources(ctx context.Context, id content.ID) (asked, named bool) {
+func (c *Crowd) findAndDialProviders(ctx context.Context, id content.ID) (askedDHT, found bool) {
 	search, cancel := patience.WithTimeout(ctx, contentSearchMax)
 	defer cancel()
 	if !c.engine.node.WaitDHT(search) {
 		return false, false
 	}
 	for p := range c.engine.node.FindProviders(search, id.Multihash()) {
-		named = true
+		found = true
 		c.Trail.Found(p, report.FoundDHT)
 		c.Offer(ctx, p) // dials may outlast the search, so they use ctx
 	}
-	return true, named
+	return true, found
 }
 
 // A hint is a peer that a source reports as another source. It comes from an untrusted peer, which could send
@@ -119,8 +119,8 @@ const (
 	hintHostsMax = 2
 )
 
-// dropImplausibleAddrs removes the addresses that are not plausible for the source that reported them. Call it while
-// that source is connected, because otherwise no address is.
+// dropImplausibleAddrs removes the addresses that are not plausible for the source that reported them. That
+// source must still be connected, because otherwise all addresses count as implausible.
 func (c *Crowd) dropImplausibleAddrs(peers []peer.AddrInfo, by *Remote) {
 	for i, p := range peers {
 		peers[i].Addrs = c.engine.node.AcceptAddrs(by.id, p.Addrs)

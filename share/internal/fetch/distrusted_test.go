@@ -45,7 +45,7 @@ func TestSourceOfWrongDataIsDropped(t *testing.T) {
 	c.live = append(c.live, s)
 	asked := 0
 	for i := range 100 {
-		if !c.recordFaultAndDrop(s, &report.CorruptError{ID: content.Root([]byte{byte(i)}), Peer: s.id, Stale: true}) {
+		if !c.penalizeSource(s, &report.CorruptError{ID: content.Root([]byte{byte(i)}), Peer: s.id, Stale: true}) {
 			break
 		}
 		asked++

@@ -28,9 +28,9 @@ const (
 	newsTimeout = 20 * time.Second
 )
 
-// runRequestsOnSources keeps all sources busy with the requests that the picker chooses, until the content is complete.
-// opener is the source that has proved the size, or nil.
-func (f *Fetch) runRequestsOnSources(run context.Context, opener Source) error {
+// downloadMissingGroups keeps all sources busy with the requests that the picker chooses, until the content is
+// complete. opener is the source that has proved the size, or nil.
+func (f *Fetch) downloadMissingGroups(run context.Context, opener Source) error {
 	ctx, cancel := context.WithCancel(run)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
@@ -41,7 +41,7 @@ func (f *Fetch) runRequestsOnSources(run context.Context, opener Source) error {
 		for _, s := range live {
 			if !active[s] {
 				active[s] = true
-				if !f.Crowd.mustAvoid(s, f.ID) {
+				if !f.Crowd.checkAndNoteDistrust(s, f.ID) {
 					f.addSource(ctx, g, s, s == opener)
 				}
 			}
@@ -64,7 +64,7 @@ func (f *Fetch) runRequestsOnSources(run context.Context, opener Source) error {
 			f.mu.Lock()
 			f.cancelUnneededRequests()
 			for _, p := range f.participants {
-				p.requestOnEachConn()
+				p.updateMinGroupsInFlight()
 			}
 			f.progress.Ring()
 			f.mu.Unlock()
@@ -100,19 +100,19 @@ func ignoreCancelled(err error) error {
 
 // sourceStatus reports whether the download is complete, whether any source has chunk groups that this peer
 // needs, and whether a source may soon get such groups.
-func (f *Fetch) sourceStatus() (done, useful, hope bool, progress <-chan struct{}) {
+func (f *Fetch) sourceStatus() (done, useful, usefulSoon bool, progress <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range f.participants {
 		useful = useful || f.download.Useful(p.number)
 	}
-	hope = len(f.participants) > 0 && f.elapsedTime()-f.lastNews < newsTimeout
-	return f.download.Done(), useful, hope, f.progress.Next()
+	usefulSoon = len(f.participants) > 0 && f.elapsedTime()-f.lastNews < newsTimeout
+	return f.download.Done(), useful, usefulSoon, f.progress.Next()
 }
 
 // addSource adds s to the download and starts its workers. If s is a peer, it is asked which chunk groups it
-// has. Until it answers, it is assumed to have no groups, or all of them if it has proved the size.
-func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, proved bool) {
+// has. Until the peer answers, it is assumed to have no groups. A peer that has proved the size is assumed to have all.
+func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, provedSize bool) {
 	p := &participant{fetch: f, source: s, lacks: make(chan struct{}, 1)}
 	if r, ok := s.(*Remote); ok && f.shouldAskAvailability() {
 		p.remote = r
@@ -125,7 +125,7 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	switch {
 	case p.remote == nil:
 		join = f.download.Join
-	case proved:
+	case provedSize:
 		join = f.download.JoinGuessed
 	}
 	join(p.number, peerHashNumber(s.Peer()))
@@ -137,7 +137,7 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	ctx, p.cancel = context.WithCancel(ctx)
 	left := new(sync.WaitGroup)
 	if p.remote != nil {
-		left.Go(func() { p.pollAvailableGroups(ctx) })
+		left.Go(func() { p.pollGroupsAndPeers(ctx) })
 	}
 	workers := 0              // guarded by f.mu
 	p.startWorkers = func() { // the caller holds f.mu; must not be called after all workers have ended
@@ -185,8 +185,9 @@ type participant struct {
 	busySince time.Time // guarded by fetch.mu: time of the first busy answer after the last data; zero: the source is not busy
 }
 
-// requestOnEachConn makes the picker request something on each connection to the source. The caller holds p.fetch.mu.
-func (p *participant) requestOnEachConn() {
+// updateMinGroupsInFlight makes the picker request something on each connection to the source. The caller holds
+// p.fetch.mu.
+func (p *participant) updateMinGroupsInFlight() {
 	if r, ok := p.source.(*Remote); ok {
 		p.fetch.download.KeepBusy(p.number, int64(r.minGroupsInFlight()))
 	}
@@ -230,13 +231,13 @@ func (p *participant) requestSpan(ctx context.Context, span content.Span) (again
 		if err := f.Verify(f.Outboard, p.source, index, data); err != nil {
 			return err
 		}
-		if err := f.acceptGroup(p.source, p.number, index, data); err != nil {
+		if err := f.writeGroupIfNew(p.source, p.number, index, data); err != nil {
 			return err
 		}
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		p.refused, p.busySince = 0, time.Time{}
-		p.requestOnEachConn()
+		p.updateMinGroupsInFlight()
 		p.startWorkers()
 		return nil
 	})
@@ -280,7 +281,7 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	case cancelled && errors.Is(err, context.Canceled):
 		return true, nil
 	}
-	f.Crowd.recordFaultAndDrop(p.source, err)
+	f.Crowd.penalizeSource(p.source, err)
 	p.cancel()
 	return false, nil
 }

@@ -71,7 +71,7 @@ type Fetch struct {
 	Have     *bitfield.Bitfield
 
 	Share *report.Scope        // which peers may download the chunk groups in the sink during the download; nil: none
-	Kept  func(*Transfer) bool // called after a successful download; may be nil. If it returns true, the code that has set Kept ends the Transfer, and Fetch must not end it
+	Kept  func(*Transfer) bool // called after a successful download; may be nil. Result true: the code that has set Kept ends the Transfer, not Fetch
 
 	begun     time.Time
 	live      *Transfer // makes the data of f available to other downloads; may be nil
@@ -96,7 +96,7 @@ func (f *Fetch) Run(ctx context.Context) (int64, error) {
 		return f.Size, f.downloadFromSources(ctx)
 	}
 	for {
-		t := f.findOrRegisterDownload(ctx)
+		t := f.joinOrRegisterTransfer(ctx)
 		if t == nil {
 			err := f.downloadFromSources(ctx)
 			f.endTransfer(err)
@@ -118,7 +118,7 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 		if err := f.startPicker(); err != nil {
 			return err
 		}
-		return f.runRequestsOnSources(ctx, nil)
+		return f.downloadMissingGroups(ctx, nil)
 	}
 	opener, first, err := f.openWithProof(ctx)
 	if err != nil {
@@ -133,11 +133,11 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 	// Write the chunk group that proved the size, so that it is not requested again.
 	last := f.Have.Len() - 1
 	if !f.Have.Has(last) && (f.Window == 0 || last == 0) {
-		if err := f.acceptGroup(opener, 0, last, first); err != nil {
+		if err := f.writeGroupIfNew(opener, 0, last, first); err != nil {
 			return err
 		}
 	}
-	return f.runRequestsOnSources(ctx, opener)
+	return f.downloadMissingGroups(ctx, opener)
 }
 
 func (f *Fetch) prepareSink() (err error) {
@@ -196,7 +196,7 @@ func (f *Fetch) Lost(index int64) {
 
 func (f *Fetch) elapsedTime() time.Duration { return time.Since(f.begun) }
 
-func (f *Fetch) acceptGroup(s Source, number picker.Source, index int64, data []byte) error {
+func (f *Fetch) writeGroupIfNew(s Source, number picker.Source, index int64, data []byte) error {
 	f.mu.Lock()
 	fresh := false
 	if f.sinkErr == nil {

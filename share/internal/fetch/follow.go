@@ -14,14 +14,14 @@ import (
 // make no progress for days, because its sources are offline or nobody reads its output. Then a follower that
 // has its own sources downloads independently.
 
-// followTimeout is how long to follow a transfer without progress. It is that long because a chunk group from
+// followTimeout is how long to follow a transfer without progress. The timeout is long because a chunk group from
 // a peer with the upload limit LimitMin takes 48 s.
 const followTimeout = time.Minute
 
-// findOrRegisterDownload returns another download of the same content, from which f can copy. The caller must release
-// it. If there is none, f must download from the sources, and findOrRegisterDownload returns nil. It then also sets
-// f.live, so that other downloads can copy from f, unless the sink can't be read.
-func (f *Fetch) findOrRegisterDownload(ctx context.Context) (follow *Transfer) {
+// joinOrRegisterTransfer returns the Transfer of another download of the same content, from which f can copy.
+// The caller must release the Transfer. The result is nil if there is none, and f must then download from the
+// sources. In that case a readable sink is registered as f.live, so that other downloads can copy from f.
+func (f *Fetch) joinOrRegisterTransfer(ctx context.Context) (follow *Transfer) {
 	if f.Crowd.engine == nil {
 		return nil
 	}
@@ -64,9 +64,9 @@ func (f *Fetch) offerGroupsToDownloads() error {
 	return nil
 }
 
-// endTransfer ends f.live, the Transfer from which other downloads copy. If the download has succeeded and
-// f.Kept returns true, endTransfer leaves this to the code that has set f.Kept, which waits until the content
-// is in the catalog.
+// endTransfer ends f.live, the Transfer from which other downloads copy. The Transfer stays open if the
+// download has succeeded and f.Kept returns true. The code that has set f.Kept then ends the Transfer, once the
+// content is in the catalog.
 func (f *Fetch) endTransfer(err error) {
 	if f.live == nil || err == nil && f.Kept != nil && f.Kept(f.live) {
 		return
@@ -77,7 +77,7 @@ func (f *Fetch) endTransfer(err error) {
 // copyFromDownload copies the content from t, another download of this peer. It returns false if the missing chunk
 // groups must come from other peers, because t ended early, made no progress, or another program has changed
 // the file of t. After such a change, no other download copies from t either.
-func (f *Fetch) copyFromDownload(ctx context.Context, t *Transfer) (whole bool, err error) {
+func (f *Fetch) copyFromDownload(ctx context.Context, t *Transfer) (copiedAll bool, err error) {
 	f.Meter.Phase(report.PhaseFetching)
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
@@ -86,7 +86,7 @@ func (f *Fetch) copyFromDownload(ctx context.Context, t *Transfer) (whole bool, 
 		begun, over, changed := t.file != nil, t.ended, t.changed.Next()
 		t.mu.Unlock()
 		if begun {
-			if err := f.adoptSizeAndOutboard(t); err != nil {
+			if err := f.prepareSinkFromTransfer(t); err != nil {
 				return false, err
 			}
 			complete := t.Whole()
@@ -125,8 +125,8 @@ func (t *Transfer) isPreparing(begun bool) bool {
 	return !begun && t.crowd != nil && t.crowd.Meter.Still() < followTimeout
 }
 
-// adoptSizeAndOutboard copies the verified size and outboard of the transfer t to f, and prepares the sink of f.
-func (f *Fetch) adoptSizeAndOutboard(t *Transfer) error {
+// prepareSinkFromTransfer copies the verified size and outboard of the transfer t to f, and prepares the sink of f.
+func (f *Fetch) prepareSinkFromTransfer(t *Transfer) error {
 	if f.Have != nil {
 		return nil
 	}

@@ -67,7 +67,7 @@ func newLane(s node.Stream) *lane {
 	l := &lane{stream: s, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
 	go func() { // close() ends this goroutine and waits for it
 		defer close(l.done)
-		l.failPendingRequests(l.readFrames())
+		l.resetAndFailRequests(l.readFrames())
 	}()
 	return l
 }
@@ -131,7 +131,7 @@ func (l *lane) awaitFrame(in *bufio.Reader) error {
 	}
 }
 
-func (l *lane) waitingForAnswerSince() (since time.Time, owes bool) {
+func (l *lane) waitingForAnswerSince() (since time.Time, waiting bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.since, len(l.pending) > 0
@@ -213,7 +213,7 @@ func (l *lane) minRoundTripTime() time.Duration {
 // finishRequest passes the result to the goroutine that waits for the request, or to q.ended. Call it with q.mu
 // held.
 func (l *lane) finishRequest(q *request, err error) {
-	l.forgetRequest(q)
+	l.releasePendingBytes(q)
 	if q.ended != nil {
 		q.ended(err)
 		return
@@ -221,8 +221,8 @@ func (l *lane) finishRequest(q *request, err error) {
 	q.result <- err
 }
 
-// forgetRequest no longer counts the answer to q as pending. The caller holds q.mu.
-func (l *lane) forgetRequest(q *request) {
+// releasePendingBytes no longer counts the answer to q as pending. The caller holds q.mu.
+func (l *lane) releasePendingBytes(q *request) {
 	l.pendingBytes.Add(-q.bytes)
 	q.bytes = 0
 }
@@ -248,8 +248,8 @@ func (l *lane) answerError(a wire.DataAnswer) error {
 	return fmt.Errorf("%w: error %d \"%s\"", ErrAnswered, a.Code, names.Escape(a.Text))
 }
 
-// failPendingRequests ends all pending requests with the error that ended the stream.
-func (l *lane) failPendingRequests(err error) {
+// resetAndFailRequests ends all pending requests with the error that ended the stream.
+func (l *lane) resetAndFailRequests(err error) {
 	switch {
 	case err == nil || errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
@@ -330,7 +330,7 @@ func (l *lane) cancelRequests(asked []*request, first uint32) {
 	for i, q := range asked {
 		q.mu.Lock()
 		q.dead = true // a late answer is ignored; until it arrives, the request stays in l.pending
-		l.forgetRequest(q)
+		l.releasePendingBytes(q)
 		q.mu.Unlock()
 		tag := first + uint32(i)
 		l.mu.Lock()
@@ -345,8 +345,8 @@ func (l *lane) cancelRequests(asked []*request, first uint32) {
 	}
 }
 
-// writeFrames sends complete frames. If that fails, it resets the stream. This ends the reading goroutine, which
-// ends all requests with the actual error.
+// writeFrames sends complete frames. If the write fails, writeFrames resets the stream. The reading goroutine
+// then ends all requests with the actual error.
 func (l *lane) writeFrames(frames []byte) {
 	l.writing.Lock()
 	err := l.stream.SetWriteDeadline(time.Now().Add(RequestWrite))
@@ -359,9 +359,9 @@ func (l *lane) writeFrames(frames []byte) {
 	}
 }
 
-// smallAnswer receives the answer to the request for f: the data, which it must not retain, or an error. It is
-// called once for each request that is not cancelled, by the goroutine that reads the stream, or by requestSmallFiles
-// if the connection is already lost. While it blocks, no data is read from the peer.
+// smallAnswer receives the data of f, or an error. The function must not retain the data. It is called once for
+// each request that is not cancelled. The caller is the goroutine that reads the stream, so no data is read
+// while the function blocks. If the connection is already lost, requestSmallFiles calls the function instead.
 type smallAnswer func(f *SmallFile, data []byte, err error)
 
 // requestSmallFiles does the work of Remote.requestSmallFiles on one connection.

@@ -33,8 +33,8 @@ func (l *Limiter) awaitTurn(done <-chan struct{}, p peer.ID, bytes int) time.Dur
 	return l.Wait(done, string(p), "", bytes)
 }
 
-// pacedStream is a stream with rate limits in one direction. Time spent waiting for the limit extends the deadline for
-// writing, because it only applies to delays by the peer. Only one goroutine at a time may use each direction.
+// pacedStream is a stream with rate limits in one direction. The write deadline is meant for delays by the
+// peer, so time spent waiting for the rate limit extends it. Only one goroutine at a time may use each direction.
 type pacedStream struct {
 	node.Stream
 	up   *Limiter   // nil: no limit

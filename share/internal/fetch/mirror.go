@@ -54,11 +54,11 @@ type mirror struct {
 	sequential *sequentialFile // set if the server does not support ranges
 }
 
-// newMirror returns a mirror without contacting it. The parameter anywhere allows the host in u to have a
+// newMirror returns a mirror without contacting it. The parameter allowPrivateAddr allows the host in u to have a
 // non-public address.
-func newMirror(u *url.URL, id content.ID, anywhere bool) *mirror {
+func newMirror(u *url.URL, id content.ID, allowPrivateAddr bool) *mirror {
 	trustedHost := ""
-	if anywhere {
+	if allowPrivateAddr {
 		trustedHost = u.Hostname()
 	}
 	return &mirror{url: u.String(), id: id, client: mirrorClient(trustedHost), turn: make(chan struct{}, 1), stall: answerStall, pause: mirrorPause,
@@ -91,15 +91,15 @@ func (m *mirror) probeSize(ctx context.Context) error {
 			if m.total = a.total; m.total >= 0 || m.sequential == nil { // with ranges, an unreported size stays unknown
 				return a.readFull(make([]byte, 1))
 			}
-			m.total, err = m.sequential.measureSize(a)
+			m.total, err = m.sequential.readToFindSize(a)
 			return err
 		})
 		return err == nil, err
 	})
 }
 
-// probeUntilNotBusy calls m.probeSize again and again until the mirror is no longer busy. Between two attempts it calls
-// waitFor, and passes a function that sleeps until the next attempt.
+// probeUntilNotBusy calls m.probeSize again and again until the mirror is no longer busy. Between two attempts
+// it calls waitFor, whose second argument sleeps until the next attempt.
 func (m *mirror) probeUntilNotBusy(ctx context.Context, waitFor func(m *mirror, rest func())) error {
 	for {
 		bounded, cancel := context.WithTimeoutCause(ctx, DialMax, errMirrorStalls)

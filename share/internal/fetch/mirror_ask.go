@@ -93,15 +93,15 @@ func (m *mirror) sendRangeRequest(ctx context.Context, first, length int64, fn f
 }
 
 // requestError returns the reason why a request failed, for example the cause of a cancelled context.
-func requestError(ctx, asked context.Context, err error) error {
+func requestError(ctx, requestCtx context.Context, err error) error {
 	var wrapped *url.Error
 	switch {
 	case err == nil || errors.As(err, new(handlerError)):
 		return err
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case context.Cause(asked) != nil:
-		return context.Cause(asked)
+	case context.Cause(requestCtx) != nil:
+		return context.Cause(requestCtx)
 	case errors.As(err, &wrapped) && wrapped.Timeout() && !errors.As(err, new(*net.OpError)):
 		return errMirrorStalls
 	case errors.As(err, &wrapped): // the caller adds the URL, so strip it here
@@ -146,9 +146,9 @@ func (m *mirror) sendRequest(ctx context.Context, encoding string, first, length
 }
 
 // checkHeaders validates the headers of a response. It returns the size of the complete file, or -1, and how many of
-// the requested bytes follow. A status other than 206 does not prove that the mirror is bad, because many
-// servers support no ranges, and the file may have been deleted. A Content-Encoding does not prove it either,
-// because servers use it for files such as .tar.gz that are sent as they are stored.
+// the requested bytes follow. A status other than 206 does not count as corrupt data, because many servers
+// support no ranges, and the file may have been deleted. A Content-Encoding is also accepted, because servers
+// use it for files such as .tar.gz that are sent as they are stored.
 func (m *mirror) checkHeaders(r *http.Response, first, length int64) (total, follows int64, err error) {
 	switch r.StatusCode {
 	case http.StatusPartialContent:
@@ -187,6 +187,6 @@ type statusError struct {
 
 func (e *statusError) Error() string { return fmt.Sprintf("it responded with status %d", e.code) }
 
-func newHTTPStatusError(r *http.Response, asked string) error {
-	return &statusError{r.StatusCode, r.Request.URL.String() != asked, retryAfter(r.Header, time.Now())}
+func newHTTPStatusError(r *http.Response, requestedURL string) error {
+	return &statusError{r.StatusCode, r.Request.URL.String() != requestedURL, retryAfter(r.Header, time.Now())}
 }

@@ -45,7 +45,7 @@ func (m *mirror) remainingPause() time.Duration {
 // requestWithRetries calls try(), which sends a request and reports whether any data arrived. If the connection broke,
 // it repeats the call once. It returns ErrBusy if the mirror should be asked again later. The caller holds
 // m.turn.
-func (m *mirror) requestWithRetries(ctx context.Context, try func() (moved bool, err error)) error {
+func (m *mirror) requestWithRetries(ctx context.Context, try func() (gotData bool, err error)) error {
 	if time.Until(m.failures.until) > 0 {
 		return ErrBusy
 	}
@@ -75,8 +75,8 @@ func (m *mirror) requestWithRetries(ctx context.Context, try func() (moved bool,
 }
 
 // recordFailure records a failure. It returns the time until the next attempt, or an error if the mirror should no
-// longer be used. The parameter first is the delay after the first failure.
-func (t *failures) recordFailure(err error, now time.Time, first time.Duration) (pause time.Duration, final error) {
+// longer be used. firstPause is the delay after the first failure.
+func (t *failures) recordFailure(err error, now time.Time, firstPause time.Duration) (pause time.Duration, final error) {
 	kind, after := classifyFailure(err)
 	if t.count++; t.count == 1 {
 		t.since = now
@@ -97,7 +97,7 @@ func (t *failures) recordFailure(err error, now time.Time, first time.Duration) 
 		return 0, fmt.Errorf("%w, %d times in a row", err, t.count)
 	}
 	if pause = after; pause == 0 {
-		pause = min(first<<min(t.count-1, 10), mirrorPauseMax)
+		pause = min(firstPause<<min(t.count-1, 10), mirrorPauseMax)
 	}
 	if left := busyMax - now.Sub(t.since); pause > left {
 		return 0, fmt.Errorf("%w; it accepts new requests in %s", err, pauseText(pause))

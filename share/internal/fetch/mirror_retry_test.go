@@ -222,7 +222,7 @@ func TestFetchWaitsOnlyForUsefulMirror(t *testing.T) {
 			m.needsTree = needsTree
 			ctx, cancel := context.WithCancel(t.Context())
 			c := CrowdOf(id)
-			c.addCandidateMirror(ctx, m)
+			c.startProbingMirror(ctx, m)
 			_, err := newFetch(id, c, &peertest.Memory{}).Run(ctx)
 			took := time.Since(begun)
 			cancel()

@@ -103,8 +103,8 @@ func (w *sequentialFile) skipTo(to int64) error {
 	return nil
 }
 
-// measureSize returns the size of a file of at most one chunk group, or -1 for a larger one.
-func (w *sequentialFile) measureSize(a *mirrorAnswer) (int64, error) {
+// readToFindSize returns the size of a file of at most one chunk group, or -1 for a larger one.
+func (w *sequentialFile) readToFindSize(a *mirrorAnswer) (int64, error) {
 	err := a.readFull(make([]byte, content.GroupSize+1))
 	if w.ended && w.at > 0 {
 		return w.at, nil

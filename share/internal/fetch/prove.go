@@ -44,7 +44,7 @@ func (f *Fetch) Open(ctx context.Context) error {
 
 // openWithProof does the work of Open. It has two more results: the source that has proved the size, and the last
 // chunk group. It asks one source after another, and several at a time if one is slow.
-func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
+func (f *Fetch) openWithProof(ctx context.Context) (prover Source, lastGroup []byte, _ error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	within, cancel := context.WithCancel(ctx)
@@ -93,7 +93,7 @@ func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 					return nil, nil, r.err // the listing determines the size, so all other sources would lead to the same error
 				}
 			} else if !errors.Is(r.err, ErrNotHeld) && ctx.Err() == nil {
-				f.Crowd.recordFaultAndDrop(r.source, r.err)
+				f.Crowd.penalizeSource(r.source, r.err)
 			}
 		case <-hedge.C:
 			if running > 0 {
@@ -111,7 +111,7 @@ func (f *Fetch) openWithProof(ctx context.Context) (Source, []byte, error) {
 func (f *Fetch) nextUntriedSource(tried map[Source]bool) (s Source, more bool, change <-chan struct{}) {
 	live, more, change := f.Crowd.Members()
 	for _, s := range live {
-		if !tried[s] && !f.Crowd.mustAvoid(s, f.ID) {
+		if !tried[s] && !f.Crowd.checkAndNoteDistrust(s, f.ID) {
 			return s, more, change
 		}
 	}
@@ -309,8 +309,8 @@ func (f *Fetch) fetchCVs(ctx context.Context, s Source, level byte, span content
 
 // demandProofOfRefusedSize makes s prove a size that the sink has refused. Otherwise any source could block a download
 // by claiming 1 TiB for a small file. demandProofOfRefusedSize downloads the last chunk group and the part of the
-// outboard that verifies this group, and discards them. This takes less than 1 MiB for content above 64 GiB, and up to
-// 9 MiB for smaller content.
+// outboard that verifies this group, and discards them. These downloads take less than 1 MiB for content above 64 GiB,
+// and up to 9 MiB for smaller content.
 func (f *Fetch) demandProofOfRefusedSize(ctx context.Context, s Source, size int64) error {
 	last := content.GroupCount(size) - 1
 	var want content.CV

@@ -46,7 +46,7 @@ type Remote struct {
 	receivedAtRenewal int64          // guarded by mu: number of bytes received before the main connection was last renewed
 	renewedInRow      int            // guarded by mu: number of renewals since data arrived
 	renewedEarly      bool           // guarded by mu: a lost connection was replaced before any data arrived
-	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see hitStreamLimit
+	resetsInRow       int            // guarded by mu: consecutive connections that the peer reset immediately; see recordResetAtStreamLimit
 	atLimit           bool           // guarded by mu: the last connection was reset because the peer was at its stream limit
 	bulkOpening       int            // guarded by mu: number of bulk connections that are being opened, and will be used
 	replaced          int            // guarded by mu: how often replaceMainConn has ended all other connections
@@ -88,7 +88,7 @@ func (e *Engine) OpenRemote(ctx context.Context, p peer.ID, pace *Limiter) (*Rem
 	}}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.setMainConn(ctx, l)
+	r.setAndWatchMainConn(ctx, l)
 	return r, nil
 }
 
@@ -165,7 +165,7 @@ func (r *Remote) Span(ctx context.Context, id content.ID, size int64, span conte
 				return r.corruptError(id, "chunk groups are missing")
 			}
 			next++
-			r.countReceived(ctx, id, int64(len(a.Data)))
+			r.countBytesAndAddLanes(ctx, id, int64(len(a.Data)))
 			return fn(a.Index, a.Data)
 		})
 	})
@@ -189,8 +189,8 @@ func (r *Remote) requestWithFailover(ctx context.Context, pick func() *lane, do 
 		switch {
 		case ctx.Err() != nil, !l.isConnectionError(err) && !errors.Is(err, errRetired):
 			return err
-		case !r.removeLane(l) && !r.renewMainConn(ctx, l):
-			if r.hitStreamLimit(l) {
+		case !r.dropBrokenLane(l) && !r.renewMainConn(ctx, l):
+			if r.recordResetAtStreamLimit(l) {
 				return ErrBusy
 			}
 			return err
@@ -198,8 +198,9 @@ func (r *Remote) requestWithFailover(ctx context.Context, pick func() *lane, do 
 	}
 }
 
-// removeLane removes a broken connection and reports whether another one is left.
-func (r *Remote) removeLane(l *lane) bool {
+// dropBrokenLane stops using the broken connection l, and reports whether another one is left. A broken main
+// connection stays in r.main until it is replaced.
+func (r *Remote) dropBrokenLane(l *lane) (anyLeft bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if i := slices.Index(r.bulk, l); i >= 0 { // otherwise another request has already removed the connection
@@ -253,8 +254,8 @@ func (r *Remote) timeWaitingForData() time.Duration {
 	return silent
 }
 
-// countReceived counts received bytes, and opens the bulk connections when the source has sent enough data.
-func (r *Remote) countReceived(ctx context.Context, id content.ID, bytes int64) {
+// countBytesAndAddLanes counts received bytes, and opens the bulk connections when the source has sent enough data.
+func (r *Remote) countBytesAndAddLanes(ctx context.Context, id content.ID, bytes int64) {
 	r.mu.Lock()
 	r.received += bytes
 	r.flow.addBytes(bytes, time.Now())
@@ -277,9 +278,9 @@ func (r *Remote) bulkThreshold() int64 {
 	return bulkMin
 }
 
-// Widen opens the bulk connections, unless it was called before. If the peer accepts none, because it is busy or
-// can't be reached, a later call tries again after more data was received than until now. Widen does not wait. The
-// argument id names content that the source has, or is zero.
+// Widen opens the bulk connections, unless it was called before. The peer may accept none, because it is busy or can't
+// be reached. A later call then tries again, once the number of received bytes has more than doubled. Widen
+// does not wait. The argument id names content that the source has, or is zero.
 func (r *Remote) Widen(ctx context.Context, id content.ID) {
 	lanes := BulkLanes
 	if r.lanes != nil {
@@ -328,8 +329,8 @@ func (r *Remote) openLane(ctx context.Context, id content.ID) *lane {
 	return l
 }
 
-// cancelAllRequests cancels all requests without waiting.
-func (r *Remote) cancelAllRequests() {
+// disconnectWithoutWaiting resets all connections, which cancels all requests. r can't be used afterwards.
+func (r *Remote) disconnectWithoutWaiting() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed = true
@@ -344,7 +345,7 @@ func (r *Remote) cancelAllRequests() {
 
 // Close cancels all requests and waits until all goroutines of r have ended.
 func (r *Remote) Close() {
-	r.cancelAllRequests()
+	r.disconnectWithoutWaiting()
 	r.opening.Wait()
 	r.main.close()
 	for _, l := range slices.Concat(r.bulk, r.broken) {

@@ -31,9 +31,10 @@ type speedCheck struct {
 
 func (c *speedCheck) isFast(now time.Time) bool { return !c.slow && now.Sub(c.since) < fastValid }
 
-// measureRate takes the number of all bytes from the source, and the other peers that download from it. Those on this
-// machine use the same processors and disks, so their rates count as well. They are assumed to be equal.
-func (c *speedCheck) measureRate(received int64, others []peer.AddrInfo, now time.Time) {
+// updateFromSample decides again whether the source is slow. received is the total number of bytes from the
+// source, and others are the other peers that download from it. Peers on this machine share its processors and
+// disks, so their rates are added. Each of them is assumed to download as fast as this peer.
+func (c *speedCheck) updateFromSample(received int64, others []peer.AddrInfo, now time.Time) {
 	took := now.Sub(c.since)
 	if took < fastMeasureMin {
 		return
@@ -49,11 +50,11 @@ func (c *speedCheck) measureRate(received int64, others []peer.AddrInfo, now tim
 }
 
 // measureAndCheckSpeed measures the rate of a complete source, and reports whether it is fast.
-func (r *Remote) measureAndCheckSpeed(others []peer.AddrInfo) bool {
+func (r *Remote) measureAndCheckSpeed(others []peer.AddrInfo) (fast bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	r.speed.measureRate(r.received, others, now)
+	r.speed.updateFromSample(r.received, others, now)
 	return r.speed.isFast(now)
 }
 

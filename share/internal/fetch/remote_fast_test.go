@@ -25,7 +25,7 @@ func TestOnlyFastSourcesMakeHelpUnnecessary(t *testing.T) {
 		check := func(after time.Duration, rate int64, want bool) {
 			t.Helper()
 			now, received = now.Add(after), received+rate*after.Microseconds()
-			if c.measureRate(received, others, now); c.isFast(now) != want {
+			if c.updateFromSample(received, others, now); c.isFast(now) != want {
 				t.Errorf("%+v: after %v at %d MB/s, fast = %v, want %v", tt, after, rate, !want, want)
 			}
 		}

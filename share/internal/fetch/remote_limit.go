@@ -19,9 +19,9 @@ import (
 // to it works, this counts as a refusal.
 const turnedAwayMax = 5
 
-// hitStreamLimit reports whether l was lost because the peer is at its stream limit. If so, the next request
-// opens a new stream.
-func (r *Remote) hitStreamLimit(l *lane) bool {
+// recordResetAtStreamLimit reports whether l was lost because the peer is at its stream limit. It also records
+// this in r, so that the next request opens a new stream.
+func (r *Remote) recordResetAtStreamLimit(l *lane) bool {
 	if r.opener == nil || l.stream.Via() == node.ViaRelay || !l.wasResetAtOnce() || !r.opener.node.Connected(r.id) {
 		return false
 	}
@@ -41,7 +41,7 @@ func (r *Remote) hitStreamLimit(l *lane) bool {
 func (l *lane) wasResetAtOnce() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return isReset(l.failed) && l.in.received.Load() == 0
+	return isResetByPeer(l.failed) && l.in.received.Load() == 0
 }
 
 // wasClosedWhenIdle reports whether the peer closed the stream of l while no request was pending, to make room
@@ -52,7 +52,7 @@ func (l *lane) wasClosedWhenIdle() bool {
 	return l.wasIdle && l.in.received.Load() > 0
 }
 
-func isReset(err error) bool {
+func isResetByPeer(err error) bool {
 	var reset *network.StreamError
 	return errors.As(err, &reset) && reset.Remote
 }
@@ -61,7 +61,7 @@ func isReset(err error) bool {
 func (w *streamOpener) openStreamWithRetries(ctx context.Context) (l *lane, err error) {
 	for tries := 0; ; tries++ {
 		l, err = w.openBestLane(ctx, node.OpenOptions{})
-		if !isReset(err) || tries == turnedAwayMax || !w.node.Connected(w.to) {
+		if !isResetByPeer(err) || tries == turnedAwayMax || !w.node.Connected(w.to) {
 			return l, err
 		}
 		node.Await(ctx, time.After(BusyRetry))

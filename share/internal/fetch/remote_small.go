@@ -30,9 +30,9 @@ func (r *Remote) requestSmallFiles(ctx context.Context, files []*SmallFile, answ
 	for l, assigned := range r.spreadOverLanes(files) {
 		cancels = append(cancels, l.requestSmallFiles(assigned, passedOn, func(f *SmallFile, data []byte, err error) {
 			if err == nil {
-				r.countReceived(ctx, f.Entry.ID, int64(len(data)))
+				r.countBytesAndAddLanes(ctx, f.Entry.ID, int64(len(data)))
 			} else if l.isConnectionError(err) {
-				r.removeLane(l)
+				r.dropBrokenLane(l)
 				err = errRetired
 			}
 			answer(f, data, err)

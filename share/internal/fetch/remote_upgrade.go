@@ -38,7 +38,7 @@ type streamOpener struct {
 
 // lockReopening waits until no other goroutine replaces a lost connection. It returns false if ctx ends first.
 // Otherwise the caller must call unlockReopening.
-func (w *streamOpener) lockReopening(ctx context.Context) bool {
+func (w *streamOpener) lockReopening(ctx context.Context) (locked bool) {
 	return node.Send(ctx, w.reopening, struct{}{}) == nil
 }
 
@@ -66,7 +66,7 @@ func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*l
 	}
 	l := newLane(w.paced(node.StreamOf(s)))
 	l.addrs = []ma.Multiaddr{s.Conn().RemoteMultiaddr()}
-	if l.stream.Via() != node.ViaRelay || l.respondsWithin(ctx, relayAnswerMax) {
+	if l.stream.Via() != node.ViaRelay || l.pingWithin(ctx, relayAnswerMax) {
 		return l, nil
 	}
 	l.close()
@@ -84,23 +84,23 @@ func (w *streamOpener) openOverLAN(ctx context.Context) *lane {
 		return nil
 	}
 	l := newLane(w.paced(s))
-	if !l.respondsWithin(ctx, relayAnswerMax) { // only an answer shows that the peer has accepted the stream
+	if !l.pingWithin(ctx, relayAnswerMax) { // only an answer shows that the peer has accepted the stream
 		l.close()
 		return nil
 	}
 	return l
 }
 
-func (l *lane) respondsWithin(ctx context.Context, within time.Duration) bool {
+func (l *lane) pingWithin(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	l.askAndWait(ctx, wire.DataRequest{Kind: wire.FrameInfo}, func(wire.DataAnswer) error { return nil })
 	return ctx.Err() == nil && !l.isBroken()
 }
 
-// setMainConn makes l the main connection for requests, and starts watching for a better one. The caller holds
+// setAndWatchMainConn makes l the main connection for requests, and starts watching for a better one. The caller holds
 // r.mu.
-func (r *Remote) setMainConn(ctx context.Context, l *lane) {
+func (r *Remote) setAndWatchMainConn(ctx context.Context, l *lane) {
 	r.main = l
 	if l.stream.Via() == node.ViaLAN {
 		return // a connection over the local network is already the best one
@@ -133,7 +133,7 @@ func (r *Remote) upgradeConn(ctx context.Context, l *lane) {
 
 // replaceMainConn makes l the main connection, and closes all other connections after their pending answers. If old was
 // already replaced, it closes l. It reports whether there is a usable main connection.
-func (r *Remote) replaceMainConn(ctx context.Context, old, l *lane) bool {
+func (r *Remote) replaceMainConn(ctx context.Context, old, l *lane) (hasMainConn bool) {
 	r.mu.Lock()
 	if r.closed || r.main != old {
 		usable := !r.closed
@@ -145,7 +145,7 @@ func (r *Remote) replaceMainConn(ctx context.Context, old, l *lane) bool {
 	r.broken = append(r.broken, retired...)
 	r.bulk, r.bulkOpening, r.widenFrom = nil, 0, 0
 	r.replaced++
-	r.setMainConn(ctx, l)
+	r.setAndWatchMainConn(ctx, l)
 	r.mu.Unlock()
 	for _, o := range retired {
 		o.drainAndClose()
@@ -157,16 +157,16 @@ func (r *Remote) replaceMainConn(ctx context.Context, old, l *lane) bool {
 //   - A relay closed the connection, and data arrived since the last renewal.
 //   - No data has arrived at all. This is accepted once, because if two hole punches
 //     succeed at the same time, one of the connections is closed.
-//   - The peer was at its stream limit, or closed the idle connection to make room. If it sends nothing in between,
-//     not even that it is busy, it may close turnedAwayMax connections.
+//   - The peer was at its stream limit, or closed the idle connection to make room. Without data or a "busy"
+//     answer in between, the peer may close at most turnedAwayMax connections.
 //
-// It reports whether there is another main connection than lost.
-func (r *Remote) renewMainConn(ctx context.Context, lost *lane) bool {
+// It reports whether another main connection has replaced the lost one.
+func (r *Remote) renewMainConn(ctx context.Context, lost *lane) (renewed bool) {
 	if r.opener == nil || !r.opener.lockReopening(ctx) {
 		return false
 	}
 	defer r.opener.unlockReopening()
-	if r.mayRenewMainConn(lost) {
+	if r.claimMainConnRenewal(lost) {
 		if l, err := r.opener.reopenLane(ctx, lost, node.OpenOptions{Relay: true}); err == nil {
 			r.mu.Lock()
 			r.receivedAtRenewal = r.received
@@ -180,8 +180,9 @@ func (r *Remote) renewMainConn(ctx context.Context, lost *lane) bool {
 	return !r.closed && r.main != lost // even if no connection could be opened, upgradeConn may have replaced lost
 }
 
-// mayRenewMainConn reports whether one of the cases of renewMainConn applies.
-func (r *Remote) mayRenewMainConn(lost *lane) bool {
+// claimMainConnRenewal reports whether one of the cases of renewMainConn applies. It uses up the cases that
+// allow only one attempt.
+func (r *Remote) claimMainConnRenewal(lost *lane) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed || r.main != lost {

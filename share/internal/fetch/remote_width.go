@@ -75,7 +75,7 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 			return
 		}
 		r.reopenMainConnIfLost(ctx)
-		full, known := r.isCongested(ctx, id)
+		full, known := r.probeCongestion(ctx, id)
 		g := measurement{congested: full}
 		now, sum := time.Now(), r.receivedBytes()
 		g.rate = float64(sum-came) / now.Sub(at).Seconds()
@@ -125,7 +125,7 @@ func (r *Remote) reopenMainConnIfLost(ctx context.Context) {
 	usable := !r.closed && r.main == lost
 	if usable {
 		r.broken = append(r.broken, lost)
-		r.setMainConn(ctx, l)
+		r.setAndWatchMainConn(ctx, l)
 	}
 	r.mu.Unlock()
 	if !usable {
@@ -142,7 +142,7 @@ func (r *Remote) receivedBytes() (sum int64) {
 	return sum
 }
 
-func (r *Remote) laneStatus() (lanes int, idle bool) {
+func (r *Remote) laneStatus() (lanes int, anyIdle bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.bulk), slices.ContainsFunc(r.bulk, func(l *lane) bool { return l.pendingBytes.Load() == 0 })
@@ -152,7 +152,7 @@ func (r *Remote) laneStatus() (lanes int, idle bool) {
 // one. If the pending answers on the busiest connection would take longer than relieveAfter, retireBusiestLane
 // asks the peer to end them early, and then closes the connection. The remaining chunk groups are requested
 // on the other connections. retireBusiestLane reports whether it has closed a connection.
-func (r *Remote) retireBusiestLane(rate float64) bool {
+func (r *Remote) retireBusiestLane(rate float64) (retired bool) {
 	r.mu.Lock()
 	var most *lane
 	for _, l := range r.bulk {
@@ -171,10 +171,10 @@ func (r *Remote) retireBusiestLane(rate float64) bool {
 	return true
 }
 
-// isCongested sends a small request during the download and reports whether its answer was delayed by a queue
+// probeCongestion sends a small request during the download and reports whether its answer was delayed by a queue
 // on the line or at the source. It repeats the request, because a single delay may be caused by packet loss
-// or a busy machine. The second result is false if there is no answer.
-func (r *Remote) isCongested(ctx context.Context, id content.ID) (full, known bool) {
+// or a busy machine. The result answered is false if the peer did not answer in time.
+func (r *Remote) probeCongestion(ctx context.Context, id content.ID) (congested, answered bool) {
 	r.mu.Lock()
 	trip, main := r.minRoundTrip(), r.main
 	r.mu.Unlock()
@@ -193,8 +193,8 @@ func (r *Remote) isCongested(ctx context.Context, id content.ID) (full, known bo
 	return true, true
 }
 
-// setLaneCount changes the number of bulk connections to n. It counts those that another call is opening. The peer may
-// accept fewer than n.
+// setLaneCount changes the number of bulk connections to n. Connections that another call is opening count towards n.
+// The peer may accept fewer than n.
 func (r *Remote) setLaneCount(ctx context.Context, id content.ID, n int) {
 	r.mu.Lock()
 	retired := slices.Clone(r.bulk[min(n, len(r.bulk)):])
@@ -216,9 +216,9 @@ func (r *Remote) setLaneCount(ctx context.Context, id content.ID, n int) {
 // addLane adds a bulk connection that setLaneCount has opened. It closes the connection if replaceMainConn has been
 // called since then, because the connection may use the previous path to the peer. l is nil if no connection
 // could be opened.
-func (r *Remote) addLane(l *lane, replaced int) {
+func (r *Remote) addLane(l *lane, replacedAtDial int) {
 	r.mu.Lock()
-	current := r.replaced == replaced
+	current := r.replaced == replacedAtDial
 	if current {
 		r.bulkOpening--
 	}

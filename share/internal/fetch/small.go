@@ -146,7 +146,7 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 	defer cancel()
 	for {
 		live, more, change := s.crowd.Members()
-		able := s.selectPipeliningSources(live, func(p pipeline, src *smallSource) {
+		able := s.startPipeliningSources(live, func(p pipeline, src *smallSource) {
 			g.Go(func() { s.keepRequestingFiles(sources, p, src) })
 		})
 		var lost []*SmallFile
@@ -177,9 +177,9 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 	}
 }
 
-// selectPipeliningSources returns those of the given sources that implement pipeline. It calls the function begin for
-// each new source.
-func (s *SmallFetch) selectPipeliningSources(live []Source, begin func(p pipeline, src *smallSource)) (able []Source) {
+// startPipeliningSources returns the sources in live that implement pipeline. It registers the new ones among
+// them, and calls startNew for each new one.
+func (s *SmallFetch) startPipeliningSources(live []Source, startNew func(p pipeline, src *smallSource)) (able []Source) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range live {
@@ -190,7 +190,7 @@ func (s *SmallFetch) selectPipeliningSources(live []Source, begin func(p pipelin
 		able = append(able, p)
 		if s.sources[p] == nil {
 			s.sources[p] = newSmallSource()
-			begin(p, s.sources[p])
+			startNew(p, s.sources[p])
 		}
 	}
 	return able
@@ -253,18 +253,19 @@ func (s *SmallFetch) requestFiles(ctx context.Context, p pipeline, files []*Smal
 	b.pending.Store(int64(len(files)))
 	b.cancel = p.requestSmallFiles(ctx, files, func(f *SmallFile, data []byte, err error) {
 		defer b.pending.Add(-1)
-		s.passAnswerToWorker(ctx, p, f, data, err)
+		s.forwardOrRequeueFile(ctx, p, f, data, err)
 	})
 	return b
 }
 
-// passAnswerToWorker passes an answer from the stream's reader to a worker.
-func (s *SmallFetch) passAnswerToWorker(ctx context.Context, p pipeline, f *SmallFile, data []byte, err error) {
+// forwardOrRequeueFile passes the data of f from the stream's reader to a worker. After an error, it puts f
+// back into the queue instead.
+func (s *SmallFetch) forwardOrRequeueFile(ctx context.Context, p pipeline, f *SmallFile, data []byte, err error) {
 	if err == nil && len(data) > content.GroupSize {
 		err = &report.CorruptError{ID: f.Entry.ID, Peer: p.Peer(), Reason: "chunk group 0 is too large", Stale: true}
 	}
 	if err != nil && ctx.Err() == nil {
-		s.requeueRefusedFile(p, f, err)
+		s.penalizeSourceAndRequeue(p, f, err)
 	}
 	s.countAnswer(p)
 	if err == nil {
@@ -291,16 +292,17 @@ func (s *SmallFetch) countAnswer(p pipeline) {
 	}
 }
 
-// requeueRefusedFile puts f back into the queue after p failed to send it.
-func (s *SmallFetch) requeueRefusedFile(p pipeline, f *SmallFile, err error) {
+// penalizeSourceAndRequeue puts f back into the queue after p failed to send it. Depending on err, p is paused,
+// dropped, or used as before.
+func (s *SmallFetch) penalizeSourceAndRequeue(p pipeline, f *SmallFile, err error) {
 	if errors.Is(err, ErrBusy) {
-		if rest := s.pauseSource(p, f, err); rest > 0 {
+		if rest := s.pauseSourceAndRequeue(p, f, err); rest > 0 {
 			s.crowd.reportBusy(p, rest)
 		}
 		return
 	}
 	lost := errors.Is(err, errRetired) // only one connection to p was lost, so ask p again
-	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.crowd.recordFaultAndDrop(p, err)
+	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.crowd.penalizeSource(p, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	src := s.sources[p]
@@ -334,7 +336,8 @@ func (s *SmallFetch) runWorker(ctx, asking context.Context, g *errgroup.Group, w
 	}
 }
 
-// countAsPending counts a file that is being judged as pending, which limits the number of such files.
+// countAsPending counts a file that failed verification as a pending request to p. This limits how many calls
+// of blameSourceOrListing run at a time.
 func (s *SmallFetch) countAsPending(p pipeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -375,7 +378,7 @@ func (s *SmallFetch) blameSourceOrListing(ctx context.Context, p pipeline, file 
 	case errors.As(err, new(sizeError)):
 		return err
 	case err != nil:
-		s.requeueRefusedFile(p, file, err)
+		s.penalizeSourceAndRequeue(p, file, err)
 	default:
 		s.passDataToWorker(ctx, p, file, proved.last)
 	}

@@ -254,7 +254,7 @@ func (t *Transfer) Read(index int64, buf *[content.GroupSize]byte) ([]byte, erro
 // parts to send.
 func (t *Transfer) OfferAsker(p peer.ID) {
 	if t.crowd != nil {
-		t.crowd.addRequesterAsCandidate(t.get, p)
+		t.crowd.dialRequestingPeer(t.get, p)
 	}
 }
 

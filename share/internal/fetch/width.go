@@ -135,9 +135,9 @@ func (w *width) evaluateConnCountTrial(g measurement) {
 	}
 }
 
-// endConnCountTrial ends the trial of another number of connections. If stay is false, it restores the previous number.
-func (w *width) endConnCountTrial(stay bool) {
-	if !stay {
+// endConnCountTrial ends the trial of another number of connections. If keepNewCount is false, it restores the previous number.
+func (w *width) endConnCountTrial(keepNewCount bool) {
+	if !keepNewCount {
 		if w.lanes < w.trialFrom {
 			w.useful = w.trialFrom
 		}

@@ -37,9 +37,9 @@ func allowsIncrementalUpdate(f *catalog.Followed, root *os.Root, system disk.Sys
 // Version is the listing of a directory with its attributes.
 type Version struct{ List, Attrs *listing.File }
 
-// findChanged compares the publisher's version with the one that was saved last. It writes the changed entries and their
-// attributes to part. It returns errWhole if the user may have to be asked about the removed files.
-func findChanged(f *catalog.Followed, saved, now, part Version) (*Changed, error) {
+// extractChanges compares the publisher's version with the one that was saved last. It writes the changed entries and
+// their attributes to part. It returns errWhole if the user may have to be asked about the removed files.
+func extractChanges(f *catalog.Followed, saved, now, part Version) (*Changed, error) {
 	paths, err := listing.Changed(saved.List, now.List, changedPathsMax)
 	if err != nil {
 		return nil, err

@@ -26,7 +26,7 @@ func TestEditedFileWithRestoredTimesStays(t *testing.T) {
 	settable := disk.Identity{Size: 9, Mtime: 7e9, Ctime: 7e9} // as exFAT has it
 	u := &Update{Batch: placing.Batch{Root: root}, written: map[string]*catalog.FollowedFile{}, isFile: map[string]bool{}}
 	s := &placing.Source{Path: "safe.hc", At: "safe.hc", ID: published, Found: settable}
-	if err := u.removeFile(t.Context(), s); err != nil || s.At != s.Path {
+	if err := u.setAsideRemovedFile(t.Context(), s); err != nil || s.At != s.Path {
 		t.Errorf("the edited file was moved to %s (%v)", s.At, err)
 	}
 	if len(u.batch.gone) != 1 {

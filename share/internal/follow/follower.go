@@ -294,9 +294,9 @@ func (fo *Follower) runJob(ctx context.Context, j *job) {
 	}
 }
 
-// updateDirectory brings a directory up to date once. The last argument is the time since the previous call for this
-// directory.
-func (fo *Follower) updateDirectory(ctx context.Context, j *job, ran time.Duration) error {
+// updateDirectory brings a directory up to date once. sinceLastCall is the time since the previous call for
+// this directory.
+func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall time.Duration) error {
 	fo.mu.Lock()
 	f := j.record
 	if j.accepted != nil {
@@ -312,7 +312,7 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, ran time.Durati
 	}
 	fo.mu.Unlock()
 	begun, start := false, time.Now()
-	got, err := fo.UpdateDir(ctx, &f, ran, func(p report.Progress) {
+	got, err := fo.UpdateDir(ctx, &f, sinceLastCall, func(p report.Progress) {
 		fo.mu.Lock()
 		if !begun { // there is a new version
 			begun = true
@@ -379,8 +379,8 @@ func checkConfirmed(f catalog.Followed, since time.Time) error {
 }
 
 // awaitNewVersion waits until the publisher of a directory has a new version, or the given time has passed.
-func (fo *Follower) awaitNewVersion(ctx context.Context, j *job, most time.Duration) {
-	due, ask := time.After(most), time.Tick(newsEvery)
+func (fo *Follower) awaitNewVersion(ctx context.Context, j *job, timeout time.Duration) {
+	due, ask := time.After(timeout), time.Tick(newsEvery)
 	for {
 		select {
 		case <-ctx.Done():
@@ -398,9 +398,9 @@ func (fo *Follower) awaitNewVersion(ctx context.Context, j *job, most time.Durat
 	}
 }
 
-// recordConfirmation records that the publisher has just confirmed the version of a directory. It returns true if the
-// status reports that the publisher had not done so.
-func (fo *Follower) recordConfirmation(j *job) bool {
+// recordConfirmation records that the publisher has just confirmed the version of a directory. It returns true
+// if the directory's status still shows the version as unconfirmed.
+func (fo *Follower) recordConfirmation(j *job) (wasUnconfirmed bool) {
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	j.status.Checked = time.Now()

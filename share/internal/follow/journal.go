@@ -28,7 +28,7 @@ import (
 // an earlier version would count as edited by the user, and missing files as deleted by the user.
 //
 // The journal has one JSON value per line: a journalHead, and then one journalLine for each change of a record.
-// It is only appended to. Before it has many outdated lines, it is written anew with another ID. So its ID and
+// It is only appended to. When too many lines are outdated, a new journal with another ID replaces it. So its ID and
 // its size identify its state.
 
 var (
@@ -113,14 +113,14 @@ func (u *Update) reconcileRecordsWithJournal(ctx context.Context) error {
 	switch {
 	case known.ID == "" && len(before) > 0: // an earlier version of this program has written the records
 	case known.ID == "" && journal != nil: // the user follows the directory again, or has lost the data directory
-		u.written = u.markRecordsUncertain(journal, catalog.Users)
+		u.written = u.makeUncertainRecords(journal, catalog.Users)
 	case journal != nil:
 		u.written = journal
 	case !slices.ContainsFunc(slices.Collect(maps.Values(before)), u.isSameFileAsWritten): // otherwise the user has only deleted the journal
-		u.written = u.markRecordsUncertain(before, catalog.PerhapsUsers)
+		u.written = u.makeUncertainRecords(before, catalog.PerhapsUsers)
 	}
 	u.Record.Journal = catalog.JournalMark{} // so that flushBatch does not append to the old journal
-	if err := u.replaceRecords(ctx, before); err != nil {
+	if err := u.storeWrittenRecords(ctx, before); err != nil {
 		u.Record.Journal = known // so that the next update corrects the records again
 		return err
 	}
@@ -128,8 +128,9 @@ func (u *Update) reconcileRecordsWithJournal(ctx context.Context) error {
 	return nil
 }
 
-// replaceRecords replaces the records in the catalog, which are passed as the argument before, by u.written.
-func (u *Update) replaceRecords(ctx context.Context, before map[string]*catalog.FollowedFile) error {
+// storeWrittenRecords replaces the records in the catalog by u.written. The argument before has the records
+// that are in the catalog now.
+func (u *Update) storeWrittenRecords(ctx context.Context, before map[string]*catalog.FollowedFile) error {
 	for _, w := range u.written {
 		if old := before[w.Path]; old == nil || *old != *w {
 			u.batch.put = append(u.batch.put, *w)
@@ -146,10 +147,11 @@ func (u *Update) replaceRecords(ctx context.Context, before map[string]*catalog.
 	return u.flushBatch(ctx)
 }
 
-// markRecordsUncertain returns records for a directory that may not be the one in which the files were written. Missing
+// makeUncertainRecords returns records for a directory that may not be the one in which the files were written. Missing
 // files have no record, so that they are downloaded again. The other files are read, and count as edited only
-// if their content differs from the recorded one. They belong to the given origin.
-func (u *Update) markRecordsUncertain(records map[string]*catalog.FollowedFile, origin catalog.Origin) map[string]*catalog.FollowedFile {
+// if their content differs from the recorded one. Their records get the given origin, unless their own origin
+// has a higher value.
+func (u *Update) makeUncertainRecords(records map[string]*catalog.FollowedFile, origin catalog.Origin) map[string]*catalog.FollowedFile {
 	doubted := map[string]*catalog.FollowedFile{}
 	for path, w := range records {
 		if _, err := u.Root.Lstat(path); err != nil || w.Dir {

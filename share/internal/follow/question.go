@@ -25,7 +25,7 @@ func (q *Question) Error() string { return q.Text }
 // Accept records in f that the user has agreed to the update.
 func (q *Question) Accept(f *catalog.Followed) { f.Accepted = append(f.Accepted, q.recordKey()) }
 
-// recordKey identifies the question in catalog.Followed.Accepted. The number of files in the text is not a part of it,
+// recordKey identifies the question in catalog.Followed.Accepted. The key leaves out the number of files,
 // because new files arrive while the question is open.
 func (q *Question) recordKey() string {
 	if q.removal {
@@ -34,8 +34,8 @@ func (q *Question) recordKey() string {
 	return q.Version.Hex() + " " + q.Text
 }
 
-// askUnlessAccepted returns the question, or nil if the user has accepted it.
-func (q *Question) askUnlessAccepted(f *catalog.Followed) error {
+// errorUnlessAccepted returns the question, or nil if the user has accepted it.
+func (q *Question) errorUnlessAccepted(f *catalog.Followed) error {
 	if slices.Contains(f.Accepted, q.recordKey()) {
 		return nil
 	}
@@ -45,20 +45,20 @@ func (q *Question) askUnlessAccepted(f *catalog.Followed) error {
 	return report.WithKey(q, "followed.older", nil)
 }
 
-// askAboutRollback returns a Question if the publisher has gone back to an older version than the one that is here,
+// checkRollback returns a Question if the publisher has gone back to an older version than the one that is here,
 // or has edited an older one. The argument m is the manifest of the new version.
-func askAboutRollback(f *catalog.Followed, m report.Manifest) error {
+func checkRollback(f *catalog.Followed, m report.Manifest) error {
 	edited := m.Since > f.Since && m.After != 0 && m.After < f.Since
 	if m.Since == 0 || m.Since >= f.Since && !edited {
 		return nil
 	}
-	return (&Question{Version: m.ID, Text: "the publisher has gone back to an older version, maybe from a backup"}).askUnlessAccepted(f)
+	return (&Question{Version: m.ID, Text: "the publisher has gone back to an older version, maybe from a backup"}).errorUnlessAccepted(f)
 }
 
-// askAboutMassRemoval returns a Question if more than half of the files would disappear. It compares with the largest
+// checkMassRemoval returns a Question if more than half of the files would disappear. It compares with the largest
 // number of files during the last day, because a publisher may remove a directory in several steps. Files that
 // were replaced by as many others do not count.
-func (u *Update) askAboutMassRemoval() error {
+func (u *Update) checkMassRemoval() error {
 	f := u.Record
 	if age := u.Now.Sub(f.MostAt); u.had > f.Most || age < 0 || age > 24*time.Hour {
 		f.Most, f.MostAt = u.had, u.Now
@@ -67,7 +67,7 @@ func (u *Update) askAboutMassRemoval() error {
 		return nil
 	}
 	text := fmt.Sprintf("the publisher has removed more than half of %s", report.Count(f.Most, "file"))
-	err := (&Question{Version: u.Tree.ID, Text: text, removal: true}).askUnlessAccepted(f)
+	err := (&Question{Version: u.Tree.ID, Text: text, removal: true}).errorUnlessAccepted(f)
 	if err == nil {
 		f.Most, f.MostAt = u.has, u.Now
 	}
@@ -77,7 +77,7 @@ func (u *Update) askAboutMassRemoval() error {
 // isContentGoneUpstream reports whether the publisher no longer has the content of a removed file at any path.
 func (u *Update) isContentGoneUpstream(s *placing.Source) bool { return !u.ids[s.ID] }
 
-// keepFilesGoneUpstream excludes the lost files from the update.
+// keepFilesGoneUpstream cancels the removal of the files whose content the publisher no longer has at any path.
 func (u *Update) keepFilesGoneUpstream() {
 	for _, s := range u.gone {
 		if u.isContentGoneUpstream(s) {

@@ -68,10 +68,10 @@ func (u *Update) Run(ctx context.Context) error {
 		return err
 	}
 	defer u.Close()
-	if err := u.readVersions(ctx); err != nil {
+	if err := u.loadVersionsAndPlanRemovals(ctx); err != nil {
 		return err
 	}
-	asked := u.askAboutMassRemoval()
+	asked := u.checkMassRemoval()
 	if asked != nil {
 		u.keepFilesGoneUpstream()
 	}
@@ -79,12 +79,12 @@ func (u *Update) Run(ctx context.Context) error {
 	if err := u.Catalog.PutFollowed(u.Record); err != nil {
 		return err
 	}
-	for _, s := range u.gone { // if the publisher brings a file back later, its record must not look as if the user had deleted it
+	for _, s := range u.gone { // the publisher may restore a file later, so the record must not suggest that the user has deleted the file
 		w := *u.written[s.Path]
 		w.Next = s.ID
 		u.batch.put = append(u.batch.put, w)
 	}
-	for _, step := range []func(context.Context) error{u.flushBatch, u.moveBlockingFiles, u.compareFiles, u.recordPlannedWrites, u.MoveLocal} {
+	for _, step := range []func(context.Context) error{u.flushBatch, u.moveBlockingFiles, u.planFileWrites, u.recordPlannedWrites, u.MoveLocal} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -96,19 +96,19 @@ func (u *Update) Run(ctx context.Context) error {
 		return err
 	}
 	for _, s := range u.gone {
-		if err := u.removeFile(ctx, s); err != nil {
+		if err := u.setAsideRemovedFile(ctx, s); err != nil {
 			return err
 		}
 	}
 	return cmp.Or(u.flushBatch(ctx), asked)
 }
 
-// readVersions loads the records of the files that earlier updates saved, and the list of the publisher's files. It
-// then finds the files that the publisher has removed.
-func (u *Update) readVersions(ctx context.Context) error {
+// loadVersionsAndPlanRemovals loads the records of the files that earlier updates saved, and the list of the
+// publisher's files. It then finds the files that the publisher has removed.
+func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 	u.written, u.isFile, u.ids = map[string]*catalog.FollowedFile{}, map[string]bool{}, map[content.ID]bool{}
 	u.modes = map[string]fs.FileMode{".": 0o777}
-	if err := u.readRecords(ctx); err != nil {
+	if err := u.loadAndReconcileRecords(ctx); err != nil {
 		return err
 	}
 	here, attrs := disk.NewLocalizer(u.System), listing.WalkAttrs(u.Tree.Attrs)
@@ -153,8 +153,8 @@ func (u *Update) readVersions(ctx context.Context) error {
 	return nil
 }
 
-// readRecords loads the records of the files that earlier updates have written, or those in u.Changed.
-func (u *Update) readRecords(ctx context.Context) error {
+// loadAndReconcileRecords loads the records of the files that earlier updates have written, or those in u.Changed.
+func (u *Update) loadAndReconcileRecords(ctx context.Context) error {
 	if u.Changed != nil {
 		for _, p := range u.Changed.Paths {
 			f, ok, err := u.Catalog.FollowedFile(u.Record.Key, string(p))
@@ -187,12 +187,12 @@ func (u *Update) readRecords(ctx context.Context) error {
 // planFileRemoval is called for a file that the publisher no longer has. It adds the file to u.gone, unless the user
 // has edited or deleted the file here.
 func (u *Update) planFileRemoval(ctx context.Context, w *catalog.FollowedFile) error {
-	found, err := u.examineFile(ctx, w.Path, -1, w.ID) // before the file is moved away, removeFile calls CheckUnedited
+	found, err := u.examineFile(ctx, w.Path, -1, w.ID) // before the file is moved away, setAsideRemovedFile calls CheckUnedited
 	if err != nil {
 		return u.CollectProblem(w.Path, err)
 	}
 	if found.untouched && w.Origin != catalog.Users {
-		u.gone = append(u.gone, u.markForReplacement(w.Path, found))
+		u.gone = append(u.gone, u.markAsLeaving(w.Path, found))
 		return nil
 	}
 	if dir := path.Dir(w.Path); w.Dir {
@@ -204,16 +204,16 @@ func (u *Update) planFileRemoval(ctx context.Context, w *catalog.FollowedFile) e
 	return nil
 }
 
-// markForReplacement records that the file at a local path will be replaced or removed.
-func (u *Update) markForReplacement(local string, found present) *placing.Source {
+// markAsLeaving records that the file at a local path will be replaced or removed.
+func (u *Update) markAsLeaving(local string, found present) *placing.Source {
 	s := &placing.Source{Path: local, At: local, ID: found.id, Found: found.identity, Read: found.read, Origin: found.origin}
 	u.Leaving[local] = s
 	return s
 }
 
-// removeFile moves a file to the old versions, because the publisher no longer has it. It does nothing if the
+// setAsideRemovedFile moves a file to the old versions, because the publisher no longer has it. It does nothing if the
 // file is no longer at its path. If the user has edited the file, it stays.
-func (u *Update) removeFile(ctx context.Context, s *placing.Source) error {
+func (u *Update) setAsideRemovedFile(ctx context.Context, s *placing.Source) error {
 	if err := u.CheckUnedited(ctx, s); errors.Is(err, placing.ErrBusy) {
 		u.batch.gone = append(u.batch.gone, s.Path)
 		return u.flushIfFull(ctx)
@@ -247,8 +247,9 @@ type present struct {
 // the content that was last written there nor the wanted content. The parameters size and wanted are the size
 // and the ID of the wanted content.
 //
-// On some disks, programs can restore all times of a file that they have edited, as VeraCrypt does. There,
-// it reads a file before another content replaces it.
+// On some disks, programs can restore all times of a file that they have edited, as VeraCrypt does. On these
+// disks, examineFile reads a file even if its times are unchanged, unless the wanted content is the one that
+// was last written.
 func (u *Update) examineFile(ctx context.Context, local string, size int64, wanted content.ID) (p present, err error) {
 	info, err := u.Root.Lstat(local)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
@@ -296,7 +297,7 @@ func (u *Update) moveBlockingFiles(ctx context.Context) error {
 			blocks = u.isFile[dir]
 		}
 		if blocks {
-			if err := u.removeFile(ctx, s); err != nil {
+			if err := u.setAsideRemovedFile(ctx, s); err != nil {
 				return err
 			}
 		}
@@ -304,8 +305,8 @@ func (u *Update) moveBlockingFiles(ctx context.Context) error {
 	return nil
 }
 
-// compareFiles finds out which files must be written, and where.
-func (u *Update) compareFiles(ctx context.Context) error {
+// planFileWrites finds out which files must be written, and where.
+func (u *Update) planFileWrites(ctx context.Context) error {
 	beside := map[string][]*catalog.FollowedFile{} // files that were saved beside an edited file, by the path of the edited file
 	for _, w := range u.written {
 		if w.Beside != "" && !u.isFile[w.Path] {
@@ -344,7 +345,7 @@ func (u *Update) compareFiles(ctx context.Context) error {
 		same := w != nil && w.ID == t.Entry.ID && w.Next.IsZero() // the publisher still has the version that was last written here
 		switch {
 		case found.exists && found.id == t.Entry.ID && found.exactly && (w.Executable != t.Entry.Executable || w.Time != t.Attrs.Mtime):
-			u.markForReplacement(t.Local, found) // only the file's attributes have changed, so MoveLocal saves the file again with the new attributes
+			u.markAsLeaving(t.Local, found) // only the file's attributes have changed, so MoveLocal saves the file again with the new attributes
 			u.Targets = append(u.Targets, t)
 		case found.exists && found.id == t.Entry.ID:
 			if !found.untouched {
@@ -356,7 +357,7 @@ func (u *Update) compareFiles(ctx context.Context) error {
 		case !found.exists || found.untouched:
 			u.Targets = append(u.Targets, t)
 			if found.exists {
-				u.markForReplacement(t.Local, found)
+				u.markAsLeaving(t.Local, found)
 			}
 		case copied >= 0: // this version was already saved beside the edited file
 			beside[t.Local] = slices.Delete(beside[t.Local], copied, copied+1)
@@ -364,7 +365,7 @@ func (u *Update) compareFiles(ctx context.Context) error {
 			return errWhole // to find an unused name, all records are needed
 		default:
 			u.Record.Plain = false
-			t.Beside, t.Local = t.Local, u.conflictCopyName(t.Local)
+			t.Beside, t.Local = t.Local, u.reserveConflictCopyName(t.Local)
 			u.Targets = append(u.Targets, t)
 		}
 	}
@@ -390,9 +391,9 @@ func (u *Update) indexRemovedByLowerCase() map[string]*placing.Source {
 	return byName
 }
 
-// conflictCopyName returns an unused name for the publisher's version of a file that was edited here, such as "plan
-// (ann, 2026-12-20).txt".
-func (u *Update) conflictCopyName(local string) string {
+// reserveConflictCopyName returns an unused name for the publisher's version of a file that was edited here, such as
+// "plan (ann, 2026-12-20).txt".
+func (u *Update) reserveConflictCopyName(local string) string {
 	dir, base := path.Split(local)
 	ext := path.Ext(base)
 	if ext == base {

@@ -65,7 +65,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	if found[0].Kind != names.KindDir {
 		return got, notDirectoryError(f)
 	}
-	root, err := fo.openDir(f)
+	root, err := fo.openOrCreateDir(f)
 	if err != nil {
 		return got, err
 	}
@@ -87,8 +87,8 @@ func notDirectoryError(f *catalog.Followed) error {
 	return fmt.Errorf("%s is a file, and only directories can be followed: %w", names.Escape(string(f.Name)), report.ErrRefused)
 }
 
-// openDir opens a followed directory. It creates the directory only before the first update.
-func (fo *Follower) openDir(f *catalog.Followed) (*os.Root, error) {
+// openOrCreateDir opens a followed directory. It creates the directory only before the first update.
+func (fo *Follower) openOrCreateDir(f *catalog.Followed) (*os.Root, error) {
 	if err := fo.Mounts.Check(f.Dir); err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (k *followed) SaveFile(context.Context, resolve.Candidate, *download.Got) e
 // SaveDir updates the directory to the version c. If it can, it visits only the files that have changed.
 func (k *followed) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *download.Got) (err error) {
 	f, m := k.record, download.OpenManifest(c)
-	if err := cmp.Or(k.checkNestedInWatchedShare(list), askAboutRollback(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
+	if err := cmp.Or(k.checkNestedInWatchedShare(list), checkRollback(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
 		return err
 	}
 	defer k.Access.Arriving(f.Dir, k.Scope)()
@@ -199,14 +199,14 @@ func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Upd
 		defer (*file).Discard()
 	}
 	u = k.newUpdate()
-	if u.Changed, err = findChanged(k.record, k.saved, k.now, part); err != nil {
+	if u.Changed, err = extractChanges(k.record, k.saved, k.now, part); err != nil {
 		return nil, errWhole // also if the listing is invalid, because an update of all files reports that
 	}
 	if err = k.runUpdate(ctx, u, part); u.Tree == nil || errors.Is(err, errWhole) {
 		return nil, err
 	}
 	u.Tree.Files, u.Tree.Size = u.Changed.Files, u.Changed.Size
-	return u, errors.Join(err, k.updateVisitedFileRecords(context.WithoutCancel(ctx), u))
+	return u, errors.Join(err, k.reviseShare(context.WithoutCancel(ctx), u))
 }
 
 func (k *followed) newUpdate() *Update {
@@ -233,7 +233,7 @@ func (k *followed) runUpdate(ctx context.Context, u *Update, v Version) error {
 func (k *followed) replaceShare(ctx context.Context, u *Update) error {
 	attrs, rest, err := u.Tree.Keep(ctx)
 	if err == nil {
-		r := k.describeShare(u, u.Key, k.record.Dir, attrs)
+		r := k.newShareRecord(u, u.Key, k.record.Dir, attrs)
 		err = k.Publisher.Replace(k.share, func() error { return k.Catalog.Finish(&r, rest...) })
 	}
 	if err != nil {
@@ -242,8 +242,9 @@ func (k *followed) replaceShare(ctx context.Context, u *Update) error {
 	return k.Publisher.AnnounceLater(k.record.Dir)
 }
 
-// updateVisitedFileRecords changes the records of the files that u has visited.
-func (k *followed) updateVisitedFileRecords(ctx context.Context, u *Update) error {
+// reviseShare changes the existing share to the new version. It replaces only the records of the listing, the
+// attributes, and the files that u has visited.
+func (k *followed) reviseShare(ctx context.Context, u *Update) error {
 	old, changed := k.share, u.Shared
 	gone := []string{k.Listings.Path(old.ID), k.Listings.Path(old.Attrs)}
 	for _, p := range u.Changed.Paths {
@@ -256,10 +257,10 @@ func (k *followed) updateVisitedFileRecords(ctx context.Context, u *Update) erro
 		}
 		changed = append(changed, kept)
 	}
-	return k.Publisher.Revise(old, k.describeShare(u, old.Key, old.Path, changed[len(changed)-1].Record.ID), changed, gone)
+	return k.Publisher.Revise(old, k.newShareRecord(u, old.Key, old.Path, changed[len(changed)-1].Record.ID), changed, gone)
 }
 
-func (k *followed) describeShare(u *Update, key catalog.Key, path string, attrs content.ID) catalog.Record {
+func (k *followed) newShareRecord(u *Update, key catalog.Key, path string, attrs content.ID) catalog.Record {
 	c := k.content
 	r := k.NewRecord(c, download.Got{Name: c.Name, ID: c.ID, Kind: names.KindDir, Path: path, Size: u.Tree.Size, Files: u.Tree.Files})
 	r.Key, r.Attrs = key, attrs

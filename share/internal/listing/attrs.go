@@ -16,7 +16,7 @@ import (
 func (f *File) BeginAttrs(root disk.Attrs) { f.root = root }
 
 // EndAttrs must be called after the last WriteAttrs.
-func (f *File) EndAttrs() error { return f.writeRootDirLine("") }
+func (f *File) EndAttrs() error { return f.writeRootLineIfDue("") }
 
 // WriteAttrs writes the attributes of one entry. It skips an entry without a path, one whose time or mode is
 // out of range, and a second entry with the same path.
@@ -24,7 +24,7 @@ func (f *File) WriteAttrs(a disk.Attrs) error {
 	if a.Path == "" || !a.Fits() {
 		return nil
 	}
-	if err := f.writeRootDirLine(a.Path); err != nil {
+	if err := f.writeRootLineIfDue(a.Path); err != nil {
 		return err
 	}
 	if a.Path <= f.last {
@@ -35,9 +35,9 @@ func (f *File) WriteAttrs(a disk.Attrs) error {
 	return f.writeLine()
 }
 
-// writeRootDirLine writes the line for the shared directory itself, unless it belongs after the next line. The
+// writeRootLineIfDue writes the line for the shared directory itself, unless it belongs after the next line. The
 // parameter next is the path of the next line, or empty after the last one.
-func (f *File) writeRootDirLine(next names.Path) error {
+func (f *File) writeRootLineIfDue(next names.Path) error {
 	a := f.root
 	if a.Path == "" || next != "" && next < a.Path {
 		return nil
@@ -84,7 +84,7 @@ func SeekAttrs(f *File) *AttrsWalk {
 func (w *AttrsWalk) skipTo(p names.Path) {
 	w.stop()
 	r := io.NewSectionReader(w.seek.file, 0, w.seek.size)
-	if err := seekLine(r, w.seek.size, string(p), attrsPath); err != nil {
+	if err := seekNearPath(r, w.seek.size, string(p), attrsPath); err != nil {
 		w.next = nil
 		return
 	}

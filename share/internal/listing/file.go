@@ -87,7 +87,7 @@ func (f *File) Keep(ctx context.Context) (catalog.HashedFile, error) {
 	if err := f.file.Sync(); err != nil {
 		return catalog.HashedFile{}, err
 	}
-	if err := f.dir.renameFile(f, path); err != nil {
+	if err := f.dir.renameAndKeep(f, path); err != nil {
 		return catalog.HashedFile{}, err
 	}
 	identity, err := disk.IdentifyOpen(f.file)
@@ -146,9 +146,9 @@ func (d *Dir) Create() (*File, error) {
 	return &File{dir: d, file: f, out: bufio.NewWriterSize(f, 64<<10)}, nil
 }
 
-// renameFile gives f its final name. It does not sync the directory, because a listing that is lost in a crash is
+// renameAndKeep gives f its final name. It does not sync the directory, because a listing that is lost in a crash is
 // written again.
-func (d *Dir) renameFile(f *File, path string) error {
+func (d *Dir) renameAndKeep(f *File, path string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := osfile.Rename(f.file.Name(), path); err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// scanMax is the number of bytes of a listing that Find reads line by line. It is large enough that a line
-// always begins in the second half of the bytes that are left.
+// scanMax is the number of bytes of a listing that Find reads line by line. Larger ranges are bisected. The
+// limit is so large that a line always begins in the second half of such a range.
 const scanMax = 4 * names.ListingLineMax
 
 // Find returns the entry for p in a listing of the given size: a file, or a directory. A directory that is not
@@ -25,7 +25,7 @@ func Find(r io.ReadSeeker, size int64, p names.Path) (e names.Entry, found bool,
 	if e, err = firstEntryFrom(r, size, string(p)); err != nil || e.Path == p {
 		return e, err == nil, err
 	}
-	inside := string(p) + "/" // other entries may sort before it, such as "a.txt" before "a/b"
+	inside := string(p) + "/" // other entries may sort between p and this prefix, such as "a.txt" before "a/b"
 	e, err = firstEntryFrom(r, size, inside)
 	return e, err == nil && strings.HasPrefix(string(e.Path), inside), err
 }
@@ -42,7 +42,7 @@ func firstEntryFrom(r io.ReadSeeker, size int64, p string) (names.Entry, error) 
 // entriesFrom yields the entries whose path is p or sorts after it.
 func entriesFrom(r io.ReadSeeker, size int64, p string) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
-		if err := seekLine(r, size, p, entryPath); err != nil {
+		if err := seekNearPath(r, size, p, entryPath); err != nil {
 			yield(names.Entry{}, err)
 			return
 		}
@@ -57,8 +57,8 @@ func entriesFrom(r io.ReadSeeker, size int64, p string) iter.Seq2[names.Entry, e
 	}
 }
 
-// Within yields the entries of the directory dir, including those in its subdirectories. If dir is empty, it
-// yields all. It reads only these, as Find does.
+// Within yields the entries of the directory dir, including those in its subdirectories. An empty path selects
+// the whole listing. Like Find, Within does not read the rest of a large listing.
 func Within(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry, error] {
 	if dir == "" {
 		return entriesFrom(r, size, "")
@@ -113,9 +113,9 @@ func Children(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry
 	}
 }
 
-// seekLine moves r to the beginning of a line that is at or shortly before the first line whose path is p or
+// seekNearPath moves r to the beginning of a line that is at or shortly before the first line whose path is p or
 // sorts after it. pathOf returns the path of a line.
-func seekLine(r io.ReadSeeker, size int64, p string, pathOf func(line []byte) (names.Path, error)) error {
+func seekNearPath(r io.ReadSeeker, size int64, p string, pathOf func(line []byte) (names.Path, error)) error {
 	from, to := int64(0), size // the line is between these positions, at which lines begin
 	var before, after string   // paths of the lines just before from, and at to; empty: none
 	for p != "" && to-from > scanMax {

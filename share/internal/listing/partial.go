@@ -12,8 +12,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// wholeMax is the maximum number of chunk groups of a listing that Download.Find downloads completely. It takes
-// a round trip for each part of a larger listing that it reads.
+// wholeMax is the maximum number of chunk groups of a listing that Download.Find downloads completely. For a
+// larger listing, each part that is read costs a round trip.
 const wholeMax = 16
 
 // Download downloads a listing, first only the parts that Find reads, and then the rest with Fetch.

@@ -95,7 +95,7 @@ func (f *File) patchLines(old, part *File, paths []names.Path, pathOf func(line 
 // returns the line.
 func findLine(f *File, p names.Path, pathOf func(line []byte) (names.Path, error)) (at int64, found []byte, err error) {
 	r := io.NewSectionReader(f.file, 0, f.size)
-	if err := seekLine(r, f.size, string(p), pathOf); err != nil {
+	if err := seekNearPath(r, f.size, string(p), pathOf); err != nil {
 		return 0, nil, err
 	}
 	if at, err = r.Seek(0, io.SeekCurrent); err != nil {
@@ -119,27 +119,27 @@ func findLine(f *File, p names.Path, pathOf func(line []byte) (names.Path, error
 }
 
 // Changed returns the paths of the lines that are only in one of two listings, or differ in them, in order. If there are
-// more than max, it returns ErrManyChanges. It reads only these lines completely, and assumes that the listing old is
+// more than max, it returns ErrManyChanges. It parses only the lines that differ, and assumes that the listing old is
 // valid.
 func Changed(old, now *File, max int) ([]names.Path, error) {
-	return compareLines(old, now, max, entryPath)
+	return findChangedPaths(old, now, max, entryPath)
 }
 
 // ChangedAttrs is like Changed, but for attributes.
 func ChangedAttrs(old, now *File, max int) ([]names.Path, error) {
-	return compareLines(old, now, max, attrsPath)
+	return findChangedPaths(old, now, max, attrsPath)
 }
 
 var ErrManyChanges = errors.New("two listings have many differences")
 
-func compareLines(old, now *File, max int, pathOf func(line []byte) (names.Path, error)) (paths []names.Path, err error) {
+func findChangedPaths(old, now *File, max int, pathOf func(line []byte) (names.Path, error)) (paths []names.Path, err error) {
 	a, b := lineReader{of: old, pathOf: pathOf}, lineReader{of: now, pathOf: pathOf}
-	a.readLine()
-	b.readLine()
+	a.advance()
+	b.advance()
 	for a.line != nil || b.line != nil {
 		if bytes.Equal(a.line, b.line) {
-			a.readLine()
-			b.readLine()
+			a.advance()
+			b.advance()
 			continue
 		}
 		p, q := a.parsePath(), b.parsePath()
@@ -151,15 +151,15 @@ func compareLines(old, now *File, max int, pathOf func(line []byte) (names.Path,
 		}
 		if b.line == nil || a.line != nil && p < q {
 			paths = append(paths, p)
-			a.readLine()
+			a.advance()
 			continue
 		}
 		if len(paths) > 0 && q <= paths[len(paths)-1] {
 			return nil, fmt.Errorf("%w: entries are out of order", names.ErrBadListing)
 		}
 		paths = append(paths, q)
-		if b.readLine(); p == q {
-			a.readLine()
+		if b.advance(); p == q {
+			a.advance()
 		}
 	}
 	return paths, cmp.Or(a.err, b.err)
@@ -175,7 +175,7 @@ type lineReader struct {
 	err    error
 }
 
-func (r *lineReader) readLine() {
+func (r *lineReader) advance() {
 	if r.lines == nil {
 		r.lines = bufio.NewReaderSize(io.NewSectionReader(r.of.file, 0, r.of.size), 64<<10)
 	}

@@ -104,8 +104,8 @@ func (b *Batch) SyncDirs() error {
 	return nil
 }
 
-// CollectProblem adds an error to the problems, so that the update continues with the other files. It returns errors
-// that concern all files.
+// CollectProblem adds an error to the problems, so that the update continues with the other files. An error
+// that concerns all files is returned instead.
 func (b *Batch) CollectProblem(local string, err error) error {
 	if err != nil {
 		err = saving.Explain(local, cmp.Or(saving.LinkAbove(b.Root, local), err))
@@ -133,9 +133,9 @@ func ShareFiles(ctx context.Context, files []catalog.HashedFile, put func([]cata
 	if !errors.Is(err, catalog.ErrOutboardGone) {
 		return err
 	}
-	for _, f := range files { // hash the files whose hash trees are missing, because an update was killed
+	for _, f := range files { // an update that was killed may have left files without hash trees, so hash these files again
 		if err = put([]catalog.HashedFile{f}); errors.Is(err, catalog.ErrOutboardGone) {
-			f.Outboard, err = loadOutboardIfUnchanged(ctx, f)
+			f.Outboard, err = rehashIfUnchanged(ctx, f)
 			if err == nil && f.Outboard != nil {
 				err = put([]catalog.HashedFile{f})
 			}
@@ -147,8 +147,8 @@ func ShareFiles(ctx context.Context, files []catalog.HashedFile, put func([]cata
 	return nil
 }
 
-// loadOutboardIfUnchanged returns the hash tree of a file, or nil if the file has changed.
-func loadOutboardIfUnchanged(ctx context.Context, of catalog.HashedFile) (*content.Outboard, error) {
+// rehashIfUnchanged reads a file again, and returns its hash tree. The result is nil if the file has changed.
+func rehashIfUnchanged(ctx context.Context, of catalog.HashedFile) (*content.Outboard, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return osfile.OpenFile(of.Path, flag, 0) })
 	if err != nil {
 		return nil, nil // the file was removed or replaced in the meantime

@@ -40,7 +40,7 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	s := &staging{batch: b, ctx: ctx, root: root, targets: map[string]*Target{}}
 	firsts, copies := map[content.ID]*Target{}, map[*Target]*Target{}
 	for _, t := range b.Targets {
-		if firsts[t.Entry.ID] == nil || b.Leaving[t.Local] != nil { // the file that it replaces may have most of its data
+		if firsts[t.Entry.ID] == nil || b.Leaving[t.Local] != nil { // prefer a target that replaces a file, because the old file may have most of the data
 			firsts[t.Entry.ID] = t
 		}
 	}
@@ -58,19 +58,19 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	defer synced.Close()
 	s.synced = synced
 	if err := tree.FillStore(ctx, s, root, synced, len(disk.NamesIn(root, ".")) == 0); err != nil {
-		return errors.Join(err, s.placeFiles())
+		return errors.Join(err, s.placeAndRecordFiles())
 	}
-	if err := s.placeFiles(); err != nil {
+	if err := s.placeAndRecordFiles(); err != nil {
 		return err
 	}
 	for _, t := range b.Targets {
 		if from := copies[t]; from != nil {
-			if err := cmp.Or(ctx.Err(), b.CollectProblem(t.Local, s.copyFile(ctx, from, t))); err != nil {
+			if err := cmp.Or(ctx.Err(), b.CollectProblem(t.Local, s.stageCopy(ctx, from, t))); err != nil {
 				return err
 			}
 		}
 	}
-	if err := s.placeFiles(); err != nil {
+	if err := s.placeAndRecordFiles(); err != nil {
 		return err
 	}
 	if tree.Problems.Count+b.Problems.Count+tree.Missing.Load() > 0 {
@@ -120,8 +120,8 @@ func stagedName(t *Target) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// copyFile saves a file whose content was just saved as another file of the directory.
-func (s *staging) copyFile(ctx context.Context, from, to *Target) error {
+// stageCopy saves a file whose content was just saved as another file of the directory.
+func (s *staging) stageCopy(ctx context.Context, from, to *Target) error {
 	saved := from.Identity != disk.Identity{} // otherwise the other file is complete, but could not be moved to its target
 	original, info, err := disk.OpenShared(func(flag int) (*os.File, error) {
 		if saved {
@@ -182,11 +182,11 @@ func (s *staging) Saved(name string, f catalog.HashedFile) error {
 	if !full {
 		return nil
 	}
-	return s.placeFiles()
+	return s.placeAndRecordFiles()
 }
 
-// placeFiles moves the complete files to their targets.
-func (s *staging) placeFiles() error {
+// placeAndRecordFiles moves the complete files to their targets.
+func (s *staging) placeAndRecordFiles() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.whole) == 0 {

@@ -32,7 +32,7 @@ func TestCopiesAreSavedTogether(t *testing.T) {
 	}
 	s := &staging{batch: &Batch{Root: root}, ctx: t.Context(), root: root, synced: synced, targets: map[string]*Target{}}
 	for i := range 100 {
-		if err := s.copyFile(t.Context(), first, &Target{Local: fmt.Sprint(i), Entry: first.Entry}); err != nil {
+		if err := s.stageCopy(t.Context(), first, &Target{Local: fmt.Sprint(i), Entry: first.Entry}); err != nil {
 			t.Fatal(err)
 		}
 	}

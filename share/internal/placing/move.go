@@ -67,8 +67,8 @@ func (b *Batch) MoveLocal(ctx context.Context) error {
 // as edited.
 var ErrBusy = errors.New("it was changed here during the update")
 
-// placeFile moves a complete file to its target. If there is an old file at the target, it first moves it to the
-// directory for old versions, and gives its permissions to the new file.
+// placeFile moves a complete file to its target. An old file at the target is first moved to the directory for
+// old versions. The new file gets the permissions of the old one.
 func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) error {
 	var old *disk.Replaced
 	if s := b.Leaving[t.Local]; s != nil {
@@ -98,7 +98,7 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 		return err
 	}
 	now := disk.IdentityOf(info)
-	if !sameData(now, before) {
+	if !isSameFileAndMtime(now, before) {
 		return ErrBusy
 	}
 	t.Identity = now
@@ -106,9 +106,9 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 	return nil
 }
 
-// sameData reports whether two identities of a file belong to the same data. It ignores the ctime, because
+// isSameFileAndMtime reports whether two identities of a file belong to the same data. It ignores the ctime, because
 // renaming a file changes it.
-func sameData(now, before disk.Identity) bool {
+func isSameFileAndMtime(now, before disk.Identity) bool {
 	return now.Ino == before.Ino && now.Size == before.Size && now.Mtime == before.Mtime
 }
 
@@ -139,8 +139,9 @@ func (b *Batch) applyAttrs(name string, t *Target, old *disk.Replaced) (disk.Ide
 	return disk.IdentifyOpen(f)
 }
 
-// readAgainAfter is how long the result of reading a file is valid, on disks where its times do not prove that
-// it is unchanged. A download may take hours between the first look at a file and its replacement.
+// readAgainAfter is how long a file counts as unchanged after it was read. It applies on disks where the times
+// of a file do not prove that the file is unchanged. A download may take hours between the first look at a file
+// and its replacement.
 const readAgainAfter = 10 * time.Second
 
 // CheckUnedited returns ErrBusy if the user has edited a file that is about to be moved to the old versions. It
@@ -193,7 +194,7 @@ func (b *Batch) SetAside(s *Source) error {
 	if err != nil {
 		return err
 	}
-	if info, err = b.Root.Lstat(at); err == nil && !sameData(disk.IdentityOf(info), s.Found) {
+	if info, err = b.Root.Lstat(at); err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) {
 		return errors.Join(ErrBusy, disk.RenameNew(b.Root, at, s.Path)) // the file was edited just before it was moved away, so move it back
 	}
 	s.At = at

@@ -67,7 +67,7 @@ type cachedGroup struct {
 func openCache(op *Opener, quota int64) *cache {
 	c := &cache{opener: op, dir: op.Dir, entries: map[content.ID]*cacheEntry{}, slots: make(chan struct{}, SessionsMax)}
 	c.ctx, c.stop = context.WithCancel(context.Background())
-	c.setQuota(quota)
+	c.setQuotaAndTrim(quota)
 	return c
 }
 
@@ -80,7 +80,7 @@ func (op *Opener) Close() {
 	c.running.Wait()
 }
 
-func (c *cache) setQuota(bytes int64) {
+func (c *cache) setQuotaAndTrim(bytes int64) {
 	bytes = cmp.Or(bytes, CacheMaxDefault)
 	c.changeAndTrim(func() { c.quota.Store(max(bytes, CacheMaxMin)) })
 }
@@ -89,7 +89,7 @@ func (c *cache) setQuota(bytes int64) {
 func (c *cache) changeAndTrim(fn func()) {
 	c.mu.Lock()
 	fn()
-	victims := c.shrinkTo(c.quota.Load())
+	victims := c.shrinkIndexTo(c.quota.Load())
 	c.mu.Unlock()
 	c.deleteGroupFiles(victims)
 }
@@ -99,7 +99,7 @@ func (c *cache) ensureIndexLoaded() error {
 		return err
 	}
 	c.once.Do(func() {
-		found, err := c.scanDisk()
+		found, err := c.scanAndCleanDisk()
 		if err != nil {
 			c.loadErr = err
 			return
@@ -119,7 +119,7 @@ type foundGroup struct {
 	at time.Time // when it was written
 }
 
-func (c *cache) scanDisk() (found []foundGroup, err error) {
+func (c *cache) scanAndCleanDisk() (found []foundGroup, err error) {
 	dirs, err := disk.ReadDir(c.dir)
 	for _, d := range dirs {
 		id, parseErr := content.Parse(d.Name())
@@ -173,12 +173,12 @@ func (c *cache) markRead(e *cacheEntry, index int64) {
 	}
 }
 
-// forgetGroup removes a chunk group from the cache's records, because its file is missing or damaged.
-func (c *cache) forgetGroup(e *cacheEntry, index int64) {
+// deleteDamagedGroup removes a chunk group from the index and from the disk, because its file is missing or damaged.
+func (c *cache) deleteDamagedGroup(e *cacheEntry, index int64) {
 	c.mu.Lock()
 	at := e.groups[index]
 	if at != nil {
-		c.removeElement(at)
+		c.removeGroupFromIndex(at)
 	}
 	c.mu.Unlock()
 	if at != nil {
@@ -187,18 +187,18 @@ func (c *cache) forgetGroup(e *cacheEntry, index int64) {
 }
 
 // The caller holds c.mu.
-func (c *cache) removeElement(at *list.Element) cachedGroup {
+func (c *cache) removeGroupFromIndex(at *list.Element) cachedGroup {
 	g := c.order.Remove(at).(cachedGroup)
 	delete(g.entry.groups, g.index)
 	c.used -= g.bytes
 	return g
 }
 
-// shrinkTo removes groups from the index until the remaining ones have at most the given total size. The caller
+// shrinkIndexTo removes groups from the index until the remaining ones have at most the given total size. The caller
 // holds c.mu, and passes the removed groups to deleteGroupFiles.
-func (c *cache) shrinkTo(to int64) (victims []cachedGroup) {
-	for c.used > to && c.order.Len() > 0 {
-		victims = append(victims, c.removeElement(c.order.Front()))
+func (c *cache) shrinkIndexTo(maxBytes int64) (victims []cachedGroup) {
+	for c.used > maxBytes && c.order.Len() > 0 {
+		victims = append(victims, c.removeGroupFromIndex(c.order.Front()))
 	}
 	return victims
 }
@@ -227,10 +227,10 @@ func (c *cache) dropEntryIfEmpty(e *cacheEntry) {
 	os.RemoveAll(e.dirPath()) // keep c.mu locked meanwhile, because a new entry would use the same directory
 }
 
-// freeSpace removes a part of the cache when the disk is full, and reports whether the cache had any groups.
-func (c *cache) freeSpace() bool {
+// evictForFullDisk removes a part of the cache when the disk is full, and reports whether the cache had any groups.
+func (c *cache) evictForFullDisk() (anyEvicted bool) {
 	c.mu.Lock()
-	victims := c.shrinkTo(c.used - min(c.used, max(c.used/4, CacheMaxMin/8)))
+	victims := c.shrinkIndexTo(c.used - min(c.used, max(c.used/4, CacheMaxMin/8)))
 	c.mu.Unlock()
 	c.deleteGroupFiles(victims)
 	return len(victims) > 0
@@ -311,7 +311,7 @@ func (op *Opener) CacheUsage() (CacheUsage, error) {
 
 // SetCacheMax sets the maximum size of the readers' cache, in bytes, and removes what exceeds it. 0 means
 // CacheMaxDefault, and less than CacheMaxMin means CacheMaxMin.
-func (op *Opener) SetCacheMax(bytes int64) { op.cache.setQuota(bytes) }
+func (op *Opener) SetCacheMax(bytes int64) { op.cache.setQuotaAndTrim(bytes) }
 
 // ClearCache empties the cache, except for files and directories that are being read.
 func (op *Opener) ClearCache() (freed int64, err error) {
@@ -327,7 +327,7 @@ func (op *Opener) ClearCache() (freed int64, err error) {
 			continue
 		}
 		for _, at := range e.groups {
-			victims = append(victims, c.removeElement(at))
+			victims = append(victims, c.removeGroupFromIndex(at))
 		}
 	}
 	c.mu.Unlock()

@@ -75,9 +75,9 @@ func (e *cacheEntry) groupPath(index int64) string {
 	return filepath.Join(e.dirPath(), strconv.FormatInt(index, 10))
 }
 
-// loadFromDisk loads the description and the outboard from the disk, unless they are already loaded. It ignores
+// loadMetadata loads the description and the outboard from the disk, unless they are already loaded. It ignores
 // invalid data.
-func (e *cacheEntry) loadFromDisk() {
+func (e *cacheEntry) loadMetadata() {
 	e.mu.Lock()
 	known := e.live != nil
 	e.mu.Unlock()
@@ -149,7 +149,7 @@ func (e *cacheEntry) restrictTo(scope *report.Scope) {
 	}
 }
 
-// unloadMetadata frees the memory of the data that loadFromDisk can load again. e must not be in use.
+// unloadMetadata frees the memory of the data that loadMetadata can load again. e must not be in use.
 func (e *cacheEntry) unloadMetadata() {
 	e.mu.Lock()
 	live := e.live
@@ -227,7 +227,7 @@ func (e *cacheEntry) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfiel
 // Write implements fetch.Sink. If the disk is full, it removes a part of the cache.
 func (e *cacheEntry) Write(index int64, data []byte) error {
 	err := os.WriteFile(e.groupPath(index), data, 0o600)
-	if errors.Is(disk.NoSpace(err), report.ErrNoSpace) && e.cache.freeSpace() {
+	if errors.Is(disk.NoSpace(err), report.ErrNoSpace) && e.cache.evictForFullDisk() {
 		err = os.WriteFile(e.groupPath(index), data, 0o600)
 	}
 	if err != nil {
@@ -263,7 +263,7 @@ func (e *cacheEntry) readGroup(index int64, buf *[content.GroupSize]byte) []byte
 	}
 	data, err := live.Read(index, buf)
 	if err != nil {
-		e.cache.forgetGroup(e, index)
+		e.cache.deleteDamagedGroup(e, index)
 		e.markGroupLost(index)
 		return nil
 	}

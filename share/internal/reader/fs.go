@@ -98,7 +98,7 @@ func (f *FS) findEntry(op, name string) (fileInfo, error) {
 
 // searchPath returns the index of the first entry at or after the path p, and whether the path of this entry is
 // p.
-func (f *FS) searchPath(p string) (int, bool) {
+func (f *FS) searchPath(p string) (index int, exact bool) {
 	return slices.BinarySearchFunc(f.entries, p, func(e names.Entry, p string) int { return strings.Compare(string(e.Path), p) })
 }
 
@@ -286,7 +286,7 @@ func (op *Opener) ReadMeant(ctx context.Context, m Meant, o Options) iter.Seq2[n
 }
 
 // ReadChildren is like ReadMeant, but skips most entries in the subdirectories of m, and yields at least one of
-// each. So listing a directory takes as long as its own length requires, and not its subdirectories.
+// each. So the time to list a directory hardly depends on the size of its subdirectories.
 func (op *Opener) ReadChildren(ctx context.Context, m Meant, o Options) iter.Seq2[names.Entry, error] {
 	return op.readListing(ctx, m, o, listing.Children)
 }

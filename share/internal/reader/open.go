@@ -164,9 +164,9 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 		return m, err
 	}
 	defer op.cache.releaseEntry(e)
-	e.loadFromDisk()
-	e.addOrigin(m.origin)
-	err = e.awaitDownloaded(ctx, o.stallMax(), func() bool { return e.about.Kind != "" })
+	e.loadMetadata()
+	e.addOriginAndRestrict(m.origin)
+	err = e.downloadUntil(ctx, o.stallMax(), func() bool { return e.about.Kind != "" })
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	m.Kind, m.Name, m.origin.Scope = e.about.Kind, cmp.Or(m.Name, e.about.Name), e.about.Scope

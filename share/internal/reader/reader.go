@@ -146,7 +146,7 @@ func (r *Reader) loadGroup(index int64) error {
 	return nil
 }
 
-func (r *Reader) readGroupFromLocalFile(index int64) bool {
+func (r *Reader) readGroupFromLocalFile(index int64) (intact bool) {
 	if err := r.here.ReadGroup(index, r.buf); err != nil {
 		return false
 	}
@@ -160,15 +160,15 @@ func (r *Reader) joinCacheEntry() error {
 		return err
 	}
 	r.entry = e
-	e.loadFromDisk()
-	e.addOrigin(r.origin)
+	e.loadMetadata()
+	e.addOriginAndRestrict(r.origin)
 	e.mu.Lock()
 	if e.about.Kind == "" {
 		e.about.Kind, e.about.Name = r.kind, r.name
 	}
 	e.readers[r] = -1
 	e.mu.Unlock()
-	if err := e.awaitDownloaded(r.ctx, r.stallMax, func() bool { return e.live != nil }); err != nil {
+	if err := e.downloadUntil(r.ctx, r.stallMax, func() bool { return e.live != nil }); err != nil {
 		return err
 	}
 	e.mu.Lock()
@@ -179,7 +179,7 @@ func (r *Reader) joinCacheEntry() error {
 
 // fetchGroup reads a chunk group into buf: from the cache, from a running download of this peer, or from other
 // peers.
-func (r *Reader) fetchGroup(index int64, next bool) error {
+func (r *Reader) fetchGroup(index int64, sequential bool) error {
 	if r.entry == nil {
 		if err := r.joinCacheEntry(); err != nil {
 			return err
@@ -187,7 +187,7 @@ func (r *Reader) fetchGroup(index int64, next bool) error {
 	}
 	e := r.entry
 	e.mu.Lock()
-	if r.inOrder++; !next {
+	if r.inOrder++; !sequential {
 		r.inOrder = 0
 	}
 	e.readers[r] = index
@@ -197,14 +197,14 @@ func (r *Reader) fetchGroup(index int64, next bool) error {
 		if e.readGroup(index, r.buf) != nil || r.readFromDownload(index) {
 			return nil
 		}
-		err := e.awaitDownloaded(r.ctx, r.stallMax, func() bool { return e.live.Holds(index) })
+		err := e.downloadUntil(r.ctx, r.stallMax, func() bool { return e.live.Holds(index) })
 		if err != nil {
 			return err
 		}
 	}
 }
 
-func (r *Reader) readFromDownload(index int64) bool {
+func (r *Reader) readFromDownload(index int64) (found bool) {
 	t := r.opener.Engine.Transfers.Find(r.id)
 	if t == nil {
 		return false
@@ -217,18 +217,18 @@ func (r *Reader) readFromDownload(index int64) bool {
 	return err == nil
 }
 
-func (e *cacheEntry) addOrigin(h origin) {
+func (e *cacheEntry) addOriginAndRestrict(h origin) {
 	e.mu.Lock()
 	e.origin = e.origin.mergedWith(h)
 	e.mu.Unlock()
 	e.restrictTo(h.Scope)
 }
 
-// awaitDownloaded waits until the callback returns true. It calls the callback with e.mu held. While it waits, a
-// session downloads the content. If the session fails, awaitDownloaded returns its error. A session that had begun
-// before awaitDownloaded may not know the sources of this reader. If it fails, awaitDownloaded joins or begins
-// another one.
-func (e *cacheEntry) awaitDownloaded(ctx context.Context, stall time.Duration, there func() bool) error {
+// downloadUntil lets a session download the content until isReady returns true. isReady is called with e.mu
+// held. If the session fails, downloadUntil returns the session's error. The exception is a session that was
+// running before the call, because it may not know the sources of this reader. Another session is then joined
+// or started.
+func (e *cacheEntry) downloadUntil(ctx context.Context, stall time.Duration, isReady func() bool) error {
 	stalled := time.After(stall)
 	e.mu.Lock()
 	e.waiting++
@@ -241,7 +241,7 @@ func (e *cacheEntry) awaitDownloaded(ctx context.Context, stall time.Duration, t
 	}()
 	for {
 		e.mu.Lock()
-		if there() {
+		if isReady() {
 			e.mu.Unlock()
 			return nil
 		}
@@ -338,11 +338,11 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if offset >= r.size && len(p) > 0 {
 		return 0, io.EOF
 	}
-	place, err := r.pickReaderForGroup(ctx, offset/content.GroupSize)
+	place, err := r.acquireReaderForGroup(ctx, offset/content.GroupSize)
 	if err != nil {
 		return 0, err
 	}
-	defer r.places.putReader(place)
+	defer r.places.releaseReader(place)
 	place.ctx, place.at = ctx, offset
 	n, err = io.ReadFull(place, p)
 	if err == io.ErrUnexpectedEOF {
@@ -351,9 +351,9 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, err
 }
 
-// pickReaderForGroup returns an internal reader for a chunk group. It prefers a reader whose position is in this chunk
-// group or in the one before it.
-func (r *Reader) pickReaderForGroup(ctx context.Context, index int64) (*Reader, error) {
+// acquireReaderForGroup returns an internal reader for a chunk group. It prefers a reader whose position is in this
+// chunk group or in the one before it.
+func (r *Reader) acquireReaderForGroup(ctx context.Context, index int64) (*Reader, error) {
 	s := &r.places
 	for {
 		s.mu.Lock()
@@ -373,7 +373,7 @@ func (r *Reader) pickReaderForGroup(ctx context.Context, index int64) (*Reader, 
 			s.mu.Unlock()
 			place, err := r.opener.openContent(ctx, Meant{Name: r.name, ID: r.id, Kind: r.kind, Size: r.size, origin: r.origin}, Options{StallMax: r.stallMax})
 			if err != nil {
-				s.putReader(nil)
+				s.releaseReader(nil)
 			}
 			return place, err
 		}
@@ -385,9 +385,9 @@ func (r *Reader) pickReaderForGroup(ctx context.Context, index int64) (*Reader, 
 	}
 }
 
-// putReader returns an internal Reader, so that other calls can use it. The argument is nil if the Reader could
+// releaseReader makes an internal Reader available to other calls. The argument is nil if the Reader could
 // not be opened.
-func (s *places) putReader(place *Reader) {
+func (s *places) releaseReader(place *Reader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.busy--

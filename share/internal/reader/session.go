@@ -146,8 +146,8 @@ func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 	return err
 }
 
-// askSourcesForScope asks the sources who may download the content, unless this peer knows that already. Without this
-// information, it does not serve the cached data to other peers.
+// askSourcesForScope asks the sources who may download the content, unless this peer knows that already. The
+// cached data is not served to other peers while its scope is unknown.
 func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.Crowd) {
 	e.mu.Lock()
 	known := e.about.Scope != nil
@@ -161,7 +161,7 @@ func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.Crowd) {
 }
 
 // acquireSessionSlot waits until fewer than SessionsMax sessions are running. It returns false if ctx ends.
-func (c *cache) acquireSessionSlot(ctx context.Context) bool {
+func (c *cache) acquireSessionSlot(ctx context.Context) (acquired bool) {
 	tick := time.Tick(preemptEvery)
 	for !node.TrySend(c.slots, struct{}{}) {
 		c.endIdlestSession()
@@ -212,15 +212,16 @@ func (e *cacheEntry) stopSessionWhenIdle(ctx context.Context, s *session) {
 	}
 }
 
-// downloadForReaders calls sought when the crowd has sources, or looks for them.
-func (e *cacheEntry) downloadForReaders(ctx context.Context, crowd *fetch.Crowd, s *session, sought func()) error {
+// downloadForReaders searches for sources, and then downloads the chunk groups that the readers want. It calls
+// onSources between these steps, when the search may still be running.
+func (e *cacheEntry) downloadForReaders(ctx context.Context, crowd *fetch.Crowd, s *session, onSources func()) error {
 	e.mu.Lock()
 	h, about, live := e.origin, e.about, e.live
 	e.mu.Unlock()
-	if err := e.findSources(ctx, crowd, h, about); err != nil {
+	if err := e.findSourcesAndKind(ctx, crowd, h, about); err != nil {
 		return err
 	}
-	sought()
+	onSources()
 	f := &fetch.Fetch{Crowd: crowd, Meter: crowd.Meter, ID: e.id, Size: -1, Sink: e, OnDemand: true}
 	if live != nil {
 		e.cache.opener.Engine.Transfers.Offer(live)
@@ -231,7 +232,7 @@ func (e *cacheEntry) downloadForReaders(ctx context.Context, crowd *fetch.Crowd,
 	return err
 }
 
-func (e *cacheEntry) findSources(ctx context.Context, crowd *fetch.Crowd, h origin, about aboutCached) error {
+func (e *cacheEntry) findSourcesAndKind(ctx context.Context, crowd *fetch.Crowd, h origin, about aboutCached) error {
 	q := e.cache.opener.Resolver.NewRequest(names.What{ID: e.id, Kind: about.Kind, Name: about.Name, Peers: h.peers}, resolve.Options{}, crowd)
 	q.AddMirrors(e.id, h.mirrors)
 	if !h.within.IsZero() {

@@ -43,7 +43,7 @@ func (t *Tree) run(ctx context.Context) error {
 		return err
 	}
 	defer root.Close()
-	if err := t.setRoot(root, math.MaxInt64); err != nil { // MaxInt64 as the number of files makes TreeSync sync the whole file system, including new directory entries
+	if err := t.setRootAndOpenSync(root, math.MaxInt64); err != nil { // MaxInt64 as the number of files makes TreeSync sync the whole file system, including new directory entries
 		return err
 	}
 	defer t.disk.Close()
@@ -92,7 +92,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 		return err
 	}
 	defer root.Close()
-	if err := t.setRoot(root, t.Files); err != nil {
+	if err := t.setRootAndOpenSync(root, t.Files); err != nil {
 		return err
 	}
 	defer t.disk.Close()
@@ -100,7 +100,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 		if err := t.removeUnlistedFiles(ctx, root); err != nil {
 			return err
 		}
-	} else if t.job.Seeds == nil && !t.duplicates.hasRepeated() { // check the free space, unless data may be copied from local files, because a copy may share disk space with its original
+	} else if t.job.Seeds == nil && !t.duplicates.hasRepeated() { // copies of local files may share disk space with their originals, so check the free space only if nothing can be copied
 		if err := disk.CheckSpace(lock, t.Size); err != nil {
 			t.parent.Remove(temp) // it is empty
 			return err

@@ -53,12 +53,12 @@ func (s *File) Run(ctx context.Context) error { return Explain(s.Name, s.saveFil
 
 func (s *File) saveFile(ctx context.Context) error {
 	for {
-		if same, err := s.compareTarget(ctx); same || err != nil {
+		if same, err := s.adoptOrCheckTarget(ctx); same || err != nil {
 			return err
 		}
 		p, err := openPartial(ctx, s.Root, s.Name, s.Meter)
 		if err == nil {
-			err = s.downloadIntoPartial(ctx, p)
+			err = s.completePartialAndRename(ctx, p)
 		}
 		if !errors.Is(err, fs.ErrExist) {
 			return err
@@ -67,9 +67,10 @@ func (s *File) saveFile(ctx context.Context) error {
 	}
 }
 
-// compareTarget compares the target with the wanted file. It returns true if they are equal, false if the target is
-// missing or may be replaced, and ErrExists if it must not be replaced.
-func (s *File) compareTarget(ctx context.Context) (same bool, err error) {
+// adoptOrCheckTarget compares the target with the wanted file. If they are equal, it records the target in s as
+// the result, and returns true. It returns false if the target is missing or may be replaced, and ErrExists if
+// the target must not be replaced.
+func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 	info, err := s.Root.Lstat(s.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -84,7 +85,7 @@ func (s *File) compareTarget(ctx context.Context) (same bool, err error) {
 		return false, InTheWay(fmt.Sprintf("%s is %s, but a file must be saved there", names.Escape(s.Name), disk.DescribeMode(info.Mode())))
 	}
 	if info.Mode().IsRegular() && (s.Size < 0 || s.Size == info.Size()) {
-		if same, err = s.hasWantedContent(ctx, info); same || err != nil {
+		if same, err = s.adoptTargetIfEqual(ctx, info); same || err != nil {
 			return same, err
 		}
 	}
@@ -99,7 +100,7 @@ func (s *File) compareTarget(ctx context.Context) (same bool, err error) {
 	return false, nil
 }
 
-func (s *File) hasWantedContent(ctx context.Context, info fs.FileInfo) (bool, error) {
+func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, error) {
 	f, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return s.Root.OpenFile(s.Name, flag, 0) })
 	if errors.Is(err, fs.ErrPermission) && s.Replace {
 		return false, nil // the existing file may be replaced, whatever it contains
@@ -114,7 +115,7 @@ func (s *File) hasWantedContent(ctx context.Context, info fs.FileInfo) (bool, er
 	s.Meter.Begin(report.PhaseVerifying, info.Size())
 	start := time.Now()
 	id, o, err := disk.Hash(ctx, f, info.Size(), true, func(n int) { s.Meter.Add(int64(n)) })
-	if errors.Is(err, report.ErrModified) || errors.Is(err, errno.DiskError) && s.Replace { // Linux may not read what a disk has refused
+	if errors.Is(err, report.ErrModified) || errors.Is(err, errno.DiskError) && s.Replace { // on Linux, reading may fail after the disk has refused a write
 		return false, nil
 	}
 	if err != nil || id != s.ID {
@@ -129,9 +130,9 @@ func (s *File) hasWantedContent(ctx context.Context, info fs.FileInfo) (bool, er
 	return true, nil
 }
 
-// downloadIntoPartial completes the partial file p and moves it to the target. After an error, p is kept for the next
-// download unless it is empty.
-func (s *File) downloadIntoPartial(ctx context.Context, p *partial) error {
+// completePartialAndRename completes the partial file p and moves it to the target. After an error, p is kept for the
+// next download unless it is empty.
+func (s *File) completePartialAndRename(ctx context.Context, p *partial) error {
 	p.room, p.attrs = s.Room, s.attrs
 	if s.tree != nil {
 		p.mode = s.attrs.FileMode(s.exec)
@@ -153,7 +154,7 @@ func (s *File) downloadIntoPartial(ctx context.Context, p *partial) error {
 		s.Size, err = f.Run(ctx)
 		s.outboard = f.Outboard
 	}
-	p.local.close() // it may have opened the file that p replaces, which some disks refuse on Windows
+	p.local.close() // p.local may have the old target open, and on Windows some disks can't replace an open file
 	if err == nil {
 		s.Meter.Phase(report.PhaseWriting)
 		err = s.moveToTarget(ctx, p)
@@ -174,7 +175,7 @@ func (s *File) downloadIntoPartial(ctx context.Context, p *partial) error {
 }
 
 // copyFromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.
-func (s *File) copyFromSeed(ctx context.Context, p *partial) (bool, error) {
+func (s *File) copyFromSeed(ctx context.Context, p *partial) (copied bool, err error) {
 	size := max(s.Size, s.Hint)
 	if s.Job.Seeds == nil || size < 1 || size > content.GroupSize {
 		return false, nil
@@ -203,7 +204,7 @@ func (s *File) moveToTarget(ctx context.Context, p *partial) error {
 		if !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		if same, err := s.compareTarget(ctx); same || err != nil {
+		if same, err := s.adoptOrCheckTarget(ctx); same || err != nil {
 			return err
 		}
 	}

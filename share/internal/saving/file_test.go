@@ -26,8 +26,8 @@ func TestGetDoesNotTrustTimesOfFreshTarget(t *testing.T) {
 	}
 	defer root.Close()
 	s := &File{Root: root, Name: "x", ID: content.Root(data), Size: -1, Meter: report.NewMeter(nil, report.PhaseLocal)}
-	if same, err := s.compareTarget(t.Context()); !same || err != nil {
-		t.Fatalf("compareTarget = %t, %v, want the same bytes", same, err)
+	if same, err := s.adoptOrCheckTarget(t.Context()); !same || err != nil {
+		t.Fatalf("adoptOrCheckTarget = %t, %v, want the same bytes", same, err)
 	}
 	info, err := os.Stat(target)
 	if err != nil {

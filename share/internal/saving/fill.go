@@ -69,12 +69,12 @@ func (t *Tree) FillStore(ctx context.Context, store Store, root *os.Root, on *di
 	return newFiller(t, root, false).run(ctx)
 }
 
-func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.HashedFile, already bool) error {
+func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.HashedFile, existed bool) error {
 	if t.store != nil {
 		return t.store.Saved(local, f)
 	}
 	t.mu.Lock()
-	if !already {
+	if !existed {
 		t.written++
 	}
 	if t.Key == 0 {
@@ -127,7 +127,7 @@ func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 		individual: make(chan struct{}, filesParallel),
 		checking:   make(chan struct{}, fetch.SmallWorkers()),
 	}
-	f.names = nameQueue{disk: t.disk, renamed: f.finishRename}
+	f.names = nameQueue{disk: t.disk, renamed: f.recordSmallFileResult}
 	f.small.Save = f.saveSmallFile
 	f.small.Lost = func(file *fetch.SmallFile) error { return f.startLarge(file) }
 	return f
@@ -141,7 +141,7 @@ func (f *filler) run(ctx context.Context) error {
 		}
 	}()
 	f.group, ctx = errgroup.WithContext(ctx)
-	f.startLarge = func(file *fetch.SmallFile) error { return f.saveLargeFile(ctx, file) }
+	f.startLarge = func(file *fetch.SmallFile) error { return f.startSavingIndividually(ctx, file) }
 	saved := make(chan struct{})
 	f.group.Go(func() error {
 		defer close(saved)
@@ -198,16 +198,16 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 				return nil // the directory was created in the first pass
 			}
 			if err := f.made.makeAll(local, modes(e.Path, local)); err != nil {
-				return f.tree.leaveOutFile(e, err)
+				return f.tree.skipFileOrFail(e, err)
 			}
 			return nil
 		}
-		twin := f.tree.duplicates.firstPathWithContent(e, local)
+		twin := f.tree.duplicates.findOrRecordOriginal(e, local)
 		if f.secondPass != (twin != "") {
 			return ctx.Err()
 		}
 		if err := f.made.makeAll(path.Dir(local), modes(e.Path, local)); err != nil {
-			return f.tree.leaveOutFile(e, err)
+			return f.tree.skipFileOrFail(e, err)
 		}
 		file := &fetch.SmallFile{Entry: e, Local: local, Twin: twin, Attrs: own}
 		if e.Size > content.GroupSize {
@@ -224,8 +224,8 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 	return flush()
 }
 
-// saveLargeFile saves a file individually. It waits while filesParallel files are being saved this way.
-func (f *filler) saveLargeFile(ctx context.Context, file *fetch.SmallFile) error {
+// startSavingIndividually saves a file individually. It waits while filesParallel files are being saved this way.
+func (f *filler) startSavingIndividually(ctx context.Context, file *fetch.SmallFile) error {
 	if err := node.Send(ctx, f.individual, struct{}{}); err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (f *filler) saveLargeFile(ctx context.Context, file *fetch.SmallFile) error
 		if err := s.Run(ctx); errors.Is(err, report.ErrCorrupt) && !AboutOne(err) {
 			return fmt.Errorf("%s: %w", names.Escape(string(file.Entry.Path)), err)
 		} else if err != nil {
-			return t.leaveOutFile(file.Entry, err)
+			return t.skipFileOrFail(file.Entry, err)
 		}
 		if s.Already {
 			t.job.Meter.Held(s.Size)
@@ -248,12 +248,12 @@ func (f *filler) saveLargeFile(ctx context.Context, file *fetch.SmallFile) error
 	return nil
 }
 
-func (f *filler) finishFile(ctx context.Context, file *fetch.SmallFile, h catalog.HashedFile, already bool) error {
+func (f *filler) finishFile(ctx context.Context, file *fetch.SmallFile, h catalog.HashedFile, existed bool) error {
 	f.tree.job.Meter.File(string(file.Entry.Path))
-	if !already && !file.Attrs.HasTime(h.Record.Identity) {
+	if !existed && !file.Attrs.HasTime(h.Record.Identity) {
 		f.tree.wrongTimes.Add(1)
 	}
-	return f.tree.recordSavedFile(ctx, file.Local, h, already)
+	return f.tree.recordSavedFile(ctx, file.Local, h, existed)
 }
 
 // copyOrRequestFiles saves small files from data on this machine and adds the others to the download.
@@ -265,7 +265,7 @@ func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFil
 		there, err := f.recordIfComplete(ctx, file)
 		switch {
 		case err != nil:
-			err = f.tree.leaveOutFile(file.Entry, err)
+			err = f.tree.skipFileOrFail(file.Entry, err)
 		case there:
 		case file.Entry.Size == 0:
 			err = f.saveEmptyFile(ctx, &dir, file)
@@ -292,13 +292,13 @@ func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFil
 }
 
 // recordIfComplete reports whether a complete file already exists. If so, it records the file.
-func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (bool, error) {
+func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (complete bool, err error) {
 	if f.tree.fresh {
 		return false, nil
 	}
 	s := f.tree.newFile(f.root, file.Entry, file.Local)
 	s.justRead = f.tree.inPlace && !f.tree.job.Replace // in this case, Tree.checkNoConflict has just read the file
-	same, err := s.compareTarget(ctx)
+	same, err := s.adoptOrCheckTarget(ctx)
 	if err != nil || !same {
 		return false, err
 	}
@@ -375,26 +375,26 @@ func (f *filler) saveSmallFileInDir(ctx context.Context, dir *openDir, file *fet
 	parent, base := path.Split(file.Local)
 	in, err := dir.open(f.root, path.Clean(parent))
 	if err != nil {
-		return f.tree.leaveOutFile(file.Entry, err)
+		return f.tree.skipFileOrFail(file.Entry, err)
 	}
 	if f.tree.inPlace {
-		return f.saveInExistingDir(ctx, file, data, f.tree.job.Replace)
+		return f.stageInExistingDir(ctx, file, data, f.tree.job.Replace)
 	}
 	identity, err := createSmallFile(in, base, file, data, f.tree.disk)
 	if err == nil {
 		f.tree.job.Meter.Add(int64(len(data)))
 	}
-	return f.finishRename(ctx, file, identity, err)
+	return f.recordSmallFileResult(ctx, file, identity, err)
 }
 
-// finishRename is called after an attempt to rename a small file to its final name.
-func (f *filler) finishRename(ctx context.Context, file *fetch.SmallFile, identity disk.Identity, err error) error {
+// recordSmallFileResult records the result of an attempt to save a small file under its final name.
+func (f *filler) recordSmallFileResult(ctx context.Context, file *fetch.SmallFile, identity disk.Identity, err error) error {
 	if errors.Is(err, fs.ErrExist) {
 		f.names.queueForComparison(file) // another file was created at the target in the meantime
 		return nil
 	}
 	if err != nil {
-		return f.tree.leaveOutFile(file.Entry, err)
+		return f.tree.skipFileOrFail(file.Entry, err)
 	}
 	return f.finishFile(ctx, file, catalog.HashedFile{Record: catalog.FileRecord{ID: file.Entry.ID, Identity: identity}}, false)
 }

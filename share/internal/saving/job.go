@@ -82,7 +82,7 @@ func Abandon(root *os.Root, name string) error {
 		return nil // another download has completed and renamed the partial file
 	}
 	if there, err := root.Lstat(temp); err != nil || !os.SameFile(info, there) {
-		return root.Remove(lock) // the same, but before OpenFile, which has then created an empty file
+		return root.Remove(lock) // another download has finished before the call of OpenFile, so this call has created an empty file
 	}
 	return errors.Join(root.RemoveAll(temp), root.RemoveAll(lock))
 }

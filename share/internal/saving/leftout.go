@@ -67,12 +67,12 @@ func AboutOne(err error) bool {
 	return errors.As(err, new(*saveError))
 }
 
-// leaveOutFile records that a file can't be saved, so that the download can continue with the other files. It
-// returns the error if it also affects other files.
-func (t *Tree) leaveOutFile(e names.Entry, err error) error {
+// skipFileOrFail records that a file can't be saved, so that the download can continue with the other files. If
+// err also affects other files, skipFileOrFail returns it instead.
+func (t *Tree) skipFileOrFail(e names.Entry, err error) (fatal error) {
 	err = Explain(string(e.Path), err)
 	if t.store != nil && !t.SkipBad || !AboutOne(err) && !t.isFileUnavailable(err) {
-		return t.addDirToError(err)
+		return t.addDirToExistsError(err)
 	}
 	why := err.Error()
 	var bad *report.CorruptError

@@ -52,12 +52,12 @@ func (n *nameQueue) add(ctx context.Context, u stagedFile) error {
 	if !full {
 		return nil
 	}
-	return n.renameWaitingFiles(ctx)
+	return n.syncAndRenameWaiting(ctx)
 }
 
 // keepRenamingFiles renames the waiting files every stagedDelay until done is closed. After that, it calls saveLarge
-// for each file whose target already exists. The workers that save small files must not do this: saveLarge
-// may wait for other downloads, and no stream is read while all workers wait.
+// for each file whose target already exists. The workers that save small files must not call saveLarge
+// themselves. That call may wait for other downloads, and no stream is read while all workers wait.
 func (n *nameQueue) keepRenamingFiles(ctx context.Context, done <-chan struct{}, saveLarge func(*fetch.SmallFile) error) error {
 	tick := time.Tick(stagedDelay)
 	for more := true; more; {
@@ -69,7 +69,7 @@ func (n *nameQueue) keepRenamingFiles(ctx context.Context, done <-chan struct{},
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := n.renameWaitingFiles(ctx); err != nil {
+		if err := n.syncAndRenameWaiting(ctx); err != nil {
 			return err
 		}
 	}
@@ -92,7 +92,7 @@ func (n *nameQueue) queueForComparison(file *fetch.SmallFile) {
 	n.taken = append(n.taken, file)
 }
 
-func (n *nameQueue) renameWaitingFiles(ctx context.Context) error {
+func (n *nameQueue) syncAndRenameWaiting(ctx context.Context) error {
 	n.flushing.Lock()
 	defer n.flushing.Unlock()
 	all := n.takeWaiting()
@@ -148,11 +148,11 @@ func discardAll(all []stagedFile) {
 	}
 }
 
-// saveInExistingDir writes a partial file to an existing directory. The nameQueue renames it later.
-func (f *filler) saveInExistingDir(ctx context.Context, file *fetch.SmallFile, data []byte, replace bool) error {
+// stageInExistingDir writes a partial file to an existing directory. The nameQueue renames it later.
+func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, data []byte, replace bool) error {
 	p, err := stageFile(f.root, file, data, replace, &f.names.modes)
 	if err != nil {
-		return f.finishRename(ctx, file, disk.Identity{}, err)
+		return f.recordSmallFileResult(ctx, file, disk.Identity{}, err)
 	}
 	f.tree.job.Meter.Add(int64(len(data)))
 	return f.names.add(ctx, stagedFile{p, file, replace})
@@ -211,7 +211,7 @@ func (p *partial) lockNewFile() error {
 }
 
 // removeAbandonedPartial removes the small partial file of an interrupted download, if there is one.
-func removeAbandonedPartial(root *os.Root, name string) bool {
+func removeAbandonedPartial(root *os.Root, name string) (removed bool) {
 	left, err := root.Lstat(tempName(root, name))
 	return err == nil && left.Mode().IsRegular() && left.Size() <= content.GroupSize && Abandon(root, name) == nil
 }

@@ -56,8 +56,8 @@ type partial struct {
 	fresh   bool // the file was empty when it was opened
 	zeroed  bool // parts that were not written yet contain zeros
 	written atomic.Int64
-	// writing is held during each write. The system also allows only one at a time, but Linux lets the
-	// other thread spin meanwhile, which takes as much processor time as the write.
+	// writing is held during each write. The system would also allow only one write at a time, but on Linux a
+	// waiting thread spins. That takes as much processor time as the write.
 	writing sync.Mutex
 
 	large       bool           // the data need not stay in the system's cache; see disk.FillsCache
@@ -92,7 +92,8 @@ func partialName(target string) string {
 }
 
 // tempName returns the result of partialName, or a shorter name if the file system rejects that one. For
-// example, eCryptfs has a lower limit, which the target may meet but the longer partial name exceeds.
+// example, eCryptfs allows only shorter names, so the name of the target may fit while the longer partial name
+// does not.
 func tempName(root *os.Root, target string) string {
 	temp := partialName(target)
 	const fitsAnywhere = 100
@@ -131,8 +132,8 @@ func openPartial(ctx context.Context, root *os.Root, name string, m *report.Mete
 				return p, nil
 			}
 			// After a crash in moveToTarget, the partial file and the target may be the same file under two names.
-			// Writing to the partial file would then change the target. The same is true on disks that remove
-			// an open file only when the last download that waits here has closed it.
+			// Writing to the partial file would then change the target. Both names also exist on disks that
+			// delay the removal of an open file until all waiting downloads have closed it.
 			err = root.Remove(p.temp)
 			f.Close()
 			return nil, cmp.Or(err, fs.ErrExist)
@@ -146,9 +147,9 @@ func openPartial(ctx context.Context, root *os.Root, name string, m *report.Mete
 
 // checkPartialType returns an error if something unexpected has the name of a partial file or directory. A
 // link would lead elsewhere, and opening a FIFO would block.
-func checkPartialType(root *os.Root, temp string, ours func(fs.FileMode) bool) error {
+func checkPartialType(root *os.Root, temp string, isExpected func(fs.FileMode) bool) error {
 	info, err := root.Lstat(temp)
-	if err != nil || ours(info.Mode()) {
+	if err != nil || isExpected(info.Mode()) {
 		return nil // if Lstat fails, opening the file returns a better error
 	}
 	return fmt.Errorf("%s is %s, remove it: %w", names.Escape(temp), disk.DescribeMode(info.Mode()), report.ErrRefused)
@@ -234,9 +235,9 @@ func (p *partial) downloadContext() context.Context {
 }
 
 // findIntactParts reads the partial file in parts of the given length, such as chunk groups, and returns those for
-// which the function right returns true. It only reads a hole of a sparse file if the content may have zeros
+// which the function isIntact returns true. It only reads a hole of a sparse file if the content may have zeros
 // there.
-func (p *partial) findIntactParts(size, length int64, right func(i int64, data []byte) bool) (*bitfield.Bitfield, error) {
+func (p *partial) findIntactParts(size, length int64, isIntact func(i int64, data []byte) bool) (*bitfield.Bitfield, error) {
 	have := bitfield.New((size + length - 1) / length)
 	written := bitfield.New(have.Len())
 	disk.Forget(p.file) // drop cached pages that the disk may have failed to write
@@ -249,7 +250,7 @@ func (p *partial) findIntactParts(size, length int64, right func(i int64, data [
 			written.Set(i)
 		}
 	})
-	disk.ZeroRuns(written, size, length, right)
+	disk.ZeroRuns(written, size, length, isIntact)
 	var mu sync.Mutex // guards the bitfield of valid parts
 	return have, forEachPart(p.downloadContext(), have.Len(), func(i int64, buf []byte) error {
 		n := min(length, size-i*length)
@@ -259,7 +260,7 @@ func (p *partial) findIntactParts(size, length int64, right func(i int64, data [
 		}
 		got, _ := p.file.ReadAt(buf[:n], i*length)
 		clear(buf[got:n]) // the missing end of the file counts as zeros, because Prepare fills it with zeros
-		if right(i, buf[:n]) {
+		if isIntact(i, buf[:n]) {
 			mu.Lock()
 			have.Set(i)
 			mu.Unlock()
@@ -435,7 +436,7 @@ func (p *partial) close() {
 	p.file.Close()
 }
 
-// truncateToEmpty empties the partial file, so that File.downloadIntoPartial discards it.
+// truncateToEmpty empties the partial file, so that File.completePartialAndRename discards it.
 func (p *partial) truncateToEmpty() error {
 	p.fresh = true
 	p.written.Store(0)

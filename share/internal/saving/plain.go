@@ -19,8 +19,9 @@ import (
 // overlap, so each read decrypts one segment more than it needs.
 const plainStep = 16
 
-// copyDecryptedFile copies a file from Job.Plain to p, in order. If p has data already, it continues at its end. The
-// copy is wrong if that data was damaged, for example by a power failure, and then copyDecryptedFile starts again.
+// copyDecryptedFile copies a file from Job.Plain to p, in order. If p has data already, the copy continues near
+// the end of that data. The existing data may be damaged, for example by a power failure. The hash then does
+// not match, and the copy starts again from the beginning.
 func (s *File) copyDecryptedFile(ctx context.Context, p *partial) error {
 	info, err := p.file.Stat()
 	if err != nil {
@@ -32,17 +33,18 @@ func (s *File) copyDecryptedFile(ctx context.Context, p *partial) error {
 	s.Meter.Begin(report.PhaseFetching, s.Size)
 	// The last chunk groups may be incomplete, because several were written at the same time.
 	done := max(0, min(info.Size(), s.Size)/content.GroupSize-int64(runtime.GOMAXPROCS(0))*plainStep) / plainStep * plainStep
-	err = s.copyGroups(ctx, p, done)
+	err = s.hashAndCopyGroups(ctx, p, done)
 	if errors.Is(err, report.ErrCorrupt) && done > 0 {
 		s.Meter.Begin(report.PhaseFetching, s.Size)
-		err = s.copyGroups(ctx, p, 0)
+		err = s.hashAndCopyGroups(ctx, p, 0)
 	}
 	return err
 }
 
-// copyGroups hashes the first chunk groups of p, whose number is done, and copies the others.
-func (s *File) copyGroups(ctx context.Context, p *partial, done int64) error {
-	if err := p.file.Truncate(min(done*content.GroupSize, s.Size)); err != nil {
+// hashAndCopyGroups hashes the first chunk groups of p, and copies the others from Job.Plain. existingGroups is
+// the number of groups that p already has.
+func (s *File) hashAndCopyGroups(ctx context.Context, p *partial, existingGroups int64) error {
+	if err := p.file.Truncate(min(existingGroups*content.GroupSize, s.Size)); err != nil {
 		return err
 	}
 	from := s.Job.Plain(s.ID, s.Size)
@@ -63,7 +65,7 @@ func (s *File) copyGroups(ctx context.Context, p *partial, done int64) error {
 					bufs[w] = make([]byte, min(plainStep*content.GroupSize, s.Size-first*content.GroupSize))
 				}
 				in := from
-				if first < done {
+				if first < existingGroups {
 					in = p.file
 				}
 				data := bufs[w][:min(last*content.GroupSize, s.Size)-first*content.GroupSize]
@@ -73,7 +75,7 @@ func (s *File) copyGroups(ctx context.Context, p *partial, done int64) error {
 				for i := first; i < last; i++ {
 					group := data[(i-first)*content.GroupSize:][:content.GroupLen(s.Size, i)]
 					outboard.SetGroup(i, group)
-					if i >= done {
+					if i >= existingGroups {
 						if err := p.Write(i, group); err != nil {
 							return err
 						}

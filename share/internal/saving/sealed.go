@@ -37,8 +37,8 @@ type unsealer struct {
 }
 
 // downloadAndDecrypt downloads s.Sealed, and decrypts it into p. If the result is wrong, another program may have
-// changed p in the meantime, so downloadAndDecrypt verifies it once more. If it is still wrong, the owner has sealed
-// other bytes, and p is useless.
+// changed p in the meantime, so downloadAndDecrypt verifies p once more, and downloads the damaged parts again. If the
+// result is still wrong, the owner has sealed other bytes, and p is useless.
 func (s *File) downloadAndDecrypt(ctx context.Context, p *partial) error {
 	head := s.Sealed.Head
 	for range 2 {
@@ -74,8 +74,8 @@ func (u *unsealer) groupsInSegment(segment int64) func(yield func(group int64) b
 	}
 }
 
-// allocateHashes allocates what is needed to hash the plain file. Call it only after the size was proved, because the
-// memory depends on it.
+// allocateHashes allocates what is needed to hash the plain file. Call it only after the size was proved,
+// because a false size could use up the memory.
 func (u *unsealer) allocateHashes() {
 	u.outboard = content.NewOutboard(u.size)
 	u.missing = make([]atomic.Int32, u.outboard.Groups())

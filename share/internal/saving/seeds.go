@@ -216,7 +216,7 @@ func (s *Seeds) similarFiles(ctx context.Context, at names.Path, size int64) ([]
 
 // readSmallFile reads the content with this ID, which has at most one chunk group, into buf. It returns false if no
 // seed file has it.
-func (s *Seeds) readSmallFile(ctx context.Context, id content.ID, size int64, buf *[content.GroupSize]byte) bool {
+func (s *Seeds) readSmallFile(ctx context.Context, id content.ID, size int64, buf *[content.GroupSize]byte) (found bool) {
 	seed, ok, err := s.findByID(ctx, id, size)
 	if !ok || err != nil {
 		return false
@@ -230,8 +230,8 @@ func (s *Seeds) readSmallFile(ctx context.Context, id content.ID, size int64, bu
 }
 
 // duplicates finds files with the same content in a listing, so that equal files are downloaded once and then
-// copied. Call the method add for every entry, then indexRepeatedContent. After that, it only needs memory for IDs that
-// occur more than once. It is not safe for concurrent use.
+// copied. Call the method add for every entry, then indexRepeatedContent. After that call, memory is only needed for
+// IDs that occur more than once. It is not safe for concurrent use.
 type duplicates struct {
 	seen     []uint64            // the first 8 bytes of the ID of each file; nil after indexRepeatedContent
 	repeated map[uint64]struct{} // the first 8 bytes of each ID that occurs more than once
@@ -263,16 +263,16 @@ func (t *duplicates) indexRepeatedContent() {
 
 func (t *duplicates) hasRepeated() bool { return len(t.repeated) > 0 }
 
-// firstPathWithContent returns the local path of the first file with the same content as e, or "" if e is that file or
+// findOrRecordOriginal returns the local path of the first file with the same content as e, or "" if e is that file or
 // has no duplicate. local is the path of e. Call the method for each file in the order of the listing. Later calls
 // for the same file return the same result.
-func (t *duplicates) firstPathWithContent(e names.Entry, local string) string {
+func (t *duplicates) findOrRecordOriginal(e names.Entry, local string) string {
 	if _, ok := t.repeated[idPrefix(e.ID)]; !ok || e.Size == 0 {
 		return ""
 	}
 	first, ok := t.first[e.ID]
 	if !ok {
-		if len(t.first) < duplicatesMax { // repeated is limited, but has only the first 8 bytes of the IDs, and an attacker can create many IDs with the same first bytes
+		if len(t.first) < duplicatesMax { // t.first needs its own limit, because an attacker can create many IDs with the same first 8 bytes
 			t.first[e.ID] = local
 		}
 		return ""

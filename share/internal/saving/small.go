@@ -109,7 +109,7 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 		}
 		err := m.root.Mkdir(filepath.FromSlash(dir[:end]), mode(dir[:end]))
 		if errors.Is(err, fs.ErrExist) {
-			err = mustBeDir(m.root, dir[:end])
+			err = checkIsDir(m.root, dir[:end])
 		}
 		if err != nil {
 			return disk.NoSpace(err)
@@ -119,8 +119,8 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 	return nil
 }
 
-// mustBeDir returns an error unless dir is a directory or a link to one inside root.
-func mustBeDir(root *os.Root, dir string) error {
+// checkIsDir returns an error unless dir is a directory or a link to one inside root.
+func checkIsDir(root *os.Root, dir string) error {
 	info, err := root.Stat(filepath.FromSlash(dir))
 	if err == nil && !info.IsDir() {
 		return InTheWay(fmt.Sprintf("%s is %s, but a directory is needed there", names.Escape(dir), disk.DescribeMode(info.Mode())))

@@ -112,8 +112,8 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 	return t, nil
 }
 
-// NewTree returns a Tree without a listing, for FillStore. Files that no source has are no Problems, and only count
-// in Missing.
+// NewTree returns a Tree without a listing, for FillStore. Files that no source has are counted in Missing, but
+// are not listed in Problems.
 func NewTree(j *Job) *Tree { return &Tree{job: j, SkipBad: true} }
 
 // countNewEntries returns how many files and directories the entry at path adds to the disk after the entry at last.
@@ -146,7 +146,7 @@ func (t *Tree) Contents() (ids []content.ID, err error) {
 
 // wantedPath reports whether the user wants the entry e, and returns its path relative to the wanted part of
 // the directory.
-func (t *Tree) wantedPath(e names.Entry) (names.Path, bool) {
+func (t *Tree) wantedPath(e names.Entry) (relative names.Path, wanted bool) {
 	rest, ok := e.Path, true
 	if e.Path == t.sub {
 		rest = "." // the wanted part is an empty directory
@@ -158,8 +158,8 @@ func (t *Tree) wantedPath(e names.Entry) (names.Path, bool) {
 	return rest, ok && t.include.matchPath(rest, e.Kind == names.KindDir)
 }
 
-// setRoot sets the directory to be filled. The caller closes t.disk.
-func (t *Tree) setRoot(root *os.Root, files int64) (err error) {
+// setRootAndOpenSync sets the directory to be filled. The caller closes t.disk.
+func (t *Tree) setRootAndOpenSync(root *os.Root, files int64) (err error) {
 	t.root, t.system = root, t.job.System.On(root)
 	t.disk, err = disk.OpenTreeSync(root, files)
 	return err
@@ -264,14 +264,14 @@ func (t *Tree) checkNoConflict(ctx context.Context, root *os.Root, e names.Entry
 		return nil
 	}
 	s := t.newFile(root, e, local)
-	_, err := s.compareTarget(ctx)
+	_, err := s.adoptOrCheckTarget(ctx)
 	if err = Explain(string(e.Path), err); !errors.Is(err, report.ErrExists) && AboutOne(err) {
 		return nil // not fatal for the download: it will skip this file
 	}
-	return t.addDirToError(err)
+	return t.addDirToExistsError(err)
 }
 
-func (t *Tree) addDirToError(err error) error {
+func (t *Tree) addDirToExistsError(err error) error {
 	if errors.Is(err, report.ErrExists) {
 		return fmt.Errorf("in %s: %w", names.Escape(t.Target), err)
 	}

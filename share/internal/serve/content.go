@@ -22,7 +22,8 @@ type refusal struct {
 	text string
 }
 
-// errNotHeld refuses a content that the peer may not download, as if it did not exist.
+// errNotHeld is the answer for content that this peer does not have. A peer that may not download some content
+// gets the same answer.
 var errNotHeld = &refusal{wire.CodeNotHeld, fetch.NotHeldText}
 
 // errBusy refuses a peer because too many other peers share the upload limit, or because the disk of the file
@@ -46,7 +47,7 @@ func (d *dataServer) answerRequest(ctx context.Context, q taggedRequest) error {
 		d.closeContent()
 		d.passedOn = q.PassedOn
 	}
-	size, err := d.openContent(ctx, q.ID)
+	size, err := d.openIfAllowed(ctx, q.ID)
 	if err != nil {
 		return err
 	}
@@ -66,10 +67,10 @@ func (d *dataServer) mayDownload(r catalog.Record) bool {
 	return d.allow(r) && access.Own(d.passedOn)(r)
 }
 
-// openContent opens the content with this ID, unless it is open already. The content stays open for the next
+// openIfAllowed opens the content with this ID, unless it is open already. The content stays open for the next
 // requests, until the shares of this peer or their scopes change, or until the peer or the content is
 // blocked.
-func (d *dataServer) openContent(ctx context.Context, id content.ID) (size int64, err error) {
+func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int64, err error) {
 	if d.server.Book.Blocked(d.stream.Peer(), content.ID{}) {
 		return 0, errBlocked
 	}
@@ -189,7 +190,7 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 			return &refusal{wire.CodeCancelled, "cancelled"}
 		}
 		if i > span.First { // check again, because the peer may have lost access to the content
-			if _, err := d.openContent(ctx, q.ID); err != nil {
+			if _, err := d.openIfAllowed(ctx, q.ID); err != nil {
 				return err
 			}
 		}
@@ -238,7 +239,7 @@ func (d *dataServer) readGroup(ctx context.Context, index int64, buf *[content.G
 		}
 		d.closeContent()
 		d.found = nil // look the content up again
-		if _, err := d.openContent(ctx, d.id); err != nil {
+		if _, err := d.openIfAllowed(ctx, d.id); err != nil {
 			return err
 		}
 	}

@@ -105,7 +105,7 @@ func (d *dataServer) readRequests(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !d.acceptRequest(h.Tag, q.Kind) {
+		if !d.registerOrCancelTag(h.Tag, q.Kind) {
 			return fmt.Errorf("%w: tag %d is in use", wire.ErrMalformed, h.Tag)
 		}
 		if q.Kind == wire.FrameCancel {
@@ -147,8 +147,8 @@ func (d *dataServer) countUnanswered() int {
 	return len(d.open)
 }
 
-// acceptRequest records a request, or the cancellation of one. It returns false for a tag that is in use.
-func (d *dataServer) acceptRequest(tag uint32, kind wire.FrameType) bool {
+// registerOrCancelTag records a request, or the cancellation of one. It returns false for a tag that is in use.
+func (d *dataServer) registerOrCancelTag(tag uint32, kind wire.FrameType) (accepted bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	_, known := d.open[tag]
@@ -180,7 +180,7 @@ func (d *dataServer) releaseTag(tag uint32) {
 func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 	for {
 		var err error
-		if d.batch, err = d.nextBatch(ctx); err != nil {
+		if d.batch, err = d.awaitBatch(ctx); err != nil {
 			return err
 		}
 		if len(d.batch) == 0 {
@@ -203,9 +203,9 @@ func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 // batch are only noticed by the next batch.
 const batchedRequests = 32
 
-// nextBatch waits for a request, and returns it with the requests that are queued behind it. At the end of
+// awaitBatch waits for a request, and returns it with the requests that are queued behind it. At the end of
 // the stream it returns an empty batch.
-func (d *dataServer) nextBatch(ctx context.Context) (batch []taggedRequest, err error) {
+func (d *dataServer) awaitBatch(ctx context.Context) (batch []taggedRequest, err error) {
 	for len(batch) < batchedRequests {
 		select {
 		case q, ok := <-d.queue:

@@ -25,7 +25,7 @@ func (s *Server) answerAvailabilityRequest(ctx context.Context, w io.Writer, q w
 	if err != nil || q.First < 0 {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "malformed content ID or first"})
 	}
-	c, err := s.openForAvailabilityRequest(ctx, id, from)
+	c, err := s.openIfAllowed(ctx, id, from)
 	switch {
 	case errors.Is(err, local.ErrRereading):
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: errReading.text})
@@ -70,9 +70,9 @@ func (s *Server) Askers(id content.ID) (peers []peer.ID) {
 	return peers
 }
 
-// openForAvailabilityRequest opens content if the requesting peer may download it. The caller then reports which parts
+// openIfAllowed opens content if the requesting peer may download it. The caller then reports which parts
 // this peer has.
-func (s *Server) openForAvailabilityRequest(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
+func (s *Server) openIfAllowed(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
 	if t := s.Access.Serving(id, from.Allows); t != nil {
 		return local.Download{Transfer: t}, nil
 	}

@@ -32,7 +32,7 @@ const (
 	// After each answer, there is a pause of listRest times the duration of this answer, so that all lists
 	// together use at most a fifth of one processor.
 	listRest = 4
-	// listRestMax is the maximum pause between two answers, also if a slow disk has delayed the first one.
+	// listRestMax is the maximum pause between two answers, even if a slow disk has delayed the earlier answer.
 	listRestMax = time.Second
 	// listWait is how long a request waits for its turn before it is refused as busy. The client must get the
 	// refusal before its timeout of 4 s.
@@ -131,7 +131,7 @@ func newTurns() turns {
 
 // runExclusively waits for its turn and calls fn. It returns false without calling fn if its turn does not come within
 // listWait, or if ctx ends first.
-func (t turns) runExclusively(ctx context.Context, fn func()) bool {
+func (t turns) runExclusively(ctx context.Context, fn func()) (ran bool) {
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
 	var next time.Time

@@ -36,7 +36,7 @@ func (s *Server) serveMeta(ctx context.Context, stream network.Stream) error {
 			return err
 		}
 		if s.Book.Blocked(stream.Conn().RemotePeer(), content.ID{}) {
-			return wire.WriteLine(stream, wire.MetaAnswer{End: true, Error: "refused"}) // after an error, the stream would be reset, and the answer lost
+			return wire.WriteLine(stream, wire.MetaAnswer{End: true, Error: "refused"}) // return no error, because the stream would then be reset, and the answer lost
 		}
 		if err := errors.Join(s.AnswerMeta(ctx, out, line, access.AskerAt(stream)), out.Flush()); err != nil {
 			return err

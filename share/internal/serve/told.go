@@ -80,7 +80,7 @@ func (t *servingReports) countSent(p peer.ID, via node.Via, id content.ID, bytes
 		}
 		s = &servingReport{Serving: Serving{Peer: p, Via: via, ID: id, Began: now}}
 		t.open[servingKey{p, id}] = s
-		t.reportNow()
+		t.wakeReporter()
 	}
 	s.Bytes += int64(bytes)
 	s.last, s.left = now, false
@@ -98,11 +98,11 @@ func (t *servingReports) markPeerGone(p peer.ID) {
 			s.left = true
 		}
 	}
-	t.reportNow()
+	t.wakeReporter()
 }
 
-// reportNow makes run() report immediately. The caller holds mu.
-func (t *servingReports) reportNow() {
+// wakeReporter makes run() report immediately. The caller holds mu.
+func (t *servingReports) wakeReporter() {
 	node.TrySend(t.news, struct{}{}) // if it fails, a signal is already waiting
 }
 

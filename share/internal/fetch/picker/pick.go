@@ -23,12 +23,11 @@ const (
 	pendingTime = time.Second
 	spanParts   = 4
 	// Partial sources (peers that are still downloading) should send the chunk groups that they have or will
-	// soon have. A complete source is asked for these groups only while it has few pending groups: less than
-	// 1/othersPart of the usual number. So a slow partial source causes no long delay, and only few groups
-	// are sent twice.
+	// soon have. A complete source is asked for these groups only while its pending groups are fewer than 1/othersPart
+	// of the usual number. So a slow partial source causes no long delay, and only few groups are sent twice.
 	othersPart = 8
-	// The blocks of the content are divided among the downloading peers; see isBlockAssignedHere. If a complete source
-	// would take longer than surplusAfter to answer a request in another peer's block, the request is
+	// The blocks of the content are divided among the downloading peers; see isBlockAssignedToSelf. If a complete
+	// source would take longer than surplusAfter to answer a request in another peer's block, the request is
 	// cancelled. The peer to which the block is assigned will have the chunk groups sooner, and can then send
 	// them.
 	surplusAfter = time.Second
@@ -90,7 +89,7 @@ func (d *Download) markStalledSources(now time.Duration) {
 		for _, o := range d.pending {
 			if o.source == s && !o.lapsed {
 				o.lapsed = true
-				d.releaseSpan(o.span)
+				d.markSpanUnrequested(o.span)
 			}
 		}
 	}
@@ -106,11 +105,11 @@ func (d *Download) windowEnd() int64 {
 	return min(d.have.Len(), d.firstMissing+d.config.Window)
 }
 
-// pickSpan returns the next chunk groups to request from s, at most as many as room allows. It leaves out groups
+// pickSpan returns the next chunk groups to request from s, at most maxGroups of them. It leaves out groups
 // that are already requested.
-func (d *Download) pickSpan(s Source, src *source, room int64) (content.Span, bool) {
+func (d *Download) pickSpan(s Source, src *source, maxGroups int64) (content.Span, bool) {
 	if d.config.OnDemand {
-		return d.pickWantedSpan(s, src, room)
+		return d.pickWantedSpan(s, src, maxGroups)
 	}
 	end := d.windowEnd()
 	if d.firstMissing == end {
@@ -130,13 +129,13 @@ func (d *Download) pickSpan(s Source, src *source, room int64) (content.Span, bo
 	if first >= end {
 		return content.Span{}, false
 	}
-	if src.holds == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isBlockAssignedHere(first)) {
-		room = min(room, max(1, d.requestAllowance(src)/othersPart)-src.pending)
+	if src.holds == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isBlockAssignedToSelf(first)) {
+		maxGroups = min(maxGroups, max(1, d.requestAllowance(src)/othersPart)-src.pending)
 	}
-	if room < 1 {
+	if maxGroups < 1 {
 		return content.Span{}, false
 	}
-	span := d.extendSpan(s, src, first, end, room)
+	span := d.extendSpan(s, src, first, end, maxGroups)
 	d.cursor = span.End()
 	return span, true
 }
@@ -163,7 +162,7 @@ func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
 	}
 	consider := func(i int64) bool {
 		bad := 2 * int(d.partialCount[i])
-		if src.holds == nil && !d.isBlockAssignedHere(i) {
+		if src.holds == nil && !d.isBlockAssignedToSelf(i) {
 			bad++
 		}
 		if bad < least && !d.prefersPartialSource(src, i) {
@@ -205,12 +204,12 @@ func (d *Download) blockLength() int64 {
 	return max(1, min(d.config.SpanMax, d.have.Len()/blocksMin))
 }
 
-// isBlockAssignedHere reports whether the block of chunk group i is assigned to this peer. Each downloading peer
+// isBlockAssignedToSelf reports whether the block of chunk group i is assigned to this peer. Each downloading peer
 // hashes its tag with the block's number, and the peer with the highest hash gets the block. So all peers
 // that know each other agree. Peers that know only some of the other peers mostly agree as well.
 //
 // Source: Thaler and Ravishankar 1998, rendezvous hashing.
-func (d *Download) isBlockAssignedHere(i int64) bool {
+func (d *Download) isBlockAssignedToSelf(i int64) bool {
 	block := uint64(i / d.blockLength())
 	mine := mixBits(d.config.Self, block)
 	for _, s := range d.order {
@@ -244,9 +243,9 @@ func (d *Download) prefersPartialSource(src *source, i int64) bool {
 	return false
 }
 
-// extendSpan returns a range of chunk groups in one block that are as rare as the given group. room is the
+// extendSpan returns a range of chunk groups in one block that are as rare as the given group. maxGroups is the
 // maximum number of groups.
-func (d *Download) extendSpan(s Source, src *source, first, end, room int64) content.Span {
+func (d *Download) extendSpan(s Source, src *source, first, end, maxGroups int64) content.Span {
 	same := func(i int64) bool {
 		return d.partialCount[i] == d.partialCount[first] && d.nextRequestable(src, i, i+1, s) == i
 	}
@@ -257,7 +256,7 @@ func (d *Download) extendSpan(s Source, src *source, first, end, room int64) con
 		from--
 	}
 	span := content.Span{First: from}
-	for i := from; i < limit && span.Count < room && same(i); i++ {
+	for i := from; i < limit && span.Count < maxGroups && same(i); i++ {
 		span.Count++
 	}
 	return span
@@ -278,19 +277,19 @@ const gainMin = 50 * time.Millisecond
 
 // pickDuplicateRequest returns a range of chunk groups that was already requested from slower sources and that s can
 // deliver much sooner. This prevents a slow source from delaying the end of the download.
-func (d *Download) pickDuplicateRequest(s Source, src *source, room int64, now time.Duration) (content.Span, bool) {
+func (d *Download) pickDuplicateRequest(s Source, src *source, maxGroups int64, now time.Duration) (content.Span, bool) {
 	var best content.Span
 	latest := 0.0
 	end := d.windowEnd()
 	for _, o := range d.pending {
-		if o.source == s || d.config.OnDemand && !d.overlapsPrioritySpan(o.span) {
+		if o.source == s || d.config.OnDemand && !d.overlapsWantedSpan(o.span) {
 			continue
 		}
 		due := d.secondsUntilDone(o, now)
 		if due <= latest {
 			continue
 		}
-		if span, ok := d.findTailToDuplicate(s, src, o.span, min(room, d.groupsWorthRequestingAgain(src, due)), end); ok {
+		if span, ok := d.findTailToDuplicate(s, src, o.span, min(maxGroups, d.groupsWorthRequestingAgain(src, due)), end); ok {
 			best, latest = span, due
 		}
 	}
@@ -328,14 +327,13 @@ func (d *Download) countReceivedIn(span content.Span) (n int64) {
 }
 
 // groupsWorthRequestingAgain returns how many chunk groups to request from src although they were already requested
-// from a slower source. The slower source still needs the given number of seconds (due). The result is the number of
-// chunk groups that src can deliver in half of this time, after its pending requests, or 0 if the second
-// request would save less than gainMin.
-func (d *Download) groupsWorthRequestingAgain(src *source, due float64) int64 {
-	if due/2 < gainMin.Seconds() {
+// from a slower source. The slower source still needs secondsLeft. The result is what src can deliver in half
+// of this time, after its pending requests. It is 0 if the second request would save less than gainMin.
+func (d *Download) groupsWorthRequestingAgain(src *source, secondsLeft float64) int64 {
+	if secondsLeft/2 < gainMin.Seconds() {
 		return 0
 	}
-	return int64(due/2*estimatedSourceRate(src)) - src.pending
+	return int64(secondsLeft/2*estimatedSourceRate(src)) - src.pending
 }
 
 // findTailToDuplicate finds missing chunk groups in span that may be requested from s, although another source was
@@ -390,17 +388,17 @@ func (d *Download) Lost(group int64) {
 }
 
 // pickWantedSpan returns the first range of wanted chunk groups that s has and that are not requested from any
-// source. room is the maximum number of groups.
-func (d *Download) pickWantedSpan(s Source, src *source, room int64) (content.Span, bool) {
+// source. maxGroups is the maximum number of groups.
+func (d *Download) pickWantedSpan(s Source, src *source, maxGroups int64) (content.Span, bool) {
 	for _, f := range d.focus {
 		end := min(f.End(), d.have.Len())
 		first := d.nextRequestable(src, max(0, f.First), end, s)
 		if first >= end {
 			continue
 		}
-		room = min(room, max(1, f.Count/spansPerFocus))
+		maxGroups = min(maxGroups, max(1, f.Count/spansPerFocus))
 		span := content.Span{First: first, Count: 1}
-		for span.Count < room && span.End() < end && d.nextRequestable(src, span.End(), end, s) == span.End() {
+		for span.Count < maxGroups && span.End() < end && d.nextRequestable(src, span.End(), end, s) == span.End() {
 			span.Count++
 		}
 		return span, true
@@ -408,15 +406,15 @@ func (d *Download) pickWantedSpan(s Source, src *source, room int64) (content.Sp
 	return content.Span{}, false
 }
 
-func (d *Download) overlapsPrioritySpan(span content.Span) bool {
+func (d *Download) overlapsWantedSpan(span content.Span) bool {
 	return slices.ContainsFunc(d.focus, func(f content.Span) bool {
 		return f.First < span.End() && span.First < f.End()
 	})
 }
 
-// isUsefulNow reports whether src has a wanted chunk group that this peer still lacks. It also returns true if
-// no wanted chunk group is missing, so that no other sources are searched.
-func (d *Download) isUsefulNow(src *source) bool {
+// isUsefulForFocus reports whether src has a wanted chunk group that this peer still lacks. It also returns true
+// if no wanted chunk group is missing, so that no other sources are searched.
+func (d *Download) isUsefulForFocus(src *source) bool {
 	missing := false
 	for _, f := range d.focus {
 		from, end := max(0, f.First), min(f.End(), d.have.Len())

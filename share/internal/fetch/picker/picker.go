@@ -132,7 +132,7 @@ func (d *Download) Missing() int64 { return d.have.Len() - d.have.Count() }
 
 // Join adds a source that has all chunk groups. It has no effect if the source was already added or was
 // expelled. tag is a number that identifies the source on all downloading peers. They use it to agree on
-// which peer requests which block first; see isBlockAssignedHere.
+// which peer requests which block first; see isBlockAssignedToSelf.
 func (d *Download) Join(s Source, tag uint64) { d.addSource(s, tag, nil) }
 
 // JoinPartial adds a source whose chunk groups are not known yet; see Join.
@@ -165,7 +165,7 @@ func (d *Download) Leave(s Source) {
 	if src == nil {
 		return
 	}
-	d.HoldsAll(s) // updates the number of partial sources
+	d.HoldsAll(s) // if s is a partial source, this removes it from d.partial and d.partialCount
 	delete(d.sources, s)
 	d.order = slices.DeleteFunc(d.order, func(o Source) bool { return o == s })
 }
@@ -248,7 +248,7 @@ func (d *Download) HeldBy(s Source) int64 {
 func (d *Download) Useful(s Source) bool {
 	src := d.sources[s]
 	if src != nil && d.config.OnDemand {
-		return d.isUsefulNow(src)
+		return d.isUsefulForFocus(src)
 	}
 	return src != nil && bitfield.Next(0, d.have.Len(), src.holds, d.have) < d.have.Len()
 }
@@ -310,13 +310,13 @@ func (d *Download) Settled(s Source, span content.Span) {
 		}
 	}
 	if !o.lapsed {
-		d.releaseSpan(span)
+		d.markSpanUnrequested(span)
 	}
 }
 
-// releaseSpan marks the chunk groups of a range as not requested, except those that are also requested from
+// markSpanUnrequested marks the chunk groups of a range as not requested, except those that are also requested from
 // another source.
-func (d *Download) releaseSpan(span content.Span) {
+func (d *Download) markSpanUnrequested(span content.Span) {
 	for i := span.First; i < span.End(); i++ {
 		d.asked.Clear(i)
 	}
@@ -340,8 +340,8 @@ type Request struct {
 //   - for groups that are no longer wanted, if OnDemand is set.
 func (d *Download) Pointless(now time.Duration) (requests []Request) {
 	for _, o := range d.pending {
-		if o.returned || bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End() && !d.isRequestSurplus(o, now) &&
-			(!d.config.OnDemand || d.overlapsPrioritySpan(o.span)) {
+		if o.returned || bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End() && !d.isBetterLeftToPeer(o, now) &&
+			(!d.config.OnDemand || d.overlapsWantedSpan(o.span)) {
 			continue
 		}
 		o.returned = true
@@ -350,10 +350,10 @@ func (d *Download) Pointless(now time.Duration) (requests []Request) {
 	return requests
 }
 
-func (d *Download) isRequestSurplus(o *pendingRequest, now time.Duration) bool {
+func (d *Download) isBetterLeftToPeer(o *pendingRequest, now time.Duration) bool {
 	src := d.sources[o.source]
 	return d.partial > 0 && d.config.Window == 0 && !d.config.OnDemand && src != nil && src.holds == nil && src.pending > 1 &&
-		!d.isBlockAssignedHere(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.countReceivedIn(o.span) == 0
+		!d.isBlockAssignedToSelf(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.countReceivedIn(o.span) == 0
 }
 
 // rateMemory is the time over which a rate is averaged. It is short enough to follow changes of the network

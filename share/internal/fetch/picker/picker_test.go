@@ -180,7 +180,7 @@ func TestCompleteSourceIsAskedForRareGroups(t *testing.T) {
 			if i < 128 {
 				t.Errorf("group %d is requested from a complete source while a partial one is idle", i)
 			}
-			if !d.isBlockAssignedHere(i) {
+			if !d.isBlockAssignedToSelf(i) {
 				others++
 			}
 		}
@@ -202,7 +202,7 @@ func TestDownloadingPeersShareTheBlocks(t *testing.T) {
 		}
 		share := 0
 		for i := range owners {
-			if d.isBlockAssignedHere(int64(i) * 16) {
+			if d.isBlockAssignedToSelf(int64(i) * 16) {
 				owners[i]++
 				share++
 			}
