@@ -89,7 +89,7 @@ func (n *Node) AwaitReach(ctx context.Context) {
 	if !n.cfg.mapsPorts() {
 		mapped = nil
 	}
-	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil || n.entry.hasPossibleRelay()) {
+	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil || n.entry.hasPublicBootstrapConn()) {
 		select {
 		case <-news.Out():
 		case <-mapped:

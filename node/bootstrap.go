@@ -81,7 +81,7 @@ func (e *entry) knownPeers() []peer.AddrInfo {
 	return e.known
 }
 
-func (e *entry) replacePeer(old peer.ID, p peer.AddrInfo) {
+func (e *entry) addOrReplacePeer(old peer.ID, p peer.AddrInfo) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	is := func(q peer.AddrInfo) bool { return q.ID == old || q.ID == p.ID }
@@ -108,7 +108,7 @@ func (e *entry) run(ctx context.Context, g *errgroup.Group) {
 					return nil
 				}
 				for _, p := range peers {
-					e.replacePeer(p.ID, p)
+					e.addOrReplacePeer(p.ID, p)
 				}
 				for _, p := range peers[1:] {
 					g.Go(func() error {
@@ -126,7 +126,7 @@ func (e *entry) run(ctx context.Context, g *errgroup.Group) {
 
 // resolveDNSAddrs resolves the dnsaddr addresses of bootstrap peers. It tries again until the DNS answers, because
 // this program may start before the network is up.
-func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried func()) []peer.AddrInfo {
+func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, markTried func()) []peer.AddrInfo {
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffAlone, Jitter: true}) {
 		var found []ma.Multiaddr
 		for _, a := range addrs {
@@ -142,7 +142,7 @@ func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried
 		if peers, err := peer.AddrInfosFromP2pAddrs(found...); err == nil && len(peers) > 0 {
 			return peers
 		}
-		tried()
+		markTried()
 	}
 	return nil
 }
@@ -150,25 +150,25 @@ func (e *entry) resolveDNSAddrs(ctx context.Context, addrs []ma.Multiaddr, tried
 // keepBootstrapPeerConnected keeps a connection to a bootstrap peer until ctx ends. The peer may have got a new key,
 // and then has another ID at the same address. In that case, keepBootstrapPeerConnected continues with the new ID. This
 // is safe because anyone can join a DHT, and no member is trusted.
-func (e *entry) keepBootstrapPeerConnected(ctx context.Context, p peer.AddrInfo, tried func()) {
+func (e *entry) keepBootstrapPeerConnected(ctx context.Context, p peer.AddrInfo, markTried func()) {
 	for range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffAlone, Jitter: true}) {
 		if p.ID == e.Host.ID() {
 			return
 		}
-		now := e.redialUntilKeyChanges(ctx, p, tried)
+		now := e.redialUntilKeyChanges(ctx, p, markTried)
 		if now == "" {
 			return
 		}
 		e.Log.Warn("a bootstrap peer has a new key, which is used from now on: correct the setting", "peer", p.ID, "now", now)
 		old := p.ID
 		p = peer.AddrInfo{ID: now, Addrs: p.Addrs}
-		e.replacePeer(old, p)
+		e.addOrReplacePeer(old, p)
 	}
 }
 
 // redialUntilKeyChanges dials p, and dials again whenever the connection is lost, until ctx ends. If a peer with
 // another ID answers at p's address, it returns that ID.
-func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, tried func()) (now peer.ID) {
+func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, markTried func()) (newID peer.ID) {
 	lost := make(chan struct{}, 1)
 	watch := &network.NotifyBundle{DisconnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == p.ID {
@@ -189,7 +189,7 @@ func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, trie
 			return other.Actual
 		}
 		if err == nil || place.Err() == nil { // otherwise a move has cancelled the dial, and the next one follows at once
-			tried()
+			markTried()
 		}
 		if err != nil {
 			e.Log.Debug("bootstrap peer did not answer", "peer", p.ID, "retry", attempt.Pause, "err", err)
@@ -205,7 +205,7 @@ func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, trie
 					return ""
 				case <-lost:
 				case <-time.After(enterAgain):
-					e.recheckDHTServer(p.ID)
+					e.recheckDHTServerIfAlone(p.ID)
 				}
 			}
 			if time.Since(opened) > connSettled {
@@ -219,9 +219,9 @@ func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, trie
 	return ""
 }
 
-// recheckDHTServer makes the DHTs ask p again whether it is a DHT server, because the first question or its answer
-// may have been lost.
-func (e *entry) recheckDHTServer(p peer.ID) {
+// recheckDHTServerIfAlone makes the DHTs ask p again whether it is a DHT server, because the first question or its
+// answer may have been lost.
+func (e *entry) recheckDHTServerIfAlone(p peer.ID) {
 	if e.dht == nil || e.dht.Connected() > 0 {
 		return
 	}
@@ -246,7 +246,7 @@ func (e *entry) dialPeer(ctx context.Context, p peer.AddrInfo) error {
 
 // waitDHT returns true once a member of a DHT is connected, and false if this peer is in no DHT or no
 // bootstrap peer answers. ctx bounds the wait.
-func (e *entry) waitDHT(ctx context.Context) bool {
+func (e *entry) waitDHT(ctx context.Context) (joined bool) {
 	if e.dht == nil {
 		return false
 	}
@@ -285,9 +285,9 @@ func (e *entry) isBootstrapPeer(p peer.ID) bool {
 	return slices.ContainsFunc(e.knownPeers(), func(b peer.AddrInfo) bool { return b.ID == p })
 }
 
-// hasPossibleRelay reports whether a bootstrap peer is connected over the internet, and so may be a relay for this
-// peer.
-func (e *entry) hasPossibleRelay() bool {
+// hasPublicBootstrapConn reports whether a bootstrap peer is connected over the internet, and so may be a relay for
+// this peer.
+func (e *entry) hasPublicBootstrapConn() bool {
 	return slices.ContainsFunc(e.Host.Network().Conns(), func(c network.Conn) bool {
 		return e.isBootstrapPeer(c.RemotePeer()) && netaddr.Punchable(c.RemoteMultiaddr())
 	})

@@ -19,10 +19,10 @@ import (
 // listens for QUIC. Only links for browsers contain the addresses for it (BrowserAddrs). They are not
 // announced like other addresses, because they are long, and no other peer can dial them.
 //
-// If this peer can only be reached through a relay, the page must connect to the relay first. Its address is
-// known, but not the hash of its certificate. So each relay supports a protocol whose name contains the hash
-// (certhashPrefix). Such a name is the only text that libp2p sends to all connected peers, and that other
-// versions ignore.
+// If this peer can only be reached through a relay, the page must connect to the relay first. This peer knows the
+// relay's address, but not the hash of the relay's certificate. So each relay supports a protocol whose name
+// contains the hash (certhashPrefix). libp2p sends protocol names to all connected peers, and other versions
+// ignore unknown ones. No other text has both properties.
 
 const certhashPrefix = "/p2pshare/webrtc"
 
@@ -72,7 +72,7 @@ func (n *Node) relayCerthash(relay peer.ID) ma.Multiaddr {
 }
 
 // BrowserAddrs returns where web pages can reach this peer: at most four addresses, the most widely reachable
-// first, for a link that opens in a browser. It contains one element, or none if web pages can't reach this
+// first, for a link that opens in a browser. The result has one element, or none if web pages can't reach this
 // peer. Shortly after the start, the best addresses may still be missing; see AwaitReach.
 func (n *Node) BrowserAddrs() []peer.AddrInfo {
 	if n.webrtc == nil {

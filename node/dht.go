@@ -32,8 +32,8 @@ const (
 	ReachLAN = kademlia.ReachLAN // only the DHT of peers on private and loopback addresses
 )
 
-// joinDHT creates this peer's membership in the two DHTs. The peer enters them when Run starts.
-func (n *Node) joinDHT(ctx context.Context) (err error) {
+// createDHTs creates this peer's membership in the two DHTs. The peer enters them when Run starts.
+func (n *Node) createDHTs(ctx context.Context) (err error) {
 	role := map[Role]kademlia.Role{RolePeer: kademlia.Peer, RoleVisitor: kademlia.Visitor, RoleHelper: kademlia.Server}[n.cfg.Role]
 	// Return no bootstrap peers before the listeners are open. A dial before that would not use the listening
 	// port, and other peers would learn a wrong address of this peer.

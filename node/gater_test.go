@@ -44,7 +44,7 @@ func TestCloseWaitsForTheSelectionOfAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		took := func(g *closingGater) time.Duration {
 			began := time.Now()
-			g.close()
+			g.refuseNewDials()
 			return time.Since(began)
 		}
 		var dialling, quiet closingGater

@@ -104,7 +104,7 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 	}
 	opts := []libp2p.Option{libp2p.EnableAutoNATv2()}
 	if len(n.cfg.Bootstrap) > 0 || n.cfg.usesIPFS() {
-		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(n.relayCandidates, n.relayOptions()...))
+		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(n.findRelayCandidates, n.relayOptions()...))
 	}
 	if n.cfg.mapsPorts() {
 		opts = append(opts, libp2p.NATManager(func(network.Network) basichost.NATManager { return &n.ports }))
@@ -133,7 +133,7 @@ func (n *Node) startAutoRelay() (err error) {
 	if n.cfg.Role != RolePeer || n.cfg.Host != nil || len(n.cfg.Bootstrap) > 0 {
 		return nil
 	}
-	options := append(n.relayOptions(), autorelay.WithPeerSource(n.relayCandidates))
+	options := append(n.relayOptions(), autorelay.WithPeerSource(n.findRelayCandidates))
 	if n.autoRelay, err = autorelay.NewAutoRelay(n.host, options...); err != nil {
 		return fmt.Errorf("look for relays: %w", err)
 	}
@@ -146,9 +146,9 @@ func (c *Config) mapsPorts() bool {
 	return c.Role == RolePeer && !c.Offline && c.Host == nil && !c.NoMulticast && !netaddr.OnlyLoopback(c.Listen)
 }
 
-// relayCandidates offers relays to AutoRelay: the bootstrap peers, once this peer listens, and then servers
+// findRelayCandidates offers relays to AutoRelay: the bootstrap peers, once this peer listens, and then servers
 // of the public IPFS DHT.
-func (n *Node) relayCandidates(ctx context.Context, count int) <-chan peer.AddrInfo {
+func (n *Node) findRelayCandidates(ctx context.Context, count int) <-chan peer.AddrInfo {
 	offer := make(chan peer.AddrInfo, count)
 	go func() { // ends with ctx, which AutoRelay cancels
 		defer close(offer)
@@ -176,9 +176,9 @@ type closingGater struct {
 // selectMax is how long a dial may need to select its addresses after it has asked the gater about them.
 const selectMax = 20 * time.Millisecond
 
-// close makes the gater refuse new dials. A dial that the gater has just allowed may still be selecting its addresses.
-// libp2p does not report when that is done, so close then waits for selectMax.
-func (g *closingGater) close() {
+// refuseNewDials makes the gater refuse new dials. A dial that the gater has just allowed may still be selecting its
+// addresses. libp2p does not report when that is done, so refuseNewDials then waits for selectMax.
+func (g *closingGater) refuseNewDials() {
 	g.closing.Store(true)
 	if time.Since(time.Unix(0, g.last.Load())) < selectMax {
 		for range 10 { // several short pauses, because a busy machine may stall during one of them

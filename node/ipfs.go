@@ -14,8 +14,8 @@ import (
 
 func (c *Config) usesIPFS() bool { return c.IPFS && !c.NoDHT && !c.Offline }
 
-// joinIPFS creates the client of the public IPFS DHT, which enters the DHT when Run starts.
-func (n *Node) joinIPFS(ctx context.Context) error {
+// createIPFSClient creates the client of the public IPFS DHT, which enters the DHT when Run starts.
+func (n *Node) createIPFSClient(ctx context.Context) error {
 	client, err := ipfs.New(ipfs.Config{Host: n.host, Store: n.dht.Store(), Dir: n.home.Dir(), Entries: n.cfg.IPFSPeers,
 		Visitor: n.cfg.Role == RoleVisitor, Public: n.cfg.Role == RoleHelper, Relay: n.CarriesContent() && !n.cfg.Relay.Unlisted,
 		Dial: n.entry.dialPeer, Moved: n.Moved, Reachable: func() bool { return n.Reachability() == network.ReachabilityPublic }, Log: n.log})
@@ -49,11 +49,11 @@ func (n *Node) UseIPFS(ctx context.Context) (err error) {
 	if n.HasIPFS() {
 		return nil
 	}
-	if err := n.joinIPFS(ctx); err != nil {
+	if err := n.createIPFSClient(ctx); err != nil {
 		return err
 	}
 	defer n.signalAddrsChanged()
-	return errors.Join(n.startAutoRelay(), n.assumeNAT())
+	return errors.Join(n.startAutoRelay(), n.setInitialReachability())
 }
 
 func (n *Node) HasIPFS() bool { return n.ipfs.Load() != nil }

@@ -106,8 +106,8 @@ type timedOut struct{}
 func (timedOut) Error() string        { return "timed out" }
 func (timedOut) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// learnFailureCause returns the reason why Learn has failed. If ctx has ended, this is the reason, even if err only
-// says that a connection was closed.
+// learnFailureCause returns the reason why Learn has failed. If ctx has ended, it returns the cancellation or a
+// timeout, even if err only says that a connection was closed.
 func learnFailureCause(ctx context.Context, err error) error {
 	var network net.Error
 	switch {
@@ -138,15 +138,15 @@ func dialAndIdentifyPeer(ctx context.Context, key crypto.PrivKey, network, addre
 	defer stop()
 	c := &waryConn{Conn: plain}
 	if err := multistream.SelectProtoOrFail[protocol.ID](libp2ptls.ID, c); err != nil {
-		return "", c.notPeerError("it does not offer libp2p's " + libp2ptls.ID)
+		return "", c.readErrorOrNotPeer("it does not offer libp2p's " + libp2ptls.ID)
 	}
 	secure, err := security.SecureOutbound(ctx, c, "")
 	if err != nil {
-		return "", c.notPeerError("no libp2p handshake: " + err.Error())
+		return "", c.readErrorOrNotPeer("no libp2p handshake: " + err.Error())
 	}
 	id := secure.RemotePeer()
 	if _, err := envelope.PublicKey(id); err != nil {
-		return "", c.notPeerError("its identity is not an Ed25519 key")
+		return "", c.readErrorOrNotPeer("its identity is not an Ed25519 key")
 	}
 	return id, nil
 }
@@ -201,7 +201,7 @@ func (c *waryConn) Read(p []byte) (int, error) {
 	return 0, c.err
 }
 
-func (c *waryConn) notPeerError(reason string) error {
+func (c *waryConn) readErrorOrNotPeer(reason string) error {
 	if c.err != nil {
 		return c.err
 	}
@@ -224,7 +224,7 @@ type learntAnswer struct {
 // ctx. If ask() fails, the next caller tries again, because the first caller may only have been cancelled.
 func (l *learntPeers) resolvePeerIDCached(ctx context.Context, address string, ask func() (peer.ID, error)) (id peer.ID, err error) {
 	for {
-		id, busy := l.beginLookup(address)
+		id, busy := l.getCachedOrBeginLookup(address)
 		if id != "" {
 			return id, nil
 		}
@@ -239,9 +239,9 @@ func (l *learntPeers) resolvePeerIDCached(ctx context.Context, address string, a
 	return ask()
 }
 
-// beginLookup returns the remembered ID of the peer at an address, or a channel to wait on if another caller is
-// asking for it. If it returns neither, the caller must ask the peer and then call endLookup.
-func (l *learntPeers) beginLookup(address string) (id peer.ID, busy <-chan struct{}) {
+// getCachedOrBeginLookup returns the remembered ID of the peer at an address, or a channel to wait on if another caller
+// is asking for it. If it returns neither, the caller must ask the peer and then call endLookup.
+func (l *learntPeers) getCachedOrBeginLookup(address string) (id peer.ID, busy <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if a, ok := l.answers[address]; ok && time.Since(a.at) < learntFor {

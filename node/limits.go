@@ -50,10 +50,10 @@ const (
 	// each stream with data that is never read, in total 96 MiB (see the muxer in package transports).
 	peerStreams = 3 * serving.SeatsPerPeer
 	// streamsPerPeer limits the streams with one peer in both directions. streamMemory is what yamux reserves
-	// for each stream. A peer must reach the limit for streams before the limit for memory. Otherwise yamux
-	// refuses a stream but still counts it as unanswered, and after 256 of these the connection opens no more
-	// streams. peerMemory is more than twice what all streams reserve, because yamux only enlarges windows
-	// while less than half of peerMemory is in use.
+	// for each stream. A peer must reach the limit for streams before the limit for memory. At the limit for memory,
+	// yamux refuses a stream but still counts it as unanswered. After 256 unanswered streams, the connection opens no
+	// more. peerMemory is more than twice what all streams reserve, because yamux only enlarges windows while
+	// less than half of peerMemory is in use.
 	streamsPerPeer = 256
 	streamMemory   = 256 << 10
 	peerMemory     = 5 * streamsPerPeer * streamMemory / 2

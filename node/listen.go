@@ -25,14 +25,14 @@ import (
 // Errors are of type *ListenError.
 func openListeners(on network.Network, addrs []ma.Multiaddr, home *home.Home, log *slog.Logger) error {
 	if addrs != nil {
-		open := func(a ma.Multiaddr) error { return errors.Join(checkPortUnused(a), on.Listen(a)) }
+		open := func(a ma.Multiaddr) error { return errors.Join(checkTCPPortUnused(a), on.Listen(a)) }
 		return listenAll(addrs, open, hasIPVersion, log)
 	}
-	port, err := loadOrPickPort(home)
+	port, err := loadOrCreatePortFile(home)
 	if err != nil {
 		return err
 	}
-	if !portIsTaken(port) {
+	if !isTCPPortTaken(port) {
 		err = on.Listen(defaultListenAddrs(port)...)
 		isTCP := func(a ma.Multiaddr) bool { return netaddr.Has(a, ma.P_TCP) }
 		if err == nil && slices.ContainsFunc(on.ListenAddresses(), isTCP) {
@@ -49,10 +49,10 @@ func openListeners(on network.Network, addrs []ma.Multiaddr, home *home.Home, lo
 	return nil
 }
 
-// listenAll opens all addrs. It skips an address for all interfaces, such as /ip6/::/tcp/4001, if this machine does not
-// have the IP version, and another address is open: containers and scripts name both versions, and IPv6 may be switched
-// off in the kernel.
-func listenAll(addrs []ma.Multiaddr, open func(ma.Multiaddr) error, hasVersion func(ma.Multiaddr) bool, log *slog.Logger) error {
+// listenAll opens all addrs. An address for all interfaces, such as /ip6/::/tcp/4001, is skipped if this
+// machine lacks its IP version. That is only an error if no other address opens. Containers and scripts name
+// both versions, but IPv6 may be switched off in the kernel.
+func listenAll(addrs []ma.Multiaddr, open func(ma.Multiaddr) error, hasIPVersion func(ma.Multiaddr) bool, log *slog.Logger) error {
 	var errs, skipped []error
 	opened := false
 	for i, a := range addrs {
@@ -63,7 +63,7 @@ func listenAll(addrs []ma.Multiaddr, open func(ma.Multiaddr) error, hasVersion f
 		switch err := open(a); {
 		case err == nil:
 			opened = true
-		case manet.IsIPUnspecified(a) && !hasVersion(a):
+		case manet.IsIPUnspecified(a) && !hasIPVersion(a):
 			log.Info("listen address skipped, because this machine lacks its IP version", "addr", a)
 			skipped = append(skipped, &ListenError{Addr: a, Err: err})
 		default:
@@ -78,13 +78,13 @@ func listenAll(addrs []ma.Multiaddr, open func(ma.Multiaddr) error, hasVersion f
 
 // hasIPVersion reports whether this machine has the IP version of an address, by opening a free port.
 func hasIPVersion(a ma.Multiaddr) bool {
-	return checkPortUnused(ma.Join(a[:1:1], ma.StringCast("/tcp/0"))) == nil
+	return checkTCPPortUnused(ma.Join(a[:1:1], ma.StringCast("/tcp/0"))) == nil
 }
 
-// checkPortUnused returns an error if another process listens on a TCP address. This check is necessary because libp2p
-// sets SO_REUSEPORT. With this option, the system would allow two peers of one user to share a port, and
+// checkTCPPortUnused returns an error if another process listens on a TCP address. This check is necessary because
+// libp2p sets SO_REUSEPORT. With this option, the system would allow two peers of one user to share a port, and
 // would distribute connections between them.
-func checkPortUnused(a ma.Multiaddr) error {
+func checkTCPPortUnused(a ma.Multiaddr) error {
 	network, address, err := manet.DialArgs(a)
 	if err != nil || !strings.HasPrefix(network, "tcp") {
 		return nil // the attempt to listen will return the error
@@ -96,12 +96,12 @@ func checkPortUnused(a ma.Multiaddr) error {
 	return l.Close()
 }
 
-// portIsTaken reports whether another process uses a TCP port, even if only over IPv4 or only over IPv6. That
+// isTCPPortTaken reports whether another process uses a TCP port, even if only over IPv4 or only over IPv6. That
 // process would receive this peer's connections there.
-func portIsTaken(port int) bool {
+func isTCPPortTaken(port int) bool {
 	any := defaultListenAddrs(0)
 	for i, a := range defaultListenAddrs(port) {
-		if checkPortUnused(a) != nil && checkPortUnused(any[i]) == nil { // port 0 works, so the host has this IP version, but the port is taken
+		if checkTCPPortUnused(a) != nil && checkTCPPortUnused(any[i]) == nil { // port 0 works, so the host has this IP version, but the port is taken
 			return true
 		}
 	}
@@ -142,9 +142,9 @@ func defaultListenAddrs(port int) []ma.Multiaddr {
 	}
 }
 
-// loadOrPickPort returns the listen port stored in a data directory. At the first start it selects and stores a
+// loadOrCreatePortFile returns the listen port stored in a data directory. At the first start it selects and stores a
 // random port. So links and firewall rules remain valid after a restart.
-func loadOrPickPort(in *home.Home) (int, error) {
+func loadOrCreatePortFile(in *home.Home) (int, error) {
 	if in == nil {
 		return pickFreePort()
 	}
@@ -170,14 +170,14 @@ const portMin, portMax = 20000, 32767
 // pickFreePort returns a random port that is currently free for TCP and UDP.
 func pickFreePort() (int, error) {
 	for range 100 {
-		if port := portMin + rand.IntN(portMax-portMin+1); portIsFree(port) {
+		if port := portMin + rand.IntN(portMax-portMin+1); canBindTCPAndUDP(port) {
 			return port, nil
 		}
 	}
 	return 0, fmt.Errorf("no free port found between %d and %d: name one with a listen address", portMin, portMax)
 }
 
-func portIsFree(port int) bool {
+func canBindTCPAndUDP(port int) bool {
 	t, err := net.ListenTCP("tcp", &net.TCPAddr{Port: port})
 	if err != nil {
 		return false

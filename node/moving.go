@@ -47,15 +47,15 @@ type moves struct {
 
 func (v *moves) init() { v.here, v.move = context.WithCancel(context.Background()) }
 
-// networkContext returns a context that ends when the machine moves to another network.
-func (v *moves) networkContext() context.Context {
+// contextUntilNextMove returns a context that ends when the machine moves to another network.
+func (v *moves) contextUntilNextMove() context.Context {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.here
 }
 
-// renewNetworkContext cancels the current context (see networkContext), and replaces it with a new one.
-func (v *moves) renewNetworkContext() {
+// signalMove cancels the current context (see contextUntilNextMove), and replaces it with a new one.
+func (v *moves) signalMove() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.move()
@@ -64,10 +64,11 @@ func (v *moves) renewNetworkContext() {
 
 // Moved returns a channel that is closed when this machine next moves to another network or wakes up.
 // Operations that have failed may then succeed.
-func (n *Node) Moved() <-chan struct{} { return n.moves.networkContext().Done() }
+func (n *Node) Moved() <-chan struct{} { return n.moves.contextUntilNextMove().Done() }
 
-// markHostCreated records that the host exists, and whether it can list the interfaces.
-func (v *moves) markHostCreated() {
+// detectUnlistedInterfaces records whether libp2p can list the interfaces. Call it only when the host exists;
+// see replaceStaleAddrs.
+func (v *moves) detectUnlistedInterfaces() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.unlisted = !netaddr.LibraryListsInterfaces()
@@ -91,7 +92,7 @@ func (v *moves) recordNetworkChange(m netaddr.Move, now time.Time) {
 	}
 }
 
-func (n *Node) watchNetworkChanges(ctx context.Context) error {
+func (n *Node) recoverFromNetworkChanges(ctx context.Context) error {
 	if n.cfg.Host != nil { // the host may be on a simulated network, which never changes
 		return nil
 	}
@@ -128,9 +129,9 @@ func (n *Node) resetAfterNetworkChange(m netaddr.Move) {
 	closeConnsFrom(n.host.Network(), m.Gone, n.log)
 	n.bulk.EndFrom(m.Gone)
 	n.punch.ForgetAddrs()
-	n.reannounceAddrs()
+	n.updateReachabilityAndAddrs()
 	n.Greet()
-	n.moves.renewNetworkContext()
+	n.moves.signalMove()
 }
 
 func closeConnsFrom(on network.Network, gone []netip.Addr, log *slog.Logger) {
@@ -142,9 +143,9 @@ func closeConnsFrom(on network.Network, gone []netip.Addr, log *slog.Logger) {
 	}
 }
 
-// reannounceAddrs makes libp2p update and announce this peer's addresses. A peer that has lost its public
+// updateReachabilityAndAddrs makes libp2p update and announce this peer's addresses. A peer that has lost its public
 // address then looks for a relay.
-func (n *Node) reannounceAddrs() {
+func (n *Node) updateReachabilityAndAddrs() {
 	if n.cfg.Role != RolePeer {
 		return
 	}
@@ -169,9 +170,9 @@ func hasPublicAddr(h host.Host) bool {
 }
 
 // replaceStaleAddrs corrects the addresses that libp2p announces, because libp2p's list of interfaces is up to a
-// minute old, or empty on Android. The function interfaces returns the current addresses. It is called only if the
-// machine's addresses have changed recently or libp2p can't list them, because it needs the host, which does not
-// exist yet when libp2p first calls replaceStaleAddrs.
+// minute old, or empty on Android. The function interfaces returns the current addresses. That function needs
+// the host, which does not exist yet when libp2p first calls replaceStaleAddrs. So it is only called after a
+// recent change of the machine's addresses, or if libp2p can't list them.
 func (v *moves) replaceStaleAddrs(addrs []ma.Multiaddr, interfaces func() ([]ma.Multiaddr, error)) []ma.Multiaddr {
 	v.mu.Lock()
 	outdated := v.unlisted || time.Since(v.at) < interfacesKept

@@ -231,7 +231,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 			return nil, err
 		}
 	}
-	if n.key, err = loadKey(cfg.Host, n.home); err != nil {
+	if n.key, err = loadOrCreateKey(cfg.Host, n.home); err != nil {
 		return nil, err
 	}
 	n.transports = transports.New(n.key)
@@ -241,7 +241,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.bulk, err = transports.NewBulk(n.host, n.key, n.transports, n.streams, n.log); err != nil {
 		return nil, err
 	}
-	n.entry = newEntry(entryConfig{Host: n.host, Peers: cfg.Bootstrap, Place: n.moves.networkContext, Entered: n.signalAddrsChanged, Log: n.log})
+	n.entry = newEntry(entryConfig{Host: n.host, Peers: cfg.Bootstrap, Place: n.moves.contextUntilNextMove, Entered: n.signalAddrsChanged, Log: n.log})
 	n.checker = liveness.New(n.host, cfg.Host != nil, n.bulk.MovesContent, n.log)
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	switch {
@@ -254,21 +254,21 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		}
 	}
 	if !cfg.NoDHT && !cfg.Offline {
-		if err = n.joinDHT(ctx); err != nil {
+		if err = n.createDHTs(ctx); err != nil {
 			return nil, err
 		}
 	}
 	if n.cfg.usesIPFS() {
-		if err = n.joinIPFS(ctx); err != nil {
+		if err = n.createIPFSClient(ctx); err != nil {
 			return nil, err
 		}
 	}
 	return n, nil
 }
 
-// loadKey returns the peer's private key: the key of the host h if there is one, and otherwise the key in the
+// loadOrCreateKey returns the peer's private key: the key of the host h if there is one, and otherwise the key in the
 // data directory. A peer without a data directory gets a new key.
-func loadKey(h host.Host, in *home.Home) (crypto.PrivKey, error) {
+func loadOrCreateKey(h host.Host, in *home.Home) (crypto.PrivKey, error) {
 	if h != nil {
 		key := h.Peerstore().PrivKey(h.ID())
 		if key == nil || key.Type() != crypto.Ed25519 {
@@ -291,8 +291,8 @@ func (n *Node) Listen() error {
 	}
 	n.opening.Do(func() {
 		if !n.cfg.Offline && n.cfg.Host == nil {
-			n.moves.markHostCreated()
-			n.openErr = errors.Join(openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log), n.assumeNAT())
+			n.moves.detectUnlistedInterfaces()
+			n.openErr = errors.Join(openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log), n.setInitialReachability())
 			n.listenForBrowsers()
 		}
 	})
@@ -340,13 +340,13 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	})
 	if !n.cfg.Offline {
 		n.entry.run(ctx, g)
-		g.Go(func() error { return n.watchAddrs(ctx) })
+		g.Go(func() error { return n.announceAddrChanges(ctx) })
 		if n.cfg.Role == RoleHelper {
-			g.Go(func() error { return n.outside.watchInboundConns(ctx, n.host) })
+			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host) })
 		} else {
-			g.Go(func() error { return n.checker.CloseIdle(ctx, n.mustKeepConn) })
+			g.Go(func() error { return n.checker.CloseIdle(ctx, n.mustKeepIdleConn) })
 		}
-		g.Go(func() error { return n.watchNetworkChanges(ctx) })
+		g.Go(func() error { return n.recoverFromNetworkChanges(ctx) })
 		g.Go(func() error { return n.checker.WatchTwins(ctx) })
 	}
 	g.Go(func() error {
@@ -365,9 +365,9 @@ func (n *Node) Run(ctx context.Context) (err error) {
 // and AutoNAT change them in bursts.
 const addrSettle = 500 * time.Millisecond
 
-// watchAddrs sends a signal to Changed when this peer's addresses have changed, because its provider records
+// announceAddrChanges sends a signal to Changed when this peer's addresses have changed, because its provider records
 // then contain old addresses.
-func (n *Node) watchAddrs(ctx context.Context) error {
+func (n *Node) announceAddrChanges(ctx context.Context) error {
 	sub, err := n.host.EventBus().Subscribe([]any{new(event.EvtLocalAddressesUpdated), new(event.EvtAutoRelayAddrsUpdated)})
 	if err != nil {
 		return fmt.Errorf("watch own addresses: %w", err)
@@ -385,7 +385,7 @@ func (n *Node) watchAddrs(ctx context.Context) error {
 		case <-settle.C:
 			had := public
 			if public = hasPublicAddr(n.host); public != had {
-				n.reannounceAddrs() // the router may have started or stopped forwarding a port
+				n.updateReachabilityAndAddrs() // the router may have started or stopped forwarding a port
 			}
 			n.signalAddrsChanged()
 		}
@@ -411,7 +411,7 @@ func (n *Node) Listening() <-chan struct{} { return n.listening }
 // called twice.
 func (n *Node) Close() error {
 	return n.life.Close(func() error {
-		n.gater.close()
+		n.gater.refuseNewDials()
 		n.opened.Do(func() { close(n.listening) })
 		n.streams.Drain()
 		if n.relay != nil {
@@ -470,8 +470,9 @@ func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error {
 	return n.connectPeer(ctx, p, false, n.host.Connect)
 }
 
-// connectPeer connects to p by calls of dial, which is libp2p's host.Connect or does the same.
-func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
+// connectPeer connects to p with the function dial, which is libp2p's host.Connect or connectWithoutIdentify.
+// If p has no ID, connectPeer calls Learn first.
+func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
 	ctx, end, err := n.life.Use(ctx)
 	if err != nil {
 		return err
@@ -486,15 +487,15 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, lookUp bool, di
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID))
 	if n.Connected(p.ID) {
-		return n.dialOrLookUp(ctx, p, lookUp, dial)
+		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	}
 	return n.checker.Explain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
-		return n.dialOrLookUp(ctx, p, lookUp, dial)
+		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	})
 }
 
-// dialOrLookUp dials p at its known addresses or, if these fail and lookUp is set, at those in the DHTs.
-func (n *Node) dialOrLookUp(ctx context.Context, p peer.AddrInfo, lookUp bool, dial func(context.Context, peer.AddrInfo) error) error {
+// dialWithDHTFallback dials p at its known addresses or, if these fail and askDHT is set, at those in the DHTs.
+func (n *Node) dialWithDHTFallback(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) error {
 	err := dial(ctx, p)
 	if s, ok := n.host.Network().(*swarm.Swarm); ok && errors.Is(err, swarm.ErrDialBackoff) && !n.checker.SlowRecently(p.ID) {
 		// libp2p refuses to dial p for some seconds after a failed dial. That dial may have failed at once,
@@ -502,7 +503,7 @@ func (n *Node) dialOrLookUp(ctx context.Context, p peer.AddrInfo, lookUp bool, d
 		s.Backoff().Clear(p.ID)
 		err = dial(ctx, p)
 	}
-	if err == nil || ctx.Err() != nil || !lookUp {
+	if err == nil || ctx.Err() != nil || !askDHT {
 		return err
 	}
 	if found := n.findPeer(ctx, p.ID); len(found.Addrs) > 0 {

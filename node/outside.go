@@ -16,11 +16,10 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
-// outside has the addresses of this peer that do not belong to an interface of its machine. It has the
-// addresses in Config.Announce and, for a public bootstrap peer (RoleHelper), the addresses at which other
-// peers reach it. For example, a machine in a cloud only has a private address, to which the provider
-// forwards a public one. libp2p only announces such an address after four peers have reported it, but a new
-// bootstrap peer may only have two users.
+// outside has the addresses of this peer that do not belong to an interface of its machine. These are the addresses in
+// Config.Announce. A public bootstrap peer (RoleHelper) adds the addresses at which other peers reach it. For example,
+// a machine in a cloud only has a private address, to which the provider forwards a public one. libp2p only
+// announces such an address after four peers have reported it, but a new bootstrap peer may only have two users.
 type outside struct {
 	announced []ma.Multiaddr
 
@@ -49,9 +48,9 @@ func (o *outside) recordObservedAddr(at netip.Addr, from netip.Prefix) {
 	o.seen[at] = append(seers, from)
 }
 
-// publicIP returns this peer's public IPv4 or IPv6 address: the one at which peers from the most networks have
-// reached it. So two honest peers on different networks outvote one that lies.
-func (o *outside) publicIP(v6 bool) (best netip.Addr) {
+// mostObservedPublicIP returns this peer's public IPv4 or IPv6 address: the one at which peers from the most networks
+// have reached it. So two honest peers on different networks outvote one that lies.
+func (o *outside) mostObservedPublicIP(v6 bool) (best netip.Addr) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for at, seers := range o.seen {
@@ -70,7 +69,7 @@ func (o *outside) publicIP(v6 bool) (best netip.Addr) {
 func (o *outside) addExternalAddrs(known []ma.Multiaddr) []ma.Multiaddr {
 	all := slices.Concat(o.announced, known)
 	for _, v6 := range []bool{false, true} {
-		public := o.publicIP(v6)
+		public := o.mostObservedPublicIP(v6)
 		if !public.IsValid() || slices.ContainsFunc(known, func(a ma.Multiaddr) bool { return hasScope(a, netaddr.ScopePublic, v6) }) {
 			continue
 		}
@@ -88,8 +87,8 @@ func hasScope(a ma.Multiaddr, want netaddr.ReachScope, v6 bool) bool {
 	return ok && s == want && at.Is6() == v6 && !at.IsLinkLocalUnicast()
 }
 
-// watchInboundConns records the addresses at which other peers reach this peer, until ctx ends.
-func (o *outside) watchInboundConns(ctx context.Context, h host.Host) error {
+// collectObservedAddrs records the addresses at which other peers reach this peer, until ctx ends.
+func (o *outside) collectObservedAddrs(ctx context.Context, h host.Host) error {
 	sub, err := h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
 		return fmt.Errorf("watch who calls: %w", err)
@@ -137,10 +136,10 @@ func (n *Node) Reachability() network.Reachability {
 	return network.ReachabilityUnknown
 }
 
-// assumeNAT makes libp2p assume at the start that this peer is behind a NAT or a firewall, so that it gets a
-// relay address in the first second. If this peer has a public address, assumeNAT only sets the reachability
-// to unknown, because home routers may block inbound IPv6. AutoNAT corrects wrong assumptions after 17 s.
-func (n *Node) assumeNAT() error {
+// setInitialReachability makes libp2p assume at the start that this peer is behind a NAT or a firewall, so that it gets
+// a relay address in the first second. If this peer has a public address, setInitialReachability only sets the
+// reachability to unknown, because home routers may block inbound IPv6. AutoNAT corrects wrong assumptions after 17 s.
+func (n *Node) setInitialReachability() error {
 	if n.cfg.Role != RolePeer || n.cfg.Host != nil || len(n.cfg.Bootstrap) == 0 && !n.HasIPFS() {
 		return nil
 	}

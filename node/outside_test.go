@@ -41,7 +41,7 @@ func TestAHelperTellsTheAddressAtWhichItIsCalled(t *testing.T) {
 	for i := range 10 * seenMax {
 		o.recordObservedAddr(netip.AddrFrom4([4]byte{44, 1, byte(i >> 8), byte(i)}), netip.MustParsePrefix("44.8.0.0/24"))
 	}
-	if len(o.seen) > seenMax || o.publicIP(false) != public {
-		t.Errorf("%d addresses are kept, want at most %d; the public one is %s", len(o.seen), seenMax, o.publicIP(false))
+	if len(o.seen) > seenMax || o.mostObservedPublicIP(false) != public {
+		t.Errorf("%d addresses are kept, want at most %d; the public one is %s", len(o.seen), seenMax, o.mostObservedPublicIP(false))
 	}
 }

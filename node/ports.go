@@ -50,37 +50,37 @@ type ports struct {
 	find    func(context.Context) (portmap.Router, netip.Addr, error)
 }
 
-func (p *ports) init(seen func() netip.Addr) {
-	p.seen = seen
-	p.find = findRouter
+func (p *ports) init(observedIP func() netip.Addr) {
+	p.seen = observedIP
+	p.find = findPortMappingRouter
 	p.open = map[portmap.Mapping]uint16{}
 	p.settled = make(chan struct{})
 }
 
-func (p *ports) markSettled() { p.once.Do(func() { close(p.settled) }) }
+func (p *ports) endWaitForRouter() { p.once.Do(func() { close(p.settled) }) }
 
 func (p *ports) run(ctx context.Context, n *Node) error {
-	defer p.markSettled()
-	defer p.close(context.WithoutCancel(ctx))
-	hope := time.AfterFunc(portsHope, p.markSettled)
+	defer p.endWaitForRouter()
+	defer p.unmapAllPorts(context.WithoutCancel(ctx))
+	hope := time.AfterFunc(portsHope, p.endWaitForRouter)
 	defer hope.Stop()
 	// After a move there may be another router, or the lease has expired while the machine slept.
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: portsAgain, Max: portsAgainMax}, n.Moved) {
-		if err := p.renewMappings(ctx, n); err != nil {
+		if err := p.createOrRenewMappings(ctx, n); err != nil {
 			n.log.Debug("the router opens no port", "err", err)
 		} else {
 			attempt.Pause, attempt.Next = portsLease/3, portsAgain
 		}
-		p.markSettled()
+		p.endWaitForRouter()
 	}
 	return nil
 }
 
-// renewMappings asks the router to forward a port to each listener. It repeats the request for ports that are already
-// forwarded, before their lease expires.
-func (p *ports) renewMappings(ctx context.Context, n *Node) error {
+// createOrRenewMappings asks the router to forward a port to each listener. It also renews the leases of ports
+// that are already forwarded. If no router is known, or the known one fails, it searches for a router.
+func (p *ports) createOrRenewMappings(ctx context.Context, n *Node) error {
 	if p.router != nil && !netaddr.IsOwn(p.source) {
-		p.close(ctx) // the router still forwards these ports to the previous address, and must stop before it can forward them to the new one
+		p.unmapAllPorts(ctx) // the router still forwards these ports to the previous address, and must stop before it can forward them to the new one
 		p.router = nil
 	}
 	if p.router != nil {
@@ -103,9 +103,9 @@ func (p *ports) renewMappings(ctx context.Context, n *Node) error {
 	return err
 }
 
-// findRouter checks whether the router that leads to the internet forwards ports. source is this machine's
-// address on the network of that router.
-func findRouter(ctx context.Context) (r portmap.Router, source netip.Addr, err error) {
+// findPortMappingRouter returns the router that leads to the internet, or an error if that router does not forward
+// ports. source is this machine's address on the network of that router.
+func findPortMappingRouter(ctx context.Context) (r portmap.Router, source netip.Addr, err error) {
 	gateway, source := netaddr.Gateway()
 	if !gateway.Is4() {
 		return nil, source, errors.New("there is no way to the internet")
@@ -153,7 +153,7 @@ func (p *ports) mapPort(ctx context.Context, m portmap.Mapping) (portmap.Mapping
 	}
 }
 
-func (p *ports) close(ctx context.Context) {
+func (p *ports) unmapAllPorts(ctx context.Context) {
 	if p.router == nil {
 		return
 	}

@@ -50,7 +50,7 @@ type RelayConfig struct {
 func (n *Node) startRelay() {
 	c := n.cfg.Relay
 	n.relay = relay.New(n.host, relay.Config{Rate: c.Rate, Daily: c.Daily, Circuit: c.Circuit, Blocked: c.isBlocked,
-		Ours:   func(ctx context.Context, p peer.ID) bool { return speaksP2pshare(ctx, n.host, p) },
+		Ours:   func(ctx context.Context, p peer.ID) bool { return awaitP2pshareProtocol(ctx, n.host, p) },
 		Tracer: libp2prelay.NewMetricsTracer(libp2prelay.WithRegisterer(n.cfg.metricsRegisterer()))})
 	n.Handle(relay.Protocol, HandlerConfig{PerPeer: relay.StreamsPerPeer, Total: relay.Streams}, n.relay.Serve)
 }
@@ -68,8 +68,9 @@ const (
 	updateWait = time.Second
 )
 
-// speaksP2pshare reports whether a connected peer supports a protocol of p2pshare.
-func speaksP2pshare(ctx context.Context, on host.Host, p peer.ID) bool {
+// awaitP2pshareProtocol reports whether a connected peer supports a protocol of p2pshare. It waits for the
+// peer's list of protocols, at most for identifyWait.
+func awaitP2pshareProtocol(ctx context.Context, on host.Host, p peer.ID) (supported bool) {
 	ctx, cancel := patience.WithTimeout(ctx, identifyWait)
 	defer cancel()
 	var opened time.Time
@@ -164,7 +165,7 @@ type relaySearches struct {
 
 // awaitNextSearch waits until the next search may begin. It returns false if ctx ends first. The wait doubles with each
 // search, and is short again after this peer has lost its relay or has moved to another network.
-func (s *relaySearches) awaitNextSearch(ctx context.Context, n *Node) bool {
+func (s *relaySearches) awaitNextSearch(ctx context.Context, n *Node) (mayBegin bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := time.NewTimer(s.gap)

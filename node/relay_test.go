@@ -69,7 +69,7 @@ func TestRelayWaitsForProtocolsOfANewPeer(t *testing.T) {
 		<-relay.host.(interface{ IDService() identify.IDService }).IDService().IdentifyWait(c)
 	}
 	h.SetStreamHandler("/p2pshare/meta/1", func(s network.Stream) { s.Reset() })
-	if !speaksP2pshare(t.Context(), relay.host, h.ID()) {
+	if !awaitP2pshareProtocol(t.Context(), relay.host, h.ID()) {
 		t.Error("the relay takes a peer of p2pshare for another program")
 	}
 }

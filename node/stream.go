@@ -127,7 +127,8 @@ type unlistedStream struct {
 func (s *unlistedStream) Read(b []byte) (int, error)  { return s.proposed.Read(b) }
 func (s *unlistedStream) Write(b []byte) (int, error) { return s.proposed.Write(b) }
 
-// Close waits until p has answered to the name of the protocol, because p may drop a stream that is closed before.
+// Close waits until the other peer has confirmed the protocol, because that peer may drop a stream that is
+// closed earlier.
 func (s *unlistedStream) Close() error {
 	if err := s.SetReadDeadline(time.Now().Add(basichost.DefaultNegotiationTimeout)); err != nil {
 		return err
@@ -193,8 +194,8 @@ func (n *Node) Renew(ctx context.Context, to peer.AddrInfo) { n.checker.Renew(ct
 // Renew. The next Open dials again.
 func (n *Node) EndSilent(ctx context.Context, to peer.AddrInfo) { n.checker.EndSilent(ctx, to) }
 
-// mustKeepConn reports whether an idle connection to p must stay open.
-func (n *Node) mustKeepConn(p peer.ID) bool {
+// mustKeepIdleConn reports whether an idle connection to p must stay open.
+func (n *Node) mustKeepIdleConn(p peer.ID) bool {
 	return n.dht.Knows(p) || n.entry.isBootstrapPeer(p) || n.lan.Load().Has(p)
 }
 

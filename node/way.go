@@ -50,9 +50,9 @@ func routeRank(v Via) int {
 	return slices.Index([]Via{ViaLAN, ViaDirect, ViaRelay}, v)
 }
 
-// bestConn returns the connection to p with the best route (see routeRank), or the oldest of several. It returns
+// bestContentConn returns the connection to p with the best route (see routeRank), or the oldest of several. It returns
 // nil if no connection to p may carry content.
-func (n *Node) bestConn(p peer.ID) network.Conn {
+func (n *Node) bestContentConn(p peer.ID) network.Conn {
 	conns := slices.DeleteFunc(n.host.Network().ConnsToPeer(p), func(c network.Conn) bool {
 		return c.IsClosed() || !n.allowsFileTransfer(c)
 	})
@@ -67,7 +67,7 @@ func (n *Node) bestConn(p peer.ID) network.Conn {
 // ContentVia returns the route that a transfer from p would use now. ok is false if content may not use any
 // connection to p.
 func (n *Node) ContentVia(p peer.ID) (via Via, ok bool) {
-	if c := n.bestConn(p); c != nil {
+	if c := n.bestContentConn(p); c != nil {
 		return netaddr.ViaConn(c), true
 	}
 	return "", false
@@ -104,7 +104,7 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 	defer end(&err)
 	for tries := 1; ; tries++ {
 		conns := n.host.Network().ConnsToPeer(p)
-		s, err := n.openContentStream(ctx, p, proto, o)
+		s, err := n.tryOpenContent(ctx, p, proto, o)
 		broke := errors.Is(err, network.ErrReset) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 			slices.ContainsFunc(conns, network.Conn.IsClosed)
 		if err == nil || ctx.Err() != nil || tries == openTries || !broke {
@@ -113,15 +113,15 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 	}
 }
 
-func (n *Node) openContentStream(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {
-	c := n.bestConn(p)
+func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {
+	c := n.bestContentConn(p)
 	if c == nil {
 		s, err := n.Open(ctx, p, proto, OpenOptions{})
 		if err == nil {
 			return s, nil
 		}
-		if c = n.bestConn(p); c == nil && errors.Is(err, ErrRelayOnly) {
-			c = n.connectViaOtherRelay(ctx, p)
+		if c = n.bestContentConn(p); c == nil && errors.Is(err, ErrRelayOnly) {
+			c = n.switchToContentRelay(ctx, p)
 		}
 		if c == nil {
 			return nil, err
@@ -135,7 +135,7 @@ func (n *Node) openContentStream(ctx context.Context, p peer.ID, proto protocol.
 		if err == nil {
 			return s, nil
 		}
-		if c = n.bestConn(p); c == nil || ctx.Err() != nil {
+		if c = n.bestContentConn(p); c == nil || ctx.Err() != nil {
 			return nil, cmp.Or(ctx.Err(), err)
 		}
 	}
@@ -209,12 +209,12 @@ const (
 	otherRelayWait = 4 * time.Second
 )
 
-// connectViaOtherRelay connects to a peer through other relays, until it finds one that carries content. Call it if
-// the current relay carries no content. It returns nil if there is no such relay.
+// switchToContentRelay closes the relayed connections to p, and connects through other relays until it finds one that
+// carries content. Call it if the current relay carries no content. It returns nil if there is no such relay.
 //
-// libp2p dials all addresses at once and keeps only one connection, so connectViaOtherRelay gives it the addresses of
+// libp2p dials all addresses at once and keeps only one connection, so switchToContentRelay gives it the addresses of
 // one relay at a time.
-func (n *Node) connectViaOtherRelay(ctx context.Context, p peer.ID) network.Conn {
+func (n *Node) switchToContentRelay(ctx context.Context, p peer.ID) network.Conn {
 	if n.cfg.NoRelay || n.host.Network().Connectedness(p) != network.Limited {
 		return nil
 	}
@@ -238,7 +238,7 @@ func (n *Node) connectViaOtherRelay(ctx context.Context, p peer.ID) network.Conn
 			n.log.Debug("no way through another relay", "peer", p, "err", err)
 			continue
 		}
-		if c := n.bestConn(p); c != nil {
+		if c := n.bestContentConn(p); c != nil {
 			return c
 		}
 	}

@@ -117,7 +117,7 @@ func (q *Queue) AskFor(name, member string, bytes int) *Turn {
 		f.start = max(f.start, q.clock)
 		f.since = q.asked
 	}
-	t := &Turn{flow: f, bytes: bytes, member: member, start: f.members.nextStartTag(member, bytes)}
+	t := &Turn{flow: f, bytes: bytes, member: member, start: f.members.assignStartTag(member, bytes)}
 	i := len(f.waiting)
 	for i > 0 && f.waiting[i-1].start > t.start {
 		i--
@@ -139,7 +139,7 @@ func (q *Queue) getOrAddFlow(name string) *flow {
 // Leave removes a turn that was not granted.
 func (q *Queue) Leave(t *Turn) {
 	t.flow.waiting = withoutItem(t.flow.waiting, t)
-	if q.nextFlow() == nil {
+	if q.nextFlowPruningIdle() == nil {
 		q.behind = false // no flow is waiting, so tokens that stay unused from now on are not kept
 	}
 }
@@ -150,7 +150,7 @@ func (q *Queue) Next(now time.Time) (given []*Turn, wait time.Duration) {
 	q.refillBucket(now)
 	q.rotateSlots(now)
 	for {
-		f := q.nextFlow()
+		f := q.nextFlowPruningIdle()
 		if f == nil {
 			return given, q.timeUntilSlotRotation()
 		}
@@ -173,9 +173,9 @@ func (q *Queue) Next(now time.Time) (given []*Turn, wait time.Duration) {
 	}
 }
 
-// nextFlow returns the flow whose turn is next, or nil. It deletes idle flows that have used no more than their
-// fair part of the rate.
-func (q *Queue) nextFlow() *flow {
+// nextFlowPruningIdle returns the flow whose turn is next, or nil. It deletes idle flows that have used no more than
+// their fair part of the rate.
+func (q *Queue) nextFlowPruningIdle() *flow {
 	var best *flow
 	for name, f := range q.flows {
 		switch {
@@ -207,8 +207,8 @@ type members struct {
 // membersMax is the number of members above which idle ones are deleted.
 const membersMax = 64
 
-// nextStartTag returns the start tag (see flow) for a member's new Turn.
-func (m *members) nextStartTag(member string, bytes int) int64 {
+// assignStartTag returns the start tag (see flow) for a member's new Turn, and counts the bytes of that turn.
+func (m *members) assignStartTag(member string, bytes int) int64 {
 	if m.ends == nil {
 		m.ends = map[string]int64{}
 	}

@@ -202,7 +202,9 @@ func (q *Queue) queueFlowsForSlots() {
 }
 
 // hasUnusedRate reports whether the flows in slots leave a part of the rate unused.
-func (q *Queue) hasUnusedRate() bool { return q.tokens >= q.bucketSize() && q.nextFlow() == nil }
+func (q *Queue) hasUnusedRate() bool {
+	return q.tokens >= q.bucketSize() && q.nextFlowPruningIdle() == nil
+}
 
 // timeUntilSlotRotation returns how long to wait before rotateSlots must run again, or 0 if no flow waits for a slot.
 // In this time, an unused bucket fills up. If the bucket is full when rotateSlots runs, the flows that have slots use

@@ -77,10 +77,10 @@ var (
 )
 
 // callMethod calls a method and returns a description of its fault, or "".
-func callMethod(ctx context.Context, method reflect.Value, judge func(error) string) (wrong string) {
+func callMethod(ctx context.Context, method reflect.Value, judge func(error) string) (fault string) {
 	defer func() {
 		if r := recover(); r != nil {
-			wrong = fmt.Sprintf("panic: %v\n%s", r, debug.Stack())
+			fault = fmt.Sprintf("panic: %v\n%s", r, debug.Stack())
 		}
 	}()
 	ctx, cancel := context.WithTimeout(ctx, callMax)

@@ -15,8 +15,8 @@ import (
 // a new file for a moment. The go command waits equally long (cmd/internal/robustio).
 const openTimeout = 2 * time.Second
 
-// OpenFile is like os.OpenFile, but uses an os.Root, because files that it opens can be renamed and deleted.
-// If the path is a link to another directory or a device, OpenFile calls os.OpenFile.
+// OpenFile is like os.OpenFile, but uses an os.Root, because a file opened through an os.Root can be renamed and
+// deleted while it is open. If the path is a link to another directory or a device, OpenFile calls os.OpenFile.
 func OpenFile(name string, flag int, perm os.FileMode) (*os.File, error) {
 	if root, err := os.OpenRoot(filepath.Dir(name)); err == nil {
 		defer root.Close()
@@ -52,7 +52,7 @@ func RenameIn(root *os.Root, from, to string) error {
 // between the two renames, the old file remains as .NAME.old-RANDOM.p2p-part.
 func replaceFile(root *os.Root, from, to string) error {
 	err := root.Rename(from, to)
-	if !isFileInUseError(err) || !isReplaceable(root, from, to) {
+	if !mayBeFileInUseError(err) || !isReplaceable(root, from, to) {
 		return err
 	}
 	aside := filepath.Join(filepath.Dir(to), "."+filepath.Base(to)+".old-"+rand.Text()[:10]+".p2p-part")
@@ -102,14 +102,14 @@ func readAttributes(info os.FileInfo) uint32 {
 func retryWhileFileOpen(change func() error) error {
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		err := change()
-		if !isFileInUseError(err) || time.Since(start) > openTimeout {
+		if !mayBeFileInUseError(err) || time.Since(start) > openTimeout {
 			return err
 		}
 	}
 }
 
-// isFileInUseError reports whether a change may have failed because a program has one of the files open. A directory
+// mayBeFileInUseError reports whether a change may have failed because a program has one of the files open. A directory
 // is not empty as long as a deleted file in it is open.
-func isFileInUseError(err error) bool {
+func mayBeFileInUseError(err error) bool {
 	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_DIR_NOT_EMPTY)
 }

@@ -47,7 +47,7 @@ func (p *Pacer) SetRate(bytesPerSecond int64) {
 	}
 	p.piece.Store(int64(p.queue.Piece()))
 	p.rate.Store(bytesPerSecond)
-	p.grantTurns(now)
+	p.grantTurnsAndSetTimer(now)
 }
 
 // Rate returns the rate set by SetRate in bytes per second; 0: no limit.
@@ -80,7 +80,7 @@ func (p *Pacer) Wait(done <-chan struct{}, flow, member string, bytes int) time.
 	given := make(chan struct{})
 	turn := p.queue.AskFor(flow, member, bytes)
 	p.turns[turn] = given
-	p.grantTurns(begun)
+	p.grantTurnsAndSetTimer(begun)
 	p.mu.Unlock()
 	select {
 	case <-given:
@@ -100,7 +100,7 @@ func (p *Pacer) removeTurn(turn *limit.Turn) {
 }
 
 // The caller holds p.mu.
-func (p *Pacer) grantTurns(now time.Time) {
+func (p *Pacer) grantTurnsAndSetTimer(now time.Time) {
 	if p.queue == nil {
 		return
 	}
@@ -122,5 +122,5 @@ func (p *Pacer) grantTurns(now time.Time) {
 func (p *Pacer) onTimer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.grantTurns(time.Now())
+	p.grantTurnsAndSetTimer(time.Now())
 }

@@ -2,10 +2,10 @@
 // could not read them.
 //
 // An ordinary timer also runs while a busy machine gives the process no processor time. It may then expire before
-// the process has read an answer that arrived long ago. The timers of this package run in steps. A stall uses up only
-// one of them, and in the others the process reads what has arrived.
+// the process has read an answer that arrived long ago. The timers of this package run in steps. A stall uses
+// up only one step. During the other steps, the process reads what has arrived.
 //
-// Go's race detector makes programs several times slower, so they wait for several times as long.
+// Go's race detector makes programs several times slower, so a build with it waits several times as long.
 package patience
 
 import (

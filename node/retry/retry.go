@@ -30,9 +30,9 @@ type Attempt struct {
 	Next   time.Duration // after the next attempt
 }
 
-// Attempts yields the first attempt at once, and each further one after a pause, until ctx ends. Before each attempt, it
-// gets a channel from each of the functions restarts, of which there may be two. When one of these channels is closed, the
-// pause ends, and the pauses begin again with plan.Min.
+// Attempts yields the first attempt at once, and each further one after a pause, until ctx ends. restarts has at most
+// two functions. Before each attempt, Attempts gets a channel from each of them. When one of these channels is
+// closed, the pause ends, and the pauses begin again with plan.Min.
 func Attempts(ctx context.Context, plan Plan, restarts ...func() <-chan struct{}) iter.Seq[*Attempt] {
 	return func(yield func(*Attempt) bool) {
 		for a := (Attempt{Next: plan.Min}); ; {

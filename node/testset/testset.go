@@ -56,9 +56,10 @@ func Count(quick, long, soak int) int {
 }
 
 // Within checks that fn takes at most the given time on the real clock. After a slow run, it repeats fn until more runs
-// were fast than slow, because a busy machine delays some of them, and a fault most. If fn is faster the second time, for
-// example because peers are connected, use MeasuredWithin with new peers. If the product can use a simulated clock, use
-// package testing/synctest instead. The race detector slows down fn, which may then take longer; see patience.Factor.
+// were fast than slow. A busy machine delays only some runs, but a fault delays most. If fn is faster the second time,
+// for example because peers are connected, use MeasuredWithin with new peers. If the product can use a
+// simulated clock, use package testing/synctest instead. The race detector slows down fn, which may then take
+// longer; see patience.Factor.
 func Within(t testing.TB, atMost time.Duration, what string, fn func()) {
 	t.Helper()
 	MeasuredWithin(t, atMost, what, func() time.Duration {
@@ -94,10 +95,11 @@ func Mostly(t testing.TB, want string, run func() (result any, good bool)) {
 
 const badMax = 5
 
-// SpeedUp runs up to eight parallel tests of a package at the same time, and keeps the files of the quick set in memory
-// where there is room, because these tests mostly wait for each other and for the disk. The default is one test for each
-// processor. In the quick set, it also lets garbage use more memory, which saves a tenth of the processor time. Call
-// SpeedUp in TestMain. The flag -parallel and the variables TMPDIR, GOGC and GOMAXPROCS take precedence.
+// SpeedUp runs up to eight parallel tests of a package at the same time, instead of one for each processor. It also
+// keeps the files of the quick set in memory where there is room. Both help because these tests mostly wait for
+// each other and for the disk. In the quick set, SpeedUp also lets garbage use more memory, which saves a tenth
+// of the processor time. Call SpeedUp in TestMain. The flag -parallel and the variables TMPDIR, GOGC and
+// GOMAXPROCS take precedence.
 //
 // On a machine with two processors, the quick set of a package uses only one. go test runs two packages at a time, and
 // goroutines that wake each other on different processors need up to half as much processor time again. With the

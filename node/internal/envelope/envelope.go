@@ -143,10 +143,10 @@ func Decode(data []byte) (Envelope, error) {
 	return j.decode()
 }
 
-// splitCanonicalJSON returns the fields of an envelope in the form that Encode returns. It takes a small part of the
-// time of a JSON parser. The catalog decodes an envelope whenever it reads a share. If data has another form,
-// splitCanonicalJSON returns false, or fields that envelopeJSON.decode refuses, because it accepts no character that
-// JSON would escape.
+// splitCanonicalJSON returns the fields of an envelope in the form that Encode returns. It is much faster than
+// a JSON parser, which matters because the catalog decodes an envelope whenever it reads a share. If data has
+// another form, either ok is false or envelopeJSON.decode refuses the fields. That method accepts no character
+// that JSON would escape.
 func splitCanonicalJSON(data []byte) (j envelopeJSON, ok bool) {
 	rest, ok := strings.CutPrefix(string(data), `{"sender":"`)
 	if ok {

@@ -114,8 +114,8 @@ func (s *jsonScan) errorf(pos int, format string, args ...any) error {
 	return fmt.Errorf("%w at byte %d: %s", ErrBadJSON, pos, fmt.Sprintf(format, args...))
 }
 
-// peekByte skips white space and returns the byte after it, which it does not consume.
-func (s *jsonScan) peekByte() byte {
+// skipSpaceAndPeek skips white space and returns the byte after it, which it does not consume.
+func (s *jsonScan) skipSpaceAndPeek() byte {
 	for {
 		switch c := s.data[s.pos]; c {
 		case ' ', '\t', '\r', '\n':
@@ -128,15 +128,15 @@ func (s *jsonScan) peekByte() byte {
 
 // scanValue consumes one JSON value. The argument depth is the number of arrays and objects around it.
 func (s *jsonScan) scanValue(t reflect.Type, depth int) error {
-	switch c := s.peekByte(); c {
+	switch c := s.skipSpaceAndPeek(); c {
 	case '{', '[':
 		if depth == jsonDepthMax {
 			return s.errorf(s.pos, "more than %d arrays and objects inside each other", jsonDepthMax)
 		}
 		if c == '{' {
-			return s.scanObject(withoutPointers(t), depth+1)
+			return s.scanObject(typeForFieldCheck(t), depth+1)
 		}
-		return s.scanArray(withoutPointers(t), depth+1)
+		return s.scanArray(typeForFieldCheck(t), depth+1)
 	case '"':
 		_, err := s.skipString()
 		return err
@@ -153,11 +153,11 @@ func (s *jsonScan) scanArray(t reflect.Type, depth int) error {
 		elem = t.Elem()
 	}
 	s.pos++ // [
-	for s.peekByte() != ']' {
+	for s.skipSpaceAndPeek() != ']' {
 		if err := s.scanValue(elem, depth); err != nil {
 			return err
 		}
-		if s.peekByte() == ',' {
+		if s.skipSpaceAndPeek() == ',' {
 			s.pos++
 		}
 	}
@@ -177,7 +177,7 @@ func (s *jsonScan) scanObject(t reflect.Type, depth int) error {
 	}
 	var seen jsonKeys
 	s.pos++ // {
-	for s.peekByte() != '}' {
+	for s.skipSpaceAndPeek() != '}' {
 		start := s.pos
 		key, err := s.scanString()
 		if err != nil {
@@ -189,25 +189,25 @@ func (s *jsonScan) scanObject(t reflect.Type, depth int) error {
 			folded = foldJSONKey(key)
 			field, known = fields[folded]
 		}
-		if old, ok := seen.add(folded, key); ok && old == key {
-			return s.errorf(start, "second key %s", quoteKey(key))
+		if old, ok := seen.findOrAdd(folded, key); ok && old == key {
+			return s.errorf(start, "second key %s", quoteShortenedKey(key))
 		} else if ok {
-			return s.errorf(start, "keys %s and %s differ only by case", quoteKey(old), quoteKey(key))
+			return s.errorf(start, "keys %s and %s differ only by case", quoteShortenedKey(old), quoteShortenedKey(key))
 		}
 		if known && field.name != key {
-			return s.errorf(start, "key %s must be written %q", quoteKey(key), field.name)
+			return s.errorf(start, "key %s must be written %q", quoteShortenedKey(key), field.name)
 		}
 		if known {
 			elem = field.typ
 		} else if fields != nil {
 			elem = nil
 		}
-		s.peekByte() // stops at the colon
+		s.skipSpaceAndPeek() // stops at the colon
 		s.pos++
 		if err := s.scanValue(elem, depth); err != nil {
 			return err
 		}
-		if s.peekByte() == ',' {
+		if s.skipSpaceAndPeek() == ',' {
 			s.pos++
 		}
 	}
@@ -223,8 +223,8 @@ type jsonKeys struct {
 	many map[string]string // folded key → key; used when the array few is full
 }
 
-// add returns an earlier key with the same folded form, or adds key if there is none.
-func (k *jsonKeys) add(folded, key string) (old string, found bool) {
+// findOrAdd returns an earlier key with the same folded form, or adds key if there is none.
+func (k *jsonKeys) findOrAdd(folded, key string) (old string, found bool) {
 	for i := range k.n {
 		if k.few[i].folded == folded {
 			return k.few[i].key, true
@@ -295,7 +295,7 @@ func (s *jsonScan) parseHex4(pos int) rune {
 	return rune(n)
 }
 
-func quoteKey(key string) string {
+func quoteShortenedKey(key string) string {
 	if runes := []rune(key); len(runes) > 40 {
 		key = string(runes[:40]) + "…"
 	}
@@ -322,9 +322,9 @@ var (
 	textUnmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
 
-// withoutPointers returns the type to which t points, or t itself if it is no pointer. It returns nil for a type
+// typeForFieldCheck returns the type to which t points, or t itself if it is no pointer. It returns nil for a type
 // with its own UnmarshalJSON or UnmarshalText.
-func withoutPointers(t reflect.Type) reflect.Type {
+func typeForFieldCheck(t reflect.Type) reflect.Type {
 	for t != nil {
 		for _, u := range []reflect.Type{jsonUnmarshaler, textUnmarshaler} {
 			if t.Implements(u) || reflect.PointerTo(t).Implements(u) {
@@ -364,7 +364,7 @@ func jsonFields(t reflect.Type) map[string]jsonField {
 	return fields
 }
 
-// outer contains the structs in which t is embedded.
+// addJSONFields adds the JSON fields of t to fields. The argument outer lists the structs in which t is embedded.
 func addJSONFields(fields map[string]jsonField, t reflect.Type, outer []reflect.Type) {
 	if slices.Contains(outer, t) {
 		return

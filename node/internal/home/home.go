@@ -87,37 +87,38 @@ func Open(dir string) (*Home, error) {
 		return nil, fmt.Errorf("home %q is not a directory: choose another home", dir)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, homeError(dir, err)
+		return nil, explainUnusableHome(dir, err)
 	}
-	if _, err := readFormat(dir); err != nil { // check the format of the directory first, so that no lock file is created in a wrong directory
+	if _, err := readAndCheckFormat(dir); err != nil { // check the format of the directory first, so that no lock file is created in a wrong directory
 		return nil, err
 	}
 	h := &Home{dir: dir, lock: flock.New(filepath.Join(dir, lockFile))}
 	locked, err := h.lock.TryLock()
 	if err != nil {
-		return nil, homeError(dir, err)
+		return nil, explainUnusableHome(dir, err)
 	}
 	if !locked {
 		return nil, &HomeLockedError{Dir: dir, PID: readPID(h.lock.Path())}
 	}
-	if err := h.finishOpenUnderLock(); err != nil {
+	if err := h.writePIDAndFormat(); err != nil {
 		h.Close()
 		return nil, err
 	}
 	return h, nil
 }
 
-// finishOpenUnderLock does the part of Open that needs the lock.
-func (h *Home) finishOpenUnderLock() error {
+// writePIDAndFormat writes the process ID, and the format file if there is none yet. The caller holds the lock
+// of the directory.
+func (h *Home) writePIDAndFormat() error {
 	if err := writePID(h.lock.Path(), strconv.Itoa(os.Getpid())); err != nil {
-		return homeError(h.dir, err)
+		return explainUnusableHome(h.dir, err)
 	}
-	format, err := readFormat(h.dir) // read it again, because another process may have created the data directory meanwhile
+	format, err := readAndCheckFormat(h.dir) // read it again, because another process may have created the data directory meanwhile
 	if err != nil || format != 0 {
 		return err
 	}
 	if err := WriteFile(filepath.Join(h.dir, formatFile), fmt.Appendf(nil, "%d\n", Format)); err != nil {
-		return homeError(h.dir, err)
+		return explainUnusableHome(h.dir, err)
 	}
 	return nil
 }
@@ -144,22 +145,23 @@ func (h *Home) Close() error {
 // ErrUnusable is returned if the disk of a data directory can't be written to, or has no file locks.
 var ErrUnusable = errors.New("the data directory can't be used")
 
-func homeError(dir string, err error) error {
+func explainUnusableHome(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("home %q is not writable: change its owner or mode, or choose another home: %w", dir, err)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnusable, dir, err)
 }
 
-// readFormat returns the format of the data directory, or 0 if it has no format file yet.
-func readFormat(dir string) (int, error) {
+// readAndCheckFormat returns the format of the data directory, or 0 if it has no format file yet. It refuses a
+// newer format, and a directory that is used for something else.
+func readAndCheckFormat(dir string) (int, error) {
 	path := filepath.Join(dir, formatFile)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, checkUsableAsHome(dir)
 	}
 	if err != nil {
-		return 0, homeError(dir, err)
+		return 0, explainUnusableHome(dir, err)
 	}
 	format, err := strconv.Atoi(strings.TrimSpace(string(data)))
 	if err != nil || format < 1 {
@@ -177,7 +179,7 @@ func readFormat(dir string) (int, error) {
 func checkUsableAsHome(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return homeError(dir, err)
+		return explainUnusableHome(dir, err)
 	}
 	for _, e := range entries {
 		switch e.Name() {

@@ -34,16 +34,16 @@ const (
 // LoadIdentity never replaces an existing file, because other users know this peer by its key. If the file
 // does not contain exactly one Ed25519 key, the error names the file and says what to do.
 //
-// Like ssh, LoadIdentity refuses a file that other users can access, instead of correcting its mode. They may
-// already know the key, and only the user can judge that. On Windows, and on disks with the same mode for all
-// files, such as most USB sticks, the mode is not checked.
+// Like ssh, LoadIdentity refuses a file that other users can access, instead of correcting its mode. These users may
+// already know the key, and only its owner can judge that risk. On Windows, and on disks with the same mode for
+// all files, such as most USB sticks, the mode is not checked.
 func LoadIdentity(dir string) (crypto.PrivKey, error) {
 	path := filepath.Join(dir, IdentityFile)
 	key, err := readIdentity(path)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return key, err
 	}
-	if err := createIdentity(path); err != nil {
+	if err := createIdentityIfAbsent(path); err != nil {
 		return nil, fmt.Errorf("create identity key: %w", err)
 	}
 	// Use the key in the file, because another process may have created the file first.
@@ -123,9 +123,9 @@ func parseIdentity(data []byte) (crypto.PrivKey, error) {
 	return key, nil
 }
 
-// createIdentity writes a new key to path, unless the file exists. A crash leaves at most a temporary file
+// createIdentityIfAbsent writes a new key to path, unless the file exists. A crash leaves at most a temporary file
 // with an unused key.
-func createIdentity(path string) error {
+func createIdentityIfAbsent(path string) error {
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
 		return err
@@ -144,18 +144,19 @@ func createIdentity(path string) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := renameIfAbsent(f.Name(), path, os.Link); err != nil {
+	if err := linkOrRenameIfAbsent(f.Name(), path, os.Link); err != nil {
 		return err
 	}
 	// Sync even if another process has created the file, because this process will use that key.
 	return SyncDir(dir)
 }
 
-// renameIfAbsent renames temp to path, unless path exists, which is not an error. link is os.Link except in tests.
+// linkOrRenameIfAbsent creates path as a hard link to temp, or else renames temp to path. If path exists, it does
+// nothing and returns nil. link is os.Link except in tests.
 //
-// Android, FAT and some network file systems have no hard links. There renameIfAbsent uses a lock file beside path
-// to keep out other p2pshare processes.
-func renameIfAbsent(temp, path string, link func(from, to string) error) error {
+// Android, FAT and some network file systems have no hard links. There linkOrRenameIfAbsent uses a lock file beside
+// path to keep out other p2pshare processes.
+func linkOrRenameIfAbsent(temp, path string, link func(from, to string) error) error {
 	err := link(temp, path)
 	if err == nil || errors.Is(err, fs.ErrExist) {
 		return nil

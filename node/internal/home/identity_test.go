@@ -259,7 +259,7 @@ func TestPlaceNewWithoutHardLinks(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			if err := renameIfAbsent(temp, path, noLink); err != nil {
+			if err := linkOrRenameIfAbsent(temp, path, noLink); err != nil {
 				t.Error(err)
 			}
 		})
@@ -273,7 +273,7 @@ func TestPlaceNewWithoutHardLinks(t *testing.T) {
 	if err := os.WriteFile(temp, []byte("late"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := renameIfAbsent(temp, path, noLink); err != nil {
+	if err := linkOrRenameIfAbsent(temp, path, noLink); err != nil {
 		t.Error(err)
 	}
 	if now, err := os.ReadFile(path); err != nil || !bytes.Equal(now, first) {

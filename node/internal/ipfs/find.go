@@ -22,7 +22,7 @@ func (p *Client) Providers(key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 		}
 		for q := range p.dht.FindProvidersAsync(ctx, kademlia.KeyCID(Key(key)), 0) {
 			if q.ID != p.Host.ID() {
-				found(peer.AddrInfo{ID: q.ID, Addrs: p.filterAddrs(q.Addrs)})
+				found(peer.AddrInfo{ID: q.ID, Addrs: p.allowedAddrs(q.Addrs)})
 			}
 		}
 	}
@@ -32,14 +32,14 @@ const (
 	// lookupClosest is how many servers store a record, and lookupParallel how many are asked at the same time.
 	lookupClosest  = 20
 	lookupParallel = 10
-	// watchMin is the shortest time between two requests of WatchProviders to the same servers. The time grows to a
-	// part of the duration of the search, given by watchPart.
+	// watchMin is the shortest time between two requests of WatchProviders to the same servers. In a long
+	// search, the time is the duration of the search so far, divided by watchPart.
 	watchMin  = time.Second
 	watchPart = 8
 )
 
 func (p *Client) newLookup(key mh.Multihash) *kademlia.Lookup {
-	return &kademlia.Lookup{DHT: p.dht, Protocol: Protocol, Accept: p.filterAddrs, Key: key, Closest: lookupClosest, Parallel: lookupParallel}
+	return &kademlia.Lookup{DHT: p.dht, Protocol: Protocol, Accept: p.allowedAddrs, Key: key, Closest: lookupClosest, Parallel: lookupParallel}
 }
 
 // WatchProviders is like Providers, but asks the closest servers again until ctx ends, because a provider may announce
@@ -53,7 +53,7 @@ func (p *Client) WatchProviders(key mh.Multihash) lifecycle.Search[peer.AddrInfo
 		for begun := time.Now(); ; {
 			l.Run(ctx, func(q peer.AddrInfo) {
 				if q.ID != p.Host.ID() {
-					found(peer.AddrInfo{ID: q.ID, Addrs: p.filterAddrs(q.Addrs)})
+					found(peer.AddrInfo{ID: q.ID, Addrs: p.allowedAddrs(q.Addrs)})
 				}
 			})
 			if lifecycle.Sleep(ctx, max(watchMin, time.Since(begun)/watchPart)) != nil {
@@ -68,7 +68,7 @@ func (p *Client) FindPeer(id peer.ID) lifecycle.Search[peer.AddrInfo] {
 	return func(ctx context.Context, found func(peer.AddrInfo)) {
 		if p != nil && p.Wait(ctx) {
 			q, _ := p.dht.FindPeer(ctx, id) // q has no addresses after an error
-			found(peer.AddrInfo{ID: id, Addrs: p.filterAddrs(q.Addrs)})
+			found(peer.AddrInfo{ID: id, Addrs: p.allowedAddrs(q.Addrs)})
 		}
 	}
 }
@@ -83,9 +83,9 @@ const (
 )
 
 // OfferRelays sends relays to a channel, at most the given number: first relays of p2pshare that carry
-// content, and then servers of the DHT. Half of the DHT servers are the closest ones to this peer's ID,
-// because other peers ask them for this peer's addresses, and a relay of this peer always knows these. The
-// other half are already connected, in case the closest ones have no free slots.
+// content, and then servers of the DHT. Half of the DHT servers are the closest ones to this peer's ID. Other peers ask
+// these servers for this peer's addresses, and a server that is also its relay always knows them. The other
+// half are already connected, in case the closest ones have no free slots.
 func (p *Client) OfferRelays(ctx context.Context, offer chan<- peer.AddrInfo, count int) {
 	if lifecycle.Await(ctx, p.entered) != nil {
 		return
@@ -108,13 +108,13 @@ func (p *Client) OfferRelays(ctx context.Context, offer chan<- peer.AddrInfo, co
 		return
 	}
 	looking.Wait()
-	others := slices.DeleteFunc(p.connectedPeers(), func(q peer.ID) bool {
+	others := slices.DeleteFunc(p.connectedDHTServers(), func(q peer.ID) bool {
 		return !netaddr.Supports(p.Host, q, proto.ProtoIDv2Hop) || slices.Contains(near, q)
 	})
 	for i := 0; count > 0 && i < max(len(near), len(others)); i++ {
 		for _, from := range [][]peer.ID{near, others} {
 			if i < len(from) && count > 0 {
-				offer <- peer.AddrInfo{ID: from[i], Addrs: p.filterAddrs(p.Host.Peerstore().Addrs(from[i]))}
+				offer <- peer.AddrInfo{ID: from[i], Addrs: p.allowedAddrs(p.Host.Peerstore().Addrs(from[i]))}
 				count--
 			}
 		}

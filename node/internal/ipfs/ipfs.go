@@ -105,7 +105,7 @@ func New(c Config) (_ *Client, err error) {
 		dht.ProtocolPrefix("/ipfs"),
 		dht.Mode(dht.ModeClient),
 		dht.Datastore(namespace.Wrap(c.Store, datastore.NewKey("/ipfs"))),
-		dht.AddressFilter(p.filterAddrs),
+		dht.AddressFilter(p.allowedAddrs),
 		dht.RoutingTableRefreshPeriod(refreshEvery),
 	}
 	if c.Visitor {
@@ -145,9 +145,9 @@ func (p *Client) Close() error {
 	return errors.Join(err, p.dht.Close())
 }
 
-// filterAddrs returns the addresses that are valid in this DHT. In the public IPFS DHT, only public IP addresses
+// allowedAddrs returns the addresses that are valid in this DHT. In the public IPFS DHT, only public IP addresses
 // are valid, so that strangers can't make this peer dial machines on its own network.
-func (p *Client) filterAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
+func (p *Client) allowedAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 	return ma.FilterAddrs(addrs, func(a ma.Multiaddr) bool {
 		ip, ok := netaddr.IPOf(a)
 		return ok && (p.private || netaddr.IsPublic(ip))
@@ -156,10 +156,10 @@ func (p *Client) filterAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 
 // Key returns the multihash under which a key of p2pshare is announced in the public DHT.
 func Key(key mh.Multihash) mh.Multihash {
-	return hashKey(append([]byte("p2pshare/public/1\x00"), key...))
+	return sha256Multihash(append([]byte("p2pshare/public/1\x00"), key...))
 }
 
-func hashKey(data []byte) mh.Multihash {
+func sha256Multihash(data []byte) mh.Multihash {
 	sum := sha256.Sum256(data)
 	hashed, err := mh.Encode(sum[:], mh.SHA2_256)
 	if err != nil { // impossible: the code and the length are valid
@@ -171,7 +171,7 @@ func hashKey(data []byte) mh.Multihash {
 // Run enters the DHT, and stays in it until ctx ends.
 func (p *Client) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	for _, task := range []func(context.Context){p.keepRejoiningDHT, p.awaitJoined, p.trimConns, p.keepSavingPeers} {
+	for _, task := range []func(context.Context){p.keepRejoiningDHT, p.signalWhenJoined, p.keepTrimmingConns, p.keepSavingPeers} {
 		g.Go(func() error {
 			task(ctx)
 			return nil
@@ -183,8 +183,8 @@ func (p *Client) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// awaitJoined waits until lookups can begin, and then closes p.entered.
-func (p *Client) awaitJoined(ctx context.Context) {
+// signalWhenJoined waits until lookups can begin, and then closes p.entered.
+func (p *Client) signalWhenJoined(ctx context.Context) {
 	var late <-chan time.Time
 	for p.dht.RoutingTable().Size() < tableEnough {
 		select {
@@ -291,10 +291,10 @@ func (p *Client) PeerCount() int {
 	if p == nil {
 		return 0
 	}
-	return len(p.connectedPeers())
+	return len(p.connectedDHTServers())
 }
 
-func (p *Client) connectedPeers() []peer.ID {
+func (p *Client) connectedDHTServers() []peer.ID {
 	return slices.DeleteFunc(p.Host.Network().Peers(), func(q peer.ID) bool {
 		return p.Host.Network().Connectedness(q) != network.Connected || !netaddr.Supports(p.Host, q, Protocol)
 	})
@@ -311,8 +311,8 @@ const (
 	connYoung  = 5 * time.Second
 )
 
-// trimConns closes the oldest connections to other programs of the IPFS network when there are too many.
-func (p *Client) trimConns(ctx context.Context) {
+// keepTrimmingConns closes the oldest connections to other programs of the IPFS network when there are too many.
+func (p *Client) keepTrimmingConns(ctx context.Context) {
 	for lifecycle.Sleep(ctx, connsEvery) == nil {
 		for _, c := range p.surplusConns(time.Now(), connsMax) {
 			c.Close()
@@ -348,4 +348,4 @@ const RelayPatience = 3 * time.Second
 
 // RelayKey identifies relays that carry content. They announce themselves in the public IPFS DHT under a
 // second key, which the function Key derives from this one.
-func RelayKey() mh.Multihash { return hashKey([]byte("p2pshare/relay/1")) }
+func RelayKey() mh.Multihash { return sha256Multihash([]byte("p2pshare/relay/1")) }

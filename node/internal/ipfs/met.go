@@ -48,7 +48,7 @@ func (p *Client) loadSavedPeers() []peer.AddrInfo {
 	}
 	var addrs []ma.Multiaddr
 	for _, text := range kept.Peers[:min(len(kept.Peers), metMax*metAddrs)] {
-		if a, err := ma.NewMultiaddr(text); err == nil && len(p.filterAddrs([]ma.Multiaddr{a})) == 1 {
+		if a, err := ma.NewMultiaddr(text); err == nil && len(p.allowedAddrs([]ma.Multiaddr{a})) == 1 {
 			addrs = append(addrs, a)
 		}
 	}
@@ -106,7 +106,7 @@ func (p *Client) savePeers() error {
 		if count == metMax {
 			break
 		}
-		addrs := slices.DeleteFunc(p.filterAddrs(p.Host.Peerstore().Addrs(q)), netaddr.Relayed)
+		addrs := slices.DeleteFunc(p.allowedAddrs(p.Host.Peerstore().Addrs(q)), netaddr.Relayed)
 		if len(addrs) == 0 {
 			continue
 		}

@@ -129,7 +129,8 @@ func (p *announcer) addKeys(keys []mh.Multihash) error {
 	return nil
 }
 
-// The goroutine that runs p.announceQueuedKeys announces the keys. The caller holds p.mu.
+// queueKeys adds keys to the queue and to p.newest. The goroutine that runs p.keepAnnouncingQueuedKeys
+// announces the keys. The caller holds p.mu.
 func (p *announcer) queueKeys(keys []mh.Multihash) {
 	p.queue = append(withoutKeys(p.queue, keys), keys...)
 	p.newest = append(withoutKeys(p.newest, keys), keys...)
@@ -145,9 +146,9 @@ func withoutKeys(list, keys []mh.Multihash) []mh.Multihash {
 	return slices.DeleteFunc(list, func(k mh.Multihash) bool { return gone[string(k)] })
 }
 
-// relayKeys returns the DHT key under which relays are found, if this peer is a relay for content. Otherwise it
+// ownRelayKeys returns the DHT key under which relays are found, if this peer is a relay for content. Otherwise it
 // returns nil.
-func (p *announcer) relayKeys() []mh.Multihash {
+func (p *announcer) ownRelayKeys() []mh.Multihash {
 	if !p.net.Relay {
 		return nil
 	}
@@ -155,9 +156,9 @@ func (p *announcer) relayKeys() []mh.Multihash {
 }
 
 func (p *announcer) resetKeys(ctx context.Context, keys iter.Seq[mh.Multihash]) error {
-	newest := p.relayKeys()
+	newest := p.ownRelayKeys()
 	err := kademlia.ResetKeys(ctx, p.keys, func(yield func(mh.Multihash) bool) {
-		for _, k := range p.relayKeys() {
+		for _, k := range p.ownRelayKeys() {
 			if !yield(k) {
 				return
 			}
@@ -198,22 +199,22 @@ func (p *announcer) run(ctx context.Context) error {
 	if lifecycle.Await(ctx, p.net.entered) != nil {
 		return nil
 	}
-	if own := p.relayKeys(); len(own) > 0 {
+	if own := p.ownRelayKeys(); len(own) > 0 {
 		if err := p.addKeys(own); err != nil {
 			return err
 		}
 	}
-	if err := p.awaitReachable(ctx); err != nil || ctx.Err() != nil {
+	if err := p.awaitReachableOrTimeout(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return p.watchAddrs(ctx) })
-	g.Go(func() error { return p.announceQueuedKeys(ctx) })
+	g.Go(func() error { return p.reannounceOnAddrChanges(ctx) })
+	g.Go(func() error { return p.keepAnnouncingQueuedKeys(ctx) })
 	return g.Wait()
 }
 
-// awaitReachable waits until this peer can be dialled, directly or through a relay, but at most relayWait.
-func (p *announcer) awaitReachable(ctx context.Context) error {
+// awaitReachableOrTimeout waits until this peer can be dialled, directly or through a relay, but at most relayWait.
+func (p *announcer) awaitReachableOrTimeout(ctx context.Context) error {
 	if p.net.private || p.net.Public {
 		return nil
 	}
@@ -230,8 +231,8 @@ func (p *announcer) awaitReachable(ctx context.Context) error {
 	return nil
 }
 
-// watchAddrs announces the newest keys again when this peer has new addresses.
-func (p *announcer) watchAddrs(ctx context.Context) error {
+// reannounceOnAddrChanges announces the newest keys again when this peer has new addresses.
+func (p *announcer) reannounceOnAddrChanges(ctx context.Context) error {
 	sub, err := p.net.Host.EventBus().Subscribe([]any{new(event.EvtLocalAddressesUpdated), new(event.EvtAutoRelayAddrsUpdated)})
 	if err != nil {
 		return fmt.Errorf("watch own addresses: %w", err)
@@ -275,8 +276,8 @@ func (p *announcer) reannounceIfNewAddr(addrs []ma.Multiaddr) {
 	p.queueKeys(slices.Clone(p.newest)) // queueKeys changes p.newest
 }
 
-// announceQueuedKeys announces the queued keys, once this peer has an address.
-func (p *announcer) announceQueuedKeys(ctx context.Context) error {
+// keepAnnouncingQueuedKeys announces the queued keys, once this peer has an address.
+func (p *announcer) keepAnnouncingQueuedKeys(ctx context.Context) error {
 	var retry <-chan time.Time
 	for {
 		select {
@@ -287,10 +288,10 @@ func (p *announcer) announceQueuedKeys(ctx context.Context) error {
 		}
 		retry = nil
 		for ctx.Err() == nil && len(p.net.dht.FilteredAddrs()) > 0 {
-			if err := p.startSweepingProvider(); err != nil {
+			if err := p.ensureSweepingProvider(); err != nil {
 				return err
 			}
-			keys := p.takeNewestKeys(ctx)
+			keys := p.takeNewestAndHandOverRest(ctx)
 			if len(keys) == 0 {
 				break
 			}
@@ -305,9 +306,9 @@ func (p *announcer) announceQueuedKeys(ctx context.Context) error {
 	}
 }
 
-// startSweepingProvider starts kad-dht's SweepingProvider if it is not running yet. The provider first announces keys
+// ensureSweepingProvider starts kad-dht's SweepingProvider if it is not running yet. The provider first announces keys
 // whose announcements became due since the last run.
-func (p *announcer) startSweepingProvider() error {
+func (p *announcer) ensureSweepingProvider() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.sweep != nil {
@@ -328,9 +329,9 @@ func (p *announcer) startSweepingProvider() error {
 	return nil
 }
 
-// takeNewestKeys removes the newest keys from the queue, at most queueMax, and returns them. The older keys stay in the
-// queue until p.sweep can announce them.
-func (p *announcer) takeNewestKeys(ctx context.Context) []mh.Multihash {
+// takeNewestAndHandOverRest removes the newest keys from the queue, at most queueMax, and returns them. It
+// hands the older keys over to p.sweep. While p.sweep is offline, they stay in the queue.
+func (p *announcer) takeNewestAndHandOverRest(ctx context.Context) []mh.Multihash {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	older := max(0, len(p.queue)-queueMax)

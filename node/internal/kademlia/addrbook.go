@@ -50,7 +50,7 @@ func newAddrBook(store datastore.Batching) *addrBook {
 	return &addrBook{store: store, written: map[peer.ID]time.Time{}}
 }
 
-func (b *addrBook) put(ctx context.Context, p peer.AddrInfo, now time.Time) error {
+func (b *addrBook) putUnlessRecent(ctx context.Context, p peer.AddrInfo, now time.Time) error {
 	b.mu.Lock()
 	if now.Sub(b.written[p.ID]) < addrsRefresh {
 		b.mu.Unlock()
@@ -70,14 +70,14 @@ func (b *addrBook) put(ctx context.Context, p peer.AddrInfo, now time.Time) erro
 	}
 	err := b.store.Put(ctx, datastore.NewKey(p.ID.String()), value)
 	if full {
-		err = errors.Join(err, b.loadInto(ctx, nil, now))
+		err = errors.Join(err, b.loadAndPrune(ctx, nil, now))
 	}
 	return err
 }
 
-// loadInto adds each entry that has not expired to a peerstore, for the rest of its lifetime. It deletes expired
+// loadAndPrune adds each entry that has not expired to a peerstore, for the rest of its lifetime. It deletes expired
 // entries. The peerstore may be nil.
-func (b *addrBook) loadInto(ctx context.Context, into peerstore.AddrBook, now time.Time) error {
+func (b *addrBook) loadAndPrune(ctx context.Context, into peerstore.AddrBook, now time.Time) error {
 	results, err := b.store.Query(ctx, query.Query{})
 	if err != nil {
 		return fmt.Errorf("read provider addresses: %w", err)

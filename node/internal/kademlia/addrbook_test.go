@@ -37,10 +37,10 @@ func TestAddrBookForgetsWhatHasExpired(t *testing.T) {
 	fresh := peer.AddrInfo{ID: newPeerID(t), Addrs: localAddr(1)}
 	old := peer.AddrInfo{ID: newPeerID(t), Addrs: localAddr(2)}
 	b := newAddrBook(store)
-	if err := b.put(ctx, old, now.Add(-providerAddrAge)); err != nil {
+	if err := b.putUnlessRecent(ctx, old, now.Add(-providerAddrAge)); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.put(ctx, fresh, now.Add(-time.Hour)); err != nil {
+	if err := b.putUnlessRecent(ctx, fresh, now.Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	broken := datastore.NewKey(newPeerID(t).String())
@@ -49,7 +49,7 @@ func TestAddrBookForgetsWhatHasExpired(t *testing.T) {
 	}
 	into := pstoremem.NewAddrBook()
 	defer into.Close()
-	if err := newAddrBook(store).loadInto(ctx, into, now); err != nil {
+	if err := newAddrBook(store).loadAndPrune(ctx, into, now); err != nil {
 		t.Fatal(err)
 	}
 	if got := into.Addrs(fresh.ID); len(got) != 1 || !got[0].Equal(fresh.Addrs[0]) {
@@ -71,7 +71,7 @@ func TestAddrBookKeepsFewAddressesOfOnePeer(t *testing.T) {
 		many.Addrs = append(many.Addrs, localAddr(i+1)...)
 	}
 	store := dssync.MutexWrap(datastore.NewMapDatastore())
-	if err := newAddrBook(store).put(t.Context(), many, time.Now()); err != nil {
+	if err := newAddrBook(store).putUnlessRecent(t.Context(), many, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	v, err := store.Get(t.Context(), datastore.NewKey(many.ID.String()))

@@ -15,8 +15,9 @@ import (
 // quarter of the members of the routing tables has changed.
 const (
 	changedPart = 4
-	// againFirst is the mean time between two looks at the members. It doubles with each repetition up to
-	// againMost, which limits the traffic in a network that always changes, and halves while little changes.
+	// againFirst is the first interval between two checks of the members; each wait is shortened at random. The
+	// interval doubles with each repetition up to againMost, which limits the traffic in a network that always
+	// changes. It halves after a check that finds few changes.
 	againFirst = 2 * time.Minute
 	againMost  = time.Hour
 	// againKeys is the maximum number of keys of KeepProviding that are repeated. A peer with more keys waits
@@ -38,7 +39,7 @@ func (r *DHT) reannounceAfterChurn(ctx context.Context) error {
 		}
 		known, wait = members, min(2*wait, againMost)
 		if r.sweep != nil {
-			if err := r.sweep.announceAll(ctx); err != nil && ctx.Err() == nil {
+			if err := r.sweep.announceAllIfFew(ctx); err != nil && ctx.Err() == nil {
 				r.Log.Warn("repeating announcements failed", "err", err)
 			}
 		}

@@ -113,11 +113,11 @@ type DHT struct {
 // returns.
 func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	r := &DHT{Config: c, joined: make(chan struct{})}
-	if r.records, err = r.openStore(); err != nil {
+	if r.records, err = r.openOrReplaceStore(); err != nil {
 		return nil, err
 	}
 	r.addrs = newAddrBook(namespace.Wrap(r.records, datastore.NewKey("/addrs")))
-	if err := r.addrs.loadInto(ctx, r.Host.Peerstore(), time.Now()); err != nil {
+	if err := r.addrs.loadAndPrune(ctx, r.Host.Peerstore(), time.Now()); err != nil {
 		return nil, errors.Join(err, r.records.Close())
 	}
 	mode := dht.ModeAuto
@@ -137,16 +137,16 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		dht.Validator(validators),
 		dht.MaxRecordAge(valueAge),
 		dht.ProviderManagerOpts(records.ProvideValidity(recordAge), records.ProviderAddrTTL(providerAddrAge)),
-		dht.OnRequestHook(r.storeProviderAddrs),
+		dht.OnRequestHook(r.filterAndStoreProviderAddrs),
 		dht.BootstrapPeersFunc(c.Entries),
 	}
 	r.Dual, err = dual.New(r.Host,
 		dual.DHTOption(common...),
 		dual.WanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.Mode(mode),
-			dht.RoutingTableFilter(isWANPeer), dht.RoutingTablePeerDiversityFilter(newDiversity(r.Host)),
+			dht.RoutingTableFilter(mayEnterWANTable), dht.RoutingTablePeerDiversityFilter(newDiversity(r.Host)),
 			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/wan")))),
 		dual.LanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.ProtocolExtension(dual.LanExtension),
-			dht.AddressFilter(netaddr.PreferNonLoopback), dht.RoutingTableFilter(isLANPeer),
+			dht.AddressFilter(netaddr.PreferNonLoopback), dht.RoutingTableFilter(mayEnterLANTable),
 			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/lan")))),
 	)
 	if err != nil {
@@ -176,11 +176,11 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	return r, nil
 }
 
-// openStore opens the store for provider records, values and the state of the regular announcements (see
+// openOrReplaceStore opens the store for provider records, values and the state of the regular announcements (see
 // sweeper). kad-dht's default is a map that it scans completely on each miss, which is too slow for a server.
-// All data in the store can be recreated. So a store that can't be opened is moved aside and replaced, and if
-// the disk is full, the records stay in memory until the next start.
-func (r *DHT) openStore() (datastore.Batching, error) {
+// All data in the store can be recreated. So a store that can't be opened is moved aside and replaced. If the
+// disk is full, the records stay in memory until the next start.
+func (r *DHT) openOrReplaceStore() (datastore.Batching, error) {
 	inMemory := dssync.MutexWrap(datastore.NewMapDatastore())
 	if r.Dir == "" || r.Role == Visitor {
 		return inMemory, nil
@@ -205,10 +205,10 @@ func (r *DHT) openStore() (datastore.Batching, error) {
 	return store, nil
 }
 
-// isLANPeer reports whether a peer may enter the LAN DHT's table. It must be connected over the local network
+// mayEnterLANTable reports whether a peer may enter the LAN DHT's table. It must be connected over the local network
 // or loopback, or kad-dht must consider it local. Other customers of the same internet provider are refused,
 // because they must not see what is shared only on the local network.
-func isLANPeer(d any, p peer.ID) bool {
+func mayEnterLANTable(d any, p peer.ID) bool {
 	h, ok := d.(*dht.IpfsDHT)
 	if !ok {
 		return false
@@ -223,10 +223,10 @@ func isLANPeer(d any, p peer.ID) bool {
 	})
 }
 
-// isWANPeer reports whether a peer may enter the public DHT's table. kad-dht must consider it public, or this
-// peer must have dialled it at a public address, because a bootstrap peer in a cloud may not know its public
-// address yet.
-func isWANPeer(d any, p peer.ID) bool {
+// mayEnterWANTable reports whether a peer may enter the public DHT's table. Either kad-dht considers the peer
+// public, or this peer has dialled it at a public address. The second rule is for a bootstrap peer in a cloud,
+// which may not know its public address yet.
+func mayEnterWANTable(d any, p peer.ID) bool {
 	if dht.PublicRoutingTableFilter(d, p) {
 		return true
 	}
@@ -237,9 +237,9 @@ func isWANPeer(d any, p peer.ID) bool {
 	})
 }
 
-// storeProviderAddrs stores the addresses of a peer that announces itself to this server. It removes very long ones
-// from the request, which kad-dht would otherwise keep in memory.
-func (r *DHT) storeProviderAddrs(ctx context.Context, s network.Stream, request *pb.Message) {
+// filterAndStoreProviderAddrs stores the addresses of a peer that announces itself to this server. It removes very long
+// ones from the request, which kad-dht would otherwise keep in memory.
+func (r *DHT) filterAndStoreProviderAddrs(ctx context.Context, s network.Stream, request *pb.Message) {
 	if request.GetType() != pb.Message_ADD_PROVIDER {
 		return
 	}
@@ -250,7 +250,7 @@ func (r *DHT) storeProviderAddrs(ctx context.Context, s network.Stream, request 
 		if p.ID != s.Conn().RemotePeer() || len(p.Addrs) == 0 {
 			continue // a peer can only announce itself
 		}
-		if err := r.addrs.put(ctx, *p, time.Now()); err != nil {
+		if err := r.addrs.putUnlessRecent(ctx, *p, time.Now()); err != nil {
 			r.Log.Warn("keep a provider's addresses", "peer", p.ID, "err", err)
 		}
 		return
@@ -323,7 +323,7 @@ type growth struct{ now, most int }
 // countAddedPeer counts another peer, and reports whether to announce the provider records again. It returns true
 // for the first, the fourth and the sixteenth peer. Further announcements are not necessary, because only
 // twenty peers store a record.
-func (g *growth) countAddedPeer() bool {
+func (g *growth) countAddedPeer() (reannounce bool) {
 	g.now++
 	if g.now <= g.most {
 		return false

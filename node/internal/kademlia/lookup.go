@@ -112,7 +112,7 @@ const (
 // Run calls found for each provider in an answer, and returns when the closest servers have answered. If it is called
 // again, it begins with the servers that are already known.
 func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
-	l.addKnownServers()
+	l.resetAndSeedServers()
 	own, _ := l.DHT.ProviderStore().GetProviders(ctx, l.Key)
 	for _, p := range own {
 		found(p)
@@ -121,12 +121,12 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 	defer asks.Wait()
 	news := make(chan struct{}, 1)
 	for {
-		next, awaited := l.chooseServers()
+		next, awaited := l.claimNextServers()
 		for _, p := range next {
 			asks.Go(func() {
 				defer lifecycle.Signal(news)
 				patience.AfterFunc(lookupWait, func() { l.markServerLate(p); lifecycle.Signal(news) })
-				for _, p := range l.askServer(ctx, p) {
+				for _, p := range l.askServerAndUpdateState(ctx, p) {
 					found(p)
 				}
 			})
@@ -137,7 +137,7 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 	}
 }
 
-func (l *Lookup) addKnownServers() {
+func (l *Lookup) resetAndSeedServers() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state == nil {
@@ -172,9 +172,10 @@ func (l *Lookup) markServerLate(p peer.ID) {
 	}
 }
 
-// chooseServers returns the peers to ask now. A lookup asks the closest peers. If one of them fails or is late, it
-// asks the next closest one instead. The result awaited is the number of peers that may still answer.
-func (l *Lookup) chooseServers() (next []peer.ID, awaited int) {
+// claimNextServers returns the peers to ask now, and marks them as asked. A lookup asks the closest peers. If one of
+// them fails or is late, it asks the next closest one instead. The result awaited is the number of peers that
+// may still answer.
+func (l *Lookup) claimNextServers() (next []peer.ID, awaited int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	room := l.Parallel
@@ -212,8 +213,8 @@ func (l *Lookup) closestServers() []peer.ID {
 	return alive[:min(len(alive), l.Closest)]
 }
 
-// mayStoreRecordAt reports whether p is one of the closest servers, which get the record.
-func (l *Lookup) mayStoreRecordAt(p peer.ID) bool {
+// shouldStoreRecordAt reports whether p is one of the closest servers, which get the record.
+func (l *Lookup) shouldStoreRecordAt(p peer.ID) bool {
 	if l.Record == nil {
 		return false
 	}
@@ -222,8 +223,8 @@ func (l *Lookup) mayStoreRecordAt(p peer.ID) bool {
 	return slices.Contains(l.closestServers(), p)
 }
 
-// askServer asks p for providers, and for peers that are closer to the key.
-func (l *Lookup) askServer(ctx context.Context, p peer.ID) (providers []peer.AddrInfo) {
+// askServerAndUpdateState asks p for providers, and for peers that are closer to the key.
+func (l *Lookup) askServerAndUpdateState(ctx context.Context, p peer.ID) (providers []peer.AddrInfo) {
 	wait := lookupWait
 	h := l.DHT.Host()
 	if h.Network().Connectedness(p) != network.Connected {
@@ -231,7 +232,7 @@ func (l *Lookup) askServer(ctx context.Context, p peer.ID) (providers []peer.Add
 	}
 	ctx, cancel := patience.WithTimeout(ctx, wait)
 	defer cancel()
-	providers, closer, err := l.sendRequest(ctx, p)
+	providers, closer, err := l.getProvidersAndStoreRecord(ctx, p)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.state[p] = stateAnswered
@@ -249,8 +250,8 @@ func (l *Lookup) askServer(ctx context.Context, p peer.ID) (providers []peer.Add
 	return providers
 }
 
-// sendRequest sends GET_PROVIDERS to p, and then the record if p should store it.
-func (l *Lookup) sendRequest(ctx context.Context, p peer.ID) (providers, closer []peer.AddrInfo, err error) {
+// getProvidersAndStoreRecord sends GET_PROVIDERS to p, and then the record if p should store it.
+func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID) (providers, closer []peer.AddrInfo, err error) {
 	s, err := l.DHT.Host().NewStream(ctx, p, l.Protocol)
 	if err != nil {
 		return nil, nil, err
@@ -265,7 +266,7 @@ func (l *Lookup) sendRequest(ctx context.Context, p peer.ID) (providers, closer 
 	if err != nil {
 		return nil, nil, fmt.Errorf("answer of %s: %w", p, err)
 	}
-	if l.mayStoreRecordAt(p) {
+	if l.shouldStoreRecordAt(p) {
 		record := pb.NewMessage(pb.Message_ADD_PROVIDER, l.Key, 0)
 		record.ProviderPeers = pb.RawPeerInfosToPBPeers([]peer.AddrInfo{{ID: l.DHT.PeerID(), Addrs: l.Record()}})
 		if err := writeKadMessage(s, record); err != nil {

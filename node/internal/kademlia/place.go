@@ -73,11 +73,11 @@ func (p *placer) SendMessage(ctx context.Context, to peer.ID, m *pb.Message) err
 
 // chooseSecondRecipient returns a second peer to which a record should be sent, in addition to the peer that kad-dht
 // has chosen. If no second peer is necessary, chooseSecondRecipient returns the chosen peer.
-func (p *placer) chooseSecondRecipient(to peer.ID, key kb.ID) peer.ID {
+func (p *placer) chooseSecondRecipient(first peer.ID, key kb.ID) peer.ID {
 	near := nearestMembers(p.knownMembers(), key, placeRegionMax)
-	rank := slices.IndexFunc(near, func(m member) bool { return m.ID == to })
+	rank := slices.IndexFunc(near, func(m member) bool { return m.ID == first })
 	if rank < placeReplicas {
-		return to
+		return first
 	}
 	return near[rank%placeReplicas].ID
 }
@@ -102,19 +102,19 @@ func (p *placer) knownMembers() []member {
 	return members
 }
 
-// nearestMembers returns the members closest to key, the closest first: at least n of them, or all. The argument
-// members must be sorted by their position in the keyspace.
-func nearestMembers(members []member, key kb.ID, n int) []member {
+// nearestMembers returns the members closest to key, the closest first. The result has atLeast members or more,
+// if that many exist. The argument members must be sorted by their position in the keyspace.
+func nearestMembers(members []member, key kb.ID, atLeast int) []member {
 	low, high := 0, len(members)
-	for bit := 0; bit < 8*len(key) && high-low > n; bit++ { // keep only the half of the keyspace that contains key
+	for bit := 0; bit < 8*len(key) && high-low > atLeast; bit++ { // keep only the half of the keyspace that contains key
 		one := low + countZerosAtBit(members[low:high], bit)
 		if key[bit/8]&(0x80>>(bit%8)) == 0 {
-			if one-low < n {
+			if one-low < atLeast {
 				break
 			}
 			high = one
 		} else {
-			if high-one < n {
+			if high-one < atLeast {
 				break
 			}
 			low = one

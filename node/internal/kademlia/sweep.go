@@ -61,8 +61,8 @@ func newSweeper(r *DHT) (*sweeper, error) {
 	return s, nil
 }
 
-// announceAll announces all keys now, unless there are more than againKeys.
-func (s *sweeper) announceAll(ctx context.Context) error {
+// announceAllIfFew announces all keys now, unless there are more than againKeys.
+func (s *sweeper) announceAllIfFew(ctx context.Context) error {
 	if n, err := s.keys.Size(ctx); err != nil || n == 0 || n > againKeys {
 		return err
 	}

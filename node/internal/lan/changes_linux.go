@@ -41,7 +41,7 @@ func (c *Changes) Any() bool {
 	}
 }
 
-func (c *Changes) openNetlink() bool {
+func (c *Changes) openNetlink() (ok bool) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
 	if err != nil {
 		return false

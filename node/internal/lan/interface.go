@@ -39,12 +39,12 @@ func (l Link) OnLink(a netip.Addr) bool {
 		return !l.Loopback
 	}
 	a = a.WithZone("")
-	return slices.ContainsFunc(l.Prefixes, func(p netip.Prefix) bool { return p.Contains(a) && !isBroadcast(p, a) })
+	return slices.ContainsFunc(l.Prefixes, func(p netip.Prefix) bool { return p.Contains(a) && !isNetworkOrBroadcastAddr(p, a) })
 }
 
-// isBroadcast reports whether an address is the first or the last one of an IPv4 network. No machine can have
-// such an address, except in networks with only two addresses.
-func isBroadcast(p netip.Prefix, a netip.Addr) bool {
+// isNetworkOrBroadcastAddr reports whether an address is the first or the last one of an IPv4 network. No machine can
+// have such an address, except in networks with only two addresses.
+func isNetworkOrBroadcastAddr(p netip.Prefix, a netip.Addr) bool {
 	if !a.Is4() || p.Bits() > 30 {
 		return false
 	}
@@ -84,7 +84,7 @@ func (l Link) key() linkKey { return linkKey{l.Index, l.Name} }
 
 func (l Link) netInterface() *net.Interface { return &net.Interface{Index: l.Index, Name: l.Name} }
 
-func (l Link) equal(m Link) bool {
+func (l Link) hasSameAddrsAndGroups(m Link) bool {
 	return slices.Equal(l.Prefixes, m.Prefixes) && (l.join4 == nil) == (m.join4 == nil) && (l.join6 == nil) == (m.join6 == nil)
 }
 

@@ -37,8 +37,8 @@ const (
 	// rescanEvery is how often the interfaces are checked. A check takes about 100 µs.
 	rescanEvery = 2 * time.Second
 	// rejoinEvery is how often the multicast groups are joined again. Some switches only forward multicasts
-	// to members of the group. Without a router that regularly asks for members, such a switch forgets a
-	// member after about 260 s.
+	// to members of the group. These switches forget a member after about 260 s, unless a router regularly asks
+	// for members.
 	rejoinEvery = 2 * time.Minute
 	readPause   = 100 * time.Millisecond
 	// socketBuffer is the requested size of a socket's receive buffer. Two hundred neighbors may answer a
@@ -81,8 +81,8 @@ type Beacon struct {
 	missing6 error         // why IPv6 is not available
 	changed  chan struct{} // returned by Changed; capacity 1, so that signals are merged
 	system   Changes
-	found    []Link    // the interfaces at the last check; nil if that check failed; only used by rescanInterfaces
-	joinedAt time.Time // when all multicast groups were last joined; only used by rescanInterfaces
+	found    []Link    // the interfaces at the last check; nil if that check failed; only used by rescanAndJoinGroups
+	joinedAt time.Time // when all multicast groups were last joined; only used by rescanAndJoinGroups
 
 	mu     sync.Mutex        // guards the fields below
 	links  []Link            // the slice may be replaced, but its elements are never modified
@@ -101,14 +101,14 @@ type sendKey struct {
 func Open(port int, usable func(netip.Addr) bool) (*Beacon, error) {
 	b := &Beacon{port: cmp.Or(port, DefaultPort), usable: usable,
 		changed: make(chan struct{}, 1), failed: map[sendKey]error{}}
-	v4, err4 := openFamily("udp4", group4, b.port, newPacketConn4)
-	v6, err6 := openFamily("udp6", group6, b.port, newPacketConn6)
+	v4, err4 := openIPFamilySockets("udp4", group4, b.port, newPacketConn4)
+	v6, err6 := openIPFamilySockets("udp6", group6, b.port, newPacketConn6)
 	if err4 != nil && err6 != nil {
 		return nil, errors.Join(err4, err6)
 	}
 	b.families = slices.DeleteFunc([]*family{v4, v6}, func(f *family) bool { return f == nil })
 	b.missing4, b.missing6 = err4, err6
-	b.rescanInterfaces()
+	b.rescanAndJoinGroups()
 	select {
 	case <-b.changed: // the links at the start do not count as a change
 	default:
@@ -141,7 +141,7 @@ func (b *Beacon) Run(ctx context.Context, handle func(Datagram)) {
 		}
 	}
 	for lifecycle.Sleep(ctx, rescanEvery) == nil {
-		b.rescanInterfaces()
+		b.rescanAndJoinGroups()
 	}
 }
 
@@ -231,7 +231,7 @@ func (b *Beacon) SendError(l Link, v6 bool) error {
 }
 
 func (b *Beacon) Send(data []byte, to netip.AddrPort) error {
-	f := b.findIPFamily(to.Addr())
+	f := b.socketsForIPFamily(to.Addr())
 	if f == nil {
 		return fmt.Errorf("send to %s: %w", to, errors.ErrUnsupported)
 	}
@@ -256,8 +256,8 @@ func (b *Beacon) Close() error {
 	return errors.Join(errs...)
 }
 
-// rescanInterfaces checks the interfaces, joins the multicast groups on new ones, and leaves them on removed ones.
-func (b *Beacon) rescanInterfaces() {
+// rescanAndJoinGroups checks the interfaces, joins the multicast groups on new ones, and leaves them on removed ones.
+func (b *Beacon) rescanAndJoinGroups() {
 	before := map[linkKey]Link{}
 	for _, l := range b.Links() {
 		before[l.key()] = l
@@ -284,7 +284,7 @@ func (b *Beacon) rescanInterfaces() {
 		for _, f := range b.families {
 			b.updateMulticastMembership(l, f, again)
 		}
-		news = news || !known || !old.equal(*l)
+		news = news || !known || !old.hasSameAddrsAndGroups(*l)
 	}
 	for _, gone := range before {
 		for _, f := range b.families {
@@ -306,17 +306,17 @@ func (b *Beacon) rescanInterfaces() {
 }
 
 // updateMulticastMembership joins or leaves the multicast group of f on the interface l, depending on the addresses of
-// l. A failed join is repeated at the next check. If the argument again is true, a successful join is repeated,
-// too.
-func (b *Beacon) updateMulticastMembership(l *Link, f *family, again bool) {
+// l. A failed join is repeated at the next check. If rejoin is true, a group that is already joined is left and
+// joined again.
+func (b *Beacon) updateMulticastMembership(l *Link, f *family, rejoin bool) {
 	state := l.joinErrorField(f.isIPv6())
 	hasAddr := l.sourceAddr(f.isIPv6()).IsValid()
-	if *state == nil && (again || !hasAddr) {
+	if *state == nil && (rejoin || !hasAddr) {
 		f.group.leaveGroup(l.netInterface())
 	}
 	if !hasAddr {
 		*state = ErrNoAddress
-	} else if *state != nil || again {
+	} else if *state != nil || rejoin {
 		*state = f.group.joinGroup(l.netInterface())
 	}
 }

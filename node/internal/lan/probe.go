@@ -31,7 +31,7 @@ var ErrNoRoute = errors.New("no route leads there")
 // each answer. After the last datagram, it waits for further answers for the duration linger. The function
 // build returns the datagram to send on the given network interface.
 func (b *Beacon) Probe(ctx context.Context, r netip.Prefix, linger time.Duration, build func(Link) []byte, handle func(Datagram)) error {
-	f := b.findIPFamily(r.Addr())
+	f := b.socketsForIPFamily(r.Addr())
 	if f == nil {
 		return fmt.Errorf("probe %s: %w", r, errors.ErrUnsupported)
 	}
@@ -93,7 +93,7 @@ func (b *Beacon) sendUnicastProbes(ctx context.Context, s *socket, targets <-cha
 	return nil
 }
 
-func (b *Beacon) findIPFamily(a netip.Addr) *family {
+func (b *Beacon) socketsForIPFamily(a netip.Addr) *family {
 	if i := slices.IndexFunc(b.families, func(f *family) bool { return f.address.Is4() == a.Is4() }); i >= 0 {
 		return b.families[i]
 	}

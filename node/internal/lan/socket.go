@@ -31,7 +31,7 @@ type packet struct {
 	ifIndex int        // 0 if the system does not report it
 }
 
-func openFamily(network string, group netip.Addr, port int, wrap func(*net.UDPConn) (packetConn, error)) (*family, error) {
+func openIPFamilySockets(network string, group netip.Addr, port int, wrap func(*net.UDPConn) (packetConn, error)) (*family, error) {
 	shared, err := listenUDP(network, port, true)
 	if err != nil {
 		return nil, err

@@ -113,7 +113,7 @@ func (n *Checker) Test(ctx context.Context, conns []network.Conn, maxWait func(n
 // probeConn sends a test on c, and reports whether anything arrives in time. Other data also counts, because
 // on a slow line the answer may wait behind it. probeConn also returns true if ctx ends first, because then
 // the state of c is unknown.
-func probeConn(ctx context.Context, c network.Conn, within time.Duration) bool {
+func probeConn(ctx context.Context, c network.Conn, within time.Duration) (maybeAlive bool) {
 	before := transports.Received(c)
 	asking, cancel := patience.WithTimeout(ctx, within)
 	defer cancel()
@@ -152,15 +152,16 @@ func (n *Checker) WatchTwins(ctx context.Context) error {
 			return nil
 		case c := <-came:
 			tests.Go(func() error {
-				n.probeOlderConns(ctx, c)
+				n.closeDeadOlderConns(ctx, c)
 				return nil
 			})
 		}
 	}
 }
 
-// probeOlderConns checks whether the peer still answers on those of its connections that are older than c.
-func (n *Checker) probeOlderConns(ctx context.Context, c network.Conn) {
+// closeDeadOlderConns tests the peer's connections that are older than c, and closes those on which the peer
+// does not answer.
+func (n *Checker) closeDeadOlderConns(ctx context.Context, c network.Conn) {
 	older := slices.DeleteFunc(n.host.Network().ConnsToPeer(c.RemotePeer()), func(o network.Conn) bool {
 		return o == c || o.Stat().Opened.After(c.Stat().Opened)
 	})
@@ -175,10 +176,10 @@ func (n *Checker) probeOlderConns(ctx context.Context, c network.Conn) {
 // a command that has just opened the connection can still send its request.
 const unidentifiedWait = 2 * time.Second
 
-// WatchUnidentified returns a function that closes connections on which libp2p's identify protocol has
-// failed, until its ctx ends. libp2p does not repeat the protocol. Without its result, the DHTs don't know
-// whether the peer is a server, and AutoRelay doesn't know whether it is a relay. The bootstrap loop and the
-// next request dial the peer again.
+// WatchUnidentified returns a function that runs until its ctx ends. That function closes connections on which libp2p's
+// identify protocol has failed. libp2p does not repeat the protocol. Without its result, the DHTs don't know whether
+// the peer is a server, and AutoRelay doesn't know whether it is a relay. The bootstrap loop and the next
+// request dial the peer again.
 //
 // Call WatchUnidentified before the first dial, because it misses earlier failures. Always call the returned
 // function, which ends the subscription.
@@ -206,7 +207,7 @@ func (n *Checker) WatchUnidentified() (run func(context.Context) error, err erro
 }
 
 // closeUnidentifiedConns closes the connections to p after unidentifiedWait, unless the protocols of p are known by
-// then. It waits until connections no longer move content.
+// then. A connection that moves content is closed later, when it no longer does.
 func (n *Checker) closeUnidentifiedConns(ctx context.Context, p peer.ID) {
 	for n.host.Network().Connectedness(p) != network.NotConnected {
 		if lifecycle.Sleep(ctx, unidentifiedWait) != nil {

@@ -26,7 +26,7 @@ const (
 // see node.Node.Renew.
 func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 	since := time.Now()
-	if old, addrs := n.connsOlderThan(since, to); len(old) == 0 || len(addrs) == 0 || isAnyHostResponding(ctx, addrs) {
+	if old, addrs := n.oldConnsAndProbeAddrs(since, to); len(old) == 0 || len(addrs) == 0 || probeHosts(ctx, addrs) {
 		return
 	}
 	answers := make(chan struct{}, 1)
@@ -36,12 +36,12 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 	defer cancel()
 	next := time.Tick(renewEvery)
 	for {
-		old, addrs := n.connsOlderThan(since, to)
+		old, addrs := n.oldConnsAndProbeAddrs(since, to)
 		if len(old) == 0 || len(addrs) == 0 {
 			return
 		}
 		tries.Go(func() {
-			if isAnyHostResponding(ctx, addrs) {
+			if probeHosts(ctx, addrs) {
 				lifecycle.Signal(answers)
 			}
 		})
@@ -60,14 +60,14 @@ func (n *Checker) Renew(ctx context.Context, to peer.AddrInfo) {
 // responds; see node.Node.EndSilent.
 func (n *Checker) EndSilent(ctx context.Context, to peer.AddrInfo) {
 	since := time.Now()
-	if old, addrs := n.connsOlderThan(since, to); len(old) > 0 && len(addrs) > 0 && isAnyHostResponding(ctx, addrs) {
+	if old, addrs := n.oldConnsAndProbeAddrs(since, to); len(old) > 0 && len(addrs) > 0 && probeHosts(ctx, addrs) {
 		n.closeOldConns(since, to)
 	}
 }
 
-// connsOlderThan returns the direct connections to a peer that are older than the parameter since. It also returns
-// the addresses to dial for testing whether the peer's machine still responds.
-func (n *Checker) connsOlderThan(since time.Time, to peer.AddrInfo) (old []network.Conn, addrs []ma.Multiaddr) {
+// oldConnsAndProbeAddrs returns the direct connections to a peer that are older than the parameter since. It also
+// returns the addresses to dial for testing whether the peer's machine still responds.
+func (n *Checker) oldConnsAndProbeAddrs(since time.Time, to peer.AddrInfo) (old []network.Conn, addrs []ma.Multiaddr) {
 	if n.mock { // the addresses of a mock network can't be dialled
 		return nil, nil
 	}
@@ -84,15 +84,15 @@ func (n *Checker) connsOlderThan(since time.Time, to peer.AddrInfo) (old []netwo
 }
 
 func (n *Checker) closeOldConns(since time.Time, to peer.AddrInfo) {
-	old, _ := n.connsOlderThan(since, to)
+	old, _ := n.oldConnsAndProbeAddrs(since, to)
 	for _, c := range old {
 		n.log.Debug("a connection from before an outage is ended", "peer", to.ID, "addr", c.RemoteMultiaddr())
 		c.Close()
 	}
 }
 
-// isAnyHostResponding reports whether one of the addresses answers, even if it refuses the connection.
-func isAnyHostResponding(ctx context.Context, addrs []ma.Multiaddr) bool {
+// probeHosts dials the addresses, and reports whether one of them answers. A refusal also counts as an answer.
+func probeHosts(ctx context.Context, addrs []ma.Multiaddr) (anyResponded bool) {
 	ctx, cancel := patience.WithTimeout(ctx, RenewWait)
 	defer cancel()
 	answers := make(chan struct{}, silenceAddrsMax)

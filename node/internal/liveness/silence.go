@@ -26,8 +26,8 @@ var (
 	ErrSlow      = errors.New("the peer's machine answers, but the peer is too slow")
 )
 
-// areAllForeignPrivate reports whether all of addrs are private addresses on networks that this machine is not on.
-func areAllForeignPrivate(addrs []ma.Multiaddr) bool {
+// areAllOnOtherLANs reports whether all of addrs are private addresses on networks that this machine is not on.
+func areAllOnOtherLANs(addrs []ma.Multiaddr) bool {
 	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool {
 		s, at, plain := netaddr.ScopeOf(a)
 		return !plain || s != netaddr.ScopePrivate || netaddr.OnOwnNetwork(at)
@@ -121,8 +121,8 @@ func (s *silences) wasSilentRecently(p peer.ID) bool {
 	return ok && time.Since(at) < silentFor
 }
 
-// SlowRecently reports whether a call of Explain has failed to dial p in the last minute, and only after more
-// than silenceAfter. Another dial would probably be as slow.
+// SlowRecently reports whether a call of Explain has failed to dial p in the last minute, and that dial took
+// longer than silenceAfter. Another dial would probably be as slow.
 func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.wasSilentRecently(p) }
 
 // Explain calls dial(), which connects to p at some of addrs. If dial() fails, Explain adds the reason to the
@@ -148,7 +148,7 @@ func (n *Checker) Explain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, 
 	if silent || errors.Is(err, swarm.ErrDialBackoff) && n.silences.wasSilentRecently(p) {
 		err = fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
-	if areAllForeignPrivate(n.host.Peerstore().Addrs(p)) {
+	if areAllOnOtherLANs(n.host.Peerstore().Addrs(p)) {
 		err = fmt.Errorf("%w: %w", ErrElsewhere, err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) && s.accepted.Load() {

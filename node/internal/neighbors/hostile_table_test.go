@@ -245,7 +245,7 @@ func TestIdentitiesWithoutEndDoNotFillTheMemory(t *testing.T) {
 		l.mu.Lock()
 		what := l.table.applyMessage(h, now)
 		l.mu.Unlock()
-		l.reportNeighborChange(what, h)
+		l.logNeighborChange(what, h)
 	}
 	after := heapKiB()
 	t.Logf("heap grew by %d KiB", after-before)
@@ -279,7 +279,7 @@ func TestAnAnswerIsCutToItsQuestion(t *testing.T) {
 	e, _ := envelope.Seal(key, envelope.KindPresence, []byte(`{"v":1,"type":"hello","boot":1,"n":1,"ask":"1"}`))
 	question := len(e.Encode())
 	full, _ := p.seal(key)
-	cut, _ := p.signWithinSize(key, answerGrowth*question)
+	cut, _ := p.signDroppingExcessAddrs(key, answerGrowth*question)
 	t.Logf("question %d, whole answer %d, cut %d", question, len(full), len(cut))
 	if len(cut) > answerGrowth*question {
 		t.Errorf("%d bytes are answered with %d", question, len(cut))

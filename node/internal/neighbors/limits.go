@@ -38,7 +38,7 @@ type limits struct {
 	known     *rate.Limiter
 	strangers *rate.Limiter
 	newcomers *rate.Limiter
-	refused   bool // a datagram of an unknown source was refused; consumeFloodEndFlag resets this
+	refused   bool // a datagram of an unknown source was refused; detectFloodEnd resets this
 }
 
 type source struct {
@@ -74,9 +74,9 @@ func (l *limits) admitDatagram(from netip.Addr, known bool, now time.Time) bool 
 	return false
 }
 
-// consumeFloodEndFlag returns true once after each flood of datagrams from unknown sources. The caller then sends a
+// detectFloodEnd returns true once after each flood of datagrams from unknown sources. The caller then sends a
 // hello, because some of the refused datagrams may have come from new neighbors.
-func (l *limits) consumeFloodEndFlag(now time.Time) bool {
+func (l *limits) detectFloodEnd(now time.Time) (justEnded bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.refused || !l.strangers.AllowN(now, 1) || l.strangers.TokensAt(now) < strangersRate/4 {
@@ -86,8 +86,8 @@ func (l *limits) consumeFloodEndFlag(now time.Time) bool {
 	return true
 }
 
-// admitAnswer reports whether the rate limit allows an answer to an address that is not verified.
-func (l *limits) admitAnswer(to netip.Addr, now time.Time) bool {
+// allowUnicastTo reports whether the rate limit allows another answer or question to an address that may be forged.
+func (l *limits) allowUnicastTo(to netip.Addr, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return getOrAddSource(l.answers, to, answerRate, answerBurst).AllowN(now, 1)

@@ -106,7 +106,7 @@ func (l *Network) Run(ctx context.Context) error {
 	l.beacon.Run(ctx, l.processReceivedDatagram)
 	announcing.Wait()
 	if l.isAnnouncing() {
-		l.multicastPresence(presence{Type: presenceBye})
+		l.sendPresenceToAll(presence{Type: presenceBye})
 	}
 	return l.beacon.Close()
 }
@@ -131,7 +131,7 @@ func (l *Network) keepAnnouncing(ctx context.Context) {
 			return
 		case <-tick.C:
 			l.expireNeighbors(time.Now())
-			if l.limits.consumeFloodEndFlag(time.Now()) && l.isAnnouncing() {
+			if l.limits.detectFloodEnd(time.Now()) && l.isAnnouncing() {
 				plan.startHellos(time.Now()) // find neighbors that started during a flood of datagrams, when messages of unknown peers were refused
 			}
 		case <-l.beacon.Changed():
@@ -148,21 +148,21 @@ func (l *Network) keepAnnouncing(ctx context.Context) {
 			if p.Type == presenceHello {
 				p.Ask = l.currentNonce("", now)
 			}
-			l.multicastPresence(p)
+			l.sendPresenceToAll(p)
 		}
 	}
 }
 
-// multicastPresence sends p to the groups on every link, with the addresses that are valid on that link. It also
+// sendPresenceToAll sends p to the groups on every link, with the addresses that are valid on that link. It also
 // sends p by unicast to neighbors from which no multicast arrives, because multicasts of this peer may not
 // reach them either.
-func (l *Network) multicastPresence(p presence) {
+func (l *Network) sendPresenceToAll(p presence) {
 	err := l.beacon.Multicast(func(link lan.Link) []byte { return l.fillAndSignPresence(p, link, lan.DatagramMax) })
 	if err != nil {
 		l.config.Log.Debug("multicast", "type", p.Type, "err", err)
 	}
 	l.mu.Lock()
-	deaf := l.table.addrsWithoutMulticast(time.Now())
+	deaf := l.table.addrsNeedingUnicast(time.Now())
 	l.mu.Unlock()
 	for _, to := range deaf {
 		l.sendPresence(p, to, l.beacon.LinkTo(to.Addr()))
@@ -187,7 +187,7 @@ func (l *Network) fillAndSignPresence(p presence, link lan.Link, max int) []byte
 		p.Alias = l.config.Alias
 		p.Addrs = l.dialableAddrsOnLink(link)
 	}
-	data, err := p.signWithinSize(l.config.Key, max)
+	data, err := p.signDroppingExcessAddrs(l.config.Key, max)
 	if err != nil {
 		l.config.Log.Warn("sign a datagram", "err", err)
 		return nil
@@ -198,7 +198,7 @@ func (l *Network) fillAndSignPresence(p presence, link lan.Link, max int) []byte
 func (l *Network) processReceivedDatagram(d lan.Datagram) {
 	now := time.Now()
 	if d.Own {
-		l.echoes.recordEcho(d)
+		l.echoes.recordOwnMulticast(d)
 		return
 	}
 	l.mu.Lock()
@@ -212,10 +212,10 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 		return
 	}
 	if sender == l.self {
-		l.checkForDuplicateIdentity(p, d.From.Addr(), now)
+		l.warnIfDuplicateIdentity(p, d.From.Addr(), now)
 		return
 	}
-	h := message{sender: sender, presence: p, from: d.From, link: d.Link.Name, group: d.Group, addrs: addrsInSenderNetwork(p, d),
+	h := message{sender: sender, presence: p, from: d.From, link: d.Link.Name, group: d.Group, addrs: addrsOnArrivalLink(p, d),
 		proven: l.isFreshEcho(p.Echo, sender, now), answers: l.isFreshEcho(p.Echo, "", now)}
 	l.mu.Lock()
 	what := l.table.applyMessage(h, now)
@@ -223,7 +223,7 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 		l.change.Ring()
 	}
 	l.mu.Unlock()
-	l.reportNeighborChange(what, h)
+	l.logNeighborChange(what, h)
 	if what == effectNone || what == effectLeft {
 		return
 	}
@@ -233,7 +233,7 @@ func (l *Network) processReceivedDatagram(d lan.Datagram) {
 	l.answerDatagram(what, h, d, now)
 }
 
-func (l *Network) reportNeighborChange(what effect, h message) {
+func (l *Network) logNeighborChange(what effect, h message) {
 	switch what {
 	case effectJoined:
 		l.config.Log.Info("neighbor joined", "peer", h.sender, "link", h.link)
@@ -243,7 +243,7 @@ func (l *Network) reportNeighborChange(what effect, h message) {
 }
 
 // answerDatagram replies to a datagram if necessary. The reply to a question has the keys that this peer provides.
-// The reply to a peer that is not a neighbor yet, or to a unicast that asks for an echo, is an announcement.
+// A peer that is not a neighbor yet gets an announcement, and so does a unicast that asks for an echo.
 // The reply to an unverified sender also asks for an echo.
 func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now time.Time) {
 	unknown := what == effectUnverified
@@ -267,7 +267,7 @@ func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now tim
 		return
 	}
 	if h.Type == presenceWant {
-		if reply.Want = l.matchWantedKeyPrefixes(h); len(reply.Want) == 0 {
+		if reply.Want = l.providedKeyPrefixes(h); len(reply.Want) == 0 {
 			return
 		}
 	}
@@ -290,7 +290,7 @@ func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now tim
 // allowUnverifiedAnswer limits the answers to unverified senders, because an attacker may forge the source address, and
 // another machine would receive the answers.
 func (l *Network) allowUnverifiedAnswer(h message, now time.Time) bool {
-	if !l.limits.admitAnswer(h.from.Addr(), now) {
+	if !l.limits.allowUnicastTo(h.from.Addr(), now) {
 		return false
 	}
 	if h.Type == presenceWant || !h.group {
@@ -325,11 +325,11 @@ func (l *Network) expireNeighbors(now time.Time) {
 func (l *Network) OffersChanged() {
 	if l != nil {
 		l.rev.Add(1)
-		l.requestMulticast(presenceHere)
+		l.scheduleAnnouncement(presenceHere)
 	}
 }
 
-func (l *Network) requestMulticast(p presenceType) {
+func (l *Network) scheduleAnnouncement(p presenceType) {
 	lifecycle.TrySend(l.requests, p) // if the channel is full, enough requests are waiting
 }
 
@@ -345,7 +345,7 @@ type echoKey struct {
 	v6   bool
 }
 
-func (e *echoes) recordEcho(d lan.Datagram) {
+func (e *echoes) recordOwnMulticast(d lan.Datagram) {
 	if !d.Group {
 		return
 	}
@@ -357,7 +357,7 @@ func (e *echoes) recordEcho(d lan.Datagram) {
 	e.heard[echoKey{d.Link.Name, d.From.Addr().Is6()}] = time.Now()
 }
 
-func (e *echoes) lastEcho(link string, v6 bool) time.Time {
+func (e *echoes) lastOwnMulticast(link string, v6 bool) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.heard[echoKey{link, v6}]
@@ -391,7 +391,7 @@ func (l *Network) Status() LANStatus {
 				continue
 			}
 			s.Links = append(s.Links, LANLink{Name: link.Name, V6: v6, Loopback: link.Loopback, Addr: link.Prefixes[i],
-				Joined: link.Joined(v6), Sent: l.beacon.SendError(link, v6), Echo: l.echoes.lastEcho(link.Name, v6)})
+				Joined: link.Joined(v6), Sent: l.beacon.SendError(link, v6), Echo: l.echoes.lastOwnMulticast(link.Name, v6)})
 		}
 	}
 	return s

@@ -76,9 +76,9 @@ type presenceJSON struct {
 
 var errBadPresence = errors.New("bad presence")
 
-// signWithinSize encodes and signs p. If the datagram is longer than max bytes, signWithinSize removes addresses from
-// the end of the list.
-func (p presence) signWithinSize(key crypto.PrivKey, max int) ([]byte, error) {
+// signDroppingExcessAddrs encodes and signs p. If the datagram is longer than max bytes, signDroppingExcessAddrs
+// removes addresses from the end of the list.
+func (p presence) signDroppingExcessAddrs(key crypto.PrivKey, max int) ([]byte, error) {
 	j := presenceJSON{V: presenceVersion, Type: string(p.Type), Boot: p.Boot, N: p.N,
 		Time: p.Time.UTC().Format(time.RFC3339), Alias: p.Alias, Rev: p.Rev, Ask: p.Ask, Echo: p.Echo}
 	for _, w := range p.Want {
@@ -223,9 +223,9 @@ func (l *Network) dialableAddrsOnLink(link lan.Link) []ma.Multiaddr {
 	return addrs
 }
 
-// addrsInSenderNetwork returns the addresses in a datagram that are in the network from which the datagram came. An
+// addrsOnArrivalLink returns the addresses in a datagram that are in the network from which the datagram came. An
 // unspecified address is replaced by the datagram's source.
-func addrsInSenderNetwork(p presence, d lan.Datagram) []ma.Multiaddr {
+func addrsOnArrivalLink(p presence, d lan.Datagram) []ma.Multiaddr {
 	var addrs []ma.Multiaddr
 	source := d.From.Addr().WithZone("")
 	for _, m := range p.Addrs {
@@ -305,9 +305,9 @@ type twins struct {
 }
 
 // detectDuplicateIdentity processes a datagram that is signed with this peer's key. It returns true when a Twin
-// (another process with the same identity) is newly detected. The arguments start, boot and count are the start time
-// of this process, and its current values of presence.Boot and presence.N.
-func (t *twins) detectDuplicateIdentity(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (news bool) {
+// (another process with the same identity) is newly detected. The argument start is when this process started.
+// The arguments boot and count are this process's current presence.Boot and presence.N.
+func (t *twins) detectDuplicateIdentity(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (newlyDetected bool) {
 	if p.Boot == boot && p.N <= count {
 		return false // this process has sent the datagram, and another interface or a repeater returned it
 	}
@@ -327,20 +327,20 @@ func (t *twins) detectDuplicateIdentity(p presence, from netip.Addr, start time.
 	if p.N <= t.count || now.Sub(t.first) < twinAfter {
 		return false
 	}
-	news = now.Sub(t.found.Seen) > twinLasts
+	newlyDetected = now.Sub(t.found.Seen) > twinLasts
 	t.count, t.found = p.N, Twin{From: from, Alias: p.Alias, Seen: now}
-	return news
+	return newlyDetected
 }
 
-// checkForDuplicateIdentity processes a datagram that is signed with this peer's key, but may come from another
-// process.
-func (l *Network) checkForDuplicateIdentity(p presence, from netip.Addr, now time.Time) {
+// warnIfDuplicateIdentity processes a datagram that is signed with this peer's key. If the datagram reveals a
+// new Twin, it logs a warning and sends a hello.
+func (l *Network) warnIfDuplicateIdentity(p presence, from netip.Addr, now time.Time) {
 	if !l.twins.detectDuplicateIdentity(p, from, l.start, l.boot, l.count.Load(), now) {
 		return
 	}
 	l.config.Log.Warn("another machine runs with the same identity: others find only one of the two. Its data directory is a copy, and needs an identity of its own",
 		"from", from, "alias", p.Alias)
-	l.requestMulticast(presenceHello) // the other machine then also detects the problem
+	l.scheduleAnnouncement(presenceHello) // the other machine then also detects the problem
 	l.mu.Lock()
 	l.change.Ring()
 	l.mu.Unlock()

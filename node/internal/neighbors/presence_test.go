@@ -151,5 +151,5 @@ func FuzzDecodePresence(f *testing.F) {
 
 // seal returns p as a signed datagram.
 func (p presence) seal(key crypto.PrivKey) ([]byte, error) {
-	return p.signWithinSize(key, lan.DatagramMax)
+	return p.signDroppingExcessAddrs(key, lan.DatagramMax)
 }

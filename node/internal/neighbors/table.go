@@ -123,7 +123,7 @@ func (l *Network) Watch(ctx context.Context) iter.Seq[[]Neighbor] {
 // Greet sends a hello to the local networks; see node.Node.Greet.
 func (l *Network) Greet() {
 	if l != nil {
-		l.requestMulticast(presenceHello)
+		l.scheduleAnnouncement(presenceHello)
 	}
 }
 
@@ -221,7 +221,7 @@ func (t *table) applyMessage(h message, now time.Time) effect {
 		change = effectJoined
 		k.from = h.from
 	} else {
-		t.updateAddr(k, h)
+		t.updateSourceAddrIfSigned(k, h)
 	}
 	if k.applyMessage(h, now) && change == effectSeen {
 		change = effectChanged
@@ -229,8 +229,8 @@ func (t *table) applyMessage(h message, now time.Time) effect {
 	return change
 }
 
-func (k *neighbor) applyMessage(h message, now time.Time) (news bool) {
-	news = k.Alias != h.Alias || k.Rev != h.Rev
+func (k *neighbor) applyMessage(h message, now time.Time) (changed bool) {
+	changed = k.Alias != h.Alias || k.Rev != h.Rev
 	k.Alias, k.Rev, k.Seen = h.Alias, h.Rev, now
 	if !h.Time.IsZero() {
 		k.Clock = h.Time.Sub(now).Round(time.Second)
@@ -244,26 +244,26 @@ func (k *neighbor) applyMessage(h message, now time.Time) (news bool) {
 			continue
 		}
 		k.addrs[a.String()] = timedAddr{a, now}
-		news = news || !had
+		changed = changed || !had
 	}
 	if _, had := k.links[h.link]; !had {
-		news = true
+		changed = true
 	}
 	k.links[h.link] = now
-	return k.removeSilentAddrs(now) || news
+	return k.removeSilentAddrs(now) || changed
 }
 
 // removeSilentAddrs removes addresses and links on which k has been silent for too long.
-func (k *neighbor) removeSilentAddrs(now time.Time) bool {
+func (k *neighbor) removeSilentAddrs(now time.Time) (removedAny bool) {
 	before := len(k.addrs) + len(k.links)
 	maps.DeleteFunc(k.addrs, func(_ string, a timedAddr) bool { return now.Sub(a.seen) >= neighborAge })
 	maps.DeleteFunc(k.links, func(_ string, seen time.Time) bool { return now.Sub(seen) >= neighborAge })
 	return len(k.addrs)+len(k.links) < before
 }
 
-// addrsWithoutMulticast returns the addresses of neighbors from which no multicast has arrived for two
+// addrsNeedingUnicast returns the addresses of neighbors from which no multicast has arrived for two
 // announcement intervals.
-func (t *table) addrsWithoutMulticast(now time.Time) []netip.AddrPort {
+func (t *table) addrsNeedingUnicast(now time.Time) []netip.AddrPort {
 	var to []netip.AddrPort
 	for _, k := range t.byID {
 		if now.Sub(k.group) > 2*hereEvery && now.Sub(k.First) > hereEvery {
@@ -283,10 +283,10 @@ func (k *neighbor) snapshot() Neighbor {
 	return n
 }
 
-// updateAddr updates the address of a neighbor from the source of a datagram, but only if the signed datagram
-// contains the new address. Otherwise an attacker could forward the datagrams of a neighbor from its own
+// updateSourceAddrIfSigned updates the address of a neighbor from the source of a datagram, but only if the signed
+// datagram contains the new address. Otherwise an attacker could forward the datagrams of a neighbor from its own
 // address, and would then receive the neighbor's messages.
-func (t *table) updateAddr(k *neighbor, h message) {
+func (t *table) updateSourceAddrIfSigned(k *neighbor, h message) {
 	if from := h.from.Addr(); from != k.from.Addr() {
 		if !slices.ContainsFunc(h.Addrs, func(a ma.Multiaddr) bool { ip, ok := netaddr.IPOf(a); return ok && ip == from }) {
 			return
@@ -318,18 +318,18 @@ func (t *table) remove(k *neighbor, now time.Time) {
 	}
 }
 
-// isReplay reports whether somebody may have recorded a datagram and sent it again, because it is older
-// than the message with which its sender left the network.
+// isReplay reports whether a datagram may be a replay. That is the case if its sender was removed from the
+// table, and the datagram is a repeated or outdated one from before the removal.
 func (t *table) isReplay(h message) bool {
 	d, ok := t.gone[h.sender]
 	return ok && (h.Boot < d.boot && h.proven || h.Boot == d.boot && !d.window.acceptIfNew(h.N))
 }
 
 // evictNeighborIfFull removes a neighbor if there is no room for another one at ip. The neighbors are grouped by
-// source, which is an IPv4 address or an IPv6 network. If the source of ip has reached its limit, evictNeighborIfFull
-// removes one of its neighbors, and otherwise a neighbor of a source with the most neighbors. So an attacker with
-// hundreds of identities only replaces its own. Among the neighbors of a source, it removes the one that has
-// not provided a requested key for the longest time, and among equals the newest.
+// source, which is an IPv4 address or an IPv6 network. If the source of ip has reached its limit, that source
+// loses a neighbor. If only the table is full, a source with the most neighbors loses one. So an attacker with
+// hundreds of identities only replaces its own. The source loses the neighbor that has not provided a requested
+// key for the longest time, and among equals the newest.
 func (t *table) evictNeighborIfFull(ip netip.Addr, now time.Time) {
 	source, sourceMax := sourceAddrPrefix(ip), neighborsPerHost
 	if ip.Is6() {

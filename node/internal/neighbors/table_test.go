@@ -185,10 +185,10 @@ func TestNeighborsWithoutMulticastGetUnicast(t *testing.T) {
 	ben := proven(from("ben", 1, 1, presenceHere))
 	ben.from, ben.group = benIP, true
 	table.applyMessage(ben, now.Add(2*hereEvery))
-	if got := table.addrsWithoutMulticast(now.Add(2*hereEvery + time.Second)); len(got) != 1 || got[0] != annIP {
+	if got := table.addrsNeedingUnicast(now.Add(2*hereEvery + time.Second)); len(got) != 1 || got[0] != annIP {
 		t.Errorf("deaf = %v, want %v", got, annIP)
 	}
-	if got := table.addrsWithoutMulticast(now); len(got) != 0 {
+	if got := table.addrsNeedingUnicast(now); len(got) != 0 {
 		t.Errorf("deaf = %v for one that has just come, want none", got)
 	}
 }
@@ -226,7 +226,7 @@ func TestLimits(t *testing.T) {
 	if got := count(50, 10_000, false); got != want {
 		t.Errorf("500,000 datagrams of 50 sources: %d looked at, want %d", got, want)
 	}
-	if l.consumeFloodEndFlag(now) {
+	if l.detectFloodEnd(now) {
 		t.Error("the flood is said to be over while it lasts")
 	}
 	now = now.Add(time.Second)
@@ -237,7 +237,7 @@ func TestLimits(t *testing.T) {
 		}
 	}
 	now = now.Add(time.Second)
-	if !l.consumeFloodEndFlag(now) || l.consumeFloodEndFlag(now) {
+	if !l.detectFloodEnd(now) || l.detectFloodEnd(now) {
 		t.Error("that the flood is over is not said once")
 	}
 	l.init()
@@ -258,7 +258,7 @@ func TestLimits(t *testing.T) {
 	}
 	answers := 0
 	for range 1000 {
-		if l.admitAnswer(annIP.Addr(), now) {
+		if l.allowUnicastTo(annIP.Addr(), now) {
 			answers++
 		}
 	}

@@ -59,15 +59,15 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 					return
 				}
 			case <-next.C:
-				l.multicastPresence(presence{Type: presenceWant, Want: w.prefixes, Ask: l.currentNonce("", time.Now())})
+				l.sendPresenceToAll(presence{Type: presenceWant, Want: w.prefixes, Ask: l.currentNonce("", time.Now())})
 				if times++; times < len(wantAt) {
 					next.Reset(wantAt[times] - wantAt[times-1])
 				}
 				if times == 2 && len(seen) == 0 {
-					l.askNeighbors(w, nil) // also ask by unicast, because multicast may be blocked, or slow over Wi-Fi
+					l.askChangedNeighbors(w, nil) // also ask by unicast, because multicast may be blocked, or slow over Wi-Fi
 				}
 			case <-change:
-				asked = l.askNeighbors(w, asked)
+				asked = l.askChangedNeighbors(w, asked)
 			}
 		}
 	}
@@ -100,10 +100,10 @@ func (l *Network) snapshotNeighborRevisions() map[peer.ID]neighborRev {
 	return revs
 }
 
-// askNeighbors asks neighbors by unicast. The last argument is the result of the previous call: neighbors that
+// askChangedNeighbors asks neighbors by unicast. The last argument is the result of the previous call: neighbors that
 // have not changed since then are not asked again. The number of questions to one address is limited, because
 // the address may be forged. Neighbors above the limit are asked at the next change.
-func (l *Network) askNeighbors(w *want, asked map[peer.ID]neighborRev) map[peer.ID]neighborRev {
+func (l *Network) askChangedNeighbors(w *want, asked map[peer.ID]neighborRev) map[peer.ID]neighborRev {
 	var to []netip.AddrPort
 	now := time.Now()
 	l.mu.Lock()
@@ -113,7 +113,7 @@ func (l *Network) askNeighbors(w *want, asked map[peer.ID]neighborRev) map[peer.
 			continue
 		}
 		from := l.table.byID[id].from
-		if len(to) == foundMax || !l.limits.admitAnswer(from.Addr(), now) {
+		if len(to) == foundMax || !l.limits.allowUnicastTo(from.Addr(), now) {
 			delete(revs, id)
 			continue
 		}
@@ -143,7 +143,7 @@ func (l *Network) deliverAnswer(h message, now time.Time) {
 	}
 }
 
-func (l *Network) matchWantedKeyPrefixes(h message) []keyPrefix {
+func (l *Network) providedKeyPrefixes(h message) []keyPrefix {
 	match := l.config.Match
 	if match == nil || !l.isAnnouncing() {
 		return nil

@@ -38,15 +38,15 @@ type LinkChooser struct {
 
 // Choose returns at most four of this peer's addresses for a link, the most widely reachable first.
 func (k *LinkChooser) Choose(all []ma.Multiaddr) []ma.Multiaddr {
-	return k.currentRoles().chooseAddrs(all)
+	return k.cachedAddrRoles().chooseAddrs(all)
 }
 
-func (k *LinkChooser) currentRoles() addrRoles {
+func (k *LinkChooser) cachedAddrRoles() addrRoles {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Now().After(k.till) {
 		_, source := Gateway()
-		k.of, k.till = addrRoles{source, containerAddrs()}, time.Now().Add(ownFor)
+		k.of, k.till = addrRoles{source, containerInterfaceAddrs()}, time.Now().Add(ownFor)
 	}
 	return k.of
 }

@@ -70,7 +70,7 @@ func isContainerInterface(name string) bool {
 	return slices.ContainsFunc(containerNames, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-func containerAddrs() (addrs []netip.Addr) {
+func containerInterfaceAddrs() (addrs []netip.Addr) {
 	for _, a := range interfaceAddrs() {
 		if isContainerInterface(a.name) {
 			addrs = append(addrs, a.addr)

@@ -118,7 +118,7 @@ func (r pmp) Unmap(ctx context.Context, m Mapping) error {
 }
 
 // sendRequest sends a request, and repeats it until an answer of the expected size arrives.
-func (r pmp) sendRequest(ctx context.Context, request []byte, size int) ([]byte, error) {
+func (r pmp) sendRequest(ctx context.Context, request []byte, answerSize int) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, pmpMax)
 	defer cancel()
 	c, err := net.DialUDP("udp4", net.UDPAddrFromAddrPort(r.source), net.UDPAddrFromAddrPort(r.at))
@@ -148,7 +148,7 @@ func (r pmp) sendRequest(ctx context.Context, request []byte, size int) ([]byte,
 		if code := binary.BigEndian.Uint16(answer[2:]); code != 0 {
 			return nil, fmt.Errorf("NAT-PMP result %d", code)
 		}
-		if n < size {
+		if n < answerSize {
 			continue
 		}
 		return answer[:n], nil

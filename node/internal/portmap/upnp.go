@@ -70,7 +70,7 @@ func findUPnP(ctx context.Context, gateway, source netip.Addr) (Router, error) {
 				continue
 			}
 			tried[location] = true
-			if r, err := readDescription(ctx, location, gateway, source); err == nil {
+			if r, err := findForwardingService(ctx, location, gateway, source); err == nil {
 				return r, nil
 			}
 		}
@@ -96,9 +96,9 @@ type device struct {
 	Devices []device `xml:"deviceList>device"`
 }
 
-// readDescription reads a device's description. It returns the first service that forwards ports and knows its
-// external address, or else the first one that forwards ports.
-func readDescription(ctx context.Context, location string, gateway, source netip.Addr) (Router, error) {
+// findForwardingService reads a device's description from the URL location. It returns the first service that forwards
+// ports and knows its external address, or else the first one that forwards ports.
+func findForwardingService(ctx context.Context, location string, gateway, source netip.Addr) (Router, error) {
 	base, err := parseGatewayURL(gateway, new(url.URL), location)
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func readDescription(ctx context.Context, location string, gateway, source netip
 		Base   string `xml:"URLBase"`
 		Device device `xml:"device"`
 	}
-	if err := newDecoder(text).Decode(&root); err != nil {
+	if err := newLenientXMLDecoder(text).Decode(&root); err != nil {
 		return nil, fmt.Errorf("description of %s: %w", base, err)
 	}
 	if root.Base != "" {
@@ -257,10 +257,10 @@ func requestHTTP(ctx context.Context, method, at string, body io.Reader, header 
 	return text, nil
 }
 
-// newDecoder decodes the XML of routers, which is often invalid. UPnP requires UTF-8, but some routers use
-// another encoding, with or without declaring it, or a plain "&" in a name. Only ASCII matters here, so all
-// other bytes become "?".
-func newDecoder(text []byte) *xml.Decoder {
+// newLenientXMLDecoder decodes the XML of routers, which is often invalid. UPnP requires UTF-8, but some routers use
+// another encoding, with or without declaring it. Some do not escape "&" in a name. Only ASCII matters here, so
+// all other bytes become "?".
+func newLenientXMLDecoder(text []byte) *xml.Decoder {
 	ascii := bytes.Map(func(r rune) rune {
 		if r >= utf8.RuneSelf {
 			return '?'
@@ -275,7 +275,7 @@ func newDecoder(text []byte) *xml.Decoder {
 
 // elementText returns the text of the first element with the given name, in any namespace.
 func elementText(text []byte, name string) string {
-	d := newDecoder(text)
+	d := newLenientXMLDecoder(text)
 	for {
 		t, err := d.Token()
 		if err != nil {

@@ -23,7 +23,7 @@ import (
 
 // exchangeAddrs exchanges addresses with p, and returns half the round-trip time. The SYNC message takes this long
 // to reach p, so this peer waits for the same time before it dials.
-func (x *Puncher) exchangeAddrs(ctx context.Context, p peer.ID) (to target, half time.Duration, err error) {
+func (x *Puncher) exchangeAddrs(ctx context.Context, p peer.ID) (to target, halfRTT time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, punchWait)
 	defer cancel()
 	own := x.observed.findPublicAddrs(ctx)
@@ -46,11 +46,11 @@ func (x *Puncher) exchangeAddrs(ctx context.Context, p peer.ID) (to target, half
 	if to, err = readConnectMessage(in); err != nil {
 		return to, 0, fmt.Errorf("%w: %w", errPunchRefused, err)
 	}
-	half = time.Since(sent) / 2
+	halfRTT = time.Since(sent) / 2
 	if err := out.WriteMsg(&pb.HolePunch{Type: pb.HolePunch_SYNC.Enum()}); err != nil {
 		return to, 0, err
 	}
-	return to, half, s.Close()
+	return to, halfRTT, s.Close()
 }
 
 // answerPunch takes part in a hole punch that the peer at the other end of s has started.
@@ -70,7 +70,7 @@ func (x *Puncher) answerPunch(ctx context.Context, s network.Stream) error {
 	if len(own) == 0 {
 		return errNoAddress
 	}
-	ctx, done, err := x.registerPunch(ctx, p, false)
+	ctx, done, err := x.claimPunch(ctx, p, false)
 	if err != nil {
 		return err
 	}
@@ -89,8 +89,8 @@ func (x *Puncher) answerPunch(ctx context.Context, s network.Stream) error {
 	return x.dialAndAwaitConn(ctx, p, to, true)
 }
 
-// newConnectMessage returns the message with this peer's addresses. It also contains those for web pages, because
-// this peer does not know yet whether the other side is one.
+// newConnectMessage returns the message with this peer's addresses. The message also has the addresses for web
+// pages, because the other side may be a web page.
 func (x *Puncher) newConnectMessage(own []ma.Multiaddr) *pb.HolePunch {
 	if x.pages != nil {
 		own = slices.Concat(own, webrtc.AddrsFor(own, x.pages.Certhash()))
@@ -126,7 +126,7 @@ func readConnectMessage(in *util.DelimitedReader) (to target, err error) {
 		if netaddr.Punchable(a) && len(to.addrs) < punchAddrsMax {
 			to.addrs = append(to.addrs, a)
 		}
-		if at, ok := parseWebRTCAddr(a); ok && len(to.page) < punchAddrsMax {
+		if at, ok := parsePublicPageAddr(a); ok && len(to.page) < punchAddrsMax {
 			to.page = append(to.page, at)
 		}
 	}
@@ -136,9 +136,9 @@ func readConnectMessage(in *util.DelimitedReader) (to target, err error) {
 	return to, nil
 }
 
-// parseWebRTCAddr returns the public address in a multiaddr of the form /ip4/IP/udp/PORT/webrtc-direct. Only pages
-// have such addresses. Those of other peers end with the hash of a certificate.
-func parseWebRTCAddr(a ma.Multiaddr) (at netip.AddrPort, ok bool) {
+// parsePublicPageAddr returns the public address in a multiaddr of the form /ip4/IP/udp/PORT/webrtc-direct.
+// Only web pages have addresses of this form. The WebRTC addresses of other peers end with the hash of a certificate.
+func parsePublicPageAddr(a ma.Multiaddr) (at netip.AddrPort, ok bool) {
 	scope, ip, direct := netaddr.ScopeOf(a)
 	if !direct || scope != netaddr.ScopePublic || len(a) != 3 || a[2].Protocol().Code != ma.P_WEBRTC_DIRECT {
 		return at, false

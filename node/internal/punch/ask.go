@@ -31,7 +31,7 @@ func (s *observedAddrs) askRelayForOwnAddr(ctx context.Context, relay peer.AddrI
 		return nil, fmt.Errorf("dial %s: %w", relay.Addrs[0], err)
 	}
 	defer c.Close()
-	if !s.isListenAddr(c.LocalMultiaddr()) {
+	if !s.usesListenPort(c.LocalMultiaddr()) {
 		return nil, errors.New("the listener's port could not be dialled from")
 	}
 	stream, err := c.OpenStream(ctx)

@@ -114,7 +114,7 @@ func (x *Puncher) IP4() netip.Addr { return x.observed.mostReportedIPv4() }
 
 // ForgetAddrs forgets the addresses at which relays have seen this peer. Call it when the machine has moved
 // to another network.
-func (x *Puncher) ForgetAddrs() { x.observed.forgetReports() }
+func (x *Puncher) ForgetAddrs() { x.observed.forgetRelayAnswers() }
 
 // Serve makes this peer answer and start hole punches, until x.handlers.Drain is called.
 func (x *Puncher) Serve() error {
@@ -127,7 +127,7 @@ func (x *Puncher) Serve() error {
 	x.host.Network().Notify(&network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		p := c.RemotePeer()
 		if !netaddr.Relayed(c.RemoteMultiaddr()) {
-			x.updateAttempt(p, func(*attempt) {})
+			x.updateAttemptAndNotify(p, func(*attempt) {})
 			return
 		}
 		x.withPeerPunchState(p, func(d *attempt) { d.last = time.Now() }) // no effect if there are already punchedMax peers
@@ -144,7 +144,7 @@ func (x *Puncher) Serve() error {
 
 // withPeerPunchState calls fn with the state of the hole punch to p. It creates this state if necessary. It returns
 // false if there are already punchedMax peers.
-func (x *Puncher) withPeerPunchState(p peer.ID, fn func(*attempt)) bool {
+func (x *Puncher) withPeerPunchState(p peer.ID, fn func(*attempt)) (called bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	d := x.peers[p]
@@ -162,7 +162,7 @@ func (x *Puncher) withPeerPunchState(p peer.ID, fn func(*attempt)) bool {
 	return true
 }
 
-func (x *Puncher) updateAttempt(p peer.ID, fn func(*attempt)) {
+func (x *Puncher) updateAttemptAndNotify(p peer.ID, fn func(*attempt)) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if d := x.peers[p]; d != nil {
@@ -210,7 +210,7 @@ func (x *Puncher) punchUntilDirect(ctx context.Context, p peer.ID) error {
 }
 
 func (x *Puncher) attemptHolePunch(ctx context.Context, p peer.ID) error {
-	ctx, done, err := x.registerPunch(ctx, p, true)
+	ctx, done, err := x.claimPunch(ctx, p, true)
 	if err != nil {
 		return err
 	}
@@ -225,16 +225,16 @@ func (x *Puncher) attemptHolePunch(ctx context.Context, p peer.ID) error {
 	return x.dialAndAwaitConn(ctx, p, to, false)
 }
 
-// registerPunch registers a hole punch with p, until the caller calls the returned function done. own is true if this
-// peer has started the hole punch. There is only one hole punch with each peer at a time. If p starts a new
-// one, it has given up the old one, so the new one replaces it. If both peers start at the same time, the
+// claimPunch registers a hole punch with p, until the caller calls the returned function done. own is true if this
+// peer has started the hole punch. There is only one hole punch with each peer at a time. A new hole punch by p
+// replaces the previous one by p, because p has given that one up. If both peers start at the same time, the
 // hole punch of the peer with the greater ID counts.
-func (x *Puncher) registerPunch(ctx context.Context, p peer.ID, own bool) (try context.Context, done func(), err error) {
+func (x *Puncher) claimPunch(ctx context.Context, p peer.ID, own bool) (punchCtx context.Context, done func(), err error) {
 	for {
 		var changed <-chan struct{}
 		ok := x.withPeerPunchState(p, func(d *attempt) {
 			if d.cancel == nil {
-				try, d.cancel = context.WithCancel(ctx)
+				punchCtx, d.cancel = context.WithCancel(ctx)
 				d.own = own
 				d.change.Ring()
 			} else if !own && (!d.own || x.host.ID() < p) {
@@ -243,9 +243,9 @@ func (x *Puncher) registerPunch(ctx context.Context, p peer.ID, own bool) (try c
 			}
 		})
 		switch {
-		case try != nil:
-			return try, func() {
-				x.updateAttempt(p, func(d *attempt) {
+		case punchCtx != nil:
+			return punchCtx, func() {
+				x.updateAttemptAndNotify(p, func(d *attempt) {
 					d.cancel()
 					d.cancel, d.last = nil, time.Now()
 				})
@@ -262,7 +262,7 @@ func (x *Puncher) registerPunch(ctx context.Context, p peer.ID, own bool) (try c
 // dialAndAwaitConn dials p, and waits for a connection from either side. The parameter client selects the role of this
 // side if two simultaneous dials result in one TCP connection.
 func (x *Puncher) dialAndAwaitConn(ctx context.Context, p peer.ID, to target, client bool) error {
-	defer x.updateAttempt(p, func(d *attempt) { d.tries++ })
+	defer x.updateAttemptAndNotify(p, func(d *attempt) { d.tries++ })
 	limit := punchTry
 	if len(to.page) > 0 {
 		limit = pageTry
@@ -335,7 +335,7 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 			}
 			if errors.Is(err, errPunchRefused) {
 				refused = true
-				x.reconnectViaRelay(ctx, p)
+				x.reconnectViaRelayIfIdle(ctx, p)
 			}
 			continue
 		}
@@ -367,9 +367,9 @@ func (x *Puncher) KeepTrying(ctx context.Context, p peer.ID) {
 	}
 }
 
-// reconnectViaRelay opens a new relayed connection, because peers of older versions only start a hole punch when a
-// relayed connection opens. It keeps a connection that moves content.
-func (x *Puncher) reconnectViaRelay(ctx context.Context, p peer.ID) {
+// reconnectViaRelayIfIdle opens a new relayed connection, because peers of older versions only start a hole punch when
+// a relayed connection opens. It keeps a connection that moves content.
+func (x *Puncher) reconnectViaRelayIfIdle(ctx context.Context, p peer.ID) {
 	for _, c := range x.host.Network().ConnsToPeer(p) {
 		if c.Stat().Direction != network.DirOutbound || time.Since(c.Stat().Opened) < punchWait || x.movesContent(c) {
 			return // keep the connection, for example because the other side may still start a hole punch over it

@@ -67,8 +67,9 @@ func (s *observedAddrs) init(h host.Host, t *transports.Set, handlers *serving.H
 	s.questions = map[int]chan struct{}{}
 }
 
-// forgetReports drops the relays' answers after this machine has moved to another network, where they are not valid.
-func (s *observedAddrs) forgetReports() {
+// forgetRelayAnswers drops the relays' answers after this machine has moved to another network, where they are
+// not valid.
+func (s *observedAddrs) forgetRelayAnswers() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.answers)
@@ -94,7 +95,7 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 // recordObservedAddr stores the address at which the other end of c sees this peer, if it is public and c uses a
 // listening port.
 func (s *observedAddrs) recordObservedAddr(c network.Conn, at ma.Multiaddr) {
-	if at == nil || !netaddr.Punchable(at) || netaddr.Relayed(c.RemoteMultiaddr()) || !s.isListenAddr(c.LocalMultiaddr()) {
+	if at == nil || !netaddr.Punchable(at) || netaddr.Relayed(c.RemoteMultiaddr()) || !s.usesListenPort(c.LocalMultiaddr()) {
 		return
 	}
 	s.mu.Lock()
@@ -106,7 +107,7 @@ func (s *observedAddrs) recordObservedAddr(c network.Conn, at ma.Multiaddr) {
 	}
 }
 
-func (s *observedAddrs) isListenAddr(a ma.Multiaddr) bool {
+func (s *observedAddrs) usesListenPort(a ma.Multiaddr) bool {
 	return slices.ContainsFunc(s.host.Network().ListenAddresses(), func(l ma.Multiaddr) bool {
 		return netaddr.SamePort(a, l)
 	})
@@ -133,7 +134,7 @@ func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
 }
 
 func (s *observedAddrs) knownAddrs() []ma.Multiaddr {
-	addrs := s.directAddrs()
+	addrs := s.publicHostAddrs()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	votes := map[string]int{}
@@ -173,9 +174,9 @@ func (s *observedAddrs) mostReportedIPv4() (most netip.Addr) {
 	return most
 }
 
-// directAddrs returns the public addresses of this machine's interfaces, and the router's public addresses if
+// publicHostAddrs returns the public addresses of this machine's interfaces, and the router's public addresses if
 // the router forwards ports to this machine.
-func (s *observedAddrs) directAddrs() []ma.Multiaddr {
+func (s *observedAddrs) publicHostAddrs() []ma.Multiaddr {
 	h, ok := s.host.(interface{ AllAddrs() []ma.Multiaddr })
 	if !ok {
 		return nil
@@ -186,19 +187,19 @@ func (s *observedAddrs) directAddrs() []ma.Multiaddr {
 func (s *observedAddrs) askForMissingAddrs(ctx context.Context) {
 	var questions sync.WaitGroup
 	for _, transport := range []int{ma.P_TCP, ma.P_UDP} {
-		if !s.hasAddrForTransport(transport) {
+		if !s.canSkipAskingRelays(transport) {
 			questions.Go(func() { s.askRelaysForOwnAddr(ctx, transport) })
 		}
 	}
 	questions.Wait()
 }
 
-func (s *observedAddrs) hasAddrForTransport(transport int) bool {
+func (s *observedAddrs) canSkipAskingRelays(transport int) bool {
 	of := func(a ma.Multiaddr) bool {
 		kind, _ := netaddr.PortOf(a)
 		return kind == transport && a[0].Protocol().Code == ma.P_IP4
 	}
-	if !slices.ContainsFunc(s.host.Network().ListenAddresses(), of) || slices.ContainsFunc(s.directAddrs(), of) {
+	if !slices.ContainsFunc(s.host.Network().ListenAddresses(), of) || slices.ContainsFunc(s.publicHostAddrs(), of) {
 		return true // this peer does not listen on the transport, or has a direct address for it
 	}
 	s.mu.Lock()

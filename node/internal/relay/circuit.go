@@ -52,21 +52,21 @@ func (r *Relay) openCircuit(ctx context.Context, s network.Stream, from asker, a
 	if err != nil {
 		return nil, pb.Status_MALFORMED_MESSAGE
 	}
-	status := r.countCircuit(from.id, info.ID)
+	status := r.admitCircuit(from.id, info.ID)
 	if status != pb.Status_OK {
 		return nil, status
 	}
-	c := &circuit{relay: r, from: end{from, s}, free: func() { r.uncountCircuit(from.id, info.ID) }}
-	if status = c.connectTarget(ctx, info.ID); status != pb.Status_OK {
+	c := &circuit{relay: r, from: end{from, s}, free: func() { r.releaseCircuit(from.id, info.ID) }}
+	if status = c.negotiateWithTarget(ctx, info.ID); status != pb.Status_OK {
 		c.free()
 		return nil, status
 	}
 	return c, pb.Status_OK
 }
 
-// countCircuit counts a new circuit from one peer to another. It returns an error status if the destination has no
+// admitCircuit counts a new circuit from one peer to another. It returns an error status if the destination has no
 // reservation, or if one of the two peers has too many circuits.
-func (r *Relay) countCircuit(from, to peer.ID) pb.Status {
+func (r *Relay) admitCircuit(from, to peer.ID) pb.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -82,7 +82,7 @@ func (r *Relay) countCircuit(from, to peer.ID) pb.Status {
 	return pb.Status_OK
 }
 
-func (r *Relay) uncountCircuit(ends ...peer.ID) {
+func (r *Relay) releaseCircuit(ends ...peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range ends {
@@ -92,9 +92,9 @@ func (r *Relay) uncountCircuit(ends ...peer.ID) {
 	}
 }
 
-// connectTarget opens a stream to the peer at the other end of the circuit, and sends the circuit's limits (its terms)
-// to both peers.
-func (c *circuit) connectTarget(ctx context.Context, to peer.ID) pb.Status {
+// negotiateWithTarget opens a stream to the peer at the other end of the circuit, and sends the circuit's limits (its
+// terms) to both peers.
+func (c *circuit) negotiateWithTarget(ctx context.Context, to peer.ID) pb.Status {
 	r := c.relay
 	wait, cancel := context.WithTimeout(network.WithNoDial(ctx, "relay"), connectWait)
 	defer cancel()
@@ -224,7 +224,7 @@ func (c *circuit) copyData(ctx context.Context, to, from end) {
 
 // forwardBytes forwards b. It returns false if the write has failed, or if the network of one end has used up its
 // daily limit.
-func (c *circuit) forwardBytes(to, from end, b []byte) (more bool) {
+func (c *circuit) forwardBytes(to, from end, b []byte) (mayContinue bool) {
 	r := c.relay
 	if _, err := to.stream.Write(b); err != nil {
 		c.resetStreams()
@@ -235,10 +235,10 @@ func (c *circuit) forwardBytes(to, from end, b []byte) (more bool) {
 	if !c.terms.content {
 		return true
 	}
-	more = true
+	mayContinue = true
 	now := time.Now()
 	for _, in := range slices.Compact([]netip.Prefix{to.network, from.network}) {
-		more = r.days.countBytes(in, len(b), now) && more
+		mayContinue = r.days.countBytes(in, len(b), now) && mayContinue
 	}
-	return more
+	return mayContinue
 }

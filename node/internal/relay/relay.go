@@ -112,20 +112,20 @@ func (r *Relay) Serve(ctx context.Context, s network.Stream) error {
 	from, ok := directRemotePeer(s.Conn())
 	switch {
 	case !ok || r.config.Blocked(from.id, from.at):
-		return writeRefusal(s, pb.Status_PERMISSION_DENIED)
+		return writeStatusUnlessOK(s, pb.Status_PERMISSION_DENIED)
 	case m.GetType() == pb.HopMessage_RESERVE:
-		status := r.reserveSlot(s, from)
+		status := r.answerReservationRequest(s, from)
 		r.config.Tracer.ReservationRequestHandled(status)
-		return writeRefusal(s, status)
+		return writeStatusUnlessOK(s, status)
 	case m.GetType() == pb.HopMessage_CONNECT:
 		c, status := r.openCircuit(ctx, s, from, m.GetPeer())
 		r.config.Tracer.ConnectionRequestHandled(status)
 		if status != pb.Status_OK {
-			return writeRefusal(s, status)
+			return writeStatusUnlessOK(s, status)
 		}
 		return c.run(ctx)
 	}
-	return writeRefusal(s, pb.Status_MALFORMED_MESSAGE)
+	return writeStatusUnlessOK(s, pb.Status_MALFORMED_MESSAGE)
 }
 
 // asker is the peer that sends a request to this relay, or the peer that such a request wants to reach.
@@ -135,8 +135,8 @@ type asker struct {
 	network netip.Prefix
 }
 
-// directRemotePeer returns the peer at the other end of c. The result ok is false if this peer is itself connected
-// through a relay.
+// directRemotePeer returns the peer at the other end of c. The result ok is false if c leads through another
+// relay, or has no IP address.
 func directRemotePeer(c network.Conn) (_ asker, ok bool) {
 	a := c.RemoteMultiaddr()
 	at, ok := netaddr.IPOf(a)
@@ -166,8 +166,8 @@ func writeStatus(s network.Stream, m *pb.HopMessage, status pb.Status) error {
 	return util.NewDelimitedWriter(s).WriteMsg(m)
 }
 
-// writeRefusal sends an error status. If status is OK, it does nothing, because the answer was already sent.
-func writeRefusal(s network.Stream, status pb.Status) error {
+// writeStatusUnlessOK sends an error status. If status is OK, it does nothing, because the answer was already sent.
+func writeStatusUnlessOK(s network.Stream, status pb.Status) error {
 	if status == pb.Status_OK {
 		return nil
 	}

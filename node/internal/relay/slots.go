@@ -34,7 +34,7 @@ func (s *slots) takeSlot(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok
 		s.freeExpired(now)
 	}
 	if renewed = s.freeSlot(p); renewed {
-		s.room.reserveForNetwork(in)
+		s.room.reserveIgnoringLimit(in)
 	} else if !s.room.reserveIfUnderLimit(in) {
 		return false, false
 	}
@@ -44,7 +44,7 @@ func (s *slots) takeSlot(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok
 
 func (s *slots) hasSlot(p peer.ID, now time.Time) bool { return now.Before(s.held[p].until) }
 
-func (s *slots) freeSlot(p peer.ID) bool {
+func (s *slots) freeSlot(p peer.ID) (hadSlot bool) {
 	of, ok := s.held[p]
 	if ok {
 		delete(s.held, p)
@@ -61,7 +61,7 @@ func (s *slots) freeExpired(now time.Time) {
 	}
 }
 
-func (r *Relay) reserveSlot(s network.Stream, from asker) pb.Status {
+func (r *Relay) answerReservationRequest(s network.Stream, from asker) pb.Status {
 	r.mu.Lock()
 	renewed, ok := r.slots.takeSlot(from.id, from.network, time.Now())
 	r.mu.Unlock()

@@ -116,7 +116,7 @@ func (d *days) bytesLeft(of netip.Prefix, now time.Time) int64 {
 	return max(d.most-u.bytes, 0)
 }
 
-func (d *days) countBytes(of netip.Prefix, bytes int, now time.Time) (more bool) {
+func (d *days) countBytes(of netip.Prefix, bytes int, now time.Time) (underLimit bool) {
 	if d.most == 0 {
 		return true
 	}
@@ -127,7 +127,7 @@ func (d *days) countBytes(of netip.Prefix, bytes int, now time.Time) (more bool)
 		u = usedDay{since: now}
 	}
 	if !known && len(d.used) >= networksMax {
-		d.forgetLeastUsed()
+		d.forgetLeastUsedHalf()
 	}
 	if d.used == nil {
 		d.used = map[netip.Prefix]usedDay{}
@@ -137,8 +137,8 @@ func (d *days) countBytes(of netip.Prefix, bytes int, now time.Time) (more bool)
 	return u.bytes < d.most
 }
 
-// forgetLeastUsed removes the half of the entries with the least traffic. The caller holds d.mu.
-func (d *days) forgetLeastUsed() {
+// forgetLeastUsedHalf removes the half of the entries with the least traffic. The caller holds d.mu.
+func (d *days) forgetLeastUsedHalf() {
 	var had []int64
 	for _, u := range d.used {
 		had = append(had, u.bytes)
@@ -164,12 +164,12 @@ func (r *room) reserveIfUnderLimit(of netip.Prefix) bool {
 	if r.by[of] >= r.places-r.taken {
 		return false
 	}
-	r.reserveForNetwork(of)
+	r.reserveIgnoringLimit(of)
 	return true
 }
 
-// reserveForNetwork assigns a place to a network, without checking the limit.
-func (r *room) reserveForNetwork(of netip.Prefix) {
+// reserveIgnoringLimit assigns a place to a network, without checking the limit.
+func (r *room) reserveIgnoringLimit(of netip.Prefix) {
 	r.taken++
 	r.by.Add(of)
 }

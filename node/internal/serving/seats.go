@@ -98,7 +98,7 @@ func NewSeats(conns connmgr.ConnManager, proto protocol.ID, c HandlerConfig) *Se
 	return &Seats{config: c, proto: proto, conns: conns, taken: map[peer.ID][]*seat{}}
 }
 
-func (ps *Seats) serveAdmittedStream(ctx context.Context, s network.Stream, fn func(context.Context, network.Stream) error) error {
+func (ps *Seats) admitAndServeStream(ctx context.Context, s network.Stream, fn func(context.Context, network.Stream) error) error {
 	for {
 		p := ps.awaitStreamSlot(ctx, s.Conn().RemotePeer(), s.Reset)
 		if p != nil {
@@ -114,8 +114,8 @@ func (ps *Seats) serveAdmittedStream(ctx context.Context, s network.Stream, fn f
 	}
 }
 
-// withLock calls fn with ps.mu held, and then resets the streams that have lost their seats.
-func (ps *Seats) withLock(fn func()) {
+// withLockThenResetEvicted calls fn with ps.mu held, and then resets the streams that have lost their seats.
+func (ps *Seats) withLockThenResetEvicted(fn func()) {
 	ps.mu.Lock()
 	fn()
 	ended := ps.ended
@@ -131,7 +131,7 @@ func (ps *Seats) withLock(fn func()) {
 func (ps *Seats) Take(who peer.ID, reset func() error) *seat {
 	p := &seat{of: ps, peer: who, reset: reset, assigned: make(chan struct{})}
 	ok := false
-	ps.withLock(func() { ok = ps.tryAdmitStream(p, time.Now()) })
+	ps.withLockThenResetEvicted(func() { ok = ps.tryAdmitStream(p, time.Now()) })
 	if !ok {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (ps *Seats) Take(who peer.ID, reset func() error) *seat {
 func (ps *Seats) awaitStreamSlot(ctx context.Context, who peer.ID, reset func() error) *seat {
 	p := &seat{of: ps, peer: who, reset: reset, assigned: make(chan struct{})}
 	full := false
-	ps.withLock(func() {
+	ps.withLockThenResetEvicted(func() {
 		if full = len(ps.queue) >= ps.config.Total; !full {
 			ps.queue = append(ps.queue, p)
 			ps.admitWaitingStreams(time.Now())
@@ -164,7 +164,7 @@ func (ps *Seats) awaitStreamSlot(ctx context.Context, who peer.ID, reset func() 
 		case <-p.assigned:
 			return p
 		case now := <-look:
-			ps.evictIdle(now)
+			ps.recheckWaitingStreams(now)
 			continue
 		case <-over:
 		case <-ctx.Done():
@@ -176,10 +176,10 @@ func (ps *Seats) awaitStreamSlot(ctx context.Context, who peer.ID, reset func() 
 	}
 }
 
-// evictIdle closes idle streams so that waiting streams are served. The handler of each waiting stream calls
-// evictIdle regularly, but one check in each interval is enough for all.
-func (ps *Seats) evictIdle(now time.Time) {
-	ps.withLock(func() {
+// recheckWaitingStreams gives the seats of idle streams to waiting streams, and resets these idle streams. The handler
+// of each waiting stream calls recheckWaitingStreams regularly, but one check in each interval is enough for all.
+func (ps *Seats) recheckWaitingStreams(now time.Time) {
+	ps.withLockThenResetEvicted(func() {
 		if !now.Before(ps.lookAt) {
 			ps.lookAt = now.Add(recheckEvery / 2)
 			ps.admitWaitingStreams(now)
@@ -188,7 +188,7 @@ func (ps *Seats) evictIdle(now time.Time) {
 }
 
 // leaveQueue removes a stream from the queue, and reports whether it was still there.
-func (ps *Seats) leaveQueue(p *seat) bool {
+func (ps *Seats) leaveQueue(p *seat) (wasQueued bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	i := slices.Index(ps.queue, p)
@@ -201,13 +201,13 @@ func (ps *Seats) leaveQueue(p *seat) bool {
 
 // Leave must be called when a stream has ended. The next waiting stream is then served.
 func (ps *Seats) Leave(p *seat) {
-	ps.withLock(func() {
+	ps.withLockThenResetEvicted(func() {
 		ps.releaseStreamSlot(p)
 		ps.admitWaitingStreams(time.Now())
 	})
 }
 
-// releaseStreamSlot ends the right of a stream to be served, unless it has ended already. The caller holds ps.mu.
+// releaseStreamSlot frees the seat of a stream, unless the stream has already lost it. The caller holds ps.mu.
 func (ps *Seats) releaseStreamSlot(p *seat) {
 	mine := ps.taken[p.peer]
 	i := slices.Index(mine, p)
@@ -246,7 +246,7 @@ func (ps *Seats) admitWaitingStreams(now time.Time) {
 	}
 }
 
-// tryAdmitStream starts to serve the stream of p, if necessary in place of an idle stream. It returns false if the
+// tryAdmitStream gives the stream of p a seat, if necessary the seat of an idle stream. It returns false if the
 // limits are reached and no stream is idle. The caller holds ps.mu.
 func (ps *Seats) tryAdmitStream(p *seat, now time.Time) bool {
 	mine := ps.taken[p.peer]
@@ -285,7 +285,7 @@ func (ps *Seats) maxStreamsPerPeer() int {
 
 // evictLongestIdle frees one of the given seats: the seat of the stream that has been idle longest. It returns false if
 // no stream is idle. The caller holds ps.mu.
-func (ps *Seats) evictLongestIdle(of []*seat, now time.Time) bool {
+func (ps *Seats) evictLongestIdle(of []*seat, now time.Time) (evicted bool) {
 	var oldest *seat
 	for _, o := range of {
 		if o.isIdle(now) && (oldest == nil || o.idleSince.Before(oldest.idleSince)) {
@@ -319,11 +319,11 @@ func Resting(ctx context.Context) (asked func()) {
 	if !ok {
 		return func() {}
 	}
-	p.setIdle(time.Now())
-	return func() { p.setIdle(time.Time{}) }
+	p.setIdleSince(time.Now())
+	return func() { p.setIdleSince(time.Time{}) }
 }
 
-func (p *seat) setIdle(since time.Time) {
+func (p *seat) setIdleSince(since time.Time) {
 	p.of.mu.Lock()
 	defer p.of.mu.Unlock()
 	p.idleSince = since
@@ -354,7 +354,7 @@ func (t *Handlers) Handle(h host.Host, proto protocol.ID, c HandlerConfig, fn fu
 	h.SetStreamHandler(proto, func(s network.Stream) {
 		remote := s.Conn().RemotePeer()
 		t.Serve(s, func(ctx context.Context) error {
-			err := seats.serveAdmittedStream(ctx, s, fn)
+			err := seats.admitAndServeStream(ctx, s, fn)
 			if err != nil {
 				t.log.Debug("stream ended", "protocol", proto, "peer", remote, "err", err)
 			}

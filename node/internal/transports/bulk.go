@@ -115,7 +115,7 @@ func (b *Bulk) Listen() {
 		return
 	}
 	for _, a := range b.host.Network().ListenAddresses() {
-		l, err := b.transports.listenTLS(a)
+		l, err := b.transports.listenForBulkConns(a)
 		if err != nil {
 			b.log.Warn("no bulk connections are accepted", "addr", a, "err", err)
 		} else if l != nil {
@@ -138,7 +138,7 @@ func (b *Bulk) Run(ctx context.Context) error {
 				if err != nil {
 					return nil // the listener was closed
 				}
-				address, ok := b.countHandshake(c)
+				address, ok := b.admitHandshake(c)
 				if !ok {
 					c.Close()
 					scope.Done()
@@ -146,7 +146,7 @@ func (b *Bulk) Run(ctx context.Context) error {
 				}
 				g.Go(func() error {
 					defer scope.Done()
-					b.serveInbound(ctx, c, scope, func() { b.uncountHandshake(address) })
+					b.serveInbound(ctx, c, scope, func() { b.releaseHandshake(address) })
 					return nil
 				})
 			}
@@ -155,8 +155,8 @@ func (b *Bulk) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// countHandshake counts an inbound handshake by its IP address. It returns false if there are too many.
-func (b *Bulk) countHandshake(c net.Conn) (address string, ok bool) {
+// admitHandshake counts an inbound handshake by its IP address. It returns false if there are too many.
+func (b *Bulk) admitHandshake(c net.Conn) (address string, ok bool) {
 	tcp, ok := c.RemoteAddr().(*net.TCPAddr)
 	if !ok {
 		return "", false
@@ -171,16 +171,16 @@ func (b *Bulk) countHandshake(c net.Conn) (address string, ok bool) {
 	return address, true
 }
 
-func (b *Bulk) uncountHandshake(address string) {
+func (b *Bulk) releaseHandshake(address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.total--
 	b.handshakes.Leave(address)
 }
 
-func (b *Bulk) serveInbound(ctx context.Context, c manet.Conn, scope network.ConnManagementScope, shaken func()) {
+func (b *Bulk) serveInbound(ctx context.Context, c manet.Conn, scope network.ConnManagementScope, afterHandshake func()) {
 	conn, proto, err := b.handshakeInbound(ctx, c, scope)
-	shaken()
+	afterHandshake()
 	if err != nil {
 		c.Close()
 		b.log.Debug("bulk connection refused", "addr", c.RemoteMultiaddr(), "err", err)
@@ -212,7 +212,7 @@ func (b *Bulk) handshakeInbound(ctx context.Context, c manet.Conn, scope network
 	defer cancel()
 	config, key := b.Identity.ConfigForPeer("")
 	config.NextProtos = b.protos
-	conn, err := newBulkConn(ctx, c, tls.Server, config, key)
+	conn, err := handshakeBulkConn(ctx, c, tls.Server, config, key)
 	if err != nil {
 		return nil, "", err
 	}
@@ -257,7 +257,7 @@ func (b *Bulk) dialAddr(ctx context.Context, p peer.ID, proto protocol.ID, addr 
 	}
 	config, key := b.Identity.ConfigForPeer(p)
 	config.NextProtos = []string{string(proto)}
-	conn, err := newBulkConn(ctx, c, tls.Client, config, key)
+	conn, err := handshakeBulkConn(ctx, c, tls.Client, config, key)
 	if err != nil {
 		c.Close()
 		return nil, err
@@ -336,11 +336,13 @@ func (l *line) recordSent(n int, now time.Time) {
 
 // messageMax returns the maximum size of one message, and queueMax the maximum amount of queued data, both in
 // bytes.
-func (l *line) messageMax() int { return int(max(l.bytesSentWithin(messageTime), messageLeast)) }
-func (l *line) queueMax() int   { return int(max(l.bytesSentWithin(queueTime), queueLeast)) }
+func (l *line) messageMax() int { return int(max(l.bytesSendableWithin(messageTime), messageLeast)) }
+func (l *line) queueMax() int   { return int(max(l.bytesSendableWithin(queueTime), queueLeast)) }
 
-// bytesSentWithin returns how many bytes the connection sends in the given time.
-func (l *line) bytesSentWithin(d time.Duration) int64 { return l.rate.Load() / int64(time.Second/d) }
+// bytesSendableWithin returns how many bytes the connection can send in the given time, at its measured rate.
+func (l *line) bytesSendableWithin(d time.Duration) int64 {
+	return l.rate.Load() / int64(time.Second/d)
+}
 
 type BulkConn struct {
 	tls   *tls.Conn
@@ -350,8 +352,9 @@ type BulkConn struct {
 	free  func() // called when the connection ends; may be called repeatedly
 }
 
-// newBulkConn performs the handshake as one side, tls.Client or tls.Server. If it fails, the caller must close tcp.
-func newBulkConn(ctx context.Context, tcp net.Conn, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config, key <-chan crypto.PubKey) (*BulkConn, error) {
+// handshakeBulkConn performs the handshake as one side, tls.Client or tls.Server. If it fails, the caller must
+// close tcp.
+func handshakeBulkConn(ctx context.Context, tcp net.Conn, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config, key <-chan crypto.PubKey) (*BulkConn, error) {
 	// By default crypto/tls starts with small records that fit one packet, and uses them again after each second
 	// without data.
 	config.DynamicRecordSizingDisabled = true

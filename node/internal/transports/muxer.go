@@ -41,10 +41,10 @@ const (
 	// connections that are only slow. Package liveness detects dead ones.
 	slowLine  = 25 * time.Second
 	muxHeader = 12
-	// pingEvery is the time between two pings by the peer that has opened a connection. They show that the connection
-	// works, measure the round trip time, and keep the mapping of a NAT, which lasts at least four minutes for TCP
-	// (Hätönen et al., An experimental study of home gateway characteristics, 2010). A member of the DHT has more
-	// than a hundred idle connections, so frequent pings would be most of its traffic.
+	// pingEvery is the time between two pings by the peer that has opened a connection. Pings show that the connection
+	// works, and measure the round trip time. They also keep the mapping of a NAT, which lasts at least four minutes
+	// for TCP (Hätönen et al., An experimental study of home gateway characteristics, 2010). A member of the
+	// DHT has more than a hundred idle connections, so frequent pings would be most of its traffic.
 	pingEvery = 90 * time.Second
 	// silenceMax is the time without data after which the other peer also sends a ping. It is longer than pingEvery by
 	// more than a round trip. TCP's own probes begin even later, so that the system usually sends none.
@@ -96,8 +96,8 @@ type sendQueue struct {
 	change lifecycle.Bell // guarded by mu: wakes waiting writers when the queue gets shorter or the connection closes
 }
 
-// addBytes changes the number of queued bytes by n, which is negative for sent data.
-func (q *sendQueue) addBytes(n int) {
+// adjustQueuedBytes changes the number of queued bytes by n, which is negative for sent data.
+func (q *sendQueue) adjustQueuedBytes(n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
@@ -126,9 +126,9 @@ func (q *sendQueue) close() {
 	q.change.Ring()
 }
 
-// freeBytes returns how many bytes may be queued. If the queue is full, it returns a channel that is closed when
-// there may be room again.
-func (q *sendQueue) freeBytes() (bytes int, change <-chan struct{}) {
+// writeAllowance returns how many bytes one write may add to the queue. If the queue is full, it returns 0 and a
+// channel that is closed when there may be room again.
+func (q *sendQueue) writeAllowance() (bytes int, change <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	part := min(q.all.perConnQueueLimit(), q.line.queueMax())
@@ -164,7 +164,7 @@ func (c *sentConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	c.queue.line.recordSent(n, time.Now())
 	if data := len(b) - muxHeader; data > 0 {
-		c.queue.addBytes(-data)
+		c.queue.adjustQueuedBytes(-data)
 	}
 	return n, err
 }
@@ -228,7 +228,7 @@ func newQueuedStream(s network.MuxedStream, q *sendQueue) *queuedStream {
 
 func (s *queuedStream) Write(b []byte) (written int, err error) {
 	for {
-		room, change := s.queue.freeBytes()
+		room, change := s.queue.writeAllowance()
 		if change != nil {
 			if err := s.awaitChange(change); err != nil {
 				return written, err
@@ -237,7 +237,7 @@ func (s *queuedStream) Write(b []byte) (written int, err error) {
 		}
 		piece := b[written:min(len(b), written+room, written+s.queue.line.messageMax())]
 		n, err := s.MuxedStream.Write(piece)
-		s.queue.addBytes(n)
+		s.queue.adjustQueuedBytes(n)
 		if written += n; err != nil || written == len(b) {
 			return written, err
 		}

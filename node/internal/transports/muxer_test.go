@@ -52,7 +52,7 @@ func TestUnsentDataIsLimited(t *testing.T) {
 				t.Fatal("writers wait though all has gone")
 			}
 			for _, q := range queues {
-				q.addBytes(-min(piece, max(q.bytes, 0)))
+				q.adjustQueuedBytes(-min(piece, max(q.bytes, 0)))
 			}
 		}
 	})

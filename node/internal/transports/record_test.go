@@ -32,7 +32,7 @@ func tlsPair(t *testing.T) (a, b *BulkConn) {
 			return nil
 		}
 		config, keys := identity.ConfigForPeer("")
-		conn, err := newBulkConn(t.Context(), c, side, config, keys)
+		conn, err := handshakeBulkConn(t.Context(), c, side, config, keys)
 		if err != nil {
 			t.Error(err)
 		}

@@ -56,7 +56,7 @@ func (i tlsIdentity) ConfigForPeer(p peer.ID) (*tls.Config, <-chan crypto.PubKey
 	proved := make(chan crypto.PubKey, 1)
 	config.VerifyPeerCertificate = func(certificates [][]byte, _ [][]*x509.Certificate) error {
 		defer close(proved)
-		key, err := verifyPeerKey(certificates)
+		key, err := verifyCertsIgnoringDates(certificates)
 		if err != nil {
 			return err
 		}
@@ -73,8 +73,9 @@ func (i tlsIdentity) ConfigForPeer(p peer.ID) (*tls.Config, <-chan crypto.PubKey
 	return config, proved
 }
 
-// verifyPeerKey verifies the other side's certificates, and returns its libp2p key.
-func verifyPeerKey(certificates [][]byte) (crypto.PubKey, error) {
+// verifyCertsIgnoringDates verifies the other side's certificates, except their dates, and returns the other
+// side's libp2p key.
+func verifyCertsIgnoringDates(certificates [][]byte) (crypto.PubKey, error) {
 	var chain []*x509.Certificate
 	for _, raw := range certificates {
 		c, err := x509.ParseCertificate(raw)

@@ -68,9 +68,9 @@ func (s *Set) NewQUIC(key crypto.PrivKey, m *quicreuse.ConnManager, psk pnet.PSK
 	return &quicTransport{t}, err
 }
 
-// listenTLS returns a listener for bulk connections to one of the host's listen addresses, or nil if that
+// listenForBulkConns returns a listener for bulk connections to one of the host's listen addresses, or nil if that
 // address is not for TCP. libp2p connections use the same port, but do not begin with a TLS handshake.
-func (s *Set) listenTLS(a ma.Multiaddr) (transport.GatedMaListener, error) {
+func (s *Set) listenForBulkConns(a ma.Multiaddr) (transport.GatedMaListener, error) {
 	if s.tcp == nil {
 		return nil, nil
 	}
@@ -157,9 +157,9 @@ const (
 	unheardMax = 48
 )
 
-// patientUpgrader sends fewer TCP probes than libp2p. It also wraps the listeners of libp2p so that they continue when
-// the system has no resources for another connection, for example because this process has too many open files. The
-// shared listeners of libp2p 0.51 (tcpreuse) end in that case, and this peer would be unreachable over TCP until its
+// patientUpgrader sends fewer TCP probes than libp2p. It also keeps libp2p's listeners running when the system has no
+// resources for another connection, for example because this process has too many open files. Otherwise the
+// shared listeners of libp2p 0.51 (tcpreuse) would end, and this peer would be unreachable over TCP until its
 // next start.
 type patientUpgrader struct{ transport.Upgrader }
 
@@ -187,7 +187,7 @@ func (l *patientListener) Accept() (manet.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
 		if err == nil {
-			return l.trackSilentConn(c), nil
+			return l.trackSilentConnEvictingOldest(c), nil
 		}
 		if errors.Is(err, net.ErrClosed) {
 			return nil, err
@@ -196,9 +196,9 @@ func (l *patientListener) Accept() (manet.Conn, error) {
 	}
 }
 
-// trackSilentConn adds c to the connections that have sent nothing yet. If there are too many, it closes the oldest
-// one, because a working peer sends its first bytes at once.
-func (l *patientListener) trackSilentConn(c manet.Conn) manet.Conn {
+// trackSilentConnEvictingOldest adds c to the connections that have sent nothing yet. If there are too many, it closes
+// the oldest one, because a working peer sends its first bytes at once.
+func (l *patientListener) trackSilentConnEvictingOldest(c manet.Conn) manet.Conn {
 	plain, ok := c.(tcpConn)
 	if !ok {
 		return c
@@ -252,7 +252,7 @@ func (c *callerConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// SetKeepAlivePeriod ignores the 30 s of libp2p.
+// SetKeepAlivePeriod sets probesAfter instead of the 30 s that libp2p requests.
 func (c *callerConn) SetKeepAlivePeriod(time.Duration) error {
 	return c.tcpConn.SetKeepAlivePeriod(probesAfter)
 }

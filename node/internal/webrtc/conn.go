@@ -60,7 +60,7 @@ func (c *conn) run() {
 		if err != nil {
 			return
 		}
-		if s.StreamIdentifier() != firstStream && c.acceptStream(s) == nil {
+		if s.StreamIdentifier() != firstStream && c.startInboundStream(s) == nil {
 			return
 		}
 	}
@@ -78,8 +78,8 @@ func (c *conn) closeWhenSilent() {
 	c.Close()
 }
 
-// acceptStream begins to read from an SCTP stream. It returns nil if there is no room for another one.
-func (c *conn) acceptStream(in *sctp.Stream) *stream {
+// startInboundStream begins to read from an SCTP stream. It returns nil if there is no room for another one.
+func (c *conn) startInboundStream(in *sctp.Stream) *stream {
 	s := newStream(c, in)
 	s.unopened = in.StreamIdentifier() != firstStream
 	if !c.startReading(s) {
@@ -89,7 +89,7 @@ func (c *conn) acceptStream(in *sctp.Stream) *stream {
 }
 
 // startReading begins to read from a stream. It returns false if there is no room for another one.
-func (c *conn) startReading(s *stream) bool {
+func (c *conn) startReading(s *stream) (hadRoom bool) {
 	memory, err := c.reserveMemory()
 	if err != nil {
 		return false

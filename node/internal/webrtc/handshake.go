@@ -26,8 +26,9 @@ const (
 	silenceMax = 30 * time.Second
 	// receiveBuffer is how many bytes a page can send before they are read.
 	receiveBuffer = 1 << 20
-	// receiveEntries is how many packets of one stream wait to be read. The memory for a packet of one byte is
-	// hundreds of times larger. If there are more, the connection ends. receiveBuffer holds half as many full packets.
+	// receiveEntries is how many packets of one stream may wait to be read. If there are more, the connection
+	// ends, because even a packet of one byte takes hundreds of bytes of memory. receiveBuffer holds half as
+	// many full packets.
 	receiveEntries = 2048
 	// segmentMax is the size of the largest SCTP packet. With the headers of DTLS, the UDP packet has at most
 	// 1,200 bytes, as in QUIC.
@@ -48,7 +49,7 @@ func (l *listener) serveSession(ctx context.Context, s *session) {
 	defer s.Close()
 	defer context.AfterFunc(ctx, func() { s.Close() })()
 	c, err := l.transport.shakeHands(ctx, s)
-	l.endHandshake(s)
+	l.untrackHandshake(s)
 	if err != nil {
 		return
 	}
@@ -74,7 +75,7 @@ func (t *Transport) shakeHands(ctx context.Context, s *session) (*conn, error) {
 	}
 	var c *conn
 	if err = secure.HandshakeContext(ctx); err == nil {
-		c, err = t.openSCTP(ctx, s, secure)
+		c, err = t.openSCTPAndAuthenticate(ctx, s, secure)
 	}
 	if err != nil {
 		secure.Close()
@@ -96,9 +97,9 @@ func (t *Transport) openDTLS(s *session) (*dtls.Conn, error) {
 		}))
 }
 
-// openSCTP opens SCTP, and identifies the page. The page's connections are limited from here on, and not
-// before the DTLS handshake, because anyone could use up the limit of an address by forging it.
-func (t *Transport) openSCTP(ctx context.Context, s *session, secure *dtls.Conn) (*conn, error) {
+// openSCTPAndAuthenticate opens SCTP, and identifies the page. Only now does the connection count towards the
+// limit of the page's address. Before the DTLS handshake, an attacker could forge that address and use up its limit.
+func (t *Transport) openSCTPAndAuthenticate(ctx context.Context, s *session, secure *dtls.Conn) (*conn, error) {
 	from, err := manet.FromNetAddr(s.page.Load())
 	if err != nil {
 		return nil, err
@@ -128,8 +129,8 @@ func (t *Transport) openSCTP(ctx context.Context, s *session, secure *dtls.Conn)
 	return c, err
 }
 
-// runNoiseHandshake runs the Noise handshake in the first stream. It binds the peer IDs to the certificates of both
-// sides, so that nobody between them can use certificates of his own.
+// runNoiseHandshake runs the Noise handshake in the first stream. The handshake binds the peer IDs to the
+// certificates of both sides, so that a man in the middle can't substitute other certificates.
 func (c *conn) runNoiseHandshake(ctx context.Context) error {
 	state, ok := c.secure.ConnectionState()
 	if !ok || len(state.PeerCertificates) == 0 {
@@ -152,7 +153,7 @@ func (c *conn) runNoiseHandshake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := c.acceptStream(first)
+	s := c.startInboundStream(first)
 	if s == nil {
 		return errStreams
 	}

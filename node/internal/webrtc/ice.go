@@ -40,7 +40,7 @@ func (l *listener) dispatchSTUNPacket(p []byte, from netip.AddrPort) {
 			l.answerSTUNRequest(m, from)
 		}
 	case stun.BindingSuccess:
-		l.acceptICECheckResponse(m, from)
+		l.addPageAddrIfVerified(m, from)
 	}
 }
 
@@ -68,10 +68,10 @@ func (l *listener) answerICECheck(m *stun.Message, from netip.AddrPort, name str
 	}
 }
 
-// recordPageAddr records that a page with an ICE user name uses an address. It returns false if the page must not get
-// an answer, because it continues a session that has ended here. Without answers, the browser reports the lost
-// connection after some seconds. moved is true if the page has a session, but from another address.
-func (l *listener) recordPageAddr(from netip.AddrPort, name string) (ok, moved bool) {
+// recordPageAddr records that a page with an ICE user name uses an address. mayAnswer is false if the page continues a
+// session that this peer no longer has. Without answers, the browser reports the lost connection after some
+// seconds. moved is true if the page has a session, but from another address.
+func (l *listener) recordPageAddr(from netip.AddrPort, name string) (mayAnswer, moved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.sessions[from]; s != nil {
@@ -107,9 +107,10 @@ func (t *Transport) transactionID(to netip.AddrPort) stun.Setter {
 // addrsPerPage is how many addresses a page can add to its session.
 const addrsPerPage = 8
 
-// acceptICECheckResponse handles the answer to a check of this peer. The page uses an additional address from now on.
-// Without the check, a page could send this peer's packets to another machine, by forging the sender's address.
-func (l *listener) acceptICECheckResponse(m *stun.Message, from netip.AddrPort) {
+// addPageAddrIfVerified handles the answer to a check that this peer has sent. If the answer is valid, its source
+// address is added to the page's session. Without the check, a page could send this peer's packets to another
+// machine, by forging the sender's address.
+func (l *listener) addPageAddrIfVerified(m *stun.Message, from netip.AddrPort) {
 	want := stun.New()
 	l.transport.transactionID(from).AddTo(want)
 	l.mu.Lock()
@@ -135,7 +136,7 @@ type reports struct {
 	by    limit.Counter[netip.Prefix]
 }
 
-func (r *reports) allowReport(to netip.Prefix, now time.Time) bool {
+func (r *reports) allowSTUNAnswer(to netip.Prefix, now time.Time) bool {
 	if now.Sub(r.since) >= time.Second {
 		*r = reports{since: now}
 	}
@@ -145,7 +146,7 @@ func (r *reports) allowReport(to netip.Prefix, now time.Time) bool {
 // answerSTUNRequest answers a STUN request with the address that it has come from.
 func (l *listener) answerSTUNRequest(m *stun.Message, from netip.AddrPort) {
 	l.mu.Lock()
-	ok := l.reports.allowReport(netaddr.NetworkOfIP(from.Addr()), time.Now())
+	ok := l.reports.allowSTUNAnswer(netaddr.NetworkOfIP(from.Addr()), time.Now())
 	l.mu.Unlock()
 	if ok {
 		l.sendSTUN(from, stun.NewTransactionIDSetter(m.TransactionID), stun.BindingSuccess, mappedAddress(from))

@@ -108,9 +108,9 @@ func TestStreamsCountUntilTheyEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range streamsMax {
-			server.acceptStream(in)
+			server.startInboundStream(in)
 		}
-		if server.acceptStream(in) != nil {
+		if server.startInboundStream(in) != nil {
 			t.Errorf("a connection has more than %d streams", streamsMax)
 		}
 	})
@@ -363,7 +363,7 @@ func TestAddressesOfAPageAreLimited(t *testing.T) {
 	for port := range uint16(2 * addrsPerPage) {
 		at := netip.AddrPortFrom(netip.MustParseAddr("198.51.100.1"), port)
 		l.recordPageAddr(at, "page")
-		l.acceptICECheckResponse(stun.MustBuild(l.transport.transactionID(at)), at)
+		l.addPageAddrIfVerified(stun.MustBuild(l.transport.transactionID(at)), at)
 	}
 	if len(l.sessions) != addrsPerPage {
 		t.Errorf("a page has added %d addresses, want %d", len(l.sessions), addrsPerPage)

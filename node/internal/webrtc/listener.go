@@ -17,9 +17,9 @@ import (
 
 const (
 	// handshakesMax is the maximum number of sessions whose peer has not proved its ID yet. Each needs about
-	// 50 KB. If there are more, one ends: first those whose address may be forged, then those of the network
-	// with the most, and of these the oldest, because an honest page needs less than a second.
-	// handshakesPerNetwork is the maximum for one network.
+	// 50 KB. If there are more, one is ended. Sessions whose address may be forged are chosen first, and then those of
+	// the network with the most sessions. Among equals the oldest is chosen, because an honest page needs less
+	// than a second. handshakesPerNetwork is the maximum for one network.
 	handshakesMax        = 128
 	handshakesPerNetwork = 48
 	// packetMax is the size of the largest UDP packet that is read. Browsers send at most 1,200 bytes.
@@ -150,8 +150,8 @@ func (l *listener) evictHandshakeIfFull(network netip.Prefix) {
 	l.shaking = slices.DeleteFunc(l.shaking, func(s *session) bool { return s == worst })
 }
 
-// endHandshake removes a session from those whose peer has not proved its ID yet.
-func (l *listener) endHandshake(s *session) {
+// untrackHandshake removes a session from those whose peer has not proved its ID yet.
+func (l *listener) untrackHandshake(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.shaking = slices.DeleteFunc(l.shaking, func(o *session) bool { return o == s })

@@ -145,7 +145,7 @@ func (n *connected) pageStreams() <-chan *stream {
 				return
 			}
 			if s.StreamIdentifier() != firstStream {
-				n.page.acceptStream(s)
+				n.page.startInboundStream(s)
 			}
 		}
 	})

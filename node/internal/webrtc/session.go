@@ -14,7 +14,7 @@ import (
 )
 
 // packetsMax is how many received packets wait for DTLS. Further ones are dropped, and SCTP sends them again.
-// Before that, quic-go keeps 32 packets for listener.readPackets, which therefore must not wait for anything.
+// One layer below, quic-go queues only 32 packets for listener.readPackets, so that method must never block.
 const packetsMax = 256
 
 // earlyMax is how many bytes a page can send until it has proved its peer ID. It needs about 5 KB. pion/dtls
@@ -32,7 +32,7 @@ type session struct {
 	heard    atomic.Int64                // when the page has sent its last packet, in Unix nanoseconds
 	answers  atomic.Bool                 // the page has returned the cookie of DTLS, so its address is not forged
 	proved   atomic.Bool                 // the page has proved its peer ID
-	early    int                         // how many bytes have come before; only used by receivePacket
+	early    int                         // how many bytes have arrived before the page proved its peer ID; only used by receivePacket
 	addrs    int                         // how many addresses the page has added; guarded by listener.mu
 
 	closing sync.Once

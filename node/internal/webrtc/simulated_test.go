@@ -191,6 +191,6 @@ func (n *internet) dial(t *testing.T, from string, to *listener) (*conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	_, err = identify.SecureInbound(ctx, noiseConn{c.acceptStream(first)}, "")
+	_, err = identify.SecureInbound(ctx, noiseConn{c.startInboundStream(first)}, "")
 	return c, err
 }

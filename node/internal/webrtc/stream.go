@@ -24,12 +24,12 @@ const (
 	dataMax = sendMax - 16
 	// receiveMax is the size of the largest message that a page may send.
 	receiveMax = 64 << 10
-	// aheadMax is how many bytes wait behind those on the way to the page. If there were more, a new stream
-	// would have to wait longer for its turn.
+	// aheadMax is how many unsent bytes may be queued, in addition to those in flight to the page. A longer
+	// queue would delay new streams.
 	aheadMax = 64 << 10
 	// flightMax limits the bytes on the way to a page. It is enough for 40 MB/s and a round trip of 100 ms.
 	flightMax = 4 << 20
-	// wakeStep is how many bytes of a stream the page receives until the writers wake up.
+	// Waiting writers wake up each time the page has received wakeStep more bytes of a stream.
 	wakeStep = 16 << 10
 	// ackWait is how long a closed stream waits until the page confirms that it has received everything.
 	ackWait = 10 * time.Second
@@ -57,7 +57,7 @@ type stream struct {
 func newStream(c *conn, in *sctp.Stream) *stream {
 	s := &stream{conn: c, sctp: in}
 	in.OnBufferedAmountLow(func() {
-		s.wakeWhenDrained()
+		s.rearmDrainCallback()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.drained.Ring()
@@ -114,7 +114,7 @@ func (m *messages) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// readMessages handles the page's messages until the page closes the data channel. If it breaks the protocol, the
+// readMessages handles the page's messages until the page closes the data channel. If the page breaks the protocol, the
 // connection ends.
 func (s *stream) readMessages() {
 	in := bufio.NewReaderSize(&messages{stream: s}, 64)
@@ -139,10 +139,10 @@ func (s *stream) readMessages() {
 	}
 }
 
-// awaitDataConfirmed waits until the page has confirmed everything that was sent to it. Otherwise it could open and
-// close streams without end, and the answers would fill the memory.
+// awaitDataConfirmed waits until the page has confirmed everything that was sent to it. Otherwise the page
+// could open and close streams without end, and the answers would fill the memory.
 func (s *stream) awaitDataConfirmed() {
-	s.wakeWhenDrained()
+	s.rearmDrainCallback()
 	for {
 		s.conn.mu.Lock()
 		drained := s.conn.drained.Next()
@@ -158,7 +158,7 @@ func (s *stream) awaitDataConfirmed() {
 	}
 }
 
-// deliverData passes data to Read, and waits until the previous data was read.
+// deliverData waits until the previous data was read, and then passes data to Read.
 func (s *stream) deliverData(data []byte) {
 	for {
 		s.mu.Lock()
@@ -207,7 +207,7 @@ func (s *stream) applyControlFlag(flag pb.Message_Flag, code network.StreamError
 		s.stopReading(reset)
 		s.stopWriting(reset)
 	}
-	s.signalChange()
+	s.wakeAndCloseIfDone()
 }
 
 // stopReading makes Read return err, unless it already returns an error. The caller holds s.mu.
@@ -224,9 +224,9 @@ func (s *stream) stopWriting(err error) {
 	}
 }
 
-// signalChange wakes the goroutines that use the stream. It closes the data channel when both sides are ready. The
-// caller holds s.mu.
-func (s *stream) signalChange() {
+// wakeAndCloseIfDone wakes the goroutines that use the stream. It closes the data channel when both directions have
+// ended. The caller holds s.mu.
+func (s *stream) wakeAndCloseIfDone() {
 	s.change.Ring()
 	if s.readErr != nil && s.acked {
 		if s.late != nil {
@@ -240,7 +240,7 @@ func (s *stream) signalChange() {
 func (s *stream) endLocally(err error) {
 	s.stopReading(err)
 	s.stopWriting(err)
-	s.signalChange()
+	s.wakeAndCloseIfDone()
 }
 
 // sendMessage sends a message. It does not wait. The length is a message of its own in the data channel, because
@@ -295,7 +295,7 @@ func (s *stream) Write(p []byte) (n int, err error) {
 		if err != nil {
 			return n, err
 		}
-		s.wakeWhenDrained()
+		s.rearmDrainCallback()
 		n += len(piece)
 	}
 	return n, nil
@@ -325,9 +325,9 @@ func (s *stream) awaitSendBufferSpace() error {
 	}
 }
 
-// wakeWhenDrained makes pion/sctp call the function of OnBufferedAmountLow when the page has received the next
+// rearmDrainCallback makes pion/sctp call the function of OnBufferedAmountLow when the page has received the next
 // wakeStep bytes of this stream. pion only calls it when the amount falls below a threshold.
-func (s *stream) wakeWhenDrained() {
+func (s *stream) rearmDrainCallback() {
 	for {
 		now := s.sctp.BufferedAmount()
 		low := now - min(now, wakeStep)
@@ -338,12 +338,12 @@ func (s *stream) wakeWhenDrained() {
 	}
 }
 
-// awaitEitherChange waits for one of two changes. It returns an error when the deadline by has passed, if it is
-// not zero.
-func awaitEitherChange(by time.Time, a, b <-chan struct{}) error {
+// awaitEitherChange waits for one of two changes. It returns an error when the deadline has passed. The zero
+// time means no deadline.
+func awaitEitherChange(deadline time.Time, a, b <-chan struct{}) error {
 	var late <-chan time.Time
-	if !by.IsZero() {
-		late = time.After(time.Until(by))
+	if !deadline.IsZero() {
+		late = time.After(time.Until(deadline))
 	}
 	select {
 	case <-a:
@@ -376,7 +376,7 @@ func (s *stream) CloseRead() error {
 	}
 	err := s.sendMessage(&pb.Message{Flag: pb.Message_STOP_SENDING.Enum()})
 	s.stopReading(errStreamClosed)
-	s.signalChange()
+	s.wakeAndCloseIfDone()
 	return err
 }
 

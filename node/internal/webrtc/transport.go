@@ -40,8 +40,8 @@ import (
 
 // Transport listens for web pages on the UDP ports of QUIC. It never dials, because pages do not listen.
 type Transport struct {
-	// AnswersSTUN makes the listeners report to everyone at which address they see the sender of a STUN
-	// request. Pages need this for hole punching. Set it before Listen.
+	// AnswersSTUN makes the listeners answer each STUN request with the address of its sender. Pages need this
+	// for hole punching. Set it before Listen.
 	AnswersSTUN bool
 
 	local       peer.ID
@@ -83,8 +83,8 @@ func ListenAddr(quic ma.Multiaddr) ma.Multiaddr { return ma.Join(quic[:2], webrt
 // certificate of this peer, and never changes.
 func (t *Transport) Certhash() ma.Multiaddr { return t.certhash }
 
-// AddrsFor returns the addresses at which web pages reach a peer that QUIC peers reach at addrs. certhash is
-// that of the peer. Addresses that are not for QUIC, or lead through a relay, are skipped.
+// AddrsFor converts a peer's QUIC addresses into its addresses for web pages. certhash identifies that peer's
+// certificate. Addresses that are not for QUIC, or lead through a relay, are skipped.
 func AddrsFor(addrs []ma.Multiaddr, certhash ma.Multiaddr) (pages []ma.Multiaddr) {
 	for _, a := range addrs {
 		if IsQUIC(a) {
