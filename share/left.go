@@ -28,7 +28,7 @@ type leftFiles struct{ *Library }
 
 func (l leftFiles) sealedDir() string { return l.files.SealedOffers() }
 
-func (l leftFiles) containsPath(path string) bool {
+func (l leftFiles) isSealedOfferFile(path string) bool {
 	return filepath.Dir(filepath.Dir(path)) == l.sealedDir()
 }
 
@@ -41,8 +41,8 @@ func (l leftFiles) removeFile(path string) {
 	os.Remove(filepath.Dir(path)) // ignore the error: the directory must stay if it has other files
 }
 
-// removeEndedOffers removes the files of all offers that have ended, or were not completely prepared.
-func (l leftFiles) removeEndedOffers() {
+// removeFilesOfEndedOffers removes the files of all offers that have ended, or were not completely prepared.
+func (l leftFiles) removeFilesOfEndedOffers() {
 	entries, _ := os.ReadDir(l.sealedDir()) // most peers have no such directory
 	for _, e := range entries {
 		if _, preparing := l.sealing.Load(e.Name()); preparing || l.offers.Needs(e.Name()) {
@@ -63,7 +63,7 @@ func (l leftFiles) removeEndedOffers() {
 
 // measureSpaceForOffers returns how many bytes of sealed offers this peer stores at most, and how many more fit
 // on the disk now.
-func (l leftFiles) measureSpaceForOffers() (most, free int64) {
+func (l leftFiles) measureSpaceForOffers() (quota, free int64) {
 	if free = disk.FreeSpace(l.Library.dir); free < 0 { // unknown
 		return l.cfg.AcceptLeft, math.MaxInt64
 	}
@@ -72,7 +72,7 @@ func (l leftFiles) measureSpaceForOffers() (most, free int64) {
 
 // downloadSealedOffer downloads the encrypted files of an offer that another peer leaves here.
 func (l leftFiles) downloadSealedOffer(ctx context.Context, o report.Offer) error {
-	defer l.removeEndedOffers() // the offer may have ended during the download
+	defer l.removeFilesOfEndedOffers() // the offer may have ended during the download
 	dir := filepath.Join(l.sealedDir(), o.ID)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (l leftFiles) downloadSealedOffer(ctx context.Context, o report.Offer) erro
 // sendSealedViaHolder implements Send for SendOptions.Leave.
 func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
 	rooms := l.offers.Rooms(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), minSealedSize(o.Paths))
-	if err := l.checkHoldersHaveSpace(rooms, minSealedSize(o.Paths)); err != nil {
+	if err := l.checkAnyHolderHasSpace(rooms, minSealedSize(o.Paths)); err != nil {
 		return report.Offer{}, cmp.Or(ctx.Err(), err)
 	}
 	sent := offer.Leaving{Offer: report.Offer{ID: offer.NewID(), Text: o.Text, Left: o.Receivers}}
@@ -93,11 +93,11 @@ func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ re
 	defer func() {
 		l.sealing.Delete(sent.Offer.ID)
 		if err != nil {
-			l.removeEndedOffers()
+			l.removeFilesOfEndedOffers()
 		}
 	}()
 	for i, path := range o.Paths {
-		head, item, err := l.sealItem(ctx, path, filepath.Join(l.sealedDir(), sent.Offer.ID, strconv.Itoa(i+1)), o)
+		head, item, err := l.sealAndShareItem(ctx, path, filepath.Join(l.sealedDir(), sent.Offer.ID, strconv.Itoa(i+1)), o)
 		if err != nil {
 			return report.Offer{}, err
 		}
@@ -124,8 +124,8 @@ func minSealedSize(paths []string) (size int64) {
 	return size
 }
 
-// checkHoldersHaveSpace returns ErrNoHolder with the reason if no peer has enough room.
-func (l leftFiles) checkHoldersHaveSpace(rooms []offer.Room, size int64) error {
+// checkAnyHolderHasSpace returns ErrNoHolder with the reasons if no peer has enough room.
+func (l leftFiles) checkAnyHolderHasSpace(rooms []offer.Room, size int64) error {
 	var reasons []string
 	for _, r := range rooms {
 		if r.Err == nil && r.Bytes >= size && r.Bytes > 0 {
@@ -143,8 +143,8 @@ func (l leftFiles) checkHoldersHaveSpace(rooms []offer.Room, size int64) error {
 	return fmt.Errorf("%w (%s)", ErrNoHolder, strings.Join(reasons, "; "))
 }
 
-// sealItem encrypts the file or directory at path to the file target, and shares that for the holder only.
-func (l leftFiles) sealItem(ctx context.Context, path, target string, o SendOptions) (head seal.Head, item report.OfferItem, err error) {
+// sealAndShareItem encrypts the file or directory at path to the file target, and shares that for the holder only.
+func (l leftFiles) sealAndShareItem(ctx context.Context, path, target string, o SendOptions) (head seal.Head, item report.OfferItem, err error) {
 	if !filepath.IsAbs(path) {
 		return head, item, fmt.Errorf("%s: not an absolute path: %w", names.Escape(path), report.ErrNotShareable)
 	}
@@ -174,11 +174,11 @@ func (l leftFiles) sealItem(ctx context.Context, path, target string, o SendOpti
 // codeTries is how many codes are tried at one holder, which may have other offers with the same number.
 const codeTries = 20
 
-// depositAtFirstHolder gives a sealed offer to the first peer that accepts it. The argument life is how long it
-// is stored.
+// depositAtFirstHolder gives a sealed offer to the first peer that accepts it. The argument life is how long that peer stores the
+// offer.
 func (l leftFiles) depositAtFirstHolder(ctx context.Context, sent offer.Leaving, note seal.Note, rooms []offer.Room, life time.Duration) (report.Offer, error) {
 	size := offer.SumSizes(sent.Items)
-	refused := l.checkHoldersHaveSpace(rooms, size)
+	refused := l.checkAnyHolderHasSpace(rooms, size)
 	for _, r := range rooms {
 		if r.Err != nil || r.Bytes < size {
 			continue

@@ -64,7 +64,7 @@ func (l *Library) ListPage(ctx context.Context, o ListOptions) iter.Seq2[report.
 	return func(yield func(report.Share, error) bool) {
 		selected := 0
 		for r, err := range shares() {
-			if err == nil && (o.Match != nil && !o.Match(r.Name, r.Size) || (leftFiles{l}).containsPath(r.Path)) {
+			if err == nil && (o.Match != nil && !o.Match(r.Name, r.Size) || (leftFiles{l}).isSealedOfferFile(r.Path)) {
 				continue
 			}
 			if selected++; err == nil && selected <= o.Offset {

@@ -11,10 +11,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 )
 
-// MoveShares follows files that were moved from the directory from to the directory to. Both paths are
-// absolute. Each missing share that this peer has published below from is shared again at the same place
-// below to, with the same options, if it has exactly the same content there. The result absent counts the
-// shares that exist in neither place.
+// MoveShares updates the shares whose files were moved from one directory to another. Both paths are absolute. It considers the
+// missing shares that this peer has published below the directory from. If the same place below the directory to has exactly the
+// same content, MoveShares shares it with the same options. The result absent counts the shares that exist in neither place.
 func (l *Library) MoveShares(ctx context.Context, from, to string) (absent int, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {

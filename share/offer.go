@@ -71,7 +71,7 @@ var ErrNoHolder = fmt.Errorf("no peer can store it until it is received: %w", re
 
 var errOfferLife = fmt.Errorf("an offer stands for a second to a year: %w", report.ErrRefused)
 
-func (o *SendOptions) checkOptions(self peer.ID) error {
+func (o *SendOptions) applyDefaultsAndCheck(self peer.ID) error {
 	o.Receivers, o.Expire = cmp.Or(o.Receivers, 1), cmp.Or(o.Expire, offerLife)
 	switch {
 	case len(o.Paths) == 0 && o.Text == "":
@@ -110,7 +110,7 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 		return report.Offer{}, err
 	}
 	defer end(&err)
-	if err := o.checkOptions(l.node.ID()); err != nil {
+	if err := o.applyDefaultsAndCheck(l.node.ID()); err != nil {
 		return report.Offer{}, err
 	}
 	if err := l.book.Usable(); err != nil {
@@ -138,10 +138,10 @@ func (l *Library) Send(ctx context.Context, o SendOptions) (_ report.Offer, err 
 // offeredFiles shares the files of offers, for their receivers only.
 type offeredFiles struct{ *Library }
 
-// shareItem describes the file or directory at path as an item of an offer. It enters path into the catalog if
-// path is not shared, or has changed. The result shared is true if path was not shared before this call, and
-// now is. Only the receivers get what is shared for an offer, so it includes hidden files.
-func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions) (item report.OfferItem, shared bool, err error) {
+// shareItem describes the file or directory at path as an item of an offer. It enters path into the catalog if path is not
+// shared, or has changed. The result newlyShared is true if this call has shared path for the first time. A share that is made
+// for an offer includes hidden files, because only the receivers can download it.
+func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions) (item report.OfferItem, newlyShared bool, err error) {
 	if !filepath.IsAbs(path) {
 		return item, false, fmt.Errorf("%s: not an absolute path: %w", names.Escape(path), report.ErrNotShareable)
 	}
@@ -177,8 +177,8 @@ func (l offeredFiles) shareItem(ctx context.Context, path string, o SendOptions)
 	return shareToOfferItem(s), err == nil && !known, err
 }
 
-// isSharedOnlyForOffers reports whether a directory may be shared again with all of its files, because only the
-// receivers of offers can download it.
+// isSharedOnlyForOffers reports whether only the receivers of offers can download the share r. A directory that is shared in this
+// way may be shared again with all of its files.
 func (l offeredFiles) isSharedOnlyForOffers(r catalog.Record) bool {
 	return r.Own && r.Watch == nil && l.Kept(r.Scope)
 }
@@ -230,9 +230,9 @@ func shareToOfferItem(s report.Share) report.OfferItem {
 	return report.OfferItem{Name: s.Name, Kind: s.Kind, Size: s.Size, ID: s.ID, Attrs: s.Attrs}
 }
 
-// describeItems returns the items of an offer in their current versions, because the files may have been edited
-// after Send. An item that can't be sent any more has no ID.
-func (l offeredFiles) describeItems(ctx context.Context, paths []string) (items []report.OfferItem, err error) {
+// shareAndDescribeItems returns the items of an offer in their current versions, and shares changed files again, because they may
+// have been edited after Send. An item that can't be sent any more has no ID.
+func (l offeredFiles) shareAndDescribeItems(ctx context.Context, paths []string) (items []report.OfferItem, err error) {
 	for _, path := range paths {
 		item, _, err := l.shareItem(ctx, path, SendOptions{})
 		if ctx.Err() != nil {
@@ -250,8 +250,8 @@ func (l offeredFiles) describeItems(ctx context.Context, paths []string) (items 
 	return items, nil
 }
 
-// describeItemsIfUnchanged returns the same as describeItems if the paths are files that have not changed since they
-// were hashed. Otherwise it returns nil at once.
+// describeItemsIfUnchanged returns the same as shareAndDescribeItems if the paths are files that have not changed since
+// they were hashed. Otherwise it returns nil at once.
 func (l offeredFiles) describeItemsIfUnchanged(ctx context.Context, paths []string) (items []report.OfferItem) {
 	for _, path := range paths {
 		r, ok, err := l.catalog.ByPath(path)
@@ -281,11 +281,11 @@ func (l offeredFiles) unshareOfferPaths(paths []string) {
 		if err != nil && !errors.Is(err, report.ErrNotShared) {
 			l.log.Warn("end what was shared for an offer", "path", path, "err", err)
 		}
-		if left := leftFiles(l); left.containsPath(path) {
+		if left := leftFiles(l); left.isSealedOfferFile(path) {
 			left.removeFile(path)
 		}
 	}
-	leftFiles(l).removeEndedOffers() // also removes the files of a sealed offer that has ended before all of them were here
+	leftFiles(l).removeFilesOfEndedOffers() // also removes the files of a sealed offer that has ended before all of them were here
 }
 
 // Offers returns the offers that this peer has sent: all open ones, and the last ones that have ended.
@@ -333,7 +333,7 @@ func (l *Library) DeclineOffer(ctx context.Context, id string) error {
 	return callIfOpen(l, func() error { return l.offers.Decline(ctx, id) })
 }
 
-func openOffers(l *Library) (err error) {
+func openOfferDesk(l *Library) (err error) {
 	friend := func(p peer.ID) bool { return l.book.Petname(p) != "" }
 	l.offers, err = offer.Open(offer.Config{
 		Dir: l.dir, Node: l.node, Log: l.log, Policy: l.cfg.Inbox, Friend: friend,
@@ -342,7 +342,7 @@ func openOffers(l *Library) (err error) {
 		},
 		Room: leftFiles{l}.measureSpaceForOffers, Store: leftFiles{l}.downloadSealedOffer,
 		Blocked: func(p peer.ID) bool { return l.book.Blocked(p, zeroID) },
-		Items:   offeredFiles{l}.describeItems, Unchanged: offeredFiles{l}.describeItemsIfUnchanged, Release: offeredFiles{l}.unshareOfferPaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
+		Items:   offeredFiles{l}.shareAndDescribeItems, Unchanged: offeredFiles{l}.describeItemsIfUnchanged, Release: offeredFiles{l}.unshareOfferPaths, Giving: func(p peer.ID) bool { return l.server.UploadsTo(p) },
 	})
 	return err
 }
@@ -358,8 +358,8 @@ type ReceiveOptions struct {
 	// Peers are asked first. If a peer has no ID, its address is dialled to learn the ID; see
 	// node.Node.Learn.
 	Peers []peer.AddrInfo
-	// Send is true to send files with the code instead of receiving some. The result is then a request for
-	// files, made by RequestFiles. Send with its sender as SendOptions.To makes an offer that is accepted
+	// Send is true to send files with the code instead of receiving some. The result is then a request for files, made by
+	// RequestFiles. To answer it, call Library.Send with the field From of the request as SendOptions.To. That offer is accepted
 	// automatically.
 	Send bool
 	// Progress, if set, is called from one goroutine at a time.
@@ -388,7 +388,7 @@ func (l *Library) ReceiveCode(ctx context.Context, code names.Code, o ReceiveOpt
 		return report.Offer{}, err
 	}
 	defer end(&err)
-	found, err := l.findOffer(ctx, code, o)
+	found, err := l.findSenderAndProveCode(ctx, code, o)
 	switch {
 	case err == nil && found.Sync != nil:
 		l.offers.Refuse(ctx, found)
@@ -402,7 +402,7 @@ func (l *Library) ReceiveCode(ctx context.Context, code names.Code, o ReceiveOpt
 	return report.Offer{}, ErrCodeSends
 }
 
-func (l *Library) findOffer(ctx context.Context, code names.Code, o ReceiveOptions) (report.Offer, error) {
+func (l *Library) findSenderAndProveCode(ctx context.Context, code names.Code, o ReceiveOptions) (report.Offer, error) {
 	tell := func(phase report.Phase) {
 		if o.Progress != nil {
 			o.Progress(report.Progress{Phase: phase})

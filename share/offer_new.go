@@ -35,7 +35,7 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	if n.options.Opened != nil && n.options.To == "" {
 		opening.Go(func() { n.openIfHashingIsSlow(hashing, stop) })
 	}
-	items, err := n.hashItems(hashing)
+	items, err := n.hashAndShareItems(hashing)
 	stop()
 	opening.Wait()
 	if n.opened.ID != "" {
@@ -52,7 +52,7 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	return n.offer, nil
 }
 
-func (n *newOffer) hashItems(ctx context.Context) (items []report.OfferItem, err error) {
+func (n *newOffer) hashAndShareItems(ctx context.Context) (items []report.OfferItem, err error) {
 	o, done := n.options, int64(0)
 	o.Progress = func(p report.Progress) {
 		n.offers.RecordHashed(n.offer.ID, done+p.Done)
@@ -75,20 +75,20 @@ func (n *newOffer) hashItems(ctx context.Context) (items []report.OfferItem, err
 	return items, nil
 }
 
-// openIfHashingIsSlow opens the offer if its files are not hashed within openAfter. The context ends when they are. If
-// the offer ends before that, openIfHashingIsSlow calls stop to cancel the hashing.
+// openIfHashingIsSlow opens the offer if its files are not hashed within openAfter. ctx ends when the files are hashed. If the
+// offer ends first, openIfHashingIsSlow calls stop to cancel the hashing.
 func (n *newOffer) openIfHashingIsSlow(ctx context.Context, stop func()) {
 	if node.Await(ctx, time.After(openAfter)) != nil {
 		return
 	}
 	soon, cancel := patience.WithTimeout(ctx, openAfter)
 	defer cancel()
-	n.openAndMeasure(ctx, soon, stop)
+	n.openEarlyAndAwaitEnd(ctx, soon, stop)
 }
 
-// openAndMeasure does the work of openIfHashingIsSlow. If the sizes of large directories are not known when the context
-// soon ends, it opens the offer without sizes, and adds them later.
-func (n *newOffer) openAndMeasure(ctx, soon context.Context, stop func()) {
+// openEarlyAndAwaitEnd does the work of openIfHashingIsSlow. If the sizes of large directories are not known when the
+// context soon ends, it opens the offer without sizes, and adds them later.
+func (n *newOffer) openEarlyAndAwaitEnd(ctx, soon context.Context, stop func()) {
 	for _, path := range n.options.Paths {
 		if n.findRestriction(path, content.ID{}) != nil { // the user must see the warning before the code
 			return

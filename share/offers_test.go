@@ -34,7 +34,7 @@ func TestCodeIsShownBeforeDirectoriesAreWalked(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		n.openAndMeasure(hashing, late, func() {})
+		n.openEarlyAndAwaitEnd(hashing, late, func() {})
 	}()
 	early := <-opened
 	if early.Code == "" || !early.Hashing || early.Size != 0 || early.Items[0].Name != "photos" {

@@ -20,7 +20,7 @@ type Peer struct {
 
 	ended context.Context // ends when a task fails, at Close, and with the context of Start
 	parts []Part
-	close func() error // stops the tasks and calls closeParts; a second call only returns the same error
+	close func() error // stops the tasks and calls closeAll; a second call only returns the same error
 
 	unwatch func() bool // prevents the automatic call of close after the tasks have ended
 }
@@ -51,7 +51,7 @@ func Start(ctx context.Context, n node.Config, c Config, parts ...func(*node.Nod
 	p := &Peer{}
 	defer func() {
 		if err != nil {
-			p.closeParts()
+			p.closeAll()
 		}
 	}()
 	if p.Node, err = node.New(ctx, n); err != nil {
@@ -83,7 +83,7 @@ func (p *Peer) startTasks(ctx context.Context) {
 	tasks, p.ended = errgroup.WithContext(ctx)
 	p.close = sync.OnceValue(func() error {
 		stop()
-		return errors.Join(tasks.Wait(), p.closeParts())
+		return errors.Join(tasks.Wait(), p.closeAll())
 	})
 	run := []func(context.Context) error{p.Node.Run, p.Library.Run}
 	for _, part := range p.parts {
@@ -95,7 +95,7 @@ func (p *Peer) startTasks(ctx context.Context) {
 	p.unwatch = context.AfterFunc(p.ended, func() { p.close() })
 }
 
-func (p *Peer) closeParts() error {
+func (p *Peer) closeAll() error {
 	var errs []error
 	for _, part := range slices.Backward(p.parts) {
 		errs = append(errs, part.Close())

@@ -27,7 +27,7 @@ var ErrTooLarge = saving.ErrTooLarge
 // Errors: ErrBadName, ErrTooLarge for more than max bytes, ErrNoSpace, ErrNotMounted, ErrRefused for a data
 // directory of p2pshare or if too many numbered names are used, and the errors of the stream.
 func (l *Library) Receive(dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
-	n, err := l.checkReceivedFileName(dir, name)
+	n, err := l.checkTargetNameAndDir(dir, name)
 	if err != nil {
 		return "", 0, err
 	}
@@ -62,7 +62,7 @@ const receiveSpare = 32 << 20
 // MayReceive returns nil if Receive would accept a file of this name and size now, and otherwise the error
 // that Receive would return.
 func (l *Library) MayReceive(dir, name string, size int64) error {
-	if _, err := l.checkReceivedFileName(dir, name); err != nil {
+	if _, err := l.checkTargetNameAndDir(dir, name); err != nil {
 		return err
 	}
 	if free := disk.FreeSpace(dir); free >= 0 && size > free-receiveSpare {
@@ -72,8 +72,8 @@ func (l *Library) MayReceive(dir, name string, size int64) error {
 	return nil
 }
 
-// checkReceivedFileName returns the parsed name if a file with this name may be saved in dir.
-func (l *Library) checkReceivedFileName(dir, name string) (names.Name, error) {
+// checkTargetNameAndDir returns the parsed name if a file with this name may be saved in dir.
+func (l *Library) checkTargetNameAndDir(dir, name string) (names.Name, error) {
 	n, err := names.ParseName(name)
 	if err := cmp.Or(l.life.Err(), err); err != nil {
 		return "", err

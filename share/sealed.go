@@ -21,9 +21,10 @@ const (
 // without Look.
 func MeantOf(e Indexed) Meant { return reader.MeantOf(e) }
 
-// SealPath encrypts the file or directory at path, and writes the sealed data to w. If l shares a directory, SealPath
-// leaves out the same files; otherwise those that Library.Add leaves out without options. The fields Made and Readers of the head are not set. The problems are
-// the files that can't be read; count is the number of all of them. The argument progress may be nil.
+// SealPath encrypts the file or directory at path, and writes the sealed data to w. If l shares the directory, SealPath leaves
+// out the same files as that share. Otherwise it leaves out the files that Library.Add leaves out by default. The fields Made and
+// Readers of the head are not set. The result problems lists the first files that can't be read, and count is the number of all
+// unreadable files. The argument progress may be nil.
 //
 // If w is a file, SealPath first checks the free space on its disk. It returns ErrNoSpace if there is too
 // little, ErrModified if a file changes or disappears in the meantime, and ErrNotShareable for special files.
@@ -31,14 +32,14 @@ func SealPath(ctx context.Context, l *Library, path string, w io.Writer, progres
 	return sealPath(ctx, l, path, false, w, progress)
 }
 
-// sealPath is SealPath. If the argument hidden is true, it also includes hidden files that l does not share.
-func sealPath(ctx context.Context, l *Library, path string, hidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
+// sealPath is SealPath. With includeHidden, it also seals hidden files that l does not share.
+func sealPath(ctx context.Context, l *Library, path string, includeHidden bool, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	old, _, err := l.catalog.ByPath(path)
 	if err != nil {
 		return h, nil, 0, err
 	}
 	how, _ := add.OptionsOf(old)
-	h, left, err := sealing.Seal(ctx, path, how.Hidden || hidden, how.Exclude, w, progress)
+	h, left, err := sealing.Seal(ctx, path, how.Hidden || includeHidden, how.Exclude, w, progress)
 	if err != nil {
 		return h, nil, 0, err
 	}

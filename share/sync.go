@@ -59,7 +59,7 @@ func (l *Library) Sync(ctx context.Context, dir string, o SyncOptions) (Synced, 
 		if err := l.syncer.Begin(dir, o.Exclude); err != nil {
 			return Synced{}, err
 		}
-		if s, err := l.awaitSynced(ctx, dir, report.PhaseHashing, o); err != nil {
+		if s, err := l.awaitUpdateEnd(ctx, dir, report.PhaseHashing, o); err != nil {
 			return s, err
 		}
 		if err := l.syncer.Invite(dir, o.Expire); err != nil {
@@ -97,16 +97,16 @@ func (l *Library) JoinSync(ctx context.Context, code names.Code, dir string, o S
 			l.offers.Refuse(ctx, found) // let another peer use the code
 			return Synced{}, err
 		}
-		return l.awaitSynced(ctx, dir, report.PhaseFetching, o)
+		return l.awaitUpdateEnd(ctx, dir, report.PhaseFetching, o)
 	})
 }
 
 func (l *Library) findInvitation(ctx context.Context, code names.Code, o SyncOptions) (report.Offer, error) {
 	search, cancel := context.WithTimeout(ctx, cmp.Or(o.SearchMax, offerLifeMax))
 	defer cancel()
-	found, err := l.findOffer(search, code, ReceiveOptions{Peers: o.Peers, Progress: o.Progress})
+	found, err := l.findSenderAndProveCode(search, code, ReceiveOptions{Peers: o.Peers, Progress: o.Progress})
 	if err == nil && found.Sync == nil {
-		if found.Receive { // an offer keeps no place for a peer that downloads nothing
+		if found.Receive { // free the place in a request; an offer frees it automatically, because this peer downloads nothing
 			l.offers.Refuse(ctx, found)
 		}
 		return found, ErrCodeSyncsNothing
@@ -114,8 +114,8 @@ func (l *Library) findInvitation(ctx context.Context, code names.Code, o SyncOpt
 	return found, err
 }
 
-// awaitSynced waits until a folder is up to date, waits for something, or asks.
-func (l *Library) awaitSynced(ctx context.Context, dir string, phase report.Phase, o SyncOptions) (Synced, error) {
+// awaitUpdateEnd waits until the folder is no longer in the state FollowUpdating. With o.Detached, it returns at once.
+func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.Phase, o SyncOptions) (Synced, error) {
 	for {
 		changed := l.syncer.Changed()
 		s, err := l.syncer.Describe(dir)
@@ -175,12 +175,12 @@ func (l *Library) AnswerSync(ctx context.Context, dir string, a SyncAnswer, o Sy
 			return Synced{}, fmt.Errorf("the answer %q is neither %q nor %q: %w", a, SyncAccept, SyncRestore, report.ErrRefused)
 		}
 		dir := resolveLinks(filepath.Clean(dir))
-		if _, err := l.awaitSynced(ctx, dir, report.PhaseHashing, o); err != nil { // a peer that has just started does not ask yet
+		if _, err := l.awaitUpdateEnd(ctx, dir, report.PhaseHashing, o); err != nil { // a peer that has just started does not ask yet
 			return Synced{}, err
 		}
 		if err := l.syncer.Answer(dir, a); err != nil {
 			return Synced{}, err
 		}
-		return l.awaitSynced(ctx, dir, report.PhaseFetching, o)
+		return l.awaitUpdateEnd(ctx, dir, report.PhaseFetching, o)
 	})
 }

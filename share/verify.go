@@ -98,7 +98,7 @@ func (l *Library) Collect(ctx context.Context) (c Collected, err error) {
 		return c, err
 	}
 	defer end(&err)
-	leftFiles{l}.removeEndedOffers()
+	leftFiles{l}.removeFilesOfEndedOffers()
 	c.Holds, c.Bytes, err = l.store.Collect(ctx)
 	cache, failed := l.opener.ClearCache()
 	c.Cache, c.Bytes = cache, c.Bytes+cache

@@ -65,8 +65,8 @@ func NewCode() Code { return newCode(codeWordCount) }
 // NewLongCode returns a random code with six words. There are 2^66 combinations of them.
 func NewLongCode() Code { return newCode(longCodeWordCount) }
 
-func newCode(count int) Code {
-	words := make([]string, count)
+func newCode(wordCount int) Code {
+	words := make([]string, wordCount)
 	for i := range words {
 		words[i] = codeWords()[randomBelow(len(codeWords()))]
 	}
@@ -116,7 +116,7 @@ func (e *CodeError) Is(target error) bool { return target == ErrBadCode }
 // [ParseCodeLink].
 func ParseCode(text string) (Code, error) {
 	text, _ = cutCodeLink(text)
-	s, ok := scanCode(text)
+	s, ok := splitTypedCode(text)
 	if !ok || len(s.words) == 0 || len(s.words) > longCodeWordCount {
 		return Code{}, &CodeError{Reason: "a code has a number and three words, for example 4821-guitar-river-lamp"}
 	}
@@ -180,8 +180,9 @@ type typedCode struct {
 // typedCodeMax is the maximum length of a typed code in bytes. Valid codes are shorter.
 const typedCodeMax = 200
 
-// The result ok is false if text is not a number followed by words and separators.
-func scanCode(text string) (s typedCode, ok bool) {
+// splitTypedCode splits text into a number and words. The result ok is false if text is not a number followed by words and
+// separators.
+func splitTypedCode(text string) (s typedCode, ok bool) {
 	if len(text) > typedCodeMax {
 		return s, false
 	}
@@ -252,14 +253,14 @@ func possibleWordSequences(typed []string, n int) (ways [][]string) {
 	return ways
 }
 
-// LooksLikeCode reports whether text, which may also be a name, should be treated as a code. It allows every
-// spelling that [ParseCode] reads, and a few wrong letters. In doubt it returns true, because a lookup of the
-// text as a name would reveal a code: the lookup publishes a hash, and anyone can find the words of the code
-// by trying all combinations. A long code has too many of them, so only one of its words may have wrong letters.
-// LooksLikeCode returns false for a name with an extension or one that begins with a year.
+// LooksLikeCode reports whether text, which may also be a name, should be treated as a code. It allows every spelling that
+// [ParseCode] reads, and a few wrong letters. In doubt it returns true, because a lookup of the text as a name would reveal a
+// code: the lookup publishes a hash, and anyone can find the words of the code by trying all combinations. A long code has too
+// many combinations to try, so only one of its words may have wrong letters. LooksLikeCode returns false for a name with an
+// extension or one that begins with a year.
 func LooksLikeCode(text string) bool {
 	text, _ = cutCodeLink(text)
-	s, ok := scanCode(text)
+	s, ok := splitTypedCode(text)
 	if !ok || s.extension || len(s.words) == 0 || len(s.words) > longCodeWordCount {
 		return false
 	}
@@ -270,20 +271,20 @@ func LooksLikeCode(text string) bool {
 		len(s.words) == longCodeWordCount-1 && resemblesCodeWords(s.words, len(s.words), 1)) // a missing word
 }
 
-// resemblesCodeWords reports whether the typed text can be n code words with a few wrong letters, which may be in
-// as many parts of the text as the argument wrong says. A separate word may have up to codeTypos wrong letters,
-// and several words typed without separators may have one in total.
-func resemblesCodeWords(typed []string, n, wrong int) bool {
+// resemblesCodeWords reports whether the typed text can be n code words with a few wrong letters. At most wrongPartsMax parts of
+// the text may have wrong letters. A separate word may have up to codeTypos wrong letters, and several words typed without
+// separators may have one in total.
+func resemblesCodeWords(typed []string, n, wrongPartsMax int) bool {
 	if len(typed) == 0 {
 		return n == 0
 	}
 	for k := 1; k <= n-len(typed)+1; k++ {
 		exact := k == 1 && fullCodeWord(typed[0]) != "" || k > 1 && len(splitCodeWords(typed[0], k)) > 0
-		if exact && resemblesCodeWords(typed[1:], n-k, wrong) {
+		if exact && resemblesCodeWords(typed[1:], n-k, wrongPartsMax) {
 			return true
 		}
-		near := wrong > 0 && !exact && (k == 1 && resemblesCodeWord(typed[0]) || k > 1 && resemblesJoinedWords(typed[0], k))
-		if near && resemblesCodeWords(typed[1:], n-k, wrong-1) {
+		near := wrongPartsMax > 0 && !exact && (k == 1 && resemblesCodeWord(typed[0]) || k > 1 && resemblesJoinedWords(typed[0], k))
+		if near && resemblesCodeWords(typed[1:], n-k, wrongPartsMax-1) {
 			return true
 		}
 	}

@@ -42,9 +42,9 @@ type Link struct {
 // String returns the link as users share it. [ParseWhat] reads it.
 func (k Link) String() string {
 	if k.Name != "" && isLinkSafeName(string(k.Name)) {
-		return linkScheme + string(k.Name) + "/" + k.encodeCode(false)
+		return linkScheme + string(k.Name) + "/" + k.encodeLinkCode(false)
 	}
-	return linkScheme + k.encodeCode(true)
+	return linkScheme + k.encodeLinkCode(true)
 }
 
 // isLinkSafeName reports whether name can be part of a link without encoding.
@@ -101,7 +101,7 @@ func parseShortLink(s string) (What, error) {
 	if !named {
 		name, code = "", name
 	}
-	w, err := decodeLink(code)
+	w, err := decodeLinkCode(code)
 	if err == nil && name != "" {
 		w.Name, err = ParseName(name)
 	}
@@ -134,7 +134,7 @@ func (w What) withQuery(query string) (What, error) {
 		if err != nil {
 			return badLinkError("peer address %q is not a multiaddr like /ip4/192.0.2.7/tcp/4001/p2p/12D3Koo…", Escape(text))
 		}
-		w.Peers = addPeer(w.Peers, *p)
+		w.Peers = addOrMergePeer(w.Peers, *p)
 	}
 	return w, nil
 }

@@ -33,12 +33,12 @@ const (
 // linkSumLen is the length of the checksum at the end of a link's code, in bytes.
 const linkSumLen = 2
 
-func (k Link) encodeCode(named bool) string {
+func (k Link) encodeLinkCode(withName bool) string {
 	b := append([]byte{linkHeader}, k.ID[:]...)
 	if k.Kind == KindDir {
 		b[0] |= linkIsDir
 	}
-	if named && k.Name != "" {
+	if withName && k.Name != "" {
 		b[0] |= linkHasName
 		b = append(binary.AppendUvarint(b, uint64(len(k.Name))), k.Name...)
 	}
@@ -93,25 +93,25 @@ func encodeAddrEntry(addrs []ma.Multiaddr, relays bool) (entry []byte, used int)
 	return append([]byte{way}, at...), used
 }
 
-// encodePlainAddr encodes an address that consists of an IP address and a TCP or QUIC port. The result way is the
-// entry type, or 0 for any other address.
-func encodePlainAddr(a ma.Multiaddr) (way byte, at []byte) {
+// encodePlainAddr encodes an address that consists of an IP address and a TCP or QUIC port. For any other address, entryType is
+// 0.
+func encodePlainAddr(a ma.Multiaddr) (entryType byte, ipAndPort []byte) {
 	switch {
 	case len(a) == 2 && a[1].Code() == ma.P_TCP:
-		way = entryTCP
+		entryType = entryTCP
 	case len(a) == 3 && a[1].Code() == ma.P_UDP && a[2].Code() == ma.P_QUIC_V1:
-		way = entryQUIC
+		entryType = entryQUIC
 	default:
 		return 0, nil
 	}
 	switch a[0].Code() {
 	case ma.P_IP6:
-		way |= entryIPv6
+		entryType |= entryIPv6
 	case ma.P_IP4:
 	default:
 		return 0, nil
 	}
-	return way, slices.Concat(a[0].RawValue(), a[1].RawValue())
+	return entryType, slices.Concat(a[0].RawValue(), a[1].RawValue())
 }
 
 func splitRelayAddr(a ma.Multiaddr) (relay peer.ID, direct ma.Multiaddr, ok bool) {
@@ -142,7 +142,7 @@ func decodeAndVerifyLink(code string, sizeMin int) ([]byte, error) {
 	return b, nil
 }
 
-func decodeLink(code string) (w What, err error) {
+func decodeLinkCode(code string) (w What, err error) {
 	b, err := decodeAndVerifyLink(code, 1+len(w.ID))
 	if err != nil {
 		return w, err
@@ -170,7 +170,7 @@ func decodeLink(code string) (w What, err error) {
 // readPeers reads the peers at the end of a link's code.
 func readPeers(in *linkReader) (peers []peer.AddrInfo, err error) {
 	for len(in.rest) > 0 && in.err == nil {
-		peers = addPeer(peers, in.readPeer(true))
+		peers = addOrMergePeer(peers, in.readPeer(true))
 	}
 	if in.err != nil {
 		return nil, in.err

@@ -54,23 +54,23 @@ func encodeLinkWithChecksum(b []byte) string {
 	return base64.RawURLEncoding.EncodeToString(append(b, sum[:linkSumLen]...))
 }
 
-// ParseCodeLink reads the page link of an offer, or a code alone; see [ParseCode]. It is tolerant like
-// ParseWhat of what mail programs and chats do to links. The error is a [*CodeError].
+// ParseCodeLink reads the page link of an offer, or a code alone; see [ParseCode]. Like ParseWhat, it accepts links that a mail
+// program or a chat has changed. The error is a [*CodeError].
 func ParseCodeLink(text string) (CodeLink, error) {
-	typed, sealed := cutCodeLink(text)
+	typed, encodedPeers := cutCodeLink(text)
 	code, err := ParseCode(typed)
-	if err != nil || sealed == "" {
+	if err != nil || encodedPeers == "" {
 		return CodeLink{Code: code}, err
 	}
-	peers, err := decodePeers(sealed)
+	peers, err := decodePeers(encodedPeers)
 	if err != nil {
 		return CodeLink{}, &CodeError{Reason: "the link is incomplete: copy it again, or type only the code in it, " + code.String()}
 	}
 	return CodeLink{code, replaceWebRTCWithQUIC(peers)}, nil
 }
 
-func decodePeers(sealed string) (peers []peer.AddrInfo, err error) {
-	b, err := decodeAndVerifyLink(sealed, 1)
+func decodePeers(encoded string) (peers []peer.AddrInfo, err error) {
+	b, err := decodeAndVerifyLink(encoded, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -82,16 +82,16 @@ func decodePeers(sealed string) (peers []peer.AddrInfo, err error) {
 
 // cutCodeLink returns the code in the page link of an offer, and the part with the peers. If text is not such
 // a link, it returns text unchanged.
-func cutCodeLink(text string) (code, sealed string) {
+func cutCodeLink(text string) (code, encodedPeers string) {
 	fragment, ok := findPastedFragment(text)
 	if !ok {
 		return text, ""
 	}
-	code, sealed, _ = strings.Cut(fragment, "/")
-	if strings.HasPrefix(sealed, letterContent) || !LooksLikeCode(code) {
+	code, encodedPeers, _ = strings.Cut(fragment, "/")
+	if strings.HasPrefix(encodedPeers, letterContent) || !LooksLikeCode(code) {
 		return text, ""
 	}
-	return code, sealed
+	return code, encodedPeers
 }
 
 // parsePageLink reads the page link of a file or directory. ok is false if s is not such a link.

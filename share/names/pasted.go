@@ -13,10 +13,10 @@ const pastedAround = "\"'<>\u201c\u201d\u201e\u2018\u2019\u201a\u2039\u203a«»(
 // valid address has about 1,000.
 const pastedMax = 4 << 10
 
-// trimPastedPunctuation returns an ID or an address without what a mail, a chat or a text file adds: quotes, brackets,
+// cleanPastedText returns an ID or an address without what a mail, a chat or a text file adds: quotes, brackets,
 // white space, invisible characters, reply marks, and punctuation at the end. It can remove all white space, because
 // IDs and addresses have none. The caller must check that the result is valid, because s may be a name.
-func trimPastedPunctuation(s string) string {
+func cleanPastedText(s string) string {
 	if len(s) > pastedMax {
 		return s
 	}
@@ -27,7 +27,7 @@ func trimPastedPunctuation(s string) string {
 
 // PastedID returns the part of s that content.Parse reads, if s is a content ID, or begins like one.
 func PastedID(s string) (id string, ok bool) {
-	id = trimPastedPunctuation(s)
+	id = cleanPastedText(s)
 	if digits := strings.TrimPrefix(id, "B3:"); len(digits) < len(id) && LooksLikeID(digits) {
 		return digits, true
 	}

@@ -46,12 +46,12 @@ func ParsePeers(texts []string) ([]peer.AddrInfo, error) {
 		if err != nil {
 			return nil, fmt.Errorf("peer %q: %w", Escape(s), err)
 		}
-		peers = addPeer(peers, p)
+		peers = addOrMergePeer(peers, p)
 	}
 	return peers, nil
 }
 
-func addPeer(peers []peer.AddrInfo, p peer.AddrInfo) []peer.AddrInfo {
+func addOrMergePeer(peers []peer.AddrInfo, p peer.AddrInfo) []peer.AddrInfo {
 	for i := range peers {
 		if peers[i].ID == p.ID && p.ID != "" {
 			peers[i].Addrs = append(peers[i].Addrs, p.Addrs...)
@@ -62,7 +62,7 @@ func addPeer(peers []peer.AddrInfo, p peer.AddrInfo) []peer.AddrInfo {
 }
 
 func parsePeer(s string) (p peer.AddrInfo, reason string) {
-	if addr := trimPastedPunctuation(s); strings.HasPrefix(addr, "/") {
+	if addr := cleanPastedText(s); strings.HasPrefix(addr, "/") {
 		return parseMultiaddr(addr)
 	}
 	if inner, ok := cutQuotes(s); ok {
@@ -77,7 +77,7 @@ func parsePeer(s string) (p peer.AddrInfo, reason string) {
 	if err != nil || number == 0 {
 		return p, "the port must be a number from 1 to 65535"
 	}
-	at, reason := parseHost(host)
+	at, reason := convertHostToMultiaddr(host)
 	if reason != "" {
 		return p, reason
 	}
@@ -115,8 +115,8 @@ func parseMultiaddr(s string) (peer.AddrInfo, string) {
 	return *p, ""
 }
 
-// parseHost converts a host into the first part of a multiaddr.
-func parseHost(host string) (at, reason string) {
+// convertHostToMultiaddr converts a host into the first part of a multiaddr.
+func convertHostToMultiaddr(host string) (prefix, reason string) {
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
 		if !isHostName(host) {
@@ -172,7 +172,7 @@ const peerTextMax = 512
 func ParsePeerID(s string) (peer.ID, error) {
 	p, err := DecodePeerID(s)
 	if err != nil {
-		if p, err := DecodePeerID(trimPastedPunctuation(s)); err == nil {
+		if p, err := DecodePeerID(cleanPastedText(s)); err == nil {
 			return p, nil
 		}
 	}

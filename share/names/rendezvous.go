@@ -11,8 +11,8 @@ import (
 	"golang.org/x/crypto/scrypt"
 )
 
-// Rendezvous is how a receiver finds the sender of a code in the public IPFS DHT. There, anybody could search for the
-// keys of all numbers.
+// Rendezvous is how a receiver finds the sender of a code in the public IPFS DHT. The number alone is a poor key in that DHT,
+// because anybody could search for the keys of all numbers.
 type Rendezvous struct {
 	// Key is the DHT key under which the sender announces itself. The servers of the DHT see it, and can find out the
 	// number and the first word by trying all of them.
@@ -57,8 +57,8 @@ func (r Rendezvous) Token(receiver, sender peer.ID) string {
 // ShortNumber returns the first four digits of the number.
 func (c Code) ShortNumber() string { return c.Number[:min(len(c.Number), codeDigitsMin)] }
 
-// AddDigits returns c with two more digits in its number, such as 482107-guitar-river-lamp. Earlier versions search the
-// public IPFS DHT for the whole number, so that strangers must search for more numbers.
+// AddDigits returns c with two more digits in its number, such as 482107-guitar-river-lamp. For earlier versions, the whole
+// number is announced in the public IPFS DHT. With more digits, strangers must search for more numbers to list the senders.
 func (c Code) AddDigits() Code {
 	for len(c.Number) < codeDigitsMax {
 		c.Number += string(rune('0' + randomBelow(10)))

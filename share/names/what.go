@@ -71,9 +71,8 @@ const WhatShownMax = 120
 //	NAME#9f3c21ab                          a name and the beginning of its content ID
 //	NAME                                   a bare name
 //
-// All except a bare name may have quotes around them, as in a mail, and IDs and links also line breaks and a full
-// stop. Use ParseLiteral for a name that looks like another form. The error matches ErrBadWhat,
-// content.ErrInvalidID or ErrBadName.
+// All forms except a bare name may be in quotes, as in a mail. IDs and links may also have line breaks and a final full stop. Use
+// ParseLiteral for a name that looks like another form. The error matches ErrBadWhat, content.ErrInvalidID or ErrBadName.
 func ParseWhat(s string) (What, error) {
 	if link, ok := findPastedLink(s); ok {
 		return parseLink(link)

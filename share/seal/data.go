@@ -151,12 +151,12 @@ func (w *Writer) Write(p []byte) (int, error) {
 	if int64(len(p)) > w.missing {
 		return 0, errTooLong
 	}
-	n, err := w.bufferPlaintext(p)
+	n, err := w.encryptAndWrite(p)
 	w.missing -= int64(n)
 	return n, err
 }
 
-func (w *Writer) bufferPlaintext(p []byte) (n int, err error) {
+func (w *Writer) encryptAndWrite(p []byte) (n int, err error) {
 	if w.w == io.Discard {
 		return len(p), nil
 	}
@@ -165,13 +165,13 @@ func (w *Writer) bufferPlaintext(p []byte) (n int, err error) {
 		w.buf = append(w.buf, part...)
 		n += len(part)
 		if len(w.buf) == SegmentLen {
-			w.sealSegment()
+			w.flushSegment()
 		}
 	}
 	return n, w.err
 }
 
-func (w *Writer) sealSegment() {
+func (w *Writer) flushSegment() {
 	w.nonce.setSegment(w.segment, w.segment == w.last)
 	_, w.err = w.w.Write(w.aead.Seal(w.buf[:0], w.nonce[:], w.buf, nil))
 	w.buf = w.buf[:0]
@@ -186,11 +186,11 @@ func (w *Writer) Close() error {
 	}
 	var zeros [paddedMin]byte
 	for w.padding > 0 && w.err == nil {
-		n, _ := w.bufferPlaintext(zeros[:min(w.padding, paddedMin)])
+		n, _ := w.encryptAndWrite(zeros[:min(w.padding, paddedMin)])
 		w.padding -= int64(n)
 	}
 	if len(w.buf) > 0 && w.err == nil {
-		w.sealSegment()
+		w.flushSegment()
 	}
 	return w.err
 }

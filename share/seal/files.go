@@ -63,7 +63,7 @@ func writeEncryptedDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, 
 	}
 	for i := range entries {
 		if e := &entries[i]; e.Kind == names.KindFile {
-			if e.ID, err = copyFile(out, *e, open); err != nil {
+			if e.ID, err = copyAndHashFile(out, *e, open); err != nil {
 				return Head{}, err
 			}
 		}
@@ -84,7 +84,7 @@ func encodeListing(entries []names.Entry) (listing []byte) {
 	return listing
 }
 
-func copyFile(w io.Writer, e names.Entry, open func(names.Path) (io.ReadCloser, error)) (content.ID, error) {
+func copyAndHashFile(w io.Writer, e names.Entry, open func(names.Path) (io.ReadCloser, error)) (content.ID, error) {
 	f, err := open(e.Path)
 	if err != nil {
 		return content.ID{}, err
@@ -129,8 +129,8 @@ func copyHashed(w io.Writer, r io.Reader, size int64) (content.ID, error) {
 	return outboard.ID(), nil
 }
 
-// Copy copies all of r, which must have exactly size bytes, to w. It returns ErrDamaged if they do not have
-// this content ID; w has received them by then.
+// Copy copies all of r, which must have exactly size bytes, to w. It returns ErrDamaged if the bytes do not have the given
+// content ID. In that case, they have already been written to w.
 func Copy(w io.Writer, r io.Reader, size int64, id content.ID) error {
 	got, err := copyHashed(w, r, size)
 	if errors.Is(err, ErrChanged) || err == nil && got != id {
@@ -145,9 +145,9 @@ type File struct {
 	Offset int64 // position of its first byte in the plain bytes
 }
 
-// Files yields the entries of the directory's listing. The parameter plain is the result of [Head.Open]. Files
-// first verifies the listing against h.ID. It stops after an error, which matches ErrDamaged or
-// names.ErrBadListing, unless plain returns another one.
+// Files yields the entries of the directory's listing. The parameter plain is the result of [Head.Open]. Files first verifies the
+// listing against h.ID. It stops after an error. The error matches ErrDamaged or names.ErrBadListing, or comes from reading
+// plain.
 func (h Head) Files(plain io.ReaderAt) iter.Seq2[File, error] {
 	return func(yield func(File, error) bool) {
 		listing := io.NewSectionReader(plain, h.Index[0], h.Index[1])

@@ -73,7 +73,7 @@ const (
 	headMax   = 128 << 10 // bytes of the padded JSON
 	headBlock = 4 << 10   // the JSON is padded to a multiple of this
 	indexMax  = 1 << 30   // bytes of a listing, and of times and modes; as for plain directories
-	// recipientBlock is the number of which the recipients are a multiple.
+	// Seal pads the number of recipients to a multiple of recipientBlock.
 	recipientBlock = 4
 )
 
@@ -125,8 +125,8 @@ func (h Head) encodeJSON() ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-// encodeSigned returns the plain bytes of the file keys: a line with the JSON, the MAC in hexadecimal, and spaces.
-func (h Head) encodeSigned(nameKey Key) ([]byte, error) {
+// encodeWithMAC returns the plain bytes of the file keys: a line with the JSON, the MAC in hexadecimal, and spaces.
+func (h Head) encodeWithMAC(nameKey Key) ([]byte, error) {
 	text, err := h.encodeJSON()
 	if err != nil {
 		return nil, err
@@ -141,8 +141,8 @@ func (h Head) encodeSigned(nameKey Key) ([]byte, error) {
 	return text, nil
 }
 
-// decodeSignedHead reads the output of encodeSigned. It does not know the name key, so it does not check the MAC.
-func decodeSignedHead(plain []byte) (Head, error) {
+// decodeHeadAndMAC reads the output of encodeWithMAC. It does not know the name key, so it does not check the MAC.
+func decodeHeadAndMAC(plain []byte) (Head, error) {
 	text, mac, _ := bytes.Cut(plain, []byte("\n"))
 	h, err := decodeHead(text)
 	if err != nil {
@@ -159,7 +159,7 @@ func decodeSignedHead(plain []byte) (Head, error) {
 	return h, nil
 }
 
-// decodeHead does not include the JSON's errors in its own, because they may quote the key.
+// decodeHead parses and checks the JSON of a head. Its errors leave out those of the JSON decoder, which may quote the key.
 func decodeHead(data []byte) (Head, error) {
 	var version struct {
 		V int `json:"v"`
@@ -239,12 +239,11 @@ func (h Head) checkFields() error {
 // plainSize returns the number of plain bytes without the padding.
 func (h Head) plainSize() int64 { return h.Size + h.Index[1] + h.Attrs[1] }
 
-// Seal writes the file keys, which each of the recipients can open. The name key of the owner authenticates
-// it; see Recovery.NameKey. Seal adds random recipients, so that the
-// file only reveals the number of readers divided by four. To add a reader, seal the same Head again. To
-// remove one, seal the content again with a new key.
+// Seal writes the file keys, which each of the recipients can open. The name key of the owner authenticates it; see
+// Recovery.NameKey. Seal adds random recipients up to a multiple of four, so that the file does not reveal the exact number of
+// readers. To add a reader, seal the same Head again. To remove one, seal the content again with a new key.
 func (h Head) Seal(w io.Writer, nameKey Key, to []Recipient) error {
-	plain, err := h.encodeSigned(nameKey)
+	plain, err := h.encodeWithMAC(nameKey)
 	if err != nil {
 		return err
 	}
@@ -304,7 +303,7 @@ func OpenHead(r io.Reader, as ...Identity) (Head, error) {
 	if err != nil {
 		return Head{}, fmt.Errorf("%w: it is damaged", ErrBadHead)
 	}
-	return decodeSignedHead(plain)
+	return decodeHeadAndMAC(plain)
 }
 
 // Segments returns the cipher for the segments of the file data.

@@ -109,7 +109,7 @@ func TestOnlyTheOwnerSignsHeads(t *testing.T) {
 }
 
 func TestHeadsWithoutMACAreRefused(t *testing.T) {
-	plain, err := testHead().encodeSigned(Key{9})
+	plain, err := testHead().encodeWithMAC(Key{9})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func TestHeadsWithoutMACAreRefused(t *testing.T) {
 	}
 	text, mac, _ := bytes.Cut(plain, []byte("\n"))
 	for _, bad := range []string{"", "\n", "\n" + string(mac[:62]), "\nx" + string(mac[1:]), "\n" + string(mac) + "0"} {
-		if _, err := decodeSignedHead([]byte(string(text) + bad)); !errors.Is(err, ErrBadHead) {
+		if _, err := decodeHeadAndMAC([]byte(string(text) + bad)); !errors.Is(err, ErrBadHead) {
 			t.Errorf("a head followed by %q: %v", bad, err)
 		}
 	}

@@ -30,8 +30,8 @@ type segment struct {
 	buf   []byte // space for a sealed segment
 }
 
-// idleMax is the maximum number of idle buffers. Each keeps its plain bytes, so that as many sequential
-// readers with short reads decrypt each segment only once.
+// idleMax is the maximum number of idle buffers. Each buffer keeps its plain bytes. So up to idleMax sequential readers decrypt
+// each segment only once, even with short reads.
 const idleMax = 4
 
 // NewReaderAt returns a ReaderAt for data of this size. It reads nothing. A size that was cut short is only
@@ -81,7 +81,7 @@ func (r *ReaderAt) readWholeSegment(dst []byte, index int64) error {
 	s := r.takeBuffer(-1)
 	defer r.putBuffer(s)
 	s.index = -1
-	_, err := r.decryptSegment(s, dst, index)
+	_, err := r.readAndDecryptSegment(s, dst, index)
 	return err
 }
 
@@ -90,7 +90,7 @@ func (r *ReaderAt) readPartOfSegment(p []byte, index int64, skip int) (int, erro
 	defer r.putBuffer(s)
 	if s.index != index {
 		s.index = -1
-		plain, err := r.decryptSegment(s, s.buf[:0], index)
+		plain, err := r.readAndDecryptSegment(s, s.buf[:0], index)
 		if err != nil {
 			return 0, err
 		}
@@ -99,8 +99,8 @@ func (r *ReaderAt) readPartOfSegment(p []byte, index int64, skip int) (int, erro
 	return copy(p, s.plain[skip:]), nil
 }
 
-// decryptSegment reads a segment into s.buf, and appends its plain bytes to dst.
-func (r *ReaderAt) decryptSegment(s *segment, dst []byte, index int64) ([]byte, error) {
+// readAndDecryptSegment reads a segment into s.buf, and appends its plain bytes to dst.
+func (r *ReaderAt) readAndDecryptSegment(s *segment, dst []byte, index int64) ([]byte, error) {
 	sealed := s.buf[:r.segments.plainLen(index)+chacha20poly1305.Overhead]
 	n, err := r.r.ReadAt(sealed, index*sealedLen)
 	if n < len(sealed) {

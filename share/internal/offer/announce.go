@@ -48,11 +48,11 @@ func codeNumberDHTKeys(code names.Code) []multihash.Multihash {
 	return slices.CompactFunc([]multihash.Multihash{code.Key(), names.Code{Number: code.ShortNumber()}.Key()}, slices.Equal)
 }
 
-// announceCode announces the code in the DHTs until ctx ends.
-func (s codedOffer) announceCode(ctx context.Context) {
+// keepAnnouncingCode announces the code in the DHTs until ctx ends.
+func (s codedOffer) keepAnnouncingCode(ctx context.Context) {
 	var public sync.WaitGroup
 	defer public.Wait()
-	public.Go(func() { s.announceInIPFS(ctx) })
+	public.Go(func() { s.keepAnnouncingInIPFS(ctx) })
 	n, keys := s.desk.cfg.Node, codeNumberDHTKeys(s.snapshotOffer().parseCode())
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: announceSoon, Max: announceEvery}, n.NextChange) {
 		bounded, cancel := context.WithTimeout(ctx, announceMax)
@@ -70,9 +70,9 @@ func (s codedOffer) announceCode(ctx context.Context) {
 	}
 }
 
-// announceInIPFS announces the code in the public IPFS DHT until ctx ends. The node may join this DHT while the offer is
-// open.
-func (s codedOffer) announceInIPFS(ctx context.Context) {
+// keepAnnouncingInIPFS announces the code in the public IPFS DHT until ctx ends. The node may join this DHT while the
+// offer is open.
+func (s codedOffer) keepAnnouncingInIPFS(ctx context.Context) {
 	n := s.desk.cfg.Node
 	for changed := n.NextChange(); !n.HasIPFS(); changed = n.NextChange() {
 		if node.Await(ctx, changed) != nil {

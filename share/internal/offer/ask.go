@@ -36,7 +36,7 @@ const (
 func (d *Desk) askPeer(ctx context.Context, p peer.ID, m message) (message, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
 	defer cancel()
-	s, err := d.openRequest(ctx, p, m)
+	s, err := d.connectAndSendRequest(ctx, p, m)
 	if err != nil {
 		return message{}, err
 	}
@@ -55,11 +55,10 @@ type requestStream struct {
 	end func()
 }
 
-// openRequest connects to p, sends it a request, and waits for the beginning of the answer. After a failure it sends
-// the request again, which does no harm if p has already received it. It does not do so after a timeout,
-// because p may still be working on the request. The stream ends with ctx. If p is blocked, it returns
-// ErrBlocked.
-func (d *Desk) openRequest(ctx context.Context, p peer.ID, m message) (a *requestStream, err error) {
+// connectAndSendRequest connects to p, sends it a request, and waits for the beginning of the answer. After a failure it sends
+// the request again, because a duplicate does no harm. A request that has timed out is not repeated, because p may still be
+// working on it. The stream ends with ctx. If p is blocked, it returns ErrBlocked.
+func (d *Desk) connectAndSendRequest(ctx context.Context, p peer.ID, m message) (a *requestStream, err error) {
 	if d.cfg.Blocked(p) {
 		return nil, report.ErrBlocked
 	}
@@ -117,7 +116,7 @@ func (d *Desk) newStateReport(id string, state report.OfferState) message {
 }
 
 // notifyPeer sends a request for which a user waits, and reports whether p has got it within tellMax.
-func (d *Desk) notifyPeer(ctx context.Context, p peer.ID, m message) bool {
+func (d *Desk) notifyPeer(ctx context.Context, p peer.ID, m message) (reached bool) {
 	ctx, cancel := patience.WithTimeout(ctx, tellMax)
 	defer cancel()
 	_, err := d.askPeer(ctx, p, m)
@@ -140,9 +139,8 @@ func (d *Desk) TellArrived(ctx context.Context, o report.Offer) {
 // them.
 const listedMax = time.Minute
 
-// Listed returns the items of an offer that Find has just returned, if its sender has described all of them with
-// their IDs. Otherwise it returns nil, and Items must request them. This is always so for accepted offers from the
-// inbox.
+// Listed returns the items of an offer that Find has just returned, if its sender has described all of them with their IDs.
+// Otherwise it returns nil, and Items must request them. The result is always nil for accepted offers from the inbox.
 func Listed(o report.Offer) []report.OfferItem {
 	if age := time.Since(o.Made); o.Sealed || o.State != report.OfferWaiting || o.Count != len(o.Items) || age < -time.Second || age > listedMax || slices.ContainsFunc(o.Items, lacksID) {
 		return nil
@@ -183,7 +181,7 @@ func (d *Desk) Items(ctx context.Context, o report.Offer, hashed func(bytes int6
 }
 
 func (d *Desk) requestItems(ctx context.Context, o report.Offer, hashed func(bytes int64) error) ([]report.OfferItem, error) {
-	s, err := d.openRequest(ctx, o.From, message{Op: opTake, ID: o.ID, Alias: d.cfg.Node.Alias(), Progress: true})
+	s, err := d.connectAndSendRequest(ctx, o.From, message{Op: opTake, ID: o.ID, Alias: d.cfg.Node.Alias(), Progress: true})
 	if err != nil {
 		return nil, fmt.Errorf("the sender can't be reached: %w", errors.Join(report.ErrUnreachable, err))
 	}
@@ -198,7 +196,7 @@ func (d *Desk) requestItems(ctx context.Context, o report.Offer, hashed func(byt
 		case errors.Is(err, errRefused) && m.State != "" && !m.State.Open():
 			d.recordWithdrawal(o.ID, o.From)
 			return nil, ErrEnded
-		case errors.Is(err, errRefused) && d.hasEnded(ctx, o):
+		case errors.Is(err, errRefused) && d.askAndRecordWhetherEnded(ctx, o):
 			return nil, ErrEnded
 		case err != nil:
 			return nil, fmt.Errorf("the sender does not list the files of its offer: %w", err)

@@ -48,7 +48,7 @@ type inboxOffer struct {
 	// user has declined it, and may send it again.
 	Off     bool      `json:"off,omitempty"`
 	Used    int64     `json:"used,omitempty"`    // bytes by which the offer reduces what its request accepts
-	Entries int       `json:"entries,omitempty"` // part of the same number of its request
+	Entries int       `json:"entries,omitempty"` // how much this offer contributes to sentOffer.Entries of its request
 	Note    *note     `json:"note,omitempty"`    // for a sealed offer that is open
 	clock   time.Time // when the sender last reported the offer, by the monotonic clock; zero after a restart
 }
@@ -152,11 +152,11 @@ func (b *book) isCodeNumberTaken(c names.Code) bool {
 
 // dropOldOffers removes the oldest ended offers, so that endedMax remain in each list.
 func (b *book) dropOldOffers() {
-	b.Sent = dropOldest(b.Sent, func(s *sentOffer) bool { return !s.canBeReceived() })
-	b.Inbox = dropOldest(b.Inbox, func(t *inboxOffer) bool { return !t.State.Open() })
+	b.Sent = dropOldestEnded(b.Sent, func(s *sentOffer) bool { return !s.canBeReceived() })
+	b.Inbox = dropOldestEnded(b.Inbox, func(t *inboxOffer) bool { return !t.State.Open() })
 }
 
-func dropOldest[T any](list []T, isEnded func(T) bool) []T {
+func dropOldestEnded[T any](list []T, isEnded func(T) bool) []T {
 	ended := 0
 	for i, o := range slices.Backward(list) {
 		if !isEnded(o) {

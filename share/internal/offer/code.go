@@ -21,7 +21,7 @@ import (
 type codedOffer struct{ *sentOffer }
 
 func (s codedOffer) run(ctx context.Context) {
-	s.desk.runWhileConditionHolds(ctx, s.isOpen, s.announceCode)
+	s.desk.runWhileConditionHolds(ctx, s.isOpen, s.keepAnnouncingCode)
 }
 
 func (s codedOffer) opensByCode() bool { return true }
@@ -34,7 +34,7 @@ func (s codedOffer) applyReceiverState(t *report.OfferTaker, state report.OfferS
 		return "" // a request that was late, or the receiver downloads the files again
 	}
 	setTakerState(t, state)
-	return s.endStateIfFull()
+	return s.endStateIfUsedUp()
 }
 
 // parseCode returns the code of the offer. After the end, and at a holder, it has only the number, which is not secret.
@@ -69,12 +69,12 @@ func (d *Desk) serveCode(ctx context.Context, s network.Stream) error {
 	var o *sentOffer
 	var code names.Code
 	_, err := authenticateReceiver(s, func(number string) (_ codeCheck, err error) {
-		o, code, err = d.findOfferByCodeNumber(number, p)
+		o, code, err = d.findOfferAndCheckAdmission(number, p)
 		byToken := len(number) == names.TokenLen
-		return codeCheck{Words: code.Words, Judge: func(right bool) (int, error) { return o.recordCodeAttempt(p, right, byToken) }}, err
+		return codeCheck{Words: code.Words, Judge: func(right bool) (int, error) { return o.admitOrCountWrongCode(p, right, byToken) }}, err
 	}, d.cfg.Node.ID(), p, rand.Reader)
 	if errors.As(err, new(*wrongWordsError)) {
-		o.endIfNoTriesLeft(func() { closeAndAwaitPeer(s) })
+		o.endOfferOrPrepareTokens(func() { closeAndAwaitPeer(s) })
 	}
 	if isRefusal(err) || errors.Is(err, errNoCode) {
 		return nil // the refusal was already sent; an error would reset the stream, and the other side might never read the refusal
@@ -133,9 +133,9 @@ const (
 	awaitCloseBytes = 4096 // limit for what the other side may still send
 )
 
-// findOfferByCodeNumber returns the offer whose code has this number or token, and the code, or the reason why p can't
-// open it. Web pages send only the first four digits of a number.
-func (d *Desk) findOfferByCodeNumber(number string, p peer.ID) (_ *sentOffer, _ names.Code, err error) {
+// findOfferAndCheckAdmission returns the offer whose code has this number or token, and that code. The error is the reason why p
+// can't open the offer. Web pages send only the first four digits of a number.
+func (d *Desk) findOfferAndCheckAdmission(number string, p peer.ID) (_ *sentOffer, _ names.Code, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	err = errNoCode
@@ -167,15 +167,16 @@ func (s *sentOffer) checkAdmission(p peer.ID, byToken bool) error {
 		return errCodeUsed
 	case s.hasAdmitted(p) || s.Left > 0 || s.findIdleReceiver() >= 0:
 		return nil
-	case s.hasOpenReceiver() && !s.hasExpired():
+	case s.hasUnfinishedReceiver() && !s.hasExpired():
 		return ErrCodeBusy
 	}
 	return errCodeUsed
 }
 
-// recordCodeAttempt locks desk.mu, and records whether p knew the words of the code. It returns how many more wrong
-// codes p can try. If p has opened the offer before, it does not count as another receiver.
-func (s *sentOffer) recordCodeAttempt(p peer.ID, right, byToken bool) (left int, err error) {
+// admitOrCountWrongCode locks desk.mu, and records whether p knew the words of the code. If p knew them, it becomes a receiver.
+// Otherwise the result is how many more wrong codes p can try. If p has opened the offer before, it does not count as another
+// receiver.
+func (s *sentOffer) admitOrCountWrongCode(p peer.ID, right, byToken bool) (left int, err error) {
 	d := s.desk
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -195,7 +196,7 @@ func (s *sentOffer) recordCodeAttempt(p peer.ID, right, byToken bool) (left int,
 				taker.Alias = names.Escape(n.Alias)
 			}
 		}
-		s.reserveReceiverSlot()
+		s.takeFreeOrIdleSlot()
 		s.addReceiver(taker)
 		d.saveOffers()
 	}

@@ -40,7 +40,7 @@ func (d *Desk) findStoredSealedOffer(id string, p peer.ID) (_ custody, ok bool) 
 
 func (s custody) run(ctx context.Context) {
 	if s.desk.evaluateUnderLock(s.lacksFiles) {
-		s.desk.runWhileConditionHolds(ctx, s.isOpen, s.downloadFiles) // not only while it lacks files, because the sender must learn that they are here
+		s.desk.runWhileConditionHolds(ctx, s.isOpen, s.downloadFiles) // continues after the last file has arrived, because it must still notify the sender
 		if now := s.snapshotOffer(); !now.State.Open() {              // tell the sender, which otherwise learns it later
 			s.desk.notifyPeer(context.WithoutCancel(ctx), s.From, s.desk.newStateReport(s.ID, custody{codedOffer{now}}.getStateForSender()))
 		}
@@ -54,7 +54,8 @@ func (s custody) lacksFiles() bool { return s.Stored != nil && len(s.Paths) < le
 
 func (s custody) opensByCode() bool { return !s.lacksFiles() }
 
-// isAbandoned reports whether nothing has arrived for idleMax, so that the offer takes up room for that long only.
+// isAbandoned reports whether files are missing and nothing has arrived for idleMax. The offer then ends, so that it no longer
+// takes up space.
 func (s custody) isAbandoned(now time.Time) bool {
 	if s.lacksFiles() && s.given.IsZero() {
 		s.given = now

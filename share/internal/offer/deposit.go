@@ -55,14 +55,14 @@ func (f *sealedFiles) newHead(o report.Offer, alias, number string) *head {
 }
 
 func (s deposit) run(ctx context.Context) {
-	s.keepSendingOffer(ctx, s.newRequest)
-	s.desk.runWhileConditionHolds(ctx, func() bool { return s.State == report.OfferLeft }, s.awaitHolderReport)
+	s.keepSendingOffer(ctx, s.newDeliveryMessage)
+	s.desk.runWhileConditionHolds(ctx, func() bool { return s.State == report.OfferLeft }, s.finishOnHolderReport)
 	s.desk.runWhileConditionHolds(ctx, func() bool { return s.Untold }, s.withdrawOffer)
 }
 
-// newRequest locks desk.mu, and returns the request that delivers the offer to its holder. It is empty if the offer has
-// just ended.
-func (s deposit) newRequest() message {
+// newDeliveryMessage locks desk.mu, and returns the request that delivers the offer to its holder. It is empty if the
+// offer has just ended.
+func (s deposit) newDeliveryMessage() message {
 	now := s.snapshotOffer()
 	f, number := now.Stored, now.parseCode().ShortNumber()
 	if f == nil {
@@ -84,13 +84,13 @@ func (s deposit) offerForDisplay() report.Offer {
 	return o
 }
 
-// awaitHolderReport waits until the holder reports how the offer has ended.
-func (s deposit) awaitHolderReport(ctx context.Context) {
+// finishOnHolderReport waits until the holder reports how the offer has ended.
+func (s deposit) finishOnHolderReport(ctx context.Context) {
 	for attempt := range s.desk.retryAttempts(ctx) {
 		begun := time.Now()
 		state, err := s.desk.awaitOfferEndAtSender(ctx, context.Background(), s.Holder, s.ID)
 		if err == nil {
-			if !s.isValidReport(state) {
+			if !s.mayReceiverReport(state) {
 				state = report.OfferEnded
 			}
 			s.finishOffer(state)
@@ -117,18 +117,18 @@ func (s deposit) endEarly(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
 	defer cancel()
-	if _, err := d.askPeerWithRetries(ctx, s.Holder, s.newEndRequest()); err != nil {
+	if _, err := d.askPeerWithRetries(ctx, s.Holder, s.newEndMessage()); err != nil {
 		return fmt.Errorf("the peer that stores the offer can't be reached, so the code still works: %w", errors.Join(report.ErrUnreachable, err))
 	}
 	return s.finishOffer(report.OfferEnded)
 }
 
-// withdrawOffer tells the holder that the sender has ended the offer. It tries this until the offer expires,
-// because the holder may have everything without the sender knowing it, and its code would still work.
+// withdrawOffer tells the holder that the sender has ended the offer. It retries until the offer expires. The holder may have all
+// files without the sender knowing, and then the code would still work.
 func (s deposit) withdrawOffer(ctx context.Context) {
 	d := s.desk
 	for range d.retryAttempts(ctx) {
-		if _, err := d.askPeer(ctx, s.Holder, s.newEndRequest()); err == nil || d.evaluateUnderLock(s.hasExpired) {
+		if _, err := d.askPeer(ctx, s.Holder, s.newEndMessage()); err == nil || d.evaluateUnderLock(s.hasExpired) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			s.Untold, s.Problem, s.ProblemKey = false, "", ""
@@ -231,7 +231,7 @@ var ErrNumberUsed = errors.New("the number of the code is in use")
 func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
 	s := deposit{directOffer{d.newSentOffer(l.Offer, l.Paths, l.Paths)}}
 	s.To, s.Sealed, s.Stored = s.Holder, true, &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
-	m := s.newRequest() // now, because Run may deliver the offer as soon as it is in the book
+	m := s.newDeliveryMessage() // now, because Run may deliver the offer as soon as it is in the book
 	d.mu.Lock()
 	err := d.addSentOffer(s.sentOffer)
 	d.mu.Unlock()
@@ -254,7 +254,7 @@ func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
 	if l.Longer != nil && l.Longer.Note != "" && answer.Number == l.Longer.Number && s.canBeReceived() {
 		s.Code = names.Code{Number: answer.Number, Words: s.parseCode().Words}.String()
 	}
-	d.saveOffers() // if it fails, only a restart ends the offer early
+	d.saveOffers() // ignore the error: the offer works, but a restart ends it if Keep was not stored
 	return s.offerForDisplay(), nil
 }
 

@@ -143,8 +143,8 @@ func (d *Desk) awaitState(ctx context.Context, reached func() bool) {
 	}
 }
 
-// runWhileConditionHolds calls work if the function holds returns true, and cancels its context when that no
-// longer is so.
+// runWhileConditionHolds calls work if the function holds returns true. It cancels the context of work as soon as holds returns
+// false.
 func (d *Desk) runWhileConditionHolds(ctx context.Context, holds func() bool, work func(context.Context)) {
 	if ctx.Err() != nil || !d.evaluateUnderLock(holds) {
 		return
@@ -210,7 +210,7 @@ const (
 func (d *Desk) expireOffers(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := d.Changed()
-		expired, tick := d.findExpiredOffers(time.Now())
+		expired, tick := d.applyOfferDeadlines(time.Now())
 		for _, s := range expired {
 			s.finishOffer(report.OfferExpired)
 		}
@@ -222,9 +222,10 @@ func (d *Desk) expireOffers(ctx context.Context) {
 	}
 }
 
-// findExpiredOffers returns the expired offers of this peer, and a timer for the next check, which is nil if no offer
-// is open. It also marks expired offers in the inbox.
-func (d *Desk) findExpiredOffers(now time.Time) (expired []*sentOffer, tick <-chan time.Time) {
+// applyOfferDeadlines marks the expired offers in the inbox. It returns the expired offers from this peer, which the caller must
+// end. An expired offer that is being downloaded stays open, but accepts no further receivers. The result tick is the timer for
+// the next check, or nil if no offer is open.
+func (d *Desk) applyOfferDeadlines(now time.Time) (expired []*sentOffer, tick <-chan time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var waits []time.Duration
@@ -240,7 +241,7 @@ func (d *Desk) findExpiredOffers(now time.Time) (expired []*sentOffer, tick <-ch
 			expired = append(expired, s)
 		case !isDeadlinePassed(end, s.clock, now):
 			waits = append(waits, end.Sub(now))
-		case s.isDownloading(now):
+		case s.isBeingDownloaded(now):
 			late, s.Left = late || s.Left > 0, 0 // accept no further receivers
 			waits = append(waits, expireEvery)
 		default:
@@ -269,8 +270,9 @@ func (d *Desk) findExpiredOffers(now time.Time) (expired []*sentOffer, tick <-ch
 	return expired, tick
 }
 
-// isDeadlinePassed reports whether the end of an offer has come. clock is a reading of the monotonic clock from its
-// beginning, or zero. With it, an offer does not last longer if the clock is set back or the machine sleeps.
+// isDeadlinePassed reports whether the end of an offer has come. clock is the time at which the offer began, with a reading of
+// the monotonic clock, or zero. Both clocks are checked, so that an offer does not last longer if the wall clock is set back or
+// the machine sleeps.
 func isDeadlinePassed(end, clock, now time.Time) bool {
 	return !now.Round(0).Before(end) || !clock.IsZero() && now.Sub(clock) >= end.Sub(clock.Round(0))
 }
@@ -283,7 +285,7 @@ func (d *Desk) saveOffers() error {
 	d.book.dropOldOffers()
 	for _, t := range d.book.Inbox {
 		if !t.State.Open() {
-			t.Note = nil // it has the keys of the files
+			t.Note = nil // forget the note, because it contains the keys of the files
 		}
 	}
 	d.allowed = d.book.indexOffersByPath()

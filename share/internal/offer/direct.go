@@ -11,21 +11,21 @@ import (
 // directOffer is an offer to one peer, which is in the field To.
 type directOffer struct{ *sentOffer }
 
-func (s directOffer) run(ctx context.Context) { s.keepSendingOffer(ctx, s.newRequest) }
+func (s directOffer) run(ctx context.Context) { s.keepSendingOffer(ctx, s.newDeliveryMessage) }
 
 func (s directOffer) opensByCode() bool { return false }
 
-// newRequest locks desk.mu, and returns the request that delivers the offer to its receiver.
-func (s directOffer) newRequest() message {
+// newDeliveryMessage locks desk.mu, and returns the request that delivers the offer to its receiver.
+func (s directOffer) newDeliveryMessage() message {
 	return message{Op: opOffer, Offer: newHead(s.snapshotOffer().Offer, s.desk.cfg.Node.Alias())}
 }
 
 // keepSendingOffer sends the offer to its receiver again and again while it is open, because the receiver may
 // be offline.
-func (s directOffer) keepSendingOffer(ctx context.Context, newRequest func() message) {
+func (s directOffer) keepSendingOffer(ctx context.Context, newMessage func() message) {
 	s.desk.runWhileConditionHolds(ctx, s.isOpen, func(ctx context.Context) {
 		for range s.desk.retryAttempts(ctx) {
-			m := newRequest()
+			m := newMessage()
 			if m.Offer == nil || m.Offer.Life <= 0 { // after it has expired, the offer stays open only for a download that has begun
 				continue
 			}
@@ -62,11 +62,11 @@ func (s directOffer) applyReceiverState(t *report.OfferTaker, state report.Offer
 // endEarly also notifies a receiver that has the offer in its inbox, and does not download it now.
 func (s directOffer) endEarly(ctx context.Context) error {
 	if s.desk.evaluateUnderLock(func() bool { t := s.findReceiver(s.To); return t != nil && t.State.Open() && s.followers[s.To] == 0 }) {
-		defer s.desk.notifyPeer(ctx, s.To, s.newEndRequest())
+		defer s.desk.notifyPeer(ctx, s.To, s.newEndMessage())
 	}
 	return s.sentOffer.endEarly(ctx)
 }
 
-func (s directOffer) newEndRequest() message {
+func (s directOffer) newEndMessage() message {
 	return message{Op: opTell, ID: s.ID, State: report.OfferEnded}
 }

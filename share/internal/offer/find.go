@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// provedMax is the maximum number of peers to which this peer proves that it knows a code, and the same again
-	// for peers found by the first word. Any peer can claim to have the code, and can then test one guess of the
+	// provedMax is the maximum number of peers to which this peer proves that it knows a code. Peers that were found by the first
+	// word are counted separately, with the same limit. Any peer can claim to have the code, and can then test one guess of the
 	// secret words.
 	provedMax = 5
 	// askedMax is how many peers are asked whether they have the number of a code, and askParallel how many
@@ -32,9 +32,8 @@ const (
 	askedMax    = 64
 	askParallel = 8
 	proveMax    = 20 * time.Second // timeout for proving the code to one peer, including the dial
-	// askAgain and askAgainMax are the shortest and the longest wait before a peer is asked again if it could
-	// not be reached, or its connection ended early. A connection can end early when two peers dial each
-	// other at the same time.
+	// askAgain and askAgainMax are the shortest and the longest wait before a peer is asked again, after a failed dial or a
+	// connection that ended early. A connection can end early when two peers dial each other at the same time.
 	askAgain    = 50 * time.Millisecond
 	askAgainMax = 10 * time.Second
 	// settleMax is how long the search continues after the first peer has refused the code.
@@ -44,9 +43,9 @@ const (
 	// sender has announced it.
 	searchAgain = time.Second
 	searchEvery = 15 * time.Second
-	// numberAfter is how long the public IPFS DHT is searched only for the number and the first word of a code. Then
-	// it is also searched for the number alone, because earlier versions of the sender announce only that. The servers
-	// of the DHT then see the number.
+	// numberAfter is how long the public IPFS DHT is searched only for the number and the first word of a code. After that time,
+	// the DHT is also searched for the number alone, because senders of earlier versions announce only the number. The servers of
+	// the DHT then see the number.
 	numberAfter = 3 * time.Second
 )
 
@@ -54,7 +53,7 @@ type codeSearch struct {
 	desk *Desk
 	code names.Code // with the verifier in place of the words if the code is long
 	note *seal.Key  // opens the offer of a long code; nil: the code is not long
-	// rendezvous returns that of the code. The first call takes a moment.
+	// rendezvous returns the names.Rendezvous of the code. The first call takes a moment.
 	rendezvous func() names.Rendezvous
 
 	mu      sync.Mutex // guards the fields below
@@ -78,12 +77,12 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	if code.Long() {
 		keys := seal.KeysOfCode(code)
 		f.code.Words, f.note = keys.Verifier, &keys.Note
-		if _, own, err := d.findOfferByCodeNumber(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
+		if _, own, err := d.findOfferAndCheckAdmission(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
 			return report.Offer{}, fmt.Errorf("this peer stores the files of the code for others: use the code on another one: %w", report.ErrRefused)
 		}
 	}
 	f.rendezvous = sync.OnceValue(f.code.Rendezvous)
-	f.askPeers(search, slices.Values(peers), false)
+	f.startAskingPeers(search, slices.Values(peers), false)
 	f.group.Go(func() { f.keepAskingLAN(search) })
 	f.group.Go(func() { f.searchDHTs(search, searching) })
 	<-search.Done()
@@ -107,7 +106,7 @@ func (f *codeSearch) keepAskingLAN(ctx context.Context) {
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: searchAgain, Max: searchEvery}) {
 		round, cancel := patience.WithTimeout(ctx, attempt.Pause)
 		attempt.Pause = 0
-		f.askPeers(ctx, f.desk.cfg.Node.Want(round, f.code.Key()), false)
+		f.startAskingPeers(ctx, f.desk.cfg.Node.Want(round, f.code.Key()), false)
 		<-round.Done() // without a local network, Want returns immediately, so wait here for the end of the round
 		cancel()
 	}
@@ -123,7 +122,7 @@ func (f *codeSearch) searchDHTs(ctx context.Context, searching func()) {
 	f.group.Go(func() {
 		for range attempts {
 			if n.HasIPFS() {
-				f.askPeers(ctx, n.WatchProvidersIPFS(ctx, f.rendezvous().Key), true)
+				f.startAskingPeers(ctx, n.WatchProvidersIPFS(ctx, f.rendezvous().Key), true)
 			}
 		}
 	})
@@ -131,33 +130,33 @@ func (f *codeSearch) searchDHTs(ctx context.Context, searching func()) {
 	for range attempts {
 		if n.HasIPFS() && !waited {
 			waited = true
-			f.searchOwnDHTs(ctx, numberAfter)
+			f.searchDHTsExceptIPFS(ctx, numberAfter)
 		}
 		if n.WaitDHT(ctx) {
-			f.askPeers(ctx, n.FindProviders(ctx, f.code.Key()), false)
+			f.startAskingPeers(ctx, n.FindProviders(ctx, f.code.Key()), false)
 		}
 	}
 }
 
-// searchOwnDHTs searches all DHTs except that of IPFS for the number. It returns after the given time.
-func (f *codeSearch) searchOwnDHTs(ctx context.Context, wait time.Duration) {
+// searchDHTsExceptIPFS searches all DHTs except that of IPFS for the number. It returns after the given time.
+func (f *codeSearch) searchDHTsExceptIPFS(ctx context.Context, wait time.Duration) {
 	const closest = 20 // servers that store a record
 	bounded, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	f.askPeers(ctx, f.desk.cfg.Node.FindProvidersWithin(bounded, f.code.Key(), closest, nil), false)
+	f.startAskingPeers(ctx, f.desk.cfg.Node.FindProvidersWithin(bounded, f.code.Key(), closest, nil), false)
 	<-bounded.Done()
 }
 
-// askPeers asks each peer that was not asked before whether it has an offer with this code. The argument rendezvous reports
-// whether the peers were found by the rendezvous of the code.
-func (f *codeSearch) askPeers(ctx context.Context, peers iter.Seq[peer.AddrInfo], rendezvous bool) {
+// startAskingPeers starts a goroutine for each peer that was not asked before. The goroutine asks whether the peer has an offer
+// with this code. byRendezvous is true if the peers were found by the rendezvous of the code.
+func (f *codeSearch) startAskingPeers(ctx context.Context, peers iter.Seq[peer.AddrInfo], byRendezvous bool) {
 	for p := range peers {
-		if !f.admitPeer(p.ID) {
+		if !f.markAskedIfAllowed(p.ID) {
 			continue
 		}
 		f.group.Go(func() {
 			for range retry.Attempts(ctx, retry.Plan{Min: askAgain, Max: askAgainMax}) {
-				if o, err := f.askPeerWhenSlotFree(ctx, p, rendezvous); f.recordResult(p, o, err) {
+				if o, err := f.proveCodeWhenSlotFree(ctx, p, byRendezvous); f.recordResult(p, o, err) {
 					return
 				}
 			}
@@ -165,8 +164,9 @@ func (f *codeSearch) askPeers(ctx context.Context, peers iter.Seq[peer.AddrInfo]
 	}
 }
 
-// admitPeer reports whether p is asked. Its ID is empty if only its address is known.
-func (f *codeSearch) admitPeer(p peer.ID) bool {
+// markAskedIfAllowed reports whether p may be asked, and if so, marks it as asked. p is empty if only the address of the peer is
+// known.
+func (f *codeSearch) markAskedIfAllowed(p peer.ID) (mayAsk bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.seen[p] && p != "" || len(f.seen) > askedMax || f.desk.cfg.Blocked(p) {
@@ -176,23 +176,23 @@ func (f *codeSearch) admitPeer(p peer.ID) bool {
 	return true
 }
 
-func (f *codeSearch) askPeerWhenSlotFree(ctx context.Context, p peer.AddrInfo, rendezvous bool) (report.Offer, error) {
+func (f *codeSearch) proveCodeWhenSlotFree(ctx context.Context, p peer.AddrInfo, byRendezvous bool) (report.Offer, error) {
 	select {
 	case f.slots <- struct{}{}:
 		defer func() { <-f.slots }()
 	case <-ctx.Done():
 		return report.Offer{}, ctx.Err()
 	}
-	if rendezvous {
-		o, err := f.proveCode(ctx, p, true)
+	if byRendezvous {
+		o, err := f.proveCodeAndGetOffer(ctx, p, true)
 		if errors.Is(err, errNoCode) { // the sender has restarted, and has not computed the rendezvous yet
-			return f.proveCode(ctx, p, false)
+			return f.proveCodeAndGetOffer(ctx, p, false)
 		}
 		return o, err
 	}
-	o, err := f.proveCode(ctx, p, false)
+	o, err := f.proveCodeAndGetOffer(ctx, p, false)
 	if errors.Is(err, ErrCodeTries) || errors.Is(err, errTooManyHave) { // strangers may have used up the tries for the number
-		if o, errToken := f.proveCode(ctx, p, true); !errors.Is(errToken, errNoCode) {
+		if o, errToken := f.proveCodeAndGetOffer(ctx, p, true); !errors.Is(errToken, errNoCode) {
 			return o, errToken
 		}
 	}
@@ -200,7 +200,7 @@ func (f *codeSearch) askPeerWhenSlotFree(ctx context.Context, p peer.AddrInfo, r
 }
 
 // recordResult stores the result of asking p, and reports whether the result is final.
-func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) bool {
+func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) (final bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
@@ -223,9 +223,9 @@ func (f *codeSearch) recordResult(p peer.AddrInfo, o report.Offer, err error) bo
 	return true
 }
 
-// limitCodeAttempts is called for each peer that claims to have an offer with the number or, with byToken, also the
+// reserveCodeProof is called for each peer that claims to have an offer with the number or, with byToken, also the
 // first word. It returns an error after provedMax peers, because each of them can test one guess of the secret words.
-func (f *codeSearch) limitCodeAttempts(byToken bool) error {
+func (f *codeSearch) reserveCodeProof(byToken bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.proved.Enter(byToken, provedMax) {
@@ -253,8 +253,9 @@ func (a *admissionWriter) Write(p []byte) (int, error) {
 	return a.ReadWriter.Write(p)
 }
 
-// proveCode proves the code to one peer, and returns its offer. With byToken it sends a token instead of the number.
-func (f *codeSearch) proveCode(ctx context.Context, p peer.AddrInfo, byToken bool) (_ report.Offer, err error) {
+// proveCodeAndGetOffer proves the code to one peer, and returns its offer. With byToken it sends a token
+// instead of the number.
+func (f *codeSearch) proveCodeAndGetOffer(ctx context.Context, p peer.AddrInfo, byToken bool) (_ report.Offer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, proveMax)
 	defer cancel()
 	n := f.desk.cfg.Node
@@ -273,7 +274,7 @@ func (f *codeSearch) proveCode(ctx context.Context, p peer.AddrInfo, byToken boo
 	if byToken {
 		code.Number = f.rendezvous().Token(n.ID(), p.ID)
 	}
-	proof := &admissionWriter{ReadWriter: s, admit: func() error { return f.limitCodeAttempts(byToken) }}
+	proof := &admissionWriter{ReadWriter: s, admit: func() error { return f.reserveCodeProof(byToken) }}
 	in, err := Prove(proof, code, n.ID(), p.ID, rand.Reader)
 	if err != nil {
 		return report.Offer{}, err

@@ -84,7 +84,7 @@ func (d *Desk) watchSender(ctx, stopped context.Context, o report.Offer) (ended 
 // the stream ended before the offer did. When the context stopped ends, it reports that this peer no longer
 // downloads the offer.
 func (d *Desk) awaitOfferEndAtSender(ctx, stopped context.Context, p peer.ID, id string) (report.OfferState, error) {
-	s, err := d.openRequest(ctx, p, message{Op: opFollow, ID: id, Alias: d.cfg.Node.Alias()})
+	s, err := d.connectAndSendRequest(ctx, p, message{Op: opFollow, ID: id, Alias: d.cfg.Node.Alias()})
 	if err != nil {
 		return "", err
 	}
@@ -105,9 +105,9 @@ func (d *Desk) awaitOfferEndAtSender(ctx, stopped context.Context, p peer.ID, id
 	}
 }
 
-// hasEnded asks the sender of o whether the offer has ended, and if so, records that. The sender may have been
-// unable to report it, for example because it is a web page that was closed.
-func (d *Desk) hasEnded(ctx context.Context, o report.Offer) bool {
+// askAndRecordWhetherEnded asks the sender of o whether the offer has ended, and if so, records that. The sender may
+// have been unable to report it, for example because it is a web page that was closed.
+func (d *Desk) askAndRecordWhetherEnded(ctx context.Context, o report.Offer) (ended bool) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
 	defer cancel()
 	stopped, stop := context.WithCancel(ctx)

@@ -67,9 +67,10 @@ func (s *sentOffer) computeIPFSRendezvous() (all []names.Rendezvous) {
 	return all
 }
 
-// endIfNoTriesLeft locks desk.mu, and ends the offer if nobody can try a code any more. Before that, it prepares the
-// offer for receivers that use the token because strangers have used up the tries for the number.
-func (s *sentOffer) endIfNoTriesLeft(awaitAnswered func()) {
+// endOfferOrPrepareTokens locks desk.mu, and ends the offer if nobody can try a code any more. It calls awaitAnswered first. If
+// the offer stays open, it computes the rendezvous, because receivers need the token once strangers have used up the tries for
+// the number.
+func (s *sentOffer) endOfferOrPrepareTokens(awaitAnswered func()) {
 	if s.snapshotOffer().Tries >= 2*guessesMax {
 		awaitAnswered()
 		s.finishOffer(report.OfferLocked)

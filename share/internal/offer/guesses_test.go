@@ -33,7 +33,7 @@ func makeOffer(t *testing.T, d *Desk) (report.Offer, names.Code) {
 func guess(d *Desk, id string, byToken bool) (count int) {
 	for stranger := 0; ; stranger++ {
 		for try := 0; ; try++ {
-			if _, err := d.findSentOffer(id).recordCodeAttempt(peer.ID(fmt.Sprint(stranger, byToken)), false, byToken); err != nil {
+			if _, err := d.findSentOffer(id).admitOrCountWrongCode(peer.ID(fmt.Sprint(stranger, byToken)), false, byToken); err != nil {
 				if try == 0 {
 					return count
 				}
@@ -74,7 +74,7 @@ func TestGuessesAreLimited(t *testing.T) {
 		if tries := guess(ann, o.ID, false) + guess(ann, o.ID, true); tries != 2*guessesMax {
 			t.Errorf("%d wrong codes were accepted, want %d", tries, 2*guessesMax)
 		}
-		ann.findSentOffer(o.ID).endIfNoTriesLeft(func() {})
+		ann.findSentOffer(o.ID).endOfferOrPrepareTokens(func() {})
 		if now := ann.Sent()[0]; now.State != report.OfferLocked {
 			t.Errorf("after all guesses, the offer is %s", now.State)
 		}
@@ -97,11 +97,11 @@ func TestKeysInIPFS(t *testing.T) {
 			t.Errorf("with IPFS %t, the code %s has the keys %v and %v, want 1 and %d", ipfs, code, first, later, want)
 		}
 		for _, number := range []string{code.Number, code.ShortNumber(), r.Token("bob", n.ID())} {
-			if s, _, err := d.findOfferByCodeNumber(number, "bob"); err != nil || s.ID != o.ID {
-				t.Errorf("findOfferByCodeNumber(%q) = %+v, %v", number, s, err)
+			if s, _, err := d.findOfferAndCheckAdmission(number, "bob"); err != nil || s.ID != o.ID {
+				t.Errorf("findOfferAndCheckAdmission(%q) = %+v, %v", number, s, err)
 			}
 		}
-		if _, _, err := d.findOfferByCodeNumber(r.Token("bob", "ann"), "bob"); !errors.Is(err, errNoCode) {
+		if _, _, err := d.findOfferAndCheckAdmission(r.Token("bob", "ann"), "bob"); !errors.Is(err, errNoCode) {
 			t.Errorf("the token for another sender: %v", err)
 		}
 	}

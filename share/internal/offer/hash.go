@@ -19,9 +19,9 @@ const (
 	sizeMax = 3 * time.Second
 	// hashedEvery is the interval at which a waiting receiver learns how much the sender has hashed.
 	hashedEvery = time.Second
-	// unawareMax is how long a receiver of an earlier version waits for the items. It expects them within
-	// itemsWait. Shortly before, the sender resets the stream, because saved web pages do not try again after
-	// an error message. The code still works.
+	// unawareMax is how long a receiver of an earlier version waits for the items. Such a receiver gives up after itemsWait. The
+	// sender resets the stream shortly before that, and sends no error message, because saved web pages do not try again after
+	// one. The code still works.
 	unawareMax = itemsWait - 30*time.Second
 )
 

@@ -62,7 +62,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 				t.Fatalf("a newer version gets %+v, %v after %s", m, err, time.Since(begun))
 			}
 		}
-		if ended, _ := ann.findExpiredOffers(time.Now()); len(ended) > 0 {
+		if ended, _ := ann.applyOfferDeadlines(time.Now()); len(ended) > 0 {
 			t.Error("the offer expires during the hashing")
 		}
 		if _, err := ann.SetItems(o.ID, o.Items, nil, time.Minute, false); err != nil {
@@ -73,7 +73,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 				t.Errorf("after the hashing: %+v, %v, want the item %q", m, err, want)
 			}
 		}
-		if ended, _ := ann.findExpiredOffers(time.Now().Add(time.Hour)); len(ended) != 1 {
+		if ended, _ := ann.applyOfferDeadlines(time.Now().Add(time.Hour)); len(ended) != 1 {
 			t.Errorf("expired after the lifetime: %d offers, want 1", len(ended))
 		}
 	})
@@ -138,7 +138,7 @@ func TestDeliveredStaysDelivered(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, p := range []peer.ID{"bob", "cat"} {
-			if _, err := ann.findSentOffer(o.ID).recordCodeAttempt(p, true, false); err != nil {
+			if _, err := ann.findSentOffer(o.ID).admitOrCountWrongCode(p, true, false); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -8,7 +8,8 @@ import (
 )
 
 // invitation lets one device join a synced folder. The device proves the code like a receiver, and then asks package synced,
-// which calls Redeem. As with a request, the code works again if a peer has mistaken it for that of an offer.
+// which calls Redeem. If a peer mistakes the invitation for an offer of files, the code is not used up. The same applies to a
+// request.
 type invitation struct{ request }
 
 // Web pages and earlier versions mistake an invitation for an offer. They show invitationText, which tells the user
@@ -18,8 +19,8 @@ const invitationText = "This code is for syncing a folder, not for receiving fil
 // Redeem reports whether p has proved the code of the invitation with this ID to this folder, and then uses up the code.
 func (d *Desk) Redeem(id, folder string, p peer.ID) (admitted bool) {
 	if s := d.findSentOffer(id); s != nil {
-		s.changeOffer(func() report.OfferState {
-			if admitted = s.isInvitationToFolder(folder) && s.claimReceiverSlot(p) && s.hasAdmitted(p); !admitted {
+		s.changeAndMaybeFinish(func() report.OfferState {
+			if admitted = s.isInvitationToFolder(folder) && s.keepOrRegainSlot(p) && s.hasAdmitted(p); !admitted {
 				return ""
 			}
 			setTakerState(s.findReceiver(p), report.OfferDelivered)

@@ -48,8 +48,8 @@ type message struct {
 	Verifier  string `json:"verifier,omitempty"`  // see seal.CodeKeys
 	Receivers int    `json:"receivers,omitempty"` // number of peers that can use the code
 	Room      int64  `json:"room,omitempty"`      // in the answer: number of bytes that the peer can store
-	// If it is set, the holder does not announce Number in the public IPFS DHT. Its answer has Longer.Number in Number
-	// if it accepts that code.
+	// If Longer is set, the holder does not announce Number in the public IPFS DHT. If the holder accepts the longer code, the
+	// field Number of its answer is Longer.Number.
 	Longer *longerCode `json:"longer,omitempty"`
 	// in the answer after an offer: addresses at which web pages reach the peer
 	Pages []string `json:"pages,omitempty"`

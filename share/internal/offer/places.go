@@ -15,9 +15,9 @@ import (
 // formerMax is the maximum length of the list Former. Peers that are no longer in the list must prove the code again.
 const formerMax = 32
 
-// reserveReceiverSlot uses a free place of the offer, or that of a peer that transfers nothing now. It returns false if
+// takeFreeOrIdleSlot uses a free place of the offer, or that of a peer that transfers nothing now. It returns false if
 // there is none.
-func (s *sentOffer) reserveReceiverSlot() bool {
+func (s *sentOffer) takeFreeOrIdleSlot() (ok bool) {
 	if s.Left > 0 {
 		s.Left--
 		return true
@@ -68,15 +68,15 @@ func (s *sentOffer) hasAdmitted(p peer.ID) bool {
 	return s.hasReceiver(p) && !((s.Receive || s.Sync != nil) && s.findReceiver(p).State == report.OfferDeclined)
 }
 
-// claimReceiverSlot reports whether p may download the offer, or send files for the request. If p has lost its place to
+// keepOrRegainSlot reports whether p may download the offer, or send files for the request. If p has lost its place to
 // a peer that transfers nothing now, p gets it back.
-func (s *sentOffer) claimReceiverSlot(p peer.ID) bool {
+func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	former := findPeer(s.Former, p)
 	if s.hasReceiver(p) || former == nil || !s.State.Open() {
 		return s.hasReceiver(p)
 	}
 	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp()}
-	if !s.reserveReceiverSlot() {
+	if !s.takeFreeOrIdleSlot() {
 		return false
 	}
 	s.addReceiver(t)
@@ -88,18 +88,18 @@ func (s *sentOffer) claimReceiverSlot(p peer.ID) bool {
 func (d *Desk) Allows(path string, p peer.ID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.claimReceiverSlot(p) })
+	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.keepOrRegainSlot(p) })
 }
 
-func (s *sentOffer) hasOpenReceiver() bool {
+func (s *sentOffer) hasUnfinishedReceiver() bool {
 	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State.Open() })
 }
 
-// endStateIfFull returns the state in which an offer or request with a code ends because all its places are
+// endStateIfUsedUp returns the state in which an offer or request with a code ends because all its places are
 // used up, or "".
-func (s *sentOffer) endStateIfFull() report.OfferState {
+func (s *sentOffer) endStateIfUsedUp() report.OfferState {
 	switch {
-	case s.Left > 0 || s.hasOpenReceiver():
+	case s.Left > 0 || s.hasUnfinishedReceiver():
 		return ""
 	case slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State == report.OfferDelivered }):
 		return report.OfferDelivered
@@ -114,11 +114,11 @@ func (d *Desk) Loaded(id, address string) error {
 	if s == nil || !d.evaluateUnderLock(s.isOpen) {
 		return errNoOffer
 	}
-	s.changeOffer(func() report.OfferState {
-		s.reserveReceiverSlot() // without a place, the browser has downloaded the offer in addition to the other receivers
+	s.changeAndMaybeFinish(func() report.OfferState {
+		s.takeFreeOrIdleSlot() // without a place, the browser has downloaded the offer in addition to the other receivers
 		s.Takers = append(s.Takers, report.OfferTaker{Alias: address, State: report.OfferDelivered, At: makeTimestamp()})
 		d.saveOffers()
-		return s.endStateIfFull()
+		return s.endStateIfUsedUp()
 	})
 	return nil
 }

@@ -32,7 +32,7 @@ func TestOnlyADeliveryUsesUpACode(t *testing.T) {
 		o := makeFilm(t, d)
 		prove := func(p peer.ID, want error) {
 			t.Helper()
-			if _, err := d.findSentOffer(o.ID).recordCodeAttempt(p, true, false); !errors.Is(err, want) {
+			if _, err := d.findSentOffer(o.ID).admitOrCountWrongCode(p, true, false); !errors.Is(err, want) {
 				t.Errorf("the code of %s is answered with %v, want %v", p, err, want)
 			}
 		}
@@ -70,14 +70,14 @@ func TestAnExpiredCodeAdmitsNobodyElse(t *testing.T) {
 		d := openDesk(t, nodetest.New(t, 1)[0])
 		o := makeFilm(t, d)
 		time.Sleep(59 * time.Minute)
-		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("phone", true, false); err != nil {
+		if _, err := d.findSentOffer(o.ID).admitOrCountWrongCode("phone", true, false); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute)
-		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("laptop", true, false); !errors.Is(err, errCodeUsed) {
+		if _, err := d.findSentOffer(o.ID).admitOrCountWrongCode("laptop", true, false); !errors.Is(err, errCodeUsed) {
 			t.Errorf("after the expiry the code is answered with %v", err)
 		}
-		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("phone", true, false); err != nil {
+		if _, err := d.findSentOffer(o.ID).admitOrCountWrongCode("phone", true, false); err != nil {
 			t.Errorf("the first receiver can't resume: %v", err)
 		}
 	})
@@ -88,7 +88,7 @@ func TestAnIncompleteDeliveryCountsAsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := openDesk(t, nodetest.New(t, 1)[0])
 		o := makeFilm(t, d)
-		if _, err := d.findSentOffer(o.ID).recordCodeAttempt("phone", true, false); err != nil {
+		if _, err := d.findSentOffer(o.ID).admitOrCountWrongCode("phone", true, false); err != nil {
 			t.Fatal(err)
 		}
 		d.findSentOffer(o.ID).recordMissingItems("phone", []report.OfferItem{{Name: "film", Kind: names.KindFile}})
@@ -108,13 +108,13 @@ func TestADeliveredPageIsNotRecordedAsStopped(t *testing.T) {
 		ann.Serve()
 		defer nodetest.Run(t, nodes)()
 		o := makeFilm(t, ann)
-		if _, err := ann.findSentOffer(o.ID).recordCodeAttempt(nodes[1].ID(), true, false); err != nil {
+		if _, err := ann.findSentOffer(o.ID).admitOrCountWrongCode(nodes[1].ID(), true, false); err != nil {
 			t.Fatal(err)
 		}
 		ask := func(m message) *requestStream {
 			t.Helper()
 			m.ID = o.ID
-			s, err := page.openRequest(context.WithoutCancel(t.Context()), nodes[0].ID(), m)
+			s, err := page.connectAndSendRequest(context.WithoutCancel(t.Context()), nodes[0].ID(), m)
 			if err != nil {
 				t.Fatal(err)
 			}

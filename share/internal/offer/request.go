@@ -18,9 +18,8 @@ import (
 // of the request, within the limits of the request. Such a peer may be a web page that can't be dialled, so
 // the downloads use the connection that it has opened.
 //
-// The senders are in Offer.Takers. A
-// sender is accepted until it has sent everything, then delivered. It is declined if it has reported that it
-// sends nothing.
+// The senders are in Offer.Takers. A sender has the state accepted until it has sent everything, and then the state delivered. It
+// has the state declined if it has reported that it sends nothing.
 type request struct{ codedOffer }
 
 const (
@@ -49,10 +48,11 @@ func (r request) applyReceiverState(t *report.OfferTaker, state report.OfferStat
 	return ""
 }
 
-// findOpenFileRequest returns the open request for which p may send files. The caller holds d.mu.
+// findOpenFileRequest returns the open request for which p may send files. If p has lost its place there, it gets the place back;
+// see keepOrRegainSlot. The caller holds d.mu.
 func (d *Desk) findOpenFileRequest(p peer.ID) (_ request, ok bool) {
 	for _, s := range slices.Backward(d.book.Sent) {
-		if r, ok := s.asKind().(request); ok && r.State.Open() && r.claimReceiverSlot(p) && r.hasAdmitted(p) {
+		if r, ok := s.asKind().(request); ok && r.State.Open() && r.keepOrRegainSlot(p) && r.hasAdmitted(p) {
 			return r, true
 		}
 	}
@@ -69,8 +69,8 @@ func (s *sentOffer) countOpenOffers(p peer.ID) (count int) {
 	return count
 }
 
-// countFreeBytes returns how many more bytes a request accepts.
-func (s *sentOffer) countFreeBytes() int64 {
+// countRemainingQuota returns how many more bytes a request accepts.
+func (s *sentOffer) countRemainingQuota() int64 {
 	if s.Max == 0 {
 		return math.MaxInt64 - s.Size
 	}
@@ -79,11 +79,11 @@ func (s *sentOffer) countFreeBytes() int64 {
 
 // acceptOffer accepts o, or returns the reason why the request does not accept it.
 func (r request) acceptOffer(o *report.Offer) (refusal string) {
-	switch fault := findHiddenName(o.Items); {
+	switch fault := refuseHiddenNames(o.Items); {
 	case r.countOpenOffers(o.From) >= requestEach:
 		return "too many offers at a time: wait until the others have arrived"
-	case o.Size > r.countFreeBytes():
-		return fmt.Sprintf("the receiver accepts only %d bytes more", r.countFreeBytes())
+	case o.Size > r.countRemainingQuota():
+		return fmt.Sprintf("the receiver accepts only %d bytes more", r.countRemainingQuota())
 	case r.Count+o.Count > requestItemsMax:
 		return fmt.Sprintf("the receiver accepts only %d files more: put them into a directory", requestItemsMax-r.Count)
 	case fault != "":
@@ -96,9 +96,9 @@ func (r request) acceptOffer(o *report.Offer) (refusal string) {
 	return ""
 }
 
-// findHiddenName returns an error text if the name of an item begins with a dot. The user does not see the names
+// refuseHiddenNames returns an error text if the name of an item begins with a dot. The user does not see the names
 // before the files are saved, and other programs read files such as .profile.
-func findHiddenName(items []report.OfferItem) string {
+func refuseHiddenNames(items []report.OfferItem) (refusal string) {
 	for _, item := range items {
 		if strings.HasPrefix(string(item.Name), ".") {
 			return fmt.Sprintf("%s: names that begin with a dot are not accepted", names.Escape(string(item.Name)))
@@ -122,7 +122,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	}
 	room := t.Size // the request has been forgotten
 	if r != nil {
-		room = r.countFreeBytes() + t.Used
+		room = r.countRemainingQuota() + t.Used
 	}
 	size := int64(0)
 	for _, item := range items {
@@ -134,7 +134,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 		r.Entries -= t.Entries
 	}
 	t.Entries = 0 // a resumed download counts only once
-	switch fault := findHiddenName(items); {
+	switch fault := refuseHiddenNames(items); {
 	case len(items) > t.Count:
 		return nil, fmt.Errorf("it has %d files, and %d were accepted: %w", len(items), t.Count, report.ErrRefused)
 	case fault != "":
@@ -190,7 +190,7 @@ func (s *sentOffer) recordOfferArrival(p peer.ID) (end report.OfferState) {
 	if t := s.findReceiver(p); t != nil && s.countOpenOffers(p) == 0 {
 		t.State, t.At = report.OfferDelivered, makeTimestamp()
 	}
-	if s.Left > 0 || s.hasOpenReceiver() {
+	if s.Left > 0 || s.hasUnfinishedReceiver() {
 		return ""
 	}
 	return report.OfferDelivered

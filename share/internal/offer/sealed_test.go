@@ -65,7 +65,7 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 				t.Fatalf("a valid offer: %+v", answer)
 			}
 		}
-		if _, _, err := nas.findOfferByCodeNumber(leaveMessage().Number, eve); !errors.Is(err, errCodeEarly) || encodeRefusal(err).Error != "early" {
+		if _, _, err := nas.findOfferAndCheckAdmission(leaveMessage().Number, eve); !errors.Is(err, errCodeEarly) || encodeRefusal(err).Error != "early" {
 			t.Errorf("the code of an offer whose files are arriving: %v", err)
 		}
 		if answer := leave(func(m *message) { m.Offer.ID, m.Offer.Size, m.Offer.Items[0].Size = "a2", 5, 5 }); answer.Error != errorNumber {
@@ -93,7 +93,7 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 			t.Errorf("the code is not answered when the files are here: %v", err)
 		}
 		for range 2 * triesMax {
-			if left, err := nas.findSentOffer("a1").recordCodeAttempt(eve, false, false); left < 1 || err != nil {
+			if left, err := nas.findSentOffer("a1").admitOrCountWrongCode(eve, false, false); left < 1 || err != nil {
 				t.Errorf("after a wrong code, %d tries are left, %v", left, err)
 			}
 		}
@@ -104,7 +104,7 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 			t.Errorf("after a restart the holder has %+v", nas.book.Sent)
 		}
 		time.Sleep(time.Hour)
-		if ended, _ := nas.findExpiredOffers(time.Now()); len(ended) != 1 {
+		if ended, _ := nas.applyOfferDeadlines(time.Now()); len(ended) != 1 {
 			t.Errorf("after an hour %d offers have expired", len(ended))
 		}
 		nas.findSentOffer("a1").finishOffer(report.OfferExpired)
@@ -168,7 +168,7 @@ func TestStoredOfferNeedsProgress(t *testing.T) {
 		nas := storeWith(t, nodetest.New(t, 1)[0], nil)
 		hours := 0
 		for bytes := int64(0); ; hours++ {
-			if ended, _ := nas.findExpiredOffers(time.Now()); len(ended) > 0 {
+			if ended, _ := nas.applyOfferDeadlines(time.Now()); len(ended) > 0 {
 				break
 			}
 			bytes = min(bytes+1, 5)

@@ -16,8 +16,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// sentOffer is an offer or a request from this peer, as the book stores it. It has what all kinds have in common. Its
-// fields are guarded by desk.mu. Methods that lock it say so; the others are called with it.
+// sentOffer is an offer or a request from this peer, as the book stores it. It has what all kinds have in common. Its fields are
+// guarded by desk.mu. Methods that lock desk.mu say so in their comments. All other methods must be called with desk.mu locked.
 type sentOffer struct {
 	report.Offer
 	Paths  []string `json:"paths"`            // absolute
@@ -34,8 +34,9 @@ type sentOffer struct {
 	Entries int  `json:"entries,omitempty"` // of a request: number of files and directories in the directories that were sent
 	Untold  bool `json:"untold,omitempty"`  // the sender has ended the sealed offer, and its holder may not know it
 
-	// HideNumber: the number of the code is not announced in the public IPFS DHT, because the code was made while this
-	// peer did not use it.
+	// HideNumber keeps the number of the code out of the public IPFS DHT, because the number has only four digits. Make sets it
+	// if this peer does not use that DHT yet. The holder of a sealed offer sets it if it does not accept the sender's longer
+	// code.
 	HideNumber bool `json:"hide_number,omitempty"`
 	TokenTries int  `json:"token_tries,omitempty"` // how many of the wrong codes in Tries came with the token
 
@@ -68,7 +69,7 @@ type sentOffer struct {
 //	deposit       is sealed, and this peer leaves it at a holder
 //	custody       is sealed, and this peer is its holder
 //
-// Only run and endEarly are called without desk.mu.
+// run and endEarly are called with desk.mu unlocked, and the other methods with it locked.
 type kind interface {
 	// run does the work that the offer needs, until it needs none any more, or until ctx ends.
 	run(ctx context.Context)
@@ -77,7 +78,8 @@ type kind interface {
 	// applyReceiverState changes the offer after the receiver t has reported a state. It returns the state in which the
 	// offer ends, if it does.
 	applyReceiverState(t *report.OfferTaker, state report.OfferState) (end report.OfferState)
-	// opensByCode reports whether this peer checks the code of the offer, or reports why the offer has ended.
+	// opensByCode reports whether this peer answers receivers that present the code of the offer. It also answers them after the
+	// end, to say why the offer has ended.
 	opensByCode() bool
 	// isAbandoned reports whether the offer must end before it expires.
 	isAbandoned(now time.Time) bool
@@ -130,9 +132,9 @@ func (s *sentOffer) isAbandoned(now time.Time) bool {
 	return !s.Suspended.IsZero() && now.After(s.Suspended)
 }
 
-// isDownloading reports whether a receiver that has accepted the offer is downloading it, or was a moment ago.
+// isBeingDownloaded reports whether a receiver that has accepted the offer is downloading it, or was a moment ago.
 // A download that has begun before the offer expired may be completed.
-func (s *sentOffer) isDownloading(now time.Time) bool {
+func (s *sentOffer) isBeingDownloaded(now time.Time) bool {
 	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool {
 		if t.State == report.OfferAccepted && (s.desk.cfg.Giving(t.Peer) || s.arriving > 0) {
 			s.given = now
@@ -225,8 +227,8 @@ func (s *sentOffer) removeFromBook() {
 
 // recordReceiverState locks desk.mu, and stores the state of the offer as its receiver p has reported it.
 func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.OfferState) {
-	s.changeOffer(func() (end report.OfferState) {
-		if !s.State.Open() || !s.hasReceiver(p) && !(state == report.OfferDelivered && s.claimReceiverSlot(p)) || !s.isValidReport(state) {
+	s.changeAndMaybeFinish(func() (end report.OfferState) {
+		if !s.State.Open() || !s.hasReceiver(p) && !(state == report.OfferDelivered && s.keepOrRegainSlot(p)) || !s.mayReceiverReport(state) {
 			return ""
 		}
 		if s.findReceiver(p) == nil {
@@ -242,8 +244,8 @@ func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.Of
 	})
 }
 
-// isValidReport reports whether a receiver may report this state. Only a holder reports that an offer has expired.
-func (s *sentOffer) isValidReport(state report.OfferState) bool {
+// mayReceiverReport reports whether a receiver may report this state. Only a holder reports that an offer has expired.
+func (s *sentOffer) mayReceiverReport(state report.OfferState) bool {
 	_, isDeposit := s.asKind().(deposit)
 	return state.Open() || state == report.OfferDelivered || state == report.OfferDeclined || isDeposit && state == report.OfferExpired
 }
@@ -264,8 +266,8 @@ func (s *sentOffer) setProblem(problem, key string) {
 	}
 }
 
-// changeOffer locks desk.mu and calls change. If that returns a state, the offer then ends with it.
-func (s *sentOffer) changeOffer(change func() (end report.OfferState)) {
+// changeAndMaybeFinish locks desk.mu and calls change. If that returns a state, the offer then ends with it.
+func (s *sentOffer) changeAndMaybeFinish(change func() (end report.OfferState)) {
 	s.desk.mu.Lock()
 	end := change()
 	s.desk.mu.Unlock()

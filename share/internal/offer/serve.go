@@ -87,7 +87,7 @@ const errorOver = "no such offer, or it is over"
 func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p peer.ID, q message) (err error) {
 	d := s.desk
 	d.mu.Lock()
-	if !s.State.Open() || !s.claimReceiverSlot(p) {
+	if !s.State.Open() || !s.keepOrRegainSlot(p) {
 		refusal := errorOver
 		if findPeer(s.Former, p) != nil {
 			refusal = ErrCodeBusy.Error()
@@ -163,7 +163,7 @@ func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Str
 	s.desk.mu.Lock()
 	state := report.OfferEnded
 	switch {
-	case s.State.Open() && s.claimReceiverSlot(p) || s.mayWatchState(p):
+	case s.State.Open() && s.keepOrRegainSlot(p) || s.mayWatchState(p):
 		state = s.stateForWatcher() // also a final state, because a short download may be complete before this request arrives
 	case findPeer(s.Former, p) != nil:
 		state = report.OfferWaiting // another peer downloads now, and p can ask again

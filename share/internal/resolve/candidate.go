@@ -65,7 +65,7 @@ type Candidate struct {
 
 	via      node.Via                    // kind of connection to the first peer in Holders
 	networks []netip.Prefix              // networks of the holders
-	present  []peer.ID                   // publishers that reported the content themselves
+	present  []peer.ID                   // those Publishers that sent their manifest to this peer directly, and not through another peer or a DHT
 	signed   map[peer.ID]report.Manifest // newest manifest of each publisher
 	manifest report.Manifest             // newest manifest of any publisher
 	kinds    map[names.Kind]claim        // the newest manifest of each kind (file or directory); see Disputed
@@ -102,9 +102,9 @@ func (r *Resolver) Find(ctx context.Context, w names.What, o FindOptions) ([]Can
 	return f.Candidates, err
 }
 
-// groupClaimsByContent groups the manifests of the selected publishers by content. All peers that reported some
-// content are its holders, even if they sent the manifest of a publisher that is not selected.
-func (s *search) groupClaimsByContent(which func(peer.ID) bool, tier int) []Candidate {
+// buildCandidates returns one candidate for each content in the manifests of the selected publishers. All peers that reported
+// some content are its holders, even if they sent the manifest of a publisher that is not selected.
+func (s *search) buildCandidates(which func(peer.ID) bool, tier int) []Candidate {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	byID := map[content.ID]*Candidate{}

@@ -17,11 +17,11 @@ import (
 func (r *tiers) resolveByChosenPublisher(f *Outcome, choice report.Choice) (decided bool, err error) {
 	r.search.trail.Note("trust book", func(e *report.Tried) { e.Count, e.Issued = 1, choice.Since })
 	of := func(p peer.ID) bool { return p == choice.Publisher }
-	now := r.search.groupClaimsByContent(of, report.TierBook)
+	now := r.search.buildCandidates(of, report.TierBook)
 	q := r.search.publisherInquiryResult(choice.Publisher)
 	if len(now) == 0 && !q.answered {
 		<-r.strangers // wait for the other peers, because one of them may have the publisher's manifest
-		now, q = r.search.groupClaimsByContent(of, report.TierBook), r.search.publisherInquiryResult(choice.Publisher)
+		now, q = r.search.buildCandidates(of, report.TierBook), r.search.publisherInquiryResult(choice.Publisher)
 	}
 	f.choice = &choice
 	if len(now) == 0 {
@@ -42,7 +42,7 @@ func (r *tiers) resolveByChosenPublisher(f *Outcome, choice report.Choice) (deci
 		r.reportChangedContentConflict(f, choice)
 		return true, nil
 	}
-	return true, r.checkTrustedSourcesAgree(f, choice)
+	return true, r.reconcileWithTrustedSources(f, choice)
 }
 
 // lastDownloadedOrChosen returns the content that this peer last downloaded from the chosen publisher, or else the
@@ -85,7 +85,7 @@ func (r *tiers) reportChangedContentConflict(f *Outcome, choice report.Choice) {
 
 // chosenContent returns the content that the user chose, with the publishers that claim it now.
 func (r *tiers) chosenContent(choice report.Choice) Candidate {
-	for _, c := range r.search.groupClaimsByContent(anyPublisher, report.TierBook) {
+	for _, c := range r.search.buildCandidates(anyPublisher, report.TierBook) {
 		if c.ID == choice.ID {
 			return c
 		}
@@ -93,9 +93,10 @@ func (r *tiers) chosenContent(choice report.Choice) Candidate {
 	return Candidate{ID: choice.ID, Name: choice.Name, Size: -1, Publishers: []peer.ID{choice.Publisher}, Tier: report.TierBook, held: choice.Since}
 }
 
-// checkTrustedSourcesAgree checks whether groups, or publishers with a petname, now contradict an earlier choice of
-// the user. It only considers sources that are more trusted than the publisher was when it was chosen.
-func (r *tiers) checkTrustedSourcesAgree(f *Outcome, choice report.Choice) error {
+// reconcileWithTrustedSources checks whether groups, or publishers with a petname, now contradict an earlier choice of the user.
+// If so, it adds their contents to f and records the conflict. With AcceptChange, their contents replace the chosen one. It only
+// considers sources that are more trusted than the publisher was at the time of the choice.
+func (r *tiers) reconcileWithTrustedSources(f *Outcome, choice report.Choice) error {
 	made := choice.Tier
 	if made == report.TierStrangers && r.trust.Petname(choice.Publisher) != "" {
 		made = report.TierFriends // the publisher got a petname after it was chosen

@@ -23,7 +23,7 @@ type claim struct {
 
 // recordClaim stores the manifest c.manifest and the peers that reported it. It returns false if it ignores c,
 // for example because the publisher is blocked or has published a newer manifest.
-func (s *search) recordClaim(c claim) bool {
+func (s *search) recordClaim(c claim) (accepted bool) {
 	m := c.manifest
 	if s.resolver.Book.Blocked(m.Publisher, m.ID) {
 		return false

@@ -127,7 +127,7 @@ func (q *Request) trustsPublisherMirrors(publisher peer.ID) bool {
 		publisher != "" && (publisher == q.options.From || publisher == q.what.Publisher)
 }
 
-func (q *Request) storeMirrors(m report.Manifest) {
+func (q *Request) addMirrorsIfTrusted(m report.Manifest) {
 	if len(m.Mirrors) == 0 {
 		return
 	}
@@ -157,7 +157,7 @@ func (q *Request) OfferMirrors(ctx context.Context, id content.ID, size int64) e
 			continue
 		}
 		if m, err := manifest.Open(*r.Envelope, time.Now()); err == nil && m.ID == id {
-			q.storeMirrors(m)
+			q.addMirrorsIfTrusted(m)
 		}
 	}
 	for _, s := range q.mirrors[id] {

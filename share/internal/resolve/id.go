@@ -40,9 +40,9 @@ func (k Candidate) Disputed() bool { return len(k.kinds) > 1 && k.ID != content.
 // reported a file with the same ID.
 const kindWait = 300 * time.Millisecond
 
-// askOthersWhetherDir is called after one source has reported that c is a file. It asks the other sources whether c
-// is a directory, and waits at most kindWait until all peers that the user named were asked. It believes the
-// first source that reports a directory, because the downloaded data will prove it.
+// askOthersWhetherDir is called after one source has reported that c is a file. It asks the other sources whether c is a
+// directory. It waits for more sources to connect until it has asked as many as the request names, and takes at most kindWait in
+// all. If a source reports a directory, c becomes one. One report is enough, because the download verifies the listing.
 func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked map[peer.ID]bool) {
 	ctx, cancel := patience.WithTimeout(ctx, kindWait)
 	defer cancel()
@@ -54,7 +54,7 @@ func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked m
 			}
 			asked[s.Peer()] = true
 			other := Candidate{ID: c.ID, Size: -1}
-			if known, _, _ := q.askSourceForKind(ctx, &other, s); known && other.Kind == names.KindDir {
+			if known, _, _ := q.fillCandidateFromSource(ctx, &other, s); known && other.Kind == names.KindDir {
 				c.Name, c.Kind, c.Envelope = other.Name, names.KindDir, other.Envelope
 				return
 			}
@@ -77,7 +77,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		return c, err
 	}
 	for _, r := range records {
-		q.adoptMetadata(&c, r.Share.Name, r.Kind, r.Envelope)
+		q.fillMissingMetadata(&c, r.Share.Name, r.Kind, r.Envelope)
 		c.Scope = &r.Scope
 	}
 	if len(records) == 0 {
@@ -111,7 +111,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 	return c, q.AskKind(ctx, &c)
 }
 
-func (q *Request) adoptMetadata(c *Candidate, name names.Name, kind names.Kind, e *node.Envelope) {
+func (q *Request) fillMissingMetadata(c *Candidate, name names.Name, kind names.Kind, e *node.Envelope) {
 	c.Kind = cmp.Or(c.Kind, kind)
 	if e != nil && (c.Name == "" || c.Name.Lookup() == name.Lookup()) {
 		c.Envelope = *e
@@ -134,7 +134,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 				continue
 			}
 			asked[s.Peer()] = true
-			known, kind, err := q.askSourceForKind(ctx, c, s)
+			known, kind, err := q.fillCandidateFromSource(ctx, c, s)
 			switch {
 			case errors.Is(err, network.ErrReset) || errors.Is(err, manifest.ErrBusy):
 				busy = append(busy, s.Peer())
@@ -188,7 +188,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 // kindRounds is how often AskKind asks a source that is busy. Peers of earlier versions then reset the stream.
 const kindRounds = 3
 
-func (q *Request) askSourceForKind(ctx context.Context, c *Candidate, s fetch.Source) (known bool, held names.Kind, err error) {
+func (q *Request) fillCandidateFromSource(ctx context.Context, c *Candidate, s fetch.Source) (hasManifest bool, replicaKind names.Kind, err error) {
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
 	end, err := manifest.Ask(ctx, q.resolver.Node, peer.AddrInfo{ID: s.Peer()}, wire.MetaRequest{Op: wire.OpID, ID: c.ID.String()},
@@ -196,10 +196,10 @@ func (q *Request) askSourceForKind(ctx context.Context, c *Candidate, s fetch.So
 			if m.ID != c.ID {
 				return &report.CorruptError{ID: c.ID, Reason: "it sent a manifest for other content"}
 			}
-			q.storeMirrors(m)
-			if !known || m.Name.Lookup() == q.what.Name.Lookup() {
-				q.adoptMetadata(c, m.Name, m.Kind, &e)
-				if known = true; m.Kind == names.KindFile {
+			q.addMirrorsIfTrusted(m)
+			if !hasManifest || m.Name.Lookup() == q.what.Name.Lookup() {
+				q.fillMissingMetadata(c, m.Name, m.Kind, &e)
+				if hasManifest = true; m.Kind == names.KindFile {
 					c.Hint = m.Size
 				}
 			}
@@ -210,14 +210,14 @@ func (q *Request) askSourceForKind(ctx context.Context, c *Candidate, s fetch.So
 	if scope, err := end.Scope.Parse(); err == nil && scope != nil {
 		c.Scope = scope
 	}
-	if err == nil && !known && c.Kind == "" { // drop a source whose manifest can't be read, because a directory could otherwise be saved as a file
+	if err == nil && !hasManifest && c.Kind == "" { // drop a source whose manifest can't be read, because a directory could otherwise be saved as a file
 		err = end.Unread(s.Peer())
 	}
 	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 		q.crowd.Drop(s, bad)
 		err = nil
 	}
-	return known, end.Kind, err
+	return hasManifest, end.Kind, err
 }
 
 const manifestWait = 2 * time.Second
@@ -239,7 +239,7 @@ func (q *Request) ManifestOf(ctx context.Context, id content.ID) (e node.Envelop
 			continue
 		}
 		c := Candidate{ID: id, Size: -1}
-		if known, _, _ := q.askSourceForKind(ctx, &c, s); known && c.Kind == names.KindDir {
+		if known, _, _ := q.fillCandidateFromSource(ctx, &c, s); known && c.Kind == names.KindDir {
 			return c.Envelope
 		}
 	}

@@ -84,12 +84,12 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) (q inquiry) {
 		}
 	}
 	if q.err = s.askPeer(ctx, at, false, nil); q.err != nil {
-		if at.Addrs = s.findNeighbor(ctx, p); at.Addrs != nil {
+		if at.Addrs = s.greetAndFindNeighbor(ctx, p); at.Addrs != nil {
 			q.err = s.askPeer(ctx, at, false, nil)
 		}
 	}
 	q.answered = q.err == nil
-	if q.answered && s.isPublisherAnswerCurrent(p) {
+	if q.answered && s.markAnsweredIfCurrent(p) {
 		recordEnd()
 	}
 	g.Wait()
@@ -99,10 +99,10 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) (q inquiry) {
 // meetMax is how long a neighbor may take to answer a greeting.
 const meetMax = time.Second
 
-// findNeighbor sends a hello to the local network, and returns the addresses of p there, or nil if p does not
+// greetAndFindNeighbor sends a hello to the local network, and returns the addresses of p there, or nil if p does not
 // answer. Only a node with node.RoleVisitor does this, because every other peer greets its neighbors at the
 // start.
-func (s *search) findNeighbor(ctx context.Context, p peer.ID) (addrs []ma.Multiaddr) {
+func (s *search) greetAndFindNeighbor(ctx context.Context, p peer.ID) (addrs []ma.Multiaddr) {
 	if s.resolver.Node.Role() != node.RoleVisitor {
 		return nil
 	}
@@ -117,9 +117,9 @@ func (s *search) findNeighbor(ctx context.Context, p peer.ID) (addrs []ma.Multia
 	return nil
 }
 
-// isPublisherAnswerCurrent reports whether the answer of p is as new as the manifests of p from other sources. If so,
+// markAnsweredIfCurrent reports whether the answer of p is as new as the manifests of p from other sources. If so,
 // DHT records of p that are found later are ignored, because p may have withdrawn them.
-func (s *search) isPublisherAnswerCurrent(p peer.ID) bool {
+func (s *search) markAnsweredIfCurrent(p peer.ID) (current bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known, own := s.newest[p], s.itself[p]

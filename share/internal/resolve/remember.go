@@ -36,19 +36,19 @@ func (q *Request) choosePublisher(c Candidate, trust report.Trust) peer.ID {
 	return q.options.From
 }
 
-// Remember is called after a download. It records in the trust book which content the name refers to. It
-// shows an error to the user, but does not return it.
+// Remember is called after a download. It records in the trust book which content the name refers to. If that fails, it only
+// shows the error to the user.
 func (q *Request) Remember(c Candidate) {
 	if q.what.Name == "" || !q.what.ID.IsZero() || q.what.Group != "" ||
 		len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID() {
 		return
 	}
-	if err := q.recordInTrustBook(c); err != nil {
+	if err := q.recordVersionAndChoice(c); err != nil {
 		q.meter.Note("saving the choice for this name failed: %s", names.Escape(err.Error()))
 	}
 }
 
-func (q *Request) recordInTrustBook(c Candidate) error {
+func (q *Request) recordVersionAndChoice(c Candidate) error {
 	trust, err := q.resolver.Book.View()
 	if err != nil {
 		return err
@@ -96,8 +96,8 @@ func (q *Request) recordInTrustBook(c Candidate) error {
 	return q.resolver.Book.Choose(next)
 }
 
-// noteNewVersion tells the user which earlier version a publisher has replaced.
-func (q *Request) noteNewVersion(c Candidate, s *search, trust report.Trust) error {
+// tellUserOfNewVersion tells the user which earlier version a publisher has replaced.
+func (q *Request) tellUserOfNewVersion(c Candidate, s *search, trust report.Trust) error {
 	publisher := q.choosePublisher(c, trust)
 	m, ok := c.signed[publisher]
 	if !ok {

@@ -37,7 +37,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	if needsSources {
 		q.crowd.Listen(ctx, c.ID)
 	}
-	q.storeMirrors(c.manifest)
+	q.addMirrorsIfTrusted(c.manifest)
 	peers := c.Holders
 	if len(peers) == 0 { // no peer has reported that it has the content, so try the peers that the request names
 		peers = slices.Concat(q.options.Peers, q.what.Peers)
@@ -81,7 +81,7 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	if f.silent > 0 {
 		q.meter.Note("%d more peers claim this name but did not respond in time", f.silent)
 	}
-	found, err := q.applyUserPick(ctx, f)
+	found, err := q.pickOrProbeCandidates(ctx, f)
 	if err != nil {
 		return Candidate{}, err
 	}
@@ -90,7 +90,7 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 		found[i].Like = names.Name(known.Like(string(found[i].Name)))
 	}
 	if len(found) > 1 {
-		return Candidate{}, q.ambiguousError(f, found)
+		return Candidate{}, q.recordAndReportAmbiguity(f, found)
 	}
 	c := found[0]
 	if q.decided = f.choice; f.conflict != "" { // the sources contradict the user's earlier choice, so this choice did not decide the result
@@ -99,9 +99,9 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	return c, q.reportAndCheckPublisher(c, trust)
 }
 
-// applyUserPick returns the candidate that the user picked. If the user has not picked one, it returns all
+// pickOrProbeCandidates returns the candidate that the user picked. If the user has not picked one, it returns all
 // candidates, except those that come from unknown publishers and can't be downloaded.
-func (q *Request) applyUserPick(ctx context.Context, f *Outcome) ([]Candidate, error) {
+func (q *Request) pickOrProbeCandidates(ctx context.Context, f *Outcome) ([]Candidate, error) {
 	found := f.Candidates
 	if pick := q.options.Pick; !pick.IsZero() {
 		i := slices.IndexFunc(found, func(c Candidate) bool { return c.ID == pick })
@@ -124,7 +124,7 @@ func (q *Request) applyUserPick(ctx context.Context, f *Outcome) ([]Candidate, e
 	return found, nil
 }
 
-func (q *Request) ambiguousError(f *Outcome, found []Candidate) error {
+func (q *Request) recordAndReportAmbiguity(f *Outcome, found []Candidate) error {
 	slices.SortStableFunc(found, compareCandidates)
 	var ids []content.ID
 	for _, c := range found[:min(len(found), SeenMax)] {
@@ -159,7 +159,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 			names.Escape(string(c.Like)), strings.Join(names.Scripts(string(c.Like)), ", "))
 	}
 	if q.outcome.work != nil {
-		if err := q.noteNewVersion(c, q.outcome.work.search, trust); err != nil {
+		if err := q.tellUserOfNewVersion(c, q.outcome.work.search, trust); err != nil {
 			return err
 		}
 	}
@@ -217,7 +217,7 @@ func (q *Request) NoteDissent(ctx context.Context) {
 		return
 	}
 	told := 0
-	for _, c := range f.work.search.groupClaimsByContent(anyPublisher, report.TierStrangers) {
+	for _, c := range f.work.search.buildCandidates(anyPublisher, report.TierStrangers) {
 		if slices.ContainsFunc(f.Candidates, func(k Candidate) bool { return k.ID == c.ID }) {
 			continue
 		}

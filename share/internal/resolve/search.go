@@ -75,9 +75,8 @@ func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) 
 	}
 }
 
-// startSearchDeadlines returns the context for askAllSources, and sets s.finding and s.lan, the contexts for the local
-// network. They end with ctx, or a short time after the first answers. The caller calls end when askAllSources
-// has returned.
+// startSearchDeadlines returns the context for askAllSources, and sets s.finding and s.lan, the contexts for the local network.
+// All three contexts end with ctx, or a short time after the first answers. The caller calls end when askAllSources has returned.
 func (s *search) startSearchDeadlines(ctx context.Context) (strangers context.Context, end func()) {
 	strangers, cancel := context.WithCancel(ctx)
 	lan, lanEnd := context.WithCancel(strangers)
@@ -100,13 +99,13 @@ func (s *search) askAllSources(ctx context.Context) error {
 	}
 	again := time.After(fetch.SearchAgain)
 	s.askPeersLANAndDHT(ctx)
-	if s.mayRetry() {
+	if s.shouldRepeatSearch() {
 		select {
 		case <-again:
-			before := s.resetResults()
+			before := s.resetReportAndAskedPeers()
 			s.askPeersLANAndDHT(ctx)
 			if ctx.Err() != nil {
-				s.restoreReport(before)
+				s.restoreReportIfBetter(before)
 			}
 		case <-ctx.Done():
 		}
@@ -164,7 +163,7 @@ func (s *search) askLAN(g *sync.WaitGroup) {
 	defer cancel()
 	for p := range s.resolver.Node.Want(ctx, s.name.Key()) {
 		s.trail.Note("local network", func(e *report.Tried) { e.Count++ })
-		if !s.countProvider(&s.near) {
+		if !s.countAndAdmitProvider(&s.near) {
 			break
 		}
 		s.trail.Found(p, report.FoundLAN)
@@ -172,16 +171,17 @@ func (s *search) askLAN(g *sync.WaitGroup) {
 	}
 }
 
-// mayRetry reports whether a DHT has returned no result, and another attempt may help. If a peer did not
+// shouldRepeatSearch reports whether a second search may help, because a DHT was asked and nothing was found. If a peer did not
 // answer a dial, no attempt follows, because a second dial would time out too.
-func (s *search) mayRetry() bool {
+func (s *search) shouldRepeatSearch() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.report.DHT && len(s.newest) == 0 && len(s.report.Corrupt) == 0 && !errors.Is(s.report.DialErr, node.ErrNoAnswer)
 }
 
-// resetResults resets the results before the second call of askPeersLANAndDHT, and returns the report of the first one.
-func (s *search) resetResults() (before report.SearchReport) {
+// resetReportAndAskedPeers resets the results before the second call of askPeersLANAndDHT, and returns the
+// report of the first one.
+func (s *search) resetReportAndAskedPeers() (before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before = s.report
@@ -190,9 +190,9 @@ func (s *search) resetResults() (before report.SearchReport) {
 	return before
 }
 
-// restoreReport restores the report of the first call of askPeersLANAndDHT if that call found providers, and the second
-// call was interrupted before it found any.
-func (s *search) restoreReport(before report.SearchReport) {
+// restoreReportIfBetter restores the report of the first call of askPeersLANAndDHT if that call found providers, and
+// the second call was interrupted before it found any.
+func (s *search) restoreReportIfBetter(before report.SearchReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r := s.report; before.Announced > 0 && r.Announced == 0 && r.Asked == 0 && len(r.Corrupt) == 0 {
@@ -217,8 +217,8 @@ func (s *search) countUnanswered() (n int) {
 	return n
 }
 
-// countProvider counts a provider that was reported, and returns whether it may be asked.
-func (s *search) countProvider(a *askers) bool {
+// countAndAdmitProvider counts a provider that was reported, and returns whether it may be asked.
+func (s *search) countAndAdmitProvider(a *askers) (mayAsk bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a.named++
@@ -355,7 +355,7 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter.Seq[peer.AddrInfo]) {
 	for p := range named {
 		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
-		if !s.countProvider(&s.wide) {
+		if !s.countAndAdmitProvider(&s.wide) {
 			break
 		}
 		s.trail.Found(p, report.FoundDHT)

@@ -174,13 +174,13 @@ func (r *tiers) resolvePublisherName(ctx context.Context, f *Outcome) error {
 	<-r.known
 	q := r.search.publisherInquiryResult(p)
 	of := func(id peer.ID) bool { return id == p }
-	f.Candidates = r.search.groupClaimsByContent(of, r.trust.Tier(p))
+	f.Candidates = r.search.buildCandidates(of, r.trust.Tier(p))
 	if !q.answered || len(f.Candidates) == 0 {
 		<-r.strangers
 		if r.strangerErr != nil {
 			return r.strangerErr
 		}
-		f.Candidates = r.search.groupClaimsByContent(of, r.trust.Tier(p))
+		f.Candidates = r.search.buildCandidates(of, r.trust.Tier(p))
 	}
 	if len(f.Candidates) > 0 || ctx.Err() != nil {
 		return nil
@@ -266,7 +266,7 @@ func (r *tiers) resolveBareName(ctx context.Context, f *Outcome, choice report.C
 	if r.strangerErr != nil {
 		return r.strangerErr
 	}
-	f.Candidates, f.silent = r.search.groupClaimsByContent(anyPublisher, report.TierStrangers), r.search.countUnanswered()
+	f.Candidates, f.silent = r.search.buildCandidates(anyPublisher, report.TierStrangers), r.search.countUnanswered()
 	if len(f.Candidates) > 0 {
 		return nil
 	}
@@ -294,7 +294,7 @@ func (r *tiers) unreachableFriendsError(missing []report.Friend) error {
 // only older versions (for example after its data directory was restored), addFriendAnswers uses the version that
 // was last downloaded from it. If nothing was downloaded from it, addFriendAnswers returns the publisher as missing.
 func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error) {
-	f.Candidates = r.search.groupClaimsByContent(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
+	f.Candidates = r.search.buildCandidates(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
 	for _, friend := range r.trust.Friends {
 		says := slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return slices.Contains(c.Publishers, friend.Peer) })
 		q, refused := r.search.publisherInquiryResult(friend.Peer), r.search.hasOnlyOlderVersions(friend.Peer)

@@ -63,8 +63,8 @@ type job struct {
 	problems report.Problems
 }
 
-// startWithSize is called when the total size of the files is known.
-func (j *job) startWithSize(size int64) error {
+// beginProgressAndCheckSpace is called when the total size of the files is known.
+func (j *job) beginProgressAndCheckSpace(size int64) error {
 	j.meter.Begin(report.PhaseHashing, size)
 	if f, ok := j.w.(*os.File); ok {
 		return disk.CheckSpace(f, seal.SealedSize(size))
@@ -79,7 +79,7 @@ func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
 	}
 	in := &reader{j, f, info}
 	defer in.Close()
-	if err := j.startWithSize(info.Size()); err != nil {
+	if err := j.beginProgressAndCheckSpace(info.Size()); err != nil {
 		return seal.Head{}, err
 	}
 	return seal.WriteFile(j.w, info.Size(), in)
@@ -126,7 +126,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 	if err := w.Walk(j.ctx); err != nil {
 		return seal.Head{}, err
 	}
-	if err := j.startWithSize(total); err != nil {
+	if err := j.beginProgressAndCheckSpace(total); err != nil {
 		return seal.Head{}, err
 	}
 	return seal.WriteDir(j.w, entries, encodeAttrs(attrs), func(p names.Path) (io.ReadCloser, error) {

@@ -22,8 +22,8 @@ const (
 	sharedMax = 1000
 	// browseMax is the maximum time for requesting all pages; manifest.AskMax limits each page.
 	browseMax = 4 * manifest.AskMax
-	// pagesWithoutNewsMax is how many pages without a new share are accepted. A peer that has lost a disk
-	// with many shares sends such pages, and skips up to 512 missing shares on each.
+	// pagesWithoutNewsMax is how many pages without a new share are accepted. Such pages come from a peer that has lost a disk
+	// with many shares, because it skips at most 512 missing shares for each page.
 	pagesWithoutNewsMax = 64
 )
 
@@ -110,7 +110,7 @@ type named struct {
 
 // addPage adds a page of shares. The parameter end is the last line of the answer with this page. If the answer
 // is invalid, addPage returns the reason, otherwise an empty string.
-func (b *shareListing) addPage(page []Listed, end wire.MetaAnswer) string {
+func (b *shareListing) addPage(page []Listed, end wire.MetaAnswer) (fault string) {
 	if fault := end.ListFault(len(page)); fault != "" {
 		return fault
 	}

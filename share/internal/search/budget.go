@@ -35,7 +35,7 @@ func newBudget() *budget {
 }
 
 // reserveLookupMessage reports whether a lookup may send a message, and counts it.
-func (b *budget) reserveLookupMessage() bool {
+func (b *budget) reserveLookupMessage() (ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.reserved == 0 {
@@ -46,16 +46,16 @@ func (b *budget) reserveLookupMessage() bool {
 	return true
 }
 
-// endLookup releases the reserved messages that lookups did not need.
-func (b *budget) endLookup() {
+// releaseLookupBudget releases the reserved messages that lookups did not need.
+func (b *budget) releaseLookupBudget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.reserved = 0
 }
 
 // reservePeerQuery reports whether another peer may be asked, and counts it. If it returns true, the caller must call
-// endDial once.
-func (b *budget) reservePeerQuery() bool {
+// recordDialResult once.
+func (b *budget) reservePeerQuery() (ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.isSpent() {
@@ -66,9 +66,9 @@ func (b *budget) reservePeerQuery() bool {
 	return true
 }
 
-// awaitPeerQueryBudget is like reservePeerQuery, but if the budget is spent, it first waits for running dials. If one
-// of them fails, its part of the budget is free again.
-func (b *budget) awaitPeerQueryBudget(ctx context.Context) bool {
+// awaitAndReservePeerQuery is like reservePeerQuery, but if the budget is spent, it first waits for running dials. If
+// one of them fails, its part of the budget is free again.
+func (b *budget) awaitAndReservePeerQuery(ctx context.Context) (ok bool) {
 	defer context.AfterFunc(ctx, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -87,9 +87,9 @@ func (b *budget) isSpent() bool {
 	return b.sent+b.reserved >= MessagesMax-probesMax*probeHoldersMax
 }
 
-// endDial records whether a peer was reached. An unreachable peer is not counted, because nothing was sent to
+// recordDialResult records whether a peer was reached. An unreachable peer is not counted, because nothing was sent to
 // it.
-func (b *budget) endDial(reached bool) {
+func (b *budget) recordDialResult(reached bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.dialling--; !reached && b.refunds < refundsMax {

@@ -83,7 +83,7 @@ func searchKeys(alternatives [][]string) (keys []searchKey) {
 // that are found for all keys probably have a match. One of them in each network is asked during the lookups,
 // and the other peers after all lookups.
 func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
-	defer s.budget.endLookup()
+	defer s.budget.releaseLookupBudget()
 	if !s.searcher.Node.WaitDHT(ctx) {
 		return
 	}
@@ -96,10 +96,10 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	p := newProviders(keys, len(alternatives) > 1)
 	var lookups sync.WaitGroup
 	for _, k := range keys {
-		lookups.Go(func() { s.lookUpKey(ctx, k, p, g) })
+		lookups.Go(func() { s.findAndAskProviders(ctx, k, p, g) })
 	}
 	lookups.Wait()
-	s.budget.endLookup()
+	s.budget.releaseLookupBudget()
 	s.trail.Note("DHT", func(*report.Tried) {})
 	s.mu.Lock()
 	s.waiting = p.unaskedProviders()
@@ -185,7 +185,9 @@ func (p *providers) unaskedProviders() (rest []peer.AddrInfo) {
 	return rest
 }
 
-func (s *search) lookUpKey(ctx context.Context, key searchKey, all *providers, g *sync.WaitGroup) {
+// findAndAskProviders looks up the providers of one key, and records them in all. It asks a provider at once, in a goroutine of
+// g, if the provider probably has a match and is the first one of its network.
+func (s *search) findAndAskProviders(ctx context.Context, key searchKey, all *providers, g *sync.WaitGroup) {
 	named := 0
 	for p := range s.searcher.Node.FindProvidersWithin(ctx, key.key, key.closest, s.budget.reserveLookupMessage) {
 		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
@@ -215,10 +217,10 @@ func (s *search) lookUpKey(ctx context.Context, key searchKey, all *providers, g
 }
 
 func (s *search) askWaitingProviders(ctx context.Context) {
-	for p, ok := s.nextWaitingProvider(); ok; p, ok = s.nextWaitingProvider() {
+	for p, ok := s.takeWaitingProvider(); ok; p, ok = s.takeWaitingProvider() {
 		switch {
 		case !s.markAsked(p.ID):
-		case !s.budget.awaitPeerQueryBudget(ctx):
+		case !s.budget.awaitAndReservePeerQuery(ctx):
 			s.countSkippedPeer()
 		default:
 			s.askReservedPeer(ctx, p, whereDHT)
@@ -235,9 +237,9 @@ func claimedNetwork(p peer.AddrInfo) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// nextWaitingProvider removes and returns a waiting provider from the network in which the fewest providers were
+// takeWaitingProvider removes and returns a waiting provider from the network in which the fewest providers were
 // asked.
-func (s *search) nextWaitingProvider() (peer.AddrInfo, bool) {
+func (s *search) takeWaitingProvider() (peer.AddrInfo, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiting) == 0 {

@@ -91,7 +91,7 @@ func (h *Hit) addReport(t peerReport) {
 	h.networks = appendIfNew(h.networks, t.network)
 	h.Networks = len(h.networks)
 	h.Reachable = h.Reachable || !h.failed
-	h.countSpelling(m.Name, t.network)
+	h.voteForName(m.Name, t.network)
 }
 
 func appendIfNew[E comparable](list []E, e E) []E {
@@ -101,8 +101,8 @@ func appendIfNew[E comparable](list []E, e E) []E {
 	return append(list, e)
 }
 
-// countSpelling records that a peer in the given network uses the name n, and sets h.Name to the most common name.
-func (h *Hit) countSpelling(n names.Name, network netip.Prefix) {
+// voteForName records that a peer in the given network uses the name n, and sets h.Name to the most common name.
+func (h *Hit) voteForName(n names.Name, network netip.Prefix) {
 	i := slices.IndexFunc(h.names, func(s spelling) bool { return s.name == n })
 	if i < 0 {
 		if len(h.names) == hitNamesMax {

@@ -135,7 +135,7 @@ func TestBudget(t *testing.T) {
 	if b.reserveLookupMessage() {
 		t.Error("the lookup goes on")
 	}
-	b.endLookup()
+	b.releaseLookupBudget()
 	if b.reservePeerQuery() || b.reserveLookupMessage() {
 		t.Errorf("more is asked than there is")
 	}
@@ -150,14 +150,14 @@ func TestBudget(t *testing.T) {
 	for range 3 {
 		b.reserveLookupMessage()
 	}
-	b.endLookup()
+	b.releaseLookupBudget()
 	for asked = 0; b.reservePeerQuery(); asked++ {
 	}
 	if want := peers - 3; asked != want {
 		t.Errorf("%d peers are asked after a short lookup, want %d", asked, want)
 	}
 	for range refundsMax + 5 { // nothing was sent to peers that can't be dialled
-		b.endDial(false)
+		b.recordDialResult(false)
 	}
 	if want := peers - refundsMax; b.sentCount() != want {
 		t.Errorf("%d messages after refunds, want %d", b.sentCount(), want)
@@ -168,32 +168,32 @@ func TestBudget(t *testing.T) {
 // these can't be reached, others are asked.
 func TestBudgetWaitsForDials(t *testing.T) {
 	b := newBudget()
-	b.endLookup()
+	b.releaseLookupBudget()
 	asked := 0
 	for b.reservePeerQuery() {
 		asked++
 	}
 	got := make(chan bool)
-	soon := func() { got <- b.awaitPeerQueryBudget(t.Context()) }
+	soon := func() { got <- b.awaitAndReservePeerQuery(t.Context()) }
 	go soon()
-	b.endDial(false)
+	b.recordDialResult(false)
 	if !<-got {
 		t.Error("what a dead peer gives back is not used")
 	}
 	for range asked - 1 {
-		b.endDial(true)
+		b.recordDialResult(true)
 	}
 	go soon()
-	b.endDial(true) // the last running dial
+	b.recordDialResult(true) // the last running dial
 	if <-got {
 		t.Error("more peers are asked than messages allow")
 	}
 	b = newBudget()
-	b.endLookup()
+	b.releaseLookupBudget()
 	for b.reservePeerQuery() {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	go func() { got <- b.awaitPeerQueryBudget(ctx) }()
+	go func() { got <- b.awaitAndReservePeerQuery(ctx) }()
 	cancel()
 	if <-got {
 		t.Error("a search that is over asks on")

@@ -209,7 +209,7 @@ func (s *search) addGroupHit(e resolve.Indexed) {
 	h.Kind, h.Size, h.Tier = e.Kind, e.Size, min(h.Tier, report.TierGroups)
 	h.Where = appendIfNew(h.Where, whereGroup+e.Group)
 	if h.Name == "" {
-		h.countSpelling(e.Name, netip.Prefix{})
+		h.voteForName(e.Name, netip.Prefix{})
 	}
 	h.holders = append(h.holders, e.Holders[:min(len(e.Holders), hitHoldersMax-min(len(h.holders), hitHoldersMax))]...)
 	h.Reachable = h.Reachable || len(h.holders) > 0 && !h.failed
@@ -247,7 +247,7 @@ func (s *search) askLAN(ctx context.Context, g *sync.WaitGroup) {
 	}
 }
 
-func (s *search) markAsked(p peer.ID) bool {
+func (s *search) markAsked(p peer.ID) (isNew bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.asked[p] {
@@ -275,7 +275,7 @@ func (s *search) countSkippedPeer() {
 // askReservedPeer waits for a free slot and sends the query to a peer that the budget has already counted.
 func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where string) {
 	if s.searcher.Book.Blocked(p.ID, content.ID{}) {
-		s.budget.endDial(false)
+		s.budget.recordDialResult(false)
 		s.trail.Peer(p.ID, func(e *report.Tried) { e.Error = "it is blocked" })
 		return
 	}
@@ -283,14 +283,14 @@ func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where str
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	case <-ctx.Done():
-		s.budget.endDial(false)
+		s.budget.recordDialResult(false)
 		s.recordFailure(p.ID, ctx.Err())
 		return
 	}
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
 	err := s.searcher.Node.Dial(ctx, p)
-	s.budget.endDial(err == nil)
+	s.budget.recordDialResult(err == nil)
 	if err != nil {
 		s.recordFailure(p.ID, err)
 		return

@@ -16,12 +16,12 @@ type contact struct {
 	Seen  time.Time `json:"seen,omitzero"`
 }
 
-func (c contact) describeAddrs(p peer.ID) peer.AddrInfo {
+func (c contact) toAddrInfo(p peer.ID) peer.AddrInfo {
 	return peer.AddrInfo{ID: p, Addrs: parseAddrs(c.Addrs)}
 }
 
-// describeAddrs returns the addresses of this device, and those of the connected ones that the device to may use.
-func (f *folder) describeAddrs(to peer.ID) map[string][]string {
+// listAddrsToSend returns the addresses of this device, and those of the connected ones that the device to may use.
+func (f *folder) listAddrsToSend(to peer.ID) map[string][]string {
 	n := f.syncer.Node
 	all := map[string][]string{n.ID().String(): formatAddrs(append(n.LinkAddrs(), n.Addrs()...))}
 	for _, p := range f.listOnline() {

@@ -47,12 +47,12 @@ var errUnscanned = report.WithKey(errors.New("it was changed here, or something 
 func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
 		usable: map[names.Path]bool{".": true}, dropped: map[string]bool{}}
-	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.flushRecords}
+	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState}
 	gone, wanted := u.findDifferences()
 	var err error
 	if len(gone)+len(wanted) > 0 {
 		f.showProgress(0, 0)
-		err = u.carryOut(ctx, gone, wanted)
+		err = u.saveAndRemoveEntries(ctx, gone, wanted)
 	}
 	f.missing, f.unapplied, f.applyAt = int64(len(gone)+len(wanted))-u.done, &u.Problems, time.Time{}
 	f.pause = min(max(2*f.pause, retryMin), retryMax)
@@ -60,7 +60,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		f.pause = retryMin
 	}
 	if err == nil {
-		u.again = u.recoverMissing(ctx, wanted) || u.again
+		u.again = u.recoverOrGiveUpMissing(ctx, wanted) || u.again
 	}
 	if u.again || errors.Is(err, errInterrupted) {
 		f.applyAt = time.Now()
@@ -82,7 +82,7 @@ func chooseDirMode(dir string) fs.FileMode {
 // out what is excluded on this device.
 func (u *update) findDifferences() (gone, wanted []names.Path) {
 	isIncluded := func(p names.Path, id content.ID) bool {
-		excluded, err := u.rules.Excludes(u.state.findLocal(p), id == index.Dir)
+		excluded, err := u.rules.Excludes(u.state.findLocalPath(p), id == index.Dir)
 		return !excluded && err == nil
 	}
 	for p, v := range u.state.All() {
@@ -101,26 +101,27 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 	return gone, wanted
 }
 
-// carryOut saves the wanted entries, and then removes the others, because a new file may replace one with another name. Only what is
-// in the way, and what is renamed, goes first.
-func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (err error) {
+// saveAndRemoveEntries saves the wanted entries, and then removes the entries in gone. This order is safer, because a new file
+// may be the successor of a file with another name. Two kinds of entries are removed first: those that are in the way, and those
+// that are renamed.
+func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.Path) (err error) {
 	if err := u.Open(); err != nil {
 		return err
 	}
 	defer u.Close()
-	defer func() { err = cmp.Or(u.finishRecords(context.WithoutCancel(ctx)), err) }()
+	defer func() { err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err) }()
 	first, last := u.splitRemovals(gone, wanted)
 	if err := u.removeEntries(ctx, first); err != nil {
 		return err
 	}
-	u.listTakenNames(wanted)
+	u.collectTakenNames(wanted)
 	for _, p := range wanted {
-		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocal(p), u.prepareEntry(ctx, p))); err != nil {
+		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocalPath(p), u.applyOrQueueEntry(ctx, p))); err != nil {
 			return err
 		}
 	}
 	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
-	for _, step := range []func(context.Context) error{u.flushRecords, u.MoveLocal, u.flushRecords, u.downloadTargets} {
+	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.fsyncAndSaveState, u.downloadTargets} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -147,7 +148,7 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 		}
 	}
 	for _, p := range gone {
-		if id := u.state.here[p].ID; index.IsFile(id) && contents[id] || isBelowAny(p, inTheWay) {
+		if id := u.state.here[p].ID; index.IsFile(id) && contents[id] || isAtOrBelowAny(p, inTheWay) {
 			first = append(first, p)
 		} else {
 			last = append(last, p)
@@ -158,7 +159,7 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 
 func (u *update) removeEntries(ctx context.Context, paths []names.Path) error {
 	for _, p := range paths {
-		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocal(p), u.removeEntry(ctx, p))); err != nil {
+		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocalPath(p), u.removeEntry(ctx, p))); err != nil {
 			return err
 		}
 	}
@@ -168,8 +169,9 @@ func (u *update) removeEntries(ctx context.Context, paths []names.Path) error {
 // errLater is the result for an entry that waits for another one, whose problem is reported.
 var errLater = errors.New("it waits for another change")
 
-// collectProblem is like that of placing.Batch, and also has the entry scanned if the user has changed it.
-func (u *update) collectProblem(local string, err error) error {
+// collectProblem records the error of one entry as a problem, so that the update continues. It returns only errors that concern
+// all files; see placing.Batch.CollectProblem. If the user has changed the entry, it schedules a scan of the entry.
+func (u *update) collectProblem(local string, err error) (fatal error) {
 	switch {
 	case errors.Is(err, errLater):
 	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, errUnscanned):
@@ -183,15 +185,15 @@ func (u *update) collectProblem(local string, err error) error {
 	return nil
 }
 
-// isUsable reports whether a directory is on the disk, and was not replaced by a link or another disk, through which nothing may
-// be changed.
-func (u *update) isUsable(dir names.Path) bool {
+// isDirIntact reports whether a directory is on the disk, and was not replaced by a link or a mount point. Nothing may be changed
+// through a link or on another disk.
+func (u *update) isDirIntact(dir names.Path) bool {
 	usable, known := u.usable[dir]
 	if known {
 		return usable
 	}
-	if u.state.here[dir].ID == index.Dir && u.isUsable(index.Parent(dir)) {
-		local := u.state.findLocal(dir)
+	if u.state.here[dir].ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
+		local := u.state.findLocalPath(dir)
 		info, err := u.Root.Lstat(local)
 		if usable = err == nil && info.IsDir() && !disk.IsMountPoint(u.makeAbsolute(local)); !usable {
 			u.rescan[local] = false
@@ -203,18 +205,18 @@ func (u *update) isUsable(dir names.Path) bool {
 
 // removeEntry moves a file to the old versions, or removes a directory.
 func (u *update) removeEntry(ctx context.Context, p names.Path) error {
-	local, was := u.state.findLocal(p), u.state.here[p]
+	local, was := u.state.findLocalPath(p), u.state.here[p]
 	switch {
 	case was.ID.IsZero() || u.isBehindLink(local): // it is not on the disk
-	case !u.isUsable(index.Parent(p)) || was.ID == index.Dir && !u.isUsable(p):
+	case !u.isDirIntact(index.Parent(p)) || was.ID == index.Dir && !u.isDirIntact(p):
 		return errLater
 	case was.ID == index.Dir:
-		if err := u.removeDir(local); err != nil {
+		if err := u.emptyAndRemoveDir(local); err != nil {
 			return err
 		}
 		delete(u.usable, p)
 	default:
-		s, err := u.examineFile(ctx, local, was)
+		s, err := u.checkReplaceable(ctx, local, was)
 		if err == nil && s != nil {
 			if err = u.CheckUnedited(ctx, s); err == nil {
 				err = u.SetAside(s)
@@ -229,7 +231,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 			u.Leaving[local] = s
 		}
 	}
-	u.putHere(p, localFile{})
+	u.setLocalFile(p, localFile{})
 	u.countDone(local)
 	return nil
 }
@@ -244,9 +246,9 @@ func (u *update) isBehindLink(local string) bool {
 	return false
 }
 
-// removeDir removes a directory whose synced entries are gone. What is left in it has never left this device, so it is kept for
-// ever among the old versions.
-func (u *update) removeDir(dir string) error {
+// emptyAndRemoveDir removes a directory whose synced entries are gone. The remaining files exist on this device only, so they are
+// moved to the old versions and kept permanently.
+func (u *update) emptyAndRemoveDir(dir string) error {
 	left, err := readNames(u.Root, dir)
 	if err != nil {
 		return err
@@ -273,9 +275,9 @@ func (u *update) removeDir(dir string) error {
 	return disk.RemoveDir(u.Root, dir)
 }
 
-// examineFile returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error unless the file
-// is as the last scan has found it, and no program uses it.
-func (u *update) examineFile(ctx context.Context, local string, was localFile) (*placing.Source, error) {
+// checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
+// unless the file is as the last scan has found it, and no program uses it.
+func (u *update) checkReplaceable(ctx context.Context, local string, was localFile) (*placing.Source, error) {
 	info, err := u.Root.Lstat(local)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -301,20 +303,20 @@ func (u *update) examineFile(ctx context.Context, local string, was localFile) (
 	return s, nil
 }
 
-// prepareEntry creates a directory, or changes the mode of a file, or adds it to the targets.
-func (u *update) prepareEntry(ctx context.Context, p names.Path) error {
+// applyOrQueueEntry creates a directory or changes the mode of a file at once. A file with new content is added to u.Targets.
+func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	v := u.state.Get(p)
-	if !u.isUsable(index.Parent(p)) || !u.reserveName(p) {
+	if !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
 		return errLater
 	}
-	local, was := u.state.findLocal(p), u.state.here[p]
+	local, was := u.state.findLocalPath(p), u.state.here[p]
 	if !was.ID.IsZero() && index.IsFile(was.ID) != index.IsFile(v.ID) {
 		return errLater // it could not be removed
 	}
 	if v.ID == index.Dir {
 		return u.createDir(ctx, p, local, v.Mode)
 	}
-	s, err := u.examineFile(ctx, local, was)
+	s, err := u.checkReplaceable(ctx, local, was)
 	if err != nil {
 		return err
 	}
@@ -333,7 +335,7 @@ func (u *update) prepareEntry(ctx context.Context, p names.Path) error {
 func (u *update) createDir(ctx context.Context, p names.Path, local string, mode fs.FileMode) error {
 	name := u.state.here[p].Name
 	if name != "" { // see reserveName
-		if err := u.flushRecords(ctx); err != nil {
+		if err := u.fsyncAndSaveState(ctx); err != nil {
 			return err
 		}
 	}
@@ -341,12 +343,13 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, mode
 		return err
 	}
 	u.MarkChanged(path.Dir(local))
-	u.putHere(p, localFile{ID: index.Dir, Name: name})
+	u.setLocalFile(p, localFile{ID: index.Dir, Name: name})
 	u.countDone(local)
 	return nil
 }
 
-// changeMode keeps the recorded identity, so that the next scan reads the file. It may have been edited at the same moment.
+// changeMode keeps the recorded identity, so that the next scan reads the file. The user may have edited the file while its mode
+// was changed.
 func (u *update) changeMode(p names.Path, local string, executable bool) error {
 	file, info, err := openFile(u.Root, local)
 	if err != nil {
@@ -358,7 +361,7 @@ func (u *update) changeMode(p names.Path, local string, executable bool) error {
 	}
 	now := u.state.here[p]
 	now.Executable, now.SeemExecutable = executable, u.seemsExecutable(local)
-	u.putHere(p, now)
+	u.setLocalFile(p, now)
 	u.countDone(local)
 	return nil
 }
@@ -377,7 +380,7 @@ func (u *update) countDone(local string) {
 // recordSaved implements placing.Batch.Saved.
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
-	u.putHere(p, localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written,
+	u.setLocalFile(p, localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written,
 		Executable: t.Entry.Executable, SeemExecutable: u.seemsExecutable(t.Local)})
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
@@ -386,9 +389,9 @@ func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, orig
 	u.countDone(t.Local)
 }
 
-// flushRecords waits until the changes are on the disk, and then records them. In the other order, a power failure could leave
-// a record without its file, which would look like a deletion.
-func (u *update) flushRecords(ctx context.Context) error {
+// fsyncAndSaveState waits until the changes are on the disk, and then records them. In the other order, a power failure
+// could leave a record without its file, which would look like a deletion.
+func (u *update) fsyncAndSaveState(ctx context.Context) error {
 	if err := u.SyncDirs(); err != nil {
 		return err
 	}
@@ -401,20 +404,20 @@ func (u *update) flushRecords(ctx context.Context) error {
 	return u.saveState(u.Root)
 }
 
-// finishRecords also records the files that were moved away without being replaced. The catalog forgets them last, because a
-// renamed file needs the hash tree that it had.
-func (u *update) finishRecords(ctx context.Context) error {
+// recordRemovalsAndSave is like fsyncAndSaveState, but also records the files that were moved away without being replaced. It
+// removes them from the catalog last, because a renamed file needs the hash tree that is stored under its old path.
+func (u *update) recordRemovalsAndSave(ctx context.Context) error {
 	for t, p := range u.paths {
 		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
 			continue
 		} else if s.At != s.Path {
-			u.putHere(p, localFile{Name: u.state.here[p].Name})
+			u.setLocalFile(p, localFile{Name: u.state.here[p].Name})
 			u.dropped[u.makeAbsolute(t.Local)] = true
 		} else if s.Edited {
 			u.rescan[t.Local] = true
 		}
 	}
-	err := u.flushRecords(ctx)
+	err := u.fsyncAndSaveState(ctx)
 	for batch := range slices.Chunk(slices.Sorted(maps.Keys(u.dropped)), catalog.BatchMax) {
 		err = cmp.Or(err, disk.NoSpace(u.syncer.Catalog.ChangeSynced(u.key, nil, batch)))
 	}

@@ -17,7 +17,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// A long download is interrupted for other changes, and then resumes. That takes time, so each further part of it is twice as long.
+// A long download is interrupted for other changes, and then resumes. Resuming takes time, so the time until the next
+// interruption doubles each time, from sliceMin to sliceMax.
 const (
 	sliceMin = 4 * time.Second
 	sliceMax = 10 * time.Minute
@@ -47,7 +48,7 @@ func (u *update) downloadTargets(whole context.Context) error {
 	ctx, cancel := context.WithCancelCause(whole)
 	var watching sync.WaitGroup
 	slice := max(u.slice, sliceMin)
-	watching.Go(func() { u.interruptForNews(ctx, slice, own, cancel) })
+	watching.Go(func() { u.interruptOnOtherChanges(ctx, slice, own, cancel) })
 	meter, seeds := u.newMeter(), saving.EarlierVersion(u.dir)
 	meter.Begin(report.PhaseFetching, size)
 	crowd := u.syncer.Engine.NewCrowd(meter)
@@ -81,7 +82,8 @@ func (u *update) downloadTargets(whole context.Context) error {
 	return cmp.Or(whole.Err(), err)
 }
 
-// mergeProblems adds the problems of a download. A file whose equal twin was not downloaded is only missing, and no problem.
+// mergeProblems adds the problems of a download. Files with the same content are copied from the first one. If that one was not
+// downloaded, the others count as missing, and not as problems.
 func (u *update) mergeProblems(more *report.Problems) {
 	twin := report.ProblemKeyOf(fs.ErrNotExist)
 	if rest := slices.DeleteFunc(slices.Clone(u.Problems.First), func(p report.Problem) bool { return p.Key == twin }); len(rest) < len(u.Problems.First) {
@@ -92,10 +94,10 @@ func (u *update) mergeProblems(more *report.Problems) {
 	}
 }
 
-// interruptForNews cancels a download after the given time, as soon as another device has news, or the user has changed a path
-// that is not in own.
-// If the system does not report changes, there may always be some.
-func (u *update) interruptForNews(ctx context.Context, after time.Duration, own map[string]bool, cancel context.CancelCauseFunc) {
+// interruptOnOtherChanges cancels a download when another device has news, or when the user has changed a path that is not in
+// own. It first lets the download run for the given time. If the system does not report changes, it always assumes that there are
+// some.
+func (u *update) interruptOnOtherChanges(ctx context.Context, after time.Duration, own map[string]bool, cancel context.CancelCauseFunc) {
 	for wait := after; node.Await(ctx, time.After(wait)) == nil; wait = time.Second {
 		news := !u.tree.ReportsAll() || u.tree.HasChanged(func(local string) bool { return !own[local] })
 		if u.withLock(func() { news = news || len(u.inbox) > 0 }); news {

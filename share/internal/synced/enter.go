@@ -20,20 +20,20 @@ import (
 
 // enterChanges reads the files that were found, and enters all changes at once, so that other devices see a rename as a whole.
 func (s *scan) enterChanges(whole bool) error {
-	if err := s.askIfMostVanished(); err != nil {
+	if err := s.guardAgainstMassDeletion(); err != nil {
 		return err
 	}
-	if err := s.readFound(); err != nil {
+	if err := s.hashAndShareFound(); err != nil {
 		return err
 	}
-	s.findMovedCopies()
+	s.markRenamedCopiesGone()
 	ignored := s.findIgnoredInGoneDirs()
 	var dropped []string
 	var entered bool
 	s.withLock(func() {
 		before := s.state.Known[s.state.Run]
-		s.inheritFromGone()
-		dropped = s.enterGone(ignored)
+		s.inheritNameAndMode()
+		dropped = s.enterDueDeletions(ignored)
 		for _, e := range s.found {
 			s.enterFound(e)
 		}
@@ -68,15 +68,16 @@ func (s *scan) enterChanges(whole bool) error {
 	return nil
 }
 
-// findMovedCopies adds the conflict copies to s.gone that were renamed outside the scope of the scan, or while it ran, and were
-// found under their new names. If the new name loses a conflict, the index must not count on the old one as its copy.
-func (s *scan) findMovedCopies() {
+// markRenamedCopiesGone adds renamed conflict copies to s.gone. The scan has found them under their new names, but has missed
+// that the old names are gone: these were outside its scope, or the rename happened during the scan. If the new name loses a
+// conflict, the index must not rely on the old name as its conflict copy.
+func (s *scan) markRenamedCopiesGone() {
 	arrived := map[content.ID]bool{}
 	for _, e := range s.found {
 		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.here[e.path].ID
 	}
 	for _, p := range s.state.Copies() {
-		was, local := s.state.here[p], s.state.findLocal(p)
+		was, local := s.state.here[p], s.state.findLocalPath(p)
 		if !arrived[was.ID] || s.joining || s.state.Get(p).ID != was.ID || slices.ContainsFunc(s.gone, func(g goneFile) bool { return g.path == p }) {
 			continue
 		}
@@ -87,9 +88,9 @@ func (s *scan) findMovedCopies() {
 	}
 }
 
-// findIgnoredInGoneDirs returns the paths of the index that an ignore file excludes, and whose directory has vanished. They were
-// synced before the rule was made, and would bring the directory back. The patterns of this device alone do not count, because
-// other devices have these files.
+// findIgnoredInGoneDirs returns the paths of the index that an ignore file excludes, and whose directory has vanished. These
+// paths were synced before the rule was made. If they stayed in the index, they would bring the directory back. The patterns of
+// this device alone do not count, because other devices have these files.
 func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	dirs := map[names.Path]bool{}
 	for _, g := range s.gone {
@@ -102,7 +103,7 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	}
 	shared := disk.NewRules(s.root, s.system, nil, func(report.Problem) {})
 	for p, v := range s.state.All() {
-		if !v.ID.IsZero() && isBelowAny(index.Parent(p), dirs) {
+		if !v.ID.IsZero() && isAtOrBelowAny(index.Parent(p), dirs) {
 			if excluded, err := shared.Excludes(string(p), v.ID == index.Dir); excluded && err == nil {
 				ignored = append(ignored, p)
 			}
@@ -111,8 +112,8 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	return ignored
 }
 
-// inheritFromGone gives a file that was moved what this disk can't store: its mode, and its name in the index.
-func (s *scan) inheritFromGone() {
+// inheritNameAndMode gives a file that was moved what this disk can't store: its mode, and its name in the index.
+func (s *scan) inheritNameAndMode() {
 	type likeness struct {
 		id   content.ID
 		name string // empty: any
@@ -135,45 +136,45 @@ func (s *scan) inheritFromGone() {
 	}
 }
 
-// enterGone enters the deletions that are due, and returns the absolute paths of all files that this device no longer has. A
-// rename is due at once. The caller holds mu.
-func (s *scan) enterGone(ignored []names.Path) (dropped []string) {
+// enterDueDeletions enters the deletions that are due, and returns the absolute paths of all files that this device no
+// longer has. A rename is due at once. The caller holds mu.
+func (s *scan) enterDueDeletions(ignored []names.Path) (dropped []string) {
 	arrived, files := map[content.ID]bool{}, map[names.Path]bool{}
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
 		}
 	}
-	due := s.vanished.startWaiting(s.gone, func(p names.Path) bool { return s.seen[p] }, s.syncer.DeleteAfter)
+	due := s.vanished.trackPendingDeletions(s.gone, func(p names.Path) bool { return s.seen[p] }, s.syncer.DeleteAfter)
 	isDue := func(g goneFile) bool { return due(g.path) && (!s.holdsBack || path.Base(g.local) == disk.IgnoreFile) }
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	for _, g := range s.gone {
-		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !arrived[g.was.ID] && !isBelowAny(g.path, files) && !isDue(g) {
+		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !arrived[g.was.ID] && !isAtOrBelowAny(g.path, files) && !isDue(g) {
 			waits[index.Parent(g.path)], s.rescan[g.local] = true, false
 			continue
 		}
 		if g.deleted {
-			s.state.Edit(g.path, s.describeDeletion(g.was.ID))
+			s.state.Edit(g.path, s.newDeletionVersion(g.was.ID))
 			deleted[g.path] = true
-		} else if countsForQuestion(g.path, g.was) {
+		} else if countsAsLossIfGone(g.path, g.was) {
 			s.vanished.most--
 		}
 		if path.Base(g.local) == disk.IgnoreFile {
 			s.rescan[path.Dir(g.local)] = false
 		}
-		s.state.putHere(g.path, localFile{})
+		s.state.setLocalFile(g.path, localFile{})
 		delete(s.vanished.since, g.path)
 		dropped = append(dropped, s.makeAbsolute(g.local))
 	}
 	for _, p := range ignored {
-		if isBelowAny(p, deleted) {
-			s.state.Enter(p, s.describeDeletion(s.state.Get(p).ID))
+		if isAtOrBelowAny(p, deleted) {
+			s.state.Enter(p, s.newDeletionVersion(s.state.Get(p).ID))
 		}
 	}
 	return dropped
 }
 
-func (f *folder) describeDeletion(was content.ID) index.Version {
+func (f *folder) newDeletionVersion(was content.ID) index.Version {
 	v := index.Version{Was: was, By: f.syncer.name}
 	if now := time.Now().UnixNano(); (disk.Attrs{Mtime: now}).Fits() {
 		v.Time = now
@@ -195,8 +196,8 @@ func (s *scan) enterFound(e *foundFile) {
 	if s.system.HasModes() && now.SeemExecutable != was.SeemExecutable || now.ID == index.Dir {
 		now.Executable = now.SeemExecutable
 	}
-	brought := was.ID.IsZero() && s.isJoiningAt(e.local)
-	outdated := brought && wanted.Was == now.ID && !wanted.GivenUp || s.restore && isOlder(e, was)
+	brought := was.ID.IsZero() && s.predatesJoin(e.local)
+	outdated := brought && wanted.Was == now.ID && !wanted.GivenUp || s.restore && wasReplacedByOlder(e, was)
 	now.Own = outdated || brought || was.Own && now.ID == was.ID
 	if !outdated && (now.ID != was.ID || now.Executable != was.Executable) {
 		attrs := disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info))
@@ -206,7 +207,7 @@ func (s *scan) enterFound(e *foundFile) {
 		s.state.Edit(e.path, index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Time: attrs.Mtime, By: s.syncer.name,
 			Mode: setExecutable(attrs.Mode, now.Executable || now.ID == index.Dir)})
 	}
-	s.state.putHere(e.path, now)
+	s.state.setLocalFile(e.path, now)
 }
 
 // setExecutable makes a mode executable for its owner and for all who may read it, or for nobody.
@@ -221,7 +222,7 @@ func setExecutable(mode os.FileMode, executable bool) os.FileMode {
 func (s *scan) listStaleInCatalog() (stale []string) {
 	present := map[string]bool{}
 	for p := range s.state.here {
-		present[s.makeAbsolute(s.state.findLocal(p))] = true
+		present[s.makeAbsolute(s.state.findLocalPath(p))] = true
 	}
 	for file, err := range s.syncer.Catalog.FilesOfShare(s.key) {
 		if err == nil && !present[file.Path] {

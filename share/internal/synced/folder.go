@@ -100,7 +100,7 @@ type delivery struct {
 	merged chan struct{} // closed by the loop
 }
 
-func drawRun() uint64 { return rand.Uint64() }
+func newRandomRunID() uint64 { return rand.Uint64() }
 
 // keepInSync runs the loop of the folder, watches its disk and asks its devices for news, until ctx ends.
 func (f *folder) keepInSync(ctx context.Context) {
@@ -136,15 +136,15 @@ func (f *folder) wakeUp() { node.TrySend(f.wake, struct{}{}) }
 
 func (f *folder) keepUpdated(ctx context.Context) {
 	for {
-		answered := f.getAnswer() != ""
+		answered := f.getUserAnswer() != ""
 		err := f.updateOnce(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if answered { // even after an error, because later it might meet another question, such as that about a missing disk
+		if answered { // clear the answer even after an error, or it could be applied to a later question, such as one about a missing disk
 			f.withLock(func() { f.answer = "" })
 		}
-		f.finishUpdate(err)
+		f.reportUpdateResult(err)
 		select {
 		case <-f.tree.Quiet():
 			f.vanished.taken = true
@@ -177,7 +177,7 @@ func (f *folder) choosePause(err error) time.Duration {
 // updateOnce enters the user's changes, merges the news of other devices, and makes the disk like the index. Each step is saved
 // before the next one, and a crash between them leaves only work that the next scan recognizes.
 func (f *folder) updateOnce(ctx context.Context) (err error) {
-	root, err := f.openRoot()
+	root, err := f.openRootAndLoadState()
 	if root != nil {
 		defer root.Close()
 	}
@@ -185,16 +185,16 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 		f.rescan["."], f.verified = false, false
 		return err
 	}
-	defer func() { f.makeRoomIfFull(root, err) }()
-	f.checkClock()
+	defer func() { f.deleteOldVersionsIfFull(root, err) }()
+	f.beginRunIfClockJumped()
 	f.expireOld(root)
-	if f.getRecord().Joining && !f.learnNews() {
+	if f.getRecord().Joining && !f.mergeReceivedNews() {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
 	if err := f.scanChanges(ctx, root); err != nil {
 		return err
 	}
-	f.learnNews()
+	f.mergeReceivedNews()
 	if err := f.saveState(root); err != nil {
 		return err
 	}
@@ -204,17 +204,18 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	return f.applyIndex(ctx, root)
 }
 
-// openRoot opens the folder, and loads the state if necessary. The caller closes the root, even after an error.
-func (f *folder) openRoot() (root *os.Root, err error) {
+// openRootAndLoadState opens the folder, and loads the state if necessary. The caller closes the root, even
+// after an error.
+func (f *folder) openRootAndLoadState() (root *os.Root, err error) {
 	if f.home == nil {
 		if f.home, err = os.OpenRoot(f.syncer.Dir); err != nil {
 			return nil, err
 		}
 	}
 	if err = f.syncer.Mounts.Check(f.dir); err == nil {
-		root, err = f.openOrAsk()
+		root, err = f.openDirOrAskUser()
 	}
-	if err = cmp.Or(f.loadJournals(root), err); err != nil || f.verified {
+	if err = cmp.Or(f.loadStateIfNeeded(root), err); err != nil || f.verified {
 		return root, err
 	}
 	if f.key == 0 {
@@ -224,7 +225,8 @@ func (f *folder) openRoot() (root *os.Root, err error) {
 	return root, disk.NoSpace(err)
 }
 
-// replaceState begins with a state from a journal. Without one, the device has to join again with the files that it has.
+// replaceState replaces the state with one that was loaded from a journal. If loaded is nil, the device has to join again with
+// the files that it has.
 func (f *folder) replaceState(loaded *state) (err error) {
 	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), vanishings{since: map[names.Path]time.Time{}}
 	defer f.news.Ring() // the streams end, because their devices believe that this one knows other stamps
@@ -244,23 +246,24 @@ func (f *folder) getRecord() (r record) {
 	return r
 }
 
-// checkClock begins a new run if the clock has jumped since the last call.
-func (f *folder) checkClock() {
+// beginRunIfClockJumped begins a new run if the clock has jumped since the last call.
+func (f *folder) beginRunIfClockJumped() {
 	now := time.Now()
 	if (now.Round(0).Sub(f.looked.Round(0)) - now.Sub(f.looked)).Abs() > jumpMin {
-		f.withLock(func() { f.state.Run = drawRun() })
+		f.withLock(func() { f.state.Run = newRandomRunID() })
 	}
 	f.looked = now
 }
 
-// learnNews merges the news that have arrived. It reports whether another device has ever answered, or there is none.
-func (f *folder) learnNews() (heard bool) {
+// mergeReceivedNews merges the news that have arrived. It reports whether another device has ever answered, or
+// there is none.
+func (f *folder) mergeReceivedNews() (heard bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, d := range f.inbox {
 		if d.state == f.state {
 			if d.news.Known[f.state.Run] > f.state.Known[f.state.Run] { // this device was set back to a snapshot
-				f.state.Run = drawRun()
+				f.state.Run = newRandomRunID()
 			}
 			f.state.Learn(d.news)
 			f.reclaimGivenUp(d.news)
@@ -287,7 +290,7 @@ func (f *folder) expireOld(root *os.Root) {
 	if err := placing.ExpireOld(&f.old, root, time.Now(), ran, f.syncer.KeepOld); err != nil {
 		f.syncer.Log.Warn("deleting old versions failed", "dir", f.dir, "err", err)
 	}
-	other := findOtherProgram(f.dir)
+	other := findOtherSyncProgram(f.dir)
 	f.withLock(func() {
 		f.record.AlsoSyncedBy = other
 		f.state.ForgetDeletions(time.Now().Add(-deletionsFor).UnixNano())
@@ -296,17 +299,17 @@ func (f *folder) expireOld(root *os.Root) {
 	})
 }
 
-// makeRoomIfFull deletes the oldest old versions after the disk was full. Those of the last day stay, because the user may not have
-// noticed yet that they were replaced.
-func (f *folder) makeRoomIfFull(root *os.Root, err error) {
+// deleteOldVersionsIfFull deletes the oldest old versions after the disk was full. Those of the last day stay, because
+// the user may not have noticed yet that they were replaced.
+func (f *folder) deleteOldVersionsIfFull(root *os.Root, err error) {
 	if errors.Is(err, report.ErrNoSpace) {
 		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.needed+f.inFolder.mark.size, 24*time.Hour)
 	}
 }
 
-// putHere records what is on the disk at p.
-func (f *folder) putHere(p names.Path, now localFile) {
-	f.withLock(func() { f.state.putHere(p, now) })
+// setLocalFile records what is on the disk at p.
+func (f *folder) setLocalFile(p names.Path, now localFile) {
+	f.withLock(func() { f.state.setLocalFile(p, now) })
 }
 
 func (f *folder) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {

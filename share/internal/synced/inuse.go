@@ -36,18 +36,18 @@ func parsePatterns(texts []string) (list []disk.Pattern, err error) {
 // errInUse is the problem of a file that is neither sent nor replaced for now.
 var errInUse = report.WithKey(errors.New("a program is using it"), "entry.in_use", nil)
 
-// isDatabasePart reports whether a file is the log of an SQLite database beside it. Without the database of the same moment, it
-// would damage the one on another device.
-func isDatabasePart(root *os.Root, local string) bool {
+// isDatabaseLog reports whether a file is the log of an SQLite database beside it. A log is never synced, because it would damage
+// a database on another device that is not from the same moment.
+func isDatabaseLog(root *os.Root, local string) bool {
 	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
 		if database, ok := strings.CutSuffix(local, suffix); ok {
-			return isDatabase(root, database)
+			return mayBeDatabase(root, database)
 		}
 	}
 	return false
 }
 
-func isDatabase(root *os.Root, local string) bool {
+func mayBeDatabase(root *os.Root, local string) bool {
 	const header = "SQLite format 3\x00"
 	f, _, err := openFile(root, local)
 	if err != nil {
@@ -60,7 +60,7 @@ func isDatabase(root *os.Root, local string) bool {
 
 // isOpenDatabase reports whether a file is an SQLite database that is incomplete without its log.
 func isOpenDatabase(root *os.Root, local string) bool {
-	return (hasTransaction(root, local+"-wal") || hasTransaction(root, local+"-journal")) && isDatabase(root, local)
+	return (hasTransaction(root, local+"-wal") || hasTransaction(root, local+"-journal")) && mayBeDatabase(root, local)
 }
 
 // hasTransaction reports whether SQLite would use a log or journal. In some modes the file stays for ever, and is empty or begins with zeros.
@@ -76,7 +76,7 @@ func hasTransaction(root *os.Root, journal string) bool {
 }
 
 // hasLockFile reports whether a file must not be replaced, because an office program or SQLite has it open, and would overwrite
-// the new version. Word replaces up to two characters of a long name by its prefix.
+// the new version. In the name of its lock file, Word replaces up to two leading characters of a long file name by "~$".
 func hasLockFile(root *os.Root, local string) bool {
 	dir, name := path.Split(local)
 	runes := []rune(name)
@@ -86,7 +86,7 @@ func hasLockFile(root *os.Root, local string) bool {
 		}
 	}
 	_, err := root.Lstat(local + "-shm")
-	return err == nil && isDatabase(root, local)
+	return err == nil && mayBeDatabase(root, local)
 }
 
 func openFile(root *os.Root, local string) (*os.File, os.FileInfo, error) {

@@ -109,7 +109,7 @@ func (f *folder) checkSamePatterns(exclude []string) error {
 }
 
 func (s *Syncer) createFolder(id string, r record) error {
-	r.AlsoSyncedBy = findOtherProgram(r.Dir)
+	r.AlsoSyncedBy = findOtherSyncProgram(r.Dir)
 	f, err := s.newFolder(id, r)
 	if err == nil {
 		err = os.MkdirAll(s.Dir, 0o700)
@@ -184,13 +184,13 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		return "", err
 	}
 	if f != nil {
-		f.noticeDevice(o.From, "")
+		f.signalDeviceSeen(o.From, "")
 		return dir, f.rejoinFolder(o.From, known)
 	}
 	return dir, s.createFolder(known.folder, record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.listEnvelopes(), Joining: true})
 }
 
-// askToJoin returns the members, to which the device that has invited this one has added it.
+// askToJoin asks the inviting device to add this device to the folder. It returns the members, including this device.
 func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (members, error) {
 	c, closeConn, err := s.dialDevice(ctx, peer.AddrInfo{ID: o.From}, o.Sync.ID)
 	if err != nil {
@@ -216,7 +216,7 @@ func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (
 
 // rejoinFolder continues with a folder from which this device was removed.
 func (f *folder) rejoinFolder(inviter peer.ID, m members) error {
-	if err := f.admitChanges(inviter, m.listEnvelopes()); err != nil {
+	if err := f.mergeMembersAndAuthorize(inviter, m.listEnvelopes()); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -249,7 +249,7 @@ func (s *Syncer) Remove(ctx context.Context, dir, which string) (report.SyncedDe
 		return report.SyncedDevice{}, names.BadWho(fmt.Errorf("%d devices are called \"%s\": name one by its ID: %s", len(found), found[0].Name, listed))
 	}
 	f.endInvitations(ctx)
-	return found[0], f.signAndAdd(f.getMembers().describeRemoval(found[0].Peer))
+	return found[0], f.commitMemberChange(f.getMembers().newRemovalChange(found[0].Peer))
 }
 
 func (f *folder) endInvitations(ctx context.Context) {
@@ -284,7 +284,7 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 		end()
 	}
 	f.endInvitations(ctx)
-	f.announceLeaving(ctx)
+	f.leaveAndTellDevices(ctx)
 	s.changed.Ring()
 	os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // ignore the error: the file may be missing, and does no harm
 	key, err := s.Catalog.OpenSynced(dir, s.Node.ID())
@@ -294,8 +294,8 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	return last, s.Catalog.Remove(key)
 }
 
-func (f *folder) announceLeaving(ctx context.Context) {
-	if f.signAndAdd(f.getMembers().describeRemoval(f.syncer.Node.ID())) != nil {
+func (f *folder) leaveAndTellDevices(ctx context.Context) {
+	if f.commitMemberChange(f.getMembers().newRemovalChange(f.syncer.Node.ID())) != nil {
 		return // it was removed already
 	}
 	ctx, cancel := patience.WithTimeout(ctx, leaveMax)
@@ -305,7 +305,7 @@ func (f *folder) announceLeaving(ctx context.Context) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for p, d := range f.devices {
-		addr := d.describeAddrs(p)
-		telling.Go(func() { f.openConn(ctx, addr) }) // the device takes the change, and then refuses this one
+		addr := d.toAddrInfo(p)
+		telling.Go(func() { f.dialAndGreetDevice(ctx, addr) }) // the greeting delivers the removal; ignore the refusal that follows
 	}
 }

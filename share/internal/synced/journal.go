@@ -28,8 +28,8 @@ import (
 // disk is missing. Then all files have vanished, and the user is asked.
 //
 // A journal has one journalLine per line: a head, and then the changes, which are only appended. Changes count if a commit
-// follows them, so a crash never leaves a part of another device's news. Before it has many outdated lines, a journal is written
-// again with another ID.
+// follows them, so a crash never leaves a part of another device's news. A journal with many outdated lines is rewritten with
+// another ID.
 type journal struct {
 	name    string      // path in its root
 	mark    journalMark // as this process has last seen the file
@@ -103,7 +103,7 @@ func (j *journal) loadState(root *os.Root, folder string) *state {
 			return s
 		}
 		var l journalLine
-		if err != nil || json.Unmarshal(text, &l) != nil || l.Path != "" && !isValidRecord(l) {
+		if err != nil || json.Unmarshal(text, &l) != nil || l.Path != "" && !isValidJournalLine(l) {
 			break
 		}
 		if j.lines++; l.Commit == 0 {
@@ -130,8 +130,8 @@ func (j *journal) readLastCommit(root *os.Root) int64 {
 	return last.Commit
 }
 
-// isValidRecord checks a line, because anybody may have written the journal on a removable disk.
-func isValidRecord(l journalLine) bool {
+// isValidJournalLine checks a line, because anybody may have written the journal on a removable disk.
+func isValidJournalLine(l journalLine) bool {
 	_, badName := names.ParseName(l.Here.Name)
 	return isValidPath(l.Path) && (l.Version == index.Version{} || isValidEntry(l.Path, l.Version)) &&
 		(l.Here.Name == "" || badName == nil && !disk.HasPartialName(l.Here.Name))
@@ -143,7 +143,7 @@ func (s *state) applyLines(lines []journalLine) {
 		s.Forgot.Add(l.Forgot...)
 		if l.Path != "" {
 			s.Put(l.Path, l.Version)
-			s.putHere(l.Path, l.Here)
+			s.setLocalFile(l.Path, l.Here)
 		}
 	}
 }
@@ -278,9 +278,9 @@ func (f *folder) saveState(root *os.Root) error {
 	return nil
 }
 
-// loadJournals loads the state at the start, and when the folder has another journal than the one that this process has left
-// there. root is nil if the folder can't be opened.
-func (f *folder) loadJournals(root *os.Root) error {
+// loadStateIfNeeded loads the state at the start. It loads the state again if the journal in the folder is not the one that this
+// process last wrote. root is nil if the folder can't be opened.
+func (f *folder) loadStateIfNeeded(root *os.Root) error {
 	if f.inHome.current && f.inHome.readMark(f.home, f.id) != f.inHome.mark {
 		f.inHome.current = false
 	}

@@ -24,7 +24,7 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		for _, p := range paths {
 			id := content.Root(fmt.Append(nil, p, s.Known))
 			s.Edit(p, index.Version{ID: id, Was: s.Get(p).ID})
-			s.putHere(p, localFile{ID: id, Name: "local " + string(p)})
+			s.setLocalFile(p, localFile{ID: id, Name: "local " + string(p)})
 		}
 		if err = j.storeState(root, "folder", s); err == nil {
 			text, err = root.ReadFile(j.name)

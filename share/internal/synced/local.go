@@ -40,13 +40,13 @@ type state struct {
 }
 
 func newState() *state {
-	s := &state{Index: index.New(drawRun()), here: map[names.Path]localFile{}, renamed: map[names.Path]names.Path{}, unsaved: map[names.Path]bool{}}
+	s := &state{Index: index.New(newRandomRunID()), here: map[names.Path]localFile{}, renamed: map[names.Path]names.Path{}, unsaved: map[names.Path]bool{}}
 	s.Changed = func(p names.Path) { s.unsaved[p] = true }
 	return s
 }
 
-// putHere records what is on the disk at p.
-func (s *state) putHere(p names.Path, now localFile) {
+// setLocalFile records what is on the disk at p.
+func (s *state) setLocalFile(p names.Path, now localFile) {
 	was := s.here[p]
 	if now == was {
 		return
@@ -68,25 +68,25 @@ func (s *state) countFile(p names.Path, f localFile, sign int64) {
 	if index.IsFile(f.ID) {
 		s.files, s.size = s.files+sign, s.size+sign*f.Identity.Size
 	}
-	if countsForQuestion(p, f) {
+	if countsAsLossIfGone(p, f) {
 		s.counted += sign
 	}
 }
 
-// findLocal returns the path of p on this disk.
-func (s *state) findLocal(p names.Path) string {
+// findLocalPath returns the path of p on this disk.
+func (s *state) findLocalPath(p names.Path) string {
 	if len(s.renamed) == 0 || p == "." {
 		return string(p)
 	}
-	return joinPath(s.findLocal(index.Parent(p)), s.findLocalName(p))
+	return joinPath(s.findLocalPath(index.Parent(p)), s.findLocalName(p))
 }
 
 func (s *state) findLocalName(p names.Path) string {
 	return cmp.Or(s.here[p].Name, path.Base(string(p)))
 }
 
-// findPath returns the path in the index for a name on the disk, which is in NFC.
-func (s *state) findPath(dir names.Path, name names.Name) names.Path {
+// findIndexPath returns the path in the index for a name on the disk, which is in NFC.
+func (s *state) findIndexPath(dir names.Path, name names.Name) names.Path {
 	p := joinPath(dir, string(name))
 	return cmp.Or(s.renamed[p], p)
 }
@@ -106,8 +106,8 @@ func joinPath[T ~string](dir T, name string) T {
 	return dir + "/" + T(name)
 }
 
-// isBelowAny reports whether the set has p or one of its parents, including ".".
-func isBelowAny[T ~string, V any](p T, set map[T]V) bool {
+// isAtOrBelowAny reports whether the set has p or one of its parents, including ".".
+func isAtOrBelowAny[T ~string, V any](p T, set map[T]V) bool {
 	for ; len(set) > 0; p = T(index.Parent(names.Path(p))) {
 		if _, has := set[p]; has || p == "." {
 			return has

@@ -115,8 +115,8 @@ func findMembers(folder string, changes []memberChange) map[peer.ID]memberChange
 
 func (m members) includesDevice(p peer.ID) bool { return m.byPeer[p].Add != "" }
 
-// describeRemoval returns the change that removes p, without the field As.
-func (m members) describeRemoval(p peer.ID) (removal memberChange) {
+// newRemovalChange returns the change that removes p, without the field As.
+func (m members) newRemovalChange(p peer.ID) (removal memberChange) {
 	for _, c := range m.changes {
 		if c.Add == p {
 			removal.Remove = append(removal.Remove, c.id)

@@ -79,7 +79,7 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	phone := ann.addDevice("phone")
 	nas := phone.addDevice("nas")
 	ann.members = nas.members
-	ann.makeChange(ann.describeRemoval(phone.id))
+	ann.makeChange(ann.newRemovalChange(phone.id))
 
 	thief := phone.addDevice("thief")
 	thief.addDevice("accomplice")
@@ -90,7 +90,7 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	if ann.addDevice("phone"); mergeViews(t, ann, thief) != "ann nas phone" {
 		t.Errorf("members = %q, want the phone again after a new invitation", mergeViews(t, ann, thief))
 	}
-	if nas.makeChange(nas.describeRemoval(ann.id)); mergeViews(t, ann, nas) != "nas" {
+	if nas.makeChange(nas.newRemovalChange(ann.id)); mergeViews(t, ann, nas) != "nas" {
 		t.Errorf("members = %q, want neither ann nor the phone that she has added meanwhile", mergeViews(t, ann, nas))
 	}
 

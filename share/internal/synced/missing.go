@@ -17,12 +17,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// The index may want content that is in no folder any more. Its only device was killed while it renamed the file, or its user
-// has edited it again before a conflict copy was saved, or the device was removed.
+// The index may want content that is in no folder any more. This has three causes. The only device with the content was killed
+// while it renamed the file. Or the user of that device edited the file again before a conflict copy was saved. Or that device
+// was removed.
 
-// recoverMissing looks for the contents that were not downloaded among the old versions, and gives up those that no device has.
-// It reports whether the index must be applied again.
-func (u *update) recoverMissing(ctx context.Context, wanted []names.Path) bool {
+// recoverOrGiveUpMissing looks for the contents that were not downloaded among the old versions, and gives up those
+// that no device has. It reports whether the index must be applied again.
+func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path) (applyAgain bool) {
 	missing := map[content.ID]int64{} // with their sizes
 	for t := range u.paths {
 		if t.Identity == (disk.Identity{}) {
@@ -35,19 +36,19 @@ func (u *update) recoverMissing(ctx context.Context, wanted []names.Path) bool {
 			waiting[v.ID] = v.Size
 		}
 	}
-	found := u.searchOldVersions(ctx, waiting)
+	found := u.findAndShareOldVersions(ctx, waiting)
 	if u.withLock(func() { u.settled = true }); found { // only now may other devices ask what this one has
 		return true
 	}
 	lost := slices.Collect(maps.Keys(missing))
-	if lost = u.findLost(ctx, lost[:min(len(lost), askedMax)]); len(lost) == 0 {
+	if lost = u.askWhichAreLost(ctx, lost[:min(len(lost), askedMax)]); len(lost) == 0 {
 		return false
 	}
 	u.withLock(func() {
 		for t, p := range u.paths {
 			if slices.Contains(lost, t.Entry.ID) {
 				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", t.Entry.ID)
-				v := u.describeHere(p)
+				v := u.newVersionFromLocalFile(p)
 				v.GivenUp = true
 				u.state.Enter(p, v)
 			}
@@ -56,10 +57,11 @@ func (u *update) recoverMissing(ctx context.Context, wanted []names.Path) bool {
 	return true
 }
 
-// describeHere returns the file at p on this disk, or its absence, as the version that replaces the one in the index.
-func (f *folder) describeHere(p names.Path) index.Version {
+// newVersionFromLocalFile returns the file at p on this disk, or its absence, as the version that replaces the
+// one in the index.
+func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 	wanted, here := f.state.Get(p), f.state.here[p]
-	v := f.describeDeletion(wanted.ID)
+	v := f.newDeletionVersion(wanted.ID)
 	if index.IsFile(here.ID) {
 		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(cmp.Or(wanted.Mode, 0o644), here.Executable)
 	}
@@ -70,14 +72,15 @@ func (f *folder) describeHere(p names.Path) index.Version {
 func (f *folder) reclaimGivenUp(news index.News) {
 	for p := range news.Versions {
 		if v := f.state.Get(p); v.GivenUp && index.IsFile(v.Was) && v.Was == f.state.here[p].ID {
-			f.state.Enter(p, f.describeHere(p))
+			f.state.Enter(p, f.newVersionFromLocalFile(p))
 			f.state.RestoreParents()
 		}
 	}
 }
 
-// searchOldVersions reports whether it has found one of these contents, and makes it a source. It looks for each only once.
-func (u *update) searchOldVersions(ctx context.Context, missing map[content.ID]int64) bool {
+// findAndShareOldVersions looks for the missing contents among the old versions, and shares the files that it finds, so that
+// downloads can copy them. It looks for each content only once.
+func (u *update) findAndShareOldVersions(ctx context.Context, missing map[content.ID]int64) (foundAny bool) {
 	sizes, searched := map[int64]bool{}, map[content.ID]bool{}
 	for id, size := range missing {
 		if searched[id] = true; !u.searched[id] {
@@ -112,9 +115,9 @@ func (u *update) searchOldVersions(ctx context.Context, missing map[content.ID]i
 	return len(found) > 0
 }
 
-// findLost returns those of the contents that no device has. It returns none unless all devices are online, have looked at their
-// disks, and know exactly what this one knows.
-func (u *update) findLost(ctx context.Context, ids []content.ID) []content.ID {
+// askWhichAreLost returns those of the contents that no device has. It returns none unless all devices are online, have
+// looked at their disks, and know exactly what this one knows.
+func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) []content.ID {
 	var before members
 	var had []content.ID
 	u.withLock(func() { before, had = u.members, u.selectPresent(ids) })
@@ -123,7 +126,7 @@ func (u *update) findLost(ctx context.Context, ids []content.ID) []content.ID {
 		return nil
 	}
 	for _, p := range online {
-		answer, err := u.askForContents(ctx, p, ids)
+		answer, err := u.askWhichArePresent(ctx, p, ids)
 		if err != nil || !maps.Equal(answer.news.Known, u.state.Known) {
 			return nil
 		}
@@ -152,8 +155,8 @@ func (f *folder) selectPresent(ids []content.ID) []content.ID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id content.ID) bool { return !present[id] })
 }
 
-func (f *folder) askForContents(ctx context.Context, p peer.AddrInfo, ids []content.ID) (message, error) {
-	c, closeConn, err := f.openConn(ctx, p)
+func (f *folder) askWhichArePresent(ctx context.Context, p peer.AddrInfo, ids []content.ID) (message, error) {
+	c, closeConn, err := f.dialAndGreetDevice(ctx, p)
 	if err != nil {
 		return message{}, err
 	}

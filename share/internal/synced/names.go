@@ -18,7 +18,7 @@ func (u *update) nameKey(dir names.Path, name string) string {
 	return string(dir) + "/" + names.NFC(name)
 }
 
-func (u *update) listTakenNames(wanted []names.Path) {
+func (u *update) collectTakenNames(wanted []names.Path) {
 	dirs := map[names.Path]bool{}
 	for _, p := range wanted {
 		if u.state.here[p] == (localFile{}) && (u.system.FoldCase || len(u.state.renamed) > 0) {
@@ -36,8 +36,9 @@ func (u *update) listTakenNames(wanted []names.Path) {
 }
 
 // reserveName chooses the name of a new entry on this disk. If it differs from that in the index, it is recorded before the entry
-// is saved, so that the entry never looks like a new one. The result is false if the name will be free soon.
-func (u *update) reserveName(p names.Path) bool {
+// is saved, so that the entry never looks like a new one. The result is false if the name is still used by an entry that is about
+// to be removed.
+func (u *update) reserveName(p names.Path) (reserved bool) {
 	if u.state.here[p] != (localFile{}) {
 		return true
 	}
@@ -51,7 +52,7 @@ func (u *update) reserveName(p names.Path) bool {
 		}
 		if owner := joinPath(dir, name); !taken && (owner == p || u.state.Get(owner).ID.IsZero()) {
 			u.taken[u.nameKey(dir, name)] = p
-			u.putHere(p, localFile{Name: nameIfOther(p, name)})
+			u.setLocalFile(p, localFile{Name: nameIfOther(p, name)})
 			return true
 		}
 	}

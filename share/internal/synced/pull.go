@@ -93,8 +93,8 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 // pullFrom asks a device for news whenever it has some, until the stream breaks.
 func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 	var addr peer.AddrInfo
-	f.withLock(func() { addr = d.describeAddrs(p) })
-	c, closeConn, err := f.openConn(ctx, addr)
+	f.withLock(func() { addr = d.toAddrInfo(p) })
+	c, closeConn, err := f.dialAndGreetDevice(ctx, addr)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 	defer checking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	checking.Go(func() { f.checkConnection(ctx, p, d) })
+	checking.Go(func() { f.keepClosingDeadConns(ctx, p, d) })
 	var asked *state
 	for next := (message{summary: summary{News: true}}); ; {
 		var own index.News
@@ -132,8 +132,9 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 	}
 }
 
-// checkConnection closes dead connections to p as soon as one of the two devices may have moved to another network.
-func (f *folder) checkConnection(ctx context.Context, p peer.ID, d *device) {
+// keepClosingDeadConns closes dead connections to p as soon as one of the two devices may have moved to another
+// network.
+func (f *folder) keepClosingDeadConns(ctx context.Context, p peer.ID, d *device) {
 	for {
 		select {
 		case <-f.syncer.Node.Moved():
@@ -181,12 +182,12 @@ func (f *folder) awaitMerge(ctx context.Context, c *conn, merged chan struct{}) 
 	return nil
 }
 
-// openConn opens a stream to a member, and greets it. The caller must call closeConn.
-func (f *folder) openConn(ctx context.Context, p peer.AddrInfo) (c *conn, closeConn func(), err error) {
+// dialAndGreetDevice opens a stream to a member, and greets it. The caller must call closeConn.
+func (f *folder) dialAndGreetDevice(ctx context.Context, p peer.AddrInfo) (c *conn, closeConn func(), err error) {
 	if c, closeConn, err = f.syncer.dialDevice(ctx, p, f.id); err != nil {
 		return nil, nil, err
 	}
-	answer, err := f.askDevice(c, summary{Op: opHello, Addrs: f.describeAddrs(p.ID)}, index.News{}, 0)
+	answer, err := f.askDevice(c, summary{Op: opHello, Addrs: f.listAddrsToSend(p.ID)}, index.News{}, 0)
 	if err != nil {
 		closeConn()
 		return nil, nil, err
@@ -228,7 +229,7 @@ func (f *folder) askDevice(c *conn, request summary, own index.News, versions in
 	}
 	answer, err := c.readMessage(versions)
 	if err == nil {
-		err = f.admitChanges(c.Conn().RemotePeer(), answer.members)
+		err = f.mergeMembersAndAuthorize(c.Conn().RemotePeer(), answer.members)
 	}
 	return answer, err
 }

@@ -44,22 +44,23 @@ type vanishings struct {
 	taken bool                // the next scan knows the changes up to the last of these downloads
 }
 
-// countsForQuestion reports whether it matters if this entry vanishes. Git replaces most of its files whenever it packs them.
-func countsForQuestion(p names.Path, f localFile) bool {
+// countsAsLossIfGone reports whether it matters if this entry vanishes. Git replaces most of its files whenever
+// it packs them.
+func countsAsLossIfGone(p names.Path, f localFile) bool {
 	return index.IsFile(f.ID) && !index.IsInGitDir(p)
 }
 
-// isOlder reports whether a file was replaced by an older version, for example from a backup. The time alone proves nothing,
-// because that of all files on a FAT disk changes with the time zone.
-// Before the file is read, only its size shows that it differs.
-func isOlder(e *foundFile, was localFile) bool {
+// wasReplacedByOlder reports whether a file was replaced by an older version, for example from a backup. An earlier modification
+// time alone proves nothing, because the times of all files on a FAT disk change with the time zone. Before the file is read,
+// only its size shows that it differs.
+func wasReplacedByOlder(e *foundFile, was localFile) bool {
 	differs := e.info.Size() != was.Identity.Size || !e.now.ID.IsZero() && e.now.ID != was.ID
 	return differs && index.IsFile(was.ID) && !e.info.IsDir() && e.info.ModTime().UnixNano() < was.Identity.Mtime
 }
 
-// askIfMostVanished returns a question if more than half of the files have vanished or become older, unless the user has answered it.
-// The question stays until all of them are back, because the user may be copying them.
-func (s *scan) askIfMostVanished() error {
+// guardAgainstMassDeletion returns a question if more than half of the files have vanished or become older, unless the
+// user has answered it. The question stays until all of them are back, because the user may be copying them.
+func (s *scan) guardAgainstMassDeletion() error {
 	lost, outdated := s.countLost()
 	v := &s.vanished
 	if s.state.counted >= v.most || time.Since(v.mostAt) > mostFor {
@@ -70,7 +71,7 @@ func (s *scan) askIfMostVanished() error {
 		if _, whole := s.scope["."]; whole || v.taken {
 			s.forgetDownloaded()
 		}
-		s.setAsked(false)
+		s.setQuestionPending(false)
 		if s.restored {
 			s.cancelDeletions()
 		}
@@ -81,8 +82,8 @@ func (s *scan) askIfMostVanished() error {
 		s.wakeUp()
 		return errInterrupted
 	}
-	answer := s.getAnswer()
-	s.setAsked(answer == "")
+	answer := s.getUserAnswer()
+	s.setQuestionPending(answer == "")
 	if answer != "" {
 		s.forgetDownloaded()
 		s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
@@ -150,7 +151,7 @@ func (s *scan) wasEmptiedDuringDownload() bool {
 	}
 	earlier := s.state.counted
 	for p := range added {
-		if countsForQuestion(p, s.state.here[p]) {
+		if countsAsLossIfGone(p, s.state.here[p]) {
 			earlier--
 		}
 	}
@@ -160,15 +161,16 @@ func (s *scan) wasEmptiedDuringDownload() bool {
 	return lost > 0 && lost >= earlier-outdated
 }
 
-// cancelDeletions has the files that are gone downloaded again.
+// cancelDeletions marks the vanished files as only missing, so that they are downloaded again.
 func (s *scan) cancelDeletions() {
 	for i := range s.gone {
 		s.gone[i].deleted = false
 	}
 }
 
-// countLost counts the files that have become older, or have vanished and were not moved within the folder. Those whose absence
-// is no deletion, for example because another device has changed them, count as outdated: they are neither lost nor left.
+// countLost counts the files that have become older, or have vanished and were not moved within the folder. A missing file counts
+// as outdated if its absence is no deletion, for example because another device has changed it. Outdated files count neither as
+// lost nor as remaining.
 func (s *scan) countLost() (lost, outdated int64) {
 	type likeness struct{ size, mtime int64 }
 	arrived := map[likeness]int{}
@@ -177,26 +179,27 @@ func (s *scan) countLost() (lost, outdated int64) {
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}
-		if countsForQuestion(e.path, was) && isOlder(e, was) {
+		if countsAsLossIfGone(e.path, was) && wasReplacedByOlder(e, was) {
 			lost++
 		}
 	}
 	for _, g := range s.gone {
 		if was := (likeness{g.was.Identity.Size, g.was.Identity.Mtime}); arrived[was] > 0 {
 			arrived[was]--
-		} else if g.deleted && countsForQuestion(g.path, g.was) {
+		} else if g.deleted && countsAsLossIfGone(g.path, g.was) {
 			lost++
-		} else if countsForQuestion(g.path, g.was) {
+		} else if countsAsLossIfGone(g.path, g.was) {
 			outdated++
 		}
 	}
 	return lost, outdated
 }
 
-// startWaiting records when files have vanished, and forgets those that are back. It returns a function that reports whether a
-// deletion is due. That is so after the given delay, because programs remove a file for a moment while they save it. While more
-// files vanish, it waits longer, so that a slow removal of everything leads to the question before any of it spreads.
-func (v *vanishings) startWaiting(gone []goneFile, isBack func(names.Path) bool, delay time.Duration) (due func(names.Path) bool) {
+// trackPendingDeletions records when files have vanished, and forgets those that are back. It returns a function that reports
+// whether a deletion is due. A deletion is due after the given delay, because programs remove a file for a moment while they save
+// it. While more files vanish, a deletion waits up to six times as long. So if everything is removed slowly, the user is asked
+// before any deletion reaches other devices.
+func (v *vanishings) trackPendingDeletions(gone []goneFile, isBack func(names.Path) bool, delay time.Duration) (due func(names.Path) bool) {
 	now := time.Now()
 	maps.DeleteFunc(v.since, func(p names.Path, _ time.Time) bool { return isBack(p) })
 	for _, g := range gone {
@@ -207,12 +210,12 @@ func (v *vanishings) startWaiting(gone []goneFile, isBack func(names.Path) bool,
 	return func(p names.Path) bool { return now.Sub(v.last) >= delay || now.Sub(v.since[p]) >= 6*delay }
 }
 
-func (f *folder) getAnswer() (a Answer) {
+func (f *folder) getUserAnswer() (a Answer) {
 	f.withLock(func() { a = f.answer })
 	return a
 }
 
-func (f *folder) setAsked(asked bool) {
+func (f *folder) setQuestionPending(asked bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.record.Asked != asked {
@@ -221,14 +224,14 @@ func (f *folder) setAsked(asked bool) {
 	}
 }
 
-// openOrAsk opens the folder. If it is missing, it returns a question, or creates it again after the answer.
-func (f *folder) openOrAsk() (*os.Root, error) {
+// openDirOrAskUser opens the folder. If it is missing, it returns a question, or creates it again after the answer.
+func (f *folder) openDirOrAskUser() (*os.Root, error) {
 	root, err := os.OpenRoot(f.dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return root, err
 	}
-	if f.getAnswer() == "" {
-		f.setAsked(true)
+	if f.getUserAnswer() == "" {
+		f.setQuestionPending(true)
 		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing"), "sync.folder_vanished", nil)
 	}
 	if err := os.MkdirAll(f.dir, 0o777); err != nil {

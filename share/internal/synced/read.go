@@ -15,8 +15,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// readFound determines the contents of the files that were found, and records them in the catalog.
-func (s *scan) readFound() error {
+// hashAndShareFound determines the contents of the files that were found, and records them in the catalog.
+func (s *scan) hashAndShareFound() error {
 	moved := map[disk.Identity]content.ID{} // a file keeps its identity when its directory is renamed
 	for _, g := range s.gone {
 		moved[g.was.Identity] = g.was.ID
@@ -32,7 +32,7 @@ func (s *scan) readFound() error {
 	for i, e := range s.found {
 		if e.info.IsDir() {
 			e.now.ID = index.Dir
-		} else if file, err := s.identifyFile(e, moved, meter); err != nil {
+		} else if file, err := s.lookUpOrHashFile(e, moved, meter); err != nil {
 			s.reportProblem(e.local, err)
 		} else {
 			e.now.ID, e.now.Identity, batch = file.Record.ID, file.Record.Identity, append(batch, file)
@@ -44,15 +44,15 @@ func (s *scan) readFound() error {
 			batch = nil
 		}
 	}
-	return cmp.Or(s.ctx.Err(), s.flushRecent())
+	return cmp.Or(s.ctx.Err(), s.fsyncRecentFiles())
 }
 
 // writtenWithin is longer than systems keep written data only in memory.
 const writtenWithin = time.Minute
 
-// flushRecent waits until the files that were just written are on the disk. Otherwise a power failure could leave them empty, which
-// would look like a later edit, and would replace the complete copies on the other devices.
-func (s *scan) flushRecent() error {
+// fsyncRecentFiles waits until the files that were just written are on the disk. Otherwise a power failure could leave
+// them empty, which would look like a later edit, and would replace the complete copies on the other devices.
+func (s *scan) fsyncRecentFiles() error {
 	var recent []string
 	for _, e := range s.found {
 		changed := disk.IdentityOf(e.info)
@@ -83,8 +83,8 @@ func (f *folder) shareFiles(ctx context.Context, files []catalog.HashedFile) err
 	return disk.NoSpace(placing.ShareFiles(ctx, files, func(files []catalog.HashedFile) error { return f.syncer.Catalog.ChangeSynced(f.key, files, nil) }))
 }
 
-// identifyFile hashes a file, unless it was only moved, or an interrupted scan has hashed it.
-func (s *scan) identifyFile(e *foundFile, moved map[disk.Identity]content.ID, meter *report.Meter) (catalog.HashedFile, error) {
+// lookUpOrHashFile hashes a file, unless it was only moved, or an interrupted scan has hashed it.
+func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID, meter *report.Meter) (catalog.HashedFile, error) {
 	now := disk.IdentityOf(e.info)
 	file := catalog.HashedFile{Path: s.makeAbsolute(e.local), Record: catalog.FileRecord{Identity: now}}
 	if isOpenDatabase(s.root, e.local) {

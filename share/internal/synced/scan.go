@@ -31,15 +31,16 @@ type scan struct {
 	found []*foundFile
 	gone  []goneFile // children before their parents
 
-	untouched, rewritten int  // numbers of files whose ctime is the recorded one, or another one although their size is the same
+	untouched, rewritten int  // numbers of files with the recorded ctime, and of files with another ctime but the same size
 	holdsBack            bool // new files wait for an ignore file, so a file that is gone may only have been renamed
 
 	skipped map[string]bool // folder.late before this scan
 	joining bool            // files that the index does not want are outdated copies, and missing files are no deletions
-	restore bool            // the same goes for files that have become older
+	restore bool            // files that have become older also count as outdated copies
 }
 
-// rewrittenMin is the number of files from which a folder counts as restored, if all were written again while this peer did not run.
+// A folder counts as restored from a backup if all its files were written again while this peer did not run. It must have at
+// least rewrittenMin such files.
 const rewrittenMin = 3
 
 // foundFile is a file or directory that is new, or may have changed.
@@ -99,13 +100,13 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 		}
 	}
 	s.skipped = maps.Clone(f.late)
-	maps.DeleteFunc(f.late, func(local string, _ bool) bool { return isBelowAny(local, s.scope) })
-	maps.DeleteFunc(f.unscanned, func(local string, _ report.Problem) bool { return isBelowAny(local, s.scope) })
+	maps.DeleteFunc(f.late, func(local string, _ bool) bool { return isAtOrBelowAny(local, s.scope) })
+	maps.DeleteFunc(f.unscanned, func(local string, _ report.Problem) bool { return isAtOrBelowAny(local, s.scope) })
 	return s
 }
 
-// isJoiningAt reports whether a new entry was here before this device joined.
-func (s *scan) isJoiningAt(local string) bool { return s.joining || isBelowAny(local, s.skipped) }
+// predatesJoin reports whether a new entry was here before this device joined.
+func (s *scan) predatesJoin(local string) bool { return s.joining || isAtOrBelowAny(local, s.skipped) }
 
 // findChanges sets s.found and s.gone. It reads no file.
 func (s *scan) findChanges(whole bool) error {
@@ -126,7 +127,7 @@ func (s *scan) findChanges(whole bool) error {
 		if s.seen[p] || was.ID.IsZero() {
 			continue
 		}
-		if local := s.state.findLocal(p); isBelowAny(local, s.scope) && !isBelowAny(p, s.kept) {
+		if local := s.state.findLocalPath(p); isAtOrBelowAny(local, s.scope) && !isAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
 			s.gone = append(s.gone, goneFile{p, local, was, err == nil && !excluded && !s.joining && s.state.Get(p).ID == was.ID})
 		}

@@ -46,13 +46,13 @@ func (f *folder) serveDevice(ctx context.Context, c *conn) error {
 		return err
 	}
 	if request.Offer != "" && len(request.Name) <= nameBytesMax && f.syncer.Offers.Redeem(request.Offer, f.id, p) {
-		if err := f.signAndAdd(memberChange{Add: p, Name: request.Name}); err != nil {
+		if err := f.commitMemberChange(memberChange{Add: p, Name: request.Name}); err != nil {
 			return err
 		}
 	}
 	var served *state
 	for {
-		if err := f.admitChanges(p, request.members); err != nil {
+		if err := f.mergeMembersAndAuthorize(p, request.members); err != nil {
 			return err
 		}
 		c.admitted = true
@@ -62,7 +62,7 @@ func (f *folder) serveDevice(ctx context.Context, c *conn) error {
 			err = c.writeMessage(answer, f.getMembers(), news)
 		}
 		if err == nil && request.Op == opPull {
-			err = announceNews(ctx, c, changed)
+			err = awaitChangeAndNotify(ctx, c, changed)
 		}
 		if err == nil {
 			request, err = c.readMessage(0)
@@ -73,14 +73,14 @@ func (f *folder) serveDevice(ctx context.Context, c *conn) error {
 	}
 }
 
-// answerRequest returns the answer to a member. served is the state about which the stream has answered so far; the stream can't
-// continue with another one.
+// answerRequest returns the answer to a member. served is the state that earlier answers on this stream came from. If the state
+// was replaced since, the result is errBusy.
 func (f *folder) answerRequest(c *conn, request message, served **state) (answer summary, news index.News, err error) {
 	switch p := c.Conn().RemotePeer(); request.Op {
 	case opHello:
 		f.storeAddrs(p, request.Addrs)
-		f.noticeDevice(p, c.Conn().ID())
-		return summary{Addrs: f.describeAddrs(p)}, news, nil
+		f.signalDeviceSeen(p, c.Conn().ID())
+		return summary{Addrs: f.listAddrsToSend(p)}, news, nil
 	case opWait:
 		return answer, news, nil
 	}
@@ -102,8 +102,8 @@ func (f *folder) answerRequest(c *conn, request message, served **state) (answer
 	return answer, news, errMalformed
 }
 
-// announceNews waits for a change, and tells the device to ask again. Without a change, it sends a heartbeat.
-func announceNews(ctx context.Context, c *conn, changed <-chan struct{}) error {
+// awaitChangeAndNotify waits for a change, and tells the device to ask again. Without a change, it sends a heartbeat.
+func awaitChangeAndNotify(ctx context.Context, c *conn, changed <-chan struct{}) error {
 	var end summary
 	select {
 	case <-changed:
@@ -115,9 +115,10 @@ func announceNews(ctx context.Context, c *conn, changed <-chan struct{}) error {
 	return c.writeMessage(end, members{}, index.News{})
 }
 
-// noticeDevice is called when a device was heard from, on the connection with this ID if it is not empty. Then a dial may succeed,
-// or the connection of this side's stream may be dead.
-func (f *folder) noticeDevice(p peer.ID, conn string) {
+// signalDeviceSeen is called when a device was heard from, on the connection with this ID if it is not empty. If the device
+// counts as offline, it is dialled again. If this side's stream uses another connection, that connection is checked, because it
+// may be dead.
+func (f *folder) signalDeviceSeen(p peer.ID, conn string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if d := f.devices[p]; d != nil && (!d.online || d.conn != conn) {
@@ -130,9 +131,10 @@ func (f *folder) getMembers() (m members) {
 	return m
 }
 
-// admitChanges adds the changes of the members that p has sent, if p is a member before or after them. So a new device can prove
-// that it was added, and one that leaves can report that. It returns a refusal unless p is a member now.
-func (f *folder) admitChanges(p peer.ID, changes []node.Envelope) error {
+// mergeMembersAndAuthorize adds the membership changes that p has sent, if p is a member before or after these changes. So a new
+// device can prove that it was added, and a leaving device can report that it leaves. It returns a refusal unless p is a member
+// now.
+func (f *folder) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) error {
 	if f.syncer.Book.Blocked(p, content.ID{}) {
 		return errUnknown
 	}
@@ -170,8 +172,8 @@ func (f *folder) setMembers(m members) {
 	f.syncer.Publisher.Changed() // makes the server check again whether the running uploads are allowed
 }
 
-// signAndAdd makes a change of the members in the name of this device, and stores it.
-func (f *folder) signAndAdd(c memberChange) error {
+// commitMemberChange makes a change of the members in the name of this device, and stores it.
+func (f *folder) commitMemberChange(c memberChange) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if c.As = f.members.byPeer[f.syncer.Node.ID()].id; c.As == "" {

@@ -47,8 +47,8 @@ func (f *folder) showProgress(done, total int64) {
 	f.syncer.changed.Ring()
 }
 
-// finishUpdate shows the result of an update, and tells the other devices when this one has caught up.
-func (f *folder) finishUpdate(err error) {
+// reportUpdateResult shows the result of an update, and tells the other devices when this one has caught up.
+func (f *folder) reportUpdateResult(err error) {
 	var problems report.Problems
 	for _, p := range f.unscanned {
 		problems.Add(p)
@@ -69,7 +69,7 @@ func (f *folder) finishUpdate(err error) {
 	switch _, asks := errors.AsType[question](err); {
 	case asks && f.answer == "":
 		s.State, s.Err = report.FollowAsking, err
-	case asks || err == nil && due || err == errInterrupted || err == errNoAnswer && f.isDialling():
+	case asks || err == nil && due || err == errInterrupted || err == errNoAnswer && f.mayDeviceAnswerSoon():
 		s.State, s.Err = report.FollowUpdating, nil
 	case err != nil:
 		s.State, s.Err = report.FollowWaiting, err
@@ -107,8 +107,8 @@ func (f *folder) announceProgress() {
 	}
 }
 
-// isDialling reports whether a device may answer soon. The caller holds mu.
-func (f *folder) isDialling() bool {
+// mayDeviceAnswerSoon reports whether a device may answer soon. The caller holds mu.
+func (f *folder) mayDeviceAnswerSoon() bool {
 	for _, d := range f.devices {
 		if d.online || !d.tried {
 			return true
@@ -117,7 +117,7 @@ func (f *folder) isDialling() bool {
 	return false
 }
 
-// explainMissing says what the changes wait for that are not on the disk. The caller holds mu.
+// explainMissing returns the reason why some changes are not on the disk yet. The caller holds mu.
 func (f *folder) explainMissing() error {
 	var offline []string
 	for p, d := range f.devices {
@@ -178,9 +178,9 @@ func (f *folder) describeFolder() report.Synced {
 	return s
 }
 
-// findOtherProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's work as changes
-// by the user.
-func findOtherProgram(dir string) string {
+// findOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's
+// work as changes by the user.
+func findOtherSyncProgram(dir string) string {
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if name := filepath.Base(dir); name == "OneDrive" || strings.HasPrefix(name, "OneDrive -") || strings.HasPrefix(name, "OneDrive-") {
 			return "OneDrive"

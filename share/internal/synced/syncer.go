@@ -200,7 +200,7 @@ func (s *Syncer) watchNeighbors(ctx context.Context) {
 		for _, n := range all {
 			if now[n.ID] = n.First; !known[n.ID].Equal(n.First) {
 				for _, f := range s.listFolders() {
-					f.noticeDevice(n.ID, "")
+					f.signalDeviceSeen(n.ID, "")
 				}
 			}
 		}

@@ -22,8 +22,8 @@ type place struct {
 	local string
 	info  fs.FileInfo
 	whole bool // everything below it is in the scope of the scan
-	// unsure is true if an ignore file above it is about to change. Files that are new then wait, so that none leaves this
-	// device that the user has excluded.
+	// unsure is true if an ignore file above it is about to change. New files then wait, so that no file that the user has
+	// excluded leaves this device.
 	unsure bool
 }
 
@@ -48,7 +48,7 @@ func (s *scan) walkDir(dir place) error {
 	if err != nil {
 		return err
 	}
-	dir.unsure = dir.unsure || s.isIgnoreFileUnsure(in, dir.path)
+	dir.unsure = dir.unsure || s.isIgnoreFileChanging(in, dir.path)
 	for _, name := range entries {
 		local := joinPath(dir.local, name)
 		_, inScope := s.scope[local]
@@ -63,7 +63,7 @@ func (s *scan) walkDir(dir place) error {
 			continue
 		}
 		parsed, badName := names.ParseName(name)
-		at.path = s.state.findPath(dir.path, parsed)
+		at.path = s.state.findIndexPath(dir.path, parsed)
 		if other := s.state.findLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.here[at.path].ID.IsZero() && slices.Contains(entries, other)) {
 			badName = errSameName
 		}
@@ -87,9 +87,9 @@ func readNames(root *os.Root, dir string) ([]string, error) {
 	return d.Readdirnames(-1)
 }
 
-// isIgnoreFileUnsure reports whether the ignore file of a directory has just lost lines, as while an editor saves it, or whether
-// another one is still to arrive.
-func (s *scan) isIgnoreFileUnsure(in *os.Root, dir names.Path) bool {
+// isIgnoreFileChanging reports whether the ignore file of a directory has just lost lines, as while an editor saves it,
+// or whether another one is still to arrive.
+func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 	p := joinPath(dir, disk.IgnoreFile)
 	was, wanted := s.state.here[p], s.state.Get(p).ID
 	if wanted.IsZero() {
@@ -106,7 +106,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	excluded, err := s.rules.Excludes(at.local, isDir)
 	was, wanted := s.state.here[at.path], s.state.Get(at.path)
 	switch {
-	case excluded || !isDir && isDatabasePart(s.root, at.local):
+	case excluded || !isDir && isDatabaseLog(s.root, at.local):
 		s.kept[at.path] = true
 		return nil
 	case at.unsure && wanted == index.Version{}:
@@ -165,7 +165,7 @@ func (s *scan) reportProblem(local string, err error) {
 	s.unscanned[local] = describeProblem(local, err)
 	if errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoRules) {
 		s.rescan[local] = s.scope[local]
-		if s.isJoiningAt(local) {
+		if s.predatesJoin(local) {
 			s.late[local] = true
 		}
 	}

@@ -125,11 +125,11 @@ func (b *Book) reloadIfChanged() error {
 func (b *Book) Usable() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.checkUsable()
+	return b.reloadAndCheckUsable()
 }
 
-// checkUsable implements Usable. The caller holds b.mu.
-func (b *Book) checkUsable() error {
+// reloadAndCheckUsable implements Usable. The caller holds b.mu.
+func (b *Book) reloadAndCheckUsable() error {
 	if err := b.reloadIfChanged(); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func escapeGlob(path string) string {
 func (b *Book) View() (report.Trust, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if err := b.checkUsable(); err != nil {
+	if err := b.reloadAndCheckUsable(); err != nil {
 		return report.Trust{}, err
 	}
 	return b.currentTrust(), nil

@@ -73,7 +73,7 @@ func TestALineOfTheBookThatCantBeReadSaysNothing(t *testing.T) {
 		if strings.ContainsAny(problem, "\x1b\x00") {
 			t.Errorf("%s: the problem is not safe on a terminal: %q", test.name, problem)
 		}
-		if _, err := b.editEntries(matchChoice("other"), report.Blocked{Peer: ann, Since: nowInSeconds()}); err != nil {
+		if _, err := b.editAndSaveEntries(matchChoice("other"), report.Blocked{Peer: ann, Since: nowInSeconds()}); err != nil {
 			t.Errorf("%s: %v", test.name, err)
 		}
 		if now, err := os.ReadFile(b.filePath()); err != nil || !strings.HasPrefix(string(now), text) {
@@ -113,7 +113,7 @@ func TestTheBookIsReadAsEditorsSaveIt(t *testing.T) {
 func TestTheBookCanBeEdited(t *testing.T) {
 	b := emptyBook(t)
 	ann, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
-	if _, err := b.editEntries(func(any) bool { return false }, report.Friend{Peer: ann, Name: "ann", Since: nowInSeconds()}, report.Blocked{Peer: eve, Since: nowInSeconds()}); err != nil {
+	if _, err := b.editAndSaveEntries(func(any) bool { return false }, report.Friend{Peer: ann, Name: "ann", Since: nowInSeconds()}, report.Blocked{Peer: eve, Since: nowInSeconds()}); err != nil {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(b.filePath())
@@ -127,7 +127,7 @@ func TestTheBookCanBeEdited(t *testing.T) {
 	if trust, err := b.View(); err != nil || trust.Petname(ann) != "anna" {
 		t.Errorf("after an edit ann is called %q, %v, want anna", trust.Petname(ann), err)
 	}
-	if _, err := b.editEntries(func(e any) bool { _, ok := e.(report.Blocked); return ok }); err != nil {
+	if _, err := b.editAndSaveEntries(func(e any) bool { _, ok := e.(report.Blocked); return ok }); err != nil {
 		t.Fatal(err)
 	}
 	if text, err := os.ReadFile(b.filePath()); err != nil || !strings.Contains(string(text), "# I met her at work\n") || !strings.Contains(string(text), `as "anna"`) || strings.Contains(string(text), "\nblock") {
@@ -181,10 +181,10 @@ func TestABookIsBounded(t *testing.T) {
 	for i := range bookEntriesMax {
 		all = append(all, report.Blocked{ID: content.Root(fmt.Append(nil, i)), Since: nowInSeconds()})
 	}
-	if _, err := b.editEntries(func(any) bool { return false }, all...); err != nil {
+	if _, err := b.editAndSaveEntries(func(any) bool { return false }, all...); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.editEntries(func(any) bool { return false }, report.Blocked{ID: content.Root(nil), Since: nowInSeconds()}); !errors.Is(err, report.ErrBookFull) {
+	if _, err := b.editAndSaveEntries(func(any) bool { return false }, report.Blocked{ID: content.Root(nil), Since: nowInSeconds()}); !errors.Is(err, report.ErrBookFull) {
 		t.Errorf("one more entry: %v, want ErrBookFull", err)
 	}
 	again, err := Open(b.dir, b.log)

@@ -29,7 +29,7 @@ func (b *Book) TrustPeer(p peer.ID, name names.Petname) (report.Friend, error) {
 	if other, ok := said.Friend(name); ok && other.Peer != p {
 		return f, fmt.Errorf("%w: %q is %s", report.ErrPetnameTaken, names.Escape(string(name)), other.Peer)
 	}
-	_, err = b.editEntries(matchFriend(p), f)
+	_, err = b.editAndSaveEntries(matchFriend(p), f)
 	return f, err
 }
 
@@ -41,7 +41,7 @@ func (b *Book) Untrust(p peer.ID) error {
 // Choose records the publisher to use for a name if the user does not say which one. It replaces an earlier
 // choice.
 func (b *Book) Choose(c report.Choice) error {
-	_, err := b.editEntries(matchChoice(c.Name), c)
+	_, err := b.editAndSaveEntries(matchChoice(c.Name), c)
 	return err
 }
 
@@ -52,7 +52,7 @@ func (b *Book) Forget(n names.Name) error {
 
 // Block blocks either the peer p or the content id. The other argument must be empty.
 func (b *Book) Block(p peer.ID, id content.ID) error {
-	_, err := b.editEntries(matchBlock(p, id), report.Blocked{Peer: p, ID: id, Since: nowInSeconds()})
+	_, err := b.editAndSaveEntries(matchBlock(p, id), report.Blocked{Peer: p, ID: id, Since: nowInSeconds()})
 	return err
 }
 
@@ -81,17 +81,17 @@ func matchBlock(p peer.ID, id content.ID) func(any) bool {
 
 func nowInSeconds() time.Time { return time.Now().UTC().Truncate(time.Second) }
 
-func (b *Book) removeEntries(which func(any) bool, none string) error {
-	dropped, err := b.editEntries(which)
+func (b *Book) removeEntries(which func(any) bool, notFoundText string) error {
+	dropped, err := b.editAndSaveEntries(which)
 	if err == nil && dropped == 0 {
-		err = fmt.Errorf("%s: %w", none, report.ErrNotInBook)
+		err = fmt.Errorf("%s: %w", notFoundText, report.ErrNotInBook)
 	}
 	return err
 }
 
-// editEntries removes the entries that the filter drop selects, appends the entries in add, and writes the book.
+// editAndSaveEntries removes the entries that the filter drop selects, appends the entries in add, and writes the book.
 // After a crash, the file has either the old or the new entries.
-func (b *Book) editEntries(drop func(entry any) bool, add ...any) (dropped int, err error) {
+func (b *Book) editAndSaveEntries(drop func(entry any) bool, add ...any) (dropped int, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err := b.reloadIfChanged(); err != nil {

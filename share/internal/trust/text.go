@@ -111,7 +111,7 @@ func (l *bookLine) parseText() {
 		kind, rest = text[:i], text[i:]
 	}
 	if strings.EqualFold(kind, "block") {
-		l.parseBlock(rest)
+		l.parseBlockEntry(rest)
 		return
 	}
 	if l.problem != "" {
@@ -123,9 +123,9 @@ func (l *bookLine) parseText() {
 	}
 }
 
-// parseBlock parses a line that blocks a peer or a content. The block is valid even if something else in the
+// parseBlockEntry parses a line that blocks a peer or a content. The block is valid even if something else in the
 // line is wrong.
-func (l *bookLine) parseBlock(rest string) {
+func (l *bookLine) parseBlockEntry(rest string) {
 	words := strings.Fields(rest)
 	if len(words) == 0 {
 		l.problem, l.blocksUnknown = "the peer ID or content ID to block is missing", true
@@ -350,8 +350,8 @@ func formatEntry(entry any) string {
 	panic("trust: no entry of the trust book") // no other type is an entry
 }
 
-// writeBook replaces the book. It returns the state of the new file before the rename, so that reloadIfChanged
-// notices if an editor changes the file right afterwards.
+// writeBook replaces the book. It returns the file info that the new file had before the rename, so that reloadIfChanged notices
+// if an editor changes the file right afterwards.
 func writeBook(path string, lines []bookLine) (fs.FileInfo, error) {
 	f, err := osfile.CreateTemp(filepath.Dir(path), bookName+".new-*")
 	if err != nil {

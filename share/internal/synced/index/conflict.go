@@ -26,7 +26,7 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 		winner, loser = loser, winner
 	}
 	if !replaces(winner, loser) {
-		x.keepCopy(p, loser)
+		x.enterConflictCopy(p, loser)
 	}
 	winner.Was, winner.GivenUp = loser.ID, false
 	x.Enter(p, winner)
@@ -41,8 +41,8 @@ func winsConflict(a, b Version) bool {
 	return cmp.Or(cmp.Compare(a.Time, b.Time), bytes.Compare(a.ID[:], b.ID[:])) > 0
 }
 
-// keepCopy enters the loser of a conflict at p as a conflict copy, if it is a file and has no copy yet.
-func (x *Index) keepCopy(p names.Path, v Version) {
+// enterConflictCopy enters the loser of a conflict at p as a conflict copy, if it is a file and has no copy yet.
+func (x *Index) enterConflictCopy(p names.Path, v Version) {
 	if !IsFile(v.ID) || IsInGitDir(p) {
 		return
 	}
@@ -53,7 +53,7 @@ func (x *Index) keepCopy(p names.Path, v Version) {
 		}
 	}
 	for attempt := 0; ; attempt++ {
-		name := nameCopy(original, v, attempt)
+		name := makeCopyPath(original, v, attempt)
 		switch taken, exists := x.versions[name]; {
 		case !exists:
 			v.Was, v.GivenUp = content.ID{}, false
@@ -82,14 +82,16 @@ const (
 // originalBytesMax leaves room for the mark of a conflict copy in the longest valid path.
 const originalBytesMax = 4000
 
-// HasRoomForCopy reports whether the conflict copies of p have valid paths. Only such paths may be in an index.
+// HasRoomForCopy reports whether p is short enough that the path of a conflict copy, which is longer, is still valid. An index
+// may only contain paths that are short enough.
 func HasRoomForCopy(p names.Path) bool {
 	return len(p) <= originalBytesMax || len(findOriginal(p)) <= originalBytesMax
 }
 
-// nameCopy returns the path of a conflict copy, such as "plan (ann, 2026-12-20 3f9a).txt". It depends only on the arguments,
-// so that all devices choose the same one. The digits come from the stamp. The next attempt has other digits.
-func nameCopy(original names.Path, v Version, attempt int) names.Path {
+// makeCopyPath returns the path of a conflict copy, such as "plan (ann, 2026-12-20 3f9a).txt". It depends only on the
+// arguments, so that all devices choose the same one. The digits come from the stamp. The next attempt has
+// other digits.
+func makeCopyPath(original names.Path, v Version, attempt int) names.Path {
 	dir, name := path.Split(string(original))
 	ext := path.Ext(name)
 	if ext == name || len(ext) > extBytesMax {

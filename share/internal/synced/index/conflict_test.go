@@ -72,9 +72,9 @@ func TestAllDevicesMakeTheSameCopy(t *testing.T) {
 func TestCopiesHaveValidNames(t *testing.T) {
 	for _, name := range []names.Path{".profile", "a.tar.gz", names.Path(strings.Repeat("é", 125) + ".jpeg"), names.Path("a." + strings.Repeat("x", 250))} {
 		for _, by := range []string{"", "../../etc", "a\x00:\\", strings.Repeat("語", 21)} {
-			got := nameCopy("dir/"+name, Version{By: by}, 0)
+			got := makeCopyPath("dir/"+name, Version{By: by}, 0)
 			if p, err := names.ParsePath(string(got)); err != nil || p != got || Parent(got) != "dir" || findOriginal(got) == got {
-				t.Errorf("nameCopy(%q, by %q) = %q (%v), want a valid name in dir that counts as a copy", name, by, got, err)
+				t.Errorf("makeCopyPath(%q, by %q) = %q (%v), want a valid name in dir that counts as a copy", name, by, got, err)
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func TestDeletionOutlivesItsVersion(t *testing.T) {
 	}
 }
 
-// Without settleDispute, only the phone would have the file, for ever.
+// Without treatDifferencesAsConflicts, only the phone would have the file, for ever.
 func TestDevicesWithTheSameStampsAgree(t *testing.T) {
 	phone, ann, nas := New(1), New(2), New(3)
 	editText(phone, "photo", "same", 0)

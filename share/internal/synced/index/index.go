@@ -97,11 +97,11 @@ func hashEntry(p names.Path, id content.ID) uint64 {
 
 // Enter makes v the version of p, with a new stamp. It replaces the present version on all devices.
 func (x *Index) Enter(p names.Path, v Version) {
-	v.Stamp = x.drawStamp()
+	v.Stamp = x.takeNextStamp()
 	x.Put(p, v)
 }
 
-func (x *Index) drawStamp() Stamp {
+func (x *Index) takeNextStamp() Stamp {
 	x.Known[x.Run]++
 	return Stamp{x.Run, x.Known[x.Run]}
 }
@@ -120,12 +120,12 @@ func (x *Index) Edit(p names.Path, v Version) {
 	case current.ID.IsZero():
 		x.Enter(p, v)
 	case winsConflict(v, current):
-		x.keepCopy(p, current)
+		x.enterConflictCopy(p, current)
 		v.Was = current.ID
 		x.Enter(p, v)
 	default:
-		v.Stamp = x.drawStamp() // for the name of the copy
-		x.keepCopy(p, v)
+		v.Stamp = x.takeNextStamp() // for the name of the copy
+		x.enterConflictCopy(p, v)
 	}
 }
 
@@ -141,7 +141,7 @@ func (x *Index) RestoreParents() {
 	for _, p := range slices.Sorted(maps.Keys(orphaned)) {
 		for dir := p; dir != "." && x.versions[dir].ID != Dir; dir = Parent(dir) {
 			replaced := x.versions[dir]
-			x.keepCopy(dir, replaced)
+			x.enterConflictCopy(dir, replaced)
 			x.Enter(dir, Version{ID: Dir, Was: replaced.ID, Mode: 0o755, Time: orphaned[p].Time})
 		}
 	}

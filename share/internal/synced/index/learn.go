@@ -15,7 +15,8 @@ type News struct {
 }
 
 // NewsFor returns the news for a device with these stamps and this Index.Digest. They are complete if the device has missed
-// a deletion that is forgotten here, or if it knows the same stamps but has other files; see settleDispute.
+// a deletion that is forgotten here, or if it knows the same stamps but has other files; see
+// treatDifferencesAsConflicts.
 func (x *Index) NewsFor(known Known, digest uint64) News {
 	n := News{Versions: map[names.Path]Version{}, Known: maps.Clone(x.Known), Forgot: maps.Clone(x.Forgot)}
 	n.Complete = !known.Covers(x.Forgot) || digest != x.Digest && maps.Equal(known, x.Known)
@@ -30,12 +31,12 @@ func (x *Index) NewsFor(known Known, digest uint64) News {
 	return n
 }
 
-// Learn merges the news of another device. They must be all of one result of NewsFor, for stamps that x knows. A part of
-// them would look like deletions.
+// Learn merges the news of another device. n must be one whole result of NewsFor, requested with stamps that x knows. If a part
+// of it were left out, the missing paths would look like deletions.
 func (x *Index) Learn(n News) {
 	if x.Known.Covers(n.Known) {
 		if n.Complete && n.Known.Covers(x.Known) {
-			x.settleDispute(n.Versions)
+			x.treatDifferencesAsConflicts(n.Versions)
 		}
 		return
 	}
@@ -68,10 +69,10 @@ func (x *Index) Learn(n News) {
 	x.RestoreParents()
 }
 
-// settleDispute treats each file that another device lacks, or has with other content, as a conflict. Both know the same
-// stamps, so neither would ever learn the other's version. This is rare: two devices have created the same file, a third
-// one has deleted one of the two, and the deletion was forgotten before it met the other.
-func (x *Index) settleDispute(other map[names.Path]Version) {
+// treatDifferencesAsConflicts treats each file that another device lacks, or has with other content, as a conflict.
+// Both know the same stamps, so neither would ever learn the other's version. This is rare: two devices have created
+// the same file, a third one has deleted one of the two, and the deletion was forgotten before it met the other.
+func (x *Index) treatDifferencesAsConflicts(other map[names.Path]Version) {
 	for _, p := range slices.Sorted(maps.Keys(x.versions)) {
 		if own := x.versions[p]; !own.ID.IsZero() && own.ID != other[p].ID {
 			x.resolveConflict(p, own, other[p])

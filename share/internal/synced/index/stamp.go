@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// Stamp identifies one change of one path. A run is a time in which one device counts its changes. A device draws a new
-// random run after each start, so that it repeats no stamp, even after it was restored from a backup.
+// Stamp identifies one change of one path. A run is a period in which one device numbers its changes. It is identified by a
+// random number. A device draws a new random run after each start, so that it repeats no stamp, even after it was restored from a
+// backup.
 type Stamp struct {
 	Run    uint64
 	Number uint64 // from 1
