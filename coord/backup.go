@@ -189,8 +189,8 @@ func (c *Coord) askWhetherLeaderExists(ctx context.Context, to peer.AddrInfo, gr
 const leaderlessValidFor = time.Minute
 
 // mayRevealNewEpoch reports whether this peer may tell a member of the previous epoch that the previous epoch is
-// over. It may do so only if the member has recently reported that it has no leader. Otherwise,
-// exchangeEpochRecords first asks the member whether it has a leader.
+// over. This requires that the member has recently reported having no leader. Otherwise the member is queued,
+// so that keepExchangingEpochRecords asks it for its leader.
 func (g *Group) mayRevealNewEpoch(p peer.ID) bool {
 	g.mu.Lock()
 	at := g.leaderlessAt[p]
@@ -203,9 +203,9 @@ func (g *Group) mayRevealNewEpoch(p peer.ID) bool {
 }
 
 // stopIfOldEpochLeads asks a member of the previous epoch whether that epoch still has a leader. If there is a
-// leader, the restored group stops. The result is false only if there is no leader. The caller may then tell
-// the member that the previous epoch is over.
-func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) bool {
+// leader, the restored group stops. The result is also true if the member is unsure or can't be reached. Only
+// after the result false may the caller tell the member that the previous epoch is over.
+func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) (mayHaveLeader bool) {
 	f := g.groupFile()
 	switch led, _ := g.c.askWhetherLeaderExists(ctx, g.memberAddrInfo(p), g.id, f.Epoch-1); led {
 	case wire.LedYes:
@@ -213,7 +213,7 @@ func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) bool {
 			return true // the peer has joined the restored group, or does not answer any more
 		}
 	case wire.LedUnsure, ledUnreachable:
-		return true // undecided, so exchangeEpochRecords asks again later
+		return true // undecided, so keepExchangingEpochRecords asks again later
 	default:
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -223,7 +223,7 @@ func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) bool {
 		g.leaderlessAt[p] = time.Now()
 		return false
 	}
-	err := g.updateFile(func(f *record.File) {
+	err := g.updateGroupFile(func(f *record.File) {
 		if f.Parked() == nil {
 			f.Split = &record.Split{Epoch: f.Epoch, Lives: pinset.Peer(p.String())}
 		}
@@ -237,8 +237,8 @@ func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) bool {
 	return true
 }
 
-// isInOtherEpoch reports whether a peer answers that it is in another epoch than this member, or in one of the
-// same number that another recovery began.
+// isInOtherEpoch asks a peer whether its epoch differs from this member's. Two epochs with the same number also
+// differ if different recoveries began them. Without an answer, the result is false.
 func (g *Group) isInOtherEpoch(ctx context.Context, p peer.ID) bool {
 	s, _, err := wire.DialGroup(ctx, g.c.node, g.memberAddrInfo(p), wire.GroupProtocol, g.newStreamOpening())
 	if err == nil {
@@ -268,7 +268,7 @@ func (c *Coord) RestoreEnded(ctx context.Context, r io.Reader, name string, key 
 	return c.restoreBackup(ctx, r, name, key, true)
 }
 
-func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key ed25519.PrivateKey, asks bool) (_ *Group, err error) {
+func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key ed25519.PrivateKey, endUnconfirmed bool) (_ *Group, err error) {
 	ctx, end, err := c.life.Use(ctx)
 	if err != nil {
 		return nil, err
@@ -286,26 +286,26 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(c.checkBackupMayReplace(f.ID, asks), c.checkName(name, f.ID), c.checkDiskSpace()); err != nil {
+	if err := cmp.Or(c.checkBackupMayReplace(f.ID, endUnconfirmed), c.checkNewGroupName(name, f.ID), c.checkDiskSpace()); err != nil {
 		return nil, err
 	}
 	files := &raftnode.Files{State: state, Last: h.Index, Term: h.Term}
-	if f, err = applyNextEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer()); err != nil {
+	if f, err = signAndApplyEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer()); err != nil {
 		return nil, err
 	}
 	if err := applyWithoutRaft(files, c.makeSelfUpdateCommand(state)); err != nil {
 		return nil, err
 	}
-	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}, false, asks
+	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}, false, endUnconfirmed
 	// Delete this peer's old data of the group as late as possible. After this, only a disk error can make
 	// Restore fail.
-	if err := c.forgetGroup(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
+	if err := c.deleteGroupData(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
 		return nil, err
 	}
 	if err := files.Create(filepath.Join(c.dir, f.ID.String()), c.selfPeer()); err != nil {
 		return nil, err
 	}
-	g, err := c.addGroup(f)
+	g, err := c.saveAndStartGroup(f)
 	if err != nil {
 		return nil, err
 	}
@@ -326,9 +326,9 @@ func (c *Coord) makeSelfUpdateCommand(state *pinset.State) *pinset.SetMember {
 }
 
 // checkBackupMayReplace returns an error if this peer takes part in the group, because then a backup must not replace
-// the peer's data. If asks is true (for RestoreEnded and MayRestore), it also returns an error if the peer
-// has stopped only temporarily, because the peer's log is intact and may have newer changes.
-func (c *Coord) checkBackupMayReplace(id GroupID, asks bool) error {
+// the peer's data. With refuseIfHalted, a member that has stopped only temporarily gets an error too, because
+// its log is intact and may have newer changes.
+func (c *Coord) checkBackupMayReplace(id GroupID, refuseIfHalted bool) error {
 	g, err := c.groupByID(id)
 	if err != nil || g.groupFile().Parked() != nil {
 		return nil
@@ -336,7 +336,7 @@ func (c *Coord) checkBackupMayReplace(id GroupID, asks bool) error {
 	switch why := g.stopError(); {
 	case why == nil:
 		return fmt.Errorf("this peer takes part in the group: %w", ErrExists)
-	case asks && errors.Is(why, ErrHalted):
+	case refuseIfHalted && errors.Is(why, ErrHalted):
 		return fmt.Errorf("this peer's data of the group is intact, and a backup would replace it: %w", why)
 	}
 	return nil

@@ -188,9 +188,10 @@ func (cl *Client) listMembersToAsk() ([]peer.AddrInfo, wire.Opening) {
 	return append(list, cl.c.links.SilentLast(g.otherMembers())...), g.newStreamOpening()
 }
 
-// askMemberBriefly asks one member, with a short timeout. If the member does not answer and is the last one to ask,
-// it is asked again over a new connection, because the old connection may hang after a network outage.
-func (cl *Client) askMemberBriefly(ctx context.Context, to peer.AddrInfo, others bool, o wire.Opening, r wire.Request, maybeDone *bool) (wire.Answer, error) {
+// askMemberBriefly asks one member, with a short timeout. If the timeout passes and no other member remains,
+// the same member is asked again over a new connection, without the short timeout. The old connection may hang
+// after a network outage.
+func (cl *Client) askMemberBriefly(ctx context.Context, to peer.AddrInfo, othersRemain bool, o wire.Opening, r wire.Request, maybeDone *bool) (wire.Answer, error) {
 	one := func(ctx context.Context) (wire.Answer, error) {
 		a, err := cl.askMember(ctx, to, o, r)
 		*maybeDone = *maybeDone || wire.MayBeDone(a, err)
@@ -202,7 +203,7 @@ func (cl *Client) askMemberBriefly(ctx context.Context, to peer.AddrInfo, others
 	wait, cancel := context.WithTimeout(ctx, cl.c.config.Timing.scaleTimeout(answerWait))
 	defer cancel()
 	a, err := one(wait)
-	if err == nil || others || ctx.Err() != nil || wait.Err() == nil {
+	if err == nil || othersRemain || ctx.Err() != nil || wait.Err() == nil {
 		return a, err
 	}
 	cl.c.node.EndSilent(ctx, to)

@@ -73,9 +73,9 @@ const drainEvery = 250 * time.Millisecond
 // example while a damaged replica is repaired.
 const drainStuck = 5 * time.Second
 
-// measureDrainProgress returns the progress of Drain. Drain first sets NoStore for this peer. The result settled is
-// false until this change has reached this peer's copy of the group's state.
-func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, settled bool) {
+// measureDrainProgress returns the progress of Drain. Drain first sets NoStore for this peer. Until this peer's
+// copy of the group's state has that setting, noStoreApplied is false and d is empty.
+func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, noStoreApplied bool) {
 	state, plan := n.Plan()
 	self := g.c.selfPeer()
 	own, member := state.Member(self)

@@ -36,11 +36,11 @@ func (cl *Client) LastCopies(ctx context.Context, of peer.ID) (LastCopies, error
 		if err != nil {
 			return last, errors.Join(err, tasks.Wait())
 		}
-		if !cl.hasListedReplica(of, p) {
+		if !cl.mayHaveReplica(of, p) {
 			continue
 		}
 		tasks.Go(func() error {
-			if cl.otherMemberProvesReplica(ctx, of, p) || ctx.Err() != nil {
+			if cl.challengeOtherHolders(ctx, of, p) || ctx.Err() != nil {
 				return ctx.Err()
 			}
 			mu.Lock()
@@ -58,23 +58,23 @@ func (cl *Client) LastCopies(ctx context.Context, of peer.ID) (LastCopies, error
 	return last, err
 }
 
-// hasListedReplica reports whether a member has a replica of a pin according to the state. For this peer it also
+// mayHaveReplica reports whether a member has a replica of a pin according to the state. For this peer it also
 // checks the store, which can be more current than the state.
-func (cl *Client) hasListedReplica(member peer.ID, p Pin) bool {
+func (cl *Client) mayHaveReplica(member peer.ID, p Pin) bool {
 	text := Peer(member.String())
 	return slices.Contains(p.Copies, text) || slices.Contains(p.Unknown, text) || slices.Contains(p.Absent, text) ||
 		member == cl.c.node.ID() && cl.c.copies != nil && cl.c.copies.Has(p.ID)
 }
 
-func (cl *Client) otherMemberProvesReplica(ctx context.Context, except peer.ID, p Pin) bool {
+func (cl *Client) challengeOtherHolders(ctx context.Context, except peer.ID, p Pin) (anyProved bool) {
 	return slices.ContainsFunc(slices.Concat(p.Copies, p.Unknown), func(name Peer) bool {
-		return name != Peer(except.String()) && (cl.c.copies == nil || cl.memberProvesReplica(ctx, name, p)) // without a store this peer can't check proofs, and relies on the group's state
+		return name != Peer(except.String()) && (cl.c.copies == nil || cl.challengeMember(ctx, name, p)) // without a store this peer can't check proofs, and relies on the group's state
 	})
 }
 
-// memberProvesReplica reports whether a member can prove that it has the replica of a pin. It reports failures to the
+// challengeMember asks a member to prove that it has the replica of a pin. A failed proof is reported to the
 // group, which repairs the replica.
-func (cl *Client) memberProvesReplica(ctx context.Context, name Peer, p Pin) bool {
+func (cl *Client) challengeMember(ctx context.Context, name Peer, p Pin) (proved bool) {
 	id, err := peer.Decode(string(name))
 	if err != nil {
 		return false
@@ -103,7 +103,7 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 	}
 	var mu sync.Mutex
 	forEachConcurrently(p.Copies, provesAtOnce, func(name Peer) {
-		if !cl.memberProvesReplica(ctx, name, p) {
+		if !cl.challengeMember(ctx, name, p) {
 			return
 		}
 		mu.Lock()

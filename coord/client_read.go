@@ -431,10 +431,10 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 	var mu sync.Mutex
 	var tasks errgroup.Group
 	tasks.SetLimit(wire.PollsMax)
-	for p, ids := range groupPinsByMember(pins, all) {
+	for p, ids := range idsToAskPerMember(pins, all) {
 		for part := range slices.Chunk(ids, wire.PageMax) {
 			tasks.Go(func() error {
-				list := cl.askMemberForReplicas(ctx, p, part)
+				list := cl.askReplicaStatus(ctx, p, part)
 				mu.Lock()
 				defer mu.Unlock()
 				for i, x := range list {
@@ -451,14 +451,14 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 	return found
 }
 
-// groupPinsByMember returns the content to ask each member about. If no member stores a pin or is planned to store
+// idsToAskPerMember returns the content to ask each member about. If no member stores a pin or is planned to store
 // it, all members are asked about it.
-func groupPinsByMember(pins []Pin, all []Peer) map[Peer][]content.ID {
+func idsToAskPerMember(pins []Pin, allMembers []Peer) map[Peer][]content.ID {
 	ask := map[Peer][]content.ID{}
 	for _, p := range pins {
 		members := slices.Concat(p.Copies, p.Unknown, p.Holders)
 		if len(members) == 0 {
-			members = slices.Clone(all)
+			members = slices.Clone(allMembers)
 		}
 		slices.Sort(members)
 		for _, m := range slices.Compact(members) {
@@ -468,8 +468,8 @@ func groupPinsByMember(pins []Pin, all []Peer) map[Peer][]content.ID {
 	return ask
 }
 
-// askMemberForReplicas asks one member about its replicas. It returns nil if there is no valid answer.
-func (cl *Client) askMemberForReplicas(ctx context.Context, p Peer, ids []content.ID) []Holding {
+// askReplicaStatus asks one member about its replicas. It returns nil if there is no valid answer.
+func (cl *Client) askReplicaStatus(ctx context.Context, p Peer, ids []content.ID) []Holding {
 	id, err := peer.Decode(string(p))
 	if err != nil {
 		return nil

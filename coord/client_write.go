@@ -145,7 +145,7 @@ func (cl *Client) Leave(ctx context.Context) error {
 	if err != nil {
 		return nil // this peer was not a member
 	}
-	return g.awaitRemoval(ctx, record.Removal{By: cl.c.selfPeer(), Index: a.Index})
+	return g.awaitOrRecordOwnRemoval(ctx, record.Removal{By: cl.c.selfPeer(), Index: a.Index})
 }
 
 // Grant gives a role to a peer, which does not have to be a member.
@@ -200,7 +200,7 @@ func (cl *Client) ChangeMember(ctx context.Context, c MemberChange) error {
 		return err
 	}
 	if c.Adopt != nil {
-		if err := g.updateFile(func(f *record.File) { f.Adopt = *c.Adopt }); err != nil {
+		if err := g.updateGroupFile(func(f *record.File) { f.Adopt = *c.Adopt }); err != nil {
 			return err
 		}
 	}
@@ -233,9 +233,9 @@ func (cl *Client) sendChange(ctx context.Context, r wire.Request) (wire.Answer, 
 	return a, err
 }
 
-// writeAtMostOnce returns the answer and the executed write. If the result of an earlier write for the same change
-// is unknown, it repeats that write first. It does not send the new write if the result is still unknown, or
-// if the earlier write has made the change.
+// writeAtMostOnce sends w, and returns the answer and the write that was answered. An earlier write for the
+// same change may have an unknown result. Then the earlier write is repeated first. w is not sent if that
+// result stays unknown, or if the earlier write is known to have made the change.
 func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer, ask.Write, error) {
 	asked := w.Request
 	key := ask.LazyKey(func() content.ID { return ask.SameWrite(cl.group, asked) })
@@ -243,24 +243,24 @@ func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer
 	var done wire.Answer
 	if again {
 		var err error
-		if done, err = cl.sendWrite(ctx, key, before); !wire.Decides(err) {
+		if done, err = cl.sendAndTrackWrite(ctx, key, before); !wire.Decides(err) {
 			return done, before, err
 		}
-		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.isChangeAlreadyApplied(w.Request)) {
+		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.stateHasRequestedSettings(w.Request)) {
 			return done, before, nil
 		}
 		again = err == nil
 	}
 	w.Client, w.Seq = cl.id, cl.seq.Add(1)
-	a, err := cl.sendWrite(ctx, key, w)
+	a, err := cl.sendAndTrackWrite(ctx, key, w)
 	if again && isRefusedAsDuplicate(w.Request, before.Request, done, err) {
 		return done, before, nil // the earlier write has already made the change
 	}
 	return a, w, err
 }
 
-// sendWrite sends a write, and remembers it while its result is unknown.
-func (cl *Client) sendWrite(ctx context.Context, key ask.LazyKey, w ask.Write) (wire.Answer, error) {
+// sendAndTrackWrite sends a write, and remembers it while its result is unknown.
+func (cl *Client) sendAndTrackWrite(ctx context.Context, key ask.LazyKey, w ask.Write) (wire.Answer, error) {
 	a, err := cl.sendWithRetries(ctx, w.Request)
 	switch {
 	case errors.Is(err, ErrUnsure):
@@ -278,9 +278,8 @@ func (cl *Client) sendWrite(ctx context.Context, key ask.LazyKey, w ask.Write) (
 	return a, err
 }
 
-// isRefusedAsDuplicate reports whether a write was refused only because an earlier write had the same effect. The
-// argument done is the answer to the earlier write.
-func isRefusedAsDuplicate(r, before wire.Request, done wire.Answer, err error) bool {
+// isRefusedAsDuplicate reports whether a write was refused only because an earlier write had the same effect.
+func isRefusedAsDuplicate(r, earlier wire.Request, earlierAnswer wire.Answer, err error) bool {
 	switch r.Op {
 	case wire.OpGrant:
 		return errors.Is(err, ErrExists)
@@ -288,12 +287,12 @@ func isRefusedAsDuplicate(r, before wire.Request, done wire.Answer, err error) b
 		return errors.Is(err, ErrNotFound)
 	case wire.OpPin:
 		a, answered := errors.AsType[*AnswerError](err)
-		return errors.Is(err, ErrConflict) && answered && a.Current == done.Index && r.Expires == before.Expires
+		return errors.Is(err, ErrConflict) && answered && a.Current == earlierAnswer.Index && r.Expires == earlier.Expires
 	}
 	return false
 }
 
-func (cl *Client) isChangeAlreadyApplied(r wire.Request) (set bool) {
+func (cl *Client) stateHasRequestedSettings(r wire.Request) (set bool) {
 	cl.viewOwnState(func(s *pinset.State) {
 		own, _ := s.Member(cl.c.selfPeer())
 		switch c := r.Change; {

@@ -28,8 +28,9 @@ const (
 	greetedMax    = 1000 // maximum number of peers for which the time of the last greeting is stored
 )
 
-// checkEpoch refuses a peer that is in another epoch, or whose epoch began with a different record.
-func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, other bool) {
+// checkEpoch refuses a peer that is in another epoch, or whose epoch began with a different record. Unless the
+// peer's epoch is older, the peer is also queued for a greeting.
+func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, refused bool) {
 	f := g.groupFile()
 	a = wire.Admission{Epoch: f.Epoch}
 	switch {
@@ -53,7 +54,7 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, other b
 		// connect again.
 		node.TrySend(g.greetQueue, p)
 	}
-	if !g.knowsPeer(f, p) || f.Asks && !g.mayRevealNewEpoch(p) {
+	if !g.isOrWasInGroup(f, p) || f.Asks && !g.mayRevealNewEpoch(p) {
 		return a, true
 	}
 	a.Records = f.EpochRecords()
@@ -66,9 +67,9 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, other b
 	return a, true
 }
 
-// knowsPeer reports whether a peer is or was in the group, as far as this member knows. Only such peers may
-// see the epoch records.
-func (g *Group) knowsPeer(f record.File, p peer.ID) bool {
+// isOrWasInGroup reports whether a peer is or was in the group, as far as this member knows. Other peers must
+// not see the epoch records.
+func (g *Group) isOrWasInGroup(f record.File, p peer.ID) bool {
 	name := pinset.Peer(p.String())
 	is := func(k record.KnownMember) bool { return k.Peer == name }
 	if slices.ContainsFunc(f.Members, is) || slices.ContainsFunc(f.Former, is) || slices.Contains(f.Admins, name) {
@@ -82,7 +83,7 @@ func (g *Group) knowsPeer(f record.File, p peer.ID) bool {
 	return known
 }
 
-func (g *Group) exchangeEpochRecords(ctx context.Context) error {
+func (g *Group) keepExchangingEpochRecords(ctx context.Context) error {
 	tick := time.Tick(greetEvery)
 	greeted := map[peer.ID]time.Time{}
 	var stranger time.Time // time of the last attempt to get epoch records from an unknown peer
@@ -106,7 +107,7 @@ func (g *Group) exchangeEpochRecords(ctx context.Context) error {
 			return nil
 		}
 		for _, p := range who {
-			if !g.knowsPeer(g.groupFile(), p) {
+			if !g.isOrWasInGroup(g.groupFile(), p) {
 				if time.Since(stranger) < greetStranger {
 					continue
 				}
@@ -152,12 +153,12 @@ func (g *Group) processMemberRefusal(e *RefusedError) {
 	}
 }
 
-// acceptEpochRecords processes the epoch records in a refusal. If group.json can't be written, nothing changes.
-// The next refusal contains the records again.
+// acceptEpochRecords stores the epoch records of a refusal in group.json. After a new epoch or a split, it restarts the
+// member. If group.json can't be written, nothing changes. The next refusal contains the records again.
 func (g *Group) acceptEpochRecords(e *RefusedError) {
 	var taken error
 	was := g.groupFile()
-	err := g.updateFile(func(f *record.File) {
+	err := g.updateGroupFile(func(f *record.File) {
 		if f.Parked() == nil {
 			*f, taken = f.Merge(e.Records, g.c.selfPeer())
 			if f.Removed != nil && f.Removed.Epoch == e.Epoch {

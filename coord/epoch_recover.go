@@ -103,7 +103,7 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 
 // recoverDiverged is Recover for a member that has stopped with ErrDiverged.
 func (g *Group) recoverDiverged(ctx context.Context, o RecoverOptions) (epoch uint64, err error) {
-	err = g.runWithMemberStopped(ctx, g.restoreLostPins)
+	err = g.runWithMemberStopped(ctx, g.restorePinsAndWipeLog)
 	if Unavailable(err) && o.Behind {
 		key, err := chooseEpochSigningKey(g.groupFile(), o.Key, g.c.node.Key(), g.c.selfPeer())
 		if err != nil {
@@ -145,18 +145,18 @@ func (g *Group) removeOtherVotes(ctx context.Context, s Survey) error {
 }
 
 // beginNextEpoch begins the next epoch on this member while Raft is stopped. After a crash, either the old
-// epoch continues, or enterEpoch completes the beginning of the new one.
+// epoch continues, or switchRaftFilesToEpoch completes the beginning of the new one.
 func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 	files, err := raftnode.OpenFiles(g.dir, pinset.Digest(g.id))
 	if err != nil {
 		return err
 	}
 	defer files.Close()
-	next, err := applyNextEpoch(g.groupFile(), files, key, g.nextEpochMembers(survey), g.c.selfPeer())
+	next, err := signAndApplyEpoch(g.groupFile(), files, key, g.nextEpochMembers(survey), g.c.selfPeer())
 	if err != nil {
 		return err
 	}
-	if err := g.updateFile(func(f *record.File) {
+	if err := g.updateGroupFile(func(f *record.File) {
 		next.Members, next.Split, next.Former, next.Asks = f.Members, nil, nil, false
 		for _, k := range slices.Concat(f.Members, f.Former) {
 			if !next.HasMember(k.Peer) {
@@ -169,12 +169,12 @@ func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 	}
 	g.c.links.Drop(g.id)
 	g.log.Warn("this member begins a new epoch of the group", "epoch", next.Epoch)
-	return g.writeEpochFiles(files)
+	return g.saveEpochSnapshot(files)
 }
 
-// applyNextEpoch begins the next epoch in the state, with only one voter. It returns the new content of
+// signAndApplyEpoch begins the next epoch in the state, with only one voter. It returns the new content of
 // group.json.
-func applyNextEpoch(f record.File, files *raftnode.Files, key crypto.PrivKey, members []pinset.EpochMember, voter pinset.Peer) (record.File, error) {
+func signAndApplyEpoch(f record.File, files *raftnode.Files, key crypto.PrivKey, members []pinset.EpochMember, voter pinset.Peer) (record.File, error) {
 	if len(f.Epochs) >= record.EpochsMax {
 		return f, fmt.Errorf("the group has had %d epochs, which is all it can have: make a new group", f.Epoch)
 	}
@@ -217,9 +217,9 @@ func (g *Group) nextEpochMembers(survey Survey) []pinset.EpochMember {
 	return list
 }
 
-// enterEpoch changes Raft's files to the new epoch in group.json. If this member is a voter of the epoch, it
-// keeps its state. Otherwise it starts with an empty log.
-func (g *Group) enterEpoch() error {
+// switchRaftFilesToEpoch changes Raft's files to the new epoch in group.json. If this member is a voter of the epoch,
+// it keeps its state. Otherwise it starts with an empty log.
+func (g *Group) switchRaftFilesToEpoch() error {
 	f := g.groupFile()
 	e := f.Epochs[len(f.Epochs)-1].Record
 	r, err := record.OpenEpoch(e, g.id, f.Epoch)
@@ -231,7 +231,7 @@ func (g *Group) enterEpoch() error {
 		if err := raftlog.Wipe(g.dir, raftlog.Rejoin{Reason: reason}); err != nil {
 			return err
 		}
-		return g.updateFile(func(f *record.File) { f.Begin = false })
+		return g.updateGroupFile(func(f *record.File) { f.Begin = false })
 	}
 	files, err := raftnode.OpenFiles(g.dir, pinset.Digest(g.id))
 	if err != nil {
@@ -247,12 +247,12 @@ func (g *Group) enterEpoch() error {
 			return err
 		}
 	}
-	return g.writeEpochFiles(files)
+	return g.saveEpochSnapshot(files)
 }
 
-func (g *Group) writeEpochFiles(files *raftnode.Files) error {
+func (g *Group) saveEpochSnapshot(files *raftnode.Files) error {
 	if err := files.Write(g.c.selfPeer()); err != nil {
 		return err
 	}
-	return g.updateFile(func(f *record.File) { f.Begin = false })
+	return g.updateGroupFile(func(f *record.File) { f.Begin = false })
 }

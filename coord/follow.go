@@ -72,7 +72,7 @@ func (c *Coord) Follow(ctx context.Context, l Link, name string) (_ Known, err e
 	c.membershipMu.Lock()
 	defer c.membershipMu.Unlock()
 	name = cmp.Or(name, l.Name)
-	if err := c.checkName(name, l.Group); err != nil {
+	if err := c.checkNewGroupName(name, l.Group); err != nil {
 		return Known{}, err
 	}
 	if k, err := c.FindKnown(l.Group.String()); err == nil && (k.Follows || !c.isFormerMember(k.ID)) {

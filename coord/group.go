@@ -75,7 +75,7 @@ type Group struct {
 	leader     *lead.Leader
 	replicator atomic.Pointer[replica.Replicator] // maintains this member's replicas; nil while the member is stopped
 
-	writing sync.Mutex // held by updateFile while it writes group.json
+	writing sync.Mutex // held by updateGroupFile while it writes group.json
 
 	life node.Lifetime // lifetime of Run
 
@@ -120,8 +120,8 @@ func (g *Group) groupFile() record.File {
 	return g.file
 }
 
-// updateFile changes group.json, on disk and in memory.
-func (g *Group) updateFile(fn func(*record.File)) error {
+// updateGroupFile changes group.json, on disk and in memory.
+func (g *Group) updateGroupFile(fn func(*record.File)) error {
 	g.writing.Lock()
 	defer g.writing.Unlock()
 	if g.unreadable.Load() {
@@ -229,7 +229,7 @@ func (g *Group) stopError() error {
 	return g.damage
 }
 
-func (g *Group) setDamage(err error) {
+func (g *Group) setStopError(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.damage = err

@@ -28,8 +28,8 @@ import (
 // but another member can (on the right: where the code notices it):
 //
 //	the leader's log would replace committed entries   raftnode.ErrDiverged
-//	a new leader lacks this member's last change       compareHistory
-//	the same entry has another change                  compareHistory, when the entry is applied
+//	a new leader lacks this member's last change       checkLeaderHasLastChange
+//	the same entry has another change                  checkLeaderHasLastChange, when the entry is applied
 //	the member's state differs from the leader's       reset
 //
 // Raft itself notices only the first case. If a member has forgotten its vote, two leaders can have the same
@@ -63,9 +63,9 @@ func (g *Group) writeDivergedMarker(why error) {
 	}
 }
 
-// compareHistories checks whether each new leader has the last change that this member knew before the
-// election, and returns ErrDiverged if not.
-func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
+// keepCheckingNewLeaders checks after each election whether the new leader has the last change that this member
+// knew before. It returns ErrDiverged if a leader lacks that change.
+func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) error {
 	type reign struct {
 		term   uint64 // not unique: two leaders can have the same term if one of them has lost its stored term
 		leader peer.ID
@@ -84,7 +84,7 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 			if held > 0 && n.CommitIndex() >= held {
 				err := n.AwaitIndex(ctx, held)
 				if err == nil {
-					err = g.compareHistory(ctx, n, now.leader, held)
+					err = g.checkLeaderHasLastChange(ctx, n, now.leader, held)
 				}
 				switch {
 				case errors.Is(err, ErrDiverged):
@@ -106,7 +106,7 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 			before, end = applied, n.Raft.LastIndex()
 			continue
 		}
-		err := g.compareHistory(ctx, n, now.leader, before)
+		err := g.checkLeaderHasLastChange(ctx, n, now.leader, before)
 		switch {
 		case errors.Is(err, ErrDiverged):
 			return err
@@ -118,14 +118,15 @@ func (g *Group) compareHistories(ctx context.Context, n *raftnode.Node) error {
 	return nil
 }
 
-// isComparisonFinal reports whether a comparison need not be repeated: it has succeeded, or the leader refuses it.
+// isComparisonFinal reports whether a comparison has succeeded or was refused by the leader. In both cases,
+// repeating the comparison is useless.
 func isComparisonFinal(err error) bool {
 	return err == nil || wire.IsAnswer(err) && !Unavailable(err) && !errors.Is(err, ErrStopped)
 }
 
-// compareHistory returns ErrDiverged if the leader lacks this member's last change up to the given log index.
-func (g *Group) compareHistory(ctx context.Context, n *raftnode.Node, leader peer.ID, before uint64) error {
-	last, found := n.LastChange(before)
+// checkLeaderHasLastChange returns ErrDiverged if the leader lacks this member's last change up to the given log index.
+func (g *Group) checkLeaderHasLastChange(ctx context.Context, n *raftnode.Node, leader peer.ID, upTo uint64) error {
+	last, found := n.LastChange(upTo)
 	if !found {
 		return nil
 	}
@@ -207,9 +208,9 @@ func (g *Group) checkSafeToWipe(ctx context.Context) error {
 // restorePinsAtOnce is how many pins are restored at the same time, so that they can be committed together.
 const restorePinsAtOnce = 64
 
-// restoreLostPins restores the pins that are in this member's log, but not in the group's. Then the member
+// restorePinsAndWipeLog restores the pins that are in this member's log, but not in the group's. Then the member
 // starts again as a learner. Call it while Raft is stopped. It can be repeated after an error.
-func (g *Group) restoreLostPins(ctx context.Context) error {
+func (g *Group) restorePinsAndWipeLog(ctx context.Context) error {
 	own, err := g.readOwnLog()
 	if err != nil {
 		return err
@@ -244,7 +245,7 @@ func (g *Group) deleteDivergedMarker() error {
 	if err := os.Remove(filepath.Join(g.dir, divergedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	g.setDamage(nil)
+	g.setStopError(nil)
 	return node.SyncDir(g.dir)
 }
 
@@ -273,10 +274,9 @@ func (g *Group) listLostPinOptions(own *pinset.State, p pinset.Pin, since uint64
 	return list
 }
 
-// restorePin pins lost content again. If the group has bound the name to other content after the loss, the
-// lost content gets a different name. If the name has referred to other content since before the loss, the
-// lost pin had replaced that content, so restorePin replaces it again. The argument since is the log index of
-// the first lost change.
+// restorePin pins lost content again. The argument since is the log index of the first lost change. The name
+// may refer to other content now. If that binding is newer than the loss, the lost content gets a different
+// name. If the binding is older, the lost pin had replaced it, so restorePin replaces it again.
 func (g *Group) restorePin(ctx context.Context, client *Client, o PinOptions, since uint64) error {
 	for name := o.Name; ; {
 		_, err := client.Pin(ctx, o)

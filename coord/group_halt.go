@@ -35,7 +35,7 @@ var (
 // haltPause is the time after which a member that has stopped tries to continue.
 const haltPause = 5 * time.Second
 
-func isFatalForPeer(err error) bool {
+func mustStopOwnPeer(err error) bool {
 	_, damaged := errors.AsType[*raftlog.DamagedError](err)
 	return errors.Is(err, raftlog.ErrStopped) && !raftlog.IsFull(err) && !raftlog.IsReadOnly(err) && !damaged
 }
@@ -53,10 +53,11 @@ func (g *Group) haltOnError(err error) {
 	if before := g.stopError(); before == nil || before.Error() != why.Error() {
 		g.log.Error("this member has stopped", "err", err)
 	}
-	g.setDamage(why)
+	g.setStopError(why)
 }
 
-// awaitRetryAfterHalt returns nil when it is time to retry, or when ctx has ended.
+// awaitRetryAfterHalt keeps the member stopped. It returns nil when it is time to retry, or when ctx has ended.
+// If group.json could not be read before, it reads that file again.
 func (g *Group) awaitRetryAfterHalt(ctx context.Context, why error) error {
 	if errors.Is(why, pinset.ErrUnknownCommand) || errors.Is(why, pinset.ErrBadCommand) || errors.Is(why, ErrDiverged) {
 		return g.stayStopped(ctx, why)
@@ -128,13 +129,13 @@ type problem struct {
 	since, loggedAt time.Time // since is zero while there is no problem; loggedAt is zero until the problem is logged
 }
 
-// recordState records whether there is a problem now. The first two results report whether the caller should log
-// that the problem has begun or ended. The last result is the duration of the problem so far.
-func (t *problem) recordState(wrong bool, now time.Time) (begun, over bool, lasted time.Duration) {
-	if !wrong {
-		over, lasted = !t.loggedAt.IsZero(), now.Sub(t.since)
+// recordState records whether there is a problem now. The results say whether the caller should log the
+// beginning or the end of the problem, and how long the problem has lasted.
+func (t *problem) recordState(hasProblem bool, now time.Time) (logBegin, logEnd bool, lasted time.Duration) {
+	if !hasProblem {
+		logEnd, lasted = !t.loggedAt.IsZero(), now.Sub(t.since)
 		*t = problem{}
-		return false, over, lasted
+		return false, logEnd, lasted
 	}
 	if t.since.IsZero() {
 		t.since = now
@@ -147,8 +148,8 @@ func (t *problem) recordState(wrong bool, now time.Time) (begun, over bool, last
 	return true, false, lasted
 }
 
-// The parameter unwritten is true if group.json could not be written because the disk is full.
-func (g *Group) logProblems(n *raftnode.Node, w *problemLog, unwritten bool) {
+// logProblems logs when a lasting problem begins or ends: a missing leader, a full disk or a silent member.
+func (g *Group) logProblems(n *raftnode.Node, w *problemLog, noSpaceForGroupFile bool) {
 	now := time.Now()
 	tell := func(t *problem, wrong bool, begins, ends string, args ...any) {
 		begun, over, lasted := t.recordState(wrong, now)
@@ -164,7 +165,7 @@ func (g *Group) logProblems(n *raftnode.Node, w *problemLog, unwritten bool) {
 	if now.Sub(w.diskChecked) >= diskCheckEvery {
 		w.diskChecked, w.diskFull = now, g.c.isDiskFull()
 	}
-	tell(&w.full, unwritten || w.diskFull, "the disk is full: replicas and the group's log wait for space", "the disk has space again")
+	tell(&w.full, noSpaceForGroupFile || w.diskFull, "the disk is full: replicas and the group's log wait for space", "the disk has space again")
 	if !n.Leads() {
 		w.silent = nil
 		return

@@ -38,16 +38,16 @@ type resetError struct {
 
 func (e *resetError) Error() string { return e.reason }
 
-func resetIfDamaged(err error) error {
+func damageToResetError(err error) error {
 	if d, damaged := errors.AsType[*raftlog.DamagedError](err); damaged {
 		return &resetError{reason: d.Error(), committed: d.Watermark}
 	}
 	return err
 }
 
-// wipeState deletes the member's log and state. It changes nothing if the group has no other voter (ErrDamaged),
+// wipeStateIfSafe deletes the member's log and state. It changes nothing if the group has no other voter (ErrDamaged),
 // or if the group lacks changes that this member has (ErrDiverged).
-func (g *Group) wipeState(ctx context.Context, r *resetError) error {
+func (g *Group) wipeStateIfSafe(ctx context.Context, r *resetError) error {
 	f := g.groupFile()
 	if f.Founding != nil || slices.Equal(f.Voters, []pinset.Peer{g.c.selfPeer()}) {
 		others := slices.DeleteFunc(slices.Clone(f.MayVote), func(p pinset.Peer) bool { return p == g.c.selfPeer() })
@@ -62,9 +62,9 @@ func (g *Group) wipeState(ctx context.Context, r *resetError) error {
 	return raftlog.Wipe(g.dir, raftlog.Rejoin{Reason: r.reason, Committed: r.committed})
 }
 
-// awaitVoteRemoval waits until the leader has removed this member's vote. Until then, Raft is stopped, because a voter
-// with an empty log could help to elect a leader that lacks committed changes.
-func (g *Group) awaitVoteRemoval(ctx context.Context, r raftlog.Rejoin) error {
+// wipeAndGiveUpVote deletes the log, and asks until the leader has removed this member's vote. Meanwhile Raft is
+// stopped, because a voter with an empty log could help to elect a leader that lacks committed changes.
+func (g *Group) wipeAndGiveUpVote(ctx context.Context, r raftlog.Rejoin) error {
 	g.setRaft(nil, fmt.Errorf("%w: it lost its log and waits for the leader to remove its vote: %s", ErrStopped, r.Reason))
 	// Wipe again, because a crash may have interrupted the first call.
 	if err := raftlog.Wipe(g.dir, r); err != nil {
@@ -80,9 +80,9 @@ func (g *Group) awaitVoteRemoval(ctx context.Context, r raftlog.Rejoin) error {
 }
 
 // runQuarantined runs a member whose state is wrong. Until the leader has removed its vote, the member takes part
-// in Raft, but does not answer requests. Its log is intact, so its vote is still valid, and if most members
-// have this problem, nothing can be committed without them. It must not lead, because then no request would
-// be answered.
+// in Raft, but does not answer requests. Its log is intact, so its vote is still valid. The vote is also needed: if
+// most members have a wrong state, nothing can be committed without them. The member must not lead, because
+// then no request would be answered.
 //
 // It returns nil when ctx has ended, otherwise the reason why the member stops.
 func (g *Group) runQuarantined(ctx context.Context, n *raftnode.Node, reason string) error {
@@ -132,8 +132,8 @@ func (g *Group) keepAskingToDemote(ctx context.Context, committed uint64) error 
 }
 
 // askVotersToDemote asks the other voters, which forward the request to the leader, to remove this member's vote.
-// Other members are not asked, and redirects are not followed, because a dishonest member could confirm the
-// request although this member still has its vote.
+// Members without a vote are not asked, and redirects are not followed. Otherwise a dishonest member could
+// claim that the vote was removed.
 func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
 	errs := []error{ErrNoLeader}
 	for _, to := range g.otherMembers() {
@@ -153,9 +153,9 @@ func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
 	return errors.Join(errs...)
 }
 
-// askWhetherRemoved connects to other members while there is no leader, to learn whether this member was removed.
-// A learner opens no Raft streams, and would not notice its removal otherwise.
-func (g *Group) askWhetherRemoved(ctx context.Context) error {
+// keepAskingWhetherRemoved connects to other members while there is no leader, to learn whether this member was
+// removed. A learner opens no Raft streams, and would not notice its removal otherwise.
+func (g *Group) keepAskingWhetherRemoved(ctx context.Context) error {
 	tick := time.Tick(g.c.config.Timing.scaleTimeout(quorumWait))
 	for node.Await(ctx, tick) == nil {
 		if !errors.Is(g.noLeaderError(), ErrNoQuorum) {

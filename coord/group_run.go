@@ -45,7 +45,7 @@ func (g *Group) Run(ctx context.Context) (err error) {
 		defer cancel()
 		return g.runMemberRepeatedly(ctx)
 	})
-	tasks.Go(func() error { return g.exchangeEpochRecords(ctx) })
+	tasks.Go(func() error { return g.keepExchangingEpochRecords(ctx) })
 	tasks.Go(func() error { return g.askAboutUnknownVoters(ctx) })
 	return tasks.Wait()
 }
@@ -94,14 +94,14 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 		case why != nil:
 			g.log.Error("this member has stopped", "err", why)
 			if err = g.stayStopped(ctx, why); errors.Is(why, ErrDamaged) {
-				g.setDamage(nil) // an offlineTask or a new epoch may have replaced the log, so try again
+				g.setStopError(nil) // an offlineTask or a new epoch may have replaced the log, so try again
 			}
 		default:
 			err = g.runMemberUntilRestart(ctx)
 		}
 		if reset, is := errors.AsType[*resetError](err); is && ctx.Err() == nil {
 			g.log.Warn("this member rejoins without a vote", "reason", reset.reason)
-			err = g.wipeState(ctx, reset)
+			err = g.wipeStateIfSafe(ctx, reset)
 		}
 		o, isTask := errors.AsType[*offlineTask](err)
 		switch {
@@ -116,8 +116,8 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 			o.done <- o.do(ctx)
 		case isRestart(err): // the next round of the loop starts the member again
 		case errors.Is(err, ErrDamaged), errors.Is(err, ErrUnreadable):
-			g.setDamage(err)
-		case err != nil && isFatalForPeer(err):
+			g.setStopError(err)
+		case err != nil && mustStopOwnPeer(err):
 			return fmt.Errorf("group %q: %w", g.Name(), err)
 		case err != nil:
 			g.haltOnError(err)
@@ -129,12 +129,12 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	f := g.groupFile()
 	if why := f.Parked(); why != nil {
-		g.setDamage(nil)
+		g.setStopError(nil)
 		return g.stayStopped(ctx, why)
 	}
 	if f.Begin {
-		if err := g.enterEpoch(); err != nil {
-			return resetIfDamaged(err)
+		if err := g.switchRaftFilesToEpoch(); err != nil {
+			return damageToResetError(err)
 		}
 	}
 	if err := g.checkDivergedMarker(); err != nil {
@@ -142,17 +142,17 @@ func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	}
 	rejoin, err := raftlog.ReadRejoin(g.dir)
 	if err != nil {
-		return resetIfDamaged(err)
+		return damageToResetError(err)
 	}
 	if rejoin != nil {
-		g.setDamage(nil)
-		return g.awaitVoteRemoval(ctx, *rejoin)
+		g.setStopError(nil)
+		return g.wipeAndGiveUpVote(ctx, *rejoin)
 	}
 	n, err := g.openRaft()
 	if err != nil {
-		return resetIfDamaged(err)
+		return damageToResetError(err)
 	}
-	g.setDamage(nil)
+	g.setStopError(nil)
 	g.setRaft(n, nil)
 	err = g.runWithRaft(ctx, n)
 	if errors.Is(err, raftnode.ErrDiffers) {
@@ -179,7 +179,7 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error {
 		err := n.Run(ctx)
-		if err != nil && isFatalForPeer(err) {
+		if err != nil && mustStopOwnPeer(err) {
 			node.TrySend(g.c.failed, fmt.Errorf("group %q: %w", g.Name(), err)) // the first error is enough
 		}
 		if err != nil || ctx.Err() != nil {
@@ -190,16 +190,16 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 	tasks.Go(func() error { return g.triggerPeriodicChecks(ctx) })
 	tasks.Go(func() error { return g.watchMembership(ctx, n) })
 	tasks.Go(func() error { return g.leader.Run(ctx, n) })
-	tasks.Go(func() error { return g.announceAddrs(ctx, n) })
-	tasks.Go(func() error { return g.runReplicator(ctx, n) })
+	tasks.Go(func() error { return g.keepOwnAddrsUpdated(ctx, n) })
+	tasks.Go(func() error { return g.runReplicatorAndJudge(ctx, n) })
 	var interrupt error
 	tasks.Go(func() error {
 		interrupt = g.awaitRestartOrTask(ctx)
 		return interrupt
 	})
-	tasks.Go(func() error { return g.askWhetherRemoved(ctx) })
+	tasks.Go(func() error { return g.keepAskingWhetherRemoved(ctx) })
 	tasks.Go(func() error { return g.redialUnresponsiveMembers(ctx, n) })
-	tasks.Go(func() error { return g.compareHistories(ctx, n) })
+	tasks.Go(func() error { return g.keepCheckingNewLeaders(ctx, n) })
 	err := tasks.Wait()
 	if o, isTask := errors.AsType[*offlineTask](interrupt); isTask {
 		return o // its caller waits for it, even if another goroutine has failed before
@@ -314,7 +314,7 @@ func (g *Group) findUnresponsiveMembers(n *raftnode.Node) (list []peer.ID) {
 	return list
 }
 
-// mayVote reports whether a peer is a voter or will become one. Only such peers may send Raft messages,
+// mayVote reports whether a peer is a voter or will become one. Other peers must not send Raft messages,
 // because Raft trusts every message about elections, the log and the term. Future voters are included,
 // because this member may not know yet that they have a vote.
 func (g *Group) mayVote(p pinset.Peer) bool {
@@ -345,7 +345,7 @@ func (g *Group) isConfirmedVoter(p pinset.Peer) bool {
 const inquireEvery = time.Second
 
 // askAboutUnknownVoters asks the voters about peers that opened a Raft stream, but are not voters as far as
-// this member knows. Such a peer may have joined and become the leader while this member was offline. If this
+// this member knows. One of these peers may have joined and become the leader while this member was offline. If this
 // member refused the leader, it would never receive new log entries.
 func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
 	for {

@@ -50,7 +50,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 				// wait: in a group with two voters, the other one needs this member's vote for the removal
 			} else {
 				g.log.Warn("this member was removed from the group", "by", r.By, "index", r.Index)
-				err := g.updateFile(func(f *record.File) { f.Removed = r })
+				err := g.updateGroupFile(func(f *record.File) { f.Removed = r })
 				if err == nil {
 					return errRestart
 				}
@@ -72,7 +72,7 @@ func (g *Group) saveMembers(n *raftnode.Node) error {
 		return nil // the command that founds the group was not applied yet
 	}
 	r.Voters = n.Voters()
-	return g.updateFile(func(f *record.File) {
+	return g.updateGroupFile(func(f *record.File) {
 		if f.Epoch == r.Epoch { // otherwise, group.json is already for the next epoch
 			f.SetRoster(r)
 		}
@@ -95,7 +95,7 @@ func rosterFromState(s *pinset.State, self pinset.Peer) (r record.File) {
 	return r
 }
 
-func (g *Group) announceAddrs(ctx context.Context, n *raftnode.Node) error {
+func (g *Group) keepOwnAddrsUpdated(ctx context.Context, n *raftnode.Node) error {
 	tick := time.Tick(addrsCheckEvery)
 	client := g.c.Client(g.id)
 	for node.Await(ctx, tick) == nil {
@@ -111,13 +111,13 @@ func (g *Group) announceAddrs(ctx context.Context, n *raftnode.Node) error {
 	return nil
 }
 
-// awaitRemoval waits until this member has noticed its removal and stopped. If Raft is stopped, the member
-// can't notice its removal, so awaitRemoval records it.
-func (g *Group) awaitRemoval(ctx context.Context, r record.Removal) error {
+// awaitOrRecordOwnRemoval waits until this member has noticed its removal and stopped. If Raft is stopped, the member
+// can't notice its removal, so awaitOrRecordOwnRemoval records it.
+func (g *Group) awaitOrRecordOwnRemoval(ctx context.Context, r record.Removal) error {
 	tick := time.Tick(retryMax)
 	for g.groupFile().Parked() == nil {
 		if _, err := g.raftNode(); err != nil && g.stopError() != nil {
-			return g.updateFile(func(f *record.File) { f.Removed = &r })
+			return g.updateGroupFile(func(f *record.File) { f.Removed = &r })
 		}
 		if err := node.Await(ctx, tick); err != nil {
 			return err

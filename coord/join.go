@@ -71,7 +71,7 @@ func (c *Coord) Create(ctx context.Context, name string, o MemberOptions) (_ *Gr
 	defer end(&err)
 	c.membershipMu.Lock()
 	defer c.membershipMu.Unlock()
-	if err := c.checkName(name, GroupID{}); err != nil {
+	if err := c.checkNewGroupName(name, GroupID{}); err != nil {
 		return nil, nil, err
 	}
 	o = c.withDefaults(o)
@@ -87,16 +87,16 @@ func (c *Coord) Create(ctx context.Context, name string, o MemberOptions) (_ *Gr
 	if err != nil {
 		return nil, nil, err
 	}
-	g, err := c.addGroup(record.File{ID: id, Name: name, Record: founded, Epoch: 1,
+	g, err := c.saveAndStartGroup(record.File{ID: id, Name: name, Record: founded, Epoch: 1,
 		Members:  []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}},
 		Adopt:    o.Adopt,
 		Founding: &record.Founding{Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Grace: o.Grace.Milliseconds()}})
 	if err != nil {
 		return nil, nil, err
 	}
-	err = g.awaitCondition(ctx, g.isMember)
+	err = g.awaitCondition(ctx, g.isSelfInState)
 	if errors.Is(err, ErrHalted) { // delete the group, which was never usable
-		return nil, nil, errors.Join(err, c.forgetGroup(ctx, id))
+		return nil, nil, errors.Join(err, c.deleteGroupData(ctx, id))
 	}
 	return g, recovery, err
 }
@@ -111,7 +111,7 @@ func (c *Coord) checkDiskSpace() error {
 	return err
 }
 
-func (c *Coord) checkName(name string, id GroupID) error {
+func (c *Coord) checkNewGroupName(name string, id GroupID) error {
 	if name == "" || name == "." || name == ".." || len(name) > pinset.NameBytesMax || strings.ContainsAny(name, "/@\\") || !utf8.ValidString(name) ||
 		strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return fmt.Errorf("%w: group name %.80q: want 1 to %d bytes of text, no . or .., without /, \\ and @", ErrInvalid, name, pinset.NameBytesMax)
@@ -125,9 +125,9 @@ func (c *Coord) checkName(name string, id GroupID) error {
 	return nil
 }
 
-// addGroup writes a new group's directory, and makes Run start the group. After a crash, a directory without
+// saveAndStartGroup writes a new group's directory, and makes Run start the group. After a crash, a directory without
 // group.json may remain, which is ignored.
-func (c *Coord) addGroup(f record.File) (*Group, error) {
+func (c *Coord) saveAndStartGroup(f record.File) (*Group, error) {
 	dir := filepath.Join(c.dir, f.ID.String())
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -159,7 +159,7 @@ func (g *Group) awaitCondition(ctx context.Context, done func(*raftnode.Node) bo
 	}
 }
 
-func (g *Group) isMember(n *raftnode.Node) bool {
+func (g *Group) isSelfInState(n *raftnode.Node) bool {
 	_, member := n.FSM.Member(g.c.selfPeer())
 	return member
 }
@@ -180,7 +180,7 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	c.membershipMu.Lock()
 	defer c.membershipMu.Unlock()
 	name = cmp.Or(name, t.Name)
-	if err := c.checkName(name, t.Group); err != nil {
+	if err := c.checkNewGroupName(name, t.Group); err != nil {
 		return nil, err
 	}
 	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().Parked() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
@@ -193,15 +193,15 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	if err != nil {
 		return nil, err
 	}
-	f, err := newMemberFile(t, a)
+	f, err := groupFileForNewMember(t, a)
 	if err != nil {
 		return nil, err
 	}
 	f.Name, f.Adopt = name, o.Adopt
-	if err := c.forgetGroup(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
+	if err := c.deleteGroupData(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
 		return nil, err
 	}
-	g, err := c.addGroup(f)
+	g, err := c.saveAndStartGroup(f)
 	if err != nil {
 		return nil, err
 	}
@@ -218,11 +218,11 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 func (g *Group) awaitOwnMembership(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, joinedWait)
 	defer cancel()
-	g.awaitCondition(wait, g.isMember)
+	g.awaitCondition(wait, g.isSelfInState)
 }
 
-// newMemberFile returns the first group.json of a new member, from the answer to its join request.
-func newMemberFile(t Token, a wire.Answer) (record.File, error) {
+// groupFileForNewMember returns the first group.json of a new member, from the answer to its join request.
+func groupFileForNewMember(t Token, a wire.Answer) (record.File, error) {
 	if t.Epoch != uint64(len(a.Epochs))+1 {
 		return record.File{}, fmt.Errorf("join group %s: the invitation is of epoch %d, and the member's answer has %d", t.Group.Short(), t.Epoch, len(a.Epochs)+1)
 	}
@@ -239,8 +239,8 @@ func newMemberFile(t Token, a wire.Answer) (record.File, error) {
 	return f, nil
 }
 
-// joinedWait is how long Join waits until this peer has received the group's state. A state with a million
-// pins takes about 15 seconds, so Join returns before it has arrived.
+// joinedWait is the longest time that Join waits for the group's state. A large state takes longer: about 15
+// seconds for a million pins. In that case, Join returns while the state is still being transferred.
 const joinedWait = 5 * time.Second
 
 // Forget deletes the data of a group that this peer no longer takes part in. Error: ErrExists if this peer
@@ -253,10 +253,10 @@ func (c *Coord) Forget(ctx context.Context, id GroupID) (err error) {
 	defer end(&err)
 	c.membershipMu.Lock()
 	defer c.membershipMu.Unlock()
-	return c.forgetGroup(ctx, id)
+	return c.deleteGroupData(ctx, id)
 }
 
-func (c *Coord) forgetGroup(ctx context.Context, id GroupID) error {
+func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 	g, err := c.groupByID(id)
 	if err != nil {
 		return err

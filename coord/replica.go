@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-func (g *Group) runReplicator(ctx context.Context, n *raftnode.Node) error {
+func (g *Group) runReplicatorAndJudge(ctx context.Context, n *raftnode.Node) error {
 	if g.c.copies == nil {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (g leadMember) Doubt(id content.ID) {
 }
 
 // isWantedByOtherGroup reports whether any group of this peer, except the given one, may want this peer to keep a
-// replica. It returns true if the state of such a group is unknown or not up to date.
+// replica. It also returns true if the state of one of these groups is unknown or outdated.
 func (c *Coord) isWantedByOtherGroup(except *Group, id content.ID) bool {
 	for _, g := range c.Groups() {
 		if g == except || g.groupFile().Parked() != nil {
@@ -101,12 +101,12 @@ func (c *Coord) scrubPeriod() time.Duration {
 }
 
 func (c *Coord) updateQuota() {
-	c.copies.SetQuota(max(c.Capacity()+c.unplannedBytes(), 1)) // 0 would mean no limit
+	c.copies.SetQuota(max(c.Capacity()+c.bytesOutsideCapacity(), 1)) // 0 would mean no limit
 }
 
-// unplannedBytes returns the size of replicas that do not count against the capacity: those for groups that
+// bytesOutsideCapacity returns the size of replicas that do not count against the capacity: those for groups that
 // this peer is no longer in, and old versions that stay until the new ones are replicated.
-func (c *Coord) unplannedBytes() (bytes int64) {
+func (c *Coord) bytesOutsideCapacity() (bytes int64) {
 	in := map[GroupID]bool{}
 	for _, g := range c.Groups() {
 		in[g.id] = g.groupFile().Parked() == nil

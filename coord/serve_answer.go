@@ -21,10 +21,10 @@ import (
 type server struct{ *Group }
 
 // serveRequest executes one request. The parameter from is the authenticated peer.
-func (g server) serveRequest(ctx context.Context, from pinset.Peer, given wire.Nonce, r wire.Request) wire.Answer {
+func (g server) serveRequest(ctx context.Context, from pinset.Peer, streamNonce wire.Nonce, r wire.Request) wire.Answer {
 	ctx, cancel := context.WithTimeout(ctx, wire.RequestWait)
 	defer cancel()
-	a, err := g.dispatchRequest(ctx, from, given, r)
+	a, err := g.dispatchRequest(ctx, from, streamNonce, r)
 	if err != nil {
 		a = wire.ErrorAnswer(err)
 		a.Undone = r.Seq > 0 && !wire.IsHandedOn(err)
@@ -33,12 +33,12 @@ func (g server) serveRequest(ctx context.Context, from pinset.Peer, given wire.N
 	return a
 }
 
-func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, given wire.Nonce, r wire.Request) (wire.Answer, error) {
+func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNonce wire.Nonce, r wire.Request) (wire.Answer, error) {
 	n, err := g.activeNode()
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	origin := requestOrigin{peer: from, nonce: given}
+	origin := requestOrigin{peer: from, nonce: streamNonce}
 	if r.Origin != "" {
 		if err := g.checkMayForward(ctx, n, from); err != nil {
 			return wire.Answer{}, err
@@ -77,7 +77,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, given wir
 		index, err := g.leader.GiveBack(ctx, n, origin.peer)
 		return wire.Answer{Index: index}, err
 	}
-	return g.answerWrite(ctx, n, origin, r)
+	return g.executeWrite(ctx, n, origin, r)
 }
 
 type requestOrigin struct {
@@ -132,9 +132,9 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 // and a timer for each: it checks the permission, passes the command to the log (raftnode.Node.Propose), and
 // answers when it is committed. All other requests use server.serveRequest.
 
-// serveFastPath handles a pin or unpin, and passes the answer to a callback. If it returns false, or calls the
-// callback with again = true, nothing was executed, and the caller has to call serveRequest.
-func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a wire.Answer, again bool)) bool {
+// serveFastPath handles a pin or unpin, and passes the answer to a callback. In two cases the caller has to
+// call serveRequest instead: if taken is false, and if the callback gets again = true.
+func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a wire.Answer, again bool)) (taken bool) {
 	if r.Op != wire.OpPin && r.Op != wire.OpUnpin || r.Read != wire.ReadFresh {
 		return false
 	}
@@ -185,7 +185,7 @@ func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a 
 	return true
 }
 
-func (g server) answerWrite(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
+func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (wire.Answer, error) {
 	if err := n.Fence(ctx); err != nil {
 		return wire.Answer{}, err
 	}
@@ -194,7 +194,7 @@ func (g server) answerWrite(ctx context.Context, n *raftnode.Node, origin reques
 			return wire.Answer{}, err
 		}
 	}
-	result, err := g.applyUnlessRepeated(ctx, n, origin, r)
+	result, err := g.commitUnlessRepeated(ctx, n, origin, r)
 	if errors.Is(err, ErrDiskFull) && g.fullness.shouldTransferLeadership(time.Now()) && n.OtherVoters() {
 		g.log.Warn("this member's disk is full: it hands over the lead")
 		if n.TransferLeadershipToAny(ctx) == nil {
@@ -218,7 +218,7 @@ func (g server) answerWrite(ctx context.Context, n *raftnode.Node, origin reques
 	return a, nil
 }
 
-func (g server) applyUnlessRepeated(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (result pinset.Result, err error) {
+func (g server) commitUnlessRepeated(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (result pinset.Result, err error) {
 	repeated := false
 	n.FSM.View(func(s *pinset.State) { result, repeated = s.Result(r.Client, r.Seq) })
 	if repeated {

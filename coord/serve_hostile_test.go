@@ -168,11 +168,11 @@ func TestGroupNameIsValidated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		for _, name := range []string{"\x1b[2J", "a\u202eb", "a\nb", strings.Repeat("ab", 32), "a/b", "", ".", ".."} {
-			if err := w.peers[0].checkName(name, GroupID{}); !errors.Is(err, ErrInvalid) {
+			if err := w.peers[0].checkNewGroupName(name, GroupID{}); !errors.Is(err, ErrInvalid) {
 				t.Errorf("a group may be called %q", name)
 			}
 		}
-		if err := w.peers[0].checkName("Büro 2", GroupID{}); err != nil {
+		if err := w.peers[0].checkNewGroupName("Büro 2", GroupID{}); err != nil {
 			t.Error(err)
 		}
 	})

@@ -141,10 +141,10 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	return all, missing
 }
 
-// findOtherOwnersPins returns the sealed contents of other owners with this name, unless it is the name of an ordinary
-// pin. If the name may be that of a content that can't be opened now, it returns an error that matches ErrNotFound,
-// because the caller must not ask the group's leader for the name. A peer that is no member gets no error,
-// because it does not know all ordinary names.
+// findOtherOwnersPins returns the sealed contents of other owners with this name. It returns nothing if an ordinary pin
+// has the name. If some contents can't be opened now, one of them may have the name. Then the error matches
+// ErrNotFound, so that the caller does not reveal the name to the group's leader. A peer that is no member gets
+// no error, because it does not know all ordinary names.
 func (x *Index) findOtherOwnersPins(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
 	if x.hasUnsealedPin(ctx, group, name) {
 		return nil, nil
@@ -300,13 +300,13 @@ const listReuse = 10
 // can't be read completely, it returns an error and the known directories.
 func (x *Index) sealedPins(ctx context.Context, group string) (pins []share.Indexed, err error) {
 	for _, k := range x.selectGroups(group) {
-		l := x.cachedGroupPins(ctx, k)
+		l := x.readOrReuseSealedPins(ctx, k)
 		pins, err = append(pins, l.pins...), errors.Join(err, l.err)
 	}
 	return pins, err
 }
 
-func (x *Index) cachedGroupPins(ctx context.Context, k coord.Known) list {
+func (x *Index) readOrReuseSealedPins(ctx context.Context, k coord.Known) list {
 	x.mu.Lock()
 	old := x.lists[k.ID]
 	x.mu.Unlock()
@@ -401,7 +401,7 @@ func (x *Index) openHead(ctx context.Context, p share.Indexed) (seal.Head, error
 	return head, err
 }
 
-// decryptHead reads the file keys.
+// decryptHead decrypts the file "keys" of a sealed directory, with the recovery phrase or with this peer's own key.
 func (x *Index) decryptHead(keys io.Reader) (seal.Head, error) {
 	if x.cfg.Recovery != nil {
 		return seal.OpenHead(keys, x.cfg.Recovery.Identity())

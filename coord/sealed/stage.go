@@ -71,7 +71,7 @@ func (v version) isReusableForReaders(plain content.ID, readers []peer.ID) bool 
 }
 
 // Stage encrypts a file or directory into a directory below Config.Dir. If the group already has the same
-// plain bytes, it only creates a new file keys for the new readers, and the members copy nothing again. But if
+// plain bytes, it only writes the file "keys" again for the new readers, and the members copy nothing again. But if
 // a reader was removed, it encrypts everything with a new key.
 //
 // Errors: ErrNoOwner, ErrBusy, ErrOtherVersion, ErrUnknownReaders, share.ErrModified and share.ErrNotShareable.
@@ -206,7 +206,7 @@ func (x *Index) loadInterruptedVersion(ctx context.Context, dir string, pin shar
 	return v
 }
 
-// isIntact reads all of the file data, and reports whether it belongs to h and is undamaged.
+// isIntact reads the whole encrypted file, and reports whether that file belongs to h and is undamaged.
 func isIntact(h seal.Head, data *os.File) bool {
 	info, err := data.Stat()
 	if err != nil {
@@ -300,8 +300,8 @@ func (x *Index) Bound(s Staged, id content.ID) error {
 	return node.WriteFile(lastVersionPath(s.Dir), text)
 }
 
-// writeSealedData creates a sealed directory without the file keys, which is written last. So a directory without
-// keys is not complete, even after a power failure.
+// writeSealedData writes the file "data" of a sealed directory, and deletes the file "keys", which is written last. So
+// a directory without keys is not complete, even after a power failure.
 func writeSealedData(dir string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -319,7 +319,8 @@ func writeSealedData(dir string, write func(io.Writer) error) error {
 	return nil
 }
 
-// downloadSealedData downloads the data of the version in the group, which is the same for more readers.
+// downloadSealedData downloads the encrypted data of the version in the group. Adding readers does not change
+// this data.
 func (x *Index) downloadSealedData(ctx context.Context, pinned share.Indexed, dir string) error {
 	return writeSealedData(dir, func(w io.Writer) error {
 		_, err := x.cfg.Library.Get(ctx, share.What{ID: pinned.ID, Kind: share.KindDir, Peers: pinned.Holders},

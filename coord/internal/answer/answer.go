@@ -20,8 +20,8 @@ import (
 // pageBytes is the approximate maximum size of an answer.
 const pageBytes = wire.LineMax / 2
 
-// escapedSize returns the largest possible size of a string after encoding it as JSON.
-func escapedSize(s string) int { return 6*len(s) + 3 }
+// maxEscapedSize returns the largest possible size of a string after encoding it as JSON.
+func maxEscapedSize(s string) int { return 6*len(s) + 3 }
 
 func Limited(limit int) int {
 	if limit <= 0 || limit > wire.PageMax {
@@ -41,7 +41,7 @@ func Pins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Hearing
 		addPlacement(&w, p, place, sound, heard, r.Explain)
 		room -= 512 + peerBytes*(len(p.Copies)+len(w.Holders)+len(w.Unproven)+len(w.Reserve))
 		for _, n := range w.Names {
-			room -= escapedSize(n)
+			room -= maxEscapedSize(n)
 		}
 		a.Pins = append(a.Pins, w)
 	}
@@ -93,9 +93,9 @@ func Members(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[pins
 }
 
 func maxMemberJSONSize(x pinset.Member) int {
-	n := 512 + escapedSize(x.Zone)
+	n := 512 + maxEscapedSize(x.Zone)
 	for _, addr := range x.Addrs {
-		n += escapedSize(addr)
+		n += maxEscapedSize(addr)
 	}
 	return n
 }
@@ -128,7 +128,7 @@ func Changes(a *wire.Answer, s *pinset.State, after uint64, limit int) {
 			return
 		}
 		a.Changes = append(a.Changes, c)
-		room -= 512 + escapedSize(c.Subject)
+		room -= 512 + maxEscapedSize(c.Subject)
 	}
 }
 

@@ -22,7 +22,7 @@ func (f *Follower) updateCache(changed bool, update func(*cachedAnswers)) {
 	f.saved = time.Now()
 	names := f.names
 	f.mu.Unlock()
-	if err := f.writeFile(namesFileName, names); err != nil {
+	if err := f.writeFileIfFollowed(namesFileName, names); err != nil {
 		f.set.config.Log.Warn("caching the answer of a followed group failed", "group", f.file.Name, "err", err)
 	}
 }
@@ -53,7 +53,7 @@ func (f *Follower) CachePins(list PinList, index uint64) error {
 	f.pins.Index, f.pins.At = index, time.Now().UnixMilli()
 	pins := f.pins
 	f.mu.Unlock()
-	return f.writeFile(pinsFileName, pins)
+	return f.writeFileIfFollowed(pinsFileName, pins)
 }
 
 // ConfirmPins reports whether the cached list of pins is still current, given the log index of the group's
@@ -71,7 +71,7 @@ func (f *Follower) ConfirmPins(index uint64) (current bool, err error) {
 	if !old {
 		return true, nil
 	}
-	return true, f.writeFile(pinsFileName, pins)
+	return true, f.writeFileIfFollowed(pinsFileName, pins)
 }
 
 // Resolve returns the cached binding of a name, given its lookup form (see names.LookupForm). Errors:
@@ -130,7 +130,7 @@ func (f *Follower) CacheStatus(st wire.Status) {
 	f.mu.Unlock()
 	changed := was == nil || was.Commit != st.Commit || was.Leader != st.Leader
 	f.updateCache(changed, func(k *cachedAnswers) { k.Status, k.At = &st, time.Now().UnixMilli() })
-	f.updateMembers(nil, st.Epoch)
+	f.updateMembersAndEpoch(nil, st.Epoch)
 }
 
 // CacheMembers caches the list of members. From now on, the method Targets returns these members.
@@ -142,7 +142,7 @@ func (f *Follower) CacheMembers(all []wire.Member) {
 	changed := !reflect.DeepEqual(f.names.Members, all)
 	f.mu.Unlock()
 	f.updateCache(changed, func(k *cachedAnswers) { k.Members = all })
-	f.updateMembers(all, 0)
+	f.updateMembersAndEpoch(all, 0)
 }
 
 // PinList collects pins for CachePins. It drops pins that exceed the limits of the cache.

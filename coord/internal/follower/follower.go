@@ -164,7 +164,7 @@ func (s *Set) Add(f *Follower) error {
 		return err
 	}
 	f.mu.Lock()
-	f.saved = time.Time{} // write the next answer to disk, because f.writeFile did nothing before f was in the set
+	f.saved = time.Time{} // write the next answer to disk, because nothing was written before f was in the set
 	f.mu.Unlock()
 	s.mu.Lock()
 	s.groups[f.file.ID] = f
@@ -218,9 +218,9 @@ func (f *Follower) AddrsOf(p peer.ID) peer.AddrInfo {
 	return info
 }
 
-// updateMembers stores the epoch and the members to ask, if they changed. If members is empty, the stored
+// updateMembersAndEpoch stores the epoch and the members to ask, if they changed. If members is empty, the stored
 // members stay. The epoch never decreases.
-func (f *Follower) updateMembers(members []wire.Member, epoch uint64) {
+func (f *Follower) updateMembersAndEpoch(members []wire.Member, epoch uint64) {
 	members = slices.Clone(members)
 	slices.SortStableFunc(members, func(a, b wire.Member) int { return int(b.Vote) - int(a.Vote) })
 	f.mu.Lock()
@@ -237,14 +237,14 @@ func (f *Follower) updateMembers(members []wire.Member, epoch uint64) {
 	if file.Epoch == was.Epoch && slices.EqualFunc(file.Members, was.Members, record.KnownMember.Equal) {
 		return
 	}
-	if err := f.writeFile(followFileName, file); err != nil {
+	if err := f.writeFileIfFollowed(followFileName, file); err != nil {
 		f.set.config.Log.Warn("storing the addresses of a followed group failed", "group", file.Name, "err", err)
 	}
 }
 
-// writeFile replaces a file of the group. It does nothing if the group is not in the set, because it was removed
-// or is not added yet.
-func (f *Follower) writeFile(name string, v any) error {
+// writeFileIfFollowed replaces a file of the group. It does nothing before the group is added to the set, or
+// after the group was removed.
+func (f *Follower) writeFileIfFollowed(name string, v any) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if f.set.Get(f.file.ID) != f {

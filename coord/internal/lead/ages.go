@@ -123,8 +123,8 @@ func (a *ages) addElapsedTime(now, wall time.Time) {
 	}
 }
 
-// recordClockOffsets examines the changes since its last call. It adds an ageMark if their times were not set by the
-// same clock as the times of earlier changes.
+// recordClockOffsets examines the changes since its last call. It adds an ageMark if the new changes got their
+// times from another clock than the earlier changes.
 func (a *ages) recordClockOffsets(s *pinset.State, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -167,10 +167,10 @@ func (a *ages) recordClockOffsets(s *pinset.State, wall time.Time) {
 func abs(x int64) int64 { return max(x, -x) }
 
 // estimateLeaderClock returns the current time by the clock of the leader that wrote the log entry at index. The
-// argument wall is the time by this member's clock, and is returned if the two clocks nearly agree. If the
-// argument rested is true, the result includes the time during which this member was off. That time may be
-// wrong, so rested must be false if the result decides whether to delete an entry.
-func (a *ages) estimateLeaderClock(index uint64, wall int64, rested bool) int64 {
+// argument wall is the time by this member's clock, and is returned if the two clocks nearly agree. With
+// includeOffTime, the result includes the time during which this member was off. That time may be wrong, so
+// includeOffTime must be false if the result decides whether to delete an entry.
+func (a *ages) estimateLeaderClock(index uint64, wall int64, includeOffTime bool) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.Marks) == 0 {
@@ -183,7 +183,7 @@ func (a *ages) estimateLeaderClock(index uint64, wall int64, rested bool) int64 
 		}
 	}
 	n := a.Lived + mark.Offset
-	if rested && index <= a.From && a.Ahead > 0 && a.Ahead <= restMax.Milliseconds() {
+	if includeOffTime && index <= a.From && a.Ahead > 0 && a.Ahead <= restMax.Milliseconds() {
 		n += a.Ahead
 	}
 	if abs(wall-n) > clockTrust.Milliseconds() {
@@ -192,12 +192,12 @@ func (a *ages) estimateLeaderClock(index uint64, wall int64, rested bool) int64 
 	return wall
 }
 
-// saveIfDue writes the file if the last write was at least agesEvery ago. If the argument now is true, it always
-// writes the file. If writing fails, a restart loses the time measured since the last write.
-func (a *ages) saveIfDue(now bool) error {
+// saveIfDue writes the file if force is true, or if the last write was at least agesEvery ago. If writing
+// fails, a restart loses the time measured since the last write.
+func (a *ages) saveIfDue(force bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.Seen == 0 || !now && !a.saved.IsZero() && time.Since(a.saved) < agesEvery {
+	if a.Seen == 0 || !force && !a.saved.IsZero() && time.Since(a.saved) < agesEvery {
 		return nil
 	}
 	a.saved = time.Now()
@@ -211,8 +211,8 @@ func (a *ages) saveIfDue(now bool) error {
 	return err
 }
 
-// MeasureAges counts the time since its last call, and records how much this machine's clock differs from the
-// counted time when new changes are made; see ages.
+// MeasureAges adds the time since its last call to the measured time. For new changes, it records how much the
+// leader's clock differs from the measured time; see ages.
 func (l *Leader) MeasureAges(n *raftnode.Node) {
 	l.reports.awake.awakeTime()
 	wall := l.Wall()

@@ -39,7 +39,7 @@ func (l *Leader) Accept(n *raftnode.Node, from pinset.Peer, r wire.Request) (wir
 	for _, a := range p.Accused {
 		l.queueSuspectReplica(suspicion{a.Peer, a.ID, false})
 	}
-	if l.reports.mayCommit(time.Now()) {
+	if l.reports.isCommitDue(time.Now()) {
 		l.Kick()
 	}
 	return wire.Answer{}, nil
@@ -72,7 +72,7 @@ func findReplicaChanges(s *pinset.State, from pinset.Peer, p *wire.Report) (chan
 
 // findSurplusReplicas returns the replicas among ids that the member may delete, because enough other members have
 // verified replicas and have reported recently.
-func (l *Leader) findSurplusReplicas(s *pinset.State, self pinset.Peer, ids []content.ID) (gone []content.ID) {
+func (l *Leader) findSurplusReplicas(s *pinset.State, member pinset.Peer, ids []content.ID) (gone []content.ID) {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -88,12 +88,12 @@ func (l *Leader) findSurplusReplicas(s *pinset.State, self pinset.Peer, ids []co
 	}
 	for _, id := range ids {
 		pin, pinned := s.Pin(id)
-		if !pinned || !slices.Contains(pin.Copies, self) {
+		if !pinned || !slices.Contains(pin.Copies, member) {
 			continue
 		}
 		others := 0
 		for _, p := range pin.Copies {
-			if p != self && sound[p] {
+			if p != member && sound[p] {
 				others++
 			}
 		}
@@ -145,7 +145,7 @@ func (l *Leader) makeReplicaCommands(of pinset.Peer, changes copyChanges) (list 
 	return list
 }
 
-func (l *Leader) commitAbsences(ctx context.Context, n *raftnode.Node) error {
+func (l *Leader) commitAbsencesAndReturns(ctx context.Context, n *raftnode.Node) error {
 	c := &pinset.Away{}
 	defer l.reports.markMembersSeen()
 	n.FSM.View(func(s *pinset.State) {

@@ -69,7 +69,7 @@ func (l *Leader) checkSuspectReplica(ctx context.Context, n *raftnode.Node, s su
 	case errors.Is(err, share.ErrUnproven) && !s.claim:
 		l.Log.Warn("a member failed to prove a replica", "peer", s.peer, "id", s.id)
 		l.reports.addChange(s.peer, s.id, unproven)
-		l.checkSuspectMember(ctx, n, state, s.peer)
+		l.distrustIfMoreProofsFail(ctx, n, state, s.peer)
 	}
 }
 
@@ -86,8 +86,9 @@ func (l *Leader) handOverAfterRepair(ctx context.Context, n *raftnode.Node) {
 	}
 }
 
-// checkSuspectMember checks more replicas of a member that failed a proof.
-func (l *Leader) checkSuspectMember(ctx context.Context, n *raftnode.Node, state *pinset.State, p pinset.Peer) {
+// distrustIfMoreProofsFail checks more replicas of a member that failed a proof. If too many of them fail, it
+// commits that no replica of the member counts; see mustDistrust.
+func (l *Leader) distrustIfMoreProofsFail(ctx context.Context, n *raftnode.Node, state *pinset.State, p pinset.Peer) {
 	asked, failed := 0, 0
 	for _, id := range replica.SomeCopies(state, p, judgeMore) {
 		err := l.Member.Prove(ctx, state, p, id)
@@ -100,21 +101,20 @@ func (l *Leader) checkSuspectMember(ctx context.Context, n *raftnode.Node, state
 			l.reports.addChange(p, id, unproven)
 		}
 	}
-	if !mustDistrust(asked, failed, countUnprovenReplicas(state, p)) {
+	if !mustDistrust(asked, failed, countUnprovenUpToLimit(state, p)) {
 		return
 	}
 	l.Log.Warn("a member failed most proofs: none of its replicas counts", "peer", p)
 	l.commitMemberStatus(ctx, n, &pinset.Away{Unproven: []pinset.Peer{p}})
 }
 
-// mustDistrust reports whether to distrust all replicas of a member that failed a proof. Its arguments are
-// the number of further proofs that the leader has requested, the number of these that failed, and the number
-// of earlier failures.
-func mustDistrust(asked, failed, before int) bool {
-	return asked >= 2 && 2*failed > asked || failed == asked && 1+failed+before >= judgeMore
+// mustDistrust reports whether to distrust all replicas of a member that failed a proof. asked and failed count
+// the further proofs that the leader has requested after this failure.
+func mustDistrust(asked, failed, failedEarlier int) bool {
+	return asked >= 2 && 2*failed > asked || failed == asked && 1+failed+failedEarlier >= judgeMore
 }
 
-func countUnprovenReplicas(state *pinset.State, p pinset.Peer) (n int) {
+func countUnprovenUpToLimit(state *pinset.State, p pinset.Peer) (n int) {
 	for pin := range state.Pins(content.ID{}) {
 		if slices.Contains(pin.Unproven, p) {
 			if n++; n == judgeMore {

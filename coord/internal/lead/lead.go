@@ -117,17 +117,17 @@ func (l *Leader) runDueLeaderTasks(ctx context.Context, n *raftnode.Node, t *ten
 	if err := n.Fence(ctx); err != nil {
 		return err
 	}
-	if err := l.proposeFounding(ctx, n); err != nil {
+	if err := l.proposeFoundingIfNeeded(ctx, n); err != nil {
 		return err
 	}
 	if err := l.reconcileRaftConfig(ctx, n); err != nil {
 		return err
 	}
-	return errors.Join(l.promoteLearners(ctx, n, t), l.removeExpiredPinsAndTokens(ctx, n, t), l.commitReports(ctx, n), l.commitAbsences(ctx, n), l.proposeStateComparison(ctx, n, t))
+	return errors.Join(l.promoteLearners(ctx, n, t), l.removeExpiredPinsAndTokens(ctx, n, t), l.commitReports(ctx, n), l.commitAbsencesAndReturns(ctx, n), l.proposeStateComparison(ctx, n, t))
 }
 
-// proposeFounding proposes the first command if this member created the group.
-func (l *Leader) proposeFounding(ctx context.Context, n *raftnode.Node) error {
+// proposeFoundingIfNeeded proposes the first command if this member created the group.
+func (l *Leader) proposeFoundingIfNeeded(ctx context.Context, n *raftnode.Node) error {
 	founded := false
 	n.FSM.View(func(s *pinset.State) { _, founded = s.Group() })
 	if founded {

@@ -83,7 +83,7 @@ func PlanFor(v View, p Proposal) Plan {
 		plan.addWarning("there is one admin then, one disk away from needing the recovery key")
 	}
 	plan.MoreAdmins = plan.Unsafe != "" && safe && admins < 2
-	plan.addWarnings(v)
+	plan.addVoterWarnings(v)
 	return plan
 }
 
@@ -181,7 +181,7 @@ func (plan *Plan) planAdmission(v View, as pinset.Admission) {
 	plan.After.Up += n
 }
 
-func (plan *Plan) addWarnings(v View) {
+func (plan *Plan) addVoterWarnings(v View) {
 	q := plan.After
 	if q.Voters%2 == 0 && q.Voters > 0 {
 		plan.addWarning("%d voters are an even count: no more of them may fail than of %d", q.Voters, q.Voters-1)

@@ -110,9 +110,8 @@ func (r *reports) markMembersSeen() {
 }
 
 // timeSinceLastReport returns the time since a member's last report, and whether the member is suspected to be offline.
-// If it has not reported yet, the time counts from the first call for this member. If it has just joined, or
-// the grace time has become shorter, it gets reportLag more time, because it must first learn how often to
-// report.
+// Before the first report, the time counts from the first call for this member. A member gets reportLag more
+// time after joining, and after the grace time has become shorter, because it must first learn how often to report.
 func (r *reports) timeSinceLastReport(p pinset.Peer, grace time.Duration) (silent time.Duration, suspect bool) {
 	now := r.awake.awakeTime()
 	r.mu.Lock()
@@ -184,8 +183,8 @@ func (r *reports) hasReported(p pinset.Peer) bool {
 }
 
 // addChangeLocked records the newest change of p's replica of some content. It replaces an earlier change that is not
-// committed yet. The result of a proof is replaced only by another proof, or if p reports that it has deleted
-// a replica that it had proven. If p has too many changes, addChangeLocked ignores this one. The caller holds r.mu.
+// committed yet. A report of p does not replace the result of a proof, with one exception: p reports that a
+// proven replica is gone. If p has too many changes, addChangeLocked ignores this one. The caller holds r.mu.
 func (r *reports) addChangeLocked(p pinset.Peer, id content.ID, c copyChange) {
 	if r.pending == nil {
 		return // this member does not lead
@@ -212,7 +211,7 @@ func (r *reports) takeDueChanges(now time.Time) map[pinset.Peer]copyChanges {
 	return list
 }
 
-func (r *reports) mayCommit(now time.Time) bool {
+func (r *reports) isCommitDue(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.pending) > 0 && now.Sub(r.committed) >= wire.CommitEvery

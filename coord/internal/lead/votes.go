@@ -94,11 +94,11 @@ func (l *Leader) promoteLearners(ctx context.Context, n *raftnode.Node, t *tenur
 
 // learnersToPromote returns the learners that become voters now, so that there are 1, 3 or 5 voters. Learners
 // invited with AsVoterAtOnce come first, and do not wait for an odd number.
-func learnersToPromote(members []pinset.Member, atOnce map[pinset.Peer]bool, steady map[pinset.Peer]time.Time, now time.Time) []pinset.Peer {
+func learnersToPromote(members []pinset.Member, atOnce map[pinset.Peer]bool, caughtUpSince map[pinset.Peer]time.Time, now time.Time) []pinset.Peer {
 	voters := 0
 	var first, ready []pinset.Peer
 	for _, x := range members {
-		since, caughtUp := steady[x.Peer]
+		since, caughtUp := caughtUpSince[x.Peer]
 		switch {
 		case x.Vote == pinset.Voter:
 			voters++

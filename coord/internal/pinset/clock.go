@@ -136,7 +136,7 @@ func (o *order) nthRankedMember(i int) (member, bool) {
 
 // scheduleNextLevel computes when the simulated clock of each member in the next level rings. It returns false if
 // there is no next level.
-func (o *order) scheduleNextLevel() bool {
+func (o *order) scheduleNextLevel() (found bool) {
 	if o.level == len(o.clocks.levels) {
 		return false
 	}

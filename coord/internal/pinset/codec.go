@@ -55,8 +55,8 @@ func (c *codec) failOnReason(reasons ...string) {
 	}
 }
 
-// hasVersion2Fields reports whether the record has the fields that were added in version 2. A record is written with
-// them only if one of them is not empty; the parameter filled says whether this is so.
+// hasVersion2Fields reports whether the record has the fields that were added in version 2. These fields are
+// only written if filled is true, which means that one of them is not empty.
 func (c *codec) hasVersion2Fields(filled bool) bool {
 	if c.reading {
 		return c.version > 1 && c.err == nil && len(c.b) > 0

@@ -148,7 +148,7 @@ func (s *State) editReplicaHolders(ids []content.ID, change func(holders, unprov
 	}
 }
 
-func (c *Copies) applyTo(s *State) (outcome, string) {
+func (c *Copies) applyTo(s *State) (_ outcome, subject string) {
 	x := s.slots.findMemberSlot(c.Peer)
 	judge := s.isVoter(c.By) && c.By != c.Peer
 	switch {
@@ -187,7 +187,7 @@ func (s *State) dropMemberReplicas(peer Peer) {
 	s.slots = s.slots.withoutMember(peer)
 }
 
-func (c *Away) applyTo(s *State) (outcome, string) {
+func (c *Away) applyTo(s *State) (_ outcome, subject string) {
 	if !s.isVoter(c.By) {
 		return refusedOutcome(Denied, needsVoter), ""
 	}
@@ -218,7 +218,7 @@ func (c *Away) applyTo(s *State) (outcome, string) {
 	return done, fmt.Sprintf("%s and %d more", changed[0], len(changed)-1)
 }
 
-func (c *Settings) applyTo(s *State) (outcome, string) {
+func (c *Settings) applyTo(s *State) (_ outcome, subject string) {
 	if !s.isAdmin(c.By) {
 		return refusedOutcome(Denied, needsAdmin), ""
 	}

@@ -166,7 +166,7 @@ func survivalProbability(rate, t uint64) uint64 {
 	if hi >= 1<<fractionBits {
 		return 0
 	}
-	return exp2(hi<<fractionBits | lo>>fractionBits)
+	return exp2Negative(hi<<fractionBits | lo>>fractionBits)
 }
 
 // distributionWithoutMember removes the simulated clock of member i from a probability distribution. rung[k] is the
@@ -201,22 +201,22 @@ func fractionStoredNow(others []uint64, classes []levelClass) (fraction uint64) 
 }
 
 // addClockToDistribution adds the simulated clock of one more member (see the top of this file) to a probability
-// distribution: rung[k] is the probability that exactly k clocks have rung. The second argument is the
-// probability that the clock of the new member has not rung.
-func addClockToDistribution(rung []uint64, left uint64) {
+// distribution: rung[k] is the probability that exactly k clocks have rung. notRung is the probability that the
+// clock of the new member has not rung.
+func addClockToDistribution(rung []uint64, notRung uint64) {
 	for k := len(rung) - 1; k > 0; k-- {
-		rung[k] = mulFractions(rung[k], left) + mulFractions(rung[k-1], one-left)
+		rung[k] = mulFractions(rung[k], notRung) + mulFractions(rung[k-1], one-notRung)
 	}
-	rung[0] = mulFractions(rung[0], left)
+	rung[0] = mulFractions(rung[0], notRung)
 }
 
-// removeClockFromDistribution reverses addClockToDistribution. The result is imprecise if the parameter left is small.
-func removeClockFromDistribution(others, rung []uint64, left uint64) {
+// removeClockFromDistribution reverses addClockToDistribution. The result is imprecise if notRung is small.
+func removeClockFromDistribution(others, rung []uint64, notRung uint64) {
 	carry := uint64(0)
 	for k := range rung {
 		x := uint64(0)
-		if gone := mulFractions(carry, one-left); rung[k] > gone {
-			x = (rung[k] - gone) << fractionBits / left
+		if gone := mulFractions(carry, one-notRung); rung[k] > gone {
+			x = (rung[k] - gone) << fractionBits / notRung
 		}
 		others[k] = min(x, one)
 		carry = others[k]

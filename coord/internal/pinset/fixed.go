@@ -36,7 +36,7 @@ const (
 	logCells = 1 << logBits
 )
 
-// At index i, logTable has log2(1+i/256), and expTable has 2^-(i/256). log2 and exp2 interpolate between
+// At index i, logTable has log2(1+i/256), and expTable has 2^-(i/256). log2 and exp2Negative interpolate between
 // these values. The tables are computed with integers only, by squaring and bisection, in about 0.1 ms.
 var logTable, expTable = makeLogTable(), makeExpTable()
 
@@ -86,8 +86,8 @@ func log2(x uint64) uint64 {
 	return uint64(63-zeros)<<fractionBits + t[i] + mulFractions(t[i+1]-t[i], rest)
 }
 
-// exp2 returns 2^-x. Both x and the result are fixed-point numbers.
-func exp2(x uint64) uint64 {
+// exp2Negative returns 2^-x. Both x and the result are fixed-point numbers.
+func exp2Negative(x uint64) uint64 {
 	whole := x >> fractionBits
 	if whole >= fractionBits {
 		return 0

@@ -15,8 +15,8 @@ func TestFixedPointIsAccurate(t *testing.T) {
 			t.Fatalf("log2(%d) = %f, want %f", x, got, want)
 		}
 		y := rng.Uint64N(40 * one)
-		if got, want := float64(exp2(y))/one, math.Exp2(-float64(y)/one); math.Abs(got-want) > 4e-6 {
-			t.Fatalf("exp2(%f) = %f, want %f", float64(y)/one, got, want)
+		if got, want := float64(exp2Negative(y))/one, math.Exp2(-float64(y)/one); math.Abs(got-want) > 4e-6 {
+			t.Fatalf("exp2Negative(%f) = %f, want %f", float64(y)/one, got, want)
 		}
 		hi, lo := rng.Uint64()>>rng.IntN(64)>>1, rng.Uint64()
 		if rng.IntN(2) == 0 {
@@ -38,7 +38,7 @@ func TestFixedPointVectors(t *testing.T) {
 		sum = sum*1099511628211 + logTable[i]
 		sum = sum*1099511628211 + expTable[i]
 	}
-	if got := [4]uint64{sum, log2(12345678901234567), exp2(1234567890), squareRoot(77, 99)}; got != [4]uint64{15617672110580126766, 229586854450, 3519092717, 37688185056} {
+	if got := [4]uint64{sum, log2(12345678901234567), exp2Negative(1234567890), squareRoot(77, 99)}; got != [4]uint64{15617672110580126766, 229586854450, 3519092717, 37688185056} {
 		t.Errorf("got %d", got)
 	}
 }

@@ -45,23 +45,23 @@ func (s *State) leavesNoAdmin(p Peer, roles Roles) bool {
 	return s.admins == 1 && s.isAdmin(p) && !roles.Has(RoleAdmin)
 }
 
-func (s *State) isGrantTableFull(p Peer) bool {
+func (s *State) isGrantTableFullFor(p Peer) bool {
 	return s.grants.length >= PeersMax && s.grantedRoles(p) == 0
 }
 
-func (c *Found) applyTo(s *State) (outcome, string) {
+func (c *Found) applyTo(s *State) (_ outcome, subject string) {
 	if s.group != nil {
 		return refusedOutcome(Exists, isFounded), ""
 	}
 	replaceRecord(s, &s.group, &Group{ID: c.Group, Name: c.Name, Founder: c.By, Recovery: c.Recovery, At: c.At, Index: s.applied,
 		Epoch: 1, EpochBy: c.By, EpochAt: c.At, EpochIndex: s.applied, Grace: c.Grace})
-	s.admitMember(&Member{Peer: c.By, Vote: Voter, MayVote: true, NoStore: c.NoStore,
+	s.putMember(&Member{Peer: c.By, Vote: Voter, MayVote: true, NoStore: c.NoStore,
 		Capacity: c.Capacity, Zone: c.Zone, Addrs: c.Addrs, By: c.By, At: c.At, Index: s.applied})
 	s.setGrantedRoles(c.By, RoleAdmin|RoleWriter)
 	return done, c.Name
 }
 
-func (c *SetMember) applyTo(s *State) (outcome, string) {
+func (c *SetMember) applyTo(s *State) (_ outcome, subject string) {
 	old, known := s.findMember(c.Peer)
 	admin := s.isAdmin(c.By)
 	switch {
@@ -69,11 +69,11 @@ func (c *SetMember) applyTo(s *State) (outcome, string) {
 		return refusedOutcome(Denied, needsAdmin), ""
 	case !known && s.members.length >= MembersMax:
 		return refusedOutcome(Invalid, tooManyMembers), ""
-	case known && !admin && !s.maySetMember(c, old):
+	case known && !admin && !s.isAllowedWithoutAdmin(c, old):
 		return refusedOutcome(Denied, needsAdmin), ""
 	case c.Roles != nil && s.leavesNoAdmin(c.Peer, *c.Roles):
 		return refusedOutcome(Denied, lastAdmin), ""
-	case c.Roles != nil && *c.Roles > 0 && s.isGrantTableFull(c.Peer):
+	case c.Roles != nil && *c.Roles > 0 && s.isGrantTableFullFor(c.Peer):
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
 	m := Member{Peer: c.Peer, Vote: Learner, By: c.By, At: c.At, Index: s.applied}
@@ -82,15 +82,15 @@ func (c *SetMember) applyTo(s *State) (outcome, string) {
 	}
 	m.applyChange(c)
 	m.MayVote = m.MayVote || m.Vote == Voter
-	s.admitMember(&m)
+	s.putMember(&m)
 	if c.Roles != nil {
 		s.setGrantedRoles(c.Peer, *c.Roles)
 	}
 	return done, string(c.Peer)
 }
 
-// maySetMember reports whether c is allowed if c.By is not an admin. old is the member before the change.
-func (s *State) maySetMember(c *SetMember, old *Member) bool {
+// isAllowedWithoutAdmin reports whether c is allowed if c.By is not an admin. old is the member before the change.
+func (s *State) isAllowedWithoutAdmin(c *SetMember, old *Member) bool {
 	if c.MayVote != nil || c.Roles != nil {
 		return false
 	}
@@ -119,7 +119,7 @@ func setIfGiven[T any](field *T, v *T) {
 	}
 }
 
-func (s *State) admitMember(m *Member) {
+func (s *State) putMember(m *Member) {
 	putRecord(s, &s.members, m)
 	s.slots = s.slots.withMember(m.Peer)
 	if _, removed := s.Tombstone(m.Peer); removed {
@@ -127,7 +127,7 @@ func (s *State) admitMember(m *Member) {
 	}
 }
 
-func (c *Remove) applyTo(s *State) (outcome, string) {
+func (c *Remove) applyTo(s *State) (_ outcome, subject string) {
 	_, known := s.findMember(c.Peer)
 	switch {
 	case c.By != c.Peer && !s.isAdmin(c.By):
@@ -152,21 +152,21 @@ func (s *State) removeMember(p Peer, h *Header) {
 	}
 }
 
-func (c *Grant) applyTo(s *State) (outcome, string) {
+func (c *Grant) applyTo(s *State) (_ outcome, subject string) {
 	before := s.grantedRoles(c.Peer)
 	switch {
 	case !s.isAdmin(c.By):
 		return refusedOutcome(Denied, needsAdmin), ""
 	case before.Has(c.Role):
 		return refusedOutcome(Exists, roleGranted), ""
-	case s.isGrantTableFull(c.Peer):
+	case s.isGrantTableFullFor(c.Peer):
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
 	s.setGrantedRoles(c.Peer, before|c.Role)
 	return done, c.Role.String() + " " + string(c.Peer)
 }
 
-func (c *Revoke) applyTo(s *State) (outcome, string) {
+func (c *Revoke) applyTo(s *State) (_ outcome, subject string) {
 	before := s.grantedRoles(c.Peer)
 	after := before &^ c.Role
 	switch {
@@ -181,7 +181,7 @@ func (c *Revoke) applyTo(s *State) (outcome, string) {
 	return done, c.Role.String() + " " + string(c.Peer)
 }
 
-func (c *Invite) applyTo(s *State) (outcome, string) {
+func (c *Invite) applyTo(s *State) (_ outcome, subject string) {
 	_, known := s.findToken(c.Token)
 	switch {
 	case !s.isAdmin(c.By):
@@ -209,8 +209,8 @@ var admissionRoles = map[Admission]Roles{
 	AsVoterAtOnce: RoleWriter | RoleReader | RoleStorage,
 }
 
-// checkJoinToken returns the token if the join is allowed, otherwise nil and the reason.
-func (s *State) checkJoinToken(c *Join) (*Token, outcome) {
+// checkJoin returns the token if the join is allowed, otherwise nil and the reason.
+func (s *State) checkJoin(c *Join) (*Token, outcome) {
 	t, known := s.findToken(c.Token)
 	_, member := s.findMember(c.By)
 	switch {
@@ -226,27 +226,27 @@ func (s *State) checkJoinToken(c *Join) (*Token, outcome) {
 		return nil, refusedOutcome(Exists, isMember)
 	case s.members.length >= MembersMax:
 		return nil, refusedOutcome(Invalid, tooManyMembers)
-	case s.isGrantTableFull(c.By):
+	case s.isGrantTableFullFor(c.By):
 		return nil, refusedOutcome(Invalid, tooManyPeers)
 	}
 	return t, done
 }
 
-func (c *Join) applyTo(s *State) (outcome, string) {
-	t, o := s.checkJoinToken(c)
+func (c *Join) applyTo(s *State) (_ outcome, subject string) {
+	t, o := s.checkJoin(c)
 	if t == nil {
 		return o, ""
 	}
 	used := *t
 	used.UsedBy, used.UsedIndex = c.By, s.applied
 	putRecord(s, &s.tokens, &used)
-	s.admitMember(&Member{Peer: c.By, Vote: Learner, MayVote: t.Role == AsVoter || t.Role == AsVoterAtOnce, NoStore: c.NoStore,
+	s.putMember(&Member{Peer: c.By, Vote: Learner, MayVote: t.Role == AsVoter || t.Role == AsVoterAtOnce, NoStore: c.NoStore,
 		Capacity: c.Capacity, Zone: c.Zone, Addrs: c.Addrs, By: t.Issuer, At: c.At, Index: s.applied})
 	s.setGrantedRoles(c.By, s.grantedRoles(c.By)|admissionRoles[t.Role])
 	return done, string(c.By)
 }
 
-func (c *Uninvite) applyTo(s *State) (outcome, string) {
+func (c *Uninvite) applyTo(s *State) (_ outcome, subject string) {
 	t, known := s.findToken(c.Token)
 	switch {
 	case !s.isAdmin(c.By):
@@ -260,7 +260,7 @@ func (c *Uninvite) applyTo(s *State) (outcome, string) {
 
 // expireTokens removes tokens that expired at least TokenRetainedMs ago. Until then, a peer that uses the
 // token gets the result TokenExpired.
-func (s *State) expireTokens(at int64) int64 {
+func (s *State) expireTokens(at int64) (removed int64) {
 	var due []*Token
 	for t := range s.tokens.all() {
 		if t.Expires <= at-TokenRetainedMs && len(due) < DropsMax {
@@ -273,7 +273,7 @@ func (s *State) expireTokens(at int64) int64 {
 	return int64(len(due))
 }
 
-func (c *Epoch) applyTo(s *State) (outcome, string) {
+func (c *Epoch) applyTo(s *State) (_ outcome, subject string) {
 	switch {
 	case !s.isAdmin(c.By) && !s.isSignedByRecoveryKey(c):
 		return refusedOutcome(Denied, needsAdmin), ""
@@ -281,7 +281,7 @@ func (c *Epoch) applyTo(s *State) (outcome, string) {
 		return outcome{code: Conflict, reason: otherEpoch, current: s.group.Epoch}, ""
 	case c.Admin == "" && !s.keepsAdmin(c):
 		return refusedOutcome(Denied, lastAdmin), ""
-	case c.Admin != "" && s.isGrantTableFull(c.Admin):
+	case c.Admin != "" && s.isGrantTableFullFor(c.Admin):
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
 	g := *s.group
@@ -307,7 +307,7 @@ func (c *Epoch) applyTo(s *State) (outcome, string) {
 		}
 		m.Vote = e.Vote
 		m.MayVote = m.MayVote || m.Vote == Voter
-		s.admitMember(&m)
+		s.putMember(&m)
 	}
 	return done, strconv.FormatUint(c.Epoch, 10)
 }

@@ -29,7 +29,7 @@ func (e Expect) matchesIndex(current uint64) bool {
 	return e == ExpectAny || e >= 0 && uint64(e) == current
 }
 
-func (c *SetPin) applyTo(s *State) (outcome, string) {
+func (c *SetPin) applyTo(s *State) (_ outcome, subject string) {
 	if !s.Roles(c.By).Has(RoleWriter) {
 		return refusedOutcome(Denied, needsWriter), ""
 	}
@@ -65,7 +65,7 @@ func (c *SetPin) applyTo(s *State) (outcome, string) {
 	p.addName(n)
 	s.putPin(p, old)
 	if bound != nil && bound.id() != c.ID {
-		s.removeNameFromPin(bound)
+		s.removeNameOrDropPin(bound)
 	}
 	return done, c.Name
 }
@@ -124,11 +124,11 @@ func (s *State) nameConflictOutcome(n *name) outcome {
 }
 
 // inheritFrom completes the new pin p, which replaces the earlier pin old of the same content. It copies the
-// properties that the command does not change. The argument rebound is true if the name in the command is
-// already bound to the content, and sourced is true if the command has a source.
-func (p *pin) inheritFrom(old *pin, rebound, sourced bool) {
+// properties that the command does not change. nameWasBound means that the name in the command is already bound
+// to the content. hasSource means that the command has a source.
+func (p *pin) inheritFrom(old *pin, nameWasBound, hasSource bool) {
 	others := old.nameCount() + int(boolToByte(old.bare && !p.bare))
-	if rebound {
+	if nameWasBound {
 		others--
 	}
 	expires := p.expiresAt()
@@ -138,7 +138,7 @@ func (p *pin) inheritFrom(old *pin, rebound, sourced bool) {
 			expires = old.expiresAt()
 		}
 	}
-	if !sourced {
+	if !hasSource {
 		p.origin = newOrigin(p.origin.Value().by, old.origin.Value().source)
 	}
 	p.ref, p.first, p.inline, p.extras = old.ref, old.first, old.inline, old.extras
@@ -168,9 +168,9 @@ func (s *State) forgetExpiry(p *pin) {
 	}
 }
 
-// removeNameFromPin removes a name from its pin. It also removes the pin, unless the content has another name or
+// removeNameOrDropPin removes a name from its pin. It also removes the pin, unless the content has another name or
 // was also pinned without a name.
-func (s *State) removeNameFromPin(n *name) {
+func (s *State) removeNameOrDropPin(n *name) {
 	old, _ := s.findPin(n.id())
 	if old.nameCount() == 1 && !old.bare {
 		s.dropPin(old)
@@ -227,7 +227,7 @@ func (s *State) putHistory(old *past, versions []version, unbound uint64) {
 	}
 }
 
-func (c *Unpin) applyTo(s *State) (outcome, string) {
+func (c *Unpin) applyTo(s *State) (_ outcome, subject string) {
 	if !s.Roles(c.By).Has(RoleWriter) {
 		return refusedOutcome(Denied, needsWriter), ""
 	}
@@ -242,11 +242,11 @@ func (c *Unpin) applyTo(s *State) (outcome, string) {
 		return s.nameConflictOutcome(n), ""
 	}
 	s.unbindName(n, &c.Header)
-	s.removeNameFromPin(n)
+	s.removeNameOrDropPin(n)
 	return done, n.displayForm()
 }
 
-func (s *State) unpinID(c *Unpin) (outcome, string) {
+func (s *State) unpinID(c *Unpin) (_ outcome, subject string) {
 	p, pinned := s.findPin(*c.ID)
 	if !pinned {
 		return refusedOutcome(NotFound, notPinned), ""
@@ -265,7 +265,7 @@ func (s *State) dropPinAndNames(p *pin, h *Header) {
 	s.dropPin(p)
 }
 
-func (c *Expire) applyTo(s *State) (outcome, string) {
+func (c *Expire) applyTo(s *State) (_ outcome, subject string) {
 	if !s.isVoter(c.By) {
 		return refusedOutcome(Denied, needsVoter), ""
 	}

@@ -196,7 +196,7 @@ func (s *State) Apply(index uint64, cmd []byte) (Result, error) {
 		return Result{Code: Invalid, Index: index, Text: text}, nil
 	}
 	h := c.Head()
-	if before, repeated := s.findSession(h.Client, h.Seq); repeated {
+	if before, repeated := s.findStoredResult(h.Client, h.Seq); repeated {
 		return before.toResult(), nil
 	}
 	m, isMark := c.(*Mark)
@@ -219,7 +219,7 @@ func (s *State) executeCommand(c Command) (o outcome, subject string) {
 	return c.applyTo(s)
 }
 
-func (s *State) findSession(c Client, seq uint64) (*session, bool) {
+func (s *State) findStoredResult(c Client, seq uint64) (*session, bool) {
 	return s.byClient.get(sessionSortKey(&c, seq), func(x *session) int { return x.compareTo(&c, seq) })
 }
 
@@ -267,8 +267,8 @@ func dropRecord[T record](s *State, t *table[T], r T) {
 func replaceRecord[T any, R interface {
 	*T
 	record
-}](s *State, to *R, r R) bool {
-	first := *to == nil
+}](s *State, to *R, r R) (first bool) {
+	first = *to == nil
 	if !first {
 		s.sum.subtract(s.hashRecord(*to))
 	}
@@ -314,7 +314,7 @@ func (s *State) divergedAtLastComparison(c *Mark) bool {
 	return s.mark != nil && s.mark.index == c.Index && s.mark.hash != c.Hash
 }
 
-func (c *Mark) applyTo(s *State) (outcome, string) {
+func (c *Mark) applyTo(s *State) (_ outcome, subject string) {
 	if !s.isVoter(c.By) {
 		return refusedOutcome(Denied, needsVoter), ""
 	}

@@ -88,10 +88,10 @@ func newPlacer(p *Plan) *placer {
 	return w
 }
 
-// beginEntry is called before the next content is placed. The parameter at is the index of this content in
-// Plan.entries. If enough content was placed since the last update, beginEntry updates the limits for each
+// recalibrateIfDue is called before the next content is placed. The parameter at is the index of this content in
+// Plan.entries. If enough content was placed since the last update, recalibrateIfDue updates the limits for each
 // member's load (see updateLoadBounds) and the order in which members are chosen (see clocks).
-func (w *placer) beginEntry(at int) {
+func (w *placer) recalibrateIfDue(at int) {
 	if at >= w.refit {
 		w.refit = max(16, 2*at)
 		w.updateClocks(at)
@@ -102,9 +102,9 @@ func (w *placer) beginEntry(at int) {
 	}
 }
 
-// updateClocks adds new clocks, which choose the members for each content (see clock.go), to the plan if the
-// distribution of the content over the replication factors has changed noticeably since the last clocks were
-// made (see byteSharePerReplicaCount).
+// updateClocks adds new clocks to the plan if the mix has changed since the last clocks were made. The clocks
+// choose the members for each content (see clock.go). The mix says how the bytes are divided among the
+// replication factors (see mixParts).
 func (w *placer) updateClocks(at int) {
 	mix := byteSharePerReplicaCount(w.classes)
 	if len(mix) == 0 {
@@ -136,10 +136,10 @@ func (w *placer) updateLoadBounds() {
 	}
 }
 
-func (w *placer) placePin(x *pin, list []member) []member {
+func (w *placer) placePin(x *pin, holders []member) []member {
 	copies := min(w.plan.wantedReplicas(x), len(w.capacities))
 	if copies == 0 {
-		return list
+		return holders
 	}
 	if len(w.plan.clocks) == 0 {
 		mix := []class{{copies, mixParts}}
@@ -147,11 +147,11 @@ func (w *placer) placePin(x *pin, list []member) []member {
 	}
 	w.setUnprovenExcluded(x, true)
 	w.order.reset(w.plan.clocks[len(w.plan.clocks)-1].clocks, x.ref)
-	from := len(list)
-	list = w.chooseHolders(x.size, copies, list)
+	from := len(holders)
+	holders = w.chooseHolders(x.size, copies, holders)
 	w.setUnprovenExcluded(x, false)
-	w.addLoads(x.size, list[from:])
-	return list
+	w.addLoads(x.size, holders[from:])
+	return holders
 }
 
 func (w *placer) setUnprovenExcluded(x *pin, banned bool) {
@@ -165,9 +165,9 @@ func (w *placer) setUnprovenExcluded(x *pin, banned bool) {
 	}
 }
 
-// chooseHolders appends the members that will store content of the given size. It takes members with enough space in
-// the order of w.order, but prefers different zones and, among these, members that stay within their bound
-// (see hasSpaceFor).
+// chooseHolders appends the members that will store content of the given size. It takes members with enough
+// space in the order of w.order, with two preferences. First, the members should be in different zones. Second,
+// they should stay within their bounds (see hasSpaceFor).
 func (w *placer) chooseHolders(size int64, copies int, list []member) []member {
 	from := len(list)
 	all := w.placed + uint64(copies)*uint64(size) // can't overflow: at most MembersMax * IntMax * 2
@@ -212,17 +212,16 @@ func (w *placer) markChosen(m member, chosen bool) {
 	}
 }
 
-// hasSpaceFor reports whether a member has space for size bytes. If bounded is set, the member must also stay
-// within its bound, which depends on the total of placed bytes. The parameter all is this total, including
-// the new content. A member that has at most its fair share is always within its bound, so that even very
-// large content can be placed.
-func (w *placer) hasSpaceFor(m member, size int64, all uint64, bounded bool) bool {
+// hasSpaceFor reports whether a member has space for size bytes. If bounded is set, the member must also stay within
+// its bound. The bound depends on totalBytes, the size of all placed replicas including the new ones. A member
+// that has at most its fair share is always within its bound, so that even very large content can be placed.
+func (w *placer) hasSpaceFor(m member, size int64, totalBytes uint64, bounded bool) bool {
 	load := w.loads[m]
 	if size > w.capacities[m]-load {
 		return false
 	}
 	b := &w.bounds[m]
-	fair := mulHigh(b.fair, all)
+	fair := mulHigh(b.fair, totalBytes)
 	return !bounded || uint64(load) <= fair || uint64(load+size) <= fair+b.slack
 }
 

@@ -72,8 +72,8 @@ func planOnRing(s *State) *Plan {
 	var ring *hashRing
 	clocks := 0
 	var met []member
-	for i, a := range allPins(s) {
-		w.beginEntry(i)
+	for i, a := range allPinsByAge(s) {
+		w.recalibrateIfDue(i)
 		copies := min(p.wantedReplicas(a.pin), len(p.planned))
 		if len(p.clocks) == 0 {
 			p.clocks = append(p.clocks, startedClocks{0, newClocks(w.seeds, w.capacities, []class{{copies, mixParts}})})

@@ -134,7 +134,7 @@ func NewPlan(s *State) *Plan {
 	p := &Plan{state: s, planned: s.plannedMembers()}
 	p.indexMembers()
 	p.end = newProgress(len(p.planned))
-	p.appendPins(allPins(s))
+	p.appendPins(allPinsByAge(s))
 	return p
 }
 
@@ -143,7 +143,7 @@ func NewPlan(s *State) *Plan {
 func Imagine(members []Member, pins []Pin) *Plan {
 	s := New()
 	for _, m := range members {
-		s.admitMember(&m)
+		s.putMember(&m)
 		s.setGrantedRoles(m.Peer, RoleStorage)
 	}
 	for _, x := range pins {
@@ -198,7 +198,7 @@ func comparePinsByAge(a, b agedPin) int {
 	return comparePins(a.pin, b.pin)
 }
 
-func allPins(s *State) []agedPin {
+func allPinsByAge(s *State) []agedPin {
 	list := make([]agedPin, 0, s.pins.length)
 	for x := range s.pins.all() {
 		list = append(list, agedPin{x.index, x})
@@ -215,7 +215,7 @@ func (p *Plan) appendPins(pins []agedPin) {
 		if at%savedEvery == 0 {
 			p.saved = append(p.saved, p.end.clone())
 		}
-		w.beginEntry(at)
+		w.recalibrateIfDue(at)
 		from := len(p.holders)
 		p.holders = w.placePin(a.pin, p.holders)
 		p.entries = append(p.entries, entry{a.pin.ref, a.index, uint32(from), uint16(len(p.holders) - from)})
@@ -259,9 +259,9 @@ func (p *Plan) Update(s *State) *Plan {
 	return &u
 }
 
-// rewindTo removes p.entries[first] and all later entries. It also removes the entries before them that were
-// added after the progress was last saved. It returns the pins of the removed entries, without the pins in
-// its last argument.
+// rewindTo removes p.entries[first] and all later entries. Placing can only continue from a saved progress, so
+// the entries since that progress are removed too. rewindTo returns the pins of the removed entries, except
+// those in gone.
 func (p *Plan) rewindTo(first int, gone []*pin) (stay []agedPin) {
 	at := first / savedEvery
 	first = at * savedEvery

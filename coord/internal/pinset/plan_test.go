@@ -42,7 +42,7 @@ func pinned(pins []Pin) *State { return Imagine(nil, pins).state }
 func with(s *State, members []Member) *State {
 	s = s.Clone()
 	for _, m := range members {
-		s.admitMember(&m)
+		s.putMember(&m)
 		s.setGrantedRoles(m.Peer, RoleStorage)
 	}
 	return s
@@ -161,7 +161,7 @@ func TestUpdatedPlanEqualsNewPlan(t *testing.T) {
 		g := newGroup(t)
 		for i := range 6 {
 			peer := Peer(fmt.Sprint("dan", i))
-			g.admitMember(&Member{Peer: peer, Vote: Learner, By: "ann", Capacity: rng.Int64N(1<<40) + 1, Zone: []string{"", "a", "b"}[rng.IntN(3)*int(seed%2)]})
+			g.putMember(&Member{Peer: peer, Vote: Learner, By: "ann", Capacity: rng.Int64N(1<<40) + 1, Zone: []string{"", "a", "b"}[rng.IntN(3)*int(seed%2)]})
 			g.setGrantedRoles(peer, RoleStorage)
 		}
 		peer := func() Peer { return Peer(fmt.Sprint("dan", rng.IntN(6))) }

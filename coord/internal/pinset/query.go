@@ -391,8 +391,8 @@ func (s *State) Due(wall int64, now func(index uint64) int64) (at int64, alone [
 	return at, alone
 }
 
-// pinsExpiringBy yields the pins that expire at the given time or earlier, the earliest first. With each pin, it
-// yields the next lower expiry time of any pin, or 0 if there is none.
+// pinsExpiringBy yields the pins that expire at the given time or earlier, the earliest first. The second value
+// is the latest expiry time that is before the pin's own, or 0 if there is none.
 func (s *State) pinsExpiringBy(wall int64) iter.Seq2[*pin, int64] {
 	return func(yield func(*pin, int64) bool) {
 		var earlier, last int64
@@ -411,7 +411,7 @@ const dueSearchMax = 4 * DropsMax
 
 // Result returns the result of an earlier command, if it is still stored.
 func (s *State) Result(client Client, seq uint64) (Result, bool) {
-	x, known := s.findSession(client, seq)
+	x, known := s.findStoredResult(client, seq)
 	if !known {
 		return Result{}, false
 	}
@@ -421,6 +421,6 @@ func (s *State) Result(client Client, seq uint64) (Result, bool) {
 // MayJoin returns the result that the command c would have now. Check the result before proposing the
 // command, so that refused peers can't fill the list of stored results.
 func (s *State) MayJoin(c *Join) Result {
-	_, o := s.checkJoinToken(c)
+	_, o := s.checkJoin(c)
 	return (&session{index: s.applied, outcome: &o}).toResult()
 }

@@ -140,7 +140,7 @@ func decodeState(in *blockReader) (*State, error) {
 	if len(in.readBytes(1)) > 0 {
 		return nil, errors.New("something follows it")
 	}
-	return s, s.deriveIndexes()
+	return s, s.deriveAndCheckIndexes()
 }
 
 func (s *State) loadAllRecords(in *blockReader, version byte) error {
@@ -167,9 +167,9 @@ func (s *State) loadAllRecords(in *blockReader, version byte) error {
 	}
 }
 
-// loadRecord decodes one record of a snapshot and adds it to its table. It returns false if such a record is not
-// allowed at this position.
-func (s *State) loadRecord(t tag, d *codec) bool {
+// loadRecord decodes one record of a snapshot and adds it to its table. It returns false if the record is
+// invalid or not allowed at this position.
+func (s *State) loadRecord(t tag, d *codec) (valid bool) {
 	switch t {
 	case tagGroup:
 		g := new(Group)
@@ -181,33 +181,33 @@ func (s *State) loadRecord(t tag, d *codec) bool {
 		return replaceRecord(s, &s.mark, m)
 	case tagMember:
 		m := new(Member)
-		added := appendRecord(s, d, &s.members, m, MembersMax)
+		added := decodeAndAppendRecord(s, d, &s.members, m, MembersMax)
 		s.slots = s.slots.withMember(m.Peer)
 		d.slots = s.slots
 		return added
 	case tagGrant:
-		return appendRecord(s, d, &s.grants, new(grant), PeersMax)
+		return decodeAndAppendRecord(s, d, &s.grants, new(grant), PeersMax)
 	case tagTombstone:
-		return appendRecord(s, d, &s.tombstones, new(Tombstone), TombstonesMax)
+		return decodeAndAppendRecord(s, d, &s.tombstones, new(Tombstone), TombstonesMax)
 	case tagToken:
-		return appendRecord(s, d, &s.tokens, new(Token), TokensMax)
+		return decodeAndAppendRecord(s, d, &s.tokens, new(Token), TokensMax)
 	case tagPin:
-		return appendRecord(s, d, &s.pins, &pin{ref: new(content.ID)}, PinsMax)
+		return decodeAndAppendRecord(s, d, &s.pins, &pin{ref: new(content.ID)}, PinsMax)
 	case tagName:
-		return appendRecord(s, d, &s.names, new(name), NamesMax)
+		return decodeAndAppendRecord(s, d, &s.names, new(name), NamesMax)
 	case tagPast:
-		return appendRecord(s, d, &s.pasts, new(past), NamesMax+UnboundMax)
+		return decodeAndAppendRecord(s, d, &s.pasts, new(past), NamesMax+UnboundMax)
 	case tagChange:
-		return appendRecord(s, d, &s.changes, new(Change), ChangesMax)
+		return decodeAndAppendRecord(s, d, &s.changes, new(Change), ChangesMax)
 	case tagSession:
-		return appendRecord(s, d, &s.sessions, new(session), SessionsMax)
+		return decodeAndAppendRecord(s, d, &s.sessions, new(session), SessionsMax)
 	}
 	return false
 }
 
-// appendRecord reads the next record into r, which is empty, and adds r to t. It returns false if r is not in
+// decodeAndAppendRecord reads the next record into r, which is empty, and adds r to t. It returns false if r is not in
 // order, or if the table has too many records.
-func appendRecord[T record](s *State, d *codec, t *table[T], r T, most int) bool {
+func decodeAndAppendRecord[T record](s *State, d *codec, t *table[T], r T, most int) (valid bool) {
 	if r.readOrWriteFields(d); d.err != nil {
 		return false
 	}
@@ -220,7 +220,7 @@ func appendRecord[T record](s *State, d *codec, t *table[T], r T, most int) bool
 
 var errInconsistent = errors.New("its records contradict one another")
 
-func (s *State) deriveIndexes() error {
+func (s *State) deriveAndCheckIndexes() error {
 	if s.group == nil && s.members.length+s.grants.length+s.tokens.length+s.pins.length+s.changes.length > 0 {
 		return errInconsistent
 	}
@@ -242,9 +242,9 @@ func (s *State) deriveIndexes() error {
 	return nil
 }
 
-// attachNamesToPins adds the names to their pins. It sorts the names by content ID, like the pins. Then a single
-// pass over both lists is enough, which is faster than millions of lookups.
-func (s *State) attachNamesToPins() bool {
+// attachNamesToPins adds the names to their pins, and fills s.expiries. It sorts the names by content ID, like the
+// pins. Then a single pass over both lists is enough, which is faster than millions of lookups.
+func (s *State) attachNamesToPins() (consistent bool) {
 	type keyed struct {
 		key  uint64 // first bytes of the content ID; usually enough for a comparison
 		at   int    // index in the table of names, so that names of the same content stay sorted
@@ -278,7 +278,7 @@ func (s *State) attachNamesToPins() bool {
 
 // rebuildUnboundIndex rebuilds s.unbound from the histories of names. It returns false if they contradict the
 // bindings, for example if a name has a binding although its history ends with a removal.
-func (s *State) rebuildUnboundIndex() bool {
+func (s *State) rebuildUnboundIndex() (consistent bool) {
 	for p := range s.pasts.all() {
 		_, bound := s.findName(p.lookup)
 		if bound != (p.unbound == 0) || p.unbound > s.applied || bound && len(p.versions) >= HistoryMax {

@@ -173,8 +173,8 @@ func (t *table[T]) insertItem(n *node[T], i int, r T) {
 }
 
 // splitNode moves half of the records of n to a new node. The parameter inserted is the record that made n too
-// full. If it is the last record of n, the next records will probably follow after it. Then splitNode moves only
-// four records, because otherwise n would stay half empty.
+// full. If inserted is the last record of n, records probably arrive in ascending order. Then splitNode moves
+// only four records, because otherwise n would stay half empty.
 func (t *table[T]) splitNode(n *node[T], inserted T) *node[T] {
 	cut := len(n.items) / 2
 	if t.compare(n.items[len(n.items)-1], inserted) <= 0 {
@@ -250,12 +250,12 @@ func (t *table[T]) deleteBelow(n *node[T], key uint32, at func(T) int) (old T, f
 	case len(c.items) == 0:
 		n.deleteChild(i)
 	case len(c.items) < nodeSmall && len(n.children) > 1:
-		t.mergeChildren(n, min(i, len(n.children)-2))
+		t.mergeChildrenIfTheyFit(n, min(i, len(n.children)-2))
 	}
 	return old, found
 }
 
-func (t *table[T]) mergeChildren(n *node[T], i int) {
+func (t *table[T]) mergeChildrenIfTheyFit(n *node[T], i int) {
 	if len(n.children[i].items)+len(n.children[i+1].items) > nodeMax {
 		return
 	}

@@ -65,7 +65,7 @@ func createRecordFile(path string, kind byte, room int64, payload []byte) (err e
 	whole := make([]byte, 2*room) // fill the rest of each half with zeros, so that its disk space is allocated
 	copy(whole, one)
 	copy(whole[room:], one)
-	return writeFile(path, whole)
+	return writeFileAtomically(path, whole)
 }
 
 // openRecordFile opens a record file, which has two copies of a record, and returns the newest valid copy. If one
@@ -77,14 +77,14 @@ func openRecordFile(path string, kind byte, room int64, c Config) (*recordFile, 
 		return nil, nil, err
 	}
 	cs := &recordFile{WritableFile: c.Faults.File(filepath.Base(path), f), kind: kind, room: room}
-	payload, err := cs.loadNewest(c)
+	payload, err := cs.loadAndRepair(c)
 	if err != nil {
 		return nil, nil, errors.Join(err, cs.Close())
 	}
 	return cs, payload, nil
 }
 
-func (cs *recordFile) loadNewest(c Config) ([]byte, error) {
+func (cs *recordFile) loadAndRepair(c Config) ([]byte, error) {
 	whole := make([]byte, 2*cs.room)
 	if _, err := cs.ReadAt(whole, 0); err != nil && err != io.EOF {
 		return nil, err
@@ -176,8 +176,8 @@ func decodeCopy(kind byte, b []byte) (seq uint64, payload []byte, err error) {
 	return binary.BigEndian.Uint64(b[8:]), payload, nil
 }
 
-// writeFile writes a file atomically: after a crash it is complete or missing.
-func writeFile(path string, data []byte) (err error) {
+// writeFileAtomically writes a file atomically: after a crash it is complete or missing.
+func writeFileAtomically(path string, data []byte) (err error) {
 	temp := path + ".tmp"
 	f, err := osfile.OpenFile(temp, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {

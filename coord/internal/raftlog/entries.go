@@ -27,7 +27,7 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 	}
 	first, _ := l.rawLog.FirstIndex()
 	last, _ := l.rawLog.LastIndex()
-	err = damageError(fmt.Sprintf("entry %d", index), err, DamagedError{First: first, Last: last, Watermark: l.committed.Load()})
+	err = classifyReadError(fmt.Sprintf("entry %d", index), err, DamagedError{First: first, Last: last, Watermark: l.committed.Load()})
 	if _, damaged := errors.AsType[*DamagedError](err); damaged {
 		l.fail(err)
 	}
@@ -218,7 +218,7 @@ func (c *codec) Encode(l *raft.Log, w io.Writer) error {
 // next leader.
 type ahead struct {
 	jobs  chan aheadSync // capacity 1
-	ended chan struct{}  // closed when the goroutine of startSyncing has ended
+	ended chan struct{}  // closed when the goroutine of startBackgroundSync has ended
 
 	mu      sync.Mutex
 	pending chan struct{} // guarded by mu: closed when the batch is synced or has failed; nil before the first batch
@@ -231,7 +231,7 @@ type aheadSync struct {
 	done chan struct{}
 }
 
-func (l *Log) startSyncing() {
+func (l *Log) startBackgroundSync() {
 	l.ahead.jobs, l.ahead.ended = make(chan aheadSync, 1), make(chan struct{})
 	go func() {
 		defer close(l.ahead.ended)
@@ -247,7 +247,7 @@ func (l *Log) startSyncing() {
 // awaitSyncedOrStopped waits until all batches are synced or the log has stopped. The watchdog stops the log if a write
 // hangs.
 func (l *Log) awaitSyncedOrStopped() error {
-	if pending := l.ahead.lastSync(); pending != nil {
+	if pending := l.ahead.lastSyncDone(); pending != nil {
 		select {
 		case <-pending:
 		case <-l.Failed():
@@ -258,12 +258,12 @@ func (l *Log) awaitSyncedOrStopped() error {
 
 // awaitSynced waits until all batches are synced, even if a write hangs.
 func (l *Log) awaitSynced() {
-	if pending := l.ahead.lastSync(); pending != nil {
+	if pending := l.ahead.lastSyncDone(); pending != nil {
 		<-pending
 	}
 }
 
-func (a *ahead) lastSync() chan struct{} {
+func (a *ahead) lastSyncDone() chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.pending

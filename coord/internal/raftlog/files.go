@@ -272,8 +272,8 @@ func (f *segmentFile) WriteAt(b []byte, off int64) (int, error) {
 }
 
 // Sync syncs the data and, the first time, the directory entry. But during StoreLogsAhead, another goroutine
-// syncs the data later: see files.ahead. This does not apply to the end of a segment, because raft-wal's table then lists
-// the segment as closed.
+// syncs the data later: see files.ahead. The last batch of a segment is always synced here, because raft-wal's table
+// then lists the segment as closed.
 func (f *segmentFile) Sync() error {
 	if f.in.ahead.Load() && !f.unsynced && f.in.tail.Load() <= f.in.limit.Load() {
 		f.in.late.Store(f)

@@ -201,33 +201,33 @@ func Open(dir string, c Config) (*Log, *Snapshots, error) {
 	}
 	l := &Log{c: c, stop: stop{failed: make(chan struct{})}, appending: make(chan struct{}, 1), committedRaised: make(chan struct{}, 1)}
 	l.watchdog = watchdog{c: c, fail: l.fail}
-	if err := l.openFiles(dir, snapshots); err != nil {
+	if err := l.verifyAndOpenFiles(dir, snapshots); err != nil {
 		return nil, nil, errors.Join(err, l.closeFiles())
 	}
 	return l, snapshots, nil
 }
 
-func (l *Log) openFiles(dir string, snapshots *Snapshots) error {
+func (l *Log) verifyAndOpenFiles(dir string, snapshots *Snapshots) error {
 	if err := dropPageCaches(dir); err != nil {
 		return err
 	}
-	if err := createMemberFiles(dir, l.c, snapshots); err != nil {
+	if err := createFilesIfNew(dir, l.c, snapshots); err != nil {
 		return err
 	}
 	var err error
 	if l.watermark, l.written, err = openWatermark(dir, l.c); err != nil {
-		return damageError("watermark", err, DamagedError{})
+		return classifyReadError("watermark", err, DamagedError{})
 	}
 	l.committed.Store(l.written)
 	if l.state, err = openState(filepath.Join(dir, logDir, stateName), l.c, l.fail); err != nil {
-		return damageError("state", err, DamagedError{Watermark: l.written})
+		return classifyReadError("state", err, DamagedError{Watermark: l.written})
 	}
 
 	table, _ := l.state.Load("")
 	found, err := inspectSegments(filepath.Join(dir, logDir), table.Segments)
 	known := DamagedError{First: found.first, Last: found.last, Watermark: l.written}
 	if err != nil {
-		return damageError("log", err, known)
+		return classifyReadError("log", err, known)
 	}
 	newest, err := snapshots.Newest()
 	if err != nil {
@@ -267,7 +267,7 @@ func (l *Log) openFiles(dir string, snapshots *Snapshots) error {
 	if err := l.dropReplacedLog(newest, first, last); err != nil {
 		return err
 	}
-	l.startSyncing()
+	l.startBackgroundSync()
 	return nil
 }
 
@@ -284,12 +284,12 @@ func dropPageCaches(dir string) error {
 	return err
 }
 
-// createMemberFiles creates a new member's files: first the watermark, then the state. So a member with a state also
+// createFilesIfNew creates a new member's files: first the watermark, then the state. So a member with a state also
 // has a watermark, and a member with entries has both.
 //
-// A crash during initialize leaves at most empty directories and a watermark of 0. The next call then
+// A crash during this function leaves at most empty directories and a watermark of 0. The next call then
 // continues as for a new member.
-func createMemberFiles(dir string, c Config, snapshots *Snapshots) error {
+func createFilesIfNew(dir string, c Config, snapshots *Snapshots) error {
 	statePath, markPath := filepath.Join(dir, logDir, stateName), filepath.Join(dir, watermarkName)
 	if _, err := os.Stat(statePath); !errors.Is(err, fs.ErrNotExist) {
 		return err // nil if the file exists, because the member is not new; otherwise a disk error
@@ -306,7 +306,7 @@ func createMemberFiles(dir string, c Config, snapshots *Snapshots) error {
 			return err
 		}
 	case !errors.Is(err, fs.ErrNotExist):
-		return damageError("watermark", err, DamagedError{})
+		return classifyReadError("watermark", err, DamagedError{})
 	default:
 		disableCopyOnWrite(dir)
 		disableCopyOnWrite(filepath.Join(dir, logDir))
@@ -327,9 +327,9 @@ func createMemberFiles(dir string, c Config, snapshots *Snapshots) error {
 	return createRecordFile(statePath, kindState, stateRoom, encodeState(stateRecord{}))
 }
 
-// dropReplacedLog deletes a log that was replaced by a snapshot, if a crash has prevented the deletion.
-// Otherwise Raft would use both the log and the snapshot, and then fail to append, because the log must have
-// no gaps. The deleted entries are either in the snapshot or contradict it, so no committed entry is lost.
+// dropReplacedLog deletes a log that a snapshot has replaced. Such a log remains if the process crashed before deleting
+// it. Raft would then use both the log and the snapshot, and fail to append, because the log must have no gaps.
+// The deleted entries are either in the snapshot or contradict it, so no committed entry is lost.
 func (l *Log) dropReplacedLog(snapshot raft.SnapshotMeta, first, last uint64) error {
 	if last == 0 || snapshot.Index < first {
 		return nil // the snapshot is older than this log

@@ -171,7 +171,7 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 // findEntryAfterTornBatch looks for a valid entry that follows an incomplete batch, and returns its log index, or 0 if
 // there is none. The argument b begins with the incomplete batch, and next is the log index of its first
 // entry.
-func findEntryAfterTornBatch(b []byte, next uint64) uint64 {
+func findEntryAfterTornBatch(b []byte, next uint64) (index uint64) {
 	for at := 0; at+frameHeader < len(b); at += frameHeader {
 		if b[at] != frameEntry {
 			continue
@@ -245,8 +245,8 @@ func decodeEntry(payload []byte) (e raft.Log, err error) {
 	return e, err
 }
 
-// repairTail prepares the last segment for raft-wal after a crash. If a crash interrupts repair, the next Open
-// completes it.
+// repairTail prepares the last segment for raft-wal after a crash. If another crash interrupts repairTail, the
+// next Open completes the repair.
 func (f *found) repairTail(s *state) error {
 	if f.tail.torn {
 		if err := truncateFile(f.path, f.tail.end); err != nil {

@@ -137,7 +137,7 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 			h.ID = id
 			metas = append(metas, &h.SnapshotMeta)
 		case errors.Is(err, fs.ErrNotExist): // the snapshot was just deleted because there are newer ones
-		case s.recordDamage(id, err) != nil:
+		case s.recordIfDamaged(id, err) != nil:
 			return nil, err
 		}
 	}
@@ -162,10 +162,10 @@ func (s *Snapshots) Damaged() map[string]error {
 	return maps.Clone(s.damaged)
 }
 
-// If err means that the snapshot is damaged, recordDamage records the damage and returns nil. Otherwise, for
+// If err means that the snapshot is damaged, recordIfDamaged records the damage and returns nil. Otherwise, for
 // example if too many files are open, it returns err.
-func (s *Snapshots) recordDamage(id string, err error) error {
-	_, isDamage := errors.AsType[*DamagedError](damageError("snapshot "+id, err, DamagedError{}))
+func (s *Snapshots) recordIfDamaged(id string, err error) (otherErr error) {
+	_, isDamage := errors.AsType[*DamagedError](classifyReadError("snapshot "+id, err, DamagedError{}))
 	if !isDamage || errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -198,7 +198,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	}
 	h, err := verifySnapshot(f)
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("snapshot %s: %w", id, err), s.recordDamage(id, err), f.Close())
+		return nil, nil, errors.Join(fmt.Errorf("snapshot %s: %w", id, err), s.recordIfDamaged(id, err), f.Close())
 	}
 	h.ID = id
 	return &h.SnapshotMeta, contents{bufio.NewReaderSize(io.LimitReader(f, h.Size), 1<<20), f}, nil

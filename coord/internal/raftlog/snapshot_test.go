@@ -156,7 +156,7 @@ func TestUnreadableSnapshotsAreNoDamage(t *testing.T) {
 	}
 	l = &Log{c: c, stop: stop{failed: make(chan struct{})}, appending: make(chan struct{}, 1)}
 	s.dir = filepath.Join(dir, logDir, stateName) // reading a file as a directory fails
-	err = l.openFiles(dir, s)
+	err = l.verifyAndOpenFiles(dir, s)
 	if _, damaged := errors.AsType[*DamagedError](err); err == nil || damaged {
 		t.Errorf("open with unreadable snapshots: %v, want an error that is no damage", err)
 	}

@@ -193,7 +193,7 @@ func ReadRejoin(dir string) (*Rejoin, error) {
 	}
 	r, err := decodeRejoin(whole)
 	if err != nil {
-		return nil, damageError("rejoin", err, DamagedError{})
+		return nil, classifyReadError("rejoin", err, DamagedError{})
 	}
 	return r, nil
 }

@@ -43,10 +43,10 @@ func (e *DamagedError) Error() string {
 // Unwrap returns the error that revealed the damage; may be nil.
 func (e *DamagedError) Unwrap() error { return e.err }
 
-// damageError returns a *DamagedError for data that can't be read. If the machine is the cause, for example
-// because it has too few file descriptors, it returns another error, so that the member is not wiped. Of the
+// classifyReadError returns a *DamagedError for data that can't be read. The cause can also be the machine, for example
+// too few file descriptors. Then the result is an ordinary error, so that the member is not wiped. Of the
 // system's errors, only EIO and a missing file count as damage.
-func damageError(what string, err error, known DamagedError) error {
+func classifyReadError(what string, err error, known DamagedError) error {
 	if no, is := errors.AsType[syscall.Errno](err); is && no != syscall.EIO && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read %s: %w", what, err)
 	}

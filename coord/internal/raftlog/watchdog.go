@@ -40,7 +40,7 @@ func (w *watchdog) beginWrite(what string) *pendingWrite {
 	switch {
 	case w.set: // the timer is still running for an earlier write
 	case w.timer == nil:
-		w.timer = time.AfterFunc(w.c.SlowAfter, w.reportOverdueWrites)
+		w.timer = time.AfterFunc(w.c.SlowAfter, w.warnOrStopIfOverdue)
 	default:
 		w.timer.Reset(w.c.SlowAfter)
 	}
@@ -55,21 +55,22 @@ func (w *watchdog) endWrite(p *pendingWrite) {
 	w.pending = slices.Delete(w.pending, i, i+1)
 }
 
-// reportOverdueWrites handles the writes that take too long. It restarts the timer if necessary.
-func (w *watchdog) reportOverdueWrites() {
-	slow, stuck := w.overdueWrites(time.Now())
+// warnOrStopIfOverdue warns about slow writes, and stops the log if a write has taken longer than StopAfter. It
+// restarts the timer while writes are pending.
+func (w *watchdog) warnOrStopIfOverdue() {
+	slow, stuck := w.collectOverdueAndRearm(time.Now())
 	for _, p := range stuck {
 		w.fail(fmt.Errorf("%s: still pending after %s", p.what, w.c.StopAfter))
 	}
 	for _, p := range slow {
 		w.c.Log.Warn("a write to the Raft log is slow", "write", p.what, "took", w.c.SlowAfter)
 		if w.c.OnSlow != nil {
-			go w.c.OnSlow() // in its own goroutine, because reportOverdueWrites must not wait for OnSlow
+			go w.c.OnSlow() // in its own goroutine, because warnOrStopIfOverdue must not wait for OnSlow
 		}
 	}
 }
 
-func (w *watchdog) overdueWrites(now time.Time) (slow, stuck []*pendingWrite) {
+func (w *watchdog) collectOverdueAndRearm(now time.Time) (slow, stuck []*pendingWrite) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	next := time.Duration(-1)

@@ -36,7 +36,7 @@ type ackCarrier struct {
 	acks     map[raft.ServerID]ack        // guarded by mu
 	acked    node.Bell                    // rings after each acknowledgement
 	lastSent map[raft.ServerID]*sentState // guarded by mu
-	asked    time.Time                    // guarded by mu: time of the last call of forceHeartbeats
+	asked    time.Time                    // guarded by mu: time of the last call of stopSkippingHeartbeats
 	stored   uint64                       // guarded by mu: index of the last entry that this member has stored
 	handing  int                          // guarded by mu: number of running transfers of the leadership
 	changed  node.Bell                    // guarded by mu: rings when stored, handing or this member's role changes

@@ -32,7 +32,7 @@ func OpenFiles(dir string, group pinset.Digest) (*Files, error) {
 	if err := f.openLog(dir); err != nil {
 		return nil, err
 	}
-	if err := f.readState(group); err != nil {
+	if err := f.loadSnapshotAndReplayLog(group); err != nil {
 		return f, errors.Join(err, f.Close())
 	}
 	return f, nil
@@ -46,7 +46,7 @@ func (f *Files) openLog(dir string) (err error) {
 	return err
 }
 
-func (f *Files) readState(group pinset.Digest) error {
+func (f *Files) loadSnapshotAndReplayLog(group pinset.Digest) error {
 	defer func() {
 		if f.State == nil {
 			return

@@ -33,7 +33,7 @@ type FSM struct {
 	state   *pinset.State // guarded by mu
 	applied uint64        // guarded by mu: last log index included in the state
 	broken  error         // guarded by mu
-	behind  error         // guarded by mu: why the state lacks entries that Raft takes for applied, so that it creates no snapshot of them
+	behind  error         // guarded by mu: why entries were skipped that Raft counts as applied; if set, Snapshot fails
 	rise    node.Bell     // guarded by mu: wakes goroutines that wait until a log entry is applied
 }
 
@@ -67,7 +67,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	}
 	f.mu.Lock()
 	for i, l := range logs {
-		members = members || l.Type == raft.LogConfiguration || changesMembers(l.Data)
+		members = members || l.Type == raft.LogConfiguration || mayChangeMembers(l.Data)
 		results[i] = f.applyLogEntry(l)
 	}
 	last := f.applied
@@ -138,9 +138,9 @@ func (f *FSM) CatchUp(log raft.LogStore, committed uint64) error {
 
 const catchUpBatch = 128
 
-// changesMembers reports whether a command may change the members. The operation is the command's second
+// mayChangeMembers reports whether a command may change the members. The operation is the command's second
 // byte: see pinset, "Commands".
-func changesMembers(frame []byte) bool {
+func mayChangeMembers(frame []byte) bool {
 	if len(frame) < 2 {
 		return false
 	}
@@ -312,8 +312,8 @@ func (s comparedSnapshots) Create(version raft.SnapshotVersion, index, term uint
 	return s.Snapshots.Create(version, index, term, c, at, t)
 }
 
-// Compared records the present leader's term if the leader has all changes that this member knows to be
-// committed. The term 0 means that this is unknown.
+// Compared records that the leader of this term has all changes that this member knows to be committed. Pass 0
+// while the present leader has not been checked.
 func (n *Node) Compared(term uint64) { n.compared.Store(term) }
 
 // Raft's keys in a raft.StableStore.

@@ -39,14 +39,14 @@ func (l *leaderLog) StoreLogs(logs []*raft.Log) error {
 type stableStore struct{ *raftlog.Log }
 
 func (s stableStore) Set(key, val []byte) error {
-	return s.exitIfStopped(s.Log.Set(key, val))
+	return s.exitGoroutineIfStopped(s.Log.Set(key, val))
 }
 
 func (s stableStore) SetUint64(key []byte, val uint64) error {
-	return s.exitIfStopped(s.Log.SetUint64(key, val))
+	return s.exitGoroutineIfStopped(s.Log.SetUint64(key, val))
 }
 
-func (s stableStore) exitIfStopped(err error) error {
+func (s stableStore) exitGoroutineIfStopped(err error) error {
 	if err != nil && s.Err() != nil {
 		runtime.Goexit()
 	}
@@ -58,9 +58,9 @@ func (s stableStore) exitIfStopped(err error) error {
 // receives the same snapshot again and again. Opening the Node again corrects this.
 var ErrReplaced = errors.New("the leader's snapshot has replaced its log")
 
-// replacedLog stops the Node if Raft deletes the end of the log in one of two cases. The error is ErrDiverged
-// if a leader wants to delete committed entries. It is ErrReplaced if a snapshot replaces the whole log, but
-// the log was longer than the snapshot. This happens to a leader that was disconnected and could not
+// replacedLog watches Raft's deletions at the end of the log, and stops the Node in two cases. If a leader wants to
+// delete committed entries, the error is ErrDiverged. If a snapshot replaces a log that was longer than the
+// snapshot, the error is ErrReplaced. The second case happens to a leader that was disconnected and could not
 // replicate its last entries.
 type replacedLog struct {
 	*raftlog.Log

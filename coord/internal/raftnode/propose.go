@@ -81,19 +81,19 @@ func (n *Node) Propose(frame []byte, done func(pinset.Result, error)) {
 	}
 	q.inFlight = true
 	q.mu.Unlock()
-	n.sendBatch([]*proposal{p})
+	n.commitOrRefuseBatch([]*proposal{p})
 }
 
-// sendBatch passes a batch to Raft. If this member can't commit, it answers this batch and all waiting commands
-// with the error.
-func (n *Node) sendBatch(batch []*proposal) {
+// commitOrRefuseBatch passes a batch to Raft. If this member can't commit, it answers this batch and all waiting
+// commands with the error.
+func (n *Node) commitOrRefuseBatch(batch []*proposal) {
 	for len(batch) > 0 {
-		refused := leadershipError(n.Log.Room())
+		refused := wrapLostLeadership(n.Log.Room())
 		if !n.Leads() {
 			refused = ErrNotLeader
 		}
 		if refused == nil {
-			n.commitBatch(batch)
+			n.startBatchCommit(batch)
 			return
 		}
 		for _, p := range batch {
@@ -103,14 +103,14 @@ func (n *Node) sendBatch(batch []*proposal) {
 	}
 }
 
-// commitBatch passes a batch to Raft. It sends the next batch when this one is committed, or after proposeWait.
-func (n *Node) commitBatch(batch []*proposal) {
+// startBatchCommit passes a batch to Raft. It sends the next batch when this one is committed, or after proposeWait.
+func (n *Node) startBatchCommit(batch []*proposal) {
 	began := time.Now()
 	futures := make([]raft.ApplyFuture, len(batch))
 	for i, p := range batch {
 		futures[i] = n.Raft.Apply(p.frame, enqueueTimeout)
 	}
-	next := sync.OnceFunc(func() { n.sendBatch(n.proposals.takeBatch()) })
+	next := sync.OnceFunc(func() { n.commitOrRefuseBatch(n.proposals.takeBatch()) })
 	late := time.AfterFunc(proposeWait, func() {
 		for _, p := range batch {
 			p.deliverFirstResult(pinset.Result{}, HandedOnError{context.DeadlineExceeded})
@@ -142,7 +142,7 @@ func (n *Node) commitBatch(batch []*proposal) {
 // beginBatchWait starts a wait for more commands from the clients of the last batch. The returned channel is closed
 // when they have arrived. It is nil if there is no reason to wait: there is only one client, or too few
 // commands arrived during an earlier wait.
-func (q *proposals) beginBatchWait(batch int) (full chan struct{}) {
+func (q *proposals) beginBatchWait(lastBatchSize int) (full chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	g := &q.gather
@@ -150,15 +150,15 @@ func (q *proposals) beginBatchWait(batch int) (full chan struct{}) {
 		g.skip--
 		return nil
 	}
-	if batch+len(q.waiting) < 2 {
+	if lastBatchSize+len(q.waiting) < 2 {
 		return nil
 	}
-	g.want, g.full = batch+len(q.waiting), make(chan struct{})
+	g.want, g.full = lastBatchSize+len(q.waiting), make(chan struct{})
 	return g.full
 }
 
-// endBatchWait ends a wait that was started by beginBatchWait. If too few commands arrived during the wait,
-// there is no wait after each of the next 2 batches. If this happens repeatedly, this number grows up to 64.
+// endBatchWait ends a wait that was started by beginBatchWait. If too few commands have arrived, the next 2
+// waits are skipped. Each further failure in a row doubles this number, up to 64.
 func (q *proposals) endBatchWait() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -198,7 +198,7 @@ func (n *Node) awaitApplyOutcome(f raft.ApplyFuture) outcome {
 	if stopped := n.Log.Err(); stopped != nil {
 		err = stopped // Raft returns the log's errors only as text
 	}
-	if err = leadershipError(err); !refused {
+	if err = wrapLostLeadership(err); !refused {
 		err = HandedOnError{err}
 	}
 	return outcome{err: err}
@@ -226,7 +226,7 @@ func (n *Node) Apply(ctx context.Context, frame []byte) (pinset.Result, error) {
 	case a := <-answers:
 		return a.result, a.err
 	case <-ctx.Done():
-		return pinset.Result{}, HandedOnError{leadershipError(ctx.Err())}
+		return pinset.Result{}, HandedOnError{wrapLostLeadership(ctx.Err())}
 	}
 }
 
@@ -238,10 +238,10 @@ func (e HandedOnError) Error() string { return e.Err.Error() }
 
 func (e HandedOnError) Unwrap() error { return e.Err }
 
-// leadershipError converts Raft's errors for lost leadership to ErrNoLeader. It also converts the error of a
+// wrapLostLeadership converts Raft's errors for lost leadership to ErrNoLeader. It also converts the error of a
 // leader whose disk has failed, because that leader is about to stop. In both cases the request may already
 // be in the leader's log.
-func leadershipError(err error) error {
+func wrapLostLeadership(err error) error {
 	if matchesAnyError(err, raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress,
 		raft.ErrEnqueueTimeout, raft.ErrRaftShutdown, raft.ErrAbortedByRestore, raftlog.ErrStopped) {
 		return fmt.Errorf("%w (%w)", ErrNoLeader, err)

@@ -45,7 +45,7 @@ func TestEachCommandOfABatchGetsItsAnswer(t *testing.T) {
 			t.Errorf("command %d did not wait for the batch that is under way", i)
 		}
 	}
-	n.sendBatch(n.proposals.takeBatch())
+	n.commitOrRefuseBatch(n.proposals.takeBatch())
 	want := []pinset.Code{pinset.OK, pinset.Exists, pinset.OK, pinset.OK}
 	var first uint64
 	for i, code := range want {

@@ -33,7 +33,7 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 }
 
 // maySkipHeartbeat reports whether the next heartbeat to a member can be skipped. This is the case if the member
-// has acknowledged a message that was sent less than t.pause ago, and after the last call of forceHeartbeats.
+// has acknowledged a message that was sent less than t.pause ago, and after the last call of stopSkippingHeartbeats.
 func (t *ackCarrier) maySkipHeartbeat(id raft.ServerID, term uint64, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -41,8 +41,9 @@ func (t *ackCarrier) maySkipHeartbeat(id raft.ServerID, term uint64, now time.Ti
 	return a.term == term && a.sent.After(t.asked) && now.Sub(a.sent) < t.pause
 }
 
-// forceHeartbeats prevents the next heartbeats from being skipped, even if members acknowledged earlier ones recently.
-func (t *ackCarrier) forceHeartbeats(now time.Time) {
+// stopSkippingHeartbeats prevents the next heartbeats from being skipped, even if members acknowledged earlier
+// ones recently.
+func (t *ackCarrier) stopSkippingHeartbeats(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.asked = now
@@ -72,10 +73,10 @@ func (p *quietPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raf
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// awaitIdleUntil waits until the given time and returns true. If this leader has stored an entry after the one with
-// this index, or if its role changes or is about to change, it returns false immediately. Without this wait, Raft would call
-// AppendEntries again after 50 to 100 ms.
-func (t *ackCarrier) awaitIdleUntil(index uint64, until time.Time) bool {
+// awaitIdleUntil waits until the given time and returns true. It returns false as soon as there is work: this leader
+// has stored an entry after index, or its role changes or is about to change. Without this wait, Raft would
+// call AppendEntries again after 50 to 100 ms.
+func (t *ackCarrier) awaitIdleUntil(index uint64, until time.Time) (stayedIdle bool) {
 	t.mu.Lock()
 	next, busy := t.changed.Next(), t.stored > index || t.handing > 0
 	t.mu.Unlock()
@@ -99,9 +100,9 @@ func (t *ackCarrier) onEntryStored(index uint64) {
 	t.changed.Ring()
 }
 
-// beginLeadershipTransfer ends the waits of awaitIdleUntil until end is called. During a transfer of the leadership,
+// markTransferRunning ends the waits of awaitIdleUntil until end is called. During a transfer of the leadership,
 // Raft waits for its senders.
-func (t *ackCarrier) beginLeadershipTransfer() (end func()) {
+func (t *ackCarrier) markTransferRunning() (end func()) {
 	change := func(by int) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -133,12 +134,13 @@ func (t *ackCarrier) roleObserver() *raft.Observer {
 
 type sentState struct {
 	commit  uint64                    // highest commit index that was sent
-	last    raft.AppendEntriesRequest // template for sendCommitIndex: the last message that had entries, without these entries; PrevLogEntry is the index of the last of them
+	last    raft.AppendEntriesRequest // template for sendCommitIndexWhenDue: the last message that had entries, without these entries; PrevLogEntry is the index of the last of them
 	at      time.Time                 // time of the last message with entries
-	waiting bool                      // a call of sendCommitIndex is scheduled
+	waiting bool                      // a call of sendCommitIndexWhenDue is scheduled
 }
 
 // recordSentAppend stores what a message tells a member, and reports whether any of it is new to the member.
+// For a message with entries, it also schedules sendCommitIndexWhenDue.
 func (t *ackCarrier) recordSentAppend(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) (news bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -155,15 +157,15 @@ func (t *ackCarrier) recordSentAppend(id raft.ServerID, to raft.ServerAddress, a
 		m.last.Entries, m.last.PrevLogEntry, m.last.PrevLogTerm = nil, last.Index, last.Term
 		if !m.waiting {
 			m.waiting = true
-			time.AfterFunc(t.commitDelay, func() { t.sendCommitIndex(id, to, m) })
+			time.AfterFunc(t.commitDelay, func() { t.sendCommitIndexWhenDue(id, to, m) })
 		}
 	}
 	return news
 }
 
-// sendCommitIndex waits until the last entries sent to a member are committed. It then sends the new commit index
-// to the member, unless another message has already done so.
-func (t *ackCarrier) sendCommitIndex(id raft.ServerID, to raft.ServerAddress, m *sentState) {
+// sendCommitIndexWhenDue waits until the last entries sent to a member are committed. It then sends the new commit
+// index to the member, unless another message has already done so.
+func (t *ackCarrier) sendCommitIndexWhenDue(id raft.ServerID, to raft.ServerAddress, m *sentState) {
 	r := t.raft.Load()
 	if r == nil {
 		return
@@ -177,7 +179,7 @@ func (t *ackCarrier) sendCommitIndex(id raft.ServerID, to raft.ServerAddress, m 
 	case over || m.commit == args.PrevLogEntry:
 		m.waiting = false
 	case args.LeaderCommitIndex < args.PrevLogEntry || time.Since(m.at) < t.commitDelay:
-		time.AfterFunc(t.commitDelay, func() { t.sendCommitIndex(id, to, m) })
+		time.AfterFunc(t.commitDelay, func() { t.sendCommitIndexWhenDue(id, to, m) })
 	default:
 		m.waiting, m.commit = false, args.LeaderCommitIndex
 		t.mu.Unlock()
@@ -187,17 +189,17 @@ func (t *ackCarrier) sendCommitIndex(id raft.ServerID, to raft.ServerAddress, m 
 	t.mu.Unlock()
 }
 
-// shortenElectionTimeout shortens the election timeout when all streams from the leader have ended. This happens at
+// hastenElectionIfLeaderLost shortens the election timeout when all streams from the leader have ended. This happens at
 // once when the leader's process dies. Raft itself only notices missing heartbeats. The end of the streams is
 // only a hint: if the leader is fine, the other members that still hear it reject the pre-vote.
-func (n *Node) shortenElectionTimeout(lost peer.ID) {
+func (n *Node) hastenElectionIfLeaderLost(lost peer.ID) {
 	if lost == n.Leader() && !n.Leads() {
 		n.shortenedAt.Store(time.Now().UnixNano())
 		n.setElectionTimeout(leaseTimeout)
 	}
 }
 
-// Calm restores the normal election timeout if this member has heard from a leader since shortenElectionTimeout was
+// Calm restores the normal election timeout if this member has heard from a leader since hastenElectionIfLeaderLost was
 // called.
 func (n *Node) Calm() {
 	if since := n.shortenedAt.Load(); since > 0 && (n.Leads() || n.Raft.LastContact().UnixNano() > since) {

@@ -57,7 +57,7 @@ func TestHeartbeatsAreSkippedUnlessNeeded(t *testing.T) {
 		beat(1, 1, "the first")
 		time.Sleep(heartbeatPause / 2)
 		beat(1, 0, "soon after one was acknowledged")
-		a.forceHeartbeats(time.Now())
+		a.stopSkippingHeartbeats(time.Now())
 		beat(1, 1, "when somebody asks whether this member leads")
 		beat(2, 1, "in another term")
 		time.Sleep(heartbeatPause)
@@ -108,7 +108,7 @@ func TestPipelineDelaysOldCommitIndex(t *testing.T) {
 		}
 
 		// Raft waits for this call before it hands over the leadership.
-		time.AfterFunc(time.Millisecond, func() { a.beginLeadershipTransfer() })
+		time.AfterFunc(time.Millisecond, func() { a.markTransferRunning() })
 		before, began := inner.count, time.Now()
 		for range 2 {
 			if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 4, LeaderCommitIndex: 4}, new(raft.AppendEntriesResponse)); err != nil {

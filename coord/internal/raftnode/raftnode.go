@@ -100,7 +100,7 @@ type Node struct {
 
 	// Kept is the commit index that the log had stored when this Node was opened.
 	Kept uint64
-	// End was the log's last index then.
+	// End is the last index that the log had when this Node was opened.
 	End uint64
 
 	config      Config
@@ -108,9 +108,10 @@ type Node struct {
 	planner     planner
 	acks        *ackCarrier
 	logRuns     sync.WaitGroup // running calls of Log.Run
-	shortenedAt atomic.Int64   // time of the last call of shortenElectionTimeout in Unix nanoseconds; reset to 0 by Calm
+	shortenedAt atomic.Int64   // time of the last call of hastenElectionIfLeaderLost in Unix nanoseconds; reset to 0 by Calm
 	caughtUp    atomic.Bool    // see CaughtUp
-	// compared is the term that was last passed to the method Compared.
+	// compared is the term of a leader that is known to have all committed changes of this member; 0: there is
+	// none. Only in this term may a leader's snapshot replace these changes; see comparedSnapshots.
 	compared atomic.Uint64
 
 	proposals proposals
@@ -164,7 +165,7 @@ func Open(c Config) (*Node, error) {
 		}
 		return nil, errors.Join(err, n.acks.Close(), log.Close())
 	}
-	n.acks.OnLost(n.shortenElectionTimeout)
+	n.acks.OnLost(n.hastenElectionIfLeaderLost)
 	return n, nil
 }
 
@@ -235,13 +236,13 @@ func (n *Node) RunLog(ctx context.Context) error {
 // Close stops Raft and closes the stores. If handOver is true, a leader first transfers its leadership to
 // another voter, which avoids an election.
 func (n *Node) Close(handOver bool) error {
-	n.closeOnce.Do(func() { n.closeErr = n.stopRaft(handOver) })
+	n.closeOnce.Do(func() { n.closeErr = n.stopRaftAndCloseLog(handOver) })
 	return n.closeErr
 }
 
-func (n *Node) stopRaft(handOver bool) error {
+func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 	if handOver && n.Leads() && n.OtherVoters() {
-		defer n.acks.beginLeadershipTransfer()()
+		defer n.acks.markTransferRunning()()
 		awaitFutureWithTimeout(n.config.scaleTimeout(handOverTimeout), n.Raft.LeadershipTransfer())
 	}
 	n.Log.SetCommitted(n.Raft.AppliedIndex())
@@ -264,7 +265,7 @@ func (n *Node) stopRaft(handOver bool) error {
 }
 
 // awaitLogStopped waits for all calls of Log.Run and reports whether they have returned in time.
-func (n *Node) awaitLogStopped(atMost time.Duration) bool {
+func (n *Node) awaitLogStopped(atMost time.Duration) (inTime bool) {
 	ended := make(chan struct{})
 	go func() { n.logRuns.Wait(); close(ended) }() // this goroutine ends with the hanging write or with the process
 	select {
@@ -320,14 +321,14 @@ func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	return leadershipError(awaitFuture(ctx, f))
+	return wrapLostLeadership(awaitFuture(ctx, f))
 }
 
 func (n *Node) TransferLeadership(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
 	defer cancel()
-	defer n.acks.beginLeadershipTransfer()()
-	return leadershipError(awaitFuture(ctx, n.Raft.LeadershipTransfer()))
+	defer n.acks.markTransferRunning()()
+	return wrapLostLeadership(awaitFuture(ctx, n.Raft.LeadershipTransfer()))
 }
 
 // TransferLeadershipToAny transfers leadership to a random voter. TransferLeadership uses the most up-to-date
@@ -340,8 +341,8 @@ func (n *Node) TransferLeadershipToAny(ctx context.Context) error {
 	to := voters[rand.IntN(len(voters))]
 	ctx, cancel := context.WithTimeout(ctx, n.config.scaleTimeout(handOverTimeout))
 	defer cancel()
-	defer n.acks.beginLeadershipTransfer()()
-	return leadershipError(awaitFuture(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))
+	defer n.acks.markTransferRunning()()
+	return wrapLostLeadership(awaitFuture(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))
 }
 
 // Server is a member in Raft's configuration.

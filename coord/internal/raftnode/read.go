@@ -56,7 +56,7 @@ func (n *Node) Fence(ctx context.Context) error {
 	}
 	f := n.Raft.Barrier(enqueueTimeout)
 	if err := awaitFuture(ctx, f); err != nil {
-		return leadershipError(err)
+		return wrapLostLeadership(err)
 	}
 	if n.Raft.CurrentTerm() != term {
 		return ErrNoLeader
@@ -72,10 +72,10 @@ func (n *Node) Fence(ctx context.Context) error {
 // This proves that no other leader was elected before the call.
 func (n *Node) verifyLeadership(ctx context.Context, term uint64) error {
 	since := time.Now()
-	n.acks.forceHeartbeats(since)
+	n.acks.stopSkippingHeartbeats(since)
 	self := raft.ServerID(n.acks.LocalAddr())
 	if err := awaitFuture(ctx, n.Raft.VerifyLeader()); err != nil {
-		return leadershipError(err)
+		return wrapLostLeadership(err)
 	}
 	// Raft has sent new heartbeats, or sends them after the answers to earlier ones. Wait until a quorum has
 	// answered.

@@ -113,7 +113,7 @@ const failuresMax = 3
 // awaitMemberOnline is called when entries could not be sent to a member. It waits until the member acknowledges
 // another message, and then returns true, so that the caller sends the entries again. It returns false if the
 // caller should report the failure to Raft instead, for example because this member no longer leads.
-func (t *ackCarrier) awaitMemberOnline(id raft.ServerID, term uint64) bool {
+func (t *ackCarrier) awaitMemberOnline(id raft.ServerID, term uint64) (sendAgain bool) {
 	t.mu.Lock()
 	t.failures[id]++
 	waits := t.failures[id] > failuresMax

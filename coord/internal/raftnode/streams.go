@@ -210,13 +210,13 @@ func (c *streamConn) RemoteAddr() net.Addr { return peerAddr(c.Conn().RemotePeer
 // Close resets the stream, because Raft would never close the other direction.
 func (c *streamConn) Close() error {
 	c.closeOnce.Do(func() {
-		c.layer.forgetConn(c)
+		c.layer.forgetConnAndReportLoss(c)
 		close(c.closed)
 	})
 	return c.Reset()
 }
 
-func (l *streamLayer) forgetConn(c *streamConn) {
+func (l *streamLayer) forgetConnAndReportLoss(c *streamConn) {
 	from := c.Conn().RemotePeer()
 	l.mu.Lock()
 	delete(l.conns, c)

@@ -134,8 +134,8 @@ type sealedGroup struct {
 // wrote the files.
 func Read(dir string, id GroupID) (f File, repaired, err error) {
 	path, copyPath := filepath.Join(dir, FileName), filepath.Join(dir, CopyName)
-	one, f, err := decodeGroupFile(path, id)
-	two, g, copyErr := decodeGroupFile(copyPath, id)
+	one, f, err := readGroupFile(path, id)
+	two, g, copyErr := readGroupFile(copyPath, id)
 	switch {
 	case err == nil && copyErr == nil && string(one) == string(two):
 		return f, nil, nil
@@ -143,7 +143,7 @@ func Read(dir string, id GroupID) (f File, repaired, err error) {
 		return f, errors.Join(fmt.Errorf("%s is not as %s", copyPath, path), copyErr, node.WriteFile(copyPath, one)), nil
 	case copyErr == nil:
 		return g, errors.Join(err, node.WriteFile(path, two)), nil
-	case errors.Is(err, fs.ErrNotExist) && errors.Is(copyErr, fs.ErrNotExist) && isEmpty(dir):
+	case errors.Is(err, fs.ErrNotExist) && errors.Is(copyErr, fs.ErrNotExist) && hasOnlyTempFiles(dir):
 		return f, nil, err
 	case errors.Is(err, errVersion) && errors.Is(copyErr, errVersion):
 		return f, nil, err
@@ -170,7 +170,7 @@ func isDamagedOrMissing(err error) bool {
 	return errors.Is(err, errDamagedFile) || errors.Is(err, fs.ErrNotExist)
 }
 
-func decodeGroupFile(path string, id GroupID) (data []byte, f File, err error) {
+func readGroupFile(path string, id GroupID) (data []byte, f File, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, f, err
@@ -205,8 +205,8 @@ func decodeGroupFile(path string, id GroupID) (data []byte, f File, err error) {
 	return data, f, nil
 }
 
-// isEmpty reports whether dir has only temporary files of node.WriteFile.
-func isEmpty(dir string) bool {
+// hasOnlyTempFiles reports whether dir has only temporary files of node.WriteFile.
+func hasOnlyTempFiles(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) != ".new" })
 }

@@ -65,18 +65,18 @@ type fetchResult struct {
 	err error
 }
 
-func (r *Replicator) finishFetches() {
+func (r *Replicator) collectFinishedFetches() {
 	for {
 		select {
 		case f := <-r.results:
-			r.finishFetch(f)
+			r.recordFetchResult(f)
 		default:
 			return
 		}
 	}
 }
 
-func (r *Replicator) finishFetch(f fetchResult) {
+func (r *Replicator) recordFetchResult(f fetchResult) {
 	r.Copies.endFetch(f.id)
 	r.active[f.id]()
 	delete(r.active, f.id)
@@ -243,8 +243,8 @@ func laterTime(a, b time.Time) time.Time {
 	return b
 }
 
-// recordSuccess forgets the failed attempts for content that is now downloaded. If there were any, some other
-// failed downloads are retried now, because their source may also be online again.
+// recordSuccess forgets the failed attempts for content that is now downloaded. If attempts had failed, some
+// other failed downloads are retried now, because their source may also be online again.
 func (t *retries) recordSuccess(id content.ID, now time.Time) {
 	if _, failed := t.tries[id]; !failed {
 		return

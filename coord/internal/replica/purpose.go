@@ -44,7 +44,7 @@ type purposeStore interface {
 	SetHeldFor(put, drop []share.HeldFor) error
 }
 
-func (cs *Inventory) loadGroupsPerReplica(ctx context.Context, have map[content.ID]share.Held) (map[content.ID][]Purpose, error) {
+func (cs *Inventory) loadAndPrunePurposes(ctx context.Context, have map[content.ID]share.Held) (map[content.ID][]Purpose, error) {
 	purposes := map[content.ID][]Purpose{}
 	s, remembers := cs.Store.(purposeStore)
 	if !remembers {

@@ -30,8 +30,8 @@ const (
 	// run stays for regretLeast at least.
 	RegretFor   = 24 * time.Hour
 	regretLeast = 10 * time.Minute
-	// RegretSoon is the same for an old version whose name now refers to a new one, and for all unpinned replicas if
-	// the disk has fewer than regretFree bytes of free space.
+	// RegretSoon replaces RegretFor for an old version whose name now refers to a new one. It also applies to
+	// all unpinned replicas while the disk has fewer than regretFree bytes of free space.
 	RegretSoon = 10 * time.Second
 	regretFree = 1 << 30
 	// releaseAgain is the time between two checks whether unpinned replicas can be deleted.
@@ -48,10 +48,10 @@ const (
 	holdersAskedMax = 5
 )
 
-// releaseReplicas deletes replicas that are not needed. It does nothing while this member is not up to date, because
-// the member may have missed the command that pins the content. It keeps content that another group of this
+// deleteUnneededReplicas deletes replicas that are not needed. It does nothing while this member is not up to date,
+// because the member may have missed the command that pins the content. It keeps content that another group of this
 // peer may want.
-func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now time.Time) {
+func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.ID, now time.Time) {
 	age := r.Raft.Age()
 	if !r.Raft.CaughtUp() || age < 0 || age > leaderContactMax {
 		return
@@ -84,14 +84,15 @@ func (r *Replicator) releaseReplicas(ctx context.Context, ids []content.ID, now 
 	}
 }
 
-// mayDelete reports whether a replica may be deleted according to the rules at the beginning of this file.
+// mayDelete reports whether a replica may be deleted according to the rules at the beginning of this file. It
+// also requests missing proofs, and records since when the content is unpinned.
 func (r *Replicator) mayDelete(id content.ID, now time.Time) bool {
 	switch _, pinned := r.State.Pin(id); {
 	case !r.Copies.Has(id):
 		return true // there is only a partial download
 	case pinned:
 		place, _ := r.plan.Place(id)
-		return !slices.Contains(place.Holders, r.Self) && r.isRecentlyProved(id, now)
+		return !slices.Contains(place.Holders, r.Self) && r.checkOrRequestProofs(id, now)
 	case !r.Copies.isKeptForGroup(id, r.Group, r.epoch):
 		return false
 	}
@@ -102,16 +103,17 @@ func (r *Replicator) mayDelete(id content.ID, now time.Time) bool {
 	if r.room == roomScarce || r.hasNewVersion(id) {
 		stays = RegretSoon
 	}
-	if now.Sub(r.unpinned[id]) < stays && r.room != roomNeeded && !r.isDiscarded(id) {
+	if now.Sub(r.unpinned[id]) < stays && r.room != roomNeeded && !r.isDiscardRequested(id) {
 		return false
 	}
-	replaced := r.isSafelyReplaced(id, now)
+	replaced := r.isNewVersionSafeOrAbsent(id, now)
 	r.Copies.setSuperseded(id, !replaced)
 	return replaced
 }
 
-// estimateUnpinTime returns when a content was unpinned that this member has just found unpinned. After a start, this
-// can be long ago. Then the time is from the leader's clock, so it is only used within limits.
+// estimateUnpinTime returns the time at which content was unpinned. Normally this is now, because this member
+// has just noticed the change. After a start, the change can be long ago. Then its time comes from the leader's
+// clock, which may be wrong, so the replica stays for at least regretLeast.
 func (r *Replicator) estimateUnpinTime(id content.ID, now time.Time) time.Time {
 	if r.regretted {
 		return now
@@ -160,7 +162,7 @@ func (r *Replicator) hasDiscardRequests() bool {
 	return len(r.discarded) > 0
 }
 
-func (r *Replicator) isDiscarded(id content.ID) bool {
+func (r *Replicator) isDiscardRequested(id content.ID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.discarded[id]
@@ -174,10 +176,10 @@ func (r *Replicator) hasNewVersion(id content.ID) bool {
 	})
 }
 
-// isSafelyReplaced reports whether some unpinned content can be deleted, because all planned replicas of its new
-// version exist and were proved. The new version is the content that is now pinned under the same name. If
-// there is none, isSafelyReplaced returns true.
-func (r *Replicator) isSafelyReplaced(id content.ID, now time.Time) bool {
+// isNewVersionSafeOrAbsent reports whether unpinned content has no new version, or one whose planned replicas
+// all exist and were proved. The new version is the content that is now pinned under the same name. Missing
+// proofs are requested.
+func (r *Replicator) isNewVersionSafeOrAbsent(id content.ID, now time.Time) bool {
 	for _, p := range r.Copies.PurposesOf(id) {
 		b, bound := r.findCurrentBinding(p)
 		if !bound || b.ID == id {
@@ -185,7 +187,7 @@ func (r *Replicator) isSafelyReplaced(id content.ID, now time.Time) bool {
 		}
 		pin, _ := r.State.Pin(b.ID)
 		place, _ := r.plan.Place(b.ID)
-		if len(pin.Copies) == 0 || slices.ContainsFunc(place.Holders, func(h pinset.Peer) bool { return !slices.Contains(pin.Copies, h) }) || !r.isRecentlyProved(b.ID, now) {
+		if len(pin.Copies) == 0 || slices.ContainsFunc(place.Holders, func(h pinset.Peer) bool { return !slices.Contains(pin.Copies, h) }) || !r.checkOrRequestProofs(b.ID, now) {
 			return false
 		}
 	}
@@ -281,9 +283,9 @@ func (r *Replicator) recordReplicasForGroup(useful []content.ID) {
 	}
 }
 
-// isRecentlyProved reports whether all planned holders have recently proved their replicas. If not, it requests a
+// checkOrRequestProofs reports whether all planned holders have recently proved their replicas. If not, it requests a
 // check.
-func (r *Replicator) isRecentlyProved(id content.ID, now time.Time) bool {
+func (r *Replicator) checkOrRequestProofs(id content.ID, now time.Time) (proved bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	x := r.proofs[id]
@@ -350,7 +352,7 @@ func (r *Replicator) recordProof(id content.ID, by []pinset.Peer) {
 
 // requestHolderProofs asks the planned holders of some content to prove their replicas. It returns the holders if
 // all succeed, otherwise nil. It reports failures to the leader.
-func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) []pinset.Peer {
+func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) (provedBy []pinset.Peer) {
 	state, plan := r.Raft.Plan()
 	place, pinned := plan.Place(id)
 	if !pinned || len(place.Holders) == 0 {

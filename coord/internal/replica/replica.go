@@ -151,7 +151,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 func (r *Replicator) Nudge() { node.TrySend(r.wake, struct{}{}) }
 
 func (r *Replicator) runReconcileLoop(ctx context.Context) error {
-	defer r.finishFetches()
+	defer r.collectFinishedFetches()
 	defer r.fetches.Wait()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -168,7 +168,7 @@ func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 		case <-r.wake:
 			soon()
 		case f := <-r.results:
-			r.finishFetch(f)
+			r.recordFetchResult(f)
 			r.startFetches(ctx)
 			if f.err == nil || len(r.queue) == 0 {
 				soon()
@@ -192,7 +192,7 @@ func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 // long the comparison took.
 func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took time.Duration) {
 	now := time.Now()
-	r.finishFetches()
+	r.collectFinishedFetches()
 	r.Member.SettleQuota()
 	state, plan := r.Raft.Plan()
 	if _, member := state.Member(r.Self); !member {
@@ -209,11 +209,11 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 			d.drop = append(d.drop, id)
 		}
 	}
-	r.releaseReplicas(ctx, d.drop, now) // before the downloads, which may need the space
+	r.deleteUnneededReplicas(ctx, d.drop, now) // before the downloads, which may need the space
 	r.startFetches(ctx)
-	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.isRecentlyProved(id, now) })
+	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.checkOrRequestProofs(id, now) })
 	r.reportChangesToLeader(ctx, d, now)
-	r.queueReplicaRepairs(d.repair)
+	r.setRepairQueue(d.repair)
 	r.leader = r.Raft.Leader()
 	return len(d.missing)+len(d.gone)+len(d.held)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
 }

@@ -99,7 +99,7 @@ func (r *Replicator) timeSinceReport() time.Duration {
 
 // sendReport sends a report to the leader, which may be this member. It returns true if the leader has
 // accepted the report.
-func (r *Replicator) sendReport(ctx context.Context, leader peer.ID, p wire.Report) bool {
+func (r *Replicator) sendReport(ctx context.Context, leader peer.ID, p wire.Report) (accepted bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportWait)
 	defer cancel()
 	if err := r.Member.Report(ctx, leader, p); err != nil {

@@ -88,14 +88,14 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 }
 
 // nextReplicaToScrub returns the next replica to verify. The result wait is true if nothing is due.
-func (r *Replicator) nextReplicaToScrub(again map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
+func (r *Replicator) nextReplicaToScrub(retryAt map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
 	if r.Copies.Away() {
 		return id, false, true
 	}
-	if id, ok := r.nextReplicaToRepair(again, now); ok {
+	if id, ok := r.takeNextRepair(retryAt, now); ok {
 		return id, true, false
 	}
-	id, oldest := r.Copies.leastRecentlyVerified(again, now)
+	id, oldest := r.Copies.leastRecentlyVerified(retryAt, now)
 	age := now.Sub(oldest)
 	return id, false, id.IsZero() || age < r.Scrub/2 || age < 3*r.Scrub/4 && r.Copies.isFetching()
 }
@@ -125,7 +125,7 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 	return err
 }
 
-func (r *Replicator) queueReplicaRepairs(ids []content.ID) {
+func (r *Replicator) setRepairQueue(ids []content.ID) {
 	r.mu.Lock()
 	r.repairs = ids
 	r.mu.Unlock()
@@ -142,16 +142,16 @@ func (r *Replicator) AddMend(id content.ID) {
 	node.TrySend(r.urgent, struct{}{})
 }
 
-// nextReplicaToRepair returns the next replica to repair, and removes it from its list. It drops replicas whose next
+// takeNextRepair returns the next replica to repair, and removes it from its list. It drops replicas whose next
 // attempt is not due yet.
-func (r *Replicator) nextReplicaToRepair(again map[content.ID]time.Time, now time.Time) (content.ID, bool) {
+func (r *Replicator) takeNextRepair(retryAt map[content.ID]time.Time, now time.Time) (content.ID, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, list := range []*[]content.ID{&r.suspected, &r.repairs} {
 		for len(*list) > 0 {
 			id := (*list)[0]
 			*list = (*list)[1:]
-			if now.After(again[id]) && r.Copies.Has(id) {
+			if now.After(retryAt[id]) && r.Copies.Has(id) {
 				return id, true
 			}
 		}

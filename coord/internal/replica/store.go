@@ -97,7 +97,7 @@ func (cs *Inventory) Load(ctx context.Context) error {
 		}
 		partial[x.ID] = true
 	}
-	purposes, err := cs.loadGroupsPerReplica(ctx, have)
+	purposes, err := cs.loadAndPrunePurposes(ctx, have)
 	if err != nil {
 		return err
 	}
@@ -112,12 +112,12 @@ func (cs *Inventory) Snapshot() map[content.ID]share.Held {
 }
 
 // leastRecentlyVerified returns the replica whose last verification was longest ago, and the zero ID if there is none.
-// It skips replicas whose next attempt is in the future. The parameter again has the times of these attempts.
-func (cs *Inventory) leastRecentlyVerified(again map[content.ID]time.Time, now time.Time) (id content.ID, at time.Time) {
+// It skips replicas whose time in retryAt is in the future.
+func (cs *Inventory) leastRecentlyVerified(retryAt map[content.ID]time.Time, now time.Time) (id content.ID, at time.Time) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for i, x := range cs.have {
-		if (id.IsZero() || x.Verified.Before(at)) && now.After(again[i]) {
+		if (id.IsZero() || x.Verified.Before(at)) && now.After(retryAt[i]) {
 			id, at = i, x.Verified
 		}
 	}
@@ -165,7 +165,7 @@ func (cs *Inventory) Refresh(id content.ID) {
 
 // refreshDamaged compares the list of all damaged replicas with the damage that is recorded, and updates the
 // replicas that differ. It returns false if there are none.
-func (cs *Inventory) refreshDamaged(damaged []content.ID) bool {
+func (cs *Inventory) refreshDamaged(damaged []content.ID) (anyChanged bool) {
 	now := make(map[content.ID]bool, len(damaged))
 	for _, id := range damaged {
 		now[id] = true
