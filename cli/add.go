@@ -58,13 +58,13 @@ you add the path without --watch, or remove it.`,
 	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")
 	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
 	cmd.RegisterFlagCompletionFunc("to", a.completePetnames)
-	addPartialFlag(cmd)
+	addPartialOKFlag(cmd)
 	addNetworkFlags(cmd)
 	return cmd
 }
 
-// runAdd adds each path. If one of them fails, the others are still added, but the command then exits instead
-// of serving the files. Otherwise scripts would get the exit code only hours later.
+// runAdd adds each path. If one path fails, the others are still added, but the command then exits instead of serving the
+// files. If it served them, a script would get the exit code only hours later.
 func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 	if runtime.GOOS == "windows" {
 		paths = expandWildcards(paths)
@@ -73,7 +73,7 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := f.resolveRecipients(cmd, share.ReadTrust(s.home)); err != nil {
+	if err := f.moveKnownRecipientsToScope(cmd, share.ReadTrust(s.home)); err != nil {
 		return err
 	}
 	requests, err := f.makeRequests(cmd, paths)
@@ -85,7 +85,7 @@ func (a *app) runAdd(cmd *cobra.Command, paths []string, f addFlags) error {
 			return commandUsageError(cmd, "--link needs a web page that opens links").WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
 		}
 		for i := range requests {
-			requests[i].WebPage = s.webPageSetting()
+			requests[i].WebPage = s.takeWebPageForRequest()
 		}
 	}
 	a.noteBrokenTrustBook(s.home)
@@ -163,9 +163,9 @@ func (a *app) noteOtherShares(ctx context.Context, use *session, paths []string)
 	return nil
 }
 
-// resolveRecipients moves the people that the trust book knows from --to into the scope. The running peer looks for the
-// others among the devices on its network.
-func (f *addFlags) resolveRecipients(cmd *cobra.Command, trust share.Trust) error {
+// moveKnownRecipientsToScope moves peer IDs and known petnames from --to into the scope. The other names stay in f.To, and
+// the running peer looks for them among the devices on its network.
+func (f *addFlags) moveKnownRecipientsToScope(cmd *cobra.Command, trust share.Trust) error {
 	if len(f.To) > share.SharePeopleMax {
 		return commandUsageError(cmd, "--to is given %d times; a share can be for at most %d people", len(f.To), share.SharePeopleMax)
 	}
@@ -234,9 +234,9 @@ func checkMirrors(cmd *cobra.Command, mirrors []string, parse func(string) (*url
 	return nil
 }
 
-// addPendingPaths adds all pending paths within --timeout. It removes each added path from pending, so that the
-// command can continue with another peer if this one stops. It reports the error of a single path and returns
-// only errors that affect the remaining paths as well.
+// addPendingPaths adds all pending paths within --timeout. It removes each finished path from pending, so that the command
+// can continue with another peer if this one stops. An error that affects only one path is printed. An error that also
+// affects the remaining paths is returned.
 func (a *app) addPendingPaths(ctx context.Context, s *settings, use *session, pending *[]control.AddRequest) error {
 	ctx, cancel := withOptionalTimeout(ctx, s.timeout)
 	defer cancel()
@@ -257,9 +257,9 @@ func (a *app) addPendingPaths(ctx context.Context, s *settings, use *session, pe
 	return nil
 }
 
-// reportAdded prints the result of adding one path. It returns an error only if this error affects the
-// remaining paths as well.
-func (a *app) reportAdded(ctx context.Context, s *settings, req control.AddRequest, added *control.Added, err error) error {
+// reportAdded prints the result or the error of adding one path. If the error also affects the remaining paths, it is
+// returned instead.
+func (a *app) reportAdded(ctx context.Context, s *settings, req control.AddRequest, added *control.Added, err error) (fatal error) {
 	switch {
 	case err == nil:
 		a.printAdded(added, req.WebPage != "", share.ReadTrust(s.home))
@@ -271,22 +271,22 @@ func (a *app) reportAdded(ctx context.Context, s *settings, req control.AddReque
 	case isDaemonStopped(err):
 		return err
 	case req.Name == "" && len(req.Mirrors) == 0:
-		a.reportError(hintForPath(req.Path, withHint(err, "share it under another name with --name NAME", fault.Usage)))
+		a.reportError(addMissingPathHint(req.Path, withHint(err, "share it under another name with --name NAME", fault.Usage)))
 	default:
 		a.reportError(err)
 	}
 	return nil
 }
 
-// printAdded prints a new share. The argument link is true if the user asked for a link for browsers.
-func (a *app) printAdded(e *control.Added, link bool, trust share.Trust) {
+// printAdded prints a new share.
+func (a *app) printAdded(e *control.Added, wantsWebLink bool, trust share.Trust) {
 	if a.json {
 		a.emitJSON(e)
 		return
 	}
 	text := fmt.Sprintf("added  %s  %s  %s\nfor    %s\nlink   %s", share.Escape(string(e.Name)), e.ID, describeSize(e.Kind, e.Size, e.Files),
 		e.Scope.WhoNamed(newPeerNamer(trust)), share.Escape(e.Link))
-	if link && e.WebLink != "" {
+	if wantsWebLink && e.WebLink != "" {
 		text += "\nbrowser  " + e.WebLink
 	}
 	switch {
@@ -298,7 +298,7 @@ func (a *app) printAdded(e *control.Added, link bool, trust share.Trust) {
 		text += "\nreach  on this network"
 	}
 	a.printInfo("%s", text)
-	if link && e.WebLink == "" {
+	if wantsWebLink && e.WebLink == "" {
 		a.printNote("no link for the web page: browsers can't download this from here now")
 	}
 	if scripts := share.MixedScripts(string(e.Name)); scripts != nil {
@@ -351,8 +351,8 @@ func (a *app) addPathsTogether(ctx context.Context, s *settings, use *session, p
 		added = func(line []byte, more bool) {
 			if failed == nil && len(*pending) > 0 {
 				a.more = more
-				a.printJSON(line)
-				a.flush()
+				a.bufferEncodedJSON(line)
+				a.flushUnlessMore()
 				*pending = (*pending)[1:]
 			}
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// runAsk prints a code and a link with which others can send files to this device, and waits for the files.
-func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
+// runReceiveLink prints a code and a link with which others can send files to this device, and waits for the files.
+func (a *app) runReceiveLink(cmd *cobra.Command, args []string, f receiveFlags) error {
 	if err := f.checkLinkFlags(cmd, args); err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
 		return commandUsageError(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
 	}
 	req.AskRequest = f.AskRequest
-	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.webPageSetting()
+	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.takeWebPageForRequest()
 	if req.Max, err = parseSize(f.max); err != nil {
 		return commandUsageError(cmd, "--max %q is not a size", f.max)
 	}
@@ -38,7 +38,7 @@ func (a *app) runAsk(cmd *cobra.Command, args []string, f receiveFlags) error {
 	defer cancel()
 	show := &askPrinter{app: a, settings: s, progress: a.newProgress(), trust: share.ReadTrust(s.home), detached: f.background}
 	if f.background {
-		return a.withDaemon(ctx, s, func(client *control.Client) error {
+		return a.withDaemonForBackground(ctx, s, func(client *control.Client) error {
 			made, err := client.ReceiveDetached(ctx, req, show.printEvent)
 			if err == nil {
 				show.printEvent(made)
@@ -105,7 +105,7 @@ func (p *askPrinter) printEvent(e api.Event) {
 			return
 		}
 		a.printInfo("%s sends %s", nameWithID(p.trust, e.From, e.Alias), offerText(e.Offer))
-		a.printText(e.Text)
+		a.printReceivedText(e.Text)
 	case *offers.WrongCode:
 		p.progress.printLine(wrongCodeLine(e))
 	case *api.Done:
@@ -135,11 +135,11 @@ func (p *askPrinter) printRequest(e *offers.Offered) {
 	}
 }
 
-// fileRequestLines returns the lines that describe a request for files. The argument end explains how to stop it, and
-// height is that of the terminal; see offerLines.
-func fileRequestLines(e *offers.Offered, end string, height int, now time.Time) []string {
+// fileRequestLines returns the lines that describe a request for files. height is the number of rows of the terminal. The QR
+// code is left out if it does not fit.
+func fileRequestLines(e *offers.Offered, howToEnd string, height int, now time.Time) []string {
 	lines := []string{"saves in  " + share.Escape(e.Dir)}
-	last := []string{"send it   p2pshare send FILE --to " + e.Code, "until     " + offers.Clock(e.Expires, now) + ", or " + end}
+	last := []string{"send it   p2pshare send FILE --to " + e.Code, "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd}
 	if e.WebLink != "" {
 		last = slices.Insert(last, 0, "browser   "+e.WebLink)
 		if whole := slices.Concat(lines, qrLines(e.WebLink), last); countTerminalRows(whole) <= height-2 {

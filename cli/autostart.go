@@ -15,8 +15,8 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// autostart is the file by which a system starts a daemon when its user logs in. Switching it runs no other
-// program, and neither starts nor stops the running daemon.
+// autostart is the file that makes a system start a daemon when the user logs in. Switching autostart on or off only changes
+// files: no other program runs, and no daemon starts or stops.
 type autostart struct {
 	home string // data directory
 	path string
@@ -51,8 +51,8 @@ const launchAgent = `<?xml version="1.0" encoding="UTF-8"?>
 // startupScript selects UTF-8 before the line with the paths. conhost runs the daemon without a window.
 const startupScript = "@rem " + autostartMark + "\r\n@chcp 65001 >nul\r\n@start \"\" conhost.exe --headless %s\r\n"
 
-// chooseAutostart returns the autostart of a data directory on a system. The system's own services are below
-// the directory root.
+// chooseAutostart returns the autostart for the data directory home on an operating system. It looks for system-wide
+// services below the directory root, which is "/" except in tests.
 func chooseAutostart(system string, env func(string) string, root, home string) autostart {
 	s, systemFile := autostart{home: home}, ""
 	config := cmp.Or(env("XDG_CONFIG_HOME"), filepath.Join(env("HOME"), ".config"))
@@ -82,7 +82,7 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 		s.lock, s.always = control.SettingLock{By: control.LockedBySystem, Name: unit}, true
 	case !filepath.IsAbs(s.path):
 		s.lock = control.SettingLock{By: control.LockedUnsupported}
-	case pathExists(s.path) && !s.isWrittenForThisHome():
+	case pathExists(s.path) && !s.isWrittenForThisDataDir():
 		s.lock = control.SettingLock{By: control.LockedBySystem, Name: s.path}
 	}
 	return s
@@ -97,8 +97,8 @@ func pathExists(path string) bool {
 	return err == nil
 }
 
-// isWrittenForThisHome reports whether p2pshare has written the file for this data directory.
-func (s autostart) isWrittenForThisHome() bool {
+// isWrittenForThisDataDir reports whether p2pshare has written the file for this data directory.
+func (s autostart) isWrittenForThisDataDir() bool {
 	data, _ := os.ReadFile(s.path) // a file that can't be read counts as somebody else's
 	text := string(data)
 	return (strings.HasPrefix(text, unitMark) || strings.Contains(text, autostartMark)) && strings.Contains(text, s.quote(s.home))
@@ -108,14 +108,14 @@ func (s autostart) isEnabled() bool {
 	return s.always || s.lock.By == "" && pathExists(cmp.Or(s.link, s.path))
 }
 
-// switchAutostart switches the autostart on or off. The daemon gets the flags and variables of the running
-// peer, as with p2pshare service install, because they may restrict who can reach it.
+// switchAutostart switches the autostart on or off. The future daemon gets the flags and environment variables of the
+// running peer, because these may restrict who can reach the peer. p2pshare service install does the same.
 func (a *app) switchAutostart(s autostart, running *settings, on bool) error {
 	if on == s.isEnabled() {
 		return nil
 	}
 	if s.lock.By != "" {
-		return errLockedBy(s.lock)
+		return autostartLockedError(s.lock)
 	}
 	if !on { // a unit is only disabled, because it may be running this daemon
 		return os.Remove(cmp.Or(s.link, s.path))

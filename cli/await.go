@@ -70,11 +70,11 @@ func (w *offerReceiver) run(ctx context.Context, use *session) error {
 		w.states[o.ID] = o.State
 		switch {
 		case o.State == share.OfferWaiting && before == "":
-			err = w.askAndAnswerOffer(ctx, use, o)
+			err = w.askThenDownloadOrDecline(ctx, use, o)
 		case o.State == share.OfferAccepted && before == "": // accepted automatically, or by an earlier command
 			w.app.printNote("%s is accepted, and goes to %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.folder)))
 		case o.State == share.OfferDelivered && before == share.OfferAccepted:
-			w.printDelivered(o)
+			w.markAndPrintDelivered(o)
 		}
 		if ctx.Err() != nil || isDaemonStopped(err) {
 			return err
@@ -89,10 +89,10 @@ func (w *offerReceiver) run(ctx context.Context, use *session) error {
 	return ctx.Err()
 }
 
-func (w *offerReceiver) printDelivered(o share.Offer) {
+func (w *offerReceiver) markAndPrintDelivered(o share.Offer) {
 	w.received = true
 	w.app.printResult(&offers.OfferChanged{Offer: o}, "saved     %s in %s", offerText(o), share.Escape(cmp.Or(o.Dir, w.settings.folder)))
-	w.app.printText(o.Text)
+	w.app.printReceivedText(o.Text)
 }
 
 // isDone reports whether the command can end: an offer was received, no download is pending, and no new offer
@@ -112,13 +112,13 @@ func (w *offerReceiver) isDone(ctx context.Context, use *session) (bool, error) 
 	return true, nil
 }
 
-// askAndAnswerOffer asks the user whether to accept an offer, then downloads or declines it.
-func (w *offerReceiver) askAndAnswerOffer(ctx context.Context, use *session, o share.Offer) error {
+// askThenDownloadOrDecline asks the user whether to accept an offer, then downloads or declines it.
+func (w *offerReceiver) askThenDownloadOrDecline(ctx context.Context, use *session, o share.Offer) error {
 	a := w.app
 	if a.json {
 		a.emitJSON(&offers.OfferChanged{Offer: o})
 	} else {
-		fmt.Fprintf(a.io.Err, "%s sends %s%s\n", nameWithID(share.ReadTrust(w.settings.home), o.From, o.Alias), offerText(o), noteText(o.Text))
+		fmt.Fprintf(a.io.Err, "%s sends %s%s\n", nameWithID(share.ReadTrust(w.settings.home), o.From, o.Alias), offerText(o), quotedNoteSuffix(o.Text))
 	}
 	always := false
 	if !w.yes {

@@ -16,7 +16,7 @@ const (
 
 // runRequestsConcurrently runs all requests, several at a time, and calls handle with each outcome in the order of the
 // requests. It stops at the first error of handle, and returns the number of outcomes that handle accepted.
-func runRequestsConcurrently[R, T any](ctx context.Context, requests []R, do func(context.Context, R) (T, error), handle func(R, T, error) error) (int, error) {
+func runRequestsConcurrently[R, T any](ctx context.Context, requests []R, do func(context.Context, R) (T, error), handle func(R, T, error) error) (handled int, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	outcomes := make([]struct {
 		result T

@@ -16,9 +16,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// chooseCandidate lets the user pick one of the candidates of an ambiguous name. It returns err unchanged if there is
-// nothing to choose from, or if it can't ask the user: in a pipe, with --json or with -q.
-func (a *app) chooseCandidate(ctx context.Context, err error) (pick content.ID, _ error) {
+// askWhichCandidate lets the user pick a candidate if err is about an ambiguous name. It returns err unchanged if there is
+// nothing to choose from. It also does so if the user can't be asked: in a pipe, with --json or with -q.
+func (a *app) askWhichCandidate(ctx context.Context, err error) (pick content.ID, _ error) {
 	if err == nil || !a.isInteractive() {
 		return pick, err
 	}
@@ -50,7 +50,7 @@ func (a *app) chooseCandidate(ctx context.Context, err error) (pick content.ID, 
 	return pick, &asked
 }
 
-// answerMax is the maximum length of an answer in bytes.
+// answerMax is the maximum length of an answer in bytes. answersMax is how often the user may try to pick a candidate.
 const answerMax, answersMax = 64, 3
 
 // askUser prints a question and reads a line. If ctx ends first, the reading goroutine stays blocked on the
@@ -136,7 +136,7 @@ func candidateRows(candidates []share.Candidate) [][]string {
 		if c.Like != "" {
 			reach += "; " + lookalikeWarning(string(c.Like))
 		}
-		reach += noteText(c.Note)
+		reach += quotedNoteSuffix(c.Note)
 		seen := ""
 		if !c.FirstSeen.IsZero() {
 			seen = c.FirstSeen.Local().Format(time.DateTime)

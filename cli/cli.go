@@ -147,8 +147,8 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			a.silenceLibraries()
-			return cmp.Or(checkTargetFlags(cmd), a.expandFlags(cmd))
+			a.setUpLibp2pLogging()
+			return cmp.Or(rejectEmptyTargetFlags(cmd), a.expandHomeInPathFlags(cmd))
 		},
 	}
 	flags := root.PersistentFlags()
@@ -161,7 +161,7 @@ content ID, fetched from whoever has them, and every byte is verified.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetVersionTemplate("p2pshare {{.Version}}\n")
 
-	one := findCommandName(root, args)
+	one := findOnlyCommandNeeded(root, args)
 	for _, c := range commandTable() {
 		if one == "" || one == c.name {
 			root.AddCommand(c.make(a))
@@ -191,9 +191,9 @@ func checkArgsAreUTF8(args []string) error {
 // targetFlags lists the flags that restrict a command to one peer, group, path or key.
 var targetFlags = []string{"from", "to", "at", "group", "path", "key"}
 
-// checkTargetFlags refuses an empty value for a flag of targetFlags. An unset shell variable produces one,
+// rejectEmptyTargetFlags refuses an empty value for a flag of targetFlags. An unset shell variable produces an empty value,
 // and the command would then apply to all peers instead of one.
-func checkTargetFlags(cmd *cobra.Command) error {
+func rejectEmptyTargetFlags(cmd *cobra.Command) error {
 	for _, name := range targetFlags {
 		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && f.Value.String() == "" {
 			return commandUsageError(cmd, "--%s is empty", name)
@@ -202,8 +202,8 @@ func checkTargetFlags(cmd *cobra.Command) error {
 	return nil
 }
 
-// silenceLibraries discards the log messages of libp2p and its libraries, unless -v is set.
-func (a *app) silenceLibraries() {
+// setUpLibp2pLogging discards the log messages of libp2p and its libraries, unless -v is set.
+func (a *app) setUpLibp2pLogging() {
 	level, handler := golog.LevelFatal, slog.Handler(slog.DiscardHandler)
 	if a.verbose > 0 {
 		level, handler = golog.LevelError, newLogger(a.io.Err, slog.LevelWarn).Handler()
@@ -296,11 +296,11 @@ func isCommand(name string) bool {
 	return slices.ContainsFunc(commandTable(), func(c commandRow) bool { return c.name == name })
 }
 
-// findCommandName returns the name of the command in args. Run then creates only this one, because creating all
-// commands with their flags takes longer than many commands run. It returns "" if Run needs all commands: to
-// list them, to suggest one for a misspelt name, or for man, which describes them. It also returns "" if another
-// flag than a global one in its long form, such as --json or --home DIR, is in front of the command.
-func findCommandName(root *cobra.Command, args []string) string {
+// findOnlyCommandNeeded returns the name of the command in args. Run then creates only this command, because creating all of
+// them with their flags takes longer than many commands run. The result "" means that Run must create all commands: to list
+// them, to suggest one for a misspelt name, or for man. The result is also "" if the command is preceded by anything other
+// than global flags in their long form, such as --json or --home DIR.
+func findOnlyCommandNeeded(root *cobra.Command, args []string) string {
 	for i := 0; i < len(args); i++ {
 		flag, ok := strings.CutPrefix(args[i], "--")
 		if !ok {

@@ -60,7 +60,7 @@ func (a *app) registerArgumentCompletion(root *cobra.Command) {
 		"transfers cancel": {list: []completer{completeTransferIDs}},
 		"inbox accept":     {list: []completer{completeInboxIDs}},
 		"inbox decline":    {list: []completer{completeInboxIDs}},
-		"inbox end":        {list: []completer{completeOfferIDs}},
+		"inbox end":        {list: []completer{completeSentOfferIDs}},
 	} {
 		cmd, _, err := root.Find(strings.Fields(path))
 		if err != nil {
@@ -100,12 +100,12 @@ func stripUsageBackquotes(cmd *cobra.Command) {
 	}
 }
 
-// newCompletionFunc returns a completion function. It uses the suggestions of the given cobra function, if there are
-// any, and otherwise those of the completers. If files is true, the shell also suggests paths.
-func (a *app) newCompletionFunc(files bool, first cobra.CompletionFunc, list ...completer) cobra.CompletionFunc {
+// newCompletionFunc returns a completion function. It first calls first, which may be nil. Only if that suggests nothing, it
+// asks the running daemon with the completers in list.
+func (a *app) newCompletionFunc(alsoPaths bool, first cobra.CompletionFunc, list ...completer) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		directive := cobra.ShellCompDirectiveNoFileComp
-		if files || strings.ContainsAny(typed, `/\`) { // the user is typing a path
+		if alsoPaths || strings.ContainsAny(typed, `/\`) { // the user is typing a path
 			directive = cobra.ShellCompDirectiveDefault
 		}
 		var found []string
@@ -143,7 +143,7 @@ func (a *app) newCompletionFunc(files bool, first cobra.CompletionFunc, list ...
 	}
 }
 
-func forEachLine[T any](lines iter.Seq2[T, error], fn func(T)) {
+func forEachUntilError[T any](lines iter.Seq2[T, error], fn func(T)) {
 	for l, err := range lines {
 		if err != nil {
 			return
@@ -152,21 +152,20 @@ func forEachLine[T any](lines iter.Seq2[T, error], fn func(T)) {
 	}
 }
 
-// nameUnlessFlagLike returns the first argument. If the first argument begins with -, it returns the second one,
-// because a command would parse the first one as a flag.
-func nameUnlessFlagLike(name, other string) string {
+// nameUnlessFlagLike returns name, or fallback if name begins with -, because a command would parse that name as a flag.
+func nameUnlessFlagLike(name, fallback string) string {
 	if strings.HasPrefix(name, "-") {
-		return other
+		return fallback
 	}
 	return name
 }
 
 func completeOwnShares(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Shares(ctx), func(l control.Listed) { add(nameUnlessFlagLike(l.Name, l.Path), sizeText(l.Size)) })
+	forEachUntilError(c.Shares(ctx), func(l control.Listed) { add(nameUnlessFlagLike(l.Name, l.Path), sizeText(l.Size)) })
 }
 
 func completeOwnDirs(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Shares(ctx), func(l control.Listed) {
+	forEachUntilError(c.Shares(ctx), func(l control.Listed) {
 		if l.Kind == share.KindDir {
 			add(nameUnlessFlagLike(l.Name, l.ID.String()), sizeText(l.Size))
 		}
@@ -174,7 +173,7 @@ func completeOwnDirs(ctx context.Context, c *control.Client, add func(text, abou
 }
 
 func completeNeighborShares(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) {
+	forEachUntilError(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) {
 		for _, s := range n.First {
 			add(nameUnlessFlagLike(s.Name, s.ID.String()), sizeText(s.Size)+", "+aliasText(n.Name))
 		}
@@ -182,36 +181,36 @@ func completeNeighborShares(ctx context.Context, c *control.Client, add func(tex
 }
 
 func completeNeighborPeers(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) { add(n.Peer.String(), aliasText(n.Name)) })
+	forEachUntilError(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) { add(n.Peer.String(), aliasText(n.Name)) })
 }
 
 func completePinnedNames(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Pins(ctx, url.Values{"stale": {"true"}}), func(p groups.PinLine) { add(nameUnlessFlagLike(p.Name, p.ID.String()), sizeText(p.Size)+", pinned") })
+	forEachUntilError(c.Pins(ctx, url.Values{"stale": {"true"}}), func(p groups.PinLine) { add(nameUnlessFlagLike(p.Name, p.ID.String()), sizeText(p.Size)+", pinned") })
 }
 
 func completeGroupNames(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Groups(ctx, ""), func(g groups.GroupStatus) { add(g.Group, "") })
+	forEachUntilError(c.Groups(ctx, ""), func(g groups.GroupStatus) { add(g.Group, "") })
 }
 
 func completeMemberPeers(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.GroupMembers(ctx, url.Values{"stale": {"true"}}), func(m groups.MemberLine) { add(string(m.Peer), "") })
+	forEachUntilError(c.GroupMembers(ctx, url.Values{"stale": {"true"}}), func(m groups.MemberLine) { add(string(m.Peer), "") })
 }
 
 func completeTransferIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Transfers(ctx), func(t jobs.Transfer) { add(t.ID, t.Name) })
+	forEachUntilError(c.Transfers(ctx), func(t jobs.Transfer) { add(t.ID, t.Name) })
 }
 
 func completeInboxIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Inbox(ctx, false), func(o share.Offer) { add(o.ID, o.Alias) })
+	forEachUntilError(c.Inbox(ctx, false), func(o share.Offer) { add(o.ID, o.Alias) })
 }
 
-func completeOfferIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Offers(ctx), func(o share.Offer) { add(o.ID, string(o.State)) })
+func completeSentOfferIDs(ctx context.Context, c *control.Client, add func(text, about string)) {
+	forEachUntilError(c.Offers(ctx), func(o share.Offer) { add(o.ID, string(o.State)) })
 }
 
 func trustEntryCompleter(kind string) completer {
 	return func(ctx context.Context, c *control.Client, add func(text, about string)) {
-		forEachLine(c.Names(ctx), func(e control.TrustEntry) {
+		forEachUntilError(c.Names(ctx), func(e control.TrustEntry) {
 			switch {
 			case e.Kind != kind:
 			case kind == "choice":

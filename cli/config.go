@@ -145,11 +145,11 @@ func hideSettingFlags(cmd *cobra.Command, except ...string) {
 	}
 }
 
-func addPartialFlag(cmd *cobra.Command) {
+func addPartialOKFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("partial-ok", false, "exit with 0 instead of 12 if only some files failed")
 }
 
-func addSyncFlag(cmd *cobra.Command) {
+func addObsoleteSyncFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("sync", false, "no effect: downloads are always written to the disk")
 }
 
@@ -175,8 +175,8 @@ func addSettingFlagsExcept(cmd *cobra.Command, without []string) {
 	}
 }
 
-// addHiddenBoolFlags adds to root, as hidden flags, the flags that take no value. Otherwise cobra would treat
-// "daemon" in "p2pshare --ipfs daemon" as the value of --ipfs, not as the command.
+// addHiddenBoolFlags adds the flags of the boolean settings to root, as hidden flags. Otherwise cobra would treat "daemon"
+// in "p2pshare --ipfs daemon" as the value of --ipfs, not as the command.
 func addHiddenBoolFlags(root *cobra.Command) {
 	for _, s := range settingTable {
 		if s.kind == boolSetting && s.usage != "" {
@@ -193,14 +193,14 @@ type value struct {
 
 func (v value) joinedText() string { return strings.Join(v.texts, ",") }
 
-func (v value) isFlag() bool { return strings.HasPrefix(v.from, "flag") }
+func (v value) isFromFlag() bool { return strings.HasPrefix(v.from, "flag") }
 
 // readSettings reads and checks all settings. The flag takes precedence over the environment, config.toml and
 // the default, in this order. The error for an invalid value names the setting and its origin.
 func (a *app) readSettings(cmd *cobra.Command) (*settings, error) {
 	s := &settings{values: map[string]value{}}
 	var err error
-	if s.values["home"], err = a.findHome(cmd); err != nil {
+	if s.values["home"], err = a.findDataDirectory(cmd); err != nil {
 		return nil, err
 	}
 	s.home = s.values["home"].joinedText()
@@ -238,7 +238,7 @@ func (a *app) findDownloadFolder(text string) (string, error) {
 	return filepath.Join(dir, "p2pshare"), nil
 }
 
-func (a *app) findHome(cmd *cobra.Command) (value, error) {
+func (a *app) findDataDirectory(cmd *cobra.Command) (value, error) {
 	v := a.readSettingValue(cmd, setting{key: "home"}, nil)
 	if _, err := a.expandHome(v.joinedText()); err != nil {
 		return v, err
@@ -281,22 +281,22 @@ func (a *app) readRawSetting(cmd *cobra.Command, row setting, file map[string][]
 		if l, ok := f.Value.(*list); ok {
 			texts = *l
 		}
-		return value{nonEmpty(texts), "flag --" + row.flagName()}
+		return value{trimAndDropEmpty(texts), "flag --" + row.flagName()}
 	}
 	if text := a.io.Env(row.envName()); text != "" {
 		texts := []string{text}
 		if row.kind == listSetting {
 			texts = strings.Split(text, ",")
 		}
-		return value{nonEmpty(texts), "environment " + row.envName()}
+		return value{trimAndDropEmpty(texts), "environment " + row.envName()}
 	}
 	if texts, ok := file[row.key]; ok {
-		return value{nonEmpty(texts), configName}
+		return value{trimAndDropEmpty(texts), configName}
 	}
 	return value{nil, "default"}
 }
 
-func nonEmpty(texts []string) []string {
+func trimAndDropEmpty(texts []string) []string {
 	var kept []string
 	for _, t := range texts {
 		if t = strings.TrimSpace(t); t != "" {
@@ -322,7 +322,7 @@ func readConfig(path string) (map[string][]string, error) {
 	}
 	var raw map[string]any
 	text, err := share.DecodeText(data)
-	if line := backslashHint(string(text)); line != "" {
+	if line := correctedWindowsPathLine(string(text)); line != "" {
 		return nil, usageError("%s: \\ has a special meaning between \" and \"", share.Escape(path)).WithHint("write %s", line)
 	}
 	if err == nil {
@@ -351,9 +351,10 @@ func readConfig(path string) (map[string][]string, error) {
 // windowsPath matches a setting with a path such as "C:\Users\ann" or "\\nas\films" between double quotes.
 var windowsPath = regexp.MustCompile(`(?m)^[ \t]*(\w+)[ \t]*=[ \t]*"([A-Za-z]:\\[^"\r\n]*|\\\\[^"\r\n]*)"`)
 
-// backslashHint returns the corrected line for the first path in a settings file whose backslashes TOML would read
-// as escape sequences, or "". Some of these are valid: "C:\temp" contains a tab.
-func backslashHint(text string) string {
+// correctedWindowsPathLine looks in a settings file for a Windows path whose backslashes TOML would read as escape
+// sequences. It returns the first such line, corrected, or "". The TOML parser does not find all of these mistakes:
+// "C:\temp" is valid, and contains a tab.
+func correctedWindowsPathLine(text string) string {
 	for _, m := range windowsPath.FindAllStringSubmatch(text, -1) {
 		key, path := m[1], m[2]
 		if !slices.Contains(pathKeys, key) || !strings.Contains(strings.ReplaceAll(path, `\\`, ""), `\`) {
@@ -396,9 +397,8 @@ func (k settingKind) String() string {
 	return [...]string{"a string", "true or false", "an array of strings", "a string"}[k]
 }
 
-// tomlValueToTexts converts a decoded TOML value to the form of value.texts. It returns false if the value has the
-// wrong type for the setting. Quotes are optional for a number, and brackets for a list, as in an environment
-// variable.
+// tomlValueToTexts converts a decoded TOML value to the form of value.texts. It returns false if the value has the wrong
+// type for the setting. A number needs no quotes. A list may also be one string with commas, as in an environment variable.
 func (k settingKind) tomlValueToTexts(v any) (texts []string, ok bool) {
 	switch v := v.(type) {
 	case string:
@@ -461,7 +461,7 @@ KEYs the command explains these settings; with -q it prints only their values.`,
 					a.printSetting(row, s)
 				case !slices.Contains(keys, row.key):
 				case a.quiet && !a.json:
-					fmt.Fprintln(a.out, share.Escape(s.effectiveText(row)))
+					fmt.Fprintln(a.out, share.Escape(s.valueOrDefaultText(row)))
 				case row.key == "home":
 					a.printSetting(row, s)
 				default:
@@ -520,7 +520,7 @@ func (a *app) printSetting(row setting, s *settings) {
 	v := s.values[row.key]
 	if !a.json {
 		widest := slices.MaxFunc(settingKeys(), func(a, b string) int { return len(a) - len(b) })
-		fmt.Fprintf(a.out, "%-*s %s  (%s)\n", len(widest), row.key, share.Escape(cmp.Or(s.effectiveText(row), "-")), v.from)
+		fmt.Fprintf(a.out, "%-*s %s  (%s)\n", len(widest), row.key, share.Escape(cmp.Or(s.valueOrDefaultText(row), "-")), v.from)
 		return
 	}
 	line := struct {
@@ -530,7 +530,7 @@ func (a *app) printSetting(row setting, s *settings) {
 		Default string `json:"default,omitempty"` // set only for a text setting without a value
 	}{row.key, v.joinedText(), v.from, ""}
 	if row.kind == textSetting && len(v.texts) == 0 {
-		line.Default = s.effectiveText(row)
+		line.Default = s.valueOrDefaultText(row)
 	}
 	switch row.kind {
 	case listSetting:

@@ -36,7 +36,7 @@ var defaults = map[string]string{
 	"timeout":     "never",
 }
 
-func (s *settings) effectiveText(row setting) string {
+func (s *settings) valueOrDefaultText(row setting) string {
 	switch v := s.values[row.key]; {
 	case len(v.texts) > 0:
 		return strings.Join(v.texts, ", ")
@@ -61,7 +61,7 @@ func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
 	case known && !sets:
 		return key, nil
 	case known:
-		return "", commandUsageError(cmd, "config shows settings and does not change them").WithHint("%s", settingHint(key, value))
+		return "", commandUsageError(cmd, "config shows settings and does not change them").WithHint("%s", howToSetHint(key, value))
 	}
 	e := commandUsageError(cmd, "unknown key %q", text)
 	if near := fault.Nearest(key, keys); len(near) > 0 {
@@ -70,7 +70,7 @@ func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
 	return "", e.WithHint("known keys are %s", strings.Join(keys[1:], ", "))
 }
 
-func settingHint(key, value string) string {
+func howToSetHint(key, value string) string {
 	i := slices.IndexFunc(settingTable, func(s setting) bool { return s.key == key })
 	if i < 0 { // the data directory can't be set in the settings file, because it contains that file
 		return "name it with --home DIR or P2PSHARE_HOME"

@@ -75,7 +75,7 @@ func TestPathSettingsExpandHome(t *testing.T) {
 	a, out := &app{io: IO{Env: func(key string) string { return env()[key] }}}, ""
 	cmd := &cobra.Command{Use: "get"}
 	cmd.Flags().StringVarP(&out, "output", "o", "", "save as this `PATH`")
-	if err := errors.Join(cmd.ParseFlags([]string{"--output=~/x/"}), a.expandFlags(cmd)); err != nil || out != me+"/x/" {
+	if err := errors.Join(cmd.ParseFlags([]string{"--output=~/x/"}), a.expandHomeInPathFlags(cmd)); err != nil || out != me+"/x/" {
 		t.Errorf("--output=~/x/ is %q, %v", out, err)
 	}
 }
@@ -195,9 +195,9 @@ func TestHomeDefault(t *testing.T) {
 	}
 	for _, tt := range tests {
 		a := &app{io: IO{Env: func(key string) string { return tt.env[key] }}}
-		got, err := a.findHome(&cobra.Command{})
+		got, err := a.findDataDirectory(&cobra.Command{})
 		if err != nil || got.joinedText() != filepath.FromSlash(tt.want) {
-			t.Errorf("findHome with %v = %q, %v, want %q", tt.env, got.joinedText(), err, tt.want)
+			t.Errorf("findDataDirectory with %v = %q, %v, want %q", tt.env, got.joinedText(), err, tt.want)
 		}
 	}
 }

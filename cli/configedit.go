@@ -18,9 +18,9 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// writeConfig changes values in a settings file, and nothing else: comments, the order of the lines, their
-// ends, and the encoding stay. Each value is a string or a bool.
-func writeConfig(path string, values map[string]any) error {
+// saveConfigValues changes values in a settings file. It keeps everything else: the comments, the order of the lines, the
+// line endings and the encoding. Each value is a string or a bool.
+func saveConfigValues(path string, values map[string]any) error {
 	if len(values) == 0 {
 		return nil
 	}
@@ -56,8 +56,8 @@ func editConfigFile(path string, values map[string]any) error {
 	return writeAtomically(path, now, mode)
 }
 
-// editConfig returns the content of a settings file with other values. It checks that the result means
-// exactly that.
+// editConfig returns the content of a settings file with the given values set. As a check, it parses the new content. It
+// returns an error if a given value is missing there, or if any other value has changed.
 func editConfig(data []byte, values map[string]any) ([]byte, error) {
 	decoded, err := share.DecodeText(data)
 	if err != nil {
@@ -84,8 +84,8 @@ func editConfig(data []byte, values map[string]any) ([]byte, error) {
 	return encodeInOriginalEncoding(data, text), nil
 }
 
-// setConfigValue replaces the value of a key in a TOML text, or adds a line with it. The TOML parser decides
-// where a value begins and ends, because strings can contain everything, also lines that look like settings.
+// setConfigValue replaces the value of a key in a TOML text. If the key is missing, it appends a line. The TOML parser
+// decides where a value begins and ends, because a string can contain lines that look like settings.
 func setConfigValue(text, key, literal string) string {
 	assignment := regexp.MustCompile(`(?m)^[ \t]*["']?` + regexp.QuoteMeta(key) + `["']?[ \t]*=[ \t]*`)
 	for _, at := range assignment.FindAllStringIndex(text, -1) {
@@ -111,7 +111,8 @@ func setConfigValue(text, key, literal string) string {
 	return text + key + " = " + literal + lineEnd
 }
 
-// encodeInOriginalEncoding returns text in the encoding that the byte order mark of old names.
+// encodeInOriginalEncoding encodes text like the file content old: as UTF-16 or UTF-8, with the same byte order mark or
+// without one.
 func encodeInOriginalEncoding(old []byte, text string) (data []byte) {
 	const mark = "\ufeff"
 	var order binary.AppendByteOrder

@@ -48,8 +48,8 @@ func (a *app) runDaemon(cmd *cobra.Command, need need) error {
 	})
 }
 
-func (a *app) runDaemonUntilRestart(ctx context.Context, s *settings, need need, again bool) (up bool, err error) {
-	if again {
+func (a *app) runDaemonUntilRestart(ctx context.Context, s *settings, need need, restarted bool) (started bool, err error) {
+	if restarted {
 		a.log = nil // its file is closed
 	}
 	closeLog, err := a.openLog(s)
@@ -61,9 +61,9 @@ func (a *app) runDaemonUntilRestart(ctx context.Context, s *settings, need need,
 	if err != nil {
 		return false, err
 	}
-	if !again {
+	if !restarted {
 		limitHeapGrowth()
-		removeSpools(os.TempDir())
+		removeAbandonedSpools(os.TempDir())
 	}
 	defer scheduleStartupMemoryRelease()()
 	err = a.runOwnPeer(ctx, s, own, func(ctx context.Context, use *session) error {
@@ -78,16 +78,16 @@ func (a *app) runDaemonUntilRestart(ctx context.Context, s *settings, need need,
 			a.printNote("the local network can't be used, see p2pshare doctor: %s", fault.OneLine(err.Error()))
 		}
 		a.noteBrokenTrustBook(s.home)
-		up = true
+		started = true
 		a.notifySystemd("READY=1")
-		a.noteOffers(ctx, s, use.own.library)
+		a.watchAndNoteOffers(ctx, s, use.own.library)
 		return nil
 	})
-	if up && err != nil && ctx.Err() != nil {
+	if started && err != nil && ctx.Err() != nil {
 		a.ownLogger().Warn("peer did not stop cleanly", "err", err)
-		return up, nil
+		return started, nil
 	}
-	return up, err
+	return started, err
 }
 
 func (a *app) noteTakenPort(p *ownPeer) {

@@ -47,8 +47,8 @@ func expectArgs(form string, min, max int) cobra.PositionalArgs {
 	}
 }
 
-// asInterrupted converts the error that a command returned after Ctrl-C to "interrupted", unless the error
-// contains more information.
+// asInterrupted converts the error that a command returned after Ctrl-C. An error with the code Failed or Timeout becomes
+// "interrupted". Other errors stay, because they tell the user more.
 func asInterrupted(err error) error {
 	e := fault.Of(err)
 	if errors.Is(err, coord.ErrUnsure) && e.Code == fault.Interrupted {
@@ -60,8 +60,9 @@ func asInterrupted(err error) error {
 	return e
 }
 
+// reportError prints an error with its hints. The first error also sets the exit code of the command.
 func (a *app) reportError(err error) {
-	e := hintIfOffline(fault.Of(err))
+	e := addOfflineHint(fault.Of(err))
 	if a.code == fault.Done || a.code == fault.Partial {
 		a.code = e.Code
 	}
@@ -77,8 +78,9 @@ func (a *app) reportError(err error) {
 	}
 }
 
-// reportPartial reports that some files failed, also with -q, and sets the exit code unless there was an error.
-// With --json the result already contains the problems, so nothing is added to stdout.
+// reportPartial reports that some files failed, also with -q. It sets the exit code Partial, unless an earlier error has set
+// another code or the setting partial_ok is on. It writes only to stderr, because a JSON result already contains the
+// problems.
 func (a *app) reportPartial(s *settings, what string, p api.Problems, hint string) {
 	fmt.Fprintf(a.io.Err, "p2pshare: %s: %s\n", what, problemsText(p, problemsShown))
 	if s.partialOK {
@@ -92,9 +94,9 @@ func (a *app) reportPartial(s *settings, what string, p api.Problems, hint strin
 
 const problemsShown = 3
 
-func problemsText(p api.Problems, most int) string {
+func problemsText(p api.Problems, shownMax int) string {
 	var parts []string
-	for _, one := range p.First[:min(len(p.First), most)] {
+	for _, one := range p.First[:min(len(p.First), shownMax)] {
 		parts = append(parts, one.String())
 	}
 	if more := p.Count - int64(len(parts)); more > 0 {
@@ -103,8 +105,9 @@ func problemsText(p api.Problems, most int) string {
 	return strings.Join(parts, "; ")
 }
 
-func withHint(err error, hint string, codes ...fault.Code) error {
-	if e := fault.Of(err); e != nil && slices.Contains(codes, e.Code) {
+// withHint replaces the hint of err if err has one of the given exit codes. Otherwise it returns err unchanged.
+func withHint(err error, hint string, onlyForCodes ...fault.Code) error {
+	if e := fault.Of(err); e != nil && slices.Contains(onlyForCodes, e.Code) {
 		return e.WithHint("%s", hint)
 	}
 	return err

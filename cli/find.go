@@ -106,7 +106,7 @@ func (a *app) runFind(cmd *cobra.Command, req control.FindRequest) error {
 	}
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
-	req.Peers = s.peersToAsk()
+	req.Peers = s.takePeersForRequest()
 	return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
 		live := &searchPrinter{progress: a.newProgress()}
 		err := printLines(a, use.Find(ctx, req, live.printEvent), "", hitLine)
@@ -221,5 +221,5 @@ func hitLine(h share.Hit) string {
 	if h.Like != "" {
 		line += ", " + lookalikeWarning(string(h.Like))
 	}
-	return line + noteText(h.Note)
+	return line + quotedNoteSuffix(h.Note)
 }

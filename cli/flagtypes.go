@@ -134,8 +134,8 @@ func (l *list) String() string { return strings.Join(*l, ",") }
 // Type returns the same name as pflag's string array.
 func (l *list) Type() string { return "stringArray" }
 
-// parseListen parses an address to listen on. The caller adds the flag and the value to the errors of the
-// functions in this file.
+// parseListen parses an address to listen on. Its errors name neither the setting nor the value, because the caller adds
+// both. The same holds for the other parsers in this file.
 func parseListen(text string) (ma.Multiaddr, error) {
 	a, err := ma.NewMultiaddr(text)
 	if err != nil {

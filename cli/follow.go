@@ -76,7 +76,7 @@ func (a *app) runFollow(cmd *cobra.Command, req control.FollowRequest) error {
 	}
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
-	req.Peers = s.peersToAsk()
+	req.Peers = s.takePeersForRequest()
 	serving := false
 	err = a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
 		progress := a.newProgress()
@@ -135,8 +135,8 @@ func (a *app) listFollowed(ctx context.Context, use *session) error {
 	return nil
 }
 
-// printFollowed prints the state of a followed directory. It returns false with --json.
-func (a *app) printFollowed(f share.Followed) bool {
+// printFollowed prints the state of a followed directory, as text or as JSON.
+func (a *app) printFollowed(f share.Followed) (asText bool) {
 	if a.json {
 		a.emitJSON(&control.FollowedDir{Followed: f})
 		return false

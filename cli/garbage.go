@@ -8,11 +8,10 @@ import (
 	"time"
 )
 
-// By default, Go lets the heap grow to twice the live data before it collects garbage. For a daemon with the
-// index of a large group, this doubles its memory use. A daemon therefore allows garbage up to a total heap
-// of heapGoal, and at least garbageMin above the live data. With a group of a million pins (240 MB), it
-// collects after every 50 MB of allocations, which takes 0.2 seconds on one core. Smaller heaps are collected
-// as often as by default.
+// By default, Go lets the heap grow to twice the live data before it collects garbage. This doubles the memory use of a
+// daemon with the index of a large group. A daemon therefore collects garbage when its heap reaches heapGoal, but always
+// allows at least garbageMin of garbage. With a group of a million pins (240 MB), it collects after every 50 MB of
+// allocations, which takes 0.2 seconds on one core. Smaller heaps are collected as often as by default.
 const (
 	heapGoal   = 280 << 20
 	garbageMin = 32 << 20
@@ -55,9 +54,9 @@ const startDuration = 30 * time.Second
 // scheduleStartupMemoryRelease schedules the release of memory that a daemon needs only during startup: temporary heap
 // data, and two thirds of the program's code. The system reads the code again from the file if it is needed
 // later. The returned function cancels the release.
-func scheduleStartupMemoryRelease() (end func() bool) {
+func scheduleStartupMemoryRelease() (cancel func() bool) {
 	return time.AfterFunc(startDuration, func() {
 		debug.FreeOSMemory()
-		unmapProgram()
+		releaseProgramPages()
 	}).Stop
 }

@@ -141,8 +141,8 @@ and the exit code is 12.`,
 	flags.BoolVar(&f.AnyMirrors, "mirrors", false, "also download from mirrors that only strangers name")
 	flags.BoolVar(&f.NoServe, "no-serve", false, "do not share the download from the daemon")
 	flags.BoolVar(&f.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
-	addSyncFlag(cmd)
-	addPartialFlag(cmd)
+	addObsoleteSyncFlag(cmd)
+	addPartialOKFlag(cmd)
 	flags.BoolVar(&f.background, "background", false, "let the daemon download it, and return at once")
 	hideRareFlags(cmd, "seed-from", "mirror", "mirrors", "literal", "sync", "partial-ok")
 	addNetworkFlags(cmd)
@@ -159,7 +159,7 @@ func (a *app) runGet(cmd *cobra.Command, what string, f getFlags) error {
 		return s.explainUnmountedTarget(f.output, err)
 	}
 	s.sharesNothing = true
-	req.Peers, req.Sync = s.peersToAsk(), s.sync
+	req.Peers, req.Sync = s.takePeersForRequest(), s.sync
 	timeout := s.timeout
 	if f.Explain && timeout > 0 { // the peer applies the timeout itself, so that it can still report what it has tried
 		req.Timeout, timeout = timeout.Seconds(), timeout+explainMax
@@ -168,15 +168,15 @@ func (a *app) runGet(cmd *cobra.Command, what string, f getFlags) error {
 		ctx, cancel := withOptionalTimeout(cmd.Context(), timeout)
 		defer cancel()
 		if f.background {
-			return a.getDetached(ctx, s, req)
+			return a.getInBackground(ctx, s, req)
 		}
 		return a.connectAndRun(ctx, s, needNetwork, a.newDownloadAttempt(s, req))
 	}
 	err = attempt()
-	if req.Pick, err = a.chooseCandidate(cmd.Context(), err); err == nil && !req.Pick.IsZero() {
+	if req.Pick, err = a.askWhichCandidate(cmd.Context(), err); err == nil && !req.Pick.IsZero() {
 		err = attempt() // the second attempt has a new timeout, because choosing takes time
 	}
-	if isPartOfCode(what) && !f.Literal {
+	if isIncompleteCode(what) && !f.Literal {
 		err = withHint(err, "if this is a code, it is incomplete: type all words after its number", fault.NotFound)
 	}
 	if req.Stream {
@@ -186,8 +186,8 @@ func (a *app) runGet(cmd *cobra.Command, what string, f getFlags) error {
 		fault.Interrupted, fault.Timeout)
 }
 
-// isPartOfCode reports whether the text is the beginning of a code, with at least one word.
-func isPartOfCode(text string) bool {
+// isIncompleteCode reports whether the text is the beginning of a code, with at least one word.
+func isIncompleteCode(text string) bool {
 	return strings.Contains(text, "-") && len(share.CompleteCode(text+"-a")) > 0
 }
 
@@ -240,7 +240,8 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, trust share.Trust, what strin
 	return req, err
 }
 
-// resolveOutputFlag returns the absolute path of -o, which must not be empty.
+// resolveOutputFlag returns the absolute path for the value of -o. The value must not be empty. If it ends with a separator,
+// it must be an existing directory.
 func resolveOutputFlag(cmd *cobra.Command, output string) (string, error) {
 	if os.IsPathSeparator(output[len(output)-1]) && !isDir(output) {
 		mkdir := "mkdir -p"
@@ -252,9 +253,9 @@ func resolveOutputFlag(cmd *cobra.Command, output string) (string, error) {
 	return absolutePath(output)
 }
 
-// newDownloadAttempt returns a function that runs one download attempt. If the daemon stops during a download, another
-// attempt resumes from the partial file. A stream can be resumed only if it was requested by content ID,
-// because a name might now mean other content. The bytes that were already written are then skipped.
+// newDownloadAttempt returns a function that runs one download attempt. If the daemon stops during a download, the next
+// attempt resumes from the partial file. For a stream, the next attempt skips the bytes that were already written. A stream
+// is resumed only if it was requested by content ID, because a name might now mean other content.
 func (a *app) newDownloadAttempt(s *settings, req jobs.GetRequest) func(context.Context, *session) error {
 	out := &resumingWriter{w: a.io.Out}
 	return func(ctx context.Context, use *session) error {
@@ -283,8 +284,8 @@ func isRequestByID(req jobs.GetRequest) bool {
 	return err == nil && !what.ID.IsZero()
 }
 
-func (a *app) getDetached(ctx context.Context, s *settings, req jobs.GetRequest) error {
-	return a.withDaemon(ctx, s, func(client *control.Client) error {
+func (a *app) getInBackground(ctx context.Context, s *settings, req jobs.GetRequest) error {
+	return a.withDaemonForBackground(ctx, s, func(client *control.Client) error {
 		accepted, err := client.GetDetached(ctx, req)
 		if err == nil {
 			a.printResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
@@ -294,7 +295,7 @@ func (a *app) getDetached(ctx context.Context, s *settings, req jobs.GetRequest)
 }
 
 // printDownload prints the result of a download, and whether others can now download it from this peer.
-func (a *app) printDownload(req jobs.GetRequest, d *api.Done, daemon bool) {
+func (a *app) printDownload(req jobs.GetRequest, d *api.Done, peerServes bool) {
 	a.printSaved(d, req.Stream)
 	if req.Stream || a.json || d.ProblemCount > 0 { // a partial directory has another ID and is not re-shared
 		return
@@ -305,7 +306,7 @@ func (a *app) printDownload(req jobs.GetRequest, d *api.Done, daemon bool) {
 		a.printInfo("kept      for you only; p2pshare add %s shares it with everybody", share.Escape(relativePath(d.Path)))
 	case d.Shared != nil:
 		a.printInfo("shared    with %s", d.Shared.Who())
-	case !daemon || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
+	case !peerServes || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
 		a.printInfo("unshared  others can't download it from you")
 	}
 }

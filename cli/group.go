@@ -28,9 +28,9 @@ pinned. The members that vote must keep running: p2pshare daemon.`,
 		a.groupCreateCommand(), a.groupInviteCommand(), a.groupJoinCommand(), a.groupStatusCommand(),
 		a.groupMembersCommand(), a.groupLogCommand(), a.groupPlanCommand(),
 		a.groupSetCommand(), a.groupLeaveCommand(),
-		a.groupOpCommand("remove", "PEER", "Remove a member from the group, online or not"),
-		a.groupOpCommand("grant", "PEER ROLE", "Give a peer a role: admin, writer, reader or storage"),
-		a.groupOpCommand("revoke", "PEER ROLE", "Take a role from a peer"),
+		a.memberOpCommand("remove", "PEER", "Remove a member from the group, online or not"),
+		a.memberOpCommand("grant", "PEER ROLE", "Give a peer a role: admin, writer, reader or storage"),
+		a.memberOpCommand("revoke", "PEER ROLE", "Take a role from a peer"),
 		a.groupRecoverCommand(), a.groupBackupCommand(), a.groupVerifyCommand(), a.groupRestoreCommand(),
 		a.groupLinkCommand(), a.groupFollowCommand(), a.groupUnfollowCommand(),
 	)
@@ -63,7 +63,7 @@ away from the members' disks.`,
 		Args: expectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Group, req.Grace = args[0], grace.Seconds()
-			return a.changeGroup(cmd, "create", req)
+			return a.runGroupOp(cmd, "create", req)
 		},
 	}
 	addMemberFlags(cmd, &req)
@@ -86,7 +86,7 @@ does not wait for that.`,
 				return commandUsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
 			}
 			req.Token = args[0]
-			return a.changeGroup(cmd, "join", req)
+			return a.runGroupOp(cmd, "join", req)
 		},
 	}
 	cmd.Flags().StringVar(&req.Group, "as", "", "local `NAME` of the group, instead of its own")
@@ -106,7 +106,7 @@ func (a *app) groupInviteCommand() *cobra.Command {
 				return commandUsageError(cmd, "--ttl must be more than 0")
 			}
 			req.TTL = ttl.Seconds()
-			return a.changeGroup(cmd, "invite", req)
+			return a.runGroupOp(cmd, "invite", req)
 		},
 	}
 	cmd.Flags().StringVar(&req.Role, "role", "voter", "`ROLE` of the peer that joins: voter, storage, writer or reader")
@@ -117,8 +117,8 @@ func (a *app) groupInviteCommand() *cobra.Command {
 	return cmd
 }
 
-// groupOpCommand returns the command for an operation on a member. args is PEER or PEER ROLE.
-func (a *app) groupOpCommand(op, args, short string) *cobra.Command {
+// memberOpCommand returns the command remove, grant or revoke. args is "PEER" or "PEER ROLE".
+func (a *app) memberOpCommand(op, args, short string) *cobra.Command {
 	var req groups.GroupRequest
 	count := len(strings.Fields(args))
 	cmd := &cobra.Command{
@@ -134,7 +134,7 @@ func (a *app) groupOpCommand(op, args, short string) *cobra.Command {
 					return err
 				}
 			}
-			return a.changeGroup(cmd, op, req)
+			return a.runGroupOp(cmd, op, req)
 		},
 	}
 	if count > 1 {
@@ -158,22 +158,24 @@ func parseMemberArgument(cmd *cobra.Command, text string) (peer.ID, error) {
 	return p, nil
 }
 
-func (a *app) changeGroup(cmd *cobra.Command, op string, req groups.GroupRequest) error {
+// runGroupOp sends a request about a group to the peer, and prints the result. op is the name of the subcommand, such as
+// "join".
+func (a *app) runGroupOp(cmd *cobra.Command, op string, req groups.GroupRequest) error {
 	return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 		done, err := use.ChangeGroup(ctx, op, req)
 		if err != nil {
-			return markOutcomeUnknown(err, "p2pshare group status")
+			return markUnknownIfDaemonStopped(err, "p2pshare group status")
 		}
 		a.printGroupDone(done)
 		return nil
 	})
 }
 
-// markOutcomeUnknown replaces the error of a daemon that stopped before it answered. The change may have been made
-// already, and the command does not retry after the new error.
-func markOutcomeUnknown(err error, look string) error {
+// markUnknownIfDaemonStopped replaces err if the daemon stopped before it answered, because the change may have been made
+// already. The new error prevents a retry, and tells the user to run checkCommand.
+func markUnknownIfDaemonStopped(err error, checkCommand string) error {
 	if isDaemonStopped(err) {
-		return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("%s shows whether it was done", look)
+		return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("%s shows whether it was done", checkCommand)
 	}
 	return err
 }
@@ -245,7 +247,7 @@ that it is to keep no longer are first made on other members.`,
 				NoStore:  valueIfFlagSet(cmd, "no-store", &noStore),
 				Adopt:    valueIfFlagSet(cmd, "adopt", &adopt),
 			}
-			return a.changeGroup(cmd, "set", req)
+			return a.runGroupOp(cmd, "set", req)
 		},
 	}
 	addGraceFlag(cmd, &grace)
@@ -269,7 +271,7 @@ p2pshare group set --no-store=false to stay.`,
 		Args: expectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !req.Drain {
-				return a.changeGroup(cmd, "leave", req)
+				return a.runGroupOp(cmd, "leave", req)
 			}
 			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				done, err := use.DrainGroup(ctx, req, a.printDraining)
@@ -307,7 +309,7 @@ func (a *app) groupLinkCommand() *cobra.Command {
 and gives no access: only members and peers with a role can read the group, until
 p2pshare group grant everyone reader.`,
 		Args: expectArgs("", 0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.changeGroup(cmd, "link", req) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.runGroupOp(cmd, "link", req) },
 	}
 	addGroupFlag(cmd, &req.Group)
 	return cmd
@@ -326,7 +328,7 @@ shows the last known state with its age. With the role writer it can also pin.`,
 				return commandUsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
 			}
 			req.Link = args[0]
-			return a.changeGroup(cmd, "follow", req)
+			return a.runGroupOp(cmd, "follow", req)
 		},
 	}
 	cmd.Flags().StringVar(&req.Group, "as", "", "local `NAME` of the group, instead of its own")
@@ -339,7 +341,7 @@ func (a *app) groupUnfollowCommand() *cobra.Command {
 		Short: "Stop following a group",
 		Args:  expectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.changeGroup(cmd, "unfollow", groups.GroupRequest{Group: args[0]})
+			return a.runGroupOp(cmd, "unfollow", groups.GroupRequest{Group: args[0]})
 		},
 	}
 }

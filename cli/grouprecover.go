@@ -56,7 +56,7 @@ without this peer. Their changes since then are lost when they meet it.`,
 				if err != nil {
 					return err
 				}
-				if err := a.confirmRecovery(cmd, survey, req, yes); err != nil {
+				if err := a.checkAndConfirmRecovery(cmd, survey, req, yes); err != nil {
 					return err
 				}
 				req.Group = survey.Group
@@ -65,7 +65,7 @@ without this peer. Their changes since then are lost when they meet it.`,
 				}
 				done, err := use.ChangeGroup(ctx, "recover", req)
 				if err != nil {
-					return markOutcomeUnknown(err, "p2pshare group status")
+					return markUnknownIfDaemonStopped(err, "p2pshare group status")
 				}
 				a.printGroupDone(done)
 				if survey.Diverged != "" && done.Epoch == survey.Epoch {
@@ -84,7 +84,7 @@ without this peer. Their changes since then are lost when they meet it.`,
 	return cmd
 }
 
-func (a *app) confirmRecovery(cmd *cobra.Command, s groups.GroupSurvey, req groups.GroupRequest, yes bool) error {
+func (a *app) checkAndConfirmRecovery(cmd *cobra.Command, s groups.GroupSurvey, req groups.GroupRequest, yes bool) error {
 	name := share.Escape(s.Group)
 	a.showSurvey(s)
 	switch {
@@ -180,7 +180,7 @@ is no secret in it, but whoever can read it can read all names.`,
 			if req.File, err = absolutePath(args[0]); err != nil {
 				return err
 			}
-			return a.changeGroup(cmd, "backup", req)
+			return a.runGroupOp(cmd, "backup", req)
 		},
 	}
 	addGroupFlag(cmd, &req.Group)
@@ -246,7 +246,7 @@ FILE is the group's link. The group does not change. One member with copies is e
 			if req.File, err = absolutePath(args[0]); err != nil {
 				return err
 			}
-			return a.changeGroup(cmd, "restore", req)
+			return a.runGroupOp(cmd, "restore", req)
 		},
 	}
 	cmd.Flags().BoolVar(&req.Force, "force", false, "restore even if the group still works: it ends, and its changes since the backup are lost; with --sealed: replace different files")
@@ -257,12 +257,13 @@ FILE is the group's link. The group does not change. One member with copies is e
 	return cmd
 }
 
-// The key isn't a command-line argument, because other users could see it there.
+// readRecoveryKey reads the recovery key from a file, or returns "" if no file is named. The key is no command-line
+// argument, because other users could see it there.
 func (a *app) readRecoveryKey(file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
-	text, err := a.readText(file, recoveryMax)
+	text, err := a.readKeyFileOrStdin(file, recoveryMax)
 	if err != nil {
 		return "", err
 	}
@@ -277,8 +278,8 @@ func (a *app) readRecoveryKey(file string) (string, error) {
 	return hex.EncodeToString(key.Seed()), nil
 }
 
-// readText reads a text file of at most limit bytes, or standard input if file is -.
-func (a *app) readText(file string, limit int64) (string, error) {
+// readKeyFileOrStdin reads a text file of at most limit bytes, or standard input if file is -.
+func (a *app) readKeyFileOrStdin(file string, limit int64) (string, error) {
 	in := a.io.In
 	if file != fromStdin {
 		f, err := osfile.Open(file)
@@ -314,5 +315,5 @@ func backupLine(did string, b *groups.GroupBackup) string {
 	}
 	return fmt.Sprintf("%-9s  %s  epoch %d, log index %d: %s, %s, %s; of %s, signed by %s, %s%s",
 		did, share.Escape(b.Name), b.Epoch, b.Index, plural(b.Names, "name"), plural(b.Pins, "pin"), plural(b.Members, "member"),
-		localTime(b.At), share.Escape(string(b.By)), signer, stale)
+		localTimeText(b.At), share.Escape(string(b.By)), signer, stale)
 }

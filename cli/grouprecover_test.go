@@ -31,7 +31,7 @@ func TestConfirmRecovery(t *testing.T) {
 	} {
 		var said bytes.Buffer
 		a := &app{io: IO{Out: &said, Err: &said}}
-		err := a.confirmRecovery(nil, groups.GroupSurvey{Group: "office", Epoch: 1, Leader: tt.leader, NoAdmin: tt.noAdmin, Members: members}, groups.GroupRequest{Key: tt.key}, true)
+		err := a.checkAndConfirmRecovery(nil, groups.GroupSurvey{Group: "office", Epoch: 1, Leader: tt.leader, NoAdmin: tt.noAdmin, Members: members}, groups.GroupRequest{Key: tt.key}, true)
 		if tt.refused == "" && err == nil {
 			continue
 		}

@@ -49,7 +49,7 @@ var commandGroups = []struct{ title, commands string }{
 // command also the pages of the manual and the exit codes.
 func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	if !cmd.HasParent() {
-		writeCommands(w, cmd, all)
+		writeCommandList(w, cmd, all)
 		return
 	}
 	cmd.InitDefaultHelpFlag()
@@ -100,9 +100,9 @@ func reflowText(text string) string {
 	return strings.Join(paragraphs, "\n\n") + "\n"
 }
 
-// writeCommands writes the list of all commands. Scripts parse it: a command is a line after "Commands:" that
+// writeCommandList writes the list of all commands. Scripts parse it: a command is a line after "Commands:" that
 // begins with two spaces and a lower-case letter.
-func writeCommands(w io.Writer, root *cobra.Command, all bool) {
+func writeCommandList(w io.Writer, root *cobra.Command, all bool) {
 	fmt.Fprint(w, "Usage:\n  p2pshare COMMAND [ARGUMENT…] [flags]\n\nCommands:\n")
 	for i, group := range commandGroups {
 		if i > 0 {
@@ -129,21 +129,21 @@ More help:
 		return
 	}
 	fmt.Fprintln(w)
-	writeTopics(w)
+	writeManualIndex(w)
 	fmt.Fprint(w, "\nExit codes:\n")
 	for _, c := range fault.Codes {
 		fmt.Fprintf(w, "  %3d  %s\n", c.Code, c.Meaning)
 	}
 }
 
-func writeTopics(w io.Writer) {
+func writeManualIndex(w io.Writer) {
 	fmt.Fprint(w, "Pages of the manual, shown by p2pshare help PAGE:\n")
 	for _, topic := range manual.Topics() {
 		fmt.Fprintf(w, "  %-14s %s\n", topic, manual.Title(topic))
 	}
 }
 
-func writeSettings(w io.Writer) {
+func writeSettingsHelp(w io.Writer) {
 	fmt.Fprint(w, `Every command that runs a peer takes these flags. While a daemon runs, the
 commands use it, and its settings count.
 
@@ -233,14 +233,14 @@ the manual, and p2pshare help settings the settings of a peer.`,
 			if len(args) == 1 && !cmd.Parent().HasParent() {
 				switch args[0] {
 				case "manual":
-					writeTopics(a.out)
+					writeManualIndex(a.out)
 					return nil
 				case "settings":
-					writeSettings(a.out)
+					writeSettingsHelp(a.out)
 					return nil
 				}
 				if page, ok := manual.Page(args[0]); ok {
-					return a.printPage(page)
+					return a.showManualPage(page)
 				}
 			}
 			topic, rest, _ := cmd.Parent().Find(args) // its only error is about the words in rest

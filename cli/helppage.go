@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// renderPage converts a page of the manual to plain text of this width. It does not wrap code blocks. It
-// reads only the Markdown that the pages use, because the initialization of a complete Markdown parser takes
-// a tenth of the start of every command.
+// renderPage converts a page of the manual to plain text of this width. Code blocks are not wrapped. It understands only the
+// Markdown that the pages use, because initializing a complete Markdown parser would take a tenth of the start time of every
+// command.
 func renderPage(markdown string, columns int) string {
 	lines := renderBlocks(strings.Split(markdown, "\n"), columns, true)
 	return strings.ReplaceAll(strings.Join(lines, "\n"), noBreakSpace, " ") + "\n"
@@ -27,11 +27,11 @@ const unbrokenMax = 40
 
 const codeFence = "```"
 
-func renderBlocks(source []string, columns int, spaced bool) (lines []string) {
+func renderBlocks(source []string, columns int, blankLinesBetween bool) (lines []string) {
 	for len(source) > 0 {
 		var block []string
 		block, source = renderBlock(source, columns)
-		if spaced && len(lines) > 0 && len(block) > 0 {
+		if blankLinesBetween && len(lines) > 0 && len(block) > 0 {
 			lines = append(lines, "")
 		}
 		lines = append(lines, block...)
@@ -318,8 +318,8 @@ func renderTableAsList(rows [][]string, columns int) (lines []string) {
 // pageColumnsMin is the minimum width of a page, even on a narrower terminal.
 const pageColumnsMin = 40
 
-// On a terminal, printPage uses the user's pager.
-func (a *app) printPage(markdown string) error {
+// showManualPage prints a page of the manual as plain text. On a terminal it uses the user's pager.
+func (a *app) showManualPage(markdown string) error {
 	columns := helpColumns
 	if width := terminalWidth(a.io.Out, ""); width != nil {
 		columns = min(columns, max(width(), pageColumnsMin))
@@ -333,7 +333,7 @@ func (a *app) printPage(markdown string) error {
 }
 
 // runPager shows text in the program set by PAGER, or in less. It returns false if that program fails.
-func (a *app) runPager(text string) bool {
+func (a *app) runPager(text string) (shown bool) {
 	words := strings.Fields(a.io.Env("PAGER"))
 	if len(words) == 0 {
 		words = []string{"less"}
@@ -351,8 +351,8 @@ func (a *app) runPager(text string) bool {
 	return cmd.Wait() == nil
 }
 
-// findProgram returns the path of a program in PATH, or its name if it is not found. exec.Command would find it, too,
-// but on Linux by the system call faccessat2, and Android ends programs that use it.
+// findProgram returns the path of a program in PATH, or just the name if the program is not found. It replaces the search of
+// exec.Command, which uses the system call faccessat2 on Linux. Android kills programs that make this call.
 func findProgram(name string) string {
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
 		path := filepath.Join(dir, name)

@@ -108,8 +108,8 @@ const (
 	namesMax = 10_000 // maximum number of files or shares that are searched for a similar name
 )
 
-// hintForPath adds a hint to err if path does not exist. The hint is a similar path in the same directory.
-func hintForPath(path string, err error) error {
+// addMissingPathHint adds a hint to err if path does not exist. The hint is a similar path in the same directory.
+func addMissingPathHint(path string, err error) error {
 	if _, there := os.Lstat(path); !os.IsNotExist(there) {
 		return err
 	}
@@ -133,9 +133,9 @@ func hintForPath(path string, err error) error {
 	return withHint(err, "did you mean "+quoteForShell(relativePath(filepath.Join(filepath.Dir(path), near[0])))+"?", fault.Failed)
 }
 
-// hintForShare adds a hint to the error for an argument that names no share: a share with a similar name, or
+// addNotSharedHint adds a hint to the error for an argument that names no share: a share with a similar name, or
 // the shared directory that contains the file.
-func hintForShare(ctx context.Context, use *session, what string, err error) error {
+func addNotSharedHint(ctx context.Context, use *session, what string, err error) error {
 	if e := fault.Of(err); e == nil || e.Kind != "not_shared" {
 		return err
 	}
@@ -167,7 +167,7 @@ var offline = sync.OnceValue(func() bool {
 	})
 })
 
-func hintIfOffline(e *fault.Error) *fault.Error {
+func addOfflineHint(e *fault.Error) *fault.Error {
 	if slices.Contains([]string{"not_found", "no_sender", "unreachable"}, e.Kind) && len(e.Similar) == 0 && offline() {
 		return e.WithHint("this machine has no network: connect it, and run the same command again")
 	}
@@ -257,13 +257,13 @@ func rejectUnknownSubcommand(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	e := usageError("there is no command %q", args[0])
-	if hint := hintForWord(cmd, args[0]); hint != "" {
+	if hint := hintForUnknownCommand(cmd, args[0]); hint != "" {
 		return e.WithHint("%s", hint)
 	}
 	return e
 }
 
-func hintForWord(cmd *cobra.Command, word string) string {
+func hintForUnknownCommand(cmd *cobra.Command, word string) string {
 	of, path := "", "p2pshare"
 	if cmd.HasParent() {
 		of, path = cmd.Name(), cmd.CommandPath()
@@ -285,7 +285,7 @@ func hintForWord(cmd *cobra.Command, word string) string {
 		}
 	}
 	if of == "" {
-		if hint := hintForArgument(word); hint != "" {
+		if hint := hintForMissingCommand(word); hint != "" {
 			return hint
 		}
 	}
@@ -295,8 +295,8 @@ func hintForWord(cmd *cobra.Command, word string) string {
 	return ""
 }
 
-// hintForArgument returns a hint for a path, ID or name in a group, given without a command.
-func hintForArgument(word string) string {
+// hintForMissingCommand returns a hint for a path, ID or name in a group, given without a command.
+func hintForMissingCommand(word string) string {
 	if _, err := os.Stat(word); err == nil {
 		return "did you mean p2pshare add " + quoteForShell(word) + ", for everybody, or p2pshare send " + quoteForShell(word) + ", for one person?"
 	}

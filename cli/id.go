@@ -33,9 +33,9 @@ They are easier to compare than an ID, and the web interface shows the same ones
 				return a.runWithPeer(cmd, needHome, func(_ context.Context, use *session) error { return a.printPeerWords(use, args) })
 			}
 			if cmd.Flags().Changed("name") {
-				return a.printName(name)
+				return a.printNameKey(name)
 			}
-			return a.runWithPeer(cmd, needHome, a.printID)
+			return a.runWithPeer(cmd, needHome, a.printIDAndAddrs)
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "print the normalized form and the key of this `NAME`")
@@ -43,7 +43,7 @@ They are easier to compare than an ID, and the web interface shows the same ones
 	return cmd
 }
 
-func (a *app) printID(_ context.Context, use *session) error {
+func (a *app) printIDAndAddrs(_ context.Context, use *session) error {
 	hello := use.Hello()
 	if a.json {
 		a.emitJSON(struct {
@@ -84,7 +84,7 @@ func (a *app) notePeerWords(format string, p peer.ID) {
 	}
 }
 
-func (a *app) printName(text string) error {
+func (a *app) printNameKey(text string) error {
 	name, err := share.ParseName(text)
 	if err != nil {
 		return err

@@ -68,7 +68,8 @@ accepted or refused automatically.`,
 	return cmd
 }
 
-func (a *app) noteOffers(ctx context.Context, s *settings, library *share.Library) {
+// watchAndNoteOffers prints a note for each offer that waits for an answer, until ctx ends.
+func (a *app) watchAndNoteOffers(ctx context.Context, s *settings, library *share.Library) {
 	noted := map[string]bool{}
 	for range retry.OnChange(ctx, library.OffersChanged) {
 		waiting := map[string]bool{}
@@ -99,7 +100,7 @@ func (a *app) runInboxAccept(cmd *cobra.Command, ids []string, req offers.InboxR
 		if use.own != nil {
 			a.printNote("it is downloaded while a peer runs: start p2pshare daemon, or p2pshare receive")
 		}
-		a.printText(changed.Text)
+		a.printReceivedText(changed.Text)
 		return changed, nil
 	})
 }
@@ -182,7 +183,7 @@ func expandOfferID(known []share.Offer, begun string) string {
 	return found
 }
 
-func (a *app) printOffers(trust share.Trust, list func(func(share.Offer, error) bool), line func(share.Trust, share.Offer) string, none string) error {
+func (a *app) printOffers(trust share.Trust, list func(func(share.Offer, error) bool), line func(share.Trust, share.Offer) string, textIfEmpty string) error {
 	empty := true
 	for o, err := range list {
 		if err != nil {
@@ -196,18 +197,18 @@ func (a *app) printOffers(trust share.Trust, list func(func(share.Offer, error) 
 		}
 	}
 	if empty {
-		a.printInfo("%s", none)
+		a.printInfo("%s", textIfEmpty)
 	}
 	return nil
 }
 
 func inboxLine(trust share.Trust, o share.Offer) string {
-	return offerLine(o) + "  from " + senderDisplayName(trust, o) + offerSuffix(o)
+	return offerLinePrefix(o) + "  from " + senderDisplayName(trust, o) + offerLineSuffix(o)
 }
 
 func sentLine(trust share.Trust, o share.Offer) string {
 	if o.Sealed {
-		return offerLine(o) + sealedText(trust, o) + offerSuffix(o)
+		return offerLinePrefix(o) + sealedOfferPlaceText(trust, o) + offerLineSuffix(o)
 	}
 	var to []string
 	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
@@ -233,11 +234,11 @@ func sentLine(trust share.Trust, o share.Offer) string {
 	if o.Receive {
 		direction = "  from "
 	}
-	return offerLine(o) + direction + strings.Join(to, ", ") + offerSuffix(o)
+	return offerLinePrefix(o) + direction + strings.Join(to, ", ") + offerLineSuffix(o)
 }
 
-// sealedText returns where a sealed offer is stored and its code, or for whom this peer stores it.
-func sealedText(trust share.Trust, o share.Offer) string {
+// sealedOfferPlaceText returns where a sealed offer is stored and its code, or for whom this peer stores it.
+func sealedOfferPlaceText(trust share.Trust, o share.Offer) string {
 	if isStoredForOther(o) {
 		return "  for " + nameWithID(trust, o.From, o.Alias)
 	}
@@ -254,11 +255,11 @@ func isStoredForOther(o share.Offer) bool { return o.Sealed && len(o.Items) == 0
 // takersShown limits the number of receivers that are named in one line.
 const takersShown = 3
 
-func offerLine(o share.Offer) string {
+func offerLinePrefix(o share.Offer) string {
 	return fmt.Sprintf("%s  %-9s  %s", o.ID, o.State, offerText(o))
 }
 
-func offerSuffix(o share.Offer) string {
+func offerLineSuffix(o share.Offer) string {
 	text := ""
 	if o.State.Open() || o.State == share.OfferLeft {
 		text = "  until " + offers.Clock(o.Expires, time.Now())
@@ -266,5 +267,5 @@ func offerSuffix(o share.Offer) string {
 	if o.Problem != "" {
 		text += "  (" + fault.OneLine(o.Problem) + ")"
 	}
-	return text + noteText(o.Text)
+	return text + quotedNoteSuffix(o.Text)
 }

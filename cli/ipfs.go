@@ -9,7 +9,7 @@ import (
 )
 
 func (s *settings) parseIPFSPeers() (err error) {
-	if s.ipfs && s.noDHT && s.values["ipfs"].isFlag() && s.values["no_dht"].isFlag() {
+	if s.ipfs && s.noDHT && s.values["ipfs"].isFromFlag() && s.values["no_dht"].isFromFlag() {
 		return usageError("--ipfs and --no-dht exclude each other")
 	}
 	v := s.values["ipfs_peer"]

@@ -50,23 +50,23 @@ func TestSwitchIPFSChangesOneLine(t *testing.T) {
 		{true, "# mine\nipfs = true # for now\nalias = \"ann\"\n"},
 		{false, before},
 	} {
-		next, err := s.saveIPFSSetting(&tt.on)
+		next, err := s.readOrSaveIPFSSetting(&tt.on)
 		text, _ := os.ReadFile(path)
 		if err != nil || next != tt.on || string(text) != tt.want {
-			t.Errorf("saveIPFSSetting(%t) = %t, %v, and %s is %q, want %q", tt.on, next, err, configName, text, tt.want)
+			t.Errorf("readOrSaveIPFSSetting(%t) = %t, %v, and %s is %q, want %q", tt.on, next, err, configName, text, tt.want)
 		}
 	}
 	on := true
 	if s, err = readSettingsWith(t, "", nil, "--ipfs=false"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.saveIPFSSetting(&on); err == nil {
-		t.Error("saveIPFSSetting accepts a change that a flag overrides, without an error")
+	if _, err := s.readOrSaveIPFSSetting(&on); err == nil {
+		t.Error("readOrSaveIPFSSetting accepts a change that a flag overrides, without an error")
 	}
 	if s, err = readSettingsWith(t, "", nil); err != nil {
 		t.Fatal(err)
 	}
-	if next, err := s.saveIPFSSetting(&on); !next || err != nil {
-		t.Errorf("saveIPFSSetting without a file = %t, %v", next, err)
+	if next, err := s.readOrSaveIPFSSetting(&on); !next || err != nil {
+		t.Errorf("readOrSaveIPFSSetting without a file = %t, %v", next, err)
 	}
 }

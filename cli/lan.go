@@ -103,7 +103,7 @@ func (a *app) printNeighbor(n control.Neighbor, marks *nameWarnings) {
 	}
 	fmt.Fprintf(a.out, "%s%s  %s  %s\n", stateMarks[n.State], aliasText(n.Name), n.Peer, what)
 	for _, sh := range n.First {
-		fmt.Fprintf(a.out, "%11s  %s  %s%s\n", sizeText(sh.Size), sh.ID.Short(), nameText(sh.Name, sh.Kind), marks.warningFor(sh.Name)+noteText(sh.Note))
+		fmt.Fprintf(a.out, "%11s  %s  %s%s\n", sizeText(sh.Size), sh.ID.Short(), nameText(sh.Name, sh.Kind), marks.addNameAndGetWarning(sh.Name)+quotedNoteSuffix(sh.Note))
 	}
 	if more := n.Shares - len(n.First); more > 0 && len(n.First) > 0 {
 		fmt.Fprintf(a.out, "%11s  and %d more\n", "", more)

@@ -16,7 +16,7 @@ func TestTimesAreLocal(t *testing.T) {
 	at := time.Date(2026, 1, 2, 20, 30, 0, 0, time.UTC)
 	for what, got := range map[string]string{
 		"a candidate's first sight": candidateTable([]share.Candidate{{Name: "a", FirstSeen: at}}),
-		"a backup":                  localTime(at.Format(time.RFC3339)),
+		"a backup":                  localTimeText(at.Format(time.RFC3339)),
 	} {
 		if !strings.Contains(got, "2026-01-03 01:30:00") {
 			t.Errorf("%s: %q", what, got)

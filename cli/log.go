@@ -177,9 +177,9 @@ func (f *foldingHandler) Handle(ctx context.Context, r slog.Record) error {
 	return f.Handler.Handle(ctx, r)
 }
 
-// countLine counts a line. It returns the lines whose repetitions must now be logged, and whether to log this line
-// itself.
-func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (over []foldedLine, now bool) {
+// countLine counts a line. toSummarize has the earlier lines that are forgotten now and whose skipped repetitions must still
+// be logged. logNow tells whether to log this line itself.
+func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (toSummarize []foldedLine, logNow bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key, x := range l.byKey {
@@ -187,7 +187,7 @@ func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (over []folde
 			continue
 		}
 		if x.skipped > 0 {
-			over = append(over, *x)
+			toSummarize = append(toSummarize, *x)
 		}
 		delete(l.byKey, key)
 		l.variants.Leave(x.message)
@@ -198,14 +198,14 @@ func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (over []folde
 	}
 	if x := l.byKey[key]; x != nil {
 		if x.repeats++; r.Level < slog.LevelWarn && x.repeats < foldInfoAfter {
-			return over, true
+			return toSummarize, true
 		}
 		x.skipped, x.lastSkipped = x.skipped+1, r.Clone()
-		return over, false
+		return toSummarize, false
 	}
 	l.byKey[key] = &foldedLine{by: by, message: r.Message, first: r.Time}
 	l.variants.Add(r.Message)
-	return over, true
+	return toSummarize, true
 }
 
 // logLineWithoutNumbers returns the text of a log record without its numbers.

@@ -38,7 +38,7 @@ another one shares.`,
 			if err := checkNameLinkOrID(cmd, share.ReadTrust(s.home), args[0], isName); err != nil {
 				return err
 			}
-			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.peersToAsk()}
+			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.takePeersForRequest()}
 			return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error {
 				return printLines(a, use.Entries(ctx, req), "the directory is empty", entryLine)
 			})
@@ -59,14 +59,13 @@ func (a *app) listShares(ctx context.Context, use *session, trust share.Trust) e
 	}()
 	return printLines(a, use.Shares(ctx), "nothing is shared; p2pshare add PATH shares a file", func(l control.Listed) string {
 		listed = true
-		return shareLine(l, trust) + marks.warningFor(l.Name) + noteText(l.Note)
+		return shareLine(l, trust) + marks.addNameAndGetWarning(l.Name) + quotedNoteSuffix(l.Note)
 	})
 }
 
-// printLines prints each line of a listing as it arrives, because there may be a million. If the listing is
-// empty, it prints a note. If the daemon stops after the first line, printLines returns an error that
-// prevents a retry, which would print the lines again.
-func printLines[T any](a *app, lines iter.Seq2[T, error], none string, format func(T) string) error {
+// printLines prints each line of a listing as it arrives, because there may be a million. If the daemon stops after the
+// first line, the returned error prevents a retry, because a retry would print the same lines again.
+func printLines[T any](a *app, lines iter.Seq2[T, error], noteIfEmpty string, format func(T) string) error {
 	printed := false
 	for l, err := range lines {
 		if isDaemonStopped(err) && printed {
@@ -82,8 +81,8 @@ func printLines[T any](a *app, lines iter.Seq2[T, error], none string, format fu
 			fmt.Fprintln(a.out, format(l))
 		}
 	}
-	if !printed && none != "" && !a.json {
-		a.printNote("%s", none)
+	if !printed && noteIfEmpty != "" && !a.json {
+		a.printNote("%s", noteIfEmpty)
 	}
 	return nil
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 )
 
-// awaitOtherCommands waits until no other command needs the peer that this command has started, or until the user
-// interrupts it. ctx ends if the peer fails. A closed terminal does not interrupt it, because the others may have one.
+// awaitOtherCommands waits until no other command needs the peer that this command has started, or until the user interrupts
+// the wait. ctx ends if the peer fails. Closing the terminal does not end the wait, because the other commands may run in
+// other terminals.
 func (a *app) awaitOtherCommands(ctx context.Context, peer *control.Server) {
 	what, changed := peer.NextForOthers()
 	if what == "" {
@@ -32,10 +33,10 @@ func (a *app) awaitOtherCommands(ctx context.Context, peer *control.Server) {
 	}
 }
 
-// serveUntilReplaced calls fn, which serves others with the peer of this command until its context ends. That also
-// happens when a daemon replaces the peer and continues its work.
-func (a *app) serveUntilReplaced(ctx context.Context, own *ownPeer, what string, fn func(context.Context)) {
-	ctx, end := own.control.Hold(ctx, what)
+// serveUntilReplaced calls fn, which serves others with the peer of this command. The context of fn ends with ctx, or when a
+// daemon replaces the peer and continues its work.
+func (a *app) serveUntilReplaced(ctx context.Context, own *ownPeer, activity string, fn func(context.Context)) {
+	ctx, end := own.control.Hold(ctx, activity)
 	fn(ctx)
 	end()
 	if own.control.IsReplaced() {
@@ -43,8 +44,8 @@ func (a *app) serveUntilReplaced(ctx context.Context, own *ownPeer, what string,
 	}
 }
 
-// replacementMax is how long a command whose peer was replaced waits for the new peer. Without that peer, it starts
-// another one.
+// replacementMax is how long a command waits for the peer that replaces its own. If none appears in this time, the command
+// starts a peer again.
 const replacementMax = 5 * time.Second
 
 func awaitReplacementPeer(ctx context.Context, home string) {

@@ -28,7 +28,7 @@ func (a *app) printInfo(format string, args ...any) {
 		return
 	}
 	fmt.Fprintf(a.out, format+"\n", args...)
-	a.flush()
+	a.flushUnlessMore()
 }
 
 // printResult prints the result of a command: v with --json, otherwise a line that confirms an action.
@@ -40,7 +40,7 @@ func (a *app) printResult(v any, format string, args ...any) {
 	a.printInfo(format, args...)
 }
 
-func (a *app) flush() {
+func (a *app) flushUnlessMore() {
 	if !a.more {
 		a.out.Flush()
 	}
@@ -49,7 +49,7 @@ func (a *app) flush() {
 // emitJSON prints v as a JSON line and flushes it, because a program may be waiting for it.
 func (a *app) emitJSON(v any) {
 	a.bufferJSON(v)
-	a.flush()
+	a.flushUnlessMore()
 }
 
 // bufferJSON prints v as a JSON line without flushing, for listings.
@@ -58,11 +58,11 @@ func (a *app) bufferJSON(v any) {
 	if err != nil { // a bug in this program: one of its types can't be encoded as JSON
 		panic(err)
 	}
-	a.printJSON(line)
+	a.bufferEncodedJSON(line)
 }
 
-// printJSON prints an encoded value without flushing.
-func (a *app) printJSON(line []byte) { a.out.Write(append(escapeInvisible(line), '\n')) }
+// bufferEncodedJSON prints a line of JSON without flushing.
+func (a *app) bufferEncodedJSON(line []byte) { a.out.Write(append(escapeInvisible(line), '\n')) }
 
 func jsonLine(v any) ([]byte, error) {
 	if e, ok := v.(api.Event); ok {
@@ -128,7 +128,7 @@ func spanText(seconds float64) string {
 
 type nameWarnings struct{ listed share.Lookalikes }
 
-func (m *nameWarnings) warningFor(name string) string {
+func (m *nameWarnings) addNameAndGetWarning(name string) string {
 	m.listed.Add(name)
 	warning := mixedScriptsWarning(name)
 	if like := m.listed.Like(name); like != "" {
@@ -198,15 +198,15 @@ func clipToColumns(s string, columnsMax int) string {
 
 const noteColumnsMax = 60
 
-// noteText formats a publisher's note for the end of a line.
-func noteText(note string) string {
+// quotedNoteSuffix formats a publisher's note for the end of a line.
+func quotedNoteSuffix(note string) string {
 	if note = strings.TrimSpace(note); note == "" {
 		return ""
 	}
 	return `: "` + clipToColumns(share.Escape(note), noteColumnsMax) + `"`
 }
 
-func localTime(text string) string {
+func localTimeText(text string) string {
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		return text

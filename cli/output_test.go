@@ -19,8 +19,8 @@ func TestNotesAreEscapedAndCut(t *testing.T) {
 		strings.Repeat("x", 1024): `: "` + strings.Repeat("x", noteColumnsMax-1) + `…"`,
 		strings.Repeat("漢", 60):   `: "` + strings.Repeat("漢", 29) + `…"`,
 	} {
-		if got := noteText(note); got != want {
-			t.Errorf("noteText(%q) = %s, want %s", note, got, want)
+		if got := quotedNoteSuffix(note); got != want {
+			t.Errorf("quotedNoteSuffix(%q) = %s, want %s", note, got, want)
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// absolutePath makes path absolute. It refuses paths that are not UTF-8, because JSON would change them on the
-// way to the daemon, and another file might have the changed path.
+// absolutePath makes path absolute. It refuses a path that is not UTF-8. JSON would change such a path on the way
+// to the daemon, and the changed path might be that of another file.
 func absolutePath(path string) (string, error) {
 	abs, err := filepath.Abs(path)
 	if err == nil && !utf8.ValidString(abs) {
@@ -67,7 +67,7 @@ func (a *app) expandHome(path string) (string, error) {
 	return home + path[len(first):], nil
 }
 
-func (a *app) expandFlags(cmd *cobra.Command) (err error) {
+func (a *app) expandHomeInPathFlags(cmd *cobra.Command) (err error) {
 	expand := func(text *string) {
 		path, e := a.expandHome(*text)
 		if e == nil {
@@ -93,8 +93,8 @@ func (a *app) expandFlags(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// explainUnmountedTarget replaces the error for an invalid target by share.ErrNotMounted if the target's disk is not
-// mounted, because the hint to create the directory would then be wrong. Otherwise it returns err.
+// explainUnmountedTarget returns share.ErrNotMounted if the target is on a disk that is not mounted, otherwise err. The hint
+// of err may be to create the directory, which would be wrong for a missing disk.
 func (s *settings) explainUnmountedTarget(target string, err error) error {
 	path, bad := absolutePath(target)
 	if target == "" || target == toStdout || bad != nil {

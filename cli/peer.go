@@ -59,7 +59,7 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 	var registerer prometheus.Registerer
 	var gatherer prometheus.Gatherer
 	var metricsAddr netip.AddrPort
-	if serving { // only a daemon has metrics
+	if serving { // only a peer that serves has metrics
 		registry := prometheus.NewRegistry()
 		registerer, gatherer, metricsAddr = registry, registry, s.metrics
 	}
@@ -77,7 +77,7 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 		acceptLeft = 0
 	}
 	if p.library, err = share.Open(p.node, share.Config{UpMax: s.maxUp, DownMax: s.maxDown, CacheMax: s.cacheMax, KeepOld: s.keepOld, Inbox: s.inbox, Sync: s.sync,
-		AcceptLeft: acceptLeft, MayLeave: p.isMember, NoWatch: !serving, Log: log}); err != nil {
+		AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith, NoWatch: !serving, Log: log}); err != nil {
 		return nil, err
 	}
 	if !offline || need.groups {
@@ -102,18 +102,18 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 		Service: need.service, Temporary: !need.stays, TCP: serving, API: s.api, Hosts: s.apiHosts, Token: token, Peers: s.peers,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.pprof,
 		Settings: settingsStore{s, a, need == needHelper}, PrepareStop: s.prepareStop, ShowFile: a.findFileManager(), Language: s.language, DefaultFolder: defaultFolder, UserHome: a.userHome(),
-		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.saveIPFSSetting, AskIPFS: s.lacksWANChoice(), Folder: s.folder, Page: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: programVersion(), Log: log})
+		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.readOrSaveIPFSSetting, AskIPFS: s.lacksWANChoice(), Folder: s.folder, Page: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: programVersion(), Log: log})
 	return p, err
 }
 
-// isMember reports whether q is in a group that this peer is a member of.
-func (p *ownPeer) isMember(q peer.ID) bool {
+// isInGroupWith reports whether q is in a group that this peer is a member of.
+func (p *ownPeer) isInGroupWith(q peer.ID) bool {
 	return slices.Contains(groups.OtherMembers(context.Background(), p.node.ID(), p.coord), q)
 }
 
-// run runs the peer until fn and then finish have returned, and closes it. It calls fn when the peer is listening. The
-// context of finish only ends if the peer fails. The context of fn also ends with ctx. If the peer fails, run returns its
-// error instead of fn's. If another peer replaces this one, fn's requests fail with fault.ErrGone.
+// run runs the peer, and closes it at the end. When the peer is listening, run calls fn and then finish. The contexts of
+// both end if the peer fails; only that of fn also ends with ctx. If the peer fails, run returns the peer's error instead of
+// fn's. If another peer replaces this one, fn's requests fail with fault.ErrGone.
 func (p *ownPeer) run(ctx context.Context, fn func(context.Context) error, finish func(context.Context)) error {
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -163,8 +163,8 @@ func (p *ownPeer) run(ctx context.Context, fn func(context.Context) error, finis
 	return cmp.Or(err, fnErr, p.close())
 }
 
-// stopTimeout is how long a peer with a failed disk may take to stop. Some of its goroutines may block on the
-// disk forever, while the other group members wait until this member is offline.
+// stopTimeout is how long a peer with a failed disk may take to stop. The wait needs a limit, because some goroutines may
+// block on the disk forever. Meanwhile the other group members wait for this member to go offline.
 const stopTimeout = 500 * time.Millisecond
 
 // waitStopped waits until the peer has stopped, and returns its error. The second result is true if the peer
@@ -212,8 +212,8 @@ func (p *ownPeer) readyEvent() *control.Ready {
 // resolved when they are dialed.
 const resolveTimeout = 3 * time.Second
 
-// resolveBootstrap converts bootstrap addresses to peers, and looks up dnsaddr addresses without a peer ID. If a
-// lookup fails, it prints a note and leaves the address to the node, which retries, because the network may
+// resolveBootstrap converts bootstrap addresses to peers. An address without a peer ID is looked up in the DNS. If that
+// fails, it prints a note and returns the address without an ID. The node then repeats the lookup, because the network may
 // not be up yet.
 func (a *app) resolveBootstrap(ctx context.Context, addrs []ma.Multiaddr) []peer.AddrInfo {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)

@@ -119,11 +119,11 @@ func (a *app) printPinEvent(e api.Event) {
 	case *groups.Sealed:
 		a.printSealed(e)
 	case *groups.Copied:
-		a.printEventAsNote(e, copiedText(e))
+		a.printEventAsNote(e, copyProgressText(e))
 	}
 }
 
-func copiedText(c *groups.Copied) string {
+func copyProgressText(c *groups.Copied) string {
 	text := pinStateText(c.PinState)
 	if c.DiskFull != "" {
 		text += ": the disk of " + share.Escape(string(c.DiskFull)) + " is too full for it"
@@ -206,7 +206,7 @@ on these copies.`,
 			return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 				done, err := use.Unpin(ctx, req)
 				if err != nil {
-					return markOutcomeUnknown(err, "p2pshare pins")
+					return markUnknownIfDaemonStopped(err, "p2pshare pins")
 				}
 				a.printResult(done, "unpinned  %s  in %s at log index %d", share.Escape(done.What), share.Escape(done.Group), done.Index)
 				if !a.json {
@@ -362,7 +362,7 @@ func (a *app) pinFromStdin(cmd *cobra.Command, req groups.PinRequest) error {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
-				return t.addResult(what, done, err)
+				return t.printAndCountResult(what, done, err)
 			})
 			if list = list[n:]; err != nil {
 				return err
@@ -386,8 +386,8 @@ type pinTally struct {
 	printed        time.Time
 }
 
-// addResult prints the result of one line. It returns only errors that affect the remaining lines as well.
-func (t *pinTally) addResult(what string, done *groups.Pinned, err error) error {
+// printAndCountResult prints the result of one line. It returns only errors that affect the remaining lines as well.
+func (t *pinTally) printAndCountResult(what string, done *groups.Pinned, err error) (fatal error) {
 	if err == nil {
 		t.pinned++
 		if t.app.json {

@@ -25,8 +25,8 @@ const (
 	internetSearch = 20 * time.Second
 )
 
-// lacksWANChoice reports whether the user has not chosen how this peer meets others on other networks, so that a
-// command may ask.
+// lacksWANChoice reports whether the user has not yet chosen how to find peers on other networks. A command may then ask
+// whether to use IPFS.
 func (s *settings) lacksWANChoice() bool {
 	return s.values["ipfs"].from == "default" && len(s.bootstrap) == 0 && len(s.peers) == 0 && !s.noDHT
 }
@@ -78,7 +78,7 @@ func (a *app) searchLANThenInternet(ctx context.Context, use *session, search co
 		search.progress.eraseBar()
 		asking = true
 		mu.Unlock()
-		agreed := a.askToSearchInternet(searching, use, search.lasting)
+		agreed := a.askAndJoinIPFS(searching, use, search.lasting)
 		mu.Lock()
 		defer mu.Unlock()
 		if asking = false; agreed {
@@ -112,12 +112,13 @@ func (a *app) searchLANThenInternet(ctx context.Context, use *session, search co
 // ipfsConsequences is what a user must know before the setting ipfs is saved.
 const ipfsConsequences = "Servers of the public IPFS network then see your IP address, and what you share with add can be found from anywhere."
 
-// askToSearchInternet asks whether to search the internet. If the user agrees, the running peer joins the IPFS network.
-// ctx ends when the question is no longer needed. If lasting is true, agreeing also saves the setting.
-func (a *app) askToSearchInternet(ctx context.Context, use *session, lasting bool) (agreed bool) {
+// askAndJoinIPFS asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. The
+// setting ipfs is saved if saveSetting is true, or if the answer is "always". ctx ends when the question is no longer
+// needed.
+func (a *app) askAndJoinIPFS(ctx context.Context, use *session, saveSetting bool) (agreed bool) {
 	req := control.IPFSRequest{Now: true}
 	question := "Not on this network. Search the internet? Servers of the public IPFS network then see your IP address. [Y/n/always] "
-	if lasting {
+	if saveSetting {
 		req.On = &req.Now
 		question = "Not on this network. Search the internet, now and from now on? That saves the setting ipfs = true.\n" + ipfsConsequences + " [Y/n] "
 	}
@@ -138,10 +139,10 @@ func (a *app) askToSearchInternet(ctx context.Context, use *session, lasting boo
 	return err == nil
 }
 
-// offerInternetOnKey lets the user press i while an offer is open, so that people on other networks can find it. It
-// does nothing if a setting already decides this. It returns the function that prints the events of the offer, and one
-// that gives the keyboard back.
-func (a *app) offerInternetOnKey(ctx context.Context, use *session, show *sendPrinter) (on func(api.Event), end func()) {
+// joinIPFSOnKeyPress lets the user press i while an offer is open. The peer then joins the IPFS network, so that people on
+// other networks can find the offer. No key is read if a setting already decides this. The result on prints the events of
+// the offer, and end restores the terminal.
+func (a *app) joinIPFSOnKeyPress(ctx context.Context, use *session, show *sendPrinter) (on func(api.Event), end func()) {
 	show.hasKeys = false
 	if now, err := use.SwitchIPFS(ctx, control.IPFSRequest{}); err != nil || !now.Ask {
 		return show.printEvent, func() {}
@@ -170,7 +171,7 @@ func (a *app) offerInternetOnKey(ctx context.Context, use *session, show *sendPr
 			pressed := ctx.Err() == nil && show.invites && (key == 'i' || key == 'I')
 			if pressed {
 				show.invites, show.joinedIPFS = false, true
-				show.printCodeRange("on this network; looking for servers of the IPFS network")
+				show.printReachLine("on this network; looking for servers of the IPFS network")
 			}
 			mu.Unlock()
 			if !pressed {
@@ -179,7 +180,7 @@ func (a *app) offerInternetOnKey(ctx context.Context, use *session, show *sendPr
 			_, err := use.SwitchIPFS(ctx, control.IPFSRequest{Now: true})
 			mu.Lock()
 			if err != nil && ctx.Err() == nil {
-				show.printCodeRange("on this network only: " + fault.Of(err).Message)
+				show.printReachLine("on this network only: " + fault.Of(err).Message)
 			}
 			mu.Unlock()
 		}

@@ -53,7 +53,7 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 		Args:    expectArgs("one CODE", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.link {
-				return a.runAsk(cmd, args, f)
+				return a.runReceiveLink(cmd, args, f)
 			}
 			for _, name := range askFlags {
 				if cmd.Flags().Changed(name) {
@@ -78,8 +78,8 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 	addSpanFlag(cmd, &f.expire, "expire", "with --link: end it after this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.StringVar(&f.max, "max", "64G", "with --link: accept files of up to this `SIZE` in all")
 	flags.StringVar(&f.Address, "address", "", "with --link: `IP` address of this machine for browsers (default: its first private one)")
-	addSyncFlag(cmd)
-	addPartialFlag(cmd)
+	addObsoleteSyncFlag(cmd)
+	addPartialOKFlag(cmd)
 	hideRareFlags(cmd, "sync", "partial-ok")
 	addNetworkFlags(cmd)
 	return cmd
@@ -112,7 +112,7 @@ func (a *app) runReceive(cmd *cobra.Command, code string, f receiveFlags) error 
 		return s.explainUnmountedTarget(f.output, err)
 	}
 	s.sharesNothing = true
-	req.Code, req.Peers, req.Sync = code, s.peersToAsk(), s.sync
+	req.Code, req.Peers, req.Sync = code, s.takePeersForRequest(), s.sync
 	if f.background && req.Dir == "" || f.background && f.force {
 		return commandUsageError(cmd, "--background can't be combined with --force, or with a file as -o")
 	}
@@ -123,7 +123,7 @@ func (a *app) runReceive(cmd *cobra.Command, code string, f receiveFlags) error 
 	ctx, cancel := withOptionalTimeout(cmd.Context(), timeout)
 	defer cancel()
 	if f.background {
-		return a.withDaemon(ctx, s, func(client *control.Client) error { return a.receiveDetached(ctx, s, client, req) })
+		return a.withDaemonForBackground(ctx, s, func(client *control.Client) error { return a.receiveInBackground(ctx, s, client, req) })
 	}
 	return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.receiveOffer(ctx, s, use, req) })
 }
@@ -166,7 +166,7 @@ func (a *app) receiveOffer(ctx context.Context, s *settings, use *session, req j
 	return nil
 }
 
-func (a *app) receiveDetached(ctx context.Context, s *settings, client *control.Client, req jobs.ReceiveRequest) error {
+func (a *app) receiveInBackground(ctx context.Context, s *settings, client *control.Client, req jobs.ReceiveRequest) error {
 	show := &receivePrinter{app: a, settings: s, progress: a.newProgress()}
 	offered, err := client.ReceiveDetached(ctx, req, show.printEvent)
 	show.progress.eraseBar()
@@ -175,7 +175,7 @@ func (a *app) receiveDetached(ctx context.Context, s *settings, client *control.
 	}
 	show.printEvent(offered)
 	a.printInfo("begun     in the background, into %s; p2pshare transfers shows how far it is", share.Escape(req.Dir))
-	a.printText(offered.Text)
+	a.printReceivedText(offered.Text)
 	return nil
 }
 
@@ -208,8 +208,8 @@ func (r *receivePrinter) printEvent(e api.Event) {
 	r.progress.printEvent(e)
 }
 
-// senderDisplayName returns the name of the sender of an offer to this peer. A sealed offer comes from its holder, and
-// the peer ID of its sender is unknown.
+// senderDisplayName returns the name of the sender of an offer to this peer. For a sealed offer the sender's peer ID is
+// unknown, so the result has the sender's alias and the peer that stores the offer.
 func senderDisplayName(trust share.Trust, o share.Offer) string {
 	if o.Sealed {
 		return cmp.Or(fault.OneLine(o.Alias), "somebody") + " (by way of " + trust.Who(o.Holder) + ")"
@@ -226,13 +226,13 @@ func (r *receivePrinter) printReceived(received *api.Received) {
 	case r.stream && r.text != "":
 		fmt.Fprintln(a.io.Err, escapeIfTerminal(a.io.Err, r.text))
 	default:
-		a.printText(r.text)
+		a.printReceivedText(r.text)
 	}
 }
 
-// printText prints a received text, if there is one. It also does so with -q, because the text is the
+// printReceivedText prints a received text, if there is one. It also does so with -q, because the text is the
 // requested data.
-func (a *app) printText(text string) {
+func (a *app) printReceivedText(text string) {
 	if text != "" && !a.json {
 		fmt.Fprintln(a.out, escapeIfTerminal(a.io.Out, text))
 		a.out.Flush()
@@ -264,7 +264,7 @@ func completeCode(_ *cobra.Command, args []string, begun string) ([]string, cobr
 }
 
 func (a *app) completePetnames(cmd *cobra.Command, _ []string, begun string) (found []string, _ cobra.ShellCompDirective) {
-	home, err := a.findHome(cmd)
+	home, err := a.findDataDirectory(cmd)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -14,9 +14,9 @@ import (
 // the peer has started.
 type runPeerFunc func(ctx context.Context, s *settings, again bool) (up bool, err error)
 
-// runPeerWithRestarts calls run with the settings, and again whenever the user restarts the peer through the API.
-// The process stays the same, so this works under every service manager and in every terminal. If the peer
-// can't start with the new settings, it starts with the earlier ones.
+// runPeerWithRestarts calls run with the settings, and again whenever the user restarts the peer through the API. The
+// process stays the same, so a restart works under every service manager and in every terminal. If the peer can't start with
+// the new settings, it starts with the earlier ones.
 func (a *app) runPeerWithRestarts(cmd *cobra.Command, run runPeerFunc) error {
 	s, err := a.readSettings(cmd)
 	if err != nil {
@@ -29,7 +29,7 @@ func (a *app) runPeerWithRestarts(cmd *cobra.Command, run runPeerFunc) error {
 		s.prepareStop = r.prepareStop
 		up, err := run(ctx, s, again)
 		stop()
-		next, same := r.takeRestartSettings()
+		next, same := r.restartSettings()
 		switch {
 		case cmd.Context().Err() != nil:
 			return err
@@ -55,9 +55,9 @@ type restarter struct {
 }
 
 // prepareStop implements control.Config.PrepareStop.
-func (r *restarter) prepareStop(again bool, port uint16) (stop func(), err error) {
+func (r *restarter) prepareStop(restart bool, apiPort uint16) (stop func(), err error) {
 	var next *settings
-	if again {
+	if restart {
 		if next, err = r.read(); err == nil {
 			_, err = next.daemonAPIToken(needDaemon)
 		}
@@ -66,8 +66,8 @@ func (r *restarter) prepareStop(again bool, port uint16) (stop func(), err error
 		}
 	}
 	same := *r.running
-	same.api = netip.AddrPortFrom(cmp.Or(same.api.Addr(), netip.AddrFrom4([4]byte{127, 0, 0, 1})), port)
-	if again && next.values["api"].joinedText() == same.values["api"].joinedText() {
+	same.api = netip.AddrPortFrom(cmp.Or(same.api.Addr(), netip.AddrFrom4([4]byte{127, 0, 0, 1})), apiPort)
+	if restart && next.values["api"].joinedText() == same.values["api"].joinedText() {
 		next.api = same.api // open pages know this port, which may have been a random one
 	}
 	return func() {
@@ -78,7 +78,7 @@ func (r *restarter) prepareStop(again bool, port uint16) (stop func(), err error
 	}, nil
 }
 
-func (r *restarter) takeRestartSettings() (next, same *settings) {
+func (r *restarter) restartSettings() (next, earlier *settings) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.next, r.same

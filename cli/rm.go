@@ -42,7 +42,7 @@ func (a *app) newRemoveAttempt(whats []string) func(context.Context, *session) e
 			}
 			err = use.Remove(ctx, control.RemoveRequest{What: what}, func(e api.Event) { removed = append(removed, e) })
 			if err != nil && few {
-				err = hintForShare(ctx, use, arg, err)
+				err = addNotSharedHint(ctx, use, arg, err)
 			}
 			return removed, err
 		}

@@ -87,7 +87,7 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 	return a.runWithPeer(cmd, needNetwork, func(ctx context.Context, use *session) error {
 		created, begun := false, false
 		if f.recoveryFile != "" {
-			if created, err = a.applyRecoveryFile(ctx, &req, f.recoveryFile); err != nil {
+			if created, err = a.useOrCreateRecoveryFile(ctx, &req, f.recoveryFile); err != nil {
 				return err
 			}
 		}
@@ -103,7 +103,7 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 			return errors.Join(err, os.Remove(f.recoveryFile))
 		}
 		if e := fault.Of(err); e != nil && e.Kind == groups.KindNoOwner {
-			done, err = a.pinWithNewKey(ctx, use, req, on)
+			done, err = a.pinWithNewRecoveryPhrase(ctx, use, req, on)
 		}
 		if err != nil {
 			return err
@@ -113,9 +113,9 @@ func (a *app) pinSealed(cmd *cobra.Command, req groups.PinRequest, f sealFlags, 
 	})
 }
 
-// pinWithNewKey sends the request with a new recovery phrase. It prints the key before the daemon stores it, because
-// a stored key that the user has never seen restores nothing.
-func (a *app) pinWithNewKey(ctx context.Context, use *session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
+// pinWithNewRecoveryPhrase sends the request with a new recovery phrase. It prints the phrase before the daemon stores its
+// key, because nobody could restore files with a phrase that the user has never seen.
+func (a *app) pinWithNewRecoveryPhrase(ctx context.Context, use *session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
 	if a.json || a.quiet {
 		return nil, fault.Errorf(fault.Usage, "this peer has no recovery phrase for sealed files yet").
 			WithHint("--recovery-file FILE saves one; it is never part of the output with --json or --quiet")
@@ -154,8 +154,9 @@ func (a *app) printRecoveryPhrase(r seal.Recovery) {
 	a.printInfo("\nwrite it down, and keep it away from this machine; if an interrupted command has printed another one, this one replaces it\n")
 }
 
-// saveOrPrintGroupLink stores the present link of the group in the recovery file. Without a file, it prints
-// the link at the first sealed pin in the group. Without the link, a new machine can't find the group.
+// saveOrPrintGroupLink stores the current link of the group in the recovery file, because a new machine needs the link to
+// find the group. It prints the link if that fails. Without a recovery file, it prints the link only at the first sealed pin
+// in the group.
 func (a *app) saveOrPrintGroupLink(s *groups.Sealed, file string) {
 	show := s.First
 	if file != "" && file != fromStdin {
@@ -174,7 +175,7 @@ func (a *app) saveLinkInRecoveryFile(file, text string) error {
 	if err != nil {
 		return err
 	}
-	old, err := a.readText(file, recoveryMax)
+	old, err := a.readKeyFileOrStdin(file, recoveryMax)
 	if err != nil {
 		return err
 	}
@@ -191,8 +192,8 @@ func (a *app) saveLinkInRecoveryFile(file, text string) error {
 	return node.WriteFile(file, []byte(now))
 }
 
-// replaceGroupLink replaces the link of a group in a recovery file, because the members in it may have left since. The
-// result found is false if there is none.
+// replaceGroupLink replaces the link of a group in the text of a recovery file, because the members that the old link names
+// may have left. found is false if the text has no link of this group.
 func replaceGroupLink(old string, group coord.GroupID, link string) (now string, found bool) {
 	now = groupLinks.ReplaceAllStringFunc(old, func(part string) string {
 		at := strings.Index(part, "p2pshare-group-")
@@ -205,9 +206,9 @@ func replaceGroupLink(old string, group coord.GroupID, link string) (now string,
 	return now, found
 }
 
-// applyRecoveryFile adds the public parts of the recovery phrase in a file to the request. It creates the file if
+// useOrCreateRecoveryFile adds the public parts of the recovery phrase in a file to the request. It creates the file if
 // it does not exist.
-func (a *app) applyRecoveryFile(ctx context.Context, req *groups.PinRequest, path string) (created bool, err error) {
+func (a *app) useOrCreateRecoveryFile(ctx context.Context, req *groups.PinRequest, path string) (created bool, err error) {
 	r, _, err := a.readRecoveryFile(ctx, path)
 	if created = errors.Is(err, fs.ErrNotExist); created {
 		r = seal.NewRecovery()
@@ -246,7 +247,7 @@ func (a *app) readRecoveryFile(ctx context.Context, path string) (r seal.Recover
 	if path == "-" && isTerminal(a.io.In) {
 		text, err = a.askRecoveryWords(ctx)
 	} else {
-		text, err = a.readText(path, recoveryMax)
+		text, err = a.readKeyFileOrStdin(path, recoveryMax)
 	}
 	if err != nil {
 		return r, nil, err
@@ -331,7 +332,8 @@ func (r *sealedRestore) addFlagsTo(cmd *cobra.Command) {
 // ports finds the ports in a multiaddr.
 var ports = regexp.MustCompile(`/(tcp|udp)/\d+`)
 
-// restoreSealed follows the group as the peer of the recovery phrase, with a temporary data directory.
+// restoreSealed runs p2pshare group restore --sealed. It starts a temporary peer with the identity of the recovery phrase.
+// That peer follows each group and downloads its sealed files.
 func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string, args []string) (err error) {
 	if keyFile == "" {
 		return commandUsageError(cmd, "--sealed needs --key FILE, or --key - for standard input")
@@ -358,7 +360,7 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 	if err != nil {
 		return err
 	}
-	if s.home, err = createRecoveryHome(o, r); err != nil {
+	if s.home, err = createRecoveryDataDir(o, r); err != nil {
 		return err
 	}
 	defer os.RemoveAll(s.home)
@@ -378,13 +380,13 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 			links[i] = groups.AddPeers(ctx, use.own.node, link, s.peers)
 		}
 		if len(links) == 1 {
-			return a.restoreGroup(ctx, use, links[0], o)
+			return a.restoreSealedFromGroup(ctx, use, links[0], o)
 		}
 		for _, link := range links {
 			in := o
 			in.dir = filepath.Join(o.dir, link.Name) // two groups may have files with the same name
 			a.printInfo("group  %s", share.Escape(link.Name))
-			if err := a.restoreGroup(ctx, use, link, in); ctx.Err() != nil {
+			if err := a.restoreSealedFromGroup(ctx, use, link, in); ctx.Err() != nil {
 				return err
 			} else if err != nil {
 				a.reportError(err)
@@ -394,7 +396,7 @@ func (a *app) restoreSealed(cmd *cobra.Command, o sealedRestore, keyFile string,
 	})
 }
 
-func (a *app) restoreGroup(ctx context.Context, use *session, link coord.Link, o sealedRestore) error {
+func (a *app) restoreSealedFromGroup(ctx context.Context, use *session, link coord.Link, o sealedRestore) error {
 	k, err := use.own.coord.Follow(ctx, link, "")
 	if refused, ok := errors.AsType[*coord.RefusedError](err); ok && refused.Why == coord.RefusedStranger {
 		return fault.Errorf(fault.Refused, "the recovery phrase has no permission to read the group %q", share.Escape(link.Name)).
@@ -414,9 +416,10 @@ func (a *app) restoreGroup(ctx context.Context, use *session, link coord.Link, o
 
 const recoveryPrefix = ".p2pshare-restore-"
 
-// createRecoveryHome creates a temporary data directory for the peer of a recovery phrase. It is on the disk that gets
-// the files. It also removes those that earlier restores have left after a crash.
-func createRecoveryHome(o sealedRestore, r seal.Recovery) (string, error) {
+// createRecoveryDataDir creates a temporary data directory with the identity of a recovery phrase. The directory is inside
+// o.dir, or with --check in the system's temporary directory. Data directories that crashed restores have left there are
+// removed.
+func createRecoveryDataDir(o sealedRestore, r seal.Recovery) (string, error) {
 	in := o.dir
 	if o.check {
 		in = ""
@@ -444,8 +447,8 @@ func createRecoveryHome(o sealedRestore, r seal.Recovery) (string, error) {
 	return home, nil
 }
 
-// restoreSealedPins saves or verifies all contents of the recovery phrase. It reports errors and continues with the
-// others.
+// restoreSealedPins saves all sealed files of the recovery phrase in a group, or only verifies them with --check. If a file
+// fails, it reports the error and continues with the next file.
 func (a *app) restoreSealedPins(ctx context.Context, use *session, k coord.Known, o sealedRestore) error {
 	all, unopened := use.own.sealed.All(ctx, k.Name)
 	if len(all) == 0 && unopened != nil {

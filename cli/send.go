@@ -85,7 +85,7 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 	if runtime.GOOS == "windows" {
 		paths = expandWildcards(paths)
 	}
-	if err := f.checkArgs(cmd, paths); err != nil {
+	if err := f.checkArgsAndSetLeave(cmd, paths); err != nil {
 		return err
 	}
 	s, err := a.readSettings(cmd)
@@ -95,17 +95,17 @@ func (a *app) runSend(cmd *cobra.Command, paths []string, f sendFlags) error {
 	s.sharesNothing = true
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
-	req, clean, err := a.makeSendRequest(ctx, paths, f)
+	req, clean, err := a.spoolStdinAndMakeRequest(ctx, paths, f)
 	defer clean()
 	if err != nil {
 		return err
 	}
 	if !f.noLink {
-		req.WebPage = s.webPageSetting()
+		req.WebPage = s.takeWebPageForRequest()
 	}
-	show := &sendPrinter{app: a, progress: a.newProgress(), trust: share.ReadTrust(s.home), to: cmp.Or(receiverText(f.To), f.At), link: f.Link, noLink: f.noLink, detached: f.background}
+	show := &sendPrinter{app: a, progress: a.newProgress(), trust: share.ReadTrust(s.home), to: cmp.Or(codeIfLink(f.To), f.At), link: f.Link, noLink: f.noLink, detached: f.background}
 	if f.background {
-		return a.withDaemon(ctx, s, func(client *control.Client) error {
+		return a.withDaemonForBackground(ctx, s, func(client *control.Client) error {
 			offered, err := client.SendDetached(ctx, req, show.printEvent)
 			show.progress.eraseBar()
 			if err == nil {
@@ -144,7 +144,7 @@ func (a *app) sendOffer(ctx context.Context, use *session, req offers.SendReques
 	}
 	on, end := show.printEvent, func() {}
 	if a.isInteractive() && isTerminal(a.io.Out) && req.To == "" && !req.Leave && use.settings.lacksWANChoice() {
-		on, end = a.offerInternetOnKey(ctx, use, show)
+		on, end = a.joinIPFSOnKeyPress(ctx, use, show)
 	}
 	req.Movable = req.Movable && use.Hello().Temporary
 	sent, err := use.Send(ctx, req, on)
@@ -156,15 +156,15 @@ func (a *app) sendOffer(ctx context.Context, use *session, req offers.SendReques
 	return sent, err
 }
 
-// receiverText shortens the link of a request for files to its code.
-func receiverText(to string) string {
+// codeIfLink shortens the link of a request for files to its code.
+func codeIfLink(to string) string {
 	if link, err := share.ParseCodeLink(to); err == nil {
 		return link.Code.String()
 	}
 	return to
 }
 
-func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
+func (f *sendFlags) checkArgsAndSetLeave(cmd *cobra.Command, paths []string) error {
 	stdin := 0
 	for _, path := range paths {
 		switch path {
@@ -215,8 +215,9 @@ func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
 	return checkUnquotedPath(cmd, paths)
 }
 
-// The returned function deletes the temporary file that has the data from standard input.
-func (a *app) makeSendRequest(ctx context.Context, paths []string, f sendFlags) (req offers.SendRequest, clean func(), err error) {
+// spoolStdinAndMakeRequest returns the request for send. If a path is -, it first copies standard input to a temporary file.
+// clean deletes that file.
+func (a *app) spoolStdinAndMakeRequest(ctx context.Context, paths []string, f sendFlags) (req offers.SendRequest, clean func(), err error) {
 	clean = func() {}
 	req = f.SendRequest
 	req.Expire, req.Link = f.expire.Seconds(), f.Link || !f.noLink && f.To == "" && !f.Leave && !a.json && !a.quiet && isTerminal(a.io.Out)
@@ -229,7 +230,7 @@ func (a *app) makeSendRequest(ctx context.Context, paths []string, f sendFlags) 
 		} else if path, err = absolutePath(path); err == nil {
 			if _, missing := os.Stat(path); missing != nil {
 				name := filepath.Base(path)
-				if err = hintForPath(path, missing); err == missing && len(paths) > 1 && !strings.Contains(name, ".") {
+				if err = addMissingPathHint(path, missing); err == missing && len(paths) > 1 && !strings.Contains(name, ".") {
 					err = withHint(err, "to a device, or somebody with a petname: --to "+quoteForShell(name), fault.Failed)
 				}
 			}
@@ -242,9 +243,9 @@ func (a *app) makeSendRequest(ctx context.Context, paths []string, f sendFlags) 
 	return req, clean, nil
 }
 
-// withDaemon calls fn with the running daemon. It does not start a peer, because that peer would stop with
-// this command instead of continuing in the background.
-func (a *app) withDaemon(ctx context.Context, s *settings, fn func(*control.Client) error) error {
+// withDaemonForBackground calls fn with the running daemon, for a command with --background. It does not start a peer,
+// because that peer would stop with this command.
+func (a *app) withDaemonForBackground(ctx context.Context, s *settings, fn func(*control.Client) error) error {
 	client, err := control.Connect(ctx, s.home)
 	if err != nil && !errors.Is(err, api.ErrNoPeer) {
 		return err
@@ -253,7 +254,7 @@ func (a *app) withDaemon(ctx context.Context, s *settings, fn func(*control.Clie
 		return usageError("--background needs a running daemon").WithHint("start one with p2pshare daemon")
 	}
 	defer client.Close()
-	a.warnIgnoredFlags(ctx, s, client)
+	a.applyOrWarnAboutFlags(ctx, s, client)
 	if client.Hello().Temporary {
 		a.printNote("this pauses when process %d ends, until a peer runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
 	}
@@ -308,11 +309,11 @@ type sendPrinter struct {
 	code    string
 	command string // what the receiver has to type, as it was printed
 	reach   string // the line that says where the code works, if it is the last one on the terminal
-	hasKeys bool   // the user can press a key; see offerInternetOnKey
+	hasKeys bool   // the user can press a key; see joinIPFSOnKeyPress
 	invites bool   // the line tells the user to press i
 
 	printed    offers.Offered // the offer as it was printed
-	keys       <-chan byte    // the keys that the user presses; nil until offerInternetOnKey reads them
+	keys       <-chan byte    // the keys that the user presses; nil until joinIPFSOnKeyPress reads them
 	joinedIPFS bool           // the user has pressed i
 }
 
@@ -352,7 +353,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 			s.printOffer(offered)
 		}
 		if !again && !a.quiet {
-			s.printInitialCodeRange(offered)
+			s.printInitialReach(offered)
 		}
 	case *offers.Reach:
 		s.invites = false
@@ -360,7 +361,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		if command := receiverCommandText(e.Flags, s.code); len(e.Flags) > 0 && command != s.command {
 			text += ", with " + command
 		}
-		s.printCodeRange(text)
+		s.printReachLine(text)
 	case *offers.WrongCode:
 		s.progress.printLine(wrongCodeLine(e))
 	case *offers.Taking:
@@ -405,13 +406,13 @@ func (s *sendPrinter) printOffer(e *offers.Offered) {
 	if e.Reach != "" {
 		height--
 	}
-	for _, line := range offerLines(e, to, end, height, time.Now()) {
+	for _, line := range openOfferLines(e, to, end, height, time.Now()) {
 		a.printInfo("%s", line)
 	}
 }
 
-// printInitialCodeRange prints where the code of a new offer works.
-func (s *sendPrinter) printInitialCodeRange(e *offers.Offered) {
+// printInitialReach prints where the code of a new offer works.
+func (s *sendPrinter) printInitialReach(e *offers.Offered) {
 	if e.Reach != "" {
 		s.code = shortCode(e.Code)
 		s.command = receiverCommandText(e.Flags, s.code)
@@ -419,7 +420,7 @@ func (s *sendPrinter) printInitialCodeRange(e *offers.Offered) {
 		if s.invites = s.hasKeys && !s.joinedIPFS && e.Reach == share.LinkNetwork; s.invites {
 			text += ". Press i to let people elsewhere get it"
 		}
-		s.printCodeRange(text)
+		s.printReachLine(text)
 	}
 	if offline() {
 		s.reach = ""
@@ -435,8 +436,8 @@ func (s *sendPrinter) printSent(sent *offers.Sent) {
 	}
 }
 
-// printCodeRange prints where the code works. It replaces the earlier text if nothing was printed since.
-func (s *sendPrinter) printCodeRange(text string) {
+// printReachLine prints where the code works. It replaces the earlier text if nothing was printed since.
+func (s *sendPrinter) printReachLine(text string) {
 	s.progress.eraseBar()
 	line := "reach     " + text
 	if width := s.progress.width; s.reach != "" && width != nil && width() > displayWidth(s.reach) && isTerminal(s.app.io.Out) {
@@ -464,8 +465,8 @@ func shortCode(text string) string {
 	return code.String()
 }
 
-// receiverCommandText returns the command with which a receiver gets the offer. flags are those that it needs
-// on another network.
+// receiverCommandText returns the command with which a receiver gets the offer. flags are the flags that a receiver on
+// another network needs.
 func receiverCommandText(flags []string, code string) string {
 	return commandWithFlags(flags, "get", code)
 }
@@ -474,18 +475,17 @@ func commandWithFlags(flags []string, command, code string) string {
 	return quoteWords(slices.Concat([]string{"p2pshare"}, flags, []string{command}), quoteForShell) + " " + code
 }
 
-// offerLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or
-// the peer that stores a sealed offer. The argument end explains how to stop
-// the offer before it expires, and height is that of the terminal, or 0 if there is none. The QR code is left out
-// if it does not fit on the terminal together with the other lines, the command and a progress bar.
-func offerLines(e *offers.Offered, to, end string, height int, now time.Time) []string {
+// openOfferLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or the
+// peer that stores a sealed offer. height is the number of rows of the terminal, or 0 without a terminal. The QR code is
+// left out unless it fits there together with the other lines, the typed command and a progress bar.
+func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time.Time) []string {
 	what, amount := offerNamesAndSize(e.Offer)
 	verb := "sends     "
 	if e.Sealed {
 		verb = "leaves    "
 	}
 	lines := []string{verb + clipToColumns(what, screenColumns-len(verb)-len(amount)) + amount}
-	until := "until     " + offers.Clock(e.Expires, now) + ", or " + end
+	until := "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd
 	if e.Sealed {
 		lines = append(lines, "at        "+to+", encrypted")
 	} else if e.Code == "" {

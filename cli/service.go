@@ -76,7 +76,7 @@ func (a *app) serviceUninstallCommand() *cobra.Command {
 			}
 			if ours, err := v.hasOwnUnit(); err != nil {
 				return err
-			} else if path := a.packagedUnit(cmd.Context(), v); !ours && path != "" {
+			} else if path := a.packagedUnitPath(cmd.Context(), v); !ours && path != "" {
 				return fault.Errorf(fault.NotFound, "%s belongs to a package, and not to p2pshare service install", share.Escape(path)).
 					WithHint("stop it with systemctl %s", strings.Join(v.systemctlArgs("disable", "--now", unitName), " "))
 			} else if !ours {
@@ -115,7 +115,7 @@ func (a *app) serviceStatusCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if path := a.packagedUnit(cmd.Context(), v); !installed && path != "" {
+			if path := a.packagedUnitPath(cmd.Context(), v); !installed && path != "" {
 				installed, v.path = true, path
 			}
 			state := "not installed"
@@ -156,7 +156,7 @@ func (a *app) serviceFromFlags(cmd *cobra.Command) (service, error) {
 			return v, nil // the data directory of the installing user is irrelevant
 		}
 	}
-	home, err := a.findHome(cmd)
+	home, err := a.findDataDirectory(cmd)
 	if err != nil {
 		return v, err
 	}
@@ -187,9 +187,9 @@ func (a *app) requireSystemd(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// packagedUnit returns the path of the unit file that systemd uses, for example one from a package. It
+// packagedUnitPath returns the path of the unit file that systemd uses, for example one from a package. It
 // returns "" if the file was written by the command "p2pshare service install".
-func (a *app) packagedUnit(ctx context.Context, v service) string {
+func (a *app) packagedUnitPath(ctx context.Context, v service) string {
 	out, err := a.newSystemctl(ctx, v, "show", "--property=FragmentPath", "--value", unitName).Output()
 	path := strings.TrimSpace(string(out))
 	if err != nil || path == v.path || !filepath.IsAbs(path) {

@@ -42,7 +42,7 @@ Install it again to change the settings, or after you have replaced the program.
 			if err := a.copySettingsToService(cmd, &v); err != nil {
 				return err
 			}
-			if err := v.chooseUser(); err != nil {
+			if err := v.chooseUserAndDirs(); err != nil {
 				return err
 			}
 			program, err := a.programPath()
@@ -72,7 +72,7 @@ Install it again to change the settings, or after you have replaced the program.
 	return cmd
 }
 
-func (a *app) installService(ctx context.Context, v service, program, runs, unit string, start bool) error {
+func (a *app) installService(ctx context.Context, v service, program, serviceProgram, unit string, start bool) error {
 	if start {
 		if err := a.requireSystemd(ctx); err != nil {
 			return err
@@ -85,16 +85,16 @@ func (a *app) installService(ctx context.Context, v service, program, runs, unit
 		return err
 	}
 	a.noteReplacedService(v, unit)
-	if runs != program {
+	if serviceProgram != program {
 		data, err := os.ReadFile(program)
 		if err != nil {
 			return err
 		}
-		if err := writeAtomically(runs, data, 0o755); err != nil {
+		if err := writeAtomically(serviceProgram, data, 0o755); err != nil {
 			return err
 		}
 	}
-	a.noteServiceProgram(program, runs)
+	a.noteServiceProgram(program, serviceProgram)
 	if err := v.writeUnit(unit); err != nil {
 		return err
 	}
@@ -158,9 +158,10 @@ func (v *service) copyOverrides(s *settings) error {
 // ID.
 var plainName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`) })
 
-// chooseUser determines the user of a system service: the owner of the data directory if that is a normal
-// user, otherwise a dynamic user who can write only to the service's directories.
-func (v *service) chooseUser() error {
+// chooseUserAndDirs determines the user of a system service. If a normal user owns the data directory, the service runs as
+// that user. Otherwise it runs as a dynamic user, who can write only to the data directory and the download folder.
+// chooseUserAndDirs then also sets these directories.
+func (v *service) chooseUserAndDirs() error {
 	if !v.system {
 		return nil
 	}
@@ -172,14 +173,14 @@ func (v *service) chooseUser() error {
 			}
 			return nil
 		}
-		if err := checkOnlyDataFiles(v.home); err != nil {
+		if err := checkEmptyOrDataDir(v.home); err != nil {
 			return err
 		}
 		v.writes = append(v.writes, v.home)
 	}
 	switch {
 	case v.folder != "":
-		if err := checkOnlyDataFiles(v.folder); err != nil {
+		if err := checkEmptyOrDataDir(v.folder); err != nil {
 			return err
 		}
 		v.writes = append(v.writes, v.folder)
@@ -192,8 +193,8 @@ func (v *service) chooseUser() error {
 	return nil
 }
 
-// isDynamicUID reports whether systemd gives this ID to dynamic users, so that a directory with this owner is from an
-// earlier installation of the service.
+// isDynamicUID reports whether uid is in the range that systemd uses for dynamic users. A directory with such an owner is
+// from an earlier installation of the service.
 func isDynamicUID(uid int) bool { return uid >= 61184 && uid <= 65519 }
 
 // nearestDirOwnerUID returns the ID of the owner of dir or its closest existing parent; 0 is root.
@@ -234,9 +235,9 @@ func (v service) makeDirs() error {
 	return errors.Join(os.Mkdir(v.home, 0o700), copyOwner(info, v.home))
 }
 
-// checkOnlyDataFiles returns an error if dir contains files other than those of a data directory, because the
-// service's user would become their owner.
-func checkOnlyDataFiles(dir string) error {
+// checkEmptyOrDataDir returns an error if dir has files, because the service's user would become their owner. It accepts a
+// data directory, and a directory of an earlier installation of the service.
+func checkEmptyOrDataDir(dir string) error {
 	if isDynamicUID(nearestDirOwnerUID(dir)) {
 		return nil
 	}
@@ -305,7 +306,7 @@ func isRunnableByAll(program string) bool {
 	return true
 }
 
-// After a crash, the file has either the old or the new content.
+// writeAtomically replaces a file. After a crash, the file has either the old or the new content.
 func writeAtomically(path string, data []byte, mode os.FileMode) error {
 	f, err := osfile.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
@@ -318,10 +319,10 @@ func writeAtomically(path string, data []byte, mode os.FileMode) error {
 	return node.ReplaceFile(path, f)
 }
 
-func (a *app) noteServiceProgram(program, runs string) {
+func (a *app) noteServiceProgram(program, serviceProgram string) {
 	switch {
-	case runs != program:
-		a.printNote("the service runs a copy of this program, %s, because others may not be able to read %s: install it again after an upgrade", runs, share.Escape(program))
+	case serviceProgram != program:
+		a.printNote("the service runs a copy of this program, %s, because others may not be able to read %s: install it again after an upgrade", serviceProgram, share.Escape(program))
 	case strings.Contains(program, "go-build") || strings.HasPrefix(program, filepath.Clean(os.TempDir())+"/"):
 		a.printNote("%s is a temporary file: install the program, and then its service", share.Escape(program))
 	}

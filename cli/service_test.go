@@ -75,7 +75,7 @@ func TestServiceIsInstalledAgain(t *testing.T) {
 		}
 	}
 	v := service{system: true, home: home, folder: folder}
-	if err := v.chooseUser(); err != nil || v.user != "" || !slices.Equal(v.writes, []string{home, folder}) {
+	if err := v.chooseUserAndDirs(); err != nil || v.user != "" || !slices.Equal(v.writes, []string{home, folder}) {
 		t.Errorf("the service's user is %q, and it writes to %q, %v", v.user, v.writes, err)
 	}
 }

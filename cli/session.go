@@ -64,9 +64,9 @@ func (a *app) runWithPeer(cmd *cobra.Command, need need, fn func(context.Context
 	return a.connectAndRun(ctx, s, need, fn)
 }
 
-// connectAndRun calls fn with the running peer, or with one that it starts, and that other commands can then use as
-// well. If that peer stops and fn returns fault.ErrGone, connectAndRun calls fn again with another peer; a download
-// then resumes from its partial file. If fn can't be repeated safely, it must return another error.
+// connectAndRun calls fn with the running peer. If there is none, it starts one, which other commands can then use as well.
+// If the peer stops and fn returns fault.ErrGone, fn is called again with another peer; a download then resumes from its
+// partial file. If fn can't be repeated safely, it must return another error.
 func (a *app) connectAndRun(ctx context.Context, s *settings, need need, fn func(context.Context, *session) error) error {
 	var err error
 	for range retriesMax {
@@ -82,7 +82,7 @@ func (a *app) connectAndRun(ctx context.Context, s *settings, need need, fn func
 			awaitReplacementPeer(ctx, s.home)
 			continue
 		}
-		a.warnIgnoredFlags(ctx, s, use.Client)
+		a.applyOrWarnAboutFlags(ctx, s, use.Client)
 		err = fn(ctx, use)
 		use.Close()
 		if !isDaemonStopped(err) || ctx.Err() != nil {
@@ -139,9 +139,9 @@ func (a *app) connectOrStartPeer(ctx context.Context, s *settings, need need) (*
 	return nil, cmp.Or(ctx.Err(), locked)
 }
 
-// openExclusivePeer opens a peer for a command that must run the only peer of the data directory. It returns an error
-// immediately if a daemon is running. It replaces a peer that another command has started for itself, as soon as that
-// peer has done what only it can do.
+// openExclusivePeer opens a peer in this process, and never uses a running one. If a daemon is running, it returns an error
+// immediately. If another command has started a temporary peer, that peer is replaced. It may first finish the work that the
+// new peer can't continue.
 func (a *app) openExclusivePeer(ctx context.Context, s *settings, need need) (*ownPeer, error) {
 	use, err := a.connectOrStartPeer(ctx, s, need)
 	for noted := false; err == nil && use.own == nil && use.Hello().Temporary; use, err = a.connectOrStartPeer(ctx, s, need) {
@@ -171,7 +171,7 @@ var commandSettings = []string{"timeout", "capacity", "partial_ok", "sync"}
 
 // isIgnoredByDaemon reports whether a setting was given as a flag, and applies only to a peer that this command starts.
 func (s *settings) isIgnoredByDaemon(key string) bool {
-	return s.values[key].isFlag() && !slices.Contains(commandSettings, key) && !(key == "peer" && s.peersInRequest) && !(key == "web_page" && s.pageInRequest)
+	return s.values[key].isFromFlag() && !slices.Contains(commandSettings, key) && !(key == "peer" && s.peersInRequest) && !(key == "web_page" && s.pageInRequest)
 }
 
 // hasFlagsDaemonIgnores reports whether a daemon would ignore a flag of this command.
@@ -179,8 +179,9 @@ func (s *settings) hasFlagsDaemonIgnores() bool {
 	return slices.ContainsFunc(settingTable, func(row setting) bool { return row.key != "ipfs" && s.isIgnoredByDaemon(row.key) })
 }
 
-// warnIgnoredFlags warns about flags that have no effect because the daemon uses its own settings.
-func (a *app) warnIgnoredFlags(ctx context.Context, s *settings, running *control.Client) {
+// applyOrWarnAboutFlags warns about flags that have no effect, because the daemon uses its own settings. The exception is
+// --ipfs for a command that shares nothing: the daemon is then told to join the IPFS network.
+func (a *app) applyOrWarnAboutFlags(ctx context.Context, s *settings, running *control.Client) {
 	var flags, lines []string
 	onlyLimits := true
 	for _, row := range settingTable {
@@ -248,8 +249,8 @@ func (s *settings) hideSecrets() {
 // tokenMaxBytes limits the size of a token file. A larger file is probably the wrong one.
 const tokenMaxBytes = 4096
 
-// daemonAPIToken returns the configured API token if this command runs a daemon, otherwise an empty text. Other
-// commands don't read the token file, because it may be readable only by the daemon's user.
+// daemonAPIToken returns the configured API token if this command runs a peer that serves, such as a daemon, otherwise "".
+// Other commands don't read the token file, because it may be readable only by the daemon's user.
 func (s *settings) daemonAPIToken(need need) (string, error) {
 	file := s.values["api_token_file"].joinedText()
 	if need.service != api.ServiceServing || s.apiToken == "" && file == "" {

@@ -140,16 +140,16 @@ func parseList[T any](s *settings, key string, field *[]T, parse func(string) (T
 	return nil
 }
 
-// peersToAsk returns the addresses in the setting "peer". The caller adds them to its request, so that a
+// takePeersForRequest returns the addresses in the setting "peer". The caller adds them to its request, so that a
 // running daemon asks these peers first. Call it before connecting, or the command warns that --peer is ignored.
-func (s *settings) peersToAsk() []string {
+func (s *settings) takePeersForRequest() []string {
 	s.peersInRequest = true
 	return s.values["peer"].texts
 }
 
-// webPageSetting returns the setting "web_page". The caller adds it to its request, so that a running daemon uses
-// this page as well.
-func (s *settings) webPageSetting() string {
+// takeWebPageForRequest returns the setting "web_page". The caller adds it to its request, so that a running daemon
+// uses this page as well.
+func (s *settings) takeWebPageForRequest() string {
 	s.pageInRequest = true
 	return s.webPage
 }

@@ -29,7 +29,7 @@ func (st settingsStore) findAutostart() autostart {
 }
 
 func (st settingsStore) Read() (*control.Settings, error) {
-	ipfs, err := st.saveIPFSSetting(nil)
+	ipfs, err := st.readOrSaveIPFSSetting(nil)
 	if err != nil { // the user must still see the other settings; a change reports the error
 		ipfs = st.ipfs
 	}
@@ -58,14 +58,14 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 		return err
 	}
 	if req.Autostart == nil {
-		return writeConfig(st.configPath(), values)
+		return saveConfigValues(st.configPath(), values)
 	}
 	start := st.findAutostart()
 	was := start.isEnabled()
 	if err := st.app.switchAutostart(start, st.settings, *req.Autostart); err != nil {
 		return err
 	}
-	if err := writeConfig(st.configPath(), values); err != nil {
+	if err := saveConfigValues(st.configPath(), values); err != nil {
 		return errors.Join(err, st.app.switchAutostart(start, st.settings, was))
 	}
 	return nil
@@ -92,22 +92,22 @@ func (s *settings) checkNotOverridden(values map[string]any) error {
 	return nil
 }
 
-// saveIPFSSetting saves the setting ipfs, unless the argument is nil. It returns whether the peer will use the
-// public IPFS network after its next start.
-func (s *settings) saveIPFSSetting(on *bool) (next bool, err error) {
+// readOrSaveIPFSSetting saves on as the setting ipfs. If on is nil, it only reads the setting. It returns whether the peer
+// will use the public IPFS network after its next start.
+func (s *settings) readOrSaveIPFSSetting(on *bool) (onAtNextStart bool, err error) {
 	if on != nil {
 		values := map[string]any{"ipfs": *on}
 		if err := s.checkNotOverridden(values); err != nil {
 			return s.ipfs, err
 		}
-		return *on, writeConfig(s.configPath(), values)
+		return *on, saveConfigValues(s.configPath(), values)
 	}
 	if s.findOverride("ipfs").By != "" {
 		return s.ipfs, nil
 	}
 	file, err := readConfig(s.configPath())
-	next, _ = strconv.ParseBool(strings.Join(file["ipfs"], "")) // false if it is not set
-	return next, err
+	onAtNextStart, _ = strconv.ParseBool(strings.Join(file["ipfs"], "")) // false if it is not set
+	return onAtNextStart, err
 }
 
 // formatRate returns a rate as a person would write it into config.toml.
@@ -129,7 +129,7 @@ func parseLanguage(tag string) (string, error) {
 	return tag, nil
 }
 
-func errLockedBy(lock control.SettingLock) error {
+func autostartLockedError(lock control.SettingLock) error {
 	if lock.By == control.LockedUnsupported {
 		return fault.Errorf(fault.Refused, "this peer can't start automatically here: that needs an ordinary daemon, and a desktop or systemd").OfKind("setting_locked")
 	}

@@ -31,7 +31,7 @@ func (a *app) spoolStdin(ctx context.Context, name string) (path string, clean f
 		a.printNote("type the text to send, and press %s at the end", end)
 	}
 	parent := os.TempDir()
-	removeSpools(parent)
+	removeAbandonedSpools(parent)
 	dir, lock, err := createSpoolDir(parent)
 	if dir != "" {
 		clean = func() {
@@ -44,12 +44,12 @@ func (a *app) spoolStdin(ctx context.Context, name string) (path string, clean f
 			WithHint("choose another directory: TMPDIR=DIR p2pshare send -")
 	}
 	if err != nil {
-		return "", clean, spoolError(err, parent)
+		return "", clean, explainFullSpoolDisk(err, parent)
 	}
 	path = filepath.Join(dir, spoolFiles, cmp.Or(name, stdinName))
 	f, err := osfile.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return "", clean, spoolError(err, parent)
+		return "", clean, explainFullSpoolDisk(err, parent)
 	}
 	copied := make(chan error, 1) // the copy may block forever, so it is abandoned if ctx ends; the process then exits
 	go func() {
@@ -61,7 +61,7 @@ func (a *app) spoolStdin(ctx context.Context, name string) (path string, clean f
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
-	return path, clean, spoolError(err, parent)
+	return path, clean, explainFullSpoolDisk(err, parent)
 }
 
 // A spool is a temporary directory. Its subdirectory spoolFiles has the data from standard input. The process
@@ -79,15 +79,15 @@ func createSpoolDir(parent string) (dir string, lock *flock.Flock, err error) {
 			return "", nil, err
 		}
 		lock = flock.New(filepath.Join(dir, spoolLock))
-		if locked, err := lock.TryLock(); locked || err != nil { // an error means that there are no file locks here; removeSpools then deletes nothing
+		if locked, err := lock.TryLock(); locked || err != nil { // an error means that there are no file locks here; removeAbandonedSpools then deletes nothing
 			return dir, lock, os.Mkdir(filepath.Join(dir, spoolFiles), 0o700)
-		} // try again, because removeSpools in another process has just locked and deleted the directory
+		} // try again, because removeAbandonedSpools in another process has just locked and deleted the directory
 	}
 }
 
-// removeSpools deletes temporary copies of standard input that earlier processes of this user have left
+// removeAbandonedSpools deletes temporary copies of standard input that earlier processes of this user have left
 // behind.
-func removeSpools(parent string) {
+func removeAbandonedSpools(parent string) {
 	dirs, _ := filepath.Glob(filepath.Join(parent, spoolPrefix+"*"))
 	for _, dir := range dirs {
 		path := filepath.Join(dir, spoolLock)
@@ -106,7 +106,7 @@ func removeSpools(parent string) {
 	}
 }
 
-func spoolError(err error, dir string) error {
+func explainFullSpoolDisk(err error, dir string) error {
 	if errors.Is(err, errno.NoSpace) || errors.Is(err, errno.QuotaExceeded) {
 		return fault.Errorf(fault.NoSpace, "standard input does not fit into %s", share.Escape(dir)).
 			WithHint("choose a directory on another disk: TMPDIR=DIR p2pshare send -")

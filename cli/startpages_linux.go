@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unmapProgram releases the memory pages of the program file. They remain in the system's page cache.
-func unmapProgram() {
+// releaseProgramPages releases the memory pages of the program file. They remain in the system's page cache.
+func releaseProgramPages() {
 	program, err := os.Readlink("/proc/self/exe")
 	if err != nil {
 		return

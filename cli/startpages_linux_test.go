@@ -27,7 +27,7 @@ func programPages(t *testing.T) int {
 
 func TestUnmapProgramReducesMemory(t *testing.T) {
 	before := programPages(t)
-	unmapProgram()
+	releaseProgramPages()
 	if after := programPages(t); after >= before {
 		t.Errorf("%d kB of the program are there, and were %d before", after, before)
 	}

@@ -2,5 +2,5 @@
 
 package cli
 
-// unmapProgram does nothing, because only Linux supports it.
-func unmapProgram() {}
+// releaseProgramPages does nothing, because only Linux supports it.
+func releaseProgramPages() {}

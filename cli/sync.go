@@ -135,13 +135,13 @@ func (a *app) runSync(cmd *cobra.Command, args []string, f syncFlags) (err error
 		return commandUsageError(cmd, "--expire is for the device that makes the code")
 	}
 	req.Expire = f.expire.Seconds()
-	return a.serveSync(cmd, req)
+	return a.requestSyncAndWatch(cmd, req)
 }
 
 func (a *app) stopSyncing(ctx context.Context, use *session, dir string) error {
 	d, err := use.StopSync(ctx, dir)
 	if err == nil {
-		a.printResult(d, "stopped   %s; its files stay, here and on the other devices", a.folderText(d.Dir))
+		a.printResult(d, "stopped   %s; its files stay, here and on the other devices", a.tildePathText(d.Dir))
 	}
 	return err
 }
@@ -151,7 +151,7 @@ func (a *app) removeDevice(ctx context.Context, use *session, req control.SyncRe
 	if err != nil {
 		return err
 	}
-	a.printResult(d, "removed   %s from %s; the files that it has stay there", d.Removed.Name, a.folderText(d.Dir))
+	a.printResult(d, "removed   %s from %s; the files that it has stay there", d.Removed.Name, a.tildePathText(d.Dir))
 	if d.IsIdle() {
 		a.printNote("the other devices learn of it when p2pshare daemon runs here; until then they still sync with %s", d.Removed.Name)
 	} else {
@@ -160,14 +160,15 @@ func (a *app) removeDevice(ctx context.Context, use *session, req control.SyncRe
 	return nil
 }
 
-// serveSync sends a request that needs a peer that syncs. If the command has started that peer, it runs until Ctrl-C.
-func (a *app) serveSync(cmd *cobra.Command, req control.SyncRequest) error {
+// requestSyncAndWatch sends a request that needs a peer that syncs, and then prints what happens to the folders. If the
+// command has started that peer itself, the command runs until Ctrl-C.
+func (a *app) requestSyncAndWatch(cmd *cobra.Command, req control.SyncRequest) error {
 	s, err := a.readSettings(cmd)
 	if err != nil {
 		return err
 	}
 	if s.sharesNothing = true; req.Code != "" {
-		req.Peers = s.peersToAsk()
+		req.Peers = s.takePeersForRequest()
 	}
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()
@@ -237,15 +238,15 @@ func (a *app) requestSync(ctx context.Context, use *session, req control.SyncReq
 	return d, err
 }
 
-// noteTemporaryNetworkSettings tells the user if the way in which this peer finds devices on other networks
-// ends with its process.
+// noteTemporaryNetworkSettings warns if this peer finds devices on other networks by settings that are not saved in
+// config.toml, because they end with its process.
 func (a *app) noteTemporaryNetworkSettings(ctx context.Context, use *session) {
 	s := use.settings
 	saved, _ := readConfig(s.configPath()) // ignore the error: readSettings has read the file already
 	var lines []string
 	for _, row := range settingTable {
 		v := s.values[row.key]
-		if use.own != nil && v.isFlag() && len(saved[row.key]) == 0 && (row.key == "bootstrap" || s.ipfs && (row.key == "ipfs" || row.key == "ipfs_peer")) {
+		if use.own != nil && v.isFromFlag() && len(saved[row.key]) == 0 && (row.key == "bootstrap" || s.ipfs && (row.key == "ipfs" || row.key == "ipfs_peer")) {
 			lines = append(lines, configLine(row, v.texts))
 		}
 	}
@@ -268,14 +269,14 @@ func (a *app) listSynced(ctx context.Context, use *session) error {
 	}
 	width := 0
 	for _, d := range dirs {
-		width = max(width, displayWidth(a.folderText(d.Dir)))
+		width = max(width, displayWidth(a.tildePathText(d.Dir)))
 	}
 	for _, d := range dirs {
 		if a.json {
 			a.bufferJSON(*d)
 			continue
 		}
-		name := a.folderText(d.Dir)
+		name := a.tildePathText(d.Dir)
 		fmt.Fprintf(a.out, "%s%s  %s\n", name, strings.Repeat(" ", width-displayWidth(name)), syncStateText(d, true))
 		for _, line := range slices.Concat(a.attentionLines(d), syncSetupLines(d)) {
 			fmt.Fprintln(a.out, line)
@@ -295,11 +296,11 @@ func readSynced(ctx context.Context, use *session) (dirs []*control.SyncedDir, _
 }
 
 func completeSyncedDirs(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Synced(ctx), func(d control.SyncedDir) { add(d.Dir, "") })
+	forEachUntilError(c.Synced(ctx), func(d control.SyncedDir) { add(d.Dir, "") })
 }
 
 func completeSyncedDevices(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachLine(c.Synced(ctx), func(d control.SyncedDir) {
+	forEachUntilError(c.Synced(ctx), func(d control.SyncedDir) {
 		for _, device := range d.Devices {
 			add(nameUnlessFlagLike(device.Name, device.Peer.String()), d.Dir)
 		}

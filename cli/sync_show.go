@@ -46,17 +46,17 @@ func (a *app) printJoined(d *control.SyncedDir) {
 	if d.Copies > 0 {
 		kept = "; where files were different, both versions are kept"
 	}
-	a.printInfo("joined    %s with %s%s", a.folderText(d.Dir), strings.Join(names, ", "), kept)
+	a.printInfo("joined    %s with %s%s", a.tildePathText(d.Dir), strings.Join(names, ", "), kept)
 	a.printSynced(d, syncStateText(d, false))
 }
 
 // printSynced prints the path of a folder and the given text, and below them its question, conflict copies and problems.
 func (a *app) printSynced(d *control.SyncedDir, text string) {
-	a.printResult(d, "%s", strings.Join(append([]string{"syncs     " + a.folderText(d.Dir) + "  " + text}, a.attentionLines(d)...), "\n"))
+	a.printResult(d, "%s", strings.Join(append([]string{"syncs     " + a.tildePathText(d.Dir) + "  " + text}, a.attentionLines(d)...), "\n"))
 }
 
-// folderText returns a path for printing, with ~ for the user's home directory.
-func (a *app) folderText(dir string) string {
+// tildePathText returns a path for printing, with ~ for the user's home directory.
+func (a *app) tildePathText(dir string) string {
 	if rest, err := filepath.Rel(a.userHome(), dir); err == nil && filepath.IsLocal(rest) && rest != "." {
 		dir = "~/" + filepath.ToSlash(rest)
 	}
@@ -65,7 +65,7 @@ func (a *app) folderText(dir string) string {
 
 // folderArgument returns a path as an argument of a command that the user can copy.
 func (a *app) folderArgument(dir string) string {
-	if rest, ok := strings.CutPrefix(a.folderText(dir), "~/"); ok && quoteForShell(rest) == rest {
+	if rest, ok := strings.CutPrefix(a.tildePathText(dir), "~/"); ok && quoteForShell(rest) == rest {
 		return "~/" + rest
 	}
 	return quoteForShell(dir)
@@ -75,8 +75,8 @@ func folderSizeText(d *control.SyncedDir) string {
 	return plural(int(d.Files), "file") + ", " + sizeText(d.Size)
 }
 
-// syncStateText returns the state of a folder and of its devices in one line. Only if detailed is true, it has the parts that
-// change all the time: which devices lack changes, and how long ago the others were here.
+// syncStateText returns the state of a folder and of its devices in one line. If detailed is true, the line also has the
+// parts that change all the time: which devices lack changes, and when offline devices were last seen.
 func syncStateText(d *control.SyncedDir, detailed bool) string {
 	state := map[share.FollowState]string{share.FollowCurrent: "up to date", share.FollowUpdating: "updating",
 		share.FollowWaiting: "waits: " + d.Problem, share.FollowAsking: "asks: " + d.Problem}[d.State]

@@ -17,7 +17,8 @@ import (
 // has expired.
 const invitationEvery = 500 * time.Millisecond
 
-// joinMax is how long it may take until a device that has used up the code is listed.
+// joinMax is how long the command waits for a new device after the code has disappeared. A device uses up the code before it
+// is listed.
 const joinMax = 2 * time.Second
 
 // syncWatcher prints what happens to the synced folders after a request.
@@ -33,20 +34,21 @@ type syncWatcher struct {
 	releaseKeys func()
 }
 
-// run watches the peer of this command until ctx ends. It watches a daemon only on a terminal, and only until the code is used.
+// run prints changes of the synced folders. With the command's own peer, it does so until ctx ends. With a daemon, it does
+// so only on a terminal, and only while the code is open.
 func (w *syncWatcher) run(ctx context.Context) (err error) {
 	a, own := w.app, w.use.own
 	onTerminal := a.isInteractive() && isTerminal(a.io.Out)
 	w.releaseKeys = func() {}
 	defer func() { w.releaseKeys() }()
 	if w.invited != nil {
-		w.printInitialCodeRange(ctx, onTerminal)
+		w.printReachAndReadKeys(ctx, onTerminal)
 	}
 	switch {
 	case own != nil:
 		a.printNote("syncing until Ctrl-C; p2pshare daemon continues it, and p2pshare service install starts the daemon automatically")
 		a.serveUntilReplaced(ctx, own, "syncing a folder", func(ctx context.Context) {
-			if err = w.printChanges(ctx); ctx.Err() != nil || own.control.IsReplaced() {
+			if err = w.watchFoldersAndKeys(ctx); ctx.Err() != nil || own.control.IsReplaced() {
 				err = nil
 			}
 		})
@@ -56,14 +58,14 @@ func (w *syncWatcher) run(ctx context.Context) (err error) {
 		return ctx.Err()
 	case onTerminal && w.invited != nil:
 		a.printNote("waiting for the other device; after Ctrl-C the code still works")
-		return w.printChanges(ctx)
+		return w.watchFoldersAndKeys(ctx)
 	}
 	return nil
 }
 
-// printInitialCodeRange prints where the code works. If the user has not chosen how to meet peers on other
-// networks, it says how.
-func (w *syncWatcher) printInitialCodeRange(ctx context.Context, onTerminal bool) {
+// printReachAndReadKeys prints where the code works. If the user has not chosen how to find peers on other networks, it also
+// says how to reach them. On a terminal that is the key i, so it starts reading keys.
+func (w *syncWatcher) printReachAndReadKeys(ctx context.Context, onTerminal bool) {
 	a, text := w.app, reachText(w.invited.Reach)
 	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.settings.lacksWANChoice() {
 		if onTerminal && w.startReadingKeys(ctx) {
@@ -75,7 +77,7 @@ func (w *syncWatcher) printInitialCodeRange(ctx context.Context, onTerminal bool
 	a.printInfo("reach     %s", text)
 }
 
-func (w *syncWatcher) startReadingKeys(ctx context.Context) bool {
+func (w *syncWatcher) startReadingKeys(ctx context.Context) (started bool) {
 	restore, err := enableSingleKeyInput(w.app.io.In)
 	if err != nil {
 		return false
@@ -90,7 +92,7 @@ func (w *syncWatcher) stopReadingKeys() {
 	w.releaseKeys()
 }
 
-func (w *syncWatcher) printChanges(ctx context.Context) error {
+func (w *syncWatcher) watchFoldersAndKeys(ctx context.Context) error {
 	for {
 		var changed <-chan struct{}
 		if w.use.own != nil {
@@ -114,7 +116,7 @@ func (w *syncWatcher) printChanges(ctx context.Context) error {
 		case <-again:
 		case key := <-w.keys:
 			if key == 'i' || key == 'I' {
-				w.enableIPFS(ctx)
+				w.joinIPFSAndSaveSetting(ctx)
 			}
 		case <-ctx.Done():
 			return ctx.Err()
@@ -133,10 +135,10 @@ func (w *syncWatcher) printFolder(d *control.SyncedDir) {
 		w.printed[d.Dir] = describe(before)
 	}
 	for _, name := range devicesOnlyIn(d, before) {
-		a.printInfo("joined    %s with %s", a.folderText(d.Dir), name)
+		a.printInfo("joined    %s with %s", a.tildePathText(d.Dir), name)
 	}
 	for _, name := range devicesOnlyIn(before, d) {
-		a.printInfo("left      %s no longer syncs %s", name, a.folderText(d.Dir))
+		a.printInfo("left      %s no longer syncs %s", name, a.tildePathText(d.Dir))
 	}
 	if text := describe(d); w.use.own != nil && d.State != share.FollowUpdating && text != w.printed[d.Dir] {
 		w.printed[d.Dir] = text
@@ -155,7 +157,7 @@ func devicesOnlyIn(d, other *control.SyncedDir) (names []string) {
 }
 
 // printInvitationNews prints the news about the code of this command, and reports whether that code is still open.
-func (w *syncWatcher) printInvitationNews(dirs []*control.SyncedDir) (open bool) {
+func (w *syncWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpen bool) {
 	a, before := w.app, w.invited
 	if before == nil {
 		return false
@@ -180,8 +182,9 @@ func (w *syncWatcher) printInvitationNews(dirs []*control.SyncedDir) (open bool)
 	return false
 }
 
-// enableIPFS joins the IPFS network, and saves the setting, because the devices must also meet after a restart.
-func (w *syncWatcher) enableIPFS(ctx context.Context) {
+// joinIPFSAndSaveSetting joins the IPFS network, and saves the setting, because the devices must also meet
+// after a restart.
+func (w *syncWatcher) joinIPFSAndSaveSetting(ctx context.Context) {
 	w.stopReadingKeys()
 	w.app.printInfo("reach     on this network; looking for servers of the IPFS network")
 	if _, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{Now: true, On: new(true)}); err != nil && ctx.Err() == nil {

@@ -35,7 +35,7 @@ func (a *app) runUI(cmd *cobra.Command, browser bool) error {
 	return a.runPeerWithRestarts(cmd, func(ctx context.Context, s *settings, again bool) (up bool, err error) {
 		err = a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
 			if !again { // after a restart, the open page is still logged in
-				if err := a.openInterface(ctx, use, browser); err != nil {
+				if err := a.printAndOpenLoginURL(ctx, use, browser); err != nil {
 					return err
 				}
 			}
@@ -55,8 +55,8 @@ func (a *app) runUI(cmd *cobra.Command, browser bool) error {
 	})
 }
 
-// openInterface prints an address that logs in to the web interface, and opens it if browser is true.
-func (a *app) openInterface(ctx context.Context, use *session, browser bool) error {
+// printAndOpenLoginURL prints an address that logs in to the web interface, and opens it if browser is true.
+func (a *app) printAndOpenLoginURL(ctx context.Context, use *session, browser bool) error {
 	session, err := use.NewSession(ctx)
 	if err != nil {
 		return err
@@ -87,9 +87,9 @@ func loopbackUIPort(s *control.Session) string {
 	return u.Port()
 }
 
-// Other users of this machine can read the URL in the list of processes, so the login code in it works only
-// once, and for one minute.
-func (a *app) openBrowser(url string) bool {
+// openBrowser opens url in the user's browser. Other users of this machine can read the URL in the list of processes. This
+// is why its login code works only once, and for one minute.
+func (a *app) openBrowser(url string) (started bool) {
 	open := exec.Command(findProgram("xdg-open"), url)
 	switch {
 	case runtime.GOOS == "darwin":

@@ -55,7 +55,7 @@ func (a *app) printServingEvents(ctx context.Context, s *settings, own *ownPeer)
 				a.printNote("nothing is shared any more: Ctrl-C ends this command")
 			}
 			if !a.json && !a.quiet {
-				g.printChanges()
+				g.printUploads()
 			}
 		}
 	}
@@ -72,8 +72,8 @@ func (g *uploadPrinter) hasBecomeEmpty() bool {
 	return err == nil && stats.Shares == 0
 }
 
-// printChanges prints the uploads that ended since the last call, and the progress of current ones.
-func (g *uploadPrinter) printChanges() {
+// printUploads prints the uploads that ended since the last call, and the progress of current ones.
+func (g *uploadPrinter) printUploads() {
 	ended, err := g.own.library.EndedUploads()
 	if err != nil {
 		return // the catalog can't be read, so there is nothing to print

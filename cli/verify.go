@@ -30,7 +30,7 @@ are never changed: if a shared file no longer matches, this peer stops serving i
 			}
 			ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 			defer cancel()
-			req := control.VerifyRequest{Peers: s.peersToAsk()}
+			req := control.VerifyRequest{Peers: s.takePeersForRequest()}
 			if len(args) == 1 {
 				if req.What, err = absoluteIfPath(args[0]); err != nil {
 					return err
@@ -39,14 +39,14 @@ are never changed: if a shared file no longer matches, this peer stops serving i
 					return commandUsageError(cmd, "an empty WHAT")
 				}
 			}
-			return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.verifyShares(ctx, use, req) })
+			return a.connectAndRun(ctx, s, needNetwork, func(ctx context.Context, use *session) error { return a.verifyAndRepair(ctx, use, req) })
 		},
 	}
 	addNetworkFlags(cmd)
 	return cmd
 }
 
-func (a *app) verifyShares(ctx context.Context, use *session, req control.VerifyRequest) error {
+func (a *app) verifyAndRepair(ctx context.Context, use *session, req control.VerifyRequest) error {
 	show := a.newProgress()
 	done, err := use.Verify(ctx, req, func(e api.Event) {
 		if v, ok := e.(*control.Verified); ok {
@@ -58,7 +58,7 @@ func (a *app) verifyShares(ctx context.Context, use *session, req control.Verify
 	})
 	show.eraseBar()
 	if err != nil {
-		return hintForShare(ctx, use, req.What, err)
+		return addNotSharedHint(ctx, use, req.What, err)
 	}
 	a.printResult(done, "%s read, in %s: %s", sizeText(done.Read), plural(int(done.Contents), "content"), damageText(done.Damaged, done.Repaired))
 	return nil

@@ -43,7 +43,7 @@ they are an earlier version of this page.`,
 }
 
 func (a *app) runWeb(cmd *cobra.Command, output string, force bool) error {
-	home, err := a.findHome(cmd)
+	home, err := a.findDataDirectory(cmd)
 	if err != nil {
 		return err
 	}

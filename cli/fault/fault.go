@@ -322,8 +322,8 @@ func Of(err error) *Error {
 	return e
 }
 
-// markOutcomeUnknown is called if it is unknown whether a change to a group was made. It adds this to the message,
-// and replaces the code NoQuorum, which promises that nothing was changed.
+// markOutcomeUnknown adds to e that a change to a group may or may not have been made. It replaces the code NoQuorum by
+// Timeout, because NoQuorum promises that nothing was changed.
 func (e *Error) markOutcomeUnknown() {
 	switch e.Code {
 	case NoQuorum:

@@ -43,7 +43,7 @@ func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.N
 	for _, m := range all {
 		contents = append(contents, archiveItem{m, string(m.Name)})
 	}
-	g.respond(w, r, func() error { return g.serveArchive(w, r, name, contents, g.openOptions()) })
+	g.serveWithinLimit(w, r, func() error { return g.serveArchive(w, r, name, contents, g.openOptions()) })
 }
 
 // serveArchive sends several items as one archive, which archiver creates while sending. A first pass without the
@@ -108,7 +108,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 // this.
 //
 // Source: RFC 9110, section 13.2.2.
-func evaluatePreconditions(r *http.Request, tag string) int {
+func evaluatePreconditions(r *http.Request, tag string) (status int) {
 	names := func(header string, weak bool) bool {
 		return slices.ContainsFunc(strings.Split(strings.Join(r.Header.Values(header), ","), ","), func(s string) bool {
 			if s = strings.TrimSpace(s); weak {
@@ -151,7 +151,7 @@ func (g *Gateway) archiveEntries(r *http.Request, contents []archiveItem, o shar
 	}
 }
 
-func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenOptions, yield func(archiveEntry, error) bool) bool {
+func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenOptions, yield func(archiveEntry, error) bool) (more bool) {
 	m := c.meant
 	timeOf, end := g.cfg.Library.Times(m)
 	defer end()

@@ -12,8 +12,8 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// archiver writes a ZIP archive as a stream that can also be read as a stream. The checksum of a file follows
-// its data, and Java, Android and funzip support this only if the data marks its own end. Files are therefore
+// archiver writes a ZIP archive as a stream, so the checksum of a file follows its data. Java, Android and funzip
+// also read an archive as a stream, and support this order only if the data marks its own end. Files are therefore
 // written as deflate blocks, but without compression, because most large files are already compressed. This
 // way the length of the archive is known in advance, and equal content produces equal archives.
 //

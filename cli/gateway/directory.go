@@ -55,11 +55,11 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 	}
 	in := preferredLanguageTexts(r)
 	view := folderView{Texts: in, Style: template.CSS(g.cfg.Style), Title: share.Escape(cmp.Or(string(m.Name), m.ID.String())),
-		Archive: hrefAttr(g.directoryURL(m, m.Path, "format=zip")), Above: g.parentLinks(m, in.Say("all"))}
+		Archive: hrefAttr(g.entryURL(m, m.Path, "format=zip")), Above: g.parentLinks(m, in.Say("all"))}
 	timeOf, end := g.cfg.Library.Times(m)
 	defer end()
 	for _, e := range rows {
-		x := folderEntry{Name: share.Escape(e.name), Href: hrefAttr(g.directoryURL(m, e.path)), Dir: e.dir}
+		x := folderEntry{Name: share.Escape(e.name), Href: hrefAttr(g.entryURL(m, e.path)), Dir: e.dir}
 		if !e.dir {
 			x.Size = in.Size(e.entry.Size)
 			if at := timeOf(e.path); !at.IsZero() {
@@ -69,7 +69,7 @@ func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.M
 		view.Entries = append(view.Entries, x)
 	}
 	if more {
-		view.More = hrefAttr(g.directoryURL(m, m.Path, "from="+strconv.Itoa(from+pageRows)))
+		view.More = hrefAttr(g.entryURL(m, m.Path, "from="+strconv.Itoa(from+pageRows)))
 	}
 	out := bufio.NewWriter(&patientWriter{ResponseWriter: w})
 	defer out.Flush()
@@ -103,24 +103,24 @@ var folderPage string
 // folderTemplate is parsed when it is first used, because most commands don't need it.
 var folderTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("folder").Parse(folderPage)) })
 
-func (g *Gateway) parentLinks(m share.Meant, top string) (all []folderEntry) {
+func (g *Gateway) parentLinks(m share.Meant, topName string) (all []folderEntry) {
 	if m.Path == "" {
 		return nil
 	}
-	all = append(all, folderEntry{Name: top, Href: hrefAttr(g.directoryURL(m, ""))})
+	all = append(all, folderEntry{Name: topName, Href: hrefAttr(g.entryURL(m, ""))})
 	parts := strings.Split(string(m.Path), "/")
 	for i := 1; i < len(parts); i++ {
-		all = append(all, folderEntry{Name: share.Escape(parts[i-1]), Href: hrefAttr(g.directoryURL(m, share.Path(strings.Join(parts[:i], "/"))))})
+		all = append(all, folderEntry{Name: share.Escape(parts[i-1]), Href: hrefAttr(g.entryURL(m, share.Path(strings.Join(parts[:i], "/"))))})
 	}
 	return all
 }
 
-func (g *Gateway) directoryURL(m share.Meant, p share.Path, more ...string) string {
+func (g *Gateway) entryURL(m share.Meant, p share.Path, queryParams ...string) string {
 	var query []string
 	if p != "" {
 		query = append(query, "path="+url.QueryEscape(string(p)))
 	}
-	query = append(query, more...)
+	query = append(query, queryParams...)
 	return strings.TrimSuffix(cmp.Or(g.cfg.Base, "/b3/"+m.ID.Hex())+"?"+strings.Join(query, "&"), "?")
 }
 
@@ -146,8 +146,8 @@ func forEachChild(entries iter.Seq2[share.Entry, error], in share.Path, fn func(
 	return nil
 }
 
-// relativeTo returns the path p relative to one of its parent directories. An empty path of the parent directory
-// means the top, so that the result is p itself.
-func relativeTo(in, p share.Path) string {
-	return strings.TrimPrefix(strings.TrimPrefix(string(p), string(in)), "/")
+// relativeTo returns the path p relative to the directory parent, which contains p. If parent is empty, the result is p
+// itself.
+func relativeTo(parent, p share.Path) string {
+	return strings.TrimPrefix(strings.TrimPrefix(string(p), string(parent)), "/")
 }

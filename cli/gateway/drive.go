@@ -91,7 +91,7 @@ func requestDrivePath(r *http.Request) string {
 }
 
 func (d *drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	d.gateway.respond(w, r, func() error { return d.serveMethod(w, r) })
+	d.gateway.serveWithinLimit(w, r, func() error { return d.serveMethod(w, r) })
 }
 
 func (d *drive) serveMethod(w http.ResponseWriter, r *http.Request) error {
@@ -169,7 +169,7 @@ func (d *drive) listNeighbors(context.Context) (nodes []*driveNode, err error) {
 			name = n.Alias + " " + id[len(id)-8:]
 		}
 		nodes = append(nodes, &driveNode{name: name, dir: true, at: n.First,
-			list: d.withCache("lan/"+id, d.newPeerShareLister(peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}))})
+			list: d.withCacheAndTimeout("lan/"+id, d.newPeerShareLister(peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}))})
 	}
 	return nodes, nil
 }
@@ -178,7 +178,7 @@ func (d *drive) listPublishers(context.Context) (nodes []*driveNode, err error) 
 	trust, err := d.gateway.cfg.Library.Trust()
 	for _, f := range trust.Friends {
 		nodes = append(nodes, &driveNode{name: string(f.Name), dir: true, at: f.Since,
-			list: d.withCache("publishers/"+f.Peer.String(), d.newPeerShareLister(peer.AddrInfo{ID: f.Peer}))})
+			list: d.withCacheAndTimeout("publishers/"+f.Peer.String(), d.newPeerShareLister(peer.AddrInfo{ID: f.Peer}))})
 	}
 	return nodes, err
 }
@@ -201,7 +201,7 @@ func (d *drive) listGroups(context.Context) (nodes []*driveNode, err error) {
 		return nil, nil
 	}
 	for _, g := range d.gateway.cfg.Coord.Known() {
-		nodes = append(nodes, &driveNode{name: g.Name, dir: true, list: d.withCache("group/"+g.Name, func(ctx context.Context) ([]*driveNode, error) {
+		nodes = append(nodes, &driveNode{name: g.Name, dir: true, list: d.withCacheAndTimeout("group/"+g.Name, func(ctx context.Context) ([]*driveNode, error) {
 			nodes, err := d.listPins(ctx, d.gateway.cfg.Coord.Client(g.ID), coord.ReadOptions{})
 			if err != nil {
 				nodes, err = d.listPins(ctx, d.gateway.cfg.Coord.Client(g.ID), coord.ReadOptions{Stale: true})
@@ -213,8 +213,8 @@ func (d *drive) listGroups(context.Context) (nodes []*driveNode, err error) {
 	return nodes, nil
 }
 
-// unsealPins replaces the sealed pins that this peer can open by their plain files and directories. Those of this
-// peer's owner are first in the list, so that no other pin gets their names in the drive.
+// unsealPins replaces each sealed pin in nodes by its plain file or directory, if this peer can open the pin. The pins of
+// this peer's owner move to the front, so that they keep their names if another pin has the same name.
 func (d *drive) unsealPins(ctx context.Context, group string, nodes []*driveNode) {
 	if d.gateway.cfg.Sealed == nil {
 		return
@@ -261,10 +261,11 @@ func (d *drive) listPins(ctx context.Context, c *coord.Client, o coord.ReadOptio
 	return nodes, nil
 }
 
-// withCache returns a function that caches the results of list for listCacheTime.
-func (d *drive) withCache(key string, list func(context.Context) ([]*driveNode, error)) func(context.Context) ([]*driveNode, error) {
+// withCacheAndTimeout returns a function that calls list with the timeout listTimeout, and caches the result for
+// listCacheTime.
+func (d *drive) withCacheAndTimeout(key string, list func(context.Context) ([]*driveNode, error)) func(context.Context) ([]*driveNode, error) {
 	return func(ctx context.Context) ([]*driveNode, error) {
-		return d.lists.get(key, func() ([]*driveNode, error) {
+		return d.lists.getOrLoad(key, func() ([]*driveNode, error) {
 			ctx, cancel := context.WithTimeout(ctx, listTimeout)
 			defer cancel()
 			return list(ctx)
@@ -293,7 +294,8 @@ func (d *drive) findNode(ctx context.Context, at string) (*driveNode, error) {
 	return n, nil
 }
 
-// listDirCached caches the listings of shared directories by their path in the drive and their content ID.
+// listDirCached lists a directory of the drive. Listings of shared directories are cached by their path in the drive and
+// their content ID.
 func (d *drive) listDirCached(ctx context.Context, at string, n *driveNode) (*driveDir, error) {
 	if n.list != nil {
 		nodes, err := n.list(ctx)

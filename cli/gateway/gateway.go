@@ -112,7 +112,7 @@ func (g *Gateway) serveByID(w http.ResponseWriter, r *http.Request) {
 	if name, err := share.ParseName(r.URL.Query().Get("filename")); err == nil {
 		what.Name = name
 	}
-	g.respond(w, r, func() error { return g.serveRequestedContent(w, r, what, r.PathValue("path")) })
+	g.serveWithinLimit(w, r, func() error { return g.serveRequestedContent(w, r, what, r.PathValue("path")) })
 }
 
 // serveByName serves the file or directory that the request names. The name may contain slashes, as in
@@ -129,7 +129,7 @@ func (g *Gateway) serveByName(w http.ResponseWriter, r *http.Request) {
 		g.serveError(w, r, err)
 		return
 	}
-	g.respond(w, r, func() error { return g.serveRequestedContent(w, r, what, "") })
+	g.serveWithinLimit(w, r, func() error { return g.serveRequestedContent(w, r, what, "") })
 }
 
 func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, what share.What, inside string) (err error) {
@@ -158,9 +158,9 @@ func (g *Gateway) openOptions() share.OpenOptions {
 	return share.OpenOptions{Peers: g.cfg.Peers, StallMax: StallMax}
 }
 
-// respond calls serve, unless too many responses are in progress, and sends its error. serve must return nil once it
-// has begun its response.
-func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, serve func() error) {
+// serveWithinLimit calls serve, and sends its error to the client. If too many responses are in progress, it sends status
+// 503 instead of calling serve. serve must return nil once it has begun its response.
+func (g *Gateway) serveWithinLimit(w http.ResponseWriter, r *http.Request, serve func() error) {
 	select {
 	case g.slots <- struct{}{}:
 		defer func() { <-g.slots }()
@@ -176,7 +176,7 @@ func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, serve func() e
 // Answer serves a result of Look. If the URL has a query parameter "path", Answer serves the file at that
 // path inside the directory.
 func (g *Gateway) Answer(w http.ResponseWriter, r *http.Request, m share.Meant) {
-	g.respond(w, r, func() error {
+	g.serveWithinLimit(w, r, func() error {
 		o := g.openOptions()
 		if inside := r.URL.Query().Get("path"); inside != "" {
 			p, err := share.ParsePath(inside)
@@ -208,7 +208,7 @@ func (g *Gateway) Look(ctx context.Context, what share.What, o share.OpenOptions
 	if !what.ID.IsZero() {
 		return g.cfg.Library.Look(ctx, what, o)
 	}
-	return g.names.get(what.String()+"\x00"+string(o.Path), func() (share.Meant, error) { return g.cfg.Library.Look(ctx, what, o) })
+	return g.names.getOrLoad(what.String()+"\x00"+string(o.Path), func() (share.Meant, error) { return g.cfg.Library.Look(ctx, what, o) })
 }
 
 // cache keeps values for a limited time. It is emptied when it has max values. It is safe for concurrent use.
@@ -225,7 +225,7 @@ type cached[T any] struct {
 	until time.Time
 }
 
-func (c *cache[T]) get(key string, load func() (T, error)) (T, error) {
+func (c *cache[T]) getOrLoad(key string, load func() (T, error)) (T, error) {
 	c.mu.Lock()
 	kept, ok := c.values[key]
 	c.mu.Unlock()
@@ -282,9 +282,9 @@ func (g *Gateway) serveFile(w http.ResponseWriter, r *http.Request, m share.Mean
 	return nil
 }
 
-func awaitFirstByte(r *share.Reader, header string) error {
+func awaitFirstByte(r *share.Reader, rangeHeader string) error {
 	at := int64(0)
-	if ranges, ok := strings.CutPrefix(header, "bytes="); ok {
+	if ranges, ok := strings.CutPrefix(rangeHeader, "bytes="); ok {
 		first, _, _ := strings.Cut(ranges, ",")
 		from, last, _ := strings.Cut(strings.TrimSpace(first), "-")
 		if n, err := strconv.ParseInt(from, 10, 64); err == nil {

@@ -123,16 +123,16 @@ func dropWrongCharset(kind string, file io.ReadSeeker) string {
 	}
 	start := make([]byte, charsetSample)
 	n, err := io.ReadFull(file, start)
-	if _, back := file.Seek(0, io.SeekStart); back != nil || err != nil && err != io.EOF && err != io.ErrUnexpectedEOF || !isUTF8(start[:n], n == len(start)) {
+	if _, back := file.Seek(0, io.SeekStart); back != nil || err != nil && err != io.EOF && err != io.ErrUnexpectedEOF || !looksLikeUTF8(start[:n], n == len(start)) {
 		return base
 	}
 	return kind
 }
 
-// isUTF8 reports whether text is valid UTF-8. If cut is true, the last character may be
+// looksLikeUTF8 reports whether text is valid UTF-8. If cut is true, the last character may be
 // incomplete. Encodings that look like UTF-8 are excluded: ISO-2022-JP, which uses escape
 // sequences, and UTF-16, which contains zeros.
-func isUTF8(text []byte, cut bool) bool {
+func looksLikeUTF8(text []byte, cut bool) bool {
 	if bytes.IndexByte(text, 0) >= 0 || bytes.Contains(text, []byte("\x1b$")) {
 		return false
 	}

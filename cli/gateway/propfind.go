@@ -55,7 +55,7 @@ func (d *drive) davProperties(name string, n *driveNode) []property {
 		property{"getetag", `"` + n.meant.ID.Hex() + `"`})
 }
 
-// With Depth 1, servePropfind also sends the properties of the direct children.
+// servePropfind sends the properties of an entry of the drive. With Depth 1 it also sends those of the direct children.
 func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	depth := r.Header.Get("Depth")
@@ -96,15 +96,15 @@ func (d *drive) servePropfind(w http.ResponseWriter, r *http.Request) {
 	out := bufio.NewWriter(&patientWriter{ResponseWriter: w})
 	defer out.Flush() // ignore errors, which only mean that the connection has failed
 	out.WriteString(xml.Header + `<D:multistatus xmlns:D="DAV:">`)
-	d.writeResponse(out, &asked, at, n)
+	d.writeResponseElement(out, &asked, at, n)
 	for _, name := range dir.names {
-		d.writeResponse(out, &asked, path.Join(at, name), dir.byName[name])
+		d.writeResponseElement(out, &asked, path.Join(at, name), dir.byName[name])
 	}
 	out.WriteString("</D:multistatus>")
 }
 
-// writeResponse writes the response element for one entry of the drive.
-func (d *drive) writeResponse(out *bufio.Writer, asked *propfind, at string, n *driveNode) {
+// writeResponseElement writes the response element for one entry of the drive.
+func (d *drive) writeResponseElement(out *bufio.Writer, asked *propfind, at string, n *driveNode) {
 	found, missing := d.davProperties(strings.TrimPrefix(path.Base(at), "/"), n), ""
 	switch {
 	case asked.Names != nil:

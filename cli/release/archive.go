@@ -22,25 +22,25 @@ const level = 4
 
 func newDeflater(w io.Writer) (io.WriteCloser, error) { return flate.NewWriter(w, level) }
 
-// makeTarGz returns a compressed tar archive of files below the directory root. All files belong to the
-// superuser. If dirs is true, the archive also contains the directories, as dpkg requires. Without them,
-// unpacking does not change the owner and mode of existing directories such as /usr/local/bin.
-func makeTarGz(root string, files []file, made time.Time, dirs bool) ([]byte, error) {
+// makeTarGz returns a compressed tar archive of files below the directory root. All files belong to the superuser. If
+// withDirs is true, the archive also has entries for the directories, as dpkg requires. Other archives leave these entries
+// out, so that unpacking keeps the owner and mode of existing directories such as /usr/local/bin.
+func makeTarGz(root string, files []file, modTime time.Time, withDirs bool) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
 	there := map[string]bool{}
 	for _, f := range files {
 		for _, dir := range parentDirs(root + f.path) {
-			if there[dir] || !dirs {
+			if there[dir] || !withDirs {
 				continue
 			}
 			there[dir] = true
-			if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir, Mode: 0o755, ModTime: made,
+			if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir, Mode: 0o755, ModTime: modTime,
 				Uname: "root", Gname: "root", Format: tar.FormatGNU}); err != nil {
 				return nil, err
 			}
 		}
-		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: root + f.path, Mode: int64(f.permissionBits()), ModTime: made,
+		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: root + f.path, Mode: int64(f.permissionBits()), ModTime: modTime,
 			Size: int64(len(f.data)), Uname: "root", Gname: "root", Format: tar.FormatGNU}); err != nil {
 			return nil, err
 		}
@@ -72,12 +72,12 @@ func parentDirs(name string) (dirs []string) {
 }
 
 // makeZip returns a ZIP archive with the given files in one directory, called root.
-func makeZip(root string, files []file, made time.Time) ([]byte, error) {
+func makeZip(root string, files []file, modTime time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
 	w.RegisterCompressor(zip.Deflate, newDeflater)
 	for _, f := range files {
-		to, err := w.CreateHeader(&zip.FileHeader{Name: path.Join(root, f.path), Method: zip.Deflate, Modified: made})
+		to, err := w.CreateHeader(&zip.FileHeader{Name: path.Join(root, f.path), Method: zip.Deflate, Modified: modTime})
 		if err != nil {
 			return nil, err
 		}
@@ -219,7 +219,7 @@ func debVersion(version string) string {
 	return notInDeb.ReplaceAllString(strings.ReplaceAll(v, "-", "~"), ".") + "-1"
 }
 
-// The gzip header has no file name and no time.
+// gzipBytes compresses data. The gzip header has no file name and no time.
 func gzipBytes(data []byte, level int) ([]byte, error) {
 	var b bytes.Buffer
 	w, err := gzip.NewWriterLevel(&b, level)

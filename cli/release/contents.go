@@ -18,7 +18,7 @@ type file struct {
 }
 
 // makePackages creates the packages for one target in dir, which already contains the program.
-func (r *release) makePackages(source, dir, target, program string) ([]string, error) {
+func (r *release) makePackages(source, dir, target, program string) (fileNames []string, _ error) {
 	files, err := r.packageFiles(source, filepath.Join(dir, program), target)
 	if err != nil {
 		return nil, err

@@ -102,12 +102,12 @@ func listLinkedModules(source, system, arch string) ([]*part, error) {
 		if found[name] == nil {
 			found[name] = &part{name: name, root: root, dirs: []string{root}}
 		}
-		found[name].addDir(l.Dir)
+		found[name].addDirAndParents(l.Dir)
 	}
 	return slices.SortedFunc(maps.Values(found), func(a, b *part) int { return strings.Compare(a.name, b.name) }), nil
 }
 
-func (p *part) addDir(dir string) {
+func (p *part) addDirAndParents(dir string) {
 	for ; len(dir) > len(p.root) && !slices.Contains(p.dirs, dir); dir = filepath.Dir(dir) {
 		p.dirs = append(p.dirs, dir)
 	}

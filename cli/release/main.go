@@ -109,7 +109,7 @@ func (r *release) run(only string) error {
 	g.SetLimit(targetsAtOnce)
 	for i, t := range chosen {
 		g.Go(func() (err error) {
-			if made[i], err = r.makeTarget(t); err != nil {
+			if made[i], err = r.makeAndCheckTarget(t); err != nil {
 				return fmt.Errorf("%s: %w", t, err)
 			}
 			return nil
@@ -134,7 +134,7 @@ func (r *release) run(only string) error {
 		os.WriteFile(filepath.Join(r.out, "B3SUMS"), []byte(b3.String()), 0o644))
 }
 
-// firstYear is the time of the files if the source has no Git history: 2026-01-01.
+// firstYear is the modification time of packaged files if the source has no Git history: 2026-01-01, in seconds since 1970.
 const firstYear = "1767225600"
 
 // sourceDateEpoch returns the modification time for files in packages: SOURCE_DATE_EPOCH if it is set
@@ -154,7 +154,9 @@ func sourceDateEpoch(root string) (time.Time, error) {
 	return time.Unix(seconds, 0).UTC(), nil
 }
 
-func (r *release) makeTarget(target string) ([]string, error) {
+// makeAndCheckTarget creates the files for one target. With -check it builds them a second time from a copy of the source,
+// and compares the results.
+func (r *release) makeAndCheckTarget(target string) (fileNames []string, _ error) {
 	if !r.check {
 		return r.makeTargetFiles(r.root, r.out, target)
 	}
@@ -225,10 +227,10 @@ func commandOutput(dir string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// buildProgram builds the program from the source in dir. It excludes everything that depends on this machine:
-// paths, times, the C compiler, and Go flags from the environment. The build ID depends on the machine, too, but
-// it can't be empty, because Go's linker derives the UUID of macOS programs from it. macOS 26 does not start
-// programs without a UUID, and macOS 15 refuses them the local network.
+// buildProgram builds the program from the source in dir. It excludes everything that depends on this machine: paths, times,
+// the C compiler, and Go flags from the environment. The default build ID also depends on the machine, so it is replaced by
+// the version and the target. It must not be empty, because Go's linker derives the UUID of a macOS program from it. Without
+// a UUID, macOS 26 does not start a program, and macOS 15 denies it the local network.
 func (r *release) buildProgram(dir, path, system, arch string) error {
 	stamp := module + "/cli.stamped=" + r.version + " -buildid=" + r.version + "/" + system + "/" + arch
 	if system == "android" {

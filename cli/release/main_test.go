@@ -75,7 +75,7 @@ func TestCheckFindsWhatComesFromThisMachine(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(dir, "tmp")) // the copy of the source is created there
 	t.Setenv("TMP", filepath.Join(dir, "tmp"))
 	r := release{root: filepath.Join(dir, "here", "source"), out: dir, version: "v0", modTime: time.Unix(1<<30, 0), check: true}
-	if _, err := r.makeTarget("linux/amd64"); err == nil || !strings.Contains(err.Error(), "built twice") {
+	if _, err := r.makeAndCheckTarget("linux/amd64"); err == nil || !strings.Contains(err.Error(), "built twice") {
 		t.Errorf("one = %v, want that the two differ", err)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "tmp", "p2pshare-release-*")); err != nil || len(left) > 0 {
