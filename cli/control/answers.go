@@ -92,7 +92,8 @@ func (s *Server) checkReachabilityAndDisk(r *http.Request) (*Answers, error) {
 	return &Answers{judgeLANReachability(n.LANStatus(), n.Addrs(), len(n.Neighbors()), since), judgeInternetReachability(far), judgeFreeSpace(dir, free)}, nil
 }
 
-// testMulticastEcho tests multicast, unless this peer has received its own since the given time.
+// testMulticastEcho sends a discovery message, and waits briefly until this peer receives it. It does nothing if such an echo has
+// arrived after the time since.
 func (s *Server) testMulticastEcho(ctx context.Context, since time.Time) {
 	if lan := s.cfg.Node.LANStatus(); lan.Err != nil || hasMulticastEcho(lan, since) {
 		return
@@ -113,7 +114,7 @@ func awaitLANCondition(ctx context.Context, done func() bool) {
 }
 
 func hasMulticastEcho(lan node.LANStatus, since time.Time) bool {
-	return slices.ContainsFunc(multicastRequiredLinks(lan), func(l node.LANLink) bool { return l.Joined == nil && l.Sent == nil && l.Echo.After(since) })
+	return slices.ContainsFunc(multicastRequiredInterfaces(lan), func(l node.LANLink) bool { return l.Joined == nil && l.Sent == nil && l.Echo.After(since) })
 }
 
 func judgeLANReachability(lan node.LANStatus, addrs []ma.Multiaddr, neighbors int, since time.Time) ReachAnswer {

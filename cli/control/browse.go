@@ -51,7 +51,7 @@ const (
 // browseFolder answers GET /folders.
 func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	query := r.URL.Query()
-	page := &FolderPage{Places: findStandardDirs(s.cfg.UserHome, s.folder.Path()), Entries: []FolderEntry{}}
+	page := &FolderPage{Places: listUsualDirsAndDrives(s.cfg.UserHome, s.folder.Path()), Entries: []FolderEntry{}}
 	if query.Get("path") == "" {
 		return page, nil
 	}
@@ -78,8 +78,8 @@ func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	return page, nil
 }
 
-// entryKey is the position of an entry in the order of a directory. A page ends with one, so the next page is
-// right even if the directory has changed meanwhile.
+// entryKey is the position of an entry in the order of a directory. The next page begins after the key of this page's last entry,
+// so it is right even if the directory has changed meanwhile.
 type entryKey struct {
 	kind   string // "d" or "f", so that directories are first
 	folded string // name in lower case
@@ -92,21 +92,21 @@ func (k entryKey) compare(other entryKey) int {
 	return cmp.Or(strings.Compare(k.kind, other.kind), strings.Compare(k.folded, other.folded), strings.Compare(k.name, other.name))
 }
 
-// scanFolder returns the sorted entries of dir that follow the position after. It reads at most most entries.
-// Names that are not UTF-8 are left out, because JSON can't contain them.
-func scanFolder(dir string, files bool, after string, most int) (keys []entryKey, partial bool, err error) {
+// scanFolder returns the sorted entries of dir that follow the position after. It reads at most entriesMax entries. Names that
+// are not UTF-8 are left out, because JSON can't contain them.
+func scanFolder(dir string, withFiles bool, after string, entriesMax int) (keys []entryKey, partial bool, err error) {
 	f, err := osfile.Open(dir)
 	if err != nil {
 		return nil, false, err
 	}
 	defer f.Close()
-	entries, err := f.ReadDir(most + 1)
+	entries, err := f.ReadDir(entriesMax + 1)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, false, err
 	}
 	kind, name, _ := strings.Cut(after, "/")
 	last := newEntryKey(kind, name)
-	for _, e := range entries[:min(len(entries), most)] {
+	for _, e := range entries[:min(len(entries), entriesMax)] {
 		if strings.HasPrefix(e.Name(), ".") || !utf8.ValidString(e.Name()) {
 			continue
 		}
@@ -120,12 +120,12 @@ func scanFolder(dir string, files bool, after string, most int) (keys []entryKey
 		if isDir {
 			key.kind = "d"
 		}
-		if (isDir || files && isFile) && key.compare(last) > 0 {
+		if (isDir || withFiles && isFile) && key.compare(last) > 0 {
 			keys = append(keys, key)
 		}
 	}
 	slices.SortFunc(keys, entryKey.compare)
-	return keys, len(entries) > most, nil
+	return keys, len(entries) > entriesMax, nil
 }
 
 // addVisibleEntries adds the first visible entries to the page.
@@ -172,7 +172,7 @@ func checkLocalPath(path string) (clean string, info fs.FileInfo, err error) {
 	}
 	clean = filepath.Clean(path)
 	if isInDataDirectory(nearestExistingPath(clean)) {
-		return "", nil, refuseDataDirectory(clean)
+		return "", nil, dataDirectoryError(clean)
 	}
 	if info, err = os.Stat(clean); err != nil {
 		return "", nil, explainLocalPathError(clean, err)
@@ -180,7 +180,7 @@ func checkLocalPath(path string) (clean string, info fs.FileInfo, err error) {
 	return clean, info, nil
 }
 
-func refuseDataDirectory(path string) error {
+func dataDirectoryError(path string) error {
 	return fault.Errorf(fault.Refused, "%s is in a data directory of p2pshare", share.Escape(path)).OfKind("data_directory")
 }
 
@@ -204,8 +204,9 @@ func nearestExistingPath(path string) string {
 	return path
 }
 
-// isInDataDirectory reports whether an existing path is in the data directory of any peer, before or after
-// following symbolic links. A link may lead into a data directory, and its files may be links to other places.
+// isInDataDirectory reports whether an existing path is in the data directory of any peer. It checks the path with its symbolic
+// links resolved, because a link may lead into a data directory. It also checks the path as given, because a file in a data
+// directory may be a link to another place.
 func isInDataDirectory(path string) bool {
 	real, err := filepath.EvalSymlinks(path) // Windows can't resolve paths on some disks
 	return isBelowDataDirectory(path) || err == nil && real != path && isBelowDataDirectory(real)

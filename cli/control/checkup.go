@@ -30,7 +30,7 @@ func (s *Server) awaitDHTBriefly(ctx context.Context) {
 	s.cfg.Node.WaitDHT(ctx)
 }
 
-func examinePorts(addrs []ma.Multiaddr, role node.Role) Finding {
+func examineListenAddrs(addrs []ma.Multiaddr, role node.Role) Finding {
 	f := Finding{Check: "ports", Subject: "listening", State: OK}
 	var tcp, quic, beyond bool
 	var texts []string
@@ -71,30 +71,30 @@ func withoutRelayAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 }
 
 // examineDHT checks whether this peer can find names and peers beyond the local network.
-func examineDHT(has bool, bootstrap, peers int) Finding {
-	f := Finding{Check: "dht", Subject: "peers", State: OK, Message: fmt.Sprintf("%d connected peers are members of a DHT", peers),
-		Key: "doctor.dht", Values: share.Values{"n": peers}}
-	if peers == 1 {
+func examineDHT(hasDHT bool, bootstrapPeers, dhtPeers int) Finding {
+	f := Finding{Check: "dht", Subject: "peers", State: OK, Message: fmt.Sprintf("%d connected peers are members of a DHT", dhtPeers),
+		Key: "doctor.dht", Values: share.Values{"n": dhtPeers}}
+	if dhtPeers == 1 {
 		f.Message = "1 connected peer is a member of a DHT"
 	}
 	switch {
-	case !has:
+	case !hasDHT:
 		f.State, f.Message = Warn, "the DHT is disabled: shares are found only on the local network and through links"
 		f.Key = "doctor.dht_off"
 		f.Remedy = "run the peer without --no-dht (no_dht in config.toml)"
-	case peers == 0 && bootstrap == 0:
+	case dhtPeers == 0 && bootstrapPeers == 0:
 		f.State, f.Message = Warn, "no bootstrap peer is configured and no DHT peer is connected: names are found only on the local network"
 		f.Key = "doctor.only_nearby"
 		f.Remedy = "set a bootstrap peer with --bootstrap MULTIADDR (bootstrap in config.toml); to run one: p2pshare bootstrap on a machine with a public address"
-	case peers == 0:
-		f.State, f.Message = Fail, fmt.Sprintf("none of %d bootstrap peers could be reached", bootstrap)
+	case dhtPeers == 0:
+		f.State, f.Message = Fail, fmt.Sprintf("none of %d bootstrap peers could be reached", bootstrapPeers)
 		f.Key = "doctor.no_bootstrap"
 		f.Remedy = "check their addresses with p2pshare config, and that they are running; a firewall may block TCP and UDP to their ports"
 	}
 	return f
 }
 
-func examineNAT(r network.Reachability, dht bool, addrs []ma.Multiaddr, stays bool) Finding {
+func examineNAT(r network.Reachability, hasDHT bool, addrs []ma.Multiaddr, isDaemon bool) Finding {
 	f := Finding{Check: "nat", Subject: "reachability", State: OK}
 	own := withoutRelayAddrs(addrs)
 	public := publicIP(own)
@@ -102,7 +102,7 @@ func examineNAT(r network.Reachability, dht bool, addrs []ma.Multiaddr, stays bo
 	case r == network.ReachabilityPublic:
 		f.Message = "other peers can connect to this peer from the internet"
 		f.Key = "doctor.reachable"
-	case !dht || !stays:
+	case !hasDHT || !isDaemon:
 		f.Untested, f.Message = true, "not tested: the test needs a daemon that has been connected to a DHT for some minutes"
 		f.Key = "doctor.nat_untested"
 	case public != "" && r == network.ReachabilityUnknown:
@@ -128,8 +128,8 @@ func isRelayAddr(a ma.Multiaddr) bool {
 	return err == nil
 }
 
-func examineRelays(full bool, addrs []ma.Multiaddr) []Finding {
-	if !full || slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return isRelayAddr(a) || manet.IsPublicAddr(a) }) {
+func examineRelays(relaysFull bool, addrs []ma.Multiaddr) []Finding {
+	if !relaysFull || slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return isRelayAddr(a) || manet.IsPublicAddr(a) }) {
 		return nil
 	}
 	return []Finding{{Check: "nat", Subject: "relays", State: Fail, Key: "doctor.relays_full",
@@ -176,7 +176,7 @@ func duplicateIdentityText(t node.Twin) string {
 	return "another machine runs with the same identity: " + name + ". Other peers find only one of the two"
 }
 
-func examineStore(u share.Usage) []Finding {
+func examineStoreMount(u share.Usage) []Finding {
 	if u.NotMounted == nil {
 		return nil
 	}
@@ -184,9 +184,9 @@ func examineStore(u share.Usage) []Finding {
 	return []Finding{{Check: "disk", Subject: "store", State: Fail, Key: "doctor.store_away", Message: "this peer's replicas do not count: " + told.Message, Remedy: told.Hint}}
 }
 
-// examineTrust returns the finding for a trust book that can't be read. This peer then does not know which
+// unreadableTrustFinding returns the finding for a trust book that can't be read. This peer then does not know which
 // peers are blocked.
-func examineTrust(err error) Finding {
+func unreadableTrustFinding(err error) Finding {
 	return Finding{Check: "trust", Subject: "blocks", State: Fail, Key: "doctor.trust",
 		Message: "this peer refuses all uploads and downloads: " + fault.OneLine(err.Error()),
 		Remedy:  cmp.Or(fault.Of(err).Hint, "make trust.txt in the data directory readable for this peer")}

@@ -26,12 +26,12 @@ func TestCheckup(t *testing.T) {
 		got  Finding
 		want FindingState
 	}{
-		"ports, both":        {examinePorts(both, node.RolePeer), OK},
-		"ports, visitor":     {examinePorts(nil, node.RoleVisitor), OK},
-		"ports, none":        {examinePorts(nil, node.RolePeer), Fail},
-		"ports, loopback":    {examinePorts(addrs("/ip4/127.0.0.1/tcp/1"), node.RolePeer), Warn},
-		"ports, no QUIC":     {examinePorts(both[:1], node.RolePeer), Warn},
-		"ports, a relay's":   {examinePorts(addrs("/ip4/192.168.1.2/tcp/4001", relay), node.RolePeer), Warn},
+		"ports, both":        {examineListenAddrs(both, node.RolePeer), OK},
+		"ports, visitor":     {examineListenAddrs(nil, node.RoleVisitor), OK},
+		"ports, none":        {examineListenAddrs(nil, node.RolePeer), Fail},
+		"ports, loopback":    {examineListenAddrs(addrs("/ip4/127.0.0.1/tcp/1"), node.RolePeer), Warn},
+		"ports, no QUIC":     {examineListenAddrs(both[:1], node.RolePeer), Warn},
+		"ports, a relay's":   {examineListenAddrs(addrs("/ip4/192.168.1.2/tcp/4001", relay), node.RolePeer), Warn},
 		"dht":                {examineDHT(true, 1, 3), OK},
 		"dht, off":           {examineDHT(false, 0, 0), Warn},
 		"dht, nobody named":  {examineDHT(true, 0, 0), Warn},
@@ -43,7 +43,7 @@ func TestCheckup(t *testing.T) {
 		"nat, not tested":    {examineNAT(network.ReachabilityUnknown, true, both, true), OK},
 		"nat, a command's":   {examineNAT(network.ReachabilityPrivate, true, both, false), OK},
 		"nat, no slot":       {relaysOf(true), Fail},
-		"trust book":         {examineTrust(share.ErrBadBook), Fail},
+		"trust book":         {unreadableTrustFinding(share.ErrBadBook), Fail},
 		"disk":               {examineDisk(share.Usage{Free: 5 << 30}, "/home"), OK},
 		"disk, unknown":      {examineDisk(share.Usage{Free: -1}, "/home"), OK},
 		"disk, low":          {examineDisk(share.Usage{Free: 500 << 20}, "/home"), Warn},

@@ -169,12 +169,12 @@ func (c *Client) ChangeGroup(ctx context.Context, op string, req groups.GroupReq
 	case "link", "backup", "follow", "unfollow": // these operations do not change the group
 		return done, err
 	}
-	return done, markOutcomeUnknown(ctx, err)
+	return done, markUnsureIfInterrupted(ctx, err)
 }
 
-// markOutcomeUnknown returns the error of a request to change something. It adds coord.ErrUnsure if the caller or the
-// peer stopped before there was an answer, because the change may have been made.
-func markOutcomeUnknown(ctx context.Context, err error) error {
+// markUnsureIfInterrupted adds coord.ErrUnsure to the error of a request if the caller or the peer stopped before there
+// was an answer. The requested change may then have been made. Other errors are returned unchanged.
+func markUnsureIfInterrupted(ctx context.Context, err error) error {
 	if ended := ctx.Err(); ended != nil && errors.Is(err, ended) || errors.Is(err, fault.ErrGone) {
 		return errors.Join(coord.ErrUnsure, err)
 	}
@@ -234,14 +234,14 @@ func (c *Client) Pin(ctx context.Context, req groups.PinRequest, on func(api.Eve
 		on(e)
 	}, nil)
 	if !pinned {
-		err = markOutcomeUnknown(ctx, err)
+		err = markUnsureIfInterrupted(ctx, err)
 	}
 	return done, err
 }
 
 func (c *Client) Unpin(ctx context.Context, req groups.PinRequest) (*groups.Unpinned, error) {
 	done, err := api.Call[*groups.Unpinned](ctx, c.Client, http.MethodDelete, groups.PathPins, req)
-	return done, markOutcomeUnknown(ctx, err)
+	return done, markUnsureIfInterrupted(ctx, err)
 }
 
 // Pins lists the pins of a group. The query may have the keys group, stale and fresh.
@@ -321,10 +321,10 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 		asked := next
 		next = nil
 		if asked == nil {
-			asked = c.sendAddMany(ctx, part)
+			asked = c.startAddManyRequest(ctx, part)
 		}
 		if i+1 < len(parts) && !haveCommonBaseName(part.Paths, parts[i+1].Paths) {
-			next = c.sendAddMany(ctx, parts[i+1])
+			next = c.startAddManyRequest(ctx, parts[i+1])
 		}
 		a := <-asked
 		if a.err != nil {
@@ -350,8 +350,8 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 	return sum, nil
 }
 
-// outcomeToAddedLine converts the line of an AddOutcome to that of its event *Added, without decoding it. ok is false
-// for an error, and for shares with nested objects, such as a scope or problems.
+// outcomeToAddedLine extracts the event *Added from the JSON line of an AddOutcome, without decoding the line. ok is false if the
+// outcome is an error, or if the share has nested objects, such as a scope or problems.
 func outcomeToAddedLine(outcome []byte) (line []byte, ok bool) {
 	rest, ok := bytes.CutPrefix(outcome, []byte(`{"event":"outcome","path":"`))
 	_, fields, found := bytes.Cut(rest, []byte(`","added":{`)) // in the path, quotes are escaped
@@ -373,8 +373,9 @@ func (a answer) close() {
 	}
 }
 
-// The returned channel delivers the response when it begins.
-func (c *Client) sendAddMany(ctx context.Context, req AddManyRequest) chan answer {
+// startAddManyRequest sends a request in a goroutine. The returned channel delivers the response as soon as its
+// header has arrived.
+func (c *Client) startAddManyRequest(ctx context.Context, req AddManyRequest) chan answer {
 	begun := make(chan answer, 1)
 	go func() {
 		body, err := c.Do(ctx, http.MethodPost, pathAddMany, req)
@@ -401,8 +402,8 @@ func (r AddManyRequest) splitIntoParts() (parts []AddManyRequest) {
 	return parts
 }
 
-// haveCommonBaseName reports whether two lists of paths have a base name in common. If they have one, the second list
-// must be added after the first, because a name refers to the path that was added last.
+// haveCommonBaseName reports whether two lists of paths have a base name in common. Such lists must be added one after the other,
+// because a name refers to the path that was added last.
 func haveCommonBaseName(a, b []string) bool {
 	names := map[string]bool{}
 	for _, path := range a {

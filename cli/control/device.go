@@ -39,7 +39,7 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 			return nil, err
 		}
 	}
-	d := &Device{Peer: p, Name: cutLabel(cmp.Or(r.URL.Query().Get("name"), s.findNeighborAlias(p))), Petname: trust.Petname(p), Self: p == s.cfg.Node.ID(), Blocked: s.isBlocked(p)}
+	d := &Device{Peer: p, Name: truncateLabel(cmp.Or(r.URL.Query().Get("name"), s.findNeighborAlias(p))), Petname: trust.Petname(p), Self: p == s.cfg.Node.ID(), Blocked: s.isBlocked(p)}
 	d.Suggested = cmp.Or(d.Petname, suggestPetname(trust, d.Name))
 	s.devices.Lock()
 	defer s.devices.Unlock()
@@ -60,8 +60,8 @@ func (s *Server) findNeighborAlias(p peer.ID) string {
 	return ""
 }
 
-// suggestPetname returns a petname for a peer that calls itself name. It never looks like an existing one,
-// because a stranger may use the name of a friend.
+// suggestPetname returns a petname for a peer that calls itself name. The result never looks like an existing petname, because a
+// stranger may use the name of a friend.
 func suggestPetname(trust share.Trust, name string) share.Petname {
 	name = strings.Trim(strings.Map(func(r rune) rune {
 		if strings.ContainsRune(`#@:/\ `, r) || share.Escape(string(r)) != string(r) {
@@ -84,13 +84,15 @@ func suggestPetname(trust share.Trust, name string) share.Petname {
 }
 
 // labelsName is the file in the data directory with the names of blocked peers and contents, as a JSON object
-// by their IDs. They are not in the trust book, so that earlier versions can still read it.
+// by their IDs. The names are kept out of the trust book, because earlier versions could not read a trust book that has them.
 const labelsName = "blocked-names.json"
 
 // labelMax is the maximum length of a label in bytes.
 const labelMax = 128
 
-func cutLabel(text string) string { return strings.ToValidUTF8(text[:min(len(text), labelMax)], "") }
+func truncateLabel(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), labelMax)], "")
+}
 
 func labelKey(e TrustEntry) string {
 	if e.Peer != "" {
@@ -107,8 +109,8 @@ func (s *Server) readBlockLabels() (labels map[string]string) {
 	return labels
 }
 
-// saveBlockLabel saves the label of a block, and removes the labels of blocks that have ended.
-func (s *Server) saveBlockLabel(changed TrustEntry) error {
+// updateBlockLabels saves the label of a block, and removes the labels of blocks that have ended.
+func (s *Server) updateBlockLabels(changed TrustEntry) error {
 	s.devices.Lock()
 	defer s.devices.Unlock()
 	trust, err := s.cfg.Library.Trust()

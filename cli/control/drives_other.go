@@ -11,9 +11,9 @@ import (
 const drivesMax = 32
 
 // listDrives returns the directories at which macOS and Linux mount removable disks, and the root.
-func listDrives(home string) (roots []string) {
+func listDrives(userHome string) (roots []string) {
 	dirs := []string{"/Volumes"}
-	if user := filepath.Base(home); home != "" && !strings.ContainsAny(user, "/") {
+	if user := filepath.Base(userHome); userHome != "" && !strings.ContainsAny(user, "/") {
 		dirs = append(dirs, "/media/"+user, "/run/media/"+user)
 	}
 	for _, dir := range dirs {

@@ -69,7 +69,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	first := time.Duration(0)
 	trust, err := s.cfg.Library.Trust()
 	if err != nil {
-		return s.explainError(err)
+		return s.explainSearchError(err)
 	}
 	told := trust.Lookalikes()
 	var telling sync.Mutex // guards the variables told and first
@@ -104,7 +104,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 		for _, why := range found.Partial {
 			out.Note("partial: " + why)
 		}
-		return s.explainNameError(r.Context(), strings.Join(values["q"], " "), err)
+		return s.explainWithSimilarNames(r.Context(), strings.Join(values["q"], " "), err)
 	}
 	out.Send(&Searched{Found: len(found.Hits), Asked: found.Asked, Messages: found.Messages, Seconds: api.Seconds(time.Since(start)),
 		Partial: len(found.Partial) > 0, Why: found.Partial, WhyKeys: found.PartialKeys, First: api.Seconds(first)})
@@ -133,7 +133,7 @@ func (s *Server) searchByWordPrefixes(ctx context.Context, q share.Query, trust 
 			take(share.Listed{Name: sh.Name, ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: s.cfg.Node.ID()}, "local", 0)
 		}
 	}
-	s.forEachNeighborShare(ctx, func(one share.Listed) { take(one, "lan", trust.Tier(one.Publisher)) })
+	s.fetchNeighborShares(ctx, func(one share.Listed) { take(one, "lan", trust.Tier(one.Publisher)) })
 	return hits
 }
 

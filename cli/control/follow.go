@@ -76,7 +76,7 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 		if made != "" {
 			os.Remove(made) // ignore the error: a directory that already has files must stay
 		}
-		return nil, s.explainError(err)
+		return nil, s.explainSearchError(err)
 	}
 	return newFollowedDir(f), nil
 }

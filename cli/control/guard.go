@@ -107,7 +107,7 @@ func isMutatingRequest(r *http.Request) bool {
 
 func (g *guard) checkTCPRequest(r *http.Request) *refusal {
 	known := slices.Contains(g.hosts, r.Host)
-	if !known && !g.others.hasHost(r.Host) {
+	if !known && !g.others.acceptsHost(r.Host) {
 		e := fault.Errorf(fault.Refused, "the Host header must be %s", strings.Join(g.hosts, " or "))
 		if g.others.open {
 			e = fault.Errorf(fault.Refused, "the Host header names no address of this machine, and no name that is known to be its own").
@@ -143,15 +143,14 @@ func (g *guard) checkTCPRequest(r *http.Request) *refusal {
 	return nil
 }
 
-// needsNoToken reports whether a request needs no token. On this machine, programs and browsers need none for
-// the web interface and for shared files. Other machines get only the login page without a token, because a
-// request for a shared file can make this peer download it. The parameter known is true if the request's Host
-// header is one of g.hosts.
-func (g *guard) needsNoToken(r *http.Request, known bool) bool {
+// needsNoToken reports whether a request is allowed without a token. Clients on this machine need no token to open the web
+// interface or a shared file. Other machines get only the login page without a token, because a request for a shared file can
+// make this peer download that file. isLocalHostHeader is true if the request's Host header is one of g.hosts.
+func (g *guard) needsNoToken(r *http.Request, isLocalHostHeader bool) bool {
 	if r.Method == http.MethodOptions && r.URL.Path == "/" { // Windows sends no password with it; see gateway.IsDrive
 		return true
 	}
-	return isLinkablePage(r) && (r.URL.Path == "/" || known && isFromThisMachine(r) && !isForwarded(r))
+	return isLinkablePage(r) && (r.URL.Path == "/" || isLocalHostHeader && isFromThisMachine(r) && !isForwarded(r))
 }
 
 // isForwarded reports whether a request comes from a proxy, which may run on this machine while the client does not.
@@ -214,10 +213,10 @@ func isFetchSiteAllowed(r *http.Request) bool {
 	return isLinkablePage(r) && r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
 }
 
-// refererAllowed refuses requests from pages on other ports of this machine, if the browser is on another
-// machine and uses plain HTTP. Such requests carry our cookie, but no Sec-Fetch-Site. Our own page always
-// sends its address in the header Referer. Requests that only open a page may have another Referer or none,
-// because they can come from a link, a bookmark or a media player.
+// refererAllowed refuses requests from pages that other ports of this machine serve. The check is for a browser on another
+// machine that uses plain HTTP: it sends our cookie with these requests, but no Sec-Fetch-Site. Our own page always sends its
+// address in the header Referer. A request that only opens a page may have another Referer or none, because it can come from a
+// link, a bookmark or a media player.
 func refererAllowed(r *http.Request) bool {
 	referer := r.Header.Get("Referer")
 	if r.Header.Get("Sec-Fetch-Site") != "" {
@@ -334,16 +333,16 @@ var tokenForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile
 func loadOrCreateToken(home string) (string, error) {
 	f, err := osfile.Open(filepath.Join(home, tokenName))
 	if err != nil {
-		return newToken(home)
+		return createAndSaveToken(home)
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() || runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return newToken(home)
+		return createAndSaveToken(home)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, 128))
 	if err != nil || !tokenForm().Match(text) {
-		return newToken(home)
+		return createAndSaveToken(home)
 	}
 	return string(text[:64]), nil
 }
@@ -365,9 +364,9 @@ func CheckToken(token string) error {
 	return nil
 }
 
-// newToken creates a random token and saves it in home. If the disk is full, it overwrites the previous token
+// createAndSaveToken creates a random token and saves it in home. If the disk is full, it overwrites the previous token
 // in place, which needs no space.
-func newToken(home string) (string, error) {
+func createAndSaveToken(home string) (string, error) {
 	token := newSecret()
 	path := filepath.Join(home, tokenName)
 	err := node.WriteFile(path, []byte(token+"\n"))

@@ -27,7 +27,7 @@ func TestGuardOnTCP(t *testing.T) {
 	port := l.Addr().(*net.TCPAddr).Port
 	self, local := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("localhost:%d", port)
 	inside := new(sessions)
-	key, ok := inside.redeemCode(inside.newLoginCode(time.Now()), time.Now())
+	key, ok := inside.redeemCode(inside.issueLoginCode(time.Now()), time.Now())
 	if !ok {
 		t.Fatal("a new code is not good")
 	}
@@ -175,7 +175,7 @@ func TestGuardOnTCP(t *testing.T) {
 // Sec-Fetch-Site, and send our cookie even for a page on another port of that machine.
 func TestCookieFromAnotherMachine(t *testing.T) {
 	inside := new(sessions)
-	key, _ := inside.redeemCode(inside.newLoginCode(time.Now()), time.Now())
+	key, _ := inside.redeemCode(inside.issueLoginCode(time.Now()), time.Now())
 	g := &guard{hosts: []string{"127.0.0.1:4711"}, others: otherHosts{names: []string{"nas"}}, token: "x", cookie: "p2pshare-test", sessions: inside,
 		next: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	for _, c := range []struct {

@@ -10,7 +10,7 @@ import (
 
 func TestWrongTokensAreLimited(t *testing.T) {
 	inside := new(sessions)
-	key, _ := inside.redeemCode(inside.newLoginCode(time.Now()), time.Now())
+	key, _ := inside.redeemCode(inside.issueLoginCode(time.Now()), time.Now())
 	g := &guard{hosts: []string{"127.0.0.1:4711"}, token: "the token", cookie: "p2pshare-test", sessions: inside,
 		next: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	ask := func(from, header, value string, want int) {

@@ -59,8 +59,8 @@ func newOtherHosts(l net.Listener, names []string) otherHosts {
 	return o
 }
 
-// hasHost reports whether a Host header names this machine.
-func (o otherHosts) hasHost(host string) bool {
+// acceptsHost reports whether a Host header names this machine.
+func (o otherHosts) acceptsHost(host string) bool {
 	name, _, err := net.SplitHostPort(host)
 	if err != nil { // the host has no port
 		name = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]")

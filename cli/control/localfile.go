@@ -55,7 +55,7 @@ func (s *Server) serveLocalFile(w http.ResponseWriter, r *http.Request) {
 	case !osfile.IsRegular(info): // opening a pipe would wait for a writer
 		err = fault.Errorf(fault.Usage, "%s is not a file", share.Escape(path))
 	case s.isDataDirectoryFile(info):
-		err = refuseDataDirectory(path)
+		err = dataDirectoryError(path)
 	}
 	if err != nil {
 		api.WriteError(w, err)
@@ -70,8 +70,9 @@ func (s *Server) serveLocalFile(w http.ResponseWriter, r *http.Request) {
 	gateway.ServeFile(w, r, share.Name(filepath.Base(path)), f)
 }
 
-// isDataDirectoryFile reports whether an entry of this peer's data directory is the same file, through a hard link or a
-// symbolic one. Such files can't be shared either. It also returns true if the data directory can't be read.
+// isDataDirectoryFile reports whether info describes a file that is directly in this peer's data directory, under any name. So it
+// detects hard links and symbolic links to these files, which can't be shared either. It also returns true if the data directory
+// can't be read.
 func (s *Server) isDataDirectoryFile(info fs.FileInfo) bool {
 	entries, err := os.ReadDir(s.cfg.Home)
 	return err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {

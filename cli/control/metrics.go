@@ -29,9 +29,9 @@ const (
 // measures collects the metrics of this peer when Prometheus requests them.
 type measures struct{ s *Server }
 
-// newMetrics returns the handler for GET /metrics. It reports metrics of this peer, the process and the Go
+// newMetricsHandler returns the handler for GET /metrics. It reports metrics of this peer, the process and the Go
 // runtime, and those that libp2p has registered at cfg.Metrics.
-func (s *Server) newMetrics() http.Handler {
+func (s *Server) newMetricsHandler() http.Handler {
 	r := prometheus.NewRegistry()
 	r.MustRegister(measures{s}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	all := prometheus.Gatherers{r}
@@ -165,7 +165,7 @@ func (s *Server) serveHealth(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) registerMonitoringRoutes(mux *http.ServeMux) {
-	mux.Handle("GET "+pathMetrics, s.newMetrics())
+	mux.Handle("GET "+pathMetrics, s.newMetricsHandler())
 	mux.HandleFunc("GET "+pathHealth, s.serveHealth)
 }
 
@@ -187,7 +187,7 @@ func (s *Server) publicMetricsHandler(hosts []string, others otherHosts) http.Ha
 		// DNS name of this machine. They are recognized because they do not send Accept-Language. A page can
 		// make its browser send an empty value, but can't omit the header.
 		_, browser := r.Header["Accept-Language"]
-		named := slices.Contains(hosts, r.Host) || others.hasHost(r.Host) || others.open && !browser
+		named := slices.Contains(hosts, r.Host) || others.acceptsHost(r.Host) || others.open && !browser
 		site := r.Header.Get("Sec-Fetch-Site")
 		if !named || r.Header.Get("Origin") != "" || site != "" && site != "none" {
 			http.Error(w, "the Host header must be "+strings.Join(hosts, " or ")+", and no page may ask", http.StatusMisdirectedRequest)

@@ -11,16 +11,17 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
-// homesName is the file in the data directory with the user's home directories, as a JSON array: earlier ones
-// below which shares may still be missing, and the present one.
+// homesName is the file in the data directory that lists the user's home directories, as a JSON array. The last one is the
+// present one. An earlier one stays in the list until all its shares were found at their new paths.
 const homesName = "user-homes.json"
 
 // homesMax is the maximum number of earlier home directories.
 const homesMax = 4
 
-// moveSharesWithHome moves the shares if the user's home directory has another path than in an earlier run, as on a
-// new computer. Files that have not been copied yet are looked for again at the next start.
-func (s *Server) moveSharesWithHome(ctx context.Context) {
+// repointSharesToUserHome updates the paths of the shares if the user's home directory has another path than in an
+// earlier run, as on a new computer. It moves no files. Files that the user has not copied yet are looked for
+// again at the next start.
+func (s *Server) repointSharesToUserHome(ctx context.Context) {
 	if s.cfg.UserHome == "" {
 		return
 	}

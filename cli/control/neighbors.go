@@ -118,7 +118,7 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 		if !watch {
 			defer over()
 		}
-		return s.awaitNeighborDiscovery(ctx, probe)
+		return s.discoverNeighbors(ctx, probe)
 	})
 	b := &browsing{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
 		if watch {
@@ -142,10 +142,10 @@ func lanError(err error) *fault.Error {
 	return fault.Errorf(fault.Failed, "no local network: %s", fault.OneLine(err.Error())).WithHint("p2pshare doctor says what to do")
 }
 
-// awaitNeighborDiscovery waits until the neighbors are known. A daemon knows them one second after its start. Any
-// other peer first sends a discovery message and then listens for a second. If probe is valid, it sends the
-// message to each address in that range instead.
-func (s *Server) awaitNeighborDiscovery(ctx context.Context, probe netip.Prefix) error {
+// discoverNeighbors returns when the neighbors are known. A daemon knows them one second after its start. Any other
+// peer sends a discovery message, and then listens for a second. If probe is valid, the wait is replaced by a probe of
+// each address in that range.
+func (s *Server) discoverNeighbors(ctx context.Context, probe netip.Prefix) error {
 	stays := s.cfg.Service == api.ServiceServing
 	if !stays {
 		s.cfg.Node.Greet()
@@ -173,14 +173,13 @@ type browsing struct {
 	turns int                   // number of requests so far
 }
 
-// watchNeighbors watches the neighbors, and asks new and changed ones for their shares. When the context in the
-// argument listening ends, watchNeighbors stops watching, and returns as soon as it has asked all neighbors that it
-// knows by then. When ctx ends, it returns immediately.
+// watchNeighbors asks new and changed neighbors for their shares, until the context listening ends. It then finishes asking the
+// neighbors that it knows, and returns. When ctx ends, it returns immediately.
 func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 	g := new(errgroup.Group)
 	g.SetLimit(browseParallel)
 	var blocks sync.WaitGroup
-	blocks.Go(func() { b.relistAfterBlockChanges(ctx, listening, g) })
+	blocks.Go(func() { b.keepRelistingShares(ctx, listening, g) })
 	seen := map[peer.ID]node.Neighbor{}
 	take := func(now []node.Neighbor) {
 		for _, n := range now {
@@ -194,7 +193,7 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 		for id := range seen {
 			if !slices.ContainsFunc(now, func(n node.Neighbor) bool { return n.ID == id }) {
 				delete(seen, id)
-				b.markLeft(id)
+				b.reportNeighborLeft(id)
 			}
 		}
 	}
@@ -206,10 +205,10 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 	g.Wait()
 }
 
-// relistAfterBlockChanges asks all neighbors for their shares again, each time that the user blocks or unblocks a peer
-// or content. It also regularly asks those that did not answer, because they may only have been busy. It returns when
-// the argument listening is cancelled.
-func (b *browsing) relistAfterBlockChanges(ctx, listening context.Context, g *errgroup.Group) {
+// keepRelistingShares asks neighbors for their shares again, until the context listening ends. It asks all neighbors
+// when the user blocks or unblocks a peer or content. It also regularly asks the neighbors that did not answer, because
+// they may only have been busy.
+func (b *browsing) keepRelistingShares(ctx, listening context.Context, g *errgroup.Group) {
 	tick := time.Tick(browseAgain)
 	for {
 		all := true
@@ -221,14 +220,14 @@ func (b *browsing) relistAfterBlockChanges(ctx, listening context.Context, g *er
 			return
 		}
 		for _, n := range b.server.cfg.Node.Neighbors() {
-			if all || b.hasProblem(n.ID) {
+			if all || b.hasListingFailed(n.ID) {
 				b.startListingShares(ctx, g, n)
 			}
 		}
 	}
 }
 
-func (b *browsing) hasProblem(id peer.ID) bool {
+func (b *browsing) hasListingFailed(id peer.ID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	line := b.known[id]
@@ -249,14 +248,14 @@ func (b *browsing) startListingShares(ctx context.Context, g *errgroup.Group, n 
 	b.turn[n.ID] = turn
 	b.mu.Unlock()
 	g.Go(func() error {
-		b.listNeighborShares(ctx, n, turn)
+		b.fetchAndReportShares(ctx, n, turn)
 		return nil
 	})
 }
 
-// listNeighborShares asks a neighbor for its shares and reports the result, unless there is a newer request or the
+// fetchAndReportShares asks a neighbor for its shares and reports the result, unless there is a newer request or the
 // neighbor has left.
-func (b *browsing) listNeighborShares(ctx context.Context, n node.Neighbor, turn int) {
+func (b *browsing) fetchAndReportShares(ctx context.Context, n node.Neighbor, turn int) {
 	line := newNeighbor(n)
 	ctx, cancel := context.WithTimeout(ctx, browseMax)
 	defer cancel()
@@ -283,7 +282,7 @@ func (b *browsing) listNeighborShares(ctx context.Context, n node.Neighbor, turn
 	b.tell(line)
 }
 
-func (b *browsing) markLeft(id peer.ID) {
+func (b *browsing) reportNeighborLeft(id peer.ID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.turn, id)

@@ -38,7 +38,7 @@ func TestDoctorSaysWhatItHasNotTested(t *testing.T) {
 		"reached":       {examineNAT(network.ReachabilityPublic, true, nil, true), false},
 		"not known yet": {examineNAT(network.ReachabilityUnknown, true, nil, true), true},
 		"a command's":   {examineNAT(network.ReachabilityPrivate, true, nil, false), true},
-		"no ports":      {examinePorts(nil, node.RoleVisitor), true},
+		"no ports":      {examineListenAddrs(nil, node.RoleVisitor), true},
 		"disk":          {examineDisk(share.Usage{Free: -1}, "/home"), true},
 	} {
 		if f.got.Untested != f.want {

@@ -40,14 +40,14 @@ var pageTypes = map[string]string{".js": "text/javascript; charset=utf-8", ".css
 
 // registerWebInterface adds / and /ui/ to mux. It panics if index.html or login.html is missing.
 func (s *Server) registerWebInterface(mux *http.ServeMux) {
-	index, login := s.pageFile("index.html"), s.pageFile("login.html")
+	index, login := s.mustReadPageFile("index.html"), s.mustReadPageFile("login.html")
 	loginPage := sync.OnceValue(func() *template.Template { return template.Must(template.New("login").Parse(string(login))) })
 	policy := fmt.Sprintf(loginPolicy, hashElementForCSP(login, "script"), hashElementForCSP(login, "style"))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
 		if key := s.sessions.findRequestSessionKey(r, s.cookieName()); key != "" {
-			if s.sessions.renewSession(key, time.Now()) {
+			if s.sessions.renewSessionIfDue(key, time.Now()) {
 				http.SetCookie(w, s.sessionCookie(key, int(sessionLife.Seconds())))
 			}
 			setPageHeaders(w.Header(), pagePolicy)
@@ -104,7 +104,7 @@ func setPageHeaders(h http.Header, policy string) {
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 }
 
-func (s *Server) pageFile(name string) []byte {
+func (s *Server) mustReadPageFile(name string) []byte {
 	data, err := fs.ReadFile(s.cfg.Page, name)
 	if err != nil {
 		panic(err)

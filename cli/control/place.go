@@ -47,12 +47,12 @@ func ParseAddr(text string) (netip.AddrPort, error) {
 
 // listenOnUserAddr opens an address that the user has set with a flag. Error messages mention its purpose, for
 // example "metrics".
-func listenOnUserAddr(at netip.AddrPort, what, flag string) (net.Listener, error) {
+func listenOnUserAddr(at netip.AddrPort, purpose, flag string) (net.Listener, error) {
 	l, err := net.Listen("tcp", at.String())
 	if err == nil {
 		return l, nil
 	}
-	e := fault.Errorf(fault.Failed, "the address %s for %s can't be had: %s", at, what, fault.OneLine(err.Error()))
+	e := fault.Errorf(fault.Failed, "the address %s for %s can't be had: %s", at, purpose, fault.OneLine(err.Error()))
 	switch {
 	case errors.Is(err, errno.AddrNotAvail):
 		return nil, e.WithHint("this machine has no such address; %s 0.0.0.0:%d takes all that it has", flag, at.Port())
@@ -64,8 +64,8 @@ func listenOnUserAddr(at netip.AddrPort, what, flag string) (net.Listener, error
 
 // listenTCP opens the API's TCP listener at the address that the user has set or, without one, at the saved
 // port of the data directory. If another program uses the saved port, listenTCP opens a random one for this
-// run, and the result taken is the saved port. Otherwise it is 0.
-func listenTCP(home string, chosen netip.AddrPort) (l net.Listener, taken int, err error) {
+// run, and returns the saved port as takenPort. Otherwise takenPort is 0.
+func listenTCP(home string, chosen netip.AddrPort) (l net.Listener, takenPort int, err error) {
 	if chosen.IsValid() {
 		l, err = listenOnUserAddr(chosen, "the page and the API", "--api")
 		return l, 0, err

@@ -70,8 +70,8 @@ func TestAddressAndSessionsStay(t *testing.T) {
 	s, stop := startAgain(t, home)
 	url, token := s.URL(), s.token
 	now := time.Now()
-	in, _ := s.sessions.redeemCode(s.sessions.newLoginCode(now), now)
-	left, _ := s.sessions.redeemCode(s.sessions.newLoginCode(now), now)
+	in, _ := s.sessions.redeemCode(s.sessions.issueLoginCode(now), now)
+	left, _ := s.sessions.redeemCode(s.sessions.issueLoginCode(now), now)
 	s.sessions.endSession(left)
 	stop()
 	for _, name := range []string{tokenName, sessionsName} {

@@ -47,8 +47,9 @@ var usualPlaces = []struct {
 	{PlaceVideos, "XDG_VIDEOS_DIR", []string{"Videos", "Movies"}},
 }
 
-// findStandardDirs returns the usual directories that exist. The user's home directory and the folder may be empty.
-func findStandardDirs(home, folder string) []Place {
+// listUsualDirsAndDrives returns the usual directories that exist, followed by the drives. userHome and folder
+// may be empty.
+func listUsualDirsAndDrives(userHome, folder string) []Place {
 	places := []Place{}
 	add := func(kind PlaceKind, candidates ...string) {
 		for _, path := range candidates {
@@ -60,27 +61,27 @@ func findStandardDirs(home, folder string) []Place {
 			return
 		}
 	}
-	if home != "" {
-		add(PlaceHome, filepath.Clean(home))
-		named := readUserDirs(home)
+	if userHome != "" {
+		add(PlaceHome, filepath.Clean(userHome))
+		named := readUserDirs(userHome)
 		for _, usual := range usualPlaces {
 			candidates := []string{named[usual.key]}
 			for _, name := range usual.names {
-				candidates = append(candidates, filepath.Join(home, name))
+				candidates = append(candidates, filepath.Join(userHome, name))
 			}
 			add(usual.kind, candidates...)
 		}
 	}
 	add(PlaceFolder, folder)
-	for _, path := range listDrives(home) { // not opened, because a network drive may not answer
+	for _, path := range listDrives(userHome) { // not opened, because a network drive may not answer
 		places = append(places, Place{PlaceDrive, cmp.Or(filepath.VolumeName(path), filepath.Base(path)), path})
 	}
 	return places
 }
 
 // readUserDirs returns the absolute paths in the file user-dirs.dirs by their keys. See user-dirs.dirs(5).
-func readUserDirs(home string) map[string]string {
-	f, err := osfile.Open(filepath.Join(home, ".config", "user-dirs.dirs"))
+func readUserDirs(userHome string) map[string]string {
+	f, err := osfile.Open(filepath.Join(userHome, ".config", "user-dirs.dirs"))
 	if err != nil {
 		return nil
 	}
@@ -89,7 +90,7 @@ func readUserDirs(home string) map[string]string {
 	dirs := map[string]string{}
 	for line := range strings.Lines(string(text)) {
 		key, path, _ := strings.Cut(strings.TrimSpace(line), "=")
-		if path = strings.Replace(strings.Trim(path, `"`), "$HOME", home, 1); filepath.IsAbs(path) {
+		if path = strings.Replace(strings.Trim(path, `"`), "$HOME", userHome, 1); filepath.IsAbs(path) {
 			dirs[key] = filepath.Clean(path)
 		}
 	}

@@ -83,8 +83,8 @@ func (l *portListener) Accept() (net.Conn, error) {
 	return &greetedConn{Conn: conn, greet: sync.OnceValue(func() error { return answerAuthChallenge(conn, l.secret) })}, nil
 }
 
-// greetedConn answers the greeting before the first read, and so not in the goroutine that accepts connections.
-// After a wrong greeting, it looks closed, so that the HTTP server sends nothing.
+// greetedConn answers the client's challenge in the first call of Read, so that a slow client can't block Accept. After a wrong
+// challenge, the connection looks closed, so that the HTTP server sends nothing.
 type greetedConn struct {
 	net.Conn
 	greet func() error

@@ -32,7 +32,7 @@ func (s *Server) quitDaemon(r *http.Request, _ StopRequest) (api.Event, error) {
 }
 
 // stopAfterAnswer stops the peer when r has been answered.
-func (s *Server) stopAfterAnswer(r *http.Request, again bool) error {
+func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
 	if s.cfg.PrepareStop == nil || s.tcp == nil {
 		return fault.Errorf(fault.Refused, "this peer belongs to a command, and ends with it").OfKind("no_restart")
 	}
@@ -41,7 +41,7 @@ func (s *Server) stopAfterAnswer(r *http.Request, again bool) error {
 	if what, _ := s.NextForOthers(); what != "" {
 		return fault.Errorf(fault.Refused, "this peer is still %s for a command", what).OfKind("no_restart")
 	}
-	stop, err := s.cfg.PrepareStop(again, localDialAddr(s.tcp).Port())
+	stop, err := s.cfg.PrepareStop(restart, localDialAddr(s.tcp).Port())
 	if err == nil {
 		context.AfterFunc(r.Context(), stop)
 	}

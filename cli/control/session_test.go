@@ -15,7 +15,7 @@ import (
 func TestCodesAreGoodOnceAndForAMinute(t *testing.T) {
 	ss := new(sessions)
 	now := time.Now()
-	first, second := ss.newLoginCode(now), ss.newLoginCode(now)
+	first, second := ss.issueLoginCode(now), ss.issueLoginCode(now)
 	if _, ok := ss.redeemCode("", now); ok {
 		t.Error("an empty code is good")
 	}
@@ -32,9 +32,9 @@ func TestCodesAreGoodOnceAndForAMinute(t *testing.T) {
 	if _, ok := ss.redeemCode(second, now); ok {
 		t.Error("a code that was tried too late is good still")
 	}
-	third := ss.newLoginCode(now)
+	third := ss.issueLoginCode(now)
 	for range codesMax {
-		ss.newLoginCode(now)
+		ss.issueLoginCode(now)
 	}
 	if _, ok := ss.redeemCode(third, now); ok {
 		t.Errorf("a code is good after %d newer ones", codesMax)
@@ -49,7 +49,7 @@ func TestSessionsAreBounded(t *testing.T) {
 	now := time.Now()
 	var keys []string
 	for range sessionsMax + 1 {
-		key, _ := ss.redeemCode(ss.newLoginCode(now), now)
+		key, _ := ss.redeemCode(ss.issueLoginCode(now), now)
 		keys = append(keys, key)
 	}
 	if ss.findSessionIndex(keys[0], time.Now()) >= 0 || ss.findSessionIndex(keys[1], time.Now()) < 0 || ss.findSessionIndex(keys[sessionsMax], time.Now()) < 0 {

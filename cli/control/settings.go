@@ -117,7 +117,7 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	}
 	s.limiting.Lock()
 	defer s.limiting.Unlock()
-	if err := s.checkSettings(req); err != nil {
+	if err := s.checkAndCleanSettings(req); err != nil {
 		return nil, err
 	}
 	if err := s.cfg.Settings.Save(req); err != nil {
@@ -143,8 +143,8 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	return &SettingsChanged{*now}, nil
 }
 
-func (s *Server) checkSettings(req SettingsRequest) error {
-	if err := checkRates(req.MaxUp, req.MaxDown); err != nil {
+func (s *Server) checkAndCleanSettings(req SettingsRequest) error {
+	if err := checkRateLimits(req.MaxUp, req.MaxDown); err != nil {
 		return err
 	}
 	if tag := req.Language; tag != nil && *tag != "" && !isSupportedLanguage(*tag) {
@@ -166,7 +166,7 @@ func (s *Server) checkSettings(req SettingsRequest) error {
 	return nil
 }
 
-// checkDownloadFolder returns an error if downloads can't be saved in dir. It need not exist yet.
+// checkDownloadFolder returns an error if downloads can't be saved in dir. The directory need not exist yet.
 func (s *Server) checkDownloadFolder(dir string) error {
 	if strings.TrimSpace(dir) != dir { // spaces around a setting are ignored when it is read
 		return errors.New("its name ends with a space")

@@ -260,7 +260,7 @@ func TestPlacesHaveTheirTranslatedNames(t *testing.T) {
 		must(0, os.Mkdir(filepath.Join(home, name), 0o755))(t)
 	}
 	must(0, os.WriteFile(filepath.Join(home, ".config", "user-dirs.dirs"), []byte("XDG_DOWNLOAD_DIR=\"$HOME/Téléchargements\"\nXDG_MUSIC_DIR=\"$HOME/\"\n"), 0o644))(t)
-	got := findStandardDirs(home, filepath.Join(home, "missing"))
+	got := listUsualDirsAndDrives(home, filepath.Join(home, "missing"))
 	want := []Place{{PlaceHome, filepath.Base(home), home}, {PlaceDocuments, "Documents", filepath.Join(home, "Documents")},
 		{PlaceDownloads, "Téléchargements", filepath.Join(home, "Téléchargements")}}
 	if len(got) < 4 || !slices.Equal(got[:3], want) || got[3].Kind != PlaceDrive {

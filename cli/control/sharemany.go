@@ -98,7 +98,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		out.SendLater(&AddOutcome{Path: path, Added: added})
 	}
 	for paths := req.Paths; len(paths) > 0 && r.Context().Err() == nil; {
-		files := batchablePaths(paths)
+		files := statLeadingSmallFiles(paths)
 		n := len(files)
 		if n > 1 {
 			s.addFilesTogether(r.Context(), req, paths[:n], files, out, took)
@@ -114,10 +114,10 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	return &done, nil
 }
 
-// batchablePaths returns the first paths that can be added together, each with the result of os.Lstat, or nil if
-// there was an error. They must be files up to togetherSize. Their names must differ, because a name that
-// occurs twice has to refer to the later file.
-func batchablePaths(paths []string) map[string]fs.FileInfo {
+// statLeadingSmallFiles returns the paths at the start of the list that can be added together. These are files of at
+// most togetherSize bytes. Their names must differ, because a name that occurs twice has to refer to the later file.
+// The map has the result of os.Lstat for each path, or nil if os.Lstat has failed.
+func statLeadingSmallFiles(paths []string) map[string]fs.FileInfo {
 	files, names := map[string]fs.FileInfo{}, map[string]bool{}
 	for _, path := range paths {
 		name := filepath.Base(path)
@@ -134,11 +134,11 @@ func batchablePaths(paths []string) map[string]fs.FileInfo {
 	return files
 }
 
-// addFilesTogether adds several files, and calls took(path, added, err) for each of them, in order. It does
-// not read req.To, so these peers must be in req.Scope.
+// addFilesTogether adds several files, and calls took(path, added, err) for each of them, in order. It ignores req.To, so the
+// caller must have added those peers to req.Scope.
 func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
-		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: suppressEarlyProgress(out.Progress),
+		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Note: req.Note, Watch: req.Watch, Progress: skipProgressIfQuick(out.Progress),
 		Lstat: func(path string) (fs.FileInfo, error) {
 			if info := files[path]; info != nil {
 				return info, nil
@@ -162,7 +162,7 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, paths
 			continue
 		}
 		if !advised {
-			link, reach = s.makeShareLink(ctx, o.Share) // all links contain the same addresses, so find them only once
+			link, reach = s.awaitShareLink(ctx, o.Share) // all links contain the same addresses, so find them only once
 			s.adviseIfUnreachable(o.Share, out)
 			advised = true
 		}
@@ -183,7 +183,7 @@ type Linked struct {
 	Reach share.LinkReach `json:"reach,omitempty"`
 }
 
-func (s *Server) makeShareLink(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
+func (s *Server) awaitShareLink(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
 	if s.cfg.Service < api.ServiceServing {
 		return s.cfg.Library.Link(sh), ""
 	}
@@ -200,7 +200,7 @@ func (s *Server) getLink(r *http.Request) (*Linked, error) {
 		return nil, err
 	}
 	sh := shares[0]
-	link, reach := s.makeShareLink(r.Context(), sh)
+	link, reach := s.awaitShareLink(r.Context(), sh)
 	return &Linked{Name: sh.Name, ID: sh.ID, Link: link.String(), WebLink: s.links.ShareOnPage(sh, ""), Reach: reach}, nil
 }
 

@@ -153,8 +153,8 @@ func relativePathError(path string) error {
 	return fault.Errorf(fault.Usage, "path %q is not absolute", path).OfKind("relative_path")
 }
 
-// manyFiles is the number of files in a directory from which adding it leaves so much unused memory that the
-// server returns it to the system immediately. By itself, Go does so minutes later.
+// After adding a directory with at least manyFiles files, the server immediately returns unused memory to the system. Go would
+// keep that memory for minutes.
 const manyFiles = 10_000
 
 func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream) (*Added, error) {
@@ -167,7 +167,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	}
 	added, err := s.cfg.Library.Add(ctx, req.Path, share.AddOptions{
 		Name: req.Name, Hidden: req.Hidden, Exclude: req.Exclude, Scope: scope, Mirrors: req.Mirrors, Note: req.Note, Watch: req.Watch,
-		Progress: suppressEarlyProgress(out.Progress), WarnMessage: out.WarnMessage,
+		Progress: skipProgressIfQuick(out.Progress), WarnMessage: out.WarnMessage,
 	})
 	if err != nil {
 		return nil, err
@@ -179,7 +179,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, out *api.Stream)
 	if s.cfg.Service >= api.ServiceServing { // this peer keeps running to serve the share
 		announced = s.cfg.Library.Announce(ctx, added)
 	}
-	link, reach := s.makeShareLink(ctx, added)
+	link, reach := s.awaitShareLink(ctx, added)
 	s.adviseIfUnreachable(added, out)
 	return s.describeAdded(added, announced, link, reach, req.WebPage), nil
 }
@@ -203,7 +203,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 		return
 	}
 	if s.cfg.Service >= api.ServiceServing {
-		if advice := s.adviceIfLANOnly("only this network can reach it; to go further, see p2pshare help internet"); advice != "" {
+		if advice := s.claimOneTimeLANAdvice("only this network can reach it; to go further, see p2pshare help internet"); advice != "" {
 			out.Note(advice)
 		}
 	}
@@ -221,9 +221,9 @@ func (s *Server) describeAdded(sh share.Share, announced share.Announced, link s
 // quickAdd is how long sharing a file may take before its progress is reported.
 const quickAdd = 100 * time.Millisecond
 
-// suppressEarlyProgress returns a function that calls tell, except for files that are shared too quickly for the user
+// skipProgressIfQuick returns a function that calls tell, except for files that are shared too quickly for the user
 // to read the progress.
-func suppressEarlyProgress(tell func(share.Progress)) func(share.Progress) {
+func skipProgressIfQuick(tell func(share.Progress)) func(share.Progress) {
 	began := time.Now()
 	return func(p share.Progress) {
 		if p.Done < p.Total || time.Since(began) > quickAdd {

@@ -18,9 +18,9 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 )
 
-// socketName is the name of the control socket in the data directory. If the socket had to be created
-// elsewhere, this file is a symbolic link to it, or contains its path if the disk has no symbolic links. So commands
-// find the socket even if their environment names another runtime directory.
+// socketName is the name of the control socket in the data directory. If the socket had to be created elsewhere, this file is a
+// symbolic link to the socket. On a disk without symbolic links, the file contains the socket's path. So commands find the socket
+// even if their environment names another runtime directory.
 const socketName = "control.sock"
 
 // socketPathMax is the maximum length of the socket's path. Systems allow 104 bytes (BSD, macOS) or 108 bytes
@@ -87,15 +87,16 @@ func openSocket(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// linkToSocket makes the file called name lead to the socket at path; see controlSocketDialPath.
-func linkToSocket(path, name string) error {
-	if err := removeStaleSocket(name); err != nil {
+// linkToSocket creates a symbolic link to a socket. If that fails, it creates a file that contains the socket's path; see
+// controlSocketDialPath.
+func linkToSocket(socket, link string) error {
+	if err := removeStaleSocket(link); err != nil {
 		return err
 	}
-	if os.Symlink(path, name) == nil {
+	if os.Symlink(socket, link) == nil {
 		return nil
 	}
-	return os.WriteFile(name, []byte(path), 0o600)
+	return os.WriteFile(link, []byte(socket), 0o600)
 }
 
 func removeStaleSocket(path string) error {

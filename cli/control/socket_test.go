@@ -107,11 +107,11 @@ func TestPrivateDirRefusesWhatOthersCanEnter(t *testing.T) {
 
 func TestNewTokenIsAnotherAndPrivate(t *testing.T) {
 	home := t.TempDir()
-	first, err := newToken(home)
+	first, err := createAndSaveToken(home)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := newToken(home)
+	second, err := createAndSaveToken(home)
 	if err != nil {
 		t.Fatal(err)
 	}

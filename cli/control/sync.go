@@ -60,7 +60,7 @@ func (s *Server) describeSynced(f share.Synced) *SyncedDir {
 		}
 	}
 	if f.Code != "" {
-		d.Reach, d.Flags = s.checkCodeReachability(), s.flagsToFindThisPeer()
+		d.Reach, d.Flags = s.judgeCodeReach(), s.flagsToFindThisPeer()
 	}
 	return d
 }
@@ -76,13 +76,14 @@ func (s *Server) syncedDirs() []*SyncedDir {
 // listSynced answers GET /sync.
 func (s *Server) listSynced(*http.Request) ([]*SyncedDir, error) { return s.syncedDirs(), nil }
 
-// syncDir answers POST /sync when the folder is up to date, waits for something or asks, unless the request is detached.
-func (s *Server) syncDir(r *http.Request, req SyncRequest, out *api.Stream) (api.Event, error) {
+// serveSyncRequest answers POST /sync. Unless the request is detached, the answer comes when the folder is up to date,
+// has to wait, or needs a decision of the user.
+func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Stream) (api.Event, error) {
 	if err := req.checkFields(); err != nil {
 		return nil, err
 	}
 	if req.Remove != "" {
-		return s.removeDevice(r.Context(), req)
+		return s.removeSyncedDevice(r.Context(), req)
 	}
 	if s.cfg.Service < api.ServiceServing {
 		return nil, fault.Errorf(fault.Refused, "this peer runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
@@ -93,7 +94,7 @@ func (s *Server) syncDir(r *http.Request, req SyncRequest, out *api.Stream) (api
 	var err error
 	switch {
 	case req.Code != "":
-		f, err = s.joinSynced(r.Context(), req, o, out)
+		f, err = s.joinSyncedFolder(r.Context(), req, o, out)
 	case req.Answer != "":
 		out.Begin(api.ContentTypeLines)
 		f, err = s.cfg.Library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
@@ -122,7 +123,7 @@ func (req SyncRequest) checkFields() error {
 	return nil
 }
 
-func (s *Server) joinSynced(ctx context.Context, req SyncRequest, o share.SyncOptions, out *api.Stream) (f share.Synced, err error) {
+func (s *Server) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.SyncOptions, out *api.Stream) (f share.Synced, err error) {
 	link, err := share.ParseCodeLink(req.Code)
 	if err != nil {
 		return f, err
@@ -145,7 +146,7 @@ func (s *Server) joinSynced(ctx context.Context, req SyncRequest, o share.SyncOp
 	return f, err
 }
 
-func (s *Server) removeDevice(ctx context.Context, req SyncRequest) (api.Event, error) {
+func (s *Server) removeSyncedDevice(ctx context.Context, req SyncRequest) (api.Event, error) {
 	device, err := s.cfg.Library.RemoveFromSync(ctx, req.Dir, req.Remove)
 	if e := fault.Of(err); e != nil && (e.Kind == "not_found" || e.Kind == "no_such_peer") {
 		return nil, e.WithHint("p2pshare sync lists the devices of each folder").OfKind("no_such_device")

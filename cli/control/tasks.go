@@ -26,8 +26,9 @@ func newTasks() *tasks {
 	return &tasks{running: running, stop: stop}
 }
 
-// trackMutatingRequests records the requests of browsers to next, except those that change nothing, such as GET
-// /events. They count as requests of the command that has started the peer, because it shows the web interface.
+// trackMutatingRequests returns a handler that records each request of a browser as a task, and passes it to next. Requests that
+// change nothing, such as GET /events, are not recorded. The tasks belong to the command that has started the peer, because that
+// command shows the web interface.
 func (t *tasks) trackMutatingRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isMutatingRequest(r) {
@@ -37,7 +38,7 @@ func (t *tasks) trackMutatingRequests(next http.Handler) http.Handler {
 	})
 }
 
-// trackCommandRequests records the requests of commands to next.
+// trackCommandRequests returns a handler that records each request of a command as a task, and passes it to next.
 func (t *tasks) trackCommandRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == api.PathID || r.URL.Path == pathReplace { // these requests need no peer
@@ -62,9 +63,9 @@ func (t *tasks) addTask(task *api.Task) (end func()) {
 	}
 }
 
-// yieldToOtherPeer ends this peer if all commands that use it continue with another one. Otherwise the result names
-// a task that does not. A peer without tasks is not replaced, because it is about to stop.
-func (t *tasks) yieldToOtherPeer() *Replaced {
+// stopIfTasksCanMove stops this peer if every open task can continue with another peer. Otherwise the result names a
+// task that can't. A peer without tasks is not replaced, because it is about to stop anyway.
+func (t *tasks) stopIfTasksCanMove() *Replaced {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.CanMove() }); i >= 0 {
@@ -79,8 +80,9 @@ func (t *tasks) yieldToOtherPeer() *Replaced {
 	return &Replaced{Replaced: t.running.Err() != nil}
 }
 
-// NextForOthers returns what this peer does for a command that did not start it and can't continue without it, or "".
-// The channel is closed when a task ends. The result is always "" for a daemon, which stops when it is told to.
+// NextForOthers describes a task for which this peer must keep running, or returns "". Such a task belongs to a command that did
+// not start the peer, and that can't continue without it. The channel is closed when any task ends. The result is always "" for a
+// daemon, which stops when it is told to.
 func (s *Server) NextForOthers() (what string, changed <-chan struct{}) {
 	if !s.cfg.Temporary || s.IsReplaced() {
 		return "", nil
@@ -95,8 +97,8 @@ func (s *Server) NextForOthers() (what string, changed <-chan struct{}) {
 	return "", nil
 }
 
-// Hold is called by a command that serves others with its own peer, and that another peer can replace. The returned
-// context also ends when that happens. The caller calls end when it no longer serves.
+// Hold records a task for a command that serves others with its own peer. Another peer may replace this one during the task. The
+// returned context ends with ctx, or when the peer is replaced. The caller calls end when it no longer serves.
 func (s *Server) Hold(ctx context.Context, what string) (_ context.Context, end func()) {
 	task := &api.Task{Own: true}
 	task.Describe(what, true)
@@ -129,5 +131,5 @@ func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.E
 	if !s.cfg.Temporary || req.Service < s.cfg.Service || req.Service == s.cfg.Service && !req.Stays {
 		return &Replaced{}, nil // this peer can do it itself
 	}
-	return s.tasks.yieldToOtherPeer(), nil
+	return s.tasks.stopIfTasksCanMove(), nil
 }

@@ -104,7 +104,7 @@ func (c *Client) Do(ctx context.Context, method, path string, req any) (io.ReadC
 		if !ok {
 			return nil, err
 		}
-		if payload, ok = omitField(req, payload, unknown); !ok {
+		if payload, ok = omitOptionalField(req, payload, unknown); !ok {
 			return nil, c.olderPeerError(fmt.Sprintf("%q", unknown))
 		}
 	}
@@ -326,8 +326,8 @@ func (c *Client) olderPeerError(what string) error {
 // unknown name follows in quotes. All versions use these texts.
 var refusals = []string{`the body is not as expected: json: unknown field "`, `unknown op "`}
 
-// If a peer has refused a request because it does not know a field or an operation, findUnknownFieldOrOp returns the
-// name of this field or operation.
+// findUnknownFieldOrOp returns the name of the field or operation that a peer has refused as unknown. ok is false if the peer has
+// refused the request for another reason.
 func findUnknownFieldOrOp(refused *fault.Error) (name string, ok bool) {
 	for _, start := range refusals {
 		if rest, ok := strings.CutPrefix(refused.Message, start); ok {
@@ -337,8 +337,9 @@ func findUnknownFieldOrOp(refused *fault.Error) (name string, ok bool) {
 	return "", false
 }
 
-// omitField removes a field from the body of a request if the field has the tag older:"omit".
-func omitField(req any, body []byte, field string) (shorter []byte, ok bool) {
+// omitOptionalField removes a field from the JSON body of a request. ok is false if the field of req lacks the tag
+// older:"omit", or is not in the body.
+func omitOptionalField(req any, body []byte, field string) (shorter []byte, ok bool) {
 	typ := reflect.TypeOf(req)
 	if typ == nil || typ.Kind() != reflect.Struct {
 		return nil, false

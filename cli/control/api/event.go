@@ -164,7 +164,8 @@ func Repeat(ctx context.Context, d time.Duration, tell func() error) error {
 	}
 }
 
-// Changed returns a function that sends the result of the function now as an event, if it has changed.
+// Changed returns a function that calls now, and sends the result as an event. The function sends nothing if the result is the
+// same as at its last call.
 func Changed(out *EventStream, event string, now func() any) func() error {
 	var last []byte
 	return func() error {

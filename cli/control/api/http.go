@@ -74,20 +74,20 @@ func (l *addressLimiter) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		from, _ := netip.ParseAddrPort(c.RemoteAddr().String())
-		if l.countConn(from.Addr()) {
-			return &addressConn{Conn: c, leave: sync.OnceFunc(func() { l.uncountConn(from.Addr()) })}, nil
+		if l.tryAdmitConn(from.Addr()) {
+			return &addressConn{Conn: c, leave: sync.OnceFunc(func() { l.releaseConn(from.Addr()) })}, nil
 		}
 		c.Close()
 	}
 }
 
-func (l *addressLimiter) countConn(a netip.Addr) bool {
+func (l *addressLimiter) tryAdmitConn(a netip.Addr) (admitted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.open.Enter(a, l.max)
 }
 
-func (l *addressLimiter) uncountConn(a netip.Addr) {
+func (l *addressLimiter) releaseConn(a netip.Addr) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open.Leave(a)

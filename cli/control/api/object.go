@@ -45,13 +45,13 @@ var toldKinds = map[string]string{"note": "notes", "warning": "warnings", "sourc
 // gets lines.
 func WantsObject(r *http.Request) bool {
 	accept := r.Header.Values("Accept")
-	return acceptQuality(accept, "application/json") > acceptQuality(accept, ContentTypeLines)
+	return mediaTypeQuality(accept, "application/json") > mediaTypeQuality(accept, ContentTypeLines)
 }
 
-// acceptQuality returns how much a client wants a media type, from 0 to 1, according to its Accept headers.
+// mediaTypeQuality returns how much a client wants a media type, from 0 to 1, according to its Accept headers.
 //
 // Source: RFC 9110, section 12.5.1.
-func acceptQuality(accept []string, kind string) (q float64) {
+func mediaTypeQuality(accept []string, kind string) (q float64) {
 	closest := 0
 	for part := range strings.SplitSeq(strings.Join(accept, ","), ",") {
 		of, params, err := mime.ParseMediaType(part)

@@ -66,7 +66,7 @@ func TestLinesBecomeOneObject(t *testing.T) {
 			server := httptest.NewServer(c.object.Handler(func(w http.ResponseWriter, r *http.Request) {
 				out := NewStream(w, r, ContentTypeLines)
 				for _, line := range c.lines {
-					out.writeWithData([]byte(line), nil)
+					out.writeAndFlush([]byte(line), nil)
 				}
 			}))
 			defer server.Close()

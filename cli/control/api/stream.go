@@ -65,7 +65,7 @@ func (s *Stream) Begin(contentType string) {
 // Send sends one event. It returns no error because the request's context ends when the connection breaks.
 func (s *Stream) Send(e Event) {
 	if line, err := EncodeEvent(e); err == nil {
-		s.writeWithData(line, nil)
+		s.writeAndFlush(line, nil)
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *Stream) bufferLine(line []byte, err error) error {
 	return err
 }
 
-func (s *Stream) writeWithData(line, data []byte) error {
+func (s *Stream) writeAndFlush(line, data []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, err := s.w.Write(append(line, '\n')); err != nil {
@@ -112,7 +112,7 @@ func (s *Stream) Write(p []byte) (n int, err error) {
 		if err != nil {
 			return n, err
 		}
-		if err := s.writeWithData(line, frame); err != nil {
+		if err := s.writeAndFlush(line, frame); err != nil {
 			return n, err
 		}
 		n += len(frame)
@@ -153,9 +153,8 @@ func (s *Stream) End(last Event, err error) {
 	}
 }
 
-// AbortIfCutOff breaks the connection if the request's context has ended because the client disconnected or
-// this peer is stopping. It then does not return. The client sees that the answer is incomplete, and can ask
-// another peer.
+// AbortIfCutOff breaks the connection with a panic if the request's context has ended. The context ends when the client
+// disconnects or this peer stops. The client sees that the answer is incomplete, and can ask another peer.
 func (s *Stream) AbortIfCutOff() {
 	if s.r.Context().Err() != nil {
 		panic(http.ErrAbortHandler)
@@ -172,7 +171,7 @@ func QueryFlag(r *http.Request, name string) bool {
 	return on
 }
 
-// queryAsBody returns the fields of a T in a query as a JSON object. A field is a text or a truth value.
+// queryAsBody converts a query to a JSON object for the type T. Values become strings, except those of T's boolean fields.
 func queryAsBody[T any](query url.Values) ([]byte, error) {
 	fields := map[string]any{}
 	for name, values := range query {

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// Task is a request of a command that the peer is working on. A command that has started the peer for itself needs to
-// know what the peer does for others.
+// Task is a request of a command that the peer is working on. The tasks tell a command that has started the peer for itself
+// whether other commands still need that peer.
 type Task struct {
 	Own   bool // the command that has started the peer has sent the request
 	Reads bool // the request changes nothing, so it can be repeated
@@ -57,9 +57,9 @@ func DescribeTask(ctx context.Context, what string, resumes bool) {
 	}
 }
 
-// AllowMove lets another peer replace this one during a request whenever canMove returns true, because the command then
-// continues with that peer. Unlike with Task.Resumes, the command can't continue if this peer only stops. The function
-// isMoved reports whether the request ends because of such a replacement.
+// AllowMove lets another peer replace this one during a request, whenever canMove returns true. The command then continues with
+// the new peer. This promises less than Task.Resumes: the command can't continue if this peer stops without a replacement. The
+// returned function reports whether this peer was replaced.
 func AllowMove(ctx context.Context, canMove func() bool) (isMoved func() bool) {
 	t, ok := ctx.Value(taskKey{}).(*Task)
 	if !ok {

@@ -67,7 +67,7 @@ func (f *Folder) removeUnusedCopiesIn(dir string, used map[string]bool, now time
 		}
 		top := filepath.Join(sentDir, e.Name())
 		path := filepath.Join(dir, top)
-		switch shared, err := f.isAnyShared(path); {
+		switch shared, err := f.containsShare(path); {
 		case err != nil:
 		case shared:
 			used[path] = true
@@ -78,10 +78,10 @@ func (f *Folder) removeUnusedCopiesIn(dir string, used map[string]bool, now time
 			delete(used, path)
 		}
 	}
-	f.batches.removeSentDir(root)
+	f.batches.removeSentDirIfEmpty(root)
 }
 
-func (f *Folder) isAnyShared(path string) (shared bool, err error) {
+func (f *Folder) containsShare(path string) (shared bool, err error) {
 	err = filepath.WalkDir(path, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -116,7 +116,7 @@ func (f *Folder) cancelUploadBatch(_ *http.Request, req DropRequest) (api.Event,
 	root, err := os.OpenRoot(dir)
 	if err == nil {
 		err = root.RemoveAll(made)
-		f.batches.removeSentDir(root)
+		f.batches.removeSentDirIfEmpty(root)
 		err = errors.Join(err, root.Close())
 	}
 	return &Uploaded{Path: path, Root: path}, err
@@ -127,12 +127,12 @@ type batches struct {
 	mu   sync.Mutex
 	list []batch // guarded by mu; at most batchesMax, oldest first
 
-	cleaned time.Time // guarded by mu: time of the last cleanup; see isCleanupDue
+	cleaned time.Time // guarded by mu: time of the last cleanup; see claimCleanupIfDue
 }
 
-// isCleanupDue reports whether it is time to call RemoveTemps, which reads the whole folder. After it has
-// returned true, it returns false for two minutes.
-func (b *batches) isCleanupDue(now time.Time) bool {
+// claimCleanupIfDue reports whether the caller should call RemoveTemps now. It returns true at most once in two
+// minutes, because RemoveTemps reads the whole folder.
+func (b *batches) claimCleanupIfDue(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if now.Sub(b.cleaned) < 2*api.UploadStall {
@@ -202,7 +202,7 @@ func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Up
 	if err := CheckRoom(r.ContentLength, share.FreeSpace(dir), dir); err != nil {
 		return nil, err
 	}
-	if f.batches.isCleanupDue(time.Now()) {
+	if f.batches.claimCleanupIfDue(time.Now()) {
 		f.RemoveTemps()
 	}
 	root, err := os.OpenRoot(dir)
@@ -210,9 +210,9 @@ func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Up
 		return nil, err
 	}
 	defer root.Close()
-	name, top, err := f.chooseUploadPath(root, r)
+	name, top, err := f.prepareUploadPath(root, r)
 	if top != "" {
-		defer func() { f.batches.endUpload(root, r.URL.Query().Get("batch"), top, path.Dir(name), err != nil) }()
+		defer func() { f.batches.endUploadAndPrune(root, r.URL.Query().Get("batch"), top, path.Dir(name), err != nil) }()
 	}
 	if err != nil {
 		return nil, err
@@ -254,9 +254,10 @@ func (f *Folder) MakeOwn() (string, error) {
 	return dir, f.Make(dir)
 }
 
-// chooseUploadPath returns the path for an upload, and the directory of its batch. Both are relative to the folder.
-// The directory is empty for a file without a batch.
-func (f *Folder) chooseUploadPath(root *os.Root, r *http.Request) (name, top string, err error) {
+// prepareUploadPath returns the path for an upload and the top directory of its batch, both relative to the folder. For
+// a file of a batch, it creates the directories above the file, and the caller must call endUploadAndPrune. For
+// any other file, top is empty.
+func (f *Folder) prepareUploadPath(root *os.Root, r *http.Request) (name, top string, err error) {
 	query := r.URL.Query()
 	if n := query.Get("name"); n != "" {
 		checked, err := share.ParseName(n)
@@ -274,15 +275,16 @@ func (f *Folder) chooseUploadPath(root *os.Root, r *http.Request) (name, top str
 	if api.QueryFlag(r, "for_send") {
 		dir = path.Join(sentDir, dir)
 	}
-	if top, err = f.batches.ensureBatchDir(root, id, dir); err != nil {
+	if top, err = f.batches.beginBatchUpload(root, id, dir); err != nil {
 		return "", "", err
 	}
 	name = path.Join(top, rest)
 	return name, top, root.MkdirAll(filepath.FromSlash(path.Dir(name)), 0o755)
 }
 
-// ensureBatchDir returns the directory of a batch. It creates the directory for the first file.
-func (b *batches) ensureBatchDir(root *os.Root, id, name string) (string, error) {
+// beginBatchUpload counts another running upload of a batch, and returns the batch's top directory. It creates that
+// directory for the first file.
+func (b *batches) beginBatchUpload(root *os.Root, id, name string) (string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
@@ -333,11 +335,11 @@ func (f *Folder) NewDir(name share.Name) (string, error) {
 	return filepath.Join(dir, made), err
 }
 
-// endUpload records that the upload of a file in dir has ended. The files that the user uploads together are a
+// endUploadAndPrune records that the upload of a file in dir has ended. The files that the user uploads together are a
 // batch; root is their top directory. If the upload has failed and the batch has no other active upload,
-// endUpload removes the empty directories of the batch. So nothing is left behind if the user closes the page
+// endUploadAndPrune removes the empty directories of the batch. So nothing is left behind if the user closes the page
 // during the upload of a film.
-func (b *batches) endUpload(folder *os.Root, id, root, dir string, failed bool) {
+func (b *batches) endUploadAndPrune(folder *os.Root, id, root, dir string, failed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	i := slices.IndexFunc(b.list, func(known batch) bool { return known.name == id && known.root == root })
@@ -358,15 +360,16 @@ func (b *batches) endUpload(folder *os.Root, id, root, dir string, failed bool) 
 	}
 }
 
-// removeSentDir removes the directory of copies for offers if it is empty. It holds mu, so that no upload
+// removeSentDirIfEmpty removes the directory of copies for offers if it is empty. It holds mu, so that no upload
 // creates a directory inside it at the same time.
-func (b *batches) removeSentDir(folder *os.Root) {
+func (b *batches) removeSentDirIfEmpty(folder *os.Root) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	folder.Remove(sentDir)
 }
 
-// forgetBatch removes a batch from the list and returns its directory in a folder, or "" if the batch is unknown.
+// forgetBatch removes a batch from the list. It returns the folder in which the batch began, and the batch's top directory
+// relative to that folder. Both are empty if the batch is unknown.
 func (b *batches) forgetBatch(id string) (folder, dir string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

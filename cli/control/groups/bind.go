@@ -12,17 +12,17 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// pinName pins the content o.ID under the name o.Name. If the name already refers to this content, pinName only
-// updates the existing pin. If it refers to another content, pinName fails, except in two cases: seen is the log
-// index at which that content was bound, or seen is ExpectAny and replace is true. The parameter sourced is
-// true if this peer shares the content. The result known is true if the name already referred to the content.
-func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, sourced, replace bool) (index uint64, known bool, err error) {
+// pinName pins the content o.ID under the name o.Name. If the name already refers to this content, pinName only updates the
+// existing pin, and wasBound is true. If the name refers to another content, pinName fails, except in two cases: seen is the log
+// index at which that content was bound, or seen is ExpectAny and replace is true. isSharedHere is true if this peer shares the
+// content.
+func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coord.Expect, isSharedHere, replace bool) (index uint64, wasBound bool, err error) {
 	index, err = cl.Pin(ctx, o)
 	var conflict *coord.AnswerError
 	taken := errors.Is(err, coord.ErrConflict) && errors.As(err, &conflict)
 	switch {
 	case taken && conflict.Binding != nil && conflict.Binding.ID == o.ID:
-		index, err = updateExistingPin(ctx, cl, o, *conflict.Binding, sourced, replace)
+		index, err = updateExistingPin(ctx, cl, o, *conflict.Binding, isSharedHere, replace)
 		return index, true, err
 	case taken && (seen == coord.ExpectAny && replace || seen == coord.Expect(conflict.Current)):
 		o.Expect = coord.Expect(conflict.Current) // Pin fails if another client has changed the name in the meantime
@@ -31,10 +31,10 @@ func pinName(ctx context.Context, cl *coord.Client, o coord.PinOptions, seen coo
 	return index, false, err
 }
 
-// updateExistingPin updates a pin whose name already refers to the requested content. It does nothing if the pin
-// already is as requested, and this peer has pinned it. Otherwise, the history of the name would not show that several
-// peers need the content.
-func updateExistingPin(ctx context.Context, cl *coord.Client, o coord.PinOptions, old coord.Binding, sourced, replace bool) (uint64, error) {
+// updateExistingPin updates a pin whose name already refers to the requested content. It does nothing if the pin is as requested
+// and this peer has pinned it before. If only other peers have pinned it, the pin is repeated, so that the history of the name
+// shows that this peer needs the content, too.
+func updateExistingPin(ctx context.Context, cl *coord.Client, o coord.PinOptions, old coord.Binding, isSharedHere, replace bool) (index uint64, err error) {
 	pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false)
 	if err != nil || len(pins) == 0 {
 		return old.Index, err
@@ -43,15 +43,15 @@ func updateExistingPin(ctx context.Context, cl *coord.Client, o coord.PinOptions
 	if !adaptToOldPin(&o, pins[0], replace) && known {
 		return old.Index, nil
 	}
-	if !sourced {
+	if !isSharedHere {
 		o.Source = nil // nil keeps the existing source
 	}
 	o.Expect = coord.Expect(old.Index)
 	return cl.Pin(ctx, o)
 }
 
-// listPinningPeers returns the peers that have pinned a content under a name, and have not unpinned it since. It ends
-// at an earlier version of the name.
+// listPinningPeers returns the peers that have pinned a content under a name, and have not unpinned it since. It reads the
+// history of the name only back to the last time when the name referred to another content.
 func listPinningPeers(cl *coord.Client, name string, id content.ID) (list []coord.Peer) {
 	unpinned := map[coord.Peer]bool{}
 	for _, b := range cl.History(name) {
@@ -69,7 +69,7 @@ func listPinningPeers(cl *coord.Client, name string, id content.ID) (list []coor
 
 // adaptToOldPin adapts o to an existing pin, and reports whether that pin would change. Unless replace is true, a pin
 // never gets fewer replicas or an earlier expiry.
-func adaptToOldPin(o *coord.PinOptions, old coord.Pin, replace bool) bool {
+func adaptToOldPin(o *coord.PinOptions, old coord.Pin, replace bool) (pinChanges bool) {
 	expires := pinExpiry(old)
 	if o.Replicas == 0 || !replace {
 		o.Replicas = max(o.Replicas, old.Replicas)

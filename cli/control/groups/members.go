@@ -63,8 +63,8 @@ func parseFreshness(r *http.Request) freshness {
 	return freshness{stale: api.QueryFlag(r, "stale"), fresh: api.QueryFlag(r, "fresh")}
 }
 
-// allowsStaleAnswer reports whether the last known state may be returned after this error.
-func (f freshness) allowsStaleAnswer(err error) bool {
+// mayFallBackToStale reports whether the last known state may be returned after this error.
+func (f freshness) mayFallBackToStale(err error) bool {
 	return !f.stale && !f.fresh && coord.Unavailable(err)
 }
 
@@ -85,7 +85,7 @@ func readFreshOrStale[T any](ctx context.Context, f freshness, ask func(context.
 	if !f.stale {
 		bounded, cancel := context.WithTimeout(ctx, readWait)
 		defer cancel()
-		if v, err = ask(bounded, coord.ReadOptions{}); !f.allowsStaleAnswer(err) || ctx.Err() != nil {
+		if v, err = ask(bounded, coord.ReadOptions{}); !f.mayFallBackToStale(err) || ctx.Err() != nil {
 			return v, false, err
 		}
 	}
@@ -147,7 +147,7 @@ func (s *Server) listChanges(r *http.Request) (lines []ChangeLine, err error) {
 	how := parseFreshness(r)
 	cl := c.Client(g.ID)
 	changes, stale, err := readFreshOrStale(r.Context(), how, func(ctx context.Context, o coord.ReadOptions) ([]coord.Change, error) {
-		return lastChanges(ctx, cl, since, limit, o)
+		return fetchNewestChanges(ctx, cl, since, limit, o)
 	})
 	if err != nil {
 		return nil, how.convertReadError(err)
@@ -166,9 +166,9 @@ func (s *Server) listChanges(r *http.Request) (lines []ChangeLine, err error) {
 // changesMax is the maximum number of changes that are accepted from a member. A group keeps 10,000.
 const changesMax = 20_000
 
-// lastChanges returns the newest changes after a log index. If there are too many, it returns at least
+// fetchNewestChanges returns the newest changes after a log index. If there are too many, it returns at least
 // limit+1 changes, so that the caller can report that there are earlier ones. A limit of 0 means no limit.
-func lastChanges(ctx context.Context, cl *coord.Client, since uint64, limit int, o coord.ReadOptions) (list []coord.Change, err error) {
+func fetchNewestChanges(ctx context.Context, cl *coord.Client, since uint64, limit int, o coord.ReadOptions) (list []coord.Change, err error) {
 	count := 0
 	for c, err := range cl.Log(ctx, since, o) {
 		if err != nil {
@@ -186,7 +186,7 @@ func lastChanges(ctx context.Context, cl *coord.Client, since uint64, limit int,
 
 // drainAndLeave moves this peer's replicas to other members, and then leaves the group.
 func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupRequest, out *api.Stream) (api.Event, error) {
-	g, err := pickGroup(c, req.Group)
+	g, err := pickJoinedGroup(c, req.Group)
 	if err != nil {
 		return nil, err
 	}

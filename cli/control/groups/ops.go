@@ -56,7 +56,7 @@ func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req 
 				return nil, err
 			}
 		}
-		return runRecoveryOp(ctx, c, op, req)
+		return runBackupOrRecoveryOp(ctx, c, op, req)
 	case "create", "join":
 		enter := createGroup
 		if op == "join" {
@@ -81,7 +81,7 @@ func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req 
 	}
 	done := &GroupDone{Did: known.did, Group: g.Name, ID: g.ID.String(), Peer: req.Peer, Role: req.Role, Everyone: req.Everyone}
 	err = known.do(groupChange{s, c, g, c.Client(g.ID), req, grace}, ctx, done)
-	if errors.Is(err, coord.ErrDenied) && s.groupStatus(ctx, g).NoAdmin {
+	if errors.Is(err, coord.ErrDenied) && s.pollGroupStatus(ctx, g).NoAdmin {
 		err = fault.Errorf(fault.Refused, "only an admin may do that, and no admin of %q is online", share.Escape(g.Name)).WithKey("group.no_admin", nil).WithHint("%s", NoAdminRemedy)
 	}
 	return done, err
@@ -126,8 +126,8 @@ func (s *Server) joinGroup(ctx context.Context, c *coord.Coord, req GroupRequest
 	return &GroupDone{Did: "joined", Group: g.Name(), ID: g.ID().String()}, nil
 }
 
-// AddPeers adds the peers that the user has named to the link of a group. One of them may be a member, while all
-// members that the link has may have left the group since.
+// AddPeers adds the peers that the user has named to the link of a group. This helps if all members in the link have left the
+// group, but one of the named peers is a member.
 func AddPeers(ctx context.Context, n *node.Node, l coord.Link, peers []peer.AddrInfo) coord.Link {
 	ctx, cancel := context.WithTimeout(ctx, groupWait)
 	defer cancel()
@@ -272,9 +272,9 @@ func (c groupChange) parseRole() (coord.Roles, error) {
 	return role, err
 }
 
-func (c groupChange) refuseUnsafeChange(ctx context.Context, op string, copies bool) error {
+func (c groupChange) refuseUnsafeChange(ctx context.Context, op string, checkLastReplica bool) error {
 	if c.req.Force {
 		return nil
 	}
-	return c.server.refuseUnsafeChange(ctx, c.client, PlanRequest{Op: op, Peer: c.req.Peer, Role: c.req.Role}, copies)
+	return c.server.refuseUnsafeChange(ctx, c.client, PlanRequest{Op: op, Peer: c.req.Peer, Role: c.req.Role}, checkLastReplica)
 }

@@ -80,7 +80,7 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 	o.Stale = how.stale
 	out.Begin(api.ContentTypeLines)
 	sent, err := sendPins(r.Context(), c.Client(g.ID), o, out)
-	if !sent && how.allowsStaleAnswer(err) {
+	if !sent && how.mayFallBackToStale(err) {
 		o.Stale = true
 		_, err = sendPins(r.Context(), c.Client(g.ID), o, out)
 	}
@@ -94,19 +94,19 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 // about a second. The rest of a long list may take longer.
 const pinsWait = 4 * time.Second
 
-func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stream) (sent bool, err error) {
+func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stream) (anySent bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	first := time.AfterFunc(pinsWait, func() { cancel(context.DeadlineExceeded) })
 	defer first.Stop()
-	o.idle = hasIdleMember(ctx, cl)
+	o.idle = anyMemberStoresNothing(ctx, cl)
 	for page, err := range cl.PinPages(ctx, o.ReadOptions) {
 		first.Stop()
 		if err != nil {
 			if cause := context.Cause(ctx); errors.Is(err, context.Canceled) && cause != nil {
 				err = cause
 			}
-			return sent, fmt.Errorf("list pins: %w", err)
+			return anySent, fmt.Errorf("list pins: %w", err)
 		}
 		pins := page.Pins
 		var has map[content.ID]map[coord.Peer]coord.Holding
@@ -119,13 +119,13 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 		for _, p := range pins {
 			for _, line := range pinLines(p, has[p.ID], page, o) {
 				if err := out.SendLine(line); err != nil {
-					return sent, err
+					return anySent, err
 				}
-				sent = true
+				anySent = true
 			}
 		}
 	}
-	return sent, nil
+	return anySent, nil
 }
 
 // withReplacementOrder adds to each pin the order in which other members would replace a member that stores a replica.
@@ -141,10 +141,10 @@ func withReplacementOrder(ctx context.Context, cl *coord.Client, pins []coord.Pi
 	return pins
 }
 
-// pinLines returns the lines of a pin, one for each of its names. The states of the replicas, as reported by
-// the members, are in the map named has.
-func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage, how pinListing) (lines []PinLine) {
-	h := coord.HealthOf(p, has)
+// pinLines returns the lines of a pin, one for each of its names. holdings has the state that each member has reported for its
+// replica.
+func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.PinPage, how pinListing) (lines []PinLine) {
+	h := coord.HealthOf(p, holdings)
 	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
 		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
 	line.Remedy, line.RemedyKey = suggestRemedy(p, h, how.idle)
@@ -153,13 +153,13 @@ func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage,
 	}
 	for _, c := range p.Copies {
 		x := PinCopy{Peer: c}
-		if at := has[c].VerifiedAt(); !at.IsZero() {
+		if at := holdings[c].VerifiedAt(); !at.IsZero() {
 			x.Verified = new(at.UTC())
 		}
 		line.Copies = append(line.Copies, x)
 	}
 	if how.explain {
-		line.addPlacement(p, has)
+		line.addPlacement(p, holdings)
 	}
 	if how.Stale {
 		line.Age = page.Age.Seconds()
@@ -179,9 +179,9 @@ func pinLines(p coord.Pin, has map[coord.Peer]coord.Holding, page coord.PinPage,
 }
 
 // addPlacement adds the members that are planned to store a pin, and why they were chosen.
-func (line *PinLine) addPlacement(p coord.Pin, has map[coord.Peer]coord.Holding) {
+func (line *PinLine) addPlacement(p coord.Pin, holdings map[coord.Peer]coord.Holding) {
 	for _, peer := range p.Holders {
-		x, answered := has[peer]
+		x, answered := holdings[peer]
 		h := PinHolder{Peer: peer, State: "waiting", Done: x.Done}
 		switch {
 		case slices.Contains(p.Copies, peer):

@@ -103,14 +103,14 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 		req.Expires = req.Expires.Add(clockOffsetFromClient(r, time.Now()))
 	}
 	if req.Sealed != nil {
-		return s.pinSealed(r, c, req, out)
+		return s.sealAndPin(r, c, req, out)
 	}
-	done, pinned, err := s.pinContent(r.Context(), c, req, coord.ExpectAny)
+	done, pinned, err := s.shareAndPin(r.Context(), c, req, coord.ExpectAny)
 	if err != nil || !req.Wait {
 		return done, err
 	}
 	out.Begin(api.ContentTypeLines)
-	if err := s.awaitCopies(r.Context(), pinned, req.Copies, done, out); err != nil {
+	if err := s.awaitProvenReplicas(r.Context(), pinned, req.Copies, done, out); err != nil {
 		return nil, err
 	}
 	if path := done.here.path; path != "" {
@@ -135,9 +135,9 @@ func clockOffsetFromClient(r *http.Request, now time.Time) time.Duration {
 	return 0
 }
 
-// pinContent pins a share of this peer or, if none matches, the result of a search. The parameter seen is that
-// of pinName.
-func (s *Server) pinContent(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
+// shareAndPin pins a share of this peer or, if none matches, the result of a search. If the request names a local path,
+// it first shares that path; see shareForPin. For the parameter seen, see pinName.
+func (s *Server) shareAndPin(ctx context.Context, c *coord.Coord, req PinRequest, seen coord.Expect) (*Pinned, *coord.Client, error) {
 	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
 		return nil, nil, err
@@ -204,9 +204,9 @@ func (s *Server) pinContent(ctx context.Context, c *coord.Coord, req PinRequest,
 		return done, cl, nil
 	}
 	if pins, _, err := cl.PinsOf(ctx, []content.ID{o.ID}, coord.ReadOptions{}, false); err == nil && len(pins) == 1 {
-		done.setHealth(pins[0], expectedHealth(ctx, cl, pins[0]), pins[0].Lack != "" && hasIdleMember(ctx, cl))
+		done.setHealth(pins[0], pollExpectedHealth(ctx, cl, pins[0]), pins[0].Lack != "" && anyMemberStoresNothing(ctx, cl))
 		if !req.Wait && done.Verified >= done.Wanted {
-			done.proveReplicas(ctx, cl, pins[0])
+			done.requestAndRecordProofs(ctx, cl, pins[0])
 		}
 	}
 	return done, cl, nil
@@ -215,10 +215,10 @@ func (s *Server) pinContent(ctx context.Context, c *coord.Coord, req PinRequest,
 // roomWait is how long the holders of a new pin may take to report whether their disks have room for it.
 const roomWait = 500 * time.Millisecond
 
-// expectedHealth returns the expected state of a new pin. It asks the members, because the group plans with the
-// capacity that each member has promised, but a member's disk may have less space,
-// or be broken.
-func expectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coord.PinHealth {
+// pollExpectedHealth returns the expected state of a new pin. The group plans with the capacity that each member has
+// promised, but a member's disk may have less space or be broken. So pollExpectedHealth asks the members about
+// their disks.
+func pollExpectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coord.PinHealth {
 	ctx, cancel := context.WithTimeout(ctx, roomWait)
 	defer cancel()
 	if h := coord.HealthOf(p, cl.Holdings(ctx, []coord.Pin{p})[p.ID]); h.DiskFull != "" || h.DiskBroken != "" {
@@ -227,10 +227,10 @@ func expectedHealth(ctx context.Context, cl *coord.Client, p coord.Pin) coord.Pi
 	return coord.HealthOf(p, nil)
 }
 
-func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, idle bool) {
+func (d *Pinned) setHealth(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) {
 	d.Holders = append([]coord.Peer{}, p.Holders...)
 	d.State, d.Verified, d.Wanted = h.String(), h.Verified, h.Wanted
-	d.Remedy, _ = suggestRemedy(p, h, idle)
+	d.Remedy, _ = suggestRemedy(p, h, anyStoresNothing)
 }
 
 // kindPinConflict is the kind of the error for a name that already refers to another content.
@@ -265,8 +265,8 @@ func (s *Server) peerDisplayName(p coord.Peer) string {
 	return text
 }
 
-// refuseIfNameSealed returns an error if the owner has sealed a file or directory with the name in what. Without it,
-// members could read the next version if the user forgets the flag --sealed.
+// refuseIfNameSealed returns an error if the owner has a sealed pin with the same base name as what. This check keeps members
+// from reading the next version if the user forgets the flag --sealed.
 func (s *Server) refuseIfNameSealed(ctx context.Context, g coord.Known, what string) error {
 	name, err := share.ParseName(filepath.Base(what))
 	if err != nil || s.cfg.Sealed == nil || !s.cfg.Sealed.HasOwn(ctx, g.Name, name) {

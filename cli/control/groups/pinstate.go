@@ -35,9 +35,9 @@ func pinState(h coord.PinHealth) PinState {
 	return PinState{h.String(), string(h.Health), h.Verified, h.Wanted, h.Done, h.Total, h.Left, h.DiskFull, h.DiskBroken}
 }
 
-// suggestRemedy returns what the user can do for a pin that does not get its replicas automatically. The last
-// argument is true if some member could store replicas but does not.
-func suggestRemedy(p coord.Pin, h coord.PinHealth, idle bool) (text, key string) {
+// suggestRemedy returns what the user can do for a pin that does not get its replicas automatically. anyStoresNothing is true if
+// some member is set to store no replicas.
+func suggestRemedy(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) (text, key string) {
 	if h.DiskFull != "" {
 		return "free space on the disk of " + share.Escape(string(h.DiskFull)) + " (replication then continues automatically), or invite another member", "group.disk_full"
 	}
@@ -52,7 +52,7 @@ func suggestRemedy(p coord.Pin, h coord.PinHealth, idle bool) (text, key string)
 		}
 		return "start a member that has a replica, or " + again + " on a machine that has the file", "pin.lost"
 	case coord.HealthNoRoom:
-		if p.Lack == "members" && idle {
+		if p.Lack == "members" && anyStoresNothing {
 			return "on a member that stores no replicas, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members"
 		}
 		if p.Lack == "members" {
@@ -66,8 +66,8 @@ func suggestRemedy(p coord.Pin, h coord.PinHealth, idle bool) (text, key string)
 // repairDisk is the remedy on a member whose disk fails, is read-only or is not mounted.
 const repairDisk = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
 
-// hasIdleMember reports whether any member stores no replicas, as far as this peer knows.
-func hasIdleMember(ctx context.Context, cl *coord.Client) bool {
+// anyMemberStoresNothing reports whether any member stores no replicas, as far as this peer knows.
+func anyMemberStoresNothing(ctx context.Context, cl *coord.Client) bool {
 	members, _, err := cl.Members(ctx, coord.ReadOptions{Stale: true})
 	return err == nil && slices.ContainsFunc(members, func(m coord.Member) bool { return m.NoStore })
 }
@@ -78,11 +78,10 @@ const (
 	mendWait   = 20 * time.Second       // time for a member to replace a damaged replica
 )
 
-// awaitCopies waits until a pin has the given number of verified replicas. If copies is 0, it waits for as
-// many replicas as the pin requests. It also accepts fewer if the group has no more members that can store one:
-// for a sealed pin, because the sealed files on this machine are not needed any more, and if the request did not
-// say how many.
-func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, done *Pinned, out *api.Stream) error {
+// awaitProvenReplicas waits until members have proved the given number of replicas of a pin. If copies is 0, it waits
+// for as many replicas as the pin requests. In that case fewer may be enough if no other member can store one;
+// see sufficientReplicaCount.
+func (s *Server) awaitProvenReplicas(ctx context.Context, cl *coord.Client, copies int, done *Pinned, out *api.Stream) error {
 	tick := time.Tick(copiesPoll)
 	var last PinState
 	var full time.Time // when it became impossible to create more replicas, see isReplicationStuck; zero: it is still possible
@@ -98,7 +97,7 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 			}
 			if h.Verified >= max(1, copies) && (copies > 0 || h.Health == coord.HealthOK) {
 				done.setHealth(p, h, false)
-				if done.proveReplicas(ctx, cl, p) >= cmp.Or(copies, h.Wanted) {
+				if done.requestAndRecordProofs(ctx, cl, p) >= cmp.Or(copies, h.Wanted) {
 					return nil
 				}
 			}
@@ -112,13 +111,13 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 				full = time.Now()
 			}
 			if !full.IsZero() && (len(p.Unproven) == 0 || time.Since(full) > mendWait) {
-				idle := hasIdleMember(ctx, cl)
-				if fewest := done.sufficientReplicaCount(p); copies == 0 && fewest > 0 && isFullyCopied(p) && done.proveReplicas(ctx, cl, p) >= fewest {
+				idle := anyMemberStoresNothing(ctx, cl)
+				if fewest := done.sufficientReplicaCount(p); copies == 0 && fewest > 0 && hasAllPlannedReplicas(p) && done.requestAndRecordProofs(ctx, cl, p) >= fewest {
 					done.setHealth(p, h, idle)
 					done.MayGo = false // the user decides whether so few replicas are enough
 					return nil
 				}
-				return done.shortageError(p, h, idle)
+				return done.tooFewReplicasError(p, h, idle)
 			}
 		}
 		if err := node.Await(ctx, tick); err != nil {
@@ -127,8 +126,9 @@ func (s *Server) awaitCopies(ctx context.Context, cl *coord.Client, copies int, 
 	}
 }
 
-// sufficientReplicaCount returns how many replicas are enough if no other member can store one. 0: all that the
-// pin requests.
+// sufficientReplicaCount returns how many replicas are enough if no other member can store one. A sealed pin needs one, because
+// the sealed files on this machine are then not needed any more. Two are enough if the request gave no number and the group has
+// too few members. The result 0 means all that the pin requests.
 func (d *Pinned) sufficientReplicaCount(p coord.Pin) int {
 	switch {
 	case d.Sealed != nil:
@@ -139,7 +139,7 @@ func (d *Pinned) sufficientReplicaCount(p coord.Pin) int {
 	return 0
 }
 
-func (d *Pinned) shortageError(p coord.Pin, h coord.PinHealth, idle bool) error {
+func (d *Pinned) tooFewReplicasError(p coord.Pin, h coord.PinHealth, anyStoresNothing bool) error {
 	code, why := fault.NoSpace, "no other member has room"
 	switch {
 	case h.DiskFull != "":
@@ -149,7 +149,7 @@ func (d *Pinned) shortageError(p coord.Pin, h coord.PinHealth, idle bool) error 
 	case p.Lack == "members":
 		why = "the group has too few members that store replicas"
 	}
-	hint, _ := suggestRemedy(p, h, idle)
+	hint, _ := suggestRemedy(p, h, anyStoresNothing)
 	switch {
 	case d.asked > 0 && d.asked < h.Wanted:
 		hint = fmt.Sprintf("the existing pin asks for %d replicas: use --replace to change that to %d; or %s", h.Wanted, d.asked, hint)
@@ -159,9 +159,9 @@ func (d *Pinned) shortageError(p coord.Pin, h coord.PinHealth, idle bool) error 
 	return fault.Errorf(code, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", hint)
 }
 
-// proveReplicas asks the members to prove their replicas, so that users can safely delete the local file. It returns
-// the number of members that have proved theirs.
-func (d *Pinned) proveReplicas(ctx context.Context, cl *coord.Client, p coord.Pin) int {
+// requestAndRecordProofs asks the members to prove their replicas, and records in d whether the user can safely delete
+// the local file. It returns the number of members that have proved their replica.
+func (d *Pinned) requestAndRecordProofs(ctx context.Context, cl *coord.Client, p coord.Pin) (provenCount int) {
 	proved, err := cl.Prove(ctx, p)
 	d.InPlace = proved.InPlace > 0
 	d.MayGo = err == nil && !d.InPlace && proved.Copies >= max(1, min(len(p.Copies), d.Wanted))
@@ -183,11 +183,11 @@ func readPinStatus(ctx context.Context, cl *coord.Client, id content.ID) (p coor
 
 // isReplicationStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is
 // full or broken, or if all planned members have their replicas and no other member can store one.
-func isReplicationStuck(p coord.Pin, h coord.PinHealth, copies int) bool {
+func isReplicationStuck(p coord.Pin, h coord.PinHealth, awaited int) bool {
 	if h.Health == coord.HealthNoRoom && h.DiskFull != "" || h.DiskBroken != "" && h.Health != coord.HealthCopying && h.Health != coord.HealthUnknown {
 		return true
 	}
-	if h.Health != coord.HealthNoRoom && h.Health != coord.HealthLost || p.Lack == "" || copies > 0 && copies <= len(p.Holders) {
+	if h.Health != coord.HealthNoRoom && h.Health != coord.HealthLost || p.Lack == "" || awaited > 0 && awaited <= len(p.Holders) {
 		return false
 	}
 	return areHoldersComplete(p)
@@ -198,7 +198,7 @@ func areHoldersComplete(p coord.Pin) bool {
 	return !slices.ContainsFunc(p.Holders, func(x coord.Peer) bool { return !slices.Contains(p.Copies, x) })
 }
 
-// isFullyCopied reports whether all planned members have their replicas, and at least one does.
-func isFullyCopied(p coord.Pin) bool {
+// hasAllPlannedReplicas reports whether all planned members have their replicas, and at least one does.
+func hasAllPlannedReplicas(p coord.Pin) bool {
 	return len(p.Copies) > 0 && areHoldersComplete(p)
 }

@@ -115,25 +115,25 @@ func parseRoleName(text string) (role coord.Roles, err error) {
 	return role, nil
 }
 
-// parseAdmission returns the kind of membership that an invitation for the given role gives. An empty role means
-// voter. With force, a voter can vote immediately.
-func parseAdmission(text string, force bool) (as coord.Admission, err error) {
-	text = cmp.Or(text, coord.AsVoter.String())
+// parseAdmission returns the kind of membership that an invitation for the given role gives. An empty role means voter.
+// voteAtOnce is allowed only for a voter.
+func parseAdmission(role string, voteAtOnce bool) (as coord.Admission, err error) {
+	role = cmp.Or(role, coord.AsVoter.String())
 	switch {
-	case as.UnmarshalText([]byte(text)) != nil || as == coord.AsVoterAtOnce:
-		return 0, fault.Errorf(fault.Usage, "unknown role %q", share.Escape(text)).WithHint("use voter, storage, writer or reader")
-	case force && as != coord.AsVoter:
+	case as.UnmarshalText([]byte(role)) != nil || as == coord.AsVoterAtOnce:
+		return 0, fault.Errorf(fault.Usage, "unknown role %q", share.Escape(role)).WithHint("use voter, storage, writer or reader")
+	case voteAtOnce && as != coord.AsVoter:
 		return 0, fault.Errorf(fault.Usage, "--force gives a vote immediately, but a %s has no vote", as)
-	case force:
+	case voteAtOnce:
 		return coord.AsVoterAtOnce, nil
 	}
 	return as, nil
 }
 
-// refuseUnsafeChange returns an error for a change that makes the group unsafe. If copies is true, it also returns an
-// error if the removed member has the last replica of pinned content. It returns nil if this peer lacks
-// permission for the change, because the group then refuses it.
-func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req PlanRequest, copies bool) error {
+// refuseUnsafeChange returns an error for a change that makes the group unsafe. If checkLastReplica is true, it also returns an
+// error if the removed member has the last replica of pinned content. It returns nil if this peer lacks permission for the
+// change, because the group then refuses the change.
+func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req PlanRequest, checkLastReplica bool) error {
 	proposal, err := s.parseProposal(req)
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req P
 		}
 		return fault.Errorf(fault.Refused, "%s", fault.OneLine(plan.Unsafe)).WithHint("%s", hint)
 	}
-	if !copies {
+	if !checkLastReplica {
 		return nil
 	}
 	return s.refuseIfLastReplica(ctx, cl, proposal.Peer)

@@ -47,7 +47,7 @@ func (s *Server) surveyGroup(r *http.Request) ([]*GroupSurvey, error) {
 	if err != nil {
 		return nil, err
 	}
-	g, err := pickGroup(c, r.URL.Query().Get("group"))
+	g, err := pickJoinedGroup(c, r.URL.Query().Get("group"))
 	if err != nil {
 		return nil, err
 	}
@@ -69,8 +69,8 @@ func (s *Server) surveyGroup(r *http.Request) ([]*GroupSurvey, error) {
 	return []*GroupSurvey{line}, nil
 }
 
-// runRecoveryOp performs the operations recover, backup and restore.
-func runRecoveryOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest) (*GroupDone, error) {
+// runBackupOrRecoveryOp performs the operations recover, backup and restore.
+func runBackupOrRecoveryOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest) (*GroupDone, error) {
 	key, err := ParseRecoveryKey(req.Key)
 	if err != nil {
 		return nil, err
@@ -78,14 +78,14 @@ func runRecoveryOp(ctx context.Context, c *coord.Coord, op string, req GroupRequ
 	if op == "restore" {
 		return restoreBackup(ctx, c, req, key)
 	}
-	g, err := pickGroup(c, req.Group)
+	g, err := pickJoinedGroup(c, req.Group)
 	if err != nil {
 		return nil, err
 	}
 	done := &GroupDone{Group: g.Name(), ID: g.ID().String()}
 	if op == "backup" {
 		done.Did = "saved"
-		done.Backup, err = backUp(ctx, c, g, req)
+		done.Backup, err = writeBackupFile(ctx, c, g, req)
 		return done, err
 	}
 	done.Did = "recovered"
@@ -156,8 +156,8 @@ func NewGroupBackup(file string, b coord.Backup) *GroupBackup {
 		Names: b.Names, Pins: b.Pins, Members: b.Members, Stale: b.Stale}
 }
 
-// backUp writes the backup to a temporary file and renames it, so that the final file is always complete.
-func backUp(ctx context.Context, c *coord.Coord, g *coord.Group, req GroupRequest) (*GroupBackup, error) {
+// writeBackupFile writes the backup to a temporary file and renames it, so that the final file is always complete.
+func writeBackupFile(ctx context.Context, c *coord.Coord, g *coord.Group, req GroupRequest) (*GroupBackup, error) {
 	if !filepath.IsAbs(req.File) {
 		return nil, fault.Errorf(fault.Usage, "%q is not an absolute path", share.Escape(req.File))
 	}
@@ -198,9 +198,8 @@ func restoreBackup(ctx context.Context, c *coord.Coord, req GroupRequest, key ed
 	return &GroupDone{Did: "restored", Group: g.Name(), ID: g.ID().String(), Epoch: g.Epoch()}, nil
 }
 
-// checkGroupEnded returns an error if members of the group are still active or have newer changes, because a restore
-// would exclude them.
-// It seeks the file back to its start.
+// checkGroupEnded returns an error if members of a backup's group are still active or have newer changes, because a restore would
+// exclude these members. It reads the backup, and then seeks back to its start.
 func checkGroupEnded(ctx context.Context, c *coord.Coord, in io.ReadSeeker, key ed25519.PrivateKey) error {
 	b, err := c.MayRestore(in, key)
 	if err == nil {

@@ -59,8 +59,8 @@ const KindNoOwner = "no_sealed_owner"
 // KindOtherOwner is the kind of the error for a peer that uses another recovery phrase already.
 const KindOtherOwner = "other_sealed_owner"
 
-// pinSealed encrypts the path of the request, pins the result, and waits until members have replicas of it.
-func (s *Server) pinSealed(r *http.Request, c *coord.Coord, req PinRequest, out *api.Stream) (_ api.Event, err error) {
+// sealAndPin encrypts the path of the request, pins the result, and waits until members have replicas of it.
+func (s *Server) sealAndPin(r *http.Request, c *coord.Coord, req PinRequest, out *api.Stream) (_ api.Event, err error) {
 	ctx := r.Context()
 	if !filepath.IsAbs(req.Path) || req.Adopt || req.Literal {
 		return nil, fault.Errorf(fault.Usage, "a sealed pin needs the absolute path of a file or directory on this machine, and no other peer's name")
@@ -117,7 +117,7 @@ func (s *Server) pinSealed(r *http.Request, c *coord.Coord, req PinRequest, out 
 		return nil, err
 	}
 	out.Send(&Sealed{*done, link.String(), first})
-	if err := s.awaitCopies(ctx, cl, req.Copies, done, out); err != nil {
+	if err := s.awaitProvenReplicas(ctx, cl, req.Copies, done, out); err != nil {
 		return nil, err
 	}
 	now, _, _, err := share.SealPath(ctx, s.cfg.Library, req.Path, io.Discard, out.Progress)
@@ -156,12 +156,12 @@ func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known
 		return &Pinned{Group: g.Name, Name: string(old.Name), ID: old.ID, Index: index, Holders: []coord.Peer{}, Kind: share.KindDir}, cl, err
 	}
 	req.What, req.Path, req.Sealed = staged.Dir, staged.Dir, nil
-	return s.pinContent(ctx, c, req, seen)
+	return s.shareAndPin(ctx, c, req, seen)
 }
 
-// ensureReaderRole grants the role reader to the peer that restores sealed files, unless it may read the group
-// already. It returns false if only an admin can do that.
-func ensureReaderRole(ctx context.Context, cl *coord.Client, p peer.ID) bool {
+// ensureReaderRole grants the role reader to p, the peer that restores sealed files, unless p may read the group already. It
+// returns false if the grant fails, for example because this peer is no admin.
+func ensureReaderRole(ctx context.Context, cl *coord.Client, p peer.ID) (mayRead bool) {
 	if cl.MayRead(p) {
 		return true
 	}
@@ -219,5 +219,5 @@ func (s *Server) mayDeleteSealedDir(ctx context.Context, dir string) bool {
 	if err != nil {
 		return errors.Is(err, coord.ErrRemoved)
 	}
-	return len(pins) == 0 || isFullyCopied(pins[0])
+	return len(pins) == 0 || hasAllPlannedReplicas(pins[0])
 }

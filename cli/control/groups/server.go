@@ -148,12 +148,12 @@ func (s *Server) Routes() []api.Route {
 	}
 }
 
-// pickGroup finds a group by its local name. An empty name means the only group.
-func pickGroup(c *coord.Coord, name string) (*coord.Group, error) {
+// pickJoinedGroup finds a group by its local name. An empty name means the only group.
+func pickJoinedGroup(c *coord.Coord, name string) (*coord.Group, error) {
 	return pickByName(name, c.Find, c.Groups(), "is in")
 }
 
-// pickKnownGroup is like pickGroup, but also finds groups that this peer only follows.
+// pickKnownGroup is like pickJoinedGroup, but also finds groups that this peer only follows.
 func pickKnownGroup(c *coord.Coord, name string) (coord.Known, error) {
 	return pickByName(name, c.FindKnown, c.Known(), "is in or follows")
 }

@@ -94,7 +94,7 @@ func (s *Server) listGroups(r *http.Request) ([]*GroupStatus, error) {
 	if err != nil {
 		return nil, err
 	}
-	return []*GroupStatus{s.groupStatus(r.Context(), g)}, nil
+	return []*GroupStatus{s.pollGroupStatus(r.Context(), g)}, nil
 }
 
 // All returns the state of each group that this peer is in or follows.
@@ -103,12 +103,12 @@ func (s *Server) All(ctx context.Context) (list []*GroupStatus) {
 		return nil
 	}
 	for _, g := range s.cfg.Coord.Known() {
-		list = append(list, s.groupStatus(ctx, g))
+		list = append(list, s.pollGroupStatus(ctx, g))
 	}
 	return list
 }
 
-func (s *Server) groupStatus(ctx context.Context, g coord.Known) *GroupStatus {
+func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	line := &GroupStatus{Group: g.Name, ID: g.ID.String(), Follows: g.Follows, Members: []GroupMember{}}
 	stopped := false
 	if member, err := s.cfg.Coord.Find(line.ID); err == nil && !g.Follows && member.Err() != nil {
@@ -169,8 +169,8 @@ const LedElsewhereText = "the other members have a leader, but this peer has no 
 // TwinRemedy tells the user what to do if two machines run with the same identity.
 const TwinRemedy = "one data directory is a copy of the other: on one of the two machines, stop p2pshare, remove identity.key and the directory groups from the data directory, and start it again"
 
-// anyVoterHasLeader reports whether a voter has answered that it has a leader. This peer's own answer has none. The
-// leader can have this peer's ID, if another machine runs with the same identity.
+// anyVoterHasLeader reports whether a voter has answered that it has a leader. The caller knows that this peer has no leader. A
+// leader with this peer's ID counts, too, because another machine may run with the same identity.
 func anyVoterHasLeader(members []coord.Member, answered map[coord.Peer]coord.Status) bool {
 	return slices.ContainsFunc(members, func(m coord.Member) bool { return m.Vote == coord.Voter && answered[m.Peer].Leader != "" })
 }

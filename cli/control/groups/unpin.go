@@ -51,7 +51,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	done := &Unpinned{Group: g.Name, What: req.What}
 	cl := c.Client(g.ID)
 	if what.Prefix != "" {
-		name, expect, err := s.findBoundName(ctx, g, cl, req.What, what)
+		name, expect, err := s.resolveNameWithIDPrefix(ctx, g, cl, req.What, what)
 		if err != nil {
 			return nil, err
 		}
@@ -90,8 +90,8 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	return done, completeUnpin(ctx, cl, what.ID, req.Now, done)
 }
 
-// unpinName removes a name, and describes the result in done. If now is true, the replicas are deleted immediately.
-func (s *Server) unpinName(ctx context.Context, cl *coord.Client, name share.Name, expect coord.Expect, now bool, done *Unpinned) (err error) {
+// unpinName removes a name from the group, and describes the result in done. For deleteReplicasNow, see completeUnpin.
+func (s *Server) unpinName(ctx context.Context, cl *coord.Client, name share.Name, expect coord.Expect, deleteReplicasNow bool, done *Unpinned) (err error) {
 	var id content.ID // zero if this peer is no member
 	if h := cl.History(string(name)); len(h) > 0 {
 		id = h[0].ID
@@ -101,16 +101,17 @@ func (s *Server) unpinName(ctx context.Context, cl *coord.Client, name share.Nam
 		return err
 	}
 	done.Others = others
-	return completeUnpin(ctx, cl, id, now, done)
+	return completeUnpin(ctx, cl, id, deleteReplicasNow, done)
 }
 
-// completeUnpin completes done after a name of some content, or all of them, was removed.
-func completeUnpin(ctx context.Context, cl *coord.Client, id content.ID, now bool, done *Unpinned) (err error) {
+// completeUnpin is called after names of a content were removed. If the content is not pinned any more, it records the ID in
+// done. If deleteReplicasNow is also true, it makes the members delete their replicas.
+func completeUnpin(ctx context.Context, cl *coord.Client, id content.ID, deleteReplicasNow bool, done *Unpinned) (err error) {
 	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, coord.ReadOptions{Stale: true}, false)
 	if err != nil || len(pins) > 0 {
 		return nil // the content is unpinned anyway
 	}
-	if done.ID = id; now {
+	if done.ID = id; deleteReplicasNow {
 		done.Silent, err = cl.Discard(ctx, []content.ID{id}, done.Index)
 	}
 	return err
@@ -129,9 +130,10 @@ func (s *Server) otherPinnersText(cl *coord.Client, names []string, id content.I
 	return strings.Join(list, ", ")
 }
 
-// findBoundName finds the name that a text such as report.pdf#9f3c21ab means: one that ends like this itself, or else
-// the name before the # if it refers to content with this ID.
-func (s *Server) findBoundName(ctx context.Context, g coord.Known, cl *coord.Client, text string, what share.What) (share.Name, coord.Expect, error) {
+// resolveNameWithIDPrefix finds the pinned name that a text such as report.pdf#9f3c21ab means. It first looks for the
+// whole text as a name. Otherwise it returns the name before the #, if the ID of that name's content begins
+// with the digits after the #.
+func (s *Server) resolveNameWithIDPrefix(ctx context.Context, g coord.Known, cl *coord.Client, text string, what share.What) (share.Name, coord.Expect, error) {
 	whole, err := share.ParseName(text)
 	if err != nil {
 		return "", 0, err

@@ -25,7 +25,7 @@ func (s *Server) downloadAcceptedOffers(ctx context.Context, g *errgroup.Group) 
 			if _, active := s.activeOffers.LoadOrStore(o.ID, true); !active {
 				g.Go(func() error {
 					defer s.activeOffers.Delete(o.ID)
-					s.downloadOffer(ctx, o, share.TakeOptions{})
+					s.downloadOfferWithRetries(ctx, o, share.TakeOptions{})
 					return nil
 				})
 			}
@@ -34,8 +34,8 @@ func (s *Server) downloadAcceptedOffers(ctx context.Context, g *errgroup.Group) 
 	return nil
 }
 
-// downloadOffer downloads an accepted offer, and retries until it is complete, the offer ends or ctx ends.
-func (s *Server) downloadOffer(ctx context.Context, o share.Offer, options share.TakeOptions) error {
+// downloadOfferWithRetries downloads an accepted offer, and retries until it is complete, the offer ends or ctx ends.
+func (s *Server) downloadOfferWithRetries(ctx context.Context, o share.Offer, options share.TakeOptions) error {
 	t := newOfferDownload(o, cmp.Or(o.Dir, s.cfg.Folder.Path()))
 	if err := s.transfers.add(t); err != nil {
 		s.cfg.Log.Warn("an accepted offer can't be got", "peer", o.From, "err", err)
@@ -53,7 +53,7 @@ func (s *Server) downloadOffer(ctx context.Context, o share.Offer, options share
 	case errors.Is(err, errCancelled):
 		s.transfers.dropTransfer(t)
 		for _, item := range o.Items {
-			s.removePartialIfCancelled(t, filepath.Join(t.req.Dir, share.Unhidden(string(item.Name))))
+			s.removePartialIfRequested(t, filepath.Join(t.req.Dir, share.Unhidden(string(item.Name))))
 		}
 		s.cfg.Library.DeclineOffer(ctx, o.ID) // ignore the error: the offer may have ended already
 	case err == nil && o.Count == 0: // a text message is not listed as a transfer
@@ -93,7 +93,7 @@ func offerTitle(o share.Offer) string {
 // attemptOfferDownload makes one attempt to download the offer of t. It returns the last file or directory of
 // the offer.
 func (s *Server) attemptOfferDownload(ctx context.Context, t *transfer, o share.TakeOptions) (last share.Got, err error) {
-	o.Progress = s.transfers.trackProgress(t, share.GetOptions{Progress: o.Progress}).Progress
+	o.Progress = s.transfers.withProgressTracking(t, share.GetOptions{Progress: o.Progress}).Progress
 	if o.Output == nil && o.Target == "" {
 		o.Dir = t.req.Dir
 	}

@@ -62,7 +62,7 @@ func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Re
 	out.Begin(contentType)
 	options.Progress = out.Progress
 	if req.Ask {
-		return s.askForFiles(ctx, g, r, req, out)
+		return s.requestAndReceiveFiles(ctx, g, r, req, out)
 	}
 	ctx, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
@@ -84,7 +84,7 @@ func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Re
 		return &offers.Offered{Offer: offer}, err
 	}
 	out.Send(&offers.Offered{Offer: offer})
-	if err := s.receiveOffer(ctx, out, req, offer); err != nil {
+	if err := s.downloadOfferForClient(ctx, out, req, offer); err != nil {
 		switch {
 		case req.Code == "":
 		case errors.Is(err, share.ErrSenderStopped):
@@ -130,8 +130,8 @@ func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.Rece
 	return link.Code, o, err
 }
 
-// receiveOffer downloads an offer for a request, and sends an event to out for each item that is complete.
-func (s *Server) receiveOffer(ctx context.Context, out *api.Stream, req ReceiveRequest, offer share.Offer) error {
+// downloadOfferForClient downloads an offer for a request, and sends an event to out for each item that is complete.
+func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, req ReceiveRequest, offer share.Offer) error {
 	if offer.Count > 1 && (req.Stream || req.Target != "") {
 		return fault.Errorf(fault.Refused, "%d things can't be saved as one file", offer.Count).WithHint("name an existing directory: -o DIR")
 	}

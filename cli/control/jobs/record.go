@@ -99,6 +99,6 @@ func (s *Server) resumeRecordedTransfers(ctx context.Context, g *errgroup.Group)
 			s.transfers.restoreFailed(t, r)
 			continue
 		}
-		g.Go(func() error { return s.runInBackground(ctx, t, options) })
+		g.Go(func() error { return s.runDetachedTransfer(ctx, t, options) })
 	}
 }

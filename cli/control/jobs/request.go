@@ -56,10 +56,10 @@ type incoming struct {
 	received api.Received
 }
 
-// askForFiles makes a code for others, and downloads what they send until the request ends. With req.Detached it
-// returns immediately, and downloadAcceptedOffers does the rest. The page for browsers is then served in goroutines of
-// g until ctx ends.
-func (s *Server) askForFiles(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
+// requestAndReceiveFiles makes a code with which others send files, and downloads these files until the request ends.
+// With req.Detached it returns immediately, and downloadAcceptedOffers downloads the files. The page for browsers is
+// then served in goroutines of g until ctx ends.
+func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
 	req.Detached = req.Detached || api.WantsObject(r) // a client that wants a single JSON object would get the code too late
 	request, err := s.cfg.Library.RequestFiles(share.RequestOptions{Dir: req.Dir, Max: req.Max, Senders: req.Senders,
 		Expire: time.Duration(req.Expire * float64(time.Second)), Keep: req.Detached})
@@ -79,7 +79,7 @@ func (s *Server) askForFiles(ctx context.Context, g *errgroup.Group, r *http.Req
 	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
 	in := &incoming{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}}
 	in.received.Path = req.Dir
-	state, err := in.awaitRequestEnd(ctx)
+	state, err := in.downloadUntilRequestEnds(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +89,9 @@ func (s *Server) askForFiles(ctx context.Context, g *errgroup.Group, r *http.Req
 	return &in.received, nil
 }
 
-// awaitRequestEnd returns the state in which the request has ended, when all downloads have stopped.
-func (in *incoming) awaitRequestEnd(ctx context.Context) (share.OfferState, error) {
+// downloadUntilRequestEnds downloads the offers that arrive for the request. When the request has ended and all
+// downloads have stopped, it returns the request's last state.
+func (in *incoming) downloadUntilRequestEnds(ctx context.Context) (share.OfferState, error) {
 	var g errgroup.Group
 	defer g.Wait()
 	downloading, cancel := context.WithCancel(ctx)
@@ -112,7 +113,7 @@ func (in *incoming) awaitRequestEnd(ctx context.Context) (share.OfferState, erro
 			}
 			problems[o.ID] = o.Problem
 			if _, active := in.activeOffers.LoadOrStore(o.ID, true); !active {
-				in.beginDownload(o)
+				in.recordDownloadStart(o)
 				g.Go(func() error {
 					in.runDownload(downloading, o)
 					return nil
@@ -120,8 +121,8 @@ func (in *incoming) awaitRequestEnd(ctx context.Context) (share.OfferState, erro
 			}
 		}
 		if !now.State.Open() {
-			// A sender that has proved the code may continue after wrong attempts of others. The download that completes
-			// the request has not returned yet.
+			// Downloads continue in two states. In OfferLocked, others have tried wrong codes, but a sender that has proved the
+			// code may finish. In OfferDelivered, the download that has completed the request may not have returned yet.
 			if now.State != share.OfferLocked && now.State != share.OfferDelivered {
 				cancel()
 			}
@@ -154,19 +155,19 @@ func (in *incoming) hasAllSavableFiles(request share.Offer) bool {
 	return len(in.partial) > 0 && len(in.progress) == 0 && request.Left == 0 && !slices.ContainsFunc(request.Takers, missing)
 }
 
-func (in *incoming) beginDownload(o share.Offer) {
+func (in *incoming) recordDownloadStart(o share.Offer) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.progress[o.ID] = share.Progress{}
 	in.out.Send(&offers.Offered{Offer: o})
 }
 
-// runDownload downloads an offer for the request. If the client of the API or the request ends first, the offer
-// waits in the inbox.
+// runDownload downloads an offer that was sent for the request. If the API's client disconnects or the request ends before the
+// download is complete, the offer stays in the inbox.
 func (in *incoming) runDownload(ctx context.Context, o share.Offer) {
 	defer in.activeOffers.Delete(o.ID)
 	partial := false
-	err := in.downloadOffer(ctx, o, share.TakeOptions{
+	err := in.downloadOfferWithRetries(ctx, o, share.TakeOptions{
 		Progress: func(p share.Progress) { in.reportProgress(o.ID, p) },
 		Note:     in.out.Note,
 		Taken: func(g share.Got) {
@@ -188,7 +189,7 @@ func (in *incoming) runDownload(ctx context.Context, o share.Offer) {
 	} else if ctx.Err() == nil {
 		in.out.Warn(fault.Of(err).PlainKey(), fault.Of(err).Message)
 	}
-	node.TrySend(in.stopped, struct{}{}) // if the channel is full, awaitRequestEnd has not received the last signal yet, and will see both changes
+	node.TrySend(in.stopped, struct{}{}) // if the channel is full, downloadUntilRequestEnds has not received the last signal yet, and will see both changes
 }
 
 // reportProgress reports the progress of all running downloads together.

@@ -44,7 +44,7 @@ func (a AgainRequest) applyTo(r GetRequest) GetRequest {
 }
 
 func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req TransferRequest) (*TransferChanged, error) {
-	old, err := s.transfers.findFailed(req.ID)
+	old, err := s.transfers.findRetryable(req.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +62,8 @@ func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req Tra
 	if err := s.transfers.replaceFailed(old, t); err != nil {
 		return nil, err
 	}
-	g.Go(func() error { return s.runInBackground(ctx, t, options) })
-	if filepath.Clean(cmp.Or(t.req.Dir, filepath.Dir(t.req.Target))) != filepath.Dir(left) { // what has arrived may fill the other disk
+	g.Go(func() error { return s.runDetachedTransfer(ctx, t, options) })
+	if filepath.Clean(cmp.Or(t.req.Dir, filepath.Dir(t.req.Target))) != filepath.Dir(left) { // the partial file in the old directory is useless now, and may fill its disk
 		g.Go(func() error {
 			s.removePartial(left)
 			return nil
@@ -72,9 +72,9 @@ func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req Tra
 	return &TransferChanged{ID: t.id, State: TransferRunning}, nil
 }
 
-// findFailed returns the transfer with this ID, or an error if it is not a failed transfer that can be started
+// findRetryable returns the transfer with this ID, or an error if it is not a failed transfer that can be started
 // again.
-func (ts *transfers) findFailed(id string) (*transfer, error) {
+func (ts *transfers) findRetryable(id string) (*transfer, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t, err := ts.findByID(id)
@@ -112,10 +112,10 @@ func (ts *transfers) restoreFailed(t *transfer, r recordedTransfer) {
 	t.failure, t.name, t.content, t.path, t.beside = r.Failed, r.Name, r.Content, r.Path, r.Beside
 }
 
-// removePartialIfCancelled deletes the partial files of t if the user has cancelled t and wants them deleted.
-// Otherwise it returns false. The argument paths has the targets of the download. If it is empty,
-// removePartialIfCancelled uses the target of the last attempt, which may have been made before a restart.
-func (s *Server) removePartialIfCancelled(t *transfer, paths ...string) bool {
+// removePartialIfRequested deletes the partial files of t if the user has cancelled t and asked for their deletion.
+// paths has the targets of the download. The default is the target of the last attempt, even if that attempt
+// was made before a restart.
+func (s *Server) removePartialIfRequested(t *transfer, paths ...string) (wasRequested bool) {
 	s.transfers.mu.Lock()
 	remove, last := t.remove, cmp.Or(t.saving, t.describeTransfer().Path)
 	s.transfers.mu.Unlock()
@@ -175,7 +175,7 @@ func (s *Server) retryUntilDone(ctx context.Context, t *transfer, attempt func(c
 // awaitRetry waits for the given time before the next attempt at t, which has failed with err. It returns
 // earlier if this machine moves to another network or a user changes t. If the offer changes, it returns
 // early too, but not before retryMin. The result is false if there must not be another attempt.
-func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait time.Duration, moved <-chan struct{}) bool {
+func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait time.Duration, moved <-chan struct{}) (tryAgain bool) {
 	asked, soonest, latest := s.transfers.markWaiting(t), time.After(retryMin), time.After(wait)
 	for news := false; !news || soonest != nil; {
 		var changed <-chan struct{}

@@ -66,7 +66,7 @@ const backgroundMax = 10_000
 // user can still see which of them have failed.
 const endedMax = 1000
 
-// add also gives the transfer an ID, unless it has one from an earlier run.
+// add appends t to the list. It gives t an ID, unless t has one already.
 func (ts *transfers) add(t *transfer) error {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -95,7 +95,7 @@ func (ts *transfers) add(t *transfer) error {
 
 func (t *transfer) isActive() bool { return t.state == TransferRunning || t.state == TransferPaused }
 
-func (ts *transfers) dropTransfer(t *transfer) bool {
+func (ts *transfers) dropTransfer(t *transfer) (wasListed bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	before := len(ts.list)
@@ -130,7 +130,7 @@ func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 // again. It returns when the download ends for another reason, when t is cancelled, or when ctx ends.
 func (ts *transfers) runPausable(ctx context.Context, t *transfer, get func(context.Context) (share.Got, error)) (share.Got, error) {
 	for {
-		attempt, end, err := ts.beginAttempt(ctx, t)
+		attempt, end, err := ts.beginAttemptWhenUnpaused(ctx, t)
 		if err != nil {
 			return share.Got{}, err
 		}
@@ -152,7 +152,7 @@ func (ts *transfers) runPausable(ctx context.Context, t *transfer, get func(cont
 
 // recordSavedPath records the path to which an attempt has saved the download, and reports whether the path has
 // changed.
-func (ts *transfers) recordSavedPath(t *transfer, path string) bool {
+func (ts *transfers) recordSavedPath(t *transfer, path string) (changed bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if path == "" || path == t.saving {
@@ -162,8 +162,8 @@ func (ts *transfers) recordSavedPath(t *transfer, path string) bool {
 	return true
 }
 
-// beginAttempt waits while t is paused, and returns the context for the next attempt.
-func (ts *transfers) beginAttempt(ctx context.Context, t *transfer) (context.Context, context.CancelCauseFunc, error) {
+// beginAttemptWhenUnpaused waits while t is paused, and returns the context for the next attempt.
+func (ts *transfers) beginAttemptWhenUnpaused(ctx context.Context, t *transfer) (context.Context, context.CancelCauseFunc, error) {
 	for {
 		ts.mu.Lock()
 		state, cancelled, changed := t.state, t.cancelled, t.changed.Next()
@@ -231,8 +231,8 @@ func (ts *transfers) changeState(op string, req TransferRequest) (*TransferChang
 	return changed, nil
 }
 
-// trackProgress returns o with callbacks that record the state of the download in t.
-func (ts *transfers) trackProgress(t *transfer, o share.GetOptions) share.GetOptions {
+// withProgressTracking returns o with callbacks that record the state of the download in t.
+func (ts *transfers) withProgressTracking(t *transfer, o share.GetOptions) share.GetOptions {
 	tell := o.Progress
 	o.Progress = func(p share.Progress) {
 		ts.mu.Lock()

@@ -3,7 +3,7 @@
 // for the downloads of accepted offers. Package share finds the sources and transfers the data; package
 // offers lists and accepts the offers.
 //
-// Begin reading with state.go, which shows the states of a download, and with Server.addTransfer. restart.go
+// Begin reading with state.go, which shows the states of a download, and with Server.serveDownloadRequest. restart.go
 // retries downloads, automatically or when a user asks for it.
 package jobs
 
@@ -122,9 +122,9 @@ type Transfer struct {
 	Beside string `json:"beside,omitempty"`
 }
 
-// addTransfer answers POST /transfers. A detached transfer continues after the request, in a goroutine of g,
+// serveDownloadRequest answers POST /transfers. A detached transfer continues after the request, in a goroutine of g,
 // until ctx ends.
-func (s *Server) addTransfer(
+func (s *Server) serveDownloadRequest(
 	ctx context.Context, g *errgroup.Group, r *http.Request, req GetRequest, out *api.Stream,
 ) (api.Event, error) {
 	what, options, err := s.parseGet(req)
@@ -141,7 +141,7 @@ func (s *Server) addTransfer(
 			return nil, err
 		}
 		s.saveTransferList()
-		g.Go(func() error { return s.runInBackground(ctx, t, options) })
+		g.Go(func() error { return s.runDetachedTransfer(ctx, t, options) })
 		return &Accepted{ID: t.id, What: req.What}, nil
 	}
 	contentType := api.ContentTypeLines
@@ -160,9 +160,9 @@ func (s *Server) addTransfer(
 	whole, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
 	got, err := s.transfers.runPausable(whole, t, func(ctx context.Context) (share.Got, error) {
-		return s.cfg.Library.Get(ctx, what, s.transfers.trackProgress(t, options))
+		return s.cfg.Library.Get(ctx, what, s.transfers.withProgressTracking(t, options))
 	})
-	if s.removePartialIfCancelled(t) && errors.Is(err, errCancelled) {
+	if s.removePartialIfRequested(t) && errors.Is(err, errCancelled) {
 		err = errGivenUp
 	}
 	if err != nil && !errors.Is(err, share.ErrPartial) {
@@ -208,19 +208,19 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 	return what, o, err
 }
 
-// runInBackground runs a detached transfer. If ctx ends first, the transfer stays recorded, and the next run of
+// runDetachedTransfer runs a detached transfer. If ctx ends first, the transfer stays recorded, and the next run of
 // the peer resumes it.
-func (s *Server) runInBackground(ctx context.Context, t *transfer, o share.GetOptions) error {
+func (s *Server) runDetachedTransfer(ctx context.Context, t *transfer, o share.GetOptions) error {
 	o.Patience = backgroundPatience
 	got, err := s.retryUntilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
-		got, err := s.cfg.Library.Get(ctx, t.what, s.transfers.trackProgress(t, o))
+		got, err := s.cfg.Library.Get(ctx, t.what, s.transfers.withProgressTracking(t, o))
 		if err != nil && s.transfers.recordSavedPath(t, got.Path) {
 			s.saveTransferList() // save the path, so that the partial file can be deleted if the user cancels the transfer after a restart
 		}
 		return got, err
 	})
 	if ctx.Err() != nil && err != nil {
-		s.removePartialIfCancelled(t) // delete the partial file now, because cancelled transfers are not recorded for the next run
+		s.removePartialIfRequested(t) // delete the partial file now, because cancelled transfers are not recorded for the next run
 		return nil
 	}
 	if err != nil {
@@ -229,7 +229,7 @@ func (s *Server) runInBackground(ctx context.Context, t *transfer, o share.GetOp
 	} else {
 		s.cfg.Log.Info("background download complete", "id", got.ID, "bytes", got.BytesFetched, "took", got.Took)
 	}
-	s.removePartialIfCancelled(t)
+	s.removePartialIfRequested(t)
 	s.transfers.recordEnd(t, got, err)
 	s.saveTransferList()
 	return nil
@@ -253,7 +253,7 @@ func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op strin
 	if req.Remove && op != "cancel" || req.AgainRequest != (AgainRequest{}) && op != "again" {
 		return nil, fault.Errorf(fault.Usage, "the request has a field that %s does not support", share.Escape(op))
 	}
-	old, _ := s.transfers.findFailed(req.ID) // nil if the transfer has not failed
+	old, _ := s.transfers.findRetryable(req.ID) // nil if the transfer has not failed
 	if op == "again" || op == "resume" && old != nil {
 		changed, err = s.restartTransfer(ctx, g, req)
 	} else {
@@ -345,7 +345,7 @@ func (s *Server) Run(ctx context.Context, g *errgroup.Group) {
 func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 	return []api.Route{
 		api.On("POST", PathTransfers, api.Runs(func(r *http.Request, req GetRequest, out *api.Stream) (api.Event, error) {
-			return s.addTransfer(ctx, g, r, req, out)
+			return s.serveDownloadRequest(ctx, g, r, req, out)
 		})).Later("accepted"),
 		api.On("GET", PathTransfers, api.Lists(s.listTransfers)).Listing("transfers", ""),
 		api.On("POST", PathTransfers+"/{op}", api.Answers(func(r *http.Request, req TransferRequest) (api.Event, error) {

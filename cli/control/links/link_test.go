@@ -27,7 +27,7 @@ func TestGuestIsToldOfABreakInWords(t *testing.T) {
 // TestLinkOnPort80 checks a link on port 80, which browsers omit from URLs and from the header Host.
 func TestLinkOnPort80(t *testing.T) {
 	l := servedLink{token: "t", expires: time.Now().Add(time.Minute)}
-	if err := l.listenOn("127.0.0.80", 80); err != nil {
+	if err := l.listenAndAddRoutes("127.0.0.80", 80); err != nil {
 		t.Skip("port 80 of another loopback address: ", err)
 	}
 	defer l.listener.Close()
@@ -48,7 +48,7 @@ func TestEndedLinkFreesAChosenPort(t *testing.T) {
 	for chosen, notices := range map[int]int{0: 1, 8080: 0} {
 		s := &Server{ended: make(chan *servedLink, 1)}
 		l := s.newLink(time.Now().Add(time.Hour))
-		if err := l.listenOn("127.0.0.1", 0); err != nil {
+		if err := l.listenAndAddRoutes("127.0.0.1", 0); err != nil {
 			t.Fatal(err)
 		}
 		l.req.Port = chosen

@@ -98,9 +98,9 @@ func (t *linkLoads) setCloseCallback(remote string, note func(g *linkLoad, confi
 	}
 }
 
-// recordDownload records a download after its connection has ended. It returns true if this download was the last
-// that the address needed to have everything.
-func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (last bool) {
+// recordDownload records a download after its connection has ended. It returns true once for each address: after the download
+// with which that address has everything.
+func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confirmed bool), confirmed bool) (nowHasAll bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g := t.by[from]
@@ -119,9 +119,9 @@ func (t *linkLoads) recordDownload(from netip.Addr, note func(g *linkLoad, confi
 	return true
 }
 
-// addRange records that a range of an item was sent. The parameter size is the size of the whole item in bytes.
-// Without confirmation it is unknown how much of the range has arrived. If a later request continues inside
-// that range, the client must have the bytes before that point.
+// addRange records that a range of an item was sent. size is the size of the whole item in bytes. If the range is not confirmed,
+// an unknown part of it has arrived. That part counts only if a later request begins inside the range, because the client must
+// then have the bytes before that point.
 func (i *loadedItem) addRange(r byteRange, size int64, confirmed bool) {
 	if !confirmed {
 		i.cut = r
@@ -218,16 +218,16 @@ func (c *confirmedConn) Close() error {
 	c.taken.mu.Unlock()
 	if note := c.note.Swap(nil); note != nil {
 		from, _ := netip.ParseAddrPort(remote)
-		if c.taken.recordDownload(from.Addr(), *note, c.closeAndConfirm()) {
+		if c.taken.recordDownload(from.Addr(), *note, c.closeWriteAndAwaitEOF()) {
 			c.taken.told(from.Addr())
 		}
 	}
 	return c.Conn.Close()
 }
 
-// closeAndConfirm closes this end of the connection, and reports whether the client then closes its end without an
-// error.
-func (c *confirmedConn) closeAndConfirm() bool {
+// closeWriteAndAwaitEOF closes this end of the connection, and reports whether the client then closes its end without
+// an error.
+func (c *confirmedConn) closeWriteAndAwaitEOF() (closedCleanly bool) {
 	half, ok := c.Conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || c.SetReadDeadline(time.Now().Add(confirmMax)) != nil {
 		return false

@@ -38,7 +38,7 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 		}
 		o.Address, port, l.token = at.Addr().String(), int(at.Port()), token
 	}
-	if err := l.listenOn(o.Address, port); err != nil {
+	if err := l.listenAndAddRoutes(o.Address, port); err != nil {
 		return nil, err
 	}
 	l.listener = &confirmingListener{l.listener, l.taken}

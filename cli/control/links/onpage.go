@@ -50,8 +50,8 @@ func (s *Server) browserAddrs(o share.Offer) []peer.AddrInfo {
 }
 
 // NewOfferOnPage is like OfferOnPage for an offer that was just made. It first waits until this peer knows how
-// others can reach it, because a link that was sent can't be corrected. If there is a page but no link, it
-// warns the user. It also does so if the link works only on this network.
+// others can reach it, because a link that was sent can't be corrected. If a page is set, it warns the user when no link can be
+// made, or when the link works only on this network.
 func (s *Server) NewOfferOnPage(ctx context.Context, o share.Offer, page string, out *api.Stream) string {
 	page = cmp.Or(page, s.Cfg.WebPage)
 	if o.To != "" && !o.Sealed || page == "" {
@@ -119,12 +119,13 @@ func (s *Server) ShareOnPage(sh share.Share, page string) string {
 	return ""
 }
 
-// linkReceivers is how many browsers can download through the web page what a link serves.
+// linkReceivers is how many browsers can download the file of one link through the web page.
 const linkReceivers = 10_000
 
-// openLinkOnWebPage also opens l on the web page, if there is one. For this, it makes an offer that ends with l, so
-// that only people with the link can download the file. The offer is not listed, because the link is.
-func (s *Server) openLinkOnWebPage(ctx context.Context, l *servedLink, out *api.Stream) {
+// offerFileOnWebPage makes the file of l available on the web page, too, if a page is set. For this it makes an offer
+// that ends with l, so that only people with the link can download the file. Lists of offers omit this offer, because l
+// is listed as a link.
+func (s *Server) offerFileOnWebPage(ctx context.Context, l *servedLink, out *api.Stream) {
 	if l.path == "" || cmp.Or(l.req.WebPage, s.Cfg.WebPage) == "" {
 		return
 	}

@@ -98,7 +98,7 @@ func contentSecurityPolicy() string {
 	return policy
 }
 
-func (l *servedLink) listenOn(address string, port int) error {
+func (l *servedLink) listenAndAddRoutes(address string, port int) error {
 	addr, err := chooseListenAddr(address)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (l *servedLink) listenOn(address string, port int) error {
 	l.mux.HandleFunc("GET /all.zip", l.requireCookie(l.withHashingNotice(l.serveArchive)))
 	l.mux.HandleFunc("GET /qr.png", l.requireCookie(l.serveQR))
 	if l.offer != "" {
-		l.mux.HandleFunc("GET /page", l.serveWebPage)
+		l.mux.HandleFunc("GET /page", l.serveEncryptedDownloadPage)
 	}
 	if l.req.Receive != "" {
 		l.mux.HandleFunc("POST /send", l.requireCookie(l.receiveForm))
@@ -183,7 +183,7 @@ func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // admitRequest reports whether a request is allowed, and answers it if not. It refuses requests for other host
 // names, to prevent DNS rebinding, and requests from pages of other origins.
-func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) bool {
+func (l *servedLink) admitRequest(w http.ResponseWriter, r *http.Request) (admitted bool) {
 	gateway.Seal(w.Header(), policyLink)
 	w.Header().Set("Referrer-Policy", "same-origin") // without this header, browsers do not send the origin of a form
 	w.Header().Set("Cache-Control", "no-store")
@@ -248,9 +248,9 @@ func (l *servedLink) withHashingNotice(h http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// serveWebPage answers with the web page that downloads encrypted and verified data. It needs no cookie, because it
-// is the same for everybody. It has its own security policy.
-func (l *servedLink) serveWebPage(w http.ResponseWriter, _ *http.Request) {
+// serveEncryptedDownloadPage answers with the web page that downloads encrypted and verified data. It needs no cookie,
+// because it is the same for everybody. It has its own security policy.
+func (l *servedLink) serveEncryptedDownloadPage(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Security-Policy", "frame-ancestors 'none'")
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Write(page.HTML())
@@ -304,7 +304,7 @@ func (ls *servedLinks) removeLink(l *servedLink) {
 	ls.list = slices.DeleteFunc(ls.list, func(x *servedLink) bool { return x == l })
 }
 
-func (ls *servedLinks) stopByURL(url string) bool {
+func (ls *servedLinks) stopByURL(url string) (found bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for i, l := range ls.list {

@@ -58,7 +58,7 @@ type Server struct {
 	served   servedLinks
 	ended    chan *servedLink // links whose offer or share has ended
 	forLinks linkShares
-	forPages sync.Map // IDs of the offers that were made for the web page of a link; see openLinkOnWebPage
+	forPages sync.Map // IDs of the offers that were made for the web page of a link; see offerFileOnWebPage
 }
 
 // New returns a server. If an earlier run was killed, New ends the shares that were created for the links of
@@ -187,7 +187,7 @@ func (s *Server) serveLink(
 		return nil, err
 	}
 	out.Begin(api.ContentTypeLines)
-	s.openLinkOnWebPage(r.Context(), l, out)
+	s.offerFileOnWebPage(r.Context(), l, out)
 	for _, m := range l.items {
 		if scope, err := s.Cfg.Contents.Library.WhoMayHave(m); err == nil && scope != nil && !s.forLinks.isOnlyForLink(req) && (scope.To != "" || scope.LANOnly) {
 			out.Warn("link.private", "it is for "+api.ScopeText(s.Cfg.Contents.Library, *scope)+", and whoever has this link gets it, too")
@@ -231,7 +231,7 @@ func (s *Server) stopLink(_ *http.Request, req StopLinkRequest) (api.Event, erro
 	return &LinkExpired{URL: req.URL}, nil
 }
 
-func (r *ServeLinkRequest) applyDefaults() error {
+func (r *ServeLinkRequest) applyDefaultsAndCheck() error {
 	r.Expire = cmp.Or(r.Expire, linkExpireDefault.Seconds())
 	r.ReceiveBytes = cmp.Or(r.ReceiveBytes, linkReceiveBytes)
 	r.ReceiveFiles = cmp.Or(r.ReceiveFiles, linkReceiveFiles)
@@ -251,7 +251,7 @@ func (r *ServeLinkRequest) expireDuration() time.Duration {
 }
 
 func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLink, error) {
-	if err := req.applyDefaults(); err != nil {
+	if err := req.applyDefaultsAndCheck(); err != nil {
 		return nil, err
 	}
 	if err := s.Cfg.Folder.Make(req.Receive); err != nil {
@@ -261,7 +261,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	l.req = req
 	if req.What == "" && req.Receive != "" {
 		l.from = s.Cfg.Alias
-		return l, l.listenOn(req.Address, req.Port)
+		return l, l.listenAndAddRoutes(req.Address, req.Port)
 	}
 	if meant, end, found, err := s.shareForLink(ctx, req); err != nil {
 		return nil, err
@@ -270,7 +270,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 		if l.path = req.Path; filepath.IsAbs(req.What) {
 			l.path = req.What
 		}
-		err := l.listenOn(req.Address, req.Port)
+		err := l.listenAndAddRoutes(req.Address, req.Port)
 		if err != nil {
 			end()
 		}
@@ -302,7 +302,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	l.ofShare = err == nil
 	meant.Name = cmp.Or(meant.Name, share.Name(meant.ID.Hex()))
 	l.items = []share.Meant{meant}
-	return l, l.listenOn(req.Address, req.Port)
+	return l, l.listenAndAddRoutes(req.Address, req.Port)
 }
 
 func (s *Server) newLink(expires time.Time) *servedLink {

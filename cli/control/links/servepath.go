@@ -53,7 +53,7 @@ func (s *Server) endOldLinkShares() {
 		return // the shares that an earlier run made for links remain, but only this peer has access to them
 	}
 	for _, path := range paths {
-		s.unshareForLinks(path)
+		s.unshareIfOnlyForSelf(path)
 	}
 }
 
@@ -83,8 +83,8 @@ func (s *Server) shareForLink(ctx context.Context, req ServeLinkRequest) (m shar
 		}
 	}
 	var now share.Share
-	if s.forLinks.countLink(path, len(known) > 0) {
-		end = sync.OnceFunc(func() { s.endLinkShare(path) })
+	if s.forLinks.addLinkReference(path, len(known) > 0) {
+		end = sync.OnceFunc(func() { s.releaseLinkShare(path) })
 		now, err = s.Cfg.Contents.Library.Add(ctx, path, share.AddOptions{Scope: share.Scope{To: s.Cfg.Contents.Node.ID()}})
 	} else {
 		now, _, err = s.Cfg.Contents.Library.Refresh(ctx, path)
@@ -96,12 +96,12 @@ func (s *Server) shareForLink(ctx context.Context, req ServeLinkRequest) (m shar
 	return share.NewMeant(now.Name, now.ID, now.Kind, now.Size), end, true, nil
 }
 
-// countLink counts another link to a path. The argument known is true if the path is already shared. If it is
-// shared for another reason than a link, countLink counts nothing and returns false.
-func (p *linkShares) countLink(path string, known bool) bool {
+// addLinkReference records that one more link serves a path. isShared is true if the path is shared already. If it is
+// shared for another reason than a link, addLinkReference counts nothing.
+func (p *linkShares) addLinkReference(path string, isShared bool) (counted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if known && p.links[path] == 0 {
+	if isShared && p.links[path] == 0 {
 		return false
 	}
 	if p.links[path]++; p.links[path] == 1 {
@@ -110,22 +110,22 @@ func (p *linkShares) countLink(path string, known bool) bool {
 	return true
 }
 
-// endLinkShare records that a link to a path has ended. After the last link to the path, it stops sharing the
+// releaseLinkShare records that a link to a path has ended. After the last link to the path, it stops sharing the
 // path, unless the user has shared it in the meantime.
-func (s *Server) endLinkShare(path string) {
+func (s *Server) releaseLinkShare(path string) {
 	p := &s.forLinks
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.links[path]--; p.links[path] > 0 {
 		return
 	}
-	s.unshareForLinks(path)
+	s.unshareIfOnlyForSelf(path)
 	delete(p.links, path)
 	p.savePaths()
 }
 
-// unshareForLinks ends the share of a path if only this peer has access to it.
-func (s *Server) unshareForLinks(path string) {
+// unshareIfOnlyForSelf ends the share of a path if only this peer has access to it.
+func (s *Server) unshareIfOnlyForSelf(path string) {
 	here, err := s.Cfg.Contents.Library.Lookup(path)
 	if err != nil || len(here) != 1 || !s.Cfg.Contents.Library.Kept(here[0].Scope) {
 		return

@@ -31,8 +31,8 @@ func (s *Server) Find(ctx context.Context, code share.Code, o share.ReceiveOptio
 	return offer, err
 }
 
-// Search calls try with the time limit of a search for the peer that has made a code. If try returns share.ErrNotFound, and
-// more time may help, it calls try again. It adds hints to the error.
+// Search looks for the peer that has made a code, by calling try with a time limit. If try returns share.ErrNotFound and this
+// peer is connected to a DHT, Search calls try again with a longer limit. Search adds hints for the user to the error.
 func (s *Server) Search(code share.Code, note func(string), try func(wait time.Duration) error) (err error) {
 	if slices.ContainsFunc(s.cfg.Library.Offers(), func(o share.Offer) bool { return o.Code == code.String() && o.State.Open() }) ||
 		slices.ContainsFunc(s.cfg.Library.Syncing(), func(f share.Synced) bool { return strings.HasSuffix(f.Code, "-"+code.Words) }) {

@@ -25,23 +25,23 @@ const (
 	sendingStall = 5 * time.Second
 )
 
-// streamOfferEvents reports the events of an offer by this peer until the offer has ended. The client knows the offer
-// as told, and where its code works as reach, which is empty for an offer without a code. It returns an error for the
-// user if not all receivers have downloaded it.
-func (s *Server) streamOfferEvents(ctx context.Context, told share.Offer, reach share.LinkReach, tell func(api.Event)) (*Sent, error) {
+// streamOfferEvents calls tell for each event of an offer by this peer, until the offer has ended. reported and reach are what
+// the client was last told: the state of the offer, and where its code works. reach is empty for an offer without a code. The
+// result is an error for the user if not all receivers have downloaded the offer.
+func (s *Server) streamOfferEvents(ctx context.Context, reported share.Offer, reach share.LinkReach, tell func(api.Event)) (*Sent, error) {
 	tick := time.Tick(sendingEvery)
 	sent, last := deliveries{}, api.NewProgress(share.Progress{Phase: PhaseSending})
 	pausing := pauses{}
 	for {
 		changed := s.cfg.Library.OffersChanged()
-		now := s.RereadSent(told)
-		for _, e := range offerChangeEvents(told, now) {
+		now := s.RereadSent(reported)
+		for _, e := range offerChangeEvents(reported, now) {
 			tell(e)
 		}
-		for _, t := range pausing.findStoppedReceivers(told, now, time.Now()) {
+		for _, t := range pausing.takeStoppedReceivers(reported, now, time.Now()) {
 			tell(stoppedDownloadNote(now, t, sent[t.Peer]))
 		}
-		told = now
+		reported = now
 		if !now.State.Open() {
 			return offerResult(now)
 		}
@@ -50,7 +50,7 @@ func (s *Server) streamOfferEvents(ctx context.Context, told share.Offer, reach 
 			tell(&Reach{reach, s.cfg.Flags()})
 		}
 		if uploads, err := s.cfg.Library.Uploads(); err == nil { // ignore an error, because the next check will report the progress
-			p, stalled := sent.measureProgress(withHolderAsReceiver(now), uploads, time.Now())
+			p, stalled := sent.updateProgress(withHolderAsReceiver(now), uploads, time.Now())
 			if p.Total > 0 && (p.Done != last.Done || p.Phase != last.Phase) {
 				last = p
 				tell(p)
@@ -91,8 +91,8 @@ func AskEnd(state share.OfferState) error {
 	return fault.Errorf(fault.Interrupted, "the request has ended, and nobody has sent anything")
 }
 
-// withHolderAsReceiver returns an offer for deliveries.measureProgress. A sealed offer has no receivers here, but its
-// holder downloads it.
+// withHolderAsReceiver returns a sealed offer with its holder as the only receiver, so that deliveries.updateProgress
+// measures the upload to the holder. It returns other offers unchanged.
 func withHolderAsReceiver(o share.Offer) share.Offer {
 	if o.Sealed {
 		o.Takers = []share.OfferTaker{{Peer: o.Holder, State: share.OfferAccepted}}
@@ -149,15 +149,17 @@ func hasStartedDownload(t share.OfferTaker) bool {
 	return t.Peer != "" && (t.State == share.OfferAccepted && t.Alias != "" || t.State == share.OfferDelivered)
 }
 
-// pauses has the time at which receivers have ended their connection, until they are reported as stopped.
+// pauses has the time at which each receiver has disconnected. An entry is removed when the receiver continues, or is reported as
+// stopped.
 type pauses map[peer.ID]time.Time
 
-// pauseMax is how long a receiver may be without a connection before it is reported as stopped. Browsers end the
-// connection of a download before they report on another one that they have everything.
+// pauseMax is how long a receiver may be without a connection before it is reported as stopped. The delay is needed because a
+// browser first closes the connection of its download, and then opens a new one to report that it has everything.
 const pauseMax = 3 * time.Second
 
-// findStoppedReceivers returns the receivers whose download has been interrupted for at least pauseMax.
-func (ps pauses) findStoppedReceivers(before, now share.Offer, at time.Time) (stopped []share.OfferTaker) {
+// takeStoppedReceivers updates ps from the change of an offer. It removes and returns the receivers whose download has
+// been interrupted for at least pauseMax.
+func (ps pauses) takeStoppedReceivers(before, now share.Offer, at time.Time) (stopped []share.OfferTaker) {
 	for _, t := range now.Takers {
 		since, pausing := ps[t.Peer]
 		switch {
@@ -213,9 +215,9 @@ type delivery struct {
 	stalled bool      // no data was sent for sendingStall
 }
 
-// measureProgress returns the progress of an offer, and the receivers that have stalled since the last call. The phase
+// updateProgress returns the progress of an offer, and the receivers that have stalled since the last call. The phase
 // is share.PhaseWaiting while all receivers are stalled.
-func (ds deliveries) measureProgress(o share.Offer, uploads []share.Upload, now time.Time) (p *api.Progress, stalled []share.OfferTaker) {
+func (ds deliveries) updateProgress(o share.Offer, uploads []share.Upload, now time.Time) (p *api.Progress, stalled []share.OfferTaker) {
 	p = api.NewProgress(share.Progress{Phase: share.PhaseWaiting})
 	for _, t := range o.Takers {
 		d := ds[t.Peer]

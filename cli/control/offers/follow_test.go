@@ -72,8 +72,8 @@ func TestFriendsAreAskedBeforeMembers(t *testing.T) {
 func TestSealedOfferIsLeft(t *testing.T) {
 	o, start := share.Offer{ID: "k3v9", Size: 100, Sealed: true, Holder: "nas", Code: "4821-guitar-river-lamp-ocean-pizza-wolf"}, time.Now()
 	sent, upload := deliveries{}, []share.Upload{{Peer: "nas", Bytes: 40}}
-	sent.measureProgress(withHolderAsReceiver(o), upload, start)
-	p, stalled := sent.measureProgress(withHolderAsReceiver(o), upload, start.Add(sendingStall))
+	sent.updateProgress(withHolderAsReceiver(o), upload, start)
+	p, stalled := sent.updateProgress(withHolderAsReceiver(o), upload, start.Add(sendingStall))
 	if p.Done != 40 || p.Total != 100 || len(stalled) != 1 {
 		t.Fatalf("progress %+v, stalled %v, want 40 of 100 and the holder", p, stalled)
 	}
@@ -108,7 +108,7 @@ func TestSendingProgress(t *testing.T) {
 		{10, []share.Upload{{Peer: "ann", Bytes: 20}}, 65, PhaseSending, nil}, // ann resumes
 		{11, []share.Upload{{Peer: "ann", Bytes: 300}}, 105, PhaseSending, nil},
 	} {
-		p, stalled := sent.measureProgress(o, step.uploads, start.Add(time.Duration(step.after)*time.Second))
+		p, stalled := sent.updateProgress(o, step.uploads, start.Add(time.Duration(step.after)*time.Second))
 		if p.Done != step.done || p.Total != 200 || p.Phase != step.phase || p.Phase == share.PhaseWaiting && p.Rate > 0 {
 			t.Errorf("after %d s: %+v, want %d of 200, %s", step.after, p, step.done, step.phase)
 		}
@@ -125,7 +125,7 @@ func TestStoppedReceiver(t *testing.T) {
 		return share.Offer{Size: 200, Code: "4821-guitar-river-lamp", Expires: start, Takers: []share.OfferTaker{{Peer: "ann", Alias: "Ann", State: state}}}
 	}
 	sent, upload := deliveries{}, []share.Upload{{Peer: "ann", Bytes: 50}}
-	sent.measureProgress(offer("accepted"), upload, start)
+	sent.updateProgress(offer("accepted"), upload, start)
 	pausing := pauses{}
 	var stopped []share.OfferTaker
 	before := offer("accepted")
@@ -139,7 +139,7 @@ func TestStoppedReceiver(t *testing.T) {
 		{3 * pauseMax, "accepted", 0}, {3 * pauseMax, "waiting", 0}, {4 * pauseMax, "waiting", 1}, {5 * pauseMax, "waiting", 0},
 	} {
 		now := offer(step.state)
-		found := pausing.findStoppedReceivers(before, now, start.Add(step.after))
+		found := pausing.takeStoppedReceivers(before, now, start.Add(step.after))
 		if len(found) != step.want {
 			t.Errorf("step %d: %+v have stopped, want %d", i, found, step.want)
 		}
@@ -157,8 +157,8 @@ func TestStoppedReceiver(t *testing.T) {
 		t.Errorf("note %q, want %q", got, want)
 	}
 	back := start.Add(time.Hour)
-	sent.measureProgress(offer("waiting"), nil, back)
-	if p, stalled := sent.measureProgress(offer("accepted"), []share.Upload{{Peer: "ann", Bytes: 10}}, back); p.Done != 60 || p.Phase != PhaseSending || len(stalled) > 0 {
+	sent.updateProgress(offer("waiting"), nil, back)
+	if p, stalled := sent.updateProgress(offer("accepted"), []share.Upload{{Peer: "ann", Bytes: 10}}, back); p.Done != 60 || p.Phase != PhaseSending || len(stalled) > 0 {
 		t.Errorf("after it has resumed: %+v, stalled %v, want 60 bytes done", p, stalled)
 	}
 }

@@ -136,7 +136,7 @@ func (s *Server) sendOffer(
 	if req.Resume != "" {
 		return nil, s.resumeOffer(r.Context(), req, out)
 	}
-	options, err := s.parseSend(r.Context(), req, func(text string) {
+	options, err := s.parseSendAndFindPeers(r.Context(), req, func(text string) {
 		out.Begin(api.ContentTypeLines)
 		out.Note(text)
 	})
@@ -162,7 +162,7 @@ func (s *Server) sendOffer(
 		out.Progress(p)
 		s.reportWrongCodes(&early, out)
 	}
-	if !req.Detached { // a detached offer depends on the connection until its files are hashed, so its code must not be passed on before
+	if !req.Detached { // the code of a detached offer is not told early, because that offer still ends with the connection during the hashing
 		options.Opened = func(o share.Offer) {
 			offered = s.openOfferLinks(ctx, g, o, req, out)
 			out.Send(&Opened{*offered})
@@ -186,7 +186,7 @@ func (s *Server) sendOffer(
 	if req.Detached {
 		return offered, nil
 	}
-	s.reportOfferUntilEnd(ctx, req, told, offered, out)
+	s.reportThenEndOffer(ctx, req, told, offered, out)
 	return nil, nil
 }
 
@@ -211,19 +211,20 @@ func (s *Server) openOfferLinks(ctx context.Context, g *errgroup.Group, o share.
 	return offered
 }
 
-// reportOfferUntilEnd reports an offer and its events to the client, which knows it as told, and ends the answer. The
-// offer ends with ctx, unless its holder has everything, or it moves to a daemon.
-func (s *Server) reportOfferUntilEnd(ctx context.Context, req SendRequest, told share.Offer, offered *Offered, out *api.Stream) {
-	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.isOfferUnused(told.ID) })
+// reportThenEndOffer sends an offer and its events to the client, and ends the answer. reported is the state of the
+// offer that the client was last told. When ctx ends, the offer is ended, too, unless its holder has everything or a
+// daemon takes the offer over.
+func (s *Server) reportThenEndOffer(ctx context.Context, req SendRequest, reported share.Offer, offered *Offered, out *api.Stream) {
+	isMoved := api.AllowMove(ctx, func() bool { return req.Movable && s.isOfferUnused(reported.ID) })
 	if offered.State.Open() || offered.State == share.OfferLeft { // otherwise it has ended during the hashing, and streamOfferEvents returns the reason
 		out.Send(offered)
 	}
-	sent, err := s.streamOfferEvents(ctx, told, offered.Reach, out.Send)
-	if err != nil && isMoved() && s.cfg.Library.SuspendOffer(told.ID) == nil {
-		out.Send(&Sent{ID: told.ID, Moved: true})
+	sent, err := s.streamOfferEvents(ctx, reported, offered.Reach, out.Send)
+	if err != nil && isMoved() && s.cfg.Library.SuspendOffer(reported.ID) == nil {
+		out.Send(&Sent{ID: reported.ID, Moved: true})
 		return
 	}
-	defer s.endUnlessStoredAtHolder(context.WithoutCancel(ctx), told.ID)
+	defer s.endUnlessStoredAtHolder(context.WithoutCancel(ctx), reported.ID)
 	out.End(sent, err) // send the result first, because ending the offer and its link may take a while
 }
 
@@ -251,20 +252,21 @@ func (s *Server) resumeOffer(ctx context.Context, req SendRequest, out *api.Stre
 	if o.State.Open() {
 		offered = s.openOfferLinks(ctx, &served, o, req, out)
 	}
-	s.reportOfferUntilEnd(ctx, req, told, offered, out)
+	s.reportThenEndOffer(ctx, req, told, offered, out)
 	return nil
 }
 
-// reportWrongCodes reports wrong codes for an offer whose files are being hashed, because streamOfferEvents begins only
-// after that. known has the offer as the client knows it, or nil if its code does not work yet.
-func (s *Server) reportWrongCodes(known *atomic.Pointer[share.Offer], out *api.Stream) {
-	if before := known.Load(); before != nil {
+// reportWrongCodes tells the client about wrong codes while the files of an offer are being hashed. streamOfferEvents does so
+// only after the hashing. reported holds the state of the offer that the client was last told, or nil if the code does not work
+// yet.
+func (s *Server) reportWrongCodes(reported *atomic.Pointer[share.Offer], out *api.Stream) {
+	if before := reported.Load(); before != nil {
 		now, _ := s.FindSent(before.ID)
 		for _, e := range AskNews(*before, now) {
 			out.Send(e)
 			told := *before
 			told.Tries = now.Tries
-			known.Store(&told)
+			reported.Store(&told)
 		}
 	}
 }
@@ -291,7 +293,7 @@ func (s *Server) endUnlessStoredAtHolder(ctx context.Context, id string) {
 	}
 }
 
-func (s *Server) parseSend(ctx context.Context, req SendRequest, note func(string)) (o share.SendOptions, err error) {
+func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, note func(string)) (o share.SendOptions, err error) {
 	expire := time.Duration(req.Expire * float64(time.Second))
 	switch {
 	case len(req.Paths) == 0 && req.Text == "":
@@ -321,14 +323,14 @@ func (s *Server) parseSend(ctx context.Context, req SendRequest, note func(strin
 	case req.To != "":
 		o.To, err = s.findReceiver(ctx, req.To, note)
 	case req.Leave:
-		o.LeaveAt, err = s.listPossibleHolders(ctx, req.At)
+		o.LeaveAt, err = s.findPossibleHolders(ctx, req.At)
 	}
 	return o, err
 }
 
-// listPossibleHolders returns the peers that may store a sealed offer, in the order in which they are asked: the one
+// findPossibleHolders returns the peers that may store a sealed offer, in the order in which they are asked: the one
 // that the user has named, or else the peers with a petname, and then the members of this peer's groups.
-func (s *Server) listPossibleHolders(ctx context.Context, at string) ([]peer.ID, error) {
+func (s *Server) findPossibleHolders(ctx context.Context, at string) ([]peer.ID, error) {
 	s.awaitNetworkEntry(ctx)
 	if at != "" {
 		p, err := s.FindDevice(ctx, at)
