@@ -185,8 +185,10 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 		}
 		return h.recordFiles(nil, whole)
 	}
-	if f, ok, err := h.verifyUnrecordedFile(ctx); ok || err != nil {
-		return errors.Join(err, h.commitFiles([]catalog.HashedFile{f}, whole))
+	if f, ok, err := h.verifyUnrecordedFile(ctx); err != nil {
+		return err
+	} else if ok {
+		return h.commitFiles([]catalog.HashedFile{f}, whole)
 	}
 	room := &room{replicaDownload: h, max: h.options.Size}
 	if room.max == 0 {

@@ -1,6 +1,7 @@
 package hold_test
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 	"testing"
@@ -79,5 +80,25 @@ func TestHoldRate(t *testing.T) {
 	got, err := holder.Get(t, sharer.Lib.Link(sharer.Add(t, sharer.Write(t, "fast", sharetest.Bytes(size, "fast")), share.AddOptions{})).String(), share.GetOptions{})
 	if limited := size / slow * time.Second; err != nil || got.Took > limited/4 {
 		t.Errorf("get of 32 MiB = %+v, %v", got, err)
+	}
+}
+
+func TestCancelledHoldDoesNotTrustAnUnrecordedFile(t *testing.T) {
+	t.Parallel()
+	p, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	id := content.Root([]byte("right"))
+	sharetest.WriteFile(t, filepath.Dir(storedAt(p, id)), id.Hex(), "wrong")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	_, err := p.Lib.Hold(ctx, id, share.HoldOptions{Kind: names.KindFile, Size: 5, Progress: func(now report.Progress) {
+		if now.Phase == report.PhaseVerifying {
+			cancel()
+		}
+	}})
+	if !errors.Is(err, context.Canceled) {
+		t.Fatalf("Hold: %v, want context.Canceled", err)
+	}
+	if h, held, err := p.Lib.Held(id); held || err != nil {
+		t.Errorf("Held = %+v, %v, want no replica", h, err)
 	}
 }
