@@ -48,8 +48,9 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 	excluded, err := disk.ReadPatterns(a.options.Exclude)
 	return &disk.Walker{
 		Root: root, Hidden: a.options.Hidden, Exclude: excluded,
+		IsTransient: func(local string) bool { return a.options.Watch && isEditorTempFile(local) },
 		Skip: func(local string, id disk.Identity, dir bool) bool {
-			return a.isInDataDir(id) || a.options.Watch && !dir && isEditorTempFile(local) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
+			return a.isInDataDir(id) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
 		},
 	}, err
 }

@@ -93,3 +93,12 @@ func TestAddOfACommonFileIsQuiet(t *testing.T) {
 	librarytest.Add(t, l, private, share.AddOptions{Scope: report.Scope{To: friend}})
 	librarytest.Add(t, l, public, share.AddOptions{Warn: func(s string) { t.Errorf("warned: %s", s) }})
 }
+
+func TestFilesOfEditorsAreNoProblemOfAWatchedShare(t *testing.T) {
+	t.Parallel()
+	dir := sharetest.MakeFiles(t, t.TempDir(), "report.docx", "~$report.docx")
+	s := librarytest.Add(t, librarytest.Open(t, share.Config{}), dir, share.AddOptions{Watch: true})
+	if s.Files != 1 || s.ProblemCount != 0 {
+		t.Errorf("the share has %d files and the problems %v, want one file and no problem", s.Files, s.Problems)
+	}
+}

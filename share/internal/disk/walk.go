@@ -40,6 +40,8 @@ type Walker struct {
 	Problem func(report.Problem)                           // called for each entry that can't be shared, but not for entries that the user has excluded
 	Visit   func(Walked) error
 	Enter   func(local string) // if set, called before a directory is read
+	// IsTransient, if set, returns true for files that will soon be gone. They are left out, and are no problem.
+	IsTransient func(local string) bool
 	// Only, if set, limits the walk: it returns the names to visit in a directory. An entry need not exist.
 	Only func(dir string) []string
 	// Keep, if set, is called for an entry that can't be read at the moment. It shares the entries that the
@@ -213,6 +215,8 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the directory or to a missing file", Key: "entry.link"})
 		return Walked{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
+		return Walked{}, false
+	case err == nil && !info.IsDir() && w.IsTransient != nil && w.IsTransient(local):
 		return Walked{}, false
 	case err == nil && w.Skip(local, IdentityOf(info), info.IsDir()):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory", Key: "data_directory"})
