@@ -71,3 +71,11 @@ func TestDaysForgetThoseWhoHadLeast(t *testing.T) {
 		t.Errorf("%d networks are remembered, the busiest with %d bytes left", len(d.used), d.bytesLeft(office, now))
 	}
 }
+
+func TestCircuitMayExceedTheDefaultWithoutADailyLimit(t *testing.T) {
+	r := &Relay{}
+	r.config.Rate, r.config.Circuit = 1<<20, 2*circuitBytes
+	if got := r.computeCircuitLimits(asker{}).bytes; got != 2*circuitBytes {
+		t.Errorf("a circuit may carry %d bytes, want %d", got, r.config.Circuit)
+	}
+}

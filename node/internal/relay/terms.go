@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"maps"
+	"math"
 	"net/netip"
 	"slices"
 	"sync"
@@ -105,7 +106,7 @@ type usedDay struct {
 // bytesLeft returns how many more bytes a network may use today.
 func (d *days) bytesLeft(of netip.Prefix, now time.Time) int64 {
 	if d.most == 0 {
-		return circuitBytes
+		return math.MaxInt64
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
