@@ -7,6 +7,7 @@
 package punch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -286,7 +287,7 @@ func (x *Puncher) dialAndAwaitConn(ctx context.Context, p peer.ID, to target, cl
 			return nil
 		}
 		if lifecycle.Await(ctx, changed) != nil {
-			return fmt.Errorf("punch a hole to %s: %w", p, err)
+			return fmt.Errorf("punch a hole to %s: %w", p, cmp.Or(err, ctx.Err()))
 		}
 	}
 }
