@@ -76,10 +76,9 @@ func (l *logFile) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.size+int64(len(line)) > logMax && l.file != nil {
-		err := errors.Join(l.file.Close(), osfile.Rename(l.path, l.path+".1"), l.open())
-		if err != nil {
-			l.file = nil
-		}
+		l.file.Close()
+		osfile.Rename(l.path, l.path+".1") // after an error, the file grows until a later line succeeds
+		l.file = nil
 	}
 	if l.file == nil {
 		if err := l.open(); err != nil {
