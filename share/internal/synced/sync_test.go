@@ -24,19 +24,25 @@ func TestChangesReachAllDevices(t *testing.T) {
 		t.Errorf("status = %+v, want notes with 10 files, ann and bob, and no code", s)
 	}
 
+	// A running device can scan the two ends of a rename separately. The others then copy the files instead of moving them.
 	before, err := os.Stat(ann.path("photos/a.jpg"))
 	must(t, err)
+	bob.stop()
+	bob.rename("photos", "albums")
+	bob.start()
+	awaitFiles(t, with(files, tree{"photos/a.jpg": "", "photos/2026/b.jpg": "", "albums/a.jpg": "a", "albums/2026/b.jpg": "b"}), all...)
+	if after, err := os.Stat(ann.path("albums/a.jpg")); err != nil || !os.SameFile(before, after) {
+		t.Errorf("the file in the renamed directory was written again (%v)", err)
+	}
+
 	bob.write(tree{"plan.txt.tmp": "second"})
 	bob.rename("plan.txt.tmp", "plan.txt")
-	bob.rename("photos", "pictures")
+	bob.rename("albums", "pictures")
 	bob.remove("1", "swap", "empty")
 	bob.write(tree{"swap/inside": "now a directory"})
 	must(t, os.Chmod(bob.path("run.sh"), 0o755))
 	files = with(filler, tree{"1": "", "plan.txt": "second", "pictures/a.jpg": "a", "pictures/2026/b.jpg": "b", "run.sh": "true", "swap/inside": "now a directory"})
 	awaitFiles(t, files, all...)
-	if after, err := os.Stat(ann.path("pictures/a.jpg")); err != nil || !os.SameFile(before, after) {
-		t.Errorf("the file in the renamed directory was written again (%v)", err)
-	}
 	if info, err := os.Stat(nas.path("run.sh")); runtime.GOOS != "windows" && (err != nil || info.Mode()&0o100 == 0) {
 		t.Errorf("run.sh has not become executable (%v)", err)
 	}
