@@ -33,7 +33,7 @@ type device struct {
 	appeared node.Bell // rings when the device was heard from, so that a dial may succeed now
 
 	online  bool
-	tried   bool  // a dial has ended since this peer was started
+	tried   bool  // a dial has ended since this peer was started, and not only because one side was busy
 	refusal error // one of refusals, or errMalformed; nil: none
 	known   index.Known
 	behind  bool
@@ -74,10 +74,11 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 		err := f.pullFrom(ctx, p, d)
 		f.syncer.Log.Debug("a device of a synced folder is offline", "dir", f.dir, "peer", p, "err", err)
 		f.withLock(func() {
-			if d.online || errors.Is(err, errBusy) && attempt.Number < 10 {
+			readySoon := errors.Is(err, errBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
+			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
-			d.online, d.tried = false, true
+			d.online, d.tried = false, !readySoon
 			if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) || errors.Is(err, errMalformed) {
 				d.refusal = err
 			}
