@@ -13,8 +13,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// runReceiveLink prints a code and a link with which others can send files to this device, and waits for the files.
-func (a *app) runReceiveLink(cmd *cobra.Command, args []string, f receiveFlags) error {
+// createUploadLinkAndReceive prints a code and a link with which others can send files to this device, and
+// waits for the files.
+func (a *app) createUploadLinkAndReceive(cmd *cobra.Command, args []string, f receiveFlags) error {
 	if err := f.checkLinkFlags(cmd, args); err != nil {
 		return err
 	}

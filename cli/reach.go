@@ -40,7 +40,7 @@ type codeSearch struct {
 	lasting  bool // the peers must also find each other after a restart
 }
 
-// receiveFromAnywhere downloads the offer with a code.
+// receiveFromAnywhere downloads the offer that a code names. If the local network does not have it, it may search the internet.
 func (a *app) receiveFromAnywhere(ctx context.Context, use *session, req jobs.ReceiveRequest, out io.Writer, show *receivePrinter) (received *api.Received, err error) {
 	err = a.searchLANThenInternet(ctx, use, codeSearch{progress: show.progress, print: show.printEvent,
 		isFound: func(e api.Event) bool {

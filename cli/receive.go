@@ -53,7 +53,7 @@ number is added, as in photo (2).jpg; --force replaces that file. A text is prin
 		Args:    expectArgs("one CODE", 0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.link {
-				return a.runReceiveLink(cmd, args, f)
+				return a.createUploadLinkAndReceive(cmd, args, f)
 			}
 			for _, name := range askFlags {
 				if cmd.Flags().Changed(name) {

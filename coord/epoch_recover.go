@@ -172,8 +172,8 @@ func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 	return g.saveEpochSnapshot(files)
 }
 
-// signAndApplyEpoch begins the next epoch in the state, with only one voter. It returns the new content of
-// group.json.
+// signAndApplyEpoch signs the record of the next epoch, which has only one voter, and applies it to the local state.
+// It returns the new content of group.json.
 func signAndApplyEpoch(f record.File, files *raftnode.Files, key crypto.PrivKey, members []pinset.EpochMember, voter pinset.Peer) (record.File, error) {
 	if len(f.Epochs) >= record.EpochsMax {
 		return f, fmt.Errorf("the group has had %d epochs, which is all it can have: make a new group", f.Epoch)

@@ -96,8 +96,8 @@ func (e *entry) markPeerTried() {
 	}
 }
 
-// run keeps a connection to each bootstrap peer, in goroutines of g.
-func (e *entry) run(ctx context.Context, g *errgroup.Group) {
+// keepBootstrapPeersConnected keeps a connection to each bootstrap peer, in goroutines of g.
+func (e *entry) keepBootstrapPeersConnected(ctx context.Context, g *errgroup.Group) {
 	for _, p := range e.Peers {
 		g.Go(func() error {
 			tried := sync.OnceFunc(e.markPeerTried)

@@ -339,7 +339,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return n.ipfs.Load().Run(ctx)
 	})
 	if !n.cfg.Offline {
-		n.entry.run(ctx, g)
+		n.entry.keepBootstrapPeersConnected(ctx, g)
 		g.Go(func() error { return n.announceAddrChanges(ctx) })
 		if n.cfg.Role == RoleHelper {
 			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host) })

@@ -167,8 +167,8 @@ func (a *archiver) addFile(p archiveEntry, from io.Reader) error {
 }
 
 // addWithoutData adds an entry without its file data, so that a first pass can compute the length and a hash of the
-// archive. Equal archives have equal hashes. The archiver must be the result of newArchiver(h), so that h
-// also includes the headers.
+// archive. Equal archives have equal hashes. Create the archiver with newArchiver(h), so that the headers
+// are hashed, too.
 func (a *archiver) addWithoutData(p archiveEntry, h hash.Hash) error {
 	return a.addEntry(p, func(length uint64) (uint32, error) {
 		h.Write(p.entry.ID[:])

@@ -4,7 +4,7 @@ package limit
 // count 0, so that keys of strangers take no memory after they have left. The zero value is empty.
 type Counter[K comparable] map[K]int
 
-// Enter counts one more for key, unless key has the given maximum already.
+// Enter adds 1 to the count of key. If the count has reached most, it changes nothing and returns false.
 func (c *Counter[K]) Enter(key K, most int) bool {
 	if (*c)[key] >= most {
 		return false

@@ -146,7 +146,7 @@ func explainSealingError(err error, path string) error {
 	return err
 }
 
-// pinSealedDir pins a sealed directory. It replaces only the version that the group had when Stage began.
+// pinSealedDir pins a sealed directory, but only if the group's pin of that name has not changed since Stage began.
 func (s *Server) pinSealedDir(ctx context.Context, c *coord.Coord, g coord.Known, req PinRequest, staged sealed.Staged) (*Pinned, *coord.Client, error) {
 	cl := c.Client(g.ID)
 	seen := coord.Expect(staged.Pinned.LogIndex)

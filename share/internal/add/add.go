@@ -48,8 +48,8 @@ type Options struct {
 	// as this peer knows.
 	Narrow bool
 	// Lstat, if set, is called by AddMany instead of os.Lstat, so that a caller can reuse its own results. It may
-	// be called from several goroutines. A file that is edited after its result may be shared as it was before.
-	// Add ignores Lstat.
+	// be called from several goroutines. If a file changes after the caller has looked at it, AddMany may share
+	// the old version. Add ignores Lstat.
 	Lstat func(path string) (fs.FileInfo, error)
 	// Progress, if set, is called from one goroutine at a time.
 	Progress func(report.Progress)

@@ -102,7 +102,7 @@ func (l *lane) readFrames() error {
 		if err := l.deliverFrame(h.Tag, a); err != nil {
 			return err
 		}
-		if l.isDrained() {
+		if l.isRetiredAndDrained() {
 			return errRetired
 		}
 	}

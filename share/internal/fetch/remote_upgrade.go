@@ -224,7 +224,7 @@ func (l *lane) isRetired() bool {
 	return l.retired
 }
 
-func (l *lane) isDrained() bool {
+func (l *lane) isRetiredAndDrained() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.retired && len(l.pending) == 0

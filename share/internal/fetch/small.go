@@ -45,7 +45,7 @@ type SmallFetch struct {
 	mu      sync.Mutex
 	queue   smallQueue              // guarded by mu
 	bytes   int64                   // guarded by mu: total size of all files that were added
-	sources map[Source]*smallSource // guarded by mu; the entry for nil has only the channel that wakes runSources
+	sources map[Source]*smallSource // guarded by mu; sources[nil] is no source, and only has the channel that wakes runSources
 }
 
 // smallSource is the state of a source of small files. It is guarded by SmallFetch.mu.
@@ -321,7 +321,7 @@ func (s *SmallFetch) runWorker(ctx, asking context.Context, g *errgroup.Group, w
 			if content.VerifyData(a.file.Entry.ID, a.buf[:a.size]) != nil {
 				disk.GroupBuffers.Put(a.buf)
 				s.countAsPending(a.source)
-				// A worker must not wait for a source, because the source's answers wait for the workers.
+				// Waiting for the source here could be a deadlock, because its answers need a free worker.
 				g.Go(func() error { return s.blameSourceOrListing(asking, a.source, a.file) })
 				continue
 			}

@@ -69,8 +69,8 @@ func (s *sentOffer) countOpenOffers(p peer.ID) (count int) {
 	return count
 }
 
-// countRemainingQuota returns how many more bytes a request accepts.
-func (s *sentOffer) countRemainingQuota() int64 {
+// countBytesLeftToReceive returns how many more bytes a request accepts.
+func (s *sentOffer) countBytesLeftToReceive() int64 {
 	if s.Max == 0 {
 		return math.MaxInt64 - s.Size
 	}
@@ -82,8 +82,8 @@ func (r request) acceptOffer(o *report.Offer) (refusal string) {
 	switch fault := refuseHiddenNames(o.Items); {
 	case r.countOpenOffers(o.From) >= requestEach:
 		return "too many offers at a time: wait until the others have arrived"
-	case o.Size > r.countRemainingQuota():
-		return fmt.Sprintf("the receiver accepts only %d bytes more", r.countRemainingQuota())
+	case o.Size > r.countBytesLeftToReceive():
+		return fmt.Sprintf("the receiver accepts only %d bytes more", r.countBytesLeftToReceive())
 	case r.Count+o.Count > requestItemsMax:
 		return fmt.Sprintf("the receiver accepts only %d files more: put them into a directory", requestItemsMax-r.Count)
 	case fault != "":
@@ -122,7 +122,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	}
 	room := t.Size // the request has been forgotten
 	if r != nil {
-		room = r.countRemainingQuota() + t.Used
+		room = r.countBytesLeftToReceive() + t.Used
 	}
 	size := int64(0)
 	for _, item := range items {

@@ -38,7 +38,7 @@ type sentOffer struct {
 	// if this peer does not use that DHT yet. The holder of a sealed offer sets it if it does not accept the sender's longer
 	// code.
 	HideNumber bool `json:"hide_number,omitempty"`
-	TokenTries int  `json:"token_tries,omitempty"` // how many of the wrong codes in Tries came with the token
+	TokenTries int  `json:"token_tries,omitempty"` // the part of Tries that was made by peers who knew the token
 
 	desk       *Desk
 	started    bool                   // Desk.Run has called kind.run

@@ -128,7 +128,7 @@ func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 	to := e.allowedScope()
 	crowd.Private, crowd.Patience = e.origin.offered > 0, e.origin.offered
 	e.mu.Unlock()
-	if to != nil && to.To != c.opener.Node.ID() { // other peers will download the content from this one, so use only public sources
+	if to != nil && to.To != c.opener.Node.ID() { // this peer will pass the content on, so do not take it from sources that restrict it
 		crowd.Scoped.Store(to.LANOnly)
 		crowd.LeaveOutScoped()
 	}

@@ -141,7 +141,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 	})
 }
 
-// encodeAttrs returns the valid lines of attributes, sorted by path.
+// encodeAttrs sorts attrs by path, and encodes those that are valid, one line for each.
 func encodeAttrs(attrs []disk.Attrs) (text []byte) {
 	slices.SortFunc(attrs, func(a, b disk.Attrs) int { return cmp.Compare(a.Path, b.Path) })
 	for _, a := range attrs {

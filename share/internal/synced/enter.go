@@ -136,8 +136,8 @@ func (s *scan) inheritNameAndMode() {
 	}
 }
 
-// enterDueDeletions enters the deletions that are due, and returns the absolute paths of all files that this device no
-// longer has. A rename is due at once. The caller holds mu.
+// enterDueDeletions records in the index the deletions whose delay has passed. The old path of a renamed file has no delay.
+// It returns the absolute paths of all files that this device no longer has. The caller holds mu.
 func (s *scan) enterDueDeletions(ignored []names.Path) (dropped []string) {
 	arrived, files := map[content.ID]bool{}, map[names.Path]bool{}
 	for _, e := range s.found {

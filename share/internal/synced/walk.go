@@ -155,7 +155,7 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 	if s.verified {
 		return false
 	}
-	shared, ok, _ := s.syncer.Catalog.File(s.key, s.makeAbsolute(at.local)) // after an error, recording the file fails as well
+	shared, ok, _ := s.syncer.Catalog.File(s.key, s.makeAbsolute(at.local)) // after an error, the file counts as changed
 	return !ok || shared.ID != was.ID
 }
 

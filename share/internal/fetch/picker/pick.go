@@ -342,7 +342,7 @@ func (d *Download) groupsWorthRequestingAgain(src *source, secondsLeft float64) 
 func (d *Download) findTailToDuplicate(s Source, src *source, span content.Span, n, end int64) (content.Span, bool) {
 	var run content.Span
 	for i := min(span.End(), end) - 1; i >= span.First && run.Count < n; i-- {
-		ok := !d.have.Has(i) && (src.holds == nil || src.holds.Has(i)) && d.mayRequestAgain(s, i)
+		ok := !d.have.Has(i) && (src.holds == nil || src.holds.Has(i)) && d.mayAddRequestForGroup(s, i)
 		if !ok && run.Count > 0 {
 			break
 		}
@@ -353,10 +353,10 @@ func (d *Download) findTailToDuplicate(s Source, src *source, span content.Span,
 	return run, run.Count > 0
 }
 
-// mayRequestAgain reports whether a chunk group that is already requested from other sources may also be
+// mayAddRequestForGroup reports whether a chunk group that is already requested from other sources may also be
 // requested from s. It returns false if s is one of these sources, or if at least two of these sources have
 // not stalled.
-func (d *Download) mayRequestAgain(s Source, group int64) bool {
+func (d *Download) mayAddRequestForGroup(s Source, group int64) bool {
 	alive := 0
 	for _, o := range d.pending {
 		if o.span.First > group || group >= o.span.End() {
