@@ -33,10 +33,10 @@ func TestVotersAreOneThreeOrFive(t *testing.T) {
 		if got := len(w.voters(g)); got != 1 {
 			t.Errorf("voters with one learner that may vote = %d, want 1", got)
 		}
+		began := time.Now() // the leader may see the learner up to date before join returns
 		w.join(2, AsVoter)
-		joined := time.Now()
 		w.eventually("there are three voters", func() bool { return len(w.voters(g)) == 3 })
-		if took := time.Since(joined); took < lead.SteadyFor {
+		if took := time.Since(began); took < lead.SteadyFor {
 			t.Errorf("promoted after %s, want at least %s", took, lead.SteadyFor)
 		}
 		storage := w.join(3, AsStorage)
