@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -31,17 +32,32 @@ type scan struct {
 	found []*foundFile
 	gone  []goneFile // children before their parents
 
-	untouched, rewritten int  // numbers of files with the recorded ctime, and of files with another ctime but the same size
-	holdsBack            bool // new files wait for an ignore file, so a file that is gone may only have been renamed
+	rewrites  rewriteCount
+	holdsBack bool // new files wait for an ignore file, so a file that is gone may only have been renamed
 
 	skipped map[string]bool // folder.late before this scan
 	joining bool            // files that the index does not want are outdated copies, and missing files are no deletions
 	restore bool            // files that have become older also count as outdated copies
 }
 
-// A folder counts as restored from a backup if all its files were written again while this peer did not run. It must have at
-// least rewrittenMin such files.
-const rewrittenMin = 3
+// rewriteCount recognizes a folder that was restored from a backup while this peer did not run.
+type rewriteCount struct {
+	untouched int // files with the recorded ctime
+	rewritten int // files that were written again with the same size
+}
+
+// countFile compares a file with its record. If the record has no ctime, because the file was read right after a change,
+// another inode or mtime still proves that the file was written again.
+func (c *rewriteCount) countFile(was, now disk.Identity) {
+	if was.Ctime == now.Ctime {
+		c.untouched++
+	} else if was.Size == now.Size && !placing.IsSame(was, now.Like(was)) {
+		c.rewritten++
+	}
+}
+
+// looksRestored reports whether no file is untouched, and at least three were written again.
+func (c rewriteCount) looksRestored() bool { return c.untouched == 0 && c.rewritten >= 3 }
 
 // foundFile is a file or directory that is new, or may have changed.
 type foundFile struct {
@@ -122,7 +138,7 @@ func (s *scan) findChanges(whole bool) error {
 	if err != nil {
 		return err
 	}
-	s.restored = s.restored || !s.verified && s.untouched == 0 && s.rewritten >= rewrittenMin
+	s.restored = s.restored || !s.verified && s.rewrites.looksRestored()
 	for p, was := range s.state.here {
 		if s.seen[p] || was.ID.IsZero() {
 			continue

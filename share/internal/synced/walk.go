@@ -144,11 +144,7 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 		return false
 	}
 	now := disk.IdentityOf(at.info)
-	if ctime := was.Identity.Ctime; ctime == now.Ctime {
-		s.untouched++
-	} else if ctime != disk.CtimeUnknown && was.Identity.Size == now.Size {
-		s.rewritten++
-	}
+	s.rewrites.countFile(was.Identity, now)
 	if !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() {
 		return true
 	}
