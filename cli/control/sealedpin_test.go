@@ -50,6 +50,15 @@ func TestSealedPinWithTooFewMembers(t *testing.T) {
 	if left := staged(t, o.ann); len(left) > 0 {
 		t.Errorf("sealed files are left: %v", left)
 	}
+
+	events, _ := follow(t, t.Context(), o.client[o.ann])
+	var now groups.PinsNow
+	for len(now.Pins) == 0 || now.Pins[0].RemedyKey != "pin.members" {
+		events.next("pins", &now)
+	}
+	if remedy := now.Pins[0].Remedy; !strings.Contains(remedy, "--no-store=false") {
+		t.Errorf("the remedy in the event is %q, want that eve stores replicas again", remedy)
+	}
 }
 
 // If the owner forgets --sealed, pin refuses the name. Otherwise members could read the copy.

@@ -285,8 +285,9 @@ func (f *pinsFollowed) sendChangedGroupPins(ctx context.Context, g coord.Known, 
 // sendIfChanged sends the first pins of a group if the pins or their state have changed.
 func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *pinsTold, st coord.Status, page coord.PinPage) error {
 	pins := page.Pins[:min(len(page.Pins), pinsShown)]
-	has := f.server.cfg.Coord.Client(g.ID).Holdings(ctx, pins)
-	how := pinListing{sealed: f.server.listOpenableSealedPins(ctx, g)}
+	cl := f.server.cfg.Coord.Client(g.ID)
+	has := cl.Holdings(ctx, pins)
+	how := pinListing{idle: anyMemberStoresNothing(ctx, cl), sealed: f.server.listOpenableSealedPins(ctx, g)}
 	now := &PinsNow{Group: g.Name, ID: g.ID.String(), Pins: []PinLine{}, More: max(0, st.Pins-len(pins))}
 	told.index, told.looked, told.copying = st.Applied, time.Now(), false
 	for _, p := range pins {
