@@ -29,10 +29,9 @@ import (
 
 // TestFloodFromOneNetworkDoesNotHideWhatOthersShare: 40 nodes in one /24 announce two words and their pair,
 // and answer each search for it with 64 of 500 fake results each, all signed correctly. 10 nodes in other
-// networks have one real match each.
+// networks have one real match each. It runs alone, because searches beside it would miss their timeouts.
 func TestFloodFromOneNetworkDoesNotHideWhatOthersShare(t *testing.T) {
 	testset.Long(t, "simulates a flood, which takes eight seconds of processor time")
-	t.Parallel()
 	if testing.Short() {
 		t.Skip("52 nodes")
 	}

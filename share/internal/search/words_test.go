@@ -22,8 +22,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// awaitHits repeats a search until it finds want contents, because words are announced some time after the
-// share.
+// awaitHits repeats a search until it has the wanted number of results and has verified up to three of them.
+// Words are announced some time after the share, and on a busy machine a search may end before it has verified anything.
 func awaitHits(t *testing.T, p *librarytest.Peer, want int, query string) share.SearchResult {
 	t.Helper()
 	q, err := names.ParseQuery(query)
@@ -36,7 +36,8 @@ func awaitHits(t *testing.T, p *librarytest.Peer, want int, query string) share.
 		if err != nil && !errors.Is(err, report.ErrNotFound) {
 			t.Fatalf("Search(%s): %v", query, err)
 		}
-		if len(r.Hits) >= want {
+		verified := slices.DeleteFunc(slices.Clone(r.Hits), func(h share.Hit) bool { return !h.Verified })
+		if len(r.Hits) >= want && len(verified) >= min(want, 3) {
 			break
 		}
 	}
