@@ -109,7 +109,7 @@ func (c *crowd) leave(i int) {
 // The twelve peers closest to a key leave at once. A dial to one of them takes as long as the search may take, so
 // the lookup must ask the other peers at the same time.
 func TestNameIsFoundAfterItsClosestPeersHaveLeft(t *testing.T) {
-	testset.Long(t, "takes much processor time")
+	testset.Simulation(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		const size, gone = 30, 12
 		c := &crowd{t: t, net: mocknet.New()}
@@ -162,7 +162,7 @@ func finds(t *testing.T, asker *node.Node, k mh.Multihash, sharer peer.ID) bool 
 // TESTS=soak, a third of 150 peers is replaced. All peers must still find what the remaining ones announced
 // before.
 func TestNamesAreFoundDuringChurn(t *testing.T) {
-	testset.Long(t, "simulates 45 peers")
+	testset.Simulation(t, "simulates 45 peers")
 	if testing.Short() {
 		t.Skip("45 peers")
 	}

@@ -40,7 +40,7 @@ func TestNodesFindEachOthersKeys(t *testing.T) {
 // The network in this test is so large that the keyspace has several regions. kad-dht's sweep then skips the
 // closest peers for some keys.
 func TestSweepReachesClosestPeers(t *testing.T) {
-	testset.Long(t, "runs sixty nodes")
+	testset.Simulation(t, "runs sixty nodes")
 	synctest.Test(t, func(t *testing.T) {
 		nodes := New(t, 60)
 		stop := Run(t, nodes)
@@ -86,7 +86,7 @@ func TestSweepReachesClosestPeers(t *testing.T) {
 // All machines of a university or a hosting company may be in one /16 network. Their provider records must
 // still be found after a third of them have left.
 func TestKeysSurviveInOneNetwork(t *testing.T) {
-	testset.Long(t, "runs thirty nodes")
+	testset.Simulation(t, "runs thirty nodes")
 	synctest.Test(t, func(t *testing.T) {
 		var addrs []string
 		for i := range 30 {

@@ -30,6 +30,19 @@ func Long(t testing.TB, reason string) {
 	}
 }
 
+// Simulation is like Long, for a test that computes for seconds in virtual time. The test runs alone, because tests on the
+// real clock would miss their timeouts beside it. Except with TESTS=soak it uses one processor, which saves a quarter of
+// the processor time.
+func Simulation(t *testing.T, reason string) {
+	t.Helper()
+	Long(t, reason)
+	t.Setenv("GOMAXPROCS", os.Getenv("GOMAXPROCS")) // panics if the test calls t.Parallel
+	if !Soak() {
+		before := runtime.GOMAXPROCS(1)
+		t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+	}
+}
+
 // SoakOnly skips a test unless the soak tests are enabled with TESTS=soak.
 func SoakOnly(t testing.TB, reason string) {
 	t.Helper()
@@ -97,7 +110,7 @@ const badMax = 5
 
 // SpeedUp runs up to eight parallel tests of a package at the same time, instead of one for each processor. It also
 // keeps the files of the quick set in memory where there is room. Both help because these tests mostly wait for
-// each other and for the disk. In the quick set, SpeedUp also lets garbage use more memory, which saves a tenth
+// each other and for the disk. Except with TESTS=soak, SpeedUp also lets garbage use more memory, which saves a tenth
 // of the processor time. Call SpeedUp in TestMain. The flag -parallel and the variables TMPDIR, GOGC and
 // GOMAXPROCS take precedence.
 //
@@ -109,7 +122,7 @@ func SpeedUp() {
 	if Quick() && os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) == 2 && patience.Factor == 1 && runsOnlyTests() {
 		runtime.GOMAXPROCS(1)
 	}
-	if Quick() && os.Getenv("GOGC") == "" {
+	if !Soak() && os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
 	if dir := findRAMDiskDir(); Quick() && os.Getenv("TMPDIR") == "" && dir != "" {

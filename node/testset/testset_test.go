@@ -2,6 +2,7 @@ package testset
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,6 +30,19 @@ func TestVariableChoosesTheSet(t *testing.T) {
 		if got := Count(1, 2, 3); got != c.count {
 			t.Errorf("TESTS=%s: Count(1, 2, 3) = %d, want %d", c.tests, got, c.count)
 		}
+	}
+}
+
+func TestSimulationUsesOneProcessorWhileItRuns(t *testing.T) {
+	t.Setenv("TESTS", "long")
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(3))
+	during := 0
+	t.Run("simulation", func(t *testing.T) {
+		Simulation(t, "as an example")
+		during = runtime.GOMAXPROCS(0)
+	})
+	if after := runtime.GOMAXPROCS(0); during != 1 || after != 3 {
+		t.Errorf("%d processors during the test and %d after it, want 1 and 3", during, after)
 	}
 }
 

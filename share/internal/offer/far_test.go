@@ -80,7 +80,7 @@ func sendFar(t *testing.T, net *nodetest.SimulatedIPFS, count int, delay time.Du
 }
 
 func TestCodeWorksInALargeNetwork(t *testing.T) {
-	testset.Long(t, "simulates 150 servers")
+	testset.Simulation(t, "simulates 150 servers")
 	checkFar(t, testset.Count(0, 150, 2000), testset.Count(1, 1, 20), 5)
 }
 

@@ -80,7 +80,7 @@ func TestWhatIsAskedForIsKeptOfALongAnswer(t *testing.T) {
 // TestAFloodedNameIsAskedOfSome: one name has more providers than are asked, each with another content; on a
 // fake clock.
 func TestAFloodedNameIsAskedOfSome(t *testing.T) {
-	testset.Long(t, "runs seventy nodes")
+	testset.Simulation(t, "runs seventy nodes")
 	if testing.Short() {
 		t.Skip("it runs seventy nodes")
 	}
