@@ -1,6 +1,8 @@
 package control
 
 import (
+	"context"
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -135,4 +138,34 @@ func TestListsRememberUnreachableSealedPins(t *testing.T) {
 	if all := must(o.ann.sealed.All(t.Context(), "office"))(t); len(all) != 1 {
 		t.Errorf("other requests find %+v", all)
 	}
+}
+
+// interruptedContext calls a function whenever its error is checked.
+type interruptedContext struct {
+	context.Context
+	interrupt func()
+}
+
+func (c interruptedContext) Err() error {
+	c.interrupt()
+	return c.Context.Err()
+}
+
+// One request reads the list of sealed pins, while another one seals a file. If the outdated list were used again,
+// the file could be pinned so that members can read it.
+func TestListThatWasReadDuringASealedPinIsNotReused(t *testing.T) {
+	t.Parallel()
+	p := startPeer(t, node.Config{NoMulticast: true}, true)
+	c := connect(t, p.home)
+	must(c.ChangeGroup(t.Context(), "create", groups.GroupRequest{Group: "office"}))(t)
+	_, owner := newOwner(t)
+	var last string
+	p.sealed.HasOwn(interruptedContext{t.Context(), func() {
+		last = filepath.Join(p.dir, rand.Text())
+		must(0, os.WriteFile(last, []byte("secret"), 0o600))(t)
+		req := groups.PinRequest{What: last, Path: last, Replicas: 1, Sealed: &groups.SealRequest{Owner: owner}}
+		must(c.Pin(t.Context(), req, func(api.Event) {}))(t)
+	}}, "office", "other")
+	_, err := c.Pin(t.Context(), groups.PinRequest{What: last, Path: last, Replicas: 1}, func(api.Event) {})
+	wantRefused(t, "pin a sealed file so that members can read it", err)
 }

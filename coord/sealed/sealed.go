@@ -60,6 +60,8 @@ type Index struct {
 	failed map[content.ID]time.Time // guarded by mu: when Listed could not open a sealed directory
 	lists  map[coord.GroupID]list   // guarded by mu: the sealed directories in each group
 	busy   map[string]bool          // guarded by mu: paths of the sealed directories on this disk that are in use
+
+	forgetCount int // guarded by mu: number of calls of Forget
 }
 
 type list struct {
@@ -308,7 +310,7 @@ func (x *Index) sealedPins(ctx context.Context, group string) (pins []share.Inde
 
 func (x *Index) readOrReuseSealedPins(ctx context.Context, k coord.Known) list {
 	x.mu.Lock()
-	old := x.lists[k.ID]
+	old, forgetCount := x.lists[k.ID], x.forgetCount
 	x.mu.Unlock()
 	start := time.Now()
 	if start.Before(old.expire) {
@@ -328,6 +330,9 @@ func (x *Index) readOrReuseSealedPins(ctx context.Context, k coord.Known) list {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	if x.forgetCount != forgetCount { // the pins have changed while the list was read
+		l.expire = time.Time{}
+	}
 	x.lists[k.ID] = l
 	return l
 }

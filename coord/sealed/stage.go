@@ -382,6 +382,7 @@ func (x *Index) Unstage(ctx context.Context, dir string) error {
 func (x *Index) Forget() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	x.forgetCount++
 	for id, l := range x.lists {
 		l.expire = time.Time{}
 		x.lists[id] = l
