@@ -208,6 +208,13 @@ func (n *Node) Calm() {
 	}
 }
 
+// electFounder starts the election of a new group immediately, because there is no leader to wait for. Raft checks
+// whether it has a leader whenever the timeout is shortened.
+func (n *Node) electFounder() {
+	n.setElectionTimeout(leaseTimeout)
+	n.setElectionTimeout(electionTimeout)
+}
+
 // setElectionTimeout sets how long a leader may be silent before an election. Raft requires at least leaseTimeout
 // and waits a random time of 1 to 2 times the value.
 func (n *Node) setElectionTimeout(d time.Duration) {

@@ -166,6 +166,9 @@ func Open(c Config) (*Node, error) {
 		return nil, errors.Join(err, n.acks.Close(), log.Close())
 	}
 	n.acks.OnLost(n.hastenElectionIfLeaderLost)
+	if c.Bootstrap && n.End == 0 {
+		n.electFounder()
+	}
 	return n, nil
 }
 

@@ -14,9 +14,15 @@ import (
 // lone runs a group with a single voter until the test ends. It returns after the election.
 func lone(t *testing.T) *Node {
 	t.Helper()
+	return startLoneVoter(t, 1)
+}
+
+// startLoneVoter is like lone, with a value for Config.Patience.
+func startLoneVoter(t *testing.T, patience int) *Node {
+	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	n, err := Open(Config{Group: pinset.Digest{1}, Dir: t.TempDir(), Log: log, Carrier: NewStreams(peer.ID("lone"), RPCTimeout, log, nil),
-		Patience: 1, Bootstrap: true, Votes: func(pinset.Peer) bool { return true }, OnMembers: func() {}})
+		Patience: patience, Bootstrap: true, Votes: func(pinset.Peer) bool { return true }, OnMembers: func() {}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,6 +41,15 @@ func lone(t *testing.T) *Node {
 		t.Fatal("the only voter does not lead")
 	}
 	return n
+}
+
+func TestFounderDoesNotWaitForTheElectionTimeout(t *testing.T) {
+	t.Parallel()
+	const patience = 1000 // the timeout is longer than startLoneVoter waits
+	n := startLoneVoter(t, patience)
+	if got := n.Raft.ReloadableConfig().HeartbeatTimeout; got != patience*electionTimeout {
+		t.Errorf("the timeout of later elections is %v, want %v", got, patience*electionTimeout)
+	}
 }
 
 // A barrier never completes while the leader's disk hangs. Other readers that wait for it must still return
