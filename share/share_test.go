@@ -13,8 +13,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -133,8 +135,8 @@ func (p *testPeer) add(t *testing.T, path string, o AddOptions) report.Share {
 	p.announcing.Lock()
 	defer p.announcing.Unlock()
 	a := p.lib.Announce(t.Context(), s)
-	for until := time.Now().Add(time.Minute); a == AnnouncedPending && time.Now().Before(until); { // the machine may be busy
-		a = p.lib.Announce(t.Context(), s)
+	if a == AnnouncedPending { // the machine may be busy
+		a = p.lib.Announce(publish.WithAnnounceWait(t.Context(), time.Minute*patience.Factor), s)
 	}
 	if p.DHTPeers() > 0 && a != AnnouncedDHT {
 		t.Errorf("Announce(%s) = %s, want dht", path, a)

@@ -17,7 +17,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -152,8 +154,8 @@ func (p *Peer) Add(t *testing.T, path string, o share.AddOptions) report.Share {
 	p.announcing.Lock()
 	defer p.announcing.Unlock()
 	a := p.Lib.Announce(t.Context(), s)
-	for until := time.Now().Add(time.Minute); a == share.AnnouncedPending && time.Now().Before(until); { // the machine may be busy
-		a = p.Lib.Announce(t.Context(), s)
+	if a == share.AnnouncedPending { // the machine may be busy
+		a = p.Lib.Announce(publish.WithAnnounceWait(t.Context(), time.Minute*patience.Factor), s)
 	}
 	if p.DHTPeers() > 0 && a != share.AnnouncedDHT {
 		t.Errorf("Announce(%s) = %s, want dht", path, a)

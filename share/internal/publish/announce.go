@@ -113,6 +113,15 @@ func (pb *Publisher) Announce(ctx context.Context, s report.Share) Announced {
 	return pb.announceNowOrQueue(ctx, r.Key, k)
 }
 
+type announceWaitKey struct{}
+
+// WithAnnounceWait returns a context in which Announce tries for the given time instead of announceWait. It is for
+// tests. They can't repeat Announce until it succeeds, because on a busy machine each attempt is interrupted, and
+// queues more work that delays the next one.
+func WithAnnounceWait(ctx context.Context, wait time.Duration) context.Context {
+	return context.WithValue(ctx, announceWaitKey{}, wait)
+}
+
 // announceNowOrQueue announces a share for at most announceWait. If that time is too short, or too many announcements are
 // running, it queues the share for Run. Unlike Announce, it does not schedule the regular announcement of the keys.
 func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k Keys) Announced {
@@ -125,7 +134,8 @@ func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k 
 			return AnnouncedPending
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, announceWait)
+	wait, _ := ctx.Value(announceWaitKey{}).(time.Duration)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(wait, announceWait))
 	defer cancel()
 	lan := len(pb.Node.Neighbors()) > 0
 	var sent int
