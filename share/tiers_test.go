@@ -367,10 +367,16 @@ func TestExplainTellsEverySource(t *testing.T) {
 		}
 		t.Errorf("--explain does not tell of %s: %+v", what, tried)
 	}
-	find("the DHT, with a count", func(e report.Tried) bool { return e.Source == "DHT" && e.Count > 0 })
 	find("the publisher, with its bytes", func(e report.Tried) bool {
 		return e.Peer == r.ann.ID() && e.Bytes == 5 && e.Addr != "" && e.Via != "" && !e.Issued.IsZero() && e.Error == ""
 	})
+	// A download from a publisher may end before the DHT answers. A name without a publisher or a choice waits for the DHT.
+	if err := r.getter.lib.Forget("report.pdf"); err != nil {
+		t.Fatal(err)
+	}
+	tried = nil
+	r.mustGet(t, "report.pdf", GetOptions{Tried: o.Tried, Pick: r.byEve.ID}, r.byEve)
+	find("the DHT, with a count", func(e report.Tried) bool { return e.Source == "DHT" && e.Count > 0 })
 	r.stopAnn()
 	tried = nil
 	if err := r.getter.lib.Block(r.eve.ID(), zeroID); err != nil {

@@ -97,6 +97,7 @@ func TestOfferLinkTellsWhoHasTakenAll(t *testing.T) {
 // TestOfferIsNotTakenByALook checks that displaying a picture does not count as a download, because the user
 // may still go back and download it.
 func TestOfferIsNotTakenByALook(t *testing.T) {
+	t.Parallel()
 	p := startRunning(t)
 	a := p.add(t, "photo.jpg", []byte("photo"))
 	b, _, taken := offeredLink(t, p, links.OfferLink{Items: []share.Meant{share.NewMeant(a.Name, a.ID, a.Kind, a.Size)}})

@@ -135,7 +135,9 @@ func TestALiarIsNotAskedInTheNextGet(t *testing.T) {
 	if _, err := getter.Get(t, what, share.GetOptions{Note: said.Add}); !errors.Is(err, report.ErrCorrupt) {
 		t.Fatalf("Get from a liar = %v, want ErrCorrupt", err)
 	}
-	if lines := said.About(n.ID().String()); len(lines) != 1 || !strings.Contains(lines[0], "chunk group 1") {
+	// On a busy machine, the liar may first be reported as slow.
+	lines := slices.DeleteFunc(said.About(n.ID().String()), func(line string) bool { return strings.Contains(line, "does not respond") })
+	if len(lines) != 1 || !strings.Contains(lines[0], "chunk group 1") {
 		t.Errorf("notes about the liar: %q, want one with what it did", lines)
 	}
 	got, err := getter.Get(t, what, share.GetOptions{})

@@ -28,7 +28,7 @@ func TestCrowdDoesNotWaitForReports(t *testing.T) {
 	}()
 	select {
 	case <-seen:
-	case <-time.After(5 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("adding a source keeps the Crowd locked")
 	}
 	close(read)

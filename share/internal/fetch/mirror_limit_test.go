@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -12,21 +13,24 @@ import (
 // The mirror in this test sends everything at once. With the rate limit, reading a chunk group takes longer
 // than the mirror's timeout, which must not fail the download.
 func TestMirrorKeepsToTheLimit(t *testing.T) {
-	t.Parallel()
 	data := sharetest.Bytes(2*content.GroupSize, "mirror")
 	id, _ := peertest.HashOf(t, data)
-	s, _ := peertest.StartMirror(t, peertest.HonestMirror(data))
-	m := openedMirror(t, s.URL, id)
-	m.down = &Limiter{}
-	const rate = 512 << 10
-	m.down.SetRate(rate)
-	m.stall = 200 * time.Millisecond
-	begun := time.Now()
-	err := m.Span(t.Context(), id, int64(len(data)), content.Span{Count: 2}, func(int64, []byte) error { return nil })
-	if err != nil {
-		t.Fatal(err)
-	}
-	if part := float64(len(data)) / time.Since(begun).Seconds() / rate; part > 1.15 {
-		t.Errorf("it was read at %.2f of the limit", part)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := pipedMirror(t, id, peertest.HonestMirror(data))
+		if err := m.probeSize(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		m.down = &Limiter{}
+		const rate = 512 << 10
+		m.down.SetRate(rate)
+		m.stall = 200 * time.Millisecond
+		begun := time.Now()
+		err := m.Span(t.Context(), id, int64(len(data)), content.Span{Count: 2}, func(int64, []byte) error { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if part := float64(len(data)) / time.Since(begun).Seconds() / rate; part > 1.15 {
+			t.Errorf("it was read at %.2f of the limit", part)
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -141,17 +142,19 @@ func TestTheBookCanBeEdited(t *testing.T) {
 // TestAnEditWithinOneTickIsSeen: some disks store times in whole seconds, or every two. If the book is
 // written twice within that time, it has the same time, and with another ID in a block also the same size.
 func TestAnEditWithinOneTickIsSeen(t *testing.T) {
-	b := emptyBook(t)
-	bob, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
-	second := time.Now().Truncate(time.Second)
-	for _, p := range []peer.ID{bob, eve} {
-		if err := errors.Join(os.WriteFile(b.filePath(), []byte("block "+p.String()+"\n"), 0o600), os.Chtimes(b.filePath(), second, second)); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) { // the clock stands still, so the tick does not end on a busy machine
+		b := emptyBook(t)
+		bob, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
+		second := time.Now().Truncate(time.Second)
+		for _, p := range []peer.ID{bob, eve} {
+			if err := errors.Join(os.WriteFile(b.filePath(), []byte("block "+p.String()+"\n"), 0o600), os.Chtimes(b.filePath(), second, second)); err != nil {
+				t.Fatal(err)
+			}
+			if said, err := b.View(); err != nil || len(said.Blocks) != 1 || said.Blocks[0].Peer != p {
+				t.Errorf("the book blocks %v, %v, want %s", said.Blocks, err, p)
+			}
 		}
-		if said, err := b.View(); err != nil || len(said.Blocks) != 1 || said.Blocks[0].Peer != p {
-			t.Errorf("the book blocks %v, %v, want %s", said.Blocks, err, p)
-		}
-	}
+	})
 }
 
 // TestTheBookIsWrittenBesideTheOldOne: the new file has no permissions for other users, and no temporary file
