@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -114,7 +113,7 @@ func startBrowserIn(t testing.TB, netns string, flags ...string) *browser {
 // emptyProfile removes all files of a profile after its browser was closed. Chromium's helper processes exit
 // later, and write to the profile until then.
 func emptyProfile(t testing.TB, profile string) {
-	for deadline := time.Now().Add(browserMax); ; runtime.Gosched() {
+	for deadline := time.Now().Add(browserMax); ; time.Sleep(20 * time.Millisecond) {
 		files, err := os.ReadDir(profile)
 		for _, f := range files {
 			os.RemoveAll(filepath.Join(profile, f.Name()))

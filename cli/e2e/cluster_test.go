@@ -139,7 +139,7 @@ func (c *cluster) from(first int) []p2ppeer.AddrInfo {
 // leader waits until a member other than not reports that it is the leader.
 func (c *cluster) leader(not *member) *member {
 	c.t.Helper()
-	for deadline := time.Now().Add(electionMax); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(electionMax); time.Now().Before(deadline); pause(c.t.Context(), askEvery) {
 		for i, m := range c.members {
 			if m != not && c.isLeader(i) {
 				return m

@@ -152,7 +152,7 @@ func TestMemberWithADamagedLogDoesNotVote(t *testing.T) {
 	all[1].damageLog(t)
 	all[1].start(t)
 	// This is enough time for three elections.
-	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); pause(t.Context(), lookEvery) {
 		if r := all[0].runPlain(t, "pins", "--fresh"); r.code != 5 {
 			t.Fatalf("pins --fresh beside a member with a damaged log: exit %d, want 5", r.code)
 		}

@@ -155,7 +155,7 @@ func TestFollowerWaitsForItsDisk(t *testing.T) {
 		t.Helper()
 		var out []byte
 		var err error
-		for deadline := time.Now().Add(commandMax); time.Now().Before(deadline); { // it may be busy for a moment
+		for deadline := time.Now().Add(commandMax); time.Now().Before(deadline); pause(t.Context(), lookEvery) { // it may be busy for a moment
 			if out, err = exec.Command(args[0], args[1:]...).CombinedOutput(); err == nil {
 				return
 			}

@@ -80,7 +80,7 @@ func (f *following) agree(t testing.TB, to string, atMost time.Duration) time.Du
 		if took > atMost {
 			t.Fatalf("after %v these files differ: %.1000q\nfollow: %v\n%s", atMost, differ, f.bob.run(t, "follow").events, f.daemon.stderr)
 		}
-		pause(t.Context(), 10*time.Millisecond)
+		pause(t.Context(), lookEvery)
 	}
 }
 
@@ -153,7 +153,7 @@ func (p *peer) state(t testing.TB, dir string) event {
 // awaitState waits until p2pshare follow reports a state and a problem that contains a text.
 func (p *peer) awaitState(t testing.TB, dir, state, problem string, atMost time.Duration) event {
 	t.Helper()
-	for deadline := time.Now().Add(atMost); ; {
+	for deadline := time.Now().Add(atMost); ; pause(t.Context(), lookEvery) {
 		e := p.state(t, dir)
 		if e.text("state") == state && strings.Contains(e.text("problem"), problem) {
 			return e

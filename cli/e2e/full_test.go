@@ -212,8 +212,7 @@ func testFullDisks(t *testing.T, kind string) {
 		pids[i] = m.daemon.cmd.Process.Pid
 		free[i]()
 	}
-	deadline := time.Now().Add(commandMax)
-	for last.runPlain(t, "pin", "./refused").code != 0 {
+	for deadline := time.Now().Add(commandMax); last.runPlain(t, "pin", "./refused").code != 0; pause(t.Context(), lookEvery) {
 		if time.Now().After(deadline) {
 			t.Fatal("there is room again, and no pin is taken")
 		}

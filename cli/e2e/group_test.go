@@ -64,7 +64,7 @@ func newGroup(t testing.TB, count int) []*member {
 func awaitGroup(t testing.TB, m *member, what string, ok func(event) bool) event {
 	t.Helper()
 	var last event
-	for deadline := time.Now().Add(commandMax); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(commandMax); time.Now().Before(deadline); pause(t.Context(), lookEvery) {
 		if last = m.group(t, "status"); ok(last) {
 			return last
 		}
@@ -108,7 +108,7 @@ func TestGroupLosesNoPinWithItsLeader(t *testing.T) {
 	acked := map[string]bool{}
 	pin := func(m *member, name string) {
 		t.Helper()
-		for deadline := time.Now().Add(commandMax); ; {
+		for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
 			code := m.pin(t, name)
 			if code == 0 {
 				acked[name] = true

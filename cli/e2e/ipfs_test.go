@@ -42,7 +42,7 @@ func TestHomesMeetThroughIPFS(t *testing.T) {
 	providers := func(key multihash.Multihash) string {
 		return nodes[5].ask(t, "routing", "findprovs", "-n", "1", share.KeyCID(key))
 	}
-	for deadline := time.Now().Add(30 * time.Second); providers(hashed) == ""; {
+	for deadline := time.Now().Add(30 * time.Second); providers(hashed) == ""; pause(t.Context(), lookEvery) {
 		if time.Now().After(deadline) {
 			t.Fatal("the content is not announced after 30 s")
 		}
@@ -61,7 +61,7 @@ func TestHomesMeetThroughIPFS(t *testing.T) {
 	bob.serve(t, "daemon")
 	bob.must(t, "get", "talk.mp4", "--force")
 	publisher.end(t, os.Interrupt)
-	for deadline := time.Now().Add(commandMax); ; { // until Bob has announced his copy
+	for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) { // until Bob has announced his copy
 		r := carol.run(t, "get", publisher.id()+"/talk.mp4")
 		if r.code == 0 {
 			break

@@ -150,7 +150,7 @@ func awaitConsistent(t *testing.T, all []*member, atMost time.Duration) time.Dur
 	t.Helper()
 	start := time.Now()
 	var last event
-	for time.Since(start) < atMost {
+	for ; time.Since(start) < atMost; pause(t.Context(), lookEvery) {
 		last = nil
 		r := all[0].runPlain(t, "group", "status")
 		if r.code == 0 && len(r.events) > 0 {

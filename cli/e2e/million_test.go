@@ -112,7 +112,7 @@ func (c largeGroup) recover(t *testing.T, survivor *member, dead ...*member) {
 	for _, m := range dead {
 		m.daemon.end(t, os.Kill)
 	}
-	for deadline := time.Now().Add(commandMax); ; {
+	for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
 		began := time.Now()
 		r := survivor.runPlain(t, "group", "recover", "--yes", "--force")
 		took := time.Since(began)

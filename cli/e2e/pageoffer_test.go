@@ -72,7 +72,7 @@ func TestPageKeepsOfferVisible(t *testing.T) {
 	})
 	b.await("that it was read", `/^Delivered/.test(document.querySelector('#offers li [role=status]').textContent)`)
 	isMessage := func(e event) bool { return e.text("text") != "" }
-	for deadline := time.Now().Add(browserMax); slices.ContainsFunc(bob.runPlain(t, "inbox").events, isMessage); {
+	for deadline := time.Now().Add(browserMax); slices.ContainsFunc(bob.runPlain(t, "inbox").events, isMessage); pause(t.Context(), lookEvery) {
 		if time.Now().After(deadline) {
 			t.Fatal("a message that was read stays in the inbox")
 		}

@@ -89,6 +89,10 @@ func build(path string, flags ...string) error {
 // commandMax is the timeout for commands that should end by themselves.
 const commandMax = 3 * time.Minute
 
+// lookEvery is the pause of a test that waits for something by repeating a command. Without it, the commands would use a
+// whole processor.
+const lookEvery = 100 * time.Millisecond
+
 // peer is a data directory and a working directory in which commands run, with the network flags for these
 // commands.
 type peer struct {

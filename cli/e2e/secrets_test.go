@@ -157,8 +157,8 @@ func TestLogsHoldNoSecrets(t *testing.T) {
 	if err := os.WriteFile(key, []byte(recovery+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	run(ann, 9, "group", "recover", "--key", key, "--yes") // refused because the group has a leader
-	for end := time.Now().Add(time.Minute); ; {            // until ben has noticed that he was removed
+	run(ann, 9, "group", "recover", "--key", key, "--yes")                    // refused because the group has a leader
+	for end := time.Now().Add(time.Minute); ; pause(t.Context(), lookEvery) { // until ben has noticed that he was removed
 		r := ben.runPlain(t, "group", "restore", backup, "--key", key, "--force", "-vv")
 		told.WriteString(r.stderr)
 		if r.code == 0 {

@@ -111,7 +111,7 @@ func (p *peer) lines(t *testing.T, match func(event) bool, args ...string) []eve
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), commandMax)
 	defer cancel()
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; pause(ctx, lookEvery) {
 		r := p.runPlain(t, args...)
 		if found := slices.DeleteFunc(r.events, func(e event) bool { return !match(e) }); len(found) > 0 {
 			return found

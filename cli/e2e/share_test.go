@@ -280,7 +280,7 @@ func TestNamesAreFoundAfterTheBootstrapPeerRestarts(t *testing.T) {
 		boot.end(t, sig)
 		boot = home.serve(t, "bootstrap")
 		// ann's record is lost if the bootstrap peer had not stored it. It returns when ann is connected again.
-		for deadline := time.Now().Add(commandMax); ; {
+		for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
 			r := bob.run(t, "get", name)
 			if r.code == 0 {
 				break

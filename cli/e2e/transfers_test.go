@@ -14,8 +14,7 @@ import (
 // awaitTransfer repeats p2pshare transfers until a transfer matches.
 func awaitTransfer(t *testing.T, p *peer, what string, match func(event) bool) event {
 	t.Helper()
-	deadline := time.Now().Add(commandMax)
-	for {
+	for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
 		r := p.runPlain(t, "transfers")
 		if i := slices.IndexFunc(r.events, match); r.code == 0 && i >= 0 {
 			return r.events[i]
@@ -91,7 +90,7 @@ func TestTransfersArePausedAndResumed(t *testing.T) {
 	if e := changeTransfer(t, getter, "cancel", id); e.text("state") != "cancelled" {
 		t.Fatalf("cancel: %v", e)
 	}
-	for deadline := time.Now().Add(commandMax); ; {
+	for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
 		listed := getter.runPlain(t, "transfers").events
 		if !slices.ContainsFunc(listed, func(e event) bool { return e.text("id") == id }) {
 			break

@@ -29,7 +29,7 @@ func TestWatchedDirectoryIsUpToDate(t *testing.T) {
 	}
 	awaitID := func(previous string) string {
 		t.Helper()
-		for deadline := time.Now().Add(commandMax); ; {
+		for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
 			if l, _ := listed(); l.text("id") != previous {
 				return l.text("id")
 			}
@@ -38,7 +38,7 @@ func TestWatchedDirectoryIsUpToDate(t *testing.T) {
 			}
 		}
 	}
-	for deadline := time.Now().Add(commandMax); ; {
+	for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
 		_, w := listed()
 		if w["running"] == true && w.text("scanned") != "" && (runtime.GOOS != "linux" || w["events"] == true && w.text("problem") == "") {
 			break

@@ -134,7 +134,7 @@ func dropPacketsFrom(l *lab, ns, from string) {
 // may say that this is still pending.
 func (p *peer) awaitAnnounced(t *testing.T, added event, args ...string) {
 	t.Helper()
-	for until := time.Now().Add(commandMax); added.text("announced") != "dht"; {
+	for until := time.Now().Add(commandMax); added.text("announced") != "dht"; pause(t.Context(), lookEvery) {
 		if added.text("announced") != "pending" || time.Now().After(until) {
 			t.Fatalf("add %q is announced to %q, want dht", args, added.text("announced"))
 		}
