@@ -85,10 +85,14 @@ func (m *member) pin(t *testing.T, name string) int {
 	return m.runPlain(t, "pin", "./"+name).code
 }
 
-// pins returns the names that a member lists with --fresh.
+// pins returns the names that a member lists with --fresh. A busy machine can cause an election at any time, so it asks
+// again while the group has no quorum.
 func (m *member) pins(t *testing.T) map[string]bool {
 	t.Helper()
 	r := m.runPlain(t, "pins", "--fresh")
+	for deadline := time.Now().Add(electionMax); r.code == 5 && time.Now().Before(deadline); r = m.runPlain(t, "pins", "--fresh") {
+		pause(t.Context(), lookEvery)
+	}
 	if r.code != 0 {
 		t.Fatalf("pins --fresh: exit %d\n%s", r.code, r.stderr)
 	}
