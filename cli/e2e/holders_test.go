@@ -80,7 +80,7 @@ func newHolders(t testing.TB, o holdersOptions) *holders {
 	}
 	h.writer = begin(o.count)
 	for i := range o.count {
-		m := begin(i, o.daemon...)
+		m := begin(i, append([]string{"--log-level", "info"}, o.daemon...)...) // for the method logs
 		join := slices.Clone(o.create)
 		if o.capacity != nil && o.capacity(i) != "" {
 			join = append(join, "--capacity", o.capacity(i))
