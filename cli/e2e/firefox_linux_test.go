@@ -40,7 +40,8 @@ type bidiAnswer struct {
 	Message string
 }
 
-// firefoxSettings are written to the profile. The first ones turn off connections to Mozilla's servers.
+// firefoxSettings are written to the profile. The first ones turn off connections to Mozilla's servers. The last
+// ones save processor time, with fewer frames, and without processes and windows that no test uses.
 const firefoxSettings = `
 user_pref("app.normandy.enabled", false);
 user_pref("app.update.auto", false);
@@ -60,6 +61,12 @@ user_pref("browser.download.always_ask_before_handling_new_types", false);
 user_pref("browser.download.useDownloadDir", true);
 user_pref("browser.shell.checkDefaultBrowser", false);
 user_pref("security.sandbox.content.level", 0);
+user_pref("browser.download.alwaysOpenPanel", false);
+user_pref("browser.newtab.preload", false);
+user_pref("browser.newtabpage.enabled", false);
+user_pref("dom.ipc.processPrelaunch.enabled", false);
+user_pref("layout.frame_rate", 10);
+user_pref("ui.prefersReducedMotion", 1);
 `
 
 // startFirefox starts Firefox in a network namespace, which must have a default route. Otherwise WebRTC finds
