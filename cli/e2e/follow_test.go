@@ -70,9 +70,9 @@ func (f *following) follow(t testing.TB, p *peer, to string) event {
 // agree waits until a followed directory has the files of the publisher. It returns the time that it took.
 func (f *following) agree(t testing.TB, to string, atMost time.Duration) time.Duration {
 	t.Helper()
-	began := time.Now()
+	began, want := time.Now(), readSums(t, f.from)
 	for {
-		differ := differentFiles(readSums(t, f.from), current(readSums(t, to)))
+		differ := differentFiles(want, current(readSums(t, to)))
 		took := time.Since(began)
 		if len(differ) == 0 {
 			return took

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -116,14 +117,19 @@ func equal(t testing.TB, want, got string) bool {
 		t.Fatal(err)
 	}
 	defer b.Close()
-	ha, hb := sha256.New(), sha256.New()
-	if _, err := io.Copy(ha, a); err != nil {
-		t.Fatal(err)
+	read := func(f *os.File, into []byte) []byte {
+		n, err := io.ReadFull(f, into)
+		if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
+			t.Fatal(err)
+		}
+		return into[:n]
 	}
-	if _, err := io.Copy(hb, b); err != nil {
-		t.Fatal(err)
+	for x, y := make([]byte, 64*kib), make([]byte, 64*kib); len(x) > 0; {
+		if x, y = read(a, x), read(b, y); !bytes.Equal(x, y) {
+			return false
+		}
 	}
-	return string(ha.Sum(nil)) == string(hb.Sum(nil))
+	return true
 }
 
 // TestFivePeers is a complete scenario. With a bootstrap peer, two peers add files, and two others download
