@@ -157,6 +157,7 @@ func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 	defer timer.Stop()
 	var changed <-chan struct{}
 	var notBefore time.Time
+	var steps stepTimes
 	soon := func() { timer.Reset(max(0, time.Until(notBefore))) }
 	for {
 		select {
@@ -175,17 +176,27 @@ func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 			}
 		case <-timer.C:
 			changed = r.Raft.FSM.Changed()
-			pauseFactor := time.Duration(busyPauseFactor)
-			settled, took := r.reconcileStore(ctx)
-			if settled {
-				pauseFactor = idlePauseFactor
-			}
-			timer.Reset(max(ReplicateEvery, pauseFactor*took))
-			notBefore = time.Now().Add(max(ReplicateLeast, busyPauseFactor*took))
+			least, regular := steps.choosePauses(r.reconcileStore(ctx))
+			timer.Reset(regular)
+			notBefore = time.Now().Add(least)
 		case <-ctx.Done():
 			return nil
 		}
 	}
+}
+
+// stepTimes remembers how long the last call of reconcileStore took to compare.
+type stepTimes struct{ last time.Duration }
+
+// choosePauses returns the shortest and the regular pause after a step. It goes by the faster of the last two steps.
+// Otherwise one stall of the machine or its disk would stop the replication for many times as long.
+func (s *stepTimes) choosePauses(settled bool, took time.Duration) (least, regular time.Duration) {
+	took, s.last = min(took, s.last), took
+	factor := time.Duration(busyPauseFactor)
+	if settled {
+		factor = idlePauseFactor
+	}
+	return max(ReplicateLeast, busyPauseFactor*took), max(ReplicateEvery, factor*took)
 }
 
 // reconcileStore does everything that is due. It returns whether the store matches the group's state (settled), and how
