@@ -392,6 +392,7 @@ func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, orig
 // fsyncAndSaveState waits until the changes are on the disk, and then records them. In the other order, a power failure
 // could leave a record without its file, which would look like a deletion.
 func (u *update) fsyncAndSaveState(ctx context.Context) error {
+	u.recordMovedAway()
 	if err := u.SyncDirs(); err != nil {
 		return err
 	}
@@ -404,9 +405,9 @@ func (u *update) fsyncAndSaveState(ctx context.Context) error {
 	return u.saveState(u.Root)
 }
 
-// recordRemovalsAndSave is like fsyncAndSaveState, but also records the files that were moved away without being replaced. It
-// removes them from the catalog last, because a renamed file needs the hash tree that is stored under its old path.
-func (u *update) recordRemovalsAndSave(ctx context.Context) error {
+// recordMovedAway records the files that were moved away and are not replaced yet. A moved file must never be stored with both
+// of its paths. If the user moved it back after a crash, that would look like a deletion at the new path and no change at the old one.
+func (u *update) recordMovedAway() {
 	for t, p := range u.paths {
 		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
 			continue
@@ -417,6 +418,11 @@ func (u *update) recordRemovalsAndSave(ctx context.Context) error {
 			u.rescan[t.Local] = true
 		}
 	}
+}
+
+// recordRemovalsAndSave is like fsyncAndSaveState, but also removes the files that were moved away from the catalog. That
+// comes last, because a renamed file needs the hash tree that is stored under its old path.
+func (u *update) recordRemovalsAndSave(ctx context.Context) error {
 	err := u.fsyncAndSaveState(ctx)
 	for batch := range slices.Chunk(slices.Sorted(maps.Keys(u.dropped)), catalog.BatchMax) {
 		err = cmp.Or(err, disk.NoSpace(u.syncer.Catalog.ChangeSynced(u.key, nil, batch)))
