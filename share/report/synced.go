@@ -22,6 +22,21 @@ type Synced struct {
 	// the first 20 conflict copies, as paths in the folder
 	CopyPaths []names.Path `json:"copy_paths,omitempty"`
 
+	// number of changes on this device that can't be sent yet; problems has the causes
+	Held int64 `json:"held,omitempty"`
+	// number of files in .p2pshare-old that may be nowhere else, and so stay until the user moves or deletes them
+	Kept int64 `json:"kept,omitempty"`
+	// the first 20 of those, as paths in the folder; safe for a terminal
+	KeptPaths []string `json:"kept_paths,omitempty"`
+	// number of files whose newest version no device has; the answer accept takes them off the list
+	Lost int64 `json:"lost,omitempty"`
+	// the first 20 of those, as paths in the folder
+	LostPaths []names.Path `json:"lost_paths,omitempty"`
+	// total size of the old versions in bytes, including the kept files
+	OldSize int64 `json:"old_size,omitempty"`
+	// seconds between two scans if the system does not report the changes of the folder; left out: it does
+	ScanEvery int64 `json:"scan_every_s,omitempty"`
+
 	Done  int64 `json:"done,omitempty"`  // while files are read or downloaded: bytes so far
 	Total int64 `json:"total,omitempty"` // while files are read or downloaded: bytes in all
 
@@ -45,4 +60,7 @@ type SyncedDevice struct {
 	Online  bool      `json:"online"`            // it answers now
 	Current bool      `json:"current"`           // it is online, and has all changes that this device has
 	Problem string    `json:"problem,omitempty"` // why it refuses to sync; safe for a terminal
+
+	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
+	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
 }
