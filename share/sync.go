@@ -46,7 +46,7 @@ var (
 //
 // Nothing is destroyed. If two devices have edited a file, both versions stay, one of them as a conflict copy. Files that another
 // device replaces or deletes are moved to dir/.p2pshare-old, and stay there for the time Config.KeepOld. If more than half of
-// the files vanish, the folder has the state FollowAsking until they are back or AnswerSync is called.
+// the files vanish, or a backup was restored, the folder has the state FollowAsking, and these changes wait for AnswerSync.
 //
 // Sync returns when all files were read. If ctx ends before, the folder is synced all the same. It returns ErrRefused if dir is no
 // directory, is in a data directory, or overlaps a synced or followed directory.
@@ -118,8 +118,9 @@ func (l *Library) findInvitation(ctx context.Context, code names.Code, o SyncOpt
 func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.Phase, o SyncOptions) (Synced, error) {
 	for {
 		changed := l.syncer.Changed()
+		working := l.syncer.IsWorking(dir)
 		s, err := l.syncer.Describe(dir)
-		if err != nil || s.State != report.FollowUpdating || o.Detached {
+		if err != nil || s.State != report.FollowUpdating || o.Detached || !working && !l.syncer.IsWorking(dir) {
 			return s, err
 		}
 		if o.Progress != nil && s.Total > 0 {
@@ -163,20 +164,21 @@ func (l *Library) RemoveFromSync(ctx context.Context, dir, device string) (Synce
 	})
 }
 
-// SyncAnswer is the user's decision about the files that have vanished from a synced folder.
+// SyncAnswer is the user's decision about the files of a synced folder that have vanished, or come from a backup.
 type SyncAnswer = synced.Answer
 
 const (
-	SyncAccept  = synced.Accept  // delete them on all devices
-	SyncRestore = synced.Restore // get them back from the other devices
+	SyncAccept  = synced.Accept  // make the other devices like this one
+	SyncRestore = synced.Restore // get the files back from the other devices
+	SyncDismiss = synced.Dismiss // clear Synced.LostPaths; this needs no question, and changes no file
 )
 
 // AnswerSync answers the question of a folder in the state FollowAsking, and waits for the update that follows. Only the fields Detached
 // and Progress of o are used. It returns ErrRefused if the folder does not ask.
 func (l *Library) AnswerSync(ctx context.Context, dir string, a SyncAnswer, o SyncOptions) (Synced, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (Synced, error) {
-		if a != SyncAccept && a != SyncRestore {
-			return Synced{}, fmt.Errorf("the answer %q is neither %q nor %q: %w", a, SyncAccept, SyncRestore, report.ErrRefused)
+		if a != SyncAccept && a != SyncRestore && a != SyncDismiss {
+			return Synced{}, fmt.Errorf("the answer %q is not %q, %q or %q: %w", a, SyncAccept, SyncRestore, SyncDismiss, report.ErrRefused)
 		}
 		dir := resolveLinks(filepath.Clean(dir))
 		if _, err := l.awaitUpdateEnd(ctx, dir, report.PhaseHashing, o); err != nil { // a peer that has just started does not ask yet

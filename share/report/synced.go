@@ -28,7 +28,7 @@ type Synced struct {
 	Kept int64 `json:"kept,omitempty"`
 	// the first 20 of those, as paths in the folder; safe for a terminal
 	KeptPaths []string `json:"kept_paths,omitempty"`
-	// number of files whose newest version no device has; the answer accept takes them off the list
+	// number of files whose newest version no device has; the answer dismiss takes them off the list
 	Lost int64 `json:"lost,omitempty"`
 	// the first 20 of those, as paths in the folder
 	LostPaths []names.Path `json:"lost_paths,omitempty"`

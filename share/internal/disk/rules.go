@@ -3,6 +3,7 @@ package disk
 import (
 	"os"
 	"path"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -14,6 +15,7 @@ type Rules struct {
 	walker   Walker
 	foldCase bool
 	dirs     map[string]dirRules
+	from, to string // see AfterRename; with a slash at the end
 }
 
 // dirRules are the rules for the entries of one directory.
@@ -53,13 +55,29 @@ func (r *Rules) readDirRules(dir string) dirRules {
 		base, rules = dir+"/", r.readDirRules(path.Dir(dir))
 		rules.excluded = rules.excluded || r.walker.isExcluded(names.Normalize(dir), true, rules.ignored)
 	}
-	if _, err := r.walker.Root.Lstat(base + IgnoreFile); err == nil && !rules.excluded && rules.err == nil {
+	at := r.findOnDisk(base)
+	if _, err := r.walker.Root.Lstat(at + IgnoreFile); err == nil && !rules.excluded && rules.err == nil {
 		var more []Pattern
-		more, rules.err = r.walker.readIgnoreFile(base, IgnoreFile)
+		more, rules.err = r.walker.readIgnoreFile(at, IgnoreFile)
 		if rules.ignored = newPatterns(base, more, rules.ignored); r.foldCase {
 			rules.ignored = rules.ignored.ignoringCase()
 		}
 	}
 	r.dirs[dir] = rules
 	return rules
+}
+
+// AfterRename returns the rules as they will be when the directory from has been renamed.
+func (r *Rules) AfterRename(from, to string) *Rules {
+	after := *r
+	after.dirs, after.from, after.to = map[string]dirRules{}, from+"/", to+"/"
+	return &after
+}
+
+// findOnDisk returns the present path of a directory, which is empty or ends in a slash.
+func (r *Rules) findOnDisk(base string) string {
+	if rest, moves := strings.CutPrefix(base, r.to); moves {
+		return r.from + rest
+	}
+	return base
 }

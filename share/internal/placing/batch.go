@@ -54,6 +54,9 @@ type Target struct {
 	Local    string        // path in the directory
 	Beside   string        // see catalog.FollowedFile.Beside
 	Identity disk.Identity // identity of the saved file; zero until the file is saved
+	ReadOnly bool          // even its owner may not write to it
+
+	replaces bool // there is a file at its path
 }
 
 // Source is a file that must be moved away, because it is replaced or no longer wanted.

@@ -9,8 +9,11 @@ import (
 	"io"
 	"os"
 	"path"
+	"strings"
 	"sync"
+	"time"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -22,113 +25,201 @@ import (
 // replace others. It contains no user data. A later update resumes from the files in it.
 const stagingDir = ".new"
 
-// DownloadMissing gets the files that the update still needs. It saves them in the staging directory, in batches,
-// and moves each file to its path when it is on the disk.
+var stagingPath = path.Join(disk.OldDir, stagingDir)
+
+// DownloadMissing gets the files that the update still needs, and moves each file to its path when it is on the disk.
 func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	if len(b.Targets) == 0 {
 		return nil
 	}
-	dir := path.Join(disk.OldDir, stagingDir)
-	if err := b.Root.MkdirAll(dir, 0o700); err != nil {
-		return disk.NoSpace(err)
-	}
-	root, err := b.Root.OpenRoot(dir)
+	dir, err := b.OpenStaging()
 	if err != nil {
 		return err
 	}
-	defer root.Close()
-	s := &staging{batch: b, ctx: ctx, root: root, targets: map[string]*Target{}}
-	firsts, copies := map[content.ID]*Target{}, map[*Target]*Target{}
+	err = Stage(ctx, dir, tree, b.Targets, func(files []Staged) error {
+		for _, f := range files {
+			if err := b.CollectProblem(f.Target.Local, b.PlaceStaged(ctx, f, f.Target)); err != nil {
+				return err
+			}
+		}
+		return b.Flush(ctx)
+	})
+	if dir.Close(); err != nil || tree.Problems.Count+b.Problems.Count+tree.Missing.Load() > 0 {
+		return err // the next update resumes the missing files
+	}
+	return b.CleanStaging(nil)
+}
+
+// OpenStaging returns the directory for Stage, and prepares the targets for it. The caller closes the directory.
+func (b *Batch) OpenStaging() (*os.Root, error) {
 	for _, t := range b.Targets {
-		if firsts[t.Entry.ID] == nil || b.Leaving[t.Local] != nil { // prefer a target that replaces a file, because the old file may have most of the data
-			firsts[t.Entry.ID] = t
+		t.replaces = b.Leaving[t.Local] != nil
+	}
+	if err := b.Root.MkdirAll(stagingPath, 0o700); err != nil {
+		return nil, disk.NoSpace(err)
+	}
+	return b.Root.OpenRoot(stagingPath)
+}
+
+// Staged is a complete file in the staging directory.
+type Staged struct {
+	Target   *Target
+	outboard *content.Outboard
+}
+
+// PlaceStaged moves a file from the staging directory to a target with the same content.
+func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
+	return b.placeFile(ctx, path.Join(stagingPath, stagedName(f.Target)), to, f.outboard, catalog.Written)
+}
+
+// CleanStaging deletes what was downloaded for other targets than these.
+func (b *Batch) CleanStaging(keep []*Target) error {
+	if len(keep) == 0 {
+		err := b.Root.RemoveAll(stagingPath)
+		disk.RemoveDir(b.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
+		return err
+	}
+	outdated := map[string]string{} // by stagedName
+	for _, name := range disk.NamesIn(b.Root, stagingPath) {
+		if staged := strings.TrimSuffix(strings.TrimPrefix(name, disk.PartialPrefix), disk.PartialSuffix); len(staged) == 2*stagedNameBytes {
+			outdated[staged] = name
 		}
 	}
-	for _, t := range b.Targets {
-		if first := firsts[t.Entry.ID]; first != t {
-			copies[t] = first
-		} else {
-			s.wanted = append(s.wanted, t)
+	for _, t := range keep {
+		if len(outdated) == 0 {
+			return nil
+		}
+		delete(outdated, stagedName(t))
+	}
+	for _, name := range outdated {
+		b.Root.Remove(path.Join(stagingPath, name)) // ignore the error: the next update tries again
+	}
+	return nil
+}
+
+// CountStagedBytes returns how much space an earlier download of t has taken.
+func (b *Batch) CountStagedBytes(t *Target) (bytes int64) {
+	if t.Entry.Size <= content.GroupSize {
+		return 0
+	}
+	for _, name := range []string{stagedName(t), disk.PartialPrefix + stagedName(t) + disk.PartialSuffix} {
+		if info, err := b.Root.Lstat(path.Join(stagingPath, name)); err == nil {
+			bytes = max(bytes, min(disk.Allocated(info), t.Entry.Size))
 		}
 	}
-	synced, err := disk.OpenTreeSync(root, int64(len(b.Targets)))
+	return bytes
+}
+
+const stagedNameBytes = 16
+
+// stagedName returns the name of a target in the staging directory. For a large file it depends only on the path, so that the
+// download of the next version finds what has arrived of this one.
+func stagedName(t *Target) string {
+	key := []byte(t.Local)
+	if !t.IsLarge() {
+		key = append(key, t.Entry.ID[:]...)
+	}
+	sum := sha256.Sum256(key)
+	return hex.EncodeToString(sum[:stagedNameBytes])
+}
+
+// IsLarge reports whether the download of t can resume. Two large targets with the same path must not be staged at the same time.
+func (t *Target) IsLarge() bool { return t.Entry.Size > content.GroupSize }
+
+// Complete files are handed over when they have the total size handOverBytes, and at least every handOverEvery.
+const (
+	handOverBytes = 256 << 20
+	handOverEvery = time.Second
+)
+
+// Stage downloads the targets into dir, the result of OpenStaging. It calls handOver with groups of files that are on the disk, one
+// call at a time. It does not use the Batch, so it may run beside other updates.
+func Stage(ctx context.Context, dir *os.Root, tree *saving.Tree, targets []*Target, handOver func([]Staged) error) error {
+	synced, err := disk.OpenTreeSync(dir, int64(len(targets)))
 	if err != nil {
 		return err
 	}
 	defer synced.Close()
-	s.synced = synced
-	if err := tree.FillStore(ctx, s, root, synced, len(disk.NamesIn(root, ".")) == 0); err != nil {
-		return errors.Join(err, s.placeAndRecordFiles())
-	}
-	if err := s.placeAndRecordFiles(); err != nil {
-		return err
-	}
-	for _, t := range b.Targets {
-		if from := copies[t]; from != nil {
-			if err := cmp.Or(ctx.Err(), b.CollectProblem(t.Local, s.stageCopy(ctx, from, t))); err != nil {
-				return err
-			}
+	filling, stop := context.WithCancel(ctx)
+	s := newStaging(filling, dir, synced, targets, handOver)
+	var timer sync.WaitGroup
+	var failure error
+	timer.Go(func() {
+		defer stop()
+		for failure == nil && node.Await(filling, time.After(handOverEvery)) == nil {
+			failure = s.handOverWhole()
+		}
+	})
+	err = tree.FillStore(filling, s, dir, synced, len(disk.NamesIn(dir, ".")) == 0)
+	stop()
+	timer.Wait()
+	return errors.Join(cmp.Or(failure, err), s.handOverWhole())
+}
+
+// staging is the saving.Store of a download.
+type staging struct {
+	ctx      context.Context // context of the download, because the methods of saving.Store have no parameter for it
+	root     *os.Root        // the staging directory
+	synced   *disk.TreeSync
+	handOver func([]Staged) error
+
+	wanted  []*Target             // the files to download, each content once
+	targets map[string]*Target    // the same, by their names in the staging directory
+	twins   map[*Target][]*Target // the other targets with the same content
+
+	mu    sync.Mutex
+	whole []Staged // guarded by mu: complete files that have not been handed over
+	bytes int64    // guarded by mu: their total size
+}
+
+func newStaging(ctx context.Context, root *os.Root, synced *disk.TreeSync, targets []*Target, handOver func([]Staged) error) *staging {
+	s := &staging{ctx: ctx, root: root, synced: synced, handOver: handOver, targets: map[string]*Target{}, twins: map[*Target][]*Target{}}
+	firsts := map[content.ID]*Target{}
+	for _, t := range targets {
+		if firsts[t.Entry.ID] == nil || t.replaces { // the file that it replaces may have most of the data
+			firsts[t.Entry.ID] = t
 		}
 	}
-	if err := s.placeAndRecordFiles(); err != nil {
-		return err
+	for _, t := range targets {
+		if first := firsts[t.Entry.ID]; first != t {
+			s.twins[first] = append(s.twins[first], t)
+		} else {
+			s.wanted, s.targets[stagedName(t)] = append(s.wanted, t), t
+		}
 	}
-	if tree.Problems.Count+b.Problems.Count+tree.Missing.Load() > 0 {
-		return nil // the next update resumes the missing files
-	}
-	err = b.Root.RemoveAll(dir)
-	disk.RemoveDir(b.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
-	return err
+	return s
 }
 
-// staging is the saving.Store of an update.
-type staging struct {
-	batch  *Batch
-	ctx    context.Context // context of the download, because the methods of saving.Store have no parameter for it
-	root   *os.Root        // the staging directory
-	synced *disk.TreeSync
-	wanted []*Target // the files to download, each content once
-
-	mu      sync.Mutex
-	targets map[string]*Target // guarded by mu: the files that are downloaded, by their names in the staging directory
-	whole   []stagedFile       // guarded by mu: complete files that have not been moved to their targets
-	bytes   int64              // guarded by mu: total size of the files in the field whole
-}
-
-type stagedFile struct {
-	name string
-	catalog.HashedFile
-}
-
-// Wanted implements saving.Store. The temporary name of a downloaded file depends only on its path, so that
-// the next update finds the file.
+// Wanted implements saving.Store.
 func (s *staging) Wanted(fn func(e names.Entry, local string) error) error {
 	for _, t := range s.wanted {
-		name := stagedName(t)
-		s.mu.Lock()
-		s.targets[name] = t
-		s.mu.Unlock()
-		if err := fn(t.Entry, name); err != nil {
+		if err := fn(t.Entry, stagedName(t)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func stagedName(t *Target) string {
-	sum := sha256.Sum256([]byte(t.Local))
-	return hex.EncodeToString(sum[:16])
+// Saved implements saving.Store.
+func (s *staging) Saved(name string, f catalog.HashedFile) error {
+	t := s.targets[name]
+	for _, twin := range s.twins[t] { // first, because the original may be gone once it is handed over
+		if err := s.stageCopy(name, twin); err != nil {
+			return err
+		}
+		if err := s.addWhole(Staged{twin, f.Outboard}); err != nil {
+			return err
+		}
+	}
+	return s.addWhole(Staged{t, f.Outboard})
 }
 
-// stageCopy saves a file whose content was just saved as another file of the directory.
-func (s *staging) stageCopy(ctx context.Context, from, to *Target) error {
-	saved := from.Identity != disk.Identity{} // otherwise the other file is complete, but could not be moved to its target
-	original, info, err := disk.OpenShared(func(flag int) (*os.File, error) {
-		if saved {
-			return s.batch.Root.OpenFile(from.Local, flag, 0)
-		}
-		return s.root.OpenFile(stagedName(from), flag, 0)
-	})
+// copyStep is how many bytes are copied before the next check whether the download has ended.
+const copyStep = 64 << 20
+
+// stageCopy saves a target by copying the staged file with this name.
+func (s *staging) stageCopy(from string, to *Target) error {
+	original, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return s.root.OpenFile(from, flag, 0) })
 	if err != nil {
 		return err
 	}
@@ -141,67 +232,39 @@ func (s *staging) stageCopy(ctx context.Context, from, to *Target) error {
 	}
 	defer f.Close()
 	if !disk.CloneFile(f, original) {
-		for err = nil; err == nil; {
-			if _, err = io.CopyN(f, original, copyStep); ctx.Err() != nil {
-				return ctx.Err()
-			}
+		for err == nil {
+			_, err = io.CopyN(f, original, copyStep)
+			err = cmp.Or(s.ctx.Err(), err)
 		}
 		if err != io.EOF {
+			s.root.Remove(name) // it may have filled the disk
 			return disk.NoSpace(err)
 		}
 	}
-	now, err := original.Stat()
-	if err != nil {
-		return err
-	}
-	if disk.IdentityOf(now) != disk.IdentityOf(info) || saved && disk.IdentityOf(info) != from.Identity {
-		return ErrBusy
-	}
-	if err := s.synced.Written(f); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	s.targets[name] = to
-	s.mu.Unlock()
-	return s.Saved(name, catalog.HashedFile{Record: catalog.FileRecord{ID: to.Entry.ID, Identity: disk.Identity{Size: to.Entry.Size}}})
+	return s.synced.Written(f)
 }
 
-// copyStep is how many bytes are copied before the next check whether ctx has ended.
-const copyStep = 64 << 20
-
-// When the complete files in the staging directory have this total size, they are moved to their targets.
-const placeBytes = 256 << 20
-
-// Saved implements saving.Store.
-func (s *staging) Saved(name string, f catalog.HashedFile) error {
+func (s *staging) addWhole(f Staged) error {
 	s.mu.Lock()
-	s.whole = append(s.whole, stagedFile{name, f})
-	s.bytes += f.Record.Identity.Size
-	full := len(s.whole) >= catalog.BatchMax || s.bytes >= placeBytes
+	s.whole = append(s.whole, f)
+	s.bytes += f.Target.Entry.Size
+	full := len(s.whole) >= catalog.BatchMax || s.bytes >= handOverBytes
 	s.mu.Unlock()
 	if !full {
 		return nil
 	}
-	return s.placeAndRecordFiles()
+	return s.handOverWhole()
 }
 
-// placeAndRecordFiles moves the complete files to their targets.
-func (s *staging) placeAndRecordFiles() error {
+func (s *staging) handOverWhole() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.whole) == 0 {
+	whole := s.whole
+	if s.whole, s.bytes = nil, 0; len(whole) == 0 {
 		return nil
 	}
 	if err := s.synced.Sync(); err != nil {
 		return err
 	}
-	for _, f := range s.whole {
-		t := s.targets[f.name]
-		err := s.batch.placeFile(s.ctx, path.Join(disk.OldDir, stagingDir, f.name), t, f.Outboard, catalog.Written)
-		if err := s.batch.CollectProblem(t.Local, err); err != nil {
-			return err
-		}
-	}
-	s.whole, s.bytes = nil, 0
-	return s.batch.Flush(s.ctx)
+	return s.handOver(whole)
 }

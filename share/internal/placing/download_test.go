@@ -1,11 +1,13 @@
 package placing
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -15,7 +17,12 @@ import (
 // one after the other.
 func TestCopiesAreSavedTogether(t *testing.T) {
 	dir := t.TempDir()
-	path := sharetest.WriteFile(t, dir, "LICENSE", "the same text")
+	var targets []*Target
+	for i := range 100 {
+		targets = append(targets, &Target{Local: fmt.Sprint(i), Entry: names.Entry{ID: content.Root([]byte("the same text")), Size: 13}})
+	}
+	first := stagedName(targets[0])
+	sharetest.WriteFile(t, dir, first, "the same text")
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -26,15 +33,9 @@ func TestCopiesAreSavedTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer synced.Close()
-	first := &Target{Local: "LICENSE", Entry: names.Entry{ID: content.Root([]byte("the same text")), Size: 13}}
-	if first.Identity, err = disk.Identify(path); err != nil {
+	s := newStaging(t.Context(), root, synced, targets, func([]Staged) error { return errors.New("they are handed over one by one") })
+	if err := s.Saved(first, catalog.HashedFile{}); err != nil {
 		t.Fatal(err)
-	}
-	s := &staging{batch: &Batch{Root: root}, ctx: t.Context(), root: root, synced: synced, targets: map[string]*Target{}}
-	for i := range 100 {
-		if err := s.stageCopy(t.Context(), first, &Target{Local: fmt.Sprint(i), Entry: first.Entry}); err != nil {
-			t.Fatal(err)
-		}
 	}
 	if len(s.whole) != 100 {
 		t.Errorf("%d of 100 copies wait for the others", len(s.whole))

@@ -112,18 +112,23 @@ func isSameFileAndMtime(now, before disk.Identity) bool {
 	return now.Ino == before.Ino && now.Size == before.Size && now.Mtime == before.Mtime
 }
 
-// applyAttrs sets the times and permissions of a file before it is moved to its target. The modification time and
-// the executable bit are those of the target. The other permissions are those of the file that is replaced. It
-// returns the file's identity.
+// applyAttrs sets the times and permissions of a file before it is moved to its target, and returns its identity. Nobody
+// gets a right that the original does not give, or that the file which is replaced did not give.
 func (b *Batch) applyAttrs(name string, t *Target, old *disk.Replaced) (disk.Identity, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return b.Root.OpenFile(name, flag, 0) })
 	if err != nil {
 		return disk.Identity{}, err
 	}
 	defer f.Close()
-	mode := info.Mode().Perm() &^ 0o111
+	mode := info.Mode().Perm()&^0o111 | 0o200
 	if t.Entry.Executable {
 		mode |= mode & 0o444 >> 2 // make the file executable for everybody who may read it
+	}
+	if t.Attrs.Mode != 0 {
+		mode &= t.Attrs.Mode | 0o700
+	}
+	if t.ReadOnly {
+		mode &^= 0o200
 	}
 	if old != nil {
 		err = old.Hand(f, mode)
@@ -169,8 +174,8 @@ func (b *Batch) CheckUnedited(ctx context.Context, s *Source) error {
 	return nil
 }
 
-// ownDir is the directory in disk.OldDir for files that this program has not written. They are never deleted.
-const ownDir = "yours"
+// OwnDir is the directory in disk.OldDir for files that this program has not written. They are never deleted.
+const OwnDir = "yours"
 
 // SetAside moves a file to the directory for old versions, unless an earlier call has done so.
 func (b *Batch) SetAside(s *Source) error {
@@ -211,13 +216,13 @@ func (b *Batch) HasWriter(local string) bool {
 	return disk.HasWriter(f)
 }
 
-// MoveToOld moves a file to today's directory for old versions, or to ownDir if this program has not written
+// MoveToOld moves a file to today's directory for old versions, or to OwnDir if this program has not written
 // the file. If this directory already has a file with the same path, the file goes to another directory, such
 // as "2026-12-20 (2)".
 func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
 	first := b.Now.Format(time.DateOnly)
 	if own {
-		first = ownDir
+		first = OwnDir
 	}
 	if err := b.Root.MkdirAll(disk.OldDir, 0o700); err != nil {
 		return "", disk.NoSpace(err)

@@ -20,7 +20,7 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 	}
 	defer root.Close()
 	f, now := &catalog.OldVersions{}, time.Now()
-	for _, name := range []string{"2026-12-20", ownDir, stagingDir} {
+	for _, name := range []string{"2026-12-20", OwnDir, stagingDir} {
 		if err := root.MkdirAll(filepath.Join(disk.OldDir, name, "sub"), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 			t.Errorf("%s: ExpireOld = %v, and the old version is there: %t, want %t (clock %v)", step.name, err, there("2026-12-20"), step.kept, f.Clock.Sub(now))
 		}
 	}
-	if !there(ownDir) || !there(stagingDir) {
+	if !there(OwnDir) || !there(stagingDir) {
 		t.Error("the user's own files or the staged ones were deleted")
 	}
 }

@@ -36,7 +36,7 @@ func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep t
 	old := map[string]time.Time{}
 	for _, day := range disk.NamesIn(root, disk.OldDir) {
 		if _, err := time.Parse(time.DateOnly, day[:min(len(day), len(time.DateOnly))]); err != nil {
-			continue // the staging directory, ownDir, or a directory that the user has created
+			continue // the staging directory, OwnDir, or a directory that the user has created
 		}
 		since, known := f.Old[day]
 		if !known {

@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -33,36 +34,57 @@ type update struct {
 	usable map[names.Path]bool   // directories: true if it is on the disk as the last scan has found it
 	taken  map[string]names.Path // by nameKey: the entries of the directories that get new ones
 
+	restoredFiles map[names.Path]bool // they come from a backup, and wait for the user's answer
+	unavailable   map[names.Path]bool // no device that is online has their content
+	tooLarge      map[names.Path]bool
+	succeeded     []string // local paths of the deleted files that wait for their successors
+
 	shared  []catalog.HashedFile // saved files that are not in the catalog yet
 	dropped map[string]bool      // absolute paths of the files that were moved away
 	done    int64                // number of changes that were made
-	fetches bool                 // the renamed files are in place, and the downloads have begun
+	fetches bool                 // the files are downloaded, and not renamed
 	again   bool                 // an ignore file has changed, so that other files may be wanted now
 }
 
 // errUnscanned is the problem of a file that the user has changed since the last scan.
-var errUnscanned = report.WithKey(errors.New("it was changed here, or something else is in its place"), "entry.in_the_way", nil)
+var errUnscanned = report.WithKey(errors.New("it was changed here, or something else is in its place; move that away if this lasts"), "entry.in_the_way", nil)
 
-// applyIndex carries out the changes of other devices. Those that fail are counted in f.missing, and are tried again later.
-func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
+func (f *folder) newUpdate(root *os.Root) *update {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
-		usable: map[names.Path]bool{".": true}, dropped: map[string]bool{}}
+		usable: map[names.Path]bool{".": true}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
 	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState}
+	return u
+}
+
+// applyIndex carries out the changes of other devices, and starts the downloads for them. Those that are not on the disk afterwards
+// are counted in f.missing, and are tried again later.
+func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
+	u, d := f.newUpdate(root), f.downloads
+	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) {
+		clear(d.failed)
+		clear(d.problems)
+	}
+	u.restoredFiles = u.findRestoredFiles()
 	gone, wanted := u.findDifferences()
+	u.cancelOutdated(wanted)
 	var err error
 	if len(gone)+len(wanted) > 0 {
-		f.showProgress(0, 0)
-		err = u.saveAndRemoveEntries(ctx, gone, wanted)
+		f.showBusy()
+		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
-	f.missing, f.unapplied, f.applyAt = int64(len(gone)+len(wanted))-u.done, &u.Problems, time.Time{}
+	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, len(u.restoredFiles), time.Time{}
+	f.unapplied, f.succeeded = &u.Problems, u.succeeded
 	f.pause = min(max(2*f.pause, retryMin), retryMax)
 	if u.done > 0 {
 		f.pause = retryMin
 	}
 	if err == nil {
+		u.cleanStaging(wanted)
 		u.again = u.recoverOrGiveUpMissing(ctx, wanted) || u.again
+		err = f.saveState(root)
 	}
-	if u.again || errors.Is(err, errInterrupted) {
+	f.listLost()
+	if u.again {
 		f.applyAt = time.Now()
 	} else if err != nil || f.missing > 0 {
 		f.applyAt = time.Now().Add(f.pause)
@@ -81,17 +103,17 @@ func chooseDirMode(dir string) fs.FileMode {
 // findDifferences returns the paths that must be removed, children first, and those that must be saved, parents first. It leaves
 // out what is excluded on this device.
 func (u *update) findDifferences() (gone, wanted []names.Path) {
-	isIncluded := func(p names.Path, id content.ID) bool {
-		excluded, err := u.rules.Excludes(u.state.findLocalPath(p), id == index.Dir)
-		return !excluded && err == nil
-	}
 	for p, v := range u.state.All() {
-		if was := u.state.here[p]; !v.ID.IsZero() && (v.ID != was.ID || v.IsExecutable() != was.Executable) && isIncluded(p, v.ID) {
+		if was := u.state.here[p]; p == folderEntry {
+			if v.ID == index.Dir && u.hasOtherMode(v, was) {
+				wanted = append(wanted, p)
+			}
+		} else if !v.ID.IsZero() && (v.ID != was.ID || u.hasOtherMode(v, was)) && u.isIncluded(p, v.ID) {
 			wanted = append(wanted, p)
 		}
 	}
 	for p, was := range u.state.here {
-		if id := u.state.Get(p).ID; (id.IsZero() || !was.ID.IsZero() && index.IsFile(id) != index.IsFile(was.ID)) && isIncluded(p, was.ID) {
+		if id := u.state.Get(p).ID; p != folderEntry && (id.IsZero() || !was.ID.IsZero() && index.IsFile(id) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
 			gone = append(gone, p)
 		}
 	}
@@ -101,35 +123,67 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 	return gone, wanted
 }
 
-// saveAndRemoveEntries saves the wanted entries, and then removes the entries in gone. This order is safer, because a new file
-// may be the successor of a file with another name. Two kinds of entries are removed first: those that are in the way, and those
-// that are renamed.
-func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.Path) (err error) {
+// isIncluded reports whether this device syncs p if it has this content.
+func (u *update) isIncluded(p names.Path, id content.ID) bool {
+	excluded, err := u.rules.Excludes(u.state.findLocalPath(p), id == index.Dir)
+	return !excluded && err == nil
+}
+
+// mustWait reports whether an entry can't be changed now, because the user's own change is not entered yet, or the user is asked.
+func (u *update) mustWait(p names.Path) bool {
+	_, asked := u.vanished.asked[p]
+	return asked && u.state.Get(p).ID == u.state.here[p].ID || u.restoredFiles[p] || u.readings.has(u.state.findLocalPath(p))
+}
+
+// carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.
+func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ []names.Path, err error) {
 	if err := u.Open(); err != nil {
-		return err
+		return gone, wanted, err
 	}
 	defer u.Close()
 	defer func() { err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err) }()
-	first, last := u.splitRemovals(gone, wanted)
-	if err := u.removeEntries(ctx, first); err != nil {
+	renamed, err := u.renameDirs(ctx, gone, wanted)
+	if renamed {
+		u.rules = u.newRules(u.Root, func(report.Problem) {})
+	}
+	if renamed || u.done > 0 {
+		u.done = 0
+		gone, wanted = u.findDifferences()
+	}
+	if err == nil {
+		err = u.saveAndRemoveEntries(ctx, gone, wanted)
+	}
+	return gone, wanted, err
+}
+
+// saveAndRemoveEntries saves the wanted entries or starts their downloads, and then removes the entries in gone. Two kinds of
+// entries are removed first: those that are in the way, and those that are renamed.
+func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.Path) error {
+	unclaimed := slices.DeleteFunc(slices.Clone(wanted), func(p names.Path) bool { return u.downloads.has(p, u.state.Get(p).ID) })
+	first, last := u.splitRemovals(gone, unclaimed)
+	if err := u.removeEntries(ctx, first, awaited{}); err != nil {
 		return err
 	}
-	u.collectTakenNames(wanted)
-	for _, p := range wanted {
-		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocalPath(p), u.applyOrQueueEntry(ctx, p))); err != nil {
+	u.collectTakenNames(unclaimed)
+	for _, p := range unclaimed {
+		local := u.state.findLocalPath(p)
+		if p == folderEntry {
+			local = "."
+		}
+		if err := cmp.Or(ctx.Err(), u.collectProblem(local, u.applyOrQueueEntry(ctx, p))); err != nil {
 			return err
 		}
 	}
 	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
-	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.fsyncAndSaveState, u.downloadTargets} {
+	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.fsyncAndSaveState, u.startDownloads} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	if slices.ContainsFunc(wanted, func(p names.Path) bool { return index.IsInGitDir(p) && u.state.here[p].ID != u.state.Get(p).ID }) {
-		last = slices.DeleteFunc(last, index.IsInGitDir) // without its new pack, a repository needs its old objects
+	if len(last) == 0 {
+		return nil
 	}
-	return u.removeEntries(ctx, last)
+	return u.removeEntries(ctx, last, u.collectAwaited(wanted))
 }
 
 // splitRemovals returns the entries that must be removed before the wanted ones are saved, and the others.
@@ -157,9 +211,18 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 	return first, last
 }
 
-func (u *update) removeEntries(ctx context.Context, paths []names.Path) error {
+// removeEntries removes the entries, except for the files that wait for one of those in a, and for their directories.
+func (u *update) removeEntries(ctx context.Context, paths []names.Path, a awaited) error {
+	stays := map[names.Path]bool{}
 	for _, p := range paths {
-		if err := cmp.Or(ctx.Err(), u.collectProblem(u.state.findLocalPath(p), u.removeEntry(ctx, p))); err != nil {
+		local, err := u.state.findLocalPath(p), errLater
+		if u.lacksSuccessor(p, a) {
+			u.succeeded = append(u.succeeded, local)
+		} else if !stays[p] && !u.mustWait(p) {
+			err = u.removeEntry(ctx, p)
+		}
+		stays[index.Parent(p)] = stays[index.Parent(p)] || err != nil
+		if err := cmp.Or(ctx.Err(), u.collectProblem(local, err)); err != nil {
 			return err
 		}
 	}
@@ -170,19 +233,31 @@ func (u *update) removeEntries(ctx context.Context, paths []names.Path) error {
 var errLater = errors.New("it waits for another change")
 
 // collectProblem records the error of one entry as a problem, so that the update continues. It returns only errors that concern
-// all files; see placing.Batch.CollectProblem. If the user has changed the entry, it schedules a scan of the entry.
+// all files. If the user has changed the entry, it schedules a scan of the entry.
 func (u *update) collectProblem(local string, err error) (fatal error) {
-	switch {
-	case errors.Is(err, errLater):
-	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, errUnscanned):
-		u.rescan[local] = true
-		u.Problems.Add(describeProblem(local, errUnscanned))
-	case errors.Is(err, errInUse):
-		u.Problems.Add(describeProblem(local, err))
+	switch err = explainEntryError(u.Root, local, err); {
+	case err == nil || errors.Is(err, errLater):
+	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EROFS):
+		return err
 	default:
-		return u.CollectProblem(local, disk.NoSpace(err))
+		if u.Problems.Add(describeProblem(local, err)); err == errUnscanned {
+			u.rescan[local] = true
+		}
 	}
 	return nil
+}
+
+// explainEntryError returns the error of one entry in words for the user.
+func explainEntryError(root *os.Root, local string, err error) error {
+	switch {
+	case err == nil || errors.Is(err, errLater) || errors.Is(err, errInUse) || errors.Is(err, errModeStays):
+		return err
+	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, errUnscanned):
+		return errUnscanned
+	case errors.Is(disk.NoSpace(err), report.ErrNoSpace):
+		return errTooLarge
+	}
+	return saving.Explain(local, cmp.Or(saving.LinkAbove(root, local), err))
 }
 
 // isDirIntact reports whether a directory is on the disk, and was not replaced by a link or a mount point. Nothing may be changed
@@ -270,6 +345,8 @@ func (u *update) emptyAndRemoveDir(dir string) error {
 		if _, err := u.MoveToOld(joinPath(dir, name), true); err != nil {
 			return err
 		}
+		u.kept.noteAdded()
+		u.noteOwnWrite(joinPath(dir, name))
 	}
 	u.MarkChanged(path.Dir(dir))
 	return disk.RemoveDir(u.Root, dir)
@@ -305,73 +382,64 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was localFi
 
 // applyOrQueueEntry creates a directory or changes the mode of a file at once. A file with new content is added to u.Targets.
 func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
-	v := u.state.Get(p)
+	if p == folderEntry {
+		return u.changeMode(p, ".")
+	}
 	if !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
 		return errLater
 	}
-	local, was := u.state.findLocalPath(p), u.state.here[p]
-	if !was.ID.IsZero() && index.IsFile(was.ID) != index.IsFile(v.ID) {
-		return errLater // it could not be removed
+	v, local, was := u.state.Get(p), u.state.findLocalPath(p), u.state.here[p]
+	switch {
+	case v.ID == was.ID:
+		return u.changeMode(p, local)
+	case v.ID == index.Dir && was.ID.IsZero():
+		return u.createDir(ctx, p, local, v)
 	}
-	if v.ID == index.Dir {
-		return u.createDir(ctx, p, local, v.Mode)
+	t, err := u.prepareTarget(ctx, p, local)
+	if err == nil {
+		u.Targets = append(u.Targets, t)
+	}
+	return err
+}
+
+// prepareTarget checks that the file at p can be saved now, and returns its target.
+func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) (*placing.Target, error) {
+	v, was := u.state.Get(p), u.state.here[p]
+	if !u.isDirIntact(index.Parent(p)) || u.mustWait(p) || v.ID == index.Dir || was.ID == index.Dir { // the last two: it could not be removed
+		return nil, errLater
 	}
 	s, err := u.checkReplaceable(ctx, local, was)
 	if err != nil {
-		return err
-	}
-	if v.ID == was.ID && s != nil {
-		return u.changeMode(p, local, v.IsExecutable())
+		return nil, err
 	}
 	if s != nil {
 		u.Leaving[local] = s
 	}
-	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: v.Mode},
+	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: modeOf(v)}, ReadOnly: u.system.HasModes() && v.Mode&0o200 == 0,
 		Entry: names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()}}
-	u.Targets, u.paths[t] = append(u.Targets, t), p
-	return nil
+	u.paths[t] = p
+	return t, nil
 }
 
-func (u *update) createDir(ctx context.Context, p names.Path, local string, mode fs.FileMode) error {
+func (u *update) createDir(ctx context.Context, p names.Path, local string, v index.Version) error {
 	name := u.state.here[p].Name
 	if name != "" { // see reserveName
 		if err := u.fsyncAndSaveState(ctx); err != nil {
 			return err
 		}
 	}
-	if err := u.Root.Mkdir(local, mode|0o700); err != nil {
+	if err := u.Root.Mkdir(local, modeOf(v)); err != nil {
 		return err
 	}
 	u.MarkChanged(path.Dir(local))
-	u.setLocalFile(p, localFile{ID: index.Dir, Name: name})
+	u.setLocalFile(p, u.withModes(localFile{ID: index.Dir, Name: name}, v, local))
+	delete(u.usable, p)
 	u.countDone(local)
 	return nil
-}
-
-// changeMode keeps the recorded identity, so that the next scan reads the file. The user may have edited the file while its mode
-// was changed.
-func (u *update) changeMode(p names.Path, local string, executable bool) error {
-	file, info, err := openFile(u.Root, local)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if err := disk.SetMode(file, setExecutable(info.Mode(), executable)); err != nil {
-		return err
-	}
-	now := u.state.here[p]
-	now.Executable, now.SeemExecutable = executable, u.seemsExecutable(local)
-	u.setLocalFile(p, now)
-	u.countDone(local)
-	return nil
-}
-
-func (u *update) seemsExecutable(local string) bool {
-	info, err := u.Root.Lstat(local)
-	return err == nil && info.Mode()&0o100 != 0
 }
 
 func (u *update) countDone(local string) {
+	u.noteOwnWrite(local)
 	if u.done++; path.Base(local) == disk.IgnoreFile {
 		u.again, u.rescan[path.Dir(local)] = true, false
 	}
@@ -380,8 +448,8 @@ func (u *update) countDone(local string) {
 // recordSaved implements placing.Batch.Saved.
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
-	u.setLocalFile(p, localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written,
-		Executable: t.Entry.Executable, SeemExecutable: u.seemsExecutable(t.Local)})
+	now := localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written}
+	u.setLocalFile(p, u.withModes(now, u.state.Get(p), t.Local))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
 		u.noteDownloaded(p)
@@ -398,9 +466,11 @@ func (u *update) fsyncAndSaveState(ctx context.Context) error {
 	}
 	shared := u.shared
 	u.shared = nil
-	if err := u.shareFiles(ctx, shared); err != nil {
-		u.verified, u.rescan["."] = false, false
-		return cmp.Or(u.saveState(u.Root), err)
+	for batch := range slices.Chunk(shared, catalog.BatchMax) {
+		if err := u.shareFiles(ctx, batch); err != nil {
+			u.verified, u.rescan["."] = false, false
+			return cmp.Or(u.saveState(u.Root), err)
+		}
 	}
 	return u.saveState(u.Root)
 }
@@ -424,6 +494,12 @@ func (u *update) recordMovedAway() {
 // comes last, because a renamed file needs the hash tree that is stored under its old path.
 func (u *update) recordRemovalsAndSave(ctx context.Context) error {
 	err := u.fsyncAndSaveState(ctx)
+	for _, s := range u.Leaving {
+		if s.Origin != catalog.Written && s.At != s.Path {
+			u.kept.noteAdded()
+			break
+		}
+	}
 	for batch := range slices.Chunk(slices.Sorted(maps.Keys(u.dropped)), catalog.BatchMax) {
 		err = cmp.Or(err, disk.NoSpace(u.syncer.Catalog.ChangeSynced(u.key, nil, batch)))
 	}

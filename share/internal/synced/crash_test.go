@@ -36,12 +36,7 @@ func TestFileThatIsMovedBackAfterACrashStays(t *testing.T) {
 	bob.write(tree{"plan": successor})
 	must(t, os.Chtimes(bob.path("plan"), time.Now(), time.Now().Add(time.Minute)))
 	bob.start()
-	await(t, func() string {
-		if _, err := os.Stat(ann.path(".p2pshare-old/.new")); err != nil {
-			return "the download does not begin"
-		}
-		return ""
-	})
+	ann.awaitDownload()
 	ann.crash()
 	ann.rename("old plan", "plan")
 	ann.start()

@@ -177,6 +177,27 @@ func (d *device) awaitState(want share.FollowState) share.Synced {
 	return d.awaitStatus("the state "+string(want), func(s share.Synced) bool { return s.State == want })
 }
 
+func (d *device) awaitText(local, want string) {
+	d.t.Helper()
+	await(d.t, func() string {
+		if got, err := os.ReadFile(d.path(local)); err != nil || string(got) != want {
+			return fmt.Sprintf("%s of %s has %.40q (%v), want %.40q: %+v", local, d.name, got, err, want, d.status())
+		}
+		return ""
+	})
+}
+
+// awaitDownload waits until the device has begun to download.
+func (d *device) awaitDownload() {
+	d.t.Helper()
+	await(d.t, func() string {
+		if _, err := os.Stat(d.path(".p2pshare-old/.new")); err != nil {
+			return "the download does not begin"
+		}
+		return ""
+	})
+}
+
 // describeUnrest returns why the devices do not yet agree that nothing is left to do, or "".
 func describeUnrest(all []*device) string {
 	for _, d := range all {

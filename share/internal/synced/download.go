@@ -4,104 +4,388 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
-	"path"
+	"maps"
+	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// A long download is interrupted for other changes, and then resumes. Resuming takes time, so the time until the next
-// interruption doubles each time, from sliceMin to sliceMax.
-const (
-	sliceMin = 4 * time.Second
-	sliceMax = 10 * time.Minute
-)
+// Files are downloaded beside the loop, into the staging directory. The loop only moves them to their places. Each update starts
+// jobs of its own, so that a new change does not wait for the earlier ones.
 
-var errInterrupted = errors.New("other changes come first")
+// jobsMax is the number of jobs for small files that run at the same time, and also the number for large files.
+const jobsMax = 6
 
-// downloadTargets saves the files that were not renamed. It copies what is on this machine, also the unchanged parts of a file's
-// earlier version, and gets the rest from the devices that are online. No other peer learns about it.
-func (u *update) downloadTargets(whole context.Context) error {
-	online := u.listOnline()
-	if u.fetches = true; len(online) == 0 {
-		u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
-			has, _ := u.syncer.Catalog.Has(t.Entry.ID) // after an error, the file is tried again later
-			return !has && t.Entry.Size > 0
-		})
+var errTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, or exclude it"), "entry.too_large", nil)
+
+// downloads are the jobs of a folder. They belong to its loop.
+type downloads struct {
+	jobs    map[*job]bool
+	byPath  map[names.Path]claim
+	results chan jobResult // capacity 1, so that jobs wait for a busy loop
+	running sync.WaitGroup
+
+	resumes  map[names.Path]content.ID // the files of jobs that were cancelled because of another file
+	failed   map[names.Path]content.ID // they are not tried again until retryAt, or until a device has news
+	problems map[string]report.Problem // of those, by Problem.Path; the others were on no device that is online
+	retryAt  time.Time
+	pause    time.Duration
+}
+
+// claim is the download of one file.
+type claim struct {
+	job    *job
+	target *placing.Target
+}
+
+// job downloads some files.
+type job struct {
+	paths     map[*placing.Target]names.Path // of the files that it has not handed over; only the loop uses it
+	large     bool
+	cancel    context.CancelFunc
+	cancelled bool
+	retry     bool // a device has had news since the start, so a failure proves nothing
+}
+
+// jobResult has complete files, or says that the job has ended.
+type jobResult struct {
+	job      *job
+	staged   []placing.Staged
+	ended    bool
+	err      error
+	problems []report.Problem
+}
+
+func newDownloads() *downloads {
+	return &downloads{jobs: map[*job]bool{}, byPath: map[names.Path]claim{}, results: make(chan jobResult, 1),
+		resumes: map[names.Path]content.ID{}, failed: map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
+}
+
+// has reports whether a job downloads this content for p.
+func (d *downloads) has(p names.Path, id content.ID) bool {
+	c, claimed := d.byPath[p]
+	return claimed && c.target.Entry.ID == id
+}
+
+func (d *downloads) forgetFailures() {
+	clear(d.failed)
+	clear(d.problems)
+	for j := range d.jobs {
+		j.retry = true
 	}
-	if len(u.Targets) == 0 {
-		return nil
+}
+
+func (d *downloads) release(j *job, t *placing.Target) {
+	if p := j.paths[t]; d.byPath[p].target == t {
+		delete(d.byPath, p)
 	}
-	size, own := u.SumTargets(), map[string]bool{}
-	for t := range u.paths {
-		for local := t.Local; !own[local]; local = path.Dir(local) {
-			own[local] = true
+	delete(j.paths, t)
+}
+
+// stop ends all jobs, and waits for them.
+func (d *downloads) stop() {
+	for j := range d.jobs {
+		j.cancel()
+	}
+	for len(d.jobs) > 0 {
+		if r := <-d.results; r.ended {
+			delete(d.jobs, r.job)
 		}
 	}
-	ctx, cancel := context.WithCancelCause(whole)
-	var watching sync.WaitGroup
-	slice := max(u.slice, sliceMin)
-	watching.Go(func() { u.interruptOnOtherChanges(ctx, slice, own, cancel) })
-	meter, seeds := u.newMeter(), saving.EarlierVersion(u.dir)
-	meter.Begin(report.PhaseFetching, size)
-	crowd := u.syncer.Engine.NewCrowd(meter)
-	source, copies := u.syncer.Files.OfSynced(u.key)
+	d.running.Wait()
+	clear(d.byPath)
+}
+
+// cancelOutdated cancels the jobs with a large file that is no longer wanted. wanted is sorted.
+func (u *update) cancelOutdated(wanted []names.Path) {
+	for p, c := range u.downloads.byPath {
+		if _, isWanted := slices.BinarySearch(wanted, p); c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID) {
+			c.job.cancelled = true
+			c.job.cancel()
+		}
+	}
+}
+
+// startDownloads starts jobs for the targets that were not renamed, and records which can't be downloaded now.
+func (u *update) startDownloads(ctx context.Context) error {
+	d, online := u.downloads, u.listOnline()
+	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
+		p := u.paths[t]
+		if c, claimed := d.byPath[p]; claimed && c.job.large {
+			return true // its job is about to end
+		}
+		if problem, has := d.problems[names.Escape(t.Local)]; has && d.failed[p] == t.Entry.ID {
+			u.Problems.Add(problem)
+			return true
+		}
+		u.unavailable[p] = d.failed[p] == t.Entry.ID || len(online) == 0 && !u.isOnThisMachine(t)
+		return u.unavailable[p]
+	})
+	maps.DeleteFunc(u.unavailable, func(_ names.Path, is bool) bool { return !is })
+	u.dropTooLarge()
+	// Files that change often must not share a job with those that they would interrupt again and again.
+	var small, large, resumed []*placing.Target
+	for _, t := range u.Targets {
+		switch {
+		case !t.IsLarge():
+			small = append(small, t)
+		case d.resumes[u.paths[t]] == t.Entry.ID:
+			resumed = append(resumed, t)
+		default:
+			large = append(large, t)
+		}
+	}
+	clear(d.resumes)
+	for _, targets := range [][]*placing.Target{small, large, resumed} {
+		if err := u.startJob(ctx, targets); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (u *update) isOnThisMachine(t *placing.Target) bool {
+	has, _ := u.syncer.Catalog.Has(t.Entry.ID) // after an error, the file is tried again later
+	return has || t.Entry.Size == 0
+}
+
+const (
+	// blockBytes is the space that a file may take in addition to its size.
+	blockBytes = 4 << 10
+	// spareMax limits the space that a large file must leave for small ones, which is otherwise a tenth of its size.
+	spareMax = 256 << 20
+)
+
+// dropTooLarge takes the targets out that do not fit on the disk, even without the oldest old versions. The targets are sorted
+// by their size.
+func (u *update) dropTooLarge() {
+	free, needed, triesRoom := disk.FreeSpace(u.dir), int64(0), true
+	if free < 0 || len(u.Targets) == 0 {
+		return
+	}
+	u.withLock(func() { needed = u.countBytesToFetch() })
+	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
+		more, spare := t.Entry.Size+blockBytes, min(t.Entry.Size/10, spareMax)
+		if needed+more+spare > free {
+			more -= u.CountStagedBytes(t)
+		}
+		if needed+more+spare > free && triesRoom {
+			u.MakeRoom(needed+more+spare, roomAgeMin)
+			free = disk.FreeSpace(u.dir)
+			triesRoom = needed+more+spare <= free
+		}
+		if needed+more+spare <= free {
+			needed += more
+			return false
+		}
+		u.tooLarge[u.paths[t]] = true
+		u.Problems.Add(describeProblem(t.Local, errTooLarge))
+		return true
+	})
+}
+
+// startJob downloads the targets, unless too many jobs run. The end of one of those leads to another update.
+func (u *update) startJob(ctx context.Context, targets []*placing.Target) error {
+	if len(targets) == 0 {
+		return nil
+	}
+	d, j, others := u.downloads, &job{paths: map[*placing.Target]names.Path{}, large: targets[0].IsLarge()}, 0
+	for other := range d.jobs {
+		if other.large == j.large {
+			others++
+		}
+	}
+	if others >= jobsMax {
+		return nil
+	}
+	dir, err := u.OpenStaging()
+	if err != nil {
+		return err
+	}
+	size := int64(0)
+	for _, t := range targets {
+		j.paths[t], d.byPath[u.paths[t]], size = u.paths[t], claim{j, t}, size+t.Entry.Size
+	}
+	ctx, j.cancel = context.WithCancel(ctx)
+	d.jobs[j] = true
+	f, system := u.folder, u.system
+	meter, end := f.newMeter(report.PhaseFetching, size)
+	d.running.Go(func() {
+		send := func(r jobResult) {
+			d.results <- r // the loop takes all results, also when it ends
+			f.wakeUp()
+		}
+		problems, err := f.stageTargets(ctx, dir, system, meter, targets, func(files []placing.Staged) error {
+			send(jobResult{job: j, staged: files})
+			return nil
+		})
+		dir.Close()
+		end()
+		send(jobResult{job: j, ended: true, err: err, problems: problems})
+	})
+	return nil
+}
+
+// stageTargets copies what is on this machine, also the unchanged parts of a file's earlier version, and gets the rest from the
+// devices that are online. No other peer learns about it.
+func (f *folder) stageTargets(ctx context.Context, dir *os.Root, system disk.System, meter *report.Meter, targets []*placing.Target, handOver func([]placing.Staged) error) ([]report.Problem, error) {
+	seeds, size := saving.EarlierVersion(f.dir), int64(0)
+	defer seeds.Close()
+	if err := seeds.Open(); err != nil {
+		return nil, err
+	}
+	for _, t := range targets {
+		size += t.Entry.Size
+	}
+	crowd := f.syncer.Engine.NewCrowd(meter)
+	defer crowd.Close()
+	source, copies := f.syncer.Files.OfSynced(f.key)
 	crowd.UseOnly(source)
 	crowd.Private = true
 	crowd.Scoped.Store(true)
 	crowd.Expect(ctx, size)
-	for _, p := range online {
-		crowd.Offer(ctx, p)
-	}
-	tree := saving.NewTree(&saving.Job{Crowd: crowd, Meter: meter, Note: meter.Note, Seeds: seeds, Here: copies, System: u.system})
-	err := seeds.Open()
-	if err == nil {
-		err = u.DownloadMissing(ctx, tree)
-	}
-	cancel(nil)
-	watching.Wait()
-	crowd.Close()
-	seeds.Close()
-	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool { return t.Identity != disk.Identity{} })
-	u.needed = u.SumTargets()
-	u.mergeProblems(&tree.Problems)
-	switch u.slice = 0; {
-	case err != nil && context.Cause(ctx) == errInterrupted:
-		u.slice = min(2*slice, sliceMax)
-		return errInterrupted
-	case whole.Err() == nil && (errors.Is(err, report.ErrUnreachable) || errors.Is(err, report.ErrNotFound)):
-		return nil // the files count as missing
-	}
-	return cmp.Or(whole.Err(), err)
-}
-
-// mergeProblems adds the problems of a download. Files with the same content are copied from the first one. If that one was not
-// downloaded, the others count as missing, and not as problems.
-func (u *update) mergeProblems(more *report.Problems) {
-	twin := report.ProblemKeyOf(fs.ErrNotExist)
-	if rest := slices.DeleteFunc(slices.Clone(u.Problems.First), func(p report.Problem) bool { return p.Key == twin }); len(rest) < len(u.Problems.First) {
-		u.Problems.First, u.Problems.Count = rest, int64(len(rest))
-	}
-	for _, p := range more.First {
-		u.Problems.Add(p)
-	}
-}
-
-// interruptOnOtherChanges cancels a download when another device has news, or when the user has changed a path that is not in
-// own. It first lets the download run for the given time. If the system does not report changes, it always assumes that there are
-// some.
-func (u *update) interruptOnOtherChanges(ctx context.Context, after time.Duration, own map[string]bool, cancel context.CancelCauseFunc) {
-	for wait := after; node.Await(ctx, time.After(wait)) == nil; wait = time.Second {
-		news := !u.tree.ReportsAll() || u.tree.HasChanged(func(local string) bool { return !own[local] })
-		if u.withLock(func() { news = news || len(u.inbox) > 0 }); news {
-			cancel(errInterrupted)
+	var offering sync.WaitGroup
+	defer offering.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	offered := map[peer.ID]bool{}
+	f.offerDevices(ctx, crowd, offered)
+	offering.Go(func() {
+		for node.Await(ctx, time.After(retryMin)) == nil {
+			f.offerDevices(ctx, crowd, offered)
 		}
+	})
+	tree := saving.NewTree(&saving.Job{Crowd: crowd, Meter: meter, Note: meter.Note, Seeds: seeds, Here: copies, System: system})
+	err := placing.Stage(ctx, dir, tree, targets, handOver)
+	return tree.Problems.First, err
+}
+
+// offerDevices lets a download use the devices that have come online.
+func (f *folder) offerDevices(ctx context.Context, crowd *fetch.Crowd, offered map[peer.ID]bool) {
+	for _, p := range f.listOnline() {
+		if !offered[p.ID] {
+			offered[p.ID] = true
+			crowd.Offer(ctx, p)
+		}
+	}
+}
+
+// placeDownloads moves the files that jobs have completed to their places, if the index still wants them. It takes at most one
+// group of files, so that the user's changes do not wait.
+func (f *folder) placeDownloads(ctx context.Context, root *os.Root) error {
+	for {
+		select {
+		case r := <-f.downloads.results:
+			if !r.ended {
+				f.wakeUp()
+				return f.newUpdate(root).placeStaged(ctx, r)
+			}
+			f.noteEndOfJob(r)
+		default:
+			return nil
+		}
+	}
+}
+
+func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
+	d := u.downloads
+	defer func() {
+		for _, file := range r.staged {
+			d.release(r.job, file.Target)
+		}
+	}()
+	if err := u.Open(); err != nil {
+		return err
+	}
+	defer u.Close()
+	defer func() {
+		if err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err); u.again {
+			u.applyAt = time.Now()
+		}
+		u.missing = max(0, u.missing-u.done)
+	}()
+	u.fetches = true
+	for _, file := range r.staged {
+		p, id := r.job.paths[file.Target], file.Target.Entry.ID
+		if u.state.Get(p).ID != id || u.state.here[p].ID == id || !u.isIncluded(p, id) {
+			continue
+		}
+		local := u.state.findLocalPath(p)
+		t, err := u.prepareTarget(ctx, p, local)
+		if err == nil {
+			err = u.PlaceStaged(ctx, file, t)
+		}
+		if err == nil {
+			d.pause = 0
+			continue
+		}
+		d.failed[p], d.problems[names.Escape(local)] = id, describeProblem(local, explainEntryError(u.Root, local, err))
+		d.scheduleRetry()
+		if err := u.collectProblem(local, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *downloads) scheduleRetry() {
+	if time.Now().After(d.retryAt) {
+		d.pause = min(max(2*d.pause, retryMin), retryMax)
+		d.retryAt = time.Now().Add(d.pause)
+	}
+}
+
+// noteEndOfJob records why a job has not saved all of its files.
+func (f *folder) noteEndOfJob(r jobResult) {
+	d, j := f.downloads, r.job
+	j.cancel()
+	delete(d.jobs, j)
+	f.applyAt = time.Now()
+	err := disk.NoSpace(r.err)
+	if errors.Is(err, report.ErrNoSpace) {
+		err = errTooLarge
+	} else if errors.Is(err, report.ErrUnreachable) || errors.Is(err, report.ErrNotFound) {
+		err = nil
+	}
+	for t, p := range j.paths {
+		if d.release(j, t); j.cancelled {
+			d.resumes[p] = t.Entry.ID
+		} else if !j.retry {
+			d.failed[p] = t.Entry.ID
+			if d.scheduleRetry(); err != nil {
+				d.problems[names.Escape(t.Local)] = describeProblem(t.Local, err)
+			}
+		}
+	}
+	for _, p := range r.problems {
+		d.problems[p.Path] = p
+	}
+}
+
+// cleanStaging deletes the downloaded parts of files that are no longer wanted.
+func (u *update) cleanStaging(wanted []names.Path) {
+	var keep []*placing.Target
+	for j := range u.downloads.jobs {
+		keep = slices.AppendSeq(keep, maps.Keys(j.paths))
+	}
+	for _, p := range wanted {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID && !u.downloads.has(p, v.ID) {
+			keep = append(keep, &placing.Target{Local: u.state.findLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
+		}
+	}
+	if len(keep) > 0 || len(u.downloads.jobs) == 0 {
+		u.CleanStaging(keep) // ignore the error: the next update tries again
 	}
 }

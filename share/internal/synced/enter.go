@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
-	"os"
 	"path"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -20,28 +20,40 @@ import (
 
 // enterChanges reads the files that were found, and enters all changes at once, so that other devices see a rename as a whole.
 func (s *scan) enterChanges(whole bool) error {
-	if err := s.guardAgainstMassDeletion(); err != nil {
+	if len(s.found)+len(s.gone) > 0 {
+		s.showBusy()
+	}
+	if err := s.holdBackDoubtfulChanges(whole); err != nil {
 		return err
 	}
+	due := s.delayEmptiedFiles()
 	if err := s.hashAndShareFound(); err != nil {
 		return err
 	}
 	s.markRenamedCopiesGone()
+	s.findSuccessors()
 	ignored := s.findIgnoredInGoneDirs()
+	carried := s.findExcludedInRenamedDirs(ignored)
 	var dropped []string
 	var entered bool
 	s.withLock(func() {
 		before := s.state.Known[s.state.Run]
 		s.inheritNameAndMode()
-		dropped = s.enterDueDeletions(ignored)
+		s.enterCarried(carried)
+		dropped = s.enterDueDeletions(ignored, due)
+		inIndex := sync.OnceValue(s.state.collectContents)
 		for _, e := range s.found {
-			s.enterFound(e)
+			s.enterFound(e, inIndex)
 		}
+		s.enterFolderMode()
 		if entered = s.state.Known[s.state.Run] != before; entered {
 			s.state.RestoreParents()
 		}
+		if s.joining {
+			s.keepOutdatedForEver()
+		}
 	})
-	if len(s.state.unsaved) > 0 {
+	if len(s.state.unsaved) > 0 || s.answering != "" {
 		s.applyAt = time.Now()
 	}
 	if err := s.saveState(s.root); err != nil {
@@ -59,13 +71,23 @@ func (s *scan) enterChanges(whole bool) error {
 		}
 	}
 	s.verified, s.restored = s.verified || whole, false
+	if err := s.startReader(s.ctx, s.root); err != nil || !s.joining || s.readings.areRunning() {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.answer = ""; s.record.Joining {
-		s.record.Joining = false
-		return s.saveRecord()
+	s.record.Joining = false
+	return s.saveRecord()
+}
+
+// keepOutdatedForEver marks the files of a joining device that the index replaces or deletes. The caller holds mu.
+func (s *scan) keepOutdatedForEver() {
+	for p, was := range s.state.here {
+		if index.IsFile(was.ID) && was.ID != s.state.Get(p).ID {
+			was.Own = true
+			s.state.setLocalFile(p, was)
+		}
 	}
-	return nil
 }
 
 // markRenamedCopiesGone adds renamed conflict copies to s.gone. The scan has found them under their new names, but has missed
@@ -82,7 +104,7 @@ func (s *scan) markRenamedCopiesGone() {
 			continue
 		}
 		if _, err := s.root.Lstat(local); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-			s.gone = slices.Insert(s.gone, 0, goneFile{p, local, was, true})
+			s.gone = slices.Insert(s.gone, 0, goneFile{path: p, local: local, was: was, deleted: true})
 			s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool { return e.path == p })
 		}
 	}
@@ -120,7 +142,7 @@ func (s *scan) inheritNameAndMode() {
 	}
 	moved := map[likeness]goneFile{}
 	for _, g := range s.gone {
-		if index.IsFile(g.was.ID) && (g.was.Name != "" || g.was.Executable != g.was.SeemExecutable || !s.system.HasModes()) {
+		if index.IsFile(g.was.ID) && (g.was.Name != "" || g.was.Executable != g.was.SeemExecutable || g.was.Mode != g.was.DiskMode || !s.system.HasModes()) {
 			moved[likeness{g.was.ID, ""}], moved[likeness{g.was.ID, path.Base(g.local)}] = g, g
 		}
 	}
@@ -129,7 +151,7 @@ func (s *scan) inheritNameAndMode() {
 		if g.path == "" || !s.state.here[e.path].ID.IsZero() {
 			continue
 		}
-		e.now.Executable, e.now.SeemExecutable, e.inherits = g.was.Executable, g.was.SeemExecutable, true
+		e.inherited = g.was
 		if p := joinPath(index.Parent(e.path), path.Base(string(g.path))); g.was.Name == e.info.Name() && s.state.Get(p).ID.IsZero() && !s.seen[p] {
 			e.path, s.seen[p] = p, true
 		}
@@ -138,23 +160,33 @@ func (s *scan) inheritNameAndMode() {
 
 // enterDueDeletions records in the index the deletions whose delay has passed. The old path of a renamed file has no delay.
 // It returns the absolute paths of all files that this device no longer has. The caller holds mu.
-func (s *scan) enterDueDeletions(ignored []names.Path) (dropped []string) {
-	arrived, files := map[content.ID]bool{}, map[names.Path]bool{}
+func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool) (dropped []string) {
+	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, likenesses{}
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
+		} else if e.unread == errReading && s.state.here[e.path].ID.IsZero() {
+			unread.add(e.path, true)
 		}
 	}
-	due := s.vanished.trackPendingDeletions(s.gone, func(p names.Path) bool { return s.seen[p] }, s.syncer.DeleteAfter)
-	isDue := func(g goneFile) bool { return due(g.path) && (!s.holdsBack || path.Base(g.local) == disk.IgnoreFile) }
+	isDue := func(g goneFile) bool {
+		if g.next != nil {
+			return !g.next.now.ID.IsZero()
+		}
+		return arrived[g.was.ID] || due(g.path) && !unread.has(g.path) && (!s.holdsBack || path.Base(g.local) == disk.IgnoreFile)
+	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	for _, g := range s.gone {
-		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !arrived[g.was.ID] && !isAtOrBelowAny(g.path, files) && !isDue(g) {
-			waits[index.Parent(g.path)], s.rescan[g.local] = true, false
+		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !isAtOrBelowAny(g.path, files) && !isDue(g) {
+			waits[index.Parent(g.path)], s.rescan[g.local], s.delayed = true, false, true
 			continue
 		}
 		if g.deleted {
-			s.state.Edit(g.path, s.newDeletionVersion(g.was.ID))
+			v := s.newDeletionVersion(g.was.ID)
+			if v.Mode = s.state.Get(g.path).Mode; g.next != nil {
+				v.Next = g.next.path
+			}
+			s.state.Edit(g.path, v)
 			deleted[g.path] = true
 		} else if countsAsLossIfGone(g.path, g.was) {
 			s.vanished.most--
@@ -182,40 +214,41 @@ func (f *folder) newDeletionVersion(was content.ID) index.Version {
 	return v
 }
 
-// enterFound enters a file or directory whose content or mode has changed. The caller holds mu.
-func (s *scan) enterFound(e *foundFile) {
+// enterFound enters a file or directory whose content or mode has changed. inIndex returns the contents that the index wants.
+// The caller holds mu.
+func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	was, now, wanted := s.state.here[e.path], e.now, s.state.Get(e.path)
 	if now.ID.IsZero() {
 		return
 	}
-	if e.inherits {
-		was.Executable, was.SeemExecutable = now.Executable, now.SeemExecutable
-	}
-	now.Name, now.Executable = nameIfOther(e.path, e.info.Name()), was.Executable
-	now.SeemExecutable = now.ID != index.Dir && e.info.Mode()&0o100 != 0
-	if s.system.HasModes() && now.SeemExecutable != was.SeemExecutable || now.ID == index.Dir {
-		now.Executable = now.SeemExecutable
-	}
-	brought := was.ID.IsZero() && s.predatesJoin(e.local)
-	outdated := brought && wanted.Was == now.ID && !wanted.GivenUp || s.restore && wasReplacedByOlder(e, was)
-	now.Own = outdated || brought || was.Own && now.ID == was.ID
-	if !outdated && (now.ID != was.ID || now.Executable != was.Executable) {
-		attrs := disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info))
-		if !s.system.HasModes() {
-			attrs.Mode = cmp.Or(wanted.Mode, 0o755)
+	now.Name = nameIfOther(e.path, e.info.Name())
+	mode := s.recordModes(e, &now)
+	early := s.predatesJoin(e.local)
+	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.vanished.answered[e.path] == Restore && now.ID != was.ID
+	now.Own = now.Identity.Size > 0 && (outdated || early && now.ID != was.ID && now.ID != wanted.ID || was.Own && now.ID == was.ID)
+	switch {
+	case outdated:
+	case now.ID != was.ID && now.ID != wanted.ID:
+		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.name,
+			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
+		if early && index.IsFile(wanted.ID) {
+			v.Was = content.ID{} // it may be a damaged copy and no edit, so both stay
 		}
-		s.state.Edit(e.path, index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Time: attrs.Mtime, By: s.syncer.name,
-			Mode: setExecutable(attrs.Mode, now.Executable || now.ID == index.Dir)})
+		s.state.Edit(e.path, v)
+	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modeOf(wanted):
+		s.state.ChangeMode(e.path, mode)
+	}
+	if delete(s.vanished.since, e.path); isEmptied(e, was) && !outdated {
+		s.vanished.emptied[e.path] = true
 	}
 	s.state.setLocalFile(e.path, now)
 }
 
-// setExecutable makes a mode executable for its owner and for all who may read it, or for nobody.
-func setExecutable(mode os.FileMode, executable bool) os.FileMode {
-	if mode = mode.Perm() &^ 0o111; executable {
-		mode |= mode&0o444>>2 | 0o100
-	}
-	return mode
+// isOutdatedCopy reports whether an entry that a joining device has brought is one that the others have replaced or renamed. A
+// file that they have deleted comes back instead, unless it would confuse git.
+func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[content.ID]bool) bool {
+	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp &&
+		(!wanted.ID.IsZero() || e.now.ID == index.Dir || index.IsInGitDir(e.path) || inIndex()[e.now.ID])
 }
 
 // listStaleInCatalog returns the paths that the catalog has for this folder, although they are not on the disk.

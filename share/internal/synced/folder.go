@@ -35,10 +35,15 @@ const (
 	deletionsFor = 90 * 24 * time.Hour
 	// jumpMin is the smallest jump of the clock that begins a new run. A virtual machine may have been set back to a snapshot.
 	jumpMin = time.Minute
+	// roomAgeMin is the age from which old versions give way to new files. Before, the user may not have noticed that they were replaced.
+	roomAgeMin = 24 * time.Hour
 )
 
+// errInterrupted ends an update that the next one repeats at once.
+var errInterrupted = errors.New("other changes come first")
+
 // folder is one synced folder. One goroutine, the loop in keepUpdated, reads and writes its files and changes its state. Others
-// talk to the devices.
+// talk to the devices, read large files, and download.
 type folder struct {
 	syncer  *Syncer
 	id, dir string
@@ -48,6 +53,7 @@ type folder struct {
 	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
 
 	loopFields
+	kept keptFiles
 
 	mu        sync.Mutex // guards the fields below; the loop reads state without it
 	record    record
@@ -60,9 +66,10 @@ type folder struct {
 	settled   bool                // the last update has read the disk, and has tried all that the index wants
 	announced progress            // as the other devices know it
 	inOld     map[content.ID]bool // wanted contents that were found among the old versions
-	answer    Answer              // the user's answer that the next scan applies
+	answer    Answer              // the user's answer that the next update applies
 	stopped   bool                // the user has stopped syncing the folder, so nothing about it is stored any more
 	status    report.Synced
+	activity
 }
 
 // loopFields belong to the loop of a folder.
@@ -75,6 +82,17 @@ type loopFields struct {
 	verified         bool        // the catalog has all files of the state
 	old              catalog.OldVersions
 
+	modes modeProbe
+
+	readings  *readings
+	downloads *downloads
+	answering Answer // the user's answer that this update applies
+
+	wholeScans     []time.Duration // how long the last ones took
+	polledEvery    time.Duration   // 0: the system reports changes
+	rereadAt       time.Time       // see retryUnreadable
+	rereadPause    time.Duration
+	delayed        bool            // deleted or emptied files wait for their delay
 	rescan         map[string]bool // the local paths for the next scan; see watch.Tree.Take
 	scanTook       time.Duration   // how long the last scan took
 	scanAt, tidied time.Time       // when the whole folder is scanned again; when expireOld last ran
@@ -84,13 +102,13 @@ type loopFields struct {
 	late           map[string]bool           // local paths that the scan of a joining device had to skip
 	unscanned      map[string]report.Problem // by local path
 
-	applyAt   time.Time // when the index is applied again; zero: it is applied completely
-	pause     time.Duration
-	slice     time.Duration // how long a download runs before news interrupt it
-	needed    int64         // size of the files of the last download that were not saved
-	missing   int64
-	unapplied *report.Problems
-	searched  map[content.ID]bool // missing contents that were looked for among the old versions
+	applyAt    time.Time // when the index is applied again; zero: it is applied completely
+	pause      time.Duration
+	missing    int64
+	unapplied  *report.Problems
+	succeeded  []string            // see update.succeeded
+	fromBackup int                 // number of files in update.restoredFiles
+	searched   map[content.ID]bool // missing contents that were looked for among the old versions
 }
 
 // delivery is the news of one device, for the loop.
@@ -105,17 +123,20 @@ func newRandomRunID() uint64 { return rand.Uint64() }
 // keepInSync runs the loop of the folder, watches its disk and asks its devices for news, until ctx ends.
 func (f *folder) keepInSync(ctx context.Context) {
 	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: journal{name: journalInFolder}, inHome: journal{name: f.id + journalSuffix},
-		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now()}
-	f.withLock(func() { f.old = cloneOld(f.record.OldVersions) })
+		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(),
+		readings: new(readings), downloads: newDownloads()}
+	f.withLock(func() { f.old, f.watched = cloneOld(f.record.OldVersions), f.tree })
 	var running sync.WaitGroup
 	running.Go(func() { f.tree.Run(ctx) })
 	running.Go(func() { f.keepPullingAll(ctx) })
 	f.keepUpdated(ctx)
+	f.downloads.stop()
+	f.readings.running.Wait()
 	running.Wait()
 	f.withLock(func() {
 		f.record.OldVersions = cloneOld(f.old)
 		f.saveRecord()
-		f.state, f.settled, f.inbox = nil, false, nil
+		f.state, f.settled, f.inbox, f.watched = nil, false, nil, nil
 	})
 	if f.home != nil {
 		f.home.Close()
@@ -136,18 +157,21 @@ func (f *folder) wakeUp() { node.TrySend(f.wake, struct{}{}) }
 
 func (f *folder) keepUpdated(ctx context.Context) {
 	for {
-		answered := f.getUserAnswer() != ""
+		f.answering = f.getUserAnswer()
 		err := f.updateOnce(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if answered { // clear the answer even after an error, or it could be applied to a later question, such as one about a missing disk
+		if f.answering != "" { // clear the answer even after an error, or it could be applied to a later question, such as one about a missing disk
 			f.withLock(func() { f.answer = "" })
 		}
 		f.reportUpdateResult(err)
 		select {
 		case <-f.tree.Quiet():
 			f.vanished.taken = true
+			if f.hasUnscannedChanges() {
+				f.showBusy()
+			}
 			for local, written := range f.tree.Take() {
 				f.rescan[local] = f.rescan[local] || written
 			}
@@ -171,6 +195,9 @@ func (f *folder) choosePause(err error) time.Duration {
 	if len(f.rescan) > 0 {
 		pause = min(pause, max(retryMin, restFactor*f.scanTook), f.syncer.DeleteAfter)
 	}
+	if f.status.Held > 0 { // only the loop writes it
+		pause = min(pause, max(retryMin, time.Until(f.rereadAt)))
+	}
 	return pause
 }
 
@@ -182,7 +209,8 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 		defer root.Close()
 	}
 	if err != nil {
-		f.rescan["."], f.verified = false, false
+		f.rescan["."], f.verified, f.modes = false, false, modeProbe{}
+		f.downloads.stop()
 		return err
 	}
 	defer func() { f.deleteOldVersionsIfFull(root, err) }()
@@ -192,17 +220,26 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
 	if err := f.scanChanges(ctx, root); err != nil {
+		if _, asks := errors.AsType[question](err); asks {
+			f.downloads.stop()
+			f.applyAt = time.Now()
+		}
 		return err
 	}
 	f.mergeReceivedNews()
 	if err := f.saveState(root); err != nil {
 		return err
 	}
-	if f.applyAt.IsZero() || time.Now().Before(f.applyAt) {
-		return nil
+	if err := f.placeDownloads(ctx, root); err != nil || !f.isApplyDue() {
+		return err
 	}
 	return f.applyIndex(ctx, root)
 }
+
+func (f *folder) isApplyDue() bool { return !f.applyAt.IsZero() && !time.Now().Before(f.applyAt) }
+
+// isWorking reports whether files are read or downloaded beside the loop.
+func (f *folder) isWorking() bool { return len(f.downloads.jobs) > 0 || f.readings.areRunning() }
 
 // openRootAndLoadState opens the folder, and loads the state if necessary. The caller closes the root, even
 // after an error.
@@ -228,7 +265,7 @@ func (f *folder) openRootAndLoadState() (root *os.Root, err error) {
 // replaceState replaces the state with one that was loaded from a journal. If loaded is nil, the device has to join again with
 // the files that it has.
 func (f *folder) replaceState(loaded *state) (err error) {
-	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), vanishings{since: map[names.Path]time.Time{}}
+	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), newVanishings()
 	defer f.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -273,6 +310,7 @@ func (f *folder) mergeReceivedNews() (heard bool) {
 	}
 	if len(f.inbox) > 0 || f.retry && f.missing > 0 {
 		f.applyAt, f.pause = time.Now(), 0
+		f.downloads.forgetFailures()
 	}
 	f.inbox, f.retry = nil, false
 	return f.heard || len(f.devices) == 0
@@ -299,11 +337,10 @@ func (f *folder) expireOld(root *os.Root) {
 	})
 }
 
-// deleteOldVersionsIfFull deletes the oldest old versions after the disk was full. Those of the last day stay, because
-// the user may not have noticed yet that they were replaced.
+// deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.
 func (f *folder) deleteOldVersionsIfFull(root *os.Root, err error) {
 	if errors.Is(err, report.ErrNoSpace) {
-		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.needed+f.inFolder.mark.size, 24*time.Hour)
+		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.inFolder.mark.size, roomAgeMin)
 	}
 }
 

@@ -2,6 +2,7 @@ package synced
 
 import (
 	"cmp"
+	"io/fs"
 	"path"
 	"path/filepath"
 
@@ -23,7 +24,10 @@ type localFile struct {
 	Executable     bool `json:"x,omitempty"`      // in the index
 	SeemExecutable bool `json:"disk_x,omitempty"` // on this disk, which may not store the mode
 
-	Own bool `json:"own,omitempty"` // the file was here before this device joined, so its old version is kept for ever
+	Mode     fs.FileMode `json:"mode,omitempty"`      // in the index, when the two last agreed; see modes.go
+	DiskMode fs.FileMode `json:"disk_mode,omitempty"` // on this disk; 0: an earlier version has made the record
+
+	Own bool `json:"own,omitempty"` // no other device may ever have had the content, so its old version is kept for ever
 }
 
 // state is all that a device knows about the files of a folder. The journal stores it.

@@ -25,31 +25,31 @@ import (
 // that no device has. It reports whether the index must be applied again.
 func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path) (applyAgain bool) {
 	missing := map[content.ID]int64{} // with their sizes
-	for t := range u.paths {
-		if t.Identity == (disk.Identity{}) {
-			missing[t.Entry.ID] = t.Entry.Size
-		}
+	unsaved := slices.Concat(slices.Collect(maps.Keys(u.unavailable)), slices.Collect(maps.Keys(u.tooLarge)))
+	for _, p := range unsaved {
+		missing[u.state.Get(p).ID] = u.state.Get(p).Size
 	}
 	waiting := maps.Clone(missing)
 	for _, p := range wanted { // a renamed file is among the old versions while its new place is not ready
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID && !u.downloads.has(p, v.ID) {
 			waiting[v.ID] = v.Size
 		}
 	}
 	found := u.findAndShareOldVersions(ctx, waiting)
-	if u.withLock(func() { u.settled = true }); found { // only now may other devices ask what this one has
-		return true
+	if found || u.isWorking() {
+		return found
 	}
+	u.withLock(func() { u.settled = true }) // only now may other devices ask what this one has
 	lost := slices.Collect(maps.Keys(missing))
 	if lost = u.askWhichAreLost(ctx, lost[:min(len(lost), askedMax)]); len(lost) == 0 {
 		return false
 	}
 	u.withLock(func() {
-		for t, p := range u.paths {
-			if slices.Contains(lost, t.Entry.ID) {
-				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", t.Entry.ID)
+		for _, p := range unsaved {
+			if id := u.state.Get(p).ID; slices.Contains(lost, id) {
+				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", id)
 				v := u.newVersionFromLocalFile(p)
-				v.GivenUp = true
+				v.GivenUp, v.Time = true, u.newDeletionVersion(id).Time
 				u.state.Enter(p, v)
 			}
 		}
@@ -63,19 +63,47 @@ func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 	wanted, here := f.state.Get(p), f.state.here[p]
 	v := f.newDeletionVersion(wanted.ID)
 	if index.IsFile(here.ID) {
-		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(cmp.Or(wanted.Mode, 0o644), here.Executable)
+		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
+		if (disk.Attrs{Mtime: here.Identity.Mtime}).Fits() {
+			v.Time = here.Identity.Mtime
+		}
 	}
 	return v
 }
 
-// reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. The caller holds mu.
+// reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
+// has edited such a file since, that is a conflict. The caller holds mu.
 func (f *folder) reclaimGivenUp(news index.News) {
 	for p := range news.Versions {
-		if v := f.state.Get(p); v.GivenUp && index.IsFile(v.Was) && v.Was == f.state.here[p].ID {
-			f.state.Enter(p, f.newVersionFromLocalFile(p))
+		if v, id := f.state.Get(p), f.state.here[p].ID; index.IsFile(id) && v.FindGivenUp() == id {
+			own := f.newVersionFromLocalFile(p)
+			if !v.GivenUp {
+				own.Was = content.ID{}
+			}
+			f.state.Edit(p, own)
 			f.state.RestoreParents()
 		}
 	}
+}
+
+// listLost shows the files whose newest version was given up.
+func (f *folder) listLost() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var lost []names.Path
+	for p, v := range f.state.All() {
+		if v.GivenUp && v.Time > f.record.LostSeen {
+			lost, f.lostAt = append(lost, p), max(f.lostAt, v.Time)
+		}
+	}
+	slices.Sort(lost)
+	f.status.Lost, f.status.LostPaths = int64(len(lost)), lost[:min(len(lost), pathsShown)]
+}
+
+// forgetLost takes the lost files off the list. The caller holds mu.
+func (f *folder) forgetLost() error {
+	f.record.LostSeen, f.status.Lost, f.status.LostPaths = max(f.record.LostSeen, f.lostAt), 0, nil
+	return f.saveRecord()
 }
 
 // findAndShareOldVersions looks for the missing contents among the old versions, and shares the files that it finds, so that
@@ -111,7 +139,9 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 	if u.shareFiles(ctx, found) != nil {
 		return false // the next update searches again
 	}
-	u.searched = searched
+	if u.searched = searched; len(found) > 0 {
+		u.downloads.forgetFailures()
+	}
 	return len(found) > 0
 }
 

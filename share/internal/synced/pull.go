@@ -37,6 +37,8 @@ type device struct {
 	refusal error // one of refusals, or errMalformed; nil: none
 	known   index.Known
 	behind  bool
+	waits   bool
+	asks    bool
 	conn    string // ID of the connection of the stream
 }
 
@@ -154,6 +156,7 @@ func (f *folder) deliverNews(d *device, c *conn, answer message, asked *state, c
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.news.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
+	d.waits, d.asks = answer.Waits, answer.Asks
 	if answer.Complete || !asked.Known.Covers(answer.news.Known) {
 		merged = make(chan struct{})
 		f.inbox = append(f.inbox, delivery{answer.news, asked, merged})

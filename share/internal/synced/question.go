@@ -9,20 +9,23 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// If more than half of the files vanish, a disk may be missing, or the user may have made a mistake. The folder then sends and
-// applies nothing until the files are back, or the user has answered.
+// If more than half of the files vanish, are emptied or become older, a disk may be missing, or the user may have made a
+// mistake. These changes are then held back until they are undone, or the user has answered. All other changes go on, unless the
+// journal has vanished as well, because the folder may then be the empty place of a disk.
 
-// Answer is the user's decision about files that have vanished.
+// Answer is the user's decision about files that have vanished, or come from a backup.
 type Answer string
 
 const (
-	Accept  Answer = "accept"  // delete them on all devices
-	Restore Answer = "restore" // get them back from the other devices
+	Accept  Answer = "accept"  // make the other devices like this one
+	Restore Answer = "restore" // make this device like the others
+	Dismiss Answer = "dismiss" // take the lost files off the list; it answers no question
 )
 
 // question is the error of a folder that waits for an Answer.
@@ -35,13 +38,36 @@ const mostFor = time.Hour
 
 // vanishings remembers which files have vanished lately.
 type vanishings struct {
-	since  map[names.Path]time.Time // the deletions that are not entered yet
-	last   time.Time                // when the last of them was noticed
-	most   int64                    // the largest value of state.counted since mostAt
-	mostAt time.Time
+	since   map[names.Path]time.Time // the deleted and emptied files that are not entered yet
+	last    time.Time                // when the last of them was noticed
+	most    int64                    // the largest number of files since mostAt
+	mostAt  time.Time
+	emptied map[names.Path]bool // since mostAt, and entered
+
+	asked      doubts    // what the open question is about
+	askedAt    time.Time // when that has last grown
+	before, of int64     // for its text: the losses that were entered before it, and the number of files before those
+	ofBackup   bool
+	answered   map[names.Path]Answer // the changes that are not entered yet, of those that it was about
 
 	added map[names.Path]bool // the files that were downloaded since a scan has last known all changes
 	taken bool                // the next scan knows the changes up to the last of these downloads
+}
+
+func newVanishings() vanishings {
+	return vanishings{since: map[names.Path]time.Time{}, emptied: map[names.Path]bool{}, asked: doubts{}, answered: map[names.Path]Answer{}}
+}
+
+// doubts are changes that may be accidents. The value is true if the change counts as the loss of a file.
+type doubts map[names.Path]bool
+
+func (d doubts) countLost() (lost int64) {
+	for _, counts := range d {
+		if counts {
+			lost++
+		}
+	}
+	return lost
 }
 
 // countsAsLossIfGone reports whether it matters if this entry vanishes. Git replaces most of its files whenever
@@ -50,58 +76,126 @@ func countsAsLossIfGone(p names.Path, f localFile) bool {
 	return index.IsFile(f.ID) && !index.IsInGitDir(p)
 }
 
-// wasReplacedByOlder reports whether a file was replaced by an older version, for example from a backup. An earlier modification
-// time alone proves nothing, because the times of all files on a FAT disk change with the time zone. Before the file is read,
-// only its size shows that it differs.
-func wasReplacedByOlder(e *foundFile, was localFile) bool {
-	differs := e.info.Size() != was.Identity.Size || !e.now.ID.IsZero() && e.now.ID != was.ID
-	return differs && index.IsFile(was.ID) && !e.info.IsDir() && e.info.ModTime().UnixNano() < was.Identity.Mtime
+// justWritten is how close the time of a file is to that of its last change if a program has just saved it.
+const justWritten = time.Minute
+
+// isOlder reports whether a file may have been replaced by an older version, for example from a backup. A file that was just
+// saved is not, even if its predecessor came from a device whose clock is ahead.
+func isOlder(e *foundFile, was localFile) bool {
+	now := disk.IdentityOf(e.info)
+	changed := time.Unix(0, now.Ctime)
+	if now.Settable() {
+		changed = time.Now()
+	}
+	return index.IsFile(was.ID) && !e.info.IsDir() && now.Mtime < was.Identity.Mtime && changed.Sub(e.info.ModTime()) > justWritten
 }
 
-// guardAgainstMassDeletion returns a question if more than half of the files have vanished or become older, unless the
-// user has answered it. The question stays until all of them are back, because the user may be copying them.
-func (s *scan) guardAgainstMassDeletion() error {
-	lost, outdated := s.countLost()
-	v := &s.vanished
-	if s.state.counted >= v.most || time.Since(v.mostAt) > mostFor {
-		v.most, v.mostAt = s.state.counted, time.Now()
+func isEmptied(e *foundFile, was localFile) bool {
+	return countsAsLossIfGone(e.path, was) && was.Identity.Size > 0 && !e.info.IsDir() && e.info.Size() == 0
+}
+
+// holdBackDoubtfulChanges takes the changes that the user is asked about out of the scan, and applies the user's answer.
+func (s *scan) holdBackDoubtfulChanges(whole bool) error {
+	v, wasAsked := &s.vanished, len(s.vanished.asked) == 0 && s.getRecord().Asked
+	all, outdated := s.findDoubts()
+	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool { _, has := all[p]; return !has })
+	maps.DeleteFunc(all, func(p names.Path, _ bool) bool { return v.answered[p] != "" })
+	maps.DeleteFunc(v.asked, func(p names.Path, _ bool) bool { _, has := all[p]; return !has })
+	held := v.asked.countLost()
+	if held == 0 {
+		clear(v.asked)
 	}
-	left := s.state.counted - lost - outdated
-	if lost == 0 || 2*left >= v.most-outdated && !s.wasEmptiedDuringDownload() && !s.getRecord().Asked {
-		if _, whole := s.scope["."]; whole || v.taken {
-			s.forgetDownloaded()
+	lost := all.countLost() - held
+	left := s.countPresent(held) - lost - outdated
+	if lost > 0 && (2*left < v.most-outdated || wasAsked || s.restored || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.askedAt) < s.syncer.DeleteAfter) {
+		if !whole { // more may have vanished, which the answer must cover as well
+			s.rescan["."] = false
+			s.wakeUp()
+			return errInterrupted
 		}
-		s.setQuestionPending(false)
-		if s.restored {
-			s.cancelDeletions()
+		if held == 0 {
+			v.of, v.before, v.ofBackup = v.most, max(0, v.most-left-lost), s.restored && 2*left >= v.most-outdated
 		}
-		return nil
+		v.asked, v.askedAt, v.most = all, time.Now(), left
 	}
-	if _, whole := s.scope["."]; !whole { // more may have vanished, which the answer must cover as well
-		s.rescan["."] = false
-		s.wakeUp()
-		return errInterrupted
+	if s.answering != "" {
+		s.applyAnswer()
 	}
-	answer := s.getUserAnswer()
-	s.setQuestionPending(answer == "")
-	if answer != "" {
+	s.setQuestionPending(len(v.asked) > 0)
+	if len(v.asked) > 0 && s.inFolder.mark == (journalMark{}) {
+		return v.newQuestion("sync.disk_missing", "%d of %s have vanished here; its disk may be missing")
+	}
+	if whole || v.taken {
 		s.forgetDownloaded()
-		s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
 	}
-	switch answer {
-	case Accept:
-		v.most = left
-		for _, g := range s.gone {
-			v.since[g.path] = time.Time{} // due at once
+	s.dropAskedChanges()
+	return nil
+}
+
+// countPresent returns the number of files before this scan, without those that were lost before. It keeps the largest number
+// in vanishings.most.
+func (s *scan) countPresent(held int64) int64 {
+	v := &s.vanished
+	if time.Since(v.mostAt) > mostFor {
+		clear(v.emptied)
+	}
+	maps.DeleteFunc(v.emptied, func(p names.Path, _ bool) bool {
+		return s.state.here[p].ID.IsZero() || s.state.here[p].Identity.Size > 0
+	})
+	present := s.state.counted - held - int64(len(v.emptied))
+	if present >= v.most || time.Since(v.mostAt) > mostFor {
+		v.most, v.mostAt = present, time.Now()
+	}
+	return present
+}
+
+func (s *scan) applyAnswer() {
+	v := &s.vanished
+	for p := range v.asked {
+		v.answered[p], v.since[p] = s.answering, time.Time{} // due at once
+	}
+	clear(v.asked)
+	s.forgetDownloaded()
+	s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
+}
+
+// dropAskedChanges takes the changes that the question is about out of the scan. Deleted files that the user wants back count as
+// only missing, so that they are downloaded again.
+func (s *scan) dropAskedChanges() {
+	v, stays := &s.vanished, map[names.Path]bool{}
+	for p := range v.asked {
+		for ; p != "." && !stays[p]; p = index.Parent(p) {
+			stays[p] = true
 		}
-	case Restore:
-		s.joining, s.restore, v.most = true, true, left
-		s.cancelDeletions()
-	default:
-		text := fmt.Sprintf("%d of %s have vanished here, or were replaced by older ones", v.most-left, report.Count(int(v.most), "file"))
-		return report.WithKey(question(text), "sync.most_vanished", report.Values{"n": v.most - left, "of": v.most})
+	}
+	s.gone = slices.DeleteFunc(s.gone, func(g goneFile) bool { return stays[g.path] })
+	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool { return stays[e.path] && !e.info.IsDir() })
+	restores := map[names.Path]bool{}
+	for i, g := range s.gone {
+		if v.answered[g.path] == Restore || restores[g.path] {
+			s.gone[i].deleted, restores[index.Parent(g.path)] = false, true
+		}
+	}
+}
+
+// findQuestion returns the question that holds back some files, or nil.
+func (f *folder) findQuestion() error {
+	v := &f.vanished
+	if differ := int64(f.fromBackup); differ > 0 || len(v.asked) > 0 && v.ofBackup {
+		differ += v.asked.countLost()
+		text := fmt.Sprintf("the folder seems to come from a backup, and differs from the other devices in %s", report.Count(int(differ), "file"))
+		return report.WithKey(question(text), "sync.restored", report.Values{"n": differ})
+	}
+	if len(v.asked) > 0 {
+		return v.newQuestion("sync.most_vanished", "%d of %s have vanished here, were emptied, or were replaced by older ones")
 	}
 	return nil
+}
+
+func (v *vanishings) newQuestion(key, format string) error {
+	lost := v.before + v.asked.countLost()
+	of := max(v.of, lost)
+	return report.WithKey(question(fmt.Sprintf(format, lost, report.Count(int(of), "file"))), key, report.Values{"n": lost, "of": of})
 }
 
 // noteDownloaded records a file that was saved where there was none.
@@ -144,67 +238,97 @@ func (s *state) listAddedSince(ctime int64) map[names.Path]bool {
 
 // wasEmptiedDuringDownload reports whether all files from before the last downloads were deleted. The files that have arrived
 // since then must not outweigh them.
-func (s *scan) wasEmptiedDuringDownload() bool {
+func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
 	added := s.vanished.added
 	if len(added) == 0 {
 		return false
 	}
-	earlier := s.state.counted
+	earlier, lost := s.state.counted, all.countLost()
 	for p := range added {
 		if countsAsLossIfGone(p, s.state.here[p]) {
 			earlier--
 		}
+		if all[p] {
+			lost--
+		}
 	}
-	without := *s
-	without.gone = slices.DeleteFunc(slices.Clone(s.gone), func(g goneFile) bool { return added[g.path] })
-	lost, outdated := without.countLost()
-	return lost > 0 && lost >= earlier-outdated
+	for _, g := range s.gone {
+		if !g.deleted && !added[g.path] && countsAsLossIfGone(g.path, g.was) {
+			earlier--
+		}
+	}
+	return lost > 0 && lost >= earlier
 }
 
-// cancelDeletions marks the vanished files as only missing, so that they are downloaded again.
-func (s *scan) cancelDeletions() {
-	for i := range s.gone {
-		s.gone[i].deleted = false
-	}
-}
-
-// countLost counts the files that have become older, or have vanished and were not moved within the folder. A missing file counts
-// as outdated if its absence is no deletion, for example because another device has changed it. Outdated files count neither as
-// lost nor as remaining.
-func (s *scan) countLost() (lost, outdated int64) {
+// findDoubts returns the files that were emptied, have become older, or have vanished and were not moved within the folder. A
+// missing file counts as outdated if its absence is no deletion, for example because another device has changed it. Outdated files
+// count neither as lost nor as remaining.
+func (s *scan) findDoubts() (all doubts, outdated int64) {
 	type likeness struct{ size, mtime int64 }
-	arrived := map[likeness]int{}
+	all = doubts{}
+	arrived, leftByMove := map[likeness]int{}, map[names.Path]bool{}
 	for _, e := range s.found {
 		was, now := s.state.here[e.path], likeness{e.info.Size(), e.info.ModTime().UnixNano()}
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}
-		if countsAsLossIfGone(e.path, was) && wasReplacedByOlder(e, was) {
-			lost++
+		if !s.joining && (isEmptied(e, was) || isOlder(e, was)) {
+			// An earlier time alone proves nothing, because the times of all files on a FAT disk change with the time zone.
+			all[e.path] = countsAsLossIfGone(e.path, was) && now.size != was.Identity.Size
 		}
 	}
 	for _, g := range s.gone {
-		if was := (likeness{g.was.Identity.Size, g.was.Identity.Mtime}); arrived[was] > 0 {
+		if was := (likeness{g.was.Identity.Size, g.was.Identity.Mtime}); arrived[was] > 0 || leftByMove[g.path] {
 			arrived[was]--
-		} else if g.deleted && countsAsLossIfGone(g.path, g.was) {
-			lost++
+			leftByMove[index.Parent(g.path)] = true
+		} else if g.deleted {
+			all[g.path] = countsAsLossIfGone(g.path, g.was)
 		} else if countsAsLossIfGone(g.path, g.was) {
 			outdated++
 		}
 	}
-	return lost, outdated
+	return all, outdated
+}
+
+// delayEmptiedFiles takes the emptied files out of the scan until they are due, like deletions. It returns the function that
+// reports whether a deletion is due.
+func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
+	vanished := map[names.Path]bool{}
+	for _, e := range s.found {
+		if !s.joining && isEmptied(e, s.state.here[e.path]) {
+			vanished[e.path] = true
+		}
+	}
+	for _, g := range s.gone {
+		if g.deleted {
+			vanished[g.path] = true
+		}
+	}
+	delay := s.syncer.DeleteAfter
+	if s.hasUnscannedChanges() { // they may show where the files are now
+		delay = max(delay, retryMin)
+	}
+	due, s.delayed = s.vanished.trackPendingDeletions(vanished, delay), false
+	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
+		waits := vanished[e.path] && !due(e.path)
+		if waits {
+			s.rescan[e.local], s.delayed = s.scope[e.local], true
+		}
+		return waits
+	})
+	return due
 }
 
 // trackPendingDeletions records when files have vanished, and forgets those that are back. It returns a function that reports
 // whether a deletion is due. A deletion is due after the given delay, because programs remove a file for a moment while they save
 // it. While more files vanish, a deletion waits up to six times as long. So if everything is removed slowly, the user is asked
 // before any deletion reaches other devices.
-func (v *vanishings) trackPendingDeletions(gone []goneFile, isBack func(names.Path) bool, delay time.Duration) (due func(names.Path) bool) {
+func (v *vanishings) trackPendingDeletions(vanished map[names.Path]bool, delay time.Duration) (due func(names.Path) bool) {
 	now := time.Now()
-	maps.DeleteFunc(v.since, func(p names.Path, _ time.Time) bool { return isBack(p) })
-	for _, g := range gone {
-		if _, known := v.since[g.path]; !known && g.deleted {
-			v.since[g.path], v.last = now, now
+	maps.DeleteFunc(v.since, func(p names.Path, _ time.Time) bool { return !vanished[p] })
+	for p := range vanished {
+		if _, known := v.since[p]; !known {
+			v.since[p], v.last = now, now
 		}
 	}
 	return func(p names.Path) bool { return now.Sub(v.last) >= delay || now.Sub(v.since[p]) >= 6*delay }
@@ -230,11 +354,11 @@ func (f *folder) openDirOrAskUser() (*os.Root, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return root, err
 	}
-	if f.getUserAnswer() == "" {
+	if f.answering == "" {
 		f.setQuestionPending(true)
 		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing"), "sync.folder_vanished", nil)
 	}
-	if err := os.MkdirAll(f.dir, 0o777); err != nil {
+	if err := os.MkdirAll(f.dir, 0o777); err != nil { // it gets its mode before its files
 		return nil, err
 	}
 	return os.OpenRoot(f.dir)

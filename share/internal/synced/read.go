@@ -21,18 +21,13 @@ func (s *scan) hashAndShareFound() error {
 	for _, g := range s.gone {
 		moved[g.was.Identity] = g.was.ID
 	}
-	meter, total := s.newMeter(), int64(0)
-	for _, e := range s.found {
-		if !e.info.IsDir() {
-			total += e.info.Size()
-		}
-	}
-	meter.Expect(total)
 	var batch []catalog.HashedFile
+	waiting := map[string]bool{}
 	for i, e := range s.found {
 		if e.info.IsDir() {
 			e.now.ID = index.Dir
-		} else if file, err := s.lookUpOrHashFile(e, moved, meter); err != nil {
+		} else if file, err := s.lookUpOrHashFile(e, moved); err != nil {
+			e.unread, waiting[e.local] = err, err == errReading
 			s.reportProblem(e.local, err)
 		} else {
 			e.now.ID, e.now.Identity, batch = file.Record.ID, file.Record.Identity, append(batch, file)
@@ -44,38 +39,43 @@ func (s *scan) hashAndShareFound() error {
 			batch = nil
 		}
 	}
-	return cmp.Or(s.ctx.Err(), s.fsyncRecentFiles())
+	s.readings.keepOnly(waiting)
+	fsyncFiles(s.root, s.read.recent)
+	return s.ctx.Err()
+}
+
+// readByScan is what a scan has read by itself.
+type readByScan struct {
+	files, bytes int64
+	recent       []string // the local paths of those that were just written
 }
 
 // writtenWithin is longer than systems keep written data only in memory.
 const writtenWithin = time.Minute
 
-// fsyncRecentFiles waits until the files that were just written are on the disk. Otherwise a power failure could leave
-// them empty, which would look like a later edit, and would replace the complete copies on the other devices.
-func (s *scan) fsyncRecentFiles() error {
-	var recent []string
-	for _, e := range s.found {
-		changed := disk.IdentityOf(e.info)
-		if index.IsFile(e.now.ID) && e.now.ID != s.state.here[e.path].ID && time.Since(time.Unix(0, cmp.Or(changed.Ctime, changed.Mtime))) < writtenWithin {
-			recent = append(recent, e.local)
-		}
+func isRecent(file disk.Identity) bool {
+	return time.Since(time.Unix(0, cmp.Or(file.Ctime, file.Mtime))) < writtenWithin
+}
+
+// fsyncFiles waits until files that were just written are on the disk. Otherwise a power failure could leave them damaged,
+// which would look like a later edit, and would replace the complete copies on the other devices. It ignores errors: a file that
+// this disk can't store is better off on the other devices.
+func fsyncFiles(root *os.Root, locals []string) {
+	if len(locals) == 0 {
+		return
 	}
-	if len(recent) == 0 {
-		return nil
-	}
-	flush, err := disk.OpenTreeSync(s.root, int64(len(recent)))
+	flush, err := disk.OpenTreeSync(root, int64(len(locals)))
 	if err != nil {
-		return err
+		return
 	}
 	defer flush.Close()
-	for _, local := range recent {
-		if file, _, err := openFile(s.root, local); err == nil {
-			flush.Written(file) // ignore the errors: a file that this disk can't store is better off on the other devices
+	for _, local := range locals {
+		if file, _, err := openFile(root, local); err == nil {
+			flush.Written(file)
 			file.Close()
 		}
 	}
 	flush.Sync()
-	return nil
 }
 
 // shareFiles lets the other devices download these files.
@@ -83,9 +83,12 @@ func (f *folder) shareFiles(ctx context.Context, files []catalog.HashedFile) err
 	return disk.NoSpace(placing.ShareFiles(ctx, files, func(files []catalog.HashedFile) error { return f.syncer.Catalog.ChangeSynced(f.key, files, nil) }))
 }
 
-// lookUpOrHashFile hashes a file, unless it was only moved, or an interrupted scan has hashed it.
-func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID, meter *report.Meter) (catalog.HashedFile, error) {
+// lookUpOrHashFile hashes a file, unless it was only moved, or was hashed before. If that would take long, it returns errReading.
+func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID) (catalog.HashedFile, error) {
 	now := disk.IdentityOf(e.info)
+	if file, ok, err := s.readings.take(e.local, now); ok {
+		return file, err
+	}
 	file := catalog.HashedFile{Path: s.makeAbsolute(e.local), Record: catalog.FileRecord{Identity: now}}
 	if isOpenDatabase(s.root, e.local) {
 		return file, errInUse
@@ -97,11 +100,26 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		file.Record.ID = known.ID
 	}
 	if !file.Record.ID.IsZero() {
-		meter.Held(now.Size)
 		return file, nil
 	}
-	file, err := s.hashFile(s.ctx, s.root, e.local, meter)
-	if err == nil && isOpenDatabase(s.root, e.local) {
+	if now.Size > quickFileBytes || s.read.files >= quickFiles || s.read.bytes+now.Size > quickBytes {
+		s.readings.add(e.local, now)
+		return file, errReading
+	}
+	file, err := s.hashUnlessInUse(s.ctx, s.root, e.local, report.NewMeter(nil, report.PhaseHashing))
+	if err != nil {
+		return file, err
+	}
+	s.read.files, s.read.bytes = s.read.files+1, s.read.bytes+now.Size
+	if file.Record.ID != s.state.here[e.path].ID && isRecent(now) {
+		s.read.recent = append(s.read.recent, e.local)
+	}
+	return file, nil
+}
+
+func (f *folder) hashUnlessInUse(ctx context.Context, root *os.Root, local string, meter *report.Meter) (catalog.HashedFile, error) {
+	file, err := f.hashFile(ctx, root, local, meter)
+	if err == nil && isOpenDatabase(root, local) {
 		err = errInUse
 	}
 	return file, err

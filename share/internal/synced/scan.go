@@ -3,6 +3,7 @@ package synced
 import (
 	"cmp"
 	"context"
+	"io/fs"
 	"maps"
 	"math"
 	"os"
@@ -11,7 +12,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -32,38 +32,22 @@ type scan struct {
 	found []*foundFile
 	gone  []goneFile // children before their parents
 
+	rootInfo  fs.FileInfo
+	ignorable map[string]bool // the paths of the scope that are excluded
+	read      readByScan
 	rewrites  rewriteCount
 	holdsBack bool // new files wait for an ignore file, so a file that is gone may only have been renamed
 
 	skipped map[string]bool // folder.late before this scan
-	joining bool            // files that the index does not want are outdated copies, and missing files are no deletions
-	restore bool            // files that have become older also count as outdated copies
+	joining bool            // missing files are no deletions, and other files than those of the index are no edits
 }
-
-// rewriteCount recognizes a folder that was restored from a backup while this peer did not run.
-type rewriteCount struct {
-	untouched int // files with the recorded ctime
-	rewritten int // files that were written again with the same size
-}
-
-// countFile compares a file with its record. If the record has no ctime, because the file was read right after a change,
-// another inode or mtime still proves that the file was written again.
-func (c *rewriteCount) countFile(was, now disk.Identity) {
-	if was.Ctime == now.Ctime {
-		c.untouched++
-	} else if was.Size == now.Size && !placing.IsSame(was, now.Like(was)) {
-		c.rewritten++
-	}
-}
-
-// looksRestored reports whether no file is untouched, and at least three were written again.
-func (c rewriteCount) looksRestored() bool { return c.untouched == 0 && c.rewritten >= 3 }
 
 // foundFile is a file or directory that is new, or may have changed.
 type foundFile struct {
 	place
-	now      localFile // its ID is zero if it can't be read
-	inherits bool      // it was moved here, and now has the mode that it had before
+	now       localFile // its ID is zero if it can't be read
+	unread    error     // why it was not read
+	inherited localFile // if it was moved here: its record at the old path, for the modes
 }
 
 // goneFile is a file or directory that is no longer on the disk.
@@ -71,14 +55,16 @@ type goneFile struct {
 	path    names.Path
 	local   string
 	was     localFile
-	deleted bool // by the user, who has seen its current version; otherwise it is only missing here
+	next    *foundFile // the same file under another name; may be nil
+	deleted bool       // by the user, who has seen its current version; otherwise it is only missing here
 }
 
 // scanChanges enters the changes in f.rescan into the index, or those in the whole folder if that is due.
 func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
-	if !time.Now().Before(f.scanAt) {
+	if !time.Now().Before(f.scanAt) || f.answering != "" {
 		f.rescan["."] = false
 	}
+	f.retryUnreadable()
 	if len(f.rescan) == 0 {
 		return nil
 	}
@@ -95,17 +81,64 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 		maps.Copy(f.late, s.skipped)
 		return err
 	}
-	if every := max(pollEvery, restFactor*f.scanTook); !f.tree.ReportsAll() && (whole || time.Until(f.scanAt) > every) {
-		f.scanAt = time.Now().Add(every)
-	} else if whole {
-		f.scanAt = time.Now().Add(max(every, watch.Interval))
-	}
+	f.withLock(func() { f.ignorable = s.ignorable })
+	f.scheduleWholeScan(whole)
 	return nil
 }
 
+// wholeScansKept is the number of whole scans of which the fastest decides the pause. One scan may stall, as when a disk spins up.
+const wholeScansKept = 3
+
+// scheduleWholeScan sets the time of the next whole scan, after a scan that may have been one.
+func (f *folder) scheduleWholeScan(whole bool) {
+	if whole {
+		f.wholeScans = append(f.wholeScans[max(0, len(f.wholeScans)+1-wholeScansKept):], f.scanTook)
+	}
+	every := pollEvery
+	if len(f.wholeScans) > 1 {
+		every = max(every, restFactor*slices.Min(f.wholeScans))
+	}
+	if f.polledEvery = 0; !f.tree.ReportsAll() {
+		if f.polledEvery = every; whole || time.Until(f.scanAt) > every {
+			f.scanAt = time.Now().Add(every)
+		}
+	} else if whole {
+		f.scanAt = time.Now().Add(max(every, watch.Interval))
+	}
+}
+
+// rereadMax is the longest pause between two attempts to read a file.
+const rereadMax = 15 * time.Second
+
+// retryUnreadable schedules a scan of the entries that could not be read, with growing pauses. The system does not report the end
+// of a lock, or of a disk's fault.
+func (f *folder) retryUnreadable() {
+	if time.Now().Before(f.rereadAt) {
+		return
+	}
+	f.rereadAt, f.rereadPause = time.Time{}, min(max(2*f.rereadPause, retryMin), rereadMax)
+	for local, p := range f.unscanned {
+		if mayBecomeReadable(p) {
+			f.rescan[local], f.rereadAt = f.rescan[local], time.Now().Add(max(f.rereadPause, restFactor*f.scanTook))
+		}
+	}
+	if f.rereadAt.IsZero() {
+		f.rereadPause = 0
+	}
+}
+
+func mayBecomeReadable(p report.Problem) bool {
+	return holdsBackChange(p) && !hasCause(p, names.ErrBadName, errSameName)
+}
+
 func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
-	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{}, joining: f.getRecord().Joining}
+	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{},
+		ignorable: map[string]bool{}, joining: f.getRecord().Joining}
 	f.rescan = map[string]bool{}
+	for p := range f.vanished.asked { // they may be back under other names
+		local := f.state.findLocalPath(p)
+		s.scope[local] = s.scope[local]
+	}
 	s.rules = f.newRules(root, func(p report.Problem) { f.unscanned[p.Path] = p })
 	for local := range s.scope {
 		if path.Base(local) == disk.IgnoreFile {
@@ -132,20 +165,20 @@ func (s *scan) findChanges(whole bool) error {
 	}
 	s.tree.BeginScan(whole, files)
 	info, err := s.root.Stat(".")
-	if err == nil {
+	if s.rootInfo = info; err == nil {
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
 	}
 	if err != nil {
 		return err
 	}
-	s.restored = s.restored || !s.verified && s.rewrites.looksRestored()
+	s.noteRestoredBackup()
 	for p, was := range s.state.here {
 		if s.seen[p] || was.ID.IsZero() {
 			continue
 		}
 		if local := s.state.findLocalPath(p); isAtOrBelowAny(local, s.scope) && !isAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
-			s.gone = append(s.gone, goneFile{p, local, was, err == nil && !excluded && !s.joining && s.state.Get(p).ID == was.ID})
+			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: err == nil && !excluded && !s.joining && s.state.Get(p).ID == was.ID})
 		}
 	}
 	slices.SortFunc(s.gone, func(a, b goneFile) int { return cmp.Compare(b.path, a.path) })

@@ -94,6 +94,7 @@ func (f *folder) answerRequest(c *conn, request message, served **state) (answer
 		return answer, news, errBusy
 	case request.Op == opPull:
 		answer.Behind = f.measureProgress().behind
+		answer.Waits, answer.Asks = f.announced.waits, f.announced.asks
 		f.announced.behind = f.announced.behind || answer.Behind
 		return answer, f.state.NewsFor(request.news.Known, request.Digest), nil
 	case request.Op == opHas && len(request.IDs) <= askedMax:

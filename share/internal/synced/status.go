@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -23,58 +24,132 @@ var (
 )
 
 const (
-	// copiesShown is the maximum length of report.Synced.CopyPaths.
-	copiesShown = 20
+	// pathsShown is the maximum length of the lists of paths in report.Synced.
+	pathsShown = 20
 	// progressEvery is how often the progress of an update is reported.
 	progressEvery = 500 * time.Millisecond
 )
 
-// newMeter returns a meter that shows the progress of a step.
-func (f *folder) newMeter() *report.Meter {
+// activity is what the status needs to know between two updates. It is guarded by folder.mu.
+type activity struct {
+	meters    map[*report.Meter]report.Progress // of the files that are read or downloaded
+	watched   *watch.Tree                       // nil while the folder does not run
+	ignorable map[string]bool                   // local paths whose notifications are no changes of the user
+	working   bool                              // an update runs, or files are read or downloaded; not only a deletion waits
+	lostAt    int64                             // the time of the newest version that was given up
+}
+
+// newMeter returns a meter whose progress is shown until end is called.
+func (f *folder) newMeter(phase report.Phase, total int64) (meter *report.Meter, end func()) {
 	var shown time.Time
-	return report.NewMeter(func(p report.Progress) {
-		if p.Total > 0 && time.Since(shown) >= progressEvery {
-			shown = time.Now()
-			f.showProgress(p.Done, p.Total)
-		}
-	}, report.PhaseHashing)
-}
-
-func (f *folder) showProgress(done, total int64) {
+	meter = report.NewMeter(nil, phase)
+	meter.Begin(phase, total)
 	f.withLock(func() {
-		f.status.State, f.status.Err, f.status.Done, f.status.Total = report.FollowUpdating, nil, done, total
+		if f.meters == nil {
+			f.meters = map[*report.Meter]report.Progress{}
+		}
+		f.meters[meter] = report.Progress{Phase: phase, Total: total}
 	})
-	f.syncer.changed.Ring()
+	meter.Report = func(p report.Progress) {
+		if time.Since(shown) >= progressEvery {
+			shown = time.Now()
+			f.withLock(func() {
+				if _, runs := f.meters[meter]; runs {
+					f.meters[meter] = report.Progress{Phase: phase, Done: min(p.Done, total), Total: total}
+				}
+			})
+			f.syncer.changed.Ring()
+		}
+	}
+	return meter, func() { f.withLock(func() { delete(f.meters, meter) }) }
 }
 
-// reportUpdateResult shows the result of an update, and tells the other devices when this one has caught up.
-func (f *folder) reportUpdateResult(err error) {
-	var problems report.Problems
+// countBytesToFetch returns how much the running downloads have yet to write. The caller holds mu.
+func (f *folder) countBytesToFetch() (bytes int64) {
+	for _, p := range f.meters {
+		if p.Phase == report.PhaseFetching {
+			bytes += p.Total - p.Done
+		}
+	}
+	return bytes
+}
+
+// showBusy ends the state "up to date" until the result of this update is known.
+func (f *folder) showBusy() {
+	defer f.syncer.changed.Ring()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.status.State == report.FollowCurrent {
+		f.status.State, f.working = report.FollowUpdating, true
+	}
+}
+
+// noteOwnWrite records that an update has changed an entry, so that the notification does not count as a change of the user.
+func (f *folder) noteOwnWrite(local string) {
+	f.withLock(func() {
+		if f.ignorable != nil {
+			f.ignorable[local] = true
+		}
+	})
+}
+
+// hasUnscannedChanges reports whether the system has reported changes of the user that no scan has looked at.
+func (f *folder) hasUnscannedChanges() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.watched != nil && f.watched.HasChanged(func(local string) bool { return !f.ignorable[local] })
+}
+
+// collectProblems returns all files that are not synced, and those of them that hold back a change of the user.
+func (f *folder) collectProblems() (all, held *report.Problems) {
+	all, held = new(report.Problems), new(report.Problems)
 	for _, p := range f.unscanned {
-		problems.Add(p)
+		if all.Add(p); holdsBackChange(p) {
+			held.Add(p)
+		}
 	}
 	for _, p := range f.unapplied.First {
 		if _, listed := f.unscanned[p.Path]; !listed {
-			problems.Add(p)
+			all.Add(p)
 		}
+	}
+	all.Count += f.unapplied.Count - int64(len(f.unapplied.First))
+	if len(f.downloads.jobs) == 0 {
+		for _, local := range f.succeeded {
+			all.Add(describeProblem(local, errSuccessor))
+		}
+	}
+	return all, held
+}
+
+// reportUpdateResult decides the state of the folder, and tells the other devices about it. The folder is up to date only if
+// none of the cases here applies.
+func (f *folder) reportUpdateResult(err error) {
+	problems, held := f.collectProblems()
+	working, asked := f.isApplyDue() || f.isWorking(), f.findQuestion()
+	if _, asks := errors.AsType[question](err); asks {
+		asked = err
 	}
 	defer f.syncer.changed.Ring()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := &f.status
-	s.Missing, s.Done, s.Total = f.missing, 0, 0
-	s.Problems, s.ProblemCount = problems.First, problems.Count+f.unapplied.Count-int64(len(f.unapplied.First))
-	due := !f.applyAt.IsZero() && !time.Now().Before(f.applyAt)
-	f.settled = err == nil && !due
-	switch _, asks := errors.AsType[question](err); {
-	case asks && f.answer == "":
-		s.State, s.Err = report.FollowAsking, err
-	case asks || err == nil && due || err == errInterrupted || err == errNoAnswer && f.mayDeviceAnswerSoon():
-		s.State, s.Err = report.FollowUpdating, nil
+	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, problems.First, problems.Count
+	s.ScanEvery = int64(f.polledEvery / time.Second)
+	f.settled, f.working = err == nil && !working, false
+	switch {
+	case asked != nil && f.answer == "":
+		s.State, s.Err = report.FollowAsking, asked
+	case asked != nil || err == nil && working || err == errInterrupted || err == errNoAnswer && f.mayDeviceAnswerSoon():
+		s.State, s.Err, f.working = report.FollowUpdating, nil, true
 	case err != nil:
 		s.State, s.Err = report.FollowWaiting, err
+	case held.Count > 0:
+		s.State, s.Err = report.FollowWaiting, explainWait("sync.held", "sent", held.Count, held.First[0])
 	case f.missing > 0:
 		s.State, s.Err = report.FollowWaiting, f.explainMissing()
+	case f.delayed:
+		s.State, s.Err = report.FollowUpdating, nil
 	default:
 		s.State, s.Err = report.FollowCurrent, nil
 	}
@@ -86,11 +161,14 @@ type progress struct {
 	stamps  uint64 // number of known stamps
 	missing int64
 	behind  bool // the disk may lack something that the index has
+	waits   bool // changes of the user can't be sent
+	asks    bool
 }
 
 // measureProgress returns the present progress. The caller holds mu.
 func (f *folder) measureProgress() progress {
-	now := progress{missing: f.status.Missing, behind: !f.settled || f.status.Missing > 0}
+	now := progress{missing: f.status.Missing, behind: !f.settled || f.status.Missing > 0,
+		waits: f.status.Held > 0, asks: f.status.State == report.FollowAsking}
 	if f.state != nil {
 		for _, number := range f.state.Known {
 			now.stamps += number
@@ -119,6 +197,9 @@ func (f *folder) mayDeviceAnswerSoon() bool {
 
 // explainMissing returns the reason why some changes are not on the disk yet. The caller holds mu.
 func (f *folder) explainMissing() error {
+	if f.unapplied.Count > 0 {
+		return explainWait("sync.not_saved", "saved", f.unapplied.Count, f.unapplied.First[0])
+	}
 	var offline []string
 	for p, d := range f.devices {
 		if !d.online {
@@ -127,7 +208,7 @@ func (f *folder) explainMissing() error {
 	}
 	slices.Sort(offline)
 	count, devices := report.Count(int(f.missing), "file"), strings.Join(offline, ", ")
-	if len(offline) > 0 && f.unapplied.Count == 0 {
+	if len(offline) > 0 {
 		return report.WithKey(fmt.Errorf("%s must come from %s", count, devices), "sync.waits_for", report.Values{"n": f.missing, "devices": devices})
 	}
 	return report.WithKey(fmt.Errorf("%s can't be updated yet", count), "sync.not_updated", report.Values{"n": f.missing})
@@ -141,14 +222,19 @@ func (f *folder) nameDevice(p peer.ID) string {
 // describeFolder returns the folder as the user sees it.
 func (f *folder) describeFolder() report.Synced {
 	invitations := f.syncer.Offers.Invitations(f.id)
+	kept, keptPaths := f.kept.list(f.dir)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.status
+	s.Kept, s.KeptPaths = kept, keptPaths
+	for _, p := range f.meters {
+		s.Done, s.Total = s.Done+p.Done, s.Total+p.Total
+	}
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.record.Name, f.record.Exclude, f.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.record.Files, f.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
 	if f.state != nil {
 		copies := f.state.Copies()
-		s.Files, s.Size, s.Copies, s.CopyPaths = f.state.files, f.state.size, int64(len(copies)), copies[:min(len(copies), copiesShown)]
+		s.Files, s.Size, s.Copies, s.CopyPaths = f.state.files, f.state.size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
 	}
 	if len(invitations) > 0 {
 		s.Code, s.Expires = invitations[0].Code, invitations[0].Expires
@@ -157,6 +243,7 @@ func (f *folder) describeFolder() report.Synced {
 	for p, d := range f.devices {
 		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online}
 		shown.Current = d.online && !d.behind && f.state != nil && d.known.Covers(f.state.Known)
+		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
 		if d.refusal != nil {
 			shown.Problem, removed = d.refusal.Error(), removed || d.refusal == errRemoved
 		}
@@ -176,6 +263,27 @@ func (f *folder) describeFolder() report.Synced {
 		s.Problem = names.Escape(report.ShortError(s.Err))
 	}
 	return s
+}
+
+// describeWithUnscanned is like describeFolder, but also counts the changes that the user has made a moment ago.
+func (f *folder) describeWithUnscanned() report.Synced {
+	changed, s := f.hasUnscannedChanges(), f.describeFolder()
+	if changed && s.State == report.FollowCurrent {
+		s.State = report.FollowUpdating
+	}
+	return s
+}
+
+// IsWorking reports whether the folder at dir is in the state FollowUpdating for another reason than the delay of deletions,
+// which may last as long as the user works.
+func (s *Syncer) IsWorking(dir string) bool {
+	f, err := s.findByDir(dir)
+	if err != nil {
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.working || !f.settled || len(f.inbox) > 0 || f.answer != ""
 }
 
 // findOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's

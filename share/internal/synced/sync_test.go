@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,7 +87,7 @@ func TestChangesWhileOfflineAreMerged(t *testing.T) {
 	}
 }
 
-// syncthing#3441: a device that has lost all records deletes what the others have deleted, and keeps it for ever.
+// syncthing#3441, owncloud/client#328: a join deletes nothing. What it replaces is kept, and listed.
 func TestJoiningMergesExistingFiles(t *testing.T) {
 	t.Parallel()
 	ann, nas := startPair(t, with(filler, tree{"deleted": "long ago", "replaced": "first", "differs": "of ann"}))
@@ -101,12 +102,44 @@ func TestJoiningMergesExistingFiles(t *testing.T) {
 	if s := bob.join(ann, share.SyncOptions{}); s.Copies != 1 {
 		t.Errorf("JoinSync = %+v, want one conflict copy", s)
 	}
-	files = with(files, tree{"differs (bob *)": "bob's", "own": "of bob"})
+	files = with(files, tree{"differs (bob *)": "bob's", "own": "of bob", "deleted": "long ago"})
 	awaitFiles(t, with(files, tree{"secret": "key"}), bob)
 	awaitFiles(t, files, ann, nas)
-	if old := bob.listOld(); !strings.Contains(old, "yours/deleted=long ago") || !strings.Contains(old, "yours/replaced=first") {
-		t.Errorf("old versions: %s; want the outdated files in yours", old)
+	if s := bob.status(); !slices.Equal(s.KeptPaths, []string{".p2pshare-old/yours/replaced"}) || bob.listOld() != "yours/replaced=first" {
+		t.Errorf("kept files: %q, old versions: %s; want the outdated file", s.KeptPaths, bob.listOld())
 	}
+	bob.remove(".p2pshare-old/yours")
+	if s := bob.status(); s.Kept != 0 {
+		t.Errorf("kept files: %q, want none after their deletion", s.KeptPaths)
+	}
+}
+
+// syncthing#4541.
+func TestDamagedCopyThatJoinsReplacesNothing(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"film": "the whole film"}))
+	laptop := newDevice(t, "laptop", nil)
+	must(t, os.CopyFS(laptop.dir, os.DirFS(bob.dir)))
+	laptop.write(tree{"film": "the wh"})
+	laptop.join(ann, share.SyncOptions{})
+	awaitFiles(t, with(filler, tree{"film": "the wh", "film (ann *)": "the whole film"}), ann, bob, laptop)
+}
+
+func TestEditThatWasNeverSentSurvivesLeaving(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"thesis": "first"}))
+	long := strings.Repeat("of ann", 1<<18)
+	ann.Lib.SetLimits(16<<10, 0)
+	ann.write(tree{"thesis": long})
+	bob.awaitDownload()
+	_, err := ann.Lib.StopSync(t.Context(), ann.dir)
+	must(t, err)
+	bob.awaitStatus("the lost file", func(s share.Synced) bool { return s.Lost == 1 })
+	bob.write(tree{"thesis": "of bob"})
+	bob.awaitStatus("its edit", func(s share.Synced) bool { return s.Lost == 0 })
+	ann.Lib.SetLimits(0, 0)
+	ann.join(bob, share.SyncOptions{})
+	awaitFiles(t, with(filler, tree{"thesis": "of bob", "thesis (ann *)": long}), ann, bob)
 }
 
 func TestWrongUsesKeepTheCode(t *testing.T) {

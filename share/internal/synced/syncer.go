@@ -69,6 +69,10 @@ type record struct {
 	Asked bool `json:"asked,omitempty"`
 	// AddedSince is the ctime of the first file in vanishings.added; 0: there is none, or the system has no ctimes.
 	AddedSince int64 `json:"added_since,omitempty"`
+	// RestoredAt is when the folder was restored from a backup, in Unix nanoseconds; see backup.go. 0: nothing is left to ask.
+	RestoredAt int64 `json:"restored_at,omitempty"`
+	// LostSeen is the time of the newest version that was given up, and that the user has taken off the list.
+	LostSeen int64 `json:"lost_seen,omitempty"`
 	// Files and Size are shown while the folder is not synced.
 	Files int64 `json:"files"`
 	Size  int64 `json:"size"`
@@ -255,7 +259,7 @@ func (s *Syncer) findByDir(dir string) (*folder, error) {
 func (s *Syncer) List() []report.Synced {
 	list := []report.Synced{}
 	for _, f := range s.listFolders() {
-		list = append(list, f.describeFolder())
+		list = append(list, f.describeWithUnscanned())
 	}
 	return list
 }
@@ -287,6 +291,9 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 	defer s.changed.Ring()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if a == Dismiss {
+		return f.forgetLost()
+	}
 	if f.status.State != report.FollowAsking {
 		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
 	}

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 func (d *device) answer(a share.SyncAnswer) {
@@ -62,13 +64,14 @@ func TestNothingSpreadsWhenMostFilesVanish(t *testing.T) {
 	awaitFiles(t, files, ann, bob)
 	ann.remove("4")
 	ann.awaitState(share.FollowAsking)
+	bob.awaitStatus("the question of ann", func(s share.Synced) bool { return s.Devices[0].Asks })
 	awaitFiles(t, files, bob)
 	ann.answer(share.SyncAccept)
 	awaitFiles(t, with(files, tree{"4": ""}), ann, bob)
 }
 
 // syncthing#10216.
-func TestRestoredBackupIsADeviceThatWasOffline(t *testing.T) {
+func TestRestoredBackupCatchesUpAfterTheAnswer(t *testing.T) {
 	t.Parallel()
 	for _, restored := range []string{"folder", "data directory", "both", "neither, but the catalog is lost"} {
 		t.Run(restored, func(t *testing.T) {
@@ -85,7 +88,7 @@ func TestRestoredBackupIsADeviceThatWasOffline(t *testing.T) {
 			ann.stop()
 			for name, dir := range map[string]string{"folder": ann.dir, "data directory": ann.home} {
 				if restored == name || restored == "both" {
-					must(t, errors.Join(os.RemoveAll(dir), os.Rename(filepath.Join(backup, name), dir), os.Chmod(dir, 0o700)))
+					must(t, errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(filepath.Join(backup, name))), os.Chmod(dir, 0o700)))
 				}
 			}
 			if restored == "folder" || restored == "both" {
@@ -97,9 +100,14 @@ func TestRestoredBackupIsADeviceThatWasOffline(t *testing.T) {
 			}
 			bob.remove("new")
 			bob.write(tree{"plan": "third"})
+			bob.backdate("plan", time.Minute/2)
 			files = with(files, tree{"plan": "third", "new": ""})
 			awaitFiles(t, files, bob)
 			ann.start()
+			if restored == "folder" || restored == "both" {
+				ann.awaitStatus("the question", func(s share.Synced) bool { return strings.HasSuffix(s.Problem, "in 3 files") })
+				ann.answer(share.SyncRestore)
+			}
 			awaitFiles(t, files, ann, bob)
 
 			bob.stop()
@@ -168,6 +176,12 @@ func TestMissingContentWaitsForItsDevices(t *testing.T) {
 	_, err := bob.Lib.RemoveFromSync(t.Context(), bob.dir, "ann")
 	must(t, err)
 	awaitFiles(t, with(filler, tree{"edited.mp4": "first", "kept.mp4": "among the old versions", "sign": "the rest has arrived"}), bob)
+	if s := bob.status(); !slices.Equal(s.LostPaths, []names.Path{"edited.mp4", "new.mp4"}) {
+		t.Errorf("lost files = %q, want the two that nobody has", s.LostPaths)
+	}
+	if s, err := bob.Lib.AnswerSync(t.Context(), bob.dir, share.SyncDismiss, share.SyncOptions{}); err != nil || s.Lost != 0 {
+		t.Errorf("AnswerSync = %+v, %v; want no lost files", s, err)
+	}
 
 	ann.start()
 	ann.join(bob, share.SyncOptions{})
@@ -201,14 +215,89 @@ func TestFolderThatIsEmptiedDuringADownloadAsks(t *testing.T) {
 	ann.awaitStatus("the new files", func(s share.Synced) bool { return s.Files == 11 })
 	ann.Lib.SetLimits(64<<10, 0)
 	bob.start()
-	await(t, func() string {
-		if _, err := os.Stat(bob.path(".p2pshare-old/.new")); err != nil {
-			return "the download does not begin"
-		}
-		return ""
-	})
+	bob.awaitDownload()
 	bob.remove("1", "2", "3", "4", "5")
 	ann.Lib.SetLimits(0, 0)
 	bob.answer(share.SyncRestore)
 	awaitFiles(t, with(filler, more), ann, bob)
+}
+
+func (d *device) backdate(local string, by time.Duration) {
+	d.t.Helper()
+	must(d.t, os.Chtimes(d.path(local), time.Now(), time.Now().Add(-by)))
+}
+
+func TestQuestionHoldsBackOnlyItsFiles(t *testing.T) {
+	t.Parallel()
+	modules := tree{}
+	for _, name := range strings.Fields("a b c d e f g h") {
+		modules["modules/"+name] = "package " + name
+	}
+	files := with(filler, modules)
+	ann, bob := startPair(t, files)
+	ann.stop()
+	ann.remove("modules")
+	ann.start()
+	ann.awaitState(share.FollowAsking)
+	ann.write(tree{"1": "edited"})
+	ann.remove("2")
+	bob.write(tree{"news": "from bob"})
+	files = with(files, tree{"1": "edited", "2": "", "news": "from bob"})
+	awaitFiles(t, files, bob)
+	ann.awaitText("news", "from bob")
+	if s := ann.awaitState(share.FollowAsking); !strings.HasPrefix(s.Problem, "8 of 13 files") {
+		t.Errorf("question = %q, want it to be about the 8 files", s.Problem)
+	}
+	ann.write(modules)
+	awaitFiles(t, files, ann, bob)
+}
+
+// nextcloud/server#20584.
+func TestEmptiedFilesCountAsVanished(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	emptied := tree{"1": "", "2": "", "3": "", "4": "four", "5": "five"}
+	for _, answer := range []share.SyncAnswer{share.SyncRestore, share.SyncAccept} {
+		ann.stop()
+		ann.write(emptied)
+		ann.start()
+		ann.awaitState(share.FollowAsking)
+		bob.awaitStatus("the question of ann", func(s share.Synced) bool { return s.Devices[0].Asks })
+		awaitFiles(t, filler, bob)
+		if ann.answer(answer); answer == share.SyncRestore {
+			awaitFiles(t, filler, ann, bob)
+		}
+	}
+	awaitFiles(t, emptied, ann, bob)
+}
+
+// syncany#515: the only file comes from a device whose clock is ahead.
+func TestFileThatWasJustSavedIsNotOlder(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, tree{"passwords": "1"})
+	ann.write(tree{"passwords": "12"})
+	ann.backdate("passwords", -10*time.Minute)
+	awaitFiles(t, tree{"passwords": "12"}, ann, bob)
+	bob.write(tree{"passwords": "123"})
+	awaitFiles(t, tree{"passwords": "123"}, ann, bob)
+}
+
+func TestRestoredBackupCanUndoDamageEverywhere(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	backup := t.TempDir()
+	must(t, os.CopyFS(backup, os.DirFS(ann.dir)))
+	bob.write(tree{"1": "damaged"})
+	bob.remove("2")
+	awaitFiles(t, with(filler, tree{"1": "damaged", "2": ""}), ann, bob)
+	ann.stop()
+	must(t, errors.Join(os.RemoveAll(ann.dir), os.CopyFS(ann.dir, os.DirFS(backup))))
+	ann.start()
+	ann.awaitStatus("the question", func(s share.Synced) bool { return strings.Contains(s.Problem, "from a backup") })
+	ann.stop()
+	ann.start()
+	bob.write(tree{"new": "goes on"})
+	ann.awaitText("new", "goes on")
+	ann.answer(share.SyncAccept)
+	awaitFiles(t, with(filler, tree{"new": "goes on"}), ann, bob)
 }

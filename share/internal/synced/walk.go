@@ -108,6 +108,9 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	switch {
 	case excluded || !isDir && isDatabaseLog(s.root, at.local):
 		s.kept[at.path] = true
+		if _, named := s.scope[at.local]; named {
+			s.ignorable[at.local] = true
+		}
 		return nil
 	case at.unsure && wanted == index.Version{}:
 		s.holdsBack = true
@@ -140,12 +143,15 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 	if nameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) {
 		return true
 	}
+	chmod := diskModeOf(at.info) != was.DiskMode
 	if at.info.IsDir() {
-		return false
+		return chmod
 	}
 	now := disk.IdentityOf(at.info)
-	s.rewrites.countFile(was.Identity, now)
-	if !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() {
+	if !s.verified {
+		s.countRewrite(at, was.Identity)
+	}
+	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.has(at.local) {
 		return true
 	}
 	if s.verified {
@@ -158,19 +164,13 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 // reportProblem records why the entry at a local path is not synced. An entry that may become usable without a notification
 // is scanned again soon.
 func (s *scan) reportProblem(local string, err error) {
-	s.unscanned[local] = describeProblem(local, err)
-	if errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoRules) {
+	if err != errReading {
+		s.unscanned[local] = describeProblem(local, err)
+	}
+	if err == errReading || errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoRules) {
 		s.rescan[local] = s.scope[local]
 		if s.predatesJoin(local) {
 			s.late[local] = true
 		}
 	}
-}
-
-func describeProblem(local string, err error) report.Problem {
-	p := report.ProblemOf(local, err)
-	if key, _ := report.KeyOf(err); key != "" {
-		p.Key = key
-	}
-	return p
 }

@@ -67,6 +67,8 @@ type summary struct {
 	Digest   uint64 `json:"digest,omitempty,string"` // in opPull: see index.Index.Digest
 	Complete bool   `json:"complete,omitempty"`      // in its answer: see index.News
 	Behind   bool   `json:"behind,omitempty"`        // in its answer: the disk lacks changes that the index has
+	Waits    bool   `json:"waits,omitempty"`         // in its answer: changes of the user can't be sent yet
+	Asks     bool   `json:"asks,omitempty"`          // in its answer: changes wait for an answer of the user
 	News     bool   `json:"news,omitempty"`          // in the message after that answer: something has changed; otherwise it is a heartbeat
 
 	IDs []content.ID `json:"ids,omitempty"` // in opHas; in its answer: those that the device has
@@ -187,6 +189,7 @@ func (c *conn) readLine() (l line, err error) {
 // isValidEntry reports whether an index may have this version at this path.
 func isValidEntry(p names.Path, v index.Version) bool {
 	return isValidPath(p) && v.Stamp.Number > 0 && v.Size >= 0 && v.Size <= content.SizeMax && len(v.By) <= nameBytesMax &&
+		(v.Next == "" || isValidPath(v.Next)) &&
 		disk.Attrs{Mtime: v.Time, Mode: v.Mode}.Fits()
 }
 

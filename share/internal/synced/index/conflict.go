@@ -25,6 +25,9 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 	if replaces(loser, winner) || !replaces(winner, loser) && winsConflict(loser, winner) {
 		winner, loser = loser, winner
 	}
+	if IsFile(winner.ID) && IsFile(loser.ID) {
+		winner.Mode, loser.Mode = limitMode(winner.Mode, loser.Mode), limitMode(loser.Mode, winner.Mode)
+	}
 	if !replaces(winner, loser) {
 		x.enterConflictCopy(p, loser)
 	}

@@ -13,6 +13,7 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"io/fs"
@@ -37,11 +38,15 @@ type Version struct {
 	ID    content.ID  `json:"id,omitzero"`  // zero: the path was deleted
 	Was   content.ID  `json:"was,omitzero"` // the content that this version has replaced
 	Size  int64       `json:"size,omitempty"`
-	Mode  fs.FileMode `json:"mode,omitempty"` // permission bits
+	Mode  fs.FileMode `json:"mode,omitempty"` // permission bits; in a deletion, those of what was deleted
 	Time  int64       `json:"time"`           // of the modification or deletion, in Unix nanoseconds, by the clock of its device
 	By    string      `json:"by,omitempty"`   // name of that device; untrusted
 	// GivenUp is true if no user has made the change: no device had the content Was any more.
 	GivenUp bool `json:"given_up,omitempty"`
+	// Lacks is the content that was last given up at this path. Nobody has seen it before making this version.
+	Lacks content.ID `json:"lacks,omitzero"`
+	// Next is, in a deletion, the path to which the file was renamed.
+	Next names.Path `json:"next,omitempty"`
 }
 
 // IsExecutable reports whether the version is a file that can be run.
@@ -97,8 +102,36 @@ func hashEntry(p names.Path, id content.ID) uint64 {
 
 // Enter makes v the version of p, with a new stamp. It replaces the present version on all devices.
 func (x *Index) Enter(p names.Path, v Version) {
-	v.Stamp = x.takeNextStamp()
+	v.Stamp, v.Lacks = x.takeNextStamp(), x.versions[p].FindGivenUp()
+	if v.Lacks == v.ID {
+		v.Lacks = content.ID{}
+	}
 	x.Put(p, v)
+}
+
+// FindGivenUp returns the content that this version, or an earlier one of its path, has given up.
+func (v Version) FindGivenUp() content.ID {
+	if v.GivenUp {
+		return v.Was
+	}
+	return v.Lacks
+}
+
+// limitMode returns mode without the rights of the group and of others that a concurrent version does not give. Only a file
+// that can be run says something about the right to run it.
+func limitMode(mode, other fs.FileMode) fs.FileMode {
+	if other&0o100 == 0 {
+		other |= other & 0o044 >> 2
+	}
+	return mode & (other | 0o700)
+}
+
+// ChangeMode gives the present version of p another mode.
+func (x *Index) ChangeMode(p names.Path, mode fs.FileMode) {
+	if v := x.versions[p]; !v.ID.IsZero() && v.Mode != mode {
+		v.Mode, v.Was = mode, cmp.Or(v.Was, v.ID) // a deletion that has not seen the new mode still counts
+		x.Enter(p, v)
+	}
 }
 
 func (x *Index) takeNextStamp() Stamp {
@@ -142,7 +175,11 @@ func (x *Index) RestoreParents() {
 		for dir := p; dir != "." && x.versions[dir].ID != Dir; dir = Parent(dir) {
 			replaced := x.versions[dir]
 			x.enterConflictCopy(dir, replaced)
-			x.Enter(dir, Version{ID: Dir, Was: replaced.ID, Mode: 0o755, Time: orphaned[p].Time})
+			mode := fs.FileMode(0o700) // it may have been private
+			if replaced.ID.IsZero() && replaced.Was == Dir {
+				mode |= replaced.Mode
+			}
+			x.Enter(dir, Version{ID: Dir, Was: replaced.ID, Mode: mode, Time: orphaned[p].Time})
 		}
 	}
 }
@@ -157,10 +194,11 @@ func Parent(p names.Path) names.Path {
 }
 
 // ForgetDeletions drops the versions of paths that were deleted before the given time, in Unix nanoseconds. The files stay
-// deleted. A device that has missed one of these deletions gets the complete index once.
+// deleted. A device that has missed one of these deletions gets the complete index once. A path stays if its content was
+// given up, because a device that has left may bring it back.
 func (x *Index) ForgetDeletions(before int64) {
 	for p, v := range x.versions {
-		if v.ID.IsZero() && v.Time < before {
+		if v.ID.IsZero() && v.Time < before && v.FindGivenUp().IsZero() {
 			x.Forgot.Add(v.Stamp)
 			x.Put(p, Version{})
 		}

@@ -55,8 +55,8 @@ func (x *Index) Learn(n News) {
 			x.Put(p, other)
 		case own.ID != other.ID:
 			conflicts = append(conflicts, p)
-		case compareStamps(other.Stamp, own.Stamp) > 0:
-			x.Put(p, other)
+		default:
+			x.mergeEqualContents(p, own, other)
 		}
 	}
 	// Conflicts come last, because the other device may have made their copies already, or even deleted them.
@@ -67,6 +67,15 @@ func (x *Index) Learn(n News) {
 	x.Known.Add(n.Known.Beyond(x.Known)...)
 	x.Forgot.Add(n.Forgot.Beyond(x.Forgot)...)
 	x.RestoreParents()
+}
+
+// mergeEqualContents chooses one of two versions with the same content whose devices did not know of each other.
+func (x *Index) mergeEqualContents(p names.Path, own, other Version) {
+	if compareStamps(other.Stamp, own.Stamp) > 0 {
+		x.Put(p, other)
+		own, other = other, own
+	}
+	x.ChangeMode(p, limitMode(own.Mode, other.Mode))
 }
 
 // treatDifferencesAsConflicts treats each file that another device lacks, or has with other content, as a conflict.

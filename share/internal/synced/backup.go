@@ -1,0 +1,146 @@
+package synced
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// People restore a backup to get an earlier state back, or because a disk has failed. In the first case the other devices must
+// follow the backup, and in the second case the backup must follow them. Only the user knows which it is. So no file of a restored
+// folder is replaced by a change from before the restore, and no file that it lacks is deleted, until the user has answered.
+
+// rewriteCount recognizes a folder that was restored, together with the data directory, while this peer did not run.
+type rewriteCount struct {
+	untouched int   // files with the recorded ctime
+	rewritten int   // files that may have been written again, with the same size
+	replaced  int   // those of them that are certainly new files
+	first     int64 // the earliest ctime of those
+}
+
+// rewrittenMin is the number of files from which a folder can look restored.
+const rewrittenMin = 3
+
+// countFile compares a file with its record. If the record has no ctime, because the file was read right after a change,
+// another inode or mtime still proves that the file was written again.
+func (c *rewriteCount) countFile(was, now disk.Identity) {
+	if was.Ctime == now.Ctime {
+		c.untouched++
+	} else if was.Size == now.Size && !placing.IsSame(was, now.Like(was)) {
+		c.rewritten++
+	}
+}
+
+// looksRestored reports whether no file is untouched, and some were written again.
+func (c rewriteCount) looksRestored() bool { return c.untouched == 0 && c.rewritten >= rewrittenMin }
+
+// countRewrite counts a file for s.rewrites. chown -R and chmod -R change all ctimes as well, but leave the same files.
+func (s *scan) countRewrite(at place, was disk.Identity) {
+	c, now := &s.rewrites, disk.IdentityOf(at.info)
+	if c.untouched > 0 || was == (disk.Identity{}) {
+		return
+	}
+	same, certain := s.isSameFile(was, at)
+	if before := c.rewritten; was.Ctime == now.Ctime || !same || !certain {
+		if c.countFile(was, now); c.rewritten > before && !same {
+			c.replaced, c.first = c.replaced+1, min(cmp.Or(c.first, now.Ctime), now.Ctime)
+		}
+	}
+}
+
+// isSameFile reports whether a file is the one that was recorded, with any name and content. A new file may get the number of a
+// deleted one, so the result is only certain if the disk knows when files were created.
+func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
+	now := disk.IdentityOf(at.info)
+	if was.Ino != now.Ino && was.Ino != 0 {
+		return false, true
+	}
+	born, known := disk.BirthTime(s.makeAbsolute(at.local), at.info)
+	if !known || was.Ino == 0 {
+		return true, false
+	}
+	return born.UnixNano() <= max(was.Ctime, was.Mtime), true
+}
+
+// noteRestoredBackup records when the folder was restored, if the journals or the files show that it was.
+func (s *scan) noteRestoredBackup() {
+	switch c := s.rewrites; {
+	case s.joining:
+		s.restored = false
+	case s.restored:
+		s.setRestoredAt(time.Now().UnixNano())
+	case c.looksRestored():
+		if s.restored = true; c.replaced >= rewrittenMin {
+			s.setRestoredAt(c.first)
+		}
+	}
+}
+
+func (f *folder) setRestoredAt(at int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.record.RestoredAt != at {
+		f.record.RestoredAt = at
+		f.saveRecord()
+	}
+}
+
+// restoredFor is how long a restored folder waits for the changes of a device that is offline.
+const restoredFor = 7 * 24 * time.Hour
+
+// findRestoredFiles returns the files of a restored backup that changes from before the restore would replace or delete. If the
+// user has answered, it returns none, and enters the files again if they are to stay.
+func (u *update) findRestoredFiles() map[names.Path]bool {
+	at := u.getRecord().RestoredAt
+	if at == 0 {
+		return nil
+	}
+	inIndex, files := u.state.collectContents(), map[names.Path]bool{}
+	for p, was := range u.state.here {
+		v := u.state.Get(p)
+		if renamed := v.ID.IsZero() && inIndex[was.ID]; index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && !renamed && u.isIncluded(p, was.ID) {
+			files[p] = true
+		}
+	}
+	if u.answering == Accept {
+		u.withLock(func() {
+			for _, p := range slices.Sorted(maps.Keys(files)) {
+				u.state.Enter(p, u.newVersionFromLocalFile(p))
+			}
+			u.state.RestoreParents()
+		})
+	}
+	if u.answering != "" || len(files) == 0 && (u.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor) {
+		u.setRestoredAt(0)
+		return nil
+	}
+	return files
+}
+
+// knowsChangesOfAll reports whether all devices have answered since the start, and their news are merged.
+func (f *folder) knowsChangesOfAll() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, d := range f.devices {
+		if d.known == nil || !f.state.Known.Covers(d.known) {
+			return false
+		}
+	}
+	return true
+}
+
+// collectContents returns the contents that the index wants at any path.
+func (s *state) collectContents() map[content.ID]bool {
+	all := map[content.ID]bool{}
+	for _, v := range s.All() {
+		all[v.ID] = true
+	}
+	return all
+}

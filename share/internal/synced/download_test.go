@@ -1,0 +1,79 @@
+package synced_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+func newNoise(size int) string {
+	data := make([]byte, size)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	return string(data)
+}
+
+// The film would take half an hour.
+func TestChangesPassALongDownload(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.Lib.SetLimits(16<<10, 0)
+	ann.write(tree{"film.mp4": newNoise(30 << 20)})
+	bob.awaitDownload()
+	for i := range 3 {
+		ann.write(tree{"1": fmt.Sprint("edit ", i)})
+		bob.write(tree{"2": fmt.Sprint("edit ", i)})
+		bob.awaitText("1", fmt.Sprint("edit ", i))
+		ann.awaitText("2", fmt.Sprint("edit ", i))
+	}
+	ann.remove("3")
+	bob.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == 4 && s.State == share.FollowUpdating && s.Total == 30<<20 })
+
+	ann.remove("film.mp4")
+	awaitFiles(t, with(filler, tree{"1": "edit 2", "2": "edit 2", "3": ""}), ann, bob)
+	if left, err := os.ReadDir(bob.path(".p2pshare-old/.new")); err == nil {
+		t.Errorf("the download of the deleted film has left %v", left)
+	}
+}
+
+func TestMoreFilesThanAScanReadsArrive(t *testing.T) {
+	t.Parallel()
+	files := tree{"large": newNoise(9 << 20)}
+	for i := range 2100 {
+		files[fmt.Sprintf("%d/%d", i%10, i)] = fmt.Sprint(i % 2000)
+	}
+	startPair(t, files)
+}
+
+func TestFileStaysUntilItsSuccessorHasArrived(t *testing.T) {
+	t.Parallel()
+	for name, successor := range map[string]string{"draft": "final", "draft.doc": "final.doc", "song.wav": "song.flac"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if name == "draft" && runtime.GOOS != "linux" {
+				t.Skip("only its file number shows that it is the same file")
+			}
+			ann, bob := startPair(t, with(filler, tree{name: "the thesis"}))
+			bob.stop()
+			if name == "draft" {
+				ann.rename(name, successor)
+			}
+			long := strings.Repeat("longer", 1<<18)
+			ann.write(tree{successor: long})
+			ann.remove(name)
+			ann.Lib.SetLimits(16<<10, 0)
+			ann.awaitStatus("both changes", func(s share.Synced) bool { return s.Files == 6 && s.Size > 1<<20 })
+			bob.start()
+			bob.awaitDownload()
+			ann.stop()
+			bob.awaitProblem(name, "entry.successor")
+			bob.awaitText(name, "the thesis")
+			ann.start()
+			awaitFiles(t, with(filler, tree{successor: long}), ann, bob)
+		})
+	}
+}

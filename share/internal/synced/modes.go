@@ -1,0 +1,189 @@
+package synced
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// No copy is more open than its original. A copy may be less open, for example because of the umask. So the index gets only
+// what the user has changed of a mode, and not the mode itself. Rights for the group and for others are taken from existing
+// copies, but never given to them.
+
+// folderEntry is the path in the index that has the mode of the folder itself. No device writes a file with such a name.
+const folderEntry names.Path = ".p2pshare-folder"
+
+var errModeStays = report.WithKey(errors.New("its owner must take rights from it that the original does not give; use chmod"), "entry.mode_stays", nil)
+
+// modeProbe is what a disk does with modes.
+type modeProbe struct {
+	done  bool
+	fixed bool        // all files have the same mode
+	usual fs.FileMode // the rights that a new file can get
+}
+
+func (f *folder) probeModes(root *os.Root) modeProbe {
+	if !f.modes.done {
+		open, err1 := disk.NewFileMode(root, ".", 0o777)
+		closed, err2 := disk.NewFileMode(root, ".", 0o600)
+		f.modes = modeProbe{done: true, fixed: err1 == nil && err2 == nil && open == closed, usual: open}
+	}
+	return f.modes
+}
+
+// withOwnRights returns permissions that let this program read a file, or change a directory. The result is never 0.
+func withOwnRights(mode fs.FileMode, isDir bool) fs.FileMode {
+	if isDir {
+		return mode.Perm() | 0o700
+	}
+	return mode.Perm() | 0o400
+}
+
+func modeOf(v index.Version) fs.FileMode { return withOwnRights(v.Mode, v.ID == index.Dir) }
+
+func diskModeOf(info fs.FileInfo) fs.FileMode { return withOwnRights(info.Mode(), info.IsDir()) }
+
+// findReadRights returns the bits of a mode that show a file, or the content of a directory, to other users.
+func findReadRights(mode fs.FileMode, isDir bool) fs.FileMode {
+	if isDir {
+		return mode & 0o055
+	}
+	return mode & 0o044
+}
+
+// followChmod returns the mode that the index gets for an entry, and the new value of localFile.Mode. They differ while the
+// mode of another device is not on the disk yet. wanted is zero unless it is of the same kind as the entry, and so is was.
+func (s *scan) followChmod(info fs.FileInfo, was localFile, wanted index.Version) (entered, agreed fs.FileMode) {
+	now, isDir := diskModeOf(info), info.IsDir()
+	if !s.system.HasModes() {
+		mode := cmp.Or(wanted.Mode, was.Mode, 0o755)
+		return mode, mode
+	}
+	if was.DiskMode != 0 {
+		taken, given := was.DiskMode&^now, now&^was.DiskMode
+		if taken|given != 0 && s.probeModes(s.root).fixed { // the disk was mounted with other options
+			taken, given = 0, 0
+		}
+		if agreed = was.Mode&^taken | given; wanted.ID.IsZero() {
+			return agreed, agreed
+		}
+		return modeOf(wanted)&^taken | given, agreed
+	}
+	if wanted.ID.IsZero() {
+		return now, now
+	}
+	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
+	entered = modeOf(wanted)
+	if taken := findReadRights(entered&^now, isDir); taken != 0 && taken&s.probeModes(s.root).usual != 0 {
+		entered &= now | 0o700
+	}
+	if findReadRights(now&^entered, isDir) != 0 {
+		return entered, now
+	}
+	return entered, entered
+}
+
+// recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
+func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
+	was, wanted, isDir := cmp.Or(e.inherited, s.state.here[e.path]), s.state.Get(e.path), e.info.IsDir()
+	if was.ID.IsZero() || isDir != (was.ID == index.Dir) {
+		was = localFile{}
+	}
+	if wanted.ID.IsZero() || isDir != (wanted.ID == index.Dir) {
+		wanted = index.Version{}
+	}
+	now.Executable, now.SeemExecutable, now.DiskMode = was.Executable, !isDir && e.info.Mode()&0o100 != 0, diskModeOf(e.info)
+	if equal := was.ID.IsZero() && now.ID == wanted.ID; s.system.HasModes() && now.SeemExecutable != was.SeemExecutable && (!equal || wanted.IsExecutable()) {
+		now.Executable = now.SeemExecutable
+	}
+	entered, agreed := s.followChmod(e.info, was, wanted)
+	if isDir {
+		now.Mode = agreed
+		return entered
+	}
+	now.Mode = setExecutable(agreed, now.Executable)
+	if wanted.ID.IsZero() || now.Executable != was.Executable {
+		return setExecutable(entered, now.Executable)
+	}
+	return setExecutable(entered, wanted.IsExecutable())
+}
+
+// setExecutable makes a mode executable for its owner and for all who may read it, or for nobody. It changes nothing if the
+// owner's bit is right already.
+func setExecutable(mode fs.FileMode, executable bool) fs.FileMode {
+	switch mode = mode.Perm(); {
+	case executable == (mode&0o100 != 0):
+		return mode
+	case executable:
+		return mode | mode&0o044>>2 | 0o100
+	}
+	return mode &^ 0o111
+}
+
+// enterFolderMode enters a change of the mode of the folder itself. The caller holds mu.
+func (s *scan) enterFolderMode() {
+	was, wanted, now := s.state.here[folderEntry], s.state.Get(folderEntry), disk.IdentityOf(s.rootInfo)
+	if was.Identity.Ino != now.Ino {
+		was = localFile{} // the mode of another directory says nothing about what the user wants
+	}
+	if !s.system.HasModes() || was.DiskMode == diskModeOf(s.rootInfo) && (wanted.ID == index.Dir || s.state.files == 0) {
+		return
+	}
+	entered, agreed := s.followChmod(s.rootInfo, was, wanted)
+	switch {
+	case s.joining && s.state.files == 0 && was.DiskMode == 0: // the mode protects nothing yet
+		if findReadRights(diskModeOf(s.rootInfo)&^modeOf(wanted), true) == 0 {
+			agreed = modeOf(wanted)
+		}
+	case wanted.ID == index.Dir:
+		s.state.ChangeMode(folderEntry, entered)
+	default:
+		s.state.Enter(folderEntry, index.Version{ID: index.Dir, Mode: entered, By: s.syncer.name})
+	}
+	s.state.setLocalFile(folderEntry, localFile{Identity: disk.Identity{Ino: now.Ino}, Mode: agreed, DiskMode: diskModeOf(s.rootInfo)})
+}
+
+// hasOtherMode reports whether the mode of v is not on the disk yet.
+func (u *update) hasOtherMode(v index.Version, was localFile) bool {
+	return v.IsExecutable() != was.Executable || u.system.HasModes() && was.Mode != 0 && modeOf(v) != was.Mode
+}
+
+// changeMode gives an entry the mode of the index. It keeps the recorded identity, so that the next scan reads the file. The user
+// may have edited the file while its mode was changed.
+func (u *update) changeMode(p names.Path, local string) error {
+	v, now := u.state.Get(p), u.state.here[p]
+	info, err := u.Root.Lstat(local)
+	if err != nil || info.IsDir() != (v.ID == index.Dir) || !info.IsDir() && !info.Mode().IsRegular() || now.DiskMode != diskModeOf(info) {
+		return errUnscanned
+	}
+	mode := modeOf(v)&0o700 | setExecutable(info.Mode(), info.IsDir() || v.IsExecutable())&v.Mode&0o077
+	if info.IsDir() {
+		mode = mode&0o077 | info.Mode()&0o700
+	}
+	if mode != info.Mode().Perm() && u.system.HasModes() && !u.probeModes(u.Root).fixed {
+		err := u.Root.Chmod(local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
+		if errors.Is(err, fs.ErrPermission) && findReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
+			return errModeStays
+		} else if err != nil && !disk.RefusesModes(err) {
+			return err
+		}
+	}
+	u.setLocalFile(p, u.withModes(now, v, local))
+	u.countDone(local)
+	return nil
+}
+
+// withModes returns the record of an entry that has just got the mode of v.
+func (u *update) withModes(now localFile, v index.Version, local string) localFile {
+	now.Executable, now.Mode = v.IsExecutable(), modeOf(v)
+	if info, err := u.Root.Lstat(local); err == nil {
+		now.SeemExecutable, now.DiskMode = !info.IsDir() && info.Mode()&0o100 != 0, diskModeOf(info)
+	}
+	return now
+}

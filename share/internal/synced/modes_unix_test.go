@@ -1,0 +1,88 @@
+//go:build unix
+
+package synced_test
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+type modes = map[string]fs.FileMode
+
+func (d *device) chmod(all modes) {
+	d.t.Helper()
+	for local, mode := range all {
+		must(d.t, os.Chmod(d.path(local), mode))
+	}
+}
+
+func awaitModes(t *testing.T, want modes, all ...*device) {
+	t.Helper()
+	await(t, func() string {
+		for _, d := range all {
+			for local, mode := range want {
+				if info, err := os.Stat(d.path(local)); err != nil {
+					return err.Error()
+				} else if info.Mode().Perm() != mode {
+					return fmt.Sprintf("%s of %s has the mode %o, want %o", local, d.name, info.Mode().Perm(), mode)
+				}
+			}
+		}
+		return describeUnrest(all)
+	})
+}
+
+// syncthing#1874, #3990, #9994.
+func TestNoCopyIsMoreOpenThanItsOriginal(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", with(filler, tree{"key": "k", "run": "r", "taxes/2026": "t", "read only": "r"})), newDevice(t, "bob", nil)
+	first := modes{".": 0o700, "key": 0o600, "run": 0o700, "read only": 0o400}
+	ann.chmod(first)
+	bob.join(ann, share.SyncOptions{})
+	awaitModes(t, first, ann, bob)
+
+	later := modes{"1": 0o600, "taxes": 0o700, "read only": 0o600}
+	ann.chmod(later)
+	awaitModes(t, later, ann, bob)
+
+	bob.chmod(modes{"key": 0o644})
+	bob.write(tree{"key": "edited"})
+	bob.rename("taxes", "papers")
+	ann.awaitText("key", "edited")
+	awaitModes(t, modes{"papers": 0o700}, ann, bob)
+	awaitModes(t, modes{"key": 0o600}, ann)
+}
+
+func TestRightsThatWereTakenOfflineStayTaken(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"dir/a": "a"}))
+	ann.chmod(modes{"dir": 0o700})
+	awaitModes(t, modes{"dir": 0o700}, ann, bob)
+	bob.stop()
+	ann.chmod(modes{"1": 0o600, "2": 0o600})
+	ann.remove("dir", "3")
+	awaitFiles(t, with(filler, tree{"3": ""}), ann)
+	bob.write(tree{"1": "edited", "dir/b": "b"})
+	bob.chmod(modes{"2": 0o640, "3": 0o600})
+	bob.start()
+	awaitFiles(t, with(filler, tree{"1": "edited", "3": "", "dir/b": "b"}), ann, bob)
+	awaitModes(t, modes{"1": 0o600, "2": 0o600, "dir": 0o700}, ann, bob)
+}
+
+// Containers run chmod -R or chown -R when they start, which gives all files new ctimes.
+func TestChmodOfAllFilesIsNoRestoredBackup(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.stop()
+	ann.remove("1")
+	ann.chmod(modes{"2": 0o600, "3": 0o600, "4": 0o600, "5": 0o600})
+	ann.start()
+	if s := ann.awaitStatus("its scan", func(s share.Synced) bool { return s.State != share.FollowUpdating }); s.State == share.FollowAsking {
+		ann.answer(share.SyncAccept) // this disk does not know when files were created
+	}
+	awaitFiles(t, with(filler, tree{"1": ""}), ann, bob)
+}

@@ -1,0 +1,72 @@
+package synced
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// remedies are added to the problems whose errors come from other packages, or have several uses.
+var remedies = []struct {
+	err  error
+	text string
+}{
+	{report.ErrIgnoreFile, "repair that file"},
+	{names.ErrBadName, "rename it, or exclude it"},
+	{errSameName, "rename one of the two"},
+	{fs.ErrPermission, "change its permissions, or exclude it"},
+	{report.ErrModified, "it is sent when it is quiet"},
+}
+
+func describeProblem(local string, err error) report.Problem {
+	p := report.ProblemOf(local, err)
+	if key, _ := report.KeyOf(err); key != "" {
+		p.Key = key
+	}
+	for _, remedy := range remedies {
+		if errors.Is(err, remedy.err) {
+			p.Why += "; " + remedy.text
+			break
+		}
+	}
+	return p
+}
+
+func hasCause(p report.Problem, causes ...error) bool {
+	for _, cause := range causes {
+		if key, _ := report.KeyOf(cause); p.Key != "" && (p.Key == key || p.Key == report.ProblemKeyOf(cause)) {
+			return true
+		}
+	}
+	return false
+}
+
+// holdsBackChange reports whether a problem of a scan keeps content of the user from the other devices. The other problems are
+// about things that are never synced.
+func holdsBackChange(p report.Problem) bool {
+	return !p.Pattern && !hasCause(p, errLink, errOtherDisk, errInHome, report.ErrNotShareable)
+}
+
+// waitReason is the error of a folder that waits because of one file, or of several such as this one.
+type waitReason struct {
+	text  string
+	cause error // may be nil
+}
+
+func (r waitReason) Error() string { return r.text }
+func (r waitReason) Unwrap() error { return r.cause }
+
+// explainWait returns the reason why a folder waits for count changes, of which first is one. verb is what can't be done with them.
+func explainWait(key, verb string, count int64, first report.Problem) error {
+	reason := waitReason{text: fmt.Sprintf("%s can't be %s yet: %s", first.Path, verb, first.Why)}
+	if count > 1 {
+		reason.text = fmt.Sprintf("%d changes can't be %s yet, such as %s: %s", count, verb, first.Path, first.Why)
+	}
+	if hasCause(first, errTooLarge) {
+		reason.cause = report.ErrNoSpace
+	}
+	return report.WithKey(reason, key, report.Values{"n": count, "file": first.Path, "why": first.Why, "why_key": first.Key})
+}

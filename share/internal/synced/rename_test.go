@@ -1,0 +1,78 @@
+package synced_test
+
+import (
+	"os"
+	"runtime"
+	"slices"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// filen-desktop#152.
+func TestRenamedDirectoryTakesItsIgnoredFilesAlong(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{".p2pignore": ".env\n", "shop/main.c": "code", "shop/lib/.p2pignore": "*.o\n", "shop/lib/a.c": "a"})
+	ann, bob := startPair(t, files)
+	bob.write(tree{"shop/.env": "secret", "shop/lib/a.o": "object"})
+	before, err := os.Stat(bob.path("shop"))
+	must(t, err)
+	os.SameFile(before, before) // Windows reads the file's number only now
+	ann.stop()
+	ann.write(tree{"work/": ""})
+	ann.rename("shop", "work/store")
+	ann.start()
+	files = with(filler, tree{".p2pignore": ".env\n", "work/store/main.c": "code", "work/store/lib/.p2pignore": "*.o\n", "work/store/lib/a.c": "a"})
+	awaitFiles(t, with(files, tree{"work/store/.env": "secret", "work/store/lib/a.o": "object"}), bob)
+	if after, err := os.Stat(bob.path("work/store")); err != nil || !os.SameFile(before, after) {
+		t.Errorf("the directory was made again (%v)", err)
+	}
+
+	ann.stop()
+	nas := newDevice(t, "nas", nil)
+	nas.join(bob, share.SyncOptions{})
+	awaitFiles(t, files, nas)
+}
+
+func TestRenameEndsNoRuleThatNamesTheOldPath(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{".p2pignore": "/shop/.env\n", "shop/main.c": "code"}))
+	bob.write(tree{"shop/.env": "secret"})
+	ann.rename("shop", "store")
+	awaitFiles(t, with(filler, tree{".p2pignore": "/shop/.env\n", "store/main.c": "code"}), ann, bob)
+	if s := bob.status(); !slices.Equal(s.KeptPaths, []string{".p2pshare-old/yours/shop/.env"}) {
+		t.Errorf("kept files: %q, want the ignored one", s.KeptPaths)
+	}
+}
+
+func TestRenameMovesTheFilesThatOnlyOthersHave(t *testing.T) {
+	t.Parallel()
+	ann, phone := newDevice(t, "ann", with(filler, tree{"trip/1.jpg": "photo", "trip/1.raw": "negative"})), newDevice(t, "phone", nil)
+	phone.join(ann, share.SyncOptions{Exclude: []string{"*.raw"}})
+	phone.stop()
+	phone.rename("trip", "rome")
+	phone.start()
+	awaitFiles(t, with(filler, tree{"rome/1.jpg": "photo", "rome/1.raw": "negative"}), ann)
+}
+
+func TestFileThatIsWrittenMovesWithItsDirectory(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs a system that shows writers, and renames their directories")
+	}
+	ann, bob := startPair(t, with(filler, tree{"app/log": "first", "app/notes": "notes"}))
+	log, err := os.OpenFile(ann.path("app/log"), os.O_WRONLY|os.O_APPEND, 0)
+	must(t, err)
+	defer log.Close()
+	_, err = log.WriteString(", second")
+	must(t, err)
+	if s := ann.awaitState(share.FollowWaiting); s.Held != 1 {
+		t.Errorf("status = %+v, want one change that is held back", s)
+	}
+	bob.awaitStatus("that ann has changes that wait", func(s share.Synced) bool { return s.Devices[0].Waits })
+	ann.rename("app", "program")
+	awaitFiles(t, with(filler, tree{"program/log": "first", "program/notes": "notes"}), bob)
+	must(t, log.Close())
+	awaitFiles(t, with(filler, tree{"program/log": "first, second", "program/notes": "notes"}), ann, bob)
+	bob.awaitStatus("that nothing waits", func(s share.Synced) bool { return !s.Devices[0].Waits })
+}
