@@ -84,7 +84,7 @@ func (a *app) runDaemonUntilRestart(ctx context.Context, s *settings, need need,
 			a.ownLogger().Warn("listing the shares failed", "err", err)
 		}
 		a.noteLastingFolders(use.own.library, "")
-		a.watchAndNoteOffers(ctx, s, use.own.library)
+		a.noteOffersAndFolders(ctx, s, use.own.library)
 		return nil
 	})
 	if started && err != nil && ctx.Err() != nil {

@@ -9,7 +9,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -68,21 +67,18 @@ accepted or refused automatically.`,
 	return cmd
 }
 
-// watchAndNoteOffers prints a note for each offer that waits for an answer, until ctx ends.
-func (a *app) watchAndNoteOffers(ctx context.Context, s *settings, library *share.Library) {
-	noted := map[string]bool{}
-	for range retry.OnChange(ctx, library.OffersChanged) {
-		waiting := map[string]bool{}
-		for _, o := range library.Inbox() {
-			if o.State != share.OfferWaiting {
-				continue
-			}
-			if waiting[o.ID] = true; !noted[o.ID] {
-				a.printNote("%s sends %s; to accept it, run p2pshare inbox accept %s", nameWithID(share.ReadTrust(s.home), o.From, o.Alias), offerText(o), o.ID)
-			}
+// noteNewOffers prints a note for each offer that waits for an answer and is not among noted. It returns the IDs of all that wait.
+func (a *app) noteNewOffers(s *settings, library *share.Library, noted map[string]bool) (waiting map[string]bool) {
+	waiting = map[string]bool{}
+	for _, o := range library.Inbox() {
+		if o.State != share.OfferWaiting {
+			continue
 		}
-		noted = waiting
+		if waiting[o.ID] = true; !noted[o.ID] {
+			a.printNote("%s sends %s; to accept it, run p2pshare inbox accept %s", nameWithID(share.ReadTrust(s.home), o.From, o.Alias), offerText(o), o.ID)
+		}
 	}
+	return waiting
 }
 
 func (a *app) runInboxAccept(cmd *cobra.Command, ids []string, req offers.InboxRequest) (err error) {

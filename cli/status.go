@@ -59,15 +59,26 @@ func (a *app) printStatus(ctx context.Context, use *session) error {
 	for _, f := range st.FollowedWaiting {
 		fmt.Fprintf(a.out, "         %s waits: %s\n", f.Subject, f.Message)
 	}
-	if st.Synced > 0 {
-		fmt.Fprintf(a.out, "syncs    %s%s: p2pshare sync\n", plural(st.Synced, "folder"), waitingFoldersText(st.SyncedWaiting))
-	}
+	a.printSyncStatus(st)
 	fmt.Fprintf(a.out, "names    %s, %s chosen, %d blocked\n", plural(st.Trusted, "petname"), plural(st.Choices, "name"), st.Blocked)
 	fmt.Fprintf(a.out, "store    %s\n", storeText(st.Kept))
 	fmt.Fprintf(a.out, "cache    %s\n", cacheText(st.Kept))
 	fmt.Fprintf(a.out, "home     %s\n", share.Escape(st.Home))
 	fmt.Fprintf(a.out, "version  %s\n", st.Version)
 	return nil
+}
+
+func (a *app) printSyncStatus(st control.Status) {
+	if st.Synced > 0 {
+		fmt.Fprintf(a.out, "syncs    %s%s: p2pshare sync\n", plural(st.Synced, "folder"), waitingFoldersText(st.SyncedWaiting))
+	}
+	for _, f := range st.SyncedProblems {
+		verb := "waits"
+		if f.IsSyncQuestion() {
+			verb = "asks"
+		}
+		fmt.Fprintf(a.out, "         %s %s: %s\n           do: %s\n", f.Subject, verb, f.Message, f.Remedy)
+	}
 }
 
 func problemCountText(n int64) string {

@@ -35,8 +35,11 @@ others; without DIR, a new directory in the setting folder is used. From then on
 change on any device reaches all others. Without arguments it lists the folders.
 
 If two devices edit a file at the same time, both versions stay. Files that another
-device replaces or deletes are kept for 30 days in DIR/.p2pshare-old. If more than half
-of the files vanish, nothing spreads until you answer with --restore or --accept.
+device replaces or deletes are kept for up to 30 days in DIR/.p2pshare-old.
+
+A folder that is not up to date "waits", and names the file, the cause and the remedy.
+It "asks" if most files vanish, are emptied, or come from a backup. These changes do
+not spread until you answer with --restore or --accept.
 
 The daemon does this, also after a restart. Without a daemon the command runs until
 Ctrl-C. See also p2pshare help syncing.`,
@@ -51,8 +54,8 @@ Ctrl-C. See also p2pshare help syncing.`,
 	addSpanFlag(cmd, &f.expire, "expire", "end the code after this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
 	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or peer ID")
-	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the vanished files back from the other devices")
-	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: delete the vanished files on all devices")
+	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the files back from the other devices")
+	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: make the other devices like this one; also clears the list of lost files")
 	cmd.RegisterFlagCompletionFunc("remove", a.newCompletionFunc(false, nil, completeSyncedDevices))
 	addNetworkFlags(cmd)
 	return cmd

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,7 +51,7 @@ func (a *app) printJoined(d *control.SyncedDir) {
 	a.printSynced(d, syncStateText(d, false))
 }
 
-// printSynced prints the path of a folder and the given text, and below them its question, conflict copies and problems.
+// printSynced prints the path of a folder and the given text, and below them what the user has to decide or to repair.
 func (a *app) printSynced(d *control.SyncedDir, text string) {
 	a.printResult(d, "%s", strings.Join(append([]string{"syncs     " + a.tildePathText(d.Dir) + "  " + text}, a.attentionLines(d)...), "\n"))
 }
@@ -78,13 +79,11 @@ func folderSizeText(d *control.SyncedDir) string {
 // syncStateText returns the state of a folder and of its devices in one line. If detailed is true, the line also has the
 // parts that change all the time: which devices lack changes, and when offline devices were last seen.
 func syncStateText(d *control.SyncedDir, detailed bool) string {
-	state := map[share.FollowState]string{share.FollowCurrent: "up to date", share.FollowUpdating: "updating",
-		share.FollowWaiting: "waits: " + d.Problem, share.FollowAsking: "asks: " + d.Problem}[d.State]
-	if d.State == share.FollowUpdating && d.Total > 0 {
-		state += fmt.Sprintf(", %s of %s", sizeText(d.Done), sizeText(d.Total))
-	}
 	var with, others []string
 	for _, device := range d.Devices {
+		if trouble := control.DeviceTrouble(device); trouble != "" {
+			others = append(others, trouble)
+		}
 		switch {
 		case device.Problem != "":
 			others = append(others, device.Name+": "+device.Problem)
@@ -100,7 +99,7 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 			others = append(others, device.Name+" was last here "+agoText(time.Since(device.Seen)))
 		}
 	}
-	parts := []string{state, folderSizeText(d)}
+	parts := []string{syncStateWords(d), folderSizeText(d)}
 	if len(with) > 0 {
 		parts = append(parts, "with "+strings.Join(with, ", "))
 	}
@@ -108,6 +107,21 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 		parts = append(parts, "no other device")
 	}
 	return strings.Join(append(parts, others...), "; ")
+}
+
+// syncStateWords returns the state of a folder on this device.
+func syncStateWords(d *control.SyncedDir) string {
+	switch {
+	case d.State == share.FollowCurrent:
+		return "up to date"
+	case d.State == share.FollowWaiting:
+		return "waits: " + d.Problem
+	case d.State == share.FollowAsking:
+		return "asks: " + d.Problem
+	case d.Total > 0:
+		return fmt.Sprintf("updating, %s of %s", sizeText(d.Done), sizeText(d.Total))
+	}
+	return "updating"
 }
 
 func agoText(d time.Duration) string {
@@ -123,38 +137,78 @@ func agoText(d time.Duration) string {
 }
 
 // attentionLines returns the indented lines about what the user has to decide or to repair.
-func (a *app) attentionLines(d *control.SyncedDir) (lines []string) {
-	add := func(format string, args ...any) { lines = append(lines, "    "+fmt.Sprintf(format, args...)) }
-	if dir := a.folderArgument(d.Dir); d.State == share.FollowAsking {
-		add("nothing is synced until the files are back, or you answer:")
-		add("p2pshare sync --restore %s  gets them back from the other devices", dir)
-		add("p2pshare sync --accept %s   deletes or replaces them on all devices", dir)
-	}
-	for _, p := range d.CopyPaths {
-		add("conflict copy: %s", share.Escape(string(p)))
-	}
-	if more := d.Copies - int64(len(d.CopyPaths)); more > 0 {
-		add("conflict copies: %d more", more)
-	}
+func (a *app) attentionLines(d *control.SyncedDir) []string {
+	dir := a.folderArgument(d.Dir)
+	var problems []string
 	for _, p := range d.Problems {
-		add("not synced: %s: %s", p.Path, p.Why)
+		problems = append(problems, p.Path+": "+p.Why)
 	}
-	if more := d.ProblemCount - int64(len(d.Problems)); more > 0 {
-		add("not synced: %d more", more)
+	lines := slices.Concat(remedyLines(d, dir),
+		fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies),
+		fileListLines("not synced", "not synced", problems, d.ProblemCount))
+	if d.Kept > 0 {
+		lines = append(append(lines, fileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
+	}
+	if d.Lost > 0 {
+		lines = append(append(lines, fileListLines("newest version lost", "newest version lost", escapePaths(d.LostPaths), d.Lost)...), "do: "+d.LostRemedy(dir))
 	}
 	if d.AlsoSyncedBy != "" {
-		add("warning: %s also syncs this folder; let only one program do that", d.AlsoSyncedBy)
+		lines = append(lines, "warning: "+d.AlsoSyncedBy+" also syncs this folder; let only one program do that")
+	}
+	for i := range lines {
+		lines[i] = "    " + lines[i]
 	}
 	return lines
 }
 
-// syncSetupLines returns the indented lines about the excluded files and the open code of a folder.
+// remedyLines returns what the user can do if a folder asks or waits, unless its state says that already. dir stands for the folder
+// in commands.
+func remedyLines(d *control.SyncedDir, dir string) []string {
+	switch {
+	case d.State == share.FollowAsking:
+		q := d.Question()
+		lines := []string{q.Meanwhile + ":", "p2pshare sync --restore " + dir + "  " + q.Restore, "p2pshare sync --accept " + dir + "   " + q.Accept}
+		if q.MayMove {
+			lines = append(lines, "if you have moved the folder, run p2pshare sync NEWPATH")
+		}
+		return lines
+	case d.State == share.FollowWaiting && !d.NamesRemedy():
+		return []string{"do: " + d.Remedy(dir)}
+	}
+	return nil
+}
+
+// fileListLines returns a line with the label one for each of the first files, and a line with the label many for the rest of count.
+func fileListLines(one, many string, first []string, count int64) (lines []string) {
+	for _, file := range first {
+		lines = append(lines, one+": "+file)
+	}
+	if more := count - int64(len(first)); more > 0 {
+		lines = append(lines, fmt.Sprintf("%s: %d more", many, more))
+	}
+	return lines
+}
+
+func escapePaths(paths []share.Path) (escaped []string) {
+	for _, p := range paths {
+		escaped = append(escaped, share.Escape(string(p)))
+	}
+	return escaped
+}
+
+// syncSetupLines returns the indented lines about the excluded files, the open code, the old versions and the scans of a folder.
 func syncSetupLines(d *control.SyncedDir) (lines []string) {
 	if len(d.Exclude) > 0 {
 		lines = append(lines, "    excluded here: "+share.Escape(strings.Join(d.Exclude, ", ")))
 	}
 	if d.Code != "" {
 		lines = append(lines, fmt.Sprintf("    code: %s, until %s", shortCode(d.Code), offers.Clock(d.Expires, time.Now())))
+	}
+	if d.OldSize > 0 {
+		lines = append(lines, "    "+d.OldVersionsText())
+	}
+	if d.ScanEvery > 0 {
+		lines = append(lines, "    "+d.ScanText())
 	}
 	return lines
 }

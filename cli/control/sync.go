@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -25,7 +24,8 @@ type SyncRequest struct {
 	Peers   []string `json:"peers,omitempty"`    // with a code: addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
 	// true: answer before the files are read or downloaded. With a code, the answer still waits for the other device.
 	Detached bool `json:"detached,omitempty"`
-	// for a folder in the state "asking": accept deletes the vanished files on all devices, and restore gets them back
+	// for a folder in the state "asking": accept makes the other devices like this one, and restore gets their files back. accept
+	// also takes the lost files off the list, and needs no question for that.
 	Answer string `json:"answer,omitempty"`
 	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
 }
@@ -35,7 +35,7 @@ type SyncedDir struct {
 	share.Synced
 	Kind          string       `json:"kind,omitempty"`           // kind of Problem, for programs that show their own messages
 	ProblemKey    string       `json:"problem_key,omitempty"`    // key of Problem, for programs that show their own messages
-	ProblemValues share.Values `json:"problem_values,omitempty"` // the numbers and names for the text of ProblemKey
+	ProblemValues share.Values `json:"problem_values,omitempty"` // the numbers and names for the text of ProblemKey; why_key is the key of why
 
 	// while there is a code: where it works now: network (on the networks of this machine) or anywhere
 	Reach share.LinkReach `json:"reach,omitempty"`
@@ -54,13 +54,19 @@ type Syncing struct {
 	Dirs []*SyncedDir `json:"dirs"`
 }
 
-func (s *Server) describeSynced(f share.Synced) *SyncedDir {
+// NewSyncedDir returns the report of a folder, without the reach of its code.
+func NewSyncedDir(f share.Synced) *SyncedDir {
 	d := &SyncedDir{Synced: f}
 	if e := fault.Of(f.Err); e != nil {
 		if d.Kind, d.ProblemKey = e.Kind, e.Kind; e.Key != "" {
 			d.ProblemKey, d.ProblemValues = e.Key, e.Values
 		}
 	}
+	return d
+}
+
+func (s *Server) describeSynced(f share.Synced) *SyncedDir {
+	d := NewSyncedDir(f)
 	if f.Code != "" {
 		d.Reach, d.Flags = s.judgeCodeReach(), s.flagsToFindThisPeer()
 		d.Obstacles = s.listObstacles(d.Reach)
@@ -101,6 +107,9 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 	case req.Answer != "":
 		out.Begin(api.ContentTypeLines)
 		f, err = s.cfg.Library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
+		if e := fault.Of(err); e != nil && e.Key == "sync.no_question" && req.Answer == string(share.SyncRestore) {
+			err = e.WithHint("to get an old version back, copy it from %s in this folder on one of the other devices", oldVersionsDir)
+		}
 	default:
 		out.Begin(api.ContentTypeLines)
 		f, err = s.cfg.Library.Sync(r.Context(), req.Dir, o)
@@ -181,41 +190,3 @@ func (s *Server) stopSyncing(r *http.Request, req SyncRequest) (api.Event, error
 	f.Code, f.Expires = "", time.Time{} // the code has ended
 	return s.describeSynced(f), nil
 }
-
-// absentAfter is how long a device may be offline before doctor suggests removing it.
-const absentAfter = 30 * 24 * time.Hour
-
-// examineSynced checks a synced folder.
-func examineSynced(d *SyncedDir, now time.Time) (findings []Finding) {
-	warn := func(key string, values share.Values, message, remedy string) {
-		findings = append(findings, Finding{Check: "sync", Subject: share.Escape(d.Dir), State: Warn, Message: message, Remedy: remedy, Key: key, Values: values})
-	}
-	switch {
-	case d.IsIdle():
-		warn(d.ProblemKey, nil, d.Problem, "p2pshare daemon syncs it, and p2pshare service install starts the daemon automatically")
-	case d.State == share.FollowAsking:
-		warn(d.ProblemKey, d.ProblemValues, d.Problem,
-			"bring the files or their disk back; or p2pshare sync --restore DIR gets them from the other devices; or --accept DIR deletes them on all devices")
-	case d.State == share.FollowWaiting:
-		warn(d.ProblemKey, d.ProblemValues, d.Problem, "p2pshare sync shows the devices, and the files that wait")
-	}
-	for _, device := range d.Devices {
-		if absent := now.Sub(device.Seen); !d.IsIdle() && !device.Online && !device.Seen.IsZero() && absent > absentAfter {
-			days := int(absent / (24 * time.Hour))
-			warn("doctor.sync_absent", share.Values{"device": device.Name, "n": days}, fmt.Sprintf("%s has not been here for %d days", device.Name, days),
-				"remove it if it is gone: p2pshare sync --remove DEVICE DIR")
-		}
-	}
-	if d.Copies > 0 {
-		warn("doctor.sync_copies", share.Values{"n": d.Copies}, fmt.Sprintf("conflict copies: %d", d.Copies),
-			"p2pshare sync lists them: compare each with its original, and delete the version that you do not need")
-	}
-	if d.AlsoSyncedBy != "" {
-		warn("doctor.sync_other_program", share.Values{"program": d.AlsoSyncedBy}, d.AlsoSyncedBy+" also syncs this folder",
-			"let only one program sync it, because each takes the other's work for changes by you")
-	}
-	return findings
-}
-
-// IsIdle reports whether the folder is not synced because no daemon is running.
-func (d *SyncedDir) IsIdle() bool { return d.ProblemKey == "sync.not_running" }

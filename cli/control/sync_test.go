@@ -55,11 +55,14 @@ func (l *live) syncing(t *testing.T) {
 	if d := listed(t, "synced", l.client.Synced(ctx))[0]; d.ProblemKey != "sync.most_vanished" || d.ProblemValues["of"] != 1.0 {
 		t.Errorf("the folder that asks is %+v", d)
 	}
-	if st := must(l.client.Status(ctx))(t); st.Synced != 1 || st.SyncedWaiting != 1 {
-		t.Errorf("the status has %d folders, and %d wait; want 1 and 1", st.Synced, st.SyncedWaiting)
+	if st := must(l.client.Status(ctx))(t); st.Synced != 1 || st.SyncedWaiting != 1 || len(st.SyncedProblems) != 1 || !st.SyncedProblems[0].IsSyncQuestion() {
+		t.Errorf("the status has %d folders, and %d wait with %+v; want one that asks", st.Synced, st.SyncedWaiting, st.SyncedProblems)
 	}
 	if d := must(l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Answer: "restore"}, none))(t); d.Files != 1 {
 		t.Errorf("the restored folder is %+v", d)
+	}
+	if _, err := l.his.Sync(ctx, SyncRequest{Dir: notes, Answer: "restore"}, none); err == nil || !strings.Contains(fault.Of(err).Hint, ".p2pshare-old") {
+		t.Errorf("restore without a question: %+v, want a hint at the old versions", fault.Of(err))
 	}
 
 	for _, body := range []string{`{}`, `{"dir":"relative"}`, `{"dir":"relative","code":"` + begun.Code + `"}`, `{"code":"nonsense"}`,
@@ -95,6 +98,14 @@ func TestDoctorExaminesSyncedFolders(t *testing.T) {
 		{SyncedDir{Synced: share.Synced{State: share.FollowAsking}}, []string{"--restore DIR"}},
 		{SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Problem: "3 files must come from nas"}}, []string{"must come from nas"}},
 		{SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Devices: absent}, ProblemKey: "sync.not_running"}, []string{"p2pshare daemon"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowAsking}, ProblemKey: "sync.restored"}, []string{"--accept DIR makes the other devices like the backup"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowAsking}, ProblemKey: "sync.folder_vanished"}, []string{"p2pshare sync NEWPATH"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowWaiting}, Kind: "no_space"}, []string{"free some space"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowCurrent, Devices: []share.SyncedDevice{{Name: "ann", Online: true, Waits: true}, {Name: "nas", Online: true, Asks: true}}}},
+			[]string{"ann has changes that wait", "nas asks"}},
+		{SyncedDir{Synced: share.Synced{State: share.FollowCurrent, Problems: []share.Problem{{Path: "link", Why: "it is a link"}}, ProblemCount: 30,
+			Kept: 2, Lost: 3, OldSize: 120 << 20, ScanEvery: 40}},
+			[]string{"not synced: 30; link: it is a link", "kept in .p2pshare-old: 2", "no device has: 3", "old versions: 120 MiB", "checked every 40 s"}},
 	} {
 		got := examineSynced(&c.dir, now)
 		if !slices.EqualFunc(got, c.want, func(f Finding, part string) bool { return strings.Contains(f.Message+f.Remedy, part) }) {

@@ -51,6 +51,7 @@ func TestPageSyncsFolder(t *testing.T) {
 	ann.misses(code)
 	for _, o := range []*owner{ann, bob} {
 		o.sees("Conflict copies")
+		o.sees("needs your attention")
 	}
 	copied := ann.seesMatch(`^<img .*"quotes" \(.+\)\.txt$`)
 	sameFile(t, ann.path("notes", copied), bob.path("work", copied))

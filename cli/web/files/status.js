@@ -10,7 +10,9 @@ export function start() { $('examine').addEventListener('click', act(examine)) }
 
 export async function shown() {
   const now = await one('status')
+  const waiting = [...now.followed_waiting ?? [], ...now.synced_problems ?? []]
   const facts = [
+    [t.foldersThatWait, waiting.map(f => titleOf(f) + '\n' + said(f)).join('\n\n')],
     [t.name, now.alias], [t.shares, t.sharesAndSize(now.shares, size(now.bytes))],
     [t.connections, t.devices(now.peers)], [t.nearby, t.devices(now.neighbors)],
     [t.ipfsNetwork, now.ipfs ? t.ipfsServers(now.ipfs_peers) : ''],

@@ -1,4 +1,4 @@
-// The list of synced folders, with their devices, questions, conflict copies and problems.
+// The list of synced folders, with their devices, questions, and the files that need the user.
 
 import { all, post, remove } from './api.js'
 import { $, ask, button, copier, h, keyed, setText, tell } from './dom.js'
@@ -7,7 +7,7 @@ import { codeReach } from './internet.js'
 import { t } from './lang.js'
 import * as questions from './questions.js'
 import { ago, among, clock, shortPeer, size, visible } from './text.js'
-import { said } from './words.js'
+import { causeOf, said } from './words.js'
 
 const reloadMin = 5000 // ms; the browser's clock may be ahead of the peer's
 
@@ -46,13 +46,24 @@ export function showFolder(dir) {
   row.scrollIntoView({ block: 'nearest' })
 }
 
-const looks = { current: 'ok', asking: 'warn', removed: 'warn' }
+/**
+ * needsAttention reports whether a folder has something for the user to do that its state does not show.
+ * @param {{copies: number, kept?: number, lost?: number, devices: {waits?: boolean, asks?: boolean, problem?: string}[]}} dir
+ * @returns {boolean}
+ */
+const needsAttention = dir => !!(dir.copies || dir.kept || dir.lost) || dir.devices.some(isInTrouble)
+
+/** @type {(device: {waits?: boolean, asks?: boolean, problem?: string}) => boolean} */
+const isInTrouble = device => !!(device.problem || device.waits || device.asks)
+
+const oldVersions = '.p2pshare-old'
 const plain = element => Object.assign(element, { className: 'plain' })
 
 function makeRow({ dir: path, name: given }) {
   const name = among(given)
   const state = h('span', { class: 'tag' })
-  const heading = h('h3', { tabindex: -1 }, h('bdi', {}, visible(given)), state)
+  const attention = h('span', { class: 'tag warn' }, t.needsAttention)
+  const heading = h('h3', { tabindex: -1 }, h('bdi', {}, visible(given)), ' ', state, ' ', attention)
   const bar = h('progress', { max: 1, 'aria-label': name })
   const meta = h('p', { class: 'meta' })
   const problem = h('p', { role: 'status' })
@@ -61,7 +72,7 @@ function makeRow({ dir: path, name: given }) {
   const stop = plain(button(t.stopSyncing, t.onThing(t.stopSyncing, name), async () => {
     if (await ask(t.stopSyncingAsk(name), t.stopSyncingMeans, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
   }))
-  const parts = [makeQuestion, makeCode, makeDevices, makeCopies, makeProblems].map(make => make(path, name))
+  const parts = [makeQuestion, makeCode, makeDevices, makeCopies, makeKept, makeLost, makeProblems, makeUpkeep].map(make => make(path, name))
   return {
     element: h('li', {}, h('div', { class: 'item' },
       h('div', { class: 'text' }, heading, bar, meta), h('div', { class: 'acts' }, add, revealer(() => path, name), stop)),
@@ -70,12 +81,14 @@ function makeRow({ dir: path, name: given }) {
       const focused = heading.closest('li').contains(document.activeElement) && document.activeElement
       const shown = dir.problem_key === 'sync.removed' ? 'removed' : dir.state
       const { done = 0, total } = dir
-      setText(state, shown === 'removed' ? t.removedHere : t.followStates[shown] ?? shown)
-      state.className = 'tag ' + (looks[shown] ?? '')
+      const blocked = ['waiting', 'asking'].includes(dir.state)
+      setText(state, { removed: t.removedHere, waiting: t.folderWaits }[shown] ?? t.followStates[shown] ?? shown)
+      attention.hidden = blocked || !needsAttention(dir)
+      state.className = 'tag ' + (blocked ? 'warn' : shown === 'current' && attention.hidden ? 'ok' : '')
       bar.hidden = !total
       if (total) bar.value = done / total
       setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), among(path)].filter(Boolean).join(' · '))
-      problem.className = looks[shown] === 'warn' ? 'warn' : 'meta'
+      problem.className = blocked ? 'warn' : 'meta'
       setText(problem, dir.problem ? visible(said({ key: dir.problem_key, kind: dir.kind, values: dir.problem_values, message: dir.problem })) : '')
       setText(other, dir.also_synced_by ? t.alsoSyncedBy(dir.also_synced_by) : '')
       add.hidden = shown === 'removed' || asks(dir) || !!dir.code
@@ -87,13 +100,36 @@ function makeRow({ dir: path, name: given }) {
 
 // Each of the following functions makes a part of a folder's row. Its function update reports whether it has anything to show.
 
+/**
+ * explainQuestion returns what happens without an answer, and the label and the effect of each answer.
+ * @param {string} key the key of the question
+ * @returns {{meanwhile: string, restore: string[], accept: string[]}}
+ */
+function explainQuestion(key) {
+  const restore = [t.restoreFiles, t.restoreMeans]
+  const accept = [t.deleteEverywhere, t.deleteEverywhereMeans]
+  switch (key) {
+    case 'sync.folder_vanished': return { meanwhile: t.nothingSpreads + ' ' + t.ifFolderMoved, restore, accept }
+    case 'sync.disk_missing': return { meanwhile: t.nothingSpreads, restore, accept }
+    case 'sync.restored': return { meanwhile: t.theseFilesWait, restore: [t.getNewerFiles, t.restoreMeans], accept: [t.useBackup, t.useBackupMeans] }
+    default: return { meanwhile: t.theseFilesWait, restore, accept: [t.changeEverywhere, t.changeEverywhereMeans] }
+  }
+}
+
 function makeQuestion(path, name) {
-  const choice = (answer, text, means, look) => h('div', {},
+  const element = h('div', { class: 'notice warn' })
+  const choice = (answer, [text, means], look) => h('div', {},
     Object.assign(button(text, t.onThing(text, name), () => post('sync', { dir: path, answer, detached: true })), { className: look }), h('p', { class: 'meta' }, means))
+  let shown
   return {
-    element: h('div', { class: 'notice warn' }, h('p', {}, t.nothingSpreads),
-      h('div', { class: 'answers' }, choice('restore', t.restoreFiles, t.restoreMeans, 'main'), choice('accept', t.deleteEverywhere, t.deleteEverywhereMeans, ''))),
-    update: asks,
+    element,
+    update(dir) {
+      if (asks(dir) && dir.problem_key !== shown) {
+        const { meanwhile, restore, accept } = explainQuestion(shown = dir.problem_key)
+        element.replaceChildren(h('p', {}, meanwhile), h('div', { class: 'answers' }, choice('restore', restore, 'main'), choice('accept', accept, '')))
+      }
+      return asks(dir)
+    },
   }
 }
 
@@ -141,7 +177,7 @@ function makeDevice(device, path, folder) {
       device = now
       setText(name, device.label)
       setText(state, describeDevice(device))
-      state.className = device.problem ? 'meta warn' : 'meta'
+      state.className = isInTrouble(device) ? 'meta warn' : 'meta'
       drop.setAttribute('aria-label', t.onThing(t.removeDevice, device.label))
     },
   }
@@ -149,8 +185,10 @@ function makeDevice(device, path, folder) {
 
 const longAgo = 2 * 86400e3 // ms
 
-function describeDevice({ online, current, seen, problem }) {
+function describeDevice({ online, current, seen, problem, waits, asks }) {
   if (problem) return t.deviceRefuses
+  if (asks) return t.online + ' · ' + t.deviceAsks
+  if (waits) return t.online + ' · ' + t.deviceWaits
   if (online) return t.online + ' · ' + (current ? t.hasEverything : t.catchingUp)
   return t.offline + (seen ? ' · ' + t.lastSeen(Date.now() - new Date(seen) > longAgo ? ago(seen) : clock(seen)) : '')
 }
@@ -176,6 +214,62 @@ function makeCopies(path, name) {
   }
 }
 
+/** @typedef {{element: HTMLElement, update: (dir: any) => unknown}} Part */
+
+/**
+ * makeFileList returns a list of files with a heading, an explanation and a button.
+ * @param {{title: string, means: string, name: string, action: HTMLElement}} parts name is that of the folder
+ * @returns {{element: HTMLElement, show: (paths?: string[], count?: number) => number}} show returns count
+ */
+function makeFileList({ title, means, name, action }) {
+  const list = h('ul', { class: 'inner', 'aria-label': t.onThing(title, name) })
+  const more = h('p', { class: 'quiet' })
+  return {
+    element: h('div', {}, h('h4', { class: 'warn' }, title),
+      h('div', { class: 'item' }, h('p', { class: 'text meta' }, means), h('div', { class: 'acts' }, action)), list, more),
+    show(paths = [], count = 0) {
+      keyed(list, paths, file => file, file => ({ element: h('li', {}, h('bdi', {}, visible(file))) }))
+      setText(more, count > paths.length ? t.moreFiles(count - paths.length) : '')
+      return count
+    },
+  }
+}
+
+/** @type {(path: string, name: string) => Part} */
+function makeKept(path, name) {
+  const { element, show } = makeFileList({ title: t.keptFiles, means: t.keptFilesMeans, name, action: revealer(() => pathIn(path, oldVersions), t.keptFiles) })
+  return { element, update: dir => show(dir.kept_paths, dir.kept) }
+}
+
+/** @type {(path: string, name: string) => Part} */
+function makeLost(path, name) {
+  // The same request answers a question, and would then delete files on the other devices.
+  const action = button(t.clearLost, t.onThing(t.clearLost, name), async () => {
+    update({ dirs: await all('sync') })
+    if (!action.hidden) await post('sync', { dir: path, answer: 'accept', detached: true })
+  })
+  const { element, show } = makeFileList({ title: t.lostFiles, means: t.lostFilesMeans, name, action })
+  return {
+    element,
+    update(dir) {
+      action.hidden = asks(dir)
+      return show(dir.lost_paths, dir.lost)
+    },
+  }
+}
+
+/** @type {() => Part} */
+function makeUpkeep() {
+  const element = h('p', { class: 'meta upkeep' })
+  return {
+    element,
+    update({ old_size: old, scan_every_s: every }) {
+      setText(element, [old && t.oldVersionsSize(size(old)), every && t.checkedEvery(every)].filter(Boolean).join(' · '))
+      return old || every
+    },
+  }
+}
+
 function makeProblems(path, name) {
   const summary = h('summary')
   const list = h('ul', { class: 'inner', 'aria-label': t.onThing(t.problems, name) })
@@ -184,7 +278,7 @@ function makeProblems(path, name) {
     element: h('details', {}, summary, list, more),
     update({ problems, problem_count: count = problems.length }) {
       setText(summary, t.filesNotSynced(count))
-      keyed(list, problems, p => p.path + '\n' + p.why, p => ({ element: h('li', {}, h('bdi', {}, visible(p.path)), h('p', { class: 'meta' }, visible(said(p)))) }))
+      keyed(list, problems, p => p.path + '\n' + p.why, p => ({ element: h('li', {}, h('bdi', {}, visible(p.path)), h('p', { class: 'meta' }, visible(causeOf(p)))) }))
       setText(more, count > problems.length ? t.moreFiles(count - problems.length) : '')
       return count
     },

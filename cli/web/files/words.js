@@ -15,11 +15,25 @@ const formatSizes = values => Object.fromEntries(Object.entries(values ?? {})
 export function said(what) {
   if (what instanceof Error && !what.reason) return what.message
   const text = known(what.key) ?? known(what.kind)
-  if (text) return fill(text, formatSizes(what.values))
+  if (text) return fill(text, translateCause(formatSizes(what.values)))
   const sentence = known('reason.' + what.reason) ?? messages[what.reason ? 'reason.failed' : 'other.notice']
   const detail = withoutCommands(what.message ?? what.why ?? '')
   return detail ? fill(messages['other.detail'], { sentence, detail }) : sentence
 }
+
+/**
+ * causeOf returns why a file of a synced folder waits, and the remedy. Some keys have a text of their own for such files.
+ * @param {{key?: string, why: string}} problem
+ * @returns {string}
+ */
+export const causeOf = problem => known('synced_file.' + problem.key) ?? said(problem)
+
+/**
+ * translateCause returns the values of a message, with the cause "why" in the user's language.
+ * @param {Record<string, any>} values
+ * @returns {Record<string, any>}
+ */
+const translateCause = values => values.why ? { ...values, why: causeOf({ key: values.why_key, why: values.why }) } : values
 
 // saidIn is like said for a field of an object, such as "problem", whose key is in "problem_key".
 // If the field is a list, it joins the texts. It returns '' if the field is empty.

@@ -1,0 +1,201 @@
+package control
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// This file says what the user can do about the state of a synced folder. The commands sync, status, doctor and daemon all
+// print these texts.
+
+// SyncQuestion explains the question of a synced folder.
+type SyncQuestion struct {
+	Meanwhile string // what happens without an answer; the answers continue this sentence
+	Restore   string // what the answer restore does
+	Accept    string // what the answer accept does
+	MayMove   bool   // the user may have moved the folder
+}
+
+const (
+	restoreVanished = "gets them back from the other devices"
+	acceptVanished  = "deletes or replaces them on all devices"
+)
+
+// syncQuestions has the questions by their keys.
+var syncQuestions = map[string]SyncQuestion{
+	"sync.folder_vanished": {Meanwhile: "nothing is synced until the files are back, or you answer",
+		Restore: restoreVanished, Accept: acceptVanished, MayMove: true},
+	"sync.disk_missing": {Meanwhile: "nothing is synced until the disk with the files is back, or you answer",
+		Restore: restoreVanished, Accept: "deletes them on all devices"},
+	"sync.most_vanished": {Meanwhile: "the other devices keep their versions until the files are back, or you answer",
+		Restore: restoreVanished, Accept: acceptVanished},
+	"sync.restored": {Meanwhile: "the files that differ are not synced until you answer",
+		Restore: "gets the newer files back from the other devices", Accept: "makes the other devices like the backup"},
+}
+
+// Question explains the question of a folder that asks.
+func (d *SyncedDir) Question() SyncQuestion {
+	if q, known := syncQuestions[d.ProblemKey]; known {
+		return q
+	}
+	return SyncQuestion{Meanwhile: "you have to answer", // a question of a later version of the daemon
+		Restore: "makes this device like the others", Accept: "makes the other devices like this one"}
+}
+
+// IsSyncQuestion reports whether the finding is the question of a synced folder.
+func (f Finding) IsSyncQuestion() bool {
+	_, is := syncQuestions[f.Key]
+	return is
+}
+
+// IsIdle reports whether the folder is not synced because no daemon is running.
+func (d *SyncedDir) IsIdle() bool { return d.ProblemKey == "sync.not_running" }
+
+// IsBlocked reports whether the folder waits or asks.
+func (d *SyncedDir) IsBlocked() bool {
+	return d.State == share.FollowWaiting || d.State == share.FollowAsking
+}
+
+// NamesRemedy reports whether Problem names a file with its cause and remedy.
+func (d *SyncedDir) NamesRemedy() bool {
+	return d.ProblemKey == "sync.held" || d.ProblemKey == "sync.not_saved"
+}
+
+// Remedy returns what the user can do about a folder that waits or asks. dir stands for the folder in commands.
+func (d *SyncedDir) Remedy(dir string) string {
+	switch {
+	case d.State == share.FollowAsking:
+		q := d.Question()
+		text := fmt.Sprintf("%s: p2pshare sync --restore %s %s; p2pshare sync --accept %[2]s %[4]s", q.Meanwhile, dir, q.Restore, q.Accept)
+		if q.MayMove {
+			text += "; if you have moved the folder, run p2pshare sync NEWPATH"
+		}
+		return text
+	case d.IsIdle():
+		return "p2pshare daemon syncs it, and p2pshare service install starts the daemon automatically"
+	case d.NamesRemedy():
+		return "syncing continues automatically after that; p2pshare sync lists the files"
+	case d.ProblemKey == "sync.waits_for":
+		return "switch on a device that has these files, and run p2pshare daemon there"
+	case d.ProblemKey == "sync.no_answer":
+		return "switch on another device of this folder, and run p2pshare daemon there"
+	case d.ProblemKey == "sync.removed":
+		return "p2pshare sync DIR on another device prints a code; or end it here with p2pshare sync --stop " + dir
+	case d.Kind == "no_space":
+		return "free some space on that disk, and syncing continues automatically"
+	case d.Kind == "no_permission":
+		return "let the user who runs p2pshare read and write there, and syncing continues automatically"
+	case d.ProblemKey == "sync.not_updated" && d.ProblemCount == 0:
+		return "leave this device and the others on, because it is tried again automatically"
+	}
+	return "remove the cause, and syncing continues automatically"
+}
+
+// KeptRemedy is what the user can do about the kept files of a folder.
+const KeptRemedy = "kept files may be the only copies: move those that you need back into the folder, and delete the others"
+
+// LostRemedy returns what the user can do about the lost files of a folder. dir stands for the folder in commands.
+func (d *SyncedDir) LostRemedy(dir string) string {
+	const search = "look for the lost files in your backups and in " + oldVersionsDir + " on each device"
+	if d.State == share.FollowAsking { // --accept would also answer the question
+		return search
+	}
+	return search + "; p2pshare sync --accept " + dir + " takes them off this list"
+}
+
+const oldVersionsDir = ".p2pshare-old"
+
+// OldVersionsText describes the size of the folder's old versions.
+func (d *SyncedDir) OldVersionsText() string {
+	return "old versions: " + SizeText(d.OldSize) + " in " + oldVersionsDir
+}
+
+// ScanText describes how often a folder is scanned whose changes the system does not report.
+func (d *SyncedDir) ScanText() string {
+	return fmt.Sprintf("checked every %d s, because the system does not report the changes in this folder", d.ScanEvery)
+}
+
+// DeviceTrouble describes why another device holds changes back. It returns "" if it does not.
+func DeviceTrouble(device share.SyncedDevice) string {
+	switch {
+	case device.Asks:
+		return device.Name + " asks, and needs an answer there"
+	case device.Waits:
+		return device.Name + " has changes that wait"
+	}
+	return ""
+}
+
+// absentAfter is how long a device may be offline before doctor suggests removing it.
+const absentAfter = 30 * 24 * time.Hour
+
+// examineSynced checks a synced folder.
+func examineSynced(d *SyncedDir, now time.Time) (findings []Finding) {
+	if d.IsBlocked() {
+		findings = append(findings, d.describeBlock())
+	}
+	for _, device := range d.Devices {
+		findings = append(findings, d.examineDevice(device, now)...)
+	}
+	findings = append(findings, d.examineFiles()...)
+	if d.AlsoSyncedBy != "" {
+		findings = append(findings, d.newFinding(Warn, "doctor.sync_other_program", share.Values{"program": d.AlsoSyncedBy}, d.AlsoSyncedBy+" also syncs this folder",
+			"let only one program sync it, because each takes the other's work for changes by you"))
+	}
+	if d.OldSize > 0 {
+		findings = append(findings, d.newFinding(OK, "doctor.sync_old", share.Values{"size_bytes": d.OldSize}, d.OldVersionsText(), ""))
+	}
+	if d.ScanEvery > 0 {
+		findings = append(findings, d.newFinding(OK, "doctor.sync_scanned", share.Values{"n": d.ScanEvery}, d.ScanText(), ""))
+	}
+	return findings
+}
+
+func (d *SyncedDir) newFinding(state FindingState, key string, values share.Values, message, remedy string) Finding {
+	return Finding{Check: "sync", Subject: share.Escape(d.Dir), State: state, Message: message, Remedy: remedy, Key: key, Values: values}
+}
+
+// describeBlock returns the finding for a folder that waits or asks.
+func (d *SyncedDir) describeBlock() Finding {
+	return d.newFinding(Warn, d.ProblemKey, d.ProblemValues, d.Problem, d.Remedy("DIR"))
+}
+
+func (d *SyncedDir) examineDevice(device share.SyncedDevice, now time.Time) []Finding {
+	const askThere = "p2pshare sync on that device says what to do"
+	switch absent := now.Sub(device.Seen); {
+	case device.Asks:
+		return []Finding{d.newFinding(Warn, "doctor.sync_device_asks", share.Values{"device": device.Name}, DeviceTrouble(device), askThere)}
+	case device.Waits:
+		return []Finding{d.newFinding(Warn, "doctor.sync_device_waits", share.Values{"device": device.Name}, DeviceTrouble(device), askThere)}
+	case !d.IsIdle() && !device.Online && !device.Seen.IsZero() && absent > absentAfter:
+		days := int(absent / (24 * time.Hour))
+		return []Finding{d.newFinding(Warn, "doctor.sync_absent", share.Values{"device": device.Name, "n": days},
+			fmt.Sprintf("%s has not been here for %d days", device.Name, days), "remove it if it is gone: p2pshare sync --remove DEVICE DIR")}
+	}
+	return nil
+}
+
+// examineFiles reports the files that the user has to look at.
+func (d *SyncedDir) examineFiles() (findings []Finding) {
+	warn := func(key string, values share.Values, message, remedy string) {
+		findings = append(findings, d.newFinding(Warn, key, values, message, remedy))
+	}
+	if len(d.Problems) > 0 {
+		n, first := max(d.ProblemCount, int64(len(d.Problems))), d.Problems[0]
+		warn("doctor.sync_not_synced", share.Values{"n": n, "file": first.Path, "why": first.Why, "why_key": first.Key},
+			fmt.Sprintf("files that are not synced: %d; %s: %s", n, first.Path, first.Why), "p2pshare sync lists them with their causes")
+	}
+	if d.Copies > 0 {
+		warn("doctor.sync_copies", share.Values{"n": d.Copies}, fmt.Sprintf("conflict copies: %d", d.Copies),
+			"p2pshare sync lists them: compare each with its original, and delete the version that you do not need")
+	}
+	if d.Kept > 0 {
+		warn("doctor.sync_kept", share.Values{"n": d.Kept}, fmt.Sprintf("files kept in %s: %d", oldVersionsDir, d.Kept), "p2pshare sync lists them; "+KeptRemedy)
+	}
+	if d.Lost > 0 {
+		warn("doctor.sync_lost", share.Values{"n": d.Lost}, fmt.Sprintf("files whose newest version no device has: %d", d.Lost), "p2pshare sync lists them; "+d.LostRemedy("DIR"))
+	}
+	return findings
+}
