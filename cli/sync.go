@@ -15,14 +15,14 @@ import (
 )
 
 type syncFlags struct {
-	stop, accept, restore bool
-	remove                string
-	exclude               []string
-	expire                time.Duration
+	stop, accept, restore, dismiss bool
+	remove                         string
+	exclude                        []string
+	expire                         time.Duration
 }
 
 // syncActions are the flags that act on a folder that is synced already.
-var syncActions = []string{"stop", "remove", "accept", "restore"}
+var syncActions = []string{"stop", "remove", "accept", "restore", "dismiss"}
 
 func (a *app) syncCommand() *cobra.Command {
 	f := syncFlags{expire: time.Hour}
@@ -55,7 +55,8 @@ Ctrl-C. See also p2pshare help syncing.`,
 	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
 	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or peer ID")
 	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the files back from the other devices")
-	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: make the other devices like this one; also clears the list of lost files")
+	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: make the other devices like this one")
+	flags.BoolVar(&f.dismiss, "dismiss", false, "clear the list of the lost files of DIR")
 	cmd.RegisterFlagCompletionFunc("remove", a.newCompletionFunc(false, nil, completeSyncedDevices))
 	addNetworkFlags(cmd)
 	return cmd
@@ -115,6 +116,8 @@ func (a *app) runSync(cmd *cobra.Command, args []string, f syncFlags) (err error
 	switch {
 	case f.accept:
 		req.Answer = string(share.SyncAccept)
+	case f.dismiss:
+		req.Answer = string(share.SyncDismiss)
 	case f.restore:
 		req.Answer = string(share.SyncRestore)
 	case !f.stop && f.remove == "":

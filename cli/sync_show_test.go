@@ -40,9 +40,9 @@ func TestSyncShowsWhatAFolderNeeds(t *testing.T) {
 		"unknown question": {asking("sync.new"), []string{"--accept DIR   makes the other devices like this one"}, nil},
 		"lists": {share.Synced{Dir: "work", State: share.FollowCurrent, Kept: 3, KeptPaths: []string{".p2pshare-old/yours/a.txt"},
 			Lost: 1, LostPaths: []share.Path{"b\x1b.txt"}, OldSize: 120 << 20, ScanEvery: 40},
-			[]string{"\n    kept: .p2pshare-old/yours/a.txt\n    kept: 2 more\n    do: ", "\n    newest version lost: b", "--accept DIR takes them off",
+			[]string{"\n    kept: .p2pshare-old/yours/a.txt\n    kept: 2 more\n    do: ", "\n    newest version lost: b", "--dismiss DIR takes them off",
 				"\n    old versions: 120 MiB in .p2pshare-old\n    checked every 40 s"}, []string{"\x1b"}},
-		"lost files during a question": {lostAndAsking, []string{"newest version lost: film.mp4"}, []string{"takes them off"}},
+		"lost files during a question": {lostAndAsking, []string{"newest version lost: film.mp4", "--dismiss DIR takes them off"}, nil},
 	} {
 		a, _, _ := testApp()
 		d := control.NewSyncedDir(c.folder)

@@ -24,8 +24,8 @@ type SyncRequest struct {
 	Peers   []string `json:"peers,omitempty"`    // with a code: addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
 	// true: answer before the files are read or downloaded. With a code, the answer still waits for the other device.
 	Detached bool `json:"detached,omitempty"`
-	// for a folder in the state "asking": accept makes the other devices like this one, and restore gets their files back. accept
-	// also takes the lost files off the list, and needs no question for that.
+	// for a folder in the state "asking": accept makes the other devices like this one, and restore gets the files back from them.
+	// In any state, dismiss clears the list of lost files.
 	Answer string `json:"answer,omitempty"`
 	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
 }
@@ -128,8 +128,8 @@ func (req SyncRequest) checkFields() error {
 	switch answer := share.SyncAnswer(req.Answer); {
 	case len(actions) > 1:
 		return fault.Errorf(fault.Usage, "code, answer and remove exclude each other")
-	case answer != "" && answer != share.SyncAccept && answer != share.SyncRestore:
-		return fault.Errorf(fault.Usage, "answer must be %q or %q", share.SyncAccept, share.SyncRestore)
+	case answer != "" && answer != share.SyncAccept && answer != share.SyncRestore && answer != share.SyncDismiss:
+		return fault.Errorf(fault.Usage, "answer must be %q, %q or %q", share.SyncAccept, share.SyncRestore, share.SyncDismiss)
 	case req.Expire != 0 && (req.Expire < 1 || req.Expire > api.TimeoutMax.Seconds()):
 		return fault.Errorf(fault.Usage, "a code lasts for a second to a year")
 	case !filepath.IsAbs(req.Dir) && (req.Dir != "" || req.Code == ""):

@@ -98,11 +98,7 @@ const KeptRemedy = "kept files may be the only copies: move those that you need 
 
 // LostRemedy returns what the user can do about the lost files of a folder. dir stands for the folder in commands.
 func (d *SyncedDir) LostRemedy(dir string) string {
-	const search = "look for the lost files in your backups and in " + oldVersionsDir + " on each device"
-	if d.State == share.FollowAsking { // --accept would also answer the question
-		return search
-	}
-	return search + "; p2pshare sync --accept " + dir + " takes them off this list"
+	return "look for the lost files in your backups and in " + oldVersionsDir + " on each device; p2pshare sync --dismiss " + dir + " takes them off this list"
 }
 
 const oldVersionsDir = ".p2pshare-old"

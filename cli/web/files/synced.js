@@ -243,19 +243,9 @@ function makeKept(path, name) {
 
 /** @type {(path: string, name: string) => Part} */
 function makeLost(path, name) {
-  // The same request answers a question, and would then delete files on the other devices.
-  const action = button(t.clearLost, t.onThing(t.clearLost, name), async () => {
-    update({ dirs: await all('sync') })
-    if (!action.hidden) await post('sync', { dir: path, answer: 'accept', detached: true })
-  })
+  const action = button(t.clearLost, t.onThing(t.clearLost, name), () => post('sync', { dir: path, answer: 'dismiss', detached: true }))
   const { element, show } = makeFileList({ title: t.lostFiles, means: t.lostFilesMeans, name, action })
-  return {
-    element,
-    update(dir) {
-      action.hidden = asks(dir)
-      return show(dir.lost_paths, dir.lost)
-    },
-  }
+  return { element, update: dir => show(dir.lost_paths, dir.lost) }
 }
 
 /** @type {() => Part} */

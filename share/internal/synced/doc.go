@@ -9,16 +9,21 @@
 //
 //	syncer.go, join.go     the list of folders; how a device begins, joins and leaves
 //	scan.go, walk.go       finds the user's changes
-//	read.go, enter.go      hashes the files that were found, and enters the changes into the index
-//	question.go            holds them back if most files have vanished
-//	apply.go, download.go  makes the disk like the index, with package placing
+//	read.go, readings.go   hashes the files that were found, the large ones beside the loop
+//	enter.go               enters the changes into the index
+//	question.go, backup.go holds some of them back if most files have vanished, or a backup was restored
+//	apply.go               makes the disk like the index, with package placing
+//	download.go            downloads beside the loop
+//	modes.go               permissions, in both directions
+//	rename.go              renames directories as a whole
+//	successor.go           keeps a deleted file until its successor has arrived
 //	missing.go             gives up content that no device has any more
 //	local.go, names.go     what is on this disk, and under which names
 //	inuse.go               which files must wait, because a program is using them
 //	journal.go             stores the index, in the data directory and in the folder
 //	members.go, addrs.go   the signed changes of the set of devices, and where each was last reached
 //	pull.go, serve.go      the two sides of the protocol, whose lines are in wire.go
-//	status.go              what the user sees
+//	status.go              decides the state that the user sees; problems.go and kept.go have its details
 //
 // The protocol carries only the index; cli/manual/protocols-sync.md describes it. Files are downloaded by /p2pshare/data/1 like
 // any other content, but only from and by the devices of the folder.

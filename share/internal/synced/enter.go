@@ -71,7 +71,8 @@ func (s *scan) enterChanges(whole bool) error {
 		}
 	}
 	s.verified, s.restored = s.verified || whole, false
-	if err := s.startReader(s.ctx, s.root); err != nil || !s.joining || s.readings.areRunning() {
+	s.compared = true
+	if err := s.startReader(s.ctx, s.root); err != nil || !s.getRecord().Joining || s.readings.areRunning() {
 		return err
 	}
 	s.mu.Lock()
@@ -219,6 +220,7 @@ func (f *folder) newDeletionVersion(was content.ID) index.Version {
 func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	was, now, wanted := s.state.here[e.path], e.now, s.state.Get(e.path)
 	if now.ID.IsZero() {
+		s.enterModeOfUnread(e)
 		return
 	}
 	now.Name = nameIfOther(e.path, e.info.Name())

@@ -99,6 +99,7 @@ type loopFields struct {
 	looked         time.Time       // when the last update began
 	vanished       vanishings
 	restored       bool                      // the folder comes from a backup, which may lack files; true until it is scanned
+	compared       bool                      // a scan has ended since the state was loaded, so a joining device has only the files in late left
 	late           map[string]bool           // local paths that the scan of a joining device had to skip
 	unscanned      map[string]report.Problem // by local path
 
@@ -266,6 +267,7 @@ func (f *folder) openRootAndLoadState() (root *os.Root, err error) {
 // the files that it has.
 func (f *folder) replaceState(loaded *state) (err error) {
 	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), newVanishings()
+	f.compared = false
 	defer f.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -133,3 +133,15 @@ func TestNamesWithDirectionMarksAreSynced(t *testing.T) {
 	bob.write(tree{plain: "second"})
 	awaitFiles(t, with(files, tree{marked: "second", "a.key\u200f": "secret"}), ann)
 }
+
+// Windows PowerShell appends UTF-16 to any file.
+func TestFolderWithUnreadableRulesIsNotUpToDate(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.write(tree{".p2pignore": "*.o\n\xff\xfe*\x00.\x00a\x00", "1": "edited"})
+	if s := ann.awaitState(share.FollowWaiting); s.Held == 0 || !strings.Contains(s.Problem, ".p2pignore") || !strings.HasSuffix(s.Problem, "repair that file") {
+		t.Errorf("status = %+v, want changes that wait for the repair of .p2pignore", s)
+	}
+	ann.write(tree{".p2pignore": "*.o\n*.a\n"})
+	awaitFiles(t, with(filler, tree{".p2pignore": "*.o\n*.a\n", "1": "edited"}), ann, bob)
+}

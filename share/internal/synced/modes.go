@@ -114,6 +114,15 @@ func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
 	return setExecutable(entered, wanted.IsExecutable())
 }
 
+// enterModeOfUnread enters the mode of a file whose content has to wait. The caller holds mu.
+func (s *scan) enterModeOfUnread(e *foundFile) {
+	now := s.state.here[e.path]
+	if index.IsFile(now.ID) && index.IsFile(s.state.Get(e.path).ID) && now.DiskMode != 0 && now.DiskMode != diskModeOf(e.info) {
+		s.state.ChangeMode(e.path, s.recordModes(e, &now))
+		s.state.setLocalFile(e.path, now)
+	}
+}
+
 // setExecutable makes a mode executable for its owner and for all who may read it, or for nobody. It changes nothing if the
 // owner's bit is right already.
 func setExecutable(mode fs.FileMode, executable bool) fs.FileMode {
@@ -129,8 +138,8 @@ func setExecutable(mode fs.FileMode, executable bool) fs.FileMode {
 // enterFolderMode enters a change of the mode of the folder itself. The caller holds mu.
 func (s *scan) enterFolderMode() {
 	was, wanted, now := s.state.here[folderEntry], s.state.Get(folderEntry), disk.IdentityOf(s.rootInfo)
-	if was.Identity.Ino != now.Ino {
-		was = localFile{} // the mode of another directory says nothing about what the user wants
+	if was.Identity.Ino != now.Ino || s.answering != "" { // the folder may have been made again
+		was = localFile{}
 	}
 	if !s.system.HasModes() || was.DiskMode == diskModeOf(s.rootInfo) && (wanted.ID == index.Dir || s.state.files == 0) {
 		return

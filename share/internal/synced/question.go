@@ -272,7 +272,7 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}
-		if !s.joining && (isEmptied(e, was) || isOlder(e, was)) {
+		if (isEmptied(e, was) || isOlder(e, was)) && !s.predatesJoin(e.local) {
 			// An earlier time alone proves nothing, because the times of all files on a FAT disk change with the time zone.
 			all[e.path] = countsAsLossIfGone(e.path, was) && now.size != was.Identity.Size
 		}
@@ -295,7 +295,7 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
 	vanished := map[names.Path]bool{}
 	for _, e := range s.found {
-		if !s.joining && isEmptied(e, s.state.here[e.path]) {
+		if isEmptied(e, s.state.here[e.path]) && !s.predatesJoin(e.local) {
 			vanished[e.path] = true
 		}
 	}

@@ -70,6 +70,13 @@ func TestFileThatIsWrittenMovesWithItsDirectory(t *testing.T) {
 		t.Errorf("status = %+v, want one change that is held back", s)
 	}
 	bob.awaitStatus("that ann has changes that wait", func(s share.Synced) bool { return s.Devices[0].Waits })
+	must(t, log.Chmod(0o600))
+	await(t, func() string {
+		if info, err := os.Stat(bob.path("app/log")); err != nil || info.Mode() != 0o600 {
+			return "the mode waits for the content"
+		}
+		return ""
+	})
 	ann.rename("app", "program")
 	awaitFiles(t, with(filler, tree{"program/log": "first", "program/notes": "notes"}), bob)
 	must(t, log.Close())

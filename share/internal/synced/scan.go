@@ -133,7 +133,7 @@ func mayBecomeReadable(p report.Problem) bool {
 
 func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{},
-		ignorable: map[string]bool{}, joining: f.getRecord().Joining}
+		ignorable: map[string]bool{}, joining: f.getRecord().Joining && !f.compared}
 	f.rescan = map[string]bool{}
 	for p := range f.vanished.asked { // they may be back under other names
 		local := f.state.findLocalPath(p)

@@ -1,9 +1,12 @@
 package synced
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/watch"
 )
 
 func TestRestoredFolderIsRecognized(t *testing.T) {
@@ -31,6 +34,21 @@ func TestRestoredFolderIsRecognized(t *testing.T) {
 		}
 		if count.countFile(settled, settled); count.looksRestored() {
 			t.Errorf("%s: the folder looks restored although one file is untouched", c.name)
+		}
+	}
+}
+
+func TestOneStalledScanDelaysNoOther(t *testing.T) {
+	f := &folder{loopFields: loopFields{tree: watch.NewTree(t.TempDir())}}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	f.tree.Run(ctx)
+	for i, c := range []struct{ took, pause time.Duration }{
+		{time.Hour, watch.Interval}, {time.Second, watch.Interval}, {time.Hour, watch.Interval}, {time.Hour, watch.Interval}, {time.Hour, restFactor * time.Hour},
+	} {
+		f.scanTook = c.took
+		if f.scheduleWholeScan(true); time.Until(f.scanAt).Round(watch.Interval) != c.pause {
+			t.Errorf("after scan %d, the next one is in %v, want %v", i+1, time.Until(f.scanAt), c.pause)
 		}
 	}
 }
