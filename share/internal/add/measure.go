@@ -48,7 +48,7 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 	excluded, err := disk.ReadPatterns(a.options.Exclude)
 	return &disk.Walker{
 		Root: root, Hidden: a.options.Hidden, Exclude: excluded,
-		IsTransient: func(local string) bool { return a.options.Watch && isEditorTempFile(local) },
+		IsTransient: func(local string) bool { return a.options.Watch && disk.IsTemporaryName(local) },
 		Skip: func(local string, id disk.Identity, dir bool) bool {
 			return a.isInDataDir(id) || dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local)))
 		},
