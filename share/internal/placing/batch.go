@@ -3,8 +3,8 @@
 // edited stays where it is.
 //
 // It does not decide which files are wanted, and keeps no records of them: packages follow and synced do. Begin with Batch
-// in this file. move.go renames files and sets old ones aside, download.go saves new ones, and old.go deletes old versions
-// after some time.
+// in this file. move.go renames files and sets old ones aside, download.go saves new ones, and thin.go chooses the place of
+// an old version. old.go deletes old versions after some time, and room.go when the disk is nearly full.
 package placing
 
 import (
@@ -37,12 +37,14 @@ type Batch struct {
 	Saved func(*Target, *content.Outboard, catalog.Origin)
 	// Flush is called after a number of files were saved. It calls SyncDirs, and then records them.
 	Flush func(context.Context) error
+	// Prepare is called right before a file is saved, replaced or moved away. After an error the file counts as busy. It may be nil.
+	Prepare func(local string) error
 
 	Targets  []*Target          // the files to save
 	Leaving  map[string]*Source // by path: the files that are replaced or removed
 	Problems report.Problems    // files that could not be updated
 
-	oldDirs map[string]int // date -> highest number in the names of the directories for old versions, as in "2026-12-20 (2)"
+	ownDirs int // highest number in the names of the directories for the user's files, as in "yours (2)"
 	disk    *disk.TreeSync
 	changed map[string]bool // directories whose entries have changed since the last call of SyncDirs
 }
@@ -74,7 +76,7 @@ const changedMax = 16
 
 // Open must be called before the first change. After success, the caller must call Close.
 func (b *Batch) Open() (err error) {
-	b.Leaving, b.changed, b.oldDirs = map[string]*Source{}, map[string]bool{}, map[string]int{}
+	b.Leaving, b.changed = map[string]*Source{}, map[string]bool{}
 	if b.Old.Old == nil {
 		b.Old.Old = map[string]time.Time{}
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -67,16 +66,19 @@ func (b *Batch) MoveLocal(ctx context.Context) error {
 // as edited.
 var ErrBusy = errors.New("it was changed here during the update")
 
-// placeFile moves a complete file to its target. An old file at the target is first moved to the directory for
+// placeFile moves a complete file to its target. An old file at the target is moved to the directory for
 // old versions. The new file gets the permissions of the old one.
 func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) error {
 	var old *disk.Replaced
+	var present *Source
 	if s := b.Leaving[t.Local]; s != nil {
 		if err := b.CheckUnedited(ctx, s); err != nil {
 			return err
 		}
-		if err := b.SetAside(s); err != nil {
+		if isPresent, err := b.prepareToLeave(s); err != nil {
 			return err
+		} else if isPresent {
+			present = s
 		}
 		old = s.replaced
 	}
@@ -87,9 +89,7 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 	if err != nil {
 		return err
 	}
-	if err := disk.RenameNew(b.Root, from, t.Local); errors.Is(err, fs.ErrExist) {
-		return ErrBusy
-	} else if err != nil {
+	if err := b.moveIntoPlace(from, t.Local, present); err != nil {
 		return err
 	}
 	b.changed[path.Dir(from)], b.changed[path.Dir(t.Local)] = true, true
@@ -174,31 +174,90 @@ const ownDir = "yours"
 
 // SetAside moves a file to the directory for old versions, unless an earlier call has done so.
 func (b *Batch) SetAside(s *Source) error {
+	if present, err := b.prepareToLeave(s); !present || err != nil {
+		return err
+	}
+	return b.moveAside(s)
+}
+
+// prepareToLeave reports whether a file is still at its path, and reads its permissions. It returns ErrBusy if the file has
+// changed, or is in use.
+func (b *Batch) prepareToLeave(s *Source) (present bool, err error) {
 	if s.At != s.Path {
-		return nil
+		return false, nil
 	}
 	info, err := b.Root.Lstat(s.Path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the file was deleted here in the meantime
+		return false, nil // the file was deleted here in the meantime
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
-	if disk.IdentityOf(info).Like(s.Found) != s.Found || b.HasWriter(s.Path) {
-		return ErrBusy
+	if disk.IdentityOf(info).Like(s.Found) != s.Found || b.HasWriter(s.Path) || !b.isPrepared(s.Path) {
+		return true, ErrBusy
 	}
-	if s.replaced, err = disk.ReadReplaced(b.Root, s.Path); err != nil {
-		return err
-	}
+	s.replaced, err = disk.ReadReplaced(b.Root, s.Path)
+	return true, err
+}
+
+func (b *Batch) isPrepared(local string) bool { return b.Prepare == nil || b.Prepare(local) == nil }
+
+func (b *Batch) moveAside(s *Source) error {
 	at, err := b.MoveToOld(s.Path, s.Origin != catalog.Written)
 	if err != nil {
 		return err
 	}
-	if info, err = b.Root.Lstat(at); err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) {
+	info, err := b.Root.Lstat(at)
+	if err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) {
 		return errors.Join(ErrBusy, disk.RenameNew(b.Root, at, s.Path)) // the file was edited just before it was moved away, so move it back
 	}
 	s.At = at
 	return err
+}
+
+// moveIntoPlace renames a file to local. s is the file that is there now, or nil.
+func (b *Batch) moveIntoPlace(from, local string, s *Source) error {
+	if s != nil && s.Path == local && disk.CanExchange {
+		if exchanged, err := b.exchangeFiles(from, s); exchanged || err != nil {
+			return err
+		}
+	}
+	if s != nil {
+		if err := b.moveAside(s); err != nil {
+			return err
+		}
+	} else if !b.isPrepared(local) {
+		return ErrBusy
+	}
+	err := disk.RenameNew(b.Root, from, local)
+	if errors.Is(err, fs.ErrExist) {
+		return ErrBusy
+	}
+	return err
+}
+
+// exchangeFiles replaces s in one step, so that programs always find one of the two versions. It returns false if the disk can't do
+// that. The new file first moves to the place for the old version, so that a crash never leaves the old one in the staging directory.
+func (b *Batch) exchangeFiles(from string, s *Source) (exchanged bool, err error) {
+	at, err := b.makeOldPlace(s.Path, s.Origin != catalog.Written)
+	if err != nil {
+		return false, err
+	}
+	if err := osfile.RenameIn(b.Root, from, at); err != nil {
+		return false, disk.NoSpace(err)
+	}
+	if disk.Exchange(b.Root, at, s.Path) != nil {
+		return false, osfile.RenameIn(b.Root, at, from)
+	}
+	info, err := b.Root.Lstat(at)
+	if err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) { // the file was edited just before, so move it back
+		if err = disk.Exchange(b.Root, at, s.Path); err == nil {
+			err = osfile.RenameIn(b.Root, at, from)
+		}
+		return false, errors.Join(ErrBusy, err)
+	}
+	s.At = at
+	return true, err
 }
 
 // HasWriter reports whether a program has a file open for writing, as far as the system reveals it.
@@ -211,40 +270,16 @@ func (b *Batch) HasWriter(local string) bool {
 	return disk.HasWriter(f)
 }
 
-// MoveToOld moves a file to today's directory for old versions, or to ownDir if this program has not written
-// the file. If this directory already has a file with the same path, the file goes to another directory, such
-// as "2026-12-20 (2)".
+// MoveToOld moves a file to today's old versions, or to ownDir if this program has not written the file.
 func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
-	first := b.Now.Format(time.DateOnly)
-	if own {
-		first = ownDir
+	if at, err = b.makeOldPlace(local, own); err != nil {
+		return "", err
 	}
-	if err := b.Root.MkdirAll(disk.OldDir, 0o700); err != nil {
+	if err := osfile.RenameIn(b.Root, local, at); err != nil { // not a hard link, which would follow later edits of the file
 		return "", disk.NoSpace(err)
 	}
-	for {
-		name := disk.Numbered(first, b.oldDirs[first])
-		at = path.Join(disk.OldDir, name, local)
-		err = b.Root.MkdirAll(path.Dir(at), 0o700)
-		if err == nil {
-			if _, err = b.Root.Lstat(at); err == nil {
-				err = fs.ErrExist
-			} else if errors.Is(err, fs.ErrNotExist) {
-				err = osfile.RenameIn(b.Root, local, at) // not a hard link, which would follow later edits of the file
-			}
-		}
-		if err == nil {
-			b.changed[path.Dir(local)], b.changed[path.Dir(at)] = true, true
-			if !own {
-				b.Old.Old[name] = oldVersionTimestamp(b.Old, b.Now)
-			}
-			return at, nil
-		}
-		if !errors.Is(err, fs.ErrExist) && !errors.Is(err, syscall.ENOTDIR) {
-			return "", disk.NoSpace(err)
-		}
-		b.oldDirs[first] = max(b.oldDirs[first], 1) + 1
-	}
+	b.changed[path.Dir(local)] = true
+	return at, nil
 }
 
 // RemoveEmptyDirs removes dir and its parent directories if they have become empty, unless they are wanted.

@@ -1,13 +1,10 @@
 package placing
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -25,7 +22,7 @@ func oldVersionTimestamp(f *catalog.OldVersions, now time.Time) time.Time {
 
 // ExpireOld deletes old versions in the directory root that have been kept for the given time. The argument ran
 // is the time since the last call. f.Clock follows this machine's clock, but advances at most a day for each
-// hour that this program runs, so that a wrong clock does not delete everything.
+// hour that this program runs, so that a wrong clock does not delete everything. It then calls LeaveRoom.
 func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep time.Duration) (err error) {
 	if f.Clock.IsZero() {
 		f.Clock = now
@@ -54,54 +51,8 @@ func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep t
 		old[day] = since
 	}
 	f.Old = old
+	LeaveRoom(f, root)
 	return err
-}
-
-// roomMore is the space that a download needs in addition to the size of its files, for example for directories.
-const roomMore = 4 << 20
-
-// SumTargets returns the total size of the targets.
-func (b *Batch) SumTargets() (size int64) {
-	for _, t := range b.Targets {
-		size += t.Entry.Size
-	}
-	return size
-}
-
-// MakeRoom deletes the oldest old versions if a download of this size needs their space. It deletes none that are younger than
-// ageMin, and nothing if the space would not be enough anyway.
-func (b *Batch) MakeRoom(need int64, ageMin time.Duration) {
-	need += need/64 + roomMore
-	dirs, sizes, free := maps.Clone(b.Old.Old), map[string]int64{}, disk.FreeSpace(b.Root.Name())
-	if free < 0 || free >= need {
-		return
-	}
-	maps.DeleteFunc(dirs, func(_ string, since time.Time) bool { return ageMin > 0 && b.Old.Clock.Sub(since) < ageMin })
-	possible := free
-	for name := range dirs {
-		fs.WalkDir(b.Root.FS(), path.Join(disk.OldDir, name), func(_ string, d fs.DirEntry, err error) error {
-			if err == nil && d.Type().IsRegular() {
-				if info, err := d.Info(); err == nil {
-					sizes[name] += info.Size()
-				}
-			}
-			return nil
-		})
-		possible += sizes[name]
-	}
-	if possible < need {
-		return
-	}
-	oldest := slices.SortedFunc(maps.Keys(dirs), func(a, b string) int { return cmp.Or(dirs[a].Compare(dirs[b]), cmp.Compare(a, b)) })
-	for _, name := range oldest {
-		if free >= need {
-			return
-		}
-		if b.Root.RemoveAll(path.Join(disk.OldDir, name)) == nil {
-			delete(b.Old.Old, name)
-			free += sizes[name]
-		}
-	}
 }
 
 // changedSince reports whether a file in dir was modified more than an hour after the given time. It ignores

@@ -47,7 +47,7 @@ var errUnscanned = report.WithKey(errors.New("it was changed here, or something 
 func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
 		usable: map[names.Path]bool{".": true}, dropped: map[string]bool{}}
-	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState}
+	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
 	gone, wanted := u.findDifferences()
 	var err error
 	if len(gone)+len(wanted) > 0 {
@@ -195,7 +195,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 	if u.state.here[dir].ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
 		local := u.state.findLocalPath(dir)
 		info, err := u.Root.Lstat(local)
-		if usable = err == nil && info.IsDir() && !disk.IsMountPoint(u.makeAbsolute(local)); !usable {
+		if usable = err == nil && info.IsDir() && !u.isMountPoint(local); !usable {
 			u.rescan[local] = false
 		}
 	}
@@ -261,7 +261,7 @@ func (u *update) emptyAndRemoveDir(dir string) error {
 		}
 		excluded, _ := u.rules.Excludes(local, info.IsDir()) // after an error it is not excluded, and stays
 		why := u.unscanned[local].Key
-		staysLocal := excluded || why == report.ProblemKeyOf(names.ErrBadName) || why == describeProblem(local, errSameName).Key
+		staysLocal := excluded || isDatabaseLog(u.Root, local) || why == report.ProblemKeyOf(names.ErrBadName) || why == describeProblem(local, errSameName).Key
 		if !staysLocal && (info.IsDir() || osfile.IsRegular(info)) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
 			return errUnscanned
 		}
@@ -278,6 +278,9 @@ func (u *update) emptyAndRemoveDir(dir string) error {
 // checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
 // unless the file is as the last scan has found it, and no program uses it.
 func (u *update) checkReplaceable(ctx context.Context, local string, was localFile) (*placing.Source, error) {
+	if err := checkReadyToReplace(u.Root, local); err != nil {
+		return nil, err
+	}
 	info, err := u.Root.Lstat(local)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -290,8 +293,6 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was localFi
 		s.Origin = catalog.Users
 	}
 	switch {
-	case isOpenDatabase(u.Root, local) || hasLockFile(u.Root, local) || u.HasWriter(local):
-		return nil, errInUse
 	case !index.IsFile(was.ID) || !osfile.IsRegular(info) || !placing.IsSame(was.Identity, s.Found.Like(was.Identity)):
 		return nil, errUnscanned
 	case was.Identity.Ctime == disk.CtimeUnknown: // it was read right after a change, so its times prove nothing

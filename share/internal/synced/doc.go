@@ -15,6 +15,10 @@
 //	missing.go             gives up content that no device has any more
 //	local.go, names.go     what is on this disk, and under which names
 //	inuse.go               which files must wait, because a program is using them
+//	database.go            the same for the logs of SQLite
+//	growing.go             the same for files whose writer is not visible
+//	mounts.go              leaves out the mounts inside the folder
+//	old.go                 measures the old versions
 //	journal.go             stores the index, in the data directory and in the folder
 //	members.go, addrs.go   the signed changes of the set of devices, and where each was last reached
 //	pull.go, serve.go      the two sides of the protocol, whose lines are in wire.go

@@ -40,6 +40,7 @@ func (u *update) downloadTargets(whole context.Context) error {
 		return nil
 	}
 	size, own := u.SumTargets(), map[string]bool{}
+	u.MakeRoom(size, placing.RecentFor)
 	for t := range u.paths {
 		for local := t.Local; !own[local]; local = path.Dir(local) {
 			own[local] = true

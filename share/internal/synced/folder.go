@@ -48,6 +48,7 @@ type folder struct {
 	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
 
 	loopFields
+	growing growingFiles
 
 	mu        sync.Mutex // guards the fields below; the loop reads state without it
 	record    record
@@ -74,6 +75,7 @@ type loopFields struct {
 	key              catalog.Key // of the folder's files in the catalog
 	verified         bool        // the catalog has all files of the state
 	old              catalog.OldVersions
+	oldMeasureAt     time.Time // when tendOldVersions runs again
 
 	rescan         map[string]bool // the local paths for the next scan; see watch.Tree.Take
 	scanTook       time.Duration   // how long the last scan took
@@ -185,6 +187,7 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 		f.rescan["."], f.verified = false, false
 		return err
 	}
+	defer f.tendOldVersions(root)
 	defer func() { f.deleteOldVersionsIfFull(root, err) }()
 	f.beginRunIfClockJumped()
 	f.expireOld(root)
@@ -303,7 +306,7 @@ func (f *folder) expireOld(root *os.Root) {
 // the user may not have noticed yet that they were replaced.
 func (f *folder) deleteOldVersionsIfFull(root *os.Root, err error) {
 	if errors.Is(err, report.ErrNoSpace) {
-		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.needed+f.inFolder.mark.size, 24*time.Hour)
+		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.needed+f.inFolder.mark.size, placing.RecentFor)
 	}
 }
 

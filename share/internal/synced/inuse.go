@@ -2,25 +2,27 @@ package synced
 
 import (
 	"errors"
-	"io"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // neverSynced are the patterns of files that only make sense on one device: locks and temporary files of programs, and what
 // file managers and other sync programs write.
-var neverSynced = []string{
-	".p2pshare-*", disk.PartialPrefix + "*" + disk.PartialSuffix,
-	"~$*", "~*.tmp", ".~lock.*#", ".*.sw[a-p]", ".#*", ".goutputstream-*", "**/.git/**/*.lock",
-	".DS_Store", "Icon\r", "Thumbs.db", "desktop.ini", ".Trash-*", ".Trashes", ".Spotlight-V100", ".fseventsd",
-	"/$RECYCLE.BIN", "/System Volume Information", "/lost+found", "@eaDir",
+var neverSynced = slices.Concat(disk.TemporaryNames, []string{
+	".p2pshare-*", disk.PartialPrefix + "*" + disk.PartialSuffix, "**/.git/**/*.lock",
+	".DS_Store", "Icon\r", "Thumbs.db", "[Dd]esktop.ini", ".Trash-*", ".Trashes", ".trashed-*", ".Spotlight-V100", ".fseventsd", ".TemporaryItems",
+	"/$RECYCLE.BIN", "/System Volume Information", "/lost+found", "@eaDir", "#recycle",
 	".stfolder", ".stversions", ".syncthing.*.tmp", ".dropbox", ".dropbox.cache",
-}
+})
 
 func parsePatterns(texts []string) (list []disk.Pattern, err error) {
 	for _, text := range texts {
@@ -33,62 +35,118 @@ func parsePatterns(texts []string) (list []disk.Pattern, err error) {
 	return list, nil
 }
 
-// errInUse is the problem of a file that is neither sent nor replaced for now.
-var errInUse = report.WithKey(errors.New("a program is using it"), "entry.in_use", nil)
+// errInUse is the problem of a file that is neither sent nor replaced for now. The errors of newInUseError match it.
+var errInUse = report.WithKey(errors.New("a program is using it; close it there"), "entry.in_use", nil)
 
-// isDatabaseLog reports whether a file is the log of an SQLite database beside it. A log is never synced, because it would damage
-// a database on another device that is not from the same moment.
-func isDatabaseLog(root *os.Root, local string) bool {
-	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
-		if database, ok := strings.CutSuffix(local, suffix); ok {
-			return mayBeDatabase(root, database)
-		}
-	}
-	return false
+// inUseError is errInUse with a more exact cause and remedy.
+type inUseError string
+
+func (e inUseError) Error() string        { return string(e) }
+func (e inUseError) Is(target error) bool { return target == errInUse }
+
+func newInUseError(key, format string, args ...any) error {
+	return report.WithKey(inUseError(fmt.Sprintf(format, args...)), key, nil)
 }
 
-func mayBeDatabase(root *os.Root, local string) bool {
-	const header = "SQLite format 3\x00"
-	f, _, err := openFile(root, local)
+// checkReadyToSend returns an error that matches errInUse if a file may be incomplete now. Call it before and after the file is
+// read. It is safe for concurrent use.
+func (f *folder) checkReadyToSend(root *os.Root, local string) error {
+	if strings.HasPrefix(local, disk.OldDir+"/") {
+		return nil
+	}
+	file, info, err := openFile(root, local)
+	if err != nil {
+		return nil // reading reports the error
+	}
+	defer file.Close()
+	if disk.HasWriter(file) || disk.IsLockedForWriting(file) {
+		// Office programs keep a document open, but write it only while they save it.
+		if lock, _ := findLockFile(root, local); lock == "" || time.Since(info.ModTime()).Abs() < watch.Quiet {
+			return errInUse
+		}
+	}
+	if err := checkDatabaseLogs(root, local); err != nil {
+		return err
+	}
+	return f.growing.checkAtRest(local, lookAtFile(file, info), time.Now())
+}
+
+// lockFileFor is how long a lock file counts although no program is seen to use its document. Some programs close the document
+// after reading it, and others run on another computer. An older lock file is left from a crash.
+const lockFileFor = 24 * time.Hour
+
+// checkReadyToReplace returns an error that matches errInUse if a program would overwrite or damage a new version of a file, or
+// would lose changes. The file need not exist.
+func checkReadyToReplace(root *os.Root, local string) error {
+	if isHeld(root, local) {
+		return errInUse
+	}
+	if err := checkDatabaseLogs(root, local); err != nil {
+		return err
+	}
+	if _, err := root.Lstat(local); err != nil {
+		return nil
+	}
+	if lock, written := findLockFile(root, local); lock != "" && time.Since(written).Abs() < lockFileFor {
+		return newInUseError("entry.lock_file", "it has the lock file %s; close the document, or delete that file if no program has it open", lock)
+	}
+	return nil
+}
+
+// prepareReplacement implements placing.Batch.Prepare. A program may have opened the file during its download.
+func (u *update) prepareReplacement(local string) error {
+	if err := checkReadyToReplace(u.Root, local); err != nil {
+		return err
+	}
+	return removeDatabaseLogs(u.Root, local)
+}
+
+// isHeld reports whether a program is known to have a file open for writing, or to have locked it.
+func isHeld(root *os.Root, local string) bool {
+	file, _, err := openFile(root, local)
 	if err != nil {
 		return false
 	}
-	defer f.Close()
-	start, _ := io.ReadAll(io.LimitReader(f, int64(len(header)))) // after an error the file counts as new, and waits
-	return len(start) == 0 || string(start) == header
+	defer file.Close()
+	return disk.HasWriter(file) || disk.IsLocked(file)
 }
 
-// isOpenDatabase reports whether a file is an SQLite database that is incomplete without its log.
-func isOpenDatabase(root *os.Root, local string) bool {
-	return (hasTransaction(root, local+"-wal") || hasTransaction(root, local+"-journal")) && mayBeDatabase(root, local)
-}
-
-// hasTransaction reports whether SQLite would use a log or journal. In some modes the file stays for ever, and is empty or begins with zeros.
-func hasTransaction(root *os.Root, journal string) bool {
-	f, _, err := openFile(root, journal)
-	if err != nil {
-		return !errors.Is(err, fs.ErrNotExist)
-	}
-	defer f.Close()
-	var first [1]byte
-	_, err = f.Read(first[:])
-	return err != io.EOF && (err != nil || first[0] != 0)
-}
-
-// hasLockFile reports whether a file must not be replaced, because an office program or SQLite has it open, and would overwrite
-// the new version. In the name of its lock file, Word replaces up to two leading characters of a long file name by "~$".
-func hasLockFile(root *os.Root, local string) bool {
+// findLockFile returns the name and the time of the lock file that an office program has made for a document, or "". Word replaces
+// up to two leading characters of a long name by "~$", so its lock file may belong to another document.
+func findLockFile(root *os.Root, local string) (lock string, written time.Time) {
 	dir, name := path.Split(local)
-	runes := []rune(name)
-	for _, lock := range []string{".~lock." + name + "#", "~$" + name, "~$" + string(runes[1:]), "~$" + string(runes[min(2, len(runes)):])} {
-		if _, err := root.Lstat(dir + lock); err == nil {
-			return true
+	for _, lock := range append([]string{".~lock." + name + "#"}, listWordLockNames(name)...) {
+		info, err := root.Lstat(dir + lock)
+		if err == nil && (isHeld(root, local) || !isLockOfHeldDocument(root, path.Dir(local), lock)) {
+			return lock, info.ModTime()
 		}
 	}
-	_, err := root.Lstat(local + "-shm")
-	return err == nil && mayBeDatabase(root, local)
+	return "", time.Time{}
 }
 
-func openFile(root *os.Root, local string) (*os.File, os.FileInfo, error) {
+func listWordLockNames(name string) []string {
+	runes := []rune(name)
+	return []string{"~$" + name, "~$" + string(runes[1:]), "~$" + string(runes[min(2, len(runes)):])}
+}
+
+func isLockOfHeldDocument(root *os.Root, dir, lock string) bool {
+	entries, _ := readNames(root, dir) // after an error, the lock file counts for each document that it may belong to
+	return slices.ContainsFunc(entries, func(name string) bool {
+		return name != lock && slices.Contains(listWordLockNames(name), lock) && isHeld(root, joinPath(dir, name))
+	})
+}
+
+// The system does not report a change through a memory map, or through a hard link in another directory. Only a scan of the whole
+// folder finds it. The pause between these scans is quietScanFactor times as long as a scan, but at least quietScanMin.
+const (
+	quietScanFactor = 1000
+	quietScanMin    = 10 * time.Second
+)
+
+func chooseQuietScanPause(took time.Duration) time.Duration {
+	return min(max(quietScanMin, quietScanFactor*took), watch.Interval)
+}
+
+func openFile(root *os.Root, local string) (*os.File, fs.FileInfo, error) {
 	return disk.OpenShared(func(flag int) (*os.File, error) { return root.OpenFile(local, flag, 0) })
 }

@@ -72,8 +72,8 @@ func TestFilesInUseWait(t *testing.T) {
 	ann.write(tree{"mail.db-wal": "log", ".~lock.letter.odt#": "ann"})
 	ann.write(tree{"mail.db": header + "half written"})
 	bob.write(tree{"letter.odt": "second"})
-	ann.awaitProblem("mail.db", "entry.in_use")
-	ann.awaitProblem("letter.odt", "entry.in_use")
+	ann.awaitProblem("mail.db", "entry.database_log")
+	ann.awaitProblem("letter.odt", "entry.lock_file")
 	files = with(files, tree{"letter.odt": "second"})
 	awaitFiles(t, files, bob)
 	if got := readTree(ann.dir)["letter.odt"]; got != "first" {

@@ -87,9 +87,6 @@ func (f *folder) shareFiles(ctx context.Context, files []catalog.HashedFile) err
 func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID, meter *report.Meter) (catalog.HashedFile, error) {
 	now := disk.IdentityOf(e.info)
 	file := catalog.HashedFile{Path: s.makeAbsolute(e.local), Record: catalog.FileRecord{Identity: now}}
-	if isOpenDatabase(s.root, e.local) {
-		return file, errInUse
-	}
 	if now.Ino != 0 && !now.Settable() {
 		file.Record.ID = moved[now]
 	}
@@ -100,14 +97,10 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		meter.Held(now.Size)
 		return file, nil
 	}
-	file, err := s.hashFile(s.ctx, s.root, e.local, meter)
-	if err == nil && isOpenDatabase(s.root, e.local) {
-		err = errInUse
-	}
-	return file, err
+	return s.hashFile(s.ctx, s.root, e.local, meter)
 }
 
-// hashFile reads a file. It returns errInUse if a program has it open for writing, and ErrModified if it changes meanwhile.
+// hashFile reads a file. It returns errInUse if it may be incomplete, and ErrModified if it changes meanwhile.
 func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, meter *report.Meter) (h catalog.HashedFile, err error) {
 	file, info, err := openFile(root, local)
 	if err != nil {
@@ -115,8 +108,8 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 	}
 	defer file.Close()
 	before, start := disk.IdentityOf(info), time.Now()
-	if disk.HasWriter(file) {
-		return h, errInUse
+	if err := f.checkReadyToSend(root, local); err != nil {
+		return h, err
 	}
 	h.Path, h.Record.Identity = f.makeAbsolute(local), before.SettledInPlace(false, start)
 	if h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, func(n int) { meter.Add(int64(n)) }); err != nil {
@@ -125,5 +118,5 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 	if info, err = file.Stat(); err == nil && disk.IdentityOf(info) != before {
 		err = fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
 	}
-	return h, err
+	return h, cmp.Or(err, f.checkReadyToSend(root, local))
 }

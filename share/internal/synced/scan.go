@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -24,6 +23,7 @@ type scan struct {
 	ctx     context.Context
 	root    *os.Root
 	rules   *disk.Rules
+	mounts  disk.InnerMounts
 	scope   map[string]bool // the local paths to visit, with all that is below them; see watch.Tree.Take
 	parents map[string]bool // their parent directories
 
@@ -98,7 +98,7 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	if every := max(pollEvery, restFactor*f.scanTook); !f.tree.ReportsAll() && (whole || time.Until(f.scanAt) > every) {
 		f.scanAt = time.Now().Add(every)
 	} else if whole {
-		f.scanAt = time.Now().Add(max(every, watch.Interval))
+		f.scanAt = time.Now().Add(max(every, chooseQuietScanPause(f.scanTook)))
 	}
 	return nil
 }

@@ -29,11 +29,10 @@ type place struct {
 
 // Problems of entries that stay on this device.
 var (
-	errLink      = report.WithKey(errors.New("symbolic links are not synced"), "entry.link_stays", nil)
-	errOtherDisk = report.WithKey(errors.New("other disks inside the folder are not synced"), "entry.other_disk", nil)
-	errInHome    = report.WithKey(errors.New("it is a p2pshare data directory"), "data_directory", nil)
-	errNoRules   = report.WithKey(errors.New("it waits until the file "+disk.IgnoreFile+" is up to date"), "entry.no_rules", nil)
-	errSameName  = report.WithKey(errors.New("its name differs from another one only in Unicode spelling"), "entry.same_name", nil)
+	errLink     = report.WithKey(errors.New("symbolic links are not synced"), "entry.link_stays", nil)
+	errInHome   = report.WithKey(errors.New("it is a p2pshare data directory"), "data_directory", nil)
+	errNoRules  = report.WithKey(errors.New("it waits until the file "+disk.IgnoreFile+" is up to date"), "entry.no_rules", nil)
+	errSameName = report.WithKey(errors.New("its name differs from another one only in Unicode spelling"), "entry.same_name", nil)
 )
 
 // walkDir visits those entries of a directory that are in the scope of the scan, or lead to one that is.
@@ -106,7 +105,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	excluded, err := s.rules.Excludes(at.local, isDir)
 	was, wanted := s.state.here[at.path], s.state.Get(at.path)
 	switch {
-	case excluded || !isDir && isDatabaseLog(s.root, at.local):
+	case !isDir && s.visitDatabaseLog(at.local) || excluded:
 		s.kept[at.path] = true
 		return nil
 	case at.unsure && wanted == index.Version{}:
@@ -118,12 +117,13 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		return errLink
 	case !isDir && !osfile.IsRegular(at.info):
 		return fmt.Errorf("it is %s: %w", disk.DescribeMode(at.info.Mode()), report.ErrNotShareable)
-	case isDir && disk.IdentityOf(at.info).Dev != disk.IdentityOf(dir.info).Dev:
-		return errOtherDisk // files could not be renamed between it and the old versions
 	case isDir && node.IsHome(s.makeAbsolute(at.local)):
 		return errInHome
 	case was.ID.IsZero() && !isValidPath(at.path):
 		return fmt.Errorf("its path is too long: %w", names.ErrBadName)
+	}
+	if err := s.checkSameMount(dir, at); err != nil {
+		return err
 	}
 	s.seen[at.path] = true
 	if s.mayHaveChanged(at, was) {

@@ -1,0 +1,143 @@
+package placing
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// The old versions of a file from one day are in the directories "DATE", "DATE (2)" and so on, the oldest first. If there are too
+// many, the first and the newest stay, and of the others those that were current for the longest time.
+const (
+	versionsMax      = 5 // for each file and day
+	largeVersionsMax = 3 // the same for a file that is larger than largeSize
+	largeSize        = 1 << 20
+)
+
+// oldVersion is a file in a directory for old versions.
+type oldVersion struct {
+	dir   string // name of the directory in disk.OldDir
+	local string // path that the file had
+	info  fs.FileInfo
+}
+
+func oldPath(dir, local string) string { return path.Join(disk.OldDir, dir, local) }
+
+// makeOldPlace returns a free path for the old version of local, and creates its directory.
+func (b *Batch) makeOldPlace(local string, own bool) (at string, err error) {
+	var dir string
+	if own {
+		dir, err = b.findFreeOwnDir(local)
+	} else {
+		dir, err = b.thinOutToday(local)
+	}
+	if err == nil {
+		at, err = b.makeOldDirs(dir, local)
+	}
+	if err == nil && !own {
+		b.Old.Old[dir] = oldVersionTimestamp(b.Old, b.Now)
+	}
+	return at, disk.NoSpace(err)
+}
+
+func (b *Batch) makeOldDirs(dir, local string) (at string, err error) {
+	at = oldPath(dir, local)
+	b.changed[path.Dir(at)] = true
+	return at, b.Root.MkdirAll(path.Dir(at), 0o700)
+}
+
+// lookAtOldPlace returns the entry at the place of local in dir, or nil. The place is not usable if a file is where one of its
+// parent directories would be.
+func (b *Batch) lookAtOldPlace(dir, local string) (info fs.FileInfo, usable bool, err error) {
+	if info, err = b.Root.Lstat(oldPath(dir, local)); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+		return info, err == nil, err
+	}
+	for parent := path.Dir(oldPath(dir, local)); parent != disk.OldDir; parent = path.Dir(parent) {
+		if info, err := b.Root.Lstat(parent); err == nil {
+			return nil, info.IsDir(), nil
+		}
+	}
+	return nil, true, nil
+}
+
+// findFreeOwnDir returns the first of the directories "yours", "yours (2)" and so on that has a free place for local.
+func (b *Batch) findFreeOwnDir(local string) (string, error) {
+	for b.ownDirs = max(b.ownDirs, 1); ; b.ownDirs++ {
+		dir := disk.Numbered(ownDir, b.ownDirs)
+		if info, usable, err := b.lookAtOldPlace(dir, local); err != nil || usable && info == nil {
+			return dir, err
+		}
+	}
+}
+
+// thinOutToday deletes those of today's versions of local that the next one makes superfluous, and returns the directory for
+// that one. The remaining versions move up, so that the numbers stay in the order of time.
+func (b *Batch) thinOutToday(local string) (string, error) {
+	next, err := b.Root.Lstat(local)
+	if err != nil {
+		return "", err
+	}
+	dirs, kept, err := b.listVersionsOfToday(local)
+	if err != nil {
+		return "", err
+	}
+	for len(kept) >= versionsMax || len(kept) >= largeVersionsMax && next.Size() > largeSize {
+		i := findShortestLived(kept, next.ModTime())
+		if err := b.Root.Remove(oldPath(kept[i].dir, local)); err != nil {
+			return "", err
+		}
+		kept = slices.Delete(kept, i, i+1)
+	}
+	for i, v := range kept {
+		if v.dir == dirs[i] {
+			continue
+		}
+		at, err := b.makeOldDirs(dirs[i], local)
+		if err == nil {
+			err = osfile.RenameIn(b.Root, oldPath(v.dir, local), at)
+		}
+		if err != nil {
+			return "", err
+		}
+		b.Old.Old[dirs[i]] = oldVersionTimestamp(b.Old, b.Now)
+	}
+	return dirs[len(kept)], nil
+}
+
+// listVersionsOfToday returns the first versionsMax of today's directories that can have a version of local, and the versions in them.
+func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []oldVersion, err error) {
+	for number := 1; len(dirs) < versionsMax; number++ {
+		dir := disk.Numbered(b.Now.Format(time.DateOnly), number)
+		info, usable, err := b.lookAtOldPlace(dir, local)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !usable || info != nil && !osfile.IsRegular(info) {
+			continue
+		}
+		if dirs = append(dirs, dir); info != nil {
+			kept = append(kept, oldVersion{dir, local, info})
+		}
+	}
+	return dirs, kept, nil
+}
+
+// findShortestLived returns the index of the version that its successor followed soonest, but never 0. next is the modification
+// time of the successor of the last one.
+func findShortestLived(kept []oldVersion, next time.Time) (shortest int) {
+	var least time.Duration
+	for i := len(kept) - 1; i > 0; i-- {
+		written := kept[i].info.ModTime()
+		if lived := next.Sub(written).Abs(); shortest == 0 || lived <= least {
+			shortest, least = i, lived
+		}
+		next = written
+	}
+	return shortest
+}

@@ -1,0 +1,182 @@
+package synced
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+)
+
+// SQLite keeps up to three logs beside a database. They are never synced, because they would damage a database that is not from
+// the same moment. Their headers are readable even if the database is encrypted. Source: sqlite.org/fileformat.html.
+const (
+	walSuffix  = "-wal"     // changes that may not be in the database yet
+	shmSuffix  = "-shm"     // an index of the former, which SQLite makes again
+	undoSuffix = "-journal" // the data to undo a transaction
+
+	databaseMagic = "SQLite format 3\x00"
+	pageSizeMin   = 512
+	pageSizeMax   = 65536
+)
+
+// logMagics has the bytes with which each kind of log begins, in both byte orders.
+var logMagics = map[string][]string{
+	walSuffix:  {"\x37\x7f\x06\x82", "\x37\x7f\x06\x83"},
+	shmSuffix:  {"\x18\xe2\x2d\x00", "\x00\x2d\xe2\x18"},
+	undoSuffix: {"\xd9\xd5\x05\xf9"},
+}
+
+// isDatabaseLog reports whether a file is a log of SQLite. Its database may be missing.
+func isDatabaseLog(root *os.Root, local string) bool {
+	database, suffix := splitLogName(local)
+	if suffix == "" {
+		return false
+	}
+	start, _, err := readFileStart(root, local, 4)
+	if slices.Contains(logMagics[suffix], start) {
+		return true
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	header, size, err := readFileStart(root, database, len(databaseMagic))
+	isBlank := strings.Trim(start, "\x00") == ""
+	return err == nil && (size == 0 || header == databaseMagic || isBlank && size%pageSizeMin == 0)
+}
+
+// splitLogName returns the suffix "" if local is not named like a log.
+func splitLogName(local string) (database, suffix string) {
+	if i := strings.LastIndexByte(local, '-'); i > 0 && logMagics[local[i:]] != nil {
+		return local[:i], local[i:]
+	}
+	return local, ""
+}
+
+func readFileStart(root *os.Root, local string, length int) (start string, size int64, err error) {
+	file, info, err := openFile(root, local)
+	if err != nil {
+		return "", 0, err
+	}
+	defer file.Close()
+	data, err := io.ReadAll(io.LimitReader(file, int64(length)))
+	return string(data), info.Size(), err
+}
+
+// visitDatabaseLog is isDatabaseLog for a scan. If the log has changes, it reports that as a problem of the database, which itself
+// may be unchanged.
+func (s *scan) visitDatabaseLog(local string) bool {
+	if !isDatabaseLog(s.root, local) {
+		return false
+	}
+	database, _ := splitLogName(local)
+	excluded, _ := s.rules.Excludes(database, false) // the visit of the database reports the error
+	if _, err := s.root.Lstat(database); err != nil || excluded {
+		return true
+	}
+	if err := checkDatabaseLog(s.root, local); err != nil {
+		s.reportProblem(database, err)
+		s.rescan[local] = false // the system does not report that a program has ended
+	}
+	return true
+}
+
+// checkDatabaseLogs returns an error that matches errInUse if local is a database that is incomplete without its log.
+func checkDatabaseLogs(root *os.Root, local string) error {
+	for _, log := range []string{local + walSuffix, local + undoSuffix} {
+		if _, err := root.Lstat(log); err == nil && isDatabaseLog(root, log) {
+			if err := checkDatabaseLog(root, log); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkDatabaseLog is checkDatabaseLogs for one log. In some modes a log stays for ever, and is empty or begins with zeros.
+func checkDatabaseLog(root *os.Root, log string) error {
+	database, suffix := splitLogName(log)
+	start, _, err := readFileStart(root, log, 1)
+	switch {
+	case suffix == shmSuffix || errors.Is(err, fs.ErrNotExist) || err == nil && (start == "" || start == "\x00"):
+		return nil
+	case isHeld(root, database):
+		return errInUse
+	case suffix == walSuffix && isCheckpointed(root, database):
+		return nil
+	}
+	if _, err := root.Lstat(database); err != nil {
+		return newInUseError("entry.orphaned_log", "%s is left from another database, and would damage this one; move it away", path.Base(log))
+	}
+	return newInUseError("entry.database_log", "some of its changes are in %s; open the database with its program, and close it", path.Base(log))
+}
+
+// isCheckpointed reports whether a database has all that was committed to its write-ahead log. If in doubt, it returns false.
+func isCheckpointed(root *os.Root, database string) bool {
+	log, _, err := openFile(root, database+walSuffix)
+	if err != nil {
+		return false
+	}
+	defer log.Close()
+	pageSize, pages, ok := listCommittedPages(log)
+	if !ok || len(pages) == 0 {
+		return ok
+	}
+	file, _, err := openFile(root, database)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	logged, stored := make([]byte, pageSize), make([]byte, pageSize)
+	for number, offset := range pages {
+		_, errLogged := log.ReadAt(logged, offset)
+		_, errStored := file.ReadAt(stored, (number-1)*pageSize)
+		if errLogged != nil || errStored != nil || !bytes.Equal(logged, stored) {
+			return false
+		}
+	}
+	return true
+}
+
+// listCommittedPages returns the offset of the last committed version of each page in a write-ahead log, by the number of the page.
+// It does not verify checksums, so a torn frame counts as a change.
+func listCommittedPages(log io.ReaderAt) (pageSize int64, pages map[int64]int64, ok bool) {
+	var header [32]byte // magic, version, page size, sequence number, salt (8 bytes), checksum
+	var frame [24]byte  // page number, number of pages in the database if this frame commits, salt, checksum
+	_, err := log.ReadAt(header[:], 0)
+	pageSize = int64(binary.BigEndian.Uint32(header[8:]))
+	if err != nil || !slices.Contains(logMagics[walSuffix], string(header[:4])) || pageSize < pageSizeMin || pageSize > pageSizeMax {
+		return 0, nil, false
+	}
+	pages, pending, count := map[int64]int64{}, map[int64]int64{}, int64(0)
+	for offset := int64(len(header)); ; offset += int64(len(frame)) + pageSize {
+		if _, err := log.ReadAt(frame[:], offset); err != nil || !bytes.Equal(frame[8:16], header[16:24]) {
+			maps.DeleteFunc(pages, func(number, _ int64) bool { return number > count })
+			return pageSize, pages, err == nil || err == io.EOF
+		}
+		pending[int64(binary.BigEndian.Uint32(frame[:]))] = offset + int64(len(frame))
+		if commits := int64(binary.BigEndian.Uint32(frame[4:])); commits > 0 {
+			maps.Copy(pages, pending)
+			pending, count = map[int64]int64{}, commits
+		}
+	}
+}
+
+// removeDatabaseLogs removes the logs of a database that has passed checkDatabaseLogs. Otherwise SQLite would write the pages of a
+// checkpointed log into the next version of the database. A file with other data than a log's stays.
+func removeDatabaseLogs(root *os.Root, local string) error {
+	for _, suffix := range []string{walSuffix, shmSuffix} {
+		start, size, err := readFileStart(root, local+suffix, 4)
+		if slices.Contains(logMagics[suffix], start) || err == nil && size == 0 && isDatabaseLog(root, local+suffix) {
+			if err := root.Remove(local + suffix); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package synced
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// The system does not reveal every writer, and some programs close a file after each part. Such a file waits until it is at rest.
+const (
+	// restFor is how long a file must be unchanged.
+	restFor = 10 * time.Second
+	// growthMin is the growth between two looks that shows that a file is being copied, and not edited.
+	growthMin = 256 << 10
+	// editsWaitMax is how long a file waits that keeps changing without growing that much, such as a log.
+	editsWaitMax = time.Minute
+)
+
+var errGrowing = newInUseError("entry.growing", "a program may still be writing it; it is sent when it has not changed for %d seconds", restFor/time.Second)
+
+// look is what one look at a file shows.
+type look struct {
+	identity disk.Identity
+	space    int64     // on the disk; some programs set the final size first
+	written  time.Time // the modification time, or the time of creation if that is later
+	hidden   bool      // see disk.HidesWriters
+}
+
+func lookAtFile(file *os.File, info fs.FileInfo) look {
+	l := look{disk.IdentityOf(info), disk.Allocated(info), info.ModTime(), disk.HidesWriters(file)}
+	if !l.hidden {
+		return l
+	}
+	if born, ok := disk.BirthTime(file.Name(), info); ok && born.After(l.written) { // a copy may have the time of its original from the start
+		l.written = born
+	}
+	return l
+}
+
+// growingFiles remembers the files that have changed lately. The zero value is ready, and it is safe for concurrent use.
+type growingFiles struct {
+	mu     sync.Mutex
+	files  map[string]growth // guarded by mu: by local path
+	purged time.Time         // guarded by mu: when old entries were last removed
+}
+
+type growth struct {
+	last    look
+	looked  time.Time // time of the last look
+	changed time.Time // time of the first look that showed this version
+	waits   bool      // this version must come to rest
+
+	base   int64 // the space of the file at baseAt
+	baseAt time.Time
+}
+
+// checkAtRest returns errGrowing if a file may be incomplete.
+func (g *growingFiles) checkAtRest(local string, l look, now time.Time) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.purgeOldEntries(now)
+	was, known := g.files[local]
+	if !known && (now.Sub(l.written) >= restFor || !l.hidden && l.space < growthMin) {
+		return nil
+	}
+	is := was.advance(l, now)
+	g.files[local] = is
+	if is.waits && now.Sub(is.changed) < restFor {
+		return errGrowing
+	}
+	return nil
+}
+
+// advance returns the state after another look.
+func (g growth) advance(l look, now time.Time) growth {
+	if g.looked = now; l.identity == g.last.identity {
+		return g
+	}
+	continues := now.Sub(g.changed) < restFor
+	grows := continues && l.space-g.base >= growthMin && (l.hidden || l.identity.Ino == g.last.identity.Ino)
+	overdue := continues && !grows && now.Sub(g.baseAt) >= editsWaitMax
+	if g.waits = !overdue && (grows || l.hidden || continues && g.waits); !continues || grows || !g.waits {
+		g.base, g.baseAt = l.space, now
+	}
+	g.last, g.changed = l, now
+	return g
+}
+
+func (g *growingFiles) purgeOldEntries(now time.Time) {
+	if g.files == nil {
+		g.files = map[string]growth{}
+	}
+	if now.Sub(g.purged) >= retryMax {
+		g.purged = now
+		maps.DeleteFunc(g.files, func(_ string, was growth) bool { return now.Sub(was.looked) >= time.Hour })
+	}
+}

@@ -1,0 +1,43 @@
+package synced
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+func TestGrowingFilesWait(t *testing.T) {
+	const mib = 1 << 20
+	type step struct {
+		second, size int64
+		waits        bool
+	}
+	var log []step
+	for second := int64(0); second <= 65; second += 5 {
+		log = append(log, step{second, 100 + second, second != 60})
+	}
+	for name, tt := range map[string]struct {
+		hidden bool
+		steps  []step
+	}{
+		"another user copies slowly": {true, []step{{0, mib, true}, {8, mib, true}, {9, 2 * mib, true}, {18, 2 * mib, true}, {19, 2 * mib, false}}},
+		"another user writes a log":  {true, log},
+		"a mailbox gets small mails": {false, []step{{0, mib, false}, {3, mib + 100, false}, {6, mib + 200, false}}},
+		"a copy is closed each time": {false, []step{{0, mib, false}, {3, 2 * mib, true}, {6, 2*mib + 1, true}, {16, 2*mib + 1, false}}},
+	} {
+		var g growingFiles
+		start := time.Now()
+		for _, s := range tt.steps {
+			now := start.Add(time.Duration(s.second) * time.Second)
+			err := g.checkAtRest("file", look{disk.Identity{Size: s.size}, s.size, now, tt.hidden}, now)
+			if errors.Is(err, errInUse) != s.waits {
+				t.Errorf("%s: at second %d the error is %v, want it to wait: %t", name, s.second, err, s.waits)
+			}
+		}
+		if err := g.checkAtRest("old", look{written: start.Add(-time.Hour), hidden: tt.hidden}, start); err != nil {
+			t.Errorf("a file from an hour ago: %v, want it to be sent at once", err)
+		}
+	}
+}
