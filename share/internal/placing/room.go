@@ -39,7 +39,6 @@ func (b *Batch) MakeRoom(need int64, ageMin time.Duration) {
 	if free < 0 || lack <= 0 {
 		return
 	}
-	lack -= b.sumStaged()
 	if dispensable := b.listDispensable(b.listExpiring(), ageMin); sumSizes(dispensable) >= lack {
 		b.deleteVersions(dispensable, lack)
 	}
@@ -82,20 +81,6 @@ func walkOld(root *os.Root, dir string, visit func(oldVersion)) {
 		}
 		return nil
 	})
-}
-
-// sumStaged returns the space that an interrupted download of the targets has taken already.
-func (b *Batch) sumStaged() (size int64) {
-	wanted := map[string]bool{}
-	for _, t := range b.Targets {
-		wanted[stagedName(t)] = true
-	}
-	walkOld(b.Root, stagingDir, func(v oldVersion) {
-		if name, _, _ := strings.Cut(strings.TrimPrefix(v.local, disk.PartialPrefix), "."); wanted[name] {
-			size += disk.Allocated(v.info)
-		}
-	})
-	return size
 }
 
 // listExpiring returns the old versions that are not the user's own files, by their day and number.

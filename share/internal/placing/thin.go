@@ -69,7 +69,7 @@ func (b *Batch) lookAtOldPlace(dir, local string) (info fs.FileInfo, usable bool
 // findFreeOwnDir returns the first of the directories "yours", "yours (2)" and so on that has a free place for local.
 func (b *Batch) findFreeOwnDir(local string) (string, error) {
 	for b.ownDirs = max(b.ownDirs, 1); ; b.ownDirs++ {
-		dir := disk.Numbered(ownDir, b.ownDirs)
+		dir := disk.Numbered(OwnDir, b.ownDirs)
 		if info, usable, err := b.lookAtOldPlace(dir, local); err != nil || usable && info == nil {
 			return dir, err
 		}

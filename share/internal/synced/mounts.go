@@ -63,6 +63,5 @@ func (s *scan) hasLostAllEntries(dir names.Path) bool {
 
 // isMountPoint reports whether a directory is on another mount than the folder, or should be.
 func (f *folder) isMountPoint(local string) bool {
-	why, has := f.unscanned[local]
-	return has && (why == describeProblem(local, errOtherDisk) || why == describeProblem(local, errUnmounted)) || disk.IsMountPoint(f.makeAbsolute(local))
+	return hasCause(f.unscanned[local], errOtherDisk, errUnmounted) || disk.IsMountPoint(f.makeAbsolute(local))
 }
