@@ -182,7 +182,7 @@ func (u *update) dropTooLarge() {
 			more -= u.CountStagedBytes(t)
 		}
 		if needed+more+spare > free && triesRoom {
-			u.MakeRoom(needed+more+spare, roomAgeMin)
+			u.MakeRoom(needed+more+spare, placing.RecentFor)
 			free = disk.FreeSpace(u.dir)
 			triesRoom = needed+more+spare <= free
 		}

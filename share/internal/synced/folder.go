@@ -35,8 +35,6 @@ const (
 	deletionsFor = 90 * 24 * time.Hour
 	// jumpMin is the smallest jump of the clock that begins a new run. A virtual machine may have been set back to a snapshot.
 	jumpMin = time.Minute
-	// roomAgeMin is the age from which old versions give way to new files. Before, the user may not have noticed that they were replaced.
-	roomAgeMin = 24 * time.Hour
 )
 
 // errInterrupted ends an update that the next one repeats at once.
@@ -53,7 +51,8 @@ type folder struct {
 	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
 
 	loopFields
-	kept keptFiles
+	growing growingFiles
+	kept    keptFiles
 
 	mu        sync.Mutex // guards the fields below; the loop reads state without it
 	record    record
@@ -81,6 +80,7 @@ type loopFields struct {
 	key              catalog.Key // of the folder's files in the catalog
 	verified         bool        // the catalog has all files of the state
 	old              catalog.OldVersions
+	oldMeasureAt     time.Time // when tendOldVersions runs again
 
 	modes modeProbe
 
@@ -214,6 +214,7 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 		f.downloads.stop()
 		return err
 	}
+	defer f.tendOldVersions(root)
 	defer func() { f.deleteOldVersionsIfFull(root, err) }()
 	f.beginRunIfClockJumped()
 	f.expireOld(root)
@@ -342,7 +343,7 @@ func (f *folder) expireOld(root *os.Root) {
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.
 func (f *folder) deleteOldVersionsIfFull(root *os.Root, err error) {
 	if errors.Is(err, report.ErrNoSpace) {
-		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.inFolder.mark.size, roomAgeMin)
+		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.inFolder.mark.size, placing.RecentFor)
 	}
 }
 

@@ -47,7 +47,7 @@ func hasCause(p report.Problem, causes ...error) bool {
 // holdsBackChange reports whether a problem of a scan keeps content of the user from the other devices. The other problems are
 // about things that are never synced.
 func holdsBackChange(p report.Problem) bool {
-	return !p.Pattern && !hasCause(p, errLink, errOtherDisk, errInHome, report.ErrNotShareable)
+	return !p.Pattern && !hasCause(p, errLink, errOtherDisk, errSubvolume, errInHome, report.ErrNotShareable)
 }
 
 // waitReason is the error of a folder that waits because of one file, or of several such as this one.

@@ -90,9 +90,6 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		return file, err
 	}
 	file := catalog.HashedFile{Path: s.makeAbsolute(e.local), Record: catalog.FileRecord{Identity: now}}
-	if isOpenDatabase(s.root, e.local) {
-		return file, errInUse
-	}
 	if now.Ino != 0 && !now.Settable() {
 		file.Record.ID = moved[now]
 	}
@@ -103,10 +100,13 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		return file, nil
 	}
 	if now.Size > quickFileBytes || s.read.files >= quickFiles || s.read.bytes+now.Size > quickBytes {
+		if err := s.checkReadyToSend(s.root, e.local); err != nil {
+			return file, err
+		}
 		s.readings.add(e.local, now)
 		return file, errReading
 	}
-	file, err := s.hashUnlessInUse(s.ctx, s.root, e.local, report.NewMeter(nil, report.PhaseHashing))
+	file, err := s.hashFile(s.ctx, s.root, e.local, report.NewMeter(nil, report.PhaseHashing))
 	if err != nil {
 		return file, err
 	}
@@ -117,15 +117,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 	return file, nil
 }
 
-func (f *folder) hashUnlessInUse(ctx context.Context, root *os.Root, local string, meter *report.Meter) (catalog.HashedFile, error) {
-	file, err := f.hashFile(ctx, root, local, meter)
-	if err == nil && isOpenDatabase(root, local) {
-		err = errInUse
-	}
-	return file, err
-}
-
-// hashFile reads a file. It returns errInUse if a program has it open for writing, and ErrModified if it changes meanwhile.
+// hashFile reads a file. It returns errInUse if it may be incomplete, and ErrModified if it changes meanwhile.
 func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, meter *report.Meter) (h catalog.HashedFile, err error) {
 	file, info, err := openFile(root, local)
 	if err != nil {
@@ -133,8 +125,8 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 	}
 	defer file.Close()
 	before, start := disk.IdentityOf(info), time.Now()
-	if disk.HasWriter(file) {
-		return h, errInUse
+	if err := f.checkReadyToSend(root, local); err != nil {
+		return h, err
 	}
 	h.Path, h.Record.Identity = f.makeAbsolute(local), before.SettledInPlace(false, start)
 	if h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, func(n int) { meter.Add(int64(n)) }); err != nil {
@@ -143,5 +135,5 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 	if info, err = file.Stat(); err == nil && disk.IdentityOf(info) != before {
 		err = fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
 	}
-	return h, err
+	return h, cmp.Or(err, f.checkReadyToSend(root, local))
 }

@@ -142,7 +142,7 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*reading)
 		if !r.has(one.local) {
 			err = report.ErrModified
 		} else if err == nil {
-			file, err = f.hashUnlessInUse(ctx, root, one.local, meter)
+			file, err = f.hashFile(ctx, root, one.local, meter)
 		}
 		if one.file, one.err = file, err; err == nil && isRecent(one.found) { // no scan reads these fields before done is set
 			recent = append(recent, one.local)

@@ -241,7 +241,7 @@ func (u *update) staysExcluded(from, to string) bool {
 	}
 	after := u.rules.AfterRename(from, to)
 	return fs.WalkDir(u.Root.FS(), from, func(local string, d fs.DirEntry, err error) error {
-		if err != nil || hasCause(u.unscanned[local], errOtherDisk, errInHome) {
+		if err != nil || hasCause(u.unscanned[local], errOtherDisk, errSubvolume, errUnmounted, errInHome) {
 			return errLater
 		}
 		before, err1 := u.rules.Excludes(local, d.IsDir())
