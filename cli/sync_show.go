@@ -142,6 +142,9 @@ func (a *app) attentionLines(d *control.SyncedDir) (lines []string) {
 	if more := d.ProblemCount - int64(len(d.Problems)); more > 0 {
 		add("not synced: %d more", more)
 	}
+	for _, file := range d.SetAside {
+		add("set aside: %s, because %s; if no file is missing, delete it", a.tildePathText(file.Path), share.Escape(file.Why))
+	}
 	if d.AlsoSyncedBy != "" {
 		add("warning: %s also syncs this folder; let only one program do that", d.AlsoSyncedBy)
 	}

@@ -87,6 +87,10 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 // resolveLinks resolves the symbolic links in the path of a directory, which may not exist yet. So the same
 // directory can't be followed twice under different paths.
 func resolveLinks(dir string) string {
+	const bytesMax = 8 << 10 // the time grows with the square of the length
+	if len(dir) > bytesMax {
+		return dir
+	}
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		return real
 	}

@@ -42,7 +42,8 @@ var (
 )
 
 // Sync begins to sync the directory at the absolute path dir, unless it is synced already. The field Code of the result lets one
-// more device join with JoinSync. While Run runs, a change on any device then reaches all others.
+// more device join with JoinSync. While Run runs, a change on any device then reaches all others. If a synced folder was moved
+// to dir, it continues there with its devices.
 //
 // Nothing is destroyed. If two devices have edited a file, both versions stay, one of them as a conflict copy. Files that another
 // device replaces or deletes are moved to dir/.p2pshare-old, and stay there for the time Config.KeepOld. If more than half of
@@ -135,7 +136,7 @@ func (l *Library) awaitUpdateEnd(ctx context.Context, dir string, phase report.P
 func (l *Library) Syncing() []Synced { return l.syncer.List() }
 
 // UnloadedSyncs returns the files in the data directory that record a synced folder but can't be loaded, each with the
-// reason. These folders are not synced, and Syncing does not list them.
+// reason. These folders are not synced, and Syncing lists them as waiting.
 func (l *Library) UnloadedSyncs() map[string]error { return l.syncer.Unloaded() }
 
 // DescribeSync returns the synced folder dir, or ErrNotSynced.

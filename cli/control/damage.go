@@ -53,7 +53,7 @@ func setAsideDamagedLists(home string) {
 
 // findDamage returns a finding for each damaged file in the data directory. It asks no other peer.
 func (s *Server) findDamage() []Finding {
-	findings := slices.Concat(s.examineTrustBook(), findSetAsideFiles(s.cfg.Home), findMissingNotes(s.cfg.Home), s.findUnloadedSyncs())
+	findings := slices.Concat(s.examineTrustBook(), findSetAsideFiles(s.cfg.Home), findMissingNotes(s.cfg.Home), s.findUnloadedSyncs(), s.findSetAsideSyncFiles())
 	if s.cfg.Sealed == nil {
 		return findings
 	}
@@ -116,6 +116,18 @@ func (s *Server) findUnloadedSyncs() (findings []Finding) {
 		findings = append(findings, Finding{Check: "damage", Subject: name, State: Fail, Key: "doctor.sync_record", Values: share.Values{"path": at},
 			Message: "a folder is no longer synced, because " + name + " is damaged or unreadable (" + fault.OneLine(reasons[at].Error()) + ")",
 			Remedy:  "join the folder again with a new code from another device; or restore " + share.Escape(at) + " from a backup and restart the daemon; or delete that file"})
+	}
+	return findings
+}
+
+// findSetAsideSyncFiles reports the records and journals without which synced folders have continued.
+func (s *Server) findSetAsideSyncFiles() (findings []Finding) {
+	for _, f := range s.cfg.Library.Syncing() {
+		for _, file := range f.SetAside {
+			findings = append(findings, Finding{Check: "damage", Subject: share.Escape(f.Dir), State: Warn, Key: "doctor.sync_set_aside", Values: share.Values{"path": file.Path},
+				Message: "a file about the synced folder " + share.Escape(f.Dir) + " was replaced, because " + share.Escape(file.Why),
+				Remedy:  "if no file is missing in the folder, delete " + share.Escape(file.Path)})
+		}
 	}
 	return findings
 }

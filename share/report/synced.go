@@ -44,12 +44,20 @@ type Synced struct {
 	Exclude []string       `json:"exclude,omitempty"` // patterns of the files that this device leaves out
 	// another program that also syncs the folder, such as Dropbox; left out: none was found
 	AlsoSyncedBy string `json:"also_synced_by,omitempty"`
+	// p2pshare's own files about this folder that could not be used, and were replaced; each is listed until the user deletes it
+	SetAside []SetAsideFile `json:"set_aside,omitempty"`
 
 	Code    string    `json:"code,omitempty"`   // the newest code with which a device can join; left out: there is none
 	Expires time.Time `json:"expires,omitzero"` // when that code expires
 
 	Problems     []Problem `json:"problems"`                // the first files that are not synced, sorted by path
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all such files
+}
+
+// SetAsideFile is a record or journal of a synced folder that was damaged, or that only a newer version can read.
+type SetAsideFile struct {
+	Path string `json:"path"` // absolute path that it has now
+	Why  string `json:"why"`  // reason why it could not be used
 }
 
 // SyncedDevice is another device that has a synced folder.

@@ -21,6 +21,19 @@ func (c *Catalog) OpenSynced(dir string, self peer.ID) (Key, error) {
 	return c.insertRecord(Record{Stage: StageSynced, Kept: true, Share: report.Share{Path: dir, Kind: names.KindDir, Scope: report.Scope{To: self}}})
 }
 
+// ListSynced returns the directories for which OpenSynced has created keys. It stops at a record that can't be read.
+func (c *Catalog) ListSynced() (dirs []string) {
+	for r, err := range shares.iterateRecords(c.db, nil, nil, false) {
+		if err != nil {
+			break
+		}
+		if r.Stage == StageSynced {
+			dirs = append(dirs, r.Path)
+		}
+	}
+	return dirs
+}
+
 // ChangeSynced records the changed files of a synced folder, and deletes the records of the paths in gone. It returns
 // ErrOutboardGone like PutFiles.
 func (c *Catalog) ChangeSynced(key Key, changed []HashedFile, gone []string) error {

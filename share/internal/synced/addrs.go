@@ -14,6 +14,7 @@ import (
 type contact struct {
 	Addrs []string  `json:"addrs,omitempty"`
 	Seen  time.Time `json:"seen,omitzero"`
+	Can   []string  `json:"can,omitempty"` // see abilities
 }
 
 func (c contact) toAddrInfo(p peer.ID) peer.AddrInfo {

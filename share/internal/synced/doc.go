@@ -8,6 +8,7 @@
 // Begin with folder.updateOnce in folder.go, which calls the other steps.
 //
 //	syncer.go, join.go     the list of folders; how a device begins, joins and leaves
+//	moved.go, damage.go    how a folder continues at another path, or after a damage of its stored data
 //	scan.go, walk.go       finds the user's changes
 //	read.go, enter.go      hashes the files that were found, and enters the changes into the index
 //	question.go            holds them back if most files have vanished
@@ -18,6 +19,8 @@
 //	journal.go             stores the index, in the data directory and in the folder
 //	members.go, addrs.go   the signed changes of the set of devices, and where each was last reached
 //	pull.go, serve.go      the two sides of the protocol, whose lines are in wire.go
+//	abilities.go           what devices of other releases can do; unknown.go passes on their fields
+//	runs.go                limits how fast a device may enlarge the sets of stamps
 //	status.go              what the user sees
 //
 // The protocol carries only the index; cli/manual/protocols-sync.md describes it. Files are downloaded by /p2pshare/data/1 like

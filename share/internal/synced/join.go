@@ -28,6 +28,8 @@ const (
 	joinTries = 3
 	// leaveMax is how long a device that stops tries to tell the others.
 	leaveMax = 3 * time.Second
+	// dirBytesMax is the length of a folder's path. The time for checking a path grows with the square of its length.
+	dirBytesMax = 4096
 )
 
 // refusal is an error that matches report.ErrRefused.
@@ -41,8 +43,10 @@ func newRefusal(key, format string, args ...any) error {
 }
 
 // CheckApart returns ErrRefused if dir is a synced folder, contains one, or is in one.
-func (s *Syncer) CheckApart(dir string) error {
-	if f := s.findFolder(func(f *folder) bool { return disk.IsWithin(dir, f.dir) || disk.IsWithin(f.dir, dir) }); f != nil {
+func (s *Syncer) CheckApart(dir string) error { return s.checkApartExcept(dir, nil) }
+
+func (s *Syncer) checkApartExcept(dir string, except *folder) error {
+	if f := s.findFolder(func(f *folder) bool { return f != except && (disk.IsWithin(dir, f.dir) || disk.IsWithin(f.dir, dir)) }); f != nil {
 		return newRefusal("sync.nested", "%s and %s, which is synced already, can't contain each other", names.Escape(dir), names.Escape(f.dir))
 	}
 	return nil
@@ -52,6 +56,9 @@ func (s *Syncer) CheckApart(dir string) error {
 func (s *Syncer) CheckNew(dir string, exclude []string) error {
 	if !filepath.IsAbs(dir) {
 		return newRefusal("relative_path", "%s: not an absolute path", names.Escape(dir))
+	}
+	if len(dir) > dirBytesMax {
+		return newRefusal("sync.path_too_long", "%s: the path has more than %d bytes", names.EscapeCut(dir, names.WhatShownMax), dirBytesMax)
 	}
 	for f, err := range s.Catalog.Followed() {
 		if err != nil {
@@ -74,20 +81,30 @@ func (s *Syncer) CheckNew(dir string, exclude []string) error {
 	if _, err := parsePatterns(exclude); err != nil {
 		return newRefusal("sync.bad_pattern", "exclude %v", err)
 	}
-	return errors.Join(s.CheckApart(dir), s.Mounts.Check(dir))
+	return errors.Join(s.checkApartExcept(dir, s.findMovedTo(dir)), s.Mounts.Check(dir))
 }
 
-// Begin makes the directory dir a synced folder with this device alone. It does nothing if dir is synced already.
+// Begin makes the directory dir a synced folder with this device alone. It does nothing if dir is synced already. If a synced
+// folder was moved to dir, that folder continues there.
 func (s *Syncer) Begin(dir string, exclude []string) error {
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	if f, err := s.findByDir(dir); err == nil {
 		return f.checkSamePatterns(exclude)
+	} else if !errors.Is(err, report.ErrNotSynced) {
+		return err
 	}
 	if err := s.CheckNew(dir, exclude); err != nil {
 		return err
 	}
 	if _, err := os.Stat(dir); err != nil {
+		return err
+	}
+	if f := s.findMovedTo(dir); f != nil {
+		err := f.checkSamePatterns(exclude)
+		if err == nil {
+			_, err = s.moveFolder(f, dir)
+		}
 		return err
 	}
 	name, err := names.ParseName(filepath.Base(dir))
@@ -130,27 +147,46 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 		return err
 	}
 	switch now := f.describeFolder(); {
-	case now.Err == errRemovedHere:
+	case now.Err == errStoredByLater || errors.Is(now.Err, report.ErrRefused) && f.isRemoved():
 		return now.Err
 	case len(now.Devices)+1 >= devicesMax:
 		return newRefusal("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), devicesMax)
 	default:
+		if err := f.checkRoomForDevice(); err != nil {
+			return err
+		}
 		_, err = s.Offers.Make(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, nil, true)
 	}
 	s.changed.Ring()
 	return err
 }
 
+// isRemoved reports whether this device is no member, by its own knowledge or by that of another device.
+func (f *folder) isRemoved() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	removed := !f.members.includesDevice(f.syncer.Node.ID())
+	for _, d := range f.devices {
+		removed = removed || d.refusal == errRemoved
+	}
+	return removed
+}
+
 // Join accepts an invitation whose code this peer has proved, and returns the path of the folder. If dir is empty, it is a new
-// directory in parent. A device that has the folder already, because it was removed, keeps its path.
+// directory in parent. A device that has the folder already, for example because it was removed, keeps its path, unless the
+// folder is no longer there.
 func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string) (_ string, err error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	known := members{folder: o.Sync.ID}
 	f := s.findFolder(func(f *folder) bool { return f.id == o.Sync.ID })
+	dir, exclude = s.recallUnloaded(o.Sync.ID, dir, exclude)
+	moves := f != nil && dir != "" && dir != f.dir
 	switch {
-	case f != nil && dir != "" && dir != f.dir:
-		return "", newRefusal("sync.twice", "this device syncs that folder already, as %s", names.Escape(f.dir))
+	case moves && !f.hasLeftFor(dir):
+		return "", newRefusal("sync.twice", "this device syncs that folder already, as %s; to have it elsewhere, move it there, and run p2pshare sync with its new path", names.Escape(f.dir))
+	case moves:
+		known, err = f.getMembers(), cmp.Or(s.CheckNew(dir, exclude), f.checkSamePatterns(exclude))
 	case f != nil:
 		dir, known, err = f.dir, f.getMembers(), f.checkSamePatterns(exclude)
 	case dir == "":
@@ -165,7 +201,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 	if err != nil {
 		return "", err
 	}
-	if f == nil && disk.IsGone(dir) {
+	if (f == nil || moves) && disk.IsGone(dir) {
 		if err := os.MkdirAll(dir, 0o777); err != nil {
 			return "", err
 		}
@@ -183,6 +219,11 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return "", err
 	}
+	if moves {
+		if f, err = s.moveFolder(f, dir); err != nil {
+			return "", err
+		}
+	}
 	if f != nil {
 		f.signalDeviceSeen(o.From, "")
 		return dir, f.rejoinFolder(o.From, known)
@@ -198,17 +239,23 @@ func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (
 	}
 	defer closeConn()
 	var answer message
-	if err = c.writeMessage(summary{Op: opHello, Offer: o.ID, Name: s.name}, known, index.News{}); err == nil {
+	if err = c.writeMessage(summary{Op: opHello, Offer: o.ID, Name: s.name, Can: abilities}, known, index.News{}); err == nil {
 		answer, err = c.readMessage(0)
 	}
 	if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) {
 		return known, newRefusal("code.used", "the code is no longer valid")
 	}
+	if errors.Is(err, errOutdatedHere) {
+		return known, errNeedsUpdate
+	}
 	if err != nil {
 		return known, err
 	}
-	more, err := known.addChanges(answer.members...)
-	if err != nil || !more.includesDevice(s.Node.ID()) || !more.includesDevice(o.From) {
+	more, _ := known.addChanges(answer.members...) // the result is checked instead
+	if more.unclear[s.Node.ID()].Add != "" || !hasAll(abilities, answer.Needs) {
+		return known, errNeedsUpdate
+	}
+	if !more.includesDevice(s.Node.ID()) || !more.includesDevice(o.From) {
 		return known, &report.CorruptError{Peer: o.From, Reason: "it has not added this device to the folder"}
 	}
 	return more, nil
@@ -246,10 +293,27 @@ func (s *Syncer) Remove(ctx context.Context, dir, which string) (report.SyncedDe
 	case len(found) == 0:
 		return report.SyncedDevice{}, fmt.Errorf("%s has no device \"%s\"; it has %s: %w", names.Escape(dir), names.EscapeCut(which, names.WhatShownMax), listed, report.ErrNotFound)
 	case len(found) > 1:
-		return report.SyncedDevice{}, names.BadWho(fmt.Errorf("%d devices are called \"%s\": name one by its ID: %s", len(found), found[0].Name, listed))
+		return report.SyncedDevice{}, names.BadWho(fmt.Errorf("%d devices are called \"%s\": name one by its ID: %s", len(found), found[0].Name, tellApart(found)))
 	}
 	f.endInvitations(ctx)
-	return found[0], f.commitMemberChange(f.getMembers().newRemovalChange(found[0].Peer))
+	return found[0], f.commitMemberChange(f.getMembers().newRemoval(found[0].Peer)...)
+}
+
+// tellApart lists devices of the same name. The one that has been absent for the longest time comes first, because it is usually
+// an earlier installation.
+func tellApart(devices []report.SyncedDevice) string {
+	slices.SortFunc(devices, func(a, b report.SyncedDevice) int { return a.Seen.Compare(b.Seen) })
+	var texts []string
+	for _, d := range devices {
+		state := "last here " + d.Seen.Local().Format(time.DateTime)
+		if d.Online {
+			state = "online now"
+		} else if d.Seen.IsZero() {
+			state = "never seen here"
+		}
+		texts = append(texts, fmt.Sprintf("%s (%s)", d.Peer, state))
+	}
+	return strings.Join(texts, ", ")
 }
 
 func (f *folder) endInvitations(ctx context.Context) {
@@ -264,6 +328,12 @@ func (f *folder) endInvitations(ctx context.Context) {
 func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
+	if u, ok := s.findUnloaded(dir); ok {
+		if err := os.Remove(u.path); err != nil {
+			return u.describe(), err
+		}
+		return u.describe(), s.forgetFolder(u.id, dir)
+	}
 	f, err := s.findByDir(dir)
 	if err != nil {
 		return report.Synced{}, err
@@ -276,26 +346,31 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	if err != nil {
 		return last, err
 	}
-	s.mu.Lock()
-	s.folders = slices.DeleteFunc(s.folders, func(other *folder) bool { return other == f })
-	end := f.end
-	s.mu.Unlock()
-	if end != nil {
-		end()
-	}
+	s.removeFolder(f)
 	f.endInvitations(ctx)
 	f.leaveAndTellDevices(ctx)
+	return last, s.forgetFolder(f.id, dir)
+}
+
+// forgetFolder removes what the data directory has about a folder, after its record was removed.
+func (s *Syncer) forgetFolder(id, dir string) error {
 	s.changed.Ring()
-	os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // ignore the error: the file may be missing, and does no harm
+	for _, suffix := range []string{copySuffix, journalSuffix, recordSuffix + asideSuffix, journalSuffix + asideSuffix} {
+		os.Remove(filepath.Join(s.Dir, id+suffix)) // ignore the error: the file may be missing, and does no harm
+	}
+	return s.removeFromCatalog(dir)
+}
+
+func (s *Syncer) removeFromCatalog(dir string) error {
 	key, err := s.Catalog.OpenSynced(dir, s.Node.ID())
 	if err != nil {
-		return last, err
+		return err
 	}
-	return last, s.Catalog.Remove(key)
+	return s.Catalog.Remove(key)
 }
 
 func (f *folder) leaveAndTellDevices(ctx context.Context) {
-	if f.commitMemberChange(f.getMembers().newRemovalChange(f.syncer.Node.ID())) != nil {
+	if f.commitMemberChange(f.getMembers().newRemoval(f.syncer.Node.ID())...) != nil {
 		return // it was removed already
 	}
 	ctx, cancel := patience.WithTimeout(ctx, leaveMax)

@@ -7,12 +7,14 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"hash/crc32"
 	"io"
 	"iter"
 	"maps"
 	"os"
 	"path"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -29,7 +31,7 @@ import (
 //
 // A journal has one journalLine per line: a head, and then the changes, which are only appended. Changes count if a commit
 // follows them, so a crash never leaves a part of another device's news. A journal with many outdated lines is rewritten with
-// another ID.
+// another ID. Each commit has a checksum. A journal that is damaged, or that only a later release can read, is set aside.
 type journal struct {
 	name    string      // path in its root
 	mark    journalMark // as this process has last seen the file
@@ -37,6 +39,7 @@ type journal struct {
 	lines   int
 	stamps  index.News // the stamps that the file has
 	failed  time.Time  // when the file could not be written
+	fault   error      // why the file can't be used; nil after it was set aside
 }
 
 // journalMark identifies a state of a journal. It is zero if there is none for this folder.
@@ -46,6 +49,7 @@ type journalMark struct {
 }
 
 type journalLine struct {
+	V       int    `json:"v,omitempty"`       // in the head: journalVersion; the first release writes none
 	Journal string `json:"journal,omitempty"` // in the head: a random ID
 	Folder  string `json:"folder,omitempty"`  // in the head
 
@@ -56,6 +60,8 @@ type journalLine struct {
 	Known  []index.Stamp `json:"known,omitempty"`
 	Forgot []index.Stamp `json:"forgot,omitempty"`
 	Commit int64         `json:"commit,omitempty"` // counts the changes of the state, from 1
+	// CRC is the CRC-32 of the lines since the previous commit, followed by Commit in decimal. The first release writes none.
+	CRC *uint32 `json:"crc,omitempty"`
 }
 
 var (
@@ -65,55 +71,120 @@ var (
 )
 
 const (
+	// journalVersion rises only with a change that earlier releases must not ignore.
+	journalVersion = 1
 	// outdatedMax is the number of outdated lines that a journal may have in addition to one for each path.
 	outdatedMax = 2000
 	// journalRest is how long a journal is left alone after an error, if the other one works.
 	journalRest = time.Minute
 )
 
-// readMark returns the present state of the file.
-func (j *journal) readMark(root *os.Root, folder string) journalMark {
+// readHead returns the first line of the file, and the size of the file. The line is zero if it is damaged.
+func (j *journal) readHead(root *os.Root) (head journalLine, size int64, err error) {
 	f, info, err := openFile(root, j.name)
 	if err != nil {
-		return journalMark{}
+		return head, 0, err
 	}
 	defer f.Close()
-	var head journalLine
-	if json.NewDecoder(io.LimitReader(f, 1<<10)).Decode(&head) != nil || head.Folder != folder {
-		return journalMark{}
-	}
-	return journalMark{head.Journal, info.Size()}
+	json.NewDecoder(io.LimitReader(f, 1<<10)).Decode(&head) // after an error, head has the fields that could be read
+	return head, info.Size(), nil
 }
 
-// loadState returns the state after the last commit, or nil if the journal is missing or damaged.
+// readMark returns the present state of the file.
+func (j *journal) readMark(root *os.Root, folder string) journalMark {
+	head, size, err := j.readHead(root)
+	if err != nil || head.Folder != folder && head.Folder != "" {
+		return journalMark{}
+	}
+	return journalMark{cmp.Or(head.Journal, "damaged"), size}
+}
+
+// checkFile returns the offset after the last commit. It returns 0 if the file is missing, belongs to another folder, or can't be
+// used. In the last case it sets j.fault.
+func (j *journal) checkFile(root *os.Root, folder string) (committed int64) {
+	head, _, err := j.readHead(root)
+	switch j.fault = nil; {
+	case err != nil || head.Folder != folder && head.Folder != "":
+	case head.V > journalVersion:
+		j.fault = errTooNew
+	default:
+		if f, _, err := openFile(root, j.name); err == nil {
+			defer f.Close()
+			committed = verifyCommits(f)
+		}
+		if committed == 0 || head.Folder == "" {
+			committed, j.fault = 0, errDamaged
+		}
+	}
+	return committed
+}
+
+// verifyCommits returns the offset after the last commit, or 0 if a checksum is wrong. It decodes only the commits.
+func verifyCommits(r io.Reader) (committed int64) {
+	var offset int64
+	var sum uint32
+	for in := wire.NewLineReader(r); ; {
+		text, err := in.ReadSlice('\n')
+		if err == io.EOF {
+			return committed
+		} else if err != nil {
+			return 0
+		}
+		if offset += int64(len(text)); !bytes.HasPrefix(text, []byte(`{"commit":`)) {
+			sum = crc32.Update(sum, crc32.IEEETable, text)
+			continue
+		}
+		var l journalLine
+		if json.Unmarshal(text, &l) != nil || l.CRC != nil && *l.CRC != *newCommitLine(l.Commit, sum).CRC {
+			return 0
+		}
+		committed, sum = offset, 0
+	}
+}
+
+// newCommitLine returns the line that commits the lines with this checksum.
+func newCommitLine(commit int64, sum uint32) journalLine {
+	return journalLine{Commit: commit, CRC: new(crc32.Update(sum, crc32.IEEETable, strconv.AppendInt(nil, commit, 10)))}
+}
+
+// loadState returns the state after the last commit, or nil if the journal is missing or can't be used; see checkFile.
 func (j *journal) loadState(root *os.Root, folder string) *state {
 	j.mark, j.current, j.lines = j.readMark(root, folder), false, 0
+	committed := j.checkFile(root, folder)
+	if committed == 0 {
+		return nil
+	}
 	f, _, err := openFile(root, j.name)
 	if err != nil {
 		return nil
 	}
 	defer f.Close()
 	s, in := newState(), wire.NewLineReader(f)
-	var uncommitted []journalLine
-	for j.mark.id != "" {
+	for offset := int64(0); ; j.lines++ {
 		text, err := wire.ReadLine(in)
-		if s.commit > 0 && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
-			j.current, j.stamps = err == io.EOF && uncommitted == nil, s.copyStamps()
+		if offset >= committed && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+			j.current, j.stamps = err == io.EOF && offset == committed, s.copyStamps()
 			s.unsaved = map[names.Path]bool{}
 			return s
 		}
-		var l journalLine
-		if err != nil || json.Unmarshal(text, &l) != nil || l.Path != "" && !isValidJournalLine(l) {
-			break
+		offset += int64(len(text)) + 1
+		l, valid := decodeJournalLine(text)
+		if !valid || offset > committed && l.CRC != nil {
+			j.fault = errDamaged
+			return nil
 		}
-		if j.lines++; l.Commit == 0 {
-			uncommitted = append(uncommitted, l)
-			continue
+		if offset <= committed {
+			s.applyLine(l)
 		}
-		s.applyLines(uncommitted)
-		s.commit, uncommitted = l.Commit, nil
 	}
-	return nil
+}
+
+func decodeJournalLine(text []byte) (l journalLine, valid bool) {
+	err := json.Unmarshal(text, &l)
+	if err == nil && l.Version != (index.Version{}) {
+		l.Version.Unknown, err = findUnknownFields(text)
+	}
+	return l, err == nil && (l.Path == "" || isValidJournalLine(l))
 }
 
 // readLastCommit returns the number of the commit with which the file ends, or 0.
@@ -137,15 +208,14 @@ func isValidJournalLine(l journalLine) bool {
 		(l.Here.Name == "" || badName == nil && !disk.HasPartialName(l.Here.Name))
 }
 
-func (s *state) applyLines(lines []journalLine) {
-	for _, l := range lines {
-		s.Known.Add(l.Known...)
-		s.Forgot.Add(l.Forgot...)
-		if l.Path != "" {
-			s.Put(l.Path, l.Version)
-			s.setLocalFile(l.Path, l.Here)
-		}
+func (s *state) applyLine(l journalLine) {
+	s.Known.Add(l.Known...)
+	s.Forgot.Add(l.Forgot...)
+	if l.Path != "" {
+		s.Put(l.Path, l.Version)
+		s.setLocalFile(l.Path, l.Here)
 	}
+	s.commit = cmp.Or(l.Commit, s.commit)
 }
 
 func (s *state) copyStamps() index.News {
@@ -208,9 +278,7 @@ func (j *journal) rewriteFile(root *os.Root, folder string, s *state) error {
 		return err
 	}
 	defer root.Remove(temp) // after an error
-	if err = wire.WriteLine(f, journalLine{Journal: next.mark.id, Folder: folder}); err == nil {
-		err = next.appendCommit(f, s, s.listAllPaths)
-	}
+	err = next.appendCommit(f, s, s.listAllPaths, journalLine{V: journalVersion, Journal: next.mark.id, Folder: folder})
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = osfile.RenameIn(root, temp, j.name)
 	}
@@ -221,12 +289,16 @@ func (j *journal) rewriteFile(root *os.Root, folder string, s *state) error {
 	return disk.SyncRoot(root, path.Dir(j.name))
 }
 
-// appendCommit writes the records of these paths, the new stamps and a commit.
-func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path]) (err error) {
-	out, lines := bufio.NewWriterSize(f, 64<<10), 0
+// appendCommit writes the head if there is one, the records of these paths, the new stamps and a commit.
+func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path], head ...journalLine) (err error) {
+	out, sum, lines := bufio.NewWriterSize(f, 64<<10), crc32.NewIEEE(), 0
+	summed := io.MultiWriter(out, sum)
 	write := func(l journalLine) {
 		lines++
-		err = cmp.Or(err, wire.WriteLine(out, l))
+		err = cmp.Or(err, writeLine(summed, l, l.Version.Unknown))
+	}
+	for _, l := range head {
+		write(l)
 	}
 	for p := range paths {
 		if write(journalLine{Path: p, Version: s.Get(p), Here: s.here[p]}); err != nil {
@@ -239,7 +311,7 @@ func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path])
 	for stamps := range slices.Chunk(s.Forgot.Beyond(j.stamps.Forgot), stampsPerLine) {
 		write(journalLine{Forgot: stamps})
 	}
-	write(journalLine{Commit: max(s.commit, 1)})
+	write(newCommitLine(max(s.commit, 1), sum.Sum32()))
 	if err := cmp.Or(err, out.Flush(), disk.SyncOpen(f)); err != nil {
 		return err
 	}
@@ -254,6 +326,8 @@ func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path])
 // one is removed, because it would look like a restored backup.
 func (f *folder) saveState(root *os.Root) error {
 	journals, roots := [...]*journal{&f.inFolder, &f.inHome}, [...]*os.Root{root, f.home}
+	f.setAsideJournal(&f.inFolder, root)
+	f.setAsideJournal(&f.inHome, f.home)
 	if len(f.state.unsaved) > 0 {
 		f.state.commit++
 	}
@@ -287,9 +361,10 @@ func (f *folder) loadStateIfNeeded(root *os.Root) error {
 	var loaded *state
 	if root != nil && f.inFolder.readMark(root, f.id) != f.inFolder.mark {
 		loaded, f.rescan["."] = f.inFolder.loadState(root, f.id), false
-		if loaded == nil {
+		if loaded == nil && f.inFolder.fault == nil {
 			f.inFolder.failed = time.Now() // the user may be deleting the folder, which a new file would prevent
-		} else {
+		} else if loaded != nil {
+			f.inHome.checkFile(f.home, f.id)
 			last := f.inHome.readLastCommit(f.home)
 			f.restored, f.inHome.current = loaded.commit < last, false
 			loaded.commit = max(loaded.commit, last)
@@ -300,6 +375,9 @@ func (f *folder) loadStateIfNeeded(root *os.Root) error {
 	}
 	if loaded == nil {
 		loaded = f.inHome.loadState(f.home, f.id)
+	}
+	if loaded == nil && errors.Is(f.inHome.fault, errTooNew) {
+		return errStoredByLater
 	}
 	return f.replaceState(loaded)
 }

@@ -5,7 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
+	"runtime"
+	"strings"
 	"testing"
+	"unsafe"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -57,8 +61,20 @@ func TestJournalHasWholeCommits(t *testing.T) {
 	if got, _ := loadText(second, "other folder"); got != nil {
 		t.Error("the journal of another folder was loaded")
 	}
+	unchecked := regexp.MustCompile(`,"crc":\d+|"v":1,`).ReplaceAll(second, nil)
+	if got, _ := loadText(unchecked, "folder"); got == nil || got.Digest != s.Digest {
+		t.Error("a journal of the first release was not loaded")
+	}
+	for _, tt := range []struct {
+		from, to string
+		want     error
+	}{{`"local b"`, `"local c"`, errDamaged}, {`"commit":1`, `"commit":3`, errDamaged}, {`{"v"`, `["v"`, errDamaged}, {`"v":1`, `"v":2`, errTooNew}} {
+		if got, j := loadText(bytes.Replace(second, []byte(tt.from), []byte(tt.to), 1), "folder"); got != nil || j.fault != tt.want {
+			t.Errorf("with %s: state %v, fault %v; want %v", tt.to, got, j.fault, tt.want)
+		}
+	}
 	for _, bad := range [][2]string{{`"path":"b"`, `"path":"../b"`}, {`"local b"`, `"../b"`}, {`"path":"b"`, `"path":b"`}} {
-		if got, _ := loadText(bytes.Replace(second, []byte(bad[0]), []byte(bad[1]), 1), "folder"); got != nil {
+		if got, _ := loadText(bytes.Replace(unchecked, []byte(bad[0]), []byte(bad[1]), 1), "folder"); got != nil {
 			t.Errorf("a journal with %s was loaded", bad[1])
 		}
 	}
@@ -66,5 +82,25 @@ func TestJournalHasWholeCommits(t *testing.T) {
 	j.lines += 2 * outdatedMax
 	if text := saveFiles("a"); bytes.Count(text, []byte(`"path"`)) != 2 {
 		t.Errorf("a journal with many outdated lines was not written again:\n%s", text)
+	}
+}
+
+func TestLinesWithoutCommitAreNotKeptInMemory(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	const lines = 50_000
+	text := `{"journal":"a","folder":"f"}` + "\n" + `{"commit":1}` + "\n" + strings.Repeat("{}\n", lines)
+	if err := root.WriteFile("journal", []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	s := (&journal{name: "journal"}).loadState(root, "f")
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / lines; s == nil || each > 4*uint64(unsafe.Sizeof(journalLine{})) {
+		t.Errorf("state = %v, with %d bytes allocated for each line; a growing slice needs five times the size of a line", s, each)
 	}
 }

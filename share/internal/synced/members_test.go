@@ -1,6 +1,8 @@
 package synced
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -21,7 +23,7 @@ type signer struct {
 }
 
 func newSigner(t *testing.T, name string) *signer {
-	key, _, _ := crypto.GenerateEd25519Key(rand.NewChaCha8([32]byte{name[0], name[1]})) // the reader never fails
+	key, _, _ := crypto.GenerateEd25519Key(rand.NewChaCha8(sha256.Sum256([]byte(name)))) // the reader never fails
 	id, _ := peer.IDFromPrivateKey(key)
 	return &signer{t: t, name: name, key: key, id: id}
 }
@@ -46,6 +48,12 @@ func (s *signer) addDevice(name string) *signer {
 	s.makeChange(memberChange{Add: other.id, Name: name})
 	other.members = s.members
 	return other
+}
+
+func (s *signer) removeDevice(other *signer) {
+	for _, c := range s.newRemoval(other.id) {
+		s.makeChange(c)
+	}
 }
 
 // mergeViews returns the names of the members when the devices have met, which must not depend on the order.
@@ -79,7 +87,7 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	phone := ann.addDevice("phone")
 	nas := phone.addDevice("nas")
 	ann.members = nas.members
-	ann.makeChange(ann.newRemovalChange(phone.id))
+	ann.removeDevice(phone)
 
 	thief := phone.addDevice("thief")
 	thief.addDevice("accomplice")
@@ -90,7 +98,7 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	if ann.addDevice("phone"); mergeViews(t, ann, thief) != "ann nas phone" {
 		t.Errorf("members = %q, want the phone again after a new invitation", mergeViews(t, ann, thief))
 	}
-	if nas.makeChange(nas.newRemovalChange(ann.id)); mergeViews(t, ann, nas) != "nas" {
+	if nas.removeDevice(ann); mergeViews(t, ann, nas) != "nas" {
 		t.Errorf("members = %q, want neither ann nor the phone that she has added meanwhile", mergeViews(t, ann, nas))
 	}
 
@@ -100,5 +108,85 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 		if m, err := ann.addChanges(e); err == nil || m.includesDevice(stranger.id) {
 			t.Errorf("a stranger has added itself as %q", as)
 		}
+	}
+}
+
+func newFounder(t *testing.T, name string) *signer {
+	s := newSigner(t, name)
+	s.makeChange(memberChange{Add: s.id, Name: name})
+	return s
+}
+
+// signMany signs n changes at once.
+func (s *signer) signMany(n int, change func(i int) memberChange) (signed []node.Envelope) {
+	for i := range n {
+		c := change(i)
+		c.As = s.byPeer[s.id].id
+		e, _, _ := signChange(s.key, c) // without an envelope, the test fails
+		signed = append(signed, e)
+	}
+	return signed
+}
+
+func TestDeviceThatHasInvitedHundredsCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	ann := newFounder(t, "ann")
+	desk := ann.addDevice("desk")
+	guests := desk.signMany(240, func(i int) memberChange { return memberChange{Add: newSigner(t, fmt.Sprint(i)).id, Name: "guest"} })
+	left := desk.signMany(240, func(i int) memberChange { return memberChange{Remove: []string{identifyChange(guests[i])}} })
+	desk.addDevice("nas")
+
+	ann.members, _ = desk.addChanges(guests...)
+	if ann.removeDevice(desk); ann.includesDevice(desk.id) {
+		t.Error("a device whose guests are still members was not removed")
+	}
+	ann.members, _ = desk.addChanges(slices.Concat(guests, left)...)
+	if ann.removeDevice(desk); len(ann.byPeer) != 2 || ann.includesDevice(desk.id) {
+		t.Errorf("there are %d members, want ann and nas", len(ann.byPeer))
+	}
+}
+
+func TestRemovalIsAcceptedBeyondTheLimits(t *testing.T) {
+	t.Parallel()
+	ann := newFounder(t, "ann")
+	desk := ann.addDevice("desk")
+	ann.changes = append(slices.Clone(ann.changes), make([]memberChange, changesMax)...)
+	if m, err := ann.addChanges(desk.signMany(1, func(int) memberChange { return memberChange{Add: newSigner(t, "guest").id} })...); err == nil || len(m.byPeer) != 2 {
+		t.Errorf("an addition beyond the limit gives %d members (%v), want it left out", len(m.byPeer), err)
+	}
+	if ann.removeDevice(desk); ann.includesDevice(desk.id) {
+		t.Error("the device was not removed")
+	}
+}
+
+// The phone adds a second key, and removes it again, but keeps an addition of that key that it has not shown.
+func TestHiddenAdditionEndsWithTheRemoval(t *testing.T) {
+	for _, want := range []string{"ann", "ann nas"} {
+		ann := newFounder(t, "ann")
+		phone := ann.addDevice("phone")
+		second := phone.addDevice("second")
+		if want != "ann" {
+			second.addDevice("nas")
+		}
+		phone.members = second.members
+		second.addDevice("hidden")
+		phone.makeChange(second.newRemoval(second.id)[0])
+		ann.members = phone.members
+		if ann.removeDevice(phone); mergeViews(t, ann, second) != want {
+			t.Errorf("members = %q, want %q", mergeViews(t, ann, second), want)
+		}
+	}
+}
+
+func TestAdditionWithUnknownNeedsMakesNoMember(t *testing.T) {
+	ann := newFounder(t, "ann")
+	desk, reader := ann.addDevice("desk"), newSigner(t, "reader")
+	desk.makeChange(memberChange{Add: reader.id, Name: "reader", Needs: []string{"read_only"}})
+	ann.members = desk.members
+	if ann.removeDevice(desk); mergeViews(t, ann) != "ann" || len(ann.unclear) != 1 {
+		t.Errorf("members = %q, with %d for later releases; want ann, and the reader for those", mergeViews(t, ann), len(ann.unclear))
+	}
+	if ann.removeDevice(reader); len(ann.unclear) != 0 {
+		t.Error("the reader can't be removed")
 	}
 }

@@ -33,12 +33,20 @@ type device struct {
 	appeared node.Bell // rings when the device was heard from, so that a dial may succeed now
 
 	online  bool
-	tried   bool  // a dial has ended since this peer was started, and not only because one side was busy
-	refusal error // one of refusals, or errMalformed; nil: none
+	tried   bool   // a dial has ended since this peer was started, and not only because one side was busy
+	greeted bool   // contact.Can was received since this peer was started
+	refusal error  // one of refusals, errMalformed or errTooManyRuns; nil: none
+	ending  ending // with errRemoved
 	known   index.Known
 	behind  bool
 	conn    string // ID of the connection of the stream
+
+	merged   chan struct{} // of its last delivery
+	runsPaid time.Time     // see admitRuns
 }
+
+// lastingErrors are shown beside a device. After other errors, it only counts as offline.
+var lastingErrors = []error{errUnknown, errMalformed, errTooManyRuns, errOutdated, errOutdatedHere}
 
 // keepPullingAll asks each member for news until ctx ends.
 func (f *folder) keepPullingAll(ctx context.Context) {
@@ -79,7 +87,9 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
 			d.online, d.tried = false, !readySoon
-			if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) || errors.Is(err, errMalformed) {
+			if removed, ok := errors.AsType[removedError](err); ok {
+				d.refusal, d.ending = errRemoved, removed.ending
+			} else if slices.ContainsFunc(lastingErrors, func(lasting error) bool { return errors.Is(err, lasting) }) {
 				d.refusal = err
 			}
 		})
@@ -122,6 +132,9 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 		}
 		answer, err := f.askDevice(c, summary{Op: opPull, Digest: digest}, own, versionsMax)
 		if err == nil {
+			err = f.checkNewRuns(d, own.Known, answer.news.Known)
+		}
+		if err == nil {
 			err = f.awaitMerge(ctx, c, f.deliverNews(d, c, answer, asked, next.News))
 		}
 		if err == nil {
@@ -153,10 +166,13 @@ func (f *folder) deliverNews(d *device, c *conn, answer message, asked *state, c
 	defer f.syncer.changed.Ring()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.devices[c.Conn().RemotePeer()] != d {
+		return nil // it was removed meanwhile
+	}
 	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.news.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
 	if answer.Complete || !asked.Known.Covers(answer.news.Known) {
 		merged = make(chan struct{})
-		f.inbox = append(f.inbox, delivery{answer.news, asked, merged})
+		f.inbox, d.merged = append(f.inbox, delivery{answer.news, asked, merged}), merged
 	} else if !changed {
 		return nil
 	}
@@ -175,7 +191,7 @@ func (f *folder) awaitMerge(ctx context.Context, c *conn, merged chan struct{}) 
 			return ctx.Err()
 		case <-time.After(heartbeat):
 			if err := c.writeMessage(summary{Op: opWait}, f.getMembers(), index.News{}); err != nil {
-				f.withLock(func() { f.inbox = slices.DeleteFunc(f.inbox, func(d delivery) bool { return d.merged == merged }) })
+				f.withLock(func() { f.dropNews(merged) })
 				return err
 			}
 		}
@@ -183,12 +199,20 @@ func (f *folder) awaitMerge(ctx context.Context, c *conn, merged chan struct{}) 
 	return nil
 }
 
+// dropNews takes a delivery back, unless the loop has merged it. The caller holds mu.
+func (f *folder) dropNews(merged chan struct{}) {
+	f.inbox = slices.DeleteFunc(f.inbox, func(d delivery) bool { return d.merged == merged })
+}
+
 // dialAndGreetDevice opens a stream to a member, and greets it. The caller must call closeConn.
 func (f *folder) dialAndGreetDevice(ctx context.Context, p peer.AddrInfo) (c *conn, closeConn func(), err error) {
 	if c, closeConn, err = f.syncer.dialDevice(ctx, p, f.id); err != nil {
 		return nil, nil, err
 	}
-	answer, err := f.askDevice(c, summary{Op: opHello, Addrs: f.listAddrsToSend(p.ID)}, index.News{}, 0)
+	answer, err := f.askDevice(c, summary{Op: opHello, Addrs: f.listAddrsToSend(p.ID), Can: abilities}, index.News{}, 0)
+	if err == nil {
+		err = f.noteAbilities(p.ID, answer.summary)
+	}
 	if err != nil {
 		closeConn()
 		return nil, nil, err
@@ -217,7 +241,9 @@ func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo, folder string)
 		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { stream.Reset() })
-	return newConn(stream), func() {
+	c := newConn(stream)
+	c.familiar = true
+	return c, func() {
 		stop()
 		stream.Reset()
 	}, nil

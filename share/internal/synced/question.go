@@ -232,7 +232,7 @@ func (f *folder) openDirOrAskUser() (*os.Root, error) {
 	}
 	if f.getUserAnswer() == "" {
 		f.setQuestionPending(true)
-		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing"), "sync.folder_vanished", nil)
+		return nil, report.WithKey(question("the folder has vanished here; its disk may be missing; if you have moved it, run p2pshare sync with its new path"), "sync.folder_vanished", nil)
 	}
 	if err := os.MkdirAll(f.dir, 0o777); err != nil {
 		return nil, err

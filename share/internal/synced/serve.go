@@ -21,16 +21,24 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	c := newConn(stream)
 	asked := node.Resting(ctx) // so that strangers can't take all slots
 	first, err := c.readLine()
-	if asked(); err != nil {
-		return err
+	f := s.findFolder(func(f *folder) bool { return f.id == first.Folder })
+	var hello message
+	if err == nil {
+		c.familiar = f != nil && f.getMembers().hasEverAdded(c.Conn().RemotePeer())
+		hello, err = c.readMessage(0)
 	}
-	err = errUnknown
-	if f := s.findFolder(func(f *folder) bool { return f.id == first.Folder }); f != nil {
-		err = f.serveDevice(ctx, c)
+	if asked(); err == nil && f == nil {
+		err = errUnknown
+	} else if err == nil {
+		err = f.serveDevice(ctx, c, hello)
+	}
+	var why ending
+	if removed, ok := errors.AsType[removedError](err); ok {
+		why = removed.ending
 	}
 	for text, known := range refusals {
 		if errors.Is(err, known) {
-			return c.writeMessage(summary{Error: text}, members{}, index.News{}) // after an error, the stream would be reset
+			return c.writeMessage(summary{Error: text, Ending: why}, members{}, index.News{}) // after an error, the stream would be reset
 		}
 	}
 	if errors.Is(err, io.EOF) {
@@ -39,13 +47,12 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	return err
 }
 
-func (f *folder) serveDevice(ctx context.Context, c *conn) error {
+func (f *folder) serveDevice(ctx context.Context, c *conn, request message) error {
 	p := c.Conn().RemotePeer()
-	request, err := c.readMessage(0)
-	if err != nil {
-		return err
-	}
 	if request.Offer != "" && len(request.Name) <= nameBytesMax && f.syncer.Offers.Redeem(request.Offer, f.id, p) {
+		if !slices.Contains(request.Can, canManyChanges) && !f.getMembers().fitsFirstRelease() {
+			return errOutdatedHere
+		}
 		if err := f.commitMemberChange(memberChange{Add: p, Name: request.Name}); err != nil {
 			return err
 		}
@@ -80,7 +87,8 @@ func (f *folder) answerRequest(c *conn, request message, served **state) (answer
 	case opHello:
 		f.storeAddrs(p, request.Addrs)
 		f.signalDeviceSeen(p, c.Conn().ID())
-		return summary{Addrs: f.listAddrsToSend(p)}, news, nil
+		f.noteAbilities(p, request.summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
+		return summary{Addrs: f.listAddrsToSend(p), Can: abilities}, news, nil
 	case opWait:
 		return answer, news, nil
 	}
@@ -140,9 +148,10 @@ func (f *folder) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) er
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	more := f.members
 	if len(changes) > 0 {
-		more, err := f.members.addChanges(changes...)
-		if err == nil && len(more.changes) > len(f.members.changes) && (f.members.includesDevice(p) || more.includesDevice(p)) {
+		more, _ = f.members.addChanges(changes...) // a change that is left out must not hold up the others
+		if len(more.changes) > len(f.members.changes) && (f.members.includesDevice(p) || more.includesDevice(p)) {
 			f.setMembers(more)
 			f.saveRecord()
 		}
@@ -150,16 +159,29 @@ func (f *folder) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) er
 	switch {
 	case f.members.includesDevice(p):
 		return nil
-	case slices.ContainsFunc(f.members.changes, func(c memberChange) bool { return c.Add == p }):
-		return errRemoved
+	case more.unclear[p].Add != "":
+		return errOutdated
+	case more.hasEverAdded(p):
+		return removedError{more.findEnding(p)}
 	}
 	return errUnknown
 }
 
+// removedError is errRemoved with its cause.
+type removedError struct{ ending ending }
+
+func (removedError) Error() string { return errRemoved.Error() }
+func (removedError) Unwrap() error { return errRemoved }
+
 // setMembers changes the set of devices. The caller holds mu.
 func (f *folder) setMembers(m members) {
 	f.members = m
-	maps.DeleteFunc(f.devices, func(p peer.ID, _ *device) bool { return !m.includesDevice(p) })
+	for p, d := range f.devices {
+		if !m.includesDevice(p) {
+			f.dropNews(d.merged)
+			delete(f.devices, p)
+		}
+	}
 	for p := range m.byPeer {
 		if f.devices[p] == nil && p != f.syncer.Node.ID() {
 			f.devices[p] = &device{contact: f.record.Contacts[p.String()]}
@@ -172,19 +194,23 @@ func (f *folder) setMembers(m members) {
 	f.syncer.Publisher.Changed() // makes the server check again whether the running uploads are allowed
 }
 
-// commitMemberChange makes a change of the members in the name of this device, and stores it.
-func (f *folder) commitMemberChange(c memberChange) error {
+// commitMemberChange makes changes of the members in the name of this device, and stores them.
+func (f *folder) commitMemberChange(changes ...memberChange) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if c.As = f.members.byPeer[f.syncer.Node.ID()].id; c.As == "" {
+	as := f.members.byPeer[f.syncer.Node.ID()].id
+	if as == "" {
 		return errRemovedHere
 	}
-	e, _, err := signChange(f.syncer.Node.Key(), c)
-	if err != nil {
-		return err
+	signed := make([]node.Envelope, len(changes))
+	for i, c := range changes {
+		c.As = as
+		if signed[i], _, err = signChange(f.syncer.Node.Key(), c); err != nil {
+			return err
+		}
 	}
-	more, err := f.members.addChanges(e)
-	if err != nil {
+	more, err := f.members.addChanges(signed...)
+	if len(more.changes) == len(f.members.changes) {
 		return err
 	}
 	f.setMembers(more)

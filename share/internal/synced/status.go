@@ -140,10 +140,11 @@ func (f *folder) nameDevice(p peer.ID) string {
 
 // describeFolder returns the folder as the user sees it.
 func (f *folder) describeFolder() report.Synced {
-	invitations := f.syncer.Offers.Invitations(f.id)
+	invitations, setAside := f.syncer.Offers.Invitations(f.id), f.listSetAside()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.status
+	s.SetAside = setAside
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.record.Name, f.record.Exclude, f.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.record.Files, f.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
 	if f.state != nil {
@@ -172,6 +173,7 @@ func (f *folder) describeFolder() report.Synced {
 	case s.State == report.FollowCurrent && (len(f.inbox) > 0 || !f.settled):
 		s.State = report.FollowUpdating
 	}
+	f.explainRefusals(&s)
 	if s.Err != nil {
 		s.Problem = names.Escape(report.ShortError(s.Err))
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,7 +38,7 @@ type Syncer struct {
 	name    string // of this device
 	changed node.Bell
 
-	unloaded map[string]error // by folder ID: why Open could not load the record
+	unloaded []unloadedFolder // set by Open
 
 	editing sync.Mutex // held while a folder is begun, joined or stopped
 	mu      sync.Mutex
@@ -50,6 +49,7 @@ type Syncer struct {
 // The files of a folder in Config.Dir are called by its ID and these suffixes.
 const (
 	recordSuffix  = ".json"
+	copySuffix    = ".copy" // of the record
 	journalSuffix = ".journal"
 	recordVersion = 1
 )
@@ -72,14 +72,15 @@ type record struct {
 	// Files and Size are shown while the folder is not synced.
 	Files int64 `json:"files"`
 	Size  int64 `json:"size"`
+	// SetAside has the files that could not be used; see damage.go.
+	SetAside []report.SetAsideFile `json:"set_aside,omitempty"`
 	catalog.OldVersions
 }
 
-// Open reads the list of folders, and registers the protocol with the node. A folder whose record is damaged is not synced, until the
-// user joins it again.
+// Open reads the list of folders, and registers the protocol with the node.
 func Open(c Config) (*Syncer, error) {
 	c.DeleteAfter = cmp.Or(c.DeleteAfter, 10*time.Second)
-	s, alias := &Syncer{Config: c, unloaded: map[string]error{}}, c.Node.Alias()
+	s, alias := &Syncer{Config: c}, c.Node.Alias()
 	s.name = cmp.Or(strings.ToValidUTF8(alias[:min(len(alias), nameBytesMax)], ""), names.ShortPeer(c.Node.ID()))
 	entries, err := disk.ReadDir(c.Dir)
 	if err != nil {
@@ -89,7 +90,7 @@ func Open(c Config) (*Syncer, error) {
 		if id, ok := strings.CutSuffix(e.Name(), recordSuffix); ok {
 			if err := s.loadFolder(id); err != nil {
 				c.Log.Warn("a synced folder can't be loaded", "path", filepath.Join(c.Dir, e.Name()), "err", err)
-				s.unloaded[id] = err
+				s.unloaded = append(s.unloaded, s.newUnloadedFolder(id, err))
 			}
 		}
 	}
@@ -97,38 +98,6 @@ func Open(c Config) (*Syncer, error) {
 		c.Node.Handle(Protocol, node.HandlerConfig{PerPeer: 256}, s.serveStream)
 	}
 	return s, nil
-}
-
-// Unloaded returns why Open could not load records, by their paths. It leaves out the records that were deleted since,
-// and those of folders that were joined again.
-func (s *Syncer) Unloaded() map[string]error {
-	s.mu.Lock()
-	folders := slices.Clone(s.folders)
-	s.mu.Unlock()
-	reasons := map[string]error{}
-	for id, why := range s.unloaded {
-		path := filepath.Join(s.Dir, id+recordSuffix)
-		if _, err := os.Lstat(path); err == nil && !slices.ContainsFunc(folders, func(f *folder) bool { return f.id == id }) {
-			reasons[path] = why
-		}
-	}
-	return reasons
-}
-
-func (s *Syncer) loadFolder(id string) error {
-	data, err := os.ReadFile(filepath.Join(s.Dir, id+recordSuffix))
-	if err != nil {
-		return err
-	}
-	var r record
-	if err := json.Unmarshal(data, &r); err != nil || r.V != recordVersion {
-		return cmp.Or(err, fmt.Errorf("it has version %d, and this program knows %d", r.V, recordVersion))
-	}
-	f, err := s.newFolder(id, r)
-	if err == nil {
-		s.addFolder(f)
-	}
-	return err
 }
 
 func (s *Syncer) newFolder(id string, r record) (*folder, error) {
@@ -157,6 +126,17 @@ func (s *Syncer) addFolder(f *folder) {
 	}
 }
 
+// removeFolder takes f off the list, and waits until its goroutines have ended.
+func (s *Syncer) removeFolder(f *folder) {
+	s.mu.Lock()
+	s.folders = slices.DeleteFunc(s.folders, func(other *folder) bool { return other == f })
+	end := f.end
+	s.mu.Unlock()
+	if end != nil {
+		end()
+	}
+}
+
 // saveRecord stores the record. It logs an error, because most callers can continue: the record is stored again every hour, and
 // other devices have the members as well. The caller holds mu.
 func (f *folder) saveRecord() error {
@@ -177,6 +157,8 @@ func (f *folder) saveRecord() error {
 	}
 	if err != nil {
 		f.syncer.Log.Warn("storing a synced folder failed", "dir", f.dir, "err", err)
+	} else {
+		f.storeCopyOfRecord(data)
 	}
 	return err
 }
@@ -243,10 +225,13 @@ func (s *Syncer) findFolder(match func(*folder) bool) *folder {
 	return nil
 }
 
-// findByDir returns the folder at dir, or ErrNotSynced.
+// findByDir returns the folder at dir, or ErrNotSynced. If its record can't be loaded, the error is ErrRefused.
 func (s *Syncer) findByDir(dir string) (*folder, error) {
 	if f := s.findFolder(func(f *folder) bool { return f.dir == dir }); f != nil {
 		return f, nil
+	}
+	if u, ok := s.findUnloaded(dir); ok {
+		return nil, fmt.Errorf("%s: %w", names.Escape(dir), u.explain())
 	}
 	return nil, fmt.Errorf("%s: %w", names.Escape(dir), report.ErrNotSynced)
 }
@@ -257,11 +242,20 @@ func (s *Syncer) List() []report.Synced {
 	for _, f := range s.listFolders() {
 		list = append(list, f.describeFolder())
 	}
+	for _, u := range s.listUnloaded() {
+		if !slices.ContainsFunc(list, func(other report.Synced) bool { return other.Dir == u.Dir }) {
+			list = append(list, u.describe())
+		}
+	}
+	slices.SortFunc(list, func(a, b report.Synced) int { return cmp.Compare(a.Dir, b.Dir) })
 	return list
 }
 
 // Describe returns the folder at dir, or ErrNotSynced.
 func (s *Syncer) Describe(dir string) (report.Synced, error) {
+	if u, ok := s.findUnloaded(dir); ok {
+		return u.describe(), nil
+	}
 	f, err := s.findByDir(dir)
 	if err != nil {
 		return report.Synced{}, err

@@ -27,12 +27,13 @@ const (
 	heartbeat = 30 * time.Second
 	lineWait  = heartbeat + 20*time.Second
 
-	helloBytesMax = 1 << 20
-	stampsPerLine = 1000
-	runsMax       = 200_000   // in a set of stamps
-	versionsMax   = 5_000_000 // in one answer
-	askedMax      = 500       // content IDs in one request
-	addrsMax      = 8         // of one device
+	helloBytesMax  = 1 << 20 // from a peer that was never a member
+	answerBytesMax = 2<<30 - 1
+	stampsPerLine  = 1000
+	runsMax        = 1_000_000 // in a set of stamps
+	versionsMax    = 5_000_000 // in one answer
+	askedMax       = 500       // content IDs in one request
+	addrsMax       = 8         // of one device
 )
 
 // Values of summary.Op.
@@ -63,6 +64,10 @@ type summary struct {
 	Offer string              `json:"offer,omitempty"` // in opHello: ID of the invitation whose code the device has proved
 	Name  string              `json:"name,omitempty"`  // with Offer: name of the new device
 	Addrs map[string][]string `json:"addrs,omitempty"` // in opHello and its answer: addresses by peer ID
+	Can   []string            `json:"can,omitempty"`   // in opHello and its answer: see abilities
+	Needs []string            `json:"needs,omitempty"` // there too: the abilities without which the sender does not sync
+
+	Ending ending `json:"ending,omitzero"` // with the error "removed"
 
 	Digest   uint64 `json:"digest,omitempty,string"` // in opPull: see index.Index.Digest
 	Complete bool   `json:"complete,omitempty"`      // in its answer: see index.News
@@ -79,8 +84,8 @@ type message struct {
 	news    index.News
 }
 
-// refusals are the errors that a device can send, by their texts in the protocol.
-var refusals = map[string]error{"unknown": errUnknown, "removed": errRemoved, "busy": errBusy}
+// refusals are the errors that a device can send, by their texts in the protocol. They are worded for the receiver.
+var refusals = map[string]error{"unknown": errUnknown, "removed": errRemoved, "busy": errBusy, "update": errOutdatedHere, "outdated": errOutdated}
 
 var (
 	errUnknown = errors.New("it does not sync this folder with this device")
@@ -93,8 +98,9 @@ var (
 type conn struct {
 	network.Stream
 	in       *bufio.Reader
-	read     int  // number of bytes so far
-	admitted bool // the other device is a member, so it may send more than changes of the members
+	read     int64 // number of bytes of the present message
+	familiar bool  // the other device is or was a member, so it may send all changes of the members
+	admitted bool  // the other device is a member, so it may send more than changes of the members
 
 	exchanged map[string]bool // IDs of the changes of the members that the other device has
 	sent, got index.News      // only the stamps
@@ -109,8 +115,12 @@ func newConn(s network.Stream) *conn {
 func (c *conn) writeMessage(end summary, m members, news index.News) (err error) {
 	out := bufio.NewWriter(c)
 	write := func(l line) {
+		unknown := ""
+		if l.Version != nil {
+			unknown = l.Version.Unknown
+		}
 		if err == nil {
-			err = cmp.Or(c.SetWriteDeadline(time.Now().Add(lineWait)), wire.WriteLine(out, l))
+			err = cmp.Or(c.SetWriteDeadline(time.Now().Add(lineWait)), writeLine(out, l, unknown))
 		}
 	}
 	for _, change := range m.changes {
@@ -137,21 +147,23 @@ func (c *conn) writeMessage(end summary, m members, news index.News) (err error)
 
 // readMessage reads and checks a message that has at most the given number of versions. It returns a refusal as its error.
 func (c *conn) readMessage(versions int) (m message, err error) {
-	m.news.Versions = map[names.Path]index.Version{}
-	for range versions + changesMax + 2*runsMax/stampsPerLine + 1 {
+	m.news.Versions, c.read = map[names.Path]index.Version{}, 0
+	for range versions + allChangesMax + 2*runsMax/stampsPerLine + 1 {
 		l, err := c.readLine()
 		switch {
 		case err != nil:
 			return m, err
+		case l.End != nil && refusals[l.End.Error] == errRemoved:
+			return m, removedError{l.End.Ending}
 		case l.End != nil && l.End.Error != "":
 			return m, cmp.Or(refusals[l.End.Error], errUnknown)
-		case l.End != nil && !c.got.Known.Covers(c.got.Forgot):
+		case l.End != nil && !(c.got.Known.Covers(c.got.Forgot) && isValidAbilityList(l.End.Can)):
 			return m, errMalformed
 		case l.End != nil:
 			m.summary = *l.End
 			m.news.Complete, m.news.Known, m.news.Forgot = m.Complete, maps.Clone(c.got.Known), maps.Clone(c.got.Forgot)
 			return m, nil
-		case l.Member != nil && len(m.members) < changesMax && len(l.Member.Content) <= changeBytesMax:
+		case l.Member != nil && len(m.members) < allChangesMax && len(l.Member.Content) <= changeBytesMax:
 			m.members, c.exchanged[identifyChange(*l.Member)] = append(m.members, *l.Member), true
 		case l.Member != nil || !c.admitted || len(c.got.Known) > runsMax || len(c.got.Forgot) > runsMax:
 			return m, errMalformed
@@ -175,11 +187,14 @@ func (c *conn) readLine() (l line, err error) {
 		return l, err
 	}
 	text, err := wire.ReadLine(c.in)
-	if c.read += len(text); !c.admitted && c.read > helloBytesMax {
+	if c.read += int64(len(text)); c.read > answerBytesMax || c.read > helloBytesMax && !c.admitted && !c.familiar {
 		return l, errMalformed
 	}
 	if err == nil {
 		err = node.DecodeStrict(text, &l)
+	}
+	if err == nil && l.Version != nil {
+		l.Version.Unknown, err = findUnknownFields(text)
 	}
 	return l, err
 }

@@ -42,6 +42,8 @@ type Version struct {
 	By    string      `json:"by,omitempty"`   // name of that device; untrusted
 	// GivenUp is true if no user has made the change: no device had the content Was any more.
 	GivenUp bool `json:"given_up,omitempty"`
+	// Unknown has the fields of later releases as JSON, each followed by a comma. They are stored and passed on.
+	Unknown string `json:"-"`
 }
 
 // IsExecutable reports whether the version is a file that can be run.

@@ -1,0 +1,176 @@
+package synced
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// A folder has two copies of its record, and two journals. If one can't be used, it is set aside and listed, and the folder continues
+// with the other. A folder without a usable record waits until the user joins it again, or stops it.
+
+// asideSuffix is added to the name of a file that is set aside.
+const asideSuffix = ".unusable"
+
+var (
+	errDamaged = errors.New("it is damaged")
+	errTooNew  = errors.New("a newer version of p2pshare has written it")
+
+	errStoredByLater = report.WithKey(refusal("a newer version of p2pshare has stored this folder: update p2pshare; or stop syncing the folder, and join it again"), "sync.stored_by_later", nil)
+	errRecordLost    = report.WithKey(refusal("its record in the data directory is damaged: join it again with a new code from another device, and the same --exclude; or stop syncing it"), "sync.record_damaged", nil)
+)
+
+// loadFolder adds the folder with this ID to the list.
+func (s *Syncer) loadFolder(id string) error {
+	path := filepath.Join(s.Dir, id+recordSuffix)
+	f, err := s.readFolder(id, path)
+	if err != nil && !errors.Is(err, errTooNew) { // a later release may not have updated the copy
+		if f, _ = s.readFolder(id, filepath.Join(s.Dir, id+copySuffix)); f != nil {
+			err = nil
+			data, _ := os.ReadFile(path)          // it is kept as far as it can be read
+			writeUnsynced(path+asideSuffix, data) // after a rename, a crash would leave no record
+			f.noteSetAside(path+asideSuffix, errDamaged)
+		}
+	}
+	if err == nil {
+		s.addFolder(f)
+	}
+	return err
+}
+
+func (s *Syncer) readFolder(id, path string) (*folder, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var r record
+	switch err := json.Unmarshal(data, &r); {
+	case r.V > recordVersion:
+		return nil, errTooNew
+	case err != nil || r.V != recordVersion || !filepath.IsAbs(r.Dir) || len(r.Members) == 0:
+		return nil, cmp.Or(err, errDamaged)
+	}
+	return s.newFolder(id, r)
+}
+
+// storeCopyOfRecord is called when the record is on the disk. So a crash can't damage both, and the copy need not be synced.
+func (f *folder) storeCopyOfRecord(data []byte) {
+	writeUnsynced(filepath.Join(f.syncer.Dir, f.id+copySuffix), data)
+}
+
+// writeUnsynced replaces a file that the folder can do without, and ignores errors.
+func writeUnsynced(path string, data []byte) {
+	os.Remove(path)
+	if file, err := osfile.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err == nil {
+		file.Write(data)
+		file.Close()
+	}
+}
+
+// setAsideJournal renames a journal that can't be used, before a new one replaces it.
+func (f *folder) setAsideJournal(j *journal, root *os.Root) {
+	if j.fault == nil {
+		return
+	}
+	osfile.RenameIn(root, j.name, j.name+asideSuffix) // after an error, only the log names the file
+	f.noteSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.name+asideSuffix)), j.fault)
+	j.fault = nil
+}
+
+func (f *folder) noteSetAside(path string, why error) {
+	f.syncer.Log.Warn("a file of a synced folder can't be used", "path", path, "err", why)
+	others := slices.DeleteFunc(f.listSetAside(), func(p report.SetAsideFile) bool { return p.Path == path })
+	f.withLock(func() {
+		f.record.SetAside = append(others, report.SetAsideFile{Path: path, Why: why.Error()})
+		f.saveRecord()
+	})
+}
+
+// listSetAside returns the files that were set aside, and that the user has not deleted yet.
+func (f *folder) listSetAside() []report.SetAsideFile {
+	return slices.DeleteFunc(slices.Clone(f.getRecord().SetAside), func(p report.SetAsideFile) bool { return disk.IsGone(p.Path) })
+}
+
+// unloadedFolder is a folder whose record can't be loaded.
+type unloadedFolder struct {
+	record   // the fields that could be read; Dir is path if the folder was not found
+	id, path string
+	err      error
+}
+
+func (s *Syncer) newUnloadedFolder(id string, why error) unloadedFolder {
+	u := unloadedFolder{id: id, path: filepath.Join(s.Dir, id+recordSuffix), err: why}
+	data, _ := os.ReadFile(u.path) // why has the error
+	if start, _, ok := bytes.Cut(data, []byte(`,"members":`)); ok && !json.Valid(data) {
+		data = append(start, '}')
+	}
+	json.Unmarshal(data, &u.record) // after an error, it has the fields that could be read
+	for _, dir := range s.Catalog.ListSynced() {
+		if !filepath.IsAbs(u.Dir) && readFolderID(dir) == id {
+			u.Dir = dir
+		}
+	}
+	if !filepath.IsAbs(u.Dir) {
+		u.Dir = u.path
+	}
+	return u
+}
+
+func (u unloadedFolder) explain() error {
+	if errors.Is(u.err, errTooNew) {
+		return errStoredByLater
+	}
+	return errRecordLost
+}
+
+func (u unloadedFolder) describe() report.Synced {
+	return report.Synced{Dir: u.Dir, Name: cmp.Or(u.Name, "sync"), State: report.FollowWaiting, Err: u.explain(), Problem: u.explain().Error(),
+		Files: u.Files, Size: u.Size, Exclude: u.Exclude, Devices: []report.SyncedDevice{}, Problems: []report.Problem{}}
+}
+
+// listUnloaded leaves out the records that were deleted since Open, and those of folders that were joined again.
+func (s *Syncer) listUnloaded() []unloadedFolder {
+	return slices.DeleteFunc(slices.Clone(s.unloaded), func(u unloadedFolder) bool {
+		return disk.IsGone(u.path) || s.findFolder(func(f *folder) bool { return f.id == u.id }) != nil
+	})
+}
+
+// findUnloaded returns the unloaded folder at dir, unless another folder is synced there.
+func (s *Syncer) findUnloaded(dir string) (unloadedFolder, bool) {
+	for _, u := range s.listUnloaded() {
+		if u.Dir == dir {
+			return u, s.findFolder(func(f *folder) bool { return f.dir == dir }) == nil
+		}
+	}
+	return unloadedFolder{}, false
+}
+
+// recallUnloaded returns the path and the patterns for a join: the given ones, or else those that an unloaded folder had.
+func (s *Syncer) recallUnloaded(id, dir string, exclude []string) (string, []string) {
+	for _, u := range s.listUnloaded() {
+		if u.id == id && dir == "" && u.Dir != u.path {
+			dir = u.Dir
+		}
+		if u.id == id && len(exclude) == 0 {
+			exclude = u.Exclude
+		}
+	}
+	return dir, exclude
+}
+
+// Unloaded returns why Open could not load records, by their paths.
+func (s *Syncer) Unloaded() map[string]error {
+	reasons := map[string]error{}
+	for _, u := range s.listUnloaded() {
+		reasons[u.path] = u.err
+	}
+	return reasons
+}

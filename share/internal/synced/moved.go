@@ -1,0 +1,76 @@
+package synced
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+)
+
+// A folder is recognized at another path by the journal in it. A copy has that journal as well, so the folder counts as moved only
+// if it is no longer at its old path.
+
+// readFolderID returns the ID of the folder whose journal is in dir, or "".
+func readFolderID(dir string) string {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return ""
+	}
+	defer root.Close()
+	head, _, _ := (&journal{name: journalInFolder}).readHead(root) // after an error, head is zero
+	return head.Folder
+}
+
+// findMovedTo returns the folder that was moved to dir, or nil.
+func (s *Syncer) findMovedTo(dir string) *folder {
+	id := readFolderID(dir)
+	if f := s.findFolder(func(f *folder) bool { return f.id == id }); f != nil && f.dir != dir && f.hasLeftFor(dir) {
+		return f
+	}
+	return nil
+}
+
+// hasLeftFor reports whether the folder may continue at dir. Its old path may have become a link to dir, an empty mount point, or a
+// new directory that a program has made.
+func (f *folder) hasLeftFor(dir string) bool {
+	old, err := os.Stat(f.dir)
+	if err != nil || !old.IsDir() {
+		return !errors.Is(err, fs.ErrPermission)
+	}
+	if now, err := os.Stat(dir); err == nil && os.SameFile(old, now) {
+		return true
+	}
+	if readFolderID(f.dir) == f.id {
+		return false
+	}
+	entries, err := os.ReadDir(f.dir)
+	return err == nil && len(entries) == 0 || f.getRecord().Asked || readFolderID(dir) == f.id && disk.IsGone(f.makeAbsolute(disk.OldDir))
+}
+
+// moveFolder replaces f by a folder at dir, and returns it. If dir does not have the journal of f, its files are merged as in a
+// join. The caller holds editing.
+func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
+	s.removeFolder(f)
+	var before record
+	f.withLock(func() {
+		f.stopped = true
+		f.saveRecord() // only updates f.record
+		before = f.record
+	})
+	f.news.Ring() // ends the streams of the other devices
+	r := before
+	r.Dir, r.Asked = dir, false
+	if readFolderID(dir) != f.id {
+		r.Joining, r.AddedSince = true, 0
+		os.Remove(filepath.Join(s.Dir, f.id+journalSuffix)) // it describes other files; if it stays, Joining prevents deletions
+	}
+	if err := s.createFolder(f.id, r); err != nil {
+		if f, err := s.newFolder(f.id, before); err == nil {
+			s.addFolder(f)
+		}
+		return nil, err
+	}
+	return s.findFolder(func(moved *folder) bool { return moved.id == f.id }), s.removeFromCatalog(f.dir)
+}
