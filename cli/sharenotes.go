@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,7 +80,9 @@ func (a *app) noteLastingFolders(library *share.Library, own string) {
 	}
 	var synced, followed []string
 	for _, f := range library.Syncing() {
-		synced = append(synced, f.Dir)
+		if isDir(f.Dir) && !errors.Is(f.Err, share.ErrRefused) { // a folder that is gone may have moved to own
+			synced = append(synced, f.Dir)
+		}
 	}
 	for _, f := range library.Following() {
 		followed = append(followed, f.Dir)

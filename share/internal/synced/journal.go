@@ -104,7 +104,7 @@ func (j *journal) readMark(root *os.Root, folder string) journalMark {
 func (j *journal) checkFile(root *os.Root, folder string) (committed int64) {
 	head, _, err := j.readHead(root)
 	switch j.fault = nil; {
-	case err != nil || head.Folder != folder && head.Folder != "":
+	case err != nil:
 	case head.V > journalVersion:
 		j.fault = errTooNew
 	default:
@@ -113,7 +113,10 @@ func (j *journal) checkFile(root *os.Root, folder string) (committed int64) {
 			committed = verifyCommits(f)
 		}
 		if committed == 0 || head.Folder == "" {
-			committed, j.fault = 0, errDamaged
+			j.fault = errDamaged
+		}
+		if head.Folder != folder {
+			return 0
 		}
 	}
 	return committed
@@ -372,6 +375,9 @@ func (f *folder) loadStateIfNeeded(root *os.Root) error {
 	}
 	if loaded == nil && f.state != nil {
 		return nil
+	}
+	if loaded == nil && root != nil && f.inFolder.mark.id == "" {
+		f.inFolder.checkFile(root, f.id) // the damage may be in the ID of the folder
 	}
 	if loaded == nil {
 		loaded = f.inHome.loadState(f.home, f.id)

@@ -68,7 +68,7 @@ func TestJournalHasWholeCommits(t *testing.T) {
 	for _, tt := range []struct {
 		from, to string
 		want     error
-	}{{`"local b"`, `"local c"`, errDamaged}, {`"commit":1`, `"commit":3`, errDamaged}, {`{"v"`, `["v"`, errDamaged}, {`"v":1`, `"v":2`, errTooNew}} {
+	}{{`"local b"`, `"local c"`, errDamaged}, {`"commit":1`, `"commit":3`, errDamaged}, {`{"v"`, `["v"`, errDamaged}, {`:"folder"`, `:"golder"`, errDamaged}, {`"v":1`, `"v":2`, errTooNew}} {
 		if got, j := loadText(bytes.Replace(second, []byte(tt.from), []byte(tt.to), 1), "folder"); got != nil || j.fault != tt.want {
 			t.Errorf("with %s: state %v, fault %v; want %v", tt.to, got, j.fault, tt.want)
 		}
