@@ -152,6 +152,9 @@ func (a *app) attentionLines(d *control.SyncedDir) []string {
 	if d.Lost > 0 {
 		lines = append(append(lines, fileListLines("newest version lost", "newest version lost", escapePaths(d.LostPaths), d.Lost)...), "do: "+d.LostRemedy(dir))
 	}
+	for _, file := range d.SetAside {
+		add("set aside: %s, because %s; if no file is missing, delete it", a.tildePathText(file.Path), share.Escape(file.Why))
+	}
 	if d.AlsoSyncedBy != "" {
 		lines = append(lines, "warning: "+d.AlsoSyncedBy+" also syncs this folder; let only one program do that")
 	}

@@ -221,12 +221,12 @@ func (f *folder) nameDevice(p peer.ID) string {
 
 // describeFolder returns the folder as the user sees it.
 func (f *folder) describeFolder() report.Synced {
-	invitations := f.syncer.Offers.Invitations(f.id)
+	invitations, setAside := f.syncer.Offers.Invitations(f.id), f.listSetAside()
 	kept, keptPaths := f.kept.list(f.dir)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.status
-	s.Kept, s.KeptPaths = kept, keptPaths
+	s.Kept, s.KeptPaths, s.SetAside = kept, keptPaths, setAside
 	for _, p := range f.meters {
 		s.Done, s.Total = s.Done+p.Done, s.Total+p.Total
 	}
@@ -259,6 +259,7 @@ func (f *folder) describeFolder() report.Synced {
 	case s.State == report.FollowCurrent && (len(f.inbox) > 0 || !f.settled):
 		s.State = report.FollowUpdating
 	}
+	f.explainRefusals(&s)
 	if s.Err != nil {
 		s.Problem = names.Escape(report.ShortError(s.Err))
 	}

@@ -47,6 +47,8 @@ type Version struct {
 	Lacks content.ID `json:"lacks,omitzero"`
 	// Next is, in a deletion, the path to which the file was renamed.
 	Next names.Path `json:"next,omitempty"`
+	// Unknown has the fields of later releases as JSON, each followed by a comma. They are stored and passed on.
+	Unknown string `json:"-"`
 }
 
 // IsExecutable reports whether the version is a file that can be run.
