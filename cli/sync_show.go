@@ -23,6 +23,7 @@ func (a *app) printInvitation(d *control.SyncedDir) {
 		text = syncStateText(d, false)
 	}
 	a.printSynced(d, text)
+	a.printOwnRules(d)
 	a.printInfo("\n    %s\n", shortCode(d.Code))
 	a.printInfo("join      %s", joinCommandText(d))
 	a.printInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
@@ -48,6 +49,7 @@ func (a *app) printJoined(d *control.SyncedDir) {
 	}
 	a.printInfo("joined    %s with %s%s", a.tildePathText(d.Dir), strings.Join(names, ", "), kept)
 	a.printSynced(d, syncStateText(d, false))
+	a.printOwnRules(d)
 }
 
 // printSynced prints the path of a folder and the given text, and below them its question, conflict copies and problems.
@@ -150,9 +152,7 @@ func (a *app) attentionLines(d *control.SyncedDir) (lines []string) {
 
 // syncSetupLines returns the indented lines about the excluded files and the open code of a folder.
 func syncSetupLines(d *control.SyncedDir) (lines []string) {
-	if len(d.Exclude) > 0 {
-		lines = append(lines, "    excluded here: "+share.Escape(strings.Join(d.Exclude, ", ")))
-	}
+	lines = ownRulesLines(d)
 	if d.Code != "" {
 		lines = append(lines, fmt.Sprintf("    code: %s, until %s", shortCode(d.Code), offers.Clock(d.Expires, time.Now())))
 	}

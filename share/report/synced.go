@@ -42,6 +42,8 @@ type Synced struct {
 
 	Devices []SyncedDevice `json:"devices"`           // the other devices, sorted by name
 	Exclude []string       `json:"exclude,omitempty"` // patterns of the files that this device leaves out
+	// number of rules from Syncthing's files .stignore that apply on this device
+	StignoreRules int `json:"stignore_rules,omitempty"`
 	// another program that also syncs the folder, such as Dropbox; left out: none was found
 	AlsoSyncedBy string `json:"also_synced_by,omitempty"`
 

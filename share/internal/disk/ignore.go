@@ -23,31 +23,50 @@ const IgnoreFile = ".p2pignore"
 // ignoreMax is the maximum size of an ignore file in bytes. Lists that were written by hand are much smaller.
 const ignoreMax = 4 << 20
 
-// IsIgnoreFile reports whether name is IgnoreFile, in upper or lower case.
-func IsIgnoreFile(name string) bool { return strings.EqualFold(name, IgnoreFile) }
+// IsIgnoreFile reports whether name is IgnoreFile in upper or lower case, or a copy of it with a remark in parentheses, such as
+// ".p2pignore (2)". That is how conflict copies are called, and the rules of a copy count until the user deletes it.
+func IsIgnoreFile(name string) bool {
+	stem, remark, isCopy := strings.Cut(name, " (")
+	return strings.EqualFold(stem, IgnoreFile) && (!isCopy || strings.HasSuffix(remark, ")"))
+}
 
 // loadIgnorePatterns returns the ignore patterns that apply in a directory: those of its parent directories, and those
 // of its own ignore file. base is the path of the directory, empty or with a trailing slash, and names lists
 // its entries.
 func (w *Walker) loadIgnorePatterns(in *os.Root, base string, names []string, ignored *patterns) (*patterns, error) {
-	found := false
-	for _, name := range names {
-		if IsIgnoreFile(name) {
-			more, err := w.readIgnoreFile(base, name)
-			if err != nil {
-				return nil, err
-			}
-			ignored, found = newPatterns(base, more, ignored), true
-		}
-	}
-	if !found {
-		w.Ignores.recordHash(base+IgnoreFile, false, nil)
+	ignored, err := w.readIgnoreFiles(base, names, ignored)
+	if err != nil {
+		return nil, err
 	}
 	if (ignored != nil || w.excluded != nil) && isCaseInsensitiveDir(in, names) {
 		// From now on, w.excluded ignores case everywhere, even in directories on other disks.
 		ignored, w.excluded = ignored.ignoringCase(), w.excluded.ignoringCase()
 	}
 	return ignored, nil
+}
+
+// readIgnoreFiles finds the ignore files among the entries of a directory, and adds their patterns to those of its parents.
+func (w *Walker) readIgnoreFiles(base string, entries []string, around *patterns) (*patterns, error) {
+	var lists [][]Pattern
+	for _, name := range entries {
+		if IsIgnoreFile(name) {
+			list, err := w.readIgnoreFile(base, name)
+			if err != nil {
+				return nil, err
+			}
+			lists = append(lists, list)
+		}
+	}
+	if len(lists) == 0 {
+		w.Ignores.recordHash(base+IgnoreFile, false, nil)
+		return around, nil
+	}
+	all := indexPatterns(base, lists[0], around)
+	for _, list := range lists[1:] {
+		other := indexPatterns(base, list, nil)
+		all.beside, other.beside = other, all.beside
+	}
+	return all, nil
 }
 
 func (w *Walker) readIgnoreFile(base, name string) ([]Pattern, error) {
@@ -69,7 +88,12 @@ func (w *Walker) readIgnoreFile(base, name string) ([]Pattern, error) {
 // readIgnoreText returns the text of an ignore file in UTF-8. The ignore file may be a link to a file outside
 // the shared directory, so that several directories can use the same one.
 func readIgnoreText(root *os.Root, local string) ([]byte, error) {
-	f, _, err := OpenSharedPath(filepath.Join(root.Name(), filepath.FromSlash(local)))
+	return ReadIgnoreText(filepath.Join(root.Name(), filepath.FromSlash(local)))
+}
+
+// ReadIgnoreText returns the text of a list of patterns in UTF-8.
+func ReadIgnoreText(file string) ([]byte, error) {
+	f, _, err := OpenSharedPath(file)
 	if err != nil {
 		return nil, err
 	}
@@ -209,6 +233,9 @@ func (r *IgnoreFiles) Shrunk(sizes map[string]int64) bool {
 type patterns struct {
 	base   string    // directory to which the patterns are relative: "" or ending in '/', in NFC
 	around *patterns // patterns of the parent directory; they apply if none of these patterns matches
+	// beside has the patterns of another ignore file in the same directory. An entry is excluded if one of the files
+	// alone would exclude it, so that a '!' in one does not undo a rule of the other.
+	beside *patterns
 	list   []Pattern
 	fold   bool // true if the disk ignores case
 
@@ -229,6 +256,10 @@ func newPatterns(base string, list []Pattern, around *patterns) *patterns {
 	if len(list) == 0 {
 		return around
 	}
+	return indexPatterns(base, list, around)
+}
+
+func indexPatterns(base string, list []Pattern, around *patterns) *patterns {
 	s := &patterns{base: names.Normalize(base), around: around, list: list}
 	for i, p := range list {
 		index := &s.byPath
@@ -267,9 +298,17 @@ func (s *patterns) excludesPath(local string, dir bool) bool {
 		if !below {
 			continue
 		}
-		last := s.lastMatch(&s.byName, path.Base(rel), dir, -1)
-		if last = s.lastMatch(&s.byPath, rel, dir, last); last >= 0 {
-			return !s.list[last].keep
+		allKeep := true
+		for file := s; file != nil; file = file.beside {
+			last := file.lastMatch(&file.byName, path.Base(rel), dir, -1)
+			if last = file.lastMatch(&file.byPath, rel, dir, last); last < 0 {
+				allKeep = false
+			} else if !file.list[last].keep {
+				return true
+			}
+		}
+		if allKeep {
+			return false
 		}
 	}
 	return false
@@ -299,6 +338,6 @@ func (s *patterns) ignoringCase() *patterns {
 		return s
 	}
 	folding := *s
-	folding.fold, folding.around = true, s.around.ignoringCase()
+	folding.fold, folding.around, folding.beside = true, s.around.ignoringCase(), s.beside.ignoringCase()
 	return &folding
 }

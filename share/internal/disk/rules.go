@@ -1,8 +1,12 @@
 package disk
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -11,14 +15,24 @@ import (
 // Rules applies the ignore files of a directory to single paths, which need not exist. It reads each ignore file once. It is
 // not safe for concurrent use.
 type Rules struct {
+	// Original, if set, returns the path by which a file is judged.
+	Original func(local string) string
+	// Foreign, if set, is called once with each directory that is not excluded. It returns the rules that other programs have for
+	// the paths below it. Neither they nor the ignore files can bring back what the other excludes.
+	Foreign func(dir string) ([]Filter, error)
+
 	walker   Walker
 	foldCase bool
 	dirs     map[string]dirRules
 }
 
+// Filter reports whether a path from the root is excluded. The path is in NFC.
+type Filter func(local string, dir bool) bool
+
 // dirRules are the rules for the entries of one directory.
 type dirRules struct {
 	ignored  *patterns
+	foreign  []Filter
 	excluded bool  // the directory itself is excluded
 	err      error // one of its ignore files can't be read
 }
@@ -37,10 +51,18 @@ func NewRules(root *os.Root, sys System, exclude []Pattern, problem func(report.
 // ignore file is only excluded together with its directory.
 func (r *Rules) Excludes(local string, dir bool) (bool, error) {
 	in := r.readDirRules(path.Dir(local))
-	if in.excluded || path.Base(local) == IgnoreFile {
+	if in.excluded || IsIgnoreFile(path.Base(local)) {
 		return in.excluded, nil
 	}
-	return r.walker.isExcluded(names.Normalize(local), dir, in.ignored), in.err
+	if !dir && r.Original != nil {
+		local = r.Original(local)
+	}
+	return r.excludesEntry(in, local, dir), in.err
+}
+
+func (r *Rules) excludesEntry(in dirRules, local string, dir bool) bool {
+	local = names.Normalize(local)
+	return r.walker.isExcluded(local, dir, in.ignored) || slices.ContainsFunc(in.foreign, func(excludes Filter) bool { return excludes(local, dir) })
 }
 
 func (r *Rules) readDirRules(dir string) dirRules {
@@ -48,18 +70,51 @@ func (r *Rules) readDirRules(dir string) dirRules {
 	if known {
 		return rules
 	}
-	base := ""
 	if dir != "." {
-		base, rules = dir+"/", r.readDirRules(path.Dir(dir))
-		rules.excluded = rules.excluded || r.walker.isExcluded(names.Normalize(dir), true, rules.ignored)
+		rules = r.readDirRules(path.Dir(dir))
+		rules.excluded = rules.excluded || r.excludesEntry(rules, dir, true)
 	}
-	if _, err := r.walker.Root.Lstat(base + IgnoreFile); err == nil && !rules.excluded && rules.err == nil {
-		var more []Pattern
-		more, rules.err = r.walker.readIgnoreFile(base, IgnoreFile)
-		if rules.ignored = newPatterns(base, more, rules.ignored); r.foldCase {
-			rules.ignored = rules.ignored.ignoringCase()
-		}
+	if !rules.excluded && rules.err == nil {
+		rules.err = r.addOwnRules(&rules, dir)
 	}
 	r.dirs[dir] = rules
 	return rules
+}
+
+// addOwnRules adds the rules of the files in dir to those that it has inherited.
+func (r *Rules) addOwnRules(rules *dirRules, dir string) error {
+	base := ""
+	if dir != "." {
+		base = dir + "/"
+	}
+	entries, err := r.listEntries(dir)
+	if err != nil {
+		return fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
+	}
+	ignored, err := r.walker.readIgnoreFiles(base, entries, rules.ignored)
+	if err != nil {
+		return err
+	}
+	if rules.ignored = ignored; r.foldCase {
+		rules.ignored = ignored.ignoringCase()
+	}
+	if r.Foreign == nil {
+		return nil
+	}
+	more, err := r.Foreign(dir)
+	rules.foreign = slices.Concat(rules.foreign, more)
+	return err
+}
+
+// listEntries returns the names in dir. It returns none if dir is no directory, or is closed to this user, because no file can be
+// found in it then.
+func (r *Rules) listEntries(dir string) ([]string, error) {
+	if info, err := r.walker.Root.Stat(dir); err != nil || !info.IsDir() {
+		return nil, nil
+	}
+	entries, err := entryNames(r.walker.Root, dir)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return entries, err
 }

@@ -110,7 +110,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	}
 	defer u.Close()
 	defer func() { err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err) }()
-	first, last := u.splitRemovals(gone, wanted)
+	first, last := u.splitRemovals(slices.DeleteFunc(slices.Clone(gone), u.leavesWithItsDir), wanted)
 	if err := u.removeEntries(ctx, first); err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 	case !u.isDirIntact(index.Parent(p)) || was.ID == index.Dir && !u.isDirIntact(p):
 		return errLater
 	case was.ID == index.Dir:
-		if err := u.emptyAndRemoveDir(local); err != nil {
+		if err := u.emptyAndRemoveDir(ctx, p, local); err != nil {
 			return err
 		}
 		delete(u.usable, p)
@@ -248,11 +248,12 @@ func (u *update) isBehindLink(local string) bool {
 
 // emptyAndRemoveDir removes a directory whose synced entries are gone. The remaining files exist on this device only, so they are
 // moved to the old versions and kept permanently.
-func (u *update) emptyAndRemoveDir(dir string) error {
+func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string) error {
 	left, err := readNames(u.Root, dir)
 	if err != nil {
 		return err
 	}
+	left = slices.DeleteFunc(left, func(name string) bool { return u.isLeavingIgnoreFile(p, name) })
 	for _, name := range left {
 		local := joinPath(dir, name)
 		info, err := u.Root.Lstat(local)
@@ -270,6 +271,9 @@ func (u *update) emptyAndRemoveDir(dir string) error {
 		if _, err := u.MoveToOld(joinPath(dir, name), true); err != nil {
 			return err
 		}
+	}
+	if err := u.removeIgnoreFiles(ctx, p); err != nil {
+		return err
 	}
 	u.MarkChanged(path.Dir(dir))
 	return disk.RemoveDir(u.Root, dir)
@@ -372,7 +376,7 @@ func (u *update) seemsExecutable(local string) bool {
 }
 
 func (u *update) countDone(local string) {
-	if u.done++; path.Base(local) == disk.IgnoreFile {
+	if u.done++; isIgnoreFile(local) {
 		u.again, u.rescan[path.Dir(local)] = true, false
 	}
 }

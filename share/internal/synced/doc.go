@@ -14,6 +14,8 @@
 //	apply.go, download.go  makes the disk like the index, with package placing
 //	missing.go             gives up content that no device has any more
 //	local.go, names.go     what is on this disk, and under which names
+//	ignore.go              which files stay on this device; with exclude.go and stignore.go
+//	git.go                 tells a person's work in a repository from git's housekeeping
 //	inuse.go               which files must wait, because a program is using them
 //	journal.go             stores the index, in the data directory and in the folder
 //	members.go, addrs.go   the signed changes of the set of devices, and where each was last reached

@@ -26,11 +26,14 @@ func (s *scan) enterChanges(whole bool) error {
 	if err := s.hashAndShareFound(); err != nil {
 		return err
 	}
+	s.holdBackUnsureEdits()
+	s.examineGitFiles()
 	s.markRenamedCopiesGone()
 	ignored := s.findIgnoredInGoneDirs()
 	var dropped []string
 	var entered bool
 	s.withLock(func() {
+		defer s.guardIgnoreFiles()()
 		before := s.state.Known[s.state.Run]
 		s.inheritNameAndMode()
 		dropped = s.enterDueDeletions(ignored)
@@ -102,6 +105,7 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 		return nil
 	}
 	shared := disk.NewRules(s.root, s.system, nil, func(report.Problem) {})
+	shared.Original = findOriginal
 	for p, v := range s.state.All() {
 		if !v.ID.IsZero() && isAtOrBelowAny(index.Parent(p), dirs) {
 			if excluded, err := shared.Excludes(string(p), v.ID == index.Dir); excluded && err == nil {
@@ -146,7 +150,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path) (dropped []string) {
 		}
 	}
 	due := s.vanished.trackPendingDeletions(s.gone, func(p names.Path) bool { return s.seen[p] }, s.syncer.DeleteAfter)
-	isDue := func(g goneFile) bool { return due(g.path) && (!s.holdsBack || path.Base(g.local) == disk.IgnoreFile) }
+	isDue := func(g goneFile) bool { return due(g.path) && (!s.holdsBack || isIgnoreFile(g.local)) }
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	for _, g := range s.gone {
 		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !arrived[g.was.ID] && !isAtOrBelowAny(g.path, files) && !isDue(g) {
@@ -159,7 +163,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path) (dropped []string) {
 		} else if countsAsLossIfGone(g.path, g.was) {
 			s.vanished.most--
 		}
-		if path.Base(g.local) == disk.IgnoreFile {
+		if isIgnoreFile(g.local) {
 			s.rescan[path.Dir(g.local)] = false
 		}
 		s.state.setLocalFile(g.path, localFile{})
@@ -197,14 +201,14 @@ func (s *scan) enterFound(e *foundFile) {
 		now.Executable = now.SeemExecutable
 	}
 	brought := was.ID.IsZero() && s.predatesJoin(e.local)
-	outdated := brought && wanted.Was == now.ID && !wanted.GivenUp || s.restore && wasReplacedByOlder(e, was)
+	outdated := brought && wanted.Was == now.ID && !wanted.GivenUp && !isIgnoreFile(e.path) || s.restore && wasReplacedByOlder(e, was)
 	now.Own = outdated || brought || was.Own && now.ID == was.ID
 	if !outdated && (now.ID != was.ID || now.Executable != was.Executable) {
 		attrs := disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info))
 		if !s.system.HasModes() {
 			attrs.Mode = cmp.Or(wanted.Mode, 0o755)
 		}
-		s.state.Edit(e.path, index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Time: attrs.Mtime, By: s.syncer.name,
+		s.state.enterEdit(e.path, was, now, index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Time: attrs.Mtime, By: s.syncer.name,
 			Mode: setExecutable(attrs.Mode, now.Executable || now.ID == index.Dir)})
 	}
 	s.state.setLocalFile(e.path, now)

@@ -188,6 +188,7 @@ func (f *folder) updateOnce(ctx context.Context) (err error) {
 	defer func() { f.deleteOldVersionsIfFull(root, err) }()
 	f.beginRunIfClockJumped()
 	f.expireOld(root)
+	f.readUnknownGitIndexes(root)
 	if f.getRecord().Joining && !f.mergeReceivedNews() {
 		return errNoAnswer // the files here must be compared with those of the others, and not be taken for new ones
 	}
@@ -260,6 +261,7 @@ func (f *folder) beginRunIfClockJumped() {
 func (f *folder) mergeReceivedNews() (heard bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	defer f.guardIgnoreFiles()()
 	for _, d := range f.inbox {
 		if d.state == f.state {
 			if d.news.Known[f.state.Run] > f.state.Known[f.state.Run] { // this device was set back to a snapshot
@@ -310,8 +312,4 @@ func (f *folder) deleteOldVersionsIfFull(root *os.Root, err error) {
 // setLocalFile records what is on the disk at p.
 func (f *folder) setLocalFile(p names.Path, now localFile) {
 	f.withLock(func() { f.state.setLocalFile(p, now) })
-}
-
-func (f *folder) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
-	return disk.NewRules(root, f.system, f.exclude, problem)
 }

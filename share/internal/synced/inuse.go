@@ -22,17 +22,6 @@ var neverSynced = []string{
 	".stfolder", ".stversions", ".syncthing.*.tmp", ".dropbox", ".dropbox.cache",
 }
 
-func parsePatterns(texts []string) (list []disk.Pattern, err error) {
-	for _, text := range texts {
-		p, err := disk.ParsePattern(text)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, p)
-	}
-	return list, nil
-}
-
 // errInUse is the problem of a file that is neither sent nor replaced for now.
 var errInUse = report.WithKey(errors.New("a program is using it"), "entry.in_use", nil)
 

@@ -71,18 +71,18 @@ func (s *Syncer) CheckNew(dir string, exclude []string) error {
 	if inside, err := disk.InsideHome(existing, s.Home.SameFile); err == nil && inside {
 		return newRefusal("data_directory", "%s is in a p2pshare data directory, which can't be synced", names.Escape(dir))
 	}
-	if _, err := parsePatterns(exclude); err != nil {
-		return newRefusal("sync.bad_pattern", "exclude %v", err)
+	if err := checkRules(dir, exclude); err != nil {
+		return err
 	}
 	return errors.Join(s.CheckApart(dir), s.Mounts.Check(dir))
 }
 
-// Begin makes the directory dir a synced folder with this device alone. It does nothing if dir is synced already.
+// Begin makes the directory dir a synced folder with this device alone. If dir is synced already, it only changes the patterns.
 func (s *Syncer) Begin(dir string, exclude []string) error {
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	if f, err := s.findByDir(dir); err == nil {
-		return f.checkSamePatterns(exclude)
+		return f.changePatterns(exclude)
 	}
 	if err := s.CheckNew(dir, exclude); err != nil {
 		return err
@@ -101,15 +101,8 @@ func (s *Syncer) Begin(dir string, exclude []string) error {
 	return s.createFolder(id, record{Dir: dir, Name: name, Exclude: exclude, Members: []node.Envelope{first}})
 }
 
-func (f *folder) checkSamePatterns(exclude []string) error {
-	if len(exclude) > 0 && !slices.Equal(exclude, f.describeFolder().Exclude) {
-		return newRefusal("sync.other_patterns", "%s is synced already, with other excluded files: stop syncing it and join again, or use a file %s", names.Escape(f.dir), disk.IgnoreFile)
-	}
-	return nil
-}
-
 func (s *Syncer) createFolder(id string, r record) error {
-	r.AlsoSyncedBy = findOtherSyncProgram(r.Dir)
+	r.AlsoSyncedBy, r.Exclude = findOtherSyncProgram(r.Dir), withoutEmpty(r.Exclude)
 	f, err := s.newFolder(id, r)
 	if err == nil {
 		err = os.MkdirAll(s.Dir, 0o700)
@@ -152,7 +145,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 	case f != nil && dir != "" && dir != f.dir:
 		return "", newRefusal("sync.twice", "this device syncs that folder already, as %s", names.Escape(f.dir))
 	case f != nil:
-		dir, known, err = f.dir, f.getMembers(), f.checkSamePatterns(exclude)
+		dir, known, err = f.dir, f.getMembers(), f.changePatterns(exclude)
 	case dir == "":
 		name, _ := disk.SystemOf("windows").Name(o.Sync.Name)
 		if dir = filepath.Join(parent, download.Unhidden(name)); !disk.IsGone(dir) {

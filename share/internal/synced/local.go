@@ -24,11 +24,15 @@ type localFile struct {
 	SeemExecutable bool `json:"disk_x,omitempty"` // on this disk, which may not store the mode
 
 	Own bool `json:"own,omitempty"` // the file was here before this device joined, so its old version is kept for ever
+
+	Excluded bool    `json:"excluded,omitempty"` // see scan.markExcluded
+	Git      gitWork `json:"git,omitzero"`
 }
 
 // state is all that a device knows about the files of a folder. The journal stores it.
 type state struct {
 	*index.Index
+	specialPaths
 	here    map[names.Path]localFile
 	renamed map[names.Path]names.Path // the directory of a path and its localFile.Name, in NFC -> the path
 	unsaved map[names.Path]bool       // the paths whose records are not in the journal yet
@@ -41,14 +45,15 @@ type state struct {
 
 func newState() *state {
 	s := &state{Index: index.New(newRandomRunID()), here: map[names.Path]localFile{}, renamed: map[names.Path]names.Path{}, unsaved: map[names.Path]bool{}}
-	s.Changed = func(p names.Path) { s.unsaved[p] = true }
+	s.specialPaths = newSpecialPaths()
+	s.Changed = func(p names.Path) { s.unsaved[p] = true; s.noteIfSpecial(p) }
 	return s
 }
 
 // setLocalFile records what is on the disk at p.
 func (s *state) setLocalFile(p names.Path, now localFile) {
 	was := s.here[p]
-	if now == was {
+	if now = s.withGitWork(p, now); now == was {
 		return
 	}
 	s.countFile(p, was, -1)

@@ -108,7 +108,7 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 	f.rescan = map[string]bool{}
 	s.rules = f.newRules(root, func(p report.Problem) { f.unscanned[p.Path] = p })
 	for local := range s.scope {
-		if path.Base(local) == disk.IgnoreFile {
+		if isIgnoreFile(local) {
 			s.scope[path.Dir(local)] = false
 		}
 		for dir := path.Dir(local); !s.parents[dir]; dir = path.Dir(dir) {
@@ -145,7 +145,7 @@ func (s *scan) findChanges(whole bool) error {
 		}
 		if local := s.state.findLocalPath(p); isAtOrBelowAny(local, s.scope) && !isAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
-			s.gone = append(s.gone, goneFile{p, local, was, err == nil && !excluded && !s.joining && s.state.Get(p).ID == was.ID})
+			s.gone = append(s.gone, goneFile{p, local, was, err == nil && !excluded && !s.state.wasExcluded(p) && !s.joining && s.state.Get(p).ID == was.ID})
 		}
 	}
 	slices.SortFunc(s.gone, func(a, b goneFile) int { return cmp.Compare(b.path, a.path) })

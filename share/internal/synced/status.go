@@ -146,6 +146,7 @@ func (f *folder) describeFolder() report.Synced {
 	s := f.status
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.record.Name, f.record.Exclude, f.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.record.Files, f.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
+	s.StignoreRules = f.record.countStignoreRules()
 	if f.state != nil {
 		copies := f.state.Copies()
 		s.Files, s.Size, s.Copies, s.CopyPaths = f.state.files, f.state.size, int64(len(copies)), copies[:min(len(copies), copiesShown)]

@@ -63,6 +63,8 @@ type record struct {
 	AlsoSyncedBy string             `json:"also_synced_by,omitempty"`
 	Members      []node.Envelope    `json:"members"`
 	Contacts     map[string]contact `json:"contacts,omitempty"` // by peer ID
+	// Stignores has the patterns of Syncthing's ignore files, by the local paths of their directories.
+	Stignores map[string][]string `json:"stignores,omitempty"`
 	// Joining is true until the files that were here before were compared with those of the other devices.
 	Joining bool `json:"joining,omitempty"`
 	// Asked is true from the question about vanished files until all are back, or the user has answered.
@@ -133,7 +135,7 @@ func (s *Syncer) loadFolder(id string) error {
 
 func (s *Syncer) newFolder(id string, r record) (*folder, error) {
 	m, err := members{folder: id}.addChanges(r.Members...)
-	exclude, badPattern := parsePatterns(slices.Concat(neverSynced, r.Exclude))
+	exclude, badPattern := parsePatterns(r.Exclude)
 	if err := errors.Join(err, badPattern); err != nil {
 		return nil, err
 	}

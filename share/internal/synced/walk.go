@@ -22,7 +22,7 @@ type place struct {
 	local string
 	info  fs.FileInfo
 	whole bool // everything below it is in the scope of the scan
-	// unsure is true if an ignore file above it is about to change. New files then wait, so that no file that the user has
+	// unsure is true if an ignore file above it is about to change. New and edited files then wait, so that no file that the user has
 	// excluded leaves this device.
 	unsure bool
 }
@@ -58,7 +58,7 @@ func (s *scan) walkDir(dir place) error {
 		if err := s.ctx.Err(); err != nil {
 			return err
 		}
-		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && name != disk.IgnoreFile}
+		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && !isIgnoreFile(name)}
 		if at.info, err = in.Lstat(name); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -87,18 +87,6 @@ func readNames(root *os.Root, dir string) ([]string, error) {
 	return d.Readdirnames(-1)
 }
 
-// isIgnoreFileChanging reports whether the ignore file of a directory has just lost lines, as while an editor saves it,
-// or whether another one is still to arrive.
-func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
-	p := joinPath(dir, disk.IgnoreFile)
-	was, wanted := s.state.here[p], s.state.Get(p).ID
-	if wanted.IsZero() {
-		return false
-	}
-	info, err := in.Lstat(disk.IgnoreFile)
-	return err != nil || osfile.IsRegular(info) && (wanted != was.ID || info.Size() < was.Identity.Size)
-}
-
 // visitEntry adds a file or directory to s.found if it may have changed. If it returns an error, the entry and everything below it
 // stay in the index as they are. unusable is the reason why the entry can't be synced, if one is known already.
 func (s *scan) visitEntry(dir, at place, unusable error) error {
@@ -108,6 +96,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	switch {
 	case excluded || !isDir && isDatabaseLog(s.root, at.local):
 		s.kept[at.path] = true
+		s.markExcluded(at.path)
 		return nil
 	case at.unsure && wanted == index.Version{}:
 		s.holdsBack = true
@@ -132,12 +121,12 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	if !isDir {
 		return nil
 	}
-	at.whole = at.whole || was.ID != index.Dir
+	at.whole = at.whole || was.ID != index.Dir || was.Excluded
 	return s.walkDir(at)
 }
 
 func (s *scan) mayHaveChanged(at place, was localFile) bool {
-	if nameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) {
+	if nameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) || was.Excluded {
 		return true
 	}
 	if at.info.IsDir() {

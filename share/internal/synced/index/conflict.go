@@ -28,6 +28,13 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 	if !replaces(winner, loser) {
 		x.enterConflictCopy(p, loser)
 	}
+	x.enterWinner(p, winner, loser)
+}
+
+func (x *Index) enterWinner(p names.Path, winner, loser Version) {
+	if winner.Staged != 0 || IsInGitDir(p) {
+		winner.Since = winner.Origin()
+	}
 	winner.Was, winner.GivenUp = loser.ID, false
 	x.Enter(p, winner)
 }
@@ -43,10 +50,13 @@ func winsConflict(a, b Version) bool {
 
 // enterConflictCopy enters the loser of a conflict at p as a conflict copy, if it is a file and has no copy yet.
 func (x *Index) enterConflictCopy(p names.Path, v Version) {
-	if !IsFile(v.ID) || IsInGitDir(p) {
+	original := findOriginal(p)
+	if IsInGitDir(p) {
+		original = nameCopyInGitDir(original)
+	}
+	if !IsFile(v.ID) || original == "" {
 		return
 	}
-	original := findOriginal(p)
 	for other, id := range x.copies {
 		if id == v.ID && other != p && findOriginal(other) == original {
 			return
@@ -56,19 +66,13 @@ func (x *Index) enterConflictCopy(p names.Path, v Version) {
 		name := makeCopyPath(original, v, attempt)
 		switch taken, exists := x.versions[name]; {
 		case !exists:
-			v.Was, v.GivenUp = content.ID{}, false
+			v.Was, v.GivenUp, v.Staged, v.Since = content.ID{}, false, 0, Stamp{}
 			x.Enter(name, v)
 			return
 		case taken.Was == v.ID && name != p: // a user has deleted or edited this copy already
 			return
 		}
 	}
-}
-
-// IsInGitDir reports whether p is one of git's own files. Git would take a conflict copy there for a broken branch. It keeps
-// all commits anyway, so the loser of a conflict only goes to the old versions.
-func IsInGitDir(p names.Path) bool {
-	return strings.HasPrefix(string(p), ".git/") || strings.Contains(string(p), "/.git/")
 }
 
 // Copies returns the paths of the conflict copies, sorted.
@@ -116,7 +120,9 @@ var copyMark = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(` \([\pL\pN-]+, \d{4}-\d\d-\d\d [0-9a-f]{4}\)(\.[^./]*)?$`)
 })
 
-// findOriginal returns the path of the file of which p is a conflict copy, or p.
+// FindOriginal returns the path of the file of which p is a conflict copy, or p.
+func FindOriginal(p names.Path) names.Path { return findOriginal(p) }
+
 func findOriginal(p names.Path) names.Path {
 	if !strings.Contains(string(p), ", ") { // saves the time for the regular expression
 		return p

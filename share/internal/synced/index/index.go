@@ -42,6 +42,11 @@ type Version struct {
 	By    string      `json:"by,omitempty"`   // name of that device; untrusted
 	// GivenUp is true if no user has made the change: no device had the content Was any more.
 	GivenUp bool `json:"given_up,omitempty"`
+
+	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.
+	Staged uint64 `json:"staged,omitempty,string"`
+	// Since is the stamp of an earlier change of one of git's files, to which this version adds no work; see git.go.
+	Since Stamp `json:"since,omitzero"`
 }
 
 // IsExecutable reports whether the version is a file that can be run.

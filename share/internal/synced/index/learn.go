@@ -62,7 +62,9 @@ func (x *Index) Learn(n News) {
 	// Conflicts come last, because the other device may have made their copies already, or even deleted them.
 	slices.Sort(conflicts)
 	for _, p := range conflicts {
-		x.resolveConflict(p, x.versions[p], n.Versions[p])
+		if !x.settleRefresh(p, x.versions[p], n.Versions[p], n.Known) {
+			x.resolveConflict(p, x.versions[p], n.Versions[p])
+		}
 	}
 	x.Known.Add(n.Known.Beyond(x.Known)...)
 	x.Forgot.Add(n.Forgot.Beyond(x.Forgot)...)

@@ -1,0 +1,104 @@
+package synced
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/stignore"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// stignoreFile has the ignore rules of Syncthing. They belong to one device, so the file is never synced. The record keeps its
+// lines, so that they still apply when the user has removed Syncthing's files.
+const stignoreFile = ".stignore"
+
+// loadStignores implements disk.Rules.Foreign.
+func (f *folder) loadStignores(dir string, problem func(report.Problem)) (filters []disk.Filter, err error) {
+	for _, at := range listStignoreDirs(f.dir, dir) {
+		lines, err := f.updateStignore(at)
+		if err == nil && len(lines) == 0 {
+			continue
+		}
+		var rules *stignore.Rules
+		if err == nil {
+			rules, err = stignore.Parse(lines, f.system.FoldCase)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
+		}
+		for _, line := range rules.Limited {
+			problem(report.Problem{Path: names.Escape(path.Join(at, stignoreFile)), Key: "entry.pattern", Pattern: true,
+				Why: fmt.Sprintf("\"%s\" brings nothing back from an ignored directory: write whole paths, as in !/photos/2026", names.Escape(line))})
+		}
+		filters = append(filters, f.newStignoreFilter(at, rules))
+	}
+	return filters, nil
+}
+
+// listStignoreDirs returns the directories whose rules begin to apply at the local path dir. For the folder itself these include
+// its parents, as "..", "../.." and so on, because it may be a part of a folder of Syncthing.
+func listStignoreDirs(folder, dir string) []string {
+	dirs := []string{dir}
+	for at := folder; dir == "." && at != filepath.Dir(at); at = filepath.Dir(at) {
+		dirs = append(dirs, path.Join(dirs[len(dirs)-1], ".."))
+	}
+	return dirs
+}
+
+// newStignoreFilter applies the rules of the directory at to local paths.
+func (f *folder) newStignoreFilter(at string, rules *stignore.Rules) disk.Filter {
+	base, folder := names.Normalize(filepath.ToSlash(f.makeAbsolute(at))), names.Normalize(filepath.ToSlash(f.dir))
+	return func(local string, dir bool) bool {
+		return rules.Excludes(strings.TrimPrefix(strings.TrimPrefix(path.Join(folder, local), base), "/"), dir)
+	}
+}
+
+// updateStignore returns the lines that apply in the directory at. If its file has other ones than the record, it stores them, and
+// has the whole folder compared again.
+func (f *folder) updateStignore(at string) ([]string, error) {
+	stored := f.getRecord().Stignores[at]
+	lines, exists, err := readStignore(f.dir, at)
+	if err != nil || !exists || slices.Equal(lines, stored) {
+		return stored, err
+	}
+	f.rescan["."], f.applyAt = false, time.Now()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	all := map[string][]string{} // copies of the record share the former map
+	maps.Copy(all, f.record.Stignores)
+	if all[at] = lines; len(lines) == 0 {
+		delete(all, at)
+	}
+	f.record.Stignores = all
+	f.saveRecord()
+	return lines, nil
+}
+
+// readStignore returns the valid patterns of the file in the directory at of a folder.
+func readStignore(folder, at string) (lines []string, exists bool, err error) {
+	file := filepath.Join(folder, filepath.FromSlash(at), stignoreFile)
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, false, nil
+	}
+	lines, err = stignore.Read(file, disk.ReadIgnoreText)
+	return lines, true, err
+}
+
+// countStignoreRules returns the number of rules that were taken over from Syncthing.
+func (r record) countStignoreRules() (n int) {
+	for _, lines := range r.Stignores {
+		n += len(lines)
+	}
+	return n
+}
