@@ -47,7 +47,7 @@ Ctrl-C. See also p2pshare help syncing.`,
 		ValidArgsFunction: completeCode,
 	}
 	flags := cmd.Flags()
-	addListFlag(cmd, &f.exclude, "exclude", "on this device, leave out the files that match this `PATTERN` (repeatable)")
+	addListFlag(cmd, &f.exclude, "exclude", "on this device, leave out the files that match this `PATTERN` (repeatable; replaces earlier ones)")
 	addSpanFlag(cmd, &f.expire, "expire", "end the code after this `SPAN`, for example 10m or 3d (default 1h)")
 	flags.BoolVar(&f.stop, "stop", false, "stop syncing DIR on this device, and keep its files")
 	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or peer ID")

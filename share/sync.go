@@ -16,7 +16,9 @@ import (
 
 // SyncOptions are the options of Library.Sync and Library.JoinSync. The zero value works.
 type SyncOptions struct {
-	// Exclude has patterns of files that this device neither sends nor gets, as in a file .p2pignore. They can't be changed later.
+	// Exclude has patterns of files that this device neither sends nor gets, as in a file .p2pignore. If the folder
+	// is synced already, they replace its patterns. That is refused if a file here would lose its protection, unless one of the
+	// patterns is "", which excludes nothing.
 	Exclude []string
 	// Detached makes the call return before the first update, which then runs in the background.
 	Detached bool

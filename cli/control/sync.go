@@ -20,7 +20,7 @@ type SyncRequest struct {
 	// folder of this peer is used.
 	Dir     string   `json:"dir,omitempty"`
 	Code    string   `json:"code,omitempty"`     // join the folder for which another device has made this code
-	Exclude []string `json:"exclude,omitempty"`  // patterns of files that this device neither sends nor gets; they can't be changed later
+	Exclude []string `json:"exclude,omitempty"`  // patterns of files that this device neither sends nor gets; they replace earlier ones, and an empty one ends all of those
 	Expire  float64  `json:"expire_s,omitempty"` // lifetime of a new code in seconds; 0: one hour
 	Peers   []string `json:"peers,omitempty"`    // with a code: addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
 	// true: answer before the files are read or downloaded. With a code, the answer still waits for the other device.

@@ -189,3 +189,21 @@ func TestWalkDoesNotWaitForAnIgnoreFileThatIsAFIFO(t *testing.T) {
 		t.Errorf("walk = %v, want that the ignore file can't be read", err)
 	}
 }
+
+func TestEachIgnoreFileOfADirectoryCounts(t *testing.T) {
+	dir := t.TempDir()
+	sharetest.WriteFile(t, dir, IgnoreFile, "*.key\n")
+	sharetest.WriteFile(t, dir, "a/.P2Pignore", "one\n!two\n!*.key\n")
+	sharetest.WriteFile(t, dir, "a/.p2pignore (ann, 2026-12-20 3f9a)", "two\n!one\n!public.key\n")
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	rules := NewRules(root, System{}, nil, func(report.Problem) {})
+	for local, want := range map[string]bool{"a/one": true, "a/two": true, "a/my.key": true, "a/public.key": false, "a/three": false} {
+		if got, err := rules.Excludes(local, false); got != want || err != nil {
+			t.Errorf("Excludes(%q) = %v, %v; want %v", local, got, err, want)
+		}
+	}
+}

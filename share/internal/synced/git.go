@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
@@ -25,7 +26,11 @@ type gitWork struct {
 	Staged uint64      `json:"staged,omitempty,string"` // see index.Version
 	Since  index.Stamp `json:"since,omitzero"`          // see index.Version.Origin
 	Time   int64       `json:"time,omitempty"`          // for index.Version.Time; 0: that of the file
+	Before uint64      `json:"before,omitempty,string"` // Staged of the index that this one has replaced on this disk
 }
+
+// refreshMax is how long git takes from its last look at the index until it has written the refreshed one.
+const refreshMax = 100 * time.Millisecond
 
 func mayBeGitIndex(p names.Path) bool { return p == "index" || strings.HasSuffix(string(p), "/index") }
 
@@ -35,7 +40,7 @@ func (s *state) withGitWork(p names.Path, f localFile) localFile {
 		return f
 	}
 	if v := s.Get(p); v.ID == f.ID && v.Staged != 0 {
-		f.Git = gitWork{Staged: v.Staged, Since: v.Origin(), Time: v.Time}
+		f.Git = gitWork{Staged: v.Staged, Since: v.Origin(), Time: v.Time, Before: s.here[p].Git.Staged}
 	} else if f.Git.Staged == 0 {
 		s.gitIndexes[p] = true
 	}
@@ -68,7 +73,10 @@ func digestStaged(root *os.Root, local string, was disk.Identity) (uint64, error
 	if !placing.IsSame(was, disk.IdentityOf(info).Like(was)) {
 		return 0, report.ErrModified
 	}
-	return gitfile.DigestStaged(file, info.Size())
+	return gitfile.DigestStaged(file, func(name string) (*os.File, error) {
+		shared, _, err := openFile(root, path.Join(path.Dir(local), name))
+		return shared, err
+	})
 }
 
 // examineGitFiles sets the field Git of the files that were read. An index that git has replaced meanwhile waits for the next scan.
@@ -95,6 +103,10 @@ func (s *scan) examineGitFiles() {
 			return true
 		case staged == was.Git.Staged:
 			e.now.Git = was.Git
+		case staged == was.Git.Before && e.now.Identity.Mtime < was.Identity.Ctime+int64(refreshMax):
+			// A refresh that was under way has overwritten the index that had just arrived. It is no edit, so that one is fetched again.
+			was.ID, was.Identity = e.now.ID, e.now.Identity
+			s.setLocalFile(e.path, was)
 		case was.Git.Staged != 0:
 			e.now.Git.Time = max(e.now.Identity.Mtime, was.Git.Time+1) // the clock of the device before may be fast
 		}
@@ -118,9 +130,9 @@ func (s *scan) dateByLogs(local string, isNew bool) (newest int64) {
 			return nil
 		})
 		return newest
-	case isNew && isBranch && s.predatesJoin(local):
+	case isNew && isBranch:
 		return s.dateLog(gitDir + "/logs/refs/heads/" + branch)
-	case isNew && name == "index" && s.predatesJoin(local):
+	case isNew && name == "index":
 		return s.dateLog(dir + "logs/HEAD")
 	}
 	return 0

@@ -77,12 +77,9 @@ func TestChangesWhileOfflineAreMerged(t *testing.T) {
 	awaitFiles(t, with(filler, changes), ann, all[2])
 	bob.start()
 	awaitFiles(t, with(filler, tree{"plan.txt": "by ann, later", "plan (bob *).txt": "of bob", "new": "of bob", "new (ann *)": "by ann", "same": "both",
-		"edited": "by bob", "dir/b": "b", "clash/in": "directory", "clash (ann *)": "file", ".git/index": "by ann, later"}), all...)
-	if s := ann.status(); s.Copies != 3 || len(s.CopyPaths) != 3 {
-		t.Errorf("status = %+v, want 3 conflict copies", s)
-	}
-	if old := bob.listOld(); !strings.Contains(old, ".git/index=staged") {
-		t.Errorf("old versions: %s; want the file of git that has lost", old)
+		"edited": "by bob", "dir/b": "b", "clash/in": "directory", "clash (ann *)": "file", ".git/index": "by ann, later", ".git/index (bob *)": "staged"}), all...)
+	if s := ann.status(); s.Copies != 4 || len(s.CopyPaths) != 4 {
+		t.Errorf("status = %+v, want 4 conflict copies", s)
 	}
 }
 

@@ -22,7 +22,7 @@ func (v Version) Origin() Stamp { return cmp.Or(v.Since, v.Stamp) }
 func (x *Index) settleRefresh(p names.Path, own, other Version, known Known) bool {
 	ownIsOld, otherIsOld := own.Since != Stamp{} && known.Has(own.Since), other.Since != Stamp{} && x.Known.Has(other.Since)
 	switch {
-	case ownIsOld == otherIsOld && (own.Staged == 0 || own.Staged != other.Staged):
+	case own.GivenUp || other.GivenUp, ownIsOld == otherIsOld && (own.Staged == 0 || own.Staged != other.Staged):
 		return false
 	case ownIsOld && !otherIsOld, ownIsOld == otherIsOld && winsConflict(other, own):
 		x.enterWinner(p, other, own)

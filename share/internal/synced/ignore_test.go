@@ -1,0 +1,146 @@
+package synced_test
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// awaitShared waits until d is at rest with the others, and they have these files. d may have more.
+func (d *device) awaitShared(want tree, others ...*device) {
+	d.t.Helper()
+	await(d.t, func() string {
+		has := hideMarks(readTree(d.dir))
+		for local, text := range want {
+			if has[local] != text {
+				return d.name + " lacks " + local
+			}
+		}
+		return describeUnrest(append(others, d))
+	})
+	d.write(tree{"1": "later"}) // the scan that finds this has seen all other files
+	awaitFiles(d.t, with(want, tree{"1": "later"}), others...)
+}
+
+func TestRulesOfAConflictCopyCount(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{".p2pignore": "*.o\n"}))
+	ann.stop()
+	ann.write(tree{".p2pignore": "*.o\nprivate/\n", "private/diary": "secret"})
+	bob.write(tree{".p2pignore": "*.o\n!private/\n"})
+	ann.start()
+	ann.awaitShared(with(filler, tree{".p2pignore": "*.o\n!private/\n", ".p2pignore (ann *)": "*.o\nprivate/\n"}), bob)
+
+	bob.remove(string(bob.status().CopyPaths[0]))
+	awaitFiles(t, with(filler, tree{"1": "later", ".p2pignore": "*.o\n!private/\n", "private/diary": "secret"}), ann, bob)
+}
+
+func TestIgnoreFileOutlivesTheDeletionOfItsDirectory(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ ann, bob tree }{
+		"edited here":      {bob: tree{"app/main.c": "more"}},
+		"made again there": {ann: tree{"app/new.c": "new"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ann, bob := startPair(t, with(filler, tree{"app/.P2Pignore": ".env\n", "app/main.c": "code"}))
+			bob.stop()
+			bob.write(with(tree{"app/.env": "secret"}, c.bob))
+			ann.remove("app")
+			ann.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == int64(len(filler)) })
+			ann.write(c.ann)
+			ann.awaitStatus("the new files", func(s share.Synced) bool { return s.Files == int64(len(filler)+len(c.ann)) })
+			bob.start()
+			bob.awaitShared(with(with(with(filler, tree{"app/.P2Pignore": ".env\n"}), c.ann), c.bob), ann)
+		})
+	}
+}
+
+func TestJoinEndsNoRule(t *testing.T) {
+	t.Parallel()
+	ann := newDevice(t, "ann", with(filler, tree{".p2pignore": "*.key\n"}))
+	ann.invite()
+	ann.remove(".p2pignore")
+	ann.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == int64(len(filler)) })
+	bob := newDevice(t, "bob", tree{".p2pignore": "*.key\n", "bob.key": "secret"})
+	bob.join(ann, share.SyncOptions{})
+	bob.awaitShared(with(filler, tree{".p2pignore": "*.key\n"}), ann)
+}
+
+func TestJoinSendsNoEditOfAnIgnoredFile(t *testing.T) {
+	t.Parallel()
+	ann := newDevice(t, "ann", with(filler, tree{".env": "example"}))
+	ann.invite()
+	ann.write(tree{".p2pignore": ".env\n"})
+	ann.awaitStatus("the rule", func(s share.Synced) bool { return s.Files == int64(len(filler))+2 })
+	bob := newDevice(t, "bob", tree{".env": "secret"})
+	bob.join(ann, share.SyncOptions{})
+	bob.awaitShared(with(filler, tree{".p2pignore": ".env\n"}))
+	if copies := bob.status().CopyPaths; len(copies) > 0 {
+		t.Errorf("the ignored file was entered, and has the copies %q", copies)
+	}
+}
+
+func TestCopyIsJudgedByItsOriginal(t *testing.T) {
+	t.Parallel()
+	rules := tree{".p2pignore": "*\n!.bashrc\n"}
+	ann, bob := startPair(t, with(rules, tree{".bashrc": "start"}))
+	bob.stop()
+	bob.write(tree{".bashrc": "of bob"})
+	ann.write(tree{".bashrc": "of ann, later"})
+	bob.start()
+	await(t, func() string {
+		if files := readTree(ann.dir); len(files) != 3 || !maps.Equal(files, readTree(bob.dir)) {
+			return "the devices do not have both versions"
+		}
+		return ""
+	})
+}
+
+func TestPatternsCanBeChanged(t *testing.T) {
+	t.Parallel()
+	all := tree{"2025/a": "old", "2025/b": "older", "2026/c": "new", "2026/d": "newer", "2026/e": "newest"}
+	ann, bob := newDevice(t, "ann", all), newDevice(t, "bob", nil)
+	exclude := func(patterns ...string) error {
+		_, err := bob.Lib.Sync(t.Context(), bob.dir, share.SyncOptions{Exclude: patterns})
+		return err
+	}
+	bob.join(ann, share.SyncOptions{Exclude: []string{"/*", "!/2026", "!.p2pshare-old"}})
+	awaitFiles(t, with(all, tree{"2025/a": "", "2025/b": ""}), bob)
+	must(t, exclude("*.key"))
+	awaitFiles(t, all, ann, bob)
+
+	bob.write(tree{"my.key": "secret"})
+	if err := exclude("/2025"); !errors.Is(err, share.ErrRefused) || !strings.Contains(err.Error(), "my.key") {
+		t.Errorf("patterns that forget *.key: %v, want a refusal that names my.key", err)
+	}
+	must(t, exclude("/2025", "*.key"))
+	bob.remove("2025/a")
+	must(t, exclude(""))
+	awaitFiles(t, with(all, tree{"my.key": "secret"}), ann, bob)
+}
+
+func TestRulesOfSyncthingApply(t *testing.T) {
+	t.Parallel()
+	ann := newDevice(t, "ann", with(filler, tree{".stignore": "#include more\n", "private/diary": "secret", "sub/.stignore": "/own", "sub/own": "secret"}))
+	if _, err := ann.Lib.Sync(t.Context(), ann.dir, share.SyncOptions{}); !errors.Is(err, share.ErrRefused) || !strings.Contains(err.Error(), ".stignore:1") {
+		t.Fatalf("Sync without the included file: %v, want a refusal that names the line", err)
+	}
+	ann.write(tree{"more": "(?i)PRIVATE"})
+	bob := newDevice(t, "bob", nil)
+	bob.join(ann, share.SyncOptions{})
+	shared := with(filler, tree{"more": "(?i)PRIVATE", "sub/": ""})
+	awaitFiles(t, shared, bob)
+
+	ann.stop()
+	must(t, os.Remove(ann.path(".stignore")))
+	ann.start()
+	ann.awaitShared(shared, bob)
+	if n := ann.status().StignoreRules; n != 2 {
+		t.Errorf("StignoreRules = %d, want 2", n)
+	}
+}
