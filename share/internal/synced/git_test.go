@@ -61,6 +61,7 @@ func startRepository(t *testing.T, options, indexOptions string) (ann, bob *devi
 }
 
 func TestGitStatusUnstagesNothing(t *testing.T) {
+	t.Parallel()
 	for name, options := range map[string][2]string{"usual": {}, "SHA-256 and version 4": {"--object-format=sha256", "--index-version 4"}, "split": {"", "--split-index"}} {
 		t.Run(name, func(t *testing.T) {
 			ann, bob := startRepository(t, options[0], options[1])
@@ -75,6 +76,7 @@ func TestGitStatusUnstagesNothing(t *testing.T) {
 			}
 			ann.start()
 			bob.start()
+			bob.join(ann, share.SyncOptions{}) // both have new ports
 			awaitSame(t, ann, bob)
 			if got := bob.git("repo", "--no-optional-locks status --short"); got != "A  new\n" || bob.status().Copies > 0 {
 				t.Errorf("git status = %q with the copies %q, want the staged file and no copy", got, bob.status().CopyPaths)

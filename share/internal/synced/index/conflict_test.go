@@ -25,7 +25,7 @@ func learnFrom(x, other *Index) { x.Learn(other.NewsFor(x.Known, x.Digest)) }
 // meetAll lets the devices learn from each other at the same time, and returns the files on which they then agree.
 func meetAll(t *testing.T, all ...*Index) []names.Path {
 	t.Helper()
-	for range 3 {
+	for range 6 {
 		var steps []func()
 		for _, x := range all {
 			for _, other := range all {

@@ -1,9 +1,11 @@
 package index
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 func TestRefreshLosesWhateverTheClocksSay(t *testing.T) {
@@ -22,5 +24,37 @@ func TestRefreshLosesWhateverTheClocksSay(t *testing.T) {
 	edit(nas, "first, refreshed elsewhere", Version{Staged: 1, Time: 9, Since: first})
 	if meetAll(t, ann, bob, nas); nas.Get(p).Staged != 2 || len(nas.Copies()) > 0 {
 		t.Errorf("the index stages %d, with the copies %q; want 2 and none", nas.Get(p).Staged, nas.Copies())
+	}
+}
+
+// A device of an earlier version drops the fields Staged and Since, and so decides by the times alone.
+func TestDevicesAgreeAboutGitWithAnEarlierVersion(t *testing.T) {
+	const p = "repo/.git/index"
+	for seed := range uint64(200) {
+		r, all := rand.New(rand.NewPCG(seed, 8)), []*Index{New(1), New(2), New(3)}
+		earlier := all[0]
+		earlier.Changed = func(p names.Path) {
+			if v, exists := earlier.versions[p]; exists {
+				v.Staged, v.Since = 0, Stamp{}
+				earlier.versions[p] = v
+			}
+		}
+		for step := range uint64(30) {
+			x := all[r.IntN(len(all))]
+			was := x.Get(p)
+			v := Version{ID: content.Root([]byte{byte(step)}), Was: was.ID, Staged: 1 + step, Time: r.Int64N(100)}
+			switch k := r.IntN(8); {
+			case k < 4:
+				learnFrom(x, all[r.IntN(len(all))])
+				continue
+			case k < 6 && was.Staged != 0:
+				v.Staged, v.Since, v.Time = was.Staged, was.Origin(), was.Time
+			case k == 6:
+				v = Version{Was: was.ID}
+			}
+			x.Edit(p, v)
+			x.RestoreParents()
+		}
+		meetAll(t, all...)
 	}
 }
