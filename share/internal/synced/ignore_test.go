@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -31,6 +32,7 @@ func TestRulesOfAConflictCopyCount(t *testing.T) {
 	ann, bob := startPair(t, with(filler, tree{".p2pignore": "*.o\n"}))
 	ann.stop()
 	ann.write(tree{".p2pignore": "*.o\nprivate/\n", "private/diary": "secret"})
+	must(t, os.Chtimes(ann.path(".p2pignore"), time.Time{}, time.Now().Add(-time.Minute)))
 	bob.write(tree{".p2pignore": "*.o\n!private/\n"})
 	ann.start()
 	ann.awaitShared(with(filler, tree{".p2pignore": "*.o\n!private/\n", ".p2pignore (ann *)": "*.o\nprivate/\n"}), bob)
@@ -58,6 +60,40 @@ func TestIgnoreFileOutlivesTheDeletionOfItsDirectory(t *testing.T) {
 			bob.awaitShared(with(with(with(filler, tree{"app/.P2Pignore": ".env\n"}), c.ann), c.bob), ann)
 		})
 	}
+}
+
+func TestIgnoreFileOutlivesTheEmptyingOfItsDirectory(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"app/.p2pignore": ".env\n"})
+	ann, bob := startPair(t, with(files, tree{"app/main.c": "code"}))
+	bob.write(tree{"app/.env": "secret"})
+	ann.stop()
+	ann.remove("app/.p2pignore", "app/main.c")
+	ann.start()
+	awaitFiles(t, files, ann)
+	bob.awaitShared(files, ann)
+}
+
+func TestIgnoreFileLeavesItsDirectoryLast(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"app/.p2pignore": ".env\n", "app/main.c": "code"}))
+	bob.write(tree{"app/.env": "secret"})
+	inUse, err := os.OpenFile(bob.path("app/main.c"), os.O_WRONLY, 0)
+	must(t, err)
+	defer inUse.Close()
+	ann.stop()
+	ann.remove("app")
+	ann.write(tree{"after": "the deletion"})
+	ann.start()
+	ann.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == int64(len(filler))+1 })
+	bob.awaitStatus("the deletion", func(s share.Synced) bool {
+		return s.State == share.FollowWaiting || readTree(bob.dir)["app/main.c"] == ""
+	})
+	if files := readTree(bob.dir); files["app/.env"] != "" && files["app/.p2pignore"] == "" {
+		t.Error("the ignore file has left before the file that it excludes")
+	}
+	inUse.Close()
+	awaitFiles(t, with(filler, tree{"after": "the deletion"}), ann, bob)
 }
 
 func TestJoinEndsNoRule(t *testing.T) {
