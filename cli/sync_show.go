@@ -24,6 +24,7 @@ func (a *app) printInvitation(d *control.SyncedDir) {
 		text = syncStateText(d, false)
 	}
 	a.printSynced(d, text)
+	a.printOwnRules(d)
 	a.printInfo("\n    %s\n", shortCode(d.Code))
 	a.printInfo("join      %s", joinCommandText(d))
 	a.printInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
@@ -49,6 +50,7 @@ func (a *app) printJoined(d *control.SyncedDir) {
 	}
 	a.printInfo("joined    %s with %s%s", a.tildePathText(d.Dir), strings.Join(names, ", "), kept)
 	a.printSynced(d, syncStateText(d, false))
+	a.printOwnRules(d)
 }
 
 // printSynced prints the path of a folder and the given text, and below them what the user has to decide or to repair.
@@ -201,9 +203,7 @@ func escapePaths(paths []share.Path) (escaped []string) {
 
 // syncSetupLines returns the indented lines about the excluded files, the open code, the old versions and the scans of a folder.
 func syncSetupLines(d *control.SyncedDir) (lines []string) {
-	if len(d.Exclude) > 0 {
-		lines = append(lines, "    excluded here: "+share.Escape(strings.Join(d.Exclude, ", ")))
-	}
+	lines = ownRulesLines(d)
 	if d.Code != "" {
 		lines = append(lines, fmt.Sprintf("    code: %s, until %s", shortCode(d.Code), offers.Clock(d.Expires, time.Now())))
 	}

@@ -33,6 +33,8 @@ type Walked struct {
 // get this order, it sorts the entries of each directory by name, as if the name of a directory that is not
 // empty ended in '/'.
 type Walker struct {
+	moved renamedDir // see Rules.AfterRename
+
 	Root    *os.Root
 	Hidden  bool
 	Exclude []Pattern                                      // patterns of entries to leave out; the ignore files can't include these entries again

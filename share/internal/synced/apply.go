@@ -160,7 +160,7 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 // entries are removed first: those that are in the way, and those that are renamed.
 func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.Path) error {
 	unclaimed := slices.DeleteFunc(slices.Clone(wanted), func(p names.Path) bool { return u.downloads.has(p, u.state.Get(p).ID) })
-	first, last := u.splitRemovals(gone, unclaimed)
+	first, last := u.splitRemovals(slices.DeleteFunc(slices.Clone(gone), u.leavesWithItsDir), unclaimed)
 	if err := u.removeEntries(ctx, first, awaited{}); err != nil {
 		return err
 	}
@@ -286,7 +286,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 	case !u.isDirIntact(index.Parent(p)) || was.ID == index.Dir && !u.isDirIntact(p):
 		return errLater
 	case was.ID == index.Dir:
-		if err := u.emptyAndRemoveDir(local); err != nil {
+		if err := u.emptyAndRemoveDir(ctx, p, local); err != nil {
 			return err
 		}
 		delete(u.usable, p)
@@ -323,11 +323,12 @@ func (u *update) isBehindLink(local string) bool {
 
 // emptyAndRemoveDir removes a directory whose synced entries are gone. The remaining files exist on this device only, so they are
 // moved to the old versions and kept permanently.
-func (u *update) emptyAndRemoveDir(dir string) error {
+func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string) error {
 	left, err := readNames(u.Root, dir)
 	if err != nil {
 		return err
 	}
+	left = slices.DeleteFunc(left, func(name string) bool { return u.isLeavingIgnoreFile(p, name) })
 	for _, name := range left {
 		local := joinPath(dir, name)
 		info, err := u.Root.Lstat(local)
@@ -347,6 +348,9 @@ func (u *update) emptyAndRemoveDir(dir string) error {
 		}
 		u.kept.noteAdded()
 		u.noteOwnWrite(joinPath(dir, name))
+	}
+	if err := u.removeIgnoreFiles(ctx, p); err != nil {
+		return err
 	}
 	u.MarkChanged(path.Dir(dir))
 	return disk.RemoveDir(u.Root, dir)
@@ -441,7 +445,7 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 
 func (u *update) countDone(local string) {
 	u.noteOwnWrite(local)
-	if u.done++; path.Base(local) == disk.IgnoreFile {
+	if u.done++; isIgnoreFile(local) {
 		u.again, u.rescan[path.Dir(local)] = true, false
 	}
 }

@@ -20,6 +20,8 @@
 //	successor.go           keeps a deleted file until its successor has arrived
 //	missing.go             gives up content that no device has any more
 //	local.go, names.go     what is on this disk, and under which names
+//	ignore.go              which files stay on this device; with exclude.go and stignore.go
+//	git.go                 tells a person's work in a repository from git's housekeeping
 //	inuse.go               which files must wait, because a program is using them
 //	database.go            the same for the logs of SQLite
 //	growing.go             the same for files whose writer is not visible

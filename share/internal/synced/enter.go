@@ -30,6 +30,8 @@ func (s *scan) enterChanges(whole bool) error {
 	if err := s.hashAndShareFound(); err != nil {
 		return err
 	}
+	s.holdBackUnsureEdits()
+	s.examineGitFiles()
 	s.markRenamedCopiesGone()
 	s.findSuccessors()
 	ignored := s.findIgnoredInGoneDirs()
@@ -37,6 +39,7 @@ func (s *scan) enterChanges(whole bool) error {
 	var dropped []string
 	var entered bool
 	s.withLock(func() {
+		defer s.guardIgnoreFiles()()
 		before := s.state.Known[s.state.Run]
 		s.inheritNameAndMode()
 		s.enterCarried(carried)
@@ -125,6 +128,7 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 		return nil
 	}
 	shared := disk.NewRules(s.root, s.system, nil, func(report.Problem) {})
+	shared.Original = findOriginal
 	for p, v := range s.state.All() {
 		if !v.ID.IsZero() && isAtOrBelowAny(index.Parent(p), dirs) {
 			if excluded, err := shared.Excludes(string(p), v.ID == index.Dir); excluded && err == nil {
@@ -174,7 +178,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		if g.next != nil {
 			return !g.next.now.ID.IsZero()
 		}
-		return arrived[g.was.ID] || due(g.path) && !unread.has(g.path) && (!s.holdsBack || path.Base(g.local) == disk.IgnoreFile)
+		return arrived[g.was.ID] || due(g.path) && !unread.has(g.path) && (!s.holdsBack || isIgnoreFile(g.local))
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	for _, g := range s.gone {
@@ -192,7 +196,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		} else if countsAsLossIfGone(g.path, g.was) {
 			s.vanished.most--
 		}
-		if path.Base(g.local) == disk.IgnoreFile {
+		if isIgnoreFile(g.local) {
 			s.rescan[path.Dir(g.local)] = false
 		}
 		s.state.setLocalFile(g.path, localFile{})
@@ -236,7 +240,7 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 		if early && index.IsFile(wanted.ID) {
 			v.Was = content.ID{} // it may be a damaged copy and no edit, so both stay
 		}
-		s.state.Edit(e.path, v)
+		s.state.enterEdit(e.path, was, now, v)
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modeOf(wanted):
 		s.state.ChangeMode(e.path, mode)
 	}
@@ -249,7 +253,7 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 // isOutdatedCopy reports whether an entry that a joining device has brought is one that the others have replaced or renamed. A
 // file that they have deleted comes back instead, unless it would confuse git.
 func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[content.ID]bool) bool {
-	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp &&
+	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp && !isIgnoreFile(e.path) &&
 		(!wanted.ID.IsZero() || e.now.ID == index.Dir || index.IsInGitDir(e.path) || inIndex()[e.now.ID])
 }
 

@@ -24,17 +24,6 @@ var neverSynced = slices.Concat(disk.TemporaryNames, []string{
 	".stfolder", ".stversions", ".syncthing.*.tmp", ".dropbox", ".dropbox.cache",
 })
 
-func parsePatterns(texts []string) (list []disk.Pattern, err error) {
-	for _, text := range texts {
-		p, err := disk.ParsePattern(text)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, p)
-	}
-	return list, nil
-}
-
 // errInUse is the problem of a file that is neither sent nor replaced for now. The errors of newInUseError match it.
 var errInUse = report.WithKey(errors.New("a program is using it; close it there"), "entry.in_use", nil)
 

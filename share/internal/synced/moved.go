@@ -5,8 +5,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // A folder is recognized at another path by the journal in it. A copy has that journal as well, so the folder counts as moved only
@@ -73,4 +75,12 @@ func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 		return nil, err
 	}
 	return s.findFolder(func(moved *folder) bool { return moved.id == f.id }), s.removeFromCatalog(f.dir)
+}
+
+// checkSamePatterns refuses new patterns for a folder that moves, because its files are not where they could be checked.
+func (f *folder) checkSamePatterns(exclude []string) error {
+	if len(exclude) > 0 && !slices.Equal(withoutEmpty(exclude), f.getRecord().Exclude) {
+		return newRefusal("sync.other_patterns", "the folder was moved from %s: run the command without --exclude first, and then change the patterns", names.Escape(f.dir))
+	}
+	return nil
 }

@@ -47,6 +47,12 @@ type Version struct {
 	Lacks content.ID `json:"lacks,omitzero"`
 	// Next is, in a deletion, the path to which the file was renamed.
 	Next names.Path `json:"next,omitempty"`
+
+	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.
+	Staged uint64 `json:"staged,omitempty,string"`
+	// Since is the stamp of an earlier change of one of git's files, to which this version adds no work; see git.go.
+	Since Stamp `json:"since,omitzero"`
+
 	// Unknown has the fields of later releases as JSON, each followed by a comma. They are stored and passed on.
 	Unknown string `json:"-"`
 }
