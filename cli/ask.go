@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -28,7 +29,7 @@ func (a *app) createUploadLinkAndReceive(cmd *cobra.Command, args []string, f re
 		return s.explainUnmountedTarget(f.output, err)
 	}
 	if req.Dir == "" {
-		return commandUsageError(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
+		return commandUsageError(cmd, "-o %s is not a directory, and the names of the files are not known yet", osfile.Quote(f.output))
 	}
 	req.AskRequest = f.AskRequest
 	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.takeWebPageForRequest()

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -31,7 +32,7 @@ func (a *app) runReceiveOffers(cmd *cobra.Command, f receiveFlags) error {
 		return commandUsageError(cmd, "--background needs a CODE; a daemon receives what is sent to this device automatically")
 	}
 	if req.Stream || req.Target != "" {
-		return commandUsageError(cmd, "-o %q is not a directory, and the names of the files are not known yet", f.output)
+		return commandUsageError(cmd, "-o %s is not a directory, and the names of the files are not known yet", osfile.Quote(f.output))
 	}
 	ctx, cancel := withOptionalTimeout(cmd.Context(), s.timeout)
 	defer cancel()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -36,7 +37,7 @@ Ctrl-C.`,
 			case stop || accept:
 				return expectArgs("one DIR", 1, 1)(cmd, args)
 			case len(args) == 1:
-				return commandUsageError(cmd, "follow needs WHAT and DIR, and got only %q", args[0]).WithHint("p2pshare follow ann/photos ~/ann-photos")
+				return commandUsageError(cmd, "follow needs WHAT and DIR, and got only %s", osfile.Quote(args[0])).WithHint("p2pshare follow ann/photos ~/ann-photos")
 			}
 			return expectArgs("WHAT and DIR", 0, 2)(cmd, args)
 		},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/node/osfile"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
@@ -222,7 +223,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *settings, what string) (jo
 			return req, err
 		}
 		if !isDir(abs) {
-			return req, commandUsageError(cmd, "--seed-from %q is not a directory", dir)
+			return req, commandUsageError(cmd, "--seed-from %s is not a directory", osfile.Quote(dir))
 		}
 		req.SeedFrom = append(req.SeedFrom, abs)
 	}
@@ -252,7 +253,7 @@ func resolveOutputFlag(cmd *cobra.Command, output string) (string, error) {
 		if runtime.GOOS == "windows" {
 			mkdir = "mkdir" // also makes the directories above
 		}
-		return "", commandUsageError(cmd, "-o %q is not a directory", output).WithHint("make it first: %s %s", mkdir, quoteForShell(output))
+		return "", commandUsageError(cmd, "-o %s is not a directory", osfile.Quote(output)).WithHint("make it first: %s %s", mkdir, quoteForShell(output))
 	}
 	return absolutePath(output)
 }

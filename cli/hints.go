@@ -70,7 +70,7 @@ func checkUnquotedPath(cmd *cobra.Command, paths []string) error {
 		for j := i + 2; j <= min(len(paths), i+wordsMax); j++ {
 			whole := strings.Join(paths[i:j], " ")
 			if _, err := os.Lstat(whole); err == nil {
-				return commandUsageError(cmd, "there is no %q, but there is %q", paths[i], whole).
+				return commandUsageError(cmd, "there is no %s, but there is %s", osfile.Quote(paths[i]), osfile.Quote(whole)).
 					WithHint("a path with spaces needs quotes: %s %s", cmd.CommandPath(), quoteForShell(whole))
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/links"
+	"github.com/p2pshare/p2pshare/node/osfile"
 
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
@@ -113,7 +114,7 @@ func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links
 			return req, err
 		}
 		if !isDir(req.Receive) {
-			return req, commandUsageError(cmd, "--receive %q is not a directory", f.Receive)
+			return req, commandUsageError(cmd, "--receive %s is not a directory", osfile.Quote(f.Receive))
 		}
 	}
 	return req, nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -152,7 +153,7 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 }
 
 func relativePathError(path string) error {
-	return fault.Errorf(fault.Usage, "path %q is not absolute", path).OfKind("relative_path")
+	return fault.Errorf(fault.Usage, "path %s is not absolute", osfile.Quote(path)).OfKind("relative_path")
 }
 
 // After adding a directory with at least manyFiles files, the server immediately returns unused memory to the system. Go would

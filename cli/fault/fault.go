@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/errno"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -347,9 +348,9 @@ func (e *Error) markOutcomeUnknown() {
 
 func lockHolderText(locked *node.HomeLockedError) string {
 	if locked.PID == 0 {
-		return fmt.Sprintf("the data directory %q is in use by another process", locked.Dir)
+		return fmt.Sprintf("the data directory %s is in use by another process", osfile.Quote(locked.Dir))
 	}
-	return fmt.Sprintf("the data directory %q is in use by process %d", locked.Dir, locked.PID)
+	return fmt.Sprintf("the data directory %s is in use by process %d", osfile.Quote(locked.Dir), locked.PID)
 }
 
 // OneLine joins the lines of an error text and escapes control characters, because system errors quote paths

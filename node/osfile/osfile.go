@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -26,6 +27,15 @@ func CreateTemp(dir, pattern string) (*os.File, error) {
 		name = pattern[:i] + random + pattern[i+1:]
 	}
 	return OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+}
+
+// Quote is like strconv.Quote, for a path in a message. It does not double the backslashes of Windows, as %q would.
+func Quote(path string) string {
+	quoted := strconv.Quote(path)
+	if filepath.Separator == '\\' {
+		return strings.ReplaceAll(quoted, `\\`, `\`)
+	}
+	return quoted
 }
 
 // ReadJSON decodes the JSON value at the start of a file into v. It reads at most limit bytes. After an error, v may

@@ -159,7 +159,7 @@ func NewGroupBackup(file string, b coord.Backup) *GroupBackup {
 // writeBackupFile writes the backup to a temporary file and renames it, so that the final file is always complete.
 func writeBackupFile(ctx context.Context, c *coord.Coord, g *coord.Group, req GroupRequest) (*GroupBackup, error) {
 	if !filepath.IsAbs(req.File) {
-		return nil, fault.Errorf(fault.Usage, "%q is not an absolute path", share.Escape(req.File))
+		return nil, fault.Errorf(fault.Usage, "%s is not an absolute path", osfile.Quote(req.File))
 	}
 	if _, err := os.Lstat(req.File); err == nil && !req.Force {
 		return nil, fault.Errorf(fault.Refused, "%s already exists", share.Escape(req.File)).WithHint("replace it with --force")

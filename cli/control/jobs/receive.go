@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
 )
@@ -120,7 +121,7 @@ func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.Rece
 	}
 	for _, path := range []string{req.Dir, req.Target} {
 		if path != "" && !filepath.IsAbs(path) {
-			return code, o, fault.Errorf(fault.Usage, "%q is not absolute", path).OfKind("relative_path")
+			return code, o, fault.Errorf(fault.Usage, "%s is not absolute", osfile.Quote(path)).OfKind("relative_path")
 		}
 	}
 	var link share.CodeLink

@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -209,7 +210,7 @@ func (s *Server) parseGet(req GetRequest) (what share.What, o share.GetOptions, 
 	}
 	for _, dir := range req.SeedFrom {
 		if !filepath.IsAbs(dir) {
-			return what, o, fault.Errorf(fault.Usage, "seed_from %q is not an absolute path", dir)
+			return what, o, fault.Errorf(fault.Usage, "seed_from %s is not an absolute path", osfile.Quote(dir))
 		}
 	}
 	o = share.GetOptions{Dir: req.Dir, Target: req.Target, Force: req.Force, SeedFrom: req.SeedFrom,

@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/gateway"
 	"github.com/p2pshare/p2pshare/cli/language"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/net/netutil"
@@ -246,7 +247,7 @@ func (r *ServeLinkRequest) applyDefaultsAndCheck() error {
 	case expire < time.Second || expire > linkExpireMax:
 		return fault.Errorf(fault.Usage, "a link is served for a second to 30 days")
 	case r.Receive != "" && !filepath.IsAbs(r.Receive):
-		return fault.Errorf(fault.Usage, "receive %q is not absolute", r.Receive).OfKind("relative_path")
+		return fault.Errorf(fault.Usage, "receive %s is not absolute", osfile.Quote(r.Receive)).OfKind("relative_path")
 	case r.ReceiveBytes < 0 || r.ReceiveFiles < 0 || r.Port < 0 || r.Port > 65535:
 		return fault.Errorf(fault.Usage, "a limit or the port makes no sense")
 	}

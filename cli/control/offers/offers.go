@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
 )
@@ -229,7 +230,7 @@ func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
 		return share.Offer{}, fault.Errorf(fault.Refused, "no folder is set for accepted files").WithHint("name one: folder in config.toml, or --folder DIR").OfKind("no_folder")
 	}
 	if !filepath.IsAbs(dir) {
-		return share.Offer{}, fault.Errorf(fault.Usage, "dir %q is not absolute", dir).OfKind("relative_path")
+		return share.Offer{}, fault.Errorf(fault.Usage, "dir %s is not absolute", osfile.Quote(dir)).OfKind("relative_path")
 	}
 	if err := s.cfg.Folder.Make(dir); err != nil {
 		return share.Offer{}, err

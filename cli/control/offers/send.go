@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
 )
@@ -318,7 +319,7 @@ func (s *Server) parseSendAndFindPeers(ctx context.Context, req SendRequest, not
 	}
 	for _, path := range req.Paths {
 		if !filepath.IsAbs(path) {
-			return o, fault.Errorf(fault.Usage, "path %q is not absolute", path).OfKind("relative_path")
+			return o, fault.Errorf(fault.Usage, "path %s is not absolute", osfile.Quote(path)).OfKind("relative_path")
 		}
 	}
 	if (req.To != "" || req.Leave) && expire == 0 {

@@ -56,7 +56,7 @@ func (e *HomeLockedError) Error() string {
 	if e.PID != 0 {
 		who = fmt.Sprintf("process %d", e.PID)
 	}
-	return fmt.Sprintf("home %q is in use by %s: stop it first, or choose another home", e.Dir, who)
+	return fmt.Sprintf("home %s is in use by %s: stop it first, or choose another home", osfile.Quote(e.Dir), who)
 }
 
 // Is makes errors.Is(err, ErrLocked) true.
@@ -86,7 +86,7 @@ func Open(dir string) (*Home, error) {
 		return nil, fmt.Errorf("open home: %w", err)
 	}
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("home %q is not a directory: choose another home", dir)
+		return nil, fmt.Errorf("home %s is not a directory: choose another home", osfile.Quote(dir))
 	}
 	if err := makeDirs(dir); err != nil {
 		return nil, explainUnusableHome(dir, err)
@@ -154,7 +154,7 @@ var ErrUnusable = errors.New("the data directory can't be used")
 
 func explainUnusableHome(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("home %q is not writable: change its owner or mode, or choose another home: %w", dir, err)
+		return fmt.Errorf("home %s is not writable: change its owner or mode, or choose another home: %w", osfile.Quote(dir), err)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnusable, dir, err)
 }
@@ -175,7 +175,7 @@ func readAndCheckFormat(dir string) (int, error) {
 		return 0, fmt.Errorf("%s does not hold a version number: restore it from a backup, or choose another home", path)
 	}
 	if format > Format {
-		return 0, fmt.Errorf("home %q has format %d, this p2pshare knows up to %d: upgrade p2pshare", dir, format, Format)
+		return 0, fmt.Errorf("home %s has format %d, this p2pshare knows up to %d: upgrade p2pshare", osfile.Quote(dir), format, Format)
 	}
 	return format, nil
 }
@@ -203,7 +203,7 @@ func checkUsableAsHome(dir string) error {
 		if i, err := e.Info(); err == nil && i.Mode().IsRegular() && i.Size() == 0 {
 			continue // an empty file, such as the new log file of this process
 		}
-		return fmt.Errorf("%q is not a p2pshare home and holds other files, such as %q: choose an empty directory", dir, e.Name())
+		return fmt.Errorf("%s is not a p2pshare home and holds other files, such as %q: choose an empty directory", osfile.Quote(dir), e.Name())
 	}
 	return nil
 }
