@@ -39,12 +39,19 @@ Exec=%s
 Terminal=false
 `
 
+// launchAgent has the keys of launchd.plist(5) that a daemon for files needs. Without ProcessType, macOS slows it down, and without
+// MaterializeDatalessFiles, it can't read files that are only in iCloud. KeepAlive starts it again only after a failure.
 const launchAgent = `<?xml version="1.0" encoding="UTF-8"?>
 <!-- ` + autostartMark + ` -->
 <plist version="1.0"><dict>
   <key>Label</key><string>p2pshare</string>
   <key>ProgramArguments</key><array>%s</array>
   <key>RunAtLoad</key><true/>
+  <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
+  <key>ThrottleInterval</key><integer>60</integer>
+  <key>ProcessType</key><string>Interactive</string>
+  <key>MaterializeDatalessFiles</key><true/>
+  <key>StandardErrorPath</key>{log}
 </dict></plist>
 `
 
@@ -63,6 +70,8 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 		s.quote, s.layout = quoteForCmd, startupScript
 	case system == "darwin":
 		s.path, s.quote, s.layout = filepath.Join(env("HOME"), "Library", "LaunchAgents", "p2pshare.plist"), quoteForPlist, launchAgent
+		log := quoteForPlist(filepath.Join(env("HOME"), "Library", "Logs", "p2pshare.log"))
+		s.layout = strings.Replace(s.layout, "{log}", strings.ReplaceAll(log, "%", "%%"), 1)
 		systemFile = filepath.Join(root, "Library", "LaunchDaemons", "p2pshare.plist")
 	case system == "android":
 	case pathExists(desktop.path):

@@ -49,6 +49,7 @@ func TestAutostartOfEachSystem(t *testing.T) {
 		{"linux", "XDG_RUNTIME_DIR", ".config/systemd/user/default.target.wants/p2pshare.service", "ExecStart=\"/my bin/p2p\" \"--home\" \"/d/100%% $$&\" \"daemon\"\nEnvironment=\"P2PSHARE_NO_DHT=true\""},
 		{"linux", "DISPLAY", ".config/autostart/p2pshare.desktop", `Exec="/my bin/p2p" "--home" "/d/100%% \\$&" "daemon" "--no-dht=true" "--peer=a:1" "--peer=b:2"`},
 		{"darwin", "", "Library/LaunchAgents/p2pshare.plist", "<string>/d/100% $&amp;</string> <string>daemon</string> <string>--no-dht=true</string>"},
+		{"darwin", "", "Library/LaunchAgents/p2pshare.plist", filepath.FromSlash("/Library/Logs/p2pshare.log") + "</string>"},
 		{"windows", "AppData", "Microsoft/Windows/Start Menu/Programs/Startup/p2pshare.cmd", `--headless "/my bin/p2p" "--home" "/d/100%% $&" "daemon" "--no-dht=true"`},
 	} {
 		me := t.TempDir() // also the root, so that no file of this machine is read or written
