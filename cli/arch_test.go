@@ -331,7 +331,8 @@ func TestPurePackagesHaveNoSideEffects(t *testing.T) {
 func TestFilesAreOpenedByOsfile(t *testing.T) {
 	otherSystem := regexp.MustCompile(`_(linux|unix|bsd|darwin)\.go$`)
 	for _, s := range parseModule(t) {
-		if s.test || s.pkg == osfile || slices.Contains(testHelpers, s.pkg) || s.pkg == "cli/release" || otherSystem.MatchString(s.path) {
+		if s.test || s.pkg == osfile || slices.Contains(testHelpers, s.pkg) || s.pkg == "cli/release" || otherSystem.MatchString(s.path) ||
+			strings.HasSuffix(s.path, "disk/identity_windows.go") { // it opens files without access to their data, which is in nobody's way
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

@@ -37,7 +37,7 @@ func editUnseen(t *testing.T, l *Library, share, file string, at int64) {
 	if _, err := f.WriteAt(b, at); err != nil {
 		t.Fatal(err)
 	}
-	info, err := f.Stat()
+	info, err := disk.StatOpen(f)
 	if err != nil {
 		t.Fatal(err)
 	}

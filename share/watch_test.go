@@ -387,7 +387,7 @@ func TestInodesGoWithTheirShare(t *testing.T) {
 	l := openLibrary(t, Config{})
 	dir := t.TempDir()
 	path := sharetest.WriteFile(t, dir, "a", "one")
-	info, err := os.Stat(path)
+	info, err := disk.Stat(path)
 	if err != nil {
 		t.Fatal(err)
 	}

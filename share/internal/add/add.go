@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -284,14 +283,14 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 	if s.Note, err = manifest.ParseNote(a.options.Note); err != nil {
 		return s, nil, err
 	}
-	lstat := os.Lstat
+	lstat := disk.Lstat
 	if a.options.Lstat != nil {
 		lstat = a.options.Lstat
 	}
 	info, err = lstat(a.path)
 	plain := err == nil && osfile.IsRegular(info)
 	if !plain {
-		if info, err = os.Stat(a.path); err != nil {
+		if info, err = disk.Stat(a.path); err != nil {
 			return s, nil, err
 		}
 	}

@@ -139,7 +139,7 @@ func (a *addJob) mayShareWithoutAppended(ctx context.Context, path string, now d
 // disk.
 func (a *addJob) checkAndRecordMount(local string) error {
 	at := filepath.Join(a.path, filepath.FromSlash(local))
-	info, err := os.Stat(at)
+	info, err := disk.Stat(at)
 	if err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInf
 				continue
 			}
 		}
-		if there, err := os.Lstat(c.Path); c.Path == path || err == nil && disk.IdentityOf(there).SameFile(now) {
+		if there, err := disk.Lstat(c.Path); c.Path == path || err == nil && disk.IdentityOf(there).SameFile(now) {
 			continue // the old path still exists, so this is a hard link
 		}
 		if was.Ctime != now.Ctime && (a.enter == nil || !a.adder.Watcher.OnlyMoved(c, path, now.Ctime)) {

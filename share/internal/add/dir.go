@@ -78,7 +78,7 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 
 // hashTreeIntoListing walks the directory root, hashes and records its files, and writes its listing and its attributes.
 func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
-	if info, err := root.Stat("."); err == nil {
+	if info, err := disk.StatIn(root, "."); err == nil {
 		attrs.BeginAttrs(disk.PrivateDir(disk.AttrsRoot, info.Mode()))
 	}
 	a.ignores = disk.NewIgnoreFiles()

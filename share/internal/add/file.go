@@ -180,7 +180,7 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 	}
 	growing := false
 	shorter, longer := err != nil, err == nil && disk.GoesOn(f, before.Size)
-	after, err := f.Stat()
+	after, err := disk.StatOpen(f)
 	if err != nil {
 		return catalog.HashedFile{}, err
 	}

@@ -59,7 +59,7 @@ func (a *addJob) limitScanToFiles(files []string) error {
 			return err
 		}
 		now := disk.Identity{}
-		if info, err := os.Stat(file); err == nil && info.IsDir() {
+		if info, err := disk.Stat(file); err == nil && info.IsDir() {
 			return watch.ErrWhole
 		} else if err == nil {
 			now = disk.IdentityOf(info)

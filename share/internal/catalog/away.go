@@ -81,7 +81,9 @@ func (c *Catalog) AnyInPlace(r Record) (there bool, other func(dev uint64) bool,
 		now, err := disk.Identify(f.Path)
 		return err == nil && now.Size == f.Identity.Size && now.Mtime == f.Identity.Mtime
 	})
-	return there, func(dev uint64) bool { return len(files) > 0 && files[0].Identity.Dev != dev }, err
+	return there, func(dev uint64) bool {
+		return len(files) > 0 && files[0].Identity.Dev != 0 && files[0].Identity.Dev != dev
+	}, err
 }
 
 // MayBeSameDisk reports whether the disk at r.Path may be the one from which r was shared. dev is the current

@@ -15,7 +15,8 @@ import (
 )
 
 // Identity identifies a version of a file without reading its data. Times are Unix nanoseconds. The ctime
-// changes with every modification, and programs can't restore it.
+// changes with every modification, and programs can't restore it. On Windows it is the ChangeTime, and files on
+// disks other than NTFS and ReFS have only Size and Mtime.
 type Identity struct {
 	Dev, Ino     uint64
 	Size         int64
@@ -81,8 +82,11 @@ const CtimeUnknown = math.MinInt64
 const CtimeDoubted = math.MinInt64 + 1
 
 // Like returns a copy of f to compare with g. If the ctime of g is CtimeUnknown, the ctime of the copy is
-// too.
+// too. If g has only a size and a time, as earlier versions have recorded on Windows, so has the copy.
 func (f Identity) Like(g Identity) Identity {
+	if g.Dev == 0 && g.Ino == 0 && (g.Ctime == 0 || g.Ctime == CtimeUnknown) {
+		f = Identity{Size: f.Size, Mtime: f.Mtime}
+	}
 	if g.Ctime == CtimeUnknown {
 		f.Ctime = CtimeUnknown
 	}
@@ -141,7 +145,7 @@ func (f Identity) SettledInPlace(written bool, start time.Time) Identity {
 
 // Identify returns the identity of the file at path. It follows symbolic links.
 func Identify(path string) (Identity, error) {
-	info, err := os.Stat(path)
+	info, err := Stat(path)
 	if err != nil {
 		return Identity{}, err
 	}
@@ -150,7 +154,7 @@ func Identify(path string) (Identity, error) {
 
 // IdentifyOpen returns the identity of an open file.
 func IdentifyOpen(f *os.File) (Identity, error) {
-	info, err := f.Stat()
+	info, err := StatOpen(f)
 	if err != nil {
 		return Identity{}, err
 	}
@@ -164,7 +168,7 @@ func OpenShared(open func(flag int) (*os.File, error)) (*os.File, fs.FileInfo, e
 	if err != nil {
 		return nil, nil, err
 	}
-	info, err := f.Stat()
+	info, err := StatOpen(f)
 	if err == nil && !osfile.IsRegular(info) {
 		err = fmt.Errorf("it is %s: %w", DescribeMode(info.Mode()), report.ErrNotShareable)
 	}

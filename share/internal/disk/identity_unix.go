@@ -8,6 +8,7 @@ import (
 	"syscall"
 )
 
+// IdentityOf returns the identity of a file. info must come from this package, for example from Stat.
 func IdentityOf(info fs.FileInfo) Identity {
 	id := Identity{Size: info.Size(), Mtime: info.ModTime().UnixNano()}
 	switch st := info.Sys().(type) {
@@ -18,6 +19,21 @@ func IdentityOf(info fs.FileInfo) Identity {
 	}
 	return id
 }
+
+// Stat is os.Stat. Only Windows needs other functions for a result that is passed to IdentityOf.
+func Stat(path string) (fs.FileInfo, error) { return os.Stat(path) }
+
+// Lstat is os.Lstat; see Stat.
+func Lstat(path string) (fs.FileInfo, error) { return os.Lstat(path) }
+
+// StatIn is root.Stat; see Stat.
+func StatIn(root *os.Root, name string) (fs.FileInfo, error) { return root.Stat(name) }
+
+// LstatIn is root.Lstat; see Stat.
+func LstatIn(root *os.Root, name string) (fs.FileInfo, error) { return root.Lstat(name) }
+
+// StatOpen is f.Stat; see Stat.
+func StatOpen(f *os.File) (fs.FileInfo, error) { return f.Stat() }
 
 // IdentifyNumbered is like Identify. Only Windows needs another function.
 func IdentifyNumbered(path string) (Identity, error) { return Identify(path) }

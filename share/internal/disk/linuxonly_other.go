@@ -20,8 +20,6 @@ func StartWriteback(*os.File, bool) {}
 
 func FillsCache(int64) bool { return false }
 
-func HasWriter(*os.File) bool { return false }
-
 func supportsSyncfs(*os.File) bool { return false }
 
 func syncWholeFileSystem(*os.File) error { return nil }

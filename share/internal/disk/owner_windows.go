@@ -4,15 +4,27 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/windows"
 )
 
-// fileOwner is empty, because files on Windows inherit their permissions from the directory.
-type fileOwner struct{}
+// fileOwner has only the attributes that a user has given to a file, because files on Windows inherit their permissions from
+// the directory.
+type fileOwner struct{ attributes uint32 }
 
-func readFileOwner(fs.FileInfo) fileOwner { return fileOwner{} }
+func readFileOwner(info fs.FileInfo) fileOwner {
+	data, ok := info.Sys().(*syscall.Win32FileAttributeData)
+	if !ok {
+		return fileOwner{}
+	}
+	return fileOwner{data.FileAttributes & (windows.FILE_ATTRIBUTE_HIDDEN | windows.FILE_ATTRIBUTE_READONLY |
+		windows.FILE_ATTRIBUTE_SYSTEM | windows.FILE_ATTRIBUTE_NOT_CONTENT_INDEXED)}
+}
+
+// restoreAttributes ignores errors, because some disks have no attributes.
+func (o fileOwner) restoreAttributes(f *os.File) { changeAttributes(f, o.attributes, 0) }
 
 func (fileOwner) applyTo(*os.File) (hasGroup bool) { return true }
 

@@ -65,6 +65,7 @@ func (r *Replaced) Hand(f *os.File, mode fs.FileMode) error {
 	if !r.owner.applyTo(f) || !writeXattrs(f, r.access, r.notes) {
 		mode = mode&^0o070 | mode&0o007<<3&mode // the group gets only permissions that all other users also have
 	}
+	defer r.owner.restoreAttributes(f) // last, because the mode would clear the attribute read-only
 	return SetMode(f, mode)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -87,7 +86,7 @@ func (s *Silence) Stat(dev uint64, path string, limit time.Duration) (fs.FileInf
 	answered := make(chan answer, 1)
 	go func() { // os.Stat can't be cancelled
 		defer end()
-		info, err := os.Stat(path)
+		info, err := Stat(path)
 		answered <- answer{info, err}
 	}()
 	late, stop := patience.WithTimeout(context.Background(), limit)

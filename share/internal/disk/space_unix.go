@@ -14,21 +14,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// spaceKept is the number of bytes to leave free on a disk, because a full disk also causes problems for
-// other programs.
-const spaceKept = 1 << 20
-
-// CheckSpace returns ErrNoSpace if the disk of f does not have the needed number of free bytes.
-func CheckSpace(f *os.File, need int64) error {
+// freeSpaceAt is like FreeSpace, for an open file or directory.
+func freeSpaceAt(f *os.File) int64 {
 	var st unix.Statfs_t
 	if err := unix.Fstatfs(int(f.Fd()), &st); err != nil {
-		return nil // the free space is unknown; writing reports the error
+		return -1
 	}
-	if free := freeBytesFromStatfs(&st); need > 0 && free >= 0 && need > free {
-		err := fmt.Errorf("%d bytes are needed, and %d are free: %w", need, free, report.ErrNoSpace)
-		return report.WithKey(err, "error.space", report.Values{"needed_bytes": need, "free_bytes": free})
-	}
-	return nil
+	return freeBytesFromStatfs(&st)
 }
 
 // NoSpace wraps the errors of a full disk, or an exhausted quota, in report.ErrNoSpace.

@@ -6,13 +6,20 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sys/windows"
 )
 
-// CheckSpace always returns nil. On Windows, a full disk is detected when a write fails.
-func CheckSpace(*os.File, int64) error { return nil }
+// freeSpaceAt is like FreeSpace, for an open file or directory.
+func freeSpaceAt(f *os.File) int64 {
+	if info, err := f.Stat(); err == nil && info.IsDir() {
+		return FreeSpace(f.Name())
+	}
+	return FreeSpace(filepath.Dir(f.Name()))
+}
 
 // NoSpace wraps the errors of a full disk in report.ErrNoSpace.
 func NoSpace(err error) error {
@@ -24,7 +31,7 @@ func NoSpace(err error) error {
 
 // FreeSpace returns how many bytes are free for this user on the disk of dir; -1 if that is unknown.
 func FreeSpace(dir string) int64 {
-	name, err := windows.UTF16PtrFromString(dir)
+	name, err := windows.UTF16PtrFromString(strings.TrimSuffix(dir, `\`) + `\`) // the root of a network disk needs the backslash
 	if err != nil {
 		return -1
 	}
@@ -32,7 +39,7 @@ func FreeSpace(dir string) int64 {
 	if err := windows.GetDiskFreeSpaceEx(name, &free, &total, &all); err != nil || total == 0 {
 		return -1
 	}
-	return int64(min(free, math.MaxInt64))
+	return max(0, int64(min(free, math.MaxInt64))-spaceKept)
 }
 
 // Allocated returns the size of a file, which is the most space that it can use on the disk.

@@ -145,7 +145,7 @@ func syncDirEntries(dir *os.File) error {
 // isOnBlockDevice reports whether f is on a local disk. Linux gives all other disks the major device number 0.
 // It does the same for btrfs, so the result is false there as well.
 func isOnBlockDevice(f *os.File) bool {
-	info, err := f.Stat()
+	info, err := StatOpen(f)
 	return err == nil && runtime.GOOS == "linux" && IdentityOf(info).Dev>>8&0xfff != 0
 }
 

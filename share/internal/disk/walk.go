@@ -168,12 +168,12 @@ func (w *Walker) readDirNames(in *os.Root, dir string) ([]string, error) {
 
 // statInRoot follows links, but never out of the root.
 func (w *Walker) statInRoot(in *os.Root, base, name string) (info fs.FileInfo, link bool, err error) {
-	info, err = in.Lstat(name)
+	info, err = LstatIn(in, name)
 	if err == nil && !w.Hidden && osfile.IsHidden(info) {
 		return nil, false, errHidden
 	}
 	if err == nil && info.Mode()&fs.ModeSymlink != 0 {
-		info, err = w.Root.Stat(base + name)
+		info, err = StatIn(w.Root, base+name)
 		link = true
 	}
 	return info, link, err
@@ -257,7 +257,7 @@ func mayBeTemporary(err error) bool {
 func (w *Walker) Walk(ctx context.Context) error {
 	w.ctx, w.excluded = ctx, newPatterns("", w.Exclude, nil)
 	w.linked = linkedDirs{at: map[string]string{}, ignored: map[string]*patterns{}, deep: map[string]bool{}}
-	info, err := w.Root.Stat(".")
+	info, err := StatIn(w.Root, ".")
 	if err != nil {
 		return err
 	}

@@ -275,7 +275,7 @@ func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (g
 func (d *Download) NewJob() *saving.Job {
 	j := &saving.Job{
 		Crowd: d.crowd, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isDownloadableByOthers()), System: d.System,
-		Replace: d.options.Force, Kept: d.serving.Keep, Plain: d.openPlain,
+		Replace: d.options.Force, Kept: d.serving.Keep, Plain: d.openPlain, Foreign: true,
 	}
 	if !d.options.NoServe { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
 		j.Shared = new(d.Scope)

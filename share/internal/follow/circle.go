@@ -2,7 +2,6 @@ package follow
 
 import (
 	"errors"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -132,14 +131,10 @@ func (k *followed) findReturnedFile(o overlap, publisher *listing.File) (names.P
 // isStillShared reports whether a file is as the share has recorded it. The last update may have replaced it since.
 func (k *followed) isStillShared(r catalog.Record, at string) bool {
 	file := filepath.Join(r.Path, filepath.FromSlash(at))
-	info, statErr := os.Stat(file)
+	info, statErr := disk.Stat(file)
 	known, ok, err := k.Catalog.File(r.Key, file)
 	if statErr != nil || err != nil || !ok {
 		return false
 	}
-	now := disk.IdentityOf(info)
-	if known.Identity.Ctime == disk.CtimeUnknown { // the file was hashed right after it was written
-		now.Ctime = disk.CtimeUnknown
-	}
-	return placing.IsSame(known.Identity, now)
+	return placing.IsSame(known.Identity, disk.IdentityOf(info).Like(known.Identity))
 }

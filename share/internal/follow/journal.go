@@ -167,7 +167,7 @@ func (u *Update) makeUncertainRecords(records map[string]*catalog.FollowedFile, 
 
 // isSameFileAsWritten reports whether a file is still the one that was written, and not a copy of it.
 func (u *Update) isSameFileAsWritten(w *catalog.FollowedFile) bool {
-	info, err := u.Root.Lstat(w.Path)
+	info, err := disk.LstatIn(u.Root, w.Path)
 	return err == nil && !w.Dir && placing.IsSame(w.Identity, disk.IdentityOf(info))
 }
 
@@ -179,6 +179,7 @@ func (u *Update) writeJournal() {
 	if u.Root.MkdirAll(disk.OldDir, 0o700) != nil {
 		return
 	}
+	disk.SetHidden(u.Root, disk.OldDir, true)
 	mark := catalog.JournalMark{ID: rand.Text()}
 	u.Root.Remove(newJournalPath) // left by a killed process
 	err := u.appendLines(newJournalPath, os.O_CREATE|os.O_EXCL, &mark, func(add func(any) error) error {

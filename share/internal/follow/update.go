@@ -251,7 +251,7 @@ type present struct {
 // disks, examineFile reads a file even if its times are unchanged, unless the wanted content is the one that
 // was last written.
 func (u *Update) examineFile(ctx context.Context, local string, size int64, wanted content.ID) (p present, err error) {
-	info, err := u.Root.Lstat(local)
+	info, err := disk.LstatIn(u.Root, local)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return p, nil
 	}

@@ -225,7 +225,7 @@ func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Upd
 func (k *followed) newUpdate() *Update {
 	f := k.record
 	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), names.ShortPeer(f.Publisher))
-	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Root: k.root, Now: time.Now()}, System: k.system, Who: who, Meter: k.Meter}
+	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Root: k.root, Now: time.Now(), Foreign: true}, System: k.system, Who: who, Meter: k.Meter}
 }
 
 // runUpdate saves the files in v, which may be a part of the publisher's version.

@@ -249,7 +249,7 @@ func (s *Store) verifyUnrecordedFile(ctx context.Context, id content.ID, hashed 
 	}
 	defer f.Close()
 	disk.Forget(f)
-	info, err := f.Stat()
+	info, err := disk.StatOpen(f)
 	if err != nil {
 		return catalog.HashedFile{}, err
 	}

@@ -62,7 +62,7 @@ func (h *sharedFile) Have(int64, int) ([][2]int64, int64, bool) { return nil, 0,
 // Current reports whether the file still has the recorded identity. It does not read the file, because
 // ReadGroup verifies all data.
 func (h *sharedFile) Current() bool {
-	info, err := h.file.Stat()
+	info, err := disk.StatOpen(h.file)
 	return err == nil && disk.IdentityOf(info) == h.identity
 }
 
@@ -88,7 +88,7 @@ func (h *sharedFile) ReadGroup(index int64, buf *[content.GroupSize]byte) error 
 	if err != nil || right {
 		return err
 	}
-	info, err := h.file.Stat()
+	info, err := disk.StatOpen(h.file)
 	if err == nil {
 		err = h.files.recordModified(&h.record, disk.IdentityOf(info), index)
 	}

@@ -132,7 +132,7 @@ func (fl *Files) isDiskMounted(f catalog.File) bool {
 	for dir := filepath.Dir(f.Path); ; dir = filepath.Dir(dir) {
 		info, err := fl.Silence.Stat(f.Identity.Dev, dir, disk.PeerPatience)
 		if err == nil || !errors.Is(err, fs.ErrNotExist) || f.Identity.Dev == 0 || dir == filepath.Dir(dir) {
-			return err == nil && disk.IdentityOf(info).Dev == f.Identity.Dev
+			return err == nil && disk.IdentityOf(info).Like(f.Identity).Dev == f.Identity.Dev
 		}
 	}
 }

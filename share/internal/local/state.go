@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -143,7 +142,7 @@ func (fl *Files) findChangedFiles(ctx context.Context, r catalog.Record) (*repor
 			return found, err
 		}
 		local := filepath.ToSlash(strings.TrimPrefix(f.Path[len(r.Path):], string(filepath.Separator)))
-		info, err := os.Stat(f.Path)
+		info, err := disk.Stat(f.Path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			found.Add(report.Problem{Path: names.Escape(local), Why: "it no longer exists", Key: "entry.gone"})

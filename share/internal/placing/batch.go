@@ -31,6 +31,8 @@ type Batch struct {
 	Root *os.Root
 	Old  *catalog.OldVersions // the caller stores it after the update
 	Now  time.Time
+	// Foreign is true if the files come from other people; see disk.MarkForeign.
+	Foreign bool
 	// ModeOfDir returns the mode with which a directory is created. 0: it is not wanted, and is removed when it becomes empty.
 	ModeOfDir func(dir string) fs.FileMode
 	// Saved is called when a file is at its target. The outboard may be nil.

@@ -150,12 +150,15 @@ func (s *staging) stageCopy(ctx context.Context, from, to *Target) error {
 			return disk.NoSpace(err)
 		}
 	}
-	now, err := original.Stat()
+	now, err := disk.StatOpen(original)
 	if err != nil {
 		return err
 	}
 	if disk.IdentityOf(now) != disk.IdentityOf(info) || saved && disk.IdentityOf(info) != from.Identity {
 		return ErrBusy
+	}
+	if s.batch.Foreign {
+		disk.MarkForeign(f)
 	}
 	if err := s.synced.Written(f); err != nil {
 		return err

@@ -93,7 +93,7 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 		return err
 	}
 	b.changed[path.Dir(from)], b.changed[path.Dir(t.Local)] = true, true
-	info, err := b.Root.Lstat(t.Local)
+	info, err := disk.LstatIn(b.Root, t.Local)
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (b *Batch) SetAside(s *Source) error {
 	if s.At != s.Path {
 		return nil
 	}
-	info, err := b.Root.Lstat(s.Path)
+	info, err := disk.LstatIn(b.Root, s.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // the file was deleted here in the meantime
 	}
@@ -194,7 +194,7 @@ func (b *Batch) SetAside(s *Source) error {
 	if err != nil {
 		return err
 	}
-	if info, err = b.Root.Lstat(at); err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) {
+	if info, err = disk.LstatIn(b.Root, at); err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) {
 		return errors.Join(ErrBusy, disk.RenameNew(b.Root, at, s.Path)) // the file was edited just before it was moved away, so move it back
 	}
 	s.At = at

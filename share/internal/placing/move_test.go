@@ -60,7 +60,7 @@ func TestDressSetsTheExactTime(t *testing.T) {
 	if err := os.Chtimes(path, published, published); err != nil {
 		t.Fatal(err)
 	}
-	info, err := os.Stat(path)
+	info, err := disk.Stat(path)
 	if err != nil {
 		t.Fatal(err)
 	}

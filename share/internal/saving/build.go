@@ -87,6 +87,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 		return Explain(t.Target, disk.NoSpace(err))
 	}
 	t.fresh = err == nil
+	disk.SetHidden(t.parent, temp, true)
 	root, err := t.parent.OpenRoot(temp)
 	if err != nil {
 		return err
@@ -134,6 +135,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	}
 	t.disk.Close()
 	root.Close()
+	disk.SetHidden(t.parent, temp, false)
 	if err := t.reading.renameDir(t.parent, temp, t.base); err != nil {
 		return err
 	}

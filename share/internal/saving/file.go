@@ -134,7 +134,7 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 // completePartialAndRename completes the partial file p and moves it to the target. After an error, p is kept for the
 // next download unless it is empty.
 func (s *File) completePartialAndRename(ctx context.Context, p *partial) error {
-	p.room, p.attrs = s.Room, s.attrs
+	p.room, p.attrs, p.foreign = s.Room, s.attrs, s.Job.Foreign
 	if s.Private {
 		p.mode = 0o600
 	}

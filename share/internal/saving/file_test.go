@@ -29,7 +29,7 @@ func TestGetDoesNotTrustTimesOfFreshTarget(t *testing.T) {
 	if same, err := s.adoptOrCheckTarget(t.Context()); !same || err != nil {
 		t.Fatalf("adoptOrCheckTarget = %t, %v, want the same bytes", same, err)
 	}
-	info, err := os.Stat(target)
+	info, err := disk.Stat(target)
 	if err != nil {
 		t.Fatal(err)
 	}

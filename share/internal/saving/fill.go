@@ -380,7 +380,7 @@ func (f *filler) saveSmallFileInDir(ctx context.Context, dir *openDir, file *fet
 	if f.tree.inPlace {
 		return f.stageInExistingDir(ctx, file, data, f.tree.job.Replace)
 	}
-	identity, err := createSmallFile(in, base, file, data, f.tree.disk)
+	identity, err := createSmallFile(in, base, file, data, f.tree.job.Foreign, f.tree.disk)
 	if err == nil {
 		f.tree.job.Meter.Add(int64(len(data)))
 	}

@@ -150,7 +150,7 @@ func discardAll(all []stagedFile) {
 
 // stageInExistingDir writes a partial file to an existing directory. The nameQueue renames it later.
 func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, data []byte, replace bool) error {
-	p, err := stageFile(f.root, file, data, replace, &f.names.modes)
+	p, err := stageFile(f.root, file, data, replace, f.tree.job.Foreign, &f.names.modes)
 	if err != nil {
 		return f.recordSmallFileResult(ctx, file, disk.Identity{}, err)
 	}
@@ -160,8 +160,8 @@ func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, 
 
 // stageFile writes a partial file beside its target in an existing directory. It returns fs.ErrExist if another
 // download is using the partial file, or if the target exists and must not be replaced.
-func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace bool, modes *modeCache) (*partial, error) {
-	p := &partial{root: root, name: f.Local, temp: tempName(root, f.Local), mode: f.Attrs.FileMode(f.Entry.Executable), attrs: f.Attrs, modes: modes}
+func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace, foreign bool, modes *modeCache) (*partial, error) {
+	p := &partial{root: root, name: f.Local, temp: tempName(root, f.Local), mode: f.Attrs.FileMode(f.Entry.Executable), attrs: f.Attrs, modes: modes, foreign: foreign}
 	made := p.mode
 	if !p.targetExists() {
 		p.finalMode = true // the file has its final mode from the start, like any new file

@@ -44,6 +44,7 @@ type partial struct {
 	temp      string      // path of the partial file in root
 	mode      fs.FileMode // mode of the complete file; 0: the default mode, or the mode of the replaced file
 	finalMode bool        // the file was created with its final mode, because its data was complete
+	foreign   bool        // see Job.Foreign
 	attrs     disk.Attrs  // used for the modification time
 	modes     *modeCache  // cache of the modes that new files get in the directories below root; may be nil
 	room      Room        // additional limit on the disk space; nil: none
@@ -129,6 +130,7 @@ func openPartial(ctx context.Context, root *os.Root, name string, m *report.Mete
 			target, err := root.Lstat(name)
 			if err != nil || !os.SameFile(mine, target) {
 				p.file, p.fresh, p.zeroed = f, mine.Size() == 0, mine.Size() == 0
+				disk.SetHidden(root, p.temp, true)
 				return p, nil
 			}
 			// After a crash in moveToTarget, the partial file and the target may be the same file under two names.
@@ -212,10 +214,20 @@ func (p *partial) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfield, 
 			return nil, err
 		}
 	}
-	if err := disk.CheckSpace(p.file, size-have.Count()*content.GroupSize); err != nil {
+	if err := p.checkSpaceForRest(size, have.Count()*content.GroupSize); err != nil {
 		return nil, err
 	}
 	return have, disk.NoSpace(p.file.Truncate(size))
+}
+
+// checkSpaceForRest checks the space for a file of this size, of which some bytes are valid. On disks without holes, the
+// partial file of an earlier download already takes the whole space.
+func (p *partial) checkSpaceForRest(size, valid int64) error {
+	info, err := p.file.Stat()
+	if err != nil {
+		return err
+	}
+	return disk.CheckSpace(p.file, size-max(valid, disk.Allocated(info)))
 }
 
 // Proof implements fetch.Prover.
@@ -336,6 +348,7 @@ func (p *partial) shouldDropCache(now time.Time) bool {
 // finishAndRename renames the partial file to the target. If replace is false and a file was created there in the
 // meantime, it returns fs.ErrExist.
 func (p *partial) finishAndRename(replace bool) error {
+	disk.SetHidden(p.root, p.temp, false)
 	if err := p.setModeAndTime(replace); err != nil {
 		return err
 	}
@@ -353,8 +366,11 @@ func (p *partial) finishAndRename(replace bool) error {
 	return nil
 }
 
-// setModeAndTime sets the final mode and time of the file.
+// setModeAndTime sets the final mode and time of the file, and its mark of origin.
 func (p *partial) setModeAndTime(replace bool) error {
+	if p.foreign {
+		disk.MarkForeign(p.file)
+	}
 	if err := p.setFinalMode(replace); err != nil {
 		return err
 	}

@@ -37,9 +37,9 @@ type Received struct {
 
 // Receive saves an upload under r.Path. If a file with this name exists, it adds the first free number, for
 // example "talk (2).mp4". The file gets its name when it is complete, so a crash leaves only a temporary
-// file, see ReceivedTemp.
-func Receive(root *os.Root, sys disk.System, r Received, in io.Reader) (saved string, size int64, err error) {
-	p := &partial{root: root, name: numberedName(sys, r.Path, 1)}
+// file, see ReceivedTemp. For foreign, see Job.Foreign.
+func Receive(root *os.Root, sys disk.System, r Received, foreign bool, in io.Reader) (saved string, size int64, err error) {
+	p := &partial{root: root, name: numberedName(sys, r.Path, 1), foreign: foreign}
 	named := func(try func() error) error {
 		for i := 1; i <= receiveNames; i++ {
 			p.name = numberedName(sys, r.Path, i)

@@ -112,7 +112,7 @@ func (u *unsealer) Prepare(dataSize int64, o *content.Outboard) (*bitfield.Bitfi
 			have.Set(i)
 		}
 	}
-	if err := disk.CheckSpace(p.file, u.size-have.Count()*seal.SegmentLen); err != nil {
+	if err := p.checkSpaceForRest(u.size, have.Count()*seal.SegmentLen); err != nil {
 		return nil, err
 	}
 	if err := disk.NoSpace(p.file.Truncate(u.size)); err != nil {

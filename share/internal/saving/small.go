@@ -17,7 +17,7 @@ import (
 
 // createSmallFile writes a small file in a directory that is being built. If the file exists, an earlier download
 // has left it with invalid content, so createSmallFile replaces it.
-func createSmallFile(in *os.Root, base string, f *fetch.SmallFile, data []byte, on *disk.TreeSync) (now disk.Identity, err error) {
+func createSmallFile(in *os.Root, base string, f *fetch.SmallFile, data []byte, foreign bool, on *disk.TreeSync) (now disk.Identity, err error) {
 	mode := f.Attrs.FileMode(f.Entry.Executable)
 	const flag = os.O_WRONLY | os.O_CREATE | os.O_EXCL | disk.OpenNonblock // otherwise Go sets and clears that flag, in four system calls
 	file, err := in.OpenFile(base, flag, mode)
@@ -37,6 +37,9 @@ func createSmallFile(in *os.Root, base string, f *fetch.SmallFile, data []byte, 
 	}()
 	if err := writeWhole(file, data); err != nil {
 		return now, err
+	}
+	if foreign {
+		disk.MarkForeign(file)
 	}
 	f.Attrs.SetTime(in, base)
 	if err := on.Written(file); err != nil {

@@ -135,7 +135,7 @@ func BenchmarkList(b *testing.B) {
 			if err := os.WriteFile(s.Path, []byte("data"), 0o644); err != nil {
 				b.Fatal(err)
 			}
-			info, err := os.Stat(s.Path)
+			info, err := disk.Stat(s.Path)
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -278,7 +278,7 @@ func (u *update) emptyAndRemoveDir(dir string) error {
 // checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
 // unless the file is as the last scan has found it, and no program uses it.
 func (u *update) checkReplaceable(ctx context.Context, local string, was localFile) (*placing.Source, error) {
-	info, err := u.Root.Lstat(local)
+	info, err := disk.LstatIn(u.Root, local)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -200,6 +200,7 @@ func (j *journal) rewriteFile(root *os.Root, folder string, s *state) error {
 	if err := root.MkdirAll(path.Dir(j.name), 0o700); err != nil {
 		return err
 	}
+	disk.SetHidden(root, disk.OldDir, true)
 	if info, err := root.Lstat(gitIgnoreFile); j.name == journalInFolder && (err != nil || info.Size() == 0) {
 		root.WriteFile(gitIgnoreFile, []byte("*\n"), 0o600) // the journal works without it
 	}

@@ -122,7 +122,7 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 	if h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, func(n int) { meter.Add(int64(n)) }); err != nil {
 		return h, err
 	}
-	if info, err = file.Stat(); err == nil && disk.IdentityOf(info) != before {
+	if info, err = disk.StatOpen(file); err == nil && disk.IdentityOf(info) != before {
 		err = fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
 	}
 	return h, err

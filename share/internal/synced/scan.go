@@ -49,7 +49,7 @@ type rewriteCount struct {
 // countFile compares a file with its record. If the record has no ctime, because the file was read right after a change,
 // another inode or mtime still proves that the file was written again.
 func (c *rewriteCount) countFile(was, now disk.Identity) {
-	if was.Ctime == now.Ctime {
+	if was.Ctime == now.Ctime || was.Ctime == 0 { // earlier versions have recorded no ctime on Windows
 		c.untouched++
 	} else if was.Size == now.Size && !placing.IsSame(was, now.Like(was)) {
 		c.rewritten++
@@ -131,7 +131,7 @@ func (s *scan) findChanges(whole bool) error {
 		files = math.MaxInt32 // not known yet
 	}
 	s.tree.BeginScan(whole, files)
-	info, err := s.root.Stat(".")
+	info, err := disk.StatIn(s.root, ".")
 	if err == nil {
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
 	}

@@ -21,6 +21,8 @@ func TestRestoredFolderIsRecognized(t *testing.T) {
 		{"no recorded ctime, mounted again", fresh, disk.Identity{Dev: 9, Ino: 2, Size: 3, Mtime: 4, Ctime: 5}, false},
 		{"no recorded ctime, another inode", fresh, disk.Identity{Dev: 1, Ino: 9, Size: 3, Mtime: 4, Ctime: 9}, true},
 		{"no recorded ctime, another mtime", fresh, disk.Identity{Dev: 1, Ino: 2, Size: 3, Mtime: 9, Ctime: 9}, true},
+		{"recorded on Windows by an earlier version", disk.Identity{Size: 3, Mtime: 4}, settled, false},
+		{"the same, right after a change", disk.Identity{Size: 3, Mtime: 4, Ctime: disk.CtimeUnknown}, settled, false},
 	} {
 		var count rewriteCount
 		for range 3 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
 // The comments name the reports about other programs that a test covers.
@@ -25,13 +26,13 @@ func TestChangesReachAllDevices(t *testing.T) {
 	}
 
 	// A running device can scan the two ends of a rename separately. The others then copy the files instead of moving them.
-	before, err := os.Stat(ann.path("photos/a.jpg"))
+	before, err := disk.Identify(ann.path("photos/a.jpg"))
 	must(t, err)
 	bob.stop()
 	bob.rename("photos", "albums")
 	bob.start()
 	awaitFiles(t, with(files, tree{"photos/a.jpg": "", "photos/2026/b.jpg": "", "albums/a.jpg": "a", "albums/2026/b.jpg": "b"}), all...)
-	if after, err := os.Stat(ann.path("albums/a.jpg")); err != nil || !os.SameFile(before, after) {
+	if after, err := disk.Identify(ann.path("albums/a.jpg")); err != nil || !before.SameFile(after) {
 		t.Errorf("the file in the renamed directory was written again (%v)", err)
 	}
 

@@ -59,7 +59,7 @@ func (s *scan) walkDir(dir place) error {
 			return err
 		}
 		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && name != disk.IgnoreFile}
-		if at.info, err = in.Lstat(name); errors.Is(err, fs.ErrNotExist) {
+		if at.info, err = disk.LstatIn(in, name); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		parsed, badName := names.ParseName(name)
