@@ -6,16 +6,15 @@ import (
 	"iter"
 	"syscall"
 
-	"github.com/fsnotify/fsnotify"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
 // dirEvents requests the system's notifications of changes in up to dirsMax directories. Only the watcher's
 // loop, and the scan that the loop waits for, may use it.
 type dirEvents struct {
-	notify *fsnotify.Watcher // nil: the system reports no changes
-	failed error             // why notify is nil
-	uses   map[string]int    // directory -> number of shares that need its notifications
+	notify *notifier      // nil: the system reports no changes
+	failed error          // why notify is nil
+	uses   map[string]int // directory -> number of shares that need its notifications
 
 	found  map[string]disk.Identity // directory -> its identity when it was added
 	remote map[uint64]bool          // device number -> true if other computers may change files on the disk
@@ -25,7 +24,7 @@ type dirEvents struct {
 // newDirEvents starts the system's notifications. The caller must close the field notify, unless it is nil.
 func newDirEvents() dirEvents {
 	d := dirEvents{uses: map[string]int{}, found: map[string]disk.Identity{}, remote: map[uint64]bool{}, named: map[dirNumber]string{}}
-	d.notify, d.failed = fsnotify.NewWatcher()
+	d.notify, d.failed = newNotifier()
 	return d
 }
 
@@ -33,13 +32,6 @@ func newDirEvents() dirEvents {
 type dirNumber struct{ dev, ino uint64 }
 
 func dirDeviceAndInode(id disk.Identity) dirNumber { return dirNumber{id.Dev, id.Ino} }
-
-// IsReported reports whether the system reports changes in dir under this path. If the directory was added under
-// another path before, the system reports them only there. dir must have been added.
-func (d *dirEvents) IsReported(dir string) bool {
-	id := d.found[dir]
-	return id.Ino == 0 || d.named[dirDeviceAndInode(id)] == dir
-}
 
 // forgetWatchedPath lets another path of the directory get the notifications, when it is added again.
 func (d *dirEvents) forgetWatchedPath(dir string) {

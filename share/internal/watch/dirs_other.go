@@ -1,8 +1,8 @@
-//go:build !linux
+//go:build !linux && !windows
 
 package watch
 
-// dirsMax is the limit for watched directories. Each takes 64 KiB on Windows.
+// dirsMax is the limit for watched directories. Each is an open file.
 const dirsMax = 512
 
 // filesMax is the maximum number of files in a share whose directories are watched. Systems with kqueue must

@@ -1,3 +1,5 @@
+//go:build !windows
+
 package watch
 
 import (
@@ -5,7 +7,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/fsnotify/fsnotify"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
@@ -16,7 +17,7 @@ func TestDirectoryIsReportedUnderOnePath(t *testing.T) {
 	if err := os.Symlink(dir, link); err != nil {
 		t.Skip(err)
 	}
-	notify, err := fsnotify.NewWatcher()
+	notify, err := newNotifier()
 	if err != nil {
 		t.Skip(err)
 	}

@@ -50,6 +50,7 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	}
 	w.dirs.Sift(maps.Keys(r.in))
 	e := &scanDirs{watcher: w, root: r, dirs: map[string]bool{}, sifted: len(r.in) == 0}
+	w.dirs.BeginTree(r.path)
 	e.watchDir(filepath.Dir(r.path)) // also watch the parent directory, because the share may be replaced or reappear there
 	if result, err = w.Config.Scan(ctx, r.path, nil, e.watchDir); ctx.Err() != nil {
 		return

@@ -111,6 +111,7 @@ func (t *Tree) HasChanged(match func(local string) bool) bool {
 // BeginScan must be called before each scan. whole is true if the scan visits all directories, and files is the number of
 // files that the last scan has left.
 func (t *Tree) BeginScan(whole bool, files int64) {
+	t.dirs.BeginTree(t.root)
 	t.sifted, t.partial = false, t.partial && !whole || files > filesMax
 	if files > filesMax { // the system keeps each of them open
 		for dir := range t.dirs.uses {

@@ -3,7 +3,7 @@
 //
 // It decides when a share is scanned. Package add scans it, through Config.Scan. Begin with Watcher.Run in
 // this file. scan.go scans one share, edited.go finds out whether a moved file was also edited, and dirs.go
-// requests the system's notifications. tree.go reports the changes in a synced folder.
+// requests the system's notifications, on Windows through notifier_windows.go. tree.go reports the changes in a synced folder.
 package watch
 
 import (
@@ -302,7 +302,7 @@ func (w *Watcher) startNotifications(ctx context.Context, collecting *sync.WaitG
 	collecting.Go(func() { w.collectEvents(ctx, notify) })
 }
 
-func (w *Watcher) collectEvents(ctx context.Context, notify *fsnotify.Watcher) {
+func (w *Watcher) collectEvents(ctx context.Context, notify *notifier) {
 	for {
 		select {
 		case e, ok := <-notify.Events:
