@@ -81,7 +81,7 @@ func TestGetDirectorySetsTimesAndModes(t *testing.T) {
 	for name := range times {
 		path := filepath.Join(got.Path, filepath.FromSlash(name))
 		now, err := disk.Identify(path)
-		if f, ok, err2 := getter.lib.catalog.File(r.Key, path); err != nil || err2 != nil || !ok || f.Identity != now {
+		if f, ok, err2 := getter.lib.catalog.File(r.Key, path); err != nil || err2 != nil || !ok || !f.Identity.SameVersion(now) {
 			t.Errorf("%s is recorded as %+v, %t, and is %+v: %v, %v", name, f.Identity, ok, now, err, err2)
 		}
 	}

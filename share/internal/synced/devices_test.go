@@ -2,6 +2,7 @@ package synced_test
 
 import (
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
@@ -112,6 +114,16 @@ func (d *device) rename(from, to string) {
 	must(d.t, os.Rename(d.path(from), d.path(to)))
 }
 
+// readFile is like os.ReadFile, but does not keep a device on Windows from renaming or removing the file.
+func readFile(path string) ([]byte, error) {
+	f, err := osfile.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(f)
+}
+
 // readTree returns the files below dir, without the old versions and symbolic links. It leaves out what vanishes meanwhile.
 func readTree(dir string) tree {
 	files := tree{}
@@ -125,7 +137,7 @@ func readTree(dir string) tree {
 		delete(files, filepath.ToSlash(filepath.Dir(local))+"/")
 		if e.IsDir() {
 			files[local+"/"] = ""
-		} else if data, err := os.ReadFile(filepath.Join(dir, local)); err == nil && e.Type().IsRegular() {
+		} else if data, err := readFile(filepath.Join(dir, local)); err == nil && e.Type().IsRegular() {
 			files[local] = string(data)
 		}
 		return nil
