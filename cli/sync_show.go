@@ -155,7 +155,7 @@ func (a *app) attentionLines(d *control.SyncedDir) []string {
 		lines = append(append(lines, fileListLines("newest version lost", "newest version lost", escapePaths(d.LostPaths), d.Lost)...), "do: "+d.LostRemedy(dir))
 	}
 	for _, file := range d.SetAside {
-		add("set aside: %s, because %s; if no file is missing, delete it", a.tildePathText(file.Path), share.Escape(file.Why))
+		lines = append(lines, fmt.Sprintf("set aside: %s, because %s; if no file is missing, delete it", a.tildePathText(file.Path), share.Escape(file.Why)))
 	}
 	if d.AlsoSyncedBy != "" {
 		lines = append(lines, "warning: "+d.AlsoSyncedBy+" also syncs this folder; let only one program do that")

@@ -31,6 +31,8 @@ type Batch struct {
 	Root *os.Root
 	Old  *catalog.OldVersions // the caller stores it after the update
 	Now  time.Time
+	// Foreign is true if the files come from other people; see disk.MarkForeign.
+	Foreign bool
 	// ModeOfDir returns the mode with which a directory is created. 0: it is not wanted, and is removed when it becomes empty.
 	ModeOfDir func(dir string) fs.FileMode
 	// Saved is called when a file is at its target. The outboard may be nil.
@@ -59,6 +61,7 @@ type Target struct {
 	ReadOnly bool          // even its owner may not write to it
 
 	replaces bool // there is a file at its path
+	foreign  bool // see Batch.Foreign
 }
 
 // Source is a file that must be moved away, because it is replaced or no longer wanted.

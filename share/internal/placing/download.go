@@ -53,7 +53,7 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 // OpenStaging returns the directory for Stage, and prepares the targets for it. The caller closes the directory.
 func (b *Batch) OpenStaging() (*os.Root, error) {
 	for _, t := range b.Targets {
-		t.replaces = b.Leaving[t.Local] != nil
+		t.replaces, t.foreign = b.Leaving[t.Local] != nil, b.Foreign
 	}
 	if err := b.Root.MkdirAll(stagingPath, 0o700); err != nil {
 		return nil, disk.NoSpace(err)
@@ -240,6 +240,9 @@ func (s *staging) stageCopy(from string, to *Target) error {
 			s.root.Remove(name) // it may have filled the disk
 			return disk.NoSpace(err)
 		}
+	}
+	if to.foreign {
+		disk.MarkForeign(f)
 	}
 	return s.synced.Written(f)
 }

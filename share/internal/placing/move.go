@@ -93,7 +93,7 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 		return err
 	}
 	b.changed[path.Dir(from)], b.changed[path.Dir(t.Local)] = true, true
-	info, err := b.Root.Lstat(t.Local)
+	info, err := disk.LstatIn(b.Root, t.Local)
 	if err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func (b *Batch) prepareToLeave(s *Source) (present bool, err error) {
 	if s.At != s.Path {
 		return false, nil
 	}
-	info, err := b.Root.Lstat(s.Path)
+	info, err := disk.LstatIn(b.Root, s.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil // the file was deleted here in the meantime
 	}
@@ -212,7 +212,7 @@ func (b *Batch) moveAside(s *Source) error {
 	if err != nil {
 		return err
 	}
-	info, err := b.Root.Lstat(at)
+	info, err := disk.LstatIn(b.Root, at)
 	if err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) {
 		return errors.Join(ErrBusy, disk.RenameNew(b.Root, at, s.Path)) // the file was edited just before it was moved away, so move it back
 	}
@@ -254,7 +254,7 @@ func (b *Batch) exchangeFiles(from string, s *Source) (exchanged bool, err error
 	if disk.Exchange(b.Root, at, s.Path) != nil {
 		return false, osfile.RenameIn(b.Root, at, from)
 	}
-	info, err := b.Root.Lstat(at)
+	info, err := disk.LstatIn(b.Root, at)
 	if err == nil && !isSameFileAndMtime(disk.IdentityOf(info), s.Found) { // the file was edited just before, so move it back
 		if err = disk.Exchange(b.Root, at, s.Path); err == nil {
 			err = osfile.RenameIn(b.Root, at, from)

@@ -362,7 +362,7 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was localFi
 	if err := checkReadyToReplace(u.Root, local); err != nil {
 		return nil, err
 	}
-	info, err := u.Root.Lstat(local)
+	info, err := disk.LstatIn(u.Root, local)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

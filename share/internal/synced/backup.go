@@ -31,7 +31,7 @@ const rewrittenMin = 3
 // countFile compares a file with its record. If the record has no ctime, because the file was read right after a change,
 // another inode or mtime still proves that the file was written again.
 func (c *rewriteCount) countFile(was, now disk.Identity) {
-	if was.Ctime == now.Ctime {
+	if was.Ctime == now.Ctime || was.Ctime == 0 { // earlier versions have recorded no ctime on Windows
 		c.untouched++
 	} else if was.Size == now.Size && !placing.IsSame(was, now.Like(was)) {
 		c.rewritten++

@@ -164,7 +164,7 @@ func (s *scan) findChanges(whole bool) error {
 		files = math.MaxInt32 // not known yet
 	}
 	s.tree.BeginScan(whole, files)
-	info, err := s.root.Stat(".")
+	info, err := disk.StatIn(s.root, ".")
 	if s.rootInfo = info; err == nil {
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
 	}
