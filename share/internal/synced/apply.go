@@ -31,8 +31,9 @@ type update struct {
 	rules *disk.Rules
 
 	paths  map[*placing.Target]names.Path
-	usable map[names.Path]bool   // directories: true if it is on the disk as the last scan has found it
-	taken  map[string]names.Path // by nameKey: the entries of the directories that get new ones
+	usable map[names.Path]bool        // directories: true if it is on the disk as the last scan has found it
+	logs   map[string]map[string]bool // by local path of a directory; see mayHaveLogs
+	taken  map[string]names.Path      // by nameKey: the entries of the directories that get new ones
 
 	restoredFiles map[names.Path]bool // they come from a backup, and wait for the user's answer
 	unavailable   map[names.Path]bool // no device that is online has their content
@@ -51,7 +52,7 @@ var errUnscanned = report.WithKey(errors.New("it was changed here, or something 
 
 func (f *folder) newUpdate(root *os.Root) *update {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
-		usable: map[names.Path]bool{".": true}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
+		usable: map[names.Path]bool{".": true}, logs: map[string]map[string]bool{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
 	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
 	return u
 }
@@ -359,10 +360,12 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 // checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
 // unless the file is as the last scan has found it, and no program uses it.
 func (u *update) checkReplaceable(ctx context.Context, local string, was localFile) (*placing.Source, error) {
-	if err := checkReadyToReplace(u.Root, local); err != nil {
-		return nil, err
-	}
 	info, err := disk.LstatIn(u.Root, local)
+	if err == nil || u.mayHaveLogs(local) {
+		if err := checkReadyToReplace(u.Root, local); err != nil {
+			return nil, err
+		}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

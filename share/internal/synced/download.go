@@ -25,8 +25,17 @@ import (
 // Files are downloaded beside the loop, into the staging directory. The loop only moves them to their places. Each update starts
 // jobs of its own, so that a new change does not wait for the earlier ones.
 
-// jobsMax is the number of jobs for small files that run at the same time, and also the number for large files.
-const jobsMax = 6
+// jobKind separates the jobs that must not wait for each other.
+type jobKind struct {
+	large bool // its files are
+	many  bool // it has more than fewFiles
+}
+
+const (
+	fewFiles = 64
+	// jobsMax is the number of jobs of one kind that run at the same time.
+	jobsMax = 8
+)
 
 var errTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, or exclude it"), "entry.too_large", nil)
 
@@ -34,10 +43,10 @@ var errTooLarge = report.WithKey(errors.New("it does not fit on this disk; free 
 type downloads struct {
 	jobs    map[*job]bool
 	byPath  map[names.Path]claim
-	results chan jobResult // capacity 1, so that jobs wait for a busy loop
+	results map[bool]chan jobResult // by jobKind.many; capacity 1, so that jobs wait for a busy loop
 	running sync.WaitGroup
 
-	resumes  map[names.Path]content.ID // the files of jobs that were cancelled because of another file
+	resumes  map[names.Path]content.ID // the files that had to wait, or whose job was cancelled because of another file
 	failed   map[names.Path]content.ID // they are not tried again until retryAt, or until a device has news
 	problems map[string]report.Problem // of those, by Problem.Path; the others were on no device that is online
 	retryAt  time.Time
@@ -52,8 +61,8 @@ type claim struct {
 
 // job downloads some files.
 type job struct {
-	paths     map[*placing.Target]names.Path // of the files that it has not handed over; only the loop uses it
-	large     bool
+	paths map[*placing.Target]names.Path // of the files that it has not handed over; only the loop uses it
+	jobKind
 	cancel    context.CancelFunc
 	cancelled bool
 	retry     bool // a device has had news since the start, so a failure proves nothing
@@ -69,7 +78,8 @@ type jobResult struct {
 }
 
 func newDownloads() *downloads {
-	return &downloads{jobs: map[*job]bool{}, byPath: map[names.Path]claim{}, results: make(chan jobResult, 1),
+	return &downloads{jobs: map[*job]bool{}, byPath: map[names.Path]claim{},
+		results: map[bool]chan jobResult{false: make(chan jobResult, 1), true: make(chan jobResult, 1)},
 		resumes: map[names.Path]content.ID{}, failed: map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
 }
 
@@ -100,7 +110,12 @@ func (d *downloads) stop() {
 		j.cancel()
 	}
 	for len(d.jobs) > 0 {
-		if r := <-d.results; r.ended {
+		var r jobResult
+		select {
+		case r = <-d.results[false]:
+		case r = <-d.results[true]:
+		}
+		if r.ended {
 			delete(d.jobs, r.job)
 		}
 	}
@@ -135,20 +150,16 @@ func (u *update) startDownloads(ctx context.Context) error {
 	})
 	maps.DeleteFunc(u.unavailable, func(_ names.Path, is bool) bool { return !is })
 	u.dropTooLarge()
-	// Files that change often must not share a job with those that they would interrupt again and again.
-	var small, large, resumed []*placing.Target
+	// New changes get other jobs than earlier ones: they must not wait for those, nor interrupt them again and again. Nor must
+	// an edit wait for the many new files that have come with it.
+	type group struct{ large, earlier, edit bool }
+	groups := map[group][]*placing.Target{}
 	for _, t := range u.Targets {
-		switch {
-		case !t.IsLarge():
-			small = append(small, t)
-		case d.resumes[u.paths[t]] == t.Entry.ID:
-			resumed = append(resumed, t)
-		default:
-			large = append(large, t)
-		}
+		g := group{t.IsLarge(), d.resumes[u.paths[t]] == t.Entry.ID, !t.IsLarge() && u.Leaving[t.Local] != nil}
+		groups[g] = append(groups[g], t)
 	}
 	clear(d.resumes)
-	for _, targets := range [][]*placing.Target{small, large, resumed} {
+	for _, targets := range groups {
 		if err := u.startJob(ctx, targets); err != nil {
 			return err
 		}
@@ -201,13 +212,16 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	if len(targets) == 0 {
 		return nil
 	}
-	d, j, others := u.downloads, &job{paths: map[*placing.Target]names.Path{}, large: targets[0].IsLarge()}, 0
+	d, j, others := u.downloads, &job{paths: map[*placing.Target]names.Path{}, jobKind: jobKind{targets[0].IsLarge(), len(targets) > fewFiles}}, 0
 	for other := range d.jobs {
-		if other.large == j.large {
+		if other.jobKind == j.jobKind {
 			others++
 		}
 	}
 	if others >= jobsMax {
+		for _, t := range targets {
+			d.resumes[u.paths[t]] = t.Entry.ID
+		}
 		return nil
 	}
 	dir, err := u.OpenStaging()
@@ -224,7 +238,7 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	meter, end := f.newMeter(report.PhaseFetching, size)
 	d.running.Go(func() {
 		send := func(r jobResult) {
-			d.results <- r // the loop takes all results, also when it ends
+			d.results[j.many] <- r // the loop takes all results, also when it ends
 			f.wakeUp()
 		}
 		problems, err := f.stageTargets(ctx, dir, system, meter, targets, func(files []placing.Staged) error {
@@ -282,21 +296,20 @@ func (f *folder) offerDevices(ctx context.Context, crowd *fetch.Crowd, offered m
 	}
 }
 
-// placeDownloads moves the files that jobs have completed to their places, if the index still wants them. It takes at most one
-// group of files, so that the user's changes do not wait.
+// placeDownloads moves the files that jobs have completed to their places, if the index still wants them. It takes only one
+// group of files, and prefers the jobs with few, so that no change waits long.
 func (f *folder) placeDownloads(ctx context.Context, root *os.Root) error {
-	for {
-		select {
-		case r := <-f.downloads.results:
+	for _, results := range []chan jobResult{f.downloads.results[false], f.downloads.results[true]} {
+		for len(results) > 0 {
+			r := <-results
 			if !r.ended {
 				f.wakeUp()
 				return f.newUpdate(root).placeStaged(ctx, r)
 			}
 			f.noteEndOfJob(r)
-		default:
-			return nil
 		}
 	}
+	return nil
 }
 
 func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {

@@ -94,6 +94,7 @@ type loopFields struct {
 	rereadPause    time.Duration
 	delayed        bool            // deleted or emptied files wait for their delay
 	rescan         map[string]bool // the local paths for the next scan; see watch.Tree.Take
+	takenAt        time.Time       // see takeNotifications
 	scanTook       time.Duration   // how long the last scan took
 	scanAt, tidied time.Time       // when the whole folder is scanned again; when expireOld last ran
 	looked         time.Time       // when the last update began
@@ -167,20 +168,28 @@ func (f *folder) keepUpdated(ctx context.Context) {
 			f.withLock(func() { f.answer = "" })
 		}
 		f.reportUpdateResult(err)
+		if len(f.downloads.jobs) > 0 && time.Since(f.takenAt) > watch.Quiet && f.hasUnscannedChanges() {
+			f.takeNotifications() // the downloads may keep the folder from becoming quiet
+			continue
+		}
 		select {
 		case <-f.tree.Quiet():
-			f.vanished.taken = true
-			if f.hasUnscannedChanges() {
-				f.showBusy()
-			}
-			for local, written := range f.tree.Take() {
-				f.rescan[local] = f.rescan[local] || written
-			}
+			f.takeNotifications()
 		case <-f.wake:
 		case <-time.After(f.choosePause(err)):
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// takeNotifications adds the changes that the system has reported to the next scan.
+func (f *folder) takeNotifications() {
+	if f.vanished.taken, f.takenAt = true, time.Now(); f.hasUnscannedChanges() {
+		f.showBusy()
+	}
+	for local, written := range f.tree.Take() {
+		f.rescan[local] = f.rescan[local] || written
 	}
 }
 

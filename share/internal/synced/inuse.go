@@ -12,6 +12,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -84,10 +85,28 @@ func checkReadyToReplace(root *os.Root, local string) error {
 
 // prepareReplacement implements placing.Batch.Prepare. A program may have opened the file during its download.
 func (u *update) prepareReplacement(local string) error {
+	if u.Leaving[local] == nil && !u.mayHaveLogs(local) {
+		return nil
+	}
 	if err := checkReadyToReplace(u.Root, local); err != nil {
 		return err
 	}
 	return removeDatabaseLogs(u.Root, local)
+}
+
+// mayHaveLogs reports whether there may be logs of a database at a path that has no file. It reads each directory once, which
+// takes less time than asking for each of many new files.
+func (u *update) mayHaveLogs(local string) bool {
+	dir := path.Dir(local)
+	if u.logs[dir] == nil {
+		u.logs[dir] = map[string]bool{}
+		for _, name := range disk.NamesIn(u.Root, dir) {
+			if database, suffix := splitLogName(name); suffix != "" {
+				u.logs[dir][names.Caseless(database)] = true
+			}
+		}
+	}
+	return len(u.logs[dir]) > 0 && u.logs[dir][names.Caseless(path.Base(local))]
 }
 
 // isHeld reports whether a program is known to have a file open for writing, or to have locked it.

@@ -39,7 +39,7 @@ func (s *scan) hashAndShareFound() error {
 			batch = nil
 		}
 	}
-	s.readings.keepOnly(waiting)
+	s.readings.forget(func(local string) bool { return !waiting[local] && isAtOrBelowAny(local, s.scope) })
 	fsyncFiles(s.root, s.read.recent)
 	return s.ctx.Err()
 }
@@ -100,8 +100,10 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		return file, nil
 	}
 	if now.Size > quickFileBytes || s.read.files >= quickFiles || s.read.bytes+now.Size > quickBytes {
-		if err := s.checkReadyToSend(s.root, e.local); err != nil {
-			return file, err
+		if now.Size > quickFileBytes || s.wasHeld[e.local] { // a file that stays in use must not keep a reader busy
+			if err := s.checkReadyToSend(s.root, e.local); err != nil {
+				return file, err
+			}
 		}
 		s.readings.add(e.local, now)
 		return file, errReading

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -14,14 +15,16 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// A scan reads only a little by itself. Large files, and the rest of many small ones, are read beside the loop. They stay in the
-// scope of each scan, which takes the result when it is there.
+// A scan reads only a little by itself. Large files, and the rest of many small ones, are read beside the loop. A later scan
+// takes the result.
 
 const (
 	// A scan reads at most quickFiles files with quickBytes in all, and none above quickFileBytes.
 	quickFiles     = 2000
 	quickBytes     = 32 << 20
 	quickFileBytes = 8 << 20
+	// resultsMax is the number of results that one scan takes.
+	resultsMax = 4000
 	// readersMax is the number of goroutines that read for one folder. Each scan may start one.
 	readersMax = 4
 )
@@ -82,18 +85,33 @@ func (r *readings) take(local string, now disk.Identity) (file catalog.HashedFil
 	return one.file, one.done && one.found == now, one.err
 }
 
-// keepOnly forgets the files that are not in waiting, because they are gone or excluded.
-func (r *readings) keepOnly(waiting map[string]bool) {
+// forget drops the files that match accepts, because they are gone or excluded.
+func (r *readings) forget(match func(local string) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for local := range r.byLocal {
-		if !waiting[local] {
-			delete(r.byLocal, local)
+	maps.DeleteFunc(r.byLocal, func(local string, _ *reading) bool { return match(local) })
+}
+
+// scheduleReadings adds the files that were read to the next scan. While deletions wait, it adds all, because any of them may be
+// the successor of a deleted file.
+func (f *folder) scheduleReadings() {
+	r, results := f.readings, 0
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for local, one := range r.byLocal {
+		if one.done {
+			results++
 		}
+		if f.delayed || one.done && results <= resultsMax {
+			f.rescan[local] = f.rescan[local]
+		}
+	}
+	if results > resultsMax {
+		f.wakeUp()
 	}
 }
 
-// startReader begins to read the files that nobody reads yet, the smallest first.
+// startReader begins to read the files that nobody reads yet, the large ones last.
 func (f *folder) startReader(ctx context.Context, root *os.Root) error {
 	r := f.readings
 	r.mu.Lock()
@@ -114,7 +132,9 @@ func (f *folder) startReader(ctx context.Context, root *os.Root) error {
 	for _, one := range files {
 		one.started = true
 	}
-	slices.SortFunc(files, func(a, b *reading) int { return cmp.Compare(a.found.Size, b.found.Size) })
+	slices.SortFunc(files, func(a, b *reading) int {
+		return cmp.Or(cmp.Compare(max(a.found.Size, quickFileBytes), max(b.found.Size, quickFileBytes)), cmp.Compare(a.local, b.local))
+	})
 	r.readers++
 	r.running.Go(func() {
 		defer f.wakeUp()
@@ -156,6 +176,7 @@ func (f *folder) readFiles(ctx context.Context, root *os.Root, files []*reading)
 			one.done = true
 		}
 		r.mu.Unlock()
+		f.wakeUp()
 		first, recent, since = i+1, nil, time.Now()
 	}
 }

@@ -33,6 +33,7 @@ type scan struct {
 	gone  []goneFile // children before their parents
 
 	rootInfo  fs.FileInfo
+	wasHeld   map[string]bool // the paths of the scope that had a problem before
 	ignorable map[string]bool // the paths of the scope that are excluded
 	read      readByScan
 	rewrites  rewriteCount
@@ -65,8 +66,9 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 		f.rescan["."] = false
 	}
 	f.retryUnreadable()
+	f.scheduleReadings()
 	if len(f.rescan) == 0 {
-		return nil
+		return f.startReader(ctx, root)
 	}
 	s := f.newScan(ctx, root)
 	_, whole := s.scope["."]
@@ -150,7 +152,11 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 	}
 	s.skipped = maps.Clone(f.late)
 	maps.DeleteFunc(f.late, func(local string, _ bool) bool { return isAtOrBelowAny(local, s.scope) })
-	maps.DeleteFunc(f.unscanned, func(local string, _ report.Problem) bool { return isAtOrBelowAny(local, s.scope) })
+	s.wasHeld = map[string]bool{}
+	maps.DeleteFunc(f.unscanned, func(local string, _ report.Problem) bool {
+		s.wasHeld[local] = isAtOrBelowAny(local, s.scope)
+		return s.wasHeld[local]
+	})
 	return s
 }
 

@@ -98,7 +98,7 @@ func (f *folder) answerRequest(c *conn, request message, served **state) (answer
 		*served = f.state
 	}
 	switch {
-	case f.state == nil || f.state != *served || request.Op == opHas && !f.settled:
+	case f.state == nil || f.state != *served || request.Op == opHas && (!f.settled || f.reads):
 		return answer, news, errBusy
 	case request.Op == opPull:
 		answer.Behind = f.measureProgress().behind

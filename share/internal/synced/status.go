@@ -36,6 +36,7 @@ type activity struct {
 	watched   *watch.Tree                       // nil while the folder does not run
 	ignorable map[string]bool                   // local paths whose notifications are no changes of the user
 	working   bool                              // an update runs, or files are read or downloaded; not only a deletion waits
+	reads     bool                              // files are read beside the loop, so this device does not know yet what it has
 	lostAt    int64                             // the time of the newest version that was given up
 }
 
@@ -126,7 +127,8 @@ func (f *folder) collectProblems() (all, held *report.Problems) {
 // none of the cases here applies.
 func (f *folder) reportUpdateResult(err error) {
 	problems, held := f.collectProblems()
-	working, asked := f.isApplyDue() || f.isWorking(), f.findQuestion()
+	due, asked := f.isApplyDue(), f.findQuestion()
+	working := due || f.isWorking()
 	if _, asks := errors.AsType[question](err); asks {
 		asked = err
 	}
@@ -136,7 +138,7 @@ func (f *folder) reportUpdateResult(err error) {
 	s := &f.status
 	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, problems.First, problems.Count
 	s.ScanEvery = int64(f.polledEvery / time.Second)
-	f.settled, f.working = err == nil && !working, false
+	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, f.readings.areRunning()
 	switch {
 	case asked != nil && f.answer == "":
 		s.State, s.Err = report.FollowAsking, asked

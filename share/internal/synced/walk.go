@@ -157,7 +157,9 @@ func (s *scan) reportProblem(local string, err error) {
 		s.unscanned[local] = describeProblem(local, err)
 	}
 	if err == errReading || errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoRules) {
-		s.rescan[local] = s.scope[local]
+		if err != errReading { // see scheduleReadings
+			s.rescan[local] = s.scope[local]
+		}
 		if s.predatesJoin(local) {
 			s.late[local] = true
 		}
