@@ -94,7 +94,7 @@ func (d *SyncedDir) Remedy(dir string) string {
 }
 
 // KeptRemedy is what the user can do about the kept files of a folder.
-const KeptRemedy = "kept files may be the only copies: move those that you need back into the folder, and delete the others"
+const KeptRemedy = "kept files may be the only copies: move those that you need back into the folder, where they are synced unless a rule excludes them, and delete the others"
 
 // LostRemedy returns what the user can do about the lost files of a folder. dir stands for the folder in commands.
 func (d *SyncedDir) LostRemedy(dir string) string {

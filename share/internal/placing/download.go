@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -108,6 +109,14 @@ func (b *Batch) CountStagedBytes(t *Target) (bytes int64) {
 		}
 	}
 	return bytes
+}
+
+// MoveStaged lets the download of one target resume with what has arrived for another one, if it can.
+func (b *Batch) MoveStaged(from, to *Target) {
+	partial := func(t *Target) string {
+		return path.Join(stagingPath, disk.PartialPrefix+stagedName(t)+disk.PartialSuffix)
+	}
+	osfile.RenameIn(b.Root, partial(from), partial(to)) // after an error, the download begins again
 }
 
 const stagedNameBytes = 16

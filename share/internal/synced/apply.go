@@ -35,7 +35,7 @@ type update struct {
 	logs   map[string]map[string]bool // by local path of a directory; see mayHaveLogs
 	taken  map[string]names.Path      // by nameKey: the entries of the directories that get new ones
 
-	restoredFiles map[names.Path]bool // they come from a backup, and wait for the user's answer
+	restoredFiles doubts              // they differ from a restored backup, and wait for the user's answer
 	unavailable   map[names.Path]bool // no device that is online has their content
 	tooLarge      map[names.Path]bool
 	succeeded     []string // local paths of the deleted files that wait for their successors
@@ -73,7 +73,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		f.showBusy()
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
-	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, len(u.restoredFiles), time.Time{}
+	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, int(u.restoredFiles.countLost()), time.Time{}
 	f.unapplied, f.succeeded = &u.Problems, u.succeeded
 	f.pause = min(max(2*f.pause, retryMin), retryMax)
 	if u.done > 0 {
@@ -133,7 +133,8 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 // mustWait reports whether an entry can't be changed now, because the user's own change is not entered yet, or the user is asked.
 func (u *update) mustWait(p names.Path) bool {
 	_, asked := u.vanished.asked[p]
-	return asked && u.state.Get(p).ID == u.state.here[p].ID || u.restoredFiles[p] || u.readings.has(u.state.findLocalPath(p))
+	_, restored := u.restoredFiles[p]
+	return asked && u.state.Get(p).ID == u.state.here[p].ID || restored || u.readings.has(u.state.findLocalPath(p))
 }
 
 // carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.
@@ -143,6 +144,9 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 	}
 	defer u.Close()
 	defer func() { err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err) }()
+	for _, p := range gone {
+		u.carryTakenRights(move{p, u.state.Get(p).Next})
+	}
 	renamed, err := u.renameDirs(ctx, gone, wanted)
 	if renamed {
 		u.rules = u.newRules(u.Root, func(report.Problem) {})
@@ -237,7 +241,15 @@ var errLater = errors.New("it waits for another change")
 // all files. If the user has changed the entry, it schedules a scan of the entry.
 func (u *update) collectProblem(local string, err error) (fatal error) {
 	switch err = explainEntryError(u.Root, local, err); {
-	case err == nil || errors.Is(err, errLater):
+	case err == nil:
+	case errors.Is(err, errLater):
+		for dir := path.Dir(local); dir != "."; dir = path.Dir(dir) {
+			if above, has := u.unscanned[dir]; has && !holdsBackChange(above) {
+				problem := describeProblem(local, errUnscanned)
+				problem.Why = above.Path + " is in the way, because " + above.Why + "; put a directory in its place, or exclude it"
+				u.Problems.Add(problem)
+			}
+		}
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EROFS):
 		return err
 	default:
@@ -393,7 +405,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	if p == folderEntry {
 		return u.changeMode(p, ".")
 	}
-	if !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
+	if _, restored := u.restoredFiles[p]; restored || !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
 		return errLater
 	}
 	v, local, was := u.state.Get(p), u.state.findLocalPath(p), u.state.here[p]

@@ -10,7 +10,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // People restore a backup to get an earlier state back, or because a disk has failed. In the first case the other devices must
@@ -95,18 +94,22 @@ func (f *folder) setRestoredAt(at int64) {
 // restoredFor is how long a restored folder waits for the changes of a device that is offline.
 const restoredFor = 7 * 24 * time.Hour
 
-// findRestoredFiles returns the files of a restored backup that changes from before the restore would replace or delete. If the
-// user has answered, it returns none, and enters the files again if they are to stay.
-func (u *update) findRestoredFiles() map[names.Path]bool {
+// findRestoredFiles returns the paths at which changes from before the restore would alter a restored backup. It returns none if
+// these only add something, or if the user has answered. If the backup is to stay, it enters it again.
+func (u *update) findRestoredFiles() doubts {
 	at := u.getRecord().RestoredAt
 	if at == 0 {
 		return nil
 	}
-	inIndex, files := u.state.collectContents(), map[names.Path]bool{}
+	files := doubts{}
 	for p, was := range u.state.here {
-		v := u.state.Get(p)
-		if renamed := v.ID.IsZero() && inIndex[was.ID]; index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && !renamed && u.isIncluded(p, was.ID) {
+		if v := u.state.Get(p); index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && u.isIncluded(p, was.ID) {
 			files[p] = true
+		}
+	}
+	for p, v := range u.state.All() {
+		if len(files) > 0 && !v.ID.IsZero() && u.state.here[p].ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
+			files[p] = index.IsFile(v.ID)
 		}
 	}
 	if u.answering == Accept {

@@ -37,7 +37,7 @@ const (
 	jobsMax = 8
 )
 
-var errTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, or exclude it"), "entry.too_large", nil)
+var errTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, for example in "+disk.OldDir+", or exclude it"), "entry.too_large", nil)
 
 // downloads are the jobs of a folder. They belong to its loop.
 type downloads struct {
@@ -46,9 +46,10 @@ type downloads struct {
 	results map[bool]chan jobResult // by jobKind.many; capacity 1, so that jobs wait for a busy loop
 	running sync.WaitGroup
 
-	resumes  map[names.Path]content.ID // the files that had to wait, or whose job was cancelled because of another file
-	failed   map[names.Path]content.ID // they are not tried again until retryAt, or until a device has news
-	problems map[string]report.Problem // of those, by Problem.Path; the others were on no device that is online
+	resumes  map[names.Path]content.ID      // the files that had to wait, or whose job was cancelled because of another file
+	begun    map[content.ID]*placing.Target // the large files of cancelled jobs; they may be wanted at other paths now
+	failed   map[names.Path]content.ID      // they are not tried again until retryAt, or until a device has news
+	problems map[string]report.Problem      // of those, by Problem.Path; the others were on no device that is online
 	retryAt  time.Time
 	pause    time.Duration
 }
@@ -80,7 +81,8 @@ type jobResult struct {
 func newDownloads() *downloads {
 	return &downloads{jobs: map[*job]bool{}, byPath: map[names.Path]claim{},
 		results: map[bool]chan jobResult{false: make(chan jobResult, 1), true: make(chan jobResult, 1)},
-		resumes: map[names.Path]content.ID{}, failed: map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
+		resumes: map[names.Path]content.ID{}, begun: map[content.ID]*placing.Target{},
+		failed: map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
 }
 
 // has reports whether a job downloads this content for p.
@@ -136,10 +138,20 @@ func (u *update) cancelOutdated(wanted []names.Path) {
 // startDownloads starts jobs for the targets that were not renamed, and records which can't be downloaded now.
 func (u *update) startDownloads(ctx context.Context) error {
 	d, online := u.downloads, u.listOnline()
+	ending := map[content.ID]bool{}
+	for _, c := range d.byPath {
+		if c.job.cancelled {
+			ending[c.target.Entry.ID] = true
+		}
+	}
+	defer clear(d.begun)
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 		p := u.paths[t]
-		if c, claimed := d.byPath[p]; claimed && c.job.large {
-			return true // its job is about to end
+		if c, claimed := d.byPath[p]; claimed && c.job.large || ending[t.Entry.ID] {
+			return true // that job is about to end
+		}
+		if earlier := d.begun[t.Entry.ID]; earlier != nil && d.resumes[p] != t.Entry.ID {
+			u.MoveStaged(earlier, t)
 		}
 		if problem, has := d.problems[names.Escape(t.Local)]; has && d.failed[p] == t.Entry.ID {
 			u.Problems.Add(problem)
@@ -374,7 +386,9 @@ func (f *folder) noteEndOfJob(r jobResult) {
 	}
 	for t, p := range j.paths {
 		if d.release(j, t); j.cancelled {
-			d.resumes[p] = t.Entry.ID
+			if d.resumes[p] = t.Entry.ID; f.state.Get(p).ID.IsZero() {
+				d.begun[t.Entry.ID] = t
+			}
 		} else if !j.retry {
 			d.failed[p] = t.Entry.ID
 			if d.scheduleRetry(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -76,4 +77,39 @@ func TestFileStaysUntilItsSuccessorHasArrived(t *testing.T) {
 			awaitFiles(t, with(filler, tree{successor: long}), ann, bob)
 		})
 	}
+}
+
+// syncthing#1900.
+func TestFileThatIsRenamedDuringItsDownloadResumes(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	film := newNoise(4 << 20)
+	ann.Lib.SetLimits(256<<10, 0)
+	ann.write(tree{"film": film})
+	bob.awaitStatus("a part of the film", func(s share.Synced) bool { return s.Done >= 1<<20 })
+	ann.Lib.SetLimits(16<<10, 0)
+	findPartial := func() os.FileInfo {
+		paths, _ := filepath.Glob(bob.path(".p2pshare-old/.new/*.p2p-part")) // the pattern is valid
+		if len(paths) != 1 {
+			return nil
+		}
+		info, _ := os.Stat(paths[0]) // nil if it was just renamed
+		return info
+	}
+	before := findPartial()
+	keep := filepath.Join(t.TempDir(), "partial")
+	must(t, os.Link(bob.path(".p2pshare-old/.new/"+before.Name()), keep)) // so that no other file gets its number
+	ann.rename("film", "holiday")
+	await(t, func() string {
+		if now := findPartial(); now == nil || now.Name() == before.Name() {
+			return "the download of the new name does not begin"
+		}
+		return ""
+	})
+	if kept, err := os.Stat(keep); err != nil || !os.SameFile(kept, findPartial()) {
+		t.Errorf("the download has begun again (%v)", err)
+	}
+	must(t, os.Remove(keep))
+	ann.Lib.SetLimits(0, 0)
+	awaitFiles(t, with(filler, tree{"holiday": film}), ann, bob)
 }

@@ -92,6 +92,7 @@ type loopFields struct {
 	polledEvery    time.Duration   // 0: the system reports changes
 	rereadAt       time.Time       // see retryUnreadable
 	rereadPause    time.Duration
+	journalGone    bool            // the journal in the folder has vanished, and is not written until a scan has found the files
 	delayed        bool            // deleted or emptied files wait for their delay
 	rescan         map[string]bool // the local paths for the next scan; see watch.Tree.Take
 	takenAt        time.Time       // see takeNotifications

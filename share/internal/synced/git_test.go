@@ -132,3 +132,15 @@ func TestLostCommitIsListed(t *testing.T) {
 	}
 	ann.git("repo", "fsck")
 }
+
+// owncloud/client#3857.
+func TestConflictBreaksNoBareRepository(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"site.git/refs/heads/main": "first"}))
+	bob.stop()
+	bob.write(tree{"site.git/refs/heads/main": "of bob"})
+	bob.backdate("site.git/refs/heads/main", time.Second)
+	ann.write(tree{"site.git/refs/heads/main": "of ann"})
+	bob.start()
+	awaitFiles(t, with(filler, tree{"site.git/refs/heads/main": "of ann", "site.git/refs-heads-main (bob *)": "of bob"}), ann, bob)
+}

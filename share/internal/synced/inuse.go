@@ -19,7 +19,7 @@ import (
 // neverSynced are the patterns of files that only make sense on one device: locks and temporary files of programs, and what
 // file managers and other sync programs write.
 var neverSynced = slices.Concat(disk.TemporaryNames, []string{
-	".p2pshare-*", disk.PartialPrefix + "*" + disk.PartialSuffix, "**/.git/**/*.lock",
+	".p2pshare-*", disk.PartialPrefix + "*" + disk.PartialSuffix, "**/.git/**/*.lock", "**/*.git/refs/**/*.lock",
 	".DS_Store", "Icon\r", "Thumbs.db", "[Dd]esktop.ini", ".Trash-*", ".Trashes", ".trashed-*", ".Spotlight-V100", ".fseventsd", ".TemporaryItems",
 	"/$RECYCLE.BIN", "/System Volume Information", "/lost+found", "@eaDir", "#recycle",
 	".stfolder", ".stversions", ".syncthing.*.tmp", ".dropbox", ".dropbox.cache",

@@ -261,8 +261,10 @@ func (f *folder) rejoinFolder(inviter peer.ID, m members) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, d := range f.devices {
-		d.refusal = nil
+	for p, d := range f.devices {
+		if d.refusal = nil; p == inviter && !d.online {
+			d.expected = true
+		}
 		d.appeared.Ring()
 	}
 	return nil

@@ -366,7 +366,7 @@ func (f *folder) loadStateIfNeeded(root *os.Root) error {
 	if root != nil && f.inFolder.readMark(root, f.id) != f.inFolder.mark {
 		loaded, f.rescan["."] = f.inFolder.loadState(root, f.id), false
 		if loaded == nil && f.inFolder.fault == nil {
-			f.inFolder.failed = time.Now() // the user may be deleting the folder, which a new file would prevent
+			f.inFolder.failed, f.journalGone = time.Now(), true // the user may be deleting the folder, which a new file would prevent
 		} else if loaded != nil {
 			f.inHome.checkFile(f.home, f.id)
 			last := f.inHome.readLastCommit(f.home)

@@ -57,6 +57,7 @@ func TestLinksAndSecondSpellingsStayLocal(t *testing.T) {
 	bob.remove("dir/a")
 	bob.write(tree{"dir/b": "new"})
 	ann.awaitStatus("the new file to wait", func(s share.Synced) bool { return s.Missing == 1 })
+	ann.awaitProblem("dir/b", "entry.in_the_way")
 	awaitFiles(t, with(files, tree{"dir/a": "", "dir/b": "new"}), bob)
 	if got := readTree(ann.path("other")); len(got) != 1 || got["a"] != "in other" {
 		t.Errorf("the target of the link has %q, want it unchanged", got)

@@ -24,6 +24,9 @@ import (
 // recoverOrGiveUpMissing looks for the contents that were not downloaded among the old versions, and gives up those
 // that no device has. It reports whether the index must be applied again.
 func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path) (applyAgain bool) {
+	if len(u.downloads.jobs) > 0 {
+		return false // the end of each job leads to another update
+	}
 	missing := map[content.ID]int64{} // with their sizes
 	unsaved := slices.Concat(slices.Collect(maps.Keys(u.unavailable)), slices.Collect(maps.Keys(u.tooLarge)))
 	for _, p := range unsaved {
@@ -31,7 +34,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	}
 	waiting := maps.Clone(missing)
 	for _, p := range wanted { // a renamed file is among the old versions while its new place is not ready
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID && !u.downloads.has(p, v.ID) {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID {
 			waiting[v.ID] = v.Size
 		}
 	}

@@ -158,6 +158,14 @@ func (s *scan) enterFolderMode() {
 	s.state.setLocalFile(folderEntry, localFile{Identity: disk.Identity{Ino: now.Ino}, Mode: agreed, DiskMode: diskModeOf(s.rootInfo)})
 }
 
+// carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
+func (u *update) carryTakenRights(m move) {
+	deletion, was, v := u.state.Get(m.from), u.state.here[m.from], u.state.Get(m.to)
+	if taken := deletion.Mode &^ was.Mode & 0o077; deletion.ID.IsZero() && was.Mode != 0 && v.Mode&taken != 0 {
+		u.withLock(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
+	}
+}
+
 // hasOtherMode reports whether the mode of v is not on the disk yet.
 func (u *update) hasOtherMode(v index.Version, was localFile) bool {
 	return v.IsExecutable() != was.Executable || u.system.HasModes() && was.Mode != 0 && modeOf(v) != was.Mode

@@ -86,3 +86,14 @@ func TestChmodOfAllFilesIsNoRestoredBackup(t *testing.T) {
 	}
 	awaitFiles(t, with(filler, tree{"1": ""}), ann, bob)
 }
+
+func TestRightsStayTakenAfterARenameElsewhere(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"dir/a": "a"}))
+	bob.stop()
+	ann.chmod(modes{"1": 0o600, "dir": 0o700})
+	bob.rename("1", "first")
+	bob.rename("dir", "taxes")
+	bob.start()
+	awaitModes(t, modes{"first": 0o600, "taxes": 0o700}, ann, bob)
+}

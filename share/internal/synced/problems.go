@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -17,7 +18,7 @@ var remedies = []struct {
 	{report.ErrIgnoreFile, "repair that file"},
 	{names.ErrBadName, "rename it, or exclude it"},
 	{errSameName, "rename one of the two"},
-	{fs.ErrPermission, "change its permissions, or exclude it"},
+	{fs.ErrPermission, "change its permissions or those of its directory, or exclude it"},
 	{report.ErrModified, "it is sent when it is quiet"},
 }
 
@@ -26,6 +27,10 @@ func describeProblem(local string, err error) report.Problem {
 	if key, _ := report.KeyOf(err); key != "" {
 		p.Key = key
 	}
+	if errors.Is(err, report.ErrIgnoreFile) { // the error is about another file, whose name must stay
+		p.Why = names.Escape(err.Error())
+	}
+	p.Why = strings.TrimPrefix(p.Why, p.Path+" can't be saved: ")
 	for _, remedy := range remedies {
 		if errors.Is(err, remedy.err) {
 			p.Why += "; " + remedy.text

@@ -32,16 +32,17 @@ type device struct {
 	contact
 	appeared node.Bell // rings when the device was heard from, so that a dial may succeed now
 
-	online  bool
-	tried   bool   // a dial has ended since this peer was started, and not only because one side was busy
-	greeted bool   // contact.Can was received since this peer was started
-	refusal error  // one of refusals, errMalformed or errTooManyRuns; nil: none
-	ending  ending // with errRemoved
-	known   index.Known
-	behind  bool
-	waits   bool
-	asks    bool
-	conn    string // ID of the connection of the stream
+	online   bool
+	tried    bool   // a dial has ended since this peer was started, and not only because one side was busy
+	greeted  bool   // contact.Can was received since this peer was started
+	refusal  error  // one of refusals, errMalformed or errTooManyRuns; nil: none
+	ending   ending // with errRemoved
+	known    index.Known
+	expected bool // it has invited this device a moment ago
+	behind   bool
+	waits    bool
+	asks     bool
+	conn     string // ID of the connection of the stream
 
 	merged   chan struct{} // of its last delivery
 	runsPaid time.Time     // see admitRuns
@@ -88,7 +89,7 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
-			d.online, d.tried = false, !readySoon
+			d.online, d.tried, d.expected = false, !readySoon, d.expected && readySoon
 			if removed, ok := errors.AsType[removedError](err); ok {
 				d.refusal, d.ending = errRemoved, removed.ending
 			} else if slices.ContainsFunc(lastingErrors, func(lasting error) bool { return errors.Is(err, lasting) }) {
@@ -172,7 +173,7 @@ func (f *folder) deliverNews(d *device, c *conn, answer message, asked *state, c
 		return nil // it was removed meanwhile
 	}
 	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.news.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
-	d.waits, d.asks = answer.Waits, answer.Asks
+	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
 	if answer.Complete || !asked.Known.Covers(answer.news.Known) {
 		merged = make(chan struct{})
 		f.inbox, d.merged = append(f.inbox, delivery{answer.news, asked, merged}), merged

@@ -46,7 +46,7 @@ type vanishings struct {
 
 	asked      doubts    // what the open question is about
 	askedAt    time.Time // when that has last grown
-	before, of int64     // for its text: the losses that were entered before it, and the number of files before those
+	before, of int64     // for its text: the losses that were entered before it, and the number of files that these have left
 	ofBackup   bool
 	answered   map[names.Path]Answer // the changes that are not entered yet, of those that it was about
 
@@ -107,14 +107,14 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	}
 	lost := all.countLost() - held
 	left := s.countPresent(held) - lost - outdated
-	if lost > 0 && (2*left < v.most-outdated || wasAsked || s.restored || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.askedAt) < s.syncer.DeleteAfter) {
+	if lost > 0 && (2*left < v.most-outdated || wasAsked || s.restored || s.hasLostItsData() || s.wasEmptiedDuringDownload(all) || held > 0 && lost > 1 && time.Since(v.askedAt) < s.syncer.DeleteAfter) {
 		if !whole { // more may have vanished, which the answer must cover as well
 			s.rescan["."] = false
 			s.wakeUp()
 			return errInterrupted
 		}
 		if held == 0 {
-			v.of, v.before, v.ofBackup = v.most, max(0, v.most-left-lost), s.restored && 2*left >= v.most-outdated
+			v.of, v.before, v.ofBackup = left+lost+outdated, max(0, v.most-left-lost-outdated), s.restored && 2*left >= v.most-outdated
 		}
 		v.asked, v.askedAt, v.most = all, time.Now(), left
 	}
@@ -127,6 +127,9 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	}
 	if whole || v.taken {
 		s.forgetDownloaded()
+	}
+	if whole && len(all) == 0 && s.journalGone && time.Since(s.inFolder.failed) >= retryMin { // only the old versions were deleted
+		s.inFolder.failed, s.journalGone = time.Time{}, false
 	}
 	s.dropAskedChanges()
 	return nil
@@ -193,9 +196,22 @@ func (f *folder) findQuestion() error {
 }
 
 func (v *vanishings) newQuestion(key, format string) error {
-	lost := v.before + v.asked.countLost()
+	lost := v.asked.countLost()
 	of := max(v.of, lost)
-	return report.WithKey(question(fmt.Sprintf(format, lost, report.Count(int(of), "file"))), key, report.Values{"n": lost, "of": of})
+	text := fmt.Sprintf(format, lost, report.Count(int(of), "file"))
+	if v.before > 0 {
+		text += fmt.Sprintf("; %d more went shortly before, and are only in %s on the other devices", v.before, disk.OldDir)
+	}
+	return report.WithKey(question(text), key, report.Values{"n": lost, "of": of})
+}
+
+// hasLostItsData reports whether a file was emptied but has kept its time. Programs do not do that, but a crash does.
+func (s *scan) hasLostItsData() bool {
+	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
+		was := s.state.here[e.path]
+		_, asked := s.vanished.asked[e.path]
+		return isEmptied(e, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked
+	})
 }
 
 // noteDownloaded records a file that was saved where there was none.

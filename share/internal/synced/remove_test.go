@@ -44,7 +44,9 @@ func TestRemovedDeviceStaysRemoved(t *testing.T) {
 		t.Error("the removed device can download a file")
 	}
 
-	phone.join(bob, share.SyncOptions{})
+	if s := phone.join(bob, share.SyncOptions{}); !s.Devices[1].Online {
+		t.Errorf("JoinSync = %+v, want bob to be online", s)
+	}
 	awaitFiles(t, files, all...)
 
 	if _, err := phone.Lib.StopSync(t.Context(), phone.dir); err != nil || len(phone.Lib.Syncing()) > 0 || len(readTree(phone.dir)) != len(files) {

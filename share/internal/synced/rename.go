@@ -148,6 +148,10 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	u.collectTakenNames(wanted)
 	below := u.listEntriesBelow(moves)
 	for _, m := range moves {
+		for _, p := range append(below[m.from], m.from) {
+			to, _ := m.findNewPath(p)
+			u.carryTakenRights(move{p, to})
+		}
 		if u.createParents(ctx, m.to) && u.renameDir(ctx, m, below[m.from]) {
 			renamed = true
 		}
@@ -181,7 +185,7 @@ func (u *update) createParents(ctx context.Context, p names.Path) (exist bool) {
 
 func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (renamed bool) {
 	from, was := u.state.findLocalPath(m.from), u.state.here[m.from]
-	if !u.isDirIntact(m.from) || !u.state.here[m.to].ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
+	if !u.isDirIntact(m.from) || u.mustWait(m.to) || !u.state.here[m.to].ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
 		return false
 	}
 	own := u.nameKey(index.Parent(m.from), u.state.findLocalName(m.from))
@@ -234,7 +238,7 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 }
 
 // staysExcluded reports whether all that is excluded below the directory from would be excluded below to as well. A rule may name
-// the old path, and only a person ends a rule. The result is also false if something in it must not move.
+// the old path, and only a person ends a rule. The result is also false if something in it is in use, or must not move.
 func (u *update) staysExcluded(from, to string) bool {
 	if disk.IsWithin(u.syncer.Dir, u.makeAbsolute(from)) {
 		return false
@@ -242,6 +246,9 @@ func (u *update) staysExcluded(from, to string) bool {
 	after := u.rules.AfterRename(from, to)
 	return fs.WalkDir(u.Root.FS(), from, func(local string, d fs.DirEntry, err error) error {
 		if err != nil || hasCause(u.unscanned[local], errOtherDisk, errSubvolume, errUnmounted, errInHome) {
+			return errLater
+		}
+		if d.Type().IsRegular() && checkReadyToReplace(u.Root, local) != nil { // its program may need it at its old path
 			return errLater
 		}
 		before, err1 := u.rules.Excludes(local, d.IsDir())

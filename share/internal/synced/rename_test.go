@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -61,6 +62,9 @@ func TestFileThatIsWrittenMovesWithItsDirectory(t *testing.T) {
 		t.Skip("needs a system that shows writers, and renames their directories")
 	}
 	ann, bob := startPair(t, with(filler, tree{"app/log": "first", "app/notes": "notes"}))
+	ann.stop()
+	ann.deleteAfter = time.Hour // the old path may be scanned before the notification of the new one has arrived
+	ann.start()
 	log, err := os.OpenFile(ann.path("app/log"), os.O_WRONLY|os.O_APPEND, 0)
 	must(t, err)
 	defer log.Close()
@@ -82,4 +86,15 @@ func TestFileThatIsWrittenMovesWithItsDirectory(t *testing.T) {
 	must(t, log.Close())
 	awaitFiles(t, with(filler, tree{"program/log": "first, second", "program/notes": "notes"}), ann, bob)
 	bob.awaitStatus("that nothing waits", func(s share.Synced) bool { return !s.Devices[0].Waits })
+}
+
+// owncloud/client#5521.
+func TestOpenDocumentStaysWhereItIs(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"dir/letter.odt": "first", "dir/other": "other"}))
+	bob.write(tree{"dir/.~lock.letter.odt#": "bob"})
+	ann.rename("dir", "renamed")
+	bob.awaitProblem("dir/letter.odt", "entry.lock_file")
+	bob.remove("dir/.~lock.letter.odt#")
+	awaitFiles(t, with(filler, tree{"renamed/letter.odt": "first", "renamed/other": "other"}), ann, bob)
 }

@@ -85,6 +85,9 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	}
 	f.withLock(func() { f.ignorable = s.ignorable })
 	f.scheduleWholeScan(whole)
+	if f.journalGone = f.journalGone && !f.inFolder.current; f.journalGone && time.Since(f.inFolder.failed) < journalRest {
+		f.scanAt = time.Now().Add(max(retryMin, restFactor*f.scanTook))
+	}
 	return nil
 }
 

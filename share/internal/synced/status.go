@@ -259,7 +259,7 @@ func (f *folder) describeFolder() report.Synced {
 	case s.State == report.FollowAsking:
 	case removed:
 		s.State, s.Err, s.Code, s.Expires = report.FollowWaiting, errRemovedHere, "", time.Time{}
-	case s.State == report.FollowCurrent && (len(f.inbox) > 0 || !f.settled):
+	case s.State == report.FollowCurrent && f.awaitsNews():
 		s.State = report.FollowUpdating
 	}
 	f.explainRefusals(&s)
@@ -287,7 +287,17 @@ func (s *Syncer) IsWorking(dir string) bool {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.working || !f.settled || len(f.inbox) > 0 || f.answer != ""
+	return f.working || f.awaitsNews() || f.answer != ""
+}
+
+// awaitsNews reports whether changes of other devices are about to arrive, or to be applied. The caller holds mu.
+func (f *folder) awaitsNews() bool {
+	for _, d := range f.devices {
+		if d.expected {
+			return true
+		}
+	}
+	return len(f.inbox) > 0 || !f.settled
 }
 
 // findOtherSyncProgram returns the name of another program that syncs dir, or "". Each of the two would see the other's

@@ -289,7 +289,9 @@ func TestRestoredBackupCanUndoDamageEverywhere(t *testing.T) {
 	must(t, os.CopyFS(backup, os.DirFS(ann.dir)))
 	bob.write(tree{"1": "damaged"})
 	bob.remove("2")
-	awaitFiles(t, with(filler, tree{"1": "damaged", "2": ""}), ann, bob)
+	bob.rename("3", "3.locked")
+	bob.write(tree{"junk/note": "pay"})
+	awaitFiles(t, with(filler, tree{"1": "damaged", "2": "", "3": "", "3.locked": "three", "junk/note": "pay"}), ann, bob)
 	ann.stop()
 	must(t, errors.Join(os.RemoveAll(ann.dir), os.CopyFS(ann.dir, os.DirFS(backup))))
 	ann.start()
@@ -300,4 +302,26 @@ func TestRestoredBackupCanUndoDamageEverywhere(t *testing.T) {
 	ann.awaitText("new", "goes on")
 	ann.answer(share.SyncAccept)
 	awaitFiles(t, with(filler, tree{"new": "goes on"}), ann, bob)
+}
+
+// nextcloud/desktop#10547.
+func TestFileThatACrashHasEmptiedAsks(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	bob.stop()
+	info, err := os.Stat(bob.path("1"))
+	must(t, errors.Join(err, os.Truncate(bob.path("1"), 0)))
+	must(t, os.Chtimes(bob.path("1"), time.Now(), info.ModTime()))
+	bob.start()
+	bob.answer(share.SyncRestore)
+	awaitFiles(t, filler, ann, bob)
+}
+
+// git clean -fdx deletes it.
+func TestDeletedJournalIsWrittenAgainSoon(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPair(t, filler)
+	ann.remove(".p2pshare-old")
+	ann.write(tree{"1": "edited"})
+	ann.awaitText(".p2pshare-old/.gitignore", "*\n")
 }
