@@ -263,7 +263,9 @@ func (f *folder) describeFolder() report.Synced {
 		s.State = report.FollowUpdating
 	}
 	f.explainRefusals(&s)
-	if s.Err != nil {
+	if reason, ok := errors.AsType[waitReason](s.Err); ok {
+		s.Problem = reason.text // it is escaped already, and its end has the remedy
+	} else if s.Err != nil {
 		s.Problem = names.Escape(report.ShortError(s.Err))
 	}
 	return s
