@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
@@ -155,8 +154,13 @@ func Stage(ctx context.Context, dir *os.Root, tree *saving.Tree, targets []*Targ
 	var failure error
 	timer.Go(func() {
 		defer stop()
-		for failure == nil && node.Await(filling, time.After(handOverEvery)) == nil {
-			failure = s.handOverWhole()
+		for failure == nil {
+			select {
+			case <-time.After(handOverEvery):
+				failure = s.handOverWhole()
+			case <-filling.Done():
+				return
+			}
 		}
 	})
 	err = tree.FillStore(filling, s, dir, synced, len(disk.NamesIn(dir, ".")) == 0)
