@@ -224,9 +224,16 @@ func (n *notifier) makeEvents(dir string, change fsnotify.Event) []fsnotify.Even
 		}
 	}
 	events := []fsnotify.Event{{Name: path, Op: change.Op}}
-	switch spelled, isDir := findSpelling(path); {
-	case change.Op == fsnotify.Write && (isDir || n.isAdded(path)):
+	// These two cases need no search. Under Wine, a search keeps a program from removing the directory that it has just emptied.
+	switch {
+	case change.Has(fsnotify.Remove):
+		return events
+	case change.Op == fsnotify.Write && n.isAdded(path):
 		return nil // one of its entries has changed, which has an event of its own
+	}
+	switch spelled, isDir := findSpelling(path); {
+	case change.Op == fsnotify.Write && isDir:
+		return nil
 	case spelled != "" && spelled != path:
 		events = append(events, fsnotify.Event{Name: spelled, Op: change.Op})
 	}
