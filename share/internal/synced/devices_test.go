@@ -105,13 +105,13 @@ func (d *device) write(files tree) {
 func (d *device) remove(paths ...string) {
 	d.t.Helper()
 	for _, local := range paths {
-		must(d.t, os.RemoveAll(d.path(local)))
+		must(d.t, osfile.RemoveAll(d.path(local)))
 	}
 }
 
 func (d *device) rename(from, to string) {
 	d.t.Helper()
-	must(d.t, os.Rename(d.path(from), d.path(to)))
+	must(d.t, osfile.Rename(d.path(from), d.path(to)))
 }
 
 // readFile is like os.ReadFile, but does not keep a device on Windows from renaming or removing the file.

@@ -49,8 +49,8 @@ func TestLogsAndLocksThatCrashesLeave(t *testing.T) {
 
 func TestSaveOfAnOpenDocumentIsSent(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("needs a system that reveals writers, and lets others read their files")
+	if runtime.GOOS != "linux" && runtime.GOOS != "windows" {
+		t.Skip("needs a system that reveals writers")
 	}
 	files := with(filler, tree{"Report.docx": "first", "Export.docx": "first"})
 	ann, bob := startPair(t, files)
