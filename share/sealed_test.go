@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -203,7 +204,18 @@ func TestSealedDownloadFollowsAnother(t *testing.T) {
 	first := getter.startSealed(t.Context(), h, g.Content, GetOptions{}, g.AddrInfo())
 	peertest.AwaitGate(t, g, first)
 	other := getter.fresh(t)
-	second := other.startSealed(t.Context(), h, g.Content, GetOptions{}, g.AddrInfo())
+	copies := make(chan struct{})
+	noteCopy := sync.OnceFunc(func() { close(copies) })
+	second := other.startSealed(t.Context(), h, g.Content, GetOptions{Progress: func(p report.Progress) {
+		if p.Phase == report.PhaseFetching && p.Done > 0 {
+			noteCopy()
+		}
+	}}, g.AddrInfo())
+	select {
+	case <-copies:
+	case r := <-second:
+		t.Fatalf("the second download has ended before the first: %v", r.err)
+	}
 	g.Pass()
 	a, b := <-first, <-second
 	if a.err != nil || b.err != nil {
