@@ -17,36 +17,34 @@ var ways = []*way{byAdd, bySend, byLink, byFollow, bySync, byPin}
 // of its own (instead), or the reason why there is no test (untested).
 var promises = []promise{
 	{"nothing is lost", keepsFilesOfTheUser, cells{
-		byAdd: tested, bySend: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byFollow: tested, byPin: tested, bySync: tested,
 		byLink: instead(uploadReplacesNothing), // downloads are saved by the browser
 	}},
 	{"private stays private", keepsPrivateFilesPrivate, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 	{"a share lasts as its screen says", endsAsItsScreenSays, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 	{"good news is true", namesWhatIsHeldBack, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 	{"bad news is true", saysNotFoundOnlyIfAllAnswered, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 	{"one bad part fails alone", movesTheGoodFiles, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 	{"what is printed can be typed", acceptsWhatItPrints, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 	{"a daemon changes nothing", worksWithAndWithoutDaemons, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 	{"a damaged file is named", namesDamagedFiles, cells{
-		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: syncIsMissing,
+		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
 }
-
-var syncIsMissing = untested("sync has guards of its own and lacks some; its cells are filled when it uses the common ones")
 
 type promise struct {
 	name  string

@@ -71,11 +71,7 @@ var bySend = &way{
 	take:  takeByGet,
 	end:   endByCtrlC,
 	askForMissing: func(s *scene, flags ...string) taken {
-		number := "1111"
-		if strings.HasPrefix(s.ticket, number) {
-			number = "2222"
-		}
-		return s.run(s.bob, append(flags, "get", number+"-guitar-river-lamp", "--timeout", "5s")...) // by default it waits for the sender
+		return s.run(s.bob, append(flags, "get", s.makeUpCode(), "--timeout", "5s")...) // by default it waits for the sender
 	},
 	printed: func(_ *scene, o offered) []string { return asPasted(o.ticket) },
 	damage:  func(s *scene) (*person, []string) { return s.ann, s.overwrite(s.ann, "offers.json") },
@@ -120,7 +116,26 @@ var byFollow = &way{
 	noFileMode: "only directories can be followed",
 }
 
-var bySync = &way{name: "sync"}
+var bySync = &way{
+	name:  "sync",
+	offer: func(s *scene, flags ...string) offered { return s.offer(`join +p2pshare sync (\S+)`, "sync", flags) },
+	take:  func(s *scene, ticket string) taken { return s.joinFolder(ticket) },
+	end:   func(s *scene, _ offered) { s.mustRun(s.ann, "sync", "--stop", albumName) },
+	askForMissing: func(s *scene, flags ...string) taken {
+		return s.joinFolder(s.makeUpCode(), append(flags, "--timeout", "5s")...)
+	},
+	printed: func(s *scene, o offered) []string { // a code works once
+		another := func() string { return s.way.offer(s).ticket }
+		return []string{o.ticket, "*" + another() + "*", "p2pshare sync " + another()}
+	},
+	damage: func(s *scene) (*person, []string) {
+		records, _ := filepath.Glob(filepath.Join(s.bob.home, "synced", "*.json"))
+		return s.bob, s.overwrite(s.bob, filepath.Join("synced", filepath.Base(records[0])))
+	},
+
+	forOnePerson: true,
+	noFileMode:   "only directories can be synced",
+}
 
 // byPin needs daemons. Bob's runs only until he has his replica, unless the scene had it before. Ann then stops sharing
 // the album, so that the replicas are its only source.
@@ -168,6 +183,14 @@ func asPasted(ticket string) []string {
 	return []string{ticket, "*" + ticket + "*", "p2pshare get " + ticket}
 }
 
+// makeUpCode returns a code that Ann has not made.
+func (s *scene) makeUpCode() string {
+	if strings.HasPrefix(s.ticket, "1111") {
+		return "2222-guitar-river-lamp"
+	}
+	return "1111-guitar-river-lamp"
+}
+
 func takeByGet(s *scene, ticket string) taken {
 	got := s.run(s.bob, "get", ticket)
 	got.dir = s.bob.album()
@@ -186,12 +209,21 @@ func endByCtrlC(s *scene, o offered) {
 
 // follow lets Bob follow a directory until the first update has a result.
 func (s *scene) follow(what string, flags ...string) taken {
-	follow := s.start(s.bob, append(flags, "follow", what, albumName)...)
-	found := s.awaitText(follow, `follows .*`)
-	got := taken{code: stillRuns, screen: follow.screen(), dir: s.bob.album()}
+	return s.awaitFirstUpdate(s.start(s.bob, append(flags, "follow", what, albumName)...), `follows .*`)
+}
+
+// joinFolder lets Bob join a synced folder until the first update has a result.
+func (s *scene) joinFolder(code string, flags ...string) taken {
+	return s.awaitFirstUpdate(s.start(s.bob, append(flags, "sync", code, albumName)...), `syncs .*(up to date|waits|asks).*`)
+}
+
+// awaitFirstUpdate waits until a command of Bob prints a result, and then ends it.
+func (s *scene) awaitFirstUpdate(p *process, result string) taken {
+	found := s.awaitText(p, result)
+	got := taken{code: stillRuns, screen: p.screen(), dir: s.bob.album()}
 	got.ok = found && strings.Contains(got.screen, "up to date")
-	follow.cmd.Process.Signal(os.Interrupt) // with a daemon, the command has ended already
-	if code, _ := follow.awaitEvents(s.t); !found {
+	p.cmd.Process.Signal(os.Interrupt) // with a daemon, the command has ended already
+	if code, _ := p.awaitEvents(s.t); !found {
 		got.code = code
 	}
 	return got
