@@ -18,20 +18,39 @@ import (
 // reads the clocks through a pointer to the kernel's function clock_gettime. setClock changes that pointer in the running
 // process, as a debugger could. So the program is the one that users get, and has no hook for tests.
 
+// clockPointers has the results of findClockPointer, by the path of the program.
+var clockPointers sync.Map
+
 // findClockPointer returns the address of the runtime's pointer.
-var findClockPointer = sync.OnceValues(func() (int64, error) {
-	f, err := elf.Open(program)
-	if err != nil {
-		return 0, err
+func (p *process) findClockPointer(t testing.TB) int64 {
+	t.Helper()
+	binary, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", p.cmd.Process.Pid))
+	noError(t, err)
+	if address, known := clockPointers.Load(binary); known {
+		return address.(int64)
 	}
+	f, err := elf.Open(binary)
+	noError(t, err)
 	defer f.Close()
 	symbols, err := f.Symbols()
 	i := slices.IndexFunc(symbols, func(s elf.Symbol) bool { return s.Name == "runtime.vdsoClockgettimeSym" })
 	if i < 0 || f.Type != elf.ET_EXEC {
-		return 0, fmt.Errorf("the program has no fixed address for the runtime's clock (%v)", err)
+		t.Fatalf("the program has no fixed address for the runtime's clock (%v)", err)
 	}
-	return int64(symbols[i].Value), nil
-})
+	clockPointers.Store(binary, int64(symbols[i].Value))
+	return int64(symbols[i].Value)
+}
+
+// awaitRuntime waits until the clock of a new process can be set. The runtime starts threads after it has set its pointer.
+func (p *process) awaitRuntime(t testing.TB) {
+	t.Helper()
+	awaitNoComplaint(t, time.Millisecond, func() string {
+		if strings.Contains(p.proc(t, "status"), "Threads:\t1\n") {
+			return "the runtime does not start"
+		}
+		return ""
+	})
+}
 
 // findSpareCode returns the address of 48 bytes that can be executed: the padding after the kernel's functions. The daemon would
 // drop changes of its own code when it frees memory.
@@ -54,9 +73,7 @@ const canSetClock = runtime.GOARCH == "amd64"
 // else: neither the monotonic clock, which timers use, nor the times that the kernel gives to files.
 func (p *process) setClock(t testing.TB, wrongBy time.Duration) {
 	t.Helper()
-	pointer, err := findClockPointer()
-	noError(t, err)
-	spare := p.findSpareCode(t)
+	pointer, spare := p.findClockPointer(t), p.findSpareCode(t)
 	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", p.cmd.Process.Pid), os.O_RDWR, 0)
 	noError(t, err)
 	defer memory.Close()

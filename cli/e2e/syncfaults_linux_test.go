@@ -3,13 +3,13 @@ package e2e
 import (
 	"cmp"
 	"crypto/sha256"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,38 +17,49 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
-	"golang.org/x/sys/unix"
 )
 
-var syncSeed = flag.Uint64("sync-seed", 0, "of TestSyncSurvivesFaults; 0: a random one")
+var syncSeeds = flag.String("sync-seed", "", "of TestSyncSurvivesFaults; several, with commas, run side by side; empty: a random one")
 
-// TestSyncSurvivesFaults lets people change a folder on three devices, while daemons are killed, disks fill up or go away,
-// clocks jump, and backups are restored. After each quiet phase:
+// TestSyncSurvivesFaults lets people work in a folder on three devices, while daemons are killed, disks fill up or go away,
+// clocks jump, backups are restored, and devices leave and join. After each step:
 //
-//  1. each content that nobody has replaced or deleted is in the folder, and each that has left a device's folder without its
-//     person is in its old versions,
-//  2. all folders are equal, and a restart changes nothing,
-//  3. what people have deleted is gone, and nothing has come back that was gone in an earlier quiet phase, and
-//  4. an emptied folder has asked, and neither it nor a missing disk has deleted anything elsewhere.
+//  1. a device that says "up to date" holds nothing back,
+//  2. no ignored file has left its device, and
+//  3. no copy is more open than its original, or than it was before.
+//
+// After each quiet phase:
+//
+//  4. each content that nobody has replaced or deleted is in the folder, and what a device had in the last quiet phase is still
+//     in its folder or its old versions,
+//  5. all folders are equal, rights that people have taken away are gone everywhere, and a restart changes nothing,
+//  6. what people have deleted is gone, and nothing has come back that was gone in an earlier quiet phase,
+//  7. an emptied folder has asked, and neither it nor a missing disk has deleted anything elsewhere, and
+//  8. an open file, or one that does not fit, has held up no other one.
+//
+// With EARLIER_VERSION, one device of the first seed runs that program.
 //
 // The seed decides what people try. The result also depends on the speed of the daemons, so a failure leaves the history and the
 // logs in the directory of go test -artifacts.
+//
+//	syncperson*_test.go          what people do: with any file, with open ones, with ignored ones, and with modes
+//	syncfaults_machine_*.go      what happens to daemons, clocks and memberships
+//	syncfaults_disk_*.go         what happens to disks and whole folders
+//	syncfaults_check_*.go        the checks
 func TestSyncSurvivesFaults(t *testing.T) {
 	t.Parallel()
-	seed := *syncSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("seed %d", seed)
-	w := newSyncWorld(t, seed)
-	steps, round := testset.Count(0, 120, 10_000), testset.Count(0, 120, 1000)
-	for w.step = 1; w.step <= steps && !t.Failed(); w.step++ {
-		w.takeStep()
-		if w.step%round == 0 {
-			w.settleAndCheck()
+	for i, text := range strings.Split(cmp.Or(*syncSeeds, fmt.Sprint(rand.Uint64())), ",") {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		noError(t, err)
+		earlier := os.Getenv(earlierVariable)
+		if i > 0 {
+			earlier = ""
 		}
+		t.Run("seed "+text, func(t *testing.T) {
+			t.Parallel()
+			newSyncWorld(t, seed, earlier).run()
+		})
 	}
-	t.Logf("%d steps: %v", w.step-1, w.count)
 }
 
 // syncWorld is three machines and their people.
@@ -72,68 +83,96 @@ type machine struct {
 	*syncDevice
 	disk, homeDisk string
 	clockError     time.Duration
-	held           map[text]bool // was in its folder, and its person has not destroyed it
-	backups        []string      // directories with the copies "folder" and "home"
+	held           map[text]bool   // was in its folder, and its person has not destroyed it
+	secrets        map[string]bool // names of the ignored files that its person has saved, and has not destroyed
+	open           []*openFile
+	backups        []string        // directories with the copies "folder" and "home"
+	seen           map[uint64]item // by inode: what its folder had at the last look
 
-	repair   func() // ends the fault of its disks; nil: there is none
+	repair   func() // ends the present fault; nil: there is none
 	repairAt int    // the step for that
 	onAt     int    // the step at which it is turned on again
-	full     bool   // the folder's disk is full
+	full     bool   // the folder's disk has no room for the person
+	tight    bool   // that disk has room for the daemon's small files
 	gone     bool   // the folder is away or was emptied, so nobody works here
+	left     bool   // it has stopped syncing the folder
 }
+
+// isEarlier reports whether the machine runs an earlier version, which knows no modes and can't be trusted with ignored files.
+func (m *machine) isEarlier() bool { return m.binary != "" }
 
 const machineDiskMiB = 512
 
-func newSyncWorld(t *testing.T, seed uint64) *syncWorld {
-	w := &syncWorld{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, filling: make([]byte, 4*group), count: map[string]int{},
-		expectations: expectations{saved: map[[sha256.Size]byte]text{}, alive: map[text]bool{}, precious: map[text]bool{}, dead: map[text]bool{}}}
-	rand.NewChaCha8([32]byte{}).Read(w.filling)
+func newSyncWorld(t *testing.T, seed uint64, earlier string) *syncWorld {
+	w := &syncWorld{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, count: map[string]int{}, expectations: newExpectations()}
 	artifacts := t.ArtifactDir()
 	for _, name := range []string{"ann", "bob", "nas"} {
-		m := &machine{disk: smallDisk(t, "tmpfs", machineDiskMiB), homeDisk: smallDisk(t, "tmpfs", machineDiskMiB), held: map[text]bool{}}
+		m := &machine{disk: smallDisk(t, "tmpfs", machineDiskMiB), homeDisk: smallDisk(t, "tmpfs", machineDiskMiB),
+			held: map[text]bool{}, secrets: map[string]bool{}}
 		m.syncDevice = newSyncDevice(t, name, newPeer(t, fixedLoopback(t)...))
-		m.folder, m.home = filepath.Join(m.disk, "notes"), filepath.Join(m.homeDisk, "home")
+		m.folder, m.home, m.ignored = filepath.Join(m.disk, "notes"), filepath.Join(m.homeDisk, "home"), secretPrefix
 		m.env = append(m.env, "P2PSHARE_LOG_FILE="+filepath.Join(artifacts, name+".log"))
 		w.machines, w.devices = append(w.machines, m), append(w.devices, m.syncDevice)
 	}
+	w.machines[2].binary = earlier
 	t.Cleanup(func() {
 		for _, m := range w.machines {
-			if t.Failed() {
+			if w.closeFiles(m); t.Failed() {
 				exec.Command("cp", "-a", m.folder, filepath.Join(artifacts, m.name)).Run()
 			}
 		}
 		os.WriteFile(filepath.Join(artifacts, "history"), w.history, 0o666)
 	})
+	w.filling = make([]byte, filmSize+4*group)
+	rand.NewChaCha8([32]byte{}).Read(w.filling)
+	w.beginFolder()
+	return w
+}
+
+func (w *syncWorld) beginFolder() {
 	first := w.machines[0]
+	w.makeDir(first, ".", pickOne(w.Rand, dirModes))
 	for i := range 3 * archived {
-		local := fmt.Sprintf("%s/%d", []string{archive, "g", "h"}[i%3], i)
-		first.write(local, string(w.makeText(first, local)))
+		w.saveFile(first, fmt.Sprintf("%s/%d", []string{archive, "g", "h"}[i%3], i), w.pickSize(), func() {})
 	}
+	w.beginProject(first)
 	joinDevices(w.devices...)
 	awaitSameFolder(w.devices...)
 	w.makeBackups()
+	clear(w.precious)
 	for i := 1; i < 12; i += 3 { // the backups are outdated from the start
-		local := fmt.Sprint("g/", i)
-		delete(w.alive, readText(first.path(local)))
-		delete(first.held, readText(first.path(local)))
-		first.write(local, string(w.makeText(first, local)))
+		w.saveFile(first, fmt.Sprint("g/", i), w.pickSize(), func() {})
+	}
+	for _, m := range w.machines { // and ignore files have a conflict
+		w.hideSecret(m, w.nameProject())
 	}
 	awaitSameFolder(w.devices...)
-	w.checkTexts()
-	return w
+	w.checkQuietPhase()
+}
+
+func (w *syncWorld) run() {
+	steps, round := testset.Count(0, 120, 10_000), testset.Count(0, 120, 1000)
+	for w.step = 1; w.step <= steps && !w.t.Failed(); w.step++ {
+		w.takeStep()
+		if w.checkStep(); w.step%round == 0 && !w.t.Failed() {
+			w.settleAndCheck()
+		}
+	}
+	w.t.Logf("%d steps: %v", w.step-1, w.count)
 }
 
 func (w *syncWorld) takeStep() {
 	for _, m := range w.machines {
 		if m.repair != nil && w.step >= m.repairAt {
-			w.repairDisks(m)
+			w.endFault(m)
 		}
 		if m.daemon == nil && w.step >= m.onAt {
 			w.startMachine(m)
 		}
+		w.closeDueFiles(m)
 	}
 	switch m, k := pickOne(w.Rand, w.machines), w.IntN(100); {
-	case w.step%testset.Count(0, 11, 25) == 0:
+	case w.step%testset.Count(0, 9, 25) == 0:
 		w.causeFault(m)
 	case k < 2:
 		pause(w.t.Context(), 600*time.Millisecond) // daemons wait for half a second without changes
@@ -148,7 +187,8 @@ func (w *syncWorld) takeStep() {
 // causeFault causes the next fault. Each kind has its turn, so that a short run has all of them.
 func (w *syncWorld) causeFault(m *machine) {
 	if len(w.faults) == 0 {
-		w.faults = []func(*machine){w.killDaemon, w.killDaemon, w.killDaemon, w.killDaemon, w.leaveOff, w.moveClock, w.fillDisks, w.removeDisk, w.emptyFolder, w.restoreBackup}
+		w.faults = []func(*machine){w.killDaemon, w.killDaemon, w.killDaemon, w.killDaemon, w.leaveOff, w.moveClock, w.forgetDeletions,
+			w.leaveFolder, w.fillDisks, w.saveTooLargeFile, w.removeDisk, w.emptyFolder, w.restoreBackup}
 		w.Shuffle(len(w.faults), func(i, j int) { w.faults[i], w.faults[j] = w.faults[j], w.faults[i] })
 	}
 	w.faults[0](m)
@@ -160,258 +200,40 @@ func (w *syncWorld) noteFault(m *machine, kind string, details ...any) {
 	w.record(m, "FAULT %s %v", kind, details)
 }
 
-// startMachine starts a daemon. Its clock is right until it is ready.
-func (w *syncWorld) startMachine(m *machine) {
-	if m.daemon != nil {
-		return
-	}
-	resizeDisk(w.t, m.homeDisk, false)
-	if m.turnOn(); m.clockError != 0 {
-		defer m.haltDaemon()()
-		m.daemon.setClock(w.t, m.clockError)
-	}
-	w.record(m, "is on")
-}
-
-// killDaemon kills a daemon, if possible in the middle of an update.
-func (w *syncWorld) killDaemon(m *machine) {
-	if m.daemon == nil {
-		return
-	}
-	kind := "kills"
-	for began := time.Now(); time.Since(began) < time.Duration(testset.Count(0, 200, 800))*time.Millisecond && kind == "kills"; pause(w.t.Context(), 3*time.Millisecond) {
-		if m.readStatus().State == share.FollowUpdating {
-			kind = "kills in an update"
-		}
-	}
-	m.turnOff(os.Kill)
-	m.onAt = w.step + w.IntN(10)
-	w.noteFault(m, kind)
-}
-
-func (w *syncWorld) leaveOff(m *machine) {
-	m.turnOff(syscall.SIGTERM)
-	m.onAt = w.step + w.IntN(testset.Count(0, 60, 400))
-	w.noteFault(m, "absences", m.onAt)
-}
-
-func (w *syncWorld) moveClock(m *machine) {
-	const day = 24 * time.Hour
-	if !canSetClock {
-		return
-	}
-	m.clockError = pickOne(w.Rand, []time.Duration{0, 0, 5 * time.Minute, -3 * time.Hour, 2 * day, -400 * day, 400 * day})
-	if m.daemon != nil {
-		defer m.haltDaemon()()
-		m.daemon.setClock(w.t, m.clockError)
-	}
-	w.noteFault(m, "clock jumps", m.clockError)
-}
-
-// breakDisks ends the present fault of a machine's disks, and begins one that lasts for some steps. The daemon is halted
-// while fault runs.
-func (w *syncWorld) breakDisks(m *machine, fault func() (repair func())) {
-	w.repairDisks(m)
-	defer m.haltDaemon()()
+// beginFault ends the present fault of a machine, and begins one that lasts for some steps.
+func (w *syncWorld) beginFault(m *machine, fault func() (repair func())) {
+	w.endFault(m)
 	m.repair, m.repairAt = fault(), w.step+w.IntN(testset.Count(0, 40, 200))
 }
 
-func (w *syncWorld) repairDisks(m *machine) {
-	if m.repair != nil {
-		m.repair()
-		m.repair, m.full, m.gone = nil, false, false
+func (w *syncWorld) endFault(m *machine) {
+	if repair := m.repair; repair != nil {
+		m.repair = nil
+		repair()
+		m.full, m.tight, m.gone = false, false, false
 		w.record(m, "is repaired")
 	}
 }
 
-// resizeDisk makes a tmpfs as small as its files, or large again.
-func resizeDisk(t testing.TB, disk string, full bool) {
-	size := uint64(machineDiskMiB * mib)
-	if full {
-		var s unix.Statfs_t
-		noError(t, unix.Statfs(disk, &s))
-		size = max(1, s.Blocks-s.Bfree) * uint64(s.Bsize)
-	}
-	noError(t, unix.Mount("", disk, "", unix.MS_REMOUNT, fmt.Sprint("size=", size)))
-}
-
-// fillDisks fills the disk of the folder, that of the data directory, or both.
-func (w *syncWorld) fillDisks(m *machine) {
-	w.breakDisks(m, func() func() {
-		which := w.IntN(3)
-		m.full = which != 0
-		resizeDisk(w.t, m.disk, m.full)
-		resizeDisk(w.t, m.homeDisk, which != 1)
-		w.noteFault(m, "full disks", which)
-		return func() {
-			resizeDisk(w.t, m.disk, false)
-			resizeDisk(w.t, m.homeDisk, false)
-			if m.full {
-				clear(m.held) // old versions make room for downloads
-			}
-		}
-	})
-}
-
-// removeDisk unmounts the disk of the folder, or takes the folder away, or leaves an empty directory in its place.
-func (w *syncWorld) removeDisk(m *machine) {
-	w.breakDisks(m, func() func() {
-		how, away := w.IntN(3), filepath.Join(m.dir, "away")
-		m.gone = true
-		w.noteFault(m, "disks away", how)
-		if how == 0 {
-			noError(w.t, os.MkdirAll(away, 0o777))
-			moveMount(w.t, m.disk, away)
-			return func() {
-				if left, err := os.ReadDir(m.disk); err != nil || len(left) > 0 {
-					w.t.Errorf("the empty mount point has got %v, %v", left, err)
-				}
-				moveMount(w.t, away, m.disk)
-			}
-		}
-		noError(w.t, os.Rename(m.folder, m.folder+"-away"))
-		if how == 1 {
-			noError(w.t, os.Mkdir(m.folder, 0o777))
-		}
-		return func() {
-			defer m.haltDaemon()()
-			noError(w.t, errors.Join(os.RemoveAll(m.folder), os.Rename(m.folder+"-away", m.folder)))
-		}
-	})
-}
-
-func moveMount(t testing.TB, from, to string) {
-	noError(t, errors.Join(unix.Mount(from, to, "", unix.MS_BIND, ""), unix.Unmount(from, unix.MNT_DETACH)))
-}
-
-// chooseUnlucky returns the only machine that may lose its files until the next quiet phase. The others must have what it forgets.
-func (w *syncWorld) chooseUnlucky(m *machine) *machine {
-	w.unlucky = cmp.Or(w.unlucky, m)
-	return w.unlucky
-}
-
-// forgetDevice records that a person destroys a device's folder, with the changes that may not have left it.
-func (w *syncWorld) forgetDevice(m *machine) {
-	for _, n := range listTexts(m.folder) {
-		if w.agreed[n] == 0 {
-			delete(w.alive, n)
-		}
-	}
-	for n := range w.deleted {
-		w.moved[n] = true
-	}
-	clear(m.held)
-}
-
-// emptyFolder deletes all files by mistake. The device must ask, and its person answers with --restore.
-func (w *syncWorld) emptyFolder(m *machine) {
-	m = w.chooseUnlucky(m)
-	w.repairDisks(m)
-	if w.emptied && (m.daemon == nil || len(listTexts(m.path(archive))) < archived || m.readStatus().State == share.FollowUpdating) {
-		return // its files are not back yet, so there may be nothing to ask about
-	}
-	w.emptied = true
-	w.breakDisks(m, func() func() {
-		w.forgetDevice(m)
-		entries, err := os.ReadDir(m.folder)
-		noError(w.t, err)
-		withOld := w.IntN(2) == 0
-		for _, e := range entries {
-			if withOld || e.Name() != oldVersions {
-				noError(w.t, os.RemoveAll(m.path(e.Name())))
-			}
-		}
-		m.gone = true
-		w.noteFault(m, "emptied folders", withOld)
-		return func() {
-			w.startMachine(m)
-			awaitNoComplaint(w.t, 100*time.Millisecond, func() string {
-				if m.readStatus().State != share.FollowAsking {
-					return m.name + " does not ask about its empty folder"
-				}
-				return ""
-			}, w.devices...)
-			w.checkArchives()
-			w.answer(m, "restore")
-		}
-	})
-}
-
-// checkArchives checks that the devices without a fault have the files that nobody deletes on purpose.
-func (w *syncWorld) checkArchives() {
-	for _, m := range w.machines {
-		if n := len(listTexts(m.path(archive))); !m.gone && m != w.unlucky && n != archived {
-			w.t.Errorf("step %d: %s has %d of the %d files in %s", w.step, m.name, n, archived, archive)
-		}
-	}
-}
-
-// answerQuestion accepts if a device asks about what its person has done on purpose.
-func (w *syncWorld) answerQuestion(m *machine) {
-	if m.daemon != nil && m.repair == nil && m.readStatus().State == share.FollowAsking {
-		w.answer(m, "accept")
-	}
-}
-
-// answer answers the question of a device. It may have ended by itself, because a disk is back.
-func (w *syncWorld) answer(m *machine, answer string) {
-	w.record(m, "answers %s to %q", answer, m.readStatus().Problem)
-	if !strings.Contains(string(m.callSync("POST", event{"dir": m.folder, "answer": answer})), "sync.no_question") {
-		w.count["answers "+answer]++
-	}
-}
-
-func copyTree(t testing.TB, from, to string) {
-	noError(t, os.RemoveAll(to))
-	if out, err := exec.Command("cp", "-a", from, to).CombinedOutput(); err != nil {
-		t.Fatalf("cp: %v: %s", err, out)
-	}
-}
-
-// makeBackups copies the folders and data directories while the daemons run. It first deletes the old versions, as a person may.
-func (w *syncWorld) makeBackups() {
-	for _, m := range w.machines {
-		resume, backup := m.haltDaemon(), w.t.TempDir()
-		old, _ := filepath.Glob(m.path(oldVersions + "/[^.]*"))
-		for _, dir := range old {
-			noError(w.t, os.RemoveAll(dir))
-		}
-		copyTree(w.t, m.folder, filepath.Join(backup, "folder"))
-		copyTree(w.t, m.home, filepath.Join(backup, "home"))
-		resume()
-		m.backups = append(m.backups, backup)
-	}
-}
-
-// restoreBackup restores the folder, the data directory, or both. If it is only the folder, the daemon keeps running.
-func (w *syncWorld) restoreBackup(m *machine) {
-	m = w.chooseUnlucky(m)
-	w.repairDisks(m)
-	which, backup := pickOne(w.Rand, []string{"folder", "home", "folder and home"}), w.IntN(len(m.backups))
-	if strings.Contains(which, "home") {
-		m.turnOff(os.Kill)
-		copyTree(w.t, filepath.Join(m.backups[backup], "home"), m.home)
-	}
-	if strings.Contains(which, "folder") {
-		defer m.haltDaemon()()
-		w.forgetDevice(m)
-		copyTree(w.t, filepath.Join(m.backups[backup], "folder"), m.folder)
-	}
-	w.noteFault(m, "restored "+which, backup)
-}
-
-// settleAndCheck ends all faults, waits until the devices agree, and checks the rules.
+// settleAndCheck ends all faults, waits until the devices agree, and checks the rules. Open files and files that do not
+// fit end last, because only in a folder that is otherwise at rest can they be told from other causes of waiting.
 func (w *syncWorld) settleAndCheck() {
 	for _, m := range w.machines {
-		w.repairDisks(m)
+		if !m.tight {
+			w.endFault(m)
+		}
 		w.startMachine(m)
 	}
-	took := awaitNoComplaint(w.t, 300*time.Millisecond, func() string {
-		for _, m := range w.machines {
-			w.answerQuestion(m)
-		}
-		return describeDifference(w.devices...)
-	}, w.devices...)
+	for _, m := range w.machines {
+		w.checkSmallFileFits(m)
+		w.endFault(m)
+	}
+	took := w.awaitAnswering(w.describeWork)
+	took += w.awaitAnswering(w.describeMissingOpenFile)
+	for _, m := range w.machines {
+		w.closeFiles(m)
+	}
+	took += w.awaitAnswering(func() string { return describeDifference(w.devices...) })
 	checkCalm(func() {
 		m := pickOne(w.Rand, w.machines)
 		m.turnOff(syscall.SIGTERM)
@@ -421,8 +243,55 @@ func (w *syncWorld) settleAndCheck() {
 	}, w.devices...)
 	s := w.machines[0].readStatus()
 	w.t.Logf("step %d: equal after %.1f s, with %d files and %d conflict copies", w.step, took.Seconds(), s.Files, s.Copies)
-	if w.checkTexts(); !w.t.Failed() {
+	if w.checkQuietPhase(); !w.t.Failed() {
 		w.makeBackups()
 	}
 	w.unlucky, w.emptied = nil, false
+}
+
+// awaitAnswering waits until there is no complaint. Meanwhile people answer questions, and the checks of each step go on.
+func (w *syncWorld) awaitAnswering(complaint func() string) time.Duration {
+	w.t.Helper()
+	return awaitNoComplaint(w.t, 300*time.Millisecond, func() string {
+		for _, m := range w.machines {
+			w.answerQuestion(m)
+		}
+		found := complaint()
+		if w.checkStep(); w.t.Failed() {
+			w.t.FailNow()
+		}
+		return found
+	}, w.devices...)
+}
+
+// describeWork names a device that has something to do, or returns "".
+func (w *syncWorld) describeWork() string {
+	for _, m := range w.machines {
+		if s := m.readStatus(); s.State != share.FollowCurrent && s.State != share.FollowWaiting {
+			return m.name + " is not at rest while files are open"
+		}
+	}
+	return ""
+}
+
+// record adds a line to the history.
+func (w *syncWorld) record(m *machine, format string, args ...any) {
+	w.history = fmt.Appendf(w.history, "%s step %d: %s %s\n", time.Now().Format("15:04:05.000"), w.step, m.name, fmt.Sprintf(format, args...))
+}
+
+// expectations are what people know about their texts.
+type expectations struct {
+	saved    map[[sha256.Size]byte]text
+	alive    map[text]bool     // nobody has replaced or deleted it, so it must be in the folder
+	precious map[text]bool     // nobody will replace or delete it before the next quiet phase
+	agreed   map[text]int      // how often the folder had it in the last quiet phase
+	moved    map[text]bool     // since then, a person has moved or copied it
+	deleted  map[text]*machine // since then, it was replaced or deleted there, and nobody has asked to get it back
+	dead     map[text]bool     // it was missing in a quiet phase, and must not come back
+	rights   map[original]*rights
+}
+
+func newExpectations() expectations {
+	return expectations{saved: map[[sha256.Size]byte]text{}, alive: map[text]bool{}, precious: map[text]bool{}, moved: map[text]bool{},
+		deleted: map[text]*machine{}, dead: map[text]bool{}, rights: map[original]*rights{}}
 }

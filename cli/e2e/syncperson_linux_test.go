@@ -1,12 +1,11 @@
 package e2e
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -18,21 +17,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file has what the people of TestSyncSurvivesFaults do with their files, and what they expect after that.
+// This file has what the people of TestSyncSurvivesFaults do with their files.
 
-// text is the number of a content that a person has saved. The content begins with it. 0: a directory, or nothing.
+// text is the number of a content that a person has saved. The content begins with it. 0: any other file, a directory, or nothing.
 type text int
 
-// expectations are what people know about their texts.
-type expectations struct {
-	saved    map[[sha256.Size]byte]text
-	alive    map[text]bool // nobody has replaced or deleted it, so it must be in the folder
-	precious map[text]bool // nobody will replace or delete it before the next quiet phase
-	agreed   map[text]int  // how often the folder had it in the last quiet phase
-	moved    map[text]bool // since then, a person has moved or copied it, or has asked to get it back
-	deleted  map[text]bool // since then, a person has replaced or deleted it
-	dead     map[text]bool // it was missing in a quiet phase, and must not come back
-}
+// textHead is the length of that beginning.
+const textHead = 16
 
 // usualPaths are few, so that people often change the same ones. Some are files on one device and directories on another.
 var usualPaths = strings.Fields("a.txt b.txt c.doc d e f d/a.txt d/b d/c e/a.txt e/f e/f/g e/f/h f/a g/a g/b g/c h/i/j h/i/k")
@@ -41,13 +32,19 @@ var usualPaths = strings.Fields("a.txt b.txt c.doc d e f d/a.txt d/b d/c e/a.txt
 const archive, archived = "archive", 10
 
 // readText returns the text of a file.
-func readText(path string) (n text) {
-	if f, err := os.Open(path); err == nil {
-		defer f.Close()
-		start := make([]byte, 16)
-		f.Read(start) // fails for a directory
-		fmt.Sscan(string(start), &n)
+func readText(path string) text {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0
 	}
+	defer f.Close()
+	return scanText(f)
+}
+
+func scanText(r io.Reader) (n text) {
+	start := make([]byte, textHead)
+	r.Read(start) // fails for a directory
+	fmt.Sscan(string(start), &n)
 	return n
 }
 
@@ -62,32 +59,20 @@ func listTexts(path string) (all []text) {
 	return slices.DeleteFunc(all, func(n text) bool { return n == 0 })
 }
 
-// haltDaemon stops the daemon wherever it is, so that a person knows exactly which content a change destroys. The function
-// resume may be called more than once.
-func (m *machine) haltDaemon() (resume func()) {
-	if m.daemon == nil {
-		return func() {}
-	}
-	p := m.daemon.cmd.Process
-	noError(m.t, p.Signal(syscall.SIGSTOP))
-	for unix.Waitid(unix.P_PID, p.Pid, new(unix.Siginfo), unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
-	}
-	if strings.Contains(m.daemon.proc(m.t, "status"), "(zombie)") {
-		m.t.Fatalf("the daemon of %s has ended\n%.5000s", m.name, m.daemon.stderr)
-	}
-	return func() { p.Signal(syscall.SIGCONT) }
-}
-
-// actAsPerson saves, deletes, moves or copies something, or moves a conflict copy back.
+// actAsPerson does one thing in the folder.
 func (w *syncWorld) actAsPerson(m *machine) {
 	resume := m.haltDaemon()
 	defer resume()
+	if w.IntN(8) == 0 {
+		w.workOnProject(m, resume)
+		return
+	}
 	var present, copies []string
 	m.walkFolder(func(local string, _ fs.DirEntry) {
-		if !strings.HasPrefix(local, archive) {
-			present = append(present, local)
+		if isWithin(local, archive) || isWithin(local, projects) || strings.HasPrefix(local, ignoreFile) {
+			return
 		}
-		if strings.Contains(filepath.Base(local), " (") {
+		if present = append(present, local); strings.Contains(filepath.Base(local), " (") {
 			copies = append(copies, local)
 		}
 	})
@@ -99,13 +84,21 @@ func (w *syncWorld) actAsPerson(m *machine) {
 		to = fmt.Sprintf("%s-%d", to, w.step)
 	}
 	switch k := w.IntN(100); {
-	case k < 10+len(present)/4: // the folder must not grow for ever
+	case k < 8+len(present)/4: // the folder must not grow for ever
 		w.deleteEntry(m, at)
-	case k < 70 && !m.full:
-		w.saveFile(m, at, resume)
-	case k < 85:
+	case k < 60 && !m.full:
+		w.saveFile(m, at, w.pickSize(), resume)
+	case k < 63 && !m.full:
+		w.keepOpen(m, at)
+	case k < 65:
+		w.truncateFile(m, at)
+	case k < 72:
+		w.changeMode(m, at)
+	case k < 84:
 		w.moveEntry(m, at, to)
-	case k < 92 && !m.full:
+	case k < 87:
+		w.moveEntry(m, filepath.Dir(at), to)
+	case k < 93 && !m.full:
 		w.copyFile(m, at, to)
 	case len(copies) > 0:
 		at = pickOne(w.Rand, copies)
@@ -124,9 +117,12 @@ func (w *syncWorld) giveUp(m *machine, local string) bool {
 	}
 	for _, n := range texts {
 		w.record(m, "destroys %d in %s", n, local)
-		w.deleted[n] = true
+		w.deleted[n] = m
 		delete(w.alive, n)
 		delete(m.held, n)
+	}
+	for _, name := range listSecrets(m.path(local)) {
+		delete(m.secrets, name)
 	}
 	return true
 }
@@ -134,7 +130,16 @@ func (w *syncWorld) giveUp(m *machine, local string) bool {
 func (w *syncWorld) deleteEntry(m *machine, local string) {
 	if w.giveUp(m, local) && exists(m.path(local)) {
 		w.count["deletions"]++
+		w.record(m, "deletes %s", local)
 		noError(m.t, os.RemoveAll(m.path(local)))
+	}
+}
+
+func (w *syncWorld) truncateFile(m *machine, local string) {
+	if readText(m.path(local)) != 0 && w.giveUp(m, local) {
+		w.count["truncations"]++
+		w.record(m, "empties %s", local)
+		m.emptyFile(local)
 	}
 }
 
@@ -157,56 +162,75 @@ func (w *syncWorld) makeRoom(m *machine, local string) bool {
 	return w.giveUp(m, local)
 }
 
-// makeText returns a new content. One of twenty has several chunk groups, most of which other contents have as well.
-func (w *syncWorld) makeText(m *machine, local string) []byte {
-	n, size := text(len(w.saved)+1), w.IntN(2000)
+// pickSize returns the size of a text. One of twenty has several chunk groups, most of which other texts have as well.
+func (w *syncWorld) pickSize() int {
+	size := w.IntN(2000)
 	if w.IntN(20) == 0 {
 		size += 2*group + w.IntN(group)
 	}
-	data := append(fmt.Appendf(nil, "%-15d\n", n), w.filling[:size]...)
-	w.saved[sha256.Sum256(data)], w.alive[n], w.precious[n], m.held[n] = n, true, w.IntN(5) == 0, true
-	w.record(m, "saves %d in %s", n, local)
-	return data
+	return size
 }
 
-// saveFile saves a new content, in place or by a rename. In place, the daemon runs again when half of it is written.
-func (w *syncWorld) saveFile(m *machine, local string, resume func()) {
-	if !w.makeRoom(m, local) {
-		return
-	}
-	path, inPlace := m.path(local), w.IntN(2) == 0
-	if !inPlace {
-		path += ".tmp"
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NONBLOCK, 0o666)
-	if errors.Is(err, syscall.EWOULDBLOCK) { // the daemon was halted while it asked whether the file has a writer
-		w.moved[readText(path)] = true
-		return
+// createText opens a file for a new text, which it returns. The file is nil if the daemon was halted while it asked whether the
+// file has a writer.
+func (w *syncWorld) createText(m *machine, local string, size int) (f *os.File, n text, data []byte) {
+	f, err := os.OpenFile(m.path(local), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NONBLOCK, pickOne(w.Rand, fileModes))
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		delete(w.deleted, readText(m.path(local)))
+		return nil, 0, nil
 	}
 	noError(m.t, err)
-	defer f.Close()
-	data := w.makeText(m, local)
-	half := max(16, len(data)/2)
-	_, err = f.Write(data[:half])
-	if noError(m.t, err); inPlace {
-		resume()
+	n, filling := text(len(w.saved)+1), w.filling
+	if size == filmSize {
+		filling = filling[w.IntN(group):] // it has to be downloaded
 	}
-	_, err = f.Write(data[half:])
+	data = append(fmt.Appendf(nil, "%-*d\n", textHead-1, n), filling[:size]...)
+	w.saved[sha256.Sum256(data)], w.alive[n], w.precious[n], m.held[n] = n, true, w.IntN(5) == 0, true
+	w.record(m, "saves %d in %s with the mode %o", n, local, w.noteMode(m, original{text: n}, local))
+	return f, n, data
+}
+
+// finishText writes the end of a text, and gives the file the time of its machine.
+func (m *machine) finishText(f *os.File, data []byte, from int) {
+	defer f.Close()
+	_, err := f.WriteAt(data[from:], int64(from))
 	noError(m.t, err)
 	now := unix.NsecToTimeval(time.Now().Add(m.clockError).UnixNano())
 	noError(m.t, unix.Futimes(int(f.Fd()), []unix.Timeval{now, now}))
-	if w.count["saves"]++; !inPlace {
-		noError(m.t, os.Rename(path, m.path(local)))
+}
+
+// saveFile saves a new text, in place or by a rename. In place, the daemon runs again when half of it is written.
+func (w *syncWorld) saveFile(m *machine, local string, size int, resume func()) {
+	if !w.makeRoom(m, local) {
+		return
+	}
+	written := local + pickOne(w.Rand, []string{"", ".tmp"})
+	f, _, data := w.createText(m, written, size)
+	if f == nil {
+		return
+	}
+	half := max(textHead, len(data)/2)
+	_, err := f.Write(data[:half])
+	if noError(m.t, err); written == local {
+		resume()
+	}
+	m.finishText(f, data, half)
+	if w.count["saves"]++; written != local {
+		m.rename(written, local)
 	}
 }
 
 // noteMoved records that a person has put the contents at a path there.
 func (w *syncWorld) noteMoved(m *machine, how, from, to string) {
 	w.count[how]++
-	for _, n := range listTexts(m.path(to)) {
-		w.record(m, "%s %d from %s to %s", how, n, from, to)
-		w.moved[n], m.held[n] = true, true
-		delete(w.dead, n) // a restored backup has it until its device has caught up
+	w.record(m, "%s %s to %s", how, from, to)
+	for local, it := range m.look() {
+		if n := it.text; n != 0 && isWithin(local, to) {
+			w.record(m, "%s %d from %s to %s", how, n, from, to)
+			w.moved[n], m.held[n] = true, true
+			delete(w.dead, n) // a restored backup has it until its device has caught up
+			w.noteMode(m, original{text: n}, local)
+		}
 	}
 }
 
@@ -214,10 +238,11 @@ func isWithin(local, dir string) bool { return strings.HasPrefix(local+"/", dir+
 
 func (w *syncWorld) moveEntry(m *machine, from, to string) {
 	info, err := os.Lstat(m.path(from))
-	if err != nil || isWithin(from, to) || isWithin(to, from) || !w.makeRoom(m, to) {
+	if err != nil || from == "." || isWithin(from, to) || isWithin(to, from) || !w.makeRoom(m, to) {
 		return
 	}
 	if info.IsDir() {
+		w.count["directories moved"]++
 		noError(m.t, os.RemoveAll(m.path(to)))
 	}
 	m.rename(from, to)
@@ -228,67 +253,13 @@ func (w *syncWorld) moveEntry(m *machine, from, to string) {
 }
 
 func (w *syncWorld) copyFile(m *machine, from, to string) {
-	data, err := os.ReadFile(m.path(from))
-	if err != nil || isWithin(from, to) || isWithin(to, from) || !w.makeRoom(m, to) {
+	it, _ := m.lookAt(from)
+	if it.text == 0 || it.size > filmSize || m.hasOpen(it.text) || isWithin(from, to) || isWithin(to, from) || !w.makeRoom(m, to) {
 		return
 	}
-	m.write(to+".tmp", string(data))
+	data, err := os.ReadFile(m.path(from))
+	noError(m.t, err)
+	noError(m.t, os.WriteFile(m.path(to+".tmp"), data, it.mode))
 	m.rename(to+".tmp", to)
 	w.noteMoved(m, "copies", from, to)
-}
-
-// checkTexts checks the folders when they have become equal, and begins the expectations for the next quiet phase.
-func (w *syncWorld) checkTexts() {
-	present := map[text]int{}
-	for local, sum := range w.machines[0].readFolder() {
-		n, whole := w.saved[sum]
-		switch present[n]++; {
-		case sum == [sha256.Size]byte{}:
-		case !whole:
-			w.complain(readText(w.machines[0].path(local)), "is damaged in "+local)
-		case w.dead[n]:
-			w.complain(n, "was gone in an earlier quiet phase, and has come back in "+local)
-		case w.deleted[n] && w.agreed[n] == 1 && !w.moved[n]:
-			w.complain(n, "was replaced or deleted, and is still in "+local)
-		}
-	}
-	for _, n := range w.saved {
-		if w.dead[n] = present[n] == 0; w.dead[n] && w.alive[n] {
-			w.complain(n, "is not in the folder, although nobody has replaced or deleted it")
-		}
-		w.alive[n] = present[n] > 0
-	}
-	for _, m := range w.machines {
-		for _, n := range listTexts(m.folder) {
-			delete(m.held, n)
-		}
-		for n := range m.held {
-			w.complain(n, "was on "+m.name+", and is neither in its folder nor in its old versions")
-		}
-		m.held = maps.Clone(w.alive)
-		maps.DeleteFunc(m.held, func(_ text, alive bool) bool { return !alive })
-	}
-	w.agreed, w.precious, w.moved, w.deleted = present, map[text]bool{}, map[text]bool{}, map[text]bool{}
-}
-
-// record adds a line to the history.
-func (w *syncWorld) record(m *machine, format string, args ...any) {
-	w.history = fmt.Appendf(w.history, "%s step %d: %s %s\n", time.Now().Format("15:04:05.000"), w.step, m.name, fmt.Sprintf(format, args...))
-}
-
-// complain fails the test with the history of a text, and the places that have it now.
-func (w *syncWorld) complain(n text, what string) {
-	for line := range bytes.Lines(w.history) {
-		if bytes.Contains(line, fmt.Appendf(nil, "s %d ", n)) {
-			what += "\n" + string(bytes.TrimSpace(line))
-		}
-	}
-	for _, m := range w.machines {
-		for local, sum := range readSums(w.t, m.folder) {
-			if w.saved[sum] == n {
-				what += "\n" + m.name + " has it in " + local
-			}
-		}
-	}
-	w.t.Errorf("step %d: text %d %s", w.step, n, what)
 }
