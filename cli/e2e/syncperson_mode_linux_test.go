@@ -17,6 +17,14 @@ var (
 // forOthers are the rights of the group and of all other users.
 const forOthers fs.FileMode = 0o077
 
+// findOpenRights returns the rights of others. To run a file is none for those who may read it, so that chmod +x can spread.
+func (it item) findOpenRights() fs.FileMode {
+	if it.mode.IsDir() {
+		return it.mode & forOthers
+	}
+	return it.mode & forOthers &^ (it.mode & 0o044 >> 2)
+}
+
 // original is what people give a mode: a text, or a directory whose path is never used for another one. Those are the folder and the projects.
 type original struct {
 	text text
@@ -89,10 +97,10 @@ func (w *syncWorld) checkIsNoMoreOpen(m *machine, local string, it item) {
 		return
 	}
 	o := findOriginal(local, it)
-	if r := w.rights[o]; r != nil && it.mode&forOthers&^r.ever != 0 {
+	if r := w.rights[o]; r != nil && it.findOpenRights()&^r.ever != 0 {
 		w.complainOfMode(m, local, it, fmt.Sprintf("people have given others only %03o", r.ever))
 	}
-	if was, ok := m.seen[it.inode]; ok && it.mode&forOthers&^was.mode != 0 {
+	if was, ok := m.seen[it.inode]; ok && it.findOpenRights()&^was.mode != 0 {
 		w.complainOfMode(m, local, it, fmt.Sprintf("it had %o", was.mode.Perm()))
 	}
 }
@@ -112,7 +120,7 @@ func (w *syncWorld) checkModesHaveSpread(present map[text]int) {
 			o := findOriginal(local, it)
 			if r := w.rights[o]; r != nil && (o.dir != "" || present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text]) {
 				for by, taken := range r.taken {
-					if it.mode&taken&^r.given != 0 {
+					if it.findOpenRights()&taken&^r.given != 0 {
 						w.complainOfMode(m, local, it, fmt.Sprintf("%s has taken %03o away", by.name, taken))
 					}
 				}
