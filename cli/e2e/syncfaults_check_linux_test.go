@@ -126,6 +126,7 @@ func (w *syncWorld) findFalseGoodNews() string {
 			continue
 		}
 		w.count["good news"]++
+		m.joins = false
 		folder, files, size := m.summarize()
 		if s.Files != files || s.Size != size || s.Held > 0 {
 			return fmt.Sprintf("%s says that it is up to date with %d files of %d bytes, and has %d of %d", m.name, s.Files, s.Size, files, size)

@@ -137,8 +137,8 @@ func (w *syncWorld) forgetDevice(m *machine) {
 func (w *syncWorld) emptyFolder(m *machine) {
 	m = w.chooseUnlucky(m)
 	w.endFault(m)
-	if w.emptied && (m.daemon == nil || len(listTexts(m.path(archive))) < archived || m.readStatus().State == share.FollowUpdating) {
-		return // its files are not back yet, so there may be nothing to ask about
+	if m.joins && !m.isEarlier() || w.emptied && (m.daemon == nil || len(listTexts(m.path(archive))) < archived || m.readStatus().State == share.FollowUpdating) {
+		return // there may be nothing to ask about: a join deletes nothing, and its files may not be back yet
 	}
 	w.emptied = true
 	w.breakDisks(m, func() func() {

@@ -96,6 +96,7 @@ type machine struct {
 	tight    bool   // that disk has room for the daemon's small files
 	gone     bool   // the folder is away or was emptied, so nobody works here
 	left     bool   // it has stopped syncing the folder
+	joins    bool   // it has joined, and has not been up to date since
 }
 
 // isEarlier reports whether the machine runs an earlier version, which knows no modes and can't be trusted with ignored files.

@@ -146,7 +146,7 @@ func (w *syncWorld) joinAgain(m *machine) {
 		m.setClock(inviter.clockError) // a code lasts for an hour
 		code := w.mustCall(inviter, "POST", event{"dir": inviter.folder, "detached": true}).text("code")
 		w.mustCall(m, "POST", event{"dir": m.folder, "code": code, "peers": []string{inviter.daemon.addr(w.t)}, "detached": true})
-		m.left = false
+		m.left, m.joins = false, true
 		maps.DeleteFunc(w.deleted, func(_ text, by *machine) bool { return by == m })
 		w.forgetChmods(m)
 		w.record(m, "joins by a code of %s", inviter.name)
