@@ -73,20 +73,30 @@ func (s *scan) followChmod(info fs.FileInfo, was localFile, wanted index.Version
 		if agreed = was.Mode&^taken | given; wanted.ID.IsZero() {
 			return agreed, agreed
 		}
+		if wanted.ID != was.ID { // the user has not seen that content
+			given &= 0o700
+		}
 		return modeOf(wanted)&^taken | given, agreed
 	}
 	if wanted.ID.IsZero() {
 		return now, now
 	}
 	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
-	entered = modeOf(wanted)
-	if taken := findReadRights(entered&^now, isDir); taken != 0 && taken&s.probeModes(s.root).usual != 0 {
-		entered &= now | 0o700
-	}
+	entered = s.limitToDisk(modeOf(wanted), info)
 	if findReadRights(now&^entered, isDir) != 0 {
 		return entered, now
 	}
 	return entered, entered
+}
+
+// limitToDisk returns mode without the rights that an entry does not give to others. That does not count if no new file
+// on this disk could give them.
+func (s *scan) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
+	now := diskModeOf(info)
+	if taken := findReadRights(mode&^now, info.IsDir()); taken != 0 && s.system.HasModes() && taken&s.probeModes(s.root).usual != 0 {
+		return mode & (now | 0o700)
+	}
+	return mode
 }
 
 // recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
@@ -106,6 +116,9 @@ func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
 	if isDir {
 		now.Mode = agreed
 		return entered
+	}
+	if now.ID != was.ID && now.ID != wanted.ID { // this file is the original of a new content
+		entered = s.limitToDisk(entered, e.info)
 	}
 	now.Mode = setExecutable(agreed, now.Executable)
 	if wanted.ID.IsZero() || now.Executable != was.Executable {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"syscall"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share"
@@ -96,4 +97,38 @@ func TestRightsStayTakenAfterARenameElsewhere(t *testing.T) {
 	bob.rename("dir", "taxes")
 	bob.start()
 	awaitModes(t, modes{"first": 0o600, "taxes": 0o700}, ann, bob)
+}
+
+func TestEditOfAPrivateCopyIsPrivate(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", with(filler, tree{"key": "k"})), newDevice(t, "bob", nil)
+	ann.chmod(modes{"key": 0o600})
+	bob.join(ann, share.SyncOptions{})
+	awaitModes(t, modes{"key": 0o600}, ann, bob)
+	bob.chmod(modes{"key": 0o644})
+	bob.write(tree{"key": "public"})
+	ann.awaitText("key", "public")
+	ann.write(tree{"key": "private"})
+	bob.awaitText("key", "private")
+	awaitModes(t, modes{"key": 0o600}, ann, bob)
+}
+
+func TestChmodDoesNotOpenAVersionThatTheUserHasNotSeen(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", with(filler, tree{"key": "k"})), newDevice(t, "bob", nil)
+	ann.chmod(modes{"key": 0o600})
+	bob.join(ann, share.SyncOptions{})
+	awaitModes(t, modes{"key": 0o600}, ann, bob)
+	open, err := os.OpenFile(bob.path("key"), os.O_WRONLY, 0)
+	must(t, err)
+	defer open.Close()
+	must(t, syscall.Flock(int(open.Fd()), syscall.LOCK_EX))
+	ann.write(tree{"key": "private"})
+	bob.awaitStatus("the new version", func(s share.Synced) bool { return s.Missing > 0 && s.State == share.FollowWaiting })
+	bob.chmod(modes{"key": 0o644})
+	bob.write(tree{"after": "the chmod"})
+	ann.awaitText("after", "the chmod")
+	open.Close()
+	bob.awaitText("key", "private")
+	awaitModes(t, modes{"key": 0o600}, ann, bob)
 }
