@@ -130,7 +130,8 @@ var bySync = &way{
 	},
 	damage: func(s *scene) (*person, []string) {
 		records, _ := filepath.Glob(filepath.Join(s.bob.home, "synced", "*.json"))
-		return s.bob, s.overwrite(s.bob, filepath.Join("synced", filepath.Base(records[0])))
+		s.overwrite(s.bob, filepath.Join("synced", filepath.Base(records[0])))
+		return s.bob, []string{albumName + " was replaced, because it is damaged"} // people know the folder, and not its ID
 	},
 
 	forOnePerson: true,

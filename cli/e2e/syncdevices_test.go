@@ -108,7 +108,9 @@ func (d *syncDevice) awaitText(local, text string) time.Duration {
 func (d *syncDevice) callSync(method string, request any) []byte {
 	d.t.Helper()
 	socket, err := filepath.EvalSymlinks(filepath.Join(d.home, "control.sock"))
-	noError(d.t, err)
+	if err != nil {
+		d.t.Fatalf("%s: %v\n%s", d.name, err, d.daemon.stderr)
+	}
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}

@@ -63,8 +63,11 @@ func (w *syncWorld) workOnProject(m *machine, resume func()) {
 		w.changeMode(m, ".")
 	default:
 		renamed := w.nameProject()
-		w.moveEntry(m, project, renamed)
+		if w.moveEntry(m, project, renamed); !exists(m.path(renamed)) {
+			return
+		}
 		w.noteMode(m, original{dir: renamed}, renamed)
+		w.rights[original{dir: renamed}].before = w.rights[original{dir: project}]
 	}
 }
 

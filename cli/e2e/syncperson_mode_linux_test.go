@@ -44,6 +44,16 @@ type rights struct {
 	ever  fs.FileMode              // on any device
 	given fs.FileMode              // by chmod, since the last quiet phase
 	taken map[*machine]fs.FileMode // the same
+
+	before *rights // of a project under its last name
+}
+
+// findEver also counts the earlier names of a project, because other devices rename their own directories.
+func (r *rights) findEver() (ever fs.FileMode) {
+	for ; r != nil; r = r.before {
+		ever |= r.ever
+	}
+	return ever
 }
 
 // noteMode records that a person has put an original at a path, with the mode that it has there.
@@ -97,8 +107,8 @@ func (w *syncWorld) checkIsNoMoreOpen(m *machine, local string, it item) {
 		return
 	}
 	o := findOriginal(local, it)
-	if r := w.rights[o]; r != nil && it.findOpenRights()&^r.ever != 0 {
-		w.complainOfMode(m, local, it, fmt.Sprintf("people have given others only %03o", r.ever))
+	if r := w.rights[o]; r != nil && it.findOpenRights()&^r.findEver() != 0 {
+		w.complainOfMode(m, local, it, fmt.Sprintf("people have given others only %03o", r.findEver()))
 	}
 	if was, ok := m.seen[it.inode]; ok && it.findOpenRights()&^was.mode != 0 {
 		w.complainOfMode(m, local, it, fmt.Sprintf("it had %o", was.mode.Perm()))
