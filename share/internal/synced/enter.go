@@ -31,6 +31,7 @@ func (s *scan) enterChanges(whole bool) error {
 		return err
 	}
 	s.holdBackUnsureEdits()
+	s.dropNewlyExcluded()
 	s.examineGitFiles()
 	s.markRenamedCopiesGone()
 	s.findSuccessors()

@@ -74,6 +74,19 @@ func (s *scan) holdBackUnsureEdits() {
 	})
 }
 
+// dropNewlyExcluded takes the entries out of s.found that a rule excludes by now. The user may have written the rule after the scan
+// has read the ignore file, and the entry before the scan has reached its directory.
+func (s *scan) dropNewlyExcluded() {
+	rules := s.newRules(s.root, func(report.Problem) {})
+	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
+		excluded, err := rules.Excludes(e.local, e.info.IsDir())
+		if excluded = excluded || err != nil && !isIgnoreFile(e.local); excluded {
+			s.rescan[e.local] = s.scope[e.local]
+		}
+		return excluded
+	})
+}
+
 // guardIgnoreFiles is called before the index changes, and its result afterwards. That enters the ignore files on this disk again
 // that another device has deleted or replaced together with their directory, if the directory stays. The person there has meant
 // the directory, and not the rules. The caller holds mu during both calls.
