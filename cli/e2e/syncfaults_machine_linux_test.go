@@ -196,6 +196,11 @@ func (w *syncWorld) answer(m *machine, answer string) {
 	w.record(m, "answers %s to %q", answer, m.readStatus().Problem)
 	if answer == "restore" {
 		maps.DeleteFunc(w.deleted, func(_ text, by *machine) bool { return by == m })
+		for local, it := range m.look() { // a clock that is behind gives an edit an old time, and the answer replaces older files
+			if info, err := os.Lstat(m.path(local)); err == nil && w.agreed[it.text] == 0 && time.Unix(it.changed.Unix()).Sub(info.ModTime()) > time.Minute {
+				w.alive[it.text] = false
+			}
+		}
 	}
 	if !strings.Contains(string(m.callSync("POST", event{"dir": m.folder, "answer": answer})), "sync.no_question") {
 		w.count["answers "+answer]++

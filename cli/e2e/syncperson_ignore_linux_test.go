@@ -120,7 +120,12 @@ func (w *syncWorld) checkSecretsAreKept(m *machine) {
 	for _, name := range listSecrets(m.folder) {
 		w.checkIsOwnSecret(m, name)
 	}
-	inFolder, kept := listSecrets(m.path(projects)), listSecrets(m.path(oldVersions+"/yours"))
+	inFolder, kept := listSecrets(m.path(projects)), []string{}
+	dirs, err := filepath.Glob(m.path(oldVersions + "/yours*")) // a second entry with the same path is in "yours (2)"
+	noError(m.t, err)
+	for _, dir := range dirs {
+		kept = append(kept, listSecrets(dir)...)
+	}
 	for name := range m.secrets {
 		if !slices.Contains(inFolder, name) && !slices.Contains(kept, name) {
 			w.t.Errorf("step %d: %s has lost the only copy of %s%s", w.step, m.name, name, w.findInHistory(name))

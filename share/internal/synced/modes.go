@@ -109,7 +109,8 @@ func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
 		wanted = index.Version{}
 	}
 	now.Executable, now.SeemExecutable, now.DiskMode = was.Executable, !isDir && e.info.Mode()&0o100 != 0, diskModeOf(e.info)
-	if equal := was.ID.IsZero() && now.ID == wanted.ID; s.system.HasModes() && now.SeemExecutable != was.SeemExecutable && (!equal || wanted.IsExecutable()) {
+	equal := was.ID.IsZero() && now.ID == wanted.ID // of two equal files, the one in the index has the rights of the owner
+	if s.system.HasModes() && now.SeemExecutable != was.SeemExecutable {
 		now.Executable = now.SeemExecutable
 	}
 	entered, agreed := s.followChmod(e.info, was, wanted)
@@ -120,8 +121,13 @@ func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
 	if now.ID != was.ID && now.ID != wanted.ID { // this file is the original of a new content
 		entered = s.limitToDisk(entered, e.info)
 	}
+	if was.ID.IsZero() && s.system.HasModes() {
+		if agreed = agreed&^0o200 | now.DiskMode&0o200; !equal {
+			entered = entered&^0o200 | now.DiskMode&0o200
+		}
+	}
 	now.Mode = setExecutable(agreed, now.Executable)
-	if wanted.ID.IsZero() || now.Executable != was.Executable {
+	if wanted.ID.IsZero() || !equal && (was.ID.IsZero() && s.system.HasModes() || now.Executable != was.Executable) {
 		return setExecutable(entered, now.Executable)
 	}
 	return setExecutable(entered, wanted.IsExecutable())

@@ -132,3 +132,13 @@ func TestChmodDoesNotOpenAVersionThatTheUserHasNotSeen(t *testing.T) {
 	bob.awaitText("key", "private")
 	awaitModes(t, modes{"key": 0o600}, ann, bob)
 }
+
+func TestEqualFileThatJoinsGetsTheRightsOfItsOwner(t *testing.T) {
+	t.Parallel()
+	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", filler)
+	want := modes{"1": 0o400, "2": 0o600, "3": 0o700, "4": 0o600}
+	ann.chmod(want)
+	bob.chmod(modes{"1": 0o600, "2": 0o400, "3": 0o600, "4": 0o700})
+	bob.join(ann, share.SyncOptions{})
+	awaitModes(t, want, ann, bob)
+}
