@@ -58,6 +58,7 @@ type Target struct {
 	Local    string        // path in the directory
 	Beside   string        // see catalog.FollowedFile.Beside
 	Identity disk.Identity // identity of the saved file; zero until the file is saved
+	Mode     fs.FileMode   // the mode that the saved file has got
 	ReadOnly bool          // even its owner may not write to it
 
 	replaces bool // there is a file at its path

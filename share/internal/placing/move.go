@@ -141,7 +141,11 @@ func (b *Batch) applyAttrs(name string, t *Target, old *disk.Replaced) (disk.Ide
 	if !info.ModTime().Equal(t.Attrs.Time()) {
 		t.Attrs.SetTime(b.Root, name)
 	}
-	return disk.IdentifyOpen(f)
+	if info, err = disk.StatOpen(f); err != nil {
+		return disk.Identity{}, err
+	}
+	t.Mode = info.Mode()
+	return disk.IdentityOf(info), nil
 }
 
 // readAgainAfter is how long a file counts as unchanged after it was read. It applies on disks where the times

@@ -452,7 +452,11 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 		return err
 	}
 	u.MarkChanged(path.Dir(local))
-	u.setLocalFile(p, u.withModes(localFile{ID: index.Dir, Name: name}, v, local))
+	info, err := u.Root.Lstat(local)
+	if err != nil {
+		return err
+	}
+	u.setLocalFile(p, withModes(localFile{ID: index.Dir, Name: name}, v, info.Mode()))
 	delete(u.usable, p)
 	u.countDone(local)
 	return nil
@@ -469,7 +473,7 @@ func (u *update) countDone(local string) {
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
 	now := localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written}
-	u.setLocalFile(p, u.withModes(now, u.state.Get(p), t.Local))
+	u.setLocalFile(p, withModes(now, u.state.Get(p), t.Mode))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
 		u.noteDownloaded(p)

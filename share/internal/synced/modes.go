@@ -133,10 +133,13 @@ func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
 	return setExecutable(entered, wanted.IsExecutable())
 }
 
-// enterModeOfUnread enters the mode of a file whose content has to wait. The caller holds mu.
+// isMoreOpen reports whether a file gives others a right that its record does not have.
+func isMoreOpen(e *foundFile, was localFile) bool { return diskModeOf(e.info)&^was.DiskMode&0o077 != 0 }
+
+// enterModeOfUnread enters the mode of a file whose content has to wait, unless that would open its last content. The caller holds mu.
 func (s *scan) enterModeOfUnread(e *foundFile) {
 	now := s.state.here[e.path]
-	if index.IsFile(now.ID) && index.IsFile(s.state.Get(e.path).ID) && now.DiskMode != 0 && now.DiskMode != diskModeOf(e.info) {
+	if index.IsFile(now.ID) && index.IsFile(s.state.Get(e.path).ID) && now.DiskMode != 0 && now.DiskMode != diskModeOf(e.info) && !isMoreOpen(e, now) {
 		s.state.ChangeMode(e.path, s.recordModes(e, &now))
 		s.state.setLocalFile(e.path, now)
 	}
@@ -202,24 +205,25 @@ func (u *update) changeMode(p names.Path, local string) error {
 	if info.IsDir() {
 		mode = mode&0o077 | info.Mode()&0o700
 	}
+	set := info.Mode() // not read again afterwards, because a chmod of the user would then be taken for this one
 	if mode != info.Mode().Perm() && u.system.HasModes() && !u.probeModes(u.Root).fixed {
 		err := u.Root.Chmod(local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
 		if errors.Is(err, fs.ErrPermission) && findReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
 			return errModeStays
 		} else if err != nil && !disk.RefusesModes(err) {
 			return err
+		} else if err == nil {
+			set = set&^fs.ModePerm | mode
 		}
 	}
-	u.setLocalFile(p, u.withModes(now, v, local))
+	u.setLocalFile(p, withModes(now, v, set))
 	u.countDone(local)
 	return nil
 }
 
-// withModes returns the record of an entry that has just got the mode of v.
-func (u *update) withModes(now localFile, v index.Version, local string) localFile {
+// withModes returns the record of an entry that has the mode onDisk, which it has just got from v.
+func withModes(now localFile, v index.Version, onDisk fs.FileMode) localFile {
 	now.Executable, now.Mode = v.IsExecutable(), modeOf(v)
-	if info, err := u.Root.Lstat(local); err == nil {
-		now.SeemExecutable, now.DiskMode = !info.IsDir() && info.Mode()&0o100 != 0, diskModeOf(info)
-	}
+	now.SeemExecutable, now.DiskMode = v.ID != index.Dir && onDisk&0o100 != 0, withOwnRights(onDisk, v.ID == index.Dir)
 	return now
 }

@@ -66,7 +66,7 @@ func (s *scan) findSuccessors() {
 		}
 		g.next = e
 		moved := path.Base(g.local) == e.info.Name() || now.Size == g.was.Identity.Size && now.Mtime == g.was.Identity.Mtime
-		if e.unread != nil && moved && s.state.here[e.path].ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
+		if e.unread != nil && moved && (g.was.DiskMode == 0 || !isMoreOpen(e, g.was)) && s.state.here[e.path].ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
 			e.now.ID, e.now.Identity = g.was.ID, g.was.Identity
 		}
 	}
