@@ -183,13 +183,15 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	for _, g := range s.gone {
-		if waits[g.path] || g.deleted && g.was.ID != index.Dir && !isAtOrBelowAny(g.path, files) && !isDue(g) {
-			waits[index.Parent(g.path)], s.rescan[g.local], s.delayed = true, false, true
+		dir := index.Parent(g.path)
+		withDir := isIgnoreFile(g.local) && dir != "." && (!s.seen[dir] || files[dir])
+		if waits[g.path] || withDir && waits[dir] || g.deleted && g.was.ID != index.Dir && !isAtOrBelowAny(g.path, files) && !isDue(g) {
+			waits[dir], s.rescan[g.local], s.delayed = true, false, true
 			continue
 		}
 		if g.deleted {
 			v := s.newDeletionVersion(g.was.ID)
-			if v.Mode = s.state.Get(g.path).Mode; g.next != nil {
+			if v.Mode, v.WithDir = s.state.Get(g.path).Mode, withDir; g.next != nil {
 				v.Next = g.next.path
 			}
 			s.state.Edit(g.path, v)

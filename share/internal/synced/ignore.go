@@ -106,7 +106,7 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 				continue
 			}
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
-			if madeAgain || v.ID.IsZero() && v.Stamp != was.file && s.wasEmptied(index.Parent(p)) {
+			if madeAgain || v.ID.IsZero() && (v.WithDir || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
 				doomed = append(doomed, p)
 			}
 		}

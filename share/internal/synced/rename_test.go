@@ -98,3 +98,19 @@ func TestOpenDocumentStaysWhereItIs(t *testing.T) {
 	bob.remove("dir/.~lock.letter.odt#")
 	awaitFiles(t, with(filler, tree{"renamed/letter.odt": "first", "renamed/other": "other"}), ann, bob)
 }
+
+// The directory stays on bob, where most of its files were edited.
+func TestRulesStayIfTheirRenamedDirectoryDoes(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"app/.p2pignore": ".env\n", "app/a": "a", "app/b": "b"}))
+	bob.write(tree{"app/.env": "secret"})
+	ann.stop()
+	ann.rename("app", "shop")
+	bob.write(tree{"app/a": "edited a", "app/b": "edited b"})
+	must(t, os.Chmod(bob.path("app"), 0o700))
+	bob.awaitStatus("the edits", func(s share.Synced) bool { return s.Size > 35 })
+	ann.start()
+	files := with(filler, tree{"app/.p2pignore": ".env\n", "app/a": "edited a", "app/b": "edited b", "shop/.p2pignore": ".env\n", "shop/a": "a", "shop/b": "b"})
+	awaitFiles(t, with(files, tree{"app/.env": "secret"}), bob)
+	awaitFiles(t, files, ann)
+}

@@ -47,6 +47,8 @@ type Version struct {
 	Lacks content.ID `json:"lacks,omitzero"`
 	// Next is, in a deletion, the path to which the file was renamed.
 	Next names.Path `json:"next,omitempty"`
+	// WithDir is true in the deletion of an ignore file whose directory was gone as well.
+	WithDir bool `json:"with_dir,omitempty"`
 
 	// Staged is a digest of what an index of git stages; 0: it is another file, or that is unknown.
 	Staged uint64 `json:"staged,omitempty,string"`
