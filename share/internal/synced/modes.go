@@ -57,6 +57,14 @@ func findReadRights(mode fs.FileMode, isDir bool) fs.FileMode {
 	return mode & 0o044
 }
 
+// withRightToRun completes rights that are taken away: who may not read a file may not run it either.
+func withRightToRun(taken fs.FileMode, isDir bool) fs.FileMode {
+	if isDir {
+		return taken
+	}
+	return taken | taken&0o044>>2
+}
+
 // followChmod returns the mode that the index gets for an entry, and the new value of localFile.Mode. They differ while the
 // mode of another device is not on the disk yet. wanted is zero unless it is of the same kind as the entry, and so is was.
 func (s *scan) followChmod(info fs.FileInfo, was localFile, wanted index.Version) (entered, agreed fs.FileMode) {
@@ -66,7 +74,7 @@ func (s *scan) followChmod(info fs.FileInfo, was localFile, wanted index.Version
 		return mode, mode
 	}
 	if was.DiskMode != 0 {
-		taken, given := was.DiskMode&^now, now&^was.DiskMode
+		taken, given := withRightToRun(was.DiskMode&^now, isDir)&^now, now&^was.DiskMode
 		if taken|given != 0 && s.probeModes(s.root).fixed { // the disk was mounted with other options
 			taken, given = 0, 0
 		}
@@ -183,7 +191,7 @@ func (s *scan) enterFolderMode() {
 // carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
 func (u *update) carryTakenRights(m move) {
 	deletion, was, v := u.state.Get(m.from), u.state.here[m.from], u.state.Get(m.to)
-	if taken := deletion.Mode &^ was.Mode & 0o077; deletion.ID.IsZero() && was.Mode != 0 && v.Mode&taken != 0 {
+	if taken := withRightToRun(deletion.Mode&^was.Mode&0o077, was.ID == index.Dir) &^ was.Mode; deletion.ID.IsZero() && was.Mode != 0 && v.Mode&taken != 0 {
 		u.withLock(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
 	}
 }
