@@ -106,7 +106,8 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 				continue
 			}
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
-			if madeAgain || v.ID.IsZero() && (v.WithDir || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
+			forgotten := v == index.Version{} && index.Parent(p) != "." // so it may have gone with its directory
+			if madeAgain || v.ID.IsZero() && (v.WithDir || forgotten || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
 				doomed = append(doomed, p)
 			}
 		}
