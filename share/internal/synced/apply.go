@@ -425,7 +425,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 // prepareTarget checks that the file at p can be saved now, and returns its target.
 func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) (*placing.Target, error) {
 	v, was := u.state.Get(p), u.state.here[p]
-	if !u.isDirIntact(index.Parent(p)) || u.mustWait(p) || v.ID == index.Dir || was.ID == index.Dir { // the last two: it could not be removed
+	if !u.isDirIntact(index.Parent(p)) || u.mustWait(p) || u.awaitsOtherRules(p) || v.ID == index.Dir || was.ID == index.Dir { // the last two: it could not be removed
 		return nil, errLater
 	}
 	s, err := u.checkReplaceable(ctx, local, was)

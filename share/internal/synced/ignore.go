@@ -89,7 +89,7 @@ func (s *scan) dropNewlyExcluded() {
 
 // guardIgnoreFiles is called before the index changes, and its result afterwards. That enters the ignore files on this disk again
 // that another device has deleted or replaced together with their directory, if the directory stays. The person there has meant
-// the directory, and not the rules. The caller holds mu during both calls.
+// the directory, and not the rules. It does the same if a conflict copy with other rules is lost. The caller holds mu during both calls.
 func (f *folder) guardIgnoreFiles() (restore func()) {
 	type stamps struct{ file, dir index.Stamp }
 	s, before := f.state, map[names.Path]stamps{}
@@ -107,7 +107,10 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 			}
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
 			forgotten := v == index.Version{} && index.Parent(p) != "." // so it may have gone with its directory
-			if madeAgain || v.ID.IsZero() && (v.WithDir || forgotten || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
+			lostRules := slices.ContainsFunc(s.ignoreFiles[index.Parent(p)], func(other names.Path) bool {
+				return other != p && s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
+			})
+			if madeAgain || lostRules || v.ID.IsZero() && (v.WithDir || forgotten || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
 				doomed = append(doomed, p)
 			}
 		}
@@ -133,6 +136,16 @@ func (s *state) wasEmptied(dir names.Path) bool {
 		}
 	}
 	return deleted > left
+}
+
+// awaitsOtherRules reports whether p is an ignore file that must stay until a new one beside it has arrived. That may be the
+// conflict copy with its rules.
+func (u *update) awaitsOtherRules(p names.Path) bool {
+	own := u.state.here[p].ID
+	return isIgnoreFile(p) && index.IsFile(own) && slices.ContainsFunc(u.state.ignoreFiles[index.Parent(p)], func(other names.Path) bool {
+		id := u.state.Get(other).ID
+		return index.IsFile(id) && id != own && u.state.here[other].ID.IsZero() && index.FindOriginal(other) != other
+	})
 }
 
 // leavesWithItsDir reports whether p is an ignore file in a directory that is to be removed. It must leave last, because the files

@@ -180,3 +180,26 @@ func TestRulesOfSyncthingApply(t *testing.T) {
 		t.Errorf("StignoreRules = %d, want 2", n)
 	}
 }
+
+// The loser of the conflict has the rule, but its device leaves before it is sent.
+func TestRulesOutliveALostConflictCopy(t *testing.T) {
+	t.Parallel()
+	all := startFolder(t, filler, "ann", "bob", "nas")
+	ann, bob, nas := all[0], all[1], all[2]
+	nas.stop()
+	bob.write(tree{".p2pignore": "key\n"})
+	awaitFiles(t, with(filler, tree{".p2pignore": "key\n"}), ann, bob)
+	bob.write(tree{"key": "secret"})
+	ann.Lib.SetLimits(16<<10, 0)
+	ann.write(tree{".p2pignore": "key\n" + strings.Repeat("# a comment\n", 1<<18)})
+	bob.awaitDownload()
+	nas.write(tree{".p2pignore": "*.o\n"})
+	nas.backdate(".p2pignore", -time.Hour)
+	nas.start()
+	bob.awaitStatus("the conflict", func(s share.Synced) bool { return s.Copies == 1 })
+	_, err := ann.Lib.StopSync(t.Context(), ann.dir)
+	must(t, err)
+	files := with(filler, tree{".p2pignore": "*.o\n", ".p2pignore (bob *)": "key\n"})
+	awaitFiles(t, with(files, tree{"key": "secret"}), bob)
+	awaitFiles(t, files, nas)
+}

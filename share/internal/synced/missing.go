@@ -48,6 +48,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		return false
 	}
 	u.withLock(func() {
+		defer u.guardIgnoreFiles()()
 		for _, p := range unsaved {
 			if id := u.state.Get(p).ID; slices.Contains(lost, id) {
 				u.syncer.Log.Warn("no device has this version any more", "dir", u.dir, "path", p, "id", id)
