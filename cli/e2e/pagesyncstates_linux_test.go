@@ -43,7 +43,7 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			Lost: 1, LostPaths: []share.Path{hostileName}}), false, []string{"needs your attention", "Kept files", "Lost versions", "Clear this list"}, nil},
 		{"others", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Waits: true}}}), false,
 			[]string{"has changes that wait"}, []string{"has everything"}},
-		{"backup", lostAndAsking, false, []string{"Get the newer files", "Use the backup everywhere"}, []string{"Clear this list", "Delete them everywhere"}},
+		{"backup", lostAndAsking, false, []string{"Get the newer files", "Use the backup everywhere", "Clear this list"}, []string{"Delete them everywhere"}},
 		{"emptied", blocked(share.FollowAsking, "sync.most_vanished", share.Values{"n": 4, "of": 6}), false,
 			[]string{"Do the same everywhere"}, []string{"This folder is not synced until you decide.*"}},
 		{"unmounted", blocked(share.FollowAsking, "sync.disk_missing", share.Values{"n": 6, "of": 6}), false,

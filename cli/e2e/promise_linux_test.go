@@ -174,7 +174,12 @@ func endsAsItsScreenSays(t *testing.T, w *way) {
 		w.end(s, o)
 	})
 	if w.forOnePerson {
-		check("by time", func(s *scene, o offered) { o.awaitEvents(s.t) }, "--expire", "1s")
+		check("by time", func(s *scene, o offered) {
+			o.awaitEvents(s.t)
+			awaitNoComplaint(s.t, 100*time.Millisecond, func() string { // beside a daemon, sync returns before its code has ended
+				return regexp.MustCompile(`code: .*`).FindString(s.mustRun(s.ann, "sync"))
+			})
+		}, "--expire", "1s")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -58,7 +60,7 @@ func (s *Syncer) CheckNew(dir string, exclude []string) error {
 		return newRefusal("relative_path", "%s: not an absolute path", names.Escape(dir))
 	}
 	if len(dir) > dirBytesMax {
-		return newRefusal("sync.path_too_long", "%s: the path has more than %d bytes", names.EscapeCut(dir, names.WhatShownMax), dirBytesMax)
+		return &fs.PathError{Op: "stat", Path: dir, Err: errno.NameTooLong}
 	}
 	for f, err := range s.Catalog.Followed() {
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/synced"
 )
@@ -179,7 +180,7 @@ func TestStrangerCantTellThatAFolderExists(t *testing.T) {
 func TestVeryLongPathIsRefused(t *testing.T) {
 	t.Parallel()
 	ann := newDevice(t, "ann", nil)
-	if _, err := ann.Lib.Sync(t.Context(), ann.path(strings.Repeat("d/", 30_000)), share.SyncOptions{}); !errors.Is(err, share.ErrRefused) {
-		t.Errorf("Sync = %.200v, want ErrRefused", err)
+	if _, err := ann.Lib.Sync(t.Context(), ann.path(strings.Repeat("d/", 30_000)), share.SyncOptions{}); !errors.Is(err, errno.NameTooLong) {
+		t.Errorf("Sync = %.200v, want that it is too long", err)
 	}
 }
