@@ -81,7 +81,7 @@ share/internal/follow  <- share/internal/placing share/internal/download share/i
 share/internal/synced/index <- share/names share/content
 share/internal/synced/gitfile <-
 share/internal/synced/stignore <- share/names
-share/internal/synced  <- share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/patience
+share/internal/synced  <- share/internal/synced/index share/internal/synced/gitfile share/internal/synced/stignore share/internal/placing share/internal/download share/internal/fetch share/internal/saving share/internal/watch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content node node/errno node/patience
 share/internal/sealing <- share/seal share/internal/disk share/report share/names node
 share                  <- share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/hold share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
 share/internal/librarytest <- share share/report share/names share/internal/publish node node/patience

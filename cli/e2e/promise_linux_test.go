@@ -14,7 +14,7 @@ import (
 var ways = []*way{byAdd, bySend, byLink, byFollow, bySync, byPin}
 
 // promises is the table of what the program promises, whichever way a file takes. A cell is the test of its row, a test
-// of its own (instead), or the reason why there is no test (untested).
+// of its own (instead), or the reason why there is no test (the field reason).
 var promises = []promise{
 	{"nothing is lost", keepsFilesOfTheUser, cells{
 		byAdd: tested, bySend: tested, byFollow: tested, byPin: tested, bySync: tested,
@@ -64,7 +64,6 @@ type cell struct {
 var tested = cell{byRow: true}
 
 func instead(test func(*testing.T, *way)) cell { return cell{test: test} }
-func untested(reason string) cell              { return cell{reason: reason} }
 
 // TestPromises runs all cells. In the quick set, it only checks that none is empty.
 func TestPromises(t *testing.T) {

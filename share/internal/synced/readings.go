@@ -103,7 +103,7 @@ func (f *folder) scheduleReadings() {
 			results++
 		}
 		if f.delayed || one.done && results <= resultsMax {
-			f.rescan[local] = f.rescan[local]
+			addToScope(f.rescan, local)
 		}
 	}
 	if results > resultsMax {

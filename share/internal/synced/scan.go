@@ -124,7 +124,8 @@ func (f *folder) retryUnreadable() {
 	f.rereadAt, f.rereadPause = time.Time{}, min(max(2*f.rereadPause, retryMin), rereadMax)
 	for local, p := range f.unscanned {
 		if mayBecomeReadable(p) {
-			f.rescan[local], f.rereadAt = f.rescan[local], time.Now().Add(max(f.rereadPause, restFactor*f.scanTook))
+			addToScope(f.rescan, local)
+			f.rereadAt = time.Now().Add(max(f.rereadPause, restFactor*f.scanTook))
 		}
 	}
 	if f.rereadAt.IsZero() {
@@ -141,8 +142,7 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 		ignorable: map[string]bool{}, joining: f.getRecord().Joining && !f.compared}
 	f.rescan = map[string]bool{}
 	for p := range f.vanished.asked { // they may be back under other names
-		local := f.state.findLocalPath(p)
-		s.scope[local] = s.scope[local]
+		addToScope(s.scope, f.state.findLocalPath(p))
 	}
 	s.rules = f.newRules(root, func(p report.Problem) { f.unscanned[p.Path] = p })
 	for local := range s.scope {
@@ -161,6 +161,13 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 		return s.wasHeld[local]
 	})
 	return s
+}
+
+// addToScope adds a path to the scope of a scan, and keeps whether a program has written to it.
+func addToScope(scope map[string]bool, local string) {
+	if _, has := scope[local]; !has {
+		scope[local] = false
+	}
 }
 
 // predatesJoin reports whether a new entry was here before this device joined.
