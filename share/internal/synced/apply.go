@@ -74,7 +74,10 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		gone, wanted, err = u.carryOut(ctx, gone, wanted)
 	}
 	f.missing, f.fromBackup, f.applyAt = int64(len(gone)+len(wanted))-u.done, int(u.restoredFiles.countLost()), time.Time{}
-	f.unapplied, f.succeeded = &u.Problems, u.succeeded
+	f.unapplied, f.succeeded, f.firstUnavailable = &u.Problems, u.succeeded, ""
+	for p := range u.unavailable {
+		f.firstUnavailable = min(cmp.Or(f.firstUnavailable, p), p)
+	}
 	f.pause = min(max(2*f.pause, retryMin), retryMax)
 	if u.done > 0 {
 		f.pause = retryMin

@@ -105,13 +105,14 @@ type loopFields struct {
 	late           map[string]bool           // local paths that the scan of a joining device had to skip
 	unscanned      map[string]report.Problem // by local path
 
-	applyAt    time.Time // when the index is applied again; zero: it is applied completely
-	pause      time.Duration
-	missing    int64
-	unapplied  *report.Problems
-	succeeded  []string            // see update.succeeded
-	fromBackup int                 // number of files in update.restoredFiles
-	searched   map[content.ID]bool // missing contents that were looked for among the old versions
+	applyAt          time.Time // when the index is applied again; zero: it is applied completely
+	pause            time.Duration
+	missing          int64
+	unapplied        *report.Problems
+	succeeded        []string            // see update.succeeded
+	fromBackup       int                 // number of files in update.restoredFiles
+	firstUnavailable names.Path          // of the files that no device can send now; empty: there is none
+	searched         map[content.ID]bool // missing contents that were looked for among the old versions
 }
 
 // delivery is the news of one device, for the loop.

@@ -213,7 +213,11 @@ func (f *folder) explainMissing() error {
 	if len(offline) > 0 {
 		return report.WithKey(fmt.Errorf("%s must come from %s", count, devices), "sync.waits_for", report.Values{"n": f.missing, "devices": devices})
 	}
-	return report.WithKey(fmt.Errorf("%s can't be updated yet", count), "sync.not_updated", report.Values{"n": f.missing})
+	text := count + " can't be updated yet"
+	if f.firstUnavailable != "" {
+		text += ": no device can send " + names.Escape(string(f.firstUnavailable)) + " now"
+	}
+	return report.WithKey(waitReason{text: text}, "sync.not_updated", report.Values{"n": f.missing})
 }
 
 // nameDevice returns the name of a member for the user. The caller holds mu.
