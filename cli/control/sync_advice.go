@@ -108,7 +108,7 @@ func (d *SyncedDir) OldVersionsText() string {
 	return "old versions: " + SizeText(d.OldSize) + " in " + oldVersionsDir
 }
 
-// ScanText describes how often a folder is scanned whose changes the system does not report.
+// ScanText says how often a folder is scanned. It is for folders in which the system reports no changes.
 func (d *SyncedDir) ScanText() string {
 	return fmt.Sprintf("checked every %d s, because the system does not report the changes in this folder", d.ScanEvery)
 }

@@ -154,7 +154,7 @@ func (m *machine) summarize() (folder sums, files, size int64) {
 	return folder, files, size
 }
 
-// checkArchives checks that the devices without a fault have the files that nobody deletes on purpose.
+// checkArchives checks that each device without a fault still has the archive, from which people delete nothing.
 func (w *syncWorld) checkArchives() {
 	for _, m := range w.machines {
 		if n := len(listTexts(m.path(archive))); !m.gone && m != w.unlucky && n != archived {

@@ -175,7 +175,7 @@ func (m *machine) deleteAllFiles(withOld bool) {
 	}
 }
 
-// emptyAllFiles empties the files. It deletes the ignored ones, whose rules it ends.
+// emptyAllFiles empties the files. That ends the ignore rules, so it deletes the ignored files.
 func (m *machine) emptyAllFiles() {
 	for local, it := range m.look() {
 		if isSecret(local) {
