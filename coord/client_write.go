@@ -138,12 +138,15 @@ func (cl *Client) Remove(ctx context.Context, p peer.ID) error {
 // that it can join again immediately.
 func (cl *Client) Leave(ctx context.Context) error {
 	a, err := cl.sendChange(ctx, wire.Request{Op: wire.OpLeave})
-	if err != nil {
+	g, notMember := cl.c.groupByID(cl.group)
+	if notMember != nil {
 		return err
 	}
-	g, err := cl.c.groupByID(cl.group)
+	if e, refused := errors.AsType[*RefusedError](err); refused && e.Why == RefusedRemoved && e.Index > g.groupFile().Joined {
+		return g.awaitOrRecordOwnRemoval(ctx, record.Removal{By: e.By, Index: e.Index}) // the answer to an earlier attempt was lost
+	}
 	if err != nil {
-		return nil // this peer was not a member
+		return err
 	}
 	return g.awaitOrRecordOwnRemoval(ctx, record.Removal{By: cl.c.selfPeer(), Index: a.Index})
 }

@@ -15,23 +15,45 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
+// cutWaysTo sets what happens to the data that the other peers send to one.
+func (s *simulation) cutWaysTo(i int, c cut) {
+	for j, p := range s.peers {
+		if j != i {
+			s.net.set(p.n.ID(), s.peers[i].n.ID(), c)
+		}
+	}
+}
+
 // unanswered executes requests of a peer whose answers are lost.
 func (s *simulation) unanswered(i int, do func(context.Context) error) {
 	s.t.Helper()
-	hear := func(c cut) {
-		for j, p := range s.peers {
-			if j != i {
-				s.net.set(p.n.ID(), s.peers[i].n.ID(), c)
-			}
-		}
-	}
-	hear(lossy)
+	s.cutWaysTo(i, lossy)
 	ctx, cancel := s.within(10)
 	defer cancel()
 	if err := do(ctx); !errors.Is(err, ErrUnsure) {
 		s.t.Fatalf("a write whose answers are lost: %v, want ErrUnsure", err)
 	}
-	hear(whole)
+	s.cutWaysTo(i, whole)
+}
+
+// The members refuse a peer that has left. If the first answer was lost, their refusal is the confirmation.
+func TestLeaveSucceedsWithoutItsFirstAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulation(t, 4, rand.New(rand.NewPCG(1, 1)), LAN, true)
+		s.id = s.createGroup(3)[0].ID()
+		s.join(3, AsStorage)
+		if _, err := s.peers[3].Client(s.id).Pin(t.Context(), pinOf("x")); !errors.Is(err, ErrDenied) {
+			t.Fatalf("pin by a storage member: %v", err) // this also opens its streams
+		}
+		s.cutWaysTo(3, lossy)
+		time.AfterFunc(500*time.Millisecond, func() { s.cutWaysTo(3, whole) })
+		if err := s.peers[3].Client(s.id).Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if !s.groupOf(3).isFormerMember() {
+			t.Error("the peer still takes part in the group")
+		}
+	})
 }
 
 // A peer that left without receiving the answer, and joined again, can leave once more.
