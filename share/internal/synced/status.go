@@ -210,12 +210,16 @@ func (f *folder) explainMissing() error {
 	}
 	slices.Sort(offline)
 	count, devices := report.Count(int(f.missing), "file"), strings.Join(offline, ", ")
-	if len(offline) > 0 {
-		return report.WithKey(fmt.Errorf("%s must come from %s", count, devices), "sync.waits_for", report.Values{"n": f.missing, "devices": devices})
-	}
-	text := count + " can't be updated yet"
-	if f.firstUnavailable != "" {
-		text += ": no device can send " + names.Escape(string(f.firstUnavailable)) + " now"
+	file, text := names.Escape(string(f.firstUnavailable)), count+" can't be updated yet"
+	switch {
+	case file == "":
+	case len(offline) == 0:
+		text += ": no device can send " + file + " now"
+	default:
+		if text = fmt.Sprintf("%s must come from %s, such as %s", count, devices, file); f.missing == 1 {
+			text = fmt.Sprintf("%s must come from %s: %s", count, devices, file)
+		}
+		return report.WithKey(waitReason{text: text}, "sync.waits_for", report.Values{"n": f.missing, "devices": devices, "file": file})
 	}
 	return report.WithKey(waitReason{text: text}, "sync.not_updated", report.Values{"n": f.missing})
 }

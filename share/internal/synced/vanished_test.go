@@ -166,7 +166,7 @@ func TestMissingContentWaitsForItsDevices(t *testing.T) {
 	awaitFiles(t, with(filler, tree{"sign": "the rest has arrived"}), phone)
 	ann.stop()
 	bob.start()
-	if s := bob.awaitState(share.FollowWaiting); s.Missing != 3 || s.Problem != "3 files must come from ann" || s.ProblemCount != 0 {
+	if s := bob.awaitState(share.FollowWaiting); s.Missing != 3 || s.Problem != "3 files must come from ann, such as edited.mp4" || s.ProblemCount != 0 {
 		t.Errorf("status = %+v, want 3 files that wait for ann", s)
 	}
 
