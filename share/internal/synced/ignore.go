@@ -61,11 +61,12 @@ func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 }
 
 // holdBackUnsureEdits takes the edited files below a changing ignore file out of s.found, because it may exclude them. They had to
-// be read first: a file that is equal to the version in the index reveals nothing, and would be downloaded if it waited.
+// be read first: a file that is equal to the version in the index reveals nothing, and would be downloaded if it waited. A file
+// that the user wants restored is not sent either, and a restart would forget that answer if the file waited.
 func (s *scan) holdBackUnsureEdits() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		id := e.now.ID
-		if !e.unsure || !index.IsFile(id) || id == s.state.here[e.path].ID || id == s.state.Get(e.path).ID {
+		if !e.unsure || !index.IsFile(id) || id == s.state.here[e.path].ID || id == s.state.Get(e.path).ID || s.vanished.answered[e.path] == Restore {
 			return false
 		}
 		s.holdsBack = true

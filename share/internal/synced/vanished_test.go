@@ -271,6 +271,25 @@ func TestEmptiedFilesCountAsVanished(t *testing.T) {
 	awaitFiles(t, emptied, ann, bob)
 }
 
+// The emptied ignore file holds back edits until it is restored. It must not hold back the answer.
+func TestAnswerAboutEmptiedFilesOutlivesARestart(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{".p2pignore": "*.key"})
+	ann, bob := startPair(t, files)
+	ann.stop()
+	bob.stop()
+	for local := range files {
+		must(t, os.Truncate(ann.path(local), 0))
+	}
+	ann.start()
+	ann.answer(share.SyncRestore)
+	ann.stop()
+	ann.start()
+	if s := ann.awaitStatus("the scan", func(s share.Synced) bool { return s.State == share.FollowAsking || s.Missing > 1 }); s.State == share.FollowAsking {
+		t.Errorf("ann asks again: %s", s.Problem)
+	}
+}
+
 // syncany#515: the only file comes from a device whose clock is ahead.
 func TestFileThatWasJustSavedIsNotOlder(t *testing.T) {
 	t.Parallel()
