@@ -67,7 +67,7 @@ func (s *scan) enterChanges(whole bool) error {
 		s.withLock(s.announceProgress)
 	}
 	if whole && !s.verified {
-		dropped = s.listStaleInCatalog()
+		dropped, s.unshared = s.compareWithCatalog()
 	}
 	for batch := range slices.Chunk(dropped, catalog.BatchMax) {
 		if err := s.syncer.Catalog.ChangeSynced(s.key, nil, batch); err != nil {
@@ -260,16 +260,24 @@ func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[conte
 		(!wanted.ID.IsZero() || e.now.ID == index.Dir || index.IsInGitDir(e.path) || inIndex()[e.now.ID])
 }
 
-// listStaleInCatalog returns the paths that the catalog has for this folder, although they are not on the disk.
-func (s *scan) listStaleInCatalog() (stale []string) {
-	present := map[string]bool{}
+// compareWithCatalog returns the paths that the catalog has for this folder, although they are not on the disk. It also returns the
+// local paths of the files that the catalog lacks, because the scan had to skip them.
+func (s *scan) compareWithCatalog() (stale []string, unshared map[string]bool) {
+	present, unshared := map[string]names.Path{}, map[string]bool{}
 	for p := range s.state.here {
-		present[s.makeAbsolute(s.state.findLocalPath(p))] = true
+		present[s.makeAbsolute(s.state.findLocalPath(p))] = p
 	}
 	for file, err := range s.syncer.Catalog.FilesOfShare(s.key) {
-		if err == nil && !present[file.Path] {
+		if p, has := present[file.Path]; err == nil && !has {
 			stale = append(stale, file.Path)
+		} else if err == nil && file.ID == s.state.here[p].ID {
+			delete(present, file.Path)
 		}
 	}
-	return stale
+	for _, p := range present {
+		if index.IsFile(s.state.here[p].ID) {
+			unshared[s.state.findLocalPath(p)] = true
+		}
+	}
+	return stale, unshared
 }

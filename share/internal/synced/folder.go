@@ -77,8 +77,9 @@ type loopFields struct {
 	tree             *watch.Tree
 	inFolder, inHome journal
 	system           disk.System
-	key              catalog.Key // of the folder's files in the catalog
-	verified         bool        // the catalog has all files of the state
+	key              catalog.Key     // of the folder's files in the catalog
+	verified         bool            // the catalog has all files of the state, except perhaps those in unshared
+	unshared         map[string]bool // by local path
 	old              catalog.OldVersions
 	oldMeasureAt     time.Time // when tendOldVersions runs again
 

@@ -203,3 +203,22 @@ func TestRulesOutliveALostConflictCopy(t *testing.T) {
 	awaitFiles(t, with(files, tree{"key": "secret"}), bob)
 	awaitFiles(t, files, nas)
 }
+
+// A join begins a new catalog, and its scan skips the ignored file.
+func TestFileThatWasIgnoredAtTheJoinCanBeDownloadedLater(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"a.log": "a line"})
+	ann, bob := startPair(t, files)
+	ann.write(tree{".p2pignore": "*.log\n"})
+	bob.awaitText(".p2pignore", "*.log\n")
+	_, err := ann.Lib.StopSync(t.Context(), ann.dir)
+	must(t, err)
+	bob.awaitStatus("the departure of ann", func(s share.Synced) bool { return len(s.Devices) == 0 })
+	ann.join(bob, share.SyncOptions{})
+	ann.remove(".p2pignore")
+	awaitFiles(t, files, ann, bob)
+	bob.stop()
+	cy := newDevice(t, "cy", nil)
+	cy.join(ann, share.SyncOptions{Detached: true})
+	cy.awaitText("a.log", "a line")
+}

@@ -143,7 +143,7 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 	if chmod || !placing.IsSame(was.Identity, now) || s.scope[at.local] && now.Settable() || s.readings.has(at.local) {
 		return true
 	}
-	if s.verified {
+	if s.verified && !s.unshared[at.local] {
 		return false
 	}
 	shared, ok, _ := s.syncer.Catalog.File(s.key, s.makeAbsolute(at.local)) // after an error, the file counts as changed
