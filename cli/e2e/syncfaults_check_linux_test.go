@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -88,7 +89,9 @@ func (w *syncWorld) checkStep() {
 		for local, it := range items {
 			w.checkIsOwnSecret(m, local)
 			w.checkIsNoMoreOpen(m, local, it)
-			seen[it.inode] = it
+			if seen[it.inode] = it; m.joins {
+				w.brought[stripCopyMarks(local)] = true
+			}
 		}
 		m.seen = seen
 	}
@@ -132,6 +135,7 @@ func (w *syncWorld) findFalseGoodNews() string {
 			return fmt.Sprintf("%s says that it is up to date with %d files of %d bytes, and has %d of %d", m.name, s.Files, s.Size, files, size)
 		}
 		for _, other := range s.Devices {
+			m.outdated = m.outdated && !other.Current
 			if there, current := folders[other.Name]; current && other.Current && !maps.Equal(folder, there) {
 				return fmt.Sprintf("%s and %s say that they are up to date, and differ in %.1000q", m.name, other.Name, differentFiles(folder, there))
 			}
@@ -193,8 +197,14 @@ func (w *syncWorld) checkQuietPhase() {
 		m.held = maps.Clone(w.alive)
 		maps.DeleteFunc(m.held, func(_ text, alive bool) bool { return !alive })
 	}
+	clear(w.brought)
 	w.agreed, w.precious, w.moved, w.deleted = present, map[text]bool{}, map[text]bool{}, map[text]*machine{}
 }
+
+var copyMarks = regexp.MustCompile(` \([^/)]*\)`)
+
+// stripCopyMarks returns the path of which local is a conflict copy, or local.
+func stripCopyMarks(local string) string { return copyMarks.ReplaceAllString(local, "") }
 
 // checkTexts returns how often the folder has each text.
 func (w *syncWorld) checkTexts() (present map[text]int) {
@@ -205,6 +215,7 @@ func (w *syncWorld) checkTexts() (present map[text]int) {
 		case sum == [sha256.Size]byte{} || sum == sha256.Sum256(nil) || strings.HasPrefix(filepath.Base(local), ignoreFile):
 		case !whole:
 			w.complain(readText(w.machines[0].path(local)), "is damaged in "+local)
+		case stripCopyMarks(local) != local && w.brought[stripCopyMarks(local)]: // the first answer to a joining device was outdated
 		case w.dead[n]:
 			w.complain(n, "was gone in an earlier quiet phase, and has come back in "+local)
 		case w.deleted[n] != nil && w.agreed[n] == 1 && !w.moved[n]:

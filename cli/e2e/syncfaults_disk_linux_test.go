@@ -175,12 +175,13 @@ func (m *machine) deleteAllFiles(withOld bool) {
 	}
 }
 
-// emptyAllFiles empties the files. That ends the ignore rules, so it deletes the ignored files.
+// emptyAllFiles empties the files. That ends the folder's ignore rules until the answer, so it deletes the ignored files. It spares the
+// rules of projects: in a project that only a backup has brought back, an empty file is a new one, and would end them for ever.
 func (m *machine) emptyAllFiles() {
 	for local, it := range m.look() {
 		if isSecret(local) {
 			noError(m.t, os.Remove(m.path(local)))
-		} else if it.mode.IsRegular() {
+		} else if it.mode.IsRegular() && !(isWithin(local, projects) && strings.Contains(local, ignoreFile)) {
 			m.emptyFile(local)
 		}
 	}
@@ -229,6 +230,7 @@ func (w *syncWorld) restoreBackup(m *machine) {
 	which, backup := pickOne(w.Rand, []string{"folder", "home", "folder and home"}), w.IntN(len(m.backups))
 	if strings.Contains(which, "home") {
 		m.turnOff(os.Kill)
+		m.outdated = true
 		copyTree(w.t, filepath.Join(m.backups[backup], "home"), m.home)
 	}
 	if strings.Contains(which, "folder") {

@@ -96,6 +96,7 @@ type machine struct {
 	tight    bool   // that disk has room for the daemon's small files
 	gone     bool   // the folder is away or was emptied, so nobody works here
 	left     bool   // it has stopped syncing the folder
+	outdated bool   // its data directory was restored, and it has not caught up with another device since
 	joins    bool   // it has joined, and has not been up to date since
 }
 
@@ -289,10 +290,11 @@ type expectations struct {
 	moved    map[text]bool     // since then, a person has moved or copied it
 	deleted  map[text]*machine // since then, it was replaced or deleted there, and nobody has asked to get it back
 	dead     map[text]bool     // it was missing in a quiet phase, and must not come back
+	brought  map[string]bool   // the paths that joining devices had since the last quiet phase
 	rights   map[original]*rights
 }
 
 func newExpectations() expectations {
 	return expectations{saved: map[[sha256.Size]byte]text{}, alive: map[text]bool{}, precious: map[text]bool{}, moved: map[text]bool{},
-		deleted: map[text]*machine{}, dead: map[text]bool{}, rights: map[original]*rights{}}
+		deleted: map[text]*machine{}, dead: map[text]bool{}, brought: map[string]bool{}, rights: map[original]*rights{}}
 }

@@ -103,8 +103,8 @@ func (w *syncWorld) leaveFolder(m *machine) {
 	if m.isEarlier() { // it loses the edits that it had not sent
 		m = w.machines[0]
 	}
-	if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.left }) {
-		return
+	if m.outdated || slices.ContainsFunc(w.machines, func(m *machine) bool { return m.left }) {
+		return // an outdated machine would take the devices with it that it has invited since the backup, which may be all
 	}
 	w.beginFault(m, func() func() {
 		w.startMachine(m)
@@ -168,7 +168,10 @@ func (w *syncWorld) mustCall(m *machine, method string, request event) (last eve
 func (m *machine) readQuestion() string {
 	var s event
 	noError(m.t, json.Unmarshal(m.callSync("GET", nil), &s))
-	if key := s.text("problem_key"); s.text("state") == string(share.FollowAsking) || key == "sync.removed" {
+	switch key := s.text("problem_key"); {
+	case key == "sync.removed" || key == "sync.inviter_removed":
+		return "sync.removed"
+	case s.text("state") == string(share.FollowAsking):
 		return key
 	}
 	return ""
@@ -180,11 +183,11 @@ func (w *syncWorld) answerQuestion(m *machine) {
 	if m.daemon == nil || m.repair != nil && !m.tight {
 		return
 	}
-	switch m.readQuestion() {
-	case "":
-	case "sync.removed":
+	switch question := m.readQuestion(); {
+	case question == "":
+	case question == "sync.removed":
 		w.joinAgain(m)
-	case "sync.restored":
+	case question == "sync.restored", len(listTexts(m.path(archive))) < archived: // a kill may have cut off the last answer
 		w.answer(m, "restore")
 	default:
 		w.answer(m, "accept")
