@@ -108,7 +108,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		s.readings.add(e.local, now)
 		return file, errReading
 	}
-	file, err := s.hashFile(s.ctx, s.root, e.local, report.NewMeter(nil, report.PhaseHashing))
+	file, err := s.hashFound(e)
 	if err != nil {
 		return file, err
 	}
@@ -117,6 +117,17 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		s.read.recent = append(s.read.recent, e.local)
 	}
 	return file, nil
+}
+
+var errChangedMeanwhile = fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
+
+// hashFound reads a file, unless it has changed since the walk. Its new content would get the mode of the old one.
+func (s *scan) hashFound(e *foundFile) (catalog.HashedFile, error) {
+	file, err := s.hashFile(s.ctx, s.root, e.local, report.NewMeter(nil, report.PhaseHashing))
+	if found, read := disk.IdentityOf(e.info), file.Record.Identity; err == nil && (read.Size != found.Size || read.Mtime != found.Mtime) {
+		err = errChangedMeanwhile
+	}
+	return file, err
 }
 
 // hashFile reads a file. It returns errInUse if it may be incomplete, and ErrModified if it changes meanwhile.
@@ -135,7 +146,7 @@ func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, mete
 		return h, err
 	}
 	if info, err = disk.StatOpen(file); err == nil && disk.IdentityOf(info) != before {
-		err = fmt.Errorf("it changed while it was being read: %w", report.ErrModified)
+		err = errChangedMeanwhile
 	}
 	return h, cmp.Or(err, f.checkReadyToSend(root, local))
 }

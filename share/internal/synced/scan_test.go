@@ -2,11 +2,14 @@ package synced
 
 import (
 	"context"
+	"errors"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestRestoredFolderIsRecognized(t *testing.T) {
@@ -52,5 +55,22 @@ func TestOneStalledScanDelaysNoOther(t *testing.T) {
 		if f.scheduleWholeScan(true); time.Until(f.scanAt).Round(watch.Interval) != c.pause {
 			t.Errorf("after scan %d, the next one is in %v, want %v", i+1, time.Until(f.scanAt), c.pause)
 		}
+	}
+}
+
+func TestFileThatIsReplacedAfterTheWalkIsNotEntered(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	err = errors.Join(root.WriteFile("a", []byte("for all"), 0o644), root.WriteFile("key", []byte("a private key"), 0o600))
+	info, statErr := disk.LstatIn(root, "a")
+	if err := errors.Join(err, statErr, root.Rename("key", "a")); err != nil {
+		t.Fatal(err)
+	}
+	s := &scan{folder: new(folder), ctx: t.Context(), root: root}
+	if _, err := s.hashFound(&foundFile{place: place{local: "a", info: info}}); !errors.Is(err, report.ErrModified) {
+		t.Errorf("hashFound = %v, want ErrModified", err)
 	}
 }
