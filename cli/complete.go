@@ -75,8 +75,10 @@ func (a *app) registerArgumentCompletion(root *cobra.Command) {
 	})
 	for path, words := range map[string]func() []string{
 		"config": func() []string { return append([]string{"home"}, settingKeys()...) },
-		"help":   func() []string { return append(subcommandNames(root), manual.Topics()...) },
-		"man":    func() []string { return subcommandNames(root) },
+		"help": func() []string {
+			return append(subcommandNames(root), slices.DeleteFunc(manual.Topics(), isCommand)...)
+		},
+		"man": func() []string { return subcommandNames(root) },
 	} {
 		if cmd, _, err := root.Find([]string{path}); err == nil && cmd != root {
 			cmd.ValidArgsFunction = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {

@@ -45,7 +45,7 @@ var commandGroups = []struct{ title, commands string }{
 	{"Get help", "help version completion man"},
 }
 
-// writeHelp writes the help of cmd. If all is true, it includes the rarely used flags, and for the root
+// writeHelp writes the help of cmd. If all is true, it includes the details and the rarely used flags, and for the root
 // command also the pages of the manual and the exit codes.
 func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	if !cmd.HasParent() {
@@ -59,6 +59,11 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	}
 	if cmd.Long != "" {
 		fmt.Fprint(w, "\n"+reflowText(cmd.Long))
+	}
+	name := commandName(cmd)
+	details := manual.Details(name)
+	if all && details != "" {
+		fmt.Fprint(w, "\nDetails:\n\n"+reflowText(details))
 	}
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprint(w, "\nCommands:\n")
@@ -76,13 +81,32 @@ func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	writeFlags(w, "Flags", flags)
 	if all {
 		writeFlags(w, "Global flags", listFlags(global))
+		if _, ok := manual.Page(name); ok {
+			fmt.Fprintf(w, "\nThe manual has a page with the same name: %s\n", pageCommand(name))
+		}
 		return
 	}
-	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
 	fmt.Fprintf(w, "\nAll flags:    p2pshare help %s\n", name)
+	if details != "" {
+		fmt.Fprintf(w, "More details: p2pshare help %s\n", name)
+	}
 	if cmd.Flags().Lookup("max-repair") != nil {
 		fmt.Fprint(w, "All settings: p2pshare help settings\n")
 	}
+}
+
+// commandName returns the words of a command without the program's name, such as "group recover".
+func commandName(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// pageCommand returns the shortest command that shows a page of the manual. If a command has the name of the page,
+// "help NAME" shows the help of that command.
+func pageCommand(topic string) string {
+	if isCommand(topic) {
+		return "p2pshare help manual " + topic
+	}
+	return "p2pshare help " + topic
 }
 
 func visibleSubcommands(cmd *cobra.Command) []*cobra.Command {
@@ -137,9 +161,14 @@ More help:
 }
 
 func writeManualIndex(w io.Writer) {
-	fmt.Fprint(w, "Pages of the manual, shown by p2pshare help PAGE:\n")
-	for _, topic := range manual.Topics() {
-		fmt.Fprintf(w, "  %-14s %s\n", topic, manual.Title(topic))
+	fmt.Fprint(w, "Pages of the manual, shown by p2pshare help manual PAGE:\n")
+	for _, part := range manual.Parts() {
+		fmt.Fprintf(w, "\n %s\n", part.Title)
+		for _, topic := range part.Topics {
+			name := fmt.Sprintf("  %-20s ", topic)
+			title := wrapText(manual.Title(topic), helpColumns-len(name))
+			fmt.Fprintln(w, strings.Join(indentLines(title, name, strings.Repeat(" ", len(name))), "\n"))
+		}
 	}
 }
 
@@ -223,11 +252,12 @@ func (a *app) addHelp(root *cobra.Command) {
 func (a *app) helpCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use:     "help [COMMAND [SUBCOMMAND] | PAGE]",
+		Use:     "help [COMMAND [SUBCOMMAND] | [manual] PAGE]",
 		Short:   "Show help for a command, or a page of the manual",
-		Example: "  p2pshare help get\n  p2pshare help first-steps",
+		Example: "  p2pshare help get\n  p2pshare help first-steps\n  p2pshare help manual daemon",
 		Long: `Without arguments it lists all commands. p2pshare help manual lists the pages of
-the manual, and p2pshare help settings the settings of a peer.`,
+the manual, and p2pshare help settings the settings of a peer. If a page has the
+name of a command, p2pshare help manual PAGE shows the page.`,
 		Args: expectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && !cmd.Parent().HasParent() {
@@ -239,9 +269,16 @@ the manual, and p2pshare help settings the settings of a peer.`,
 					writeSettingsHelp(a.out)
 					return nil
 				}
-				if page, ok := manual.Page(args[0]); ok {
+				if page, ok := manual.Page(args[0]); ok && !isCommand(args[0]) {
 					return a.showManualPage(page)
 				}
+			}
+			if len(args) == 2 && args[0] == "manual" && !cmd.Parent().HasParent() {
+				page, ok := manual.Page(args[1])
+				if !ok {
+					return fault.Errorf(fault.Usage, "the manual has no page %q", args[1]).WithHint("p2pshare help manual lists the pages")
+				}
+				return a.showManualPage(page)
 			}
 			topic, rest, _ := cmd.Parent().Find(args) // its only error is about the words in rest
 			if len(rest) > 0 {

@@ -190,7 +190,7 @@ func renderInlineSpan(markdown string) (text, rest string) {
 func linkTargetText(to string) string {
 	file, _, _ := strings.Cut(to, "#")
 	if page, ok := strings.CutSuffix(file, ".md"); ok && !strings.Contains(page, "/") {
-		return strings.ReplaceAll(" (p2pshare help "+page+")", " help ", noBreakSpace+"help"+noBreakSpace)
+		return " (" + strings.ReplaceAll(pageCommand(page), " ", noBreakSpace) + ")"
 	}
 	if strings.Contains(to, "://") {
 		return " (" + to + ")"

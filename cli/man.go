@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/manual"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -65,6 +66,9 @@ func manPage(cmd *cobra.Command) string {
 	fmt.Fprintf(&b, ".SH SYNOPSIS\n.nf\n%s\n.fi\n", escapeRoff(use))
 	if text := cmd.Long; text != "" {
 		fmt.Fprintf(&b, ".SH DESCRIPTION\n%s\n", strings.ReplaceAll(escapeRoff(text), "\n\n", "\n.PP\n"))
+	}
+	if text := manual.Details(commandName(cmd)); text != "" {
+		fmt.Fprintf(&b, ".SH DETAILS\n%s\n", strings.ReplaceAll(escapeRoff(text), "\n\n", "\n.PP\n"))
 	}
 	if cmd.HasExample() {
 		fmt.Fprintf(&b, ".SH EXAMPLES\n.nf\n%s\n.fi\n", escapeRoff(cmd.Example))

@@ -96,7 +96,9 @@ func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 	}
 	walk(root)
 	named := 0
-	for path, text := range documents(t) {
+	texts := documents(t)
+	eachCommand(root, func(cmd *cobra.Command) { texts["details of "+commandName(cmd)] = manual.Details(commandName(cmd)) })
+	for path, text := range texts {
 		for line := range strings.Lines(text) {
 			for _, f := range flag.FindAllStringSubmatch(line, -1) {
 				if other := othersFlags[f[1]]; !flags[f[1]] && (other == "" || !strings.Contains(line, other)) {
@@ -124,12 +126,11 @@ func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 }
 
 func TestHelpShowsThePagesOfTheManual(t *testing.T) {
-	root := (&app{out: bufio.NewWriter(&bytes.Buffer{})}).rootCommand()
 	for _, topic := range manual.Topics() {
-		if c, _, err := root.Find([]string{topic}); err == nil && c != root {
-			t.Errorf("%s is a command, too: help would hide it", topic)
+		text := runHelp(t, strings.Fields(pageCommand(topic))[1:]...)
+		if runHelp(t, "help", "manual", topic) != text {
+			t.Errorf("help manual %s does not print the page", topic)
 		}
-		text := runHelp(t, "help", topic)
 		if !strings.HasPrefix(text, manual.Title(topic)+"\n===") || strings.Contains(text, ".md)") || strings.Contains(text, "![") {
 			t.Errorf("help %s prints what a terminal can't show:\n%s", topic, text)
 		}
@@ -141,13 +142,59 @@ func TestHelpShowsThePagesOfTheManual(t *testing.T) {
 	}
 }
 
+func TestHelpKnowsOtherNamesOfPages(t *testing.T) {
+	for name, topic := range map[string]string{
+		"running": "daemon", "browser": "web", "copies": "groups", "internet": "networks", "local-network": "networks",
+		"searching": "downloads", "sending-fr": "first-steps-fr", "security": "privacy",
+	} {
+		if runHelp(t, "help", name) != runHelp(t, "help", "manual", topic) {
+			t.Errorf("help %s does not print the page %s", name, topic)
+		}
+	}
+}
+
+func TestHelpPrefersACommandToAPageOfTheSameName(t *testing.T) {
+	for _, name := range []string{"daemon", "web"} {
+		text := runHelp(t, "help", name)
+		if !strings.Contains(text, "Usage:\n  p2pshare "+name) || !strings.Contains(text, "p2pshare help manual "+name) {
+			t.Errorf("help %s lacks the usage of the command, or the way to the page:\n%s", name, text)
+		}
+	}
+}
+
+func TestDetailsAreOnlyInTheLongHelp(t *testing.T) {
+	paths, err := filepath.Glob("manual/details/*.txt")
+	if err != nil || len(paths) == 0 {
+		t.Fatal("no details", err)
+	}
+	shown := 0
+	eachCommand(new(app).rootCommand(), func(cmd *cobra.Command) {
+		name := commandName(cmd)
+		details := manual.Details(name)
+		if details == "" {
+			return
+		}
+		shown++
+		if long := runHelp(t, strings.Fields("help "+name)...); !strings.Contains(long, reflowText(details)) {
+			t.Errorf("help %s lacks the details:\n%s", name, long)
+		}
+		if short := runHelp(t, strings.Fields(name+" --help")...); strings.Contains(short, reflowText(details)) || !strings.Contains(short, "More details: ") {
+			t.Errorf("%s --help has the details, or lacks the way to them:\n%s", name, short)
+		}
+	})
+	if shown != len(paths) {
+		t.Errorf("%d commands have details, but there are the files %q", shown, paths)
+	}
+}
+
 func TestPagesAreInTheOrderOfTheREADME(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, section, _ := strings.Cut(string(readme), "\n## Manual\n")
 	var listed []string
-	for _, row := range regexp.MustCompile(`(?m)^\| \[([a-z-]+)\]\(cli/manual/`).FindAllStringSubmatch(string(readme), -1) {
+	for _, row := range regexp.MustCompile(`\]\(cli/manual/([a-z-]+)\.md\)`).FindAllStringSubmatch(section, -1) {
 		listed = append(listed, row[1])
 	}
 	if topics := manual.Topics(); !slices.Equal(topics, listed) {

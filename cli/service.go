@@ -172,8 +172,8 @@ func (a *app) serviceFromFlags(cmd *cobra.Command) (service, error) {
 }
 
 var withoutSystemd = map[string]string{
-	"darwin":  "let launchd run p2pshare daemon: p2pshare help running shows how",
-	"windows": "let Windows start it at each login: p2pshare help running shows how",
+	"darwin":  "let launchd run p2pshare daemon: p2pshare help manual daemon shows how",
+	"windows": "let Windows start it at each login: p2pshare help manual daemon shows how",
 	"linux":   "let the program that starts services here run p2pshare daemon; in a container, run it directly",
 }
 

@@ -206,7 +206,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 		return
 	}
 	if s.servesShares() {
-		if advice := s.claimOneTimeLANAdvice("only this network can reach it; to go further, see p2pshare help internet"); advice != "" {
+		if advice := s.claimOneTimeLANAdvice("only this network can reach it; to go further, see p2pshare help networks"); advice != "" {
 			out.Note(advice)
 		}
 	}

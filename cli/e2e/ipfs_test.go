@@ -94,7 +94,7 @@ func TestIPFSHintAppearsOnce(t *testing.T) {
 		for _, e := range r.events {
 			text += e.text("message")
 		}
-		return strings.Contains(text, "--ipfs") || strings.Contains(text, "p2pshare help internet")
+		return strings.Contains(text, "--ipfs") || strings.Contains(text, "p2pshare help networks")
 	}
 	for i, want := range []bool{true, false} {
 		writeRandom(t, filepath.Join(ann.dir, "a"), int64(1000+i), "a")

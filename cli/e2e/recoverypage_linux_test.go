@@ -25,7 +25,7 @@ func TestRecoveryPage(t *testing.T) {
 		"A disk was set back to an older state": setBackDisk,
 		"The only admin is lost":                loseAdmin,
 		"Backups":                               loseGroup,
-		"All your machines are lost":            loseOwner,
+		"All your devices are lost":             loseOwner,
 	} {
 		t.Run(section, func(t *testing.T) {
 			t.Parallel()

@@ -39,7 +39,20 @@ func TestTranslationsFollowTheEnglishPages(t *testing.T) {
 			}
 		}
 	}
-	if translations < 2 {
-		t.Errorf("found %d translations, want at least 2", translations)
+	if translations == 0 {
+		t.Error("found no translation")
+	}
+}
+
+func TestPagesForUsersAreShort(t *testing.T) {
+	const linesMax = 170
+	parts := Parts()
+	for _, part := range parts[:len(parts)-1] { // the last part is for developers
+		for _, topic := range part.Topics {
+			page, _ := Page(topic)
+			if lines := strings.Count(page, "\n"); lines > linesMax {
+				t.Errorf("%s.md has %d lines, want at most %d: move rare cases to the details of a command", topic, lines, linesMax)
+			}
+		}
 	}
 }

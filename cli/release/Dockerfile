@@ -3,7 +3,7 @@
 #
 #	docker build -f cli/release/Dockerfile -t p2pshare .
 #
-# p2pshare help running tells how to run it.
+# p2pshare help manual daemon explains how to run it.
 FROM golang:1.26 AS build
 ARG VERSION=image
 WORKDIR /source

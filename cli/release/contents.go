@@ -127,8 +127,8 @@ For an introduction, run p2pshare help first-steps.
 
     tar -xzf ` + archive + ` -C $PREFIX --strip-components=1
 
-For an introduction, run p2pshare help first-steps. p2pshare help running explains how to
-share files of the phone, and how to keep p2pshare running.
+For an introduction, run p2pshare help first-steps. p2pshare help install explains how to
+send files of the phone, and how to keep p2pshare running.
 `
 	}
 	return head + `bin/p2pshare runs from any directory. The archive has the layout of /usr/local: if you
@@ -146,7 +146,7 @@ is installed. If it does not work, run one of these commands:
     echo 'source <(p2pshare completion bash)' >> ~/.bashrc
     p2pshare completion fish > ~/.config/fish/completions/p2pshare.fish
 
-For an introduction, run p2pshare help first-steps. p2pshare help running explains
-services, containers and upgrades.
+For an introduction, run p2pshare help first-steps. p2pshare help install explains
+upgrades, and p2pshare help manual daemon explains services and containers.
 `
 }

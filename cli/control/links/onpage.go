@@ -71,7 +71,7 @@ func (s *Server) NewOfferOnPage(ctx context.Context, o share.Offer, page string,
 	case !near && o.Sealed && !node.Anywhere(peers[0].Addrs):
 		out.Warn("link.only_at_holder", "the link for browsers works only on the network of the device that stores the files")
 	case !near && len(peers) > 0 && !node.Anywhere(peers[0].Addrs):
-		out.Warn("link.only_nearby", "the link for browsers works only on this network; to go further, see p2pshare help internet")
+		out.Warn("link.only_nearby", "the link for browsers works only on this network; to go further, see p2pshare help networks")
 	}
 	return link
 }
