@@ -196,7 +196,8 @@ func (s *shell) play(t *testing.T, e example, real placeholders) {
 		n := s.shown.len()
 		s.write(t, "\x03")
 		// Wait for the echo, too: the command may have ended by itself before, and Ctrl-C deletes what is typed.
-		s.await(t, n, regexp.MustCompile(`(?s)(\^C|interrupted).*`+shellPrompt+`$`))
+		s.await(t, n, regexp.MustCompile(`(?s)(\^C|interrupted).*`+shellPrompt)) // a daemon may print after the prompt
+		s.busy = false
 	}
 	n := s.shown.len()
 	s.write(t, real.replace(e.command)+"\n")
