@@ -19,8 +19,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -328,42 +326,4 @@ func findOnlyCommandNeeded(root *cobra.Command, args []string) string {
 		}
 	}
 	return ""
-}
-
-// stamped is the version of a release, set by the linker. See package release.
-var stamped string
-
-func programVersion() string {
-	if stamped != "" {
-		return stamped
-	}
-	info, ok := debug.ReadBuildInfo()
-	switch {
-	case !ok:
-		return "unknown"
-	case info.Main.Version == "" || info.Main.Version == "(devel)":
-		return "devel"
-	}
-	return info.Main.Version
-}
-
-func (a *app) versionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  expectArgs("", 0, 0),
-		RunE: func(*cobra.Command, []string) error {
-			if a.json {
-				a.emitJSON(struct {
-					Version string `json:"version"`
-					Go      string `json:"go"`
-					OS      string `json:"os"`
-					Arch    string `json:"arch"`
-				}{programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
-				return nil
-			}
-			fmt.Fprintf(a.out, "p2pshare %s %s %s/%s\n", programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-			return nil
-		},
-	}
 }

@@ -5,7 +5,7 @@
 #
 # p2pshare help running tells how to run it.
 FROM golang:1.26 AS build
-ARG VERSION=image
+ARG VERSION=
 WORKDIR /source
 COPY . .
 RUN go run ./cli/release -version "$VERSION" -only "linux/$(go env GOARCH)" -o /made \

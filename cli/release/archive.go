@@ -133,7 +133,7 @@ func (r *release) makeDeb(arch string, files []file, changes []byte) ([]byte, er
 	if arch == "arm" {
 		arch = "armhf"
 	}
-	version := debVersion(r.version)
+	version := r.packageVersion()
 	news := fmt.Sprintf("p2pshare (%s) unstable; urgency=medium\n\n  * See changelog.gz for the changes.\n\n -- %s  %s\n",
 		version, maintainer, r.modTime.Format(time.RFC1123Z))
 	placed := []file{
@@ -206,6 +206,16 @@ var (
 	sinceTag = regexp.MustCompile(`-([0-9]+)-g([0-9a-f]+)`)
 	notInDeb = regexp.MustCompile(`[^A-Za-z0-9.+~]`)
 )
+
+// packageVersion returns the version of the Debian package. Its revision is the time of the commit and the commit, so that
+// apt installs a later build of the same version as an upgrade.
+func (r *release) packageVersion() string {
+	if r.commit == "" {
+		return debVersion(r.version)
+	}
+	version, commit, _ := strings.Cut(r.programVersion(), "+")
+	return version + "-" + r.modTime.Format("20060102150405") + "." + commit
+}
 
 // debVersion converts a version so that Debian sorts it correctly: v1.2.0-rc1 before
 // v1.2.0, and v1.2.0-5-gabcdef (5 commits later) after it. Other texts, such as a bare

@@ -1,7 +1,7 @@
 // Command release builds the release files for all supported systems. The builds are reproducible: the same
 // commit and the same version of Go produce identical files.
 //
-//	go run ./cli/release -o DIR [-version v1.2.3] [-only linux/amd64,…] [-check]
+//	go run ./cli/release -o DIR [-version 1.2.3] [-only linux/amd64,…] [-check]
 //
 // For each system it creates the program, and an archive that also contains manual pages,
 // completion scripts, systemd units and the licences of all linked code; for Linux also a
@@ -9,6 +9,9 @@
 // -c. With -check it builds everything a second time, from a copy of the source in another
 // directory, and compares the results. The second build still uses compiled packages from
 // Go's build cache; set GOCACHE to an empty directory to compile them again.
+//
+// The files are named after [cli.Version]. The program and the Debian package also name the commit, so that two
+// builds of one version can be told apart. -version replaces both the version and the commit.
 //
 // contents.go selects the files of a package, licences.go collects the licences, and archive.go writes the
 // formats.
@@ -28,6 +31,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
 )
@@ -51,7 +55,7 @@ func main() {
 	var r release
 	only := flag.String("only", "", "build only for these systems, for example linux/amd64,windows/arm64")
 	flag.StringVar(&r.out, "o", "", "write into this `DIR`")
-	flag.StringVar(&r.version, "version", "", "use this version (default: the output of git describe)")
+	flag.StringVar(&r.version, "version", "", "use this version (default: "+cli.Version+", with the commit beside it)")
 	flag.BoolVar(&r.check, "check", false, "build everything twice, and compare the results")
 	flag.Usage = func() {
 		fmt.Fprint(os.Stderr, usage)
@@ -66,6 +70,8 @@ func main() {
 
 type release struct {
 	root, out, version string
+	commit             string // empty with -version, and outside a git repository
+	modified           bool   // the source differs from commit
 	modTime            time.Time
 	check              bool
 }
@@ -88,9 +94,7 @@ func (r *release) run(only string) error {
 		return err
 	}
 	if r.version == "" {
-		if r.version, err = commandOutput(r.root, "git", "describe", "--tags", "--always", "--dirty"); err != nil {
-			return fmt.Errorf("%w: set the version with -version", err)
-		}
+		r.useVersionOfSource()
 	}
 	if strings.ContainsAny(r.version, " \t\n'\"/\\") {
 		return fmt.Errorf("the version %q contains characters that are not allowed in a file name", r.version)
@@ -204,6 +208,22 @@ func (r *release) makeTargetFiles(source, dir, target string) ([]string, error) 
 	return append([]string{program}, packages...), err
 }
 
+// useVersionOfSource sets the version that the source code has, and the commit if git knows one.
+func (r *release) useVersionOfSource() {
+	r.version = cli.Version
+	r.commit, _ = commandOutput(r.root, "git", "rev-parse", "HEAD") // an unpacked archive has no commit
+	changes, _ := commandOutput(r.root, "git", "status", "--porcelain", "--untracked-files=no")
+	r.modified = changes != ""
+}
+
+// programVersion returns the version that the program prints.
+func (r *release) programVersion() string {
+	if r.commit == "" {
+		return r.version
+	}
+	return cli.VersionOfCommit(r.commit, r.modified)
+}
+
 func (r *release) baseName(target string) string {
 	return "p2pshare_" + r.version + "_" + strings.ReplaceAll(target, "/", "_")
 }
@@ -232,7 +252,7 @@ func commandOutput(dir string, args ...string) (string, error) {
 // the version and the target. It must not be empty, because Go's linker derives the UUID of a macOS program from it. Without
 // a UUID, macOS 26 does not start a program, and macOS 15 denies it the local network.
 func (r *release) buildProgram(dir, path, system, arch string) error {
-	stamp := module + "/cli.stamped=" + r.version + " -buildid=" + r.version + "/" + system + "/" + arch
+	stamp := module + "/cli.stamped=" + r.programVersion() + " -buildid=" + r.programVersion() + "/" + system + "/" + arch
 	if system == "android" {
 		stamp += " -checklinkname=0" // github.com/wlynxg/anet uses a variable of Go's package net there
 	}

@@ -3,13 +3,56 @@ package main
 import (
 	"debug/macho"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
+
+func TestReleaseHasTheVersionOfTheSource(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs git")
+	}
+	r := release{root: t.TempDir(), modTime: time.Unix(1<<30, 0).UTC()}
+	t.Setenv("GIT_CEILING_DIRECTORIES", filepath.Dir(r.root))
+	for _, name := range []string{"GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"} { // git sets them for its hooks
+		t.Setenv(name, "")
+		os.Unsetenv(name)
+	}
+	git := func(args ...string) string {
+		t.Helper()
+		out, err := commandOutput(r.root, append([]string{"git", "-c", "user.name=test", "-c", "user.email=", "-c", "commit.gpgsign=false"}, args...)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	check := func(program, deb string) {
+		t.Helper()
+		r.useVersionOfSource()
+		got := []string{r.baseName("linux/arm"), r.programVersion(), r.packageVersion()}
+		if want := []string{"p2pshare_" + cli.Version + "_linux_arm", cli.Version + program, cli.Version + deb}; !slices.Equal(got, want) {
+			t.Errorf("the files, the program and the package have %q, want %q", got, want)
+		}
+	}
+	check("", "-1")
+
+	git("init")
+	git("commit", "--allow-empty", "-m", "first")
+	commit := git("rev-parse", "HEAD")[:8]
+	check("+"+commit, "-20040110133704."+commit)
+
+	if err := os.WriteFile(filepath.Join(r.root, "new.go"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	git("add", "new.go")
+	check("+"+commit+".dirty", "-20040110133704."+commit+".dirty")
+}
 
 // macOS needs the load command LC_UUID. Each version must have its own.
 func TestMacProgramsHaveAUUID(t *testing.T) {
