@@ -14,7 +14,8 @@ import (
 // screenshots makes the tests of the web interface write the screenshots for the manual. everyLook writes a
 // screenshot of each view in each look:
 //
-//	TESTS=soak go test ./cli/e2e -run TestTasksByWhatIsOnTheScreen/en/one -args -screenshots $PWD/cli/web/screenshots
+//	TESTS=soak go test ./cli/e2e -run 'TestTasksBy/en|TestScreenshotOf' -args -screenshots $PWD/cli/web/screenshots
+//	pngquant --force --ext .png --strip --nofs 128 cli/web/screenshots/*.png
 var (
 	screenshots = flag.String("screenshots", "", "write screenshots of the page into this directory")
 	everyLook   = flag.Bool("every-look", false, "with -screenshots: both colour schemes in all sizes")

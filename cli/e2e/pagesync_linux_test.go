@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"strconv"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -84,4 +85,30 @@ func TestPageSyncsFolder(t *testing.T) {
 	ann.press("Add a device")
 	ann.sees("Waiting for a device to enter the code…")
 	b.checkNoProblems()
+}
+
+// TestScreenshotOfSyncedFolders shows two folders without problems, for the manual.
+func TestScreenshotOfSyncedFolders(t *testing.T) {
+	if *screenshots == "" {
+		t.Skip("needs -screenshots")
+	}
+	ns := newLab(t).lan(1)[0]
+	b := startBrowserIn(t, ns)
+	moveIn := func(person, device string) *owner {
+		p := lanPeer(t, ns)
+		p.dir = makeShortDir(t, person)
+		return newOwner(t, b, habits[1], p, device)
+	}
+	laptop, desktop := moveIn("ann", "ann-laptop"), moveIn("ann", "ann-desktop")
+	for folder, size := range map[string]int64{"Notes": 4 * kib, "Photos": 2 * mib} {
+		for i := range 12 {
+			laptop.write(t, size, folder, strconv.Itoa(i))
+		}
+		code := laptop.peer.must(t, "sync", laptop.path(folder)).text("code")
+		desktop.peer.must(t, "sync", code, desktop.path(folder))
+	}
+	laptop.pressAll("My files", "Synced")
+	laptop.at("Notes").sees("has everything")
+	laptop.at("Photos").sees("has everything")
+	laptop.check("synced")
 }

@@ -272,6 +272,7 @@ func (w *household) shareFiles(t *testing.T) {
 	ann.press("Choose “{}”")
 	ann.at("Recipes").sees("kept up to date")
 	ann.at("Recipes").press("Dismiss")
+	ann.pick("Who can see and download it", "only people with the link") // the manual's screenshot shows the default
 	ann.check("share")
 	if exists(ann.path("p2pshare", "Recipes")) {
 		t.Error("the folder was copied")

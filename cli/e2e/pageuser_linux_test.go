@@ -239,7 +239,17 @@ func (u *user) open(link string, look func()) {
 }
 
 // manualScreenshots lists the screenshots that the manual shows.
-var manualScreenshots = []string{"send-desktop", "get-phone", "share-desktop", "people-desktop", "group-desktop", "settings-desktop"}
+var manualScreenshots = []string{"send-desktop", "get-phone", "share-desktop", "people-desktop", "group-desktop", "settings-desktop", "synced-desktop"}
+
+// showUsualHomes is JavaScript that writes the directories of makeShortDir as /home/ann and /home/bob.
+var showUsualHomes = `{
+	window.replaced = []
+	const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)
+	while (texts.nextNode()) {
+		const text = texts.currentNode, usual = text.data.replace(new RegExp(` + quoteJS(regexp.QuoteMeta(os.TempDir())+`/(ann|bob)\d+`) + `, 'g'), '/home/$1')
+		if (usual !== text.data) replaced.push([text, text.data]), text.data = usual
+	}
+}`
 
 // check checks how the user's screen looks, with the rules that apply to all views.
 func (u *user) check(name string) {
@@ -248,7 +258,11 @@ func (u *user) check(name string) {
 	b.checkLook(name, u.habit.appearance)
 	if file := name + "-" + u.habit.name; u.habit.language == "en" && slices.Contains(manualScreenshots, file) {
 		b.run(`document.getElementById('told').textContent = ''`)
+		b.must("Input.dispatchMouseEvent", event{"type": "mouseMoved", "x": 0, "y": 0}, nil) // no control is highlighted
+		b.run(`Promise.allSettled(document.getAnimations().filter(a => a.transitionProperty).map(a => a.finished))`)
+		b.run(showUsualHomes)
 		b.saveScreenshot(file)
+		b.run(`for (const [text, data] of replaced) text.data = data`)
 	} else if *everyLook {
 		b.saveScreenshot(file + "-" + u.habit.language)
 	}
