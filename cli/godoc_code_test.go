@@ -24,11 +24,11 @@ import (
 // goCode matches Go examples in the manual.
 var goCode = regexp.MustCompile("(?s)```go\n(.*?)```")
 
-// testExample matches an example in the page about developing, and the file that contains it.
+// testExample matches an example in the page about testing, and the file that contains it.
 var testExample = regexp.MustCompile("(?s)`([a-z_/]+(?:_test\\.go|\\.txtar))`:\n\n```[a-z]+\n(.*?)```")
 
 func TestExamplesOfTestsAreInTheirFiles(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("manual", "developing.md"))
+	page, err := os.ReadFile(filepath.Join("manual", "testing.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,8 @@ import (
 // An example is a line "ann$ COMMAND" in a code block, followed by its output. The examples of a page run
 // from top to bottom on one local network. In the output, "…" stands for any text, and numbers may differ.
 // IDs, codes and links change in each run: their first output defines the real value, which later commands
-// then use. An example without output runs until it ends, or until it prints that Ctrl-C ends it.
+// then use. SERVER stands for the address of the machine with the prompt "server$". An example without output
+// runs until it ends, or until it prints that Ctrl-C ends it.
 func TestExamplesOfTheManual(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
@@ -122,6 +123,7 @@ func playExamples(t *testing.T, examples []example) {
 	}
 	real := placeholders{}
 	for _, e := range examples {
+		e.command = strings.ReplaceAll(e.command, "SERVER", fmt.Sprintf("10.77.0.%d", slices.Index(people, "server")+1))
 		shells[e.person].play(t, e, real)
 	}
 }
