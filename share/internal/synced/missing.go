@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -78,16 +79,35 @@ func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
 // has edited such a file since, that is a conflict. The caller holds mu.
 func (f *folder) reclaimGivenUp(news index.News) {
+	displaced := sync.OnceValue(f.findDisplacedFiles)
 	for p := range news.Versions {
-		if v, id := f.state.Get(p), f.state.here[p].ID; index.IsFile(id) && v.FindGivenUp() == id {
-			own := f.newVersionFromLocalFile(p)
-			if !v.GivenUp {
-				own.Was = content.ID{}
-			}
-			f.state.Edit(p, own)
-			f.state.RestoreParents()
+		v, at := f.state.Get(p), p
+		id := v.FindGivenUp()
+		if f.state.here[p].ID != id && v.GivenUp {
+			at = displaced()[id]
+		}
+		if !index.IsFile(id) || f.state.here[at].ID != id {
+			continue
+		}
+		own := f.newVersionFromLocalFile(at)
+		if own.Was = v.ID; !v.GivenUp {
+			own.Was = content.ID{}
+		}
+		f.state.Edit(p, own)
+		f.state.RestoreParents()
+	}
+}
+
+// findDisplacedFiles returns the files on this disk whose paths have other versions. The other devices may have made conflict
+// copies of them while this one was away. The caller holds mu.
+func (f *folder) findDisplacedFiles() map[content.ID]names.Path {
+	displaced := map[content.ID]names.Path{}
+	for p, file := range f.state.here {
+		if index.IsFile(file.ID) && f.state.Get(p).ID != file.ID {
+			displaced[file.ID] = p
 		}
 	}
+	return displaced
 }
 
 // listLost shows the files whose newest version was given up.

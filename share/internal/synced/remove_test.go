@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
@@ -105,4 +107,23 @@ func TestMemberCantGetPrivateFilesByTheirIDs(t *testing.T) {
 		"\n" + `{"known":["1.1"]}` + "\n" + `{"commit":1000}` + "\n"})
 	bob.start()
 	awaitFiles(t, with(filler, tree{"sign": "the news have arrived"}), ann, bob)
+}
+
+func TestJoinBringsBackAConflictCopyThatWasGivenUp(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	draft := strings.Repeat("draft", 100<<10)
+	ann.Lib.SetLimits(16<<10, 0)
+	ann.write(tree{"plan": draft})
+	bob.awaitDownload()
+	ann.stop()
+	bob.write(tree{"plan": "final"})
+	must(t, os.Chtimes(bob.path("plan"), time.Time{}, time.Now().Add(time.Second)))
+	bob.awaitStatus("the conflict", func(s share.Synced) bool { return s.Copies == 1 })
+	_, err := bob.Lib.RemoveFromSync(t.Context(), bob.dir, "ann")
+	must(t, err)
+	bob.awaitStatus("the loss", func(s share.Synced) bool { return s.Lost == 1 })
+	ann.start()
+	ann.join(bob, share.SyncOptions{})
+	awaitFiles(t, with(filler, tree{"plan": "final", "plan (ann *)": draft}), ann, bob)
 }
