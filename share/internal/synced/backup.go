@@ -68,6 +68,25 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 	return born.UnixNano() <= max(was.Ctime, was.Mtime), true
 }
 
+// isOtherCopy reports whether another directory, with most of the files but without a journal, has taken the folder's place. Its
+// differences may be older than the records, so it is scanned like the folder of a joining device.
+func (s *scan) isOtherCopy() bool {
+	was := s.state.here[folderEntry].Identity.Ino
+	if was == 0 || was == disk.IdentityOf(s.rootInfo).Ino || s.inFolder.mark != (journalMark{}) || s.getRecord().Asked {
+		return false
+	}
+	present := int64(0)
+	for p, file := range s.state.here {
+		if !countsAsLossIfGone(p, file) {
+			continue
+		}
+		if info, err := s.root.Lstat(s.state.findLocalPath(p)); err == nil && (info.Size() > 0 || file.Identity.Size == 0) {
+			present++
+		}
+	}
+	return 2*present >= s.state.counted
+}
+
 // noteRestoredBackup records when the folder was restored, if the journals or the files show that it was.
 func (s *scan) noteRestoredBackup() {
 	switch c := s.rewrites; {

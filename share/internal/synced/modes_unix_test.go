@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -141,4 +143,22 @@ func TestEqualFileThatJoinsGetsTheRightsOfItsOwner(t *testing.T) {
 	bob.chmod(modes{"1": 0o600, "2": 0o400, "3": 0o600, "4": 0o700})
 	bob.join(ann, share.SyncOptions{})
 	awaitModes(t, want, ann, bob)
+}
+
+// Only systems with modes record which directory the folder is.
+func TestOlderCopyWithoutAJournalUndoesNothing(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	older := ann.dir + "-older"
+	must(t, os.CopyFS(older, os.DirFS(ann.dir)))
+	must(t, os.Chtimes(filepath.Join(older, "1"), time.Time{}, time.Now().Add(-time.Second)))
+	must(t, os.RemoveAll(filepath.Join(older, ".p2pshare-old")))
+	now := with(filler, tree{"1": "edited", "new": "file"})
+	bob.write(tree{"1": "edited", "new": "file"})
+	awaitFiles(t, now, ann, bob)
+	ann.stop()
+	must(t, os.Rename(ann.dir, ann.dir+"-newer"))
+	must(t, os.Rename(older, ann.dir))
+	ann.start()
+	awaitFiles(t, with(now, tree{"1 (ann *)": "one"}), ann, bob)
 }

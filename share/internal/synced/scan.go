@@ -182,6 +182,7 @@ func (s *scan) findChanges(whole bool) error {
 	s.tree.BeginScan(whole, files)
 	info, err := disk.StatIn(s.root, ".")
 	if s.rootInfo = info; err == nil {
+		s.joining = s.joining || whole && s.isOtherCopy()
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
 	}
 	if err != nil {
