@@ -63,7 +63,7 @@ func (s *scan) enterChanges(whole bool) error {
 	if err := s.saveState(s.root); err != nil {
 		return err
 	}
-	if entered {
+	if s.forgetEnteredAnswers(); entered {
 		s.withLock(s.announceProgress)
 	}
 	if whole && !s.verified {

@@ -96,7 +96,7 @@ func isEmptied(e *foundFile, was localFile) bool {
 
 // holdBackDoubtfulChanges takes the changes that the user is asked about out of the scan, and applies the user's answer.
 func (s *scan) holdBackDoubtfulChanges(whole bool) error {
-	v, wasAsked := &s.vanished, len(s.vanished.asked) == 0 && s.getRecord().Asked
+	v, wasAsked := &s.vanished, len(s.vanished.asked)+len(s.vanished.answered) == 0 && s.getRecord().Asked
 	all, outdated := s.findDoubts()
 	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool { _, has := all[p]; return !has })
 	maps.DeleteFunc(all, func(p names.Path, _ bool) bool { return v.answered[p] != "" })
@@ -121,7 +121,7 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	if s.answering != "" {
 		s.applyAnswer()
 	}
-	s.setQuestionPending(len(v.asked) > 0)
+	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 	if len(v.asked) > 0 && s.inFolder.mark == (journalMark{}) {
 		return v.newQuestion("sync.disk_missing", "%d of %s have vanished here; its disk may be missing")
 	}
@@ -133,6 +133,23 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	}
 	s.dropAskedChanges()
 	return nil
+}
+
+// isRestoring reports whether files that the user wants back may not be entered yet, for example because they are in use. A
+// restart forgets the answer, and must then ask again.
+func (v *vanishings) isRestoring() bool {
+	return slices.Contains(slices.Collect(maps.Values(v.answered)), Restore)
+}
+
+// forgetEnteredAnswers keeps only the answers about the files that this scan has left for a later one.
+func (s *scan) forgetEnteredAnswers() {
+	v := &s.vanished
+	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
+		local := s.state.findLocalPath(p)
+		_, held := s.unscanned[local]
+		return !held && !s.readings.has(local) && !isAtOrBelowAny(local, s.rescan)
+	})
+	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 }
 
 // countPresent returns the number of files before this scan, without those that were lost before. It keeps the largest number

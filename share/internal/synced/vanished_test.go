@@ -344,3 +344,24 @@ func TestDeletedJournalIsWrittenAgainSoon(t *testing.T) {
 	ann.write(tree{"1": "edited"})
 	ann.awaitText(".p2pshare-old/.gitignore", "*\n")
 }
+
+// One file is open, so the answer about it is only in memory when the peer ends.
+func TestFileThatWaitsToBeRestoredIsAskedAboutAgain(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	ann.stop()
+	ann.write(tree{"1": "", "2": "", "3": ""})
+	open, err := os.OpenFile(ann.path("1"), os.O_WRONLY, 0)
+	must(t, err)
+	defer open.Close()
+	ann.start()
+	ann.answer(share.SyncRestore)
+	ann.awaitText("2", "two")
+	ann.stop()
+	must(t, open.Close())
+	ann.start()
+	if s := ann.awaitStatus("the scan", func(s share.Synced) bool { return s.State == share.FollowAsking || s.State == share.FollowCurrent }); s.State == share.FollowAsking {
+		ann.answer(share.SyncRestore)
+	}
+	awaitFiles(t, filler, ann, bob)
+}
