@@ -131,6 +131,7 @@ func (w *syncWorld) deleteEntry(m *machine, local string) {
 	if w.giveUp(m, local) && exists(m.path(local)) {
 		w.count["deletions"]++
 		w.record(m, "deletes %s", local)
+		w.forgetChmodsOfDir(local)
 		noError(m.t, os.RemoveAll(m.path(local)))
 	}
 }
@@ -243,6 +244,7 @@ func (w *syncWorld) moveEntry(m *machine, from, to string) {
 	}
 	if info.IsDir() {
 		w.count["directories moved"]++
+		w.forgetChmodsOfDir(from)
 		noError(m.t, os.RemoveAll(m.path(to)))
 	}
 	m.rename(from, to)

@@ -101,6 +101,13 @@ func (w *syncWorld) forgetChmods(m *machine) {
 	}
 }
 
+// forgetChmodsOfDir records that a directory goes away. If another device's new file brings it back, it has its last synced mode.
+func (w *syncWorld) forgetChmodsOfDir(local string) {
+	if r := w.rights[original{dir: local}]; r != nil {
+		r.given = forOthers
+	}
+}
+
 // checkIsNoMoreOpen compares an item with its original, and with itself at the last step.
 func (w *syncWorld) checkIsNoMoreOpen(m *machine, local string, it item) {
 	if m.isEarlier() {
