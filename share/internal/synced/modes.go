@@ -196,6 +196,15 @@ func (u *update) carryTakenRights(m move) {
 	}
 }
 
+// keepRestoredDirClosed repeats a chmod of a directory that another device had deleted. A new entry has brought the directory back
+// with the mode that it had before.
+func (u *update) keepRestoredDirClosed(p names.Path) {
+	v, was := u.state.Get(p), u.state.here[p]
+	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.system.HasModes() {
+		u.withLock(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
+	}
+}
+
 // hasOtherMode reports whether the mode of v is not on the disk yet.
 func (u *update) hasOtherMode(v index.Version, was localFile) bool {
 	return v.IsExecutable() != was.Executable || u.system.HasModes() && was.Mode != 0 && modeOf(v) != was.Mode
@@ -204,6 +213,7 @@ func (u *update) hasOtherMode(v index.Version, was localFile) bool {
 // changeMode gives an entry the mode of the index. It keeps the recorded identity, so that the next scan reads the file. The user
 // may have edited the file while its mode was changed.
 func (u *update) changeMode(p names.Path, local string) error {
+	u.keepRestoredDirClosed(p)
 	v, now := u.state.Get(p), u.state.here[p]
 	info, err := u.Root.Lstat(local)
 	if err != nil || info.IsDir() != (v.ID == index.Dir) || !info.IsDir() && !info.Mode().IsRegular() || now.DiskMode != diskModeOf(info) {

@@ -162,3 +162,16 @@ func TestOlderCopyWithoutAJournalUndoesNothing(t *testing.T) {
 	ann.start()
 	awaitFiles(t, with(now, tree{"1 (ann *)": "one"}), ann, bob)
 }
+
+func TestDirectoryThatANewFileBringsBackStaysClosed(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"taxes/2025": "old"}))
+	bob.stop()
+	ann.remove("taxes")
+	ann.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == int64(len(filler)) && s.State == share.FollowCurrent })
+	bob.chmod(modes{"taxes": 0o700})
+	bob.write(tree{"taxes/2026": "new"})
+	bob.start()
+	awaitFiles(t, with(filler, tree{"taxes/2026": "new"}), ann, bob)
+	awaitModes(t, modes{"taxes": 0o700}, ann, bob)
+}
