@@ -198,6 +198,7 @@ func (w *syncWorld) checkQuietPhase() {
 		maps.DeleteFunc(m.held, func(_ text, alive bool) bool { return !alive })
 	}
 	clear(w.brought)
+	clear(w.chmodded)
 	w.agreed, w.precious, w.moved, w.deleted = present, map[text]bool{}, map[text]bool{}, map[text]*machine{}
 }
 
@@ -216,6 +217,7 @@ func (w *syncWorld) checkTexts() (present map[text]int) {
 		case !whole:
 			w.complain(readText(w.machines[0].path(local)), "is damaged in "+local)
 		case stripCopyMarks(local) != local && w.brought[stripCopyMarks(local)]: // the first answer to a joining device was outdated
+		case w.chmodded[n]:
 		case w.dead[n]:
 			w.complain(n, "was gone in an earlier quiet phase, and has come back in "+local)
 		case w.deleted[n] != nil && w.agreed[n] == 1 && !w.moved[n]:

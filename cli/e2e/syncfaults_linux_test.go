@@ -288,6 +288,7 @@ type expectations struct {
 	precious map[text]bool     // nobody will replace or delete it before the next quiet phase
 	agreed   map[text]int      // how often the folder had it in the last quiet phase
 	moved    map[text]bool     // since then, a person has moved or copied it
+	chmodded map[text]bool     // since then, a person has changed its mode, which outlasts a forgotten deletion
 	deleted  map[text]*machine // since then, it was replaced or deleted there, and nobody has asked to get it back
 	dead     map[text]bool     // it was missing in a quiet phase, and must not come back
 	brought  map[string]bool   // the paths that joining devices had since the last quiet phase
@@ -296,5 +297,5 @@ type expectations struct {
 
 func newExpectations() expectations {
 	return expectations{saved: map[[sha256.Size]byte]text{}, alive: map[text]bool{}, precious: map[text]bool{}, moved: map[text]bool{},
-		deleted: map[text]*machine{}, dead: map[text]bool{}, brought: map[string]bool{}, rights: map[original]*rights{}}
+		chmodded: map[text]bool{}, deleted: map[text]*machine{}, dead: map[text]bool{}, brought: map[string]bool{}, rights: map[original]*rights{}}
 }

@@ -85,6 +85,7 @@ func (w *syncWorld) changeMode(m *machine, local string) {
 	noError(m.t, os.Chmod(m.path(local), mode))
 	delete(m.seen, it.inode)
 	w.count["chmods"]++
+	w.chmodded[it.text] = true
 	w.record(m, "chmods %d in %s from %o to %o", it.text, local, it.mode.Perm(), mode)
 	if o := findOriginal(local, it); o != (original{}) {
 		w.noteMode(m, o, local)
