@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -105,13 +106,29 @@ func (d *device) write(files tree) {
 func (d *device) remove(paths ...string) {
 	d.t.Helper()
 	for _, local := range paths {
-		must(d.t, osfile.RemoveAll(d.path(local)))
+		mustWhenFree(d.t, func() error { return os.RemoveAll(d.path(local)) })
 	}
 }
 
 func (d *device) rename(from, to string) {
 	d.t.Helper()
-	must(d.t, osfile.Rename(d.path(from), d.path(to)))
+	mustWhenFree(d.t, func() error { return osfile.Rename(d.path(from), d.path(to)) })
+}
+
+// mustWhenFree runs a rename or a removal. Windows refuses these while a device works in the directory, so there it tries
+// again, as a user would.
+func mustWhenFree(t *testing.T, change func() error) {
+	t.Helper()
+	if runtime.GOOS != "windows" {
+		must(t, change())
+		return
+	}
+	await(t, func() string {
+		if err := change(); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
 }
 
 // readFile is like os.ReadFile, but does not keep a device on Windows from renaming or removing the file.
@@ -158,10 +175,11 @@ func (d *device) listOld() string {
 
 func (d *device) status() share.Synced { return d.Lib.Syncing()[0] }
 
-// await waits until check returns no complaint.
+// await waits until check returns no complaint. It pauses longer after a slow check, to leave the processor to the devices.
 func await(t *testing.T, check func() string) {
 	t.Helper()
-	for until := time.Now().Add(2 * time.Minute * patience.Factor); ; time.Sleep(20 * time.Millisecond) {
+	for until := time.Now().Add(2 * time.Minute * patience.Factor); ; {
+		start := time.Now()
 		complaint := check()
 		if complaint == "" {
 			return
@@ -169,6 +187,7 @@ func await(t *testing.T, check func() string) {
 		if time.Now().After(until) {
 			t.Fatal(complaint)
 		}
+		time.Sleep(20*time.Millisecond + min(4*time.Since(start), time.Second))
 	}
 }
 
@@ -192,7 +211,7 @@ func (d *device) awaitState(want share.FollowState) share.Synced {
 func (d *device) awaitText(local, want string) {
 	d.t.Helper()
 	await(d.t, func() string {
-		if got, err := os.ReadFile(d.path(local)); err != nil || string(got) != want {
+		if got, err := readFile(d.path(local)); err != nil || string(got) != want {
 			return fmt.Sprintf("%s of %s has %.40q (%v), want %.40q: %+v", local, d.name, got, err, want, d.status())
 		}
 		return ""
@@ -230,6 +249,9 @@ func describeUnrest(all []*device) string {
 func awaitFiles(t *testing.T, want tree, all ...*device) {
 	t.Helper()
 	await(t, func() string {
+		if unrest := describeUnrest(all); unrest != "" { // takes much less time than reading the files
+			return unrest
+		}
 		for _, d := range all {
 			if got := hideMarks(readTree(d.dir)); !maps.Equal(got, want) {
 				return fmt.Sprintf("%s has other files (-want +got):\n%s%+v", d.name, cmp.Diff(want, got), d.status())

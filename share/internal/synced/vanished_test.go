@@ -43,7 +43,8 @@ func TestNothingSpreadsWhenMostFilesVanish(t *testing.T) {
 	if entries, _ := os.ReadDir(ann.dir); len(entries) != 1 {
 		t.Errorf("the other disk has %v, want nothing new", entries)
 	}
-	must(t, errors.Join(os.RemoveAll(ann.dir), os.Rename(ann.dir+".away", ann.dir)))
+	ann.remove(".")
+	must(t, os.Rename(ann.dir+".away", ann.dir))
 	awaitFiles(t, files, ann, bob)
 
 	// The question stays while the user copies files back.

@@ -43,7 +43,7 @@ func TestMovedFolderContinues(t *testing.T) {
 		}
 		old := bob.dir
 		bob.dir = filepath.Join(filepath.Dir(old), way)
-		must(t, os.Rename(old, bob.dir))
+		mustWhenFree(t, func() error { return os.Rename(old, bob.dir) })
 		switch way {
 		case "stopped":
 			must(t, os.Mkdir(old, 0o777))
