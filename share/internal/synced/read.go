@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -60,8 +61,11 @@ func isRecent(file disk.Identity) bool {
 // fsyncFiles waits until files that were just written are on the disk. Otherwise a power failure could leave them damaged,
 // which would look like a later edit, and would replace the complete copies on the other devices. It ignores errors: a file that
 // this disk can't store is better off on the other devices.
+//
+// Windows flushes a file only for a program that has it open for writing. Most other programs could not open or start the file
+// meanwhile, so fsyncFiles does nothing there.
 func fsyncFiles(root *os.Root, locals []string) {
-	if len(locals) == 0 {
+	if len(locals) == 0 || runtime.GOOS == "windows" {
 		return
 	}
 	flush, err := disk.OpenTreeSync(root, int64(len(locals)))
