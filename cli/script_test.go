@@ -140,7 +140,7 @@ type process struct {
 }
 
 // scriptEnv lists the environment variables that are passed to background processes.
-var scriptEnv = []string{"HOME", "PATH", "TMPDIR", "XDG_RUNTIME_DIR", "P2PSHARE_HOME", "P2PSHARE_LISTEN",
+var scriptEnv = []string{"HOME", "USERPROFILE", "PATH", "TMPDIR", "XDG_RUNTIME_DIR", "P2PSHARE_HOME", "P2PSHARE_LISTEN",
 	"P2PSHARE_BOOTSTRAP", "P2PSHARE_PEER", "P2PSHARE_NO_LAN", "P2PSHARE_LAN_PORT", "P2PSHARE_NO_DHT"}
 
 func startProcess(ts *testscript.TestScript, args []string) *process {
