@@ -44,8 +44,12 @@ func TestChangesPassALongDownload(t *testing.T) {
 func TestMoreFilesThanAScanReadsArrive(t *testing.T) {
 	t.Parallel()
 	files := tree{"large": newNoise(9 << 20)}
-	for i := range 2100 {
-		files[fmt.Sprintf("%d/%d", i%10, i)] = fmt.Sprint(i % 2000)
+	count, padding := 2100, ""
+	if testing.Short() { // exceed the limit for bytes instead, because so many files take minutes under Wine
+		count, padding = 140, newNoise(250<<10)
+	}
+	for i := range count {
+		files[fmt.Sprintf("%d/%d", i%10, i)] = fmt.Sprint(i%(count*20/21), padding)
 	}
 	startPair(t, files)
 }
