@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -199,6 +200,9 @@ func TestAddReadsWhatWasEditedWithinATick(t *testing.T) {
 		t.Error("a file that changed a minute before is not known")
 	}
 	for i := range 200 { // on a busy machine, the tick may be over before Add begins
+		if i == 10 && runtime.GOOS == "windows" {
+			t.Skip("opening files takes so long here that Add does not begin within a tick")
+		}
 		text := fmt.Sprint("version ", i)
 		sharetest.WriteFile(t, filepath.Dir(path), "note", text)
 		addTo(t, l, path, AddOptions{})
