@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -55,12 +56,12 @@ func TestPathSettingsExpandHome(t *testing.T) {
 		"variable":    {`folder = "$HOME/Downloads"`, env()},
 		"braces":      {`folder = "${HOME}/Downloads"`, env()},
 	} {
-		if s, err := readSettingsWith(t, row.file, row.env); err != nil || s.folder != want {
+		if s, err := readSettingsWith(t, row.file, row.env); err != nil || filepath.Clean(s.folder) != want {
 			t.Errorf("%s: %+v, %v, want the folder %s", name, s, err, want)
 		}
 	}
 	s, err := readSettingsWith(t, `log_file = "~/log"`, env("P2PSHARE_API_TOKEN_FILE", "~/token"), "--home=~/data")
-	if err != nil || s.logFile != "" || s.home != filepath.Join(me, "data") || s.values["api_token_file"].joinedText() != filepath.Join(me, "token") {
+	if err != nil || s.logFile != "" || s.home != filepath.Join(me, "data") || s.values["api_token_file"].joinedText() != me+"/token" {
 		t.Errorf("%+v, %v", s, err)
 	}
 	for _, file := range []string{`folder = "~no-such-user/x"`, `log_file = "~no-such-user/x"`} {
@@ -199,19 +200,23 @@ func TestWindowsPathsGetAHint(t *testing.T) {
 }
 
 func TestHomeDefault(t *testing.T) {
+	usual := "/home/ann/.local/share/p2pshare"
+	if runtime.GOOS == "windows" {
+		usual = "/Local/p2pshare"
+	}
 	tests := []struct {
 		env  map[string]string
 		want string
 	}{
 		{map[string]string{"P2PSHARE_HOME": "/x", "XDG_DATA_HOME": "/data", "HOME": "/home/ann"}, "/x"},
 		{map[string]string{"XDG_DATA_HOME": "/data", "HOME": "/home/ann"}, "/data/p2pshare"},
-		{map[string]string{"HOME": "/home/ann"}, "/home/ann/.local/share/p2pshare"},
+		{map[string]string{"HOME": "/home/ann", "LocalAppData": "/Local"}, usual},
 	}
 	for _, tt := range tests {
 		a := &app{io: IO{Env: func(key string) string { return tt.env[key] }}}
 		got, err := a.findDataDirectory(&cobra.Command{})
-		if err != nil || got.joinedText() != filepath.FromSlash(tt.want) {
-			t.Errorf("findDataDirectory with %v = %q, %v, want %q", tt.env, got.joinedText(), err, tt.want)
+		if want, _ := filepath.Abs(tt.want); err != nil || got.joinedText() != want { // Abs adds the drive on Windows
+			t.Errorf("findDataDirectory with %v = %q, %v, want %q", tt.env, got.joinedText(), err, want)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func documents(t *testing.T) map[string]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		texts[path] = string(text)
+		texts[filepath.ToSlash(path)] = string(text)
 	}
 	return texts
 }
@@ -58,7 +58,7 @@ func TestManualLinksAreValid(t *testing.T) {
 			file, anchor, _ := strings.Cut(l[1], "#")
 			to := path
 			if file != "" {
-				to = strings.TrimPrefix(filepath.Join(filepath.Dir(path), file), "../cli/") // as documents names it
+				to = strings.TrimPrefix(filepath.ToSlash(filepath.Join(filepath.Dir(path), file)), "../cli/") // as documents names it
 			}
 			if _, err := os.Stat(to); err != nil {
 				t.Errorf("%s: %s leads nowhere: %v", path, l[1], err)

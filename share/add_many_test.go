@@ -106,6 +106,9 @@ func writesOf(t *testing.T, l *Library) int {
 // allocations, which does not depend on the load of the machine. It must not run in parallel with other tests,
 // because their allocations are counted as well.
 func TestAddManyAgainAllocatesLessThanTheFirstTime(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows must open each file for its identity, which allocates")
+	}
 	l, dir := openLibrary(t, Config{}), t.TempDir()
 	var paths []string
 	for i := range 300 {

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +35,9 @@ func TestGetLeavesOtherSpellingsAlone(t *testing.T) {
 // TestSavedUnderTheRulesOfEachSystem saves names that other peers chose, under the rules of each system. The
 // disk of the test allows all of them.
 func TestSavedUnderTheRulesOfEachSystem(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the sharer needs names that Windows does not allow")
+	}
 	t.Parallel()
 	sharer, _ := startPeer(t, node.Config{NoDHT: true})
 	for _, name := range []string{"album/CON", "album/a~1.txt", "album/dot.", "album/aux.d/x: y", "album/README", "album/readme"} {

@@ -36,6 +36,7 @@ func TestAFollowerOfAnEditedFileGoesOn(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			defer file.Close()
 			have := bitfield.New(12)
 			for i := range have.Len() {
 				have.Set(i)

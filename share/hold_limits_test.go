@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -205,7 +206,8 @@ func TestHoldResumes(t *testing.T) {
 		fetched = max(fetched, sum)
 	}
 	holder.hold(t, g.Content, o)
-	if fetched+u.Used > int64(len(data))+content.GroupSize {
+	// Windows reports no holes, so an unfinished replica counts with its full size there.
+	if runtime.GOOS != "windows" && fetched+u.Used > int64(len(data))+content.GroupSize {
 		t.Errorf("%d bytes were there, and %d of %d fetched", u.Used, fetched, len(data))
 	}
 	holder.mustBeInOrder(t)

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +39,9 @@ func awaitFolder(t *testing.T, p *testPeer, want ...string) {
 
 // TestSyncMapsNamesBack lets one device follow the rules of Windows. It covers syncthing#6243, #2907 and #7426.
 func TestSyncMapsNamesBack(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("one device needs names that Windows does not allow")
+	}
 	t.Parallel()
 	check := func(err error) {
 		t.Helper()

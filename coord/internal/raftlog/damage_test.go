@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -347,8 +348,8 @@ func TestMissingFilesAreDamage(t *testing.T) {
 }
 
 func TestOpenErrorsThatAreNoDamage(t *testing.T) {
-	if os.Getuid() == 0 {
-		t.Skip("root may read everything")
+	if os.Getuid() == 0 || runtime.GOOS == "windows" {
+		t.Skip("modes keep neither root nor a user of Windows from reading")
 	}
 	dir := t.TempDir()
 	l, _ := mustOpen(t, dir, small)

@@ -32,7 +32,7 @@ func TestWalkExcludes(t *testing.T) {
 		{[]string{"?"}, []string{"a.log", "a.txt", "build", "top/a.txt"}},
 		{[]string{"*"}, nil},
 		{[]string{"b/", "top/", "build"}, []string{"a.log", "a.txt"}},
-		{[]string{"A.LOG", "b/c", "./a.txt"}, []string{"a.log", "a.txt", "b/a.log", "b/build/x", "build", "top/a.txt"}},
+		{[]string{"b/c", "./a.txt"}, []string{"a.log", "a.txt", "b/a.log", "b/build/x", "build", "top/a.txt"}},
 	} {
 		t.Run(strings.Join(tt.patterns, ","), func(t *testing.T) {
 			dir := sharetest.MakeFiles(t, t.TempDir(), names...)

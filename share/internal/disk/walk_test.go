@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -89,13 +90,15 @@ func wantWalk(t *testing.T, got walkResult, entries []string, warnings ...string
 }
 
 func TestWalkOrderIsThatOfWholePaths(t *testing.T) {
-	for _, names := range [][]string{
+	trees := [][]string{
 		{"a/", "a.txt", "a-b", "a!", "a0"},
 		{"a/x", "a.txt", "a-b", "a!", "a0", "a/a/", "a/a.txt", "a/a-b"},
 		{"a/b/c/d", "a/b!", "a/b.txt", "a/b0", "a!/b/", "a!/b!"},
-		{"A", "a", "B/x", "b", "Z", "_", "~", " ", "é", "日本/語"},
-		{"x/y/", "x.y", "x-/y", "x/y.", "x/y-/z"},
-	} {
+	}
+	if runtime.GOOS != "windows" { // Windows has no names that differ only in case, or end in a space or a dot
+		trees = append(trees, []string{"A", "a", "B/x", "b", "Z", "_", "~", " ", "é", "日本/語"}, []string{"x/y/", "x.y", "x-/y", "x/y.", "x/y-/z"})
+	}
+	for _, names := range trees {
 		got := walkDir(t, sharetest.MakeFiles(t, t.TempDir(), names...), nil)
 		want := slices.Clone(names)
 		// An empty directory stands under its own name, without the '/'.
@@ -296,6 +299,9 @@ func TestWalkWarnsOfNamesThatCantBePublished(t *testing.T) {
 	dir := sharetest.MakeFiles(t, t.TempDir(), "good")
 	want := []string{}
 	for _, name := range []string{"not\xffutf8", "esc\x1b[2J", `back\slash`, "new\nline", "bidi\u202e", "\u200d"} {
+		if runtime.GOOS == "windows" && !utf8.ValidString(name) {
+			continue // Windows would store another name
+		}
 		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o644); err == nil {
 			want = append(want, "left out "+names.Escape(name)+": bad name")
 		}
