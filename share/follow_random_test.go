@@ -106,7 +106,8 @@ func (r *randomEdits) step(t *testing.T) (destroyed []string) {
 
 // TestFollowLosesNothing makes random changes on both sides, and interrupts updates at random moments. Each
 // content that was ever in the followed directory must still exist there, unless the follower's user has
-// destroyed it. Files that the follower's user has not touched must be as the publisher has them.
+// destroyed it, or it was one of too many old versions of a file. Files that the follower's user has not touched must
+// be as the publisher has them.
 func TestFollowLosesNothing(t *testing.T) {
 	t.Parallel()
 	steps := testset.Count(60, 400, 10_000)
@@ -121,6 +122,9 @@ func TestFollowLosesNothing(t *testing.T) {
 	}
 }
 
+// oldVersionsMax is the number of old versions that package placing keeps of one file and day.
+const oldVersionsMax = 5
+
 func loseNothing(t *testing.T, seed uint64, steps int) {
 	f := startFollowing(t)
 	random := rand.New(rand.NewPCG(seed, 1))
@@ -129,6 +133,7 @@ func loseNothing(t *testing.T, seed uint64, steps int) {
 	f.write(f.from, tree{"a": "first a;", "b": "first b;"})
 	f.update(t.Context())
 	must := map[string]int{}
+	crowded := "" // the old versions of the files that have so many that the next update may delete one
 	for step := 0; step < steps; {
 		for range 1 + random.IntN(8) {
 			step++
@@ -162,13 +167,20 @@ func loseNothing(t *testing.T, seed uint64, steps int) {
 			all += text
 		}
 		for text, state := range must {
-			if state > 0 && !strings.Contains(all, text) {
+			if state <= 0 || strings.Contains(all, text) {
+				continue
+			}
+			if !strings.Contains(crowded, text) {
 				t.Fatalf("seed %d, step %d: %q is lost", seed, step, text)
 			}
+			delete(must, text)
 		}
+		crowded = ""
 		for path, text := range mine {
 			if old := strings.HasPrefix(path, "old/"); !old && must[text] == 0 {
 				must[text] = 1
+			} else if old && strings.Count(text, ";") >= oldVersionsMax {
+				crowded += text
 			}
 		}
 		for path, text := range theirs {
