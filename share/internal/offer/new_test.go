@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
+	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
@@ -32,7 +34,27 @@ func sendHeld(t *testing.T, p *librarytest.Peer, paths ...string) (early report.
 	case r := <-done:
 		t.Fatalf("Send = %+v, %v before it has opened the offer", r.offer, r.err)
 	}
+	if early.Size == 0 { // a busy machine measures the files only after it has opened the offer
+		early = awaitSizes(t, p)
+	}
 	return early, func() { close(released) }, done
+}
+
+// awaitSizes returns the only offer of p when it has a size.
+func awaitSizes(t *testing.T, p *librarytest.Peer) report.Offer {
+	t.Helper()
+	giveUp := time.After(time.Minute * patience.Factor)
+	for {
+		changed := p.Lib.OffersChanged()
+		if o := p.Lib.Offers()[0]; o.Size > 0 {
+			return o
+		}
+		select {
+		case <-changed:
+		case <-giveUp:
+			t.Fatalf("the offer gets no size: %+v", p.Lib.Offers())
+		}
+	}
 }
 
 type sendResult struct {
