@@ -43,7 +43,7 @@ func TestNothingSpreadsWhenMostFilesVanish(t *testing.T) {
 	if entries, _ := os.ReadDir(ann.dir); len(entries) != 1 {
 		t.Errorf("the other disk has %v, want nothing new", entries)
 	}
-	ann.remove(".")
+	mustWhenFree(t, func() error { return os.Rename(ann.dir, ann.dir+".other") }) // Wine would not remove it while it is watched
 	must(t, os.Rename(ann.dir+".away", ann.dir))
 	awaitFiles(t, files, ann, bob)
 
