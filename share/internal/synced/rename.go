@@ -188,6 +188,9 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 	if !u.isDirIntact(m.from) || u.mustWait(m.to) || !u.state.here[m.to].ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
 		return false
 	}
+	if slices.ContainsFunc(entries, func(p names.Path) bool { return u.getsOtherRules(m, p) }) {
+		return false
+	}
 	own := u.nameKey(index.Parent(m.from), u.state.findLocalName(m.from))
 	delete(u.taken, own) // the new name may differ only in case
 	defer func() {
@@ -235,6 +238,13 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 			u.setLocalFile(next, was)
 		}
 	}
+}
+
+// getsOtherRules reports whether p is an ignore file that would be replaced after a rename. The new directory may only be a similar
+// one, whose ignore file never had these rules.
+func (u *update) getsOtherRules(m move, p names.Path) bool {
+	to, _ := m.findNewPath(p)
+	return isIgnoreFile(p) && index.IsFile(u.state.here[p].ID) && u.state.Get(to).ID != u.state.here[p].ID
 }
 
 // staysExcluded reports whether all that is excluded below the directory from would be excluded below to as well. A rule may name

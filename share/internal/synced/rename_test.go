@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -113,4 +114,20 @@ func TestRulesStayIfTheirRenamedDirectoryDoes(t *testing.T) {
 	files := with(filler, tree{"app/.p2pignore": ".env\n", "app/a": "edited a", "app/b": "edited b", "shop/.p2pignore": ".env\n", "shop/a": "a", "shop/b": "b"})
 	awaitFiles(t, with(files, tree{"app/.env": "secret"}), bob)
 	awaitFiles(t, files, ann)
+}
+
+func TestSimilarDirectoryWithOtherRulesGetsNoIgnoredFile(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"app/.p2pignore": "*.key\n", "app/a.c": "a", "app/b.c": "b"}))
+	bob.stop()
+	bob.write(tree{"app/bob.key": "secret"})
+	ann.remove("app")
+	other := tree{"fork/.p2pignore": "*.o\n", "fork/a.c": "a", "fork/b.c": "b", "fork/c.c": "c", "fork/d.c": "d"}
+	ann.write(other)
+	ann.awaitStatus("the changes", func(s share.Synced) bool { return s.Files == int64(len(filler)+len(other)) && s.State == share.FollowCurrent })
+	bob.start()
+	awaitFiles(t, with(filler, other), ann, bob)
+	if old := bob.listOld(); !strings.Contains(old, "yours/app/bob.key=secret") {
+		t.Errorf("bob's old versions are %s, want his key among them", old)
+	}
 }
