@@ -25,7 +25,7 @@ func oldVersionTimestamp(f *catalog.OldVersions, now time.Time) time.Time {
 // hour that this program runs, so that a wrong clock does not delete everything. It then calls LeaveRoom.
 func ExpireOld(f *catalog.OldVersions, root *os.Root, now time.Time, ran, keep time.Duration) (err error) {
 	if f.Clock.IsZero() {
-		f.Clock = now
+		f.Clock = now.Round(0) // with a monotonic reading, comparisons would not see that the clock is set back
 	}
 	if ahead := now.Sub(f.Clock); ahead > 0 {
 		f.Clock = f.Clock.Add(min(ahead, 24*ran))
