@@ -90,7 +90,7 @@ func (s *scan) dropNewlyExcluded() {
 
 // guardIgnoreFiles is called before the index changes, and its result afterwards. That enters the ignore files on this disk again
 // that another device has deleted or replaced together with their directory, if the directory stays. The person there has meant
-// the directory, and not the rules. It does the same if a conflict copy with other rules is lost. The caller holds mu during both calls.
+// the directory, and not the rules. It does the same if a version with other rules is lost. The caller holds mu during both calls.
 func (f *folder) guardIgnoreFiles() (restore func()) {
 	type stamps struct{ file, dir index.Stamp }
 	s, before := f.state, map[names.Path]stamps{}
@@ -109,7 +109,7 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
 			forgotten := v == index.Version{} && index.Parent(p) != "." // so it may have gone with its directory
 			lostRules := slices.ContainsFunc(s.ignoreFiles[index.Parent(p)], func(other names.Path) bool {
-				return other != p && s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
+				return s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
 			})
 			if madeAgain || lostRules || v.ID.IsZero() && (v.WithDir || forgotten || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
 				doomed = append(doomed, p)

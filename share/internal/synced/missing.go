@@ -87,6 +87,7 @@ func (f *folder) reclaimGivenUp(news index.News) {
 			at = displaced()[id]
 		}
 		if !index.IsFile(id) || f.state.here[at].ID != id {
+			f.keepPredecessor(p)
 			continue
 		}
 		own := f.newVersionFromLocalFile(at)
@@ -95,6 +96,17 @@ func (f *folder) reclaimGivenUp(news index.News) {
 		}
 		f.state.Edit(p, own)
 		f.state.RestoreParents()
+	}
+}
+
+// keepPredecessor enters the file at p again if a device that had none there has given up the version which was to replace it. Nobody
+// has deleted the file. The caller holds mu.
+func (f *folder) keepPredecessor(p names.Path) {
+	v, dir := f.state.Get(p), index.Parent(p)
+	if v.GivenUp && v.ID.IsZero() && index.IsFile(f.state.here[p].ID) && (dir == "." || f.state.Get(dir).ID == index.Dir) {
+		own := f.newVersionFromLocalFile(p)
+		own.Was, own.GivenUp, own.Time = v.Was, true, v.Time
+		f.state.Enter(p, own)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -126,4 +127,27 @@ func TestJoinBringsBackAConflictCopyThatWasGivenUp(t *testing.T) {
 	ann.start()
 	ann.join(bob, share.SyncOptions{})
 	awaitFiles(t, with(filler, tree{"plan": "final", "plan (ann *)": draft}), ann, bob)
+}
+
+// The phone has no version of the file, so it gives up the new one by a deletion.
+func TestFileStaysIfItsNextVersionIsLost(t *testing.T) {
+	t.Parallel()
+	files := with(filler, tree{"plan": "first"})
+	ann, bob := startPair(t, files)
+	bob.stop()
+	ann.Lib.SetLimits(16<<10, 0)
+	ann.write(tree{"plan": strings.Repeat("second", 100<<10)})
+	ann.awaitStatus("the edit", func(s share.Synced) bool { return s.Size > 100<<10 })
+	phone := newDevice(t, "phone", nil)
+	phone.join(ann, share.SyncOptions{Detached: true})
+	phone.awaitStatus("all other files", func(s share.Synced) bool { return s.Files == 5 && s.Missing == 1 })
+	ann.stop()
+	for _, device := range []string{"ann", "bob"} {
+		_, err := phone.Lib.RemoveFromSync(t.Context(), phone.dir, device)
+		must(t, err)
+	}
+	phone.awaitStatus("the loss", func(s share.Synced) bool { return slices.Contains(s.LostPaths, "plan") })
+	bob.start()
+	bob.join(phone, share.SyncOptions{})
+	awaitFiles(t, files, bob, phone)
 }

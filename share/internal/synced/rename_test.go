@@ -124,7 +124,9 @@ func TestSimilarDirectoryWithOtherRulesGetsNoIgnoredFile(t *testing.T) {
 	ann.remove("app")
 	other := tree{"fork/.p2pignore": "*.o\n", "fork/a.c": "a", "fork/b.c": "b", "fork/c.c": "c", "fork/d.c": "d"}
 	ann.write(other)
-	ann.awaitStatus("the changes", func(s share.Synced) bool { return s.Files == int64(len(filler)+len(other)) && s.State == share.FollowCurrent })
+	ann.awaitStatus("the changes", func(s share.Synced) bool {
+		return s.Files == int64(len(filler)+len(other)) && s.State == share.FollowCurrent
+	})
 	bob.start()
 	awaitFiles(t, with(filler, other), ann, bob)
 	if old := bob.listOld(); !strings.Contains(old, "yours/app/bob.key=secret") {
