@@ -199,6 +199,7 @@ func (w *syncWorld) checkQuietPhase() {
 	}
 	clear(w.brought)
 	clear(w.chmodded)
+	clear(w.restored)
 	w.agreed, w.precious, w.moved, w.deleted = present, map[text]bool{}, map[text]bool{}, map[text]*machine{}
 }
 
@@ -218,6 +219,7 @@ func (w *syncWorld) checkTexts() (present map[text]int) {
 			w.complain(readText(w.machines[0].path(local)), "is damaged in "+local)
 		case stripCopyMarks(local) != local && w.brought[stripCopyMarks(local)]: // the first answer to a joining device was outdated
 		case w.chmodded[n]:
+		case (w.dead[n] || w.deleted[n] != nil) && w.restored[n] && w.wasGivenUp(local): // an old version is better than none
 		case w.dead[n]:
 			w.complain(n, "was gone in an earlier quiet phase, and has come back in "+local)
 		case w.deleted[n] != nil && w.agreed[n] == 1 && !w.moved[n]:
@@ -231,6 +233,15 @@ func (w *syncWorld) checkTexts() (present map[text]int) {
 		w.alive[n] = present[n] > 0
 	}
 	return present
+}
+
+// wasGivenUp reports whether a daemon has logged that no device has the newest version of a path.
+func (w *syncWorld) wasGivenUp(local string) bool {
+	line := regexp.MustCompile(`no device has this version.* path="?` + regexp.QuoteMeta(local) + `"? id=`)
+	return slices.ContainsFunc(w.machines, func(m *machine) bool {
+		log, err := os.ReadFile(m.log)
+		return err == nil && line.Match(log)
+	})
 }
 
 // checkOldVersions checks that a machine still has what only others have replaced or deleted. Old versions are thinned out, but the first

@@ -237,6 +237,9 @@ func (w *syncWorld) restoreBackup(m *machine) {
 		defer m.haltDaemon()()
 		w.forgetDevice(m)
 		copyTree(w.t, filepath.Join(m.backups[backup], "folder"), m.folder)
+		for _, n := range listTexts(m.folder) {
+			w.restored[n] = true
+		}
 	}
 	w.noteFault(m, "restored "+which, backup)
 }

@@ -82,6 +82,7 @@ type syncWorld struct {
 type machine struct {
 	*syncDevice
 	disk, homeDisk string
+	log            string
 	clockError     time.Duration
 	held           map[text]bool   // was in its folder, and its person has not destroyed it
 	secrets        map[string]bool // names of the ignored files that its person has saved, and has not destroyed
@@ -113,7 +114,8 @@ func newSyncWorld(t *testing.T, seed uint64, earlier string) *syncWorld {
 			held: map[text]bool{}, secrets: map[string]bool{}}
 		m.syncDevice = newSyncDevice(t, name, newPeer(t, fixedLoopback(t)...))
 		m.folder, m.home, m.ignored = filepath.Join(m.disk, "notes"), filepath.Join(m.homeDisk, "home"), secretPrefix
-		m.env = append(m.env, "P2PSHARE_LOG_FILE="+filepath.Join(artifacts, name+".log"))
+		m.log = filepath.Join(artifacts, name+".log")
+		m.env = append(m.env, "P2PSHARE_LOG_FILE="+m.log)
 		w.machines, w.devices = append(w.machines, m), append(w.devices, m.syncDevice)
 	}
 	w.machines[2].binary = earlier
@@ -289,6 +291,7 @@ type expectations struct {
 	agreed   map[text]int      // how often the folder had it in the last quiet phase
 	moved    map[text]bool     // since then, a person has moved or copied it
 	chmodded map[text]bool     // since then, a person has changed its mode, which outlasts a forgotten deletion
+	restored map[text]bool     // since then, a backup has brought it to one device
 	deleted  map[text]*machine // since then, it was replaced or deleted there, and nobody has asked to get it back
 	dead     map[text]bool     // it was missing in a quiet phase, and must not come back
 	brought  map[string]bool   // the paths that joining devices had since the last quiet phase
@@ -297,5 +300,5 @@ type expectations struct {
 
 func newExpectations() expectations {
 	return expectations{saved: map[[sha256.Size]byte]text{}, alive: map[text]bool{}, precious: map[text]bool{}, moved: map[text]bool{},
-		chmodded: map[text]bool{}, deleted: map[text]*machine{}, dead: map[text]bool{}, brought: map[string]bool{}, rights: map[original]*rights{}}
+		chmodded: map[text]bool{}, restored: map[text]bool{}, deleted: map[text]*machine{}, dead: map[text]bool{}, brought: map[string]bool{}, rights: map[original]*rights{}}
 }
