@@ -1,7 +1,9 @@
 package synced_test
 
 import (
+	"errors"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -132,4 +134,16 @@ func TestSimilarDirectoryWithOtherRulesGetsNoIgnoredFile(t *testing.T) {
 	if old := bob.listOld(); !strings.Contains(old, "yours/app/bob.key=secret") {
 		t.Errorf("bob's old versions are %s, want his key among them", old)
 	}
+}
+
+func TestKeptFilesAreListedAgainWhenTheirDiskIsBack(t *testing.T) {
+	t.Parallel()
+	ann := newDevice(t, "ann", with(filler, tree{".p2pshare-old/yours/key": "secret"}))
+	ann.invite()
+	ann.stop()
+	must(t, errors.Join(os.Rename(ann.dir, ann.dir+".away"), os.Mkdir(ann.dir, 0o777)))
+	ann.start()
+	ann.awaitStatus("the question", func(s share.Synced) bool { return s.State == share.FollowAsking && s.Kept == 0 })
+	must(t, os.Rename(filepath.Join(ann.dir+".away", ".p2pshare-old"), ann.path(".p2pshare-old")))
+	ann.awaitStatus("the kept file", func(s share.Synced) bool { return s.Kept == 1 })
 }
