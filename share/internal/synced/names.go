@@ -47,6 +47,7 @@ func (u *update) reserveName(p names.Path) (reserved bool) {
 	for number := 1; ; number++ {
 		name := disk.Numbered(allowed, number)
 		other, taken := u.taken[u.nameKey(dir, name)]
+		taken = taken && other != p // an attempt to rename a directory may have reserved it
 		if taken && u.state.Get(other).ID.IsZero() {
 			return false
 		}
