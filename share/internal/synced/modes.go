@@ -127,7 +127,7 @@ func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
 		return entered
 	}
 	if now.ID != was.ID && now.ID != wanted.ID { // this file is the original of a new content
-		entered = s.limitToDisk(entered, e.info)
+		entered, agreed = s.limitToDisk(entered, e.info), s.limitToDisk(agreed, e.info)
 	}
 	if was.ID.IsZero() && s.system.HasModes() {
 		if agreed = agreed&^0o200 | now.DiskMode&0o200; !equal {
