@@ -111,7 +111,9 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 			lostRules := slices.ContainsFunc(s.ignoreFiles[index.Parent(p)], func(other names.Path) bool {
 				return s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
 			})
-			if madeAgain || lostRules || v.ID.IsZero() && (v.WithDir || forgotten || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
+			// The index may have been set back by another backup, and then never had the rules of this one.
+			unrelated := (f.restored || f.record.RestoredAt != 0) && v.Stamp != was.file && v.Was != here.ID && index.IsFile(v.ID)
+			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || forgotten || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
 				doomed = append(doomed, p)
 			}
 		}

@@ -222,3 +222,28 @@ func TestFileThatWasIgnoredAtTheJoinCanBeDownloadedLater(t *testing.T) {
 	cy.join(ann, share.SyncOptions{Detached: true})
 	cy.awaitText("a.log", "a line")
 }
+
+func TestRulesOfARestoredBackupStay(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{".p2pignore": "*.key\n"}))
+	ann.write(tree{"ann.key": "secret"})
+	ann.stop()
+	backup := t.TempDir()
+	must(t, os.CopyFS(backup, os.DirFS(ann.dir)))
+	ann.start()
+	ann.remove("ann.key")
+	for _, rules := range []string{"*.o\n", "*.o\n*.a\n"} {
+		bob.write(tree{".p2pignore": rules})
+		awaitFiles(t, with(filler, tree{".p2pignore": rules}), ann, bob)
+	}
+	ann.stop()
+	must(t, os.RemoveAll(ann.dir))
+	must(t, os.CopyFS(ann.dir, os.DirFS(backup)))
+	ann.backdate(".p2pignore", time.Hour)
+	ann.start()
+	if s := ann.awaitStatus("the news", func(s share.Synced) bool { return s.State == share.FollowAsking }); s.Copies != 1 {
+		t.Fatalf("ann has the conflict copies %q, want one with the rules of the backup", s.CopyPaths)
+	}
+	ann.answer(share.SyncRestore)
+	ann.awaitShared(with(filler, tree{".p2pignore": "*.o\n*.a\n", ".p2pignore (ann *)": "*.key\n"}), bob)
+}
