@@ -91,7 +91,8 @@ func (a *app) blockCommand() *cobra.Command {
 		Short: "Block a peer, or a file",
 		Long: `WHAT is a peer, by its ID or petname, or a content ID. A blocked peer is not asked,
 not trusted and not served. Blocked content is neither downloaded nor served.
-Transfers in progress end.`,
+Transfers in progress end. If you have chosen to accept all offers of the peer,
+block cancels that choice, and unblock does not restore it.`,
 		Example: "  p2pshare block 12D3KooW…\n  p2pshare block b3:9f3c21ab…",
 		Args:    expectArgs("one WHAT", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

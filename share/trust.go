@@ -71,7 +71,8 @@ func (l *Library) Forget(n names.Name) error {
 
 // Block blocks either a peer or a content permanently. The other argument must be empty. This peer does not
 // send requests to a blocked peer, answer it, or accept its manifests. It neither downloads nor serves a
-// blocked content. Running transfers end.
+// blocked content. Running transfers end. Block also cancels the choice to accept all offers of the peer
+// (see AcceptOffer), and Unblock does not restore it.
 func (l *Library) Block(p peer.ID, id content.ID) error {
 	if err := l.life.Err(); err != nil {
 		return err
@@ -82,7 +83,10 @@ func (l *Library) Block(p peer.ID, id content.ID) error {
 	if p == l.node.ID() {
 		return fmt.Errorf("this is the ID of this peer: %w", report.ErrRefused)
 	}
-	return l.book.Block(p, id)
+	if err := l.book.Block(p, id); err != nil {
+		return err
+	}
+	return l.offers.StopAccepting(p)
 }
 
 // Unblock removes a block, or returns ErrNotInBook if there is none.

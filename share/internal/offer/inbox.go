@@ -149,6 +149,18 @@ func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 	return t.Offer, d.saveOffers()
 }
 
+// StopAccepting cancels the user's choice to accept all offers of p, if the user has made that choice.
+func (d *Desk) StopAccepting(p peer.ID) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	i := slices.Index(d.book.Always, p)
+	if i < 0 {
+		return nil
+	}
+	d.book.Always = slices.Delete(d.book.Always, i, i+1)
+	return d.saveOffers()
+}
+
 // Release sets an accepted offer back to waiting.
 func (d *Desk) Release(id string) error {
 	d.mu.Lock()

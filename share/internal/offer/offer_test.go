@@ -330,6 +330,27 @@ func TestAnOfferToADeviceWaitsInItsInbox(t *testing.T) {
 	}
 }
 
+func TestBlockCancelsTheChoiceToAcceptAllOffers(t *testing.T) {
+	t.Parallel()
+	net := librarytest.StartNetwork(t, 2)
+	ann, bob := net[1], net[2]
+	sendAndAwaitQuestion := func(name string) report.Offer {
+		t.Helper()
+		made, err := ann.Lib.Send(t.Context(), share.SendOptions{To: bob.ID(), Paths: []string{ann.Write(t, name, []byte(name))}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return librarytest.AwaitOffer(t, bob.Lib, bob.Lib.Inbox, made.ID, report.OfferWaiting)
+	}
+	if _, err := bob.Lib.AcceptOffer(sendAndAwaitQuestion("first.txt").ID, bob.Folder, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(bob.Lib.Block(ann.ID(), content.ID{}), bob.Lib.Unblock(ann.ID(), content.ID{})); err != nil {
+		t.Fatal(err)
+	}
+	sendAndAwaitQuestion("second.txt")
+}
+
 // Invalid offers are refused before any file is shared.
 func TestSendRefusesWhatMakesNoSense(t *testing.T) {
 	t.Parallel()
