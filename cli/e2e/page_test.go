@@ -173,7 +173,7 @@ func TestPageInChromium(t *testing.T) {
 	tree := filepath.Join(here.dir, "holiday")
 	writeRandom(t, filepath.Join(tree, "day 1", "beach.jpg"), 100*kib, "beach")
 	writeRandom(t, filepath.Join(tree, "notes.txt"), 1000, "notes")
-	b.await("only people with the link are chosen", `document.querySelector('[name=scope]').value === 'unlisted'`)
+	b.await("people with the link or the exact name are chosen", `document.querySelector('[name=scope]').value === 'unlisted'`)
 	b.dropFiles(dropped, tree)
 	b.await("what was dropped in the list", `[...document.querySelectorAll('#shares-list h3')].map(e => e.textContent).sort().join() === `+
 		quoteJS(strings.Join([]string{hostileName, "holiday"}, ",")))
