@@ -42,7 +42,7 @@ func (a *app) runReceiveOffers(cmd *cobra.Command, f receiveFlags) error {
 	}
 	s.receivesOffers = true
 	return a.connectAndRun(ctx, s, needServing, func(ctx context.Context, use *session) error {
-		a.printNote("waiting for what is sent to %s, until Ctrl-C", peerDisplayName(share.Trust{}, use.Hello().PeerID, s.alias))
+		a.printNote("waiting for what is sent to %s; ends after the first download", peerDisplayName(share.Trust{}, use.Hello().PeerID, s.alias))
 		return w.run(ctx, use)
 	})
 }

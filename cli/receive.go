@@ -41,7 +41,8 @@ func (a *app) receiveCommand() *cobra.Command {
 		Long: `With the code that p2pshare send printed it does the same as p2pshare get CODE.
 Without a code it waits for what others send to this device by its name, and asks
 whether to accept it. The answer a also accepts everything that this sender offers
-later.
+later, until you block the sender. The command ends after the first download,
+unless more offers are waiting.
 
 With --link it prints a code and a link for somebody who sends files to you, once.
 The link opens in any browser; with p2pshare, the code works in p2pshare send --to.
