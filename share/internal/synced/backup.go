@@ -72,7 +72,7 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 // differences may be older than the records, so it is scanned like the folder of a joining device.
 func (s *scan) isOtherCopy() bool {
 	was := s.state.here[folderEntry].Identity.Ino
-	if was == 0 || was == disk.IdentityOf(s.rootInfo).Ino || s.inFolder.mark != (journalMark{}) || s.getRecord().Asked {
+	if was == 0 || was == disk.IdentityOf(s.rootInfo).Ino || s.inFolder.mark != (journalMark{}) {
 		return false
 	}
 	present := int64(0)

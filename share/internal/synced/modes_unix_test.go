@@ -160,7 +160,21 @@ func TestOlderCopyWithoutAJournalUndoesNothing(t *testing.T) {
 	must(t, os.Rename(ann.dir, ann.dir+"-newer"))
 	must(t, os.Rename(older, ann.dir))
 	ann.start()
-	awaitFiles(t, with(now, tree{"1 (ann *)": "one"}), ann, bob)
+	now = with(now, tree{"1 (ann *)": "one"})
+	awaitFiles(t, now, ann, bob)
+
+	// The same while the device asks about its missing folder.
+	must(t, os.CopyFS(older, os.DirFS(ann.dir)))
+	must(t, os.RemoveAll(filepath.Join(older, ".p2pshare-old")))
+	must(t, os.Chtimes(filepath.Join(older, "2"), time.Time{}, time.Now().Add(-time.Second)))
+	bob.write(tree{"2": "edited"})
+	ann.awaitText("2", "edited")
+	ann.stop()
+	must(t, os.Rename(ann.dir, ann.dir+"-away"))
+	ann.start()
+	ann.awaitState(share.FollowAsking)
+	must(t, os.Rename(older, ann.dir))
+	awaitFiles(t, with(now, tree{"2": "edited", "2 (ann *)": "two"}), ann, bob)
 }
 
 func TestDirectoryThatANewFileBringsBackStaysClosed(t *testing.T) {

@@ -41,6 +41,8 @@ type scan struct {
 
 	skipped map[string]bool // folder.late before this scan
 	joining bool            // missing files are no deletions, and other files than those of the index are no edits
+
+	otherCopy bool // see isOtherCopy
 }
 
 // foundFile is a file or directory that is new, or may have changed.
@@ -171,7 +173,9 @@ func addToScope(scope map[string]bool, local string) {
 }
 
 // predatesJoin reports whether a new entry was here before this device joined.
-func (s *scan) predatesJoin(local string) bool { return s.joining || isAtOrBelowAny(local, s.skipped) }
+func (s *scan) predatesJoin(local string) bool {
+	return s.joining || s.otherCopy || isAtOrBelowAny(local, s.skipped)
+}
 
 // findChanges sets s.found and s.gone. It reads no file.
 func (s *scan) findChanges(whole bool) error {
@@ -182,7 +186,8 @@ func (s *scan) findChanges(whole bool) error {
 	s.tree.BeginScan(whole, files)
 	info, err := disk.StatIn(s.root, ".")
 	if s.rootInfo = info; err == nil {
-		s.joining = s.joining || whole && s.isOtherCopy()
+		s.otherCopy = whole && s.isOtherCopy()
+		s.joining = s.joining || s.otherCopy && !s.getRecord().Asked // an open question stays for the missing files
 		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
 	}
 	if err != nil {
