@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
@@ -319,7 +320,7 @@ func TestWatchFollowsAFile(t *testing.T) {
 	w.scanned(path)
 	sharetest.WriteFile(t, dir, "report", "two, in place")
 	w.becomes(path, AddOptions{})
-	if err := os.Rename(sharetest.WriteFile(t, dir, "report.new", "three, renamed over it"), path); err != nil {
+	if err := osfile.Rename(sharetest.WriteFile(t, dir, "report.new", "three, renamed over it"), path); err != nil {
 		t.Fatal(err)
 	}
 	w.becomes(path, AddOptions{})
