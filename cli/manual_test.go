@@ -106,7 +106,7 @@ func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 				}
 			}
 		}
-		for _, c := range called.FindAllStringSubmatch(text, -1) {
+		for _, c := range called.FindAllStringSubmatch(hideNameInProse(text), -1) {
 			words := strings.Fields(strings.Trim(c[1], "` "))
 			if words[0] == "help" {
 				if code := Run(t.Context(), words, IO{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard}); code != 0 {
@@ -200,4 +200,13 @@ func TestPagesAreInTheOrderOfTheREADME(t *testing.T) {
 	if topics := manual.Topics(); !slices.Equal(topics, listed) {
 		t.Errorf("help manual lists %q, the README %q: change topics in cli/manual/manual.go", topics, listed)
 	}
+}
+
+// hideNameInProse changes the lines outside blocks of code that begin with the program's name, because they are no commands.
+func hideNameInProse(text string) string {
+	parts := strings.Split(text, "```")
+	for i := 0; i < len(parts); i += 2 {
+		parts[i] = strings.ReplaceAll(parts[i], "\np2pshare ", "\nThe program ")
+	}
+	return strings.Join(parts, "```")
 }
