@@ -282,7 +282,7 @@ func (f *folder) openRootAndLoadState() (root *os.Root, err error) {
 func (f *folder) replaceState(loaded *state) (err error) {
 	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), newVanishings()
 	f.compared = false
-	f.kept.noteAdded() // they may have been counted while the disk was away
+	f.kept.noteAdded()  // they may have been counted while the disk was away
 	defer f.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	f.mu.Lock()
 	defer f.mu.Unlock()
