@@ -191,15 +191,31 @@ func openShell(t *testing.T, netns, person string) *shell {
 	return s
 }
 
+// interruptCommand types Ctrl-C, and waits until the shell reads commands again. The prompt does not prove that: if the command has
+// just ended by itself, the shell gets the signal afterwards, and drops what is typed. So it must also answer a numbered echo.
+func (s *shell) interruptCommand(t *testing.T) {
+	t.Helper()
+	n := s.shown.len()
+	s.write(t, "\x03")
+	s.await(t, n, regexp.MustCompile(shellPrompt))
+	for number, end := 0, time.Now().Add(commandMax); s.busy; number++ {
+		if time.Now().After(end) {
+			t.Fatal("the shell does not answer after Ctrl-C")
+		}
+		s.write(t, fmt.Sprintf("echo answer $((%d)).\n", number))
+		answer := regexp.MustCompile(fmt.Sprintf(`(?s)answer %d\..*%s`, number, shellPrompt))
+		for retry := time.Now().Add(2 * time.Second); s.busy && time.Now().Before(retry); pause(t.Context(), lookEvery) {
+			text, _ := s.shown.after(n)
+			s.busy = !answer.MatchString(text)
+		}
+	}
+}
+
 // play types a command, and waits for the output on the page.
 func (s *shell) play(t *testing.T, e example, real placeholders) {
 	t.Helper()
-	if s.busy { // a command that runs until Ctrl-C
-		n := s.shown.len()
-		s.write(t, "\x03")
-		// Wait for the echo, too: the command may have ended by itself before, and Ctrl-C deletes what is typed.
-		s.await(t, n, regexp.MustCompile(`(?s)(\^C|interrupted).*`+shellPrompt)) // a daemon may print after the prompt
-		s.busy = false
+	if s.busy {
+		s.interruptCommand(t)
 	}
 	n := s.shown.len()
 	s.write(t, real.replace(e.command)+"\n")
