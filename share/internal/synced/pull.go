@@ -82,9 +82,13 @@ func (f *folder) keepPullingAll(ctx context.Context) {
 func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 	n := f.syncer.Node
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, d.appeared.Next) {
+		changes := len(f.getMembers().changes)
 		err := f.pullFrom(ctx, p, d)
 		f.syncer.Log.Debug("a device of a synced folder is offline", "dir", f.dir, "peer", p, "err", err)
 		f.withLock(func() {
+			if _, removed := errors.AsType[removedError](err); removed && len(f.members.changes) != changes {
+				err = errBusy // this device may have joined again since the refusal
+			}
 			readySoon := errors.Is(err, errBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
 			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
