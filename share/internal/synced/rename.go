@@ -240,8 +240,8 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 	}
 }
 
-// getsOtherRules reports whether p is an ignore file that would be replaced after a rename. The new directory may only be a similar
-// one, whose ignore file never had these rules.
+// getsOtherRules reports whether p is an ignore file that would be replaced after a rename. The new directory may be
+// unrelated and only have equal files. Its ignore file then lacks these rules.
 func (u *update) getsOtherRules(m move, p names.Path) bool {
 	to, _ := m.findNewPath(p)
 	return isIgnoreFile(p) && index.IsFile(u.state.here[p].ID) && u.state.Get(to).ID != u.state.here[p].ID
