@@ -125,7 +125,7 @@ func (w *Walker) loadPatternsAlongPath(dir string) (*patterns, error) {
 	defer in.Close()
 	quiet := *w // report no problems here, because the walk reports them when it reaches dir
 	quiet.Problem = func(report.Problem) {}
-	entries, _ := entryNames(in, ".")
+	entries, _ := ReadNames(in, ".")
 	list, err := quiet.loadIgnorePatterns(in, base, entries, around)
 	if err != nil {
 		return nil, err

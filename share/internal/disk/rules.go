@@ -113,7 +113,7 @@ func (r *Rules) listEntries(dir string) ([]string, error) {
 	if info, err := r.walker.Root.Stat(dir); err != nil || !info.IsDir() {
 		return nil, nil
 	}
-	entries, err := entryNames(r.walker.Root, dir)
+	entries, err := ReadNames(r.walker.Root, dir)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -165,7 +165,7 @@ func (w *Walker) readDirNames(in *os.Root, dir string) ([]string, error) {
 	if w.Only != nil {
 		return w.Only(dir), nil
 	}
-	return entryNames(in, ".")
+	return ReadNames(in, ".")
 }
 
 // statInRoot follows links, but never out of the root.
@@ -459,19 +459,22 @@ func ReadDir(dir string) ([]fs.DirEntry, error) {
 
 // NamesIn returns the names of the entries of a directory in root, in the Unicode form of listings (NFC).
 func NamesIn(root *os.Root, dir string) []string {
-	entries, _ := entryNames(root, dir) // the directory may not exist yet
+	entries, _ := ReadNames(root, dir) // the directory may not exist yet
 	for i := range entries {
 		entries[i] = names.NFC(entries[i])
 	}
 	return entries
 }
 
-// entryNames returns the names of the entries of a directory in root, in the Unicode form of the disk.
-func entryNames(root *os.Root, dir string) ([]string, error) {
+// ReadNames returns the sorted names of the entries of a directory in root, in the Unicode form of the disk. It returns each
+// name once, although the system may list an entry twice if it is replaced meanwhile.
+func ReadNames(root *os.Root, dir string) ([]string, error) {
 	d, err := root.Open(dir)
 	if err != nil {
 		return nil, err
 	}
 	defer d.Close()
-	return d.Readdirnames(-1) // ReadDir would also read the file information of each entry
+	all, err := d.Readdirnames(-1) // ReadDir would also read the file information of each entry
+	slices.Sort(all)
+	return slices.Compact(all), err
 }

@@ -340,7 +340,7 @@ func (u *update) isBehindLink(local string) bool {
 // emptyAndRemoveDir removes a directory whose synced entries are gone. The remaining files exist on this device only, so they are
 // moved to the old versions and kept permanently.
 func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string) error {
-	left, err := readNames(u.Root, dir)
+	left, err := disk.ReadNames(u.Root, dir)
 	if err != nil {
 		return err
 	}

@@ -138,7 +138,7 @@ func listWordLockNames(name string) []string {
 }
 
 func isLockOfHeldDocument(root *os.Root, dir, lock string) bool {
-	entries, _ := readNames(root, dir) // after an error, the lock file counts for each document that it may belong to
+	entries, _ := disk.ReadNames(root, dir) // after an error, the lock file counts for each document that it may belong to
 	return slices.ContainsFunc(entries, func(name string) bool {
 		return name != lock && slices.Contains(listWordLockNames(name), lock) && isHeld(root, joinPath(dir, name))
 	})

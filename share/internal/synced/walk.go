@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -43,7 +42,7 @@ func (s *scan) walkDir(dir place) error {
 		return err
 	}
 	defer in.Close()
-	entries, err := readNames(in, ".")
+	entries, err := disk.ReadNames(in, ".")
 	if err != nil {
 		return err
 	}
@@ -75,18 +74,6 @@ func (s *scan) walkDir(dir place) error {
 		}
 	}
 	return s.ctx.Err()
-}
-
-// readNames returns each name in a directory once. The system may list an entry twice if it is replaced meanwhile.
-func readNames(root *os.Root, dir string) ([]string, error) {
-	d, err := root.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	defer d.Close()
-	all, err := d.Readdirnames(-1)
-	slices.Sort(all)
-	return slices.Compact(all), err
 }
 
 // visitEntry adds a file or directory to s.found if it may have changed. If it returns an error, the entry and everything below it
