@@ -169,11 +169,29 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.Path) error {
 	unclaimed := slices.DeleteFunc(slices.Clone(wanted), func(p names.Path) bool { return u.downloads.has(p, u.state.Get(p).ID) })
 	first, last := u.splitRemovals(slices.DeleteFunc(slices.Clone(gone), u.leavesWithItsDir), unclaimed)
-	if err := u.removeEntries(ctx, first, awaited{}); err != nil {
+	if err := u.removeEntries(ctx, first, awaited{}); err != nil && ctx.Err() == nil {
 		return err
 	}
-	u.collectTakenNames(unclaimed)
-	for _, p := range unclaimed {
+	placingCtx := ctx
+	if len(u.Leaving) > 0 { // renamed files are among the old versions now, and must not stay there if the user stops syncing
+		placingCtx = context.WithoutCancel(ctx)
+	}
+	if err := cmp.Or(u.saveLocalEntries(placingCtx, unclaimed), ctx.Err()); err != nil {
+		return err
+	}
+	if err := u.startDownloads(ctx); err != nil {
+		return err
+	}
+	if len(last) == 0 {
+		return nil
+	}
+	return u.removeEntries(ctx, last, u.collectAwaited(wanted))
+}
+
+// saveLocalEntries creates directories, changes modes and renames files. It leaves the files that need a download in u.Targets.
+func (u *update) saveLocalEntries(ctx context.Context, wanted []names.Path) error {
+	u.collectTakenNames(wanted)
+	for _, p := range wanted {
 		local := u.state.findLocalPath(p)
 		if p == folderEntry {
 			local = "."
@@ -183,15 +201,12 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 		}
 	}
 	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
-	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.fsyncAndSaveState, u.startDownloads} {
+	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.fsyncAndSaveState} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	if len(last) == 0 {
-		return nil
-	}
-	return u.removeEntries(ctx, last, u.collectAwaited(wanted))
+	return nil
 }
 
 // splitRemovals returns the entries that must be removed before the wanted ones are saved, and the others.

@@ -2,6 +2,7 @@ package synced_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
 )
 
 // filen-desktop#152.
@@ -146,4 +148,27 @@ func TestKeptFilesAreListedAgainWhenTheirDiskIsBack(t *testing.T) {
 	ann.awaitStatus("the question", func(s share.Synced) bool { return s.State == share.FollowAsking && s.Kept == 0 })
 	must(t, os.Rename(filepath.Join(ann.dir+".away", ".p2pshare-old"), ann.path(".p2pshare-old")))
 	ann.awaitStatus("the kept file", func(s share.Synced) bool { return s.Kept == 1 })
+}
+
+// A renamed file passes through the old versions.
+func TestStopLeavesNoRenamedFileAmongTheOldVersions(t *testing.T) {
+	t.Parallel()
+	files := tree{}
+	for i := range 300 {
+		files[fmt.Sprint(i)] = fmt.Sprint("text ", i)
+	}
+	ann, bob := startPair(t, files)
+	ann.stop()
+	for local := range files {
+		ann.rename(local, "new "+local)
+	}
+	ann.start()
+	for !disk.IsGone(bob.path("99")) { // the first to leave; a pause would miss the moment
+		runtime.Gosched()
+	}
+	_, err := bob.Lib.StopSync(t.Context(), bob.dir)
+	must(t, err)
+	if left := len(readTree(bob.dir)); left != len(files) {
+		t.Errorf("bob has %d of %d files; old versions: %.100s", left, len(files), bob.listOld())
+	}
 }
