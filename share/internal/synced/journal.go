@@ -326,8 +326,9 @@ func (j *journal) appendCommit(f *os.File, s *state, paths iter.Seq[names.Path],
 	return err
 }
 
-// saveState writes the changes to both journals. It returns an error only if both fail. A journal that falls behind the other
-// one is removed, because it would look like a restored backup.
+// saveState writes the changes to both journals. It returns an error only if both fail. If the journal in the folder falls behind,
+// it is removed, because it would look like a restored backup. The other one stays: even if it is outdated, it tells a folder whose
+// disk is missing from that of a new device.
 func (f *folder) saveState(root *os.Root) error {
 	journals, roots := [...]*journal{&f.inFolder, &f.inHome}, [...]*os.Root{root, f.home}
 	f.setAsideJournal(&f.inFolder, root)
@@ -346,9 +347,11 @@ func (f *folder) saveState(root *os.Root) error {
 	if !stored[0] && !stored[1] {
 		return disk.NoSpace(failure)
 	}
+	if !stored[0] {
+		root.Remove(f.inFolder.name) // ignore the error: the mark makes this process ignore the file
+	}
 	for i, j := range journals {
 		if !stored[i] {
-			roots[i].Remove(j.name) // ignore the error: the mark makes this process ignore the file
 			j.mark, j.current = j.readMark(roots[i], f.id), false
 		}
 	}
