@@ -2,9 +2,11 @@ package synced
 
 import (
 	"context"
+	"maps"
 	"os"
 	"path"
 	"slices"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -100,6 +102,15 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 		}
 	}
 	return func() {
+		arrived := sync.OnceValue(func() map[content.ID]bool { // the contents of the ignore files that have changed
+			contents := map[content.ID]bool{}
+			for _, p := range slices.Concat(slices.Collect(maps.Values(s.ignoreFiles))...) {
+				if v := s.Get(p); index.IsFile(v.ID) && v.Stamp != before[p].file {
+					contents[v.ID] = true
+				}
+			}
+			return contents
+		})
 		var doomed []names.Path
 		for p, was := range before {
 			here, v, dir := s.here[p], s.Get(p), s.Get(index.Parent(p))
@@ -113,7 +124,9 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 			})
 			// The index may have been set back by another backup, and then never had the rules of this one.
 			unrelated := (f.restored || f.record.RestoredAt != 0) && v.Stamp != was.file && v.Was != here.ID && index.IsFile(v.ID)
-			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || forgotten || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
+			// The first release does not say that the directory has gone as well. Its deletions have no mode.
+			leftWithDir := v.ID.IsZero() && v.Stamp != was.file && (s.wasEmptied(index.Parent(p)) || v.Mode == 0 && arrived()[v.Was])
+			if madeAgain || lostRules || unrelated || leftWithDir || v.ID.IsZero() && (v.WithDir || forgotten) {
 				doomed = append(doomed, p)
 			}
 		}
