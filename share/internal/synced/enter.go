@@ -49,6 +49,9 @@ func (s *scan) enterChanges(whole bool) error {
 		for _, e := range s.found {
 			s.enterFound(e, inIndex)
 		}
+		if s.joining || len(s.skipped) > 0 { // the news have arrived before these files were known
+			s.reclaimGivenUp(s.state.All())
+		}
 		s.enterFolderMode()
 		if entered = s.state.Known[s.state.Run] != before; entered {
 			s.state.RestoreParents()

@@ -321,7 +321,7 @@ func (f *folder) mergeReceivedNews() (heard bool) {
 				f.state.Run = newRandomRunID()
 			}
 			f.state.Learn(d.news)
-			f.reclaimGivenUp(d.news)
+			f.reclaimGivenUp(maps.All(d.news.Versions))
 			f.heard, f.settled = true, false
 		}
 		close(d.merged)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"iter"
 	"maps"
 	"path"
 	"slices"
@@ -78,9 +79,9 @@ func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
 // has edited such a file since, that is a conflict. The caller holds mu.
-func (f *folder) reclaimGivenUp(news index.News) {
+func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 	displaced := sync.OnceValue(f.findDisplacedFiles)
-	for p := range news.Versions {
+	for p := range versions {
 		v, at := f.state.Get(p), p
 		id := v.FindGivenUp()
 		if f.state.here[p].ID != id && v.GivenUp {

@@ -110,10 +110,11 @@ func TestMemberCantGetPrivateFilesByTheirIDs(t *testing.T) {
 	awaitFiles(t, with(filler, tree{"sign": "the news have arrived"}), ann, bob)
 }
 
-func TestJoinBringsBackAConflictCopyThatWasGivenUp(t *testing.T) {
-	t.Parallel()
-	ann, bob := startPair(t, filler)
-	draft := strings.Repeat("draft", 100<<10)
+var draft = strings.Repeat("draft", 100<<10)
+
+// loseConflictAndDevice returns ann, who has the only copy of draft and was removed, and bob, who has given up its conflict copy.
+func loseConflictAndDevice(t *testing.T) (ann, bob *device) {
+	ann, bob = startPair(t, filler)
 	ann.Lib.SetLimits(16<<10, 0)
 	ann.write(tree{"plan": draft})
 	bob.awaitDownload()
@@ -124,9 +125,23 @@ func TestJoinBringsBackAConflictCopyThatWasGivenUp(t *testing.T) {
 	_, err := bob.Lib.RemoveFromSync(t.Context(), bob.dir, "ann")
 	must(t, err)
 	bob.awaitStatus("the loss", func(s share.Synced) bool { return s.Lost == 1 })
+	return ann, bob
+}
+
+func TestJoinBringsBackAConflictCopyThatWasGivenUp(t *testing.T) {
+	t.Parallel()
+	ann, bob := loseConflictAndDevice(t)
 	ann.start()
 	ann.join(bob, share.SyncOptions{})
 	awaitFiles(t, with(filler, tree{"plan": "final", "plan (ann *)": draft}), ann, bob)
+}
+
+func TestNewDeviceBringsBackAConflictCopyThatWasGivenUp(t *testing.T) {
+	t.Parallel()
+	_, bob := loseConflictAndDevice(t)
+	reinstalled := newDevice(t, "ann", tree{"plan": draft})
+	reinstalled.join(bob, share.SyncOptions{})
+	awaitFiles(t, with(filler, tree{"plan": "final", "plan (ann *)": draft}), reinstalled, bob)
 }
 
 // The phone has no version of the file, so it gives up the new one by a deletion.
