@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -53,7 +52,7 @@ var errUnscanned = report.WithKey(errors.New("it was changed here, or something 
 func (f *folder) newUpdate(root *os.Root) *update {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
 		usable: map[names.Path]bool{".": true}, logs: map[string]map[string]bool{}, unavailable: map[names.Path]bool{}, tooLarge: map[names.Path]bool{}, dropped: map[string]bool{}}
-	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
+	u.Batch = placing.Batch{Root: root, Old: &f.old, Now: time.Now(), ModeOfDir: f.chooseDirMode, Saved: u.recordSaved, Flush: u.fsyncAndSaveState, Prepare: u.prepareReplacement}
 	return u
 }
 
@@ -94,14 +93,6 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 		f.applyAt = time.Now().Add(f.pause)
 	}
 	return err
-}
-
-// chooseDirMode implements placing.Batch.ModeOfDir. Directories are only removed if the index says so.
-func chooseDirMode(dir string) fs.FileMode {
-	if strings.HasPrefix(dir, disk.OldDir+"/") {
-		return 0
-	}
-	return 0o777
 }
 
 // findDifferences returns the paths that must be removed, children first, and those that must be saved, parents first. It leaves

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
@@ -203,6 +204,19 @@ func (u *update) keepRestoredDirClosed(p names.Path) {
 	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.system.HasModes() {
 		u.withLock(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
 	}
+}
+
+// chooseDirMode implements placing.Batch.ModeOfDir. Directories are only removed if the index says so. One is only created if
+// the user has deleted it while a file was saved in it, and then gets the mode that it had.
+func (f *folder) chooseDirMode(dir string) fs.FileMode {
+	if strings.HasPrefix(dir, disk.OldDir+"/") {
+		return 0
+	}
+	p := names.Path(".")
+	for name := range strings.SplitSeq(dir, "/") {
+		p = f.state.findIndexPath(p, names.Name(names.Normalize(name)))
+	}
+	return cmp.Or(f.state.here[p].DiskMode, 0o777)
 }
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.

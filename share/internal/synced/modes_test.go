@@ -2,6 +2,8 @@ package synced
 
 import (
 	"io/fs"
+	"os"
+	"runtime"
 	"testing"
 	"testing/fstest"
 
@@ -22,5 +24,31 @@ func TestRecordOfAnEditedPrivateCopyIsPrivate(t *testing.T) {
 	now := localFile{ID: content.Root([]byte("secret"))}
 	if entered := s.recordModes(&foundFile{place: place{path: "key", info: info}}, &now); entered != 0o600 || now.Mode != 0o600 {
 		t.Errorf("the index gets %o, and the record %o; want 600", entered, now.Mode)
+	}
+}
+
+func TestDirectoryThatIsDeletedWhileAFileArrivesStaysPrivate(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("directories have no modes")
+	}
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	f := &folder{state: newState()}
+	f.state.setLocalFile("keys", localFile{ID: index.Dir, Mode: 0o750, DiskMode: 0o700})
+	u := f.newUpdate(root)
+	if err := u.Open(); err != nil {
+		t.Fatal(err)
+	}
+	defer u.Close()
+	if err := u.MakeDir("keys"); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := root.Stat("keys"); err != nil {
+		t.Fatal(err)
+	} else if info.Mode().Perm() != 0o700 {
+		t.Errorf("the directory has come back with the mode %o, want 700", info.Mode().Perm())
 	}
 }
