@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 )
 
 // This file has what the people of TestSyncSurvivesFaults do with modes, and what they expect of them.
@@ -37,6 +38,14 @@ func findOriginal(local string, it item) original {
 		return original{dir: local}
 	}
 	return original{text: it.text}
+}
+
+// findRights returns nil if people can expect nothing of an original. An earlier version brings a deleted project back with the mode 755.
+func (w *syncWorld) findRights(o original) *rights {
+	if path.Dir(o.dir) == projects && slices.ContainsFunc(w.machines, (*machine).isEarlier) {
+		return nil
+	}
+	return w.rights[o]
 }
 
 // rights are the rights for others that people have given to an original, or have taken from it.
@@ -115,7 +124,7 @@ func (w *syncWorld) checkIsNoMoreOpen(m *machine, local string, it item) {
 		return
 	}
 	o := findOriginal(local, it)
-	if r := w.rights[o]; r != nil && it.findOpenRights()&^r.findEver() != 0 {
+	if r := w.findRights(o); r != nil && it.findOpenRights()&^r.findEver() != 0 {
 		w.complainOfMode(m, local, it, fmt.Sprintf("people have given others only %03o", r.findEver()))
 	}
 	if was, ok := m.seen[it.inode]; ok && it.findOpenRights()&^was.mode != 0 {
@@ -136,7 +145,7 @@ func (w *syncWorld) checkModesHaveSpread(present map[text]int) {
 				w.complainOfMode(m, local, it, fmt.Sprintf("%s has %o", w.machines[0].name, there.Perm()))
 			}
 			o := findOriginal(local, it)
-			if r := w.rights[o]; r != nil && (o.dir != "" || present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text]) {
+			if r := w.findRights(o); r != nil && (o.dir != "" || present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text]) {
 				for by, taken := range r.taken {
 					if it.findOpenRights()&taken&^r.given != 0 {
 						w.complainOfMode(m, local, it, fmt.Sprintf("%s has taken %03o away", by.name, taken))
