@@ -2,11 +2,9 @@ package synced
 
 import (
 	"context"
-	"maps"
 	"os"
 	"path"
 	"slices"
-	"sync"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -102,15 +100,6 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 		}
 	}
 	return func() {
-		arrived := sync.OnceValue(func() map[content.ID]bool { // the contents of the ignore files that have changed
-			contents := map[content.ID]bool{}
-			for _, p := range slices.Concat(slices.Collect(maps.Values(s.ignoreFiles))...) {
-				if v := s.Get(p); index.IsFile(v.ID) && v.Stamp != before[p].file {
-					contents[v.ID] = true
-				}
-			}
-			return contents
-		})
 		var doomed []names.Path
 		for p, was := range before {
 			here, v, dir := s.here[p], s.Get(p), s.Get(index.Parent(p))
@@ -118,15 +107,14 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 				continue
 			}
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
-			forgotten := v == index.Version{} && index.Parent(p) != "." // so it may have gone with its directory
+			// A deletion without a mode is forgotten, or comes from the first release. It does not tell whether the directory went too.
+			unclear := v.Mode == 0 && index.Parent(p) != "."
 			lostRules := slices.ContainsFunc(s.ignoreFiles[index.Parent(p)], func(other names.Path) bool {
 				return s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
 			})
 			// The index may have been set back by another backup, and then never had the rules of this one.
 			unrelated := (f.restored || f.record.RestoredAt != 0) && v.Stamp != was.file && v.Was != here.ID && index.IsFile(v.ID)
-			// The first release does not say that the directory has gone as well. Its deletions have no mode.
-			leftWithDir := v.ID.IsZero() && v.Stamp != was.file && (s.wasEmptied(index.Parent(p)) || v.Mode == 0 && arrived()[v.Was])
-			if madeAgain || lostRules || unrelated || leftWithDir || v.ID.IsZero() && (v.WithDir || forgotten) {
+			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || unclear || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
 				doomed = append(doomed, p)
 			}
 		}

@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"io/fs"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -8,22 +9,23 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// The first release sends the move of an ignore file at once, and the deletion of the directory perhaps never.
-func TestRulesOutliveARenameByTheFirstRelease(t *testing.T) {
-	const old = "app/.p2pignore"
+// The first release sends the deletions of a renamed or deleted directory in several parts, and without modes.
+func TestFirstReleaseEndsNoRuleOfASubfolderByADeletion(t *testing.T) {
 	rules := content.Root([]byte("*.key\n"))
-	for _, movedTo := range []names.Path{"shop/.p2pignore", ""} {
+	for _, c := range []struct {
+		path  names.Path
+		mode  fs.FileMode // of the deletion
+		stays bool
+	}{{"app/.p2pignore", 0, true}, {"app/.p2pignore", 0o644, false}, {".p2pignore", 0, false}} {
 		f := &folder{state: newState(), syncer: &Syncer{}}
 		f.state.Enter("app", index.Version{ID: index.Dir})
-		f.state.Enter(old, index.Version{ID: rules, Mode: 0o644})
-		f.state.setLocalFile(old, localFile{ID: rules})
+		f.state.Enter(c.path, index.Version{ID: rules, Mode: 0o644})
+		f.state.setLocalFile(c.path, localFile{ID: rules})
 		restore := f.guardIgnoreFiles()
-		if f.state.Enter(old, index.Version{Was: rules}); movedTo != "" {
-			f.state.Enter(movedTo, index.Version{ID: rules, Mode: 0o644})
-		}
+		f.state.Enter(c.path, index.Version{Was: rules, Mode: c.mode})
 		restore()
-		if stays := f.state.Get(old).ID == rules; stays != (movedTo != "") {
-			t.Errorf("the rules were deleted, and have appeared at %q; they stay: %v", movedTo, stays)
+		if stays := f.state.Get(c.path).ID == rules; stays != c.stays {
+			t.Errorf("%s stays after a deletion with the mode %o: %v, want %v", c.path, c.mode, stays, c.stays)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
 	wanted, here := f.state.Get(p), f.state.here[p]
 	v := f.newDeletionVersion(wanted.ID)
-	if index.IsFile(here.ID) {
+	if v.Mode = wanted.Mode; index.IsFile(here.ID) {
 		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
 		if (disk.Attrs{Mtime: here.Identity.Mtime}).Fits() {
 			v.Time = here.Identity.Mtime
