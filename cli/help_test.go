@@ -4,27 +4,29 @@ import (
 	"bytes"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
 )
 
 // TestHelpListsEachCommandOnce parses the help as scripts do.
 func TestHelpListsEachCommandOnce(t *testing.T) {
-	root := new(app).rootCommand()
+	root := newRootCommand(new(console.Console))
 	root.InitDefaultHelpCmd() // Execute does this as well
-	var help strings.Builder
-	writeHelp(&help, root, false)
-	_, text, _ := strings.Cut(help.String(), "\nCommands:\n")
+	_, text, _ := strings.Cut(runCommand(t, "help"), "\nCommands:\n")
 	text = regexp.MustCompile(`(?m)^\S`).Split(text, 2)[0] // the next heading
 	listed := map[string]int{}
 	for _, line := range regexp.MustCompile(`(?m)^  [a-z][a-z-]*`).FindAllString(text, -1) {
 		listed[strings.TrimSpace(line)]++
 	}
-	for _, name := range append(subcommandNames(root), "help") {
+	for _, name := range append(console.SubcommandNames(root), "help") {
 		if listed[name] != 1 {
 			t.Errorf("%s is listed %d times", name, listed[name])
 		}
@@ -35,23 +37,13 @@ func TestHelpListsEachCommandOnce(t *testing.T) {
 	}
 }
 
-// runHelp returns what a command prints on stdout.
-func runHelp(t *testing.T, args ...string) string {
-	t.Helper()
-	var out, err bytes.Buffer
-	if code := Run(t.Context(), args, IO{In: strings.NewReader(""), Out: &out, Err: &err, Env: func(string) string { return "" }}); code != 0 {
-		t.Fatalf("%q: exit %d: %s", args, code, &err)
-	}
-	return out.String()
-}
-
 func TestFirstScreenFitsASmallTerminal(t *testing.T) {
-	text := runHelp(t)
+	text := runCommand(t)
 	if lines := strings.Count(text, "\n"); lines > 23 { // the prompt takes one line
 		t.Errorf("the first screen has %d lines, want 23 at most", lines)
 	}
-	if help := runHelp(t, "--help"); help != text {
-		t.Errorf("--help prints %q, want the first screen", help)
+	if same := runCommand(t, "--help"); same != text {
+		t.Errorf("--help prints %q, want the first screen", same)
 	}
 	for _, command := range []string{"send", "get", "add", "ls", "rm", "lan", "find", "ui", "help"} {
 		if !strings.Contains(text, "p2pshare "+command+" ") {
@@ -61,19 +53,18 @@ func TestFirstScreenFitsASmallTerminal(t *testing.T) {
 }
 
 func TestHelpFitsEightyColumns(t *testing.T) {
-	texts := map[string]string{"": runHelp(t), "help --all": runHelp(t, "help", "--all"), "help manual": runHelp(t, "help", "manual"),
-		"help settings": runHelp(t, "help", "settings")}
-	eachCommand(new(app).rootCommand(), func(cmd *cobra.Command) {
+	texts := map[string]string{"": runCommand(t), "help --all": runCommand(t, "help", "--all"), "help manual": runCommand(t, "help", "manual"),
+		"help settings": runCommand(t, "help", "settings")}
+	visitCommands(newRootCommand(new(console.Console)), func(cmd *cobra.Command) {
 		if cmd.HasParent() && !cmd.Hidden {
-			var help strings.Builder
-			writeHelp(&help, cmd, true)
-			texts[cmd.CommandPath()] = help.String()
+			words := commandWords(cmd) // help takes two of them at most, so a third one precedes it, as in "group help plan leave"
+			texts[cmd.CommandPath()] = runCommand(t, slices.Insert(words, max(0, len(words)-2), "help")...)
 		}
 	})
 	for what, text := range texts {
 		for line := range strings.Lines(text) {
-			if line = strings.TrimSuffix(line, "\n"); utf8.RuneCountInString(line) > helpColumns {
-				t.Errorf("%s: more than %d columns: %s", what, helpColumns, line)
+			if line = strings.TrimSuffix(line, "\n"); utf8.RuneCountInString(line) > human.ScreenColumns {
+				t.Errorf("%s: more than %d columns: %s", what, human.ScreenColumns, line)
 			}
 		}
 	}
@@ -82,7 +73,7 @@ func TestHelpFitsEightyColumns(t *testing.T) {
 // COMMAND --help must show only the command's own flags, and help COMMAND all flags.
 func TestShortHelpOmitsSettings(t *testing.T) {
 	for _, command := range []string{"add", "get", "send"} {
-		short, whole := runHelp(t, command, "--help"), runHelp(t, "help", command)
+		short, whole := runCommand(t, command, "--help"), runCommand(t, "help", command)
 		if flags := strings.Count(short, "  --"); flags > 18 {
 			t.Errorf("%s --help shows %d flags", command, flags)
 		}
@@ -95,7 +86,7 @@ func TestShortHelpOmitsSettings(t *testing.T) {
 			t.Errorf("%s --help has neither --ipfs nor the way to the other settings:\n%s", command, short)
 		}
 	}
-	if settings := runHelp(t, "help", "settings"); !strings.Contains(settings, "  --relay-daily SIZE") || !strings.Contains(settings, "  --log-file FILE") {
+	if settings := runCommand(t, "help", "settings"); !strings.Contains(settings, "  --relay-daily SIZE") || !strings.Contains(settings, "  --log-file FILE") {
 		t.Errorf("help settings lacks settings:\n%s", settings)
 	}
 }
@@ -105,7 +96,7 @@ func TestFlagsOfEarlierProgramsAreAccepted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root := new(app).rootCommand()
+	root := newRootCommand(new(console.Console))
 	root.InitDefaultHelpCmd()
 	checked := 0
 	for line := range strings.Lines(string(list)) {
@@ -137,5 +128,27 @@ func TestFlagsOfEarlierProgramsAreAccepted(t *testing.T) {
 	}
 	if checked < 400 {
 		t.Errorf("%d flags were checked, want at least 400", checked)
+	}
+}
+
+// commandWords returns the words that a user types for a command, without the program's name.
+func commandWords(cmd *cobra.Command) []string { return strings.Fields(cmd.CommandPath())[1:] }
+
+// visitCommands calls fn for a command and for all commands below it.
+func visitCommands(cmd *cobra.Command, fn func(*cobra.Command)) {
+	fn(cmd)
+	for _, sub := range cmd.Commands() {
+		visitCommands(sub, fn)
+	}
+}
+
+func TestCompletionDescriptionsHaveNoMarkup(t *testing.T) {
+	for _, command := range []string{"get", "group create", "serve-link"} {
+		var out bytes.Buffer
+		args := append([]string{cobra.ShellCompRequestCmd}, append(strings.Fields(command), "--")...)
+		Run(t.Context(), args, IO{Out: &out, Err: new(bytes.Buffer), Env: func(string) string { return "" }})
+		if text := out.String(); !strings.Contains(text, "DIR") || strings.Contains(text, "`") {
+			t.Errorf("flags of %s are described with marks, or not at all:\n%s", command, text)
+		}
 	}
 }

@@ -15,8 +15,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // refusedNames are invalid names. Commands must refuse them with exit code 2.
@@ -94,7 +96,7 @@ func TestCommandsEscapeHostileNames(t *testing.T) {
 	if err := os.WriteFile("a.txt", []byte("a"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	runDaemon(t, env)
+	startDaemon(t, env)
 	run := func(args []string) (int, string) {
 		var out bytes.Buffer
 		code := Run(t.Context(), args, IO{In: strings.NewReader(""), Out: &out, Err: &out, Env: func(k string) string { return env[k] }})
@@ -156,7 +158,7 @@ func TestCommandsEscapeHostileNames(t *testing.T) {
 			t.Errorf("%s takes %s, and is not tried with hostile names", name, takes)
 		}
 	}
-	walk((&app{}).rootCommand())
+	walk(newRootCommand(new(console.Console)))
 }
 
 // controlsTerminal reports whether a character could control a terminal.
@@ -164,8 +166,8 @@ func controlsTerminal(r rune) bool {
 	return r != '\n' && (unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Co, unicode.Noncharacter_Code_Point) || r == utf8.RuneError)
 }
 
-// runDaemon runs a daemon in a separate process until the test ends.
-func runDaemon(t *testing.T, env map[string]string) {
+// startDaemon runs a daemon in a separate process until the test ends.
+func startDaemon(t *testing.T, env map[string]string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	c := exec.CommandContext(ctx, "p2pshare", "daemon", "--json")

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"bufio"
-	"bytes"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,9 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/cli/manual"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/manual"
 )
 
 // documents returns the README and the pages of the manual, by relative path.
@@ -83,7 +84,7 @@ var (
 var othersFlags = map[string]string{"--strip-components": "tar ", "--now": "systemctl ", "--user": "ctl ", "--network": "docker run ", "--ignore-missing": "sha256sum "}
 
 func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
-	root := (&app{out: bufio.NewWriter(&bytes.Buffer{})}).rootCommand()
+	root := newRootCommand(new(console.Console))
 	flags := map[string]bool{"--help": true, "--version": true}
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -97,7 +98,10 @@ func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 	walk(root)
 	named := 0
 	texts := documents(t)
-	eachCommand(root, func(cmd *cobra.Command) { texts["details of "+commandName(cmd)] = manual.Details(commandName(cmd)) })
+	visitCommands(root, func(cmd *cobra.Command) {
+		name := strings.Join(commandWords(cmd), " ")
+		texts["details of "+name] = manual.Details(name)
+	})
 	for path, text := range texts {
 		for line := range strings.Lines(text) {
 			for _, f := range flag.FindAllStringSubmatch(line, -1) {
@@ -127,16 +131,16 @@ func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 
 func TestHelpShowsThePagesOfTheManual(t *testing.T) {
 	for _, topic := range manual.Topics() {
-		text := runHelp(t, strings.Fields(pageCommand(topic))[1:]...)
-		if runHelp(t, "help", "manual", topic) != text {
-			t.Errorf("help manual %s does not print the page", topic)
+		text := runCommand(t, "help", "manual", topic)
+		if !isCommand(topic) && runCommand(t, "help", topic) != text {
+			t.Errorf("help %s does not print the page", topic)
 		}
 		if !strings.HasPrefix(text, manual.Title(topic)+"\n===") || strings.Contains(text, ".md)") || strings.Contains(text, "![") {
 			t.Errorf("help %s prints what a terminal can't show:\n%s", topic, text)
 		}
 		for line := range strings.Lines(text) {
-			if line = strings.TrimSuffix(line, "\n"); displayWidth(line) > helpColumns && !strings.HasPrefix(line, "  ") && strings.Contains(line, " ") {
-				t.Errorf("help %s: more than %d columns: %s", topic, helpColumns, line)
+			if line = strings.TrimSuffix(line, "\n"); human.Width(line) > human.ScreenColumns && !strings.HasPrefix(line, "  ") && strings.Contains(line, " ") {
+				t.Errorf("help %s: more than %d columns: %s", topic, human.ScreenColumns, line)
 			}
 		}
 	}
@@ -147,7 +151,7 @@ func TestHelpKnowsOtherNamesOfPages(t *testing.T) {
 		"running": "daemon", "browser": "web", "copies": "groups", "internet": "networks", "local-network": "networks",
 		"searching": "downloads", "sending-fr": "first-steps-fr", "security": "privacy",
 	} {
-		if runHelp(t, "help", name) != runHelp(t, "help", "manual", topic) {
+		if runCommand(t, "help", name) != runCommand(t, "help", "manual", topic) {
 			t.Errorf("help %s does not print the page %s", name, topic)
 		}
 	}
@@ -155,7 +159,7 @@ func TestHelpKnowsOtherNamesOfPages(t *testing.T) {
 
 func TestHelpPrefersACommandToAPageOfTheSameName(t *testing.T) {
 	for _, name := range []string{"daemon", "web"} {
-		text := runHelp(t, "help", name)
+		text := runCommand(t, "help", name)
 		if !strings.Contains(text, "Usage:\n  p2pshare "+name) || !strings.Contains(text, "p2pshare help manual "+name) {
 			t.Errorf("help %s lacks the usage of the command, or the way to the page:\n%s", name, text)
 		}
@@ -168,23 +172,28 @@ func TestDetailsAreOnlyInTheLongHelp(t *testing.T) {
 		t.Fatal("no details", err)
 	}
 	shown := 0
-	eachCommand(new(app).rootCommand(), func(cmd *cobra.Command) {
-		name := commandName(cmd)
+	visitCommands(newRootCommand(new(console.Console)), func(cmd *cobra.Command) {
+		name := strings.Join(commandWords(cmd), " ")
 		details := manual.Details(name)
 		if details == "" {
 			return
 		}
 		shown++
-		if long := runHelp(t, strings.Fields("help "+name)...); !strings.Contains(long, reflowText(details)) {
+		if long := runCommand(t, strings.Fields("help "+name)...); !containsWords(long, details) {
 			t.Errorf("help %s lacks the details:\n%s", name, long)
 		}
-		if short := runHelp(t, strings.Fields(name+" --help")...); strings.Contains(short, reflowText(details)) || !strings.Contains(short, "More details: ") {
+		if short := runCommand(t, strings.Fields(name+" --help")...); containsWords(short, details) || !strings.Contains(short, "More details: ") {
 			t.Errorf("%s --help has the details, or lacks the way to them:\n%s", name, short)
 		}
 	})
 	if shown != len(paths) {
 		t.Errorf("%d commands have details, but there are the files %q", shown, paths)
 	}
+}
+
+// containsWords reports whether text contains part, regardless of where their lines break.
+func containsWords(text, part string) bool {
+	return strings.Contains(strings.Join(strings.Fields(text), " "), strings.Join(strings.Fields(part), " "))
 }
 
 func TestPagesAreInTheOrderOfTheREADME(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/rogpeppe/go-internal/testscript"
 )
@@ -106,7 +107,7 @@ func TestScripts(t *testing.T) {
 			case "root":
 				return os.Geteuid() == 0, nil
 			case "offline":
-				return cli.Offline(), nil
+				return console.IsOffline(), nil
 			case "long":
 				return !testset.Quick(), nil
 			}

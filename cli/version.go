@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/internal/console"
 )
 
 // Version is the version of this source code. CHANGELOG.md has a section for it.
@@ -60,14 +62,14 @@ func VersionOfCommit(commit string, modified bool) string {
 	return version
 }
 
-func (a *app) versionCommand() *cobra.Command {
+func versionCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Args:  expectArgs("", 0, 0),
+		Args:  console.ExpectArgs("", 0, 0),
 		RunE: func(*cobra.Command, []string) error {
-			if a.json {
-				a.emitJSON(struct {
+			if con.JSON {
+				con.EmitJSON(struct {
 					Version string `json:"version"`
 					Go      string `json:"go"`
 					OS      string `json:"os"`
@@ -75,7 +77,7 @@ func (a *app) versionCommand() *cobra.Command {
 				}{programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
 				return nil
 			}
-			fmt.Fprintf(a.out, "p2pshare %s %s %s/%s\n", programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			fmt.Fprintf(con.Out, "p2pshare %s %s %s/%s\n", programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 			return nil
 		},
 	}

@@ -37,7 +37,7 @@ func TestProgramPrintsItsVersion(t *testing.T) {
 		"--version":      "p2pshare " + Version,
 		"--json version": `{"version":"` + Version,
 	} {
-		if got := runHelp(t, strings.Fields(command)...); !strings.HasPrefix(got, want) {
+		if got := runCommand(t, strings.Fields(command)...); !strings.HasPrefix(got, want) {
 			t.Errorf("%s prints %q, want %q at the beginning", command, got, want)
 		}
 	}

@@ -1,0 +1,187 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// Command returns the command p2pshare config.
+func Command(con *console.Console) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "config [KEY…]",
+		Short: "Show all settings and where they come from, or explain some",
+		Long: `A setting comes from its flag, otherwise from its environment variable, otherwise
+from config.toml in the data directory. Without any of them it has its default. With
+KEYs the command explains these settings; with -q it prints only their values.`,
+		Example: "  p2pshare config\n  p2pshare config max_up scrub",
+		Args:    console.ExpectArgs("KEYs of settings", 0, -1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 && slices.Contains([]string{"set", "get", "show"}, args[0]) { // accept these words, because git config has them
+				if args = args[1:]; len(args) == 2 {
+					args = []string{args[0] + "=" + args[1]}
+				}
+			}
+			if len(args) == 2 && (args[1] == "true" || args[1] == "false" || strings.ContainsAny(args[1], "/.:0123456789")) { // the second argument is a value, not a key
+				args = []string{args[0] + "=" + args[1]}
+			}
+			keys := make([]string, len(args))
+			for i, arg := range args {
+				key, err := parseSettingKey(cmd, arg)
+				if err != nil {
+					return err
+				}
+				keys[i] = key
+			}
+			s, err := Read(con, cmd)
+			if err != nil {
+				return err
+			}
+			for _, row := range append([]setting{{key: "home"}}, settingTable...) {
+				switch {
+				case len(keys) == 0:
+					printSetting(con, row, s)
+				case !slices.Contains(keys, row.key):
+				case con.Quiet && !con.JSON:
+					fmt.Fprintln(con.Out, share.Escape(s.valueOrDefaultText(row)))
+				case row.key == "home":
+					printSetting(con, row, s)
+				default:
+					explainSetting(con, row, s)
+				}
+			}
+			if len(keys) == 0 {
+				noteConfigFile(con, s)
+			}
+			if !con.Quiet && !con.JSON {
+				warnAboutRunningPeer(cmd.Context(), con, s)
+			}
+			return nil
+		},
+	}
+	AddDaemonAndRelayFlags(cmd)
+	HideFlags(cmd)
+	return cmd
+}
+
+// parseSettingKey returns the key of a setting. The user may name it by its key, its flag or its environment
+// variable. For KEY=VALUE it returns an error with a hint, because config does not change settings.
+func parseSettingKey(cmd *cobra.Command, text string) (string, error) {
+	keys := append([]string{"home"}, Keys()...)
+	text, value, sets := strings.Cut(text, "=")
+	key := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(text, "--"), "-", "_"))
+	key = strings.TrimPrefix(key, "p2pshare_")
+	switch known := slices.Contains(keys, key); {
+	case known && !sets:
+		return key, nil
+	case known:
+		return "", console.UsageError(cmd, "config shows settings and does not change them").WithHint("%s", howToSetHint(key, value))
+	}
+	e := console.UsageError(cmd, "unknown key %q", text)
+	if near := fault.Nearest(key, keys); len(near) > 0 {
+		return "", e.WithHint("did you mean %s?", strings.Join(near, " or "))
+	}
+	return "", e.WithHint("known keys are %s", strings.Join(keys[1:], ", "))
+}
+
+func howToSetHint(key, value string) string {
+	i := slices.IndexFunc(settingTable, func(s setting) bool { return s.key == key })
+	if i < 0 { // the data directory can't be set in the settings file, because it contains that file
+		return "name it with --home DIR or P2PSHARE_HOME"
+	}
+	if value == "" || settingTable[i].kind == secretSetting { // don't print a secret, because terminals keep their output
+		value = "…"
+	}
+	return fmt.Sprintf("write %s into the file that p2pshare config names, and restart the peer", fileLine(settingTable[i], []string{value}))
+}
+
+func printSetting(con *console.Console, row setting, s *Settings) {
+	v := s.Values[row.key]
+	if !con.JSON {
+		widest := slices.MaxFunc(Keys(), func(a, b string) int { return len(a) - len(b) })
+		fmt.Fprintf(con.Out, "%-*s %s  (%s)\n", len(widest), row.key, share.Escape(cmp.Or(s.valueOrDefaultText(row), "-")), v.from)
+		return
+	}
+	line := struct {
+		Key     string `json:"key"`
+		Value   any    `json:"value"`
+		From    string `json:"from"`
+		Default string `json:"default,omitempty"` // set only for a text setting without a value
+	}{row.key, v.Text(), v.from, ""}
+	if row.kind == textSetting && len(v.Texts) == 0 {
+		line.Default = s.valueOrDefaultText(row)
+	}
+	switch row.kind {
+	case listSetting:
+		line.Value = append([]string{}, v.Texts...)
+	case boolSetting:
+		line.Value = v.Text() == "true" || v.Text() == "1"
+	}
+	con.BufferJSON(line)
+}
+
+func explainSetting(con *console.Console, row setting, s *Settings) {
+	if con.JSON {
+		con.BufferJSON(struct {
+			Key   string `json:"key"`
+			Kind  string `json:"kind"`
+			About string `json:"about"`
+			Flag  string `json:"flag,omitempty"`
+			Env   string `json:"env"`
+		}{row.key, row.kind.String(), row.about, row.flagText(), row.envName()})
+		return
+	}
+	printSetting(con, row, s)
+	for _, line := range human.Wrap(row.about, 76) {
+		fmt.Fprintf(con.Out, "    %s\n", line)
+	}
+	elsewhere := row.envName()
+	if flag := row.flagText(); flag != "" {
+		elsewhere = flag + ", or " + elsewhere
+	}
+	fmt.Fprintf(con.Out, "    In %s it is %s; else %s.\n", FileName, row.kind, elsewhere)
+}
+
+func (s *Settings) valueOrDefaultText(row setting) string {
+	switch v := s.Values[row.key]; {
+	case len(v.Texts) > 0:
+		return strings.Join(v.Texts, ", ")
+	case row.kind == boolSetting && defaults[row.key] == "":
+		return "false"
+	case row.key == "alias":
+		return s.Alias
+	case row.key == "folder":
+		return s.Folder
+	}
+	return defaults[row.key]
+}
+
+func noteConfigFile(con *console.Console, s *Settings) {
+	if !con.JSON {
+		con.PrintNote("to keep a setting, write it into %s, for example max_up = \"10M\"; p2pshare config KEY explains one", share.Escape(s.FilePath()))
+	}
+}
+
+// warnAboutRunningPeer warns about the settings that a running peer lacks. It starts no peer.
+func warnAboutRunningPeer(ctx context.Context, con *console.Console, s *Settings) {
+	if client, err := control.Connect(ctx, s.Home); err == nil {
+		defer client.Close()
+		if running, err := client.Config(ctx); err == nil && client.Hello().Service > api.ServiceHome {
+			if keys := s.ListIgnoredSettings(running, false); len(keys) > 0 {
+				con.PrintNote("warning: the running peer (process %d) does not use %s; to change that, %s", client.Hello().PID,
+					strings.Join(s.NameSources(keys), ", "), s.HowToApply(keys, running, client.Hello().Temporary))
+			}
+		}
+	}
+}

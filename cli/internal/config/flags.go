@@ -1,0 +1,65 @@
+package config
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+)
+
+// AddNetworkFlags adds the flags for running a peer. The help of cmd shows only the common ones.
+func AddNetworkFlags(cmd *cobra.Command) {
+	addSettingFlagsExcept(cmd, slices.Concat(DaemonKeys, RelayKeys))
+	HideFlags(cmd, "bootstrap", "peer", "ipfs")
+}
+
+// AddDaemonFlags adds the flags for running a daemon to cmd, without the flags for a relay.
+func AddDaemonFlags(cmd *cobra.Command) { addSettingFlagsExcept(cmd, RelayKeys) }
+
+// AddDaemonAndRelayFlags adds the flags for running a daemon and a relay to cmd.
+func AddDaemonAndRelayFlags(cmd *cobra.Command) { addSettingFlagsExcept(cmd, nil) }
+
+func addSettingFlagsExcept(cmd *cobra.Command, without []string) {
+	for _, s := range settingTable {
+		switch {
+		case s.usage == "" || slices.Contains(without, s.key):
+		case s.kind == listSetting:
+			console.AddListFlag(cmd, new([]string), s.flagName(), s.usage)
+		case s.kind == boolSetting:
+			cmd.Flags().Bool(s.flagName(), false, s.usage)
+		default:
+			cmd.Flags().String(s.flagName(), "", s.usage)
+		}
+	}
+}
+
+// HideFlags hides the flags of the settings from COMMAND --help, except for those with the given keys.
+func HideFlags(cmd *cobra.Command, except ...string) {
+	for _, s := range settingTable {
+		if f := cmd.Flags().Lookup(s.flagName()); f != nil && f.Usage == s.usage && !slices.Contains(except, s.key) {
+			console.HideRareFlags(cmd, f.Name)
+		}
+	}
+}
+
+// AddHiddenBoolFlags adds the flags of the boolean settings to root, as hidden flags. Otherwise cobra would treat "daemon"
+// in "p2pshare --ipfs daemon" as the value of --ipfs, not as the command.
+func AddHiddenBoolFlags(root *cobra.Command) {
+	for _, s := range settingTable {
+		if s.kind == boolSetting && s.usage != "" {
+			root.Flags().Bool(s.flagName(), false, s.usage)
+			root.Flags().Lookup(s.flagName()).Hidden = true
+		}
+	}
+}
+
+// AddPartialOKFlag adds the flag of the setting partial_ok.
+func AddPartialOKFlag(cmd *cobra.Command) {
+	cmd.Flags().Bool("partial-ok", false, "exit with 0 instead of 12 if only some files failed")
+}
+
+// AddObsoleteSyncFlag adds the flag --sync, which scripts for earlier versions may use.
+func AddObsoleteSyncFlag(cmd *cobra.Command) {
+	cmd.Flags().Bool("sync", false, "no effect: downloads are always written to the disk")
+}

@@ -1,0 +1,43 @@
+package config
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"testing"
+)
+
+func TestSavedConfigKeepsItsOwner(t *testing.T) {
+	path := filepath.Join(t.TempDir(), FileName)
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chmod(path, 0o640), os.Chown(path, 1500, 1600)); err != nil {
+		t.Skip("needs root:", err)
+	}
+	var stat syscall.Stat_t
+	err := errors.Join(Save(path, map[string]any{"ipfs": true}), syscall.Stat(path, &stat))
+	if err != nil || stat.Uid != 1500 || stat.Gid != 1600 || stat.Mode&0o777 != 0o640 || stat.Size == 0 {
+		t.Errorf("the file has %d bytes, and is %d:%d %o, %v, want 1500:1600 640", stat.Size, stat.Uid, stat.Gid, stat.Mode&0o777, err)
+	}
+}
+
+// Containers often get config.toml as a mount of one file, which can't be replaced.
+func TestMountedConfigIsSaved(t *testing.T) {
+	outside, path := filepath.Join(t.TempDir(), FileName), filepath.Join(t.TempDir(), FileName)
+	if err := errors.Join(os.WriteFile(outside, []byte("ipfs = false\n"), 0o600), os.WriteFile(path, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	runtime.LockOSThread() // the thread and its mounts end with the test
+	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
+		t.Skip("needs root:", err)
+	}
+	if err := errors.Join(syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""), syscall.Mount(outside, path, "", syscall.MS_BIND, "")); err != nil {
+		t.Skip("can't mount:", err)
+	}
+	defer syscall.Unmount(path, 0)
+	err := Save(path, map[string]any{"ipfs": true})
+	got, _ := os.ReadFile(outside)
+	if beside, _ := os.ReadDir(filepath.Dir(path)); err != nil || string(got) != "ipfs = true\n" || len(beside) != 1 {
+		t.Errorf("the file is %q, %v, and its directory has %v", got, err, beside)
+	}
+}

@@ -1,0 +1,153 @@
+// Package connect gives a command a peer. At most one peer runs for each data directory. A command uses the running one if
+// that meets its [Need], and otherwise starts a temporary peer in its own process, which later commands use as well. In
+// both cases the command gets a [Session], and sends the same requests of package control.
+//
+// Most commands call [RunCommand], or [Run] if they need the settings first. A command whose work lasts until Ctrl-C calls
+// [RunAndStay]. start.go decides which peer is used, and peer.go puts a peer together from the packages node, share, coord
+// and control.
+package connect
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+)
+
+// Session is a connection of a command to a peer.
+type Session struct {
+	*control.Client
+	// Own is the peer in this process, or nil if another process runs the peer.
+	Own *OwnPeer
+	// Settings are those of the command, and those that its peer has inherited.
+	Settings *config.Settings
+
+	ipfsObstacle error // why the peer must not join the IPFS network for this command; see config.Settings.FindIPFSObstacle
+}
+
+// RunCommand reads the settings of cmd, and calls Run with the time limit --timeout.
+func RunCommand(con *console.Console, cmd *cobra.Command, need Need, fn func(context.Context, *Session) error) error {
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := WithTimeout(cmd.Context(), s.Timeout)
+	defer cancel()
+	return Run(ctx, con, s, need, fn)
+}
+
+// Run calls fn with the running peer. If there is none, it starts one, which other commands can then use as well.
+// If the peer stops and fn returns fault.ErrGone, fn is called again with another peer; a download then resumes from its
+// partial file. If fn can't be repeated safely, it must return another error.
+func Run(ctx context.Context, con *console.Console, s *config.Settings, need Need, fn func(context.Context, *Session) error) error {
+	var earlier config.PeerSettings // of the last peer that the command has used
+	for retries := 1; ; retries++ {
+		use, err := connectOrStartPeer(ctx, con, s, need, earlier)
+		if err != nil {
+			return err
+		}
+		began, replaced := time.Now(), false
+		if s = use.Settings; use.Own != nil {
+			if need.service == api.ServiceServing {
+				NoteLastingFolders(con, use.Own.Library, s.OwnFolder)
+			}
+			err = RunOwnPeer(ctx, con, s, use.Own, fn)
+			if replaced = use.Own.Control.IsReplaced(); !replaced {
+				return err
+			}
+		} else {
+			earlier = reconcileSettings(ctx, con, use, need.service == api.ServiceHome && !need.checks)
+			err = fn(ctx, use)
+			use.Close()
+			replaced = errors.Is(err, errPeerReplaced)
+		}
+		if time.Since(began) > homeWait {
+			retries = 0
+		}
+		switch {
+		case !IsDaemonStopped(err) || ctx.Err() != nil || retries == retriesMax:
+			return err
+		case replaced:
+			AwaitReplacementPeer(ctx, s.Home)
+		case use.Hello().Service > api.ServiceHome: // print no note about an offline peer, which runs only for one short command
+			con.PrintNote("the running peer (process %d) stopped; continuing without it", use.Hello().PID)
+		}
+		s = config.Reread(con, s)
+	}
+}
+
+// retriesMax is how many peers in a row may stop within homeWait before a command gives up.
+const retriesMax = 10
+
+// RunOwnPeer runs a peer from OpenPeer or OpenExclusivePeer, and calls fn with it. It closes the peer when fn has
+// returned and no other command needs the peer.
+func RunOwnPeer(ctx context.Context, con *console.Console, s *config.Settings, p *OwnPeer, fn func(context.Context, *Session) error) error {
+	return p.run(ctx, func(ctx context.Context) error {
+		client, err := control.ConnectOwn(ctx, s.Home)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		return fn(ctx, &Session{Client: client, Own: p, Settings: s})
+	}, func(running context.Context) { awaitOtherCommands(running, con, p.Control) })
+}
+
+// RunWithDaemon calls fn with the running daemon. If there is none, it returns an error. It does not start a
+// temporary peer as Run does, because that peer would have no transfers.
+func RunWithDaemon(con *console.Console, cmd *cobra.Command, fn func(context.Context, *control.Client) error) error {
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := WithTimeout(cmd.Context(), s.Timeout)
+	defer cancel()
+	client, err := control.Connect(ctx, s.Home)
+	if errors.Is(err, api.ErrNoPeer) {
+		return fault.Errorf(fault.Failed, "no daemon is running").
+			WithHint("start one with p2pshare daemon")
+	}
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return fn(ctx, client)
+}
+
+// RunInBackground calls fn with the running daemon, for a command with --background. It does not start a peer,
+// because that peer would stop with this command.
+func RunInBackground(ctx context.Context, con *console.Console, s *config.Settings, fn func(*control.Client) error) error {
+	client, err := control.Connect(ctx, s.Home)
+	if err != nil && !errors.Is(err, api.ErrNoPeer) {
+		return err
+	}
+	if err != nil || client.Hello().Service < api.ServiceServing {
+		return console.GeneralUsageError("--background needs a running daemon").WithHint("start one with p2pshare daemon")
+	}
+	defer client.Close()
+	reconcileSettings(ctx, con, &Session{Client: client, Settings: s}, false)
+	if client.Hello().Temporary {
+		con.PrintNote("this pauses when process %d ends, until a peer runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
+	}
+	return fn(client)
+}
+
+// IsDaemonStopped reports whether a request has failed because the peer has stopped.
+func IsDaemonStopped(err error) bool { return errors.Is(err, fault.ErrGone) }
+
+// WithTimeout applies the setting timeout to ctx. 0 means no limit.
+func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	if d == 0 {
+		return context.WithCancel(ctx)
+	}
+	return api.WithUserTimeout(ctx, d)
+}
+
+// ExplainMax is the extra time after --timeout for the output of --explain.
+const ExplainMax = 2 * time.Second

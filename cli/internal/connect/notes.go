@@ -1,0 +1,143 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// Shares, synced folders and followed folders are recorded until the user removes them. So a command can serve files that its
+// user has forgotten. These notes name them.
+
+// namePublicShares names at most sharesNamed shares. It counts at most sharesCounted, because listing a share reads its
+// state from the disk.
+const (
+	sharesNamed   = 3
+	sharesCounted = 1000
+)
+
+// namePublicShares returns the names of the shares that are not limited to certain people, or "" if there are none. It
+// leaves out those for which skip returns true.
+func namePublicShares(ctx context.Context, client *control.Client, skip func(control.Listed) bool) (string, error) {
+	var named []string
+	count := 0
+	for l, err := range client.Shares(ctx) {
+		if err != nil {
+			return "", err
+		}
+		if l.Scope.To == "" && !skip(l) {
+			if count++; count <= sharesNamed {
+				named = append(named, share.Escape(l.Name))
+			}
+		}
+		if count == sharesCounted {
+			return fmt.Sprintf("%s and at least %d more", strings.Join(named, ", "), count-len(named)), nil
+		}
+	}
+	if count > len(named) {
+		return fmt.Sprintf("%s and %d more", strings.Join(named, ", "), count-len(named)), nil
+	}
+	return strings.Join(named, ", "), nil
+}
+
+// NoteEarlierShares names the public shares that a peer serves, except those at the given absolute paths.
+func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, except map[string]bool) error {
+	if con.Quiet {
+		return nil
+	}
+	far := false
+	names, err := namePublicShares(ctx, use.Client, func(l control.Listed) bool {
+		far = far || !except[l.Path] && l.Scope.To == "" && !l.Scope.LANOnly
+		return except[l.Path]
+	})
+	if s := use.Settings; far && (s.IPFS || len(s.Bootstrap) > 0 || s.Router == node.RouterAlways) {
+		names += "; also to other networks"
+	}
+	if names != "" {
+		con.PrintNote("this peer also shares what was added earlier: %s; p2pshare ls lists it, and p2pshare rm NAME stops sharing it", names)
+	}
+	return err
+}
+
+// NoteLastingFolders names the folders that a peer syncs or follows, except the one at the path own. Every peer that serves does
+// this work, also for a command that is about something else.
+func NoteLastingFolders(con *console.Console, library *share.Library, own string) {
+	note := func(verb, command string, dirs []string) {
+		if dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == own }); len(dirs) == 0 {
+			return
+		}
+		what := con.TildePath(dirs[0])
+		if len(dirs) > 1 {
+			what += fmt.Sprintf(" and %d more", len(dirs)-1)
+		}
+		con.PrintNote("this peer also %s %s; p2pshare %s --stop DIR ends that", verb, what, command)
+	}
+	var synced, followed []string
+	for _, f := range library.Syncing() {
+		if console.IsDir(f.Dir) && !errors.Is(f.Err, share.ErrRefused) { // a folder that is gone may have moved to own
+			synced = append(synced, f.Dir)
+		}
+	}
+	for _, f := range library.Following() {
+		followed = append(followed, f.Dir)
+	}
+	note("syncs", "sync", synced)
+	note("follows", "follow", followed)
+}
+
+// NoteFolderContinues prints what becomes of a synced or followed folder when its command ends.
+func NoteFolderContinues(con *console.Console, use *Session, command, dir string) {
+	when := "when daemon, ui, add, send or another such command runs"
+	if use.Own == nil {
+		when = fmt.Sprintf("in process %d, which runs another command", use.Hello().PID)
+	}
+	con.PrintNote("this continues %s; p2pshare %s --stop %s ends it", when, command, con.FolderArgument(dir))
+}
+
+// NoteSharesRemain prints what becomes of the shares when a command that has served them ends. name is the share that the
+// command has added, or "" if there are several.
+func NoteSharesRemain(con *console.Console, last control.Staying, name share.Name) {
+	what, rm := "these files", "NAME"
+	if name != "" {
+		what, rm = share.Escape(string(name)), fault.QuoteForShell(string(name))
+		if strings.HasPrefix(string(name), "-") {
+			rm = "-- " + rm
+		}
+	}
+	if last.Sharers > 1 {
+		con.PrintNote("another command, add or ui, still shares %s; p2pshare rm %s stops that", what, rm)
+		return
+	}
+	con.PrintNote("not shared any more; add, daemon, bootstrap and ui would share %s again, unless you run p2pshare rm %s", what, rm)
+}
+
+// PrintServingNotice prints that the command serves files until Ctrl-C.
+func PrintServingNotice(ctx context.Context, con *console.Console, use *Session) error {
+	ready := &control.Ready{PeerID: use.Hello().PeerID, Addrs: use.Hello().Addrs}
+	if use.Own != nil {
+		ready = use.Own.ReadyEvent()
+	} else if con.JSON {
+		st, err := use.Status(ctx)
+		if err != nil {
+			return err
+		}
+		ready.Addrs, ready.API = st.Addrs, st.API
+	}
+	con.PrintResult(ready, "serving as %s until Ctrl-C", ready.PeerID)
+	return nil
+}
+
+// NoteBrokenTrustBook warns if the trust book in the data directory home is so damaged that a peer stops all transfers.
+func NoteBrokenTrustBook(con *console.Console, home string) {
+	if err := share.CheckTrust(home); errors.Is(err, share.ErrBadBook) {
+		con.PrintNote("warning: this peer stops all transfers: %s; %s", fault.OneLine(err.Error()), fault.Of(err).Hint)
+	}
+}

@@ -1,0 +1,229 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/web"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// OwnPeer is a peer in this process: a node, its library, its groups, and the control API, which this command
+// and other commands with the same data directory use.
+type OwnPeer struct {
+	Node    *node.Node
+	Library *share.Library
+	Coord   *coord.Coord
+	Sealed  *sealed.Index
+	Control *control.Server
+	peers   []peer.AddrInfo // dialed as soon as the peer is running
+	// runsGroups is true if the peer takes part in its groups.
+	runsGroups bool
+}
+
+// OpenPeer opens a peer in this process. It returns node.ErrHomeLocked if another process uses the data directory.
+func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, need Need) (_ *OwnPeer, err error) {
+	p := &OwnPeer{peers: s.Peers}
+	defer func() {
+		if err != nil {
+			p.close()
+		}
+	}()
+	if err := share.CheckMounted(s.Home, s.Home); err != nil {
+		return nil, err
+	}
+	log := con.Logger()
+	offline := need.service == api.ServiceHome
+	var entries []peer.AddrInfo
+	if !offline {
+		entries = resolveBootstrap(ctx, con, s.Bootstrap)
+	}
+	serving := need.service == api.ServiceServing
+	var registerer prometheus.Registerer
+	var gatherer prometheus.Gatherer
+	var metricsAddr netip.AddrPort
+	if serving { // only a peer that serves has metrics
+		registry := prometheus.NewRegistry()
+		registerer, gatherer, metricsAddr = registry, registry, s.Metrics
+	}
+	missing := control.FindMissingFiles(s.Home)
+	p.Node, err = node.New(ctx, node.Config{Dir: s.Home, Role: need.role, Offline: offline,
+		Listen: s.Listen, Announce: s.Announce, Bootstrap: entries, NoDHT: s.NoDHT, NoMulticast: s.NoLAN,
+		NoRelay: s.NoRelay, Relay: s.Relay, NoBrowsers: s.NoBrowsers, Router: s.Router,
+		IPFS: s.IPFS && (!s.NoDHT || s.Values["ipfs"].IsFromFlag()), IPFSPeers: s.IPFSPeers,
+		LANPort: s.LANPort, Alias: s.Alias, Values: share.ValueRecords(),
+		UserAgent: "p2pshare/" + con.Version, Metrics: registerer, Log: log})
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range missing {
+		con.PrintNote("warning: %s", f.Message)
+		if err := f.LeaveNote(s.Home); err != nil {
+			return nil, err
+		}
+	}
+	acceptLeft := s.AcceptLeft
+	if !need.stays {
+		acceptLeft = 0
+	}
+	inbox := s.Inbox
+	if s.ReceivesOffers && inbox == share.InboxOff {
+		inbox = share.InboxAsk
+	}
+	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, CacheMax: s.CacheMax, KeepOld: s.KeepOld, Inbox: inbox, Sync: s.Sync,
+		AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith, NoWatch: !serving, Paused: !need.shares, IsMember: p.isInGroupWith, Log: log}); err != nil {
+		return nil, err
+	}
+	if !offline || need.groups {
+		if p.Coord, err = coord.Open(p.Node, coord.Config{Store: p.Library, Scrub: s.Scrub, FetchMax: s.MaxRepair,
+			Capacity: s.Capacity, Log: log}); err != nil {
+			return nil, err
+		}
+		p.Sealed = sealed.New(sealed.Config{Node: p.Node, Library: p.Library, Coord: p.Coord, Dir: filepath.Join(s.Home, "sealed"), Recovery: s.Recovery})
+		p.runsGroups = !offline && p.Node.Role() != node.RoleVisitor
+	}
+	if !offline {
+		p.Library.SetIndex(p.Sealed.Resolve, func() bool { return len(p.Coord.Known()) > 0 })
+		p.Library.SetSealed(p.Sealed.ByID)
+		p.Library.SetSearchIndex(p.Coord.Search)
+	}
+	token := ""
+	if serving {
+		if token, err = s.ReadAPIToken(); err != nil {
+			return nil, err
+		}
+	}
+	p.Control, err = control.Listen(control.Config{
+		Home: s.Home, Node: p.Node, Library: p.Library, Coord: p.Coord, Sealed: p.Sealed,
+		Service: need.service, Temporary: !need.stays, PrepareStop: s.PrepareStop,
+		TCP: serving, API: s.API, Hosts: s.APIHosts, Token: token,
+		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.Pprof,
+		Values: s.DescribeForPeer(need.stays), Settings: settingsStore{s, con, need == NeedHelper},
+		Peers: s.Peers, Bootstrap: s.Values["bootstrap"].Texts,
+		IPFSPeers: s.Values["ipfs_peer"].Texts, SwitchIPFS: s.SwitchIPFS, AskIPFS: s.LacksWANChoice(),
+		Folder: s.Folder, DefaultFolder: config.DefaultFolder(con), UserHome: con.UserHome(), ShowFile: con.FindFileManager(),
+		Page: web.Files(), Language: s.Language, WebPage: s.WebPage,
+		Alias: s.Alias, Version: con.Version, Log: log,
+	})
+	return p, err
+}
+
+// isInGroupWith reports whether q is in a group that this peer is a member of.
+func (p *OwnPeer) isInGroupWith(q peer.ID) bool {
+	return slices.Contains(groups.OtherMembers(context.Background(), p.Node.ID(), p.Coord), q)
+}
+
+// run runs the peer, and closes it at the end. When the peer is listening, run calls fn and then finish. The contexts of
+// both end if the peer fails; only that of fn also ends with ctx. If the peer fails, run returns the peer's error instead of
+// fn's. If another peer replaces this one, fn's requests fail with fault.ErrGone.
+func (p *OwnPeer) run(ctx context.Context, fn func(context.Context) error, finish func(context.Context)) error {
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	g, running := errgroup.WithContext(running)
+	answering, endAnswering := context.WithCancel(running)
+	// The node and the library stop after the control API, because a canceled transfer still has to report
+	// its end to the other peer.
+	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
+	g.Go(func() error { return p.Node.Run(lasting) })
+	g.Go(func() error { return p.Library.Run(lasting) })
+	if p.runsGroups {
+		g.Go(func() error { return p.Coord.Run(answering) })
+	}
+	g.Go(func() error {
+		defer end()
+		defer endAnswering()
+		return p.Control.Run(answering)
+	})
+	var fnErr error
+	g.Go(func() error {
+		defer stop()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(running, cancel)()
+		select {
+		case <-p.Node.Listening():
+		case <-ctx.Done():
+			fnErr = ctx.Err()
+			return nil
+		}
+		for _, q := range p.peers {
+			g.Go(func() error {
+				p.Node.Connect(running, q) // errors are ignored: a search dials the peer again if needed, and reports errors
+				return nil
+			})
+		}
+		fnErr = fn(ctx)
+		finish(running)
+		return nil
+	})
+	ended := make(chan error, 1)
+	go func() { ended <- g.Wait() }()
+	err, hangs := p.waitStopped(ended)
+	if hangs {
+		return err
+	}
+	return cmp.Or(err, fnErr, p.close())
+}
+
+// stopTimeout is how long a peer with a failed disk may take to stop. The wait needs a limit, because some goroutines may
+// block on the disk forever. Meanwhile the other group members wait for this member to go offline.
+const stopTimeout = 500 * time.Millisecond
+
+// waitStopped waits until the peer has stopped, and returns its error. The second result is true if the peer
+// hangs because a disk has failed. The process should then exit anyway.
+func (p *OwnPeer) waitStopped(ended <-chan error) (err error, hangs bool) {
+	var failed <-chan error // nil if there are no groups, so that select ignores it
+	if p.Coord != nil {
+		failed = p.Coord.Failed()
+	}
+	select {
+	case err := <-ended:
+		return err, false
+	case why := <-failed:
+		select {
+		case err := <-ended:
+			return err, false
+		case <-time.After(stopTimeout):
+			return why, true
+		}
+	}
+}
+
+func (p *OwnPeer) close() error {
+	var errs []error
+	if p.Control != nil {
+		errs = append(errs, p.Control.Close())
+	}
+	if p.Coord != nil {
+		errs = append(errs, p.Coord.Close())
+	}
+	if p.Library != nil {
+		errs = append(errs, p.Library.Close())
+	}
+	if p.Node != nil {
+		errs = append(errs, p.Node.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// ReadyEvent returns the ID and the addresses of the peer.
+func (p *OwnPeer) ReadyEvent() *control.Ready {
+	return &control.Ready{PeerID: p.Node.ID(), Addrs: control.FullAddrs(p.Node.AddrInfo()), API: p.Control.URL(), Metrics: p.Control.MetricsURL()}
+}

@@ -1,0 +1,101 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/service"
+)
+
+// reconcileSettings warns about settings that have no effect, because the running peer has others. The exception is
+// ipfs, if that needs no consent for the shares of others: the peer is then told to join the IPFS network. If onlyFlags is
+// true, variables and config.toml are not compared. The result is nil if the peer does not report its settings.
+func reconcileSettings(ctx context.Context, con *console.Console, use *Session, onlyFlags bool) config.PeerSettings {
+	s, hello := use.Settings, use.Hello()
+	if hello.Service == api.ServiceHome { // the peer is offline, and runs only for one short command
+		return nil
+	}
+	running, err := use.Config(ctx)
+	if err != nil && !errors.Is(err, api.ErrNotOffered) {
+		return nil // the command's own request reports the error
+	}
+	ignored := s.ListIgnoredSettings(running, onlyFlags)
+	use.ipfsObstacle = s.FindIPFSObstacle(ignored)
+	joins := s.IPFS && use.ipfsObstacle == nil && (s.SharesNothing || s.Stays && hello.Temporary)
+	if joins {
+		ignored = slices.DeleteFunc(ignored, func(key string) bool { return key == "ipfs" })
+		if err := JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true}); err != nil && s.Values["ipfs"].IsExplicit() {
+			ignored = append(ignored, "ipfs")
+		}
+	}
+	if len(ignored) > 0 && con.IsFirstTime("ignored settings") {
+		con.PrintNote("warning: %s ignored: the running peer (process %d) has its own settings; to change them, %s",
+			strings.Join(s.NameSources(ignored), ", "), hello.PID, s.HowToApply(ignored, running, hello.Temporary))
+	}
+	return running
+}
+
+// settingsStore saves what the user changes in the web interface: in config.toml, and in the file by which the
+// system starts a daemon.
+type settingsStore struct {
+	*config.Settings // as the peer was started
+	con              *console.Console
+	helper           bool // the peer is a bootstrap peer
+}
+
+func (st settingsStore) findAutostart() service.Autostart {
+	if st.helper { // the file would start an ordinary daemon
+		return service.Autostart{Lock: control.SettingLock{By: control.LockedUnsupported}}
+	}
+	return service.FindAutostart(st.con.IO.Env, st.Home)
+}
+
+func (st settingsStore) Read() (*control.Settings, error) {
+	ipfs, err := st.SwitchIPFS(nil)
+	if err != nil { // the user must still see the other settings; a change reports the error
+		ipfs = st.IPFS
+	}
+	start := st.findAutostart()
+	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), File: st.FilePath(), Locked: control.SettingLocks{
+		Folder: st.FindOverride("folder"), Language: st.FindOverride("language"), MaxUp: st.FindOverride("max_up"), MaxDown: st.FindOverride("max_down"),
+		IPFS: st.FindOverride("ipfs"), Autostart: start.Lock}}, nil
+}
+
+func (st settingsStore) Save(req control.SettingsRequest) error {
+	values := map[string]any{}
+	for key, text := range map[string]*string{"folder": req.Folder, "language": req.Language} {
+		if text != nil {
+			values[key] = *text
+		}
+	}
+	for key, rate := range map[string]*int64{"max_up": req.MaxUp, "max_down": req.MaxDown} {
+		if rate != nil {
+			values[key] = human.ExactRate(*rate)
+		}
+	}
+	if req.IPFS != nil {
+		values["ipfs"] = *req.IPFS
+	}
+	if err := st.CheckNotOverridden(values); err != nil {
+		return err
+	}
+	if req.Autostart == nil {
+		return config.Save(st.FilePath(), values)
+	}
+	start := st.findAutostart()
+	was := start.IsEnabled()
+	if err := start.Switch(st.Settings, *req.Autostart); err != nil {
+		return err
+	}
+	if err := config.Save(st.FilePath(), values); err != nil {
+		return errors.Join(err, start.Switch(st.Settings, was))
+	}
+	return nil
+}

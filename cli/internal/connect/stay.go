@@ -1,0 +1,179 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+)
+
+// StayingCommand is a command whose work lasts: add, ui, follow or sync. It leaves this work to a daemon if one runs.
+// Otherwise it runs until Ctrl-C, also if another command has started the peer. If that command ends first, this one starts
+// the peer again.
+type StayingCommand struct {
+	// Need is what the command needs of a peer.
+	Need Need
+	// Request tells a temporary peer what the command does.
+	Request control.StayRequest
+
+	// Begin does the command's own work. It is repeated with another peer if this one stops too early. If it returns
+	// ErrNothingToStayFor, the command ends.
+	Begin func(ctx context.Context, use *Session) error
+	// Notice prints that the command runs until Ctrl-C.
+	Notice func(ctx context.Context, use *Session) error
+	// Watch prints what happens until ctx ends. It is called for each peer. If it is nil, the command prints nothing.
+	Watch func(ctx context.Context, use *Session, events <-chan api.Event) error
+	// Leave prints what remains after Ctrl-C. last is the last state of the peer. It may be nil.
+	Leave func(use *Session, last control.Staying)
+
+	// WithDaemon is called after Begin if a daemon does the work. It may be nil.
+	WithDaemon func(ctx context.Context, use *Session) error
+
+	// Noticed is set when Notice has succeeded.
+	Noticed bool
+	begun   bool
+}
+
+// ErrNothingToStayFor is returned by StayingCommand.Begin to end the command without another error.
+var ErrNothingToStayFor = errors.New("nothing to stay for")
+
+// errPeerReplaced tells Run that the peer has stopped, and that another one is about to start.
+var errPeerReplaced = fmt.Errorf("%w, and is replaced", fault.ErrGone)
+
+// RunAndStay runs a command until Ctrl-C, which is its normal end, or until a daemon does its work.
+func RunAndStay(ctx context.Context, con *console.Console, s *config.Settings, c *StayingCommand) error {
+	s.Stays = true
+	err := Run(ctx, con, s, c.Need, func(ctx context.Context, use *Session) error {
+		switch {
+		case use.Hello().Temporary:
+			return stayWithPeer(ctx, con, use, c)
+		case c.begun:
+			con.PrintNote("a daemon starts, and continues this")
+			return nil
+		}
+		if err := c.beginOnce(ctx, use); err != nil || c.WithDaemon == nil {
+			return err
+		}
+		return c.WithDaemon(ctx, use)
+	})
+	if errors.Is(err, ErrNothingToStayFor) || c.begun && errors.Is(ctx.Err(), context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+func (c *StayingCommand) beginOnce(ctx context.Context, use *Session) (err error) {
+	if !c.begun {
+		err = c.Begin(ctx, use)
+		c.begun = err == nil
+	}
+	return err
+}
+
+// stayWithPeer runs a command with a temporary peer, until ctx ends or that peer stops.
+func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *StayingCommand) error {
+	req := c.Request
+	req.Shares, req.IPFS = c.Need.shares, use.Settings.IPFS && use.ipfsObstacle == nil
+	stay, err := openStay(ctx, use, req)
+	if errors.Is(err, api.ErrNotOffered) { // a command of an earlier version runs the peer
+		if err = c.beginOnce(ctx, use); err == nil {
+			con.PrintNote("this lasts until process %d ends; to continue it, run p2pshare daemon", use.Hello().PID)
+		}
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	defer stay.close()
+	if err := c.beginOnce(ctx, use); err != nil {
+		return err
+	}
+	if !c.Noticed {
+		if err := c.Notice(ctx, use); err != nil {
+			return err
+		}
+		c.Noticed = true
+	}
+	if c.Watch != nil {
+		err = c.Watch(stay.ctx, use, stay.events)
+	}
+	if err != nil && stay.ctx.Err() == nil && !IsDaemonStopped(err) {
+		return err
+	}
+	for range stay.events { // ends with the request
+	}
+	return explainEndOfStay(ctx, con, use, c, stay)
+}
+
+// explainEndOfStay prints why a stay has ended. It returns fault.ErrGone if the command continues with another peer.
+func explainEndOfStay(ctx context.Context, con *console.Console, use *Session, c *StayingCommand, stay *stayStream) error {
+	switch {
+	case ctx.Err() != nil:
+		if c.Leave != nil {
+			c.Leave(use, stay.last)
+		}
+		return ctx.Err()
+	case stay.end != nil && stay.end.Quit:
+		con.PrintNote("p2pshare was quit in the web interface")
+		return nil
+	case stay.end != nil && stay.end.Replaced:
+		return errPeerReplaced
+	}
+	return fault.ErrGone
+}
+
+// stayStream is an open request POST /stay.
+type stayStream struct {
+	ctx    context.Context // ends with the request
+	cancel context.CancelFunc
+	events chan api.Event // closed when the request has ended
+
+	// Read these fields only after events is closed.
+	last control.Staying
+	end  *control.StayEnded // nil: the connection has ended without it
+	err  error
+}
+
+// openStay sends the request, and waits until the peer has accepted it. The caller closes the result.
+func openStay(ctx context.Context, use *Session, req control.StayRequest) (*stayStream, error) {
+	st := &stayStream{events: make(chan api.Event)}
+	st.ctx, st.cancel = context.WithCancel(ctx)
+	go func() {
+		defer close(st.events)
+		defer st.cancel()
+		st.end, st.err = use.Stay(st.ctx, req, func(e api.Event) {
+			if now, ok := e.(*control.Staying); ok {
+				st.last = *now
+			}
+			st.events <- e
+		})
+	}()
+	if _, accepted := <-st.events; !accepted {
+		if st.err == nil {
+			return nil, fault.ErrGone
+		}
+		return nil, st.err
+	}
+	return st, nil
+}
+
+func (st *stayStream) close() {
+	st.cancel()
+	for range st.events { // wait for the goroutine
+	}
+}
+
+// AwaitFoldersChanged waits until the followed or synced folders may have changed. It returns false if the events end first.
+func AwaitFoldersChanged(events <-chan api.Event) bool {
+	for e := range events {
+		if _, ok := e.(*control.FoldersChanged); ok {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,58 @@
+// Package console is what a command has of its user: the arguments and the paths in them, the output, the terminal and
+// the desktop. It knows no settings, and connects to no peer.
+//
+// Each command gets a [Console]. Begin reading at output.go, and then errors.go.
+//
+// # Output
+//
+// stdout contains only results, as text lines or, with --json, as one object per line. stderr contains progress, notes and
+// errors. With -q there is no progress, and results that only confirm an action are not printed. Requested data, such as a
+// listing or an ID, is always printed: commands write it to Console.Out, or use [PrintLines]. The caller escapes text from
+// other peers with share.Escape.
+package console
+
+import (
+	"bufio"
+	"io"
+	"log/slog"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+)
+
+// IO holds the streams and the environment of a command.
+type IO struct {
+	In       io.Reader
+	Out, Err io.Writer
+	// Env returns the value of an environment variable, or "" if it is not set.
+	Env func(string) string
+}
+
+// Console is the connection of one command to its user. It is not safe for concurrent use.
+type Console struct {
+	IO      IO
+	Out     *bufio.Writer // buffers the results for IO.Out; write errors are checked once, at the end
+	Version string        // the version of the program
+
+	JSON    bool // the flag --json
+	Quiet   bool // the flag -q
+	Verbose int  // how often the flag -v is given
+
+	More     bool       // another result is printed immediately after this one, so Out need not be flushed
+	NoteRows int        // rows of a terminal that the notes take
+	ExitCode fault.Code // set by the first reported error
+
+	log  *slog.Logger    // set by OpenLog or Logger
+	seen map[string]bool // see IsFirstTime
+}
+
+// New returns a console that uses these streams. The caller flushes Out at the end.
+func New(streams IO) *Console {
+	return &Console{IO: streams, Out: bufio.NewWriter(streams.Out), seen: map[string]bool{}}
+}
+
+// IsFirstTime reports whether this is the first call with this subject. A command uses it to print a note only once.
+func (c *Console) IsFirstTime(subject string) bool {
+	first := !c.seen[subject]
+	c.seen[subject] = true
+	return first
+}

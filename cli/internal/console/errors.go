@@ -1,0 +1,87 @@
+package console
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+)
+
+// ReportError prints an error with its hints. The first error also sets the exit code of the command.
+func (c *Console) ReportError(err error) {
+	e := addOfflineHint(fault.Of(err))
+	if c.ExitCode == fault.Done || c.ExitCode == fault.Partial {
+		c.ExitCode = e.Code
+	}
+	if c.JSON {
+		c.EmitJSON(e.OfKind("")) // omit the kind of the error, which only the web interface needs
+	}
+	fmt.Fprintf(c.IO.Err, "p2pshare: %s\n", e.Message)
+	if len(e.Candidates) > 0 {
+		fmt.Fprint(c.IO.Err, human.CandidateTable(e.Candidates))
+	}
+	for hint := range strings.Lines(e.Hint) {
+		fmt.Fprintf(c.IO.Err, "hint: %s\n", strings.TrimSuffix(hint, "\n"))
+	}
+}
+
+// ReportPartial reports that some files failed, also with -q. It sets the exit code Partial, unless an earlier error has set
+// another code or partialOK is true. It writes only to stderr, because a JSON result already contains the
+// problems.
+func (c *Console) ReportPartial(what string, p api.Problems, hint string, partialOK bool) {
+	fmt.Fprintf(c.IO.Err, "p2pshare: %s: %s\n", what, human.Problems(p, human.ProblemsShown))
+	if partialOK {
+		return
+	}
+	if c.ExitCode == fault.Done {
+		c.ExitCode = fault.Partial
+	}
+	fmt.Fprintf(c.IO.Err, "hint: %s; --partial-ok makes the exit code 0\n", hint)
+}
+
+// WithHint replaces the hint of err if err has one of the given exit codes. Otherwise it returns err unchanged.
+func WithHint(err error, hint string, onlyForCodes ...fault.Code) error {
+	if e := fault.Of(err); e != nil && slices.Contains(onlyForCodes, e.Code) {
+		return e.WithHint("%s", hint)
+	}
+	return err
+}
+
+// UsageError returns the error for an invalid command line, with exit code 2. Its hint names the help of cmd.
+func UsageError(cmd *cobra.Command, format string, args ...any) *fault.Error {
+	e := GeneralUsageError(format, args...)
+	e.Message = fault.OneLine(e.Message)
+	if cmd.HasParent() {
+		return e.WithHint("p2pshare help %s", strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" "))
+	}
+	return e
+}
+
+// GeneralUsageError is like UsageError, for a mistake that belongs to no command, such as an invalid setting.
+func GeneralUsageError(format string, args ...any) *fault.Error {
+	return fault.Errorf(fault.Usage, format, args...).WithHint("p2pshare help")
+}
+
+func addOfflineHint(e *fault.Error) *fault.Error {
+	if slices.Contains([]string{"not_found", "no_sender", "unreachable"}, e.Kind) && len(e.Similar) == 0 && IsOffline() {
+		return e.WithHint("this machine has no network: connect it, and run the same command again")
+	}
+	return e
+}
+
+// IsOffline reports whether this machine has only loopback addresses. The result is cached, because a command
+// may need it for thousands of files.
+var IsOffline = sync.OnceValue(func() bool {
+	addrs, err := net.InterfaceAddrs()
+	return err == nil && !slices.ContainsFunc(addrs, func(a net.Addr) bool {
+		ip, ok := a.(*net.IPNet)
+		return ok && !ip.IP.IsLoopback()
+	})
+})

@@ -1,0 +1,169 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// AddSpanFlag adds a duration flag that also accepts days and weeks.
+func AddSpanFlag(cmd *cobra.Command, to *time.Duration, name, usage string) {
+	cmd.Flags().Func(name, usage, func(text string) (err error) {
+		*to, err = human.ParseSpan(text)
+		return err
+	})
+}
+
+// AddListFlag adds a flag that may be repeated.
+func AddListFlag(cmd *cobra.Command, to *[]string, name, usage string) {
+	cmd.Flags().Var((*listValue)(to), name, usage)
+}
+
+// listValue is the value of a repeatable flag. It replaces pflag's string array, which formats the default of each
+// flag as CSV and so took a tenth of the start time of a short command.
+type listValue []string
+
+func (l *listValue) Set(text string) error {
+	*l = append(*l, text)
+	return nil
+}
+
+func (l *listValue) String() string { return strings.Join(*l, ",") }
+
+// Type returns the same name as pflag's string array.
+func (l *listValue) Type() string { return "stringArray" }
+
+// FlagValues returns all values of a repeatable flag, or the one value of another flag.
+func FlagValues(f *pflag.Flag) []string {
+	if l, ok := f.Value.(*listValue); ok {
+		return *l
+	}
+	return []string{f.Value.String()}
+}
+
+// ValueIfFlagSet returns value if the user has given the flag, otherwise nil.
+func ValueIfFlagSet[T any](cmd *cobra.Command, flag string, value *T) *T {
+	if cmd.Flags().Changed(flag) {
+		return value
+	}
+	return nil
+}
+
+// rareFlag is the annotation of flags that p2pshare help COMMAND shows, but COMMAND --help does not.
+const rareFlag = "rare"
+
+// HideRareFlags hides flags from the output of COMMAND --help. They still work, and shells still complete them.
+func HideRareFlags(cmd *cobra.Command, names ...string) {
+	for _, name := range names {
+		cmd.Flags().Lookup(name).Annotations = map[string][]string{rareFlag: {}}
+	}
+}
+
+// IsRareFlag reports whether HideRareFlags has marked a flag.
+func IsRareFlag(f *pflag.Flag) bool { return f.Annotations[rareFlag] != nil }
+
+// ExpandHomeInPathFlags applies ExpandHome to each flag whose usage calls its value DIR, FILE or PATH.
+func (c *Console) ExpandHomeInPathFlags(cmd *cobra.Command) (err error) {
+	expand := func(text *string) {
+		path, e := c.ExpandHome(*text)
+		if e == nil {
+			*text = path
+		}
+		err = cmp.Or(err, e)
+	}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		kind, _ := pflag.UnquoteUsage(f)
+		if !slices.Contains([]string{"DIR", "FILE", "PATH"}, kind) || f.Name == "path" { // --path is not a local path, but one inside a share
+			return
+		}
+		if l, ok := f.Value.(*listValue); ok {
+			for i := range *l {
+				expand(&(*l)[i])
+			}
+			return
+		}
+		text := f.Value.String()
+		expand(&text)
+		f.Value.Set(text)
+	})
+	return err
+}
+
+// ResolveOutputFlag returns the absolute path for the value of -o. The value must not be empty. If it ends with a separator,
+// it must be an existing directory.
+func ResolveOutputFlag(cmd *cobra.Command, output string) (string, error) {
+	if os.IsPathSeparator(output[len(output)-1]) && !IsDir(output) {
+		mkdir := "mkdir -p"
+		if runtime.GOOS == "windows" {
+			mkdir = "mkdir" // also makes the directories above
+		}
+		return "", UsageError(cmd, "-o %s is not a directory", osfile.Quote(output)).WithHint("make it first: %s %s", mkdir, fault.QuoteForShell(output))
+	}
+	return AbsolutePath(output)
+}
+
+// ExplainUnmountedTarget returns share.ErrNotMounted if the target is on a disk that is not mounted, otherwise err. The hint
+// of err may be to create the directory, which would be wrong for a missing disk. home is the data directory.
+func ExplainUnmountedTarget(home, target string, err error) error {
+	path, bad := AbsolutePath(target)
+	if target == "" || target == ToStdout || bad != nil {
+		return err
+	}
+	return cmp.Or(share.CheckMounted(home, path), err)
+}
+
+// ExplainFlagError turns an error from parsing the flags into a usage error with a hint.
+func ExplainFlagError(cmd *cobra.Command, err error) error {
+	e := UsageError(cmd, "%s", err)
+	if text := err.Error(); strings.Contains(text, "missing unit in duration") || strings.Contains(text, human.ErrBadSpan.Error()) {
+		return e.WithHint("write a time with its unit, for example 90s, 5m or 24h")
+	}
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return e
+	}
+	name := unknown.GetSpecifiedName()
+	file := "--" + name
+	if short := unknown.GetSpecifiedShortnames(); short != "" {
+		file = "-" + short
+	}
+	if _, err := os.Lstat(file); err == nil {
+		return e.WithHint("for the file with this name, write %s", fault.QuoteForShell("."+string(filepath.Separator)+file))
+	}
+	if less, ok := unneededFlags[cmd.Name()]; ok && slices.Contains(strings.Fields(less.flags), name) {
+		return e.WithHint("%s", less.why)
+	}
+	if name == "V" {
+		return e.WithHint("did you mean p2pshare --version?")
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
+	if near := fault.Nearest(name, names); len(near) > 0 {
+		return e.WithHint("did you mean --%s?", strings.Join(near, " or --"))
+	}
+	return e
+}
+
+var unneededFlags = map[string]struct{ flags, why string }{
+	"ls":  {"l a h t S R 1 long all recursive", "p2pshare ls needs no such flag: it shows sizes, states and paths as it is"},
+	"rm":  {"r f R i recursive force", "p2pshare rm needs no such flag: it also stops sharing a directory, and deletes no file"},
+	"add": {"r R recursive", "p2pshare add needs no such flag: it shares a directory with everything in it"},
+	"get": {"r R recursive", "p2pshare get needs no such flag: it downloads a directory with everything in it"},
+}

@@ -1,0 +1,138 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// PrintInfo prints a line that confirms an action.
+func (c *Console) PrintInfo(format string, args ...any) {
+	if c.Quiet || c.JSON {
+		return
+	}
+	fmt.Fprintf(c.Out, format+"\n", args...)
+	c.FlushUnlessMore()
+}
+
+// PrintResult prints the result of a command: v with --json, otherwise a line that confirms an action.
+func (c *Console) PrintResult(v any, format string, args ...any) {
+	if c.JSON {
+		c.EmitJSON(v)
+		return
+	}
+	c.PrintInfo(format, args...)
+}
+
+// PrintLines prints each line of a listing as it arrives, because there may be a million. If the daemon stops after the
+// first line, the returned error prevents a retry, because a retry would print the same lines again.
+func PrintLines[T any](c *Console, lines iter.Seq2[T, error], noteIfEmpty string, format func(T) string) error {
+	printed := false
+	for l, err := range lines {
+		if errors.Is(err, fault.ErrGone) && printed {
+			return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("run the same command again")
+		}
+		if err != nil {
+			return err
+		}
+		printed = true
+		if c.JSON {
+			c.BufferJSON(l)
+		} else {
+			fmt.Fprintln(c.Out, format(l))
+		}
+	}
+	if !printed && noteIfEmpty != "" && !c.JSON {
+		c.PrintNote("%s", noteIfEmpty)
+	}
+	return nil
+}
+
+// FlushUnlessMore flushes Out, unless More is set.
+func (c *Console) FlushUnlessMore() {
+	if !c.More {
+		c.Out.Flush()
+	}
+}
+
+// PrintNote prints a message that is not an error: on stderr or, with --json, as an event.
+func (c *Console) PrintNote(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	c.PrintEventAsNote(&api.Note{Message: text}, text)
+}
+
+// PrintEventAsNote prints text as a note or, with --json, the event that it describes.
+func (c *Console) PrintEventAsNote(e api.Event, text string) {
+	switch {
+	case c.Quiet:
+	case c.JSON:
+		c.EmitJSON(e)
+	default:
+		text = noteLine(text)
+		c.NoteRows += human.CountRows([]string{text})
+		fmt.Fprintln(c.IO.Err, text)
+	}
+}
+
+func noteLine(text string) string {
+	if strings.HasPrefix(text, "warning: ") {
+		return text
+	}
+	return "note: " + text
+}
+
+// PrintRemedies prints the remedy for each obstacle, once for a command. It reports whether it has printed any. JSON
+// results contain the remedies already.
+func (c *Console) PrintRemedies(obstacles []api.Obstacle) (printed bool) {
+	for _, o := range obstacles {
+		if !c.JSON && o.Remedy != "" && c.IsFirstTime(o.Remedy) {
+			printed = true
+			c.PrintNote("%s", o.Remedy)
+		}
+	}
+	return printed
+}
+
+// PrintSaved prints the line of a finished download. It writes to stderr if stdout receives the file.
+func (c *Console) PrintSaved(d *api.Done, stream bool) {
+	switch {
+	case !stream:
+		c.PrintResult(d, "%s", downloadLine(d, share.Escape(RelativePath(d.Path))))
+	case !c.Quiet && !c.JSON:
+		fmt.Fprintln(c.IO.Err, downloadLine(d, share.Escape(string(d.Name))))
+	}
+}
+
+func downloadLine(d *api.Done, where string) string {
+	if d.Already {
+		return "have      " + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files) + ": the same bytes were here already"
+	}
+	verb := "saved     "
+	if d.Path == ToStdout {
+		verb = "streamed  "
+	}
+	line := verb + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files) + " in " + human.Span(d.Seconds)
+	if rate := human.Speed(d.BytesFetched, d.Seconds); rate != "" {
+		line += " (" + rate + ")"
+	}
+	if len(d.Sources) > 0 {
+		line += " from " + human.Sources(d.Sources)
+	}
+	return line
+}
+
+// NotePeerWords prints a note with the words of a peer, if a person reads the output. Scripts don't wait for them.
+func (c *Console) NotePeerWords(format string, p peer.ID) {
+	if IsTerminal(c.IO.Out) && !c.Quiet {
+		c.Out.Flush() // the note belongs below the ID; the command reports an error of the output when it ends
+		c.PrintNote(format, strings.Join(share.DeviceWords(p), " "))
+	}
+}

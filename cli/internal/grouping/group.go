@@ -1,0 +1,368 @@
+// Package grouping has the commands for groups: group with its subcommands, pin, unpin and pins.
+//
+// A command sends a request to package control/groups, and prints the answer. Begin reading at pin.go. The exception is
+// group restore --sealed in sealed_restore.go, which runs a peer of its own with the identity of a recovery phrase.
+package grouping
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// GroupCommand returns the command p2pshare group.
+func GroupCommand(con *console.Console) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "group",
+		Short: "Create or join a group of peers that keeps copies of files",
+		Long: `The members of a group agree, by Raft, on which content a name means and on what is
+pinned. The members that vote must keep running: p2pshare daemon.`,
+		Example: "  p2pshare group create office\n  p2pshare group invite --role voter\n  p2pshare group join TOKEN",
+		Args:    console.RejectUnknownSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(
+		groupCreateCommand(con), groupInviteCommand(con), groupJoinCommand(con), groupStatusCommand(con),
+		groupMembersCommand(con), groupLogCommand(con), groupPlanCommand(con),
+		groupSetCommand(con), groupLeaveCommand(con),
+		memberOpCommand(con, "remove", "PEER", "Remove a member from the group, online or not"),
+		memberOpCommand(con, "grant", "PEER ROLE", "Give a peer a role: admin, writer, reader or storage"),
+		memberOpCommand(con, "revoke", "PEER ROLE", "Take a role from a peer"),
+		groupRecoverCommand(con), groupBackupCommand(con), groupVerifyCommand(con), groupRestoreCommand(con),
+		groupLinkCommand(con), groupFollowCommand(con), groupUnfollowCommand(con),
+	)
+	return cmd
+}
+
+func addGroupFlag(cmd *cobra.Command, group *string) {
+	cmd.Flags().StringVar(group, "group", "", "local `NAME` of the group, if this peer is in several")
+}
+
+func addMemberFlags(cmd *cobra.Command, req *groups.GroupRequest) {
+	cmd.Flags().StringVar(&req.Zone, "zone", "", "`ZONE` of this peer, for example a building: members of one zone may fail together")
+	cmd.Flags().BoolVar(&req.NoStore, "no-store", false, "keep no copies")
+	addCapacityFlag(cmd, &req.Capacity, "keep at most `SIZE` of copies, for example 500M or 20G (default: the setting capacity)")
+	cmd.Flags().BoolVar(&req.Adopt, "adopt", false, "count the files that this peer shares as copies")
+}
+
+// addCapacityFlag adds the flag --capacity for the space that a member offers to its group, in bytes.
+func addCapacityFlag(cmd *cobra.Command, to *int64, usage string) {
+	cmd.Flags().Func("capacity", usage, func(text string) (err error) {
+		if n, ok := human.ParseBytes(strings.TrimSpace(text)); ok && n == 0 {
+			return errors.New("a capacity must be more than 0; to keep no copies, use --no-store")
+		}
+		*to, err = human.ParseSize(text)
+		return err
+	})
+}
+
+func addGraceFlag(cmd *cobra.Command, grace *time.Duration) {
+	console.AddSpanFlag(cmd, grace, "grace", "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)")
+}
+
+func groupCreateCommand(con *console.Console) *cobra.Command {
+	var req groups.GroupRequest
+	var grace time.Duration
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a group with this peer as its admin and first voter",
+		Long: `It prints a recovery key once, and stores it nowhere: write it down, and keep it
+away from the members' disks.`,
+		Args: console.ExpectArgs("a NAME", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.Group, req.Grace = args[0], grace.Seconds()
+			return runGroupOp(con, cmd, "create", req)
+		},
+	}
+	addMemberFlags(cmd, &req)
+	addGraceFlag(cmd, &grace)
+	return cmd
+}
+
+func groupJoinCommand(con *console.Console) *cobra.Command {
+	var req groups.GroupRequest
+	cmd := &cobra.Command{
+		Use:   "join TOKEN",
+		Short: "Join a group with an invitation",
+		Long: `The peer joins without a vote. A voter gets its vote when it has caught up and the
+number of votes stays odd: 1, 3 or 5. With an invitation made by invite --force it
+does not wait for that.`,
+		Args: console.ExpectArgs("a TOKEN", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			args[0] = strings.TrimSpace(strings.TrimPrefix(args[0], "\ufeff")) // some editors add a byte order mark
+			if _, err := coord.ParseToken(args[0]); err != nil {
+				return console.UsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
+			}
+			req.Token = args[0]
+			return runGroupOp(con, cmd, "join", req)
+		},
+	}
+	cmd.Flags().StringVar(&req.Group, "as", "", "local `NAME` of the group, instead of its own")
+	addMemberFlags(cmd, &req)
+	return cmd
+}
+
+func groupInviteCommand(con *console.Console) *cobra.Command {
+	var req groups.GroupRequest
+	var ttl time.Duration
+	cmd := &cobra.Command{
+		Use:   "invite",
+		Short: "Create an invitation that works once",
+		Args:  console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if ttl <= 0 {
+				return console.UsageError(cmd, "--ttl must be more than 0")
+			}
+			req.TTL = ttl.Seconds()
+			return runGroupOp(con, cmd, "invite", req)
+		},
+	}
+	cmd.Flags().StringVar(&req.Role, "role", "voter", "`ROLE` of the peer that joins: voter, storage, writer or reader")
+	cmd.Flags().BoolVar(&req.Force, "force", false, "give a voter its vote even if that makes an even number of votes")
+	ttl = groups.InvitationLife
+	console.AddSpanFlag(cmd, &ttl, "ttl", "the invitation expires after this `SPAN`, for example 12h or 3d (default 24h)")
+	addGroupFlag(cmd, &req.Group)
+	return cmd
+}
+
+// memberOpCommand returns the command remove, grant or revoke. args is "PEER" or "PEER ROLE".
+func memberOpCommand(con *console.Console, op, args, short string) *cobra.Command {
+	var req groups.GroupRequest
+	count := len(strings.Fields(args))
+	cmd := &cobra.Command{
+		Use:   op + " " + args,
+		Short: short,
+		Args:  console.ExpectArgs(strings.ReplaceAll(args, " ", " and "), count, count),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if count > 1 {
+				req.Everyone, req.Role = args[0] == everyone, args[1]
+			}
+			if !req.Everyone {
+				if req.Peer, err = parseMemberArgument(cmd, args[0]); err != nil {
+					return err
+				}
+			}
+			return runGroupOp(con, cmd, op, req)
+		},
+	}
+	if count > 1 {
+		cmd.Long = "PEER is a peer ID, or everyone for the role reader."
+	}
+	addGroupFlag(cmd, &req.Group)
+	if op != "grant" {
+		cmd.Flags().BoolVar(&req.Force, "force", false, "do it even if it endangers the group: see p2pshare group plan")
+	}
+	return cmd
+}
+
+// The word everyone means all peers, as the PEER argument of the commands grant and revoke.
+const everyone = "everyone"
+
+func parseMemberArgument(cmd *cobra.Command, text string) (peer.ID, error) {
+	p, err := share.ParsePeerID(text)
+	if err != nil {
+		return "", console.UsageError(cmd, "%q is not a peer ID", text).WithHint("p2pshare group members lists them")
+	}
+	return p, nil
+}
+
+// runGroupOp sends a request about a group to the peer, and prints the result. op is the name of the subcommand, such as
+// "join".
+func runGroupOp(con *console.Console, cmd *cobra.Command, op string, req groups.GroupRequest) error {
+	return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+		done, err := use.ChangeGroup(ctx, op, req)
+		if err != nil {
+			return markUnknownIfDaemonStopped(err, "p2pshare group status")
+		}
+		printGroupDone(con, done)
+		return nil
+	})
+}
+
+// markUnknownIfDaemonStopped replaces err if the daemon stopped before it answered, because the change may have been made
+// already. The new error prevents a retry, and tells the user to run checkCommand.
+func markUnknownIfDaemonStopped(err error, checkCommand string) error {
+	if connect.IsDaemonStopped(err) {
+		return fault.Errorf(fault.Failed, "the running peer stopped in the middle").WithHint("%s shows whether it was done", checkCommand)
+	}
+	return err
+}
+
+func printGroupDone(con *console.Console, d *groups.GroupDone) {
+	if con.JSON {
+		con.EmitJSON(d)
+		return
+	}
+	name := share.Escape(d.Group)
+	switch {
+	case d.Backup != nil:
+		con.PrintInfo("%s", backupLine(d.Did, d.Backup))
+	case d.Left != nil:
+		con.PrintInfo("%-9s  %s  %s", d.Did, name, d.ID)
+		if d.Left.Contents > 0 {
+			con.PrintNote("%s still needed a copy here", human.Plural(d.Left.Contents, "content"))
+		}
+	case d.Epoch > 0:
+		con.PrintInfo("%-9s  %s  %s, epoch %d", d.Did, name, d.ID, d.Epoch)
+	case d.Token != "":
+		con.PrintInfo("invitation to %s as %s, which works once, until %s:", name, d.Role, d.Expires.Local().Format("2006-01-02 15:04"))
+		fmt.Fprintln(con.Out, d.Token)
+	case d.RecoveryKey != "":
+		con.PrintInfo("created    %s  %s", name, d.ID)
+		if con.Quiet { // this is the only time that it is printed
+			fmt.Fprintln(con.Out, d.RecoveryKey)
+		}
+		con.PrintInfo("recovery   %s", d.RecoveryKey)
+		con.PrintNote("the recovery key is stored nowhere: write it down, and keep it away from the members' disks")
+		con.PrintNote("the recovery key is needed if the disk of the only admin fails; when another peer has joined, make it an admin too: p2pshare group grant PEER admin")
+	case d.Link != "":
+		fmt.Fprintln(con.Out, d.Link)
+	case d.Everyone:
+		con.PrintInfo("%-9s  %s  everyone", d.Did, d.Role)
+	case d.Role != "":
+		con.PrintInfo("%-9s  %s  %s", d.Did, d.Role, d.Peer)
+	case d.Peer != "":
+		con.PrintInfo("%-9s  %s", d.Did, d.Peer)
+	default:
+		con.PrintInfo("%-9s  %s  %s", d.Did, name, d.ID)
+	}
+	if d.Warning != "" {
+		con.PrintNote("warning: %s", d.Warning)
+	}
+	if d.Copies > 0 {
+		con.PrintNote("this peer still has and serves %s of the group, %s: p2pshare gc lists them", human.Copies(d.Copies), human.Size(d.CopiesSize))
+	}
+}
+
+func groupSetCommand(con *console.Console) *cobra.Command {
+	var req groups.GroupRequest
+	var grace time.Duration
+	var capacity int64
+	var zone string
+	var noStore, adopt bool
+	cmd := &cobra.Command{
+		Use:   "set",
+		Short: "Change the grace time, or what this peer contributes",
+		Long: `The grace time is the group's, and only an admin can change it. The other settings
+are this peer's own: its capacity, its zone, and whether it keeps copies. Copies
+that it is to keep no longer are first made on other members.`,
+		Example: "  p2pshare group set --grace 1h\n  p2pshare group set --capacity 200G",
+		Args:    console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			req.Grace, req.Member = grace.Seconds(), &groups.MemberRequest{
+				Capacity: console.ValueIfFlagSet(cmd, "capacity", &capacity),
+				Zone:     console.ValueIfFlagSet(cmd, "zone", &zone),
+				NoStore:  console.ValueIfFlagSet(cmd, "no-store", &noStore),
+				Adopt:    console.ValueIfFlagSet(cmd, "adopt", &adopt),
+			}
+			return runGroupOp(con, cmd, "set", req)
+		},
+	}
+	addGraceFlag(cmd, &grace)
+	flags := cmd.Flags()
+	addCapacityFlag(cmd, &capacity, "keep at most `SIZE` of copies here, for example 500M or 20G; also ends --no-store")
+	flags.StringVar(&zone, "zone", "", "`ZONE` of this peer, for example a building: members of one zone may fail together")
+	flags.BoolVar(&noStore, "no-store", false, "keep no copies here; --no-store=false keeps copies again")
+	flags.BoolVar(&adopt, "adopt", false, "count the files that this peer shares as copies; --adopt=false ends that")
+	addGroupFlag(cmd, &req.Group)
+	return cmd
+}
+
+func groupLeaveCommand(con *console.Console) *cobra.Command {
+	var req groups.GroupRequest
+	cmd := &cobra.Command{
+		Use:   "leave",
+		Short: "Leave the group",
+		Long: `With --drain other members first copy what this peer keeps, and the command shows
+what remains. After Ctrl-C, run the same command to continue, or
+p2pshare group set --no-store=false to stay.`,
+		Args: console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !req.Drain {
+				return runGroupOp(con, cmd, "leave", req)
+			}
+			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+				done, err := use.DrainGroup(ctx, req, func(d *groups.Drained) { printDraining(con, d) })
+				if err != nil {
+					return err
+				}
+				printGroupDone(con, done)
+				return nil
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&req.Drain, "drain", false, "first let other members copy what this peer keeps")
+	cmd.Flags().BoolVar(&req.Force, "force", false, "do it even if it endangers the group: see p2pshare group plan")
+	addGroupFlag(cmd, &req.Group)
+	return cmd
+}
+
+func printDraining(con *console.Console, d *groups.Drained) {
+	switch {
+	case d.Contents == 0:
+		con.PrintEventAsNote(d, "other members have all copies that are here")
+	case d.Short == d.Contents:
+		con.PrintEventAsNote(d, fmt.Sprintf("no other member has room for %s, %s", human.Plural(d.Contents, "content"), human.Size(d.Bytes)))
+	default:
+		con.PrintEventAsNote(d, fmt.Sprintf("%s, %s, still to be copied to other members", human.Plural(d.Contents, "content"), human.Size(d.Bytes)))
+	}
+}
+
+func groupLinkCommand(con *console.Console) *cobra.Command {
+	var req groups.GroupRequest
+	cmd := &cobra.Command{
+		Use:   "link",
+		Short: "Print the link with which others follow the group",
+		Long: `The link contains the group's ID and the addresses of some members. It is no secret
+and gives no access: only members and peers with a role can read the group, until
+p2pshare group grant everyone reader.`,
+		Args: console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runGroupOp(con, cmd, "link", req) },
+	}
+	addGroupFlag(cmd, &req.Group)
+	return cmd
+}
+
+func groupFollowCommand(con *console.Console) *cobra.Command {
+	var req groups.GroupRequest
+	cmd := &cobra.Command{
+		Use:   "follow LINK",
+		Short: "Read a group without being a member",
+		Long: `A follower sees the group's names, its pins and its state. If no member answers, it
+shows the last known state with its age. With the role writer it can also pin.`,
+		Args: console.ExpectArgs("a LINK", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if _, err := coord.ParseLink(args[0]); err != nil {
+				return console.UsageError(cmd, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group link prints one, at a member")
+			}
+			req.Link = args[0]
+			return runGroupOp(con, cmd, "follow", req)
+		},
+	}
+	cmd.Flags().StringVar(&req.Group, "as", "", "local `NAME` of the group, instead of its own")
+	return cmd
+}
+
+func groupUnfollowCommand(con *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "unfollow NAME",
+		Short: "Stop following a group",
+		Args:  console.ExpectArgs("a NAME", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runGroupOp(con, cmd, "unfollow", groups.GroupRequest{Group: args[0]})
+		},
+	}
+}

@@ -1,0 +1,341 @@
+package grouping
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// PinCommand returns the command p2pshare pin.
+func PinCommand(con *console.Console) *cobra.Command {
+	var req groups.PinRequest
+	var expire time.Duration
+	var replicas string
+	var sealed sealFlags
+	cmd := &cobra.Command{
+		Use:   "pin WHAT",
+		Short: "Let the group keep copies of a file, under its name",
+		Long: `WHAT is the name of a share, a path, or a name to search for. A file on this machine
+that is not shared yet, or was edited since, is shared as it is now, with peers that
+know its ID. Members that are to keep a copy download it from here and from each
+other. Keep the file until they have it: --wait waits for that. Other members
+download it with p2pshare get @GROUP/NAME.
+
+To keep something longer or in more copies, pin it again. A shorter time or fewer
+copies need --replace.
+
+With - as WHAT, each line of standard input is pinned. What can't be pinned is
+reported, everything else is pinned, and the exit code is that of the first error.
+
+With --sealed, members store the file without being able to read it or its name. Only
+this peer, peers named with --reader and the owner of the recovery phrase can open it.`,
+		Example: "  p2pshare pin report.pdf --wait\n  p2pshare pin photos --replicas all --expire 30d\n  p2pshare pin report.pdf --replace\n  p2pshare pin taxes --sealed --recovery-file recovery.txt\n  find . -name '*.pdf' | p2pshare pin -",
+		Args:    console.ExpectArgs("a WHAT", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if req.Copies > 0 {
+				req.Wait = true
+			}
+			if cmd.Flags().Changed("copies") && req.Copies < 1 {
+				return console.UsageError(cmd, "--copies must be 1 or more")
+			}
+			if expire > 0 {
+				req.Expires = time.Now().Add(expire).UTC()
+			}
+			var err error
+			if req.Replicas, err = parseReplicas(cmd, replicas); err != nil {
+				return err
+			}
+			if sealed.isGiven() {
+				return pinSealed(con, cmd, req, sealed, args[0])
+			}
+			if args[0] == console.FromStdin && !req.Literal {
+				return pinFromStdin(con, cmd, req)
+			}
+			if req, err = makePinRequest(req, args[0]); err != nil {
+				return err
+			}
+			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+				done, err := use.Pin(ctx, req, func(e api.Event) { printPinEvent(con, e) })
+				if err != nil {
+					return explainPinError(err)
+				}
+				printPinned(con, done, req.Wait)
+				return nil
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&replicas, "replicas", "", "how many copies the group keeps, `N` or all for one on every member (default 3)")
+	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are there and verified")
+	flags.IntVar(&req.Copies, "copies", 0, "wait only until `K` copies are there and verified")
+	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this peer shares as its copy")
+	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
+	console.AddSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, for example 12h or 30d; if a file has several names, the longest counts")
+	flags.BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
+	addGroupFlag(cmd, &req.Group)
+	sealed.addFlagsTo(cmd)
+	return cmd
+}
+
+// explainPinError replaces the hint for a name that was not found, because it names flags that pin does not have.
+func explainPinError(err error) error {
+	if e := fault.Of(err); e.Kind == "not_found" && strings.Contains(e.Hint, "--peer") {
+		return e.WithHint("check the spelling, or download it with p2pshare get and pin that file")
+	}
+	return err
+}
+
+func makePinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, err error) {
+	if req.What, err = console.AbsoluteIfPath(what); err != nil {
+		return req, err
+	}
+	if _, here := os.Lstat(req.What); here == nil {
+		req.Path, err = console.AbsolutePath(req.What)
+	}
+	return req, err
+}
+
+// parseReplicas returns 0, which means the default, for an empty text.
+func parseReplicas(cmd *cobra.Command, text string) (int, error) {
+	switch n, err := strconv.Atoi(text); {
+	case text == "":
+		return 0, nil
+	case text == "all":
+		return coord.ReplicasAll, nil
+	case err != nil || n < 1 || n > coord.ReplicasMax:
+		return 0, console.UsageError(cmd, "--replicas is 1 to %d, or all", coord.ReplicasMax)
+	default:
+		return n, nil
+	}
+}
+
+func printPinEvent(con *console.Console, e api.Event) {
+	switch e := e.(type) {
+	case *groups.Sealed:
+		printSealed(con, e)
+	case *groups.Copied:
+		con.PrintEventAsNote(e, copyProgressText(e))
+	}
+}
+
+func copyProgressText(c *groups.Copied) string {
+	text := pinStateText(c.PinState)
+	if c.DiskFull != "" {
+		text += ": the disk of " + share.Escape(string(c.DiskFull)) + " is too full for it"
+	} else if c.DiskBroken != "" {
+		text += ": the disk of " + share.Escape(string(c.DiskBroken)) + " fails, is read-only or is not mounted"
+	}
+	return text
+}
+
+func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
+	if con.JSON {
+		con.EmitJSON(d)
+		return
+	}
+	again := "--replace"
+	if d.Sealed != nil { // printSealed has printed the rest
+		again, d.Kind = "--sealed --replace", d.Sealed.Kind
+	} else {
+		con.PrintInfo("pinned  %s  %s  in %s at log index %d", share.Escape(cmp.Or(d.Name, "(no name)")), d.ID, share.Escape(d.Group), d.Index)
+	}
+	switch {
+	case d.Again:
+		con.PrintNote("%s was edited, and is now shared in its new version", share.Escape(d.Shared))
+	case d.Shared != "":
+		con.PrintNote("%s is now shared with peers that know its ID", share.Escape(d.Shared))
+	}
+	for _, p := range d.Problems {
+		con.PrintNote("warning: %s", p)
+	}
+	if d.Unverified != "" {
+		con.PrintNote("warning: unverified name: %s; the group vouches for it from now on", d.Unverified)
+	}
+	if d.Expiry != "" {
+		con.PrintNote("%s", d.Expiry)
+	}
+	if d.Listed {
+		con.PrintNote("it was unlisted: everybody who can see the pins of %s now sees its name", share.Escape(d.Group))
+	}
+	if d.LeftOut > 0 {
+		con.PrintNote("warning: %d entries could not be shared, and are in no copy: p2pshare ls %s shows which", d.LeftOut, fault.QuoteForShell(d.Name))
+	}
+	switch {
+	case d.Edited != "":
+		con.PrintInfo("copies  %d of %d are verified, of the earlier version", d.Verified, d.Wanted)
+		con.PrintNote("%s was changed meanwhile: keep it, and pin it again with %s", share.Escape(d.Edited), again)
+	case d.InPlace:
+		con.PrintInfo("copies  %d of %d are verified; one of them is your own file: keep it", d.Verified, d.Wanted)
+	case !d.MayGo && d.Verified >= d.Wanted && d.Wanted > 0:
+		con.PrintInfo("copies  %d of %d, but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", d.Verified, d.Wanted)
+	case (d.Sealed != nil || waited) && !d.MayGo && d.Remedy != "":
+		con.PrintInfo("copies  %d of %d are verified", d.Verified, d.Wanted)
+		con.PrintNote("fewer copies than wanted: %s", share.Escape(d.Remedy))
+	case (waited || d.MayGo) && d.Kind == share.KindDir:
+		con.PrintInfo("copies  %d of %d are verified: you can delete your directory, except for files that were left out, such as hidden ones", d.Verified, d.Wanted)
+	case waited || d.MayGo:
+		con.PrintInfo("copies  %d of %d are verified: you can delete your file", d.Verified, d.Wanted)
+	case len(d.Holders) == 0:
+		con.PrintNote("no member can keep a copy: %s", share.Escape(cmp.Or(d.Remedy, "p2pshare pins shows why")))
+	default:
+		for _, h := range d.Holders {
+			con.PrintInfo("holder  %s", share.Escape(string(h)))
+		}
+		if d.Remedy != "" {
+			con.PrintNote("fewer copies than wanted: %s", share.Escape(d.Remedy))
+		}
+		con.PrintNote("keep your file until they have it: p2pshare pins shows the progress, and p2pshare pin --wait waits for it")
+	}
+}
+
+// UnpinCommand returns the command p2pshare unpin.
+func UnpinCommand(con *console.Console) *cobra.Command {
+	var req groups.PinRequest
+	cmd := &cobra.Command{
+		Use:   "unpin WHAT",
+		Short: "Remove a name, or a file with all its names, from the group",
+		Long: `Members keep their copies for a day, unless they need the space. Until then, pinning
+the file again, by its ID or its name, brings them back. --now deletes them at once.
+
+The command prints which other members have pinned the same file, because they may rely
+on these copies.`,
+		Args: console.ExpectArgs("a WHAT", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.What = args[0]
+			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+				done, err := use.Unpin(ctx, req)
+				if err != nil {
+					return markUnknownIfDaemonStopped(err, "p2pshare pins")
+				}
+				con.PrintResult(done, "unpinned  %s  in %s at log index %d", share.Escape(done.What), share.Escape(done.Group), done.Index)
+				if !con.JSON {
+					noteUnpinned(con, done, req.Now)
+				}
+				return nil
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
+	cmd.Flags().BoolVar(&req.Now, "now", false, "delete the copies now, instead of after a day")
+	addGroupFlag(cmd, &req.Group)
+	return cmd
+}
+
+func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
+	if d.Others != "" {
+		con.PrintNote("also pinned by %s, who may rely on the copies", share.Escape(d.Others))
+	}
+	switch {
+	case d.ID.IsZero(): // still pinned, or unknown
+	case !now:
+		con.PrintNote("members keep their copies for a day if they have space; to pin it again: p2pshare pin %s", d.ID)
+	case len(d.Silent) > 0:
+		con.PrintNote("%s did not answer: their copies are deleted when they are online again, after a day at the latest", human.Plural(len(d.Silent), "member"))
+	}
+}
+
+const pinLineMax = 64 << 10 // maximum length of a line in bytes
+
+// pinFromStdin pins each line of standard input. It reports errors and continues, unless the error affects all
+// remaining lines.
+func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinRequest) error {
+	req.Brief = !req.Wait
+	lines := bufio.NewScanner(con.IO.In)
+	lines.Buffer(nil, pinLineMax)
+	t := pinTally{con: con, printed: time.Now()}
+	var list []string // lines without a result yet; if the daemon stops, connect.RunCommand repeats the function below, which then pins them
+	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+		pin := func(ctx context.Context, what string) (*groups.Pinned, error) {
+			one, err := makePinRequest(req, what)
+			if err != nil {
+				return nil, err
+			}
+			return use.Pin(ctx, one, func(api.Event) {})
+		}
+		for more := true; more || len(list) > 0; {
+			for len(list) < connect.BatchMax && more {
+				if more = lines.Scan(); more && strings.TrimSpace(lines.Text()) != "" {
+					list = append(list, strings.TrimSuffix(lines.Text(), "\r"))
+				}
+			}
+			n, err := connect.RunConcurrently(ctx, list, pin, func(what string, done *groups.Pinned, err error) error {
+				if ctx.Err() != nil {
+					return ctx.Err()
+				}
+				return t.reportResult(what, done, err)
+			})
+			if list = list[n:]; err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	t.printTotals()
+	switch {
+	case errors.Is(lines.Err(), bufio.ErrTooLong):
+		return fault.Errorf(fault.Usage, "a line of standard input has more than %d bytes", pinLineMax)
+	case lines.Err() != nil:
+		return fmt.Errorf("read standard input: %w", lines.Err())
+	}
+	return err
+}
+
+type pinTally struct {
+	con            *console.Console
+	pinned, failed int
+	printed        time.Time
+}
+
+// reportResult prints the result of one line. It returns only errors that affect the remaining lines as well.
+func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fatal error) {
+	if err == nil {
+		t.pinned++
+		if t.con.JSON {
+			t.con.BufferJSON(done)
+		} else {
+			t.con.PrintInfo("pinned  %s  %s", share.Escape(done.Name), done.ID)
+		}
+	} else {
+		e := fault.Of(explainPinError(err))
+		if e.Code == fault.NoQuorum || connect.IsDaemonStopped(err) {
+			return err
+		}
+		t.failed++
+		if name := share.Escape(what); !strings.Contains(e.Message, name) {
+			named := *e
+			named.Message = name + ": " + e.Message
+			e = &named
+		}
+		t.con.ReportError(e)
+	}
+	if time.Since(t.printed) >= console.LineInterval {
+		t.printTotals()
+	}
+	return nil
+}
+
+func (t *pinTally) printTotals() {
+	t.printed = time.Now()
+	text := fmt.Sprintf("%d pinned", t.pinned)
+	if t.failed > 0 {
+		text += fmt.Sprintf(", %d failed", t.failed)
+	}
+	t.con.PrintNote("%s", text)
+}

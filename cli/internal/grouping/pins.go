@@ -1,0 +1,120 @@
+package grouping
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// PinsCommand returns the command p2pshare pins.
+func PinsCommand(con *console.Console) *cobra.Command {
+	var group string
+	var explain bool
+	cmd := &cobra.Command{
+		Use:   "pins",
+		Short: "List what the group has pinned, and the state of the copies",
+		Long: `  ok 3/3        all copies are there and verified
+  copying 62 %  copies are being made
+  degraded 2/3  copies are missing, and none is being made: a member is silent,
+                but may return within the grace time, or its disk fails
+  no room 2/3   copies are missing, and no other member has room
+  lost          no member that is online has a copy
+  unknown 1/3   a new leader waits for reports from members that had copies
+
+Without a quorum it prints a note and the last known state. --fresh refuses that,
+and --stale does not ask the other members.`,
+		Args: console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			query := url.Values{"group": {group}, "explain": {strconv.FormatBool(explain)}}
+			if err := addFreshnessToQuery(cmd, query); err != nil {
+				return err
+			}
+			note, cut := newStaleNotePrinter(con, query), false
+			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+				return console.PrintLines(con, use.Pins(ctx, query), "nothing is pinned", func(p groups.PinLine) string {
+					note(p.Stale, p.Age)
+					if p.Cut && !cut {
+						cut = true
+						con.PrintNote("the list is not complete: a follower keeps only the beginning")
+					}
+					return pinLine(p)
+				})
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&explain, "explain", false, "show which members keep each copy, which ones are next, and why")
+	addGroupFlag(cmd, &group)
+	addFreshnessFlags(cmd)
+	return cmd
+}
+
+func pinLine(p groups.PinLine) string {
+	var b strings.Builder
+	name := human.Name(cmp.Or(p.Name, "(no name)"), p.Kind)
+	if p.Sealed != nil {
+		name = human.Name(p.Sealed.Name, p.Sealed.Kind) + "  (" + share.Escape(p.Name)
+		if !p.Sealed.Own {
+			name += ", another recovery phrase"
+		}
+		name += ")"
+	}
+	fmt.Fprintf(&b, "%9s  %s  %-14s  %s", human.Size(p.Size), p.ID.Short(), pinStateText(p.PinState), name)
+	if at := oldestVerificationTime(p); !at.IsZero() {
+		fmt.Fprintf(&b, "  (verified %s ago)", human.Span(max(0, time.Since(at).Seconds())))
+	}
+	if p.Remedy != "" {
+		fmt.Fprintf(&b, "\n    hint: %s", share.Escape(p.Remedy))
+	}
+	for _, h := range p.Holders {
+		fmt.Fprintf(&b, "\n    holder   %s  %s", share.Escape(string(h.Peer)), share.Escape(holderText(h, p.Size)))
+	}
+	for _, list := range []struct {
+		state   string
+		members []coord.Peer
+	}{{"reserve", p.Reserve}, {"unproven", p.Doubted}, {"unknown", p.Unknown}, {"absent", p.Absent}} {
+		for _, member := range list.members {
+			fmt.Fprintf(&b, "\n    %-8s %s", list.state, share.Escape(string(member)))
+		}
+	}
+	if p.Why != "" {
+		fmt.Fprintf(&b, "\n    why      %s", share.Escape(p.Why))
+	}
+	return b.String()
+}
+
+func pinStateText(s groups.PinState) string {
+	if s.Left > 0 {
+		return fmt.Sprintf("%s, %s left", s.State, human.Span(s.Left))
+	}
+	return s.State
+}
+
+// oldestVerificationTime returns the oldest verification time of the copies. Zero: none was reported.
+func oldestVerificationTime(p groups.PinLine) (at time.Time) {
+	for _, c := range p.Copies {
+		if c.Verified != nil && (at.IsZero() || c.Verified.Before(at)) {
+			at = *c.Verified
+		}
+	}
+	return at
+}
+
+func holderText(h groups.PinHolder, total int64) string {
+	if h.State == "fetching" && total > 0 {
+		return fmt.Sprintf("fetching, %d %%", h.Done*100/total)
+	}
+	return strings.ReplaceAll(h.State, "_", " ")
+}

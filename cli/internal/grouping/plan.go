@@ -1,0 +1,93 @@
+package grouping
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+func groupPlanCommand(con *console.Console) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "plan",
+		Short: "Show what a change would do to the group, without making it",
+		Long: `It shows how many voters the group would have and how many of them may fail,
+whether the leader changes, and how many pins move to other members.`,
+		Example: "  p2pshare group plan remove PEER\n  p2pshare group plan invite voter",
+		Args:    console.RejectUnknownSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(
+		planOpCommand(con, "invite ROLE", "A peer joins as voter, storage, writer or reader"),
+		planOpCommand(con, "leave", "This peer leaves"),
+		planOpCommand(con, "remove PEER", "A member is removed"),
+		planOpCommand(con, "revoke PEER ROLE", "A member loses a role"),
+	)
+	return cmd
+}
+
+func planOpCommand(con *console.Console, use, short string) *cobra.Command {
+	op, args, _ := strings.Cut(use, " ")
+	req, form := groups.PlanRequest{Op: op}, strings.Fields(args)
+	cmd := &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  console.ExpectArgs(strings.Join(form, " and "), len(form), len(form)),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			for i, word := range form {
+				if word == "ROLE" {
+					req.Role = args[i]
+				} else if req.Peer, err = parseMemberArgument(cmd, args[i]); err != nil {
+					return err
+				}
+			}
+			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+				plan, err := use.PlanGroup(ctx, req)
+				if err != nil {
+					return err
+				}
+				printPlan(con, plan)
+				return nil
+			})
+		},
+	}
+	if op == "invite" {
+		cmd.Flags().BoolVar(&req.Force, "force", false, "the voter gets its vote even if that makes an even number")
+	}
+	addGroupFlag(cmd, &req.Group)
+	return cmd
+}
+
+func printPlan(con *console.Console, p *groups.PlanDone) {
+	if con.JSON {
+		con.EmitJSON(p)
+		return
+	}
+	fmt.Fprintf(con.Out, "now        %s\n", quorumText(p.Before))
+	fmt.Fprintf(con.Out, "then       %s\n", quorumText(p.After))
+	if p.NewLeader {
+		fmt.Fprintf(con.Out, "leader     leaves; another is elected\n")
+	}
+	moves := fmt.Sprintf("other holders for %d of %s", p.Moves, human.Plural(p.Pins, "pin"))
+	if !p.Counted {
+		moves += ", of those that were looked at"
+	}
+	fmt.Fprintf(con.Out, "copies     %s\n", moves)
+	for _, w := range p.Warnings {
+		fmt.Fprintf(con.Out, "warning    %s\n", share.Escape(w))
+	}
+	if p.Unsafe != "" {
+		fmt.Fprintf(con.Out, "unsafe     %s; this needs --force\n", share.Escape(p.Unsafe))
+	}
+}
+
+func quorumText(q groups.PlanQuorum) string {
+	return fmt.Sprintf("%s, %d up; %d more may fail", human.Plural(q.Voters, "voter"), q.VotersUp, q.CanLose)
+}

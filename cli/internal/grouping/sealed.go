@@ -1,0 +1,189 @@
+package grouping
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/seal"
+)
+
+// sealFlags are the flags of p2pshare pin --sealed.
+type sealFlags struct {
+	on           bool
+	readers      []string
+	recoveryFile string
+}
+
+func (f *sealFlags) addFlagsTo(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.on, "sealed", false, "encrypt it, so that members can't read what they store")
+	console.AddListFlag(cmd, &f.readers, "reader", "let only this `PEER` and your own open it: a peer ID or a petname (repeatable: name all readers; none: only your own; default: as before)")
+	cmd.Flags().StringVar(&f.recoveryFile, "recovery-file", "", "save the recovery phrase for sealed files in `FILE`, or use the one that FILE has")
+}
+
+func (f *sealFlags) isGiven() bool { return f.on || len(f.readers) > 0 || f.recoveryFile != "" }
+
+// noReader is the value of --reader that removes all readers.
+const noReader = "none"
+
+func (f *sealFlags) parseReaders(cmd *cobra.Command, trust share.Trust) (readers []peer.ID, err error) {
+	if !f.on {
+		return nil, console.UsageError(cmd, "--reader and --recovery-file need --sealed")
+	}
+	for _, text := range f.readers {
+		if text == noReader && len(f.readers) == 1 {
+			return []peer.ID{}, nil
+		}
+		p, err := trust.ParsePublisher(text)
+		if err != nil {
+			return nil, console.UsageError(cmd, "--reader %q is no peer ID, and no petname of the trust book", text).
+				WithHint("p2pshare id shows the peer ID of a machine; p2pshare trust PEER --as NAME gives it a petname")
+		}
+		readers = append(readers, p)
+	}
+	return readers, nil
+}
+
+func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, f sealFlags, what string) error {
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	readers, err := f.parseReaders(cmd, share.ReadTrust(s.Home))
+	if err != nil {
+		return err
+	}
+	if req.Adopt || req.Literal || what == console.FromStdin {
+		return console.UsageError(cmd, "--sealed needs a path, and can't be combined with --adopt or --literal")
+	}
+	if req.Path, err = console.AbsolutePath(what); err == nil {
+		_, err = os.Stat(req.Path)
+	}
+	if err != nil {
+		return err
+	}
+	req.What, req.Sealed = req.Path, &groups.SealRequest{Readers: readers}
+	return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+		created, begun := false, false
+		if f.recoveryFile != "" {
+			if created, err = useOrCreateRecoveryFile(ctx, con, &req, f.recoveryFile); err != nil {
+				return err
+			}
+		}
+		on := func(e api.Event) {
+			begun = true
+			printPinEvent(con, e)
+			if s, ok := e.(*groups.Sealed); ok {
+				saveOrPrintGroupLink(con, s, f.recoveryFile)
+			}
+		}
+		done, err := use.Pin(ctx, req, on)
+		if err != nil && created && !begun && !errors.Is(err, coord.ErrUnsure) { // the peer has not stored this key
+			return errors.Join(err, os.Remove(f.recoveryFile))
+		}
+		if e := fault.Of(err); e != nil && e.Kind == groups.KindNoOwner {
+			done, err = pinWithNewRecoveryPhrase(ctx, con, use, req, on)
+		}
+		if err != nil {
+			return err
+		}
+		printPinned(con, done, true)
+		return nil
+	})
+}
+
+// pinWithNewRecoveryPhrase sends the request with a new recovery phrase. It prints the phrase before the daemon stores its
+// key, because nobody could restore files with a phrase that the user has never seen.
+func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
+	if con.JSON || con.Quiet {
+		return nil, fault.Errorf(fault.Usage, "this peer has no recovery phrase for sealed files yet").
+			WithHint("--recovery-file FILE saves one; it is never part of the output with --json or --quiet")
+	}
+	r := seal.NewRecovery()
+	owner, err := sealed.OwnerOf(r)
+	if err != nil {
+		return nil, err
+	}
+	req.Sealed.Owner = &owner
+	printRecoveryPhrase(con, r)
+	stored := false
+	done, err := use.Pin(ctx, req, func(e api.Event) {
+		stored = true
+		if s, ok := e.(*groups.Sealed); ok {
+			s.First = true // for a new key
+		}
+		on(e)
+	})
+	if err != nil && !stored && !errors.Is(err, coord.ErrUnsure) {
+		con.PrintNote("warning: this recovery phrase was not stored, so it restores nothing: throw it away")
+	}
+	if e := fault.Of(err); e != nil && e.Kind == groups.KindOtherOwner { // another command has just printed and stored a key
+		req.Sealed.Owner = nil
+		return use.Pin(ctx, req, on)
+	}
+	return done, err
+}
+
+func printRecoveryPhrase(con *console.Console, r seal.Recovery) {
+	con.PrintInfo("recovery phrase for your sealed files, which is not shown again:\n")
+	words := strings.Fields(r.Words())
+	for i := 0; i < len(words); i += 4 {
+		con.PrintInfo("  %2d %-9s %2d %-9s %2d %-9s %2d %s", i+1, words[i], i+2, words[i+1], i+3, words[i+2], i+4, words[i+3])
+	}
+	con.PrintInfo("\nwrite it down, and keep it away from this machine; if an interrupted command has printed another one, this one replaces it\n")
+}
+
+// saveOrPrintGroupLink stores the current link of the group in the recovery file, because a new machine needs the link to
+// find the group. It prints the link if that fails. Without a recovery file, it prints the link only at the first sealed pin
+// in the group.
+func saveOrPrintGroupLink(con *console.Console, s *groups.Sealed, file string) {
+	show := s.First
+	if file != "" && file != console.FromStdin {
+		err := saveLinkInRecoveryFile(con, file, s.Link)
+		if show = err != nil; show {
+			con.ReportError(fmt.Errorf("save the link of the group in %s: %w", share.Escape(file), err))
+		}
+	}
+	if show {
+		con.PrintInfo("\nto restore files from %s, you also need its link; keep it with your recovery phrase:\n\n  %s\n", share.Escape(s.Group), s.Link)
+	}
+}
+
+func printSealed(con *console.Console, d *groups.Sealed) {
+	if con.JSON {
+		con.EmitJSON(d)
+		return
+	}
+	con.PrintInfo("sealed  %s  %s  in %s at log index %d", human.Name(d.Sealed.Name, d.Sealed.Kind), d.Sealed.ID, share.Escape(d.Group), d.Index)
+	for _, p := range d.Sealed.Readers {
+		con.PrintInfo("reader  %s", p)
+	}
+	for _, p := range d.Sealed.Removed {
+		con.PrintNote("no longer a reader: %s", p)
+	}
+	if d.Sealed.Count > 0 {
+		con.PrintNote("warning: not sealed, and in no copy: %s", human.Problems(d.Sealed.Problems, human.ProblemsShown))
+	}
+	if d.Sealed.Ungranted != "" {
+		con.PrintNote("warning: the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)
+	}
+	if !d.Sealed.Readable.IsZero() {
+		con.PrintNote("warning: %s is also pinned without --sealed, so members can read those copies; to remove them, run p2pshare unpin %s",
+			share.Escape(string(d.Sealed.Name)), d.Sealed.Readable)
+	}
+}

@@ -1,0 +1,306 @@
+// Package help explains the commands: it has the commands help, man and completion, and answers a shell that completes
+// a line. It takes the texts from the commands themselves and from package manual, and imports no other command.
+//
+// A new command needs an entry in commandGroups in this file. If the daemon can suggest its arguments, it also gets a row in
+// complete.go.
+package help
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/manual"
+)
+
+// AddTo adds the command help to root and to each command that has subcommands, and sets the output of --help.
+func AddTo(con *console.Console, root *cobra.Command) {
+	eachCommand(root, func(cmd *cobra.Command) { // list the flags in the order in which the code defines them, which is by subject
+		cmd.Flags().SortFlags = false
+		cmd.PersistentFlags().SortFlags = false
+	})
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
+		if cmd.HasParent() {
+			writeHelp(cmd.OutOrStdout(), cmd, false)
+			return
+		}
+		fmt.Fprint(cmd.OutOrStdout(), firstScreen)
+	})
+	for _, cmd := range root.Commands() {
+		if cmd.HasSubCommands() {
+			help := helpCommand(con)
+			help.Hidden = true // lists show only the help command of root
+			cmd.AddCommand(help)
+		}
+	}
+	root.SetHelpCommand(helpCommand(con))
+}
+
+// helpCommand returns a subcommand "help". "p2pshare help" also shows pages of the manual.
+func helpCommand(con *console.Console) *cobra.Command {
+	var all bool
+	cmd := &cobra.Command{
+		Use:     "help [COMMAND [SUBCOMMAND] | [manual] PAGE]",
+		Short:   "Show help for a command, or a page of the manual",
+		Example: "  p2pshare help get\n  p2pshare help first-steps\n  p2pshare help manual daemon",
+		Long: `Without arguments it lists all commands. p2pshare help manual lists the pages of
+the manual, and p2pshare help settings the settings of a peer. If a page has the
+name of a command, p2pshare help manual PAGE shows the page.`,
+		Args: console.ExpectArgs("[COMMAND [SUBCOMMAND]]", 0, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && !cmd.Parent().HasParent() {
+				switch args[0] {
+				case "manual":
+					writeManualIndex(con.Out)
+					return nil
+				case "settings":
+					writeSettingsHelp(con.Out)
+					return nil
+				}
+				if page, ok := manual.Page(args[0]); ok && !isListedCommand(args[0]) {
+					return showManualPage(con, page)
+				}
+			}
+			if len(args) == 2 && args[0] == "manual" && !cmd.Parent().HasParent() {
+				page, ok := manual.Page(args[1])
+				if !ok {
+					return fault.Errorf(fault.Usage, "the manual has no page %q", args[1]).WithHint("p2pshare help manual lists the pages")
+				}
+				return showManualPage(con, page)
+			}
+			topic, rest, _ := cmd.Parent().Find(args) // its only error is about the words in rest
+			if len(rest) > 0 {
+				return console.RejectUnknownSubcommand(topic, rest)
+			}
+			writeHelp(con.Out, topic, all || topic.HasParent())
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "also list the pages of the manual, and the exit codes")
+	return cmd
+}
+
+const helpColumns = 80
+
+// firstScreen is the output of p2pshare without a command. It fits a terminal of 24 lines.
+const firstScreen = `p2pshare sends files directly from one machine to another: to one person, or
+to everybody who looks for them.
+
+  p2pshare send FILE…   send files to one person; prints a code
+  p2pshare get CODE     download what was sent to you
+  p2pshare add FILE…    share files with everybody, until Ctrl-C
+  p2pshare get NAME     download a shared file by its name, link or ID
+  p2pshare ls           list what you share
+  p2pshare rm NAME      stop sharing a file
+  p2pshare lan          show who is on the local network, and what they share
+  p2pshare find WORD…   search for shared files by words of their names
+  p2pshare sync DIR     keep a folder the same on several devices
+  p2pshare ui           do all this in the browser
+
+p2pshare help               all commands
+p2pshare help first-steps   the first page of the manual
+p2pshare help manual        all pages of the manual
+p2pshare COMMAND --help     how to use a command
+`
+
+// commandGroups lists the commands in the order of the help page, the most common ones first.
+var commandGroups = []struct{ title, commands string }{
+	{"Share and download", "add get follow sync ls rm find lan transfers"},
+	{"Send to one person, or to a browser", "send receive inbox serve-link ui web"},
+	{"Keep copies in a group", "group pin unpin pins verify gc"},
+	{"Choose whom you trust", "trust untrust forget block unblock"},
+	{"Run and watch a peer", "daemon status doctor repair limits peers id config service bootstrap"},
+	{"Get help", "help version completion man"},
+}
+
+// isListedCommand reports whether commandGroups has a command of this name.
+func isListedCommand(name string) bool {
+	for _, group := range commandGroups {
+		if slices.Contains(strings.Fields(group.commands), name) {
+			return true
+		}
+	}
+	return false
+}
+
+// writeHelp writes the help of cmd. If all is true, it includes the details and the rarely used flags, and for the root
+// command also the pages of the manual and the exit codes.
+func writeHelp(w io.Writer, cmd *cobra.Command, all bool) {
+	if !cmd.HasParent() {
+		writeCommandList(w, cmd, all)
+		return
+	}
+	cmd.InitDefaultHelpFlag()
+	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", cmd.Short, cmd.UseLine())
+	if cmd.HasExample() {
+		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
+	}
+	if cmd.Long != "" {
+		fmt.Fprint(w, "\n"+reflowText(cmd.Long))
+	}
+	name := commandName(cmd)
+	details := manual.Details(name)
+	if all && details != "" {
+		fmt.Fprint(w, "\nDetails:\n\n"+reflowText(details))
+	}
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprint(w, "\nCommands:\n")
+		for _, sub := range console.VisibleSubcommands(cmd) {
+			fmt.Fprintf(w, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
+		}
+	}
+	global := cmd.Root().PersistentFlags()
+	var flags []*pflag.Flag
+	for _, f := range append(listFlags(cmd.LocalFlags()), listFlags(cmd.InheritedFlags())...) {
+		if global.Lookup(f.Name) != f && (all || !console.IsRareFlag(f)) {
+			flags = append(flags, f)
+		}
+	}
+	writeFlags(w, "Flags", flags)
+	if all {
+		writeFlags(w, "Global flags", listFlags(global))
+		if _, ok := manual.Page(name); ok {
+			fmt.Fprintf(w, "\nThe manual has a page with the same name: %s\n", pageCommand(name))
+		}
+		return
+	}
+	fmt.Fprintf(w, "\nAll flags:    p2pshare help %s\n", name)
+	if details != "" {
+		fmt.Fprintf(w, "More details: p2pshare help %s\n", name)
+	}
+	if cmd.Flags().Lookup("max-repair") != nil {
+		fmt.Fprint(w, "All settings: p2pshare help settings\n")
+	}
+}
+
+// commandName returns the words of a command without the program's name, such as "group recover".
+func commandName(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// pageCommand returns the shortest command that shows a page of the manual. If a command has the name of the page,
+// "help NAME" shows the help of that command.
+func pageCommand(topic string) string {
+	if isListedCommand(topic) {
+		return "p2pshare help manual " + topic
+	}
+	return "p2pshare help " + topic
+}
+
+// reflowText wraps paragraphs at helpColumns. Paragraphs with an indented line stay unchanged.
+func reflowText(text string) string {
+	paragraphs := strings.Split(text, "\n\n")
+	for i, p := range paragraphs {
+		if !strings.HasPrefix(p, " ") && !strings.Contains(p, "\n ") {
+			paragraphs[i] = strings.Join(human.Wrap(p, helpColumns), "\n")
+		}
+	}
+	return strings.Join(paragraphs, "\n\n") + "\n"
+}
+
+// writeCommandList writes the list of all commands. Scripts parse it: a command is a line after "Commands:" that
+// begins with two spaces and a lower-case letter.
+func writeCommandList(w io.Writer, root *cobra.Command, all bool) {
+	fmt.Fprint(w, "Usage:\n  p2pshare COMMAND [ARGUMENT…] [flags]\n\nCommands:\n")
+	for i, group := range commandGroups {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		fmt.Fprintf(w, " %s\n", group.title)
+		for _, name := range strings.Fields(group.commands) {
+			if cmd, _, err := root.Find([]string{name}); err == nil && cmd != root {
+				fmt.Fprintf(w, "  %-*s %s\n", cmd.NamePadding(), name, cmd.Short)
+			}
+		}
+	}
+	root.InitDefaultHelpFlag()
+	root.InitDefaultVersionFlag()
+	writeFlags(w, "Global flags", append(listFlags(root.PersistentFlags()), root.Flags().Lookup("help"), root.Flags().Lookup("version")))
+	if !all {
+		fmt.Fprint(w, `
+More help:
+  p2pshare help COMMAND   how to use a command
+  p2pshare help manual    the pages of the manual
+  p2pshare help settings  the settings of a peer
+  p2pshare help --all     this list, the pages of the manual, and the exit codes
+`)
+		return
+	}
+	fmt.Fprintln(w)
+	writeManualIndex(w)
+	fmt.Fprint(w, "\nExit codes:\n")
+	for _, c := range fault.Codes {
+		fmt.Fprintf(w, "  %3d  %s\n", c.Code, c.Meaning)
+	}
+}
+
+func writeManualIndex(w io.Writer) {
+	fmt.Fprint(w, "Pages of the manual, shown by p2pshare help manual PAGE:\n")
+	for _, part := range manual.Parts() {
+		fmt.Fprintf(w, "\n %s\n", part.Title)
+		for _, topic := range part.Topics {
+			name := fmt.Sprintf("  %-20s ", topic)
+			title := human.Wrap(manual.Title(topic), helpColumns-len(name))
+			fmt.Fprintln(w, strings.Join(indentLines(title, name, strings.Repeat(" ", len(name))), "\n"))
+		}
+	}
+}
+
+func writeSettingsHelp(w io.Writer) {
+	fmt.Fprint(w, `Every command that runs a peer takes these flags. While a daemon runs, the
+commands use it, and its settings count.
+
+To keep a setting, write it into config.toml, for example max_up = "10M", and
+restart the daemon. p2pshare config prints the path of that file and all values;
+p2pshare config KEY explains a setting. A flag overrides the environment
+(P2PSHARE_MAX_UP=10M), and that overrides config.toml.
+`)
+	cmd := &cobra.Command{}
+	config.AddDaemonAndRelayFlags(cmd)
+	cmd.Flags().SortFlags = false
+	var daemon, relay, others []*pflag.Flag
+	for _, f := range listFlags(cmd.Flags()) {
+		switch key := strings.ReplaceAll(f.Name, "-", "_"); {
+		case slices.Contains(config.DaemonKeys, key):
+			daemon = append(daemon, f)
+		case slices.Contains(config.RelayKeys, key):
+			relay = append(relay, f)
+		default:
+			others = append(others, f)
+		}
+	}
+	writeFlags(w, "Settings of every peer", others)
+	writeFlags(w, "Settings of a daemon", daemon)
+	writeFlags(w, "Settings of a bootstrap peer", relay)
+}
+
+func writeFlags(w io.Writer, title string, flags []*pflag.Flag) {
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	set.SortFlags = false
+	for _, f := range flags {
+		set.AddFlag(f)
+	}
+	if set.HasAvailableFlags() {
+		fmt.Fprintf(w, "\n%s:\n%s", title, set.FlagUsagesWrapped(helpColumns))
+	}
+}
+
+func listFlags(set *pflag.FlagSet) (flags []*pflag.Flag) {
+	set.VisitAll(func(f *pflag.Flag) { flags = append(flags, f) })
+	return flags
+}
+
+func eachCommand(cmd *cobra.Command, fn func(*cobra.Command)) {
+	fn(cmd)
+	for _, c := range cmd.Commands() {
+		eachCommand(c, fn)
+	}
+}

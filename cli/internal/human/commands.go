@@ -1,0 +1,33 @@
+package human
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// ShortCode returns a code with the first four digits of its number. Only earlier versions need the others.
+func ShortCode(text string) string {
+	code, err := share.ParseCode(text)
+	if err != nil {
+		return text
+	}
+	code.Number = code.ShortNumber()
+	return code.String()
+}
+
+// CommandWithCode returns a command that another person can type, such as "p2pshare --ipfs get CODE".
+func CommandWithCode(flags []string, command, code string) string {
+	return QuoteWords(slices.Concat([]string{"p2pshare"}, flags, []string{command}), fault.QuoteForShell) + " " + code
+}
+
+// QuoteWords returns a command line with these words.
+func QuoteWords(words []string, quote func(string) string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = quote(word)
+	}
+	return strings.Join(quoted, " ")
+}

@@ -1,0 +1,103 @@
+package human
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// TriedSource returns one line of the output of --explain.
+func TriedSource(e *api.Source) string {
+	who := e.Source
+	if e.Source == "peer" {
+		who = "peer " + e.Peer.String()
+	}
+	parts := []string{"tried: " + who}
+	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
+	if e.Found != "" {
+		add("found by %s", foundText[e.Found])
+	}
+	if e.Addr != "" {
+		add("at %s", share.Escape(e.Addr))
+	}
+	if e.Via != "" {
+		add("reached %s", e.Via)
+	}
+	if e.Count > 0 {
+		add("named %d", e.Count)
+	}
+	if e.Age > 0 {
+		add("signed %s ago", Span(e.Age))
+	}
+	if e.Bytes > 0 {
+		add("sent %s", Size(e.Bytes))
+	}
+	if e.Error != "" {
+		add("error: %s", e.Error)
+	}
+	return strings.Join(parts, ", ")
+}
+
+var foundText = map[string]string{"named": "its address", "publisher": "its name", "lan": "the local network", "dht": "the DHT", "told": "another peer"}
+
+// Sources returns where a finished download came from, such as "2 peers and 1 mirror".
+func Sources(sources []share.SourceStat) string {
+	peers, relayed, mirrors := 0, 0, 0
+	for _, s := range sources {
+		switch s.Via {
+		case share.ViaLocal:
+		case share.ViaMirror:
+			mirrors++
+		case node.ViaRelay:
+			peers, relayed = peers+1, relayed+1
+		default:
+			peers++
+		}
+	}
+	switch {
+	case peers+mirrors == 0:
+		return "this machine"
+	case mirrors == 0:
+		return peersViaText(peers, relayed)
+	case peers == 0:
+		return Plural(mirrors, "mirror")
+	default:
+		return peersViaText(peers, relayed) + " and " + Plural(mirrors, "mirror")
+	}
+}
+
+func sourcesText(sources []share.SourceProgress) string {
+	var mirrors []string
+	for _, s := range sources {
+		if s.Mirror != "" {
+			mirrors = append(mirrors, share.Escape(s.Mirror))
+		}
+	}
+	if peers := len(sources) - len(mirrors); peers > 0 || len(mirrors) == 0 {
+		return strings.Join(append([]string{peersViaText(peers, countRelayed(sources))}, mirrors...), ", ")
+	}
+	return strings.Join(mirrors, ", ")
+}
+
+func peersViaText(peers, relayed int) string {
+	text := Plural(peers, "peer")
+	switch relayed {
+	case 0:
+		return text
+	case peers:
+		return text + " via relay"
+	}
+	return text + fmt.Sprintf(", %d via relay", relayed)
+}
+
+func countRelayed(sources []share.SourceProgress) (n int) {
+	for _, s := range sources {
+		if s.Via == node.ViaRelay {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,25 @@
+package human
+
+import (
+	"testing"
+
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+func TestLocalFilesAreNoSources(t *testing.T) {
+	for want, via := range map[string][]node.Via{
+		"1 peer":               {share.ViaLocal, node.ViaDirect},
+		"this machine":         {share.ViaLocal},
+		"2 peers and 1 mirror": {node.ViaLAN, share.ViaMirror, node.ViaDirect},
+		"2 mirrors":            {share.ViaMirror, share.ViaLocal, share.ViaMirror},
+	} {
+		var sources []share.SourceStat
+		for _, v := range via {
+			sources = append(sources, share.SourceStat{Via: v})
+		}
+		if got := Sources(sources); got != want {
+			t.Errorf("Sources(%v) = %q, want %q", via, got, want)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package running
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+)
+
+// DoctorCommand returns the command p2pshare doctor.
+func DoctorCommand(con *console.Console) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "doctor",
+		Short: "Find out what keeps this peer from reaching others",
+		Long: `It checks the local network with its interfaces, multicast and neighbors, the ports,
+the DHT, the NAT, the disk, the clock, watched shares, and the groups. Each problem
+is listed with a remedy. A ? marks what was not tested. The exit code is 1 if a check
+fails.`,
+		Args: console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+				return printFindings(ctx, con, use)
+			})
+		},
+	}
+	config.AddNetworkFlags(cmd)
+	return cmd
+}
+
+func printFindings(ctx context.Context, con *console.Console, use *connect.Session) error {
+	failed := 0
+	for f, err := range use.Examine(ctx) {
+		if err != nil {
+			return err
+		}
+		if f.State == control.Fail {
+			failed++
+		}
+		if con.JSON {
+			con.BufferJSON(f)
+			continue
+		}
+		state := string(f.State)
+		if f.Untested {
+			state = "?"
+		}
+		fmt.Fprintf(con.Out, "%-4s  %s: %s: %s\n", state, f.Check, f.Subject, f.Message)
+		if f.Remedy != "" {
+			fmt.Fprintf(con.Out, "      do: %s\n", f.Remedy)
+		}
+	}
+	if failed > 0 {
+		return fault.Errorf(fault.Failed, "%s failed", human.Plural(failed, "check")).WithHint("follow the remedies above, and run p2pshare doctor again")
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package running
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/node"
+)
+
+// LANCommand returns the command p2pshare lan.
+func LANCommand(con *console.Console) *cobra.Command {
+	var req control.ProbeRequest
+	cmd := &cobra.Command{
+		Use:   "lan",
+		Short: "Show the peers on the local network, and what they share",
+		Long: `The newest shares come first. This needs no internet, no bootstrap peer and no
+configuration. Without a daemon the command announces itself and listens for a
+second.
+
+get, ls, follow and pin take a listed name, DEVICE/NAME, or the short ID.
+
+If the network blocks multicast, --probe contacts each address of a range in this
+machine's own networks, and --peer IP:PORT a single peer. p2pshare doctor detects this.`,
+		Example: "  p2pshare lan\n  p2pshare lan --watch\n  p2pshare lan --probe 192.168.1.0/24",
+		Args:    console.ExpectArgs("", 0, 0),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runLAN(con, cmd, req) },
+	}
+	flags := cmd.Flags()
+	flags.BoolVar(&req.Watch, "watch", false, "keep running, and show peers that arrive, change or leave")
+	flags.StringVar(&req.Range, "probe", "", "contact each address of this private `CIDR` range, a thousand a second")
+	config.AddNetworkFlags(cmd)
+	return cmd
+}
+
+func runLAN(con *console.Console, cmd *cobra.Command, req control.ProbeRequest) error {
+	var probed netip.Prefix
+	if req.Range != "" {
+		r, err := netip.ParsePrefix(req.Range)
+		if err != nil {
+			return console.UsageError(cmd, "--probe %q is not a range of addresses", req.Range).WithHint("write it like 192.168.1.0/24")
+		}
+		if err := node.CheckProbe(r); err != nil {
+			return console.UsageError(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
+		}
+		if probed = r; isBeyondOwnNetworks(r) {
+			con.PrintNote("warning: %s reaches beyond this machine's own networks, and peers behind a router do not answer a probe; for them, use --peer IP:PORT or a bootstrap peer", r)
+		}
+	}
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
+	defer cancel()
+	if req.Watch {
+		con.PrintNote("watching until Ctrl-C")
+	}
+	err = connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+		return printNeighbors(con, use.Neighbors(ctx, req), req.Watch, probed)
+	})
+	if req.Watch && ctx.Err() != nil {
+		return nil // Ctrl-C and --timeout are normal ends of --watch
+	}
+	return err
+}
+
+// isBeyondOwnNetworks reports whether r has addresses outside the subnets of this machine's interfaces. It returns
+// false if they are unknown.
+func isBeyondOwnNetworks(r netip.Prefix) bool {
+	addrs, err := net.InterfaceAddrs()
+	return err == nil && !slices.ContainsFunc(addrs, func(a net.Addr) bool {
+		own, err := netip.ParsePrefix(a.String())
+		return err == nil && own.Bits() <= r.Bits() && own.Contains(r.Addr())
+	})
+}
+
+// printNeighbors prints the list. probed is the range of --probe, or the zero value.
+func printNeighbors(con *console.Console, lines func(func(control.Neighbor, error) bool), watch bool, probed netip.Prefix) error {
+	var marks human.NameWarnings
+	none := true
+	for n, err := range lines {
+		if err != nil {
+			return err
+		}
+		none = false
+		switch {
+		case con.JSON && watch:
+			con.EmitJSON(&n)
+		case con.JSON:
+			con.BufferJSON(n)
+		default:
+			printNeighbor(con, n, &marks)
+			if addr := findProbedAddress(n, probed); addr != "" && len(n.First) > 0 { // without multicast, the next command may not find this peer
+				con.PrintNote("to download from it: p2pshare get --peer %s %s", fault.QuoteForShell(addr), argumentText(n.First[0].Name))
+			}
+		}
+	}
+	if none && !watch {
+		con.PrintNote("no peer on the local network answers; p2pshare doctor finds out why")
+	}
+	return nil
+}
+
+// findProbedAddress returns the neighbor's IP:PORT in the range, or "".
+func findProbedAddress(n control.Neighbor, probed netip.Prefix) string {
+	for _, text := range n.Addrs {
+		if parts := strings.Split(text, "/"); len(parts) > 4 && parts[3] == "tcp" { // /ip4/IP/tcp/PORT/…
+			if at, err := netip.ParseAddrPort(net.JoinHostPort(parts[2], parts[4])); err == nil && probed.Contains(at.Addr()) {
+				return at.String()
+			}
+		}
+	}
+	return ""
+}
+
+// argumentText returns the last words of a get command for a name that another peer has chosen.
+func argumentText(name string) string {
+	text := fault.QuoteForShell(name)
+	if strings.HasPrefix(name, "-") {
+		text = "-- " + text
+	}
+	if w, err := api.ParseWhat(name, false); err != nil || w.String() != name || string(w.Name) != name {
+		text = "--literal " + text
+	}
+	return text
+}
+
+// stateMarks are the prefixes of the lines that --watch prints.
+var stateMarks = map[control.NeighborState]string{
+	control.NeighborJoined: "+ ", control.NeighborChanged: "~ ", control.NeighborLeft: "- ",
+}
+
+func printNeighbor(con *console.Console, n control.Neighbor, marks *human.NameWarnings) {
+	what := human.Plural(n.Shares, "share")
+	switch {
+	case n.State == control.NeighborLeft:
+		what = "left"
+	case n.Problem != "":
+		what = n.Problem
+	case n.Shares == 0:
+		what = "shares nothing"
+	}
+	fmt.Fprintf(con.Out, "%s%s  %s  %s\n", stateMarks[n.State], human.Alias(n.Name), n.Peer, what)
+	for _, sh := range n.First {
+		fmt.Fprintf(con.Out, "%11s  %s  %s%s\n", human.Size(sh.Size), sh.ID.Short(), human.Name(sh.Name, sh.Kind), marks.Add(sh.Name)+human.NoteSuffix(sh.Note))
+	}
+	if more := n.Shares - len(n.First); more > 0 && len(n.First) > 0 {
+		fmt.Fprintf(con.Out, "%11s  and %d more\n", "", more)
+	}
+	con.Out.Flush()
+}

@@ -1,0 +1,91 @@
+package running
+
+import (
+	"context"
+	"net/netip"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+)
+
+// UICommand returns the command p2pshare ui.
+func UICommand(con *console.Console) *cobra.Command {
+	var noBrowser bool
+	cmd := &cobra.Command{
+		Use:   "ui",
+		Short: "Open the web interface in the browser",
+		Long: `Share and download files, and watch transfers, in the browser. If no daemon runs, the
+command runs a peer until Ctrl-C.
+
+The printed address logs in one browser, once, within a minute. Files that you drop
+on the web interface are copied into the directory of the setting folder. Downloads
+are also saved there, unless you choose another place.`,
+		Example: "  p2pshare ui\n  p2pshare ui --no-browser",
+		Args:    console.ExpectArgs("", 0, 0),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runUI(con, cmd, !noBrowser) },
+	}
+	cmd.Flags().BoolVar(&noBrowser, "no-browser", false, "only print the address")
+	config.AddNetworkFlags(cmd)
+	return cmd
+}
+
+func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
+	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (up bool, err error) {
+		c := &connect.StayingCommand{Need: connect.NeedSharing, Request: control.StayRequest{Activity: "running the web interface"},
+			Begin: func(ctx context.Context, use *connect.Session) error {
+				if again { // after a restart, the open web interface is still logged in
+					return nil
+				}
+				return presentLoginURL(ctx, con, use, browser)
+			},
+			Notice: func(ctx context.Context, use *connect.Session) error {
+				if err := connect.NoteEarlierShares(ctx, con, use, nil); err != nil {
+					return err
+				}
+				err := connect.PrintServingNotice(ctx, con, use)
+				if use.Own != nil {
+					noteTakenPort(con, use.Own)
+				}
+				return err
+			}}
+		err = connect.RunAndStay(ctx, con, s, c)
+		return c.Noticed, err
+	})
+}
+
+// presentLoginURL prints an address that logs in to the web interface, and opens it if browser is true.
+func presentLoginURL(ctx context.Context, con *console.Console, use *connect.Session, browser bool) error {
+	session, err := use.NewSession(ctx)
+	if err != nil {
+		return err
+	}
+	con.PrintResult(session, "%s", session.URL)
+	if session.NetworkURL != "" {
+		con.PrintInfo("%s on other machines of this network", session.NetworkURL)
+	}
+	opened := browser && con.OpenBrowser(ctx, session.URL)
+	if browser && !opened {
+		con.PrintNote("no browser could be started: open that address in one")
+	}
+	if port := loopbackUIPort(session); port != "" && !opened && !con.JSON {
+		con.PrintNote("only this machine can open that address; for others, set api = \"0.0.0.0:%s\" in config.toml and restart the daemon", port)
+	}
+	return nil
+}
+
+// loopbackUIPort returns the port of the web interface if only this machine can open it, otherwise "".
+func loopbackUIPort(s *control.Session) string {
+	u, err := url.Parse(s.URL)
+	if err != nil || s.NetworkURL != "" {
+		return ""
+	}
+	if addr, err := netip.ParseAddr(u.Hostname()); err != nil || !addr.IsLoopback() {
+		return ""
+	}
+	return u.Port()
+}

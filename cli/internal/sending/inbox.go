@@ -1,0 +1,270 @@
+package sending
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// InboxCommand returns the command p2pshare inbox.
+func InboxCommand(con *console.Console) *cobra.Command {
+	sent := false
+	cmd := &cobra.Command{
+		Use:   "inbox",
+		Short: "List, accept or decline what others send to this device",
+		Long: `Others send files to this device with p2pshare send --to. Accepted files are saved in
+the directory of the setting folder, or with -o in another one. A daemon downloads
+them as soon as the sender can be reached. The setting inbox decides whose offers are
+accepted or refused automatically.`,
+		Example: "  p2pshare inbox\n  p2pshare inbox accept\n  p2pshare inbox decline k3x7",
+		Args:    console.RejectUnknownSubcommand,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
+				trust := share.ReadTrust(use.Settings.Home)
+				if sent {
+					return printOffers(con, trust, use.Offers(ctx), sentLine, "nothing was sent from here")
+				}
+				return printOffers(con, trust, use.Inbox(ctx, false), inboxLine, "nothing was sent to this device")
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&sent, "sent", false, "list what was sent from here, and what others have left here, instead")
+	var accept offers.InboxRequest
+	acceptCmd := &cobra.Command{
+		Use:   "accept [ID…]",
+		Short: "Accept offers; without an ID, the only one that waits",
+		Args:  console.ExpectArgs("IDs", 0, -1),
+		RunE:  func(cmd *cobra.Command, ids []string) error { return runInboxAccept(con, cmd, ids, accept) },
+	}
+	acceptCmd.Flags().StringVarP(&accept.Dir, "output", "o", "", "save in this `DIR` (default: that of the setting folder)")
+	acceptCmd.Flags().BoolVar(&accept.Always, "always", false, "also accept all future offers of the same senders")
+	cmd.AddCommand(acceptCmd, &cobra.Command{
+		Use:   "decline ID…",
+		Short: "Decline offers, or remove ended ones from the list",
+		Args:  console.ExpectArgs("at least one ID", 1, -1),
+		RunE: func(cmd *cobra.Command, ids []string) error {
+			return changeOffers(con, cmd, connect.NeedHome, ids, func(ctx context.Context, use *connect.Session, id string) (*offers.OfferChanged, error) {
+				return use.ChangeInbox(ctx, "decline", offers.InboxRequest{ID: id})
+			})
+		},
+	}, &cobra.Command{
+		Use:   "end ID…",
+		Short: "Cancel offers that were sent from here or left here",
+		Args:  console.ExpectArgs("at least one ID", 1, -1),
+		RunE: func(cmd *cobra.Command, ids []string) error {
+			// another peer may have to delete what was left there
+			return changeOffers(con, cmd, connect.NeedNetwork, ids, func(ctx context.Context, use *connect.Session, id string) (*offers.OfferChanged, error) {
+				return use.EndOffer(ctx, id)
+			})
+		},
+	})
+	return cmd
+}
+
+// NoteNewOffers prints a note for each offer that waits for an answer and is not among noted. It returns the IDs of all that wait.
+func NoteNewOffers(con *console.Console, s *config.Settings, library *share.Library, noted map[string]bool) (waiting map[string]bool) {
+	waiting = map[string]bool{}
+	for _, o := range library.Inbox() {
+		if o.State != share.OfferWaiting {
+			continue
+		}
+		if waiting[o.ID] = true; !noted[o.ID] {
+			con.PrintNote("%s sends %s; to accept it, run p2pshare inbox accept %s", human.PeerWithID(share.ReadTrust(s.Home), o.From, o.Alias), offerText(o), o.ID)
+		}
+	}
+	return waiting
+}
+
+func runInboxAccept(con *console.Console, cmd *cobra.Command, ids []string, req offers.InboxRequest) (err error) {
+	if req.Dir != "" {
+		if req.Dir, err = console.AbsolutePath(req.Dir); err != nil {
+			return err
+		}
+	}
+	return changeOffers(con, cmd, connect.NeedHome, ids, func(ctx context.Context, use *connect.Session, id string) (*offers.OfferChanged, error) {
+		req.ID = id
+		changed, err := use.ChangeInbox(ctx, "accept", req)
+		if err != nil {
+			return nil, err
+		}
+		if use.Own != nil {
+			con.PrintNote("it is downloaded while a peer runs: start p2pshare daemon, or p2pshare receive")
+		}
+		printReceivedText(con, changed.Text)
+		return changed, nil
+	})
+}
+
+// changeOffers calls change for each ID, or for the only waiting offer if there are no IDs.
+func changeOffers(con *console.Console, cmd *cobra.Command, need connect.Need, ids []string, change func(context.Context, *connect.Session, string) (*offers.OfferChanged, error)) error {
+	return connect.RunCommand(con, cmd, need, func(ctx context.Context, use *connect.Session) error {
+		var known []share.Offer
+		for _, list := range []func(func(share.Offer, error) bool){use.Inbox(ctx, false), use.Offers(ctx)} {
+			for o, err := range list {
+				if err != nil {
+					return err
+				}
+				known = append(known, o)
+			}
+		}
+		if len(ids) == 0 {
+			id, err := onlyWaitingOffer(known, use.Hello().PeerID)
+			if err != nil {
+				return err
+			}
+			ids = []string{id}
+		}
+		for _, id := range ids {
+			if id == "" { // an unset shell variable causes an empty ID, which would match every offer
+				con.ReportError(console.UsageError(cmd, "an empty ID"))
+				continue
+			}
+			changed, err := change(ctx, use, expandOfferID(known, id))
+			switch {
+			case err != nil && (ctx.Err() != nil || connect.IsDaemonStopped(err)):
+				return err
+			case err != nil:
+				con.ReportError(err) // continue with the other offers
+			case con.JSON:
+				con.EmitJSON(changed)
+			case changed.State == share.OfferAccepted && changed.Count > 0:
+				con.PrintInfo("accepted  %s, into %s", offerText(changed.Offer), share.Escape(changed.Dir))
+			default:
+				con.PrintInfo("%-8s  %s", changed.State, offerText(changed.Offer))
+				if changed.State == share.OfferEnded && changed.Problem != "" {
+					con.PrintNote("warning: %s", fault.OneLine(changed.Problem))
+				}
+			}
+		}
+		return nil
+	})
+}
+
+func onlyWaitingOffer(known []share.Offer, self peer.ID) (id string, err error) {
+	for _, o := range known {
+		if o.State != share.OfferWaiting || o.From == self {
+			continue
+		}
+		if id != "" {
+			return "", fault.Errorf(fault.Ambiguous, "several offers wait").WithHint("give the ID of one: p2pshare inbox lists them")
+		}
+		id = o.ID
+	}
+	if id == "" {
+		return "", fault.Errorf(fault.NotFound, "no offer waits to be accepted")
+	}
+	return id, nil
+}
+
+// expandOfferID completes the beginning of an offer ID. It returns the text unchanged unless exactly one known
+// ID begins with it.
+func expandOfferID(known []share.Offer, begun string) string {
+	found := begun
+	for _, o := range known {
+		switch {
+		case o.ID == begun:
+			return begun
+		case strings.HasPrefix(o.ID, begun) && found != begun:
+			return begun // ambiguous
+		case strings.HasPrefix(o.ID, begun):
+			found = o.ID
+		}
+	}
+	return found
+}
+
+func printOffers(con *console.Console, trust share.Trust, list func(func(share.Offer, error) bool), line func(share.Trust, share.Offer) string, textIfEmpty string) error {
+	empty := true
+	for o, err := range list {
+		if err != nil {
+			return err
+		}
+		empty = false
+		if con.JSON {
+			con.BufferJSON(o)
+		} else {
+			fmt.Fprintln(con.Out, line(trust, o))
+		}
+	}
+	if empty {
+		con.PrintInfo("%s", textIfEmpty)
+	}
+	return nil
+}
+
+func inboxLine(trust share.Trust, o share.Offer) string {
+	return offerLinePrefix(o) + "  from " + senderDisplayName(trust, o) + offerLineSuffix(o)
+}
+
+func sentLine(trust share.Trust, o share.Offer) string {
+	if o.Sealed {
+		return offerLinePrefix(o) + sealedOfferHolderText(trust, o) + offerLineSuffix(o)
+	}
+	var to []string
+	for _, t := range o.Takers[:min(len(o.Takers), takersShown)] {
+		if o.Receive && t.State == share.OfferDeclined { // sends nothing
+			continue
+		}
+		if t.Peer == "" { // received in a browser
+			to = append(to, t.Alias)
+		} else {
+			to = append(to, human.PeerWithID(trust, t.Peer, t.Alias))
+		}
+	}
+	if more := len(o.Takers) - takersShown; more > 0 {
+		to = append(to, fmt.Sprintf("%d more", more))
+	}
+	switch {
+	case o.To != "" && to == nil:
+		to = append(to, human.PeerWithID(trust, o.To, ""))
+	case o.Code != "" && (to == nil || o.Left > 0):
+		to = append(to, o.Code)
+	}
+	direction := "  to "
+	if o.Receive {
+		direction = "  from "
+	}
+	return offerLinePrefix(o) + direction + strings.Join(to, ", ") + offerLineSuffix(o)
+}
+
+// sealedOfferHolderText returns where a sealed offer is stored and its code, or for whom this peer stores it.
+func sealedOfferHolderText(trust share.Trust, o share.Offer) string {
+	if isStoredForOther(o) {
+		return "  for " + human.PeerWithID(trust, o.From, o.Alias)
+	}
+	text := "  at " + human.PeerWithID(trust, o.Holder, "")
+	if _, err := share.ParseCode(o.Code); err == nil { // an ended offer has only the number
+		text = "  to " + o.Code + text
+	}
+	return text
+}
+
+// takersShown limits the number of receivers that are named in one line.
+const takersShown = 3
+
+func offerLinePrefix(o share.Offer) string {
+	return fmt.Sprintf("%s  %-9s  %s", o.ID, o.State, offerText(o))
+}
+
+func offerLineSuffix(o share.Offer) string {
+	text := ""
+	if o.State.Open() || o.State == share.OfferLeft {
+		text = "  until " + offers.Clock(o.Expires, time.Now())
+	}
+	if o.Problem != "" {
+		text += "  (" + fault.OneLine(o.Problem) + ")"
+	}
+	return text + human.NoteSuffix(o.Text)
+}

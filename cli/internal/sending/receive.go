@@ -1,0 +1,231 @@
+package sending
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/jobs"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// DownloadFlags are the flags that receive has in common with get.
+type DownloadFlags struct {
+	Output     string
+	Force      bool
+	Background bool
+}
+
+type receiveFlags struct {
+	DownloadFlags
+	yes bool
+
+	link bool
+	jobs.AskRequest
+	expire time.Duration
+	max    string
+}
+
+// linkFlags are the flags that only work with --link.
+var linkFlags = []string{"senders", "expire", "max", "address"}
+
+// ReceiveCommand returns the command p2pshare receive.
+func ReceiveCommand(con *console.Console) *cobra.Command {
+	var f receiveFlags
+	cmd := &cobra.Command{
+		Use:   "receive [CODE]",
+		Short: "Receive what somebody sends to you",
+		Long: `With the code that p2pshare send printed it does the same as p2pshare get CODE.
+Without a code it waits for what others send to this device by its name, and asks
+whether to accept it. The answer a also accepts everything that this sender offers
+later, until you block the sender. The command ends after the first download,
+unless more offers are waiting.
+
+With --link it prints a code and a link for somebody who sends files to you, once.
+The link opens in any browser; with p2pshare, the code works in p2pshare send --to.
+What arrives is saved without asking.
+
+Files are saved in the current directory. If a name is taken by another file, a
+number is added, as in photo (2).jpg; --force replaces that file. A text is printed.`,
+		Example: "  p2pshare receive 4821-guitar-river-lamp\n  p2pshare receive\n  p2pshare receive --link -o ~/Downloads",
+		Args:    console.ExpectArgs("one CODE", 0, -1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if f.link {
+				return requestFiles(con, cmd, args, f)
+			}
+			for _, name := range linkFlags {
+				if cmd.Flags().Changed(name) {
+					return console.UsageError(cmd, "--%s goes with --link", name)
+				}
+			}
+			if len(args) > 0 {
+				return ReceiveCode(con, cmd, strings.Join(args, " "), f.DownloadFlags)
+			}
+			return runReceiveOffers(con, cmd, f)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVarP(&f.Output, "output", "o", "", "save as this `PATH`, or inside it if it is a directory; - is stdout")
+	flags.BoolVar(&f.Force, "force", false, "replace files that have the same names")
+	flags.BoolVar(&f.Background, "background", false, "with a code or --link: let the daemon download it, and return at once")
+	flags.BoolVar(&f.yes, "yes", false, "without a code: accept everything without asking")
+	flags.BoolVar(&f.link, "link", false, "print a link with which somebody can send files to you")
+	flags.IntVar(&f.Senders, "senders", 1, "with --link: `NUMBER` of people that may use it")
+	f.expire = time.Hour
+	console.AddSpanFlag(cmd, &f.expire, "expire", "with --link: end it after this `SPAN`, for example 10m or 3d (default 1h)")
+	flags.StringVar(&f.max, "max", "64G", "with --link: accept files of up to this `SIZE` in all")
+	flags.StringVar(&f.Address, "address", "", "with --link: `IP` address of this machine for browsers (default: its first private one)")
+	config.AddObsoleteSyncFlag(cmd)
+	config.AddPartialOKFlag(cmd)
+	console.HideRareFlags(cmd, "sync", "partial-ok")
+	config.AddNetworkFlags(cmd)
+	return cmd
+}
+
+// ReceiveCode downloads the offer that a code stands for. It runs receive CODE and get CODE.
+func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f DownloadFlags) error {
+	if _, err := share.ParseCodeLink(code); err != nil {
+		return err
+	}
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	req, err := f.makeRequest(cmd)
+	if err != nil {
+		return console.ExplainUnmountedTarget(s.Home, f.Output, err)
+	}
+	s.SharesNothing = true
+	req.Code, req.Peers, req.Sync = code, s.TakePeersForRequest(), s.Sync
+	if f.Background && req.Dir == "" || f.Background && f.Force {
+		return console.UsageError(cmd, "--background can't be combined with --force, or with a file as -o")
+	}
+	timeout := s.Timeout
+	if timeout > 0 { // the peer applies the timeout itself, so that it can still report whether the sender answered
+		req.Timeout, timeout = timeout.Seconds(), timeout+connect.ExplainMax
+	}
+	ctx, cancel := connect.WithTimeout(cmd.Context(), timeout)
+	defer cancel()
+	if f.Background {
+		return connect.RunInBackground(ctx, con, s, func(client *control.Client) error { return receiveInBackground(ctx, con, s, client, req) })
+	}
+	return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error { return receiveOffer(ctx, con, s, use, req) })
+}
+
+func (f *DownloadFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {
+	req.Force = f.Force
+	switch {
+	case f.Output == console.ToStdout:
+		req.Stream = true
+		return req, nil
+	case f.Output == "":
+		req.Dir, err = console.AbsolutePath(".")
+		return req, err
+	}
+	path, err := console.ResolveOutputFlag(cmd, f.Output)
+	if console.IsDir(path) {
+		req.Dir = path
+	} else {
+		req.Target = path
+	}
+	return req, err
+}
+
+func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings, use *connect.Session, req jobs.ReceiveRequest) error {
+	out := console.NewResumingWriter(con.IO.Out)
+	show := &receivePrinter{con: con, settings: s, progress: con.NewProgress(), stream: req.Stream}
+	show.progress.Streaming = req.Stream
+	received, err := receiveFromAnywhere(ctx, con, use, req, out, show)
+	show.progress.EraseBar()
+	if connect.IsDaemonStopped(err) && out.Written > 0 {
+		return fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").WithHint("run the same command again")
+	}
+	if err != nil && !show.offered {
+		return err
+	}
+	if err != nil {
+		return console.WithHint(err, "the partial file is kept; run the same command again to resume", fault.Interrupted, fault.Timeout)
+	}
+	show.printReceived(received)
+	return nil
+}
+
+func receiveInBackground(ctx context.Context, con *console.Console, s *config.Settings, client *control.Client, req jobs.ReceiveRequest) error {
+	show := &receivePrinter{con: con, settings: s, progress: con.NewProgress()}
+	offered, err := client.ReceiveDetached(ctx, req, show.printEvent)
+	show.progress.EraseBar()
+	if err != nil {
+		return err
+	}
+	show.printEvent(offered)
+	con.PrintInfo("begun     in the background, into %s; p2pshare transfers shows how far it is", share.Escape(req.Dir))
+	printReceivedText(con, offered.Text)
+	return nil
+}
+
+type receivePrinter struct {
+	con      *console.Console
+	settings *config.Settings
+	progress *console.Progress
+	stream   bool // stdout receives the file
+	offered  bool // the sender was found
+	text     string
+}
+
+func (r *receivePrinter) printEvent(e api.Event) {
+	con := r.con
+	switch e := e.(type) {
+	case *offers.Offered:
+		r.offered, r.text = true, e.Text
+		if !con.JSON && !con.Quiet {
+			r.progress.PrintLine(senderDisplayName(share.ReadTrust(r.settings.Home), e.Offer) + " sends " + offerText(e.Offer))
+			return
+		}
+	case *api.Done:
+		r.progress.EraseBar()
+		con.PrintSaved(e, r.stream)
+		if e.ProblemCount > 0 {
+			con.ReportPartial(share.Escape(e.Path), e.Unsaved(), "all others are saved", r.settings.PartialOK)
+		}
+		return
+	}
+	r.progress.PrintEvent(e)
+}
+
+func (r *receivePrinter) printReceived(received *api.Received) {
+	con := r.con
+	switch {
+	case r.stream && con.JSON:
+	case con.JSON:
+		con.EmitJSON(received)
+	case r.stream && r.text != "":
+		fmt.Fprintln(con.IO.Err, escapeIfTerminal(con.IO.Err, r.text))
+	default:
+		printReceivedText(con, r.text)
+	}
+}
+
+// receiveFromAnywhere downloads the offer that a code names. If the local network does not have it, it may search the internet.
+func receiveFromAnywhere(ctx context.Context, con *console.Console, use *connect.Session, req jobs.ReceiveRequest, out io.Writer, show *receivePrinter) (received *api.Received, err error) {
+	err = connect.SearchLANThenInternet(ctx, con, use, connect.CodeSearch{Progress: show.progress, Print: show.printEvent,
+		IsFound: func(e api.Event) bool {
+			_, ok := e.(*offers.Offered)
+			return ok
+		},
+		Run: func(on func(api.Event)) (err error) {
+			received, err = use.Receive(ctx, req, out, on)
+			return err
+		}})
+	return received, err
+}

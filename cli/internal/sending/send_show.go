@@ -1,0 +1,218 @@
+package sending
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// sendPrinter prints the progress of an offer. It is not safe for concurrent use.
+type sendPrinter struct {
+	con      *console.Console
+	progress *console.Progress
+	trust    share.Trust
+	to       string // the receiver, or the device that stores the offer, as the user named it; may be empty
+	link     bool   // the user set --link
+	noLink   bool   // the user set --no-link
+	detached bool
+	offered  bool // the offer was created, and its code works
+
+	code    string
+	command string // what the receiver has to type, as it was printed
+	reach   string // the line that says where the code works, if it is the last one on the terminal
+	hasKeys bool   // the user can press a key; see joinIPFSOnKeyPress
+	invites bool   // the line tells the user to press i
+
+	printed    offers.Offered // the offer as it was printed
+	keys       <-chan byte    // the keys that the user presses; nil until joinIPFSOnKeyPress reads them
+	joinedIPFS bool           // the user has pressed i
+}
+
+func (s *sendPrinter) printEvent(e api.Event) {
+	con := s.con
+	offered, isOffer := e.(*offers.Offered)
+	opened, isEarly := e.(*offers.Opened)
+	if isEarly {
+		offered = &opened.Offered
+	}
+	if offered != nil && s.noLink { // a daemon may have a web page of its own
+		offered.WebLink = ""
+	}
+	again := isOffer && s.offered // it was printed when its code began to work
+	moved := offered != nil && s.printed.ID != "" && offered.Link == s.printed.Link && offered.WebLink == s.printed.WebLink
+	if offered != nil {
+		s.offered, s.printed = true, *offered
+	}
+	_, isReach := e.(*offers.Reach)
+	if _, isProgress := e.(*api.Progress); !isReach && !isProgress && !again {
+		s.reach = "" // another line follows it
+	}
+	if con.JSON {
+		if !isReach && !con.Quiet || isOffer {
+			con.EmitJSON(e)
+		}
+		return
+	}
+	switch e := e.(type) {
+	case *api.Warning:
+		if s.link || !strings.HasPrefix(e.Message, offers.NoLink) {
+			s.progress.PrintEvent(e)
+		}
+	case *offers.Offered, *offers.Opened:
+		s.progress.EraseBar()
+		if !again && !moved { // an offer that has moved to a daemon is printed again only if it has other links
+			s.printOffer(offered)
+		}
+		if !again && !con.Quiet {
+			s.printInitialReach(offered)
+		}
+	case *offers.Reach:
+		s.invites = s.invites && e.Reach == share.LinkNetwork && len(e.Flags) == 0
+		text := human.Reach(e.Reach, e.Obstacles)
+		if command := receiverCommandText(e.Flags, s.code); len(e.Flags) > 0 && command != s.command && (e.Reach == share.LinkAnywhere || len(e.Obstacles) == 0) {
+			text += ", with " + command
+		}
+		s.printReachLine(text, e.Obstacles...)
+	case *offers.WrongCode:
+		s.progress.PrintLine(wrongCodeLine(e))
+	case *offers.Taking:
+		s.progress.EraseBar()
+		con.PrintInfo("%s downloads it", human.Peer(s.trust, e.Receiver, e.Alias))
+	case *offers.Delivered:
+		s.progress.EraseBar()
+		if e.Browser != "" {
+			con.PrintInfo("delivered to a browser at %s", e.Browser)
+			return
+		}
+		con.PrintInfo("delivered to %s", human.Peer(s.trust, e.Receiver, e.Alias))
+	case *offers.Declined:
+		s.progress.PrintLine("declined by " + human.Peer(s.trust, e.Receiver, e.Alias))
+	default:
+		s.progress.PrintEvent(e)
+	}
+}
+
+// printOffer prints a new offer. The code is near the end, where it stays visible.
+func (s *sendPrinter) printOffer(e *offers.Offered) {
+	con := s.con
+	if con.Quiet { // the code is the requested data, so -q prints it as well
+		if e.Code != "" {
+			fmt.Fprintln(con.Out, e.Code)
+			con.Out.Flush()
+		}
+		return
+	}
+	end := "Ctrl-C"
+	if s.detached || e.Sealed {
+		end = "p2pshare inbox end " + e.ID
+	}
+	to := ""
+	switch {
+	case e.Sealed:
+		to = human.PeerWithID(s.trust, e.Holder, s.to)
+	case e.Code == "":
+		to = human.PeerWithID(s.trust, e.To, s.to)
+	}
+	height := console.TerminalHeight(con.IO.Out) - con.NoteRows
+	if e.Reach != "" {
+		height--
+	}
+	for _, line := range openOfferLines(e, to, end, height, time.Now()) {
+		con.PrintInfo("%s", line)
+	}
+}
+
+// printInitialReach prints where the code of a new offer works.
+func (s *sendPrinter) printInitialReach(e *offers.Offered) {
+	if e.Reach != "" {
+		s.code = human.ShortCode(e.Code)
+		s.command = receiverCommandText(e.Flags, s.code)
+		text := human.Reach(e.Reach, e.Obstacles)
+		if s.invites = s.hasKeys && !s.joinedIPFS && e.Reach == share.LinkNetwork; s.invites {
+			text += ". Press i to let people elsewhere get it"
+		}
+		s.printReachLine(text, e.Obstacles...)
+	}
+	if console.IsOffline() {
+		s.reach = ""
+		s.con.PrintNote("this machine is on no network: nobody else can download it until it is connected")
+	}
+}
+
+func (s *sendPrinter) printSent(sent *offers.Sent) {
+	if s.con.JSON {
+		s.con.EmitJSON(sent)
+	} else if sent.Holder != "" {
+		s.con.PrintInfo("left      everything is there: you can switch this machine off")
+	}
+}
+
+// printReachLine prints where the code works. It replaces the earlier text if nothing was printed since.
+func (s *sendPrinter) printReachLine(text string, obstacles ...api.Obstacle) {
+	s.progress.EraseBar()
+	line := "reach     " + text
+	if width := s.progress.Width; s.reach != "" && width != nil && width() > human.Width(s.reach) && console.IsTerminal(s.con.IO.Out) {
+		s.con.PrintInfo("\x1b[A\r\x1b[K%s", line)
+	} else {
+		s.con.PrintInfo("%s", line)
+	}
+	if s.reach = line; s.con.PrintRemedies(obstacles) {
+		s.reach = ""
+	}
+}
+
+// receiverCommandText returns the command with which a receiver gets the offer. flags are the flags that a receiver on
+// another network needs.
+func receiverCommandText(flags []string, code string) string {
+	return human.CommandWithCode(flags, "get", code)
+}
+
+// openOfferLines returns the lines that describe an open offer to its sender. The argument to names the receiver, or the
+// peer that stores a sealed offer. height is the number of rows of the terminal, or 0 without a terminal. The QR code is
+// left out unless it fits there together with the other lines, the typed command and a progress bar.
+func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time.Time) []string {
+	what, amount := offerNamesAndSize(e.Offer)
+	verb := "sends     "
+	if e.Sealed {
+		verb = "leaves    "
+	}
+	lines := []string{verb + human.Clip(what, human.ScreenColumns-len(verb)-len(amount)) + amount}
+	until := "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd
+	if e.Sealed {
+		lines = append(lines, "at        "+to+", encrypted")
+	} else if e.Code == "" {
+		return append(lines, "to        "+to, until)
+	}
+	short := human.ShortCode(e.Code)
+	gap, code := []string{""}, []string{"    " + short}
+	last := []string{"get it    " + receiverCommandText(e.Flags, short), until}
+	if short != e.Code {
+		last = slices.Insert(last, 1, "or        "+receiverCommandText(e.Flags, e.Code)+" with earlier versions")
+	}
+	if e.WebLink != "" {
+		last = slices.Insert(last, 1, "browser   "+e.WebLink)
+	}
+	if e.Link != "" {
+		lines = append(lines, "phones    "+e.Link+" (plain HTTP)")
+		for _, code := range [][]string{code, nil} { // the command also contains the code
+			if whole := slices.Concat(lines, human.QRCode(e.Link), code, last); human.CountRows(whole) <= height-2 {
+				return whole
+			}
+		}
+	}
+	return slices.Concat(lines, gap, code, gap, last)
+}
+
+func wrongCodeLine(e *offers.WrongCode) string {
+	if e.Left == 0 {
+		return "somebody tried a wrong code: that was the last try"
+	}
+	return "somebody tried a wrong code: the right one still works"
+}

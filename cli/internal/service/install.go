@@ -1,0 +1,157 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+func installCommand(con *console.Console) *cobra.Command {
+	var print, noStart bool
+	cmd := &cobra.Command{
+		Use:   "install",
+		Short: "Install the service, and start it now and at each boot",
+		Long: `The service gets the settings that this command has from its flags and from the
+environment. Like every daemon it also reads config.toml in its data directory.
+Install it again to change the settings, or after you have replaced the program.`,
+		Example: "  p2pshare service install --ipfs --max-up 10M\n  sudo p2pshare service install --system\n  p2pshare service install --print",
+		Args:    console.ExpectArgs("", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			inst, err := installationFromFlags(con, cmd)
+			if err != nil {
+				return err
+			}
+			if err := copySettings(con, cmd, &inst); err != nil {
+				return err
+			}
+			if err := inst.chooseUserAndDirs(); err != nil {
+				return err
+			}
+			program, err := programPath()
+			if err != nil {
+				return err
+			}
+			runs := program
+			if inst.system && !isRunnableByAll(program) {
+				runs = systemProgram
+			}
+			unit, err := inst.unitText(runs)
+			if err != nil {
+				return err
+			}
+			if print {
+				noteServiceProgram(con, program, runs)
+				_, err := con.Out.WriteString(unit)
+				return err
+			}
+			return installService(cmd.Context(), con, inst, program, runs, unit, !noStart)
+		},
+	}
+	cmd.Flags().BoolVar(&print, "print", false, "print the unit file, and change nothing")
+	cmd.Flags().BoolVar(&noStart, "no-start", false, "write the unit file, and do not call systemctl")
+	config.AddDaemonFlags(cmd)
+	config.HideFlags(cmd, "ipfs", "folder")
+	return cmd
+}
+
+// copySettings gives the service the settings that this command has from flags and from the environment.
+func copySettings(con *console.Console, cmd *cobra.Command, inst *installation) error {
+	s, err := config.ReadOverrides(con, cmd, inst.home)
+	if err != nil {
+		return err
+	}
+	if s.IsSet("api_token") {
+		con.PrintNote("P2PSHARE_API_TOKEN is not written into the unit file, which others can read: write api_token into %s", share.Escape(s.FilePath()))
+	}
+	if inst.settings, err = s.OverridesAsVariables(); err == nil && s.IsSet("folder") {
+		inst.folder, err = console.AbsolutePath(s.Values["folder"].Text())
+	}
+	return err
+}
+
+func installService(ctx context.Context, con *console.Console, inst installation, program, serviceProgram, unit string, start bool) error {
+	if start {
+		if err := requireSystemd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := share.CheckMounted(inst.home, inst.home); err != nil {
+		return err
+	}
+	if err := inst.makeDirs(); err != nil {
+		return err
+	}
+	noteReplacedService(con, inst, unit)
+	if serviceProgram != program {
+		data, err := os.ReadFile(program)
+		if err != nil {
+			return err
+		}
+		if err := writeAtomically(serviceProgram, data, 0o755); err != nil {
+			return err
+		}
+	}
+	noteServiceProgram(con, program, serviceProgram)
+	if err := inst.writeUnit(unit); err != nil {
+		return err
+	}
+	printDone(con, "installed", inst)
+	if !start {
+		return nil
+	}
+	if !inst.system {
+		enableLinger(ctx, con)
+	}
+	if err := errors.Join(runSystemctl(ctx, con, inst, "daemon-reload"), runSystemctl(ctx, con, inst, "enable", unitName)); err != nil {
+		return err
+	}
+	if pid := otherDaemonPID(ctx, con, inst); pid != 0 {
+		con.PrintNote("process %d runs a peer with this data directory: the service starts when that process ends", pid)
+		return runSystemctl(ctx, con, inst, "restart", "--no-block", unitName)
+	}
+	return runSystemctl(ctx, con, inst, "restart", unitName) // also starts a stopped service
+}
+
+// noteReplacedService prints a note if the new unit replaces a service with another data directory.
+func noteReplacedService(con *console.Console, inst installation, unit string) {
+	old, err := os.ReadFile(inst.path)
+	if err != nil {
+		return
+	}
+	_, before, _ := strings.Cut(restOfLineAfter(string(old), "ExecStart="), `"--home"`)
+	_, now, _ := strings.Cut(restOfLineAfter(unit, "ExecStart="), `"--home"`)
+	if before != now && before != "" {
+		con.PrintNote("this replaces the service that ran with --home%s", share.Escape(strings.TrimSuffix(before, ` "daemon"`)))
+	}
+}
+
+func restOfLineAfter(text, start string) string {
+	for line := range strings.Lines(text) {
+		if rest, ok := strings.CutPrefix(line, start); ok {
+			return strings.TrimSpace(rest)
+		}
+	}
+	return ""
+}
+
+// otherDaemonPID returns the process ID of a daemon that uses the data directory but is not the service, or 0.
+func otherDaemonPID(ctx context.Context, con *console.Console, inst installation) (pid int) {
+	client, err := control.Connect(ctx, inst.home)
+	if err != nil {
+		return 0
+	}
+	defer client.Close()
+	if queryState(ctx, con, inst) == "active" || client.Hello().Service < api.ServiceServing {
+		return 0
+	}
+	return client.Hello().PID
+}

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package service
+
+// releaseProgramPages does nothing, because only Linux supports it.
+func releaseProgramPages() {}

@@ -1,0 +1,209 @@
+// Package sharing has the commands that share files and download them by name: add, get, ls, rm, find, follow and
+// serve-link. It also has those that look after shares and transfers: verify, gc, transfers, limits, and the commands of the
+// trust book.
+//
+// Each file is named after its command. ls.go is a short one to begin with. If get is given a code, package sending takes
+// over.
+package sharing
+
+import (
+	"context"
+	"net/url"
+	"runtime"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+type addFlags struct {
+	control.AddRequest // without the path
+	exit               bool
+	link               bool
+}
+
+// AddCommand returns the command p2pshare add.
+func AddCommand(con *console.Console) *cobra.Command {
+	var f addFlags
+	cmd := &cobra.Command{
+		Use:   "add PATH…",
+		Short: "Share files or directories where they are",
+		Long: `Nothing is copied. If a daemon runs, the command returns when the files are
+hashed and recorded. Otherwise it shares them until Ctrl-C, and shows who
+downloads them; with --exit it only records them, for a daemon that starts later.
+Announcing many names to other networks takes longer, and a note says so.
+add, daemon, bootstrap and ui serve all recorded shares, until p2pshare rm.
+
+Files that can't be shared are listed, and the exit code is 12. Files left out by
+--exclude or by a .p2pignore file do not count as errors. Both follow the rules of
+.gitignore, including ** and !.
+
+With --watch the share follows the disk: when files are edited, moved, added or
+deleted, others get the new version under the same name. This takes seconds where
+the system reports changes. The daemon keeps watching, also after a restart, until
+you add the path without --watch, or remove it.`,
+		Example: "  p2pshare add talk.mp4\n  p2pshare add --name holiday --exclude '*.tmp' ~/pictures/2024\n  p2pshare add --watch ~/papers",
+		Args:    console.ExpectArgs("at least one PATH", 1, -1),
+		RunE:    func(cmd *cobra.Command, args []string) error { return runAdd(con, cmd, args, f) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
+	flags.BoolVar(&f.exit, "exit", false, "record the files and return; a daemon shares them later")
+	flags.BoolVar(&f.Hidden, "hidden", false, "include hidden files and directories")
+	console.AddListFlag(cmd, &f.Exclude, "exclude", "leave out entries that match this `GLOB` (repeatable)")
+	console.AddListFlag(cmd, &f.Mirrors, "mirror", "tell others that this `URL` also has the file (repeatable)")
+	flags.StringVar(&f.Note, "note", "", "one line of `TEXT` that others see beside the name")
+	flags.BoolVar(&f.Scope.LANOnly, "lan-only", false, "announce and serve on the local network only")
+	console.AddListFlag(cmd, &f.To, "to", "share only with `WHO`: a petname, a device on this network, or a peer ID (repeatable)")
+	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
+	flags.BoolVar(&f.Watch, "watch", false, "keep the share as it is on the disk")
+	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
+	config.AddPartialOKFlag(cmd)
+	config.AddNetworkFlags(cmd)
+	return cmd
+}
+
+// runAdd adds each path. If one path fails, the others are still added, but the command then exits instead of serving the
+// files. If it served them, a script would get the exit code only hours later.
+func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags) error {
+	if runtime.GOOS == "windows" {
+		paths = console.ExpandWildcards(paths)
+	}
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	if err := f.moveKnownRecipientsToScope(cmd, share.ReadTrust(s.Home)); err != nil {
+		return err
+	}
+	requests, err := f.makeRequests(cmd, paths)
+	if err != nil {
+		return err
+	}
+	if f.link {
+		if s.WebPage == "" {
+			return console.UsageError(cmd, "--link needs a web page that opens links").WithHint("p2pshare web writes one for your web host; on this network, p2pshare serve-link works without")
+		}
+		for i := range requests {
+			requests[i].WebPage = s.TakeWebPageForRequest()
+		}
+	}
+	connect.NoteBrokenTrustBook(con, s.Home)
+	show := &servingPrinter{con: con, progress: con.NewProgress(), trust: share.ReadTrust(s.Home)}
+	added := map[string]bool{}
+	for _, req := range requests {
+		added[req.Path] = true
+	}
+	adder := &pathAdder{con: con, settings: s, pending: requests}
+	if f.exit {
+		return connect.Run(cmd.Context(), con, s, connect.NeedHome, adder.addPending)
+	}
+	return connect.RunAndStay(cmd.Context(), con, s, &connect.StayingCommand{Need: connect.NeedSharing, Request: control.StayRequest{Activity: "sharing", Reports: true},
+		Begin: func(ctx context.Context, use *connect.Session) error {
+			err := adder.addPending(ctx, use)
+			if err == nil && con.ExitCode != fault.Done && con.ExitCode != fault.Partial {
+				return connect.ErrNothingToStayFor
+			}
+			return err
+		},
+		Notice: func(ctx context.Context, use *connect.Session) error {
+			if err := connect.NoteEarlierShares(ctx, con, use, added); err != nil {
+				return err
+			}
+			if !f.Scope.LANOnly {
+				show.reach = adder.last.Reach
+			}
+			return connect.PrintServingNotice(ctx, con, use)
+		},
+		Watch: func(_ context.Context, _ *connect.Session, events <-chan api.Event) error {
+			show.printEvents(events)
+			return nil
+		},
+		Leave: func(_ *connect.Session, last control.Staying) {
+			switch {
+			case show.emptied:
+			case len(added) == 1:
+				connect.NoteSharesRemain(con, last, adder.last.Name)
+			default:
+				connect.NoteSharesRemain(con, last, "")
+			}
+		}})
+}
+
+// moveKnownRecipientsToScope moves peer IDs and known petnames from --to into the scope. The other names stay in f.To, and
+// the running peer looks for them among the devices on its network.
+func (f *addFlags) moveKnownRecipientsToScope(cmd *cobra.Command, trust share.Trust) error {
+	if len(f.To) > share.SharePeopleMax {
+		return console.UsageError(cmd, "--to is given %d times; a share can be for at most %d people", len(f.To), share.SharePeopleMax)
+	}
+	var known []peer.ID
+	var others []string
+	for _, who := range f.To {
+		if who == "" {
+			return console.UsageError(cmd, "--to is empty")
+		}
+		if p, err := trust.ParsePublisher(who); err == nil {
+			known = append(known, p)
+		} else {
+			others = append(others, who)
+		}
+	}
+	f.Scope, f.To = f.Scope.LimitTo(known...), others
+	return nil
+}
+
+func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.AddRequest, error) {
+	if cmd.Flags().Changed("name") {
+		if len(paths) > 1 {
+			return nil, console.UsageError(cmd, "--name needs exactly one PATH, not %d", len(paths))
+		}
+		if _, err := share.ParseName(f.Name); err != nil {
+			return nil, err
+		}
+	}
+	if len(f.Mirrors) > 0 && len(paths) > 1 {
+		return nil, console.UsageError(cmd, "--mirror needs exactly one PATH, not %d", len(paths))
+	}
+	if err := checkMirrors(cmd, f.Mirrors, share.ParseMirror); err != nil {
+		return nil, err
+	}
+	if err := console.CheckUnquotedPath(cmd, paths); err != nil {
+		return nil, err
+	}
+	if _, err := share.ParseNote(f.Note); err != nil {
+		return nil, err
+	}
+	requests := make([]control.AddRequest, 0, len(paths))
+	var here console.WorkingDir
+	for _, path := range paths {
+		if path == "" {
+			return nil, console.UsageError(cmd, "an empty PATH")
+		}
+		req := f.AddRequest
+		var err error
+		if req.Path, err = here.AbsolutePath(path); err != nil {
+			return nil, err
+		}
+		requests = append(requests, req)
+	}
+	return requests, nil
+}
+
+func checkMirrors(cmd *cobra.Command, mirrors []string, parse func(string) (*url.URL, error)) error {
+	if len(mirrors) > share.MirrorsMax {
+		return console.UsageError(cmd, "--mirror is given %d times; at most %d are allowed", len(mirrors), share.MirrorsMax)
+	}
+	for _, s := range mirrors {
+		if _, err := parse(s); err != nil {
+			return console.UsageError(cmd, "--mirror %s: %v", share.Escape(s), err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package sharing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// pathAdder adds the paths of one command, and prints the results.
+type pathAdder struct {
+	con      *console.Console
+	settings *config.Settings
+	// pending has the paths without a result, so that the command can continue with another peer if this one stops. Its
+	// elements differ only in their paths.
+	pending     []control.AddRequest
+	last        control.Added // the share that was printed last
+	unannounced int           // number of added shares that are still being announced
+}
+
+// addPending adds all pending paths within --timeout. An error that affects only one path is printed. An error that also
+// affects the remaining paths is returned.
+func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error {
+	ctx, cancel := connect.WithTimeout(ctx, p.settings.Timeout)
+	defer cancel()
+	defer p.notePendingAnnouncements()
+	if len(p.pending) > 1 {
+		if err := p.addTogether(ctx, use); !errors.Is(err, api.ErrNotOffered) {
+			return err
+		} // a daemon of an earlier version can't add several paths at once, so add them one by one
+	}
+	for len(p.pending) > 0 {
+		show := p.con.NewProgress()
+		added, err := use.Add(ctx, p.pending[0], show.PrintEvent)
+		show.EraseBar()
+		if err := p.reportAdded(ctx, p.pending[0], added, err); err != nil {
+			return err
+		}
+		p.pending = p.pending[1:]
+	}
+	return nil
+}
+
+// addTogether adds all pending paths in one request.
+func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error {
+	con := p.con
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	first := p.pending[0]
+	req := control.AddManyRequest{Hidden: first.Hidden, Exclude: first.Exclude, Scope: first.Scope, To: first.To, Note: first.Note, Watch: first.Watch, WebPage: first.WebPage}
+	for _, r := range p.pending {
+		req.Paths = append(req.Paths, r.Path)
+	}
+	show := con.NewProgress()
+	defer func() { con.More = false; con.Out.Flush(); show.EraseBar() }()
+	var failed error // an error that affects the remaining paths as well
+	var added func(line []byte, more bool)
+	if con.JSON {
+		added = func(line []byte, more bool) {
+			if failed == nil && len(p.pending) > 0 {
+				con.More = more
+				con.BufferEncodedJSON(line)
+				con.FlushUnlessMore()
+				p.pending = p.pending[1:]
+			}
+		}
+	}
+	_, err := use.AddMany(ctx, req, func(e api.Event, more bool) {
+		con.More = more
+		o, ok := e.(*control.AddOutcome)
+		switch {
+		case failed != nil || len(p.pending) == 0:
+		case !ok:
+			show.PrintEvent(e)
+		default:
+			show.EraseBar()
+			var err error
+			if o.Error != nil {
+				err = o.Error
+			}
+			if failed = p.reportAdded(ctx, p.pending[0], o.Added, err); failed != nil {
+				cancel()
+				return
+			}
+			p.pending = p.pending[1:]
+		}
+	}, added)
+	return cmp.Or(failed, err)
+}
+
+// reportAdded prints the result or the error of adding one path. If the error also affects the remaining paths, it is
+// returned instead.
+func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, added *control.Added, err error) (fatal error) {
+	con, s := p.con, p.settings
+	switch {
+	case err == nil:
+		p.last = *added
+		p.printAdded(added, req.WebPage != "", share.ReadTrust(s.Home))
+		if added.Count > 0 {
+			con.ReportPartial(share.Escape(req.Path), added.Problems, "leave out files with --exclude GLOB, or in a .p2pignore file", s.PartialOK)
+		}
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case connect.IsDaemonStopped(err):
+		return err
+	case req.Name == "" && len(req.Mirrors) == 0:
+		con.ReportError(console.AddMissingPathHint(req.Path, console.WithHint(err, "share it under another name with --name NAME", fault.Usage)))
+	default:
+		con.ReportError(err)
+	}
+	return nil
+}
+
+// printAdded prints a new share.
+func (p *pathAdder) printAdded(e *control.Added, wantsWebLink bool, trust share.Trust) {
+	con := p.con
+	if con.JSON {
+		con.EmitJSON(e)
+		return
+	}
+	text := fmt.Sprintf("added  %s  %s  %s\nfor    %s\nlink   %s", share.Escape(string(e.Name)), e.ID, human.ContentSize(e.Kind, e.Size, e.Files),
+		e.Scope.WhoNamed(human.PeerNamer(trust)), share.Escape(e.Link))
+	if wantsWebLink && e.WebLink != "" {
+		text += "\nbrowser  " + e.WebLink
+	}
+	switch {
+	case e.Reach == share.LinkAnywhere:
+		text += "\nreach  " + human.QualifiedReach("anywhere", e.Reach, e.Obstacles)
+	case e.Reach == share.LinkNetwork && console.IsOffline():
+		text += "\nreach  on this machine, which is on no network"
+	case e.Reach == share.LinkNetwork:
+		text += "\nreach  " + human.Reach(e.Reach, e.Obstacles)
+	}
+	con.PrintInfo("%s", text)
+	con.PrintRemedies(e.Obstacles)
+	if e.Announced == share.AnnouncedPending {
+		p.unannounced++
+	}
+	if wantsWebLink && e.WebLink == "" {
+		con.PrintNote("no link for the web page: browsers can't download this from here now")
+	}
+	if scripts := share.MixedScripts(string(e.Name)); scripts != nil {
+		con.PrintNote("warning: the name mixes %s letters; others see a warning that it may imitate another name", strings.Join(scripts, ", "))
+	}
+}
+
+// notePendingAnnouncements prints a note if new shares can't be found by their names everywhere yet. With --json, each
+// result has the field "announced" instead.
+func (p *pathAdder) notePendingAnnouncements() {
+	if p.unannounced > 0 {
+		p.con.PrintNote("still announcing %s; until then, people on other networks need the link", human.Plural(p.unannounced, "name"))
+	}
+	p.unannounced = 0
+}

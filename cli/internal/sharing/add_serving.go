@@ -1,0 +1,109 @@
+package sharing
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// servingPrinter prints what happens while add serves files: a line for each finished upload and each change, and on a
+// terminal also the progress of current uploads.
+type servingPrinter struct {
+	con      *console.Console
+	progress *console.Progress
+	trust    share.Trust
+	reach    share.LinkReach // as it was printed; empty: changes are not printed
+	emptied  bool            // it was printed that nothing is shared
+}
+
+// printEvents prints the events of POST /stay until the channel is closed.
+func (p *servingPrinter) printEvents(events <-chan api.Event) {
+	defer p.progress.EraseBar()
+	for e := range events {
+		switch e := e.(type) {
+		case *control.Changed:
+			p.progress.EraseBar()
+			printShareChange(p.con, e)
+		case *control.Emptied:
+			p.progress.EraseBar()
+			p.emptied = true
+			p.con.PrintNote("nothing is shared any more: Ctrl-C ends this command")
+		case *offers.Reach:
+			p.printReach(e.Reach)
+		case *control.Uploads:
+			if !p.con.JSON && !p.con.Quiet {
+				p.printUploads(e)
+			}
+		}
+	}
+}
+
+func (p *servingPrinter) printReach(now share.LinkReach) {
+	if p.reach == "" || p.reach == now {
+		return
+	}
+	p.progress.EraseBar()
+	if p.reach = now; now == share.LinkAnywhere {
+		p.con.PrintNote("the files can now be downloaded from anywhere")
+	} else {
+		p.con.PrintNote("the files can now be downloaded on this network only")
+	}
+}
+
+func (p *servingPrinter) printUploads(e *control.Uploads) {
+	for _, u := range e.Ended {
+		p.progress.PrintLine("sent     " + p.describeUpload(u))
+	}
+	if p.progress.Width == nil {
+		return
+	}
+	if len(e.Running) == 0 {
+		p.progress.EraseBar()
+		return
+	}
+	largest := e.Running[0]
+	line := "sending  " + p.describeUpload(largest)
+	if len(e.Running) > 1 {
+		line = fmt.Sprintf("sending to %s: %s", human.Plural(len(e.Running), "peer"), p.describeUpload(largest))
+	}
+	if largest.Rate > 0 {
+		line += ", " + human.Size(largest.Rate) + "/s"
+	}
+	p.progress.DrawBar(human.Clip(line, p.progress.Width()-1))
+}
+
+func (p *servingPrinter) describeUpload(u control.PeerUpload) string {
+	what, much := cmp.Or(share.Escape(string(u.Name)), u.ID.Short()), human.Size(u.Bytes)
+	if u.Contents > 1 {
+		what = "several files" // the peer downloads a directory, or several shares
+	} else if u.Bytes < u.Size {
+		much += " of " + human.Size(u.Size)
+	}
+	to := human.PeerWithID(p.trust, u.Peer, u.Alias)
+	if to == u.Peer.String() {
+		to = share.ShortPeer(u.Peer)
+	}
+	return fmt.Sprintf("%s, %s, to %s", what, much, to)
+}
+
+func printShareChange(con *console.Console, e *control.Changed) {
+	switch {
+	case con.JSON:
+		con.EmitJSON(e)
+	case e.Problem != "":
+		con.PrintNote("%s was not updated: %s", share.Escape(string(e.Name)), e.Problem)
+	default:
+		if e.ID != e.Was {
+			con.PrintInfo("changed  %s  %s  %s, %s read", share.Escape(string(e.Name)), e.ID, human.ContentSize(e.Kind, e.Size, e.Files), human.Size(e.Hashed))
+		}
+		if e.Count > 0 {
+			con.PrintNote("%s: %s", share.Escape(string(e.Name)), human.Problems(e.Problems, human.ProblemsShown))
+		}
+	}
+}

@@ -1,0 +1,323 @@
+package sharing
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/jobs"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/sending"
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+type getFlags struct {
+	jobs.GetRequest
+	output     string
+	seedFrom   []string
+	background bool
+}
+
+// GetCommand returns the command p2pshare get.
+func GetCommand(con *console.Console) *cobra.Command {
+	var f getFlags
+	cmd := &cobra.Command{
+		Use:   "get WHAT",
+		Short: "Download a file or directory, and verify it",
+		Long: `WHAT is one of
+
+  talk.mp4               a name
+  talk.mp4#9f3c21ab      a name, and the beginning of its content ID
+  9f3c21ab               a short ID, which lan, ls and find print
+  ann/talk.mp4           a name published by ann: a petname, peer ID or device
+  @office/talk.mp4       a name in a group of this peer
+  b3:9f3c21ab…           a content ID, which is what b3sum prints
+  p2pshare:NAME/CODE     a link, which add prints
+  https://…/#…           a link for any browser
+  4821-guitar-river-lamp a code, which send prints; hyphens and capitals are
+                         optional
+
+If several publishers use a name, your earlier choice counts first, then groups,
+then publishers with a petname, then strangers. If they still disagree, you choose.
+
+The file is saved under its name in the current directory. After an interruption
+the partial file stays, and the same command resumes the download. With -o DIR a
+directory is saved as DIR, or inside DIR if that exists. If DIR is an earlier copy of
+it, the copy is completed, and with --force updated.
+
+If some files of a directory can't be saved, they are listed, the others are saved,
+and the exit code is 12.`,
+		Example: "  p2pshare get talk.mp4\n  p2pshare get talk.mp4 -o - | mpv -\n  p2pshare get photos --path 2024/01.jpg",
+		Args: func(cmd *cobra.Command, args []string) error {
+			return checkGetArgs(con, cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) == 0 {
+				if args, err = askCode(con, cmd); err != nil {
+					return err
+				}
+			}
+			if what := strings.Join(args, " "); !f.Literal && share.LooksLikeCode(what) {
+				return getByCode(con, cmd, what, f)
+			}
+			return runGet(con, cmd, args[0], f)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVarP(&f.output, "output", "o", "", "save as this `PATH`, or inside it if it is a directory; - is stdout")
+	flags.BoolVar(&f.Force, "force", false, "replace a different file")
+	console.AddListFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
+	flags.StringVar(&f.From, "from", "", "accept only files of this `PEER`: a peer ID or a petname")
+	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the directory")
+	console.AddListFlag(cmd, &f.Include, "include", "download only files in the directory that match this `GLOB` (repeatable)")
+	flags.BoolVar(&f.Strict, "strict", false, "refuse a name that only strangers publish")
+	flags.BoolVar(&f.Any, "any", false, "ask strangers if the group or the trusted publisher of a name can't be reached")
+	flags.BoolVar(&f.AcceptChange, "accept-change", false, "accept that a group or trusted publisher now means another file by this name")
+	flags.BoolVar(&f.Explain, "explain", false, "print one line for each source that was tried")
+	console.AddListFlag(cmd, &f.Mirrors, "mirror", "also download from this `URL` of the file (repeatable)")
+	flags.BoolVar(&f.AnyMirrors, "mirrors", false, "also download from mirrors that only strangers name")
+	flags.BoolVar(&f.NoServe, "no-serve", false, "do not share the download from the daemon")
+	flags.BoolVar(&f.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
+	config.AddObsoleteSyncFlag(cmd)
+	config.AddPartialOKFlag(cmd)
+	flags.BoolVar(&f.background, "background", false, "let the daemon download it, and return at once")
+	console.HideRareFlags(cmd, "seed-from", "mirror", "mirrors", "literal", "sync", "partial-ok")
+	config.AddNetworkFlags(cmd)
+	return cmd
+}
+
+// checkGetArgs accepts one argument, or the words of a code that p2pshare send has printed. On a terminal the
+// argument may be missing, because askCode asks for it.
+func checkGetArgs(con *console.Console, cmd *cobra.Command, args []string) error {
+	literal, _ := cmd.Flags().GetBool("literal")
+	if len(args) > 1 && !literal && console.IsTypedCode(args) || len(args) == 0 && con.IsInteractive() {
+		return nil
+	}
+	return console.ExpectArgs("one WHAT", 1, 1)(cmd, args)
+}
+
+func askCode(con *console.Console, cmd *cobra.Command) ([]string, error) {
+	typed, _ := con.Ask(cmd.Context(), bufio.NewReaderSize(con.IO.In, console.TypedMax), "code: ")
+	switch {
+	case cmd.Context().Err() != nil:
+		return nil, cmd.Context().Err()
+	case typed == "":
+		return nil, console.ExpectArgs("one WHAT", 1, 1)(cmd, nil)
+	}
+	return []string{typed}, nil
+}
+
+// flagsNotForCodes lists the flags of the command "p2pshare get" that can't be used with the code of an
+// offer. They select content or limit whom to trust, and the code determines both.
+var flagsNotForCodes = []string{"seed-from", "from", "path", "include", "strict", "any", "accept-change", "explain",
+	"mirror", "mirrors", "no-serve"}
+
+func getByCode(con *console.Console, cmd *cobra.Command, code string, f getFlags) error {
+	for _, name := range flagsNotForCodes {
+		if cmd.Flags().Changed(name) {
+			return console.UsageError(cmd, "--%s makes no sense with a code", name).WithHint("to download a file with this name, use --literal")
+		}
+	}
+	return sending.ReceiveCode(con, cmd, code, sending.DownloadFlags{Output: f.output, Force: f.Force, Background: f.background})
+}
+
+func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) error {
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	req, err := f.makeRequest(cmd, s, what)
+	if err != nil {
+		return console.ExplainUnmountedTarget(s.Home, f.output, err)
+	}
+	s.SharesNothing = true
+	req.Peers, req.Sync = s.TakePeersForRequest(), s.Sync
+	timeout := s.Timeout
+	if f.Explain && timeout > 0 { // the peer applies the timeout itself, so that it can still report what it has tried
+		req.Timeout, timeout = timeout.Seconds(), timeout+connect.ExplainMax
+	}
+	attempt := func() error {
+		ctx, cancel := connect.WithTimeout(cmd.Context(), timeout)
+		defer cancel()
+		if f.background {
+			return getInBackground(ctx, con, s, req)
+		}
+		return connect.Run(ctx, con, s, connect.NeedNetwork, newDownloadAttempt(con, s, req))
+	}
+	err = attempt()
+	if req.Pick, err = askWhichCandidate(cmd.Context(), con, err); err == nil && !req.Pick.IsZero() {
+		err = attempt() // the second attempt has a new timeout, because choosing takes time
+	}
+	if isIncompleteCode(what) && !f.Literal {
+		err = console.WithHint(err, "if this is a code, it is incomplete: type all words after its number", fault.NotFound)
+	}
+	if req.Stream {
+		return err
+	}
+	return console.WithHint(err, "the partial file is kept; run the same command again to resume",
+		fault.Interrupted, fault.Timeout)
+}
+
+// isIncompleteCode reports whether the text is the beginning of a code, with at least one word.
+func isIncompleteCode(text string) bool {
+	return strings.Contains(text, "-") && len(share.CompleteCode(text+"-a")) > 0
+}
+
+func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what string) (jobs.GetRequest, error) {
+	req := f.GetRequest
+	req.What = what
+	if err := checkNameLinkOrID(cmd, s, what, f.Literal); err != nil {
+		return req, err
+	}
+	if _, err := share.ReadTrust(s.Home).ParsePublisher(f.From); err != nil && f.From != "" {
+		return req, console.UsageError(cmd, "--from %q is no peer ID, and no petname of the trust book", f.From).
+			WithHint("a peer ID looks like 12D3Koo…, with 52 characters; p2pshare trust PEER --as NAME gives it a petname")
+	}
+	if err := share.CheckIncludes(f.Include); err != nil {
+		return req, console.UsageError(cmd, "--%s", err)
+	}
+	if f.Path != "" {
+		if _, err := share.ParsePath(f.Path); err != nil {
+			return req, err
+		}
+	}
+	for _, dir := range f.seedFrom {
+		abs, err := console.AbsolutePath(dir)
+		if err != nil {
+			return req, err
+		}
+		if !console.IsDir(abs) {
+			return req, console.UsageError(cmd, "--seed-from %s is not a directory", osfile.Quote(dir))
+		}
+		req.SeedFrom = append(req.SeedFrom, abs)
+	}
+	err := checkMirrors(cmd, f.Mirrors, share.ParseSignedMirror)
+	if err != nil {
+		return req, err
+	}
+	switch f.output {
+	case console.ToStdout:
+		if f.background {
+			return req, console.UsageError(cmd, "-o - and --background exclude each other")
+		}
+		req.Stream = true
+	case "":
+		req.Dir, err = console.AbsolutePath(".")
+	default:
+		req.Target, err = console.ResolveOutputFlag(cmd, f.output)
+	}
+	return req, err
+}
+
+// newDownloadAttempt returns a function that runs one download attempt. If the daemon stops during a download, the next
+// attempt resumes from the partial file. For a stream, the next attempt skips the bytes that were already written. A stream
+// is resumed only if it was requested by content ID, because a name might now mean other content.
+func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRequest) func(context.Context, *connect.Session) error {
+	out := console.NewResumingWriter(con.IO.Out)
+	return func(ctx context.Context, use *connect.Session) error {
+		out.SkipWritten()
+		show := con.NewProgress()
+		show.Streaming = req.Stream
+		got, err := use.Get(ctx, req, out, show.PrintEvent)
+		show.EraseBar()
+		if connect.IsDaemonStopped(err) && out.Written > 0 && !isRequestByID(req) {
+			return fault.Errorf(fault.Failed, "the running peer stopped in the middle of the stream").
+				WithHint("run the same command again; a download by b3:HASH would have continued")
+		}
+		if err != nil {
+			return err
+		}
+		printDownload(con, req, got, use.Hello().ServesShares())
+		if got.ProblemCount > 0 {
+			con.ReportPartial(share.Escape(got.Path), got.Unsaved(), "the other files are saved; run the same command again to retry these", s.PartialOK)
+		}
+		return nil
+	}
+}
+
+func isRequestByID(req jobs.GetRequest) bool {
+	what, err := api.ParseWhat(req.What, req.Literal)
+	return err == nil && !what.ID.IsZero()
+}
+
+func getInBackground(ctx context.Context, con *console.Console, s *config.Settings, req jobs.GetRequest) error {
+	return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {
+		accepted, err := client.GetDetached(ctx, req)
+		if err == nil && accepted.Note != "" && !con.JSON {
+			con.PrintNote("%s", accepted.Note)
+		}
+		if err == nil {
+			con.PrintResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
+		}
+		return err
+	})
+}
+
+// printDownload prints the result of a download, and whether others can now download it from this peer.
+func printDownload(con *console.Console, req jobs.GetRequest, d *api.Done, peerServes bool) {
+	con.PrintSaved(d, req.Stream)
+	if req.Stream || con.JSON || d.ProblemCount > 0 { // a partial directory has another ID and is not re-shared
+		return
+	}
+	con.PrintInfo("verified  %s", d.ID)
+	switch {
+	case d.Kept:
+		con.PrintInfo("kept      for you only; p2pshare add %s shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
+	case d.Shared != nil && !peerServes:
+		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", d.Shared.Who())
+	case d.Shared != nil:
+		con.PrintInfo("shared    with %s", d.Shared.Who())
+	case !peerServes || req.NoServe || req.Path != "" || len(req.Include) > 0: // print this only if it is certain, because earlier versions of the daemon do not report what they share
+		con.PrintInfo("unshared  others can't download it from you")
+	}
+}
+
+// askWhichCandidate lets the user pick a candidate if err is about an ambiguous name. It returns err unchanged if there is
+// nothing to choose from. It also does so if the user can't be asked: in a pipe, with --json or with -q.
+func askWhichCandidate(ctx context.Context, con *console.Console, err error) (pick content.ID, _ error) {
+	if err == nil || !con.IsInteractive() {
+		return pick, err
+	}
+	e := fault.Of(err)
+	if e.Code != fault.Ambiguous || len(e.Candidates) == 0 {
+		return pick, err
+	}
+	shown := e.Candidates[:min(len(e.Candidates), human.CandidatesShownMax)]
+	columns := 0
+	if width := console.TerminalWidth(con.IO.Err, ""); width != nil {
+		columns = width()
+	}
+	fmt.Fprintf(con.IO.Err, "%s\n%s", e.Message, human.CandidateMenu(e.Candidates, columns))
+	asked := *e
+	asked.Candidates = nil // already printed
+	in := bufio.NewReaderSize(io.LimitReader(con.IO.In, answersMax*console.AnswerMax), console.AnswerMax)
+	for range answersMax {
+		answer, err := con.Ask(ctx, in, fmt.Sprintf("which one? [1-%d, or nothing for none] ", len(shown)))
+		n, notNumber := strconv.Atoi(answer)
+		switch {
+		case ctx.Err() != nil:
+			return pick, ctx.Err()
+		case err != nil || answer == "":
+			return pick, &asked
+		case notNumber == nil && n >= 1 && n <= len(shown):
+			return shown[n-1].ID, nil
+		}
+	}
+	return pick, &asked
+}
+
+// answersMax is how often the user may try to pick a candidate.
+const answersMax = 3

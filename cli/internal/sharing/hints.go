@@ -1,0 +1,74 @@
+package sharing
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// checkNameLinkOrID checks the name, link or ID that the user has given. If it is invalid, the error has a hint. A
+// publisher that is not in the trust book is left to the peer if it may be a device on the local network.
+func checkNameLinkOrID(cmd *cobra.Command, s *config.Settings, what string, literal bool) error {
+	parsed, err := api.ParseWhat(what, literal)
+	_, notHere := os.Stat(what)
+	if err == nil && (notHere == nil || s.NoLAN) {
+		err = share.ReadTrust(s.Home).Knows(parsed)
+	}
+	if err == nil {
+		return nil
+	}
+	dir, inside, _ := strings.Cut(what, "/")
+	switch word, command, refusal := api.FindGroupWord(what); {
+	case refusal != nil:
+		return refusal.WithHint("p2pshare group %s %s", command, word)
+	case strings.HasPrefix(what, "http://") || strings.HasPrefix(what, "https://"):
+		return console.WithHint(err, "open this address in a browser", fault.Usage)
+	case notHere == nil && cmd.Name() == "ls":
+		return console.WithHint(err, "that is not shared; p2pshare ls without an argument lists what is", fault.Usage)
+	case notHere == nil:
+		return console.WithHint(err, "that is a file on this machine; to share it, run p2pshare add "+fault.QuoteForShell(what), fault.Usage)
+	case filepath.IsAbs(what) || strings.HasPrefix(dir, ".") || dir == "" || inside == "" || strings.Contains(what, ":") || errors.Is(err, api.ErrCode):
+		return err
+	}
+	return console.WithHint(err, api.HintForPath(dir, inside), fault.Usage)
+}
+
+// addNotSharedHint adds a hint to the error for an argument that names no share: a share with a similar name, or
+// the shared directory that contains the file.
+func addNotSharedHint(ctx context.Context, use *connect.Session, what string, err error) error {
+	if e := fault.Of(err); e == nil || e.Kind != "not_shared" {
+		return err
+	}
+	spelled := map[string]string{}
+	for l, listErr := range use.Shares(ctx) {
+		if listErr != nil || len(spelled) == sharesSearchedMax {
+			return err
+		}
+		abs, pathErr := filepath.Abs(what)
+		if l.Kind == share.KindDir && pathErr == nil && strings.HasPrefix(abs, l.Path+string(filepath.Separator)) {
+			return console.WithHint(err, "it is part of "+fault.QuoteForShell(l.Name)+": add that again with --exclude, or remove all of it", fault.NotFound)
+		}
+		spelled[strings.ToLower(l.Name)] = l.Name
+	}
+	near := fault.Nearest(strings.ToLower(what), slices.Sorted(maps.Keys(spelled)))
+	if len(near) == 0 {
+		return err
+	}
+	return console.WithHint(err, "did you mean "+fault.QuoteForShell(spelled[near[0]])+"?", fault.NotFound)
+}
+
+// sharesSearchedMax is the maximum number of shares that are searched for a similar name.
+const sharesSearchedMax = 10_000

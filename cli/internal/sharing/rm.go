@@ -1,0 +1,83 @@
+package sharing
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// RmCommand returns the command p2pshare rm.
+func RmCommand(con *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "rm WHAT…",
+		Short: "Stop sharing; the files stay where they are",
+		Long: `WHAT is a name, a content ID, a link, or a path with a slash in it.
+
+The name is also withdrawn: peers that ask for it as published by this peer learn
+that it is no longer shared. This takes effect the next time that a peer with this
+data directory is connected to the DHT.`,
+		Example: "  p2pshare rm talk.mp4\n  p2pshare rm ./talk.mp4",
+		Args:    console.ExpectArgs("at least one WHAT", 1, -1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return connect.RunCommand(con, cmd, connect.NeedHome, newRemoveAttempt(con, args))
+		},
+	}
+}
+
+// rmHints is the maximum number of arguments for which rm suggests similar names, because each suggestion
+// needs a list of all shares.
+const rmHints = 10
+
+// newRemoveAttempt returns a function that stops sharing the arguments of rm. It reports errors and continues. If
+// the daemon stops, a second call continues with the remaining arguments.
+func newRemoveAttempt(con *console.Console, whats []string) func(context.Context, *connect.Session) error {
+	few := len(whats) <= rmHints
+	return func(ctx context.Context, use *connect.Session) error {
+		remove := func(ctx context.Context, arg string) (removed []api.Event, _ error) {
+			what, err := console.AbsoluteIfPath(arg)
+			if err != nil {
+				return nil, err
+			}
+			err = use.Remove(ctx, control.RemoveRequest{What: what}, func(e api.Event) { removed = append(removed, e) })
+			if err != nil && few {
+				err = addNotSharedHint(ctx, use, arg, err)
+			}
+			return removed, err
+		}
+		printResult := func(_ string, removed []api.Event, err error) error {
+			if err != nil && ctx.Err() != nil {
+				return ctx.Err()
+			}
+			if connect.IsDaemonStopped(err) {
+				return err
+			}
+			for _, e := range removed {
+				printRemoved(con, e)
+			}
+			if err != nil {
+				con.ReportError(err)
+			}
+			return nil
+		}
+		for len(whats) > 0 {
+			n, err := connect.RunConcurrently(ctx, whats[:min(len(whats), connect.BatchMax)], remove, printResult)
+			whats = whats[n:]
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func printRemoved(con *console.Console, e api.Event) {
+	if removed, ok := e.(*control.Removed); ok {
+		con.PrintResult(removed, "removed  %s  %s  (the file stays at %s)", share.Escape(string(removed.Name)), removed.ID, share.Escape(removed.Path))
+	}
+}

@@ -1,0 +1,227 @@
+package sharing
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// TrustCommand returns the command p2pshare trust.
+func TrustCommand(con *console.Console) *cobra.Command {
+	var petname string
+	cmd := &cobra.Command{
+		Use:   "trust [PEER [--as PETNAME] | PEER/NAME]",
+		Short: "Give a publisher a petname, or decide whose file a name means",
+		Long: `Without an argument it lists the trust book: petnames, the names for which you
+chose a file, and blocks.
+
+With --as it gives the publisher with that peer ID a petname. Its files are then
+called PETNAME/NAME, and for a plain NAME its word counts more than that of
+strangers.
+
+With PEER/NAME it decides that NAME alone means the file of that publisher, whatever
+others publish. PEER is a peer ID or a petname.
+
+The trust book is the file trust.txt in the data directory. You can edit it.`,
+		Example: "  p2pshare trust 12D3KooW… --as ann\n  p2pshare get ann/report.pdf\n  p2pshare trust ann/report.pdf",
+		Args: func(cmd *cobra.Command, args []string) error {
+			err := console.ExpectArgs("at most one PEER or PEER/NAME", 0, 1)(cmd, args)
+			if len(args) == 2 { // the user forgot --as
+				return console.WithHint(err, "p2pshare trust PEER --as "+fault.QuoteForShell(args[1]), fault.Usage)
+			}
+			return err
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			named := cmd.Flags().Changed("as")
+			if len(args) == 0 {
+				if named {
+					return console.UsageError(cmd, "--as needs a PEER")
+				}
+				return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
+					return listTrust(ctx, con, use)
+				})
+			}
+			who, name, hasName := strings.Cut(args[0], "/")
+			req := control.NamesRequest{Who: who, Petname: petname, Name: name}
+			switch {
+			case named == hasName:
+				return console.UsageError(cmd, "trust needs either PEER --as PETNAME or PEER/NAME")
+			case named && petname == "":
+				return console.UsageError(cmd, "--as needs a petname")
+			}
+			return changeTrust(con, cmd, "trust", req)
+		},
+	}
+	cmd.Flags().StringVar(&petname, "as", "", "call the publisher `PETNAME`")
+	return cmd
+}
+
+// UntrustCommand returns the command p2pshare untrust.
+func UntrustCommand(con *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "untrust PEER",
+		Short: "Remove a publisher's petname",
+		Long: `PEER is a peer ID or a petname. Names for which you chose a file of this publisher
+keep their meaning, until p2pshare forget NAME.`,
+		Args: console.ExpectArgs("one PEER", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return changeTrust(con, cmd, "untrust", control.NamesRequest{Who: args[0]})
+		},
+	}
+}
+
+// ForgetCommand returns the command p2pshare forget.
+func ForgetCommand(con *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "forget NAME",
+		Short: "Forget which file was chosen for a name",
+		Args:  console.ExpectArgs("one NAME", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return changeTrust(con, cmd, "forget", control.NamesRequest{Name: args[0]})
+		},
+	}
+}
+
+// BlockCommand returns the command p2pshare block.
+func BlockCommand(con *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "block WHAT",
+		Short: "Block a peer, or a file",
+		Long: `WHAT is a peer, by its ID or petname, or a content ID. A blocked peer is not asked,
+not trusted and not served. Blocked content is neither downloaded nor served.
+Transfers in progress end. If you have chosen to accept all offers of the peer,
+block cancels that choice, and unblock does not restore it.`,
+		Example: "  p2pshare block 12D3KooW…\n  p2pshare block b3:9f3c21ab…",
+		Args:    console.ExpectArgs("one WHAT", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return changeTrust(con, cmd, "block", control.NamesRequest{What: args[0]})
+		},
+	}
+}
+
+// UnblockCommand returns the command p2pshare unblock.
+func UnblockCommand(con *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "unblock WHAT",
+		Short: "Remove a block",
+		Args:  console.ExpectArgs("one WHAT", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return changeTrust(con, cmd, "unblock", control.NamesRequest{What: args[0]})
+		},
+	}
+}
+
+// changeTrust applies one change to the trust book and prints the result. It checks the arguments before it
+// starts a peer.
+func changeTrust(con *console.Console, cmd *cobra.Command, op string, req control.NamesRequest) error {
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return err
+	}
+	trust := share.ReadTrust(s.Home)
+	switch op {
+	case "trust", "untrust":
+		_, err = trust.ParsePublisher(req.Who)
+	case "block", "unblock":
+		_, _, err = trust.ParseBlocked(req.What)
+	}
+	if err == nil && req.Petname != "" {
+		_, err = share.ParsePetname(req.Petname)
+	} else if err == nil && (op == "trust" || op == "forget") {
+		_, err = share.ParseName(req.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
+		done, err := use.ChangeNames(ctx, op, req)
+		if err != nil {
+			return err
+		}
+		if con.JSON {
+			con.EmitJSON(done)
+			return nil
+		}
+		con.PrintInfo("%s", trustChangeLine(done))
+		if op == "trust" && done.Kind == "petname" {
+			con.NotePeerWords("p2pshare id on that device must show these words: %s", done.Peer)
+		}
+		if done.Mixed != "" {
+			con.PrintNote("warning: the name mixes %s letters, and may look like another", done.Mixed)
+		}
+		if done.Like != "" {
+			con.PrintNote("warning: the name %s", human.LookalikeWarning(done.Like))
+		}
+		return nil
+	})
+}
+
+func trustChangeLine(d *control.NamesChanged) string {
+	what := cmp.Or(d.Peer.String(), d.ID.String())
+	switch d.Op {
+	case "trust":
+		if d.Kind == "petname" {
+			return fmt.Sprintf("trusted   %s is %s", d.Peer, share.Escape(string(d.Petname)))
+		}
+		return fmt.Sprintf("trusted   %s means the file that %s publishes", share.Escape(string(d.Name)), d.Peer)
+	case "untrust":
+		return "untrusted " + what + " has no petname any more"
+	case "forget":
+		return fmt.Sprintf("forgotten %s", share.Escape(string(d.Name)))
+	case "block":
+		return "blocked   " + what
+	}
+	return "unblocked " + what
+}
+
+func listTrust(ctx context.Context, con *console.Console, use *connect.Session) error {
+	return console.PrintLines(con, use.Names(ctx), "the trust book is empty", trustLine)
+}
+
+func trustLine(e control.TrustEntry) string {
+	since := e.Since.Local().Format(time.DateTime)
+	if e.Since.IsZero() {
+		since = "an unknown time"
+	}
+	warning := human.MixedScriptsWarning(string(e.Petname) + " " + string(e.Name))
+	if e.Like != "" {
+		warning += "  (warning: " + human.LookalikeWarning(e.Like) + ")"
+	}
+	switch e.Kind {
+	case "petname":
+		return fmt.Sprintf("petname  %s  %s  since %s%s", share.Escape(string(e.Petname)), e.Peer, since, warning)
+	case "choice":
+		means := "not downloaded yet"
+		if !e.ID.IsZero() {
+			means = e.ID.Short()
+		}
+		tier := ""
+		if e.Tier != nil {
+			tier = choiceText[min(max(*e.Tier, 0), len(choiceText)-1)]
+		}
+		return fmt.Sprintf("name     %s  of %s, %s, %s, since %s%s", share.Escape(string(e.Name)), e.Peer, means, tier, since, warning)
+	case "block":
+		return fmt.Sprintf("block    %s  since %s", cmp.Or(e.Peer.String(), e.ID.String()), since)
+	case "unread":
+		return "unread   " + e.Problem + ": correct it in trust.txt"
+	case "damaged":
+		return "damaged  " + share.Escape(e.Path) + "  is an earlier trust book that could not be read: repair it and put it back, or delete it"
+	}
+	return share.Escape(e.Kind)
+}
+
+// choiceText describes how the file for a name was chosen. The index is the field Tier of the choice: the
+// lower the number, the more this peer trusted the source.
+var choiceText = []string{"chosen with p2pshare trust", "from a group", "from a petname", "from a stranger"}

@@ -1,0 +1,100 @@
+package sharing
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// VerifyCommand returns the command p2pshare verify.
+func VerifyCommand(con *console.Console) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "verify [WHAT]",
+		Short: "Verify shared files and copies for groups, and repair the copies",
+		Long: `It reads all shared files again and all copies that this peer keeps for groups, or
+only WHAT: a name, a content ID, a link, or a path with a slash in it.
+
+The damaged parts of a copy are downloaded again from other members. Your own files
+are never changed: if a shared file no longer matches, this peer stops serving it.`,
+		Example: "  p2pshare verify\n  p2pshare verify talk.mp4",
+		Args:    console.ExpectArgs("at most one WHAT", 0, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			s, err := config.Read(con, cmd)
+			if err != nil {
+				return err
+			}
+			ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
+			defer cancel()
+			req := control.VerifyRequest{Peers: s.TakePeersForRequest()}
+			if len(args) == 1 {
+				if req.What, err = console.AbsoluteIfPath(args[0]); err != nil {
+					return err
+				}
+				if req.What == "" {
+					return console.UsageError(cmd, "an empty WHAT")
+				}
+			}
+			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error { return runVerify(ctx, con, use, req) })
+		},
+	}
+	config.AddNetworkFlags(cmd)
+	return cmd
+}
+
+func runVerify(ctx context.Context, con *console.Console, use *connect.Session, req control.VerifyRequest) error {
+	show := con.NewProgress()
+	done, err := use.Verify(ctx, req, func(e api.Event) {
+		if v, ok := e.(*control.Verified); ok {
+			show.EraseBar()
+			printVerified(con, v)
+			return
+		}
+		show.PrintEvent(e)
+	})
+	show.EraseBar()
+	if err != nil {
+		return addNotSharedHint(ctx, use, req.What, err)
+	}
+	con.PrintResult(done, "%s read, in %s: %s", human.Size(done.Read), human.Plural(int(done.Contents), "content"), damageText(done.Damaged, done.Repaired))
+	return nil
+}
+
+func printVerified(con *console.Console, v *control.Verified) {
+	if con.JSON {
+		if !con.Quiet {
+			con.EmitJSON(v)
+		}
+		return
+	}
+	name, where := share.Escape(string(v.Name)), share.Escape(v.Path)
+	if v.Held {
+		name, where = "held for a group", ""
+	}
+	line := fmt.Sprintf("%-9s %s  %s  %s", v.State, name, v.ID, where)
+	if v.State == control.VerifyRepaired {
+		line += fmt.Sprintf("  %s, %s fetched", human.Plural(int(v.Repaired), "chunk group"), human.Size(v.BytesFetched))
+	}
+	if v.Message != "" {
+		line += "  " + v.Message
+	}
+	con.PrintInfo("%s", line)
+}
+
+func damageText(damaged, repaired int64) string {
+	switch damaged {
+	case 0:
+		return "nothing is damaged"
+	case repaired:
+		return "everything that was damaged is repaired"
+	}
+	return fmt.Sprintf("%d damaged, %d repaired", damaged, repaired)
+}

@@ -1,0 +1,220 @@
+package syncing
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// printInvitation prints a folder with its new code.
+func printInvitation(con *console.Console, d *control.SyncedDir) {
+	if con.Quiet && !con.JSON { // the code is the requested data, so -q prints it as well
+		fmt.Fprintln(con.Out, d.Code)
+		con.Out.Flush()
+		return
+	}
+	text := folderSizeText(d)
+	if d.State != share.FollowCurrent || len(d.Devices) > 0 {
+		text = syncStateText(d, false)
+	}
+	printSynced(con, d, text)
+	printOwnRules(con, d)
+	con.PrintInfo("\n    %s\n", human.ShortCode(d.Code))
+	con.PrintInfo("join      %s", joinCommandText(d))
+	con.PrintInfo("until     %s; the code works once", offers.Clock(d.Expires, time.Now()))
+}
+
+// joinCommandText returns the command with which another device joins a folder.
+func joinCommandText(d *control.SyncedDir) string {
+	command := human.CommandWithCode(d.Flags, "sync", human.ShortCode(d.Code))
+	if name := string(d.Name); fault.QuoteForShell(name) == name {
+		return command + " ~/" + name
+	}
+	return command + " " + fault.QuoteForShell("~/"+string(d.Name)) // p2pshare expands ~ itself
+}
+
+func printJoined(con *console.Console, d *control.SyncedDir) {
+	var names []string
+	for _, device := range d.Devices {
+		names = append(names, device.Name)
+	}
+	kept := ""
+	if d.Copies > 0 {
+		kept = "; where files were different, both versions are kept"
+	}
+	con.PrintInfo("joined    %s with %s%s", con.TildePath(d.Dir), strings.Join(names, ", "), kept)
+	printSynced(con, d, syncStateText(d, false))
+	printOwnRules(con, d)
+}
+
+// printSynced prints the path of a folder and the given text, and below them what the user has to decide or to repair.
+func printSynced(con *console.Console, d *control.SyncedDir, text string) {
+	con.PrintResult(d, "%s", strings.Join(append([]string{"syncs     " + con.TildePath(d.Dir) + "  " + text}, attentionLines(con, d)...), "\n"))
+}
+
+func folderSizeText(d *control.SyncedDir) string {
+	return human.Plural(int(d.Files), "file") + ", " + human.Size(d.Size)
+}
+
+// syncStateText returns the state of a folder and of its devices in one line. If detailed is true, the line also has the
+// parts that change all the time: which devices lack changes, and when offline devices were last seen.
+func syncStateText(d *control.SyncedDir, detailed bool) string {
+	var with, others []string
+	for _, device := range d.Devices {
+		if trouble := control.DeviceTrouble(device); trouble != "" {
+			others = append(others, trouble)
+		}
+		switch {
+		case device.Problem != "":
+			others = append(others, device.Name+": "+device.Problem)
+		case device.Online && (device.Current || !detailed), d.IsIdle():
+			with = append(with, device.Name)
+		case device.Online:
+			others = append(others, device.Name+" lacks changes")
+		case !detailed:
+			others = append(others, device.Name+" is offline")
+		case device.Seen.IsZero():
+			others = append(others, device.Name+" has not been here yet")
+		default:
+			others = append(others, device.Name+" was last here "+agoText(time.Since(device.Seen)))
+		}
+	}
+	parts := []string{syncStateWords(d), folderSizeText(d)}
+	if len(with) > 0 {
+		parts = append(parts, "with "+strings.Join(with, ", "))
+	}
+	if len(d.Devices) == 0 {
+		parts = append(parts, "no other device")
+	}
+	return strings.Join(append(parts, others...), "; ")
+}
+
+// syncStateWords returns the state of a folder on this device.
+func syncStateWords(d *control.SyncedDir) string {
+	switch {
+	case d.State == share.FollowCurrent:
+		return "up to date"
+	case d.State == share.FollowWaiting:
+		return "waits: " + d.Problem
+	case d.State == share.FollowAsking:
+		return "asks: " + d.Problem
+	case d.Total > 0:
+		return fmt.Sprintf("updating, %s of %s", human.Size(d.Done), human.Size(d.Total))
+	}
+	return "updating"
+}
+
+func agoText(d time.Duration) string {
+	switch {
+	case d >= 48*time.Hour:
+		return human.Plural(int(d.Hours()/24), "day") + " ago"
+	case d >= 2*time.Hour:
+		return human.Plural(int(d.Hours()), "hour") + " ago"
+	case d >= time.Minute:
+		return human.Plural(int(d.Minutes()), "minute") + " ago"
+	}
+	return "a moment ago"
+}
+
+// attentionLines returns the indented lines about what the user has to decide or to repair.
+func attentionLines(con *console.Console, d *control.SyncedDir) []string {
+	dir := con.FolderArgument(d.Dir)
+	var problems []string
+	for _, p := range d.Problems {
+		problems = append(problems, p.Path+": "+p.Why)
+	}
+	lines := slices.Concat(remedyLines(d, dir),
+		fileListLines("conflict copy", "conflict copies", escapePaths(d.CopyPaths), d.Copies),
+		fileListLines("not synced", "not synced", problems, d.ProblemCount))
+	if d.Kept > 0 {
+		lines = append(append(lines, fileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
+	}
+	if d.Lost > 0 {
+		lines = append(append(lines, fileListLines("newest version lost", "newest version lost", escapePaths(d.LostPaths), d.Lost)...), "do: "+d.LostRemedy(dir))
+	}
+	for _, file := range d.SetAside {
+		lines = append(lines, fmt.Sprintf("set aside: %s, because %s; if no file is missing, delete it", con.TildePath(file.Path), share.Escape(file.Why)))
+	}
+	if d.AlsoSyncedBy != "" {
+		lines = append(lines, "warning: "+d.AlsoSyncedBy+" also syncs this folder; let only one program do that")
+	}
+	for i := range lines {
+		lines[i] = "    " + lines[i]
+	}
+	return lines
+}
+
+// remedyLines returns what the user can do if a folder asks or waits, unless its state says that already. dir stands for the folder
+// in commands.
+func remedyLines(d *control.SyncedDir, dir string) []string {
+	switch {
+	case d.State == share.FollowAsking:
+		q := d.Question()
+		lines := []string{q.Meanwhile + ":", "p2pshare sync --restore " + dir + "  " + q.Restore, "p2pshare sync --accept " + dir + "   " + q.Accept}
+		if q.MayMove {
+			lines = append(lines, "if you have moved the folder, run p2pshare sync NEWPATH")
+		}
+		return lines
+	case d.State == share.FollowWaiting && !d.NamesRemedy():
+		return []string{"do: " + d.Remedy(dir)}
+	}
+	return nil
+}
+
+// fileListLines returns a line with the label one for each of the first files, and a line with the label many for the rest of count.
+func fileListLines(one, many string, first []string, count int64) (lines []string) {
+	for _, file := range first {
+		lines = append(lines, one+": "+file)
+	}
+	if more := count - int64(len(first)); more > 0 {
+		lines = append(lines, fmt.Sprintf("%s: %d more", many, more))
+	}
+	return lines
+}
+
+func escapePaths(paths []share.Path) (escaped []string) {
+	for _, p := range paths {
+		escaped = append(escaped, share.Escape(string(p)))
+	}
+	return escaped
+}
+
+// syncSetupLines returns the indented lines about the excluded files, the open code, the old versions and the scans of a folder.
+func syncSetupLines(d *control.SyncedDir) (lines []string) {
+	lines = ownRulesLines(d)
+	if d.Code != "" {
+		lines = append(lines, fmt.Sprintf("    code: %s, until %s", human.ShortCode(d.Code), offers.Clock(d.Expires, time.Now())))
+	}
+	if d.OldSize > 0 {
+		lines = append(lines, "    "+d.OldVersionsText())
+	}
+	if d.ScanEvery > 0 {
+		lines = append(lines, "    "+d.ScanText())
+	}
+	return lines
+}
+
+// ownRulesLines returns the indented lines about the files that only this device leaves out.
+func ownRulesLines(d *control.SyncedDir) (lines []string) {
+	if len(d.Exclude) > 0 {
+		lines = append(lines, "    excluded here: "+share.Escape(strings.Join(d.Exclude, ", ")))
+	}
+	if d.StignoreRules > 0 {
+		lines = append(lines, "    excluded here by Syncthing's .stignore: "+human.Plural(d.StignoreRules, "rule"))
+	}
+	return lines
+}
+
+func printOwnRules(con *console.Console, d *control.SyncedDir) {
+	for _, line := range ownRulesLines(d) {
+		con.PrintInfo("%s", line)
+	}
+}
