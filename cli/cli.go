@@ -48,8 +48,11 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// IO holds the streams and the environment of a command. Its field In is an io.Reader, Out and Err are of type
-// io.Writer, and Env is a function like os.Getenv.
+// IO holds the streams and the environment of a command. It has these fields:
+//
+//	In       io.Reader
+//	Out, Err io.Writer
+//	Env      func(string) string // returns the value of an environment variable, or "" if it is not set
 type IO = console.IO
 
 // Main runs p2pshare with the process's arguments and streams, and returns its exit code. The first signal of

@@ -26,17 +26,13 @@ type commandRow struct {
 	make func(*console.Console) *cobra.Command
 }
 
-// commandTable returns all commands. A new command also needs an entry in the headings of the help
-// page, in internal/help/help.go.
+// commandTable returns all commands. A new command also needs an entry in commandGroups in package help, which
+// determines the headings and the order of the help page.
 func commandTable() []commandRow {
 	return []commandRow{
 		{"add", sharing.AddCommand},
 		{"get", sharing.GetCommand},
-		{"send", sending.SendCommand},
-		{"receive", sending.ReceiveCommand},
-		{"inbox", sending.InboxCommand},
 		{"follow", sharing.FollowCommand},
-		{"sync", syncing.Command},
 		{"find", sharing.FindCommand},
 		{"ls", sharing.LsCommand},
 		{"rm", sharing.RmCommand},
@@ -45,17 +41,25 @@ func commandTable() []commandRow {
 		{"serve-link", sharing.ServeLinkCommand},
 		{"verify", sharing.VerifyCommand},
 		{"gc", sharing.GCCommand},
-		{"id", running.IDCommand},
-		{"lan", running.LANCommand},
-		{"group", grouping.GroupCommand},
-		{"pin", grouping.PinCommand},
-		{"unpin", grouping.UnpinCommand},
-		{"pins", grouping.PinsCommand},
 		{"trust", sharing.TrustCommand},
 		{"untrust", sharing.UntrustCommand},
 		{"forget", sharing.ForgetCommand},
 		{"block", sharing.BlockCommand},
 		{"unblock", sharing.UnblockCommand},
+
+		{"send", sending.SendCommand},
+		{"receive", sending.ReceiveCommand},
+		{"inbox", sending.InboxCommand},
+
+		{"sync", syncing.Command},
+
+		{"group", grouping.GroupCommand},
+		{"pin", grouping.PinCommand},
+		{"unpin", grouping.UnpinCommand},
+		{"pins", grouping.PinsCommand},
+
+		{"id", running.IDCommand},
+		{"lan", running.LANCommand},
 		{"peers", running.PeersCommand},
 		{"status", running.StatusCommand},
 		{"ui", running.UICommand},
@@ -64,11 +68,12 @@ func commandTable() []commandRow {
 		{"bootstrap", running.BootstrapCommand},
 		{"doctor", running.DoctorCommand},
 		{"repair", running.RepairCommand},
+
 		{"config", config.Command},
+		{"service", service.Command},
+		{"man", help.ManCommand},
 		{"completion", help.CompletionCommand},
 		{"__bash", newBashCommand},
-		{"man", help.ManCommand},
-		{"service", service.Command},
 		{"version", versionCommand},
 	}
 }

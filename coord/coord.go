@@ -41,7 +41,7 @@
 //
 // # The path of a pin
 //
-//	cli/pin.go                   the command sends the pin to this peer's daemon
+//	cli/internal/grouping/pin.go the command sends the pin to this peer's daemon
 //	cli/control/groups/pins.go   the daemon sends it to the group
 //	client_write.go              Client.Pin creates the request
 //	client.go                    Client.sendWithRetries finds the leader

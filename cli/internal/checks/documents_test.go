@@ -44,16 +44,17 @@ func TestREADMEIsShort(t *testing.T) {
 	}
 }
 
-// The picture of share/internal must have each package, before all packages that it may import.
+// The pictures of share/internal and cli/internal must have each package, before all packages that it may import.
 func TestPictureOfTheFloorsAgreesWithTheArrows(t *testing.T) {
 	var drawn []string
 	for _, floor := range regexp.MustCompile(`(?m)^([a-z][a-z ]+)│ [a-z]`).FindAllStringSubmatch(readDocument(t, "cli/manual/developing.md"), -1) {
 		drawn = append(drawn, strings.Fields(floor[1])...)
 	}
 	positionOf := func(pkg string) (position int, inPicture bool) {
-		below, internal := strings.CutPrefix(pkg, "share/internal/")
+		top, below, _ := strings.Cut(pkg, "/internal/")
 		name, _, _ := strings.Cut(below, "/")
-		return slices.Index(drawn, name), internal && !slices.Contains(testHelpers, pkg)
+		isProgram := !slices.Contains(testHelpers, pkg) && name != "checks"
+		return slices.Index(drawn, name), (top == "share" || top == "cli") && name != "" && isProgram
 	}
 	for row := range strings.Lines(arrows) {
 		pkg, imports, _ := strings.Cut(row, "<-")

@@ -51,7 +51,6 @@ type Settings struct {
 	Alias      string
 	API        netip.AddrPort // zero: the port is chosen at the first start and then kept
 	APIHosts   []string
-	apiToken   string         // token set by the user; ReadAPIToken also reads the setting api_token_file
 	Metrics    netip.AddrPort // zero: none
 	Pprof      bool
 	LogFile    string      // absolute path; empty: stderr
@@ -64,21 +63,24 @@ type Settings struct {
 	PartialOK  bool
 	Sync       bool
 	Timeout    time.Duration // 0: none
+
+	apiToken string // token set by the user; ReadAPIToken also reads the setting api_token_file
 }
 
 // CommandOptions is what a command adds to the user's settings. The command sets them before it connects to a peer.
 type CommandOptions struct {
 	Recovery *seal.Recovery // opens sealed files instead of this peer's key; nil: see sealed.Config
 
-	peersInRequest   bool // the command's request contains the peers, so a daemon asks them as well
-	webPageInRequest bool // the command's request contains the web page, so a daemon uses it as well
-	SharesNothing    bool // with --ipfs, a daemon may join the IPFS network for this command, because the command announces no shares
-	Stays            bool // the command runs until Ctrl-C; see connect.RunAndStay
-	ReceivesOffers   bool // the command waits for offers, even if the setting inbox turns them off
+	SharesNothing  bool // with --ipfs, a daemon may join the IPFS network for this command, because the command announces no shares
+	Stays          bool // the command runs until Ctrl-C; see connect.RunAndStay
+	ReceivesOffers bool // the command waits for offers, even if the setting inbox turns them off
 
 	OwnFolder string // the folder that the command syncs or follows
 
 	PrepareStop func(again bool, port uint16) (stop func(), err error) // see control.Config; set by connect.RunWithRestarts
+
+	peersInRequest   bool // the command's request contains the peers, so a daemon asks them as well
+	webPageInRequest bool // the command's request contains the web page, so a daemon uses it as well
 }
 
 // Value is a setting as the user has written it, and its origin.

@@ -17,8 +17,10 @@ import (
 // FileName is the name of the settings file in the data directory.
 const FileName = "config.toml"
 
+// fileMax is the maximum size of the settings file in bytes.
 const fileMax = 1 << 20
 
+// readFile returns the values in a settings file, by their keys. A missing file has none.
 func readFile(path string) (map[string][]string, error) {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -44,7 +46,8 @@ func readFile(path string) (map[string][]string, error) {
 		if errors.Is(err, errNotUTF8) {
 			hint = "save the file in the encoding UTF-8"
 		}
-		return nil, console.GeneralUsageError("%s: %s", share.Escape(path), fault.OneLine(strings.TrimPrefix(err.Error(), "toml: "))).WithHint("%s", hint)
+		return nil, console.GeneralUsageError("%s: %s", share.Escape(path), fault.OneLine(strings.TrimPrefix(err.Error(), "toml: "))).
+			WithHint("%s", hint)
 	}
 	file := map[string][]string{}
 	for key, v := range raw {
@@ -110,6 +113,7 @@ func (k settingKind) tomlValueToTexts(v any) (texts []string, ok bool) {
 	return nil, false
 }
 
+// fileLine returns the line of the settings file that gives a setting this value.
 func fileLine(row setting, texts []string) string {
 	switch row.kind {
 	case boolSetting:

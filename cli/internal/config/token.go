@@ -12,7 +12,7 @@ import (
 
 const secretPlaceholder = "set, and not shown"
 
-// hideSecrets moves the API token out of s.values, so that code that prints the values can't reveal it.
+// hideSecrets moves the API token out of s.Values, so that code that prints the values can't reveal it.
 func (s *Settings) hideSecrets() {
 	v := s.Values["api_token"]
 	if s.apiToken = v.Text(); s.apiToken != "" {

@@ -77,7 +77,7 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 		search.Progress.EraseBar()
 		asking = true
 		mu.Unlock()
-		agreed := offerIPFS(searching, con, use, search.Lasting)
+		agreed := askToJoinIPFS(searching, con, use, search.Lasting)
 		mu.Lock()
 		defer mu.Unlock()
 		if asking = false; agreed {
@@ -111,10 +111,10 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 // IPFSConsequences is what a user must know before the setting ipfs is saved.
 const IPFSConsequences = "Servers of the public IPFS network then see your IP address, and what you share with add can be found from anywhere."
 
-// offerIPFS asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. The
+// askToJoinIPFS asks whether to search the internet. If the user agrees, the running peer joins the IPFS network. The
 // setting ipfs is saved if saveSetting is true, or if the answer is "always". ctx ends when the question is no longer
 // needed.
-func offerIPFS(ctx context.Context, con *console.Console, use *Session, saveSetting bool) (agreed bool) {
+func askToJoinIPFS(ctx context.Context, con *console.Console, use *Session, saveSetting bool) (agreed bool) {
 	req := control.IPFSRequest{Now: true}
 	question := "Not on this network. Search the internet? Servers of the public IPFS network then see your IP address. [Y/n/always] "
 	if saveSetting {

@@ -102,23 +102,6 @@ func NoteFolderContinues(con *console.Console, use *Session, command, dir string
 	con.PrintNote("this continues %s; p2pshare %s --stop %s ends it", when, command, con.FolderArgument(dir))
 }
 
-// NoteSharesRemain prints what becomes of the shares when a command that has served them ends. name is the share that the
-// command has added, or "" if there are several.
-func NoteSharesRemain(con *console.Console, last control.Staying, name share.Name) {
-	what, rm := "these files", "NAME"
-	if name != "" {
-		what, rm = share.Escape(string(name)), fault.QuoteForShell(string(name))
-		if strings.HasPrefix(string(name), "-") {
-			rm = "-- " + rm
-		}
-	}
-	if last.Sharers > 1 {
-		con.PrintNote("another command, add or ui, still shares %s; p2pshare rm %s stops that", what, rm)
-		return
-	}
-	con.PrintNote("not shared any more; add, daemon, bootstrap and ui would share %s again, unless you run p2pshare rm %s", what, rm)
-}
-
 // PrintServingNotice prints that the command serves files until Ctrl-C.
 func PrintServingNotice(ctx context.Context, con *console.Console, use *Session) error {
 	ready := &control.Ready{PeerID: use.Hello().PeerID, Addrs: use.Hello().Addrs}

@@ -33,7 +33,8 @@ type OwnPeer struct {
 	Coord   *coord.Coord
 	Sealed  *sealed.Index
 	Control *control.Server
-	peers   []peer.AddrInfo // dialed as soon as the peer is running
+
+	peers []peer.AddrInfo // dialed as soon as the peer is running
 	// runsGroups is true if the peer takes part in its groups.
 	runsGroups bool
 }
@@ -87,8 +88,9 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	if s.ReceivesOffers && inbox == share.InboxOff {
 		inbox = share.InboxAsk
 	}
-	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, CacheMax: s.CacheMax, KeepOld: s.KeepOld, Inbox: inbox, Sync: s.Sync,
-		AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith, NoWatch: !serving, Paused: !need.shares, IsMember: p.isInGroupWith, Log: log}); err != nil {
+	if p.Library, err = share.Open(p.Node, share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, CacheMax: s.CacheMax, KeepOld: s.KeepOld,
+		Inbox: inbox, Sync: s.Sync, AcceptLeft: acceptLeft, MayLeave: p.isInGroupWith,
+		NoWatch: !serving, Paused: !need.shares, IsMember: p.isInGroupWith, Log: log}); err != nil {
 		return nil, err
 	}
 	if !offline || need.groups {

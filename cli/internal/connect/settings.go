@@ -63,9 +63,15 @@ func (st settingsStore) Read() (*control.Settings, error) {
 		ipfs = st.IPFS
 	}
 	start := st.findAutostart()
-	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), File: st.FilePath(), Locked: control.SettingLocks{
-		Folder: st.FindOverride("folder"), Language: st.FindOverride("language"), MaxUp: st.FindOverride("max_up"), MaxDown: st.FindOverride("max_down"),
-		IPFS: st.FindOverride("ipfs"), Autostart: start.Lock}}, nil
+	locked := control.SettingLocks{
+		Folder:    st.FindOverride("folder"),
+		Language:  st.FindOverride("language"),
+		MaxUp:     st.FindOverride("max_up"),
+		MaxDown:   st.FindOverride("max_down"),
+		IPFS:      st.FindOverride("ipfs"),
+		Autostart: start.Lock,
+	}
+	return &control.Settings{IPFS: ipfs, Autostart: start.IsEnabled(), File: st.FilePath(), Locked: locked}, nil
 }
 
 func (st settingsStore) Save(req control.SettingsRequest) error {

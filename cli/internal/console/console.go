@@ -1,5 +1,5 @@
-// Package console is what a command has of its user: the arguments and the paths in them, the output, the terminal and
-// the desktop. It knows no settings, and connects to no peer.
+// Package console stands between a command and its user. It checks arguments and paths, prints results, progress and
+// errors, asks questions, and opens the browser. It knows no settings, and connects to no peer.
 //
 // Each command gets a [Console]. Begin reading at output.go, and then errors.go.
 //

@@ -33,8 +33,7 @@ func (c *Console) ReportError(err error) {
 }
 
 // ReportPartial reports that some files failed, also with -q. It sets the exit code Partial, unless an earlier error has set
-// another code or partialOK is true. It writes only to stderr, because a JSON result already contains the
-// problems.
+// another code or partialOK is true. It writes only to stderr, because a JSON result already contains the problems.
 func (c *Console) ReportPartial(what string, p api.Problems, hint string, partialOK bool) {
 	fmt.Fprintf(c.IO.Err, "p2pshare: %s: %s\n", what, human.Problems(p, human.ProblemsShown))
 	if partialOK {

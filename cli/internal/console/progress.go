@@ -19,13 +19,13 @@ const (
 // Progress shows the progress of one request on stderr: as a bar on a terminal, otherwise as lines. With --json it prints
 // the events on stdout. It is not safe for concurrent use.
 type Progress struct {
-	con       *Console
 	Width     func() int // returns the width of the terminal; nil if stderr is not a terminal
-	drawn     bool       // a progress bar is on the terminal
 	Streaming bool       // stdout receives the downloaded bytes, so no JSON may be printed there
 
+	con   *Console
+	drawn bool        // a progress bar is on the terminal
 	phase share.Phase // phase of the last output
-	shown time.Time
+	shown time.Time   // time of the last output
 }
 
 // NewProgress returns the progress for a new request. Call EraseBar when the request has ended.

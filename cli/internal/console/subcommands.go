@@ -12,6 +12,9 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
+// People try the names that other programs use for a command. The error then names the right command. These
+// names are not aliases, because scripts would begin to depend on them.
+
 // RejectUnknownSubcommand checks the arguments of a command that only has subcommands. Cobra passes arguments here
 // only if the first one is not a subcommand, so any argument is an error.
 func RejectUnknownSubcommand(cmd *cobra.Command, args []string) error {
@@ -80,9 +83,6 @@ func SubcommandNames(cmd *cobra.Command) (names []string) {
 func VisibleSubcommands(cmd *cobra.Command) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(cmd.Commands()), func(sub *cobra.Command) bool { return !sub.IsAvailableCommand() })
 }
-
-// People try the names that other programs use for a command. The error then names the right command. These
-// names are not aliases, because scripts would begin to depend on them.
 
 // foreignNames lists commands, each with the names that other programs use for it: git, rsync, Syncthing,
 // croc, magic-wormhole, IPFS, BitTorrent and the shell. The map's key is the parent command, or "" for

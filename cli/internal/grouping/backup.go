@@ -14,7 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-func groupBackupCommand(con *console.Console) *cobra.Command {
+func backupCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
@@ -35,7 +35,7 @@ is no secret in it, but whoever can read it can read all names.`,
 	return cmd
 }
 
-func groupVerifyCommand(con *console.Console) *cobra.Command {
+func verifyCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check a backup, and show what it contains",
@@ -56,7 +56,7 @@ func groupVerifyCommand(con *console.Console) *cobra.Command {
 	}
 }
 
-func groupRestoreCommand(con *console.Console) *cobra.Command {
+func restoreCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	var keyFile string
 	var sealed sealedRestoreFlags
@@ -114,6 +114,7 @@ func backupLine(did string, b *groups.GroupBackup) string {
 		stale = "; the group had no quorum, there may have been more"
 	}
 	return fmt.Sprintf("%-9s  %s  epoch %d, log index %d: %s, %s, %s; of %s, signed by %s, %s%s",
-		did, share.Escape(b.Name), b.Epoch, b.Index, human.Plural(b.Names, "name"), human.Plural(b.Pins, "pin"), human.Plural(b.Members, "member"),
+		did, share.Escape(b.Name), b.Epoch, b.Index,
+		human.Plural(b.Names, "name"), human.Plural(b.Pins, "pin"), human.Plural(b.Members, "member"),
 		human.LocalTime(b.At), share.Escape(string(b.By)), signer, stale)
 }

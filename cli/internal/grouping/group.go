@@ -35,14 +35,14 @@ pinned. The members that vote must keep running: p2pshare daemon.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
-		groupCreateCommand(con), groupInviteCommand(con), groupJoinCommand(con), groupStatusCommand(con),
-		groupMembersCommand(con), groupLogCommand(con), groupPlanCommand(con),
-		groupSetCommand(con), groupLeaveCommand(con),
+		createCommand(con), inviteCommand(con), joinCommand(con), statusCommand(con),
+		membersCommand(con), logCommand(con), planCommand(con),
+		setCommand(con), leaveCommand(con),
 		memberOpCommand(con, "remove", "PEER", "Remove a member from the group, online or not"),
 		memberOpCommand(con, "grant", "PEER ROLE", "Give a peer a role: admin, writer, reader or storage"),
 		memberOpCommand(con, "revoke", "PEER ROLE", "Take a role from a peer"),
-		groupRecoverCommand(con), groupBackupCommand(con), groupVerifyCommand(con), groupRestoreCommand(con),
-		groupLinkCommand(con), groupFollowCommand(con), groupUnfollowCommand(con),
+		recoverCommand(con), backupCommand(con), verifyCommand(con), restoreCommand(con),
+		linkCommand(con), followCommand(con), unfollowCommand(con),
 	)
 	return cmd
 }
@@ -73,7 +73,7 @@ func addGraceFlag(cmd *cobra.Command, grace *time.Duration) {
 	console.AddSpanFlag(cmd, grace, "grace", "replace the copies of a member that was offline for this `SPAN`, for example 15m or 1d (default 15m)")
 }
 
-func groupCreateCommand(con *console.Console) *cobra.Command {
+func createCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	var grace time.Duration
 	cmd := &cobra.Command{
@@ -92,7 +92,7 @@ away from the members' disks.`,
 	return cmd
 }
 
-func groupJoinCommand(con *console.Console) *cobra.Command {
+func joinCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	cmd := &cobra.Command{
 		Use:   "join TOKEN",
@@ -115,7 +115,7 @@ does not wait for that.`,
 	return cmd
 }
 
-func groupInviteCommand(con *console.Console) *cobra.Command {
+func inviteCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	var ttl time.Duration
 	cmd := &cobra.Command{
@@ -247,7 +247,7 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 	}
 }
 
-func groupSetCommand(con *console.Console) *cobra.Command {
+func setCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	var grace time.Duration
 	var capacity int64
@@ -281,7 +281,7 @@ that it is to keep no longer are first made on other members.`,
 	return cmd
 }
 
-func groupLeaveCommand(con *console.Console) *cobra.Command {
+func leaveCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	cmd := &cobra.Command{
 		Use:   "leave",
@@ -321,7 +321,7 @@ func printDraining(con *console.Console, d *groups.Drained) {
 	}
 }
 
-func groupLinkCommand(con *console.Console) *cobra.Command {
+func linkCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	cmd := &cobra.Command{
 		Use:   "link",
@@ -336,7 +336,7 @@ p2pshare group grant everyone reader.`,
 	return cmd
 }
 
-func groupFollowCommand(con *console.Console) *cobra.Command {
+func followCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	cmd := &cobra.Command{
 		Use:   "follow LINK",
@@ -356,7 +356,7 @@ shows the last known state with its age. With the role writer it can also pin.`,
 	return cmd
 }
 
-func groupUnfollowCommand(con *console.Console) *cobra.Command {
+func unfollowCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "unfollow NAME",
 		Short: "Stop following a group",

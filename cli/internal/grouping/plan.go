@@ -14,7 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-func groupPlanCommand(con *console.Console) *cobra.Command {
+func planCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Show what a change would do to the group, without making it",

@@ -21,7 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-func groupRecoverCommand(con *console.Console) *cobra.Command {
+func recoverCommand(con *console.Console) *cobra.Command {
 	var req groups.GroupRequest
 	var keyFile string
 	var yes bool

@@ -203,7 +203,8 @@ func restoreSealedPin(ctx context.Context, con *console.Console, use *connect.Se
 		return nil
 	}
 	show := con.NewProgress()
-	got, err := use.Get(ctx, jobs.GetRequest{What: share.What{Group: p.Group, Name: p.Name}.String(), Dir: o.dir, Pick: p.ID, Force: o.force, NoServe: true}, nil, show.PrintEvent)
+	req := jobs.GetRequest{What: share.What{Group: p.Group, Name: p.Name}.String(), Dir: o.dir, Pick: p.ID, Force: o.force, NoServe: true}
+	got, err := use.Get(ctx, req, nil, show.PrintEvent)
 	show.EraseBar()
 	if err == nil {
 		con.PrintSaved(got, false)

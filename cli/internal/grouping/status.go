@@ -18,7 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-func groupStatusCommand(con *console.Console) *cobra.Command {
+func statusCommand(con *console.Console) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "status",
@@ -130,7 +130,7 @@ func newStaleNotePrinter(con *console.Console, query url.Values) func(stale bool
 	}
 }
 
-func groupMembersCommand(con *console.Console) *cobra.Command {
+func membersCommand(con *console.Console) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "members",
@@ -194,7 +194,7 @@ func memberText(m groups.MemberLine) string {
 	return b.String()
 }
 
-func groupLogCommand(con *console.Console) *cobra.Command {
+func logCommand(con *console.Console) *cobra.Command {
 	var group string
 	var since uint64
 	var limit int

@@ -17,6 +17,10 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
+// Completion of arguments asks the running daemon for shares, pins, trusted peers and offers. Without a
+// daemon there are no suggestions, because starting a peer would take too long. Peers outside the local
+// network are never asked.
+
 // CompletionCommand returns the command p2pshare completion.
 func CompletionCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
@@ -141,10 +145,6 @@ func StripUsageBackquotes(root *cobra.Command) {
 		}
 	})
 }
-
-// Completion of arguments asks the running daemon for shares, pins, trusted peers and offers. Without a
-// daemon there are no suggestions, because starting a peer would take too long. Peers outside the local
-// network are never asked.
 
 // completeMax is the longest time that the user waits after pressing Tab, and candidatesMax the maximum
 // number of suggestions.

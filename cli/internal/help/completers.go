@@ -40,11 +40,15 @@ func completeNeighborShares(ctx context.Context, c *control.Client, add func(tex
 }
 
 func completeNeighborPeers(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachUntilError(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) { add(n.Peer.String(), human.Alias(n.Name)) })
+	forEachUntilError(c.Neighbors(ctx, control.ProbeRequest{}), func(n control.Neighbor) {
+		add(n.Peer.String(), human.Alias(n.Name))
+	})
 }
 
 func completePinnedNames(ctx context.Context, c *control.Client, add func(text, about string)) {
-	forEachUntilError(c.Pins(ctx, url.Values{"stale": {"true"}}), func(p groups.PinLine) { add(nameUnlessFlagLike(p.Name, p.ID.String()), human.Size(p.Size)+", pinned") })
+	forEachUntilError(c.Pins(ctx, url.Values{"stale": {"true"}}), func(p groups.PinLine) {
+		add(nameUnlessFlagLike(p.Name, p.ID.String()), human.Size(p.Size)+", pinned")
+	})
 }
 
 func completeGroupNames(ctx context.Context, c *control.Client, add func(text, about string)) {

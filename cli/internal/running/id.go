@@ -34,7 +34,9 @@ They are easier to compare than an ID, and the web interface shows the same ones
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if words {
-				return connect.RunCommand(con, cmd, connect.NeedHome, func(_ context.Context, use *connect.Session) error { return printPeerWords(con, use, args) })
+				return connect.RunCommand(con, cmd, connect.NeedHome, func(_ context.Context, use *connect.Session) error {
+					return printPeerWords(con, use, args)
+				})
 			}
 			if cmd.Flags().Changed("name") {
 				return printNameKey(con, name)

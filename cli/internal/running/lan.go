@@ -155,7 +155,8 @@ func printNeighbor(con *console.Console, n control.Neighbor, marks *human.NameWa
 	}
 	fmt.Fprintf(con.Out, "%s%s  %s  %s\n", stateMarks[n.State], human.Alias(n.Name), n.Peer, what)
 	for _, sh := range n.First {
-		fmt.Fprintf(con.Out, "%11s  %s  %s%s\n", human.Size(sh.Size), sh.ID.Short(), human.Name(sh.Name, sh.Kind), marks.Add(sh.Name)+human.NoteSuffix(sh.Note))
+		fmt.Fprintf(con.Out, "%11s  %s  %s%s\n", human.Size(sh.Size), sh.ID.Short(), human.Name(sh.Name, sh.Kind),
+			marks.Add(sh.Name)+human.NoteSuffix(sh.Note))
 	}
 	if more := n.Shares - len(n.First); more > 0 && len(n.First) > 0 {
 		fmt.Fprintf(con.Out, "%11s  and %d more\n", "", more)

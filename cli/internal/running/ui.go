@@ -36,7 +36,9 @@ are also saved there, unless you choose another place.`,
 
 func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
 	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (up bool, err error) {
-		c := &connect.StayingCommand{Need: connect.NeedSharing, Request: control.StayRequest{Activity: "running the web interface"},
+		c := &connect.StayingCommand{
+			Need:    connect.NeedSharing,
+			Request: control.StayRequest{Activity: "running the web interface"},
 			Begin: func(ctx context.Context, use *connect.Session) error {
 				if again { // after a restart, the open web interface is still logged in
 					return nil
@@ -52,7 +54,8 @@ func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
 					noteTakenPort(con, use.Own)
 				}
 				return err
-			}}
+			},
+		}
 		err = connect.RunAndStay(ctx, con, s, c)
 		return c.Noticed, err
 	})

@@ -122,7 +122,8 @@ func (w *offerReceiver) answerOffer(ctx context.Context, use *connect.Session, o
 	if con.JSON {
 		con.EmitJSON(&offers.OfferChanged{Offer: o})
 	} else {
-		fmt.Fprintf(con.IO.Err, "%s sends %s%s\n", human.PeerWithID(share.ReadTrust(w.settings.Home), o.From, o.Alias), offerText(o), human.NoteSuffix(o.Text))
+		sender := human.PeerWithID(share.ReadTrust(w.settings.Home), o.From, o.Alias)
+		fmt.Fprintf(con.IO.Err, "%s sends %s%s\n", sender, offerText(o), human.NoteSuffix(o.Text))
 	}
 	always := false
 	if !w.yes {

@@ -3,6 +3,7 @@ package sending
 import (
 	"context"
 	"fmt"
+	"iter"
 	"strings"
 	"time"
 
@@ -107,11 +108,14 @@ func runInboxAccept(con *console.Console, cmd *cobra.Command, ids []string, req 
 	})
 }
 
+// offerChange sends the request that accepts, declines or ends one offer.
+type offerChange func(ctx context.Context, use *connect.Session, id string) (*offers.OfferChanged, error)
+
 // changeOffers calls change for each ID, or for the only waiting offer if there are no IDs.
-func changeOffers(con *console.Console, cmd *cobra.Command, need connect.Need, ids []string, change func(context.Context, *connect.Session, string) (*offers.OfferChanged, error)) error {
+func changeOffers(con *console.Console, cmd *cobra.Command, need connect.Need, ids []string, change offerChange) error {
 	return connect.RunCommand(con, cmd, need, func(ctx context.Context, use *connect.Session) error {
 		var known []share.Offer
-		for _, list := range []func(func(share.Offer, error) bool){use.Inbox(ctx, false), use.Offers(ctx)} {
+		for _, list := range []iter.Seq2[share.Offer, error]{use.Inbox(ctx, false), use.Offers(ctx)} {
 			for o, err := range list {
 				if err != nil {
 					return err
@@ -185,7 +189,7 @@ func expandOfferID(known []share.Offer, begun string) string {
 	return found
 }
 
-func printOffers(con *console.Console, trust share.Trust, list func(func(share.Offer, error) bool), line func(share.Trust, share.Offer) string, textIfEmpty string) error {
+func printOffers(con *console.Console, trust share.Trust, list iter.Seq2[share.Offer, error], line func(share.Trust, share.Offer) string, textIfEmpty string) error {
 	empty := true
 	for o, err := range list {
 		if err != nil {

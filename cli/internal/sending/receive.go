@@ -118,9 +118,13 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 	ctx, cancel := connect.WithTimeout(cmd.Context(), timeout)
 	defer cancel()
 	if f.Background {
-		return connect.RunInBackground(ctx, con, s, func(client *control.Client) error { return receiveInBackground(ctx, con, s, client, req) })
+		return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {
+			return receiveInBackground(ctx, con, s, client, req)
+		})
 	}
-	return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error { return receiveOffer(ctx, con, s, use, req) })
+	return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+		return receiveOffer(ctx, con, s, use, req)
+	})
 }
 
 func (f *DownloadFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {

@@ -106,7 +106,8 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 	if !f.noLink {
 		req.WebPage = s.TakeWebPageForRequest()
 	}
-	show := &sendPrinter{con: con, progress: con.NewProgress(), trust: share.ReadTrust(s.Home), to: cmp.Or(codeIfLink(f.To), f.At), link: f.Link, noLink: f.noLink, detached: f.background}
+	show := &sendPrinter{con: con, progress: con.NewProgress(), trust: share.ReadTrust(s.Home),
+		to: cmp.Or(codeIfLink(f.To), f.At), link: f.Link, noLink: f.noLink, detached: f.background}
 	if f.background {
 		return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {
 			offered, err := client.SendDetached(ctx, req, show.printEvent)
@@ -222,7 +223,8 @@ func (f *sendFlags) checkArgs(cmd *cobra.Command, paths []string) error {
 func makeSendRequest(ctx context.Context, con *console.Console, paths []string, f sendFlags) (req offers.SendRequest, clean func(), err error) {
 	clean = func() {}
 	req = f.SendRequest
-	req.Expire, req.Link = f.expire.Seconds(), f.Link || !f.noLink && f.To == "" && !f.Leave && !con.JSON && !con.Quiet && console.IsTerminal(con.IO.Out)
+	showsQRCode := !con.JSON && !con.Quiet && console.IsTerminal(con.IO.Out)
+	req.Expire, req.Link = f.expire.Seconds(), f.Link || !f.noLink && f.To == "" && !f.Leave && showsQRCode
 	if f.Leave {
 		req.Expire = f.leave.Seconds()
 	}

@@ -23,6 +23,8 @@ import (
 // Autostart is the file that makes a system start a daemon when the user logs in. Switching autostart on or off only changes
 // files: no other program runs, and no daemon starts or stops.
 type Autostart struct {
+	Lock control.SettingLock // why the user can't switch it; zero: the user can
+
 	home string // data directory
 	path string
 	// link is the symbolic link that enables a unit of systemd, as systemctl enable makes it. It is empty for
@@ -30,7 +32,6 @@ type Autostart struct {
 	link   string
 	quote  func(word string) string // quotes an argument of the command in the file
 	layout string                   // the file, with %s for the command
-	Lock   control.SettingLock      // why the user can't switch it; zero: the user can
 	always bool                     // a service of the system starts the daemon
 }
 
@@ -87,7 +88,8 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 	case console.PathExists(desktop.path):
 		s = desktop
 	case env("XDG_RUNTIME_DIR") != "" && console.PathExists(filepath.Join(env("XDG_RUNTIME_DIR"), "systemd")): // systemd runs for this user
-		s.path, s.link = filepath.Join(configDir, "systemd", "user", unitName), filepath.Join(configDir, "systemd", "user", "default.target.wants", unitName)
+		units := filepath.Join(configDir, "systemd", "user")
+		s.path, s.link = filepath.Join(units, unitName), filepath.Join(units, "default.target.wants", unitName)
 		s.quote = quoteForUnit
 	case console.HasDesktop(env):
 		s = desktop

@@ -78,6 +78,8 @@ func copySettings(con *console.Console, cmd *cobra.Command, inst *installation) 
 	return err
 }
 
+// installService writes the unit, and starts the service if start is true. If serviceProgram is not program, it first copies
+// the program there.
 func installService(ctx context.Context, con *console.Console, inst installation, program, serviceProgram, unit string, start bool) error {
 	if start {
 		if err := requireSystemd(ctx); err != nil {

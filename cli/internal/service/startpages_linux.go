@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// releaseProgramPages releases the memory pages of the program file. They remain in the system's page cache.
+// releaseProgramPages releases the memory pages of the program file. They remain in the system's page cache. Without
+// this, an idle daemon has 50 MiB resident instead of 25, which is more than the row idle of cli/e2e allows.
 func releaseProgramPages() {
 	program, err := os.Readlink("/proc/self/exe")
 	if err != nil {

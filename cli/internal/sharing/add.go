@@ -2,8 +2,8 @@
 // serve-link. It also has those that look after shares and transfers: verify, gc, transfers, limits, and the commands of the
 // trust book.
 //
-// Each file is named after its command. ls.go is a short one to begin with. If get is given a code, package sending takes
-// over.
+// The files are named after their commands. ls.go is a short one to begin with. If get is given a code, package sending
+// takes over.
 package sharing
 
 import (
@@ -105,7 +105,9 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	if f.exit {
 		return connect.Run(cmd.Context(), con, s, connect.NeedHome, adder.addPending)
 	}
-	return connect.RunAndStay(cmd.Context(), con, s, &connect.StayingCommand{Need: connect.NeedSharing, Request: control.StayRequest{Activity: "sharing", Reports: true},
+	return connect.RunAndStay(cmd.Context(), con, s, &connect.StayingCommand{
+		Need:    connect.NeedSharing,
+		Request: control.StayRequest{Activity: "sharing", Reports: true},
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			err := adder.addPending(ctx, use)
 			if err == nil && con.ExitCode != fault.Done && con.ExitCode != fault.Partial {
@@ -130,11 +132,12 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			switch {
 			case show.emptied:
 			case len(added) == 1:
-				connect.NoteSharesRemain(con, last, adder.last.Name)
+				noteSharesRemain(con, last, adder.last.Name)
 			default:
-				connect.NoteSharesRemain(con, last, "")
+				noteSharesRemain(con, last, "")
 			}
-		}})
+		},
+	})
 }
 
 // moveKnownRecipientsToScope moves peer IDs and known petnames from --to into the scope. The other names stay in f.To, and

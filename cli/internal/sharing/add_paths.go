@@ -57,7 +57,8 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	first := p.pending[0]
-	req := control.AddManyRequest{Hidden: first.Hidden, Exclude: first.Exclude, Scope: first.Scope, To: first.To, Note: first.Note, Watch: first.Watch, WebPage: first.WebPage}
+	req := control.AddManyRequest{Hidden: first.Hidden, Exclude: first.Exclude, Scope: first.Scope, To: first.To,
+		Note: first.Note, Watch: first.Watch, WebPage: first.WebPage}
 	for _, r := range p.pending {
 		req.Paths = append(req.Paths, r.Path)
 	}

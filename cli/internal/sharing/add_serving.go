@@ -3,10 +3,12 @@ package sharing
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
@@ -100,10 +102,28 @@ func printShareChange(con *console.Console, e *control.Changed) {
 		con.PrintNote("%s was not updated: %s", share.Escape(string(e.Name)), e.Problem)
 	default:
 		if e.ID != e.Was {
-			con.PrintInfo("changed  %s  %s  %s, %s read", share.Escape(string(e.Name)), e.ID, human.ContentSize(e.Kind, e.Size, e.Files), human.Size(e.Hashed))
+			con.PrintInfo("changed  %s  %s  %s, %s read", share.Escape(string(e.Name)), e.ID,
+				human.ContentSize(e.Kind, e.Size, e.Files), human.Size(e.Hashed))
 		}
 		if e.Count > 0 {
 			con.PrintNote("%s: %s", share.Escape(string(e.Name)), human.Problems(e.Problems, human.ProblemsShown))
 		}
 	}
+}
+
+// noteSharesRemain prints what becomes of the shares when a command that has served them ends. name is the share that the
+// command has added, or "" if there are several.
+func noteSharesRemain(con *console.Console, last control.Staying, name share.Name) {
+	what, rm := "these files", "NAME"
+	if name != "" {
+		what, rm = share.Escape(string(name)), fault.QuoteForShell(string(name))
+		if strings.HasPrefix(string(name), "-") {
+			rm = "-- " + rm
+		}
+	}
+	if last.Sharers > 1 {
+		con.PrintNote("another command, add or ui, still shares %s; p2pshare rm %s stops that", what, rm)
+		return
+	}
+	con.PrintNote("not shared any more; add, daemon, bootstrap and ui would share %s again, unless you run p2pshare rm %s", what, rm)
 }

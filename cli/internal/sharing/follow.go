@@ -87,7 +87,9 @@ func runFollow(con *console.Console, cmd *cobra.Command, req control.FollowReque
 	defer cancel()
 	req.Peers, s.OwnFolder = s.TakePeersForRequest(), req.Dir
 	printed := map[string]string{} // the last text about each directory
-	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{Need: connect.NeedServing, Request: control.StayRequest{Activity: "following a directory"},
+	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
+		Need:    connect.NeedServing,
+		Request: control.StayRequest{Activity: "following a directory"},
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			progress := con.NewProgress()
 			f, err := use.Follow(ctx, req, progress.PrintEvent)
@@ -174,5 +176,6 @@ func followedText(f share.Followed) string {
 	if f.State == share.FollowCurrent && f.Problem != "" { // the publisher has not confirmed that this is its current version
 		state = f.Problem
 	}
-	return fmt.Sprintf("follows  %s/%s → %s  %s; %s", from, share.Escape(string(f.Name)), share.Escape(f.Dir), human.ContentSize(share.KindDir, f.Size, f.Files), state)
+	return fmt.Sprintf("follows  %s/%s → %s  %s; %s", from, share.Escape(string(f.Name)), share.Escape(f.Dir),
+		human.ContentSize(share.KindDir, f.Size, f.Files), state)
 }

@@ -61,9 +61,7 @@ it, the copy is completed, and with --force updated.
 If some files of a directory can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,
 		Example: "  p2pshare get talk.mp4\n  p2pshare get talk.mp4 -o - | mpv -\n  p2pshare get photos --path 2024/01.jpg",
-		Args: func(cmd *cobra.Command, args []string) error {
-			return checkGetArgs(con, cmd, args)
-		},
+		Args:    func(cmd *cobra.Command, args []string) error { return checkGetArgs(con, cmd, args) },
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 0 {
 				if args, err = askCode(con, cmd); err != nil {

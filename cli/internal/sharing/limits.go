@@ -34,8 +34,11 @@ the groups plan with it: p2pshare group set --capacity changes it permanently.`,
 			if err != nil {
 				return err
 			}
-			req := control.LimitsRequest{MaxUp: console.ValueIfFlagSet(cmd, "max-up", &s.MaxUp), MaxDown: console.ValueIfFlagSet(cmd, "max-down", &s.MaxDown),
-				CacheMax: console.ValueIfFlagSet(cmd, "cache-max", &s.CacheMax)}
+			req := control.LimitsRequest{
+				MaxUp:    console.ValueIfFlagSet(cmd, "max-up", &s.MaxUp),
+				MaxDown:  console.ValueIfFlagSet(cmd, "max-down", &s.MaxDown),
+				CacheMax: console.ValueIfFlagSet(cmd, "cache-max", &s.CacheMax),
+			}
 			return connect.RunWithDaemon(con, cmd, func(ctx context.Context, c *control.Client) error {
 				limits, err := c.Limits(ctx, req)
 				if err == nil {

@@ -70,7 +70,8 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 }
 
 func shareLine(l control.Listed, trust share.Trust) string {
-	line := fmt.Sprintf("%9s  %-8s  %s  %s  %s", human.Size(l.Size), l.State, l.ID.Short(), human.Name(l.Name, l.Kind), share.Escape(l.Path)) + scopeText(l, trust)
+	line := fmt.Sprintf("%9s  %-8s  %s  %s  %s", human.Size(l.Size), l.State, l.ID.Short(), human.Name(l.Name, l.Kind), share.Escape(l.Path))
+	line += scopeText(l, trust)
 	switch w := l.Watch; {
 	case w == nil:
 	case w.Problem != "":

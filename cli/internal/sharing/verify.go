@@ -43,7 +43,9 @@ are never changed: if a shared file no longer matches, this peer stops serving i
 					return console.UsageError(cmd, "an empty WHAT")
 				}
 			}
-			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error { return runVerify(ctx, con, use, req) })
+			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+				return runVerify(ctx, con, use, req)
+			})
 		},
 	}
 	config.AddNetworkFlags(cmd)
@@ -64,7 +66,8 @@ func runVerify(ctx context.Context, con *console.Console, use *connect.Session, 
 	if err != nil {
 		return addNotSharedHint(ctx, use, req.What, err)
 	}
-	con.PrintResult(done, "%s read, in %s: %s", human.Size(done.Read), human.Plural(int(done.Contents), "content"), damageText(done.Damaged, done.Repaired))
+	con.PrintResult(done, "%s read, in %s: %s", human.Size(done.Read), human.Plural(int(done.Contents), "content"),
+		damageText(done.Damaged, done.Repaired))
 	return nil
 }
 

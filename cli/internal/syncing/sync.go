@@ -143,9 +143,13 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 	case err != nil:
 		return err
 	case f.stop: // with the network, so that the other devices learn of it
-		return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error { return stopSyncing(ctx, con, use, req.Dir) })
+		return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+			return stopSyncing(ctx, con, use, req.Dir)
+		})
 	case f.remove != "":
-		return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error { return removeDevice(ctx, con, use, req) })
+		return connect.RunCommand(con, cmd, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
+			return removeDevice(ctx, con, use, req)
+		})
 	case req.Code != "" && cmd.Flags().Changed("expire"):
 		return console.UsageError(cmd, "--expire is for the device that makes the code")
 	}
@@ -191,7 +195,9 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 	s.OwnFolder = dir
 	w := &folderWatcher{con: con, shown: map[string]*control.SyncedDir{}, printed: map[string]string{}, releaseKeys: func() {}}
 	defer func() { w.releaseKeys() }()
-	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{Need: connect.NeedServing, Request: control.StayRequest{Activity: "syncing a folder"},
+	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
+		Need:    connect.NeedServing,
+		Request: control.StayRequest{Activity: "syncing a folder"},
 		Begin: func(ctx context.Context, use *connect.Session) error {
 			d, err := requestSync(ctx, con, use, req)
 			if err != nil {
@@ -219,8 +225,10 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 			con.PrintNote("syncing until Ctrl-C; p2pshare daemon continues it, and p2pshare service install starts the daemon automatically")
 			return nil
 		},
-		Watch: w.watchFoldersAndKeys, WithDaemon: w.awaitDevice,
-		Leave: func(use *connect.Session, _ control.Staying) { connect.NoteFolderContinues(con, use, "sync", dir) }})
+		Watch:      w.watchFoldersAndKeys,
+		WithDaemon: w.awaitDevice,
+		Leave:      func(use *connect.Session, _ control.Staying) { connect.NoteFolderContinues(con, use, "sync", dir) },
+	})
 }
 
 // requestSync sends the request, and shows its progress.
