@@ -52,8 +52,8 @@ share/internal/sharetest <- share/content
 share/internal/bitfield <-
 share/internal/cpace   <-
 share/names            <- share/content
-share/report           <- share/names share/content node
 share/seal             <- share/names share/content node
+share/report           <- share/seal share/names share/content node
 share/internal/disk    <- share/internal/bitfield share/names share/report share/content node node/patience
 share/internal/wire    <- share/names share/report share/content node
 share/internal/trust   <- share/report share/names share/content node
@@ -86,19 +86,21 @@ share/internal/sealing <- share/seal share/internal/disk share/report share/name
 share                  <- share/internal/synced share/internal/download share/seal share/internal/sealing share/internal/follow share/internal/reader share/internal/search share/internal/resolve share/internal/offer share/internal/hold share/internal/manifest share/internal/trust share/internal/saving share/internal/listing share/internal/fetch share/internal/catalog share/internal/wire share/internal/disk share/report share/names share/content share/internal/bitfield node share/internal/watch share/internal/publish share/internal/access share/internal/local share/internal/serve share/internal/add node/patience node/errno
 share/internal/librarytest <- share share/report share/names share/internal/publish node node/patience
 
-coord/internal/pinset  <- share/content
+coord/internal/enum    <-
+coord/report           <- coord/internal/enum share/content
+coord/internal/pinset  <- coord/report coord/internal/enum share/content
 coord/internal/raftlog <- node
-coord/internal/record  <- coord/internal/pinset share/content node
+coord/internal/record  <- coord/report coord/internal/pinset share/content node
 coord/internal/raftnode <- coord/internal/pinset coord/internal/raftlog node
-coord/internal/wire    <- coord/internal/pinset coord/internal/raftnode coord/internal/record share share/content node
-coord/internal/backup  <- coord/internal/pinset coord/internal/record node
+coord/internal/wire    <- coord/report coord/internal/pinset coord/internal/raftnode coord/internal/record share share/content node
+coord/internal/backup  <- coord/report coord/internal/pinset coord/internal/record node
 coord/internal/invite  <- coord/internal/pinset coord/internal/record coord/internal/wire share node
-coord/internal/follower <- coord/internal/invite coord/internal/pinset coord/internal/record coord/internal/wire share share/content node
+coord/internal/follower <- coord/report coord/internal/invite coord/internal/pinset coord/internal/record coord/internal/wire share share/content node
 coord/internal/ask     <- coord/internal/raftnode coord/internal/record coord/internal/wire share/content node
-coord/internal/replica <- coord/internal/pinset coord/internal/raftnode coord/internal/record coord/internal/wire share share/content node
-coord/internal/lead    <- coord/internal/pinset coord/internal/raftnode coord/internal/record coord/internal/replica coord/internal/wire share share/content node
-coord/internal/answer  <- coord/internal/lead coord/internal/pinset coord/internal/record coord/internal/replica coord/internal/wire share/content
-coord                  <- coord/internal/answer coord/internal/ask coord/internal/follower coord/internal/lead coord/internal/backup coord/internal/invite coord/internal/replica coord/internal/wire coord/internal/record coord/internal/pinset coord/internal/raftlog coord/internal/raftnode share share/content node
+coord/internal/replica <- coord/report coord/internal/pinset coord/internal/raftnode coord/internal/record coord/internal/wire share share/content node
+coord/internal/lead    <- coord/report coord/internal/pinset coord/internal/raftnode coord/internal/record coord/internal/replica coord/internal/wire share share/content node
+coord/internal/answer  <- coord/report coord/internal/lead coord/internal/pinset coord/internal/record coord/internal/replica coord/internal/wire share/content
+coord                  <- coord/report coord/internal/answer coord/internal/ask coord/internal/follower coord/internal/lead coord/internal/backup coord/internal/invite coord/internal/replica coord/internal/wire coord/internal/record coord/internal/pinset coord/internal/raftlog coord/internal/raftnode share share/content node
 
 coord/sealed           <- coord share/seal share share/content node
 

@@ -5,6 +5,7 @@ import (
 	"go/doc"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"unicode"
 )
 
 var (
@@ -28,7 +30,7 @@ var (
 var others = strings.Fields(`GiB KiB MiB TiB PiB JavaScript WebDAV WebTransport BitTorrent GitHub PeerID AutoNAT`)
 
 // public lists the packages that other programs may import.
-var public = []string{"node", "share", "share/content", "share/names", "share/report", "coord"}
+var public = []string{"node", "share", "share/content", "share/names", "share/report", "coord", "coord/report"}
 
 // goPackage is a package as "go doc" shows it.
 type goPackage struct {
@@ -67,7 +69,9 @@ func parsePackage(t *testing.T, dir string) goPackage {
 func TestGoDocMentionsOnlyExistingNames(t *testing.T) {
 	names := map[string]map[string]bool{}
 	for _, dir := range public {
-		names[path.Base(dir)] = parsePackage(t, dir).names(t)
+		own := parsePackage(t, dir).names(t)
+		maps.Copy(own, names[path.Base(dir)]) // two packages are called report
+		names[path.Base(dir)] = own
 	}
 	for _, dir := range public {
 		p := parsePackage(t, dir)
@@ -328,6 +332,49 @@ func TestOptionsHaveNoHiddenFields(t *testing.T) {
 			options := strings.HasSuffix(typ.Name, "Options") || strings.HasSuffix(typ.Name, "Config")
 			if ok && options && fields.Incomplete { // "Has unexported fields."
 				t.Errorf("%s.%s has fields that go doc does not show", dir, typ.Name)
+			}
+		}
+	}
+}
+
+// go doc prints no fields for an alias. So a struct of options is defined in the package that takes it, and the comment
+// of an alias names the public package that shows the fields. Only a type with behaviour may be an alias for an internal
+// struct, and its comment must then describe the fields.
+func TestGoDocShowsTheFieldsOfStructs(t *testing.T) {
+	packages := map[string]goPackage{}
+	findType := func(dir, name string) *doc.Type {
+		if packages[dir].doc == nil {
+			packages[dir] = parsePackage(t, dir)
+		}
+		types := packages[dir].doc.Types
+		return types[slices.IndexFunc(types, func(typ *doc.Type) bool { return typ.Name == name })]
+	}
+	for _, dir := range public {
+		for _, f := range parsePackage(t, dir).files {
+			for _, a := range aliases(f) {
+				name, target := a.spec.Name.Name, findType(a.dir, a.name)
+				fields, isStruct := target.Decl.Specs[0].(*ast.TypeSpec).Type.(*ast.StructType)
+				if !isStruct {
+					continue
+				}
+				comment := findType(dir, name).Doc
+				switch {
+				case slices.Contains(public, a.dir):
+					if !strings.Contains(comment, a.dir) {
+						t.Errorf("the comment of %s.%s does not say that %s shows its fields", dir, name, a.dir)
+					}
+				case len(target.Methods) == 0:
+					t.Errorf("%s.%s is an alias for a plain struct of %s: define it in a public package", dir, name, a.dir)
+				default:
+					words := strings.FieldsFunc(comment, func(r rune) bool { return !unicode.IsLetter(r) })
+					for _, field := range fields.Fields.List {
+						for _, n := range field.Names {
+							if n.IsExported() && !slices.Contains(words, n.Name) {
+								t.Errorf("the comment of %s.%s does not describe the field %s", dir, name, n.Name)
+							}
+						}
+					}
+				}
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/answer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -98,7 +99,7 @@ func TestPagesFitIntoALine(t *testing.T) {
 	if len(a.Members) == 0 || a.Members[0].Vote != pinset.Voter {
 		t.Errorf("the answer to a join has %d members, and does not begin with a voter", len(a.Members))
 	}
-	if !slices.ContainsFunc(a.Members, func(m wire.Member) bool { return m.Peer == last }) {
+	if !slices.ContainsFunc(a.Members, func(m report.Member) bool { return m.Peer == last }) {
 		t.Errorf("the answer to a join has %d members, and not the one that joins", len(a.Members))
 	}
 }

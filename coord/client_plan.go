@@ -36,7 +36,7 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 			return plan, nil, nil, err
 		}
 	}
-	plan = lead.PlanFor(v, p)
+	plan = lead.PlanFor(v, lead.Proposal(p))
 	switch {
 	case p.Admit == AsVoter || p.Admit == AsVoterAtOnce || p.Admit == AsStorage:
 		after = append(slices.Clone(before), placeholderMember(before))

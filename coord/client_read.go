@@ -256,7 +256,7 @@ func (cl *Client) Log(ctx context.Context, after uint64, o ReadOptions) iter.Seq
 					yield(Change{}, errors.New("the member's answer is not in order"))
 					return
 				}
-				if after = c.Index; !yield(c, nil) {
+				if after = c.Index; !yield(Change(c), nil) {
 					return
 				}
 			}

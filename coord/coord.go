@@ -72,6 +72,7 @@
 //
 // Packages in internal, from the state upwards:
 //
+//	enum      the texts of enumerations
 //	pinset    the list and the plan, without network or disk
 //	raftlog   Raft's log and snapshots on disk
 //	raftnode  Raft

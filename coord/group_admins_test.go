@@ -154,7 +154,7 @@ func TestPlanOfOfflineMembers(t *testing.T) {
 				v.Admins++
 			}
 		}
-		if plan := lead.PlanFor(v, tt.change); (plan.Unsafe == "") != tt.safe {
+		if plan := lead.PlanFor(v, lead.Proposal(tt.change)); (plan.Unsafe == "") != tt.safe {
 			t.Errorf("%s: unsafe %q, want it safe: %v", tt.what, plan.Unsafe, tt.safe)
 		}
 	}

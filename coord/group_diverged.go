@@ -155,7 +155,7 @@ func (g *Group) checkLeaderHasLastChange(ctx context.Context, n *raftnode.Node, 
 	return fmt.Errorf("%w: the one at log index %d", ErrDiverged, last.Index)
 }
 
-func isSameChange(a, b Change) bool {
+func isSameChange(a, b pinset.Change) bool {
 	return a.Index == b.Index && a.At == b.At && a.By == b.By && a.Op == b.Op
 }
 
@@ -171,7 +171,7 @@ func (g *Group) firstLostIndex(ctx context.Context, own []pinset.Change) (uint64
 		there[c.Index] = c
 	}
 	for _, c := range own {
-		if c.Index >= oldest && !isSameChange(there[c.Index], c) {
+		if c.Index >= oldest && !isSameChange(pinset.Change(there[c.Index]), c) {
 			return c.Index, nil
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -89,9 +89,9 @@ func TestFullDiskIsLogged(t *testing.T) {
 	}{
 		{"room", Holding{}, 1 << 30, false},
 		{"less than it takes", Holding{}, 1 << 19, true},
-		{"the rest fits", Holding{Done: 1 << 20, Problem: wire.ProblemSource}, 0, false},
-		{"it came to an end", Holding{Problem: wire.ProblemRoom}, 2 << 20, true},
-		{"over the quota", Holding{Problem: wire.ProblemRoom}, 1 << 30, false},
+		{"the rest fits", Holding{Done: 1 << 20, Problem: report.ProblemSource}, 0, false},
+		{"it came to an end", Holding{Problem: report.ProblemRoom}, 2 << 20, true},
+		{"over the quota", Holding{Problem: report.ProblemRoom}, 1 << 30, false},
 		{"nobody knows", Holding{}, -1, false},
 	} {
 		replica.NoteRoom(&tt.is, p.Size, tt.free)

@@ -10,70 +10,91 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 )
 
-// Types from packages in coord/internal that callers need.
+// This type is an alias. To see its fields and methods, look it up in the package coord/report.
 type (
-	// Peer is a peer ID as text.
-	Peer = pinset.Peer
-	// Kind is the kind of pinned content: a file or a directory.
-	Kind = pinset.Kind
-	// Vote says whether a member is a voter or a learner, which does not vote.
-	Vote = pinset.Vote
-	// Roles are a peer's permissions.
-	Roles = pinset.Roles
-	// Admission is the role that an invitation gives to a new member.
-	Admission = pinset.Admission
-	// Expect makes a pin or unpin conditional: it is the log index that the present binding or pin must have.
-	Expect = pinset.Expect
-	// Op is the kind of a change.
-	Op = pinset.Op
-	// Source is a peer that has the content when it is pinned.
-	Source = pinset.Source
-	// Binding is the content that a name is bound to.
-	Binding = pinset.Binding
-	// Change is an entry in the group's log of changes.
-	Change = pinset.Change
-	// GroupID identifies a group. It is the BLAKE3 hash of the signed founding record.
-	GroupID = record.GroupID
-	// Pin is a file or directory that the group keeps, with its replicas.
-	Pin    = wire.Pin
-	Member = wire.Member
-	// Status describes a member, and the group as that member sees it.
-	Status = wire.Status
-	// Freshness describes how current an answer is.
-	Freshness = wire.Freshness
-	// Holding is what a member reports about its own replica of some content.
-	Holding = wire.Holding
-	// Problem is the reason why a member has no replica: "no_room", "no_source", "disk" or "failed".
-	Problem = wire.Problem
-	// Store stores the replicas that groups plan for this peer. *share.Library implements it, and documents
-	// the methods.
-	Store     = replica.Store
-	PinHealth = replica.PinHealth
-	// Health is the state of a pin's replicas in one word.
-	Health = replica.Health
-	// Link has the addresses of a group. It is not secret, and does not admit anyone.
-	Link = invite.Link
-	// Token is an invitation. It admits one peer to a group, once.
-	Token = invite.Token
-	// Backup describes a backup of a group.
-	Backup = backup.Backup
-	// Quorum is the number of voters, and how many of them are online.
-	Quorum = lead.Quorum
-	// Proposal is a membership change. If only Peer is set, that peer is removed. If Role is also set, the
-	// peer only loses that role. If Admit is set, a new peer joins.
-	Proposal = lead.Proposal
-	// Plan describes the effect of a Proposal.
-	Plan = lead.Plan
-	// AnswerError is a member's answer to a request that it did not execute. It matches one of the errors
-	// below.
-	AnswerError = wire.AnswerError
-	// RefusedError is returned when a member does not admit this peer.
-	RefusedError = wire.RefusedError
-	// Refusal is the reason why a stream is refused.
-	Refusal = wire.Refusal
+	Admission = report.Admission // the role that an invitation gives to a new member
+	Backup    = report.Backup    // describes a backup of a group
+	Binding   = report.Binding   // the content that a name is bound to
+	Expect    = report.Expect    // makes a pin or unpin conditional: the log index that the binding or pin must have
+	Freshness = report.Freshness // how current an answer is
+	GroupID   = report.GroupID   // the BLAKE3 hash of the signed founding record
+	Health    = report.Health    // the state of a pin's replicas in one word
+	Holding   = report.Holding   // what a member reports about its own replica of some content
+	Kind      = report.Kind      // a file or a directory
+	Member    = report.Member    // a member of the group
+	Op        = report.Op        // the kind of a change
+	Peer      = report.Peer      // a peer ID as text
+	Pin       = report.Pin       // a file or directory that the group keeps, with its replicas
+	PinHealth = report.PinHealth // the state of a pin's replicas, with their progress
+	Plan      = report.Plan      // the effect of a Proposal
+	Problem   = report.Problem   // the reason why a member has no replica
+	Quorum    = report.Quorum    // the number of voters, and how many of them are online
+	Roles     = report.Roles     // a peer's permissions
+	Source    = report.Source    // a peer that has the content when it is pinned
+	Status    = report.Status    // a member, and the group as that member sees it
+	Vote      = report.Vote      // whether a member is a voter or a learner, which does not vote
 )
+
+// Change is an entry in the group's log of changes.
+type Change struct {
+	Index uint64 `json:"index"`
+	At    int64  `json:"at"` // Unix milliseconds
+	By    Peer   `json:"by"`
+	Op    Op     `json:"op"`
+	// Subject is what the command changed: a name, an ID, a peer, a role and a peer, or a token. For an
+	// expiry, it is the number of removed pins and tokens.
+	Subject string `json:"subject,omitempty"`
+}
+
+// MadeBy reports whether an encoded command is the one that made the change c.
+func (c Change) MadeBy(frame []byte) bool { return pinset.Change(c).MadeBy(frame) }
+
+// Proposal is a membership change. If only Peer is set, that peer is removed. If Role is also set, the peer
+// only loses that role. If Admit is set, a new peer joins.
+type Proposal struct {
+	Peer  Peer
+	Role  Roles
+	Admit Admission
+}
+
+// Store stores the replicas that groups plan for this peer. *share.Library implements it, and documents
+// the methods.
+type Store = replica.Store
+
+// Link has the addresses of a group. It is not secret, and does not admit anyone. Its fields are:
+//
+//	Group, Epoch  the group's ID, and its epoch when the link was made
+//	Name          the group's name, for people; untrusted
+//	Members       the addresses of members
+type Link = invite.Link
+
+// Token is an invitation. It admits one peer to a group, once. It embeds the Link of the group.
+type Token = invite.Token
+
+// AnswerError is a member's answer to a request that it did not execute. It matches an error such as ErrConflict or
+// ErrDenied. Its fields are:
+//
+//	Message  one line for people; untrusted
+//	Current  with ErrConflict: the log index of the current binding or pin, 0 if there is none
+//	Binding  with ErrConflict: the current binding; nil if the request had no name
+//	Word     the error code that the member sent
+type AnswerError = wire.AnswerError
+
+// RefusedError is returned when a member does not admit this peer. Its fields are:
+//
+//	Why          the Refusal
+//	Message      for people; untrusted
+//	Peer, Epoch  the member that refused, and its epoch; 0: unknown
+//	By, Index    with RefusedRemoved: the peer that removed this one, and the log index of the removal
+//
+// The fields Records, Led and Changed are details of the protocol, which members use after a recovery.
+type RefusedError = wire.RefusedError
+
+// Refusal is the reason why a stream is refused.
+type Refusal = wire.Refusal
 
 // The values of Refusal.
 const (
@@ -89,12 +110,12 @@ const (
 
 // The values of Health.
 const (
-	HealthOK       = replica.HealthOK       // as many verified replicas as wanted
-	HealthCopying  = replica.HealthCopying  // missing replicas are being made
-	HealthDegraded = replica.HealthDegraded // replicas are missing, and no member makes them at the moment
-	HealthLost     = replica.HealthLost     // no online member has a replica
-	HealthNoRoom   = replica.HealthNoRoom   // replicas are missing, and no other member has space
-	HealthUnknown  = replica.HealthUnknown  // members that had replicas have not reported to the new leader yet
+	HealthOK       = report.HealthOK       // as many verified replicas as wanted
+	HealthCopying  = report.HealthCopying  // missing replicas are being made
+	HealthDegraded = report.HealthDegraded // replicas are missing, and no member makes them at the moment
+	HealthLost     = report.HealthLost     // no online member has a replica
+	HealthNoRoom   = report.HealthNoRoom   // replicas are missing, and no other member has space
+	HealthUnknown  = report.HealthUnknown  // members that had replicas have not reported to the new leader yet
 )
 
 // Defaults and limits of Config.
@@ -130,7 +151,7 @@ func Waiting(members []Member, m Member) string { return lead.Waiting(members, m
 func Unavailable(err error) bool { return wire.Unavailable(err) }
 
 // ParseGroupID reads what GroupID.String returns.
-func ParseGroupID(s string) (GroupID, error) { return record.ParseGroupID(s) }
+func ParseGroupID(s string) (GroupID, error) { return report.ParseGroupID(s) }
 
 // Errors that an AnswerError can match.
 var (
@@ -185,46 +206,46 @@ var (
 
 // The values of the types above.
 const (
-	KindFile = pinset.KindFile
-	KindDir  = pinset.KindDir
+	KindFile = report.KindFile
+	KindDir  = report.KindDir
 
-	Learner = pinset.Learner
-	Voter   = pinset.Voter
+	Learner = report.Learner
+	Voter   = report.Voter
 
-	RoleAdmin   = pinset.RoleAdmin   // changes members, invitations and roles
-	RoleWriter  = pinset.RoleWriter  // pins and unpins
-	RoleReader  = pinset.RoleReader  // reads
-	RoleStorage = pinset.RoleStorage // stores replicas
+	RoleAdmin   = report.RoleAdmin   // changes members, invitations and roles
+	RoleWriter  = report.RoleWriter  // pins and unpins
+	RoleReader  = report.RoleReader  // reads
+	RoleStorage = report.RoleStorage // stores replicas
 
-	AsVoter   = pinset.AsVoter   // pins and unpins, stores replicas, and will become a voter
-	AsStorage = pinset.AsStorage // stores replicas
-	AsWriter  = pinset.AsWriter  // pins and unpins
-	AsReader  = pinset.AsReader  // reads
+	AsVoter   = report.AsVoter   // pins and unpins, stores replicas, and will become a voter
+	AsStorage = report.AsStorage // stores replicas
+	AsWriter  = report.AsWriter  // pins and unpins
+	AsReader  = report.AsReader  // reads
 
-	AsVoterAtOnce = pinset.AsVoterAtOnce // like AsVoter, but the peer gets its vote at once, although the group may then have an even number of voters
+	AsVoterAtOnce = report.AsVoterAtOnce // like AsVoter, but the peer gets its vote at once, although the group may then have an even number of voters
 
-	OpFound    = pinset.OpFound
-	OpJoin     = pinset.OpJoin
-	OpMember   = pinset.OpMember
-	OpRemove   = pinset.OpRemove
-	OpGrant    = pinset.OpGrant
-	OpRevoke   = pinset.OpRevoke
-	OpInvite   = pinset.OpInvite
-	OpUninvite = pinset.OpUninvite
-	OpPin      = pinset.OpPin
-	OpUnpin    = pinset.OpUnpin
-	OpExpire   = pinset.OpExpire
-	OpCopies   = pinset.OpCopies
-	OpAway     = pinset.OpAway
-	OpSettings = pinset.OpSettings
-	OpEpoch    = pinset.OpEpoch
-	OpMark     = pinset.OpMark
+	OpFound    = report.OpFound
+	OpJoin     = report.OpJoin
+	OpMember   = report.OpMember
+	OpRemove   = report.OpRemove
+	OpGrant    = report.OpGrant
+	OpRevoke   = report.OpRevoke
+	OpInvite   = report.OpInvite
+	OpUninvite = report.OpUninvite
+	OpPin      = report.OpPin
+	OpUnpin    = report.OpUnpin
+	OpExpire   = report.OpExpire
+	OpCopies   = report.OpCopies
+	OpAway     = report.OpAway
+	OpSettings = report.OpSettings
+	OpEpoch    = report.OpEpoch
+	OpMark     = report.OpMark
 
-	ExpectNone = pinset.ExpectNone // there is no binding or pin yet
-	ExpectAny  = pinset.ExpectAny  // any binding or pin, or none
+	ExpectNone = report.ExpectNone // there is no binding or pin yet
+	ExpectAny  = report.ExpectAny  // any binding or pin, or none
 
 	// ReplicasMax is the highest number of replicas that a pin can ask for, except for ReplicasAll.
 	ReplicasMax = pinset.ReplicasMax
 	// ReplicasAll asks for a replica on every member that stores replicas.
-	ReplicasAll = pinset.ReplicasAll
+	ReplicasAll = report.ReplicasAll
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/lead"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -456,14 +456,14 @@ func TestHealth(t *testing.T) {
 		{"one does not answer", pin([]Peer{a, b}, nil, abc, ""), nil, "degraded 2/3"},
 		{"another makes what one that is away had", pin([]Peer{a, b}, []Peer{d}, abc, ""), map[Peer]Holding{c: {}}, "copying 66 %"},
 		{"all are away", pin(nil, abc, nil, "members"), nil, "lost"},
-		{"all are away, and others look for it", pin(nil, abc, []Peer{d}, ""), map[Peer]Holding{d: {Problem: wire.ProblemSource}}, "lost"},
-		{"nobody finds a source", pin(nil, nil, abc, ""), map[Peer]Holding{a: {Problem: wire.ProblemSource}, b: {Problem: wire.ProblemSource}}, "lost"},
+		{"all are away, and others look for it", pin(nil, abc, []Peer{d}, ""), map[Peer]Holding{d: {Problem: report.ProblemSource}}, "lost"},
+		{"nobody finds a source", pin(nil, nil, abc, ""), map[Peer]Holding{a: {Problem: report.ProblemSource}, b: {Problem: report.ProblemSource}}, "lost"},
 		{"no other member has room", pin([]Peer{a}, nil, []Peer{a}, "room"), nil, "no room 1/3"},
 		{"nobody has it, and nobody is to", pin(nil, nil, nil, "members"), map[Peer]Holding{a: {Nothing: true}, b: {Nothing: true}}, "lost"},
 		{"nobody is to have what one shares", pin(nil, nil, nil, "members"), map[Peer]Holding{a: {}, b: {Nothing: true}}, "no room 0/3"},
 		{"there are no more members", pin([]Peer{a, b}, nil, []Peer{a, b}, "members"), nil, "no room 2/3"},
-		{"a disk is full", pin([]Peer{a, b}, nil, abc, ""), map[Peer]Holding{c: {Problem: wire.ProblemRoom}}, "no room 2/3"},
-		{"a disk is not mounted", pin([]Peer{a, b}, nil, abc, ""), map[Peer]Holding{c: {Problem: wire.ProblemDisk}}, "degraded 2/3"},
+		{"a disk is full", pin([]Peer{a, b}, nil, abc, ""), map[Peer]Holding{c: {Problem: report.ProblemRoom}}, "no room 2/3"},
+		{"a disk is not mounted", pin([]Peer{a, b}, nil, abc, ""), map[Peer]Holding{c: {Problem: report.ProblemDisk}}, "degraded 2/3"},
 		{"an empty file on its way", Pin{Wanted: 3, Copies: []Peer{a}, Holders: abc}, map[Peer]Holding{b: {Fetching: true}}, "copying 33 %"},
 		{"every member, and there is none", Pin{Size: 1, Replicas: pinset.ReplicasAll, Lack: "members"}, nil, "no room 0/0"},
 	} {

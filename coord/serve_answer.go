@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -285,7 +286,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 	st := &Status{Group: g.id, Voters: n.Voters(), Peer: g.c.selfPeer(), Term: n.Term(), Commit: n.CommitIndex(),
 		DiskFull: g.c.isDiskFull(), DiskAway: g.c.copies != nil && g.c.copies.Away()}
 	if r := g.replicator.Load(); r != nil {
-		st.DiskBroken = !st.DiskAway && r.HasProblem(wire.ProblemDisk)
+		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
 	}
 	if l := n.Leader(); l != "" {
 		st.Leader = pinset.Peer(l.String())
@@ -347,7 +348,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 		if c != nil && a.Holding[i].Verified == 0 {
 			a.Holding[i].Problem = c.Problem(id)
 			if usage.NotMounted != nil {
-				a.Holding[i].Problem = wire.ProblemDisk
+				a.Holding[i].Problem = report.ProblemDisk
 			}
 			replica.NoteRoom(&a.Holding[i], sizes[id], usage.Free)
 		}

@@ -20,7 +20,8 @@ var ErrHomeUnusable = home.ErrUnusable
 type (
 	// Home is an open data directory. It stays locked until Close, or until the process ends.
 	Home = home.Home
-	// HomeLockedError is returned by OpenHome when another process has the data directory open.
+	// HomeLockedError is returned by OpenHome when another process has the data directory open. Its field Dir
+	// is the directory, and PID is the ID of the other process, or 0 if it is unknown.
 	HomeLockedError = home.HomeLockedError
 )
 
@@ -76,7 +77,11 @@ var (
 )
 
 type (
-	// Envelope is one signed JSON message. Its content is unverified until Open has returned it.
+	// Envelope is one signed JSON message. Its content is unverified until Open has returned it. Its fields are:
+	//
+	//	Sender     an Ed25519 identity, which contains the public key
+	//	Content    JSON; the signature covers exactly these bytes
+	//	Signature  64 bytes
 	Envelope = envelope.Envelope
 	// Kind is the type of a signed message. The signature covers it, so that a message of one kind does not
 	// pass as another.

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"iter"
 	"net/netip"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/lan"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
@@ -22,17 +24,62 @@ var ErrNoLAN = errors.New("multicast is switched off")
 // ErrProbeRange is returned by CheckProbe and Probe for a range that must not be probed.
 var ErrProbeRange = neighbors.ErrProbeRange
 
-type (
-	// Neighbor is a peer on the local network whose presence is verified.
-	Neighbor = neighbors.Neighbor
-	// LANStatus is the state of the local network, for troubleshooting.
-	LANStatus = neighbors.LANStatus
-	// LANLink is the state of one IP family on one network interface.
-	LANLink = neighbors.LANLink
-	// Twin is another machine that runs with the same identity, because a data directory was copied. Other
-	// peers connect to one of the two at random.
-	Twin = neighbors.Twin
-)
+// Neighbor is a peer on the local network whose presence is verified.
+type Neighbor struct {
+	ID    peer.ID
+	Alias string // the name that the peer has chosen, at most 64 bytes; untrusted text
+	// Addrs are the peer's addresses on the networks on which it was heard.
+	Addrs []ma.Multiaddr
+	Links []string // the interfaces of this machine on which the peer was heard
+	// Rev changes when the peer starts or stops providing content or names. Requests that it could not answer
+	// before may then succeed.
+	Rev         int64
+	First, Seen time.Time
+	// Clock is how far the peer's clock is ahead of this machine's, rounded to seconds.
+	Clock time.Duration
+}
+
+// LANStatus is the state of the local network, for troubleshooting.
+type LANStatus struct {
+	// Err is the reason why the local network is not available, or nil. ErrNoLAN means that it is disabled.
+	Err   error
+	Port  int // UDP port of the multicast groups
+	Links []LANLink
+}
+
+// MainLinks returns the IP families of the interface that leads to the local network, or nothing if the machine has
+// only loopback. Other interfaces usually lead to containers or into tunnels.
+func (s LANStatus) MainLinks() []LANLink {
+	links := convertAll(s.Links, func(l LANLink) neighbors.LANLink { return neighbors.LANLink(l) })
+	return exportLinks(neighbors.LANStatus{Links: links}.MainLinks())
+}
+
+// LANLink is the state of one IP family on one network interface.
+type LANLink struct {
+	Name     string
+	V6       bool
+	Loopback bool
+	Addr     netip.Prefix // the interface's first address of this family
+	Joined   error        // why this peer could not join the multicast group; nil: it has joined
+	Sent     error        // why the last datagram could not be sent; nil: it was sent
+	Echo     time.Time    // when this peer last received its own multicast
+
+	NoCarrier bool // the cable is out, or the Wi-Fi is not connected
+}
+
+// Works reports whether this peer has received its own multicast on the link since the given time.
+func (l LANLink) Works(since time.Time) bool { return neighbors.LANLink(l).Works(since) }
+
+// LinkLocal reports whether the link has only an address in fe80::/10, which libp2p does not use.
+func (l LANLink) LinkLocal() bool { return neighbors.LANLink(l).LinkLocal() }
+
+// Twin is another machine that runs with the same identity, because a data directory was copied. Other peers
+// connect to one of the two machines at random, and can't find the shares of the other machine.
+type Twin struct {
+	From  netip.Addr // its last known address
+	Alias string     // untrusted text
+	Seen  time.Time
+}
 
 // openLAN starts to look for neighbors on the local network. It returns nil if this is disabled or fails.
 // After a failure, the peer runs without the local network, and LANStatus returns the error.
@@ -57,7 +104,8 @@ func (n *Node) HasLAN() bool { return n.lan.Load() != nil }
 
 func (n *Node) LANStatus() LANStatus {
 	if l := n.lan.Load(); l != nil {
-		return l.Status()
+		s := l.Status()
+		return LANStatus{Err: s.Err, Port: s.Port, Links: exportLinks(s.Links)}
 	}
 	if err := n.lanErr.Load(); err != nil {
 		return LANStatus{Err: *err}
@@ -71,14 +119,20 @@ func (n *Node) LANChanged() { n.lan.Load().OffersChanged() }
 
 // Neighbors returns the peers on the local networks, ordered by ID. A node with RoleVisitor knows only the
 // peers that have answered it.
-func (n *Node) Neighbors() []Neighbor { return n.lan.Load().Neighbors() }
+func (n *Node) Neighbors() []Neighbor { return exportNeighbors(n.lan.Load().Neighbors()) }
 
 // WatchNeighbors yields Neighbors now and after each change, until ctx ends. It merges changes that happen
 // while the caller is busy. It first waits until Run listens. Without a local network it yields nothing.
 func (n *Node) WatchNeighbors(ctx context.Context) iter.Seq[[]Neighbor] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]Neighbor] {
 		lifecycle.Await(ctx, n.Listening())
-		return n.lan.Load().Watch(ctx)
+		return func(yield func([]Neighbor) bool) {
+			for all := range n.lan.Load().Watch(ctx) {
+				if !yield(exportNeighbors(all)) {
+					return
+				}
+			}
+		}
 	})
 }
 
@@ -109,7 +163,10 @@ func (n *Node) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.Add
 }
 
 // Twin returns another machine on the local network with this peer's identity, if any.
-func (n *Node) Twin() (t Twin, ok bool) { return n.lan.Load().Twin() }
+func (n *Node) Twin() (t Twin, ok bool) {
+	twin, ok := n.lan.Load().Twin()
+	return Twin(twin), ok
+}
 
 // CheckProbe returns ErrProbeRange if Probe would refuse a range.
 func CheckProbe(r netip.Prefix) error { return neighbors.CheckProbe(r) }
@@ -141,4 +198,23 @@ func untilNodeCloses[T any](n *Node, ctx context.Context, seq func(context.Conte
 		defer cancel()
 		seq(ctx)(yield)
 	}
+}
+
+func exportNeighbors(all []neighbors.Neighbor) []Neighbor {
+	return convertAll(all, func(n neighbors.Neighbor) Neighbor { return Neighbor(n) })
+}
+
+func exportLinks(all []neighbors.LANLink) []LANLink {
+	return convertAll(all, func(l neighbors.LANLink) LANLink { return LANLink(l) })
+}
+
+func convertAll[From, To any](all []From, convert func(From) To) []To {
+	if all == nil {
+		return nil
+	}
+	converted := make([]To, len(all))
+	for i, x := range all {
+		converted[i] = convert(x)
+	}
+	return converted
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/serving"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
 )
 
@@ -62,7 +63,7 @@ func (n *Node) HandleBulk(proto protocol.ID, streams, bulk HandlerConfig, fn fun
 		}
 		return fn(ctx, StreamOf(s))
 	})
-	n.bulk.Handle(proto, bulk, func(ctx context.Context, c *transports.BulkConn) error { return fn(ctx, c) })
+	n.bulk.Handle(proto, serving.HandlerConfig(bulk), func(ctx context.Context, c *transports.BulkConn) error { return fn(ctx, c) })
 }
 
 // OpenBulk opens a bulk connection to a peer that is already connected over libp2p. It takes at most five

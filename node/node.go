@@ -23,8 +23,7 @@
 // Start reading at New and Run. host.go configures the libp2p host, bootstrap.go dials the bootstrap peers,
 // and way.go decides which connection content uses. Parts that can be read separately are in packages below
 // internal: the DHTs are in kademlia and ipfs, the local network is in neighbors, hole punching is in punch,
-// transports and bulk connections are in transports, and the data directory is in home. Types such as
-// Neighbor are defined there, and "go doc" shows their fields: go doc node/internal/neighbors.Neighbor.
+// transports and bulk connections are in transports, and the data directory is in home.
 package node
 
 import (

@@ -118,7 +118,7 @@ func (n *Node) callNeighbors(ctx context.Context) (blocked bool, silent []Neighb
 		}
 		l.CallSilent(since)
 	}
-	return l.Blocked(since), l.Silent(since)
+	return l.Blocked(since), exportNeighbors(l.Silent(since))
 }
 
 // LANBlocked reports whether this peer should use the local network, and can't: its sockets could not be opened, its

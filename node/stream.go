@@ -147,14 +147,24 @@ func (s *unlistedStream) CloseWrite() error {
 // stream is then reset. When fn returns, the stream is closed, or reset after an error. Call Handle before
 // Run.
 func (n *Node) Handle(proto protocol.ID, c HandlerConfig, fn func(context.Context, network.Stream) error) {
-	n.streams.Handle(n.host, proto, c, func(ctx context.Context, s network.Stream) error {
+	n.streams.Handle(n.host, proto, serving.HandlerConfig(c), func(ctx context.Context, s network.Stream) error {
 		n.checker.NoteUse(s.Conn())
 		return fn(ctx, s)
 	})
 }
 
 // HandlerConfig limits the concurrent streams of one protocol. The zero value works.
-type HandlerConfig = serving.HandlerConfig
+type HandlerConfig struct {
+	// PerPeer and Total limit how many streams are served at the same time, for one peer and for all peers
+	// together. 0: 64 and 1,024.
+	PerPeer, Total int
+	// Sure is a second, lower limit for one peer. It replaces PerPeer while at least half of Total is in use,
+	// so that a single peer can't take the rest. 0: PerPeer always applies.
+	Sure int
+	// Busy is called if a stream has waited too long to be served. It tells the peer to ask again later. If
+	// it returns nil, the stream waits again. If it returns an error, or if Busy is nil, the stream is reset.
+	Busy func(context.Context, network.Stream) error
+}
 
 // Resting marks a stream as idle until the returned function is called. ctx is the context of the stream's
 // handler. If there is no free slot for another stream, an idle one may be reset.

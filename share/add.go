@@ -2,18 +2,59 @@ package share
 
 import (
 	"context"
+	"io/fs"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/add"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // AddOptions are the options of one Add. The zero value shares publicly, under the name of the file or
 // directory.
-type AddOptions = add.Options
+type AddOptions struct {
+	// Name is the published name. If it is empty, the base name of the path is used.
+	Name string
+	// Hidden includes files and directories whose names begin with a dot.
+	Hidden bool
+	// Exclude has patterns of entries to leave out, in the format of .p2pignore files. A .p2pignore file
+	// can't include these entries again.
+	Exclude []string
+	// Scope limits who may download the share. The zero value allows everybody.
+	Scope Scope
+	// Mirrors are URLs from which the same file can be downloaded, at most MirrorsMax; see ParseMirror. A
+	// directory can't have mirrors.
+	Mirrors []string
+	// Note is a description in the manifest, of one line; see ParseNote.
+	Note string
+	// Watch keeps the share up to date with path while Library.Run runs, also after a restart: see
+	// Library.Watching.
+	Watch bool
+	// Narrow makes Add return ErrRefused if it would make a file available to more people than before, as far
+	// as this peer knows.
+	Narrow bool
+	// Lstat, if set, is called by AddMany instead of os.Lstat, so that a caller can reuse its own results. It may
+	// be called from several goroutines. If a file changes after the caller has looked at it, AddMany may share
+	// the old version. Add ignores Lstat.
+	Lstat func(path string) (fs.FileInfo, error)
+	// Progress, if set, is called from one goroutine at a time.
+	Progress func(Progress)
+	// Warn, if set, is called with a warning about each entry that is left out. The text is safe for a
+	// terminal.
+	Warn func(string)
+	// WarnMessage, if set, is called instead of Warn, and also gets the key of the warning.
+	WarnMessage func(Message)
+}
 
 // AddOutcome is the result of AddMany for one path.
-type AddOutcome = add.Outcome
+type AddOutcome struct {
+	Share    Share
+	Err      error     // error of Add; nil if the path is shared
+	Warnings []string  // warnings about this path, each safe for a terminal
+	Messages []Message // the same warnings with their keys
+
+	key catalog.Key // key of the share; 0 if it must be looked up by path
+}
 
 // Add shares the file or directory at path in place: it hashes the files, but does not copy them. The new
 // share replaces an earlier share of path. Files that have not changed since then are not read again. If
@@ -25,7 +66,7 @@ type AddOutcome = add.Outcome
 // changing, ErrBadName for a name that can't be published, ErrBadNote for an invalid note, and the system's
 // errors for a path that can't be read. After an error the previous share of path remains.
 func (l *Library) Add(ctx context.Context, path string, o AddOptions) (report.Share, error) {
-	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, o) })
+	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, add.Options(o)) })
 }
 
 // AddMany is like Add for several paths, and returns the results in the same order. It is meant for small
@@ -37,13 +78,12 @@ func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []A
 		return slices.Repeat([]AddOutcome{{Err: err}}, len(paths))
 	}
 	defer end(&err)
-	added := l.adder.AddMany(ctx, paths, o)
-	if context.Cause(ctx) == ErrClosed {
-		for i := range added {
-			if added[i].Err != nil {
-				added[i].Err = ErrClosed
-			}
+	added := make([]AddOutcome, len(paths))
+	for i, a := range l.adder.AddMany(ctx, paths, add.Options(o)) {
+		if a.Err != nil && context.Cause(ctx) == ErrClosed {
+			a.Err = ErrClosed
 		}
+		added[i] = AddOutcome{Share: a.Share, Err: a.Err, Warnings: a.Warnings, Messages: a.Messages, key: a.Key}
 	}
 	return added
 }
@@ -51,7 +91,15 @@ func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []A
 // AnnounceMany is like Announce, but for the results of AddMany. For paths that were not shared it returns
 // AnnouncedNone.
 func (l *Library) AnnounceMany(ctx context.Context, added []AddOutcome) []Announced {
-	return l.adder.AnnounceMany(ctx, added)
+	shares := make([]catalog.Key, len(added))
+	for i, a := range added {
+		if shares[i] = a.key; a.Err == nil && a.key == 0 {
+			if r, ok, err := l.catalog.ByPath(a.Share.Path); err == nil && ok {
+				shares[i] = r.Key
+			}
+		}
+	}
+	return l.publisher.AnnounceMany(ctx, shares)
 }
 
 // Refresh checks whether the file or directory at path, which is absolute, has changed since it was shared.

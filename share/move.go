@@ -62,5 +62,6 @@ func (l *Library) AddOptionsOf(path string) (o AddOptions, known bool) {
 	if err != nil || !shared {
 		return o, false
 	}
-	return add.OptionsOf(r)
+	recorded, known := add.OptionsOf(r)
+	return AddOptions(recorded), known
 }

@@ -44,7 +44,12 @@ func (l *Library) Receive(dir, name string, in io.Reader, max int64) (saved stri
 }
 
 // Incoming is a file that ReceiveInto saves.
-type Incoming = saving.Received
+type Incoming struct {
+	Path     Path  // path in the root directory; its parent directories exist
+	Size     int64 // expected size in bytes; negative: unknown
+	Max      int64 // maximum size in bytes
+	Unsynced bool  // the caller syncs the file and its directory; before that, a crash may truncate the file
+}
 
 // IncomingTemp is the beginning of the names of the temporary files that Receive and ReceiveInto create in
 // the target directory. These files remain there if the peer is killed.
@@ -53,7 +58,7 @@ const IncomingTemp = saving.ReceivedTemp
 // ReceiveInto is like Receive, but saves the file below the open directory root, which the caller has
 // checked. The returned path is relative to this directory.
 func ReceiveInto(root *os.Root, f Incoming, in io.Reader) (saved string, size int64, err error) {
-	return saving.Receive(root, disk.SystemOf(runtime.GOOS), f, false, in)
+	return saving.Receive(root, disk.SystemOf(runtime.GOOS), saving.Received(f), false, in)
 }
 
 // receiveSpare is how many bytes must remain free on the disk for MayReceive to accept a file.

@@ -9,9 +9,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 )
 
-// CatalogRepaired is the result of RepairCatalog.
-type CatalogRepaired = catalog.Repaired
-
 // RepairCatalog makes a new catalog of the readable parts of a damaged one in the data directory dir. It keeps the
 // damaged file, and touches neither shared files nor replicas. Shares whose records are damaged must be added
 // again. If the records of replicas are damaged, Library.Run finds and verifies the replicas.

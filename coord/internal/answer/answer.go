@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -132,21 +133,21 @@ func Changes(a *wire.Answer, s *pinset.State, after uint64, limit int) {
 	}
 }
 
-func NewPin(s *pinset.State, p pinset.Pin) wire.Pin {
-	w := wire.Pin{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: p.Expires, By: p.By, Index: p.Index, Source: p.Source}
+func NewPin(s *pinset.State, p pinset.Pin) report.Pin {
+	w := report.Pin{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: p.Expires, By: p.By, Index: p.Index, Source: p.Source}
 	for _, b := range s.NamesOf(p.ID) {
 		w.Names = append(w.Names, b.Name)
 	}
 	return w
 }
 
-func newMember(s *pinset.State, m pinset.Member) wire.Member {
-	return wire.Member{Peer: m.Peer, Vote: m.Vote, MayVote: m.MayVote, AtOnce: s.VotesAtOnce(m), Roles: s.Roles(m.Peer), Capacity: m.Capacity,
+func newMember(s *pinset.State, m pinset.Member) report.Member {
+	return report.Member{Peer: m.Peer, Vote: m.Vote, MayVote: m.MayVote, AtOnce: s.VotesAtOnce(m), Roles: s.Roles(m.Peer), Capacity: m.Capacity,
 		Zone: m.Zone, Addrs: m.Addrs, NoStore: m.NoStore, By: m.By, Index: m.Index, Away: m.Away, Unproven: m.Unproven}
 }
 
 // addPlacement sets the fields of p that list members.
-func addPlacement(p *wire.Pin, pin pinset.Pin, place pinset.Placement, sound map[pinset.Peer]bool, heard lead.Hearing, explain bool) {
+func addPlacement(p *report.Pin, pin pinset.Pin, place pinset.Placement, sound map[pinset.Peer]bool, heard lead.Hearing, explain bool) {
 	p.Wanted, p.Holders, p.Unproven = place.Wanted, place.Holders, pin.Unproven
 	for _, c := range pin.Copies {
 		switch {

@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 )
 
@@ -49,22 +50,6 @@ const (
 // ErrBackup is returned for a file that is not a backup, or was damaged or modified.
 var ErrBackup = errors.New("not a whole backup of a group")
 
-type Backup struct {
-	Group record.GroupID
-	Name  string
-	Epoch uint64
-	Index uint64    // last log index in the backup
-	At    time.Time // when it was made
-	By    peer.ID   // the peer that signed it
-	Admin bool      // true if the signer was an admin when the backup was made
-	Pins  int
-	Names int
-	// Members is the number of members when the backup was made.
-	Members int
-	// Stale means that the group had no quorum, so the backup may lack recent changes.
-	Stale bool
-}
-
 type counter int64
 
 func (c *counter) Write(b []byte) (int, error) {
@@ -74,11 +59,11 @@ func (c *counter) Write(b []byte) (int, error) {
 
 // Write writes a backup of a state to w, signed with key. term is Raft's present term. f is the signer's
 // group.json.
-func Write(w io.Writer, key crypto.PrivKey, state *pinset.State, term uint64, f record.File) (Backup, error) {
+func Write(w io.Writer, key crypto.PrivKey, state *pinset.State, term uint64, f record.File) (report.Backup, error) {
 	var size counter
 	sum := sha256.New()
 	if err := state.Encode(io.MultiWriter(&size, sum)); err != nil {
-		return Backup{}, err
+		return report.Backup{}, err
 	}
 	info, _ := state.Group()
 	h := Header{V: format, Group: f.ID, Name: info.Name, Epoch: info.Epoch, Term: term, Index: state.Index(),
@@ -86,34 +71,34 @@ func Write(w io.Writer, key crypto.PrivKey, state *pinset.State, term uint64, f 
 		Record: f.Record, Epochs: f.Epochs}
 	data, err := json.Marshal(h)
 	if err != nil {
-		return Backup{}, err
+		return report.Backup{}, err
 	}
 	e, err := node.Seal(key, node.KindBackup, data)
 	if err != nil {
-		return Backup{}, err
+		return report.Backup{}, err
 	}
 	out := bufio.NewWriterSize(w, 1<<20)
 	if _, err := out.Write(append(e.Encode(), '\n')); err != nil {
-		return Backup{}, err
+		return report.Backup{}, err
 	}
 	if err := errors.Join(state.Encode(out), out.Flush()); err != nil {
-		return Backup{}, err
+		return report.Backup{}, err
 	}
 	return h.Describe(e.Sender, state), nil
 }
 
-func (h Header) Describe(by peer.ID, s *pinset.State) Backup {
+func (h Header) Describe(by peer.ID, s *pinset.State) report.Backup {
 	n := s.Counts()
-	return Backup{Group: h.Group, Name: h.Name, Epoch: h.Epoch, Index: h.Index, At: time.UnixMilli(h.At).UTC(), By: by,
+	return report.Backup{Group: h.Group, Name: h.Name, Epoch: h.Epoch, Index: h.Index, At: time.UnixMilli(h.At).UTC(), By: by,
 		Admin: s.Roles(pinset.Peer(by.String())).Has(pinset.RoleAdmin), Pins: n.Pins, Names: n.Names, Members: n.Members}
 }
 
 // Verify reads a complete backup and describes it. It returns ErrBackup if the content differs from what was
 // signed. The caller has to decide whether to trust the signer.
-func Verify(r io.Reader) (Backup, error) {
+func Verify(r io.Reader) (report.Backup, error) {
 	e, h, s, err := Read(r)
 	if err != nil {
-		return Backup{}, err
+		return report.Backup{}, err
 	}
 	return h.Describe(e.Sender, s), nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 )
 
 // updateCache updates the cached answers, and writes them to disk. If only the age of an answer has changed, it
@@ -76,7 +76,7 @@ func (f *Follower) ConfirmPins(index uint64) (current bool, err error) {
 
 // Resolve returns the cached binding of a name, given its lookup form (see names.LookupForm). Errors:
 // ErrNotCached, wire.ErrNotFound.
-func (f *Follower) Resolve(lookup string) (pinset.Binding, wire.Freshness, error) {
+func (f *Follower) Resolve(lookup string) (pinset.Binding, report.Freshness, error) {
 	f.mu.Lock()
 	names, pins := f.names, f.pins
 	f.mu.Unlock()
@@ -86,42 +86,42 @@ func (f *Follower) Resolve(lookup string) (pinset.Binding, wire.Freshness, error
 
 // cachedFreshness returns the freshness of an answer, given the time of its arrival in Unix milliseconds. If
 // this time is 0, the age is unknown, and the result has a negative age.
-func cachedFreshness(index uint64, at int64) wire.Freshness {
+func cachedFreshness(index uint64, at int64) report.Freshness {
 	age := time.Duration(-time.Millisecond)
 	if at > 0 {
 		age = max(0, time.Since(time.UnixMilli(at)))
 	}
-	return wire.Freshness{Index: index, Stale: true, Age: age}
+	return report.Freshness{Index: index, Stale: true, Age: age}
 }
 
 // Pins returns the cached list of pins. cut is true if the group's list is longer. ok is false if no list is
 // cached.
-func (f *Follower) Pins() (pins []wire.Pin, fresh wire.Freshness, cut, ok bool) {
+func (f *Follower) Pins() (pins []report.Pin, fresh report.Freshness, cut, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.pins.Pins, cachedFreshness(f.pins.Index, f.pins.At), f.pins.More, f.pins.At > 0
 }
 
-func (f *Follower) Status() (_ wire.Status, _ wire.Freshness, ok bool) {
+func (f *Follower) Status() (_ report.Status, _ report.Freshness, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.names.Status == nil {
-		return wire.Status{}, wire.Freshness{}, false
+		return report.Status{}, report.Freshness{}, false
 	}
 	return *f.names.Status, cachedFreshness(f.names.Status.Applied, f.names.At), true
 }
 
-func (f *Follower) Members() (_ []wire.Member, _ wire.Freshness, ok bool) {
+func (f *Follower) Members() (_ []report.Member, _ report.Freshness, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.names.Status == nil || len(f.names.Members) == 0 {
-		return nil, wire.Freshness{}, false
+		return nil, report.Freshness{}, false
 	}
 	return f.names.Members, cachedFreshness(f.names.Status.Applied, f.names.At), true
 }
 
 // CacheStatus caches a member's status, and updates the epoch.
-func (f *Follower) CacheStatus(st wire.Status) {
+func (f *Follower) CacheStatus(st report.Status) {
 	if st.Group != f.file.ID || !isPlausibleStatus(st) {
 		return
 	}
@@ -134,8 +134,8 @@ func (f *Follower) CacheStatus(st wire.Status) {
 }
 
 // CacheMembers caches the list of members. From now on, the method Targets returns these members.
-func (f *Follower) CacheMembers(all []wire.Member) {
-	if len(all) == 0 || slices.ContainsFunc(all, func(m wire.Member) bool { return !isPlausibleMember(m) }) {
+func (f *Follower) CacheMembers(all []report.Member) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(m report.Member) bool { return !isPlausibleMember(m) }) {
 		return
 	}
 	f.mu.Lock()
@@ -155,7 +155,7 @@ type PinList struct {
 // Full reports whether the cache has no room for further pins.
 func (l *PinList) Full() bool { return l.full }
 
-func (l *PinList) Add(pin wire.Pin) {
+func (l *PinList) Add(pin report.Pin) {
 	size := 0
 	for _, n := range pin.Names {
 		size += len(n)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -21,7 +22,7 @@ func TestResolveUsesTheNewerCache(t *testing.T) {
 		return cachedAnswers{Names: map[string]cachedName{"report": n}}
 	}
 	listed := func(at int64, more bool, id content.ID, names ...string) cachedPins {
-		return cachedPins{At: at, Index: 9, More: more, Pins: []wire.Pin{{ID: id, Names: names, By: "ben", Index: 8}}}
+		return cachedPins{At: at, Index: 9, More: more, Pins: []report.Pin{{ID: id, Names: names, By: "ben", Index: 8}}}
 	}
 	for _, c := range []struct {
 		name  string
@@ -71,12 +72,12 @@ func TestCacheIsBounded(t *testing.T) {
 
 	long := strings.Repeat("n", pinset.NameBytesMax)
 	for what, c := range map[string]struct {
-		pin  func(i int) wire.Pin
+		pin  func(i int) report.Pin
 		want int
 	}{
-		"many":    {func(i int) wire.Pin { return wire.Pin{Names: []string{"n"}} }, cachedPinsMax},
-		"large":   {func(i int) wire.Pin { return wire.Pin{Names: []string{long, long, long, long, long}} }, cachedPinBytes / (5 * len(long))},
-		"hostile": {func(i int) wire.Pin { return wire.Pin{Names: []string{long + "n"}} }, 0},
+		"many":    {func(i int) report.Pin { return report.Pin{Names: []string{"n"}} }, cachedPinsMax},
+		"large":   {func(i int) report.Pin { return report.Pin{Names: []string{long, long, long, long, long}} }, cachedPinBytes / (5 * len(long))},
+		"hostile": {func(i int) report.Pin { return report.Pin{Names: []string{long + "n"}} }, 0},
 	} {
 		var list PinList
 		for i := range cachedPinsMax + 1 {
@@ -91,8 +92,8 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 	for what, ok := range map[string]bool{
 		"a binding with a long name":       isPlausibleBinding(pinset.Binding{Name: long + "n", ID: content.ID{1}}),
-		"a member with an invalid peer ID": isPlausibleMember(wire.Member{Peer: "\x1b[31m"}),
-		"a status with a long name":        isPlausibleStatus(wire.Status{Name: long + "n"}),
+		"a member with an invalid peer ID": isPlausibleMember(report.Member{Peer: "\x1b[31m"}),
+		"a status with a long name":        isPlausibleStatus(report.Status{Name: long + "n"}),
 	} {
 		if ok {
 			t.Errorf("%s is accepted", what)

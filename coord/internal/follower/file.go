@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -56,8 +57,8 @@ type followFile struct {
 // cachedAnswers are the last answers of members, except for the list of pins.
 type cachedAnswers struct {
 	Names   map[string]cachedName `json:"names,omitempty"` // the keys are lookup forms, see share.LookupForm
-	Status  *wire.Status          `json:"status,omitempty"`
-	Members []wire.Member         `json:"members,omitempty"`
+	Status  *report.Status        `json:"status,omitempty"`
+	Members []report.Member       `json:"members,omitempty"`
 	At      int64                 `json:"at"` // when Status arrived, in Unix milliseconds
 }
 
@@ -68,10 +69,10 @@ type cachedName struct {
 }
 
 type cachedPins struct {
-	Pins  []wire.Pin `json:"pins"`
-	More  bool       `json:"more,omitempty"` // the group has more pins than these
-	Index uint64     `json:"index"`
-	At    int64      `json:"at"` // Unix milliseconds; 0: nothing is cached
+	Pins  []report.Pin `json:"pins"`
+	More  bool         `json:"more,omitempty"` // the group has more pins than these
+	Index uint64       `json:"index"`
+	At    int64        `json:"at"` // Unix milliseconds; 0: nothing is cached
 }
 
 // resolveNameFromCache returns the binding of a name, given its lookup form (see names.LookupForm), from the newer
@@ -81,7 +82,7 @@ func resolveNameFromCache(names cachedAnswers, pins cachedPins, lookup string) (
 	n, asked := names.Names[lookup]
 	listed := pins.At > n.At || !asked && pins.At > 0
 	if listed {
-		i := slices.IndexFunc(pins.Pins, func(p wire.Pin) bool { return findPinDisplayName(p, lookup) != "" })
+		i := slices.IndexFunc(pins.Pins, func(p report.Pin) bool { return findPinDisplayName(p, lookup) != "" })
 		switch {
 		case i < 0 && !pins.More:
 			return b, pins.Index, pins.At, wire.ErrNotFound
@@ -105,7 +106,7 @@ func resolveNameFromCache(names cachedAnswers, pins cachedPins, lookup string) (
 
 var ErrNotCached = errors.New("there is no cached answer")
 
-func findPinDisplayName(p wire.Pin, lookup string) string {
+func findPinDisplayName(p report.Pin, lookup string) string {
 	for _, n := range p.Names {
 		if l, err := share.LookupForm(n); err == nil && l == lookup {
 			return n
@@ -137,18 +138,18 @@ func isPlausibleBinding(b pinset.Binding) bool {
 	return len(b.Name) <= pinset.NameBytesMax && len(b.By) <= pinset.PeerBytesMax && !b.ID.IsZero()
 }
 
-func isPlausiblePin(p wire.Pin) bool {
+func isPlausiblePin(p report.Pin) bool {
 	return len(p.Names) <= pinset.NamesPerPinMax && len(p.By) <= pinset.PeerBytesMax &&
 		!slices.ContainsFunc(p.Names, func(n string) bool { return len(n) > pinset.NameBytesMax })
 }
 
-func isPlausibleMember(m wire.Member) bool {
+func isPlausibleMember(m report.Member) bool {
 	return record.ValidPeer(m.Peer) && len(m.Zone) <= pinset.ZoneBytesMax && len(m.By) <= pinset.PeerBytesMax &&
 		len(m.Addrs) <= pinset.AddrsMax &&
 		!slices.ContainsFunc(m.Addrs, func(a string) bool { return len(a) > pinset.AddrBytesMax })
 }
 
-func isPlausibleStatus(s wire.Status) bool {
+func isPlausibleStatus(s report.Status) bool {
 	return len(s.Name) <= pinset.NameBytesMax && len(s.Leader) <= pinset.PeerBytesMax &&
 		len(s.Peer) <= pinset.PeerBytesMax && len(s.Voters) <= pinset.MembersMax &&
 		!slices.ContainsFunc(s.Voters, func(p pinset.Peer) bool { return len(p) > pinset.PeerBytesMax })

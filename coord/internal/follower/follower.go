@@ -25,6 +25,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"golang.org/x/sync/errgroup"
@@ -80,7 +81,7 @@ func Open(config Config) (*Set, error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		id, err := record.ParseGroupID(e.Name())
+		id, err := report.ParseGroupID(e.Name())
 		if err != nil {
 			continue
 		}
@@ -225,9 +226,9 @@ func (f *Follower) AddrsOf(p peer.ID) peer.AddrInfo {
 
 // updateMembersAndEpoch stores the epoch and the members to ask, if they changed. If members is empty, the stored
 // members stay. The epoch never decreases.
-func (f *Follower) updateMembersAndEpoch(members []wire.Member, epoch uint64) {
+func (f *Follower) updateMembersAndEpoch(members []report.Member, epoch uint64) {
 	members = slices.Clone(members)
-	slices.SortStableFunc(members, func(a, b wire.Member) int { return int(b.Vote) - int(a.Vote) })
+	slices.SortStableFunc(members, func(a, b report.Member) int { return int(b.Vote) - int(a.Vote) })
 	f.mu.Lock()
 	was := f.file
 	f.file.Epoch = max(f.file.Epoch, epoch)

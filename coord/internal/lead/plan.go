@@ -5,60 +5,38 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 )
 
-// Quorum is the number of voters, and how many of them are online.
-type Quorum struct {
-	Voters int
-	Up     int
-}
-
-// Majority returns how many voters are needed for a decision.
-func (q Quorum) Majority() int { return q.Voters/2 + 1 }
-
-// CanLose returns how many more voters may fail while the group can still decide.
-func (q Quorum) CanLose() int { return max(0, q.Up-q.Majority()) }
-
-// Proposal is a membership change. If only Peer is set, that peer is removed. If Role is also set, the peer
-// only loses that role. If Admit is set, a new peer joins.
+// Proposal has the same fields as coord.Proposal, which documents them.
 type Proposal struct {
 	Peer  pinset.Peer
 	Role  pinset.Roles
 	Admit pinset.Admission
 }
 
-// Plan describes the effect of a Proposal.
-type Plan struct {
-	Before, After Quorum
-	NewLeader     bool     // the leader is removed, and another one is elected
-	Warnings      []string // for people
-	// Unsafe is the reason why the change is dangerous, "" if it is not. Ask the user before making such a
-	// change.
-	Unsafe string
-	// MoreAdmins means that the change would be safe if the group had one more admin.
-	MoreAdmins bool
-}
-
 type View struct {
-	Members []wire.Member
+	Members []report.Member
 	Up      map[pinset.Peer]bool
 	Ready   map[pinset.Peer]bool // learners with an up-to-date log
 	Leader  pinset.Peer
 	Admins  int
 }
 
-func PlanFor(v View, p Proposal) Plan {
-	plan := Plan{Before: countVotersAndOnline(v.Members, v.Up)}
+// draftPlan is a plan that PlanFor is still filling in.
+type draftPlan report.Plan
+
+func PlanFor(v View, p Proposal) report.Plan {
+	plan := draftPlan{Before: countVotersAndOnline(v.Members, v.Up)}
 	plan.After = plan.Before
 	admins := v.Admins
-	i := slices.IndexFunc(v.Members, func(m wire.Member) bool { return m.Peer == p.Peer })
+	i := slices.IndexFunc(v.Members, func(m report.Member) bool { return m.Peer == p.Peer })
 	switch {
 	case p.Admit != 0:
 		plan.planAdmission(v, p.Admit)
 	case i < 0 && p.Role == 0:
 		plan.addWarning("%s is not a member", p.Peer)
-		return plan
+		return report.Plan(plan)
 	case p.Role != 0:
 		if p.Role.Has(pinset.RoleAdmin) && i >= 0 && v.Members[i].Roles.Has(pinset.RoleAdmin) {
 			admins--
@@ -84,14 +62,14 @@ func PlanFor(v View, p Proposal) Plan {
 	}
 	plan.MoreAdmins = plan.Unsafe != "" && safe && admins < 2
 	plan.addVoterWarnings(v)
-	return plan
+	return report.Plan(plan)
 }
 
 // removesSpareVoter reports whether the proposal removes a voter that the group does not need: without this voter, at
 // least as many other voters may fail as now. If this removal leaves a single admin, PlanFor only warns, and
 // does not call the change unsafe.
-func (plan *Plan) removesSpareVoter(v View, p Proposal) bool {
-	i := slices.IndexFunc(v.Members, func(m wire.Member) bool { return m.Peer == p.Peer })
+func (plan *draftPlan) removesSpareVoter(v View, p Proposal) bool {
+	i := slices.IndexFunc(v.Members, func(m report.Member) bool { return m.Peer == p.Peer })
 	return p.Role == 0 && i >= 0 && v.Members[i].Vote == pinset.Voter && plan.After.CanLose() > 0 && plan.After.CanLose() >= plan.Before.CanLose()
 }
 
@@ -107,7 +85,7 @@ func (v View) countAdminsUp(except pinset.Peer) int {
 	return up
 }
 
-func countVotersAndOnline(members []wire.Member, up map[pinset.Peer]bool) (q Quorum) {
+func countVotersAndOnline(members []report.Member, up map[pinset.Peer]bool) (q report.Quorum) {
 	for _, m := range members {
 		if m.Vote == pinset.Voter {
 			q.Voters++
@@ -120,7 +98,7 @@ func countVotersAndOnline(members []wire.Member, up map[pinset.Peer]bool) (q Quo
 }
 
 // planRemoval computes the voters after the removal of m, and whether the removal is unsafe.
-func (plan *Plan) planRemoval(v View, m wire.Member) {
+func (plan *draftPlan) planRemoval(v View, m report.Member) {
 	if m.Vote != pinset.Voter {
 		return
 	}
@@ -158,7 +136,7 @@ func (v View) countNewVotes(voters int) int {
 	return countLearnersToPromote(voters, atOnce, ready)
 }
 
-func (plan *Plan) planAdmission(v View, as pinset.Admission) {
+func (plan *draftPlan) planAdmission(v View, as pinset.Admission) {
 	if as != pinset.AsVoter && as != pinset.AsVoterAtOnce {
 		return
 	}
@@ -181,7 +159,7 @@ func (plan *Plan) planAdmission(v View, as pinset.Admission) {
 	plan.After.Up += n
 }
 
-func (plan *Plan) addVoterWarnings(v View) {
+func (plan *draftPlan) addVoterWarnings(v View) {
 	q := plan.After
 	if q.Voters%2 == 0 && q.Voters > 0 {
 		plan.addWarning("%d voters are an even count: no more of them may fail than of %d", q.Voters, q.Voters-1)
@@ -196,11 +174,11 @@ func (plan *Plan) addVoterWarnings(v View) {
 	}
 }
 
-func (plan *Plan) addWarning(format string, args ...any) {
+func (plan *draftPlan) addWarning(format string, args ...any) {
 	plan.Warnings = append(plan.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (plan *Plan) markUnsafe(format string, args ...any) {
+func (plan *draftPlan) markUnsafe(format string, args ...any) {
 	if plan.Unsafe == "" {
 		plan.Unsafe = fmt.Sprintf(format, args...)
 	}
@@ -208,7 +186,7 @@ func (plan *Plan) markUnsafe(format string, args ...any) {
 
 // CatchingUp reports whether an online learner that will become a voter is not up to date.
 func (v View) CatchingUp() bool {
-	return slices.ContainsFunc(v.Members, func(m wire.Member) bool {
+	return slices.ContainsFunc(v.Members, func(m report.Member) bool {
 		return m.Vote != pinset.Voter && m.MayVote && v.Up[m.Peer] && !v.Ready[m.Peer]
 	})
 }

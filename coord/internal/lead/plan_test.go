@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 )
 
 // membersOf returns a member for each letter: V is a voter, v an offline voter, W a learner that waits for
 // its vote, w one that is not up to date, L another learner. Their names are a, b, c and so on.
-func membersOf(letters string) (list []wire.Member, up map[pinset.Peer]bool) {
+func membersOf(letters string) (list []report.Member, up map[pinset.Peer]bool) {
 	up = map[pinset.Peer]bool{}
 	for i, l := range letters {
-		m := wire.Member{Peer: pinset.Peer(string(rune('a' + i))), Vote: pinset.Learner, Roles: pinset.RoleReader}
+		m := report.Member{Peer: pinset.Peer(string(rune('a' + i))), Vote: pinset.Learner, Roles: pinset.RoleReader}
 		switch l {
 		case 'V', 'v':
 			m.Vote, m.MayVote = pinset.Voter, true
@@ -34,33 +34,33 @@ func TestPlanWarnsOfRisks(t *testing.T) {
 		members  string // a is the leader and an admin
 		admins   string
 		change   Proposal
-		after    Quorum
+		after    report.Quorum
 		canLose  int
 		leader   bool
 		unsafe   string // part of Plan.Unsafe
 		warnings string // parts of Plan.Warnings
 	}{
-		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, Quorum{2, 2}, 0, false, "none of the 2 voters left could fail", "even count"},
-		{"a dead voter of three", "VVv", "ab", Proposal{Peer: "c"}, Quorum{2, 2}, 0, false, "", "fewer than 3"},
-		{"the last live one beside a dead one", "VVv", "ac", Proposal{Peer: "b"}, Quorum{2, 1}, 0, false, "1 of 2 voters would be up, and it takes 2", "voter c is down now"},
-		{"a live voter of three, whose vote another gets", "VVVW", "ab", Proposal{Peer: "c"}, Quorum{3, 3}, 1, false, "", ""},
-		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, Quorum{2, 2}, 0, false, "none of the 2 voters left could fail", ""},
-		{"a dead voter of three, whose vote another gets", "VVvW", "ab", Proposal{Peer: "c"}, Quorum{3, 3}, 1, false, "", ""},
-		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, Quorum{4, 4}, 1, false, "", "4 voters are an even count"},
-		{"one of two", "VV", "ac", Proposal{Peer: "b"}, Quorum{1, 1}, 0, false, "", "fewer than 3"},
-		{"the only one", "V", "bc", Proposal{Peer: "a"}, Quorum{0, 0}, 0, true, "no voter would be left", ""},
-		{"the leader", "VVVVV", "bcd", Proposal{Peer: "a"}, Quorum{4, 4}, 1, true, "", ""},
-		{"a learner", "VVVL", "ab", Proposal{Peer: "d"}, Quorum{3, 3}, 1, false, "", ""},
-		{"no member", "VVV", "ab", Proposal{Peer: "x"}, Quorum{3, 3}, 1, false, "", "not a member"},
-		{"one of two admins", "VVVL", "ad", Proposal{Peer: "d"}, Quorum{3, 3}, 1, false, "one admin would be left", ""},
-		{"the role of one of two admins", "VVV", "ab", Proposal{Peer: "b", Role: pinset.RoleAdmin}, Quorum{3, 3}, 1, false, "one admin would be left", ""},
-		{"the role of the last admin", "VVV", "a", Proposal{Peer: "a", Role: pinset.RoleAdmin}, Quorum{3, 3}, 1, false, "without an admin", ""},
-		{"another role", "VVV", "ab", Proposal{Peer: "b", Role: pinset.RoleWriter}, Quorum{3, 3}, 1, false, "", ""},
-		{"a second voter", "V", "a", Proposal{Admit: pinset.AsVoter}, Quorum{1, 1}, 0, false, "", "waits as learner until another one"},
-		{"a second voter at once", "V", "a", Proposal{Admit: pinset.AsVoterAtOnce}, Quorum{2, 2}, 0, false, "", "even count"},
-		{"a third voter", "VW", "a", Proposal{Admit: pinset.AsVoter}, Quorum{3, 3}, 1, false, "", ""},
-		{"a sixth voter", "VVVVV", "ab", Proposal{Admit: pinset.AsVoter}, Quorum{5, 5}, 2, false, "", "takes no more"},
-		{"a reader", "VVV", "ab", Proposal{Admit: pinset.AsReader}, Quorum{3, 3}, 1, false, "", ""},
+		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, report.Quorum{2, 2}, 0, false, "none of the 2 voters left could fail", "even count"},
+		{"a dead voter of three", "VVv", "ab", Proposal{Peer: "c"}, report.Quorum{2, 2}, 0, false, "", "fewer than 3"},
+		{"the last live one beside a dead one", "VVv", "ac", Proposal{Peer: "b"}, report.Quorum{2, 1}, 0, false, "1 of 2 voters would be up, and it takes 2", "voter c is down now"},
+		{"a live voter of three, whose vote another gets", "VVVW", "ab", Proposal{Peer: "c"}, report.Quorum{3, 3}, 1, false, "", ""},
+		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, report.Quorum{2, 2}, 0, false, "none of the 2 voters left could fail", ""},
+		{"a dead voter of three, whose vote another gets", "VVvW", "ab", Proposal{Peer: "c"}, report.Quorum{3, 3}, 1, false, "", ""},
+		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, report.Quorum{4, 4}, 1, false, "", "4 voters are an even count"},
+		{"one of two", "VV", "ac", Proposal{Peer: "b"}, report.Quorum{1, 1}, 0, false, "", "fewer than 3"},
+		{"the only one", "V", "bc", Proposal{Peer: "a"}, report.Quorum{0, 0}, 0, true, "no voter would be left", ""},
+		{"the leader", "VVVVV", "bcd", Proposal{Peer: "a"}, report.Quorum{4, 4}, 1, true, "", ""},
+		{"a learner", "VVVL", "ab", Proposal{Peer: "d"}, report.Quorum{3, 3}, 1, false, "", ""},
+		{"no member", "VVV", "ab", Proposal{Peer: "x"}, report.Quorum{3, 3}, 1, false, "", "not a member"},
+		{"one of two admins", "VVVL", "ad", Proposal{Peer: "d"}, report.Quorum{3, 3}, 1, false, "one admin would be left", ""},
+		{"the role of one of two admins", "VVV", "ab", Proposal{Peer: "b", Role: pinset.RoleAdmin}, report.Quorum{3, 3}, 1, false, "one admin would be left", ""},
+		{"the role of the last admin", "VVV", "a", Proposal{Peer: "a", Role: pinset.RoleAdmin}, report.Quorum{3, 3}, 1, false, "without an admin", ""},
+		{"another role", "VVV", "ab", Proposal{Peer: "b", Role: pinset.RoleWriter}, report.Quorum{3, 3}, 1, false, "", ""},
+		{"a second voter", "V", "a", Proposal{Admit: pinset.AsVoter}, report.Quorum{1, 1}, 0, false, "", "waits as learner until another one"},
+		{"a second voter at once", "V", "a", Proposal{Admit: pinset.AsVoterAtOnce}, report.Quorum{2, 2}, 0, false, "", "even count"},
+		{"a third voter", "VW", "a", Proposal{Admit: pinset.AsVoter}, report.Quorum{3, 3}, 1, false, "", ""},
+		{"a sixth voter", "VVVVV", "ab", Proposal{Admit: pinset.AsVoter}, report.Quorum{5, 5}, 2, false, "", "takes no more"},
+		{"a reader", "VVV", "ab", Proposal{Admit: pinset.AsReader}, report.Quorum{3, 3}, 1, false, "", ""},
 	} {
 		v := View{Leader: "a", Admins: len(c.admins)}
 		v.Members, v.Up = membersOf(c.members)

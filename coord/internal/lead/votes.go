@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -174,7 +175,7 @@ func (l *Leader) NameHeir(ctx context.Context, n *raftnode.Node, by pinset.Peer)
 
 // Waiting returns why a learner that may vote has no vote yet. For any other member, it returns "". The
 // parameter members has all members of the group.
-func Waiting(members []wire.Member, m wire.Member) string {
+func Waiting(members []report.Member, m report.Member) string {
 	if m.Vote == pinset.Voter || !m.MayVote {
 		return ""
 	}

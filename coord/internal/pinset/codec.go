@@ -236,14 +236,16 @@ func (c *codec) readInterned() (v shared) {
 	return v
 }
 
-// readOrWriteEnum writes or reads an enumeration value. When reading, it refuses a value that the table of words does
-// not contain.
-func readOrWriteEnum[T ~uint8](c *codec, field string, v *T, words words[T]) {
+// readOrWriteEnum writes or reads an enumeration value. When reading, it refuses an unknown value.
+func readOrWriteEnum[T interface {
+	~uint8
+	IsKnown() bool
+}](c *codec, field string, v *T) {
 	b := byte(*v)
 	c.readOrWriteByte(&b)
 	if c.reading {
 		*v = T(b)
-		c.failOnReason(reasonUnless(words.isKnown(*v), field+" is unknown"))
+		c.failOnReason(reasonUnless((*v).IsKnown(), field+" is unknown"))
 	}
 }
 
@@ -312,10 +314,6 @@ func hasValuesInRange(b []byte) bool {
 	}
 	return true
 }
-
-// Peer is a peer ID as text: 1 to 128 visible ASCII characters. The creator of a command has to check that it
-// is a valid peer ID.
-type Peer string
 
 // Everyone stands for all peers. If it has RoleReader, every peer may read. It can have no other role, and is
 // never a member.

@@ -80,7 +80,7 @@ func TestPayloadMatchesJSONTags(t *testing.T) {
 			t.Errorf("%s comes back as another (-want +got):\n%s", c.Op(), diff)
 		}
 	}
-	for op := OpFound; opWords.isKnown(op); op++ {
+	for op := OpFound; op.IsKnown(); op++ {
 		if !seen[op] || newCommand(op).Op() != op {
 			t.Errorf("%s is not tested, or has another number", op)
 		}
@@ -251,7 +251,7 @@ func FuzzDecodeCommand(f *testing.F) {
 		}
 		g := newGroup(t)
 		r, err := g.Apply(2, data)
-		if err != nil || !codeWords.isKnown(r.Code) {
+		if err != nil || !r.Code.IsKnown() {
 			t.Errorf("Apply(%s) = %+v, %v", payload, r, err)
 		}
 		if _, err := Decode(bytes.NewReader(encoded(t, g.State))); err != nil {

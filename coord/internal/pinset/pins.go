@@ -25,7 +25,7 @@ func (s *State) findNameHistory(lookup string) *past {
 
 // matchesIndex reports whether a binding or pin is the expected one. current is the log index of the binding or
 // pin, or 0 if there is none.
-func (e Expect) matchesIndex(current uint64) bool {
+func matchesIndex(e Expect, current uint64) bool {
 	return e == ExpectAny || e >= 0 && uint64(e) == current
 }
 
@@ -88,7 +88,7 @@ func (s *State) internPinOrigin(c *SetPin) unique.Handle[origin] {
 		if s.origins == nil || len(s.origins) == originsMax {
 			s.origins = map[string]unique.Handle[origin]{}
 		}
-		o = newOrigin(internPeer(c.By), c.Source.toInternedString())
+		o = newOrigin(internPeer(c.By), internSource(c.Source))
 		s.origins[string(key)] = o
 	}
 	return o
@@ -98,13 +98,13 @@ func (s *State) internPinOrigin(c *SetPin) unique.Handle[origin] {
 // existing pin of the content and the existing binding of the name; nil: there is none.
 func (s *State) predictPinOutcome(c *SetPin, old *pin, bound *name) outcome {
 	switch {
-	case c.Name != "" && bound == nil && !c.Expect.matchesIndex(0):
+	case c.Name != "" && bound == nil && !matchesIndex(c.Expect, 0):
 		return refusedOutcome(Conflict, boundOtherwise)
-	case bound != nil && !c.Expect.matchesIndex(bound.index):
+	case bound != nil && !matchesIndex(c.Expect, bound.index):
 		return s.nameConflictOutcome(bound)
-	case c.Name == "" && old == nil && !c.Expect.matchesIndex(0):
+	case c.Name == "" && old == nil && !matchesIndex(c.Expect, 0):
 		return refusedOutcome(Conflict, pinnedOtherwise)
-	case c.Name == "" && old != nil && !c.Expect.matchesIndex(old.index):
+	case c.Name == "" && old != nil && !matchesIndex(c.Expect, old.index):
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: old.index}
 	case old != nil && (old.kind != c.Kind || old.size != c.Size):
 		return refusedOutcome(Invalid, contentDiffers)
@@ -238,7 +238,7 @@ func (c *Unpin) applyTo(s *State) (_ outcome, subject string) {
 	if !bound {
 		return refusedOutcome(NotFound, nameUnbound), ""
 	}
-	if !c.Expect.matchesIndex(n.index) {
+	if !matchesIndex(c.Expect, n.index) {
 		return s.nameConflictOutcome(n), ""
 	}
 	s.unbindName(n, &c.Header)
@@ -251,7 +251,7 @@ func (s *State) unpinID(c *Unpin) (_ outcome, subject string) {
 	if !pinned {
 		return refusedOutcome(NotFound, notPinned), ""
 	}
-	if !c.Expect.matchesIndex(p.index) {
+	if !matchesIndex(c.Expect, p.index) {
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: p.index}, ""
 	}
 	s.dropPinAndNames(p, &c.Header)

@@ -148,7 +148,7 @@ func Imagine(members []Member, pins []Pin) *Plan {
 	}
 	for _, x := range pins {
 		putRecord(s, &s.pins, &pin{ref: &x.ID, size: x.Size, index: x.Index, replicas: uint8(x.Replicas), kind: x.Kind,
-			origin: newOrigin(internPeer(x.By), x.Source.toInternedString()), bare: true})
+			origin: newOrigin(internPeer(x.By), internSource(x.Source)), bare: true})
 	}
 	return NewPlan(s)
 }

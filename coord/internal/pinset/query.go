@@ -27,18 +27,6 @@ type Group struct {
 	Grace int64 // milliseconds; 0: GraceMsDefault; see State.Grace
 }
 
-// Binding is the content that a name is or was bound to. In a history, a zero ID means that the name was
-// removed.
-type Binding struct {
-	Name  string     `json:"name"` // display form
-	ID    content.ID `json:"id"`
-	Kind  Kind       `json:"kind"`
-	Size  int64      `json:"size"`
-	By    Peer       `json:"by"`    // peer that bound the name to the content
-	At    int64      `json:"at"`    // Unix milliseconds
-	Index uint64     `json:"index"` // log index of the binding, for the field Expect of a later command
-}
-
 type Pin struct {
 	ID       content.ID
 	Kind     Kind
@@ -89,14 +77,12 @@ type Token struct {
 	UsedIndex uint64
 }
 
-// Change is an entry in the log of changes.
+// Change has the same fields as coord.Change, which documents them.
 type Change struct {
-	Index uint64 `json:"index"`
-	At    int64  `json:"at"` // Unix milliseconds
-	By    Peer   `json:"by"`
-	Op    Op     `json:"op"`
-	// Subject is what the command changed: a name, an ID, a peer, a role and a peer, or a token. For an
-	// expiry, it is the number of removed pins and tokens.
+	Index   uint64 `json:"index"`
+	At      int64  `json:"at"`
+	By      Peer   `json:"by"`
+	Op      Op     `json:"op"`
 	Subject string `json:"subject,omitempty"`
 }
 

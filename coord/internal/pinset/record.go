@@ -55,7 +55,7 @@ type pin struct {
 // origin contains the peer that pinned the content, and a peer from which it can be downloaded. Many pins
 // have the same origin.
 type origin struct {
-	by, source shared // source is encoded by Source.toInternedString
+	by, source shared // source is encoded by internSource
 }
 
 func newOrigin(by, source shared) unique.Handle[origin] {
@@ -248,9 +248,9 @@ func sessionSortKey(c *Client, seq uint64) uint32 {
 	return binary.BigEndian.Uint32(c[:]) ^ uint32(seq)*0x9e3779b9
 }
 
-// toInternedString and decodeSharedSource convert a source to a shared string and back. The string has the peer ID and
+// internSource and decodeSharedSource convert a source to a shared string and back. The string has the peer ID and
 // each address on a line of its own, because they can't contain line breaks.
-func (s *Source) toInternedString() shared {
+func internSource(s *Source) shared {
 	if s == nil {
 		return unique.Make("")
 	}

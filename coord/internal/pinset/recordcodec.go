@@ -32,7 +32,7 @@ func (m *mark) readOrWriteFields(c *codec) {
 
 func (m *Member) readOrWriteFields(c *codec) {
 	c.readOrWritePeer("member", &m.Peer)
-	readOrWriteEnum(c, "vote", &m.Vote, voteWords)
+	readOrWriteEnum(c, "vote", &m.Vote)
 	c.readOrWriteBool(&m.MayVote)
 	c.readOrWriteBool(&m.NoStore)
 	c.readOrWriteInt(&m.Capacity)
@@ -51,7 +51,7 @@ func (m *Member) readOrWriteFields(c *codec) {
 func (g *grant) readOrWriteFields(c *codec) {
 	c.readOrWritePeer("peer", &g.peer)
 	c.readOrWriteByte((*byte)(&g.roles))
-	c.failOnReason(reasonUnless(g.roles > 0 && g.roles < rolesEnd, "roles are unknown"))
+	c.failOnReason(reasonUnless(g.roles > 0 && g.roles.IsKnown(), "roles are unknown"))
 }
 
 func (t *Tombstone) readOrWriteFields(c *codec) {
@@ -63,7 +63,7 @@ func (t *Tombstone) readOrWriteFields(c *codec) {
 
 func (t *Token) readOrWriteFields(c *codec) {
 	c.readOrWriteFixed(t.Token[:])
-	readOrWriteEnum(c, "role", &t.Role, admissionWords)
+	readOrWriteEnum(c, "role", &t.Role)
 	c.readOrWriteInt(&t.Expires)
 	c.readOrWritePeer("issuer", &t.Issuer)
 	c.readOrWriteInt(&t.At)
@@ -80,7 +80,7 @@ func (p *pin) readOrWriteFields(c *codec) {
 	}
 	expires, holders, unproven := p.expiresAt(), p.holderSlots(), p.unprovenSlots()
 	c.readOrWriteFixed(p.ref[:])
-	readOrWriteEnum(c, "kind", &p.kind, kindWords)
+	readOrWriteEnum(c, "kind", &p.kind)
 	c.readOrWriteInt(&p.size)
 	c.readOrWriteByte(&p.replicas)
 	c.readOrWriteBool(&p.bare)
@@ -136,7 +136,7 @@ func (p *past) readOrWriteFields(c *codec) {
 		c.readOrWriteInt(&v.at)
 		c.readOrWriteUint(&v.index)
 		c.readOrWriteInternedPeer(&v.by)
-		c.failOnReason(reasonUnless(v.id.IsZero() == (v.kind == 0) && (v.kind == 0 || kindWords.isKnown(v.kind)), "kind is unknown"))
+		c.failOnReason(reasonUnless(v.id.IsZero() == (v.kind == 0) && (v.kind == 0 || v.kind.IsKnown()), "kind is unknown"))
 	}
 }
 
@@ -144,7 +144,7 @@ func (x *Change) readOrWriteFields(c *codec) {
 	c.readOrWriteUint(&x.Index)
 	c.readOrWriteInt(&x.At)
 	c.readOrWritePeer("by", &x.By)
-	readOrWriteEnum(c, "op", &x.Op, opWords)
+	readOrWriteEnum(c, "op", &x.Op)
 	c.readOrWriteText("subject", &x.Subject, 0, NameBytesMax)
 }
 
@@ -156,7 +156,7 @@ func (s *session) readOrWriteFields(c *codec) {
 		return
 	}
 	o := s.outcome
-	readOrWriteEnum(c, "code", &o.code, codeWords)
+	readOrWriteEnum(c, "code", &o.code)
 	c.readOrWriteByte((*byte)(&o.reason))
 	c.readOrWriteUint(&o.current)
 	c.readOrWriteInt(&o.dropped)
@@ -165,7 +165,7 @@ func (s *session) readOrWriteFields(c *codec) {
 		b := o.binding
 		c.readOrWriteText("name", &b.Name, 1, NameBytesMax)
 		c.readOrWriteFixed(b.ID[:])
-		readOrWriteEnum(c, "kind", &b.Kind, kindWords)
+		readOrWriteEnum(c, "kind", &b.Kind)
 		c.readOrWriteInt(&b.Size)
 		c.readOrWritePeer("by", &b.By)
 		c.readOrWriteInt(&b.At)

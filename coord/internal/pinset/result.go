@@ -1,5 +1,7 @@
 package pinset
 
+import "github.com/p2pshare/p2pshare/coord/internal/enum"
+
 // Code is the kind of result of a command.
 type Code uint8
 
@@ -30,12 +32,15 @@ const (
 	Invalid
 )
 
-var codeWords = words[Code]{"", "ok", "conflict", "denied", "not_found", "token_unknown",
+var codeWords = enum.Words[Code]{"", "ok", "conflict", "denied", "not_found", "token_unknown",
 	"token_used", "token_expired", "exists", "invalid"}
 
-func (c Code) String() string                { return codeWords.enumName(c) }
-func (c Code) MarshalText() ([]byte, error)  { return codeWords.marshalWord(c) }
-func (c *Code) UnmarshalText(b []byte) error { return codeWords.unmarshalWord(c, b) }
+func (c Code) String() string                { return codeWords.Name(c) }
+func (c Code) MarshalText() ([]byte, error)  { return codeWords.Marshal(c) }
+func (c *Code) UnmarshalText(b []byte) error { return codeWords.Unmarshal(c, b) }
+
+// IsKnown reports whether c is one of the constants.
+func (c Code) IsKnown() bool { return codeWords.IsKnown(c) }
 
 // Result is the result of a command. If Code is not OK, the command has changed nothing.
 type Result struct {

@@ -88,7 +88,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"source of two lines for a peer": func(s *State) {
 			p, _ := s.pins.firstRecord()
 			q := *p
-			q.origin = newOrigin((&Source{Peer: "a", Addrs: []string{"/a"}}).toInternedString(), q.origin.Value().source)
+			q.origin = newOrigin(internSource(&Source{Peer: "a", Addrs: []string{"/a"}}), q.origin.Value().source)
 			putRecord(s, &s.pins, &q)
 		},
 		"source with a control character": func(s *State) {

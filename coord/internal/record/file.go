@@ -6,7 +6,6 @@
 package record
 
 import (
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -267,33 +267,8 @@ func (k KnownMember) Equal(o KnownMember) bool {
 	return k.Peer == o.Peer && slices.Equal(k.Addrs, o.Addrs)
 }
 
-// GroupID identifies a group. It is the BLAKE3 hash of the signed founding record.
-type GroupID [32]byte
-
-// String returns the ID as 64 hexadecimal digits.
-func (g GroupID) String() string { return hex.EncodeToString(g[:]) }
-
-// Short returns the first 8 digits, for messages.
-func (g GroupID) Short() string { return g.String()[:8] }
-
-func (g GroupID) MarshalText() ([]byte, error) { return []byte(g.String()), nil }
-
-func (g *GroupID) UnmarshalText(text []byte) error {
-	id, err := ParseGroupID(string(text))
-	if err == nil {
-		*g = id
-	}
-	return err
-}
-
-// ParseGroupID reads what GroupID.String returns.
-func ParseGroupID(s string) (GroupID, error) {
-	raw, err := hex.DecodeString(s)
-	if err != nil || len(raw) != len(GroupID{}) || hex.EncodeToString(raw) != s {
-		return GroupID{}, fmt.Errorf("group ID %.70q is not 64 hexadecimal digits", s)
-	}
-	return GroupID(raw), nil
-}
+// GroupID is the BLAKE3 hash of the signed FoundingRecord.
+type GroupID = report.GroupID
 
 // FoundingRecord is the record that founds a group, in an envelope of kind "epoch". The envelope's hash is
 // the group's ID, and its sender is the founder.

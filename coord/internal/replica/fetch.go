@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -88,23 +88,23 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	r.setProblem(f.id, classifyFetchError(f.err))
 }
 
-func classifyFetchError(err error) wire.Problem {
+func classifyFetchError(err error) report.Problem {
 	var file *fs.PathError
 	var link *os.LinkError
 	switch {
 	case err == nil:
 		return ""
 	case errors.Is(err, share.ErrNoSpace), errors.Is(err, share.ErrOverQuota):
-		return wire.ProblemRoom
+		return report.ProblemRoom
 	case errors.Is(err, share.ErrNotMounted), errors.As(err, &file), errors.As(err, &link):
-		return wire.ProblemDisk
+		return report.ProblemDisk
 	case errors.Is(err, share.ErrNotFound), errors.Is(err, share.ErrUnreachable), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return wire.ProblemSource
+		return report.ProblemSource
 	}
-	return wire.ProblemFailed
+	return report.ProblemFailed
 }
 
-func (r *Replicator) setProblem(id content.ID, p wire.Problem) {
+func (r *Replicator) setProblem(id content.ID, p report.Problem) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p == "" {
@@ -114,14 +114,14 @@ func (r *Replicator) setProblem(id content.ID, p wire.Problem) {
 	}
 }
 
-func (r *Replicator) Problem(id content.ID) wire.Problem {
+func (r *Replicator) Problem(id content.ID) report.Problem {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.problems[id]
 }
 
 // HasProblem reports whether any replica is missing for this reason.
-func (r *Replicator) HasProblem(p wire.Problem) bool {
+func (r *Replicator) HasProblem(p report.Problem) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, x := range r.problems {

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -114,7 +115,7 @@ func findNextMemberReplica(state *pinset.State, p pinset.Peer, from content.ID) 
 }
 
 // Proves asks a peer to prove that it has several random parts of its replica.
-func (cs *Inventory) Proves(ctx context.Context, who peer.ID, p wire.Pin, at peer.AddrInfo) error {
+func (cs *Inventory) Proves(ctx context.Context, who peer.ID, p report.Pin, at peer.AddrInfo) error {
 	times := proofsPerReplica
 	if p.Kind == pinset.KindFile && content.GroupCount(p.Size) == 1 {
 		times = 1

@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -224,7 +225,7 @@ const (
 )
 
 func (r *Replicator) checkSpaceNeed() room {
-	if r.HasProblem(wire.ProblemRoom) {
+	if r.HasProblem(report.ProblemRoom) {
 		return roomNeeded
 	}
 	var needed int64

@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -105,13 +106,13 @@ type Replicator struct {
 	reclaimable atomic.Int64 // see Reclaimable
 
 	mu         sync.Mutex
-	lastReport time.Time                   // guarded by mu: time of the last successful report
-	problems   map[content.ID]wire.Problem // guarded by mu: why the last download failed
-	accused    []wire.Accusation           // guarded by mu: failed proofs that were not reported yet
-	repairs    []content.ID                // guarded by mu: replicas to verify after those in the field suspected, but before all others
-	suspected  []content.ID                // guarded by mu: replicas to verify first
-	discarded  map[content.ID]bool         // guarded by mu: see Discard
-	proofs     map[content.ID]proof        // for each content, the last proof that the members chosen to store it have their replicas
+	lastReport time.Time                     // guarded by mu: time of the last successful report
+	problems   map[content.ID]report.Problem // guarded by mu: why the last download failed
+	accused    []wire.Accusation             // guarded by mu: failed proofs that were not reported yet
+	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
+	suspected  []content.ID                  // guarded by mu: replicas to verify first
+	discarded  map[content.ID]bool           // guarded by mu: see Discard
+	proofs     map[content.ID]proof          // for each content, the last proof that the members chosen to store it have their replicas
 
 	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
 }
@@ -132,7 +133,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	}
 	c.Regret = cmp.Or(c.Regret, RegretFor)
 	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]try{}}, reported: map[content.ID]time.Time{},
-		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]wire.Problem{},
+		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{},
 		unpinned: map[content.ID]time.Time{}, discarded: map[content.ID]bool{}, proofs: map[content.ID]proof{}, toProve: make(chan content.ID, proofsPending)}
 }
 
@@ -238,5 +239,5 @@ func (r *Replicator) cancelUnplannedDownloads(d difference) {
 	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ try) bool { return !d.planned[id] })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.problems, func(id content.ID, _ wire.Problem) bool { return !d.planned[id] })
+	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -116,7 +116,7 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 	if s.Damaged > 0 {
 		r.Log.Warn("a replica was damaged", "id", id, "groups", s.Damaged, "fetched", s.Fetched, "err", err)
 	}
-	problem := wire.Problem("")
+	problem := report.Problem("")
 	if x, _ := r.Copies.Held(id); x.Damaged {
 		problem = classifyFetchError(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -323,7 +323,7 @@ func (cs *Inventory) isFetching() bool { return len(cs.slots) > 0 }
 
 func (cs *Inventory) areSlotsFull() bool { return len(cs.slots) == cap(cs.slots) }
 
-func (cs *Inventory) HoldingOf(id content.ID) (x wire.Holding) {
+func (cs *Inventory) HoldingOf(id content.ID) (x report.Holding) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if held, here := cs.have[id]; here {

@@ -363,25 +363,24 @@ func (e *echoes) lastOwnMulticast(link string, v6 bool) time.Time {
 	return e.heard[echoKey{link, v6}]
 }
 
-// LANStatus is the state of the local network, for troubleshooting.
+// LANStatus has the same fields as node.LANStatus, which documents them.
 type LANStatus struct {
-	// Err is the reason why the local network is not available, or nil. ErrNoLAN means that it is disabled.
 	Err   error
-	Port  int // UDP port of the multicast groups
+	Port  int
 	Links []LANLink
 }
 
-// LANLink is the state of one IP family on one network interface.
+// LANLink has the same fields as node.LANLink, which documents them.
 type LANLink struct {
 	Name     string
 	V6       bool
 	Loopback bool
-	Addr     netip.Prefix // the interface's first address of this family
-	Joined   error        // why this peer could not join the multicast group; nil: it has joined
-	Sent     error        // why the last datagram could not be sent; nil: it was sent
-	Echo     time.Time    // when this peer last received its own multicast
+	Addr     netip.Prefix
+	Joined   error
+	Sent     error
+	Echo     time.Time
 
-	NoCarrier bool // the cable is out, or the Wi-Fi is not connected
+	NoCarrier bool
 }
 
 func (l *Network) Status() LANStatus {

@@ -286,11 +286,10 @@ const (
 	twinLasts = 2 * time.Minute
 )
 
-// Twin is another machine that runs with the same identity, because a data directory was copied. Other peers
-// connect to one of the two machines at random, and can't find the shares of the other machine.
+// Twin has the same fields as node.Twin, which documents them.
 type Twin struct {
-	From  netip.Addr // its last known address
-	Alias string     // untrusted text
+	From  netip.Addr
+	Alias string
 	Seen  time.Time
 }
 

@@ -15,19 +15,15 @@ import (
 	"github.com/p2pshare/p2pshare/node/limit"
 )
 
-// Neighbor is a peer on the local network whose presence is verified.
+// Neighbor has the same fields as node.Neighbor, which documents them.
 type Neighbor struct {
-	ID    peer.ID
-	Alias string // the name that the peer has chosen, at most 64 bytes; untrusted text
-	// Addrs are the peer's addresses on the networks on which it was heard.
-	Addrs []ma.Multiaddr
-	Links []string // the interfaces of this machine on which the peer was heard
-	// Rev changes when the peer starts or stops providing content or names. Requests that it could not answer
-	// before may then succeed.
+	ID          peer.ID
+	Alias       string
+	Addrs       []ma.Multiaddr
+	Links       []string
 	Rev         int64
 	First, Seen time.Time
-	// Clock is how far the peer's clock is ahead of this machine's, rounded to seconds.
-	Clock time.Duration
+	Clock       time.Duration
 }
 
 const (

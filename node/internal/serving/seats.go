@@ -50,17 +50,11 @@ const (
 	servedValue = 20
 )
 
-// HandlerConfig limits the concurrent streams of one protocol. The zero value works.
+// HandlerConfig has the same fields as node.HandlerConfig, which documents them.
 type HandlerConfig struct {
-	// PerPeer and Total limit how many streams are served at the same time, for one peer and for all peers
-	// together. 0: 64 and 1,024.
 	PerPeer, Total int
-	// Sure is a second, lower limit for one peer. It replaces PerPeer while at least half of Total is in use,
-	// so that a single peer can't take the rest. 0: PerPeer always applies.
-	Sure int
-	// Busy is called if a stream has waited too long to be served. It tells the peer to ask again later. If
-	// it returns nil, the stream waits again. If it returns an error, or if Busy is nil, the stream is reset.
-	Busy func(context.Context, network.Stream) error
+	Sure           int
+	Busy           func(context.Context, network.Stream) error
 }
 
 // errNoSeat is returned for a stream that is reset because it had to wait too long to be served.

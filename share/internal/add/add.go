@@ -24,38 +24,19 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Options are the options of Add. The zero value shares the path publicly under its base name.
+// Options has the same fields as share.AddOptions, which documents them.
 type Options struct {
-	// Name is the published name. If it is empty, the base name of the path is used.
-	Name string
-	// Hidden includes files and directories whose names begin with a dot.
-	Hidden bool
-	// Exclude has patterns of entries to leave out, in the format of .p2pignore files. A .p2pignore file
-	// can't include these entries again.
-	Exclude []string
-	// Scope limits who may download the share. The zero value allows everybody.
-	Scope report.Scope
-	// Mirrors are URLs from which the same file can be downloaded, at most MirrorsMax; see ParseMirror. A
-	// directory can't have mirrors.
-	Mirrors []string
-	// Note is a description in the manifest, of one line; see ParseNote.
-	Note string
-	// Watch keeps the share up to date with path while Library.Run runs, also after a restart: see
-	// Library.Watching.
-	Watch bool
-	// Narrow makes Add return ErrRefused if it would make a file available to more people than before, as far
-	// as this peer knows.
-	Narrow bool
-	// Lstat, if set, is called by AddMany instead of os.Lstat, so that a caller can reuse its own results. It may
-	// be called from several goroutines. If a file changes after the caller has looked at it, AddMany may share
-	// the old version. Add ignores Lstat.
-	Lstat func(path string) (fs.FileInfo, error)
-	// Progress, if set, is called from one goroutine at a time.
-	Progress func(report.Progress)
-	// Warn, if set, is called with a warning about each entry that is left out. The text is safe for a
-	// terminal.
-	Warn func(string)
-	// WarnMessage, if set, is called instead of Warn, and also gets the key of the warning.
+	Name        string
+	Hidden      bool
+	Exclude     []string
+	Scope       report.Scope
+	Mirrors     []string
+	Note        string
+	Watch       bool
+	Narrow      bool
+	Lstat       func(path string) (fs.FileInfo, error)
+	Progress    func(report.Progress)
+	Warn        func(string)
 	WarnMessage func(report.Message)
 }
 

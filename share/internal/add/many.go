@@ -10,7 +10,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
-	"github.com/p2pshare/p2pshare/share/internal/publish"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/semaphore"
@@ -26,8 +25,7 @@ type Outcome struct {
 	Err      error            // error of Add; nil if the path is shared
 	Warnings []string         // warnings about this path, each safe for a terminal
 	Messages []report.Message // the same warnings with their keys
-
-	key catalog.Key // key of the share; 0 if it must be looked up by path
+	Key      catalog.Key      // key of the share; 0 if it must be looked up by path
 }
 
 func (o *Outcome) addWarning(m report.Message) {
@@ -68,7 +66,7 @@ func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options,
 		o := o
 		o.WarnMessage = all[i].addWarning
 		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
-		all[i].Share, all[i].key, all[i].Err = a.addPathForUser(ctx)
+		all[i].Share, all[i].Key, all[i].Err = a.addPathForUser(ctx)
 	}
 	busy, first := map[string]bool{}, 0
 	for at, i := range which {
@@ -130,7 +128,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 	forEachParallel(shared, goroutines, func(i int) { // before the new files are hashed, because that may take long
 		a := &addJob{adder: ad, path: paths[i], options: o}
 		if ctx.Err() == nil && a.isUnchanged(&known[i]) {
-			all[i].Share, all[i].key = known[i].Share.Share, known[i].Share.Key
+			all[i].Share, all[i].Key = known[i].Share.Share, known[i].Share.Key
 		}
 	})
 	forEachParallel(fresh, goroutines, func(i int) {
@@ -152,14 +150,14 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 		ad.Publisher.Changed()
 	}
 	for i, f := range files {
-		if all[i].key != 0 {
+		if all[i].Key != 0 {
 			continue
 		}
 		if f == nil || !f.Added {
 			unhandled = append(unhandled, i)
 			continue
 		}
-		all[i].Share, all[i].key = f.Record.Share, f.Record.Key
+		all[i].Share, all[i].Key = f.Record.Share, f.Record.Key
 		if !f.Alone {
 			works[i].options.WarnMessage = all[i].addWarning
 			works[i].warnAndLiftRestriction(f.Record.Share)
@@ -228,17 +226,4 @@ func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 		return nil
 	}
 	return &catalog.NewFile{Record: catalog.Record{Share: s}, File: a.batch[0]}
-}
-
-// AnnounceMany announces the results of AddMany; see Library.AnnounceMany of package share.
-func (ad *Adder) AnnounceMany(ctx context.Context, added []Outcome) []publish.Announced {
-	shares := make([]catalog.Key, len(added))
-	for i, a := range added {
-		if shares[i] = a.key; a.Err == nil && a.key == 0 {
-			if r, ok, err := ad.Catalog.ByPath(a.Share.Path); err == nil && ok {
-				shares[i] = r.Key
-			}
-		}
-	}
-	return ad.Publisher.AnnounceMany(ctx, shares)
 }

@@ -18,25 +18,11 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Repaired is the result of Repair.
-type Repaired struct {
-	Kept   string   // path of the earlier file, which Repair keeps
-	Shares int64    // number of shares in the new catalog
-	Lost   []string // paths of shares that must be added again
-	// Replicas is true if the records of the replicas are in the new catalog. Otherwise, the replicas are found
-	// in the store and verified after the next start.
-	Replicas bool
-	// LostFollowed is true if a followed directory may be missing from the new catalog. Its files are unchanged.
-	LostFollowed bool
-	// Intact is true if all records could be read. The name in Kept then does not call the file damaged.
-	Intact bool
-}
-
 // Repair makes a new catalog of the readable parts of the damaged one at path, and keeps the damaged file under
 // another name. No process may have the catalog open.
 //
 // A share is lost if any of its records is unreadable. The indexes are rebuilt.
-func Repair(path string) (r Repaired, err error) {
+func Repair(path string) (r report.CatalogRepaired, err error) {
 	// Open would delete the listings of all shares if it created an empty catalog beside them.
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".repair-")
 	if err != nil {
@@ -67,7 +53,7 @@ func Repair(path string) (r Repaired, err error) {
 }
 
 // salvageFrom copies the readable records of the damaged catalog at path to the new catalog c.
-func (c *Catalog) salvageFrom(path string) (r Repaired, err error) {
+func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error) {
 	if info, err := os.Stat(path); err != nil || info.Size() == 0 { // bbolt would write to an empty file
 		return r, err
 	}
@@ -276,7 +262,7 @@ func (s *salvage) dropReplicasIfIncomplete() (kept bool, err error) {
 }
 
 // copyShares adds the shares whose records are complete to the new catalog.
-func (s *salvage) copyShares(r *Repaired) error {
+func (s *salvage) copyShares(r *report.CatalogRepaired) error {
 	found := map[Key]Record{}
 	sequence, err := s.readBucketAroundDamage(bucketShares, func(k, v []byte) error {
 		if x, err := decodeShare(k, v); err == nil && x.Stage == StageLive {

@@ -43,30 +43,19 @@ type Shares interface {
 	Stands(id content.ID, kind names.Kind) bool
 }
 
-// Options are the options of Hold.
+// Options has the same fields as share.HoldOptions, which documents them.
 type Options struct {
-	// Kind is the kind of the content; empty: a file.
-	Kind names.Kind
-	// Size is the maximum size of the content, in bytes. For a directory it is the sum of all files,
-	// duplicates included. 0: unknown.
-	Size int64
-	// Sources are asked first. If one of them has the content, neither the DHTs nor the local network are
-	// asked.
-	Sources []peer.AddrInfo
-	// Adopt allows a share of this peer to serve as the replica, if the share is complete, unchanged and
-	// public. Such a replica does not count towards the quota, but it is lost when the user edits the file.
-	Adopt bool
-	// Progress, if set, is called from one goroutine at a time.
+	Kind     names.Kind
+	Size     int64
+	Sources  []peer.AddrInfo
+	Adopt    bool
 	Progress func(report.Progress)
 }
 
-// ScrubOptions are the options of Scrub.
+// ScrubOptions has the same fields as share.ScrubOptions, which documents them.
 type ScrubOptions struct {
-	// Sources are asked first for the damaged parts; see Options.Sources.
-	Sources []peer.AddrInfo
-	// Rate is the maximum read rate in bytes per second; 0: no limit.
-	Rate int64
-	// Progress, if set, is called from one goroutine at a time.
+	Sources  []peer.AddrInfo
+	Rate     int64
 	Progress func(report.Progress)
 }
 

@@ -456,14 +456,7 @@ func (pb *Publisher) SweptKeys(failed *error) iter.Seq[multihash.Multihash] {
 // shareKeys is like SweptKeys, but without the keys of replicas.
 func (pb *Publisher) shareKeys(failed *error) iter.Seq[multihash.Multihash] {
 	return func(yield func(multihash.Multihash) bool) {
-		for r, err := range pb.Catalog.Shares() {
-			if err != nil {
-				*failed = err
-				return
-			}
-			if !r.Swept() {
-				continue
-			}
+		for r := range pb.sweptShares(failed) {
 			k, err := pb.KeysOf(r)
 			if err != nil {
 				*failed = err
@@ -475,6 +468,9 @@ func (pb *Publisher) shareKeys(failed *error) iter.Seq[multihash.Multihash] {
 				}
 			}
 		}
+		if *failed != nil {
+			return
+		}
 		words, err := pb.Catalog.SweptWords(catalog.WordsMax)
 		pairs, pairsErr := pb.Catalog.SweptPairs(catalog.PairsMax)
 		if err = errors.Join(err, pairsErr); err != nil {
@@ -485,6 +481,22 @@ func (pb *Publisher) shareKeys(failed *error) iter.Seq[multihash.Multihash] {
 		pb.pairCount.Store(int64(len(pairs)))
 		for _, key := range slices.Concat(words, names.PairKeys(pairs)) {
 			if !yield(key) {
+				return
+			}
+		}
+	}
+}
+
+// sweptShares yields the shares that are announced regularly. If an error occurs, it stops, and stores the error in
+// *failed.
+func (pb *Publisher) sweptShares(failed *error) iter.Seq[catalog.Record] {
+	return func(yield func(catalog.Record) bool) {
+		for r, err := range pb.Catalog.Shares() {
+			if err != nil {
+				*failed = err
+				return
+			}
+			if r.Swept() && !yield(r) {
 				return
 			}
 		}

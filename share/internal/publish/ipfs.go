@@ -57,14 +57,7 @@ func (pb *Publisher) resetIPFSKeys(ctx context.Context) error {
 // the error in *failed.
 func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 	return func(yield func(multihash.Multihash) bool) {
-		for r, err := range pb.Catalog.Shares() {
-			if err != nil {
-				*failed = err
-				return
-			}
-			if !r.Swept() {
-				continue
-			}
+		for r := range pb.sweptShares(failed) {
 			first := []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}
 			for _, key := range (Keys{First: first, publisher: publicManifestPublisher(r), name: r.Name}).ipfsKeys() {
 				if !yield(key) {

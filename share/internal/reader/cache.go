@@ -290,15 +290,9 @@ func (c *cache) unloadIdleEntries() (empty []*cacheEntry) {
 	return empty
 }
 
-// CacheUsage is the size of the readers' cache, in bytes.
-type CacheUsage struct {
-	Used int64 // on the disk
-	Max  int64 // the quota
-}
-
-func (op *Opener) CacheUsage() (CacheUsage, error) {
+func (op *Opener) CacheUsage() (report.CacheUsage, error) {
 	if err := op.Life.Err(); err != nil {
-		return CacheUsage{}, err
+		return report.CacheUsage{}, err
 	}
 	err := op.cache.ensureIndexLoaded()
 	if errors.Is(err, report.ErrNotMounted) {
@@ -306,7 +300,7 @@ func (op *Opener) CacheUsage() (CacheUsage, error) {
 	}
 	op.cache.mu.Lock()
 	defer op.cache.mu.Unlock()
-	return CacheUsage{op.cache.used, op.cache.quota.Load()}, err
+	return report.CacheUsage{op.cache.used, op.cache.quota.Load()}, err
 }
 
 // SetCacheMax sets the maximum size of the readers' cache, in bytes, and removes what exceeds it. 0 means

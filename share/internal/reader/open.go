@@ -25,19 +25,14 @@ var ErrIsDir = errors.New("is a directory")
 // ErrStalled is returned if no data arrives within Options.StallMax. The sources may be slow or offline.
 var ErrStalled = errors.New("no source sends any data")
 
-// Options are the options of Look, Open and ReadDir.
+// Options has the same fields as share.OpenOptions, which documents them.
 type Options struct {
-	// Path selects a file inside the requested directory. For ReadDir and Look it can also be a directory.
-	Path names.Path
-	// Peers are asked first. If a peer has no ID, its address is dialled to learn the ID; see
-	// node.Node.Learn.
-	Peers []peer.AddrInfo
-	// From, Any, Strict, AcceptChange and Pick decide what a name means, as in GetOptions.
+	Path                      names.Path
+	Peers                     []peer.AddrInfo
 	From                      peer.ID
 	Any, Strict, AcceptChange bool
 	Pick                      content.ID
-	// StallMax is how long one Read may wait for data. 0: a minute.
-	StallMax time.Duration
+	StallMax                  time.Duration
 }
 
 type lookOptions struct {
@@ -70,7 +65,7 @@ func Offered(id content.ID, from []peer.AddrInfo, patience time.Duration, scope 
 }
 
 // MeantOf returns a Meant for the entry of a group's index, which may be sealed.
-func MeantOf(e resolve.Indexed) Meant {
+func MeantOf(e report.Indexed) Meant {
 	return Meant{Name: e.Name, ID: e.ID, Kind: e.Kind, Size: e.Size, origin: origin{peers: e.Holders, sealed: e.Sealed}}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/resolve"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -20,7 +19,7 @@ const (
 )
 
 // DataOf finds the file data of a sealed replica. The peers are asked first.
-func (op *Opener) DataOf(ctx context.Context, s *resolve.Sealed, peers []peer.AddrInfo, o Options) (Meant, error) {
+func (op *Opener) DataOf(ctx context.Context, s *report.Sealed, peers []peer.AddrInfo, o Options) (Meant, error) {
 	return op.LookIn(ctx, Meant{ID: s.ID, Kind: names.KindDir, Size: -1, origin: origin{peers: peers}}, SealedData, o)
 }
 

@@ -31,15 +31,14 @@ const (
 	lanAnswerMax  = time.Second
 )
 
+// FindOptions has the same fields as share.FindOptions, which documents them.
 type FindOptions struct {
-	Peers    []peer.AddrInfo // asked in addition to the peers that are found
-	From     peer.ID         // accept only manifests that this publisher has signed; empty: any publisher
-	Any      bool            // accept unknown publishers even if a group or a trusted publisher can't be asked
-	NoGroups bool            // do not ask groups
-	// A group or a trusted publisher may contradict an earlier choice of the user. Then Find returns only the
-	// new content if AcceptChange is set, and otherwise both contents.
+	Peers        []peer.AddrInfo
+	From         peer.ID
+	Any          bool
+	NoGroups     bool
 	AcceptChange bool
-	Progress     func(report.Progress) // may be nil
+	Progress     func(report.Progress)
 }
 
 // Candidate is content that a name may refer to.
@@ -70,7 +69,7 @@ type Candidate struct {
 	signed   map[peer.ID]report.Manifest // newest manifest of each publisher
 	manifest report.Manifest             // newest manifest of any publisher
 	kinds    map[names.Kind]claim        // the newest manifest of each kind (file or directory); see Disputed
-	indexed  *Indexed                    // entry for the content in a group's index; nil: none
+	indexed  *report.Indexed             // entry for the content in a group's index; nil: none
 	strange  bool                        // the user chose the content earlier, and its publisher is unknown
 	held     time.Time                   // when this peer downloaded the content, or the user chose it; only set if no peer reports the content now
 }
@@ -84,7 +83,7 @@ type details struct {
 }
 
 // Sealed returns the sealed replica from which the content is read, or nil.
-func (c Candidate) Sealed() *Sealed {
+func (c Candidate) Sealed() *report.Sealed {
 	if c.indexed == nil {
 		return nil
 	}

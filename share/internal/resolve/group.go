@@ -14,40 +14,16 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
-	"github.com/p2pshare/p2pshare/share/seal"
 )
 
-// Indexed is the entry for a name in the index of a group.
-type Indexed struct {
-	Group    string     // local name of the group
-	Name     names.Name // name as it is written in the index
-	ID       content.ID
-	Kind     names.Kind
-	Size     int64
-	LogIndex uint64        // log index of the change that set this entry
-	Stale    bool          // the group is unreachable, so this is the last known answer
-	Age      time.Duration // age of the answer if Stale is set; negative: unknown
-	Holders  []peer.AddrInfo
-	By       peer.ID // peer that pinned the content under this name; empty: unknown
-	Sealed   *Sealed // the content is sealed in the group, and this peer can open it; nil: it is not sealed
-}
-
-// Sealed is the sealed replica of a content; see package seal.
-type Sealed struct {
-	ID   content.ID // ID of the directory with the files keys and data
-	Pin  names.Name // name of this directory in the group
-	Own  bool       // the owner of this peer's recovery key has sealed it; false: any writer of the group can have done it
-	Head seal.Head
-}
-
 // IndexFunc is documented in package share.
-type IndexFunc func(ctx context.Context, group string, name names.Name) ([]Indexed, error)
+type IndexFunc func(ctx context.Context, group string, name names.Name) ([]report.Indexed, error)
 
 // SetIndex implements Library.SetIndex of package share.
 func (r *Resolver) SetIndex(fn IndexFunc, any func() bool) { r.index, r.indexed = fn, any }
 
 // Sealed finds a sealed content by the ID of its plain bytes.
-func (r *Resolver) Sealed(ctx context.Context, id content.ID) (e Indexed, ok bool) {
+func (r *Resolver) Sealed(ctx context.Context, id content.ID) (e report.Indexed, ok bool) {
 	if r.SealedByID == nil {
 		return e, false
 	}
@@ -55,7 +31,7 @@ func (r *Resolver) Sealed(ctx context.Context, id content.ID) (e Indexed, ok boo
 }
 
 // Indexed returns the entries for a name in the index of a group.
-func (r *Resolver) Indexed(ctx context.Context, group string, name names.Name) ([]Indexed, error) {
+func (r *Resolver) Indexed(ctx context.Context, group string, name names.Name) ([]report.Indexed, error) {
 	if r.index == nil {
 		return nil, report.ErrNotFound
 	}
@@ -95,13 +71,13 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 	return found, nil
 }
 
-func groupPinToCandidate(e Indexed) Candidate {
+func groupPinToCandidate(e report.Indexed) Candidate {
 	return Candidate{ID: e.ID, Name: e.Name, Kind: e.Kind, Size: e.Size, Tier: report.TierGroups, Group: e.Group,
 		Publishers: []peer.ID{}, Reachable: true, indexed: &e,
 		details: details{Holders: e.Holders, Scope: &report.Scope{Unlisted: true}}}
 }
 
-func (e *Indexed) describeOrigin(trust report.Trust) string {
+func describeOrigin(e *report.Indexed, trust report.Trust) string {
 	s := fmt.Sprintf("named by group %s, at log index %d", names.Escape(e.Group), e.LogIndex)
 	if e.Sealed != nil {
 		by := ""

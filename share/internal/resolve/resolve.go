@@ -166,7 +166,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 	strange := c.Tier == report.TierStrangers || q.decided != nil && trust.Strange(*q.decided)
 	switch {
 	case c.indexed != nil:
-		q.meter.Note("%s", c.indexed.describeOrigin(trust))
+		q.meter.Note("%s", describeOrigin(c.indexed, trust))
 		return nil
 	case q.options.From != "" || len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID():
 		return nil

@@ -38,7 +38,7 @@ type Resolver struct {
 	index   IndexFunc // nil: no groups
 	indexed func() bool
 	// SealedByID implements Library.SetSealed of package share. Nil: there are no sealed contents.
-	SealedByID func(context.Context, content.ID) (Indexed, bool)
+	SealedByID func(context.Context, content.ID) (report.Indexed, bool)
 	// AfterFirst and LANAfterFirst are searchAfterFirst and lanAfterFirst, unless a test changes them.
 	AfterFirst, LANAfterFirst time.Duration
 }

@@ -28,11 +28,12 @@ const (
 	ReceivedTemp = ".p2pshare-upload"
 )
 
+// Received has the same fields as share.Incoming, which documents them.
 type Received struct {
-	Path     names.Path // path in the root directory; its parent directories exist
-	Size     int64      // expected size in bytes; negative: unknown
-	Max      int64      // maximum size in bytes
-	Unsynced bool       // the caller syncs the file and its directory; before that, a crash may truncate the file
+	Path     names.Path
+	Size     int64
+	Max      int64
+	Unsynced bool
 }
 
 // Receive saves an upload under r.Path. If a file with this name exists, it adds the first free number, for

@@ -27,28 +27,10 @@ const (
 	pagesWithoutNewsMax = 64
 )
 
-// Shared lists the shares that a peer reports.
-type Shared struct {
-	First []Listed `json:"first"` // newest first, each combination of name and ID once
-	Total int      `json:"total"` // number of shares as reported by the peer, at least as many as in First; 10,000 means 10,000 or more
-	More  bool     `json:"more"`  // true: the peer has more shares than those in First
-}
-
-// Listed is a share of another peer, as a signed manifest describes it.
-type Listed struct {
-	Name      names.Name `json:"name"` // untrusted text: escape it before showing
-	ID        content.ID `json:"id"`
-	Kind      names.Kind `json:"kind"`
-	Size      int64      `json:"size"`              // bytes; for a directory, the total of its files
-	Publisher peer.ID    `json:"publisher"`         // peer that signed the manifest, which may not be the peer that shares the content
-	Note      string     `json:"note,omitempty"`    // the publisher's note, at most 1 KiB; untrusted text: escape it before showing
-	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if its publisher shares changes automatically; left out: unknown
-}
-
 // SharesOf implements Library.SharesOf of package share.
-func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (Shared, error) {
+func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (report.Shared, error) {
 	if r.Book.Blocked(p.ID, content.ID{}) {
-		return Shared{}, fmt.Errorf("%s: %w", p.ID, report.ErrBlocked)
+		return report.Shared{}, fmt.Errorf("%s: %w", p.ID, report.ErrBlocked)
 	}
 	whole := ctx
 	ctx, cancel := patience.WithTimeout(ctx, browseMax)
@@ -57,14 +39,14 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (Sh
 	for !b.done {
 		err := r.requestSharePage(ctx, p, b)
 		if bad, ok := errors.AsType[*report.CorruptError](err); ok {
-			return Shared{}, bad
+			return report.Shared{}, bad
 		}
 		if err != nil {
 			return b.shared, cmp.Or(whole.Err(), fmt.Errorf("list the shares of %s: %w", p.ID, err))
 		}
 	}
 	if len(b.seen) == 0 && b.unread != nil {
-		return Shared{}, b.unread
+		return report.Shared{}, b.unread
 	}
 	return b.shared, nil
 }
@@ -75,9 +57,9 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 	if err := r.Node.Connect(ctx, p); err != nil {
 		return fmt.Errorf("%w: %w", report.ErrUnreachable, err)
 	}
-	var page []Listed
+	var page []report.Listed
 	end, err := manifest.Ask(ctx, r.Node, p, wire.MetaRequest{Op: wire.OpList, After: b.cursor}, func(m report.Manifest, _ node.Envelope, _ manifest.Heard) error {
-		page = append(page, Listed{m.Name, m.ID, m.Kind, m.Size, m.Publisher, m.Note, m.Watched})
+		page = append(page, report.Listed{m.Name, m.ID, m.Kind, m.Size, m.Publisher, m.Note, m.Watched})
 		return nil
 	})
 	if err != nil {
@@ -93,7 +75,7 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 // shareListing is the state of one call of SharesOf. It decides what to request next.
 type shareListing struct {
 	limit            int
-	shared           Shared
+	shared           report.Shared
 	cursor           string // position of the next page; empty: the first page
 	done             bool
 	pagesWithoutNews int
@@ -110,7 +92,7 @@ type named struct {
 
 // addPage adds a page of shares. The parameter end is the last line of the answer with this page. If the answer
 // is invalid, addPage returns the reason, otherwise an empty string.
-func (b *shareListing) addPage(page []Listed, end wire.MetaAnswer) (fault string) {
+func (b *shareListing) addPage(page []report.Listed, end wire.MetaAnswer) (fault string) {
 	if fault := end.ListFault(len(page)); fault != "" {
 		return fault
 	}

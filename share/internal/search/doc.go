@@ -4,7 +4,7 @@
 //
 // A search asks this peer's catalog, the indexes of groups, the local network, and the peers that the DHTs
 // name for the rarest words (dht.go). The number of messages is limited (budget.go). What several peers
-// report about one content becomes one [Hit]; hit.go ranks them. Begin with search.go.
+// report about one content becomes one [report.Hit]; hit.go ranks them. Begin with search.go.
 package search
 
 import "github.com/p2pshare/p2pshare/share/internal/resolve"

@@ -14,28 +14,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-type Hit struct {
-	ID   content.ID `json:"id"`
-	Name names.Name `json:"name"` // name under which peers in the most networks share the content; untrusted text: escape it before showing
-	Kind names.Kind `json:"kind"`
-	Size int64      `json:"size"` // bytes; for a directory, the total of its files; -1: unknown
-	// Description by the most trusted publisher that has one. If several are equally trusted, it is the first
-	// one received. Untrusted text: escape it before showing.
-	Note       string    `json:"note,omitempty"`
-	Words      []string  `json:"words"`      // words of the query that the name contains, sorted
-	Publishers []peer.ID `json:"publishers"` // peers that published the content under this name, at most 16
-	// Number of different networks (/24 for IPv4, /48 for IPv6) whose peers reported the result. This machine
-	// counts as one. Many publishers in one network count only once.
-	Networks int `json:"networks"`
-	// how much the publishers are trusted: 0 for shares of this peer, 1 for names in a group, 2 for
-	// publishers with a petname, 3 for unknown publishers
-	Tier      int        `json:"tier"`
-	Where     []string   `json:"where"`             // where the result was found: "local", "group NAME", "lan", "dht", or "peer" for a peer that the user named
-	Reachable bool       `json:"reachable"`         // true: a peer that has the content has answered, and no download from it has failed since
-	Verified  bool       `json:"verified"`          // true: a part of the content was downloaded and verified, or the content is on this machine
-	Mixed     string     `json:"mixed,omitempty"`   // alphabets that are mixed in a word of the name, which may make it look like another name; left out: none
-	Like      names.Name `json:"like,omitempty"`    // other name, in the results or in the trust book, that looks like this one; left out: none
-	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if one of its publishers shares changes automatically; left out: unknown
+// hit is a result, with the details that are needed to rank and verify it.
+type hit struct {
+	report.Hit
 
 	holders  []peer.AddrInfo
 	networks []netip.Prefix
@@ -71,7 +52,7 @@ type peerReport struct {
 	tier     int
 }
 
-func (h *Hit) addReport(t peerReport) {
+func (h *hit) addReport(t peerReport) {
 	m := t.manifest
 	h.Kind, h.Size = cmp.Or(h.Kind, m.Kind), m.Size
 	h.Tier = min(h.Tier, t.tier)
@@ -102,7 +83,7 @@ func appendIfNew[E comparable](list []E, e E) []E {
 }
 
 // voteForName records that a peer in the given network uses the name n, and sets h.Name to the most common name.
-func (h *Hit) voteForName(n names.Name, network netip.Prefix) {
+func (h *hit) voteForName(n names.Name, network netip.Prefix) {
 	i := slices.IndexFunc(h.names, func(s spelling) bool { return s.name == n })
 	if i < 0 {
 		if len(h.names) == hitNamesMax {
@@ -120,19 +101,19 @@ func (h *Hit) voteForName(n names.Name, network netip.Prefix) {
 // by the number of networks that report them. Among equal results, each network gets one place before any
 // network gets a second one, so that 500 results from one publisher do not fill the first 500 places. Within
 // this order, names with fewer words come first, and then names are sorted alphabetically.
-func rankHits(hits []Hit) {
+func rankHits(hits []hit) {
 	words := map[content.ID]int{}
 	for _, h := range hits {
 		words[h.ID] = len(names.WordsOf(h.Name.Lookup()))
 	}
-	like := func(a, b Hit) int {
+	like := func(a, b hit) int {
 		return cmp.Or(cmp.Compare(a.Tier, b.Tier), resolve.CompareTrueFirst(a.Reachable, b.Reachable),
 			resolve.CompareTrueFirst(a.Verified, b.Verified), cmp.Compare(b.Networks, a.Networks))
 	}
-	near := func(a, b Hit) int {
+	near := func(a, b hit) int {
 		return cmp.Or(cmp.Compare(words[a.ID], words[b.ID]), cmp.Compare(a.Name.Lookup(), b.Name.Lookup()), bytes.Compare(a.ID[:], b.ID[:]))
 	}
-	slices.SortFunc(hits, func(a, b Hit) int { return cmp.Or(like(a, b), near(a, b)) })
+	slices.SortFunc(hits, func(a, b hit) int { return cmp.Or(like(a, b), near(a, b)) })
 	for start := 0; start < len(hits); {
 		end := start + 1
 		for end < len(hits) && like(hits[start], hits[end]) == 0 {
@@ -145,7 +126,7 @@ func rankHits(hits []Hit) {
 
 // interleaveHitsByNetwork sorts hits so that the networks take turns: first the best hit from each network, then
 // the second best, and so on.
-func interleaveHitsByNetwork(hits []Hit) {
+func interleaveHitsByNetwork(hits []hit) {
 	before := map[netip.Prefix]int{}
 	turn := make(map[content.ID]int, len(hits))
 	for _, h := range hits {
@@ -156,10 +137,10 @@ func interleaveHitsByNetwork(hits []Hit) {
 		}
 		turn[h.ID] = t
 	}
-	slices.SortStableFunc(hits, func(a, b Hit) int { return turn[a.ID] - turn[b.ID] })
+	slices.SortStableFunc(hits, func(a, b hit) int { return turn[a.ID] - turn[b.ID] })
 }
 
-func (h *Hit) clone() Hit {
+func (h *hit) clone() hit {
 	c := *h
 	c.Words, c.Publishers, c.Where = slices.Clone(h.Words), slices.Clone(h.Publishers), slices.Clone(h.Where)
 	c.holders, c.networks = slices.Clone(h.holders), slices.Clone(h.networks)

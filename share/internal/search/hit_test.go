@@ -15,18 +15,18 @@ import (
 )
 
 // tells adds the report of a peer with address ip about a content to hits.
-func tells(hits map[content.ID]*Hit, ip, name, data string, tier int) {
+func tells(hits map[content.ID]*hit, ip, name, data string, tier int) {
 	id := content.Root([]byte(data))
 	if hits[id] == nil {
-		hits[id] = &Hit{ID: id, Tier: report.TierStrangers}
+		hits[id] = &hit{Hit: report.Hit{ID: id, Tier: report.TierStrangers}}
 	}
 	by := peer.ID("peer at " + ip)
 	hits[id].addReport(peerReport{manifest: report.Manifest{Name: names.Name(name), ID: id, Kind: names.KindFile, Size: 1, Publisher: by},
 		by: peer.AddrInfo{ID: by}, network: netip.PrefixFrom(netip.MustParseAddr(ip), 24).Masked(), where: whereDHT, tier: tier})
 }
 
-func rankedNames(hits map[content.ID]*Hit) (names []names.Name) {
-	var all []Hit
+func rankedNames(hits map[content.ID]*hit) (names []names.Name) {
+	var all []hit
 	for _, h := range hits {
 		all = append(all, h.clone())
 	}
@@ -38,7 +38,7 @@ func rankedNames(hits map[content.ID]*Hit) (names []names.Name) {
 }
 
 func TestHitShowsTheNoteOfWhoIsTrustedMost(t *testing.T) {
-	h := &Hit{Tier: report.TierStrangers}
+	h := &hit{Hit: report.Hit{Tier: report.TierStrangers}}
 	for _, step := range []struct {
 		tier int
 		note string
@@ -59,7 +59,7 @@ func TestRankGivesEachNetworkItsTurn(t *testing.T) {
 	t.Parallel()
 	// 40 peers in one network report 500 fake results each, whose names match better.
 	for _, same := range []bool{true, false} { // the same results from all of them, or different ones
-		hits := map[content.ID]*Hit{}
+		hits := map[content.ID]*hit{}
 		for p := range 40 {
 			for i := range 500 {
 				data := fmt.Sprint("fake ", i)
@@ -85,7 +85,7 @@ func TestRankGivesEachNetworkItsTurn(t *testing.T) {
 }
 
 func TestRankOrder(t *testing.T) {
-	hits := map[content.ID]*Hit{}
+	hits := map[content.ID]*hit{}
 	tells(hits, "10.1.1.1", "3 a long name of a stranger", "s1", report.TierStrangers)
 	tells(hits, "10.1.1.2", "4 stranger", "s2", report.TierStrangers)
 	tells(hits, "10.2.1.1", "1 verified", "s3", report.TierStrangers)
@@ -105,7 +105,7 @@ func TestRankOrder(t *testing.T) {
 }
 
 func TestHitShowsTheNameThatMostNetworksTell(t *testing.T) {
-	hits := map[content.ID]*Hit{}
+	hits := map[content.ID]*hit{}
 	for i := range 20 {
 		tells(hits, fmt.Sprintf("10.66.6.%d", i), "report FAKE NAME", "x", report.TierStrangers)
 	}

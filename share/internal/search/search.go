@@ -35,37 +35,27 @@ const (
 	probeWait = 2 * time.Second
 )
 
+// Options has the same fields as share.SearchOptions, which documents them.
 type Options struct {
-	Peers    []peer.AddrInfo       // asked in addition to the peers that are found
-	Found    func(Hit)             // called when a file or directory is found, and again when more is known about it; calls are not concurrent; may be nil
-	Progress func(report.Progress) // may be nil
-	Tried    func(report.Tried)    // called at the end for each source that was tried; may be nil
-}
-
-type Result struct {
-	Hits     []Hit // best first; see rankHits
-	Asked    int   // number of peers that answered
-	Messages int   // number of messages to peers: DHT requests, queries and test downloads; at most 40
-	// Partial lists the reasons why there may be more results, as text that can be printed; empty: no such
-	// reason is known.
-	Partial []string
-	// PartialKeys has the key of each of these reasons, as in report.Message.
-	PartialKeys []string
+	Peers    []peer.AddrInfo
+	Found    func(report.Hit)
+	Progress func(report.Progress)
+	Tried    func(report.Tried)
 }
 
 // GroupsFunc calls found() for each name in this peer's groups that match() accepts.
-type GroupsFunc func(ctx context.Context, match func(names.Name, int64) bool, found func(resolve.Indexed)) error
+type GroupsFunc func(ctx context.Context, match func(names.Name, int64) bool, found func(report.Indexed)) error
 
 // Search implements Library.Search of package share.
-func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (Result, error) {
+func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (report.SearchResult, error) {
 	if err := q.Check(); err != nil {
-		return Result{}, err
+		return report.SearchResult{}, err
 	}
 	trust, err := r.Book.View()
 	if err != nil {
-		return Result{}, err
+		return report.SearchResult{}, err
 	}
-	var result Result
+	var result report.SearchResult
 	trail := report.NewTrail()
 	err = fetch.RepeatSearch(ctx, r.SearchMax, report.NewMeter(o.Progress, report.PhaseLocal), func(round fetch.Round) (err error) {
 		result, err = r.searchOnce(ctx, q, o, trust, round, trail)
@@ -79,27 +69,30 @@ func (r *Searcher) Search(ctx context.Context, q names.Query, o Options) (Result
 	return result, err
 }
 
-func (r *Searcher) searchOnce(ctx context.Context, q names.Query, o Options, trust report.Trust, round fetch.Round, trail *report.Trail) (Result, error) {
+func (r *Searcher) searchOnce(ctx context.Context, q names.Query, o Options, trust report.Trust, round fetch.Round, trail *report.Trail) (report.SearchResult, error) {
 	s := &search{searcher: r, query: q, options: o, trust: trust, trail: trail, meter: round.Meter,
 		budget: newBudget(), slots: make(chan struct{}, manifest.AskParallel),
-		hits: map[content.ID]*Hit{}, newest: map[publishedName]int64{}, asked: map[peer.ID]bool{r.Node.ID(): true}, networks: map[netip.Prefix]int{}}
+		hits: map[content.ID]*hit{}, newest: map[publishedName]int64{}, asked: map[peer.ID]bool{r.Node.ID(): true}, networks: map[netip.Prefix]int{}}
 	whole := ctx
 	ctx, cancel := patience.WithTimeout(ctx, round.Max)
 	defer cancel()
 	s.first = sync.OnceFunc(func() { patience.AfterFunc(seekAfterFirst, cancel) })
 	if err := s.searchOwnShares(); err != nil {
-		return Result{}, err
+		return report.SearchResult{}, err
 	}
 	absent := s.askAllSourcesAndCallRoll(ctx)
 	if whole.Err() != nil {
-		return Result{}, whole.Err()
+		return report.SearchResult{}, whole.Err()
 	}
 	hits := s.rankedHits()
 	s.verifyBestHits(whole, hits)
-	result := Result{Hits: s.rankedHits(), Asked: s.report.Asked, Messages: s.budget.sentCount()}
+	result := report.SearchResult{Hits: []report.Hit{}, Asked: s.report.Asked, Messages: s.budget.sentCount()}
+	for _, h := range s.rankedHits() {
+		result.Hits = append(result.Hits, h.Hit)
+	}
 	result.Partial, result.PartialKeys = s.whyIncomplete()
 	if whole.Err() != nil {
-		return Result{}, whole.Err()
+		return report.SearchResult{}, whole.Err()
 	}
 	if len(result.Hits) == 0 {
 		return result, fmt.Errorf("\"%s\": %w", names.EscapeCut(q.String(), 80), report.NotFound(report.Searched(r.Node, s.report), absent, s.report.Unanswered))
@@ -134,7 +127,7 @@ type search struct {
 	neighbors atomic.Int32 // number of neighbors that were found
 
 	mu       sync.Mutex // guards the fields below; held while options.Found is called
-	hits     map[content.ID]*Hit
+	hits     map[content.ID]*hit
 	newest   map[publishedName]int64 // highest sequence number that was reported for each name of a publisher
 	asked    map[peer.ID]bool        // peers that were asked, or are being asked
 	networks map[netip.Prefix]int    // by network: number of providers that were asked
@@ -221,7 +214,7 @@ func (s *search) askGroups(ctx context.Context) {
 	}
 }
 
-func (s *search) addGroupHit(e resolve.Indexed) {
+func (s *search) addGroupHit(e report.Indexed) {
 	s.trail.Note("group "+names.Escape(e.Group), func(t *report.Tried) { t.Count++ })
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -371,7 +364,7 @@ func (s *search) recordFailure(p peer.ID, err error) {
 func (s *search) addPeerReports(claims []peerReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var changed []*Hit
+	var changed []*hit
 	for _, t := range claims {
 		m := t.manifest
 		if s.searcher.Book.Blocked(m.Publisher, m.ID) {
@@ -398,38 +391,38 @@ func (s *search) addPeerReports(claims []peerReport) {
 
 // isOutdated reports whether every publisher of h has replaced it with a newer version, so that only other
 // peers still report h. The caller holds s.mu.
-func (s *search) isOutdated(h *Hit) bool {
+func (s *search) isOutdated(h *hit) bool {
 	return !h.current && h.Tier != report.TierGroups && len(h.versions) > 0 &&
 		!slices.ContainsFunc(h.versions, func(v published) bool { return v.seq == s.newest[v.publishedName] })
 }
 
 // getOrAddHit finds or creates the result for id. It returns nil if the search already has hitsMax other results.
 // The caller holds s.mu.
-func (s *search) getOrAddHit(id content.ID) *Hit {
+func (s *search) getOrAddHit(id content.ID) *hit {
 	h := s.hits[id]
 	if h == nil && len(s.hits) == hitsMax {
 		s.full = true
 		return nil
 	}
 	if h == nil {
-		h = &Hit{ID: id, Tier: report.TierStrangers, Words: append([]string{}, s.query.Words...),
-			Publishers: []peer.ID{}, Where: []string{}}
+		h = &hit{Hit: report.Hit{ID: id, Tier: report.TierStrangers, Words: append([]string{}, s.query.Words...),
+			Publishers: []peer.ID{}, Where: []string{}}}
 		s.hits[id] = h
 	}
 	return h
 }
 
 // The caller holds s.mu.
-func (s *search) reportHit(h *Hit) {
+func (s *search) reportHit(h *hit) {
 	if s.options.Found != nil {
-		s.options.Found(h.clone())
+		s.options.Found(h.clone().Hit)
 	}
 }
 
-func (s *search) rankedHits() []Hit {
+func (s *search) rankedHits() []hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	hits := make([]Hit, 0, len(s.hits))
+	hits := make([]hit, 0, len(s.hits))
 	for _, h := range s.hits {
 		if !s.isOutdated(h) {
 			hits = append(hits, h.clone())
@@ -442,7 +435,7 @@ func (s *search) rankedHits() []Hit {
 // verifyBestHits downloads one chunk group of each of the best results that are not on this machine. If the download
 // fails, the result gets a lower rank. If only the time runs out while a holder can send, the result stays
 // unverified, because a download waits longer than probeWait before it uses a relay.
-func (s *search) verifyBestHits(ctx context.Context, hits []Hit) {
+func (s *search) verifyBestHits(ctx context.Context, hits []hit) {
 	ctx, cancel := patience.WithTimeout(ctx, probeWait)
 	defer cancel()
 	var g sync.WaitGroup

@@ -42,7 +42,7 @@ type Config struct {
 	// Visitor is true if this peer serves only the content that it is downloading.
 	Visitor bool
 	// Serving, if set, receives reports about the downloads of other peers; see share.Config.
-	Serving func(Serving)
+	Serving func(report.Serving)
 	Log     *slog.Logger
 }
 

@@ -11,20 +11,8 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
-
-// Serving describes the download of one file or listing from this peer by another peer; see Config.Serving.
-// The download of a directory has several Servings: for its listing, which has the directory's ID, for its
-// attributes, and for each file.
-type Serving struct {
-	Peer  peer.ID
-	Via   node.Via
-	ID    content.ID
-	Name  names.Name // name of the content on this peer; may be empty
-	Bytes int64      // sent so far; more than the size of the content if a part was sent twice
-	Began time.Time
-	Ended time.Time // when the last byte was sent; zero during the download
-}
 
 const (
 	// servingEvery is the interval between two reports of one download.
@@ -39,7 +27,7 @@ const (
 // servingReports has the reports for Config.Serving. The server only updates counters, so that it never waits
 // for Config.Serving. If that function is slow, the next report includes what was sent meanwhile.
 type servingReports struct {
-	fn func(Serving)
+	fn func(report.Serving)
 
 	mu   sync.Mutex
 	open map[servingKey]*servingReport // guarded by mu
@@ -52,14 +40,14 @@ type servingKey struct {
 }
 
 type servingReport struct {
-	Serving
+	report.Serving
 	last time.Time // when the last bytes were sent
 	told int64     // value of Bytes in the last report
 	left bool      // the peer has closed its streams
 }
 
 // newServingReports returns nil if fn is nil. countSent and markPeerGone then do nothing.
-func newServingReports(fn func(Serving)) *servingReports {
+func newServingReports(fn func(report.Serving)) *servingReports {
 	if fn == nil {
 		return nil
 	}
@@ -78,7 +66,7 @@ func (t *servingReports) countSent(p peer.ID, via node.Via, id content.ID, bytes
 		if len(t.open) >= servingMax {
 			return
 		}
-		s = &servingReport{Serving: Serving{Peer: p, Via: via, ID: id, Began: now}}
+		s = &servingReport{Serving: report.Serving{Peer: p, Via: via, ID: id, Began: now}}
 		t.open[servingKey{p, id}] = s
 		t.wakeReporter()
 	}
@@ -125,7 +113,7 @@ func (t *servingReports) run(ctx context.Context, l *Server) error {
 // has ended.
 func (t *servingReports) reportChangedDownloads(l *Server, ended func(*servingReport) bool) {
 	t.mu.Lock()
-	var changed []Serving
+	var changed []report.Serving
 	for key, s := range t.open {
 		if ended(s) {
 			s.Ended = s.last
@@ -137,7 +125,7 @@ func (t *servingReports) reportChangedDownloads(l *Server, ended func(*servingRe
 		changed = append(changed, s.Serving)
 	}
 	t.mu.Unlock()
-	slices.SortFunc(changed, func(a, b Serving) int { return a.Began.Compare(b.Began) })
+	slices.SortFunc(changed, func(a, b report.Serving) int { return a.Began.Compare(b.Began) })
 	called := map[content.ID]names.Name{}
 	for _, s := range changed {
 		if _, known := called[s.ID]; !known {
@@ -150,7 +138,7 @@ func (t *servingReports) reportChangedDownloads(l *Server, ended func(*servingRe
 
 // callAndLogPanic calls Config.Serving. If this function panics, callAndLogPanic only logs the panic, like net/http
 // does for its handlers.
-func (t *servingReports) callAndLogPanic(l *Server, s Serving) {
+func (t *servingReports) callAndLogPanic(l *Server, s report.Serving) {
 	defer func() {
 		if r := recover(); r != nil {
 			l.Log.Error("Config.Serving panics", "err", fmt.Sprint(r), "peer", s.Peer, "id", s.ID)

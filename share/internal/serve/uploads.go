@@ -9,21 +9,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
-
-// Upload is the traffic to one peer.
-type Upload struct {
-	Peer  peer.ID
-	Via   node.Via
-	ID    content.ID // the last content that the peer requested
-	Name  names.Name // empty: unknown
-	Bytes int64      // sent since the peer opened its first stream
-	Rate  int64      // current bytes per second
-	// Contents is the number of different contents that were sent to the peer, up to a limit.
-	Contents int
-}
 
 // endedMax is the number of ended uploads that are remembered, and contentsMax the number of contents that
 // are counted for one upload.
@@ -39,11 +26,11 @@ type uploads struct {
 
 	mu     sync.Mutex
 	byPeer map[peer.ID]*upload // guarded by mu, which also guards the fields of each upload
-	ended  []Upload            // guarded by mu: the latest uploads that have ended, until takeEnded returns them
+	ended  []report.Upload     // guarded by mu: the latest uploads that have ended, until takeEnded returns them
 }
 
 type upload struct {
-	Upload
+	report.Upload
 	streams int
 	lately  report.Window
 	sent    map[content.ID]bool
@@ -54,7 +41,7 @@ func (u *uploads) beginStream(p peer.ID, via node.Via) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.byPeer[p] == nil {
-		u.byPeer[p] = &upload{Upload: Upload{Peer: p}, sent: map[content.ID]bool{}}
+		u.byPeer[p] = &upload{Upload: report.Upload{Peer: p}, sent: map[content.ID]bool{}}
 	}
 	u.byPeer[p].streams++
 	u.byPeer[p].Via = via
@@ -75,7 +62,7 @@ func (u *uploads) endStream(p peer.ID) {
 	}
 }
 
-func (u *uploads) takeEnded() []Upload {
+func (u *uploads) takeEnded() []report.Upload {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	ended := u.ended
@@ -102,12 +89,14 @@ func (u *uploads) countSent(p peer.ID, id content.ID, bytes int) {
 }
 
 // Uploads returns the running uploads, the largest first.
-func (s *Server) Uploads() ([]Upload, error) {
+func (s *Server) Uploads() ([]report.Upload, error) {
 	return s.addNamesToUploads(s.uploads.listRunning(time.Now()))
 }
 
 // EndedUploads returns the uploads that have ended since the last call, 100 at most.
-func (s *Server) EndedUploads() ([]Upload, error) { return s.addNamesToUploads(s.uploads.takeEnded()) }
+func (s *Server) EndedUploads() ([]report.Upload, error) {
+	return s.addNamesToUploads(s.uploads.takeEnded())
+}
 
 // UploadsTo reports whether p has a data stream open.
 func (s *Server) UploadsTo(p peer.ID) bool {
@@ -123,7 +112,7 @@ func (s *Server) CountUploads() int64 {
 	return int64(len(s.uploads.byPeer))
 }
 
-func (s *Server) addNamesToUploads(list []Upload) ([]Upload, error) {
+func (s *Server) addNamesToUploads(list []report.Upload) ([]report.Upload, error) {
 	for i := range list {
 		var err error
 		if list[i].Name, err = s.Catalog.NameOf(list[i].ID); err != nil {
@@ -133,10 +122,10 @@ func (s *Server) addNamesToUploads(list []Upload) ([]Upload, error) {
 	return list, nil
 }
 
-func (u *uploads) listRunning(now time.Time) []Upload {
+func (u *uploads) listRunning(now time.Time) []report.Upload {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	var list []Upload
+	var list []report.Upload
 	for _, to := range u.byPeer {
 		if to.Bytes > 0 {
 			running := to.Upload
@@ -144,7 +133,7 @@ func (u *uploads) listRunning(now time.Time) []Upload {
 			list = append(list, running)
 		}
 	}
-	slices.SortFunc(list, func(a, b Upload) int {
+	slices.SortFunc(list, func(a, b report.Upload) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Peer, b.Peer))
 	})
 	return list

@@ -6,8 +6,8 @@ import (
 
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/librarytest"
-	"github.com/p2pshare/p2pshare/share/internal/serve"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Each ended upload is returned once, even if it took only a moment.
@@ -20,7 +20,7 @@ func TestEndedUploadsAreToldOnce(t *testing.T) {
 	if _, err := getter.Get(t, s.ID.String(), share.GetOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	var ended []serve.Upload
+	var ended []report.Upload
 	for look := time.NewTicker(10 * time.Millisecond); len(ended) == 0; <-look.C { // until its streams are closed
 		var err error
 		if ended, err = sharer.Lib.EndedUploads(); err != nil || t.Context().Err() != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // checkDiskResponds returns disk.ErrSilent if the share's disk does not respond. A scan would then block the scans of
@@ -29,7 +30,7 @@ func (w *Watcher) checkDiskResponds(path string) (Result, error) {
 	if _, err = w.Silence.Stat(dev, path, disk.PeerPatience); !errors.Is(err, disk.ErrSilent) {
 		err = nil // ignore other errors, because the scan reports them
 	}
-	return Result{Change: Change{Share: r.Share, Was: r.ID}}, err
+	return Result{Change: report.Change{Share: r.Share, Was: r.ID}}, err
 }
 
 func (w *Watcher) scanShare(ctx context.Context, r *root) {

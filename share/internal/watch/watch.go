@@ -20,7 +20,6 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -49,29 +48,8 @@ const (
 // changesMax is how many changes are queued for one caller of Changes.
 const changesMax = 64
 
-// Status describes how a watched share is kept up to date.
-type Status struct {
-	// Events reports whether the system reports all changes, so that they are published within seconds.
-	// Otherwise the next scan finds them, for example on network disks.
-	Events  bool          `json:"events"`
-	Dirs    int           `json:"dirs"`    // directories whose changes the system reports
-	Scanned time.Time     `json:"scanned"` // when the last scan ended; zero: there was no scan
-	Every   time.Duration `json:"-"`       // longest interval between two scans
-	Problem string        `json:"problem"` // reason for missing notifications or a failed update; one line, safe for a terminal; empty: none
-	Err     error         `json:"-"`       // why the last update failed; nil if Problem is only about notifications
-}
-
-// Change is a successful or failed update of a watched share.
-type Change struct {
-	Share  report.Share // as it is now
-	Was    content.ID   // content ID of the share before the update
-	Hashed int64        // bytes that were read to hash new content
-	Moved  int64        // number of files that were moved, and therefore not read again
-	Err    error        // why the share was not updated; Share is the previous version then
-}
-
 type Result struct {
-	Change
+	report.Change
 	News bool // the change is worth reporting: a new version, or another set of problems
 	Away bool // a disk of the share is not mounted
 	// Divisible is true if a change of one file concerns no other path, so that a scan may visit changed files only.
@@ -101,9 +79,9 @@ type Watcher struct {
 	edits edits
 
 	mu        sync.Mutex
-	changed   bool                 // guarded by mu: the set of watched shares may have changed
-	roots     map[string]*root     // guarded by mu: the watched shares by path
-	observers map[chan Change]bool // guarded by mu: one channel for each call of Changes
+	changed   bool                        // guarded by mu: the set of watched shares may have changed
+	roots     map[string]*root            // guarded by mu: the watched shares by path
+	observers map[chan report.Change]bool // guarded by mu: one channel for each call of Changes
 }
 
 // root is a watched share.
@@ -136,19 +114,19 @@ type root struct {
 // New returns a watcher that does nothing before Run.
 func New(c Config) *Watcher {
 	return &Watcher{Config: c, wake: make(chan struct{}, 1), edits: edits{at: map[string]time.Time{}}, changed: true,
-		roots: map[string]*root{}, observers: map[chan Change]bool{}}
+		roots: map[string]*root{}, observers: map[chan report.Change]bool{}}
 }
 
 // Status reports how the share at path is kept up to date while Run runs. It returns false if the share is
 // not watched.
-func (w *Watcher) Status(path string) (_ Status, ok bool) {
+func (w *Watcher) Status(path string) (_ report.Watch, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r, ok := w.roots[path]
 	if !ok {
-		return Status{}, false
+		return report.Watch{}, false
 	}
-	return Status{Events: r.events, Dirs: r.dirs, Scanned: laterTime(r.scanned, r.visited), Every: r.scanInterval(), Problem: r.problem, Err: r.err}, true
+	return report.Watch{Events: r.events, Dirs: r.dirs, Scanned: laterTime(r.scanned, r.visited), Every: r.scanInterval(), Problem: r.problem, Err: r.err}, true
 }
 
 // Count returns the number of watched shares, and how many of them are scanned regularly because the system
@@ -165,12 +143,12 @@ func (w *Watcher) Count() (watched, polled int64) {
 }
 
 // Changes yields the changes of watched shares until ctx ends; see share.Library.Changes.
-func (w *Watcher) Changes(ctx context.Context) iter.Seq[Change] {
-	c := make(chan Change, changesMax)
+func (w *Watcher) Changes(ctx context.Context) iter.Seq[report.Change] {
+	c := make(chan report.Change, changesMax)
 	w.mu.Lock()
 	w.observers[c] = true
 	w.mu.Unlock()
-	return func(yield func(Change) bool) {
+	return func(yield func(report.Change) bool) {
 		defer func() {
 			w.mu.Lock()
 			delete(w.observers, c)
@@ -190,7 +168,7 @@ func (w *Watcher) Changes(ctx context.Context) iter.Seq[Change] {
 }
 
 // broadcastChange sends a change to all callers of Changes. A slow caller misses the oldest changes.
-func (w *Watcher) broadcastChange(change Change) {
+func (w *Watcher) broadcastChange(change report.Change) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.observers {

@@ -90,7 +90,7 @@ func TestWatchFindsOutThatEventsAreMissing(t *testing.T) {
 				version++
 			default:
 			}
-			return Result{Change: Change{Share: report.Share{Path: path, ID: content.ID{version}}, Was: was}, News: was[0] != version}, nil
+			return Result{Change: report.Change{Share: report.Share{Path: path, ID: content.ID{version}}, Was: was}, News: was[0] != version}, nil
 		}})
 	changes := w.Changes(t.Context())
 	ctx, cancel := context.WithCancel(t.Context())
@@ -102,7 +102,7 @@ func TestWatchFindsOutThatEventsAreMissing(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	await := func(what string, is func(Status) bool) {
+	await := func(what string, is func(report.Watch) bool) {
 		t.Helper()
 		for deadline := time.Now().Add(30 * time.Second); ; runtime.Gosched() {
 			s, ok := w.Status(dir)
@@ -114,7 +114,7 @@ func TestWatchFindsOutThatEventsAreMissing(t *testing.T) {
 			}
 		}
 	}
-	await("events", func(s Status) bool { return s.Events })
+	await("events", func(s report.Watch) bool { return s.Events })
 	news <- struct{}{}
 	w.mu.Lock()
 	w.roots[dir].scanned = time.Now().Add(-Interval)
@@ -123,5 +123,5 @@ func TestWatchFindsOutThatEventsAreMissing(t *testing.T) {
 	for range changes {
 		break
 	}
-	await("that it is scanned often, without a problem", func(s Status) bool { return !s.Events && s.Problem == "" && s.Every <= pollEvery })
+	await("that it is scanned often, without a problem", func(s report.Watch) bool { return !s.Events && s.Problem == "" && s.Every <= pollEvery })
 }

@@ -1,8 +1,10 @@
-package pinset
+package report
 
 import (
 	"fmt"
 	"strings"
+
+	"github.com/p2pshare/p2pshare/coord/internal/enum"
 )
 
 // Op is the operation of a command, the second byte of its frame. Numbers are never reused, and new ones are
@@ -28,12 +30,15 @@ const (
 	OpSettings
 )
 
-var opWords = words[Op]{"", "found", "pin", "unpin", "member", "remove", "grant", "revoke",
+var opWords = enum.Words[Op]{"", "found", "pin", "unpin", "member", "remove", "grant", "revoke",
 	"invite", "join", "uninvite", "expire", "mark", "epoch", "copies", "away", "settings"}
 
-func (o Op) String() string                { return opWords.enumName(o) }
-func (o Op) MarshalText() ([]byte, error)  { return opWords.marshalWord(o) }
-func (o *Op) UnmarshalText(b []byte) error { return opWords.unmarshalWord(o, b) }
+func (o Op) String() string                { return opWords.Name(o) }
+func (o Op) MarshalText() ([]byte, error)  { return opWords.Marshal(o) }
+func (o *Op) UnmarshalText(b []byte) error { return opWords.Unmarshal(o, b) }
+
+// IsKnown reports whether o is one of the constants.
+func (o Op) IsKnown() bool { return opWords.IsKnown(o) }
 
 // ReplicasAll is the replication factor for one replica on every member that stores replicas. It counts as
 // higher than all other factors.
@@ -47,11 +52,14 @@ const (
 	KindDir
 )
 
-var kindWords = words[Kind]{"", "file", "dir"}
+var kindWords = enum.Words[Kind]{"", "file", "dir"}
 
-func (k Kind) String() string                { return kindWords.enumName(k) }
-func (k Kind) MarshalText() ([]byte, error)  { return kindWords.marshalWord(k) }
-func (k *Kind) UnmarshalText(b []byte) error { return kindWords.unmarshalWord(k, b) }
+func (k Kind) String() string                { return kindWords.Name(k) }
+func (k Kind) MarshalText() ([]byte, error)  { return kindWords.Marshal(k) }
+func (k *Kind) UnmarshalText(b []byte) error { return kindWords.Unmarshal(k, b) }
+
+// IsKnown reports whether k is one of the constants.
+func (k Kind) IsKnown() bool { return kindWords.IsKnown(k) }
 
 // Vote is whether a member votes in Raft. In a command, zero means that the vote does not change. A state
 // never contains zero.
@@ -62,11 +70,14 @@ const (
 	Voter
 )
 
-var voteWords = words[Vote]{"", "learner", "voter"}
+var voteWords = enum.Words[Vote]{"", "learner", "voter"}
 
-func (v Vote) String() string                { return voteWords.enumName(v) }
-func (v Vote) MarshalText() ([]byte, error)  { return voteWords.marshalWord(v) }
-func (v *Vote) UnmarshalText(b []byte) error { return voteWords.unmarshalWord(v, b) }
+func (v Vote) String() string                { return voteWords.Name(v) }
+func (v Vote) MarshalText() ([]byte, error)  { return voteWords.Marshal(v) }
+func (v *Vote) UnmarshalText(b []byte) error { return voteWords.Unmarshal(v, b) }
+
+// IsKnown reports whether v is one of the constants.
+func (v Vote) IsKnown() bool { return voteWords.IsKnown(v) }
 
 // Admission is the role that a token gives to a new member. New members start as learners.
 type Admission uint8
@@ -79,12 +90,16 @@ const (
 	AsVoterAtOnce                      // like AsVoter, but the peer gets its vote at once, although the group may then have an even number of voters
 )
 
-var admissionWords = words[Admission]{"", "voter", "storage", "writer", "reader", "voter_at_once"}
+var admissionWords = enum.Words[Admission]{"", "voter", "storage", "writer", "reader", "voter_at_once"}
 
-func (a Admission) String() string                { return admissionWords.enumName(a) }
-func (a Admission) MarshalText() ([]byte, error)  { return admissionWords.marshalWord(a) }
-func (a *Admission) UnmarshalText(b []byte) error { return admissionWords.unmarshalWord(a, b) }
+func (a Admission) String() string                { return admissionWords.Name(a) }
+func (a Admission) MarshalText() ([]byte, error)  { return admissionWords.Marshal(a) }
+func (a *Admission) UnmarshalText(b []byte) error { return admissionWords.Unmarshal(a, b) }
 
+// IsKnown reports whether a is one of the constants.
+func (a Admission) IsKnown() bool { return admissionWords.IsKnown(a) }
+
+// Roles are a peer's permissions.
 type Roles uint8
 
 const (
@@ -96,6 +111,9 @@ const (
 )
 
 var roleWords = []string{"admin", "writer", "reader", "storage"}
+
+// IsKnown reports whether r has no other roles than the constants. It may be empty.
+func (r Roles) IsKnown() bool { return r < rolesEnd }
 
 // Has reports whether r includes all roles in q.
 func (r Roles) Has(q Roles) bool { return r&q == q }
@@ -112,7 +130,7 @@ func (r Roles) String() string {
 }
 
 func (r Roles) MarshalText() ([]byte, error) {
-	if r >= rolesEnd {
+	if !r.IsKnown() {
 		return nil, fmt.Errorf("roles %#x: unknown", uint8(r))
 	}
 	return []byte(r.String()), nil
@@ -131,33 +149,4 @@ func (r *Roles) UnmarshalText(b []byte) error {
 		return fmt.Errorf("roles %.80q: unknown, or not in order", b)
 	}
 	return nil
-}
-
-// words has the text of each value of an enumeration. The value 0 means that none is set.
-type words[T ~uint8] []string
-
-func (w words[T]) isKnown(v T) bool { return v > 0 && int(v) < len(w) }
-
-func (w words[T]) enumName(v T) string {
-	if v > 0 && !w.isKnown(v) {
-		return fmt.Sprintf("unknown(%d)", v)
-	}
-	return w[v]
-}
-
-func (w words[T]) marshalWord(v T) ([]byte, error) {
-	if v > 0 && !w.isKnown(v) {
-		return nil, fmt.Errorf("%d: want at most %d", v, len(w)-1)
-	}
-	return []byte(w[v]), nil
-}
-
-func (w words[T]) unmarshalWord(v *T, b []byte) error {
-	for i, text := range w {
-		if text == string(b) {
-			*v = T(i)
-			return nil
-		}
-	}
-	return fmt.Errorf("%.80q: want one of %s", b, strings.Join(w[1:], ", "))
 }

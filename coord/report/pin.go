@@ -1,0 +1,133 @@
+package report
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// Pin is a file or directory that the group keeps.
+type Pin struct {
+	ID       content.ID `json:"id"`
+	Kind     Kind       `json:"kind"`
+	Size     int64      `json:"size"`
+	Replicas int        `json:"replicas"`
+	Expires  int64      `json:"expires,omitempty"` // Unix milliseconds, 0: never
+	By       Peer       `json:"by"`
+	Index    uint64     `json:"index"`
+	Source   *Source    `json:"source,omitempty"`
+	Names    []string   `json:"names,omitempty"` // in the form that is displayed
+
+	Wanted   int    `json:"wanted,omitempty"`   // wanted number of replicas; for ReplicasAll, the number of members that store replicas
+	Copies   []Peer `json:"copies,omitempty"`   // members with a verified replica, except for those in Unknown and Absent
+	Unknown  []Peer `json:"unknown,omitempty"`  // members that had a replica, but have not reported to the new leader yet
+	Absent   []Peer `json:"absent,omitempty"`   // members whose replica does not count, because they are offline, have stopped reporting, or failed most proofs
+	Unproven []Peer `json:"unproven,omitempty"` // members that failed to prove their replica
+	Holders  []Peer `json:"holders,omitempty"`  // members that should have a replica according to the plan
+	Reserve  []Peer `json:"reserve,omitempty"`  // members that would replace a holder, in order; only if an explanation was requested
+	Lack     string `json:"lack,omitempty"`     // why the plan has fewer holders than wanted: "members" or "room"
+}
+
+// Expect is the log index that the name's binding must have when a pin or unpin is applied. For a command
+// without a name, it is the log index of the pin. If the actual index differs, the result is Conflict.
+type Expect int64
+
+const (
+	ExpectNone Expect = 0  // there must be no binding or pin
+	ExpectAny  Expect = -1 // no condition
+)
+
+// Source is a peer that has the content when it is pinned.
+type Source struct {
+	Peer  Peer     `json:"peer"`
+	Addrs []string `json:"addrs,omitempty"` // multiaddrs, at most 8
+}
+
+// Binding is the content that a name is or was bound to. In a history, a zero ID means that the name was
+// removed.
+type Binding struct {
+	Name  string     `json:"name"` // display form
+	ID    content.ID `json:"id"`
+	Kind  Kind       `json:"kind"`
+	Size  int64      `json:"size"`
+	By    Peer       `json:"by"`    // peer that bound the name to the content
+	At    int64      `json:"at"`    // Unix milliseconds
+	Index uint64     `json:"index"` // log index of the binding, for the field Expect of a later command
+}
+
+// Holding is what a member reports about its own replica of some content.
+type Holding struct {
+	Done     int64   `json:"done,omitempty"`        // bytes that are stored
+	Verified int64   `json:"verified_ms,omitempty"` // Unix milliseconds of the last complete verification; 0: the replica is not complete
+	Fetching bool    `json:"fetching,omitempty"`
+	Rate     int64   `json:"rate,omitempty"`    // bytes per second, during a download
+	Problem  Problem `json:"problem,omitempty"` // why there is no replica
+	// Nothing means that the content is neither stored nor shared here. Older versions never set it.
+	Nothing bool `json:"nothing,omitempty"`
+	// DiskFull means that the disk has no space for the content. In this case, Problem is ProblemRoom.
+	DiskFull bool `json:"disk_full,omitempty"`
+}
+
+// VerifiedAt returns the time of the last complete verification, zero if the replica is not complete.
+func (x Holding) VerifiedAt() time.Time {
+	if x.Verified == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(x.Verified)
+}
+
+// Problem is the reason why a member has no replica: "no_room", "no_source", "disk" or "failed".
+type Problem string
+
+// The values of Problem. New ones are added at the end.
+const (
+	ProblemRoom   Problem = "no_room"   // the quota or the disk is full
+	ProblemSource Problem = "no_source" // no peer with the content can be reached
+	ProblemFailed Problem = "failed"
+	ProblemDisk   Problem = "disk" // the member's disk fails, is read-only or is not mounted
+)
+
+// Health is the state of a pin's replicas in one word.
+type Health string
+
+// The values of Health. New ones are added at the end.
+const (
+	HealthOK       Health = "ok"       // as many verified replicas as wanted
+	HealthCopying  Health = "copying"  // missing replicas are being made
+	HealthDegraded Health = "degraded" // replicas are missing, and no member makes them at the moment
+	HealthLost     Health = "lost"     // no online member has a replica
+	HealthNoRoom   Health = "no room"  // replicas are missing, and no other member has space
+	HealthUnknown  Health = "unknown"  // members that had replicas have not reported to the new leader yet
+)
+
+// PinHealth is the state of a pin's replicas, and the progress of those that are missing.
+type PinHealth struct {
+	Health   Health
+	Verified int // number of verified replicas
+	Wanted   int
+	Done     int64   // stored bytes of all wanted replicas
+	Total    int64   // total bytes of all wanted replicas
+	Left     float64 // remaining seconds at the present rate; 0: unknown
+	DiskFull Peer    // a planned holder whose disk has no space; "" if none
+
+	DiskBroken Peer // a planned holder whose disk fails, is read-only or is not mounted; "" if none
+}
+
+func (h PinHealth) String() string {
+	switch h.Health {
+	case HealthCopying:
+		return fmt.Sprintf("%s %d %%", h.Health, h.percentDownloaded())
+	case HealthLost:
+		return string(h.Health)
+	}
+	return fmt.Sprintf("%s %d/%d", h.Health, h.Verified, h.Wanted)
+}
+
+// percentDownloaded returns at most 99, because downloaded data is not verified yet.
+func (h PinHealth) percentDownloaded() int64 {
+	if h.Total == 0 {
+		return min(99, int64(h.Verified)*100/int64(max(1, h.Wanted)))
+	}
+	return min(99, int64(float64(h.Done)/float64(h.Total)*100))
+}
