@@ -73,7 +73,7 @@ func TestPagesFitIntoALine(t *testing.T) {
 	var after pinset.Peer
 	for more := true; more; {
 		var a wire.Answer
-		answer.Members(&a, s, plan, nil, after, wire.PageMax)
+		answer.AddMembers(&a, s, plan, nil, after, wire.PageMax)
 		fits("members", a)
 		members, more = members+len(a.Members), a.More
 		after = a.Members[len(a.Members)-1].Peer
@@ -84,7 +84,7 @@ func TestPagesFitIntoALine(t *testing.T) {
 	var index uint64
 	for more := true; more; {
 		var a wire.Answer
-		answer.Changes(&a, s, index, wire.PageMax)
+		answer.AddChanges(&a, s, index, wire.PageMax)
 		fits("changes", a)
 		changes, more = changes+len(a.Changes), a.More
 		index = a.Changes[len(a.Changes)-1].Index
@@ -94,7 +94,7 @@ func TestPagesFitIntoALine(t *testing.T) {
 	}
 	var a wire.Answer
 	last := pinset.Peer(fmt.Sprintf("m%04d", pinset.MembersMax-2))
-	answer.Founders(&a, s, last)
+	answer.AddJoinMembers(&a, s, last)
 	fits("the answer to a join", a)
 	if len(a.Members) == 0 || a.Members[0].Vote != pinset.Voter {
 		t.Errorf("the answer to a join has %d members, and does not begin with a voter", len(a.Members))

@@ -72,7 +72,7 @@ func (g *Group) awaitCommittedEntries(ctx context.Context, n *raftnode.Node) (st
 	return false, err
 }
 
-func (g *Group) leaderContactState() wire.Ledness {
+func (g *Group) leaderContactState() wire.LeaderContact {
 	n, err := g.raftNode()
 	switch {
 	case err == nil && n.Leader() != "":
@@ -150,14 +150,14 @@ func (c *Coord) AskMembers(ctx context.Context, r io.Reader) (found BackupMember
 	return found, nil
 }
 
-const ledUnreachable wire.Ledness = "away"
+const ledUnreachable wire.LeaderContact = "away"
 
 // askWhetherLeaderExists asks a peer whether it knows a leader of the group. Pass the latest epoch that is known here.
 //
 // The first result is the peer's answer. It is wire.LedNo if the peer is not in the group, ledUnreachable if the peer
 // can't be reached, and "" if its answer does not mention a leader. The second result is the log index of the last
 // change that the peer knows. Only a peer without a leader sends this index.
-func (c *Coord) askWhetherLeaderExists(ctx context.Context, to peer.AddrInfo, group GroupID, epoch uint64) (led wire.Ledness, changed uint64) {
+func (c *Coord) askWhetherLeaderExists(ctx context.Context, to peer.AddrInfo, group GroupID, epoch uint64) (led wire.LeaderContact, changed uint64) {
 	for range 2 {
 		s, a, err := wire.DialGroup(ctx, c.node, to, wire.GroupProtocol, wire.Opening{Group: group, Epoch: epoch})
 		if err == nil {
@@ -224,7 +224,7 @@ func (g *Group) stopIfOldEpochLeads(ctx context.Context, p peer.ID) (mayHaveLead
 		return false
 	}
 	err := g.updateGroupFile(func(f *record.File) {
-		if f.Parked() == nil {
+		if f.WhyInactive() == nil {
 			f.Split = &record.Split{Epoch: f.Epoch, Lives: pinset.Peer(p.String())}
 		}
 	})
@@ -330,7 +330,7 @@ func (c *Coord) makeSelfUpdateCommand(state *pinset.State) *pinset.SetMember {
 // its log is intact and may have newer changes.
 func (c *Coord) checkBackupMayReplace(id GroupID, refuseIfHalted bool) error {
 	g, err := c.groupByID(id)
-	if err != nil || g.groupFile().Parked() != nil {
+	if err != nil || g.groupFile().WhyInactive() != nil {
 		return nil
 	}
 	switch why := g.stopError(); {

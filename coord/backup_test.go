@@ -93,14 +93,14 @@ func TestRestoredGroupHasThePinsOfTheBackup(t *testing.T) {
 		}
 		for _, i := range []int{0, 1, 2} {
 			w.peers[i].start(t)
-			w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().Parked(), ErrRemoved) })
+			w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().WhyInactive(), ErrRemoved) })
 		}
 		// A second backup has the new epoch, and can also be restored.
 		file, _ = w.backup(3, id)
 		if _, err := w.peers[4].Restore(t.Context(), bytes.NewReader(file), "other", w.recovery); err != nil {
 			t.Fatal(err)
 		}
-		w.eventually("the third epoch has put the second out", func() bool { return errors.Is(w.groupOf(3).groupFile().Parked(), ErrRemoved) })
+		w.eventually("the third epoch has put the second out", func() bool { return errors.Is(w.groupOf(3).groupFile().WhyInactive(), ErrRemoved) })
 	})
 }
 
@@ -269,7 +269,7 @@ func TestRestoredGroupContinuesWithFormerMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.peers[1].start(t)
-		w.eventually("the former member learns that it is out", func() bool { return errors.Is(w.groupOf(1).groupFile().Parked(), ErrRemoved) })
+		w.eventually("the former member learns that it is out", func() bool { return errors.Is(w.groupOf(1).groupFile().WhyInactive(), ErrRemoved) })
 		token, err := w.peers[2].Client(id).Invite(t.Context(), AsStorage, time.Hour)
 		if err != nil {
 			t.Fatal(err)
@@ -278,7 +278,7 @@ func TestRestoredGroupContinuesWithFormerMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(4 * greetEvery)
-		if err := w.groupOf(2).groupFile().Parked(); err != nil {
+		if err := w.groupOf(2).groupFile().WhyInactive(); err != nil {
 			t.Errorf("the restored group has stopped: %v", err)
 		}
 		w.pin(2, id, "later")

@@ -68,7 +68,7 @@ func (cl *Client) sendWithRetries(ctx context.Context, r wire.Request) (_ wire.A
 		defer cancel()
 	}
 	if g, err := cl.c.groupByID(cl.group); err == nil && cl.groupFollower() == nil {
-		if why := g.groupFile().Parked(); why != nil {
+		if why := g.groupFile().WhyInactive(); why != nil {
 			return wire.Answer{}, why
 		}
 		if err := g.stopError(); err != nil && (!errors.Is(err, ErrHalted) || len(g.otherMembers()) == 0) {
@@ -83,7 +83,7 @@ func (cl *Client) sendWithRetries(ctx context.Context, r wire.Request) (_ wire.A
 			break
 		}
 	}
-	if r.Seq > 0 && maybeDone && !wire.Decides(err) {
+	if r.Seq > 0 && maybeDone && !wire.IsFinal(err) {
 		err = wire.Unsure(err)
 	}
 	return a, err
@@ -140,7 +140,7 @@ func (cl *Client) askEachMember(ctx context.Context, r wire.Request, maybeDone *
 			o.Epoch, targets = later, append([]peer.AddrInfo{to}, targets...)
 			continue
 		}
-		answered = answered || wire.IsAnswer(err) || wire.Refuses(err)
+		answered = answered || wire.IsAnswer(err) || wire.IsRefusal(err)
 		switch {
 		case errors.Is(err, ErrNoLeader):
 			return a, ErrNoLeader
@@ -179,13 +179,13 @@ func (cl *Client) listMembersToAsk() ([]peer.AddrInfo, wire.Opening) {
 	}
 	g, err := cl.c.groupByID(cl.group)
 	if err != nil {
-		return cl.c.links.SilentLast(cl.via), wire.Opening{Group: cl.group, Epoch: 1}
+		return cl.c.links.SortSilentLast(cl.via), wire.Opening{Group: cl.group, Epoch: 1}
 	}
 	var list []peer.AddrInfo
 	if _, err := g.activeNode(); err == nil {
 		list = append(list, peer.AddrInfo{ID: cl.c.node.ID()})
 	}
-	return append(list, cl.c.links.SilentLast(g.otherMembers())...), g.newStreamOpening()
+	return append(list, cl.c.links.SortSilentLast(g.otherMembers())...), g.newStreamOpening()
 }
 
 // askMemberBriefly asks one member, with a short timeout. If the timeout passes and no other member remains,

@@ -98,7 +98,7 @@ func (cl *Client) Moves(ctx context.Context, before, after []Member) (pins, move
 		}
 		list = append(list, pinset.Pin{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, By: p.By, Index: p.Index})
 	}
-	moved, _ = pinset.Imagine(storageMembers(before), list).Moves(pinset.Imagine(storageMembers(after), list))
+	moved, _ = pinset.SimulatePlan(storageMembers(before), list).Moves(pinset.SimulatePlan(storageMembers(after), list))
 	return len(list), moved, nil
 }
 

@@ -79,7 +79,7 @@ func (cl *Client) challengeMember(ctx context.Context, name Peer, p Pin) (proved
 	if err != nil {
 		return false
 	}
-	err = cl.c.copies.Proves(ctx, id, p, cl.memberAddrInfo(id))
+	err = cl.c.copies.CheckProofs(ctx, id, p, cl.memberAddrInfo(id))
 	if g, none := cl.c.groupByID(cl.group); none == nil && errors.Is(err, share.ErrUnproven) && ctx.Err() == nil {
 		if r := g.replicator.Load(); r != nil {
 			r.Accuse(wire.Accusation{Peer: name, ID: p.ID})
@@ -109,7 +109,7 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		proved.Copies++
-		if x, _ := cl.c.copies.Held(p.ID); name == cl.c.selfPeer() && x.Adopted {
+		if x, _ := cl.c.copies.Replica(p.ID); name == cl.c.selfPeer() && x.Adopted {
 			proved.InPlace++
 		}
 	})

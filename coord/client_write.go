@@ -241,12 +241,12 @@ func (cl *Client) sendChange(ctx context.Context, r wire.Request) (wire.Answer, 
 // result stays unknown, or if the earlier write is known to have made the change.
 func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer, ask.Write, error) {
 	asked := w.Request
-	key := ask.LazyKey(func() content.ID { return ask.SameWrite(cl.group, asked) })
+	key := ask.LazyKey(func() content.ID { return ask.WriteID(cl.group, asked) })
 	before, again := cl.c.unsettled.Get(key)
 	var done wire.Answer
 	if again {
 		var err error
-		if done, err = cl.sendAndTrackWrite(ctx, key, before); !wire.Decides(err) {
+		if done, err = cl.sendAndTrackWrite(ctx, key, before); !wire.IsFinal(err) {
 			return done, before, err
 		}
 		if err == nil && (w.Op == wire.OpInvite || w.Op == wire.OpLeave || cl.stateHasRequestedSettings(w.Request)) {
@@ -268,7 +268,7 @@ func (cl *Client) sendAndTrackWrite(ctx context.Context, key ask.LazyKey, w ask.
 	switch {
 	case errors.Is(err, ErrUnsure):
 		cl.c.unsettled.Put(key, w)
-	case wire.Decides(err):
+	case wire.IsFinal(err):
 		cl.c.unsettled.Drop(key)
 	default:
 		if _, before := cl.c.unsettled.Get(key); before { // this attempt was not executed, but an earlier one may have been

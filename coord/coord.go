@@ -47,7 +47,7 @@
 //	client.go                    Client.sendWithRetries finds the leader
 //	internal/ask/links.go        sends the request to a member
 //	serve_answer.go              the leader receives it
-//	internal/answer/answer.go    Allowed checks the role, Command creates the log entry
+//	internal/answer/answer.go    CheckAllowed checks the role, Command creates the log entry
 //	internal/raftnode/propose.go a majority writes the entry to disk
 //	internal/pinset/pins.go      each member applies it to its list
 //	internal/pinset/plan.go      the plan chooses the members that store a replica
@@ -178,9 +178,9 @@ func (t Timing) scaleTimeout(d time.Duration) time.Duration {
 	return time.Duration(t.timeoutFactor()) * d
 }
 
-// parts has settings that only simulations change, for example to use smaller logs or another transport for
+// simSettings has settings that only simulations change, for example to use smaller logs or another transport for
 // Raft.
-type parts struct {
+type simSettings struct {
 	carrier func(*Group) raftnode.Carrier
 	// See raftnode.Config.
 	raftlog           raftlog.Config
@@ -196,7 +196,7 @@ type Coord struct {
 	dir      string
 	log      *slog.Logger
 	links    *ask.Links
-	parts    parts
+	sim      simSettings
 	copies   *replica.Inventory // nil: this peer stores no replicas
 	followed *follower.Set      // groups that this peer follows; a group that it has just joined may still be in the set
 	// streams is a context. Close cancels it to reset the streams that other peers have opened.
@@ -210,7 +210,7 @@ type Coord struct {
 
 	membershipMu sync.Mutex // held while a group is created, joined, followed or removed
 
-	unsettled ask.Unsettled
+	unsettled ask.UnsettledWrites
 	wall      func() time.Time // this peer's clock, which can be wrong
 	regret    time.Duration    // how long an unpinned replica stays; 0: replica.RegretFor
 
@@ -235,7 +235,7 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 		log: cmp.Or(config.Log, slog.New(slog.DiscardHandler)), wall: time.Now,
 		added: make(chan struct{}, 1), failed: make(chan error, 1),
 		joiners: make(chan struct{}, wire.JoinersMax), strangerOpenings: make(chan struct{}, wire.OpeningsMax),
-		parts:  parts{carrier: newStreamCarrier},
+		sim:    simSettings{carrier: newStreamCarrier},
 		groups: map[GroupID]*Group{}, runs: map[GroupID]bool{}}
 	c.links = ask.NewLinks(n, func(id GroupID, e *RefusedError) {
 		if g, err := c.groupByID(id); err == nil {

@@ -61,7 +61,7 @@ func (p *testPeer) start(t testing.TB) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.parts.raftlog.SegmentSize = 512 << 10 // groups of tests are small, and all of a segment is read at each start
+	c.sim.raftlog.SegmentSize = 512 << 10 // groups of tests are small, and all of a segment is read at each start
 	if p.prepare != nil {
 		p.prepare(c)
 	}

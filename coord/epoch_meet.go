@@ -159,7 +159,7 @@ func (g *Group) acceptEpochRecords(e *RefusedError) {
 	var taken error
 	was := g.groupFile()
 	err := g.updateGroupFile(func(f *record.File) {
-		if f.Parked() == nil {
+		if f.WhyInactive() == nil {
 			*f, taken = f.Merge(e.Records, g.c.selfPeer())
 			if f.Removed != nil && f.Removed.Epoch == e.Epoch {
 				f.Removed.Index = e.Index

@@ -136,7 +136,7 @@ func (g *Group) removeOtherVotes(ctx context.Context, s Survey) error {
 			if m.Self || m.Answers != answers || m.Vote != Voter {
 				continue
 			}
-			if _, err := g.leader.GiveBack(ctx, n, m.Peer); err != nil {
+			if _, err := g.leader.RemoveVote(ctx, n, m.Peer); err != nil {
 				return err
 			}
 		}

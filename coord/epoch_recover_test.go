@@ -102,7 +102,7 @@ func TestSurvivorContinuesWithoutTheOthers(t *testing.T) {
 
 		for _, i := range []int{1, 2} {
 			w.peers[i].start(t)
-			w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().Parked(), ErrRemoved) })
+			w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().WhyInactive(), ErrRemoved) })
 			if r := w.groupOf(i).groupFile().Removed; r.By != w.peers[0].selfPeer() || r.Epoch != 2 || r.Index == 0 {
 				t.Errorf("told of its removal: %+v", r)
 			}
@@ -162,7 +162,7 @@ func TestRecoveryKeepsMembersThatAnswer(t *testing.T) {
 			t.Errorf("roles of the survivor: %s, want admin", roles)
 		}
 		w.peers[0].start(t)
-		w.eventually("the founder knows that it is out", func() bool { return errors.Is(w.groupOf(0).groupFile().Parked(), ErrRemoved) })
+		w.eventually("the founder knows that it is out", func() bool { return errors.Is(w.groupOf(0).groupFile().WhyInactive(), ErrRemoved) })
 		if by := w.groupOf(0).groupFile().Removed.By; by != w.peers[1].selfPeer() {
 			t.Errorf("told that it was put out by %s, want %s, whose peer recovered", by, w.peers[1].selfPeer())
 		}
@@ -170,7 +170,7 @@ func TestRecoveryKeepsMembersThatAnswer(t *testing.T) {
 			t.Error("one that is out could recover")
 		}
 		w.peers[3].start(t)
-		w.eventually("the next one knows that it is out", func() bool { return errors.Is(w.groupOf(3).groupFile().Parked(), ErrRemoved) })
+		w.eventually("the next one knows that it is out", func() bool { return errors.Is(w.groupOf(3).groupFile().WhyInactive(), ErrRemoved) })
 	})
 }
 
@@ -195,7 +195,7 @@ func TestOldMajorityStopsWhenItMeetsNewEpoch(t *testing.T) {
 		w.pin(1, id, "theirs too") // they do not know of the new epoch yet
 		w.isolate(0, false)
 		for _, i := range []int{1, 2} {
-			w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().Parked(), ErrRemoved) })
+			w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().WhyInactive(), ErrRemoved) })
 		}
 		if !w.hasPins(w.groupOf(0), "ours") {
 			t.Error("the new epoch has lost its pin")

@@ -57,7 +57,7 @@ func (c *Coord) FindKnown(what string) (Known, error) {
 	return Known{}, fmt.Errorf("%w: %.80q", ErrNoGroup, what)
 }
 
-func (g *Group) isFormerMember() bool { return g.groupFile().Parked() != nil }
+func (g *Group) isFormerMember() bool { return g.groupFile().WhyInactive() != nil }
 
 // Follow starts to read the group of a link without being a member. The argument name is the group's name on
 // this peer; "" means the name in the link. Follow fails if no member answers.

@@ -71,7 +71,7 @@ type Group struct {
 	endRun        context.CancelFunc // ends Run permanently
 	ended         chan struct{}      // closed when Run has ended
 
-	fullness   fullness
+	diskFull   diskFullState
 	leader     *lead.Leader
 	replicator atomic.Pointer[replica.Replicator] // maintains this member's replicas; nil while the member is stopped
 

@@ -62,7 +62,7 @@ func TestOneOfTwoVotersLeaves(t *testing.T) {
 			}
 			w.eventually("the other one leads alone", func() bool {
 				n, err := w.groupOf(1 - goes).activeNode()
-				return err == nil && n.Leads() && !n.OtherVoters()
+				return err == nil && n.Leads() && !n.HasOtherVoters()
 			})
 			w.pin(1-goes, g.ID(), "a")
 		})
@@ -116,7 +116,7 @@ func TestGroupWithoutAdminIsRecoveredWithKey(t *testing.T) {
 		w.eventually("all vote", func() bool { return len(w.voters(all[0])) == 3 })
 		w.eventually("all states are equal", func() bool { return w.hashesAgree(all) })
 		w.peers[0].start(t)
-		w.eventually("who was gone knows that it is out", func() bool { return errors.Is(w.groupOf(0).groupFile().Parked(), ErrRemoved) })
+		w.eventually("who was gone knows that it is out", func() bool { return errors.Is(w.groupOf(0).groupFile().WhyInactive(), ErrRemoved) })
 	})
 }
 

@@ -14,7 +14,7 @@ func TestMemberBackAfterLongAbsenceMakesQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorldOf(t, 3, func(_ int, p *testPeer) {
 			p.prepare = func(c *Coord) {
-				c.parts.snapshotThreshold, c.parts.trailingLogs, c.parts.raftlog = 40, 1, raftlog.Config{SegmentSize: 4 << 10}
+				c.sim.snapshotThreshold, c.sim.trailingLogs, c.sim.raftlog = 40, 1, raftlog.Config{SegmentSize: 4 << 10}
 			}
 		})
 		groups := w.createGroup(3)

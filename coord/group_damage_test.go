@@ -303,6 +303,6 @@ func TestDamagedVoterNamesMemberWithTheLog(t *testing.T) {
 		if pins := w.export(1, id); !strings.Contains(pins, "nsince") {
 			t.Errorf("after the recovery there are only the pins %s", pins)
 		}
-		w.eventually("the damaged member learns that it is out", func() bool { return errors.Is(w.groupOf(0).groupFile().Parked(), ErrRemoved) })
+		w.eventually("the damaged member learns that it is out", func() bool { return errors.Is(w.groupOf(0).groupFile().WhyInactive(), ErrRemoved) })
 	})
 }

@@ -97,7 +97,7 @@ func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) er
 			continue
 		}
 		compared = reign{}
-		n.Compared(0)
+		n.MarkCompared(0)
 		if now.leader == "" {
 			before = applied
 			continue
@@ -112,7 +112,7 @@ func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) er
 			return err
 		case isComparisonFinal(err):
 			compared, held = now, end
-			n.Compared(now.term)
+			n.MarkCompared(now.term)
 		}
 	}
 	return nil

@@ -75,7 +75,7 @@ func TestMemberWithLostChangesStops(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorldOf(t, 3, func(_ int, p *testPeer) {
 					p.prepare = func(c *Coord) { // small segments, because deleted entries can be read until their segment is deleted
-						c.parts.trailingLogs, c.parts.raftlog = 1, raftlog.Config{SegmentSize: 4 << 10}
+						c.sim.trailingLogs, c.sim.raftlog = 1, raftlog.Config{SegmentSize: 4 << 10}
 					}
 				})
 				groups := w.createGroup(3)

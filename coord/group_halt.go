@@ -79,10 +79,10 @@ func (g *Group) awaitRetryAfterHalt(ctx context.Context, why error) error {
 	return nil
 }
 
-// fullness decides when a leader with a full disk hands over leadership, because another member may have
+// diskFullState decides when a leader with a full disk hands over leadership, because another member may have
 // space. If all disks are full, leadership must not move constantly. So the leader waits for a second refused
 // write, some seconds after the first, and limits how often it hands over.
-type fullness struct {
+type diskFullState struct {
 	mu           sync.Mutex
 	since        time.Time // guarded by mu: time of the first refused write
 	handedOverAt time.Time // guarded by mu: time of the last attempt to hand over leadership
@@ -94,7 +94,7 @@ const (
 )
 
 // shouldTransferLeadership records a refused write, and reports whether to hand over leadership.
-func (f *fullness) shouldTransferLeadership(now time.Time) bool {
+func (f *diskFullState) shouldTransferLeadership(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now.Sub(f.since) > handOverAgain {
@@ -183,7 +183,7 @@ func (g *Group) logProblems(n *raftnode.Node, w *problemLog, noSpaceForGroupFile
 		if w.silent[s.ID] == nil {
 			w.silent[s.ID] = &problem{}
 		}
-		tell(w.silent[s.ID], now.Sub(n.Acked(s.ID)) > over, "a member does not answer", "a member answers again", "peer", s.ID)
+		tell(w.silent[s.ID], now.Sub(n.LastAcked(s.ID)) > over, "a member does not answer", "a member answers again", "peer", s.ID)
 	}
 	maps.DeleteFunc(w.silent, func(p pinset.Peer, _ *problem) bool { return !members[p] })
 }

@@ -94,7 +94,7 @@ func TestFullDiskIsLogged(t *testing.T) {
 		{"over the quota", Holding{Problem: report.ProblemRoom}, 1 << 30, false},
 		{"nobody knows", Holding{}, -1, false},
 	} {
-		replica.NoteRoom(&tt.is, p.Size, tt.free)
+		replica.MarkIfDiskFull(&tt.is, p.Size, tt.free)
 		h := HealthOf(p, map[Peer]Holding{"b": tt.is})
 		if (h.DiskFull == "b") != tt.full || tt.full && h.Health != HealthNoRoom {
 			t.Errorf("%s: %+v of %+v, want the disk full: %v", tt.what, h, tt.is, tt.full)

@@ -128,7 +128,7 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 // runMemberUntilRestart runs the member until it has to stop or restart. See Group for the states.
 func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	f := g.groupFile()
-	if why := f.Parked(); why != nil {
+	if why := f.WhyInactive(); why != nil {
 		g.setStopError(nil)
 		return g.stayStopped(ctx, why)
 	}
@@ -166,10 +166,10 @@ func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 }
 
 func (g *Group) openRaft() (*raftnode.Node, error) {
-	parts := g.c.parts
+	parts := g.c.sim
 	return raftnode.Open(raftnode.Config{
 		Group: pinset.Digest(g.id), Dir: g.dir, Log: g.log, Carrier: parts.carrier(g), Patience: g.c.config.Timing.timeoutFactor(),
-		Bootstrap: g.groupFile().Founding != nil, Votes: g.mayVote, OnMembers: g.leader.Kick,
+		Bootstrap: g.groupFile().Founding != nil, Votes: g.mayVote, OnMembers: g.leader.Wake,
 		Raftlog: parts.raftlog, SnapshotThreshold: parts.snapshotThreshold, TrailingLogs: parts.trailingLogs,
 	})
 }
@@ -304,7 +304,7 @@ func (g *Group) findUnresponsiveMembers(n *raftnode.Node) (list []peer.ID) {
 		return nil
 	}
 	for _, s := range n.Servers() {
-		if s.ID == g.c.selfPeer() || !leads && !s.Votes || leads && time.Since(n.Acked(s.ID)) <= over {
+		if s.ID == g.c.selfPeer() || !leads && !s.Votes || leads && time.Since(n.LastAcked(s.ID)) <= over {
 			continue
 		}
 		if p, err := peer.Decode(string(s.ID)); err == nil {

@@ -19,9 +19,9 @@ func TestOldLeaderWithUncommittedEntriesTakesSnapshot(t *testing.T) {
 		w := newWorldOf(t, 3, func(i int, p *testPeer) {
 			p.prepare = func(c *Coord) {
 				// raft-wal can read deleted entries until their segment is deleted.
-				c.parts.raftlog = raftlog.Config{SegmentSize: 4 << 10}
+				c.sim.raftlog = raftlog.Config{SegmentSize: 4 << 10}
 				if i > 0 { // the first peer leads, and must not have a snapshot
-					c.parts.snapshotThreshold, c.parts.trailingLogs = 40, 10
+					c.sim.snapshotThreshold, c.sim.trailingLogs = 40, 10
 				}
 			}
 		})

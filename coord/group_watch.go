@@ -26,7 +26,7 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 	var out time.Time // when this member noticed that it was removed
 	for {
 		g.leader.MeasureAges(n)
-		n.Calm()
+		n.RestoreElectionTimeout()
 		g.mu.Lock()
 		if g.leaderless += pulseEvery; n.Leader() != "" {
 			g.leaderless = 0
@@ -42,11 +42,11 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 			if out.IsZero() {
 				out = time.Now()
 			}
-			if n.Leads() && n.OtherVoters() {
+			if n.Leads() && n.HasOtherVoters() {
 				// This member still leads. After it has handed over, the next leader removes it from Raft's
 				// configuration.
 				n.TransferLeadership(ctx)
-			} else if n.HasVote(g.c.selfPeer()) && n.OtherVoters() && time.Since(out) < removalWait {
+			} else if n.HasVote(g.c.selfPeer()) && n.HasOtherVoters() && time.Since(out) < removalWait {
 				// wait: in a group with two voters, the other one needs this member's vote for the removal
 			} else {
 				g.log.Warn("this member was removed from the group", "by", r.By, "index", r.Index)
@@ -115,7 +115,7 @@ func (g *Group) keepOwnAddrsUpdated(ctx context.Context, n *raftnode.Node) error
 // can't notice its removal, so awaitOrRecordOwnRemoval records it.
 func (g *Group) awaitOrRecordOwnRemoval(ctx context.Context, r record.Removal) error {
 	tick := time.Tick(retryMax)
-	for g.groupFile().Parked() == nil {
+	for g.groupFile().WhyInactive() == nil {
 		if _, err := g.raftNode(); err != nil && g.stopError() != nil {
 			return g.updateGroupFile(func(f *record.File) { f.Removed = &r })
 		}

@@ -104,7 +104,7 @@ func (c *Coord) Create(ctx context.Context, name string, o MemberOptions) (_ *Gr
 // checkDiskSpace returns an error if the disk has too little space for the log of a new group. Otherwise the
 // member would stop immediately, although the other members rely on it.
 func (c *Coord) checkDiskSpace() error {
-	err := raftlog.HasRoom(c.dir, c.parts.raftlog)
+	err := raftlog.HasRoom(c.dir, c.sim.raftlog)
 	if errors.Is(err, ErrDiskFull) {
 		return fmt.Errorf("%w (%w)", ErrNoRoom, err)
 	}
@@ -183,7 +183,7 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	if err := c.checkNewGroupName(name, t.Group); err != nil {
 		return nil, err
 	}
-	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().Parked() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
+	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().WhyInactive() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
 		return nil, fmt.Errorf("this peer is in the group, as %q: %w", g.Name(), ErrExists)
 	}
 	if err := c.checkDiskSpace(); err != nil {
@@ -261,7 +261,7 @@ func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 	if err != nil {
 		return err
 	}
-	if g.groupFile().Parked() == nil && g.stopError() == nil {
+	if g.groupFile().WhyInactive() == nil && g.stopError() == nil {
 		return fmt.Errorf("this peer takes part in the group: %w", ErrExists)
 	}
 	c.mu.Lock()
@@ -291,7 +291,7 @@ func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.A
 	// Only a learner may continue an earlier join. A voter that has lost its log must be removed from the
 	// group first.
 	joined := func(m Member) bool { return m.Peer == self && m.Vote == Learner }
-	if err == nil && slices.ContainsFunc(a.Members, joined) || err != nil && !wire.Decides(err) {
+	if err == nil && slices.ContainsFunc(a.Members, joined) || err != nil && !wire.IsFinal(err) {
 		return a, err
 	}
 	// The answer was about an earlier attempt, and may be outdated. Ask again with a new client ID.

@@ -126,7 +126,7 @@ func TestRejoinedPeerIgnoresEarlierRemoval(t *testing.T) {
 		w := newWorldOf(t, 4, func(i int, p *testPeer) {
 			if i == 3 {
 				p.prepare = func(c *Coord) {
-					c.parts.carrier = func(g *Group) raftnode.Carrier { return deafCarrier{newStreamCarrier(g), &deaf} }
+					c.sim.carrier = func(g *Group) raftnode.Carrier { return deafCarrier{newStreamCarrier(g), &deaf} }
 				}
 			}
 		})
@@ -149,7 +149,7 @@ func TestRejoinedPeerIgnoresEarlierRemoval(t *testing.T) {
 		deaf.Store(false)
 		w.eventually("it has the state", func() bool { return w.hashesAgree([]*Group{g, again}) })
 		if again.isFormerMember() {
-			t.Errorf("it takes no part: %v", again.groupFile().Parked())
+			t.Errorf("it takes no part: %v", again.groupFile().WhyInactive())
 		}
 	})
 }

@@ -144,7 +144,7 @@ func VerifyBackup(r io.Reader) (Backup, error) { return backup.Verify(r) }
 
 // Waiting explains why the learner m has no vote yet. It returns "" if m is not waiting for a vote. The
 // parameter members must contain all members of the group.
-func Waiting(members []Member, m Member) string { return lead.Waiting(members, m) }
+func Waiting(members []Member, m Member) string { return lead.ExplainWaiting(members, m) }
 
 // Unavailable reports whether the group could not be asked or could not decide at the moment. Then the caller
 // can use local data instead. It is false if the group refused the request.

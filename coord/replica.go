@@ -30,7 +30,7 @@ func (g *Group) runReplicatorAndJudge(ctx context.Context, n *raftnode.Node) err
 	defer g.replicator.Store(nil)
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return r.Run(ctx) })
-	tasks.Go(func() error { return g.leader.Judge(ctx, n) })
+	tasks.Go(func() error { return g.leader.CheckSuspicions(ctx, n) })
 	return tasks.Wait()
 }
 
@@ -57,7 +57,7 @@ func (g replicaMember) Report(ctx context.Context, leader peer.ID, p wire.Report
 // leadMember implements lead.Member.
 type leadMember struct{ *Group }
 
-func (g leadMember) Known() record.File         { return g.groupFile() }
+func (g leadMember) GroupFile() record.File     { return g.groupFile() }
 func (g leadMember) Addrs() []string            { return g.c.ownAddrs() }
 func (g leadMember) NextPulse() <-chan struct{} { return g.pulse.Next() }
 
@@ -69,7 +69,7 @@ func (g leadMember) Prove(ctx context.Context, state *pinset.State, p pinset.Pee
 	return g.c.copies.Challenge(ctx, state, p, id, g.memberAddrInfo)
 }
 
-func (g leadMember) Doubt(id content.ID) {
+func (g leadMember) RequestScrub(id content.ID) {
 	if r := g.replicator.Load(); r != nil {
 		r.AddMend(id)
 	}
@@ -79,7 +79,7 @@ func (g leadMember) Doubt(id content.ID) {
 // replica. It also returns true if the state of one of these groups is unknown or outdated.
 func (c *Coord) isWantedByOtherGroup(except *Group, id content.ID) bool {
 	for _, g := range c.Groups() {
-		if g == except || g.groupFile().Parked() != nil {
+		if g == except || g.groupFile().WhyInactive() != nil {
 			continue
 		}
 		n, err := g.activeNode()
@@ -109,9 +109,9 @@ func (c *Coord) updateQuota() {
 func (c *Coord) bytesOutsideCapacity() (bytes int64) {
 	in := map[GroupID]bool{}
 	for _, g := range c.Groups() {
-		in[g.id] = g.groupFile().Parked() == nil
+		in[g.id] = g.groupFile().WhyInactive() == nil
 	}
-	return c.copies.AsideBytes(in)
+	return c.copies.UncountedBytes(in)
 }
 
 // Capacity returns how many bytes this peer offers for replicas, for all groups together. The store's quota
@@ -119,7 +119,7 @@ func (c *Coord) bytesOutsideCapacity() (bytes int64) {
 func (c *Coord) Capacity() (bytes int64) {
 	for _, g := range c.Groups() {
 		f := g.groupFile()
-		if f.Parked() != nil {
+		if f.WhyInactive() != nil {
 			continue
 		}
 		switch own, member := g.findMember(c.selfPeer()); {
@@ -160,7 +160,7 @@ func (c *Coord) Adopt(ctx context.Context, group GroupID, id content.ID, kind Ki
 	if err == nil {
 		c.copies.Refresh(id)
 		if r := g.replicator.Load(); r != nil {
-			r.Nudge()
+			r.Wake()
 		}
 	}
 	return err
@@ -196,7 +196,7 @@ func (c *Coord) mayDeletePartials() bool {
 	for _, g := range c.Groups() {
 		f := g.groupFile()
 		switch {
-		case f.Parked() == nil && g.stopError() == nil:
+		case f.WhyInactive() == nil && g.stopError() == nil:
 		case f.Split == nil && f.Removed != nil && f.Removed.By == c.selfPeer():
 			left = true
 		default:
@@ -297,7 +297,7 @@ func (c *Coord) isReplicaUnwanted(id content.ID) bool {
 // mayWantReplica reports whether this peer must keep the replica for now, because the group may still need it or
 // will delete it later.
 func (g *Group) mayWantReplica(id content.ID, p replica.Purpose) bool {
-	if f := g.groupFile(); f.Parked() != nil {
+	if f := g.groupFile(); f.WhyInactive() != nil {
 		return f.Split != nil // after a split, the user may still decide that this side of the group continues
 	}
 	n, err := g.activeNode()

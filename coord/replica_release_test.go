@@ -284,7 +284,7 @@ func TestRestoredGroupKeepsUnknownReplicas(t *testing.T) {
 		for i := range 3 {
 			w.peers[i].start(t)
 			g := w.groupOf(i)
-			w.eventually("it knows that it is out", func() bool { return g.groupFile().Parked() != nil })
+			w.eventually("it knows that it is out", func() bool { return g.groupFile().WhyInactive() != nil })
 			token, err := w.peers[3].Client(id).Invite(t.Context(), AsStorage, time.Hour)
 			if err != nil {
 				t.Fatal(err)
@@ -379,7 +379,7 @@ func TestRestoredGroupStopsWhenOldOneIsActive(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.isolate(3, false)
-		w.eventually("what was restored stops", func() bool { return errors.Is(w.groupOf(3).groupFile().Parked(), ErrSplit) })
+		w.eventually("what was restored stops", func() bool { return errors.Is(w.groupOf(3).groupFile().WhyInactive(), ErrSplit) })
 		time.Sleep(time.Minute)
 		w.pin(1, id, "later")
 		if epoch := g.groupFile().Epoch; epoch != 1 {
@@ -389,6 +389,6 @@ func TestRestoredGroupStopsWhenOldOneIsActive(t *testing.T) {
 		if _, err := w.peers[3].Recover(t.Context(), id, RecoverOptions{Key: w.recovery}); err != nil {
 			t.Fatal(err)
 		}
-		w.eventually("the old one is over", func() bool { return errors.Is(g.groupFile().Parked(), ErrRemoved) })
+		w.eventually("the old one is over", func() bool { return errors.Is(g.groupFile().WhyInactive(), ErrRemoved) })
 	})
 }

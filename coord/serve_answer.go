@@ -62,7 +62,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNon
 	}
 	switch {
 	case r.Op == wire.OpReport:
-		return g.leader.Accept(n, origin.peer, r)
+		return g.leader.HandleReport(n, origin.peer, r)
 	case answer.IsRead(r.Op):
 		if err := n.ReadIndex(ctx); err != nil {
 			return wire.Answer{}, err
@@ -75,7 +75,7 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNon
 		if g.memberVote(n, origin.peer) == 0 {
 			return wire.Answer{}, wire.Denied("only a member has a vote to give back")
 		}
-		index, err := g.leader.GiveBack(ctx, n, origin.peer)
+		index, err := g.leader.RemoveVote(ctx, n, origin.peer)
 		return wire.Answer{Index: index}, err
 	}
 	return g.executeWrite(ctx, n, origin, r)
@@ -101,7 +101,7 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 		return wire.Answer{}, g.noLeaderError()
 	}
 	if origin.forwarded || g.memberVote(n, g.c.selfPeer()) != pinset.Voter {
-		k := record.KnownAs(g.memberAddrInfo(leader))
+		k := record.NewKnownMember(g.memberAddrInfo(leader))
 		return wire.Answer{}, &wire.NotLeaderError{Leader: k.Peer, Addrs: k.Addrs}
 	}
 	if r.Op == wire.OpJoin {
@@ -156,7 +156,7 @@ func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a 
 			}
 		}
 		_, repeated := s.Result(r.Client, r.Seq)
-		plain = !repeated && answer.Allowed(s, by, r) == nil
+		plain = !repeated && answer.CheckAllowed(s, by, r) == nil
 	})
 	if !plain {
 		return false
@@ -191,12 +191,12 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 		return wire.Answer{}, err
 	}
 	if r.Op == wire.OpLeave && origin.peer == g.c.selfPeer() || r.Op == wire.OpRemove && r.Peer == g.c.selfPeer() {
-		if err := g.leader.NameHeir(ctx, n, origin.peer); err != nil {
+		if err := g.leader.PromoteSuccessor(ctx, n, origin.peer); err != nil {
 			return wire.Answer{}, err
 		}
 	}
 	result, err := g.commitUnlessRepeated(ctx, n, origin, r)
-	if errors.Is(err, ErrDiskFull) && g.fullness.shouldTransferLeadership(time.Now()) && n.OtherVoters() {
+	if errors.Is(err, ErrDiskFull) && g.diskFull.shouldTransferLeadership(time.Now()) && n.HasOtherVoters() {
 		g.log.Warn("this member's disk is full: it hands over the lead")
 		if n.TransferLeadershipToAny(ctx) == nil {
 			return wire.Answer{}, ErrNoLeader
@@ -213,7 +213,7 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 		f := g.groupFile()
 		a.Record, a.Epochs = &f.Record, f.Epochs
 		n.FSM.View(func(s *pinset.State) {
-			answer.Founders(&a, s, origin.peer)
+			answer.AddJoinMembers(&a, s, origin.peer)
 		})
 	}
 	return a, nil
@@ -260,17 +260,17 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 				a.Pin = new(answer.NewPin(s, p))
 			}
 		case wire.OpLog:
-			answer.Changes(&a, s, r.After, answer.Limited(r.Limit))
+			answer.AddChanges(&a, s, r.After, answer.Limited(r.Limit))
 		}
 	})
 	// Pins and members depend on the plan, which is computed without holding the state's lock.
 	if err == nil && (r.Op == wire.OpPins || r.Op == wire.OpMembers) {
 		state, plan := n.Plan()
-		heard := g.leader.Hearing(n, state)
+		heard := g.leader.MemberReports(n, state)
 		if r.Op == wire.OpPins {
-			answer.Pins(&a, state, plan, heard, r)
+			answer.AddPins(&a, state, plan, heard, r)
 		} else {
-			answer.Members(&a, state, plan, heard.Silent, r.Peer, answer.Limited(r.Limit))
+			answer.AddMembers(&a, state, plan, heard.Silent, r.Peer, answer.Limited(r.Limit))
 		}
 	}
 	if r.Read == wire.ReadStale {
@@ -284,7 +284,7 @@ func (g server) answerRead(n *raftnode.Node, origin requestOrigin, r wire.Reques
 // quorum.
 func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answer, error) {
 	st := &Status{Group: g.id, Voters: n.Voters(), Peer: g.c.selfPeer(), Term: n.Term(), Commit: n.CommitIndex(),
-		DiskFull: g.c.isDiskFull(), DiskAway: g.c.copies != nil && g.c.copies.Away()}
+		DiskFull: g.c.isDiskFull(), DiskAway: g.c.copies != nil && g.c.copies.IsUnmounted()}
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
 	}
@@ -338,7 +338,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 	if c != nil && usage.Free >= 0 {
 		usage.Free += c.Reclaimable()
 	}
-	shared, knows := g.c.copies.Store.(sharer)
+	shared, knows := g.c.copies.Store.(sharingStore)
 	for i, id := range r.IDs {
 		a.Holding[i] = g.c.copies.HoldingOf(id)
 		if knows && a.Holding[i] == (Holding{}) {
@@ -350,7 +350,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 			if usage.NotMounted != nil {
 				a.Holding[i].Problem = report.ProblemDisk
 			}
-			replica.NoteRoom(&a.Holding[i], sizes[id], usage.Free)
+			replica.MarkIfDiskFull(&a.Holding[i], sizes[id], usage.Free)
 		}
 	}
 	return a, nil
@@ -361,7 +361,7 @@ func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin re
 	if len(r.IDs) > wire.PageMax {
 		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
 	}
-	n.FSM.View(func(s *pinset.State) { err = answer.Allowed(s, origin.peer, r) })
+	n.FSM.View(func(s *pinset.State) { err = answer.CheckAllowed(s, origin.peer, r) })
 	if err == nil {
 		err = n.AwaitIndex(ctx, r.After)
 	}
@@ -371,7 +371,7 @@ func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin re
 	return a, err
 }
 
-// sharer is a Store that also knows the user's own files, which are shared in place.
-type sharer interface {
+// sharingStore is a Store that also knows the user's own files, which are shared in place.
+type sharingStore interface {
 	Shares(content.ID) (bool, error)
 }

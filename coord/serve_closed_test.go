@@ -167,7 +167,7 @@ func newClosed(t *testing.T, cases int) *accessTest {
 	}
 	for _, i := range []int{theVoter, theThird} {
 		w.peers[i].start(t)
-		w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().Parked(), ErrRemoved) })
+		w.eventually("it knows that it is out", func() bool { return errors.Is(w.groupOf(i).groupFile().WhyInactive(), ErrRemoved) })
 		w.join(i, AsVoter)
 	}
 	c.g = w.groupOf(theAdmin)

@@ -55,7 +55,7 @@ func TestOnlyVotersAreBelievedAboutRemoval(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		for i, g := range groups {
-			if err := g.groupFile().Parked(); err != nil {
+			if err := g.groupFile().WhyInactive(); err != nil {
 				t.Errorf("member %d: %v", i, err)
 			}
 		}

@@ -182,10 +182,10 @@ func newSimulation(t testing.TB, count int, random *rand.Rand, timing Timing, in
 		}
 		p.prepare = func(c *Coord) {
 			s.disks[i] = new(simDisk)
-			c.parts.raftlog = raftlog.Config{SegmentSize: 16 << 10, Faults: s.disks[i].faults()}
-			c.parts.snapshotThreshold, c.parts.trailingLogs = 40, 10
+			c.sim.raftlog = raftlog.Config{SegmentSize: 16 << 10, Faults: s.disks[i].faults()}
+			c.sim.snapshotThreshold, c.sim.trailingLogs = 40, 10
 			if s.net != nil {
-				c.parts.carrier, c.links.Node = s.net.carrier, simNode{p.n, s.net}
+				c.sim.carrier, c.links.Node = s.net.carrier, simNode{p.n, s.net}
 			}
 		}
 	})

@@ -85,11 +85,11 @@ func (n *Node) AwaitReach(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	patience.AfterFunc(time.Until(n.listenedAt.Add(reachWait)), cancel)
-	mapped, entered := n.ports.settled, n.entry.tried // each variable is set to nil when its channel was closed, so that select ignores it
+	mapped, entered := n.ports.settled, n.bootstrapper.tried // each variable is set to nil when its channel was closed, so that select ignores it
 	if !n.AsksRouter() {
 		mapped = nil
 	}
-	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil || n.entry.hasPublicBootstrapConn()) {
+	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil || n.bootstrapper.hasPublicBootstrapConn()) {
 		select {
 		case <-news.Out():
 		case <-mapped:

@@ -104,7 +104,9 @@ func TestAConnectionThatLeadsNowhereIsEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	conns := n.host.Network().Conns()
-	test := func() { n.checker.Test(t.Context(), conns, func(network.Conn) time.Duration { return time.Second }) }
+	test := func() {
+		n.checker.CheckConns(t.Context(), conns, func(network.Conn) time.Duration { return time.Second })
+	}
 	if test(); n.host.Network().Connectedness(far.ID()) != network.Connected {
 		t.Fatal("a connection that works was ended")
 	}
@@ -141,7 +143,7 @@ func TestASlowLineIsNotDead(t *testing.T) {
 	if _, err := io.ReadFull(s, make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	n.checker.Test(t.Context(), n.host.Network().Conns(), func(network.Conn) time.Duration { return time.Second })
+	n.checker.CheckConns(t.Context(), n.host.Network().Conns(), func(network.Conn) time.Duration { return time.Second })
 	if n, err := io.Copy(io.Discard, s); err != nil || n != size-1 {
 		t.Errorf("%d bytes came, %v, want %d", n, err, size-1)
 	}

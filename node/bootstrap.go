@@ -48,13 +48,13 @@ const (
 	enterAgain = 15 * time.Second
 )
 
-type entryConfig struct {
+type bootstrapperConfig struct {
 	Host    host.Host
 	Key     crypto.PrivKey
 	Peers   []peer.AddrInfo // see Config.Bootstrap
 	Checker *liveness.Checker
-	// Place returns a context that ends when this machine moves to another network.
-	Place func() context.Context
+	// UntilMove returns a context that ends when this machine moves to another network.
+	UntilMove func() context.Context
 	// Entered is called when a bootstrap peer that is a known member of a DHT is connected again.
 	Entered func()
 	// Changed is Node.NextChange.
@@ -62,9 +62,9 @@ type entryConfig struct {
 	Log     *slog.Logger
 }
 
-// entry keeps this peer connected to the bootstrap peers.
-type entry struct {
-	entryConfig
+// bootstrapper keeps this peer connected to the bootstrap peers.
+type bootstrapper struct {
+	bootstrapperConfig
 	dht *kademlia.DHT // nil: this peer is in no DHT; set before run
 
 	mu      sync.Mutex
@@ -78,8 +78,8 @@ type entry struct {
 	notInDNS map[string]bool // guarded by mu: see recordLookup
 }
 
-func newEntry(c entryConfig) *entry {
-	e := &entry{entryConfig: c, untried: len(c.Peers), tried: make(chan struct{}), notInDNS: map[string]bool{}}
+func newBootstrapper(c bootstrapperConfig) *bootstrapper {
+	e := &bootstrapper{bootstrapperConfig: c, untried: len(c.Peers), tried: make(chan struct{}), notInDNS: map[string]bool{}}
 	if e.untried == 0 {
 		close(e.tried)
 	}
@@ -90,13 +90,13 @@ func newEntry(c entryConfig) *entry {
 }
 
 // awaitPeers yields each bootstrap peer as soon as its ID is known. It ends when each missing ID was looked up once.
-func (e *entry) awaitPeers(ctx context.Context) iter.Seq[peer.AddrInfo] {
+func (b *bootstrapper) awaitPeers(ctx context.Context) iter.Seq[peer.AddrInfo] {
 	return func(yield func(peer.AddrInfo) bool) {
 		seen := map[peer.ID]bool{}
-		for range retry.OnChange(ctx, e.asked.Next) {
-			e.mu.Lock()
-			known, unasked := e.known, e.unasked
-			e.mu.Unlock()
+		for range retry.OnChange(ctx, b.asked.Next) {
+			b.mu.Lock()
+			known, unasked := b.known, b.unasked
+			b.mu.Unlock()
 			for _, p := range known {
 				if !seen[p.ID] && !yield(p) {
 					return
@@ -111,55 +111,55 @@ func (e *entry) awaitPeers(ctx context.Context) iter.Seq[peer.AddrInfo] {
 }
 
 // knownPeers returns the bootstrap peers whose IDs are known.
-func (e *entry) knownPeers() []peer.AddrInfo {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.known
+func (b *bootstrapper) knownPeers() []peer.AddrInfo {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.known
 }
 
-func (e *entry) addOrReplacePeer(old peer.ID, p peer.AddrInfo) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
+func (b *bootstrapper) addOrReplacePeer(old peer.ID, p peer.AddrInfo) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	is := func(q peer.AddrInfo) bool { return q.ID == old || q.ID == p.ID }
-	e.known = append(slices.DeleteFunc(slices.Clone(e.known), is), p)
+	b.known = append(slices.DeleteFunc(slices.Clone(b.known), is), p)
 }
 
-func (e *entry) markPeerAsked() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.unasked--
-	e.asked.Ring()
+func (b *bootstrapper) markPeerAsked() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unasked--
+	b.asked.Ring()
 }
 
-func (e *entry) markPeerTried() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.untried--; e.untried == 0 {
-		close(e.tried)
+func (b *bootstrapper) markPeerTried() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.untried--; b.untried == 0 {
+		close(b.tried)
 	}
 }
 
 // keepBootstrapPeersConnected keeps a connection to each bootstrap peer, in goroutines of g.
-func (e *entry) keepBootstrapPeersConnected(ctx context.Context, g *errgroup.Group) {
-	for _, p := range e.Peers {
+func (b *bootstrapper) keepBootstrapPeersConnected(ctx context.Context, g *errgroup.Group) {
+	for _, p := range b.Peers {
 		g.Go(func() error {
-			tried := sync.OnceFunc(e.markPeerTried)
+			tried := sync.OnceFunc(b.markPeerTried)
 			defer tried()
 			if p.ID == "" {
-				peers := e.identifyPeers(ctx, p.Addrs, tried)
+				peers := b.identifyPeers(ctx, p.Addrs, tried)
 				if len(peers) == 0 {
 					return nil
 				}
-				e.markResolved(p)
+				b.markResolved(p)
 				for _, p := range peers[1:] {
 					g.Go(func() error {
-						e.keepBootstrapPeerConnected(ctx, p, func() {})
+						b.keepBootstrapPeerConnected(ctx, p, func() {})
 						return nil
 					})
 				}
 				p = peers[0]
 			}
-			e.keepBootstrapPeerConnected(ctx, p, tried)
+			b.keepBootstrapPeerConnected(ctx, p, tried)
 			return nil
 		})
 	}
@@ -167,24 +167,24 @@ func (e *entry) keepBootstrapPeersConnected(ctx context.Context, g *errgroup.Gro
 
 // identifyPeers finds the IDs of the bootstrap peers at addrs, and adds them to the known peers. It tries again until
 // it has one, because this program may start before the network is up.
-func (e *entry) identifyPeers(ctx context.Context, addrs []ma.Multiaddr, markTried func()) (peers []peer.AddrInfo) {
-	markAsked := sync.OnceFunc(e.markPeerAsked)
+func (b *bootstrapper) identifyPeers(ctx context.Context, addrs []ma.Multiaddr, markTried func()) (peers []peer.AddrInfo) {
+	markAsked := sync.OnceFunc(b.markPeerAsked)
 	defer markAsked()
-	moved := func() <-chan struct{} { return e.Place().Done() }
+	moved := func() <-chan struct{} { return b.UntilMove().Done() }
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffMax, Jitter: true}, moved) {
 		var found []ma.Multiaddr
 		for _, a := range addrs {
-			answers, err := e.completeAddr(ctx, a)
-			e.recordLookup(a, errors.As(err, new(lookupError)) || len(answers) == 0 && netaddr.Has(a, ma.P_DNSADDR))
+			answers, err := b.completeAddr(ctx, a)
+			b.recordLookup(a, errors.As(err, new(lookupError)) || len(answers) == 0 && netaddr.Has(a, ma.P_DNSADDR))
 			if err != nil {
-				e.logFailedDial(ctx, attempt.Number == 1, "addr", a, "err", err)
+				b.logFailedDial(ctx, attempt.Number == 1, "addr", a, "err", err)
 			}
 			found = append(found, answers...)
 		}
 		found = slices.DeleteFunc(found, func(a ma.Multiaddr) bool { return !netaddr.Has(a, ma.P_P2P) })
 		if peers, err := peer.AddrInfosFromP2pAddrs(found...); err == nil && len(peers) > 0 {
 			for _, p := range peers {
-				e.addOrReplacePeer(p.ID, p)
+				b.addOrReplacePeer(p.ID, p)
 			}
 			return peers
 		}
@@ -196,7 +196,7 @@ func (e *entry) identifyPeers(ctx context.Context, addrs []ma.Multiaddr, markTri
 
 // completeAddr returns the addresses with peer IDs that a stands for. It asks the DNS for a dnsaddr address, and
 // otherwise the peer that listens at a.
-func (e *entry) completeAddr(ctx context.Context, a ma.Multiaddr) ([]ma.Multiaddr, error) {
+func (b *bootstrapper) completeAddr(ctx context.Context, a ma.Multiaddr) ([]ma.Multiaddr, error) {
 	ctx, cancel := patience.WithTimeout(ctx, dialWait)
 	defer cancel()
 	if netaddr.Has(a, ma.P_DNSADDR) {
@@ -206,7 +206,7 @@ func (e *entry) completeAddr(ctx context.Context, a ma.Multiaddr) ([]ma.Multiadd
 	if err != nil {
 		return nil, err
 	}
-	id, err := dialAndIdentifyPeer(ctx, e.Key, network, address)
+	id, err := dialAndIdentifyPeer(ctx, b.Key, network, address)
 	if err != nil {
 		return nil, learnFailureCause(ctx, err)
 	}
@@ -214,47 +214,47 @@ func (e *entry) completeAddr(ctx context.Context, a ma.Multiaddr) ([]ma.Multiadd
 }
 
 // logFailedDial logs the first failure of a series for operators, and the others for debugging.
-func (e *entry) logFailedDial(ctx context.Context, first bool, args ...any) {
+func (b *bootstrapper) logFailedDial(ctx context.Context, first bool, args ...any) {
 	level := slog.LevelDebug
 	if first && ctx.Err() == nil {
 		level = slog.LevelInfo
 	}
-	e.Log.Log(ctx, level, "bootstrap peer did not answer", args...)
+	b.Log.Log(ctx, level, "bootstrap peer did not answer", args...)
 }
 
 // keepBootstrapPeerConnected keeps a connection to a bootstrap peer until ctx ends. The peer may have got a new key,
 // and then has another ID at the same address. In that case, keepBootstrapPeerConnected continues with the new ID. This
 // is safe because anyone can join a DHT, and no member is trusted.
-func (e *entry) keepBootstrapPeerConnected(ctx context.Context, p peer.AddrInfo, markTried func()) {
+func (b *bootstrapper) keepBootstrapPeerConnected(ctx context.Context, p peer.AddrInfo, markTried func()) {
 	for range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffMax, Jitter: true}) {
-		if p.ID == e.Host.ID() {
+		if p.ID == b.Host.ID() {
 			return
 		}
-		now := e.redialUntilKeyChanges(ctx, p, markTried)
+		now := b.redialUntilKeyChanges(ctx, p, markTried)
 		if now == "" {
 			return
 		}
-		if slices.ContainsFunc(e.Peers, func(set peer.AddrInfo) bool { return set.ID == p.ID }) {
-			e.Log.Warn("a bootstrap peer has a new key, which is used from now on: correct the setting", "peer", p.ID, "now", now)
+		if slices.ContainsFunc(b.Peers, func(set peer.AddrInfo) bool { return set.ID == p.ID }) {
+			b.Log.Warn("a bootstrap peer has a new key, which is used from now on: correct the setting", "peer", p.ID, "now", now)
 		} else {
-			e.Log.Warn("a bootstrap peer has a new key, which is used from now on", "peer", p.ID, "now", now)
+			b.Log.Warn("a bootstrap peer has a new key, which is used from now on", "peer", p.ID, "now", now)
 		}
 		old := p.ID
 		p = peer.AddrInfo{ID: now, Addrs: p.Addrs}
-		e.addOrReplacePeer(old, p)
+		b.addOrReplacePeer(old, p)
 	}
 }
 
 // redialUntilKeyChanges dials p, and dials again whenever the connection is lost, until ctx ends. If a peer with
 // another ID answers at p's address, it returns that ID.
-func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, markTried func()) (newID peer.ID) {
+func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, markTried func()) (newID peer.ID) {
 	var place context.Context
 	moved := func() <-chan struct{} { // on another network, a dial may succeed
-		place = e.Place()
+		place = b.UntilMove()
 		return place.Done()
 	}
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffMax, Jitter: true}, moved) {
-		err := e.dialPeer(ctx, p)
+		err := b.dialPeer(ctx, p)
 		if other, ok := errors.AsType[sec.ErrPeerIDMismatch](err); ok {
 			return other.Actual
 		}
@@ -262,14 +262,14 @@ func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, mark
 			markTried()
 		}
 		if err != nil {
-			e.logFailedDial(ctx, attempt.Number == 1, "peer", p.ID, "err", err)
+			b.logFailedDial(ctx, attempt.Number == 1, "peer", p.ID, "err", err)
 			continue
 		}
-		e.Log.Info("connected to bootstrap peer", "peer", p.ID)
+		b.Log.Info("connected to bootstrap peer", "peer", p.ID)
 		opened := time.Now()
-		e.useConnUntilLost(ctx, p.ID)
-		if ctx.Err() == nil && e.Host.Network().Connectedness(p.ID) != network.Connected {
-			e.Log.Info("lost bootstrap peer", "peer", p.ID)
+		b.useConnUntilLost(ctx, p.ID)
+		if ctx.Err() == nil && b.Host.Network().Connectedness(p.ID) != network.Connected {
+			b.Log.Info("lost bootstrap peer", "peer", p.ID)
 		}
 		if time.Since(opened) > connSettled {
 			attempt.Pause, attempt.Next = backoffFirst, 2*backoffFirst
@@ -280,29 +280,29 @@ func (e *entry) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, mark
 
 // useConnUntilLost sends this peer's records to the connected bootstrap peer p, and returns when the present direct
 // connections to p are closed or dead. Later connections do not count, because p may have restarted in between.
-func (e *entry) useConnUntilLost(ctx context.Context, p peer.ID) {
+func (b *bootstrapper) useConnUntilLost(ctx context.Context, p peer.ID) {
 	lost := make(chan struct{}, 1)
 	watch := &network.NotifyBundle{DisconnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == p {
 			lifecycle.Signal(lost)
 		}
 	}}
-	e.Host.Network().Notify(watch)
-	defer e.Host.Network().StopNotify(watch)
-	conns := e.Host.Network().ConnsToPeer(p)
+	b.Host.Network().Notify(watch)
+	defer b.Host.Network().StopNotify(watch)
+	conns := b.Host.Network().ConnsToPeer(p)
 	isInUse := func(c network.Conn) bool { return slices.Contains(conns, c) && !netaddr.Relayed(c.RemoteMultiaddr()) }
 
-	if e.dht.Knows(p) {
-		e.Entered() // the DHT itself calls Entered only for new members
+	if b.dht.Knows(p) {
+		b.Entered() // the DHT itself calls Entered only for new members
 	}
 	var refill sync.WaitGroup
 	defer refill.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	refill.Go(func() { e.dht.Refill(ctx, p, e.Changed) })
-	for slices.ContainsFunc(e.Host.Network().ConnsToPeer(p), isInUse) {
+	refill.Go(func() { b.dht.Refill(ctx, p, b.Changed) })
+	for slices.ContainsFunc(b.Host.Network().ConnsToPeer(p), isInUse) {
 		wait := checkEvery
-		if e.dht != nil && e.dht.Connected() == 0 {
+		if b.dht != nil && b.dht.CountConnected() == 0 {
 			wait = enterAgain
 		}
 		select {
@@ -310,21 +310,21 @@ func (e *entry) useConnUntilLost(ctx context.Context, p peer.ID) {
 			return
 		case <-lost:
 		case <-time.After(wait):
-			e.Checker.CloseSilent(ctx, p)
-			e.recheckDHTServerIfAlone(p)
+			b.Checker.CloseSilent(ctx, p)
+			b.recheckDHTServerIfAlone(p)
 		}
 	}
 }
 
 // recheckDHTServerIfAlone makes the DHTs ask p again whether it is a DHT server, because the first question or its
 // answer may have been lost.
-func (e *entry) recheckDHTServerIfAlone(p peer.ID) {
-	if e.dht == nil || e.dht.Connected() > 0 {
+func (b *bootstrapper) recheckDHTServerIfAlone(p peer.ID) {
+	if b.dht == nil || b.dht.CountConnected() > 0 {
 		return
 	}
-	known, err := e.Host.EventBus().Emitter(new(event.EvtPeerProtocolsUpdated))
+	known, err := b.Host.EventBus().Emitter(new(event.EvtPeerProtocolsUpdated))
 	if err != nil {
-		e.Log.Warn("enter the DHT again", "err", err)
+		b.Log.Warn("enter the DHT again", "err", err)
 		return
 	}
 	defer known.Close()
@@ -333,35 +333,35 @@ func (e *entry) recheckDHTServerIfAlone(p peer.ID) {
 
 // dialPeer connects to a bootstrap peer. It ignores libp2p's back-off, because the callers have their own. It
 // fails when this machine moves to another network.
-func (e *entry) dialPeer(ctx context.Context, p peer.AddrInfo) error {
+func (b *bootstrapper) dialPeer(ctx context.Context, p peer.AddrInfo) error {
 	ctx, cancel := patience.WithTimeout(network.WithForceDirectDial(ctx, "bootstrap"), 2*dialWait)
 	defer cancel()
-	defer context.AfterFunc(e.Place(), cancel)()
-	transports.ForgetInterfaces(e.Host) // libp2p's list may lack the interface that this dial needs
-	return e.Host.Connect(ctx, p)
+	defer context.AfterFunc(b.UntilMove(), cancel)()
+	transports.ForgetInterfaces(b.Host) // libp2p's list may lack the interface that this dial needs
+	return b.Host.Connect(ctx, p)
 }
 
 // waitDHT returns true once a member of a DHT is connected, and false if this peer is in no DHT or no
 // bootstrap peer answers. ctx bounds the wait.
-func (e *entry) waitDHT(ctx context.Context) (joined bool) {
-	if e.dht == nil {
+func (b *bootstrapper) waitDHT(ctx context.Context) (joined bool) {
+	if b.dht == nil {
 		return false
 	}
-	if lifecycle.IsClosed(e.dht.Joined()) {
+	if lifecycle.IsClosed(b.dht.Joined()) {
 		return true
 	}
 	select {
-	case <-e.dht.Joined():
+	case <-b.dht.Joined():
 		return true
 	case <-ctx.Done():
 		return false
-	case <-e.tried:
+	case <-b.tried:
 	}
-	if e.dht.Connected() > 0 {
+	if b.dht.CountConnected() > 0 {
 		return true
 	}
-	connected := slices.DeleteFunc(slices.Clone(e.knownPeers()), func(p peer.AddrInfo) bool {
-		return e.Host.Network().Connectedness(p.ID) != network.Connected
+	connected := slices.DeleteFunc(slices.Clone(b.knownPeers()), func(p peer.AddrInfo) bool {
+		return b.Host.Network().Connectedness(p.ID) != network.Connected
 	})
 	if len(connected) == 0 {
 		return false
@@ -369,23 +369,23 @@ func (e *entry) waitDHT(ctx context.Context) (joined bool) {
 	// Wait for a connected bootstrap peer to join the routing table. A DHT server joins it by answering a
 	// first question.
 	limit := time.Second
-	serves := func(p peer.AddrInfo) bool { return netaddr.Supports(e.Host, p.ID, kademlia.Protocols...) }
+	serves := func(p peer.AddrInfo) bool { return netaddr.Supports(b.Host, p.ID, kademlia.Protocols...) }
 	if slices.ContainsFunc(connected, serves) {
 		limit = dialWait
 	}
 	ctx, cancel := patience.WithTimeout(ctx, limit)
 	defer cancel()
-	return lifecycle.Await(ctx, e.dht.Joined()) == nil
+	return lifecycle.Await(ctx, b.dht.Joined()) == nil
 }
 
-func (e *entry) isBootstrapPeer(p peer.ID) bool {
-	return slices.ContainsFunc(e.knownPeers(), func(b peer.AddrInfo) bool { return b.ID == p })
+func (b *bootstrapper) isBootstrapPeer(p peer.ID) bool {
+	return slices.ContainsFunc(b.knownPeers(), func(a peer.AddrInfo) bool { return a.ID == p })
 }
 
 // hasPublicBootstrapConn reports whether a bootstrap peer is connected over the internet, and so may be a relay for
 // this peer.
-func (e *entry) hasPublicBootstrapConn() bool {
-	return slices.ContainsFunc(e.Host.Network().Conns(), func(c network.Conn) bool {
-		return e.isBootstrapPeer(c.RemotePeer()) && netaddr.Punchable(c.RemoteMultiaddr())
+func (b *bootstrapper) hasPublicBootstrapConn() bool {
+	return slices.ContainsFunc(b.Host.Network().Conns(), func(c network.Conn) bool {
+		return b.isBootstrapPeer(c.RemotePeer()) && netaddr.Punchable(c.RemoteMultiaddr())
 	})
 }

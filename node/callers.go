@@ -47,8 +47,8 @@ func isRouter(a ma.Multiaddr) bool {
 	return ok && !ip.IsLoopback() && slices.Contains(netaddr.Gateways(), ip.WithZone(""))
 }
 
-// callers knows what the peers that call from private addresses have dialed. Its methods are safe for concurrent use.
-type callers struct {
+// privateCallers knows what the peers that call from private addresses have dialed. Its methods are safe for concurrent use.
+type privateCallers struct {
 	mu      sync.Mutex
 	public  map[network.Conn]bool // guarded by mu: for each identified connection, whether its caller has dialed a public address
 	changed Bell
@@ -60,7 +60,7 @@ const askersMax = 256
 
 // recordAsker records that p has asked on the local network for something that this peer has. A peer that runs for one command
 // does not announce itself there, so it is no neighbor.
-func (cs *callers) recordAsker(p peer.ID) {
+func (cs *privateCallers) recordAsker(p peer.ID) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if !slices.Contains(cs.askers, p) {
@@ -68,14 +68,14 @@ func (cs *callers) recordAsker(p peer.ID) {
 	}
 }
 
-func (cs *callers) hasAskedByMulticast(p peer.ID) bool {
+func (cs *privateCallers) hasAskedByMulticast(p peer.ID) bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	return slices.Contains(cs.askers, p)
 }
 
 // watchIdentify subscribes to the results of identify. The returned function records them until its context ends.
-func (cs *callers) watchIdentify(h host.Host) (run func(context.Context) error, err error) {
+func (cs *privateCallers) watchIdentify(h host.Host) (run func(context.Context) error, err error) {
 	sub, err := h.EventBus().Subscribe([]any{new(event.EvtPeerIdentificationCompleted), new(event.EvtPeerIdentificationFailed)})
 	if err != nil {
 		return nil, fmt.Errorf("watch what callers have dialed: %w", err)
@@ -101,7 +101,7 @@ func (cs *callers) watchIdentify(h host.Host) (run func(context.Context) error, 
 }
 
 // recordDialedAddr records the address that the caller of c has dialed; nil: it is unknown.
-func (cs *callers) recordDialedAddr(c network.Conn, dialed ma.Multiaddr) {
+func (cs *privateCallers) recordDialedAddr(c network.Conn, dialed ma.Multiaddr) {
 	if c.Stat().Direction != network.DirInbound || netaddr.ViaConn(c) != ViaLAN {
 		return
 	}
@@ -121,7 +121,7 @@ func (cs *callers) recordDialedAddr(c network.Conn, dialed ma.Multiaddr) {
 }
 
 // hasDialedPublicAddr reports whether the caller of c has dialed a public address other than the one at which c has arrived.
-func (cs *callers) hasDialedPublicAddr(c network.Conn) bool {
+func (cs *privateCallers) hasDialedPublicAddr(c network.Conn) bool {
 	ctx, cancel := context.WithDeadline(context.Background(), c.Stat().Opened.Add(callerWait))
 	defer cancel()
 	for {

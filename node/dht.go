@@ -41,11 +41,11 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 		if !lifecycle.IsClosed(n.listening) {
 			return nil
 		}
-		return n.entry.knownPeers()
+		return n.bootstrapper.knownPeers()
 	}
 	n.dht, err = kademlia.New(ctx, kademlia.Config{Host: n.host, Role: role, Dir: n.home.Dir(), Values: n.cfg.Values,
-		Entries: entries, IsEntry: n.entry.isBootstrapPeer, Entered: n.signalJoined, Log: n.log})
-	n.entry.dht = n.dht
+		Entries: entries, IsEntry: n.bootstrapper.isBootstrapPeer, Entered: n.signalJoined, Log: n.log})
+	n.bootstrapper.dht = n.dht
 	return err
 }
 
@@ -63,7 +63,7 @@ func (n *Node) NextJoin() <-chan struct{} { return n.join.Next() }
 // as open for up to 35 seconds.
 func (n *Node) EndDeadBootstrapConns(ctx context.Context) {
 	var tests sync.WaitGroup
-	for _, p := range n.entry.knownPeers() {
+	for _, p := range n.bootstrapper.knownPeers() {
 		tests.Go(func() { n.EndDead(ctx, p.ID) })
 	}
 	tests.Wait()
@@ -78,13 +78,13 @@ func (n *Node) WaitDHT(ctx context.Context) bool {
 	defer cancel()
 	client := n.ipfs.Load()
 	if client == nil {
-		return n.entry.waitDHT(ctx)
+		return n.bootstrapper.waitDHT(ctx)
 	}
 	own := make(chan bool, 1)
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	defer cancel()
-	waiting.Go(func() { own <- n.entry.waitDHT(ctx) })
+	waiting.Go(func() { own <- n.bootstrapper.waitDHT(ctx) })
 	select {
 	case <-client.Entered():
 		return true
@@ -96,7 +96,7 @@ func (n *Node) WaitDHT(ctx context.Context) bool {
 func (n *Node) HasDHT() bool { return n.dht != nil }
 
 // DHTPeers returns how many members of the DHTs this peer is connected to.
-func (n *Node) DHTPeers() int { return n.dht.Connected() }
+func (n *Node) DHTPeers() int { return n.dht.CountConnected() }
 
 // KeepProviding adds keys to a queue. A node with the role RolePeer announces them in both DHTs soon, and
 // again before their records expire, also after a restart. Use Provide to wait for a first announcement.
@@ -124,7 +124,7 @@ func (n *Node) ProvidesWaiting(ctx context.Context) (waiting int64, err error) {
 		return 0, err
 	}
 	defer end(&err)
-	return n.dht.Waiting(ctx)
+	return n.dht.CountWaitingKeys(ctx)
 }
 
 // ResetProviding replaces the set of keys that KeepProviding has collected, also in earlier runs. If ctx ends

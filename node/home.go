@@ -52,7 +52,7 @@ func SyncDir(dir string) error { return home.SyncDir(dir) }
 
 // DirSynced filters the result of syncing a directory. It returns nil if err only means that the file system
 // can't sync directories, and otherwise err.
-func DirSynced(err error) error { return home.DirSynced(err) }
+func DirSynced(err error) error { return home.IgnoreUnsupportedSync(err) }
 
 // EnvelopeMax is the length of the longest encoded envelope, in bytes. Base64 adds a third, so the content
 // may have about 48 KiB.

@@ -146,7 +146,7 @@ func (n *Node) findRelayCandidates(ctx context.Context, count int) <-chan peer.A
 		if lifecycle.Await(ctx, n.listening) != nil {
 			return
 		}
-		for p := range n.entry.awaitPeers(ctx) {
+		for p := range n.bootstrapper.awaitPeers(ctx) {
 			if count == 0 {
 				break
 			}
@@ -192,4 +192,12 @@ func (g *closingGater) InterceptSecured(network.Direction, peer.ID, network.Conn
 }
 func (g *closingGater) InterceptUpgraded(network.Conn) (bool, control.DisconnectReason) {
 	return true, 0
+}
+
+// metricsRegisterer returns Metrics or, if that is nil, a registry that is never read.
+func (c *Config) metricsRegisterer() prometheus.Registerer {
+	if c.Metrics != nil {
+		return c.Metrics
+	}
+	return prometheus.NewRegistry()
 }

@@ -18,7 +18,7 @@ func (c *Config) usesIPFS() bool { return c.IPFS && !c.NoDHT && !c.Offline }
 func (n *Node) createIPFSClient(ctx context.Context) error {
 	client, err := ipfs.New(ipfs.Config{Host: n.host, Store: n.dht.Store(), Dir: n.home.Dir(), Entries: n.cfg.IPFSPeers,
 		Visitor: n.cfg.Role == RoleVisitor, Public: n.cfg.Role == RoleHelper, Relay: n.CarriesContent() && !n.cfg.Relay.Unlisted,
-		Dial: n.entry.dialPeer, Moved: n.Moved, Reachable: func() bool { return n.Reachability() == network.ReachabilityPublic }, Log: n.log})
+		Dial: n.bootstrapper.dialPeer, Moved: n.Moved, Reachable: func() bool { return n.Reachability() == network.ReachabilityPublic }, Log: n.log})
 	if err != nil {
 		return err
 	}

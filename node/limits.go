@@ -15,10 +15,10 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/serving"
 )
 
-// limits are the resources that other peers can use. They must be sufficient for an office of 50 people
+// resourceLimits are the resources that other peers can use. They must be sufficient for an office of 50 people
 // behind one address, and for a user with 200 friends. libp2p resets connections and streams above these
-// limits without a message. Package serving has lower limits for streams, and queues excess streams.
-type limits struct {
+// resourceLimits without a message. Package serving has lower limits for streams, and queues excess streams.
+type resourceLimits struct {
 	// When there are connsHigh connections, the connection manager closes unused ones until connsLow remain.
 	// connsLow is enough for 200 friends, 96 connections of the public IPFS network, and the connections of a
 	// DHT.
@@ -37,11 +37,11 @@ type limits struct {
 	relay          bool // this peer forwards data for other peers
 }
 
-func limitsForRole(r Role) limits {
+func limitsForRole(r Role) resourceLimits {
 	if r == RoleHelper {
-		return limits{connsLow: 2000, connsHigh: 3000, connsInbound: 4096, connsPerIP: 1024, connsPerIPRate: 50, memory: 2 << 30, relay: true}
+		return resourceLimits{connsLow: 2000, connsHigh: 3000, connsInbound: 4096, connsPerIP: 1024, connsPerIPRate: 50, memory: 2 << 30, relay: true}
 	}
-	return limits{connsLow: 400, connsHigh: 600, connsInbound: 1024, connsPerIP: 512, connsPerIPRate: 50, memory: 1 << 30}
+	return resourceLimits{connsLow: 400, connsHigh: 600, connsInbound: 1024, connsPerIP: 512, connsPerIPRate: 50, memory: 1 << 30}
 }
 
 const (
@@ -62,7 +62,7 @@ const (
 	greetings = 512
 )
 
-func (l limits) newResourceManager() (network.ResourceManager, error) {
+func (l resourceLimits) newResourceManager() (network.ResourceManager, error) {
 	defaults := rcmgr.DefaultLimits
 	libp2p.SetDefaultServiceLimits(&defaults)
 	conns := rcmgr.LimitVal(2 * l.connsInbound)
@@ -97,7 +97,7 @@ func (l limits) newResourceManager() (network.ResourceManager, error) {
 		Protocol: map[protocol.ID]rcmgr.ResourceLimits{identify.ID: greeting, identify.IDPush: greeting},
 	}
 	if l.relay {
-		relay.Allow(&partial)
+		relay.RaiseLimits(&partial)
 	}
 	limiter := rcmgr.NewFixedLimiter(partial.Build(defaults.AutoScale()))
 	perIP := []rcmgr.ConnLimitPerSubnet{{ConnCount: l.connsPerIP, PrefixLength: 32}}
@@ -117,7 +117,7 @@ func (l limits) newResourceManager() (network.ResourceManager, error) {
 
 // newConnRateLimiter limits new connections for each source network. libp2p allows only 0.2 per second for an IPv4
 // address, which is too little for machines that share an address behind a NAT.
-func (l limits) newConnRateLimiter() *rate.Limiter {
+func (l resourceLimits) newConnRateLimiter() *rate.Limiter {
 	per := rate.Limit{RPS: l.connsPerIPRate, Burst: 2 * l.connsPerIP}
 	return &rate.Limiter{
 		NetworkPrefixLimits: []rate.PrefixLimit{{Prefix: netaddr.Loopback4}, {Prefix: netaddr.Loopback6}}, // no limit for connections within this machine

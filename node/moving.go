@@ -25,7 +25,7 @@ import (
 //
 // A laptop changes from Wi-Fi to a cable, moves to another network, or sleeps. Then its connections look open
 // for minutes but are dead, on both sides. So this peer regularly checks whether the machine has moved
-// (netaddr.LookAround). After a move it closes the connections from addresses that the machine no longer has,
+// (netaddr.TakeSnapshot). After a move it closes the connections from addresses that the machine no longer has,
 // and tests all others (package liveness). It forgets failed dials, because they belong to the previous
 // network. It tells waiting callers to try again (Moved), dials the bootstrap peers, and announces its new
 // addresses.
@@ -34,7 +34,7 @@ import (
 // minute.
 const interfacesKept = time.Minute + 10*time.Second
 
-type moves struct {
+type moveTracker struct {
 	mu   sync.Mutex
 	at   time.Time           // guarded by mu: when the machine's addresses last changed
 	gone map[netip.Addr]bool // guarded by mu: addresses that the machine has recently lost
@@ -45,21 +45,21 @@ type moves struct {
 	unlisted bool
 }
 
-func (v *moves) init() { v.here, v.move = context.WithCancel(context.Background()) }
+func (t *moveTracker) init() { t.here, t.move = context.WithCancel(context.Background()) }
 
 // contextUntilNextMove returns a context that ends when the machine moves to another network.
-func (v *moves) contextUntilNextMove() context.Context {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.here
+func (t *moveTracker) contextUntilNextMove() context.Context {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.here
 }
 
 // signalMove cancels the current context (see contextUntilNextMove), and replaces it with a new one.
-func (v *moves) signalMove() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.move()
-	v.init()
+func (t *moveTracker) signalMove() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.move()
+	t.init()
 }
 
 // Moved returns a channel that is closed when this machine next moves to another network or wakes up.
@@ -68,27 +68,27 @@ func (n *Node) Moved() <-chan struct{} { return n.moves.contextUntilNextMove().D
 
 // detectUnlistedInterfaces records whether libp2p can list the interfaces. Call it only when the host exists;
 // see replaceStaleAddrs.
-func (v *moves) detectUnlistedInterfaces() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.unlisted = !netaddr.LibraryListsInterfaces()
+func (t *moveTracker) detectUnlistedInterfaces() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unlisted = !netaddr.LibraryListsInterfaces()
 }
 
-func (v *moves) recordNetworkChange(m netaddr.Move, now time.Time) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+func (t *moveTracker) recordNetworkChange(m netaddr.Move, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if len(m.Gone)+len(m.Come) == 0 {
 		return
 	}
-	if v.gone == nil || now.Sub(v.at) > interfacesKept {
-		v.gone = map[netip.Addr]bool{}
+	if t.gone == nil || now.Sub(t.at) > interfacesKept {
+		t.gone = map[netip.Addr]bool{}
 	}
-	v.at = now
+	t.at = now
 	for _, a := range m.Gone {
-		v.gone[a] = true
+		t.gone[a] = true
 	}
 	for _, a := range m.Come {
-		delete(v.gone, a)
+		delete(t.gone, a)
 	}
 }
 
@@ -101,15 +101,15 @@ func (n *Node) recoverFromNetworkChanges(ctx context.Context) error {
 	var changes lan.Changes
 	defer changes.Close()
 	changes.Any()
-	for before := netaddr.LookAround(); lifecycle.Sleep(ctx, netaddr.LookEvery) == nil; {
-		now := netaddr.Whereabouts{At: time.Now(), Addrs: before.Addrs}
+	for before := netaddr.TakeSnapshot(); lifecycle.Sleep(ctx, netaddr.LookEvery) == nil; {
+		now := netaddr.Snapshot{At: time.Now(), Addrs: before.Addrs}
 		if changes.Any() || before.Addrs == nil {
-			now = netaddr.LookAround()
+			now = netaddr.TakeSnapshot()
 		}
 		if m := now.Since(before); m.Any() {
 			n.log.Info("this machine has moved", "gone", m.Gone, "come", m.Come, "slept", m.Slept)
 			n.resetAfterNetworkChange(m)
-			tests.Go(func() { n.checker.TestAll(ctx) })
+			tests.Go(func() { n.checker.CheckAllConns(ctx) })
 		}
 		before = now
 	}
@@ -127,7 +127,7 @@ func (n *Node) resetAfterNetworkChange(m netaddr.Move) {
 		}
 	}
 	closeConnsFrom(n.host.Network(), m.Gone, n.log)
-	n.bulk.EndFrom(m.Gone)
+	n.bulk.CloseOnLostAddrs(m.Gone)
 	n.punch.ForgetAddrs()
 	n.updateReachabilityAndAddrs()
 	n.Greet()
@@ -173,11 +173,11 @@ func hasPublicAddr(h host.Host) bool {
 // minute old, or empty on Android. The function interfaces returns the current addresses. That function needs
 // the host, which does not exist yet when libp2p first calls replaceStaleAddrs. So it is only called after a
 // recent change of the machine's addresses, or if libp2p can't list them.
-func (v *moves) replaceStaleAddrs(addrs []ma.Multiaddr, interfaces func() ([]ma.Multiaddr, error)) []ma.Multiaddr {
-	v.mu.Lock()
-	outdated := v.unlisted || time.Since(v.at) < interfacesKept
-	gone := maps.Clone(v.gone)
-	v.mu.Unlock()
+func (t *moveTracker) replaceStaleAddrs(addrs []ma.Multiaddr, interfaces func() ([]ma.Multiaddr, error)) []ma.Multiaddr {
+	t.mu.Lock()
+	outdated := t.unlisted || time.Since(t.at) < interfacesKept
+	gone := maps.Clone(t.gone)
+	t.mu.Unlock()
 	if !outdated {
 		return addrs
 	}

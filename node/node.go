@@ -176,22 +176,22 @@ type Node struct {
 	lanErr atomic.Pointer[error]                   // why the local network could not be opened
 	match  func(asker peer.ID, prefix []byte) bool // answers questions from the local network; set by HandleWant; may be nil
 
-	listening  chan struct{} // closed when the listeners are open
-	listenedAt time.Time     // when the listeners were opened; read it only after n.listening is closed
-	changed    chan struct{} // capacity 1, so that signals for Changed are merged
-	change     Bell          // wakes the callers of NextChange
-	join       Bell          // wakes the callers of NextJoin
-	entry      *entry
-	learnt     learntPeers
-	outside    outside
-	callers    callers
-	ownAddrs   netaddr.LinkChooser
-	moves      moves
+	listening    chan struct{} // closed when the listeners are open
+	listenedAt   time.Time     // when the listeners were opened; read it only after n.listening is closed
+	changed      chan struct{} // capacity 1, so that signals for Changed are merged
+	change       Bell          // wakes the callers of NextChange
+	join         Bell          // wakes the callers of NextJoin
+	bootstrapper *bootstrapper
+	learnt       learntPeers
+	outside      externalAddrs
+	callers      privateCallers
+	ownAddrs     netaddr.LinkChooser
+	moves        moveTracker
 
 	checker    *liveness.Checker
 	streams    *serving.Handlers
 	punch      *punch.Puncher
-	ports      ports
+	ports      portForwarder
 	bulk       *transports.Bulk
 	transports *transports.Set
 	webrtc     *webrtc.Transport // nil: web pages can't connect
@@ -247,7 +247,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.checker = liveness.New(n.host, cfg.Host != nil, n.bulk.MovesContent, n.log)
-	n.entry = newEntry(entryConfig{Host: n.host, Key: n.key, Peers: cfg.Bootstrap, Checker: n.checker, Place: n.moves.contextUntilNextMove,
+	n.bootstrapper = newBootstrapper(bootstrapperConfig{Host: n.host, Key: n.key, Peers: cfg.Bootstrap, Checker: n.checker, UntilMove: n.moves.contextUntilNextMove,
 		Entered: n.signalJoined, Changed: n.NextChange, Log: n.log})
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	if cfg.Host == nil {
@@ -365,7 +365,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return n.ipfs.Load().Run(ctx)
 	})
 	if !n.cfg.Offline {
-		n.entry.keepBootstrapPeersConnected(ctx, g)
+		n.bootstrapper.keepBootstrapPeersConnected(ctx, g)
 		g.Go(func() error { return n.announceAddrChanges(ctx) })
 		if n.cfg.Role == RoleHelper {
 			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host) })
@@ -515,7 +515,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	}
-	return n.checker.Explain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
+	return n.checker.DialAndExplain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	})
 }

@@ -16,18 +16,18 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
-// outside has the addresses of this peer that do not belong to an interface of its machine. These are the addresses in
+// externalAddrs has the addresses of this peer that do not belong to an interface of its machine. These are the addresses in
 // Config.Announce. A public bootstrap peer (RoleHelper) adds the addresses at which other peers reach it. For example,
 // a machine in a cloud only has a private address, to which the provider forwards a public one. libp2p only
 // announces such an address after four peers have reported it, but a new bootstrap peer may only have two users.
-type outside struct {
+type externalAddrs struct {
 	announced []ma.Multiaddr
 
 	mu   sync.Mutex
 	seen map[netip.Addr][]netip.Prefix // guarded by mu: for each public address at which peers have reached this one, the networks of these peers
 }
 
-// seenMax limits the addresses in outside.seen. seersMax limits the networks that are recorded for each
+// seenMax limits the addresses in externalAddrs.seen. seersMax limits the networks that are recorded for each
 // address.
 const (
 	seenMax  = 64
@@ -35,29 +35,29 @@ const (
 )
 
 // recordObservedAddr records an address at which another peer has reached this peer, and the network of the other peer.
-func (o *outside) recordObservedAddr(at netip.Addr, from netip.Prefix) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	seers, known := o.seen[at]
-	if len(seers) >= seersMax || slices.Contains(seers, from) || !known && len(o.seen) >= seenMax {
+func (ea *externalAddrs) recordObservedAddr(at netip.Addr, from netip.Prefix) {
+	ea.mu.Lock()
+	defer ea.mu.Unlock()
+	seers, known := ea.seen[at]
+	if len(seers) >= seersMax || slices.Contains(seers, from) || !known && len(ea.seen) >= seenMax {
 		return
 	}
-	if o.seen == nil {
-		o.seen = map[netip.Addr][]netip.Prefix{}
+	if ea.seen == nil {
+		ea.seen = map[netip.Addr][]netip.Prefix{}
 	}
-	o.seen[at] = append(seers, from)
+	ea.seen[at] = append(seers, from)
 }
 
 // mostObservedPublicIP returns this peer's public IPv4 or IPv6 address: the one at which peers from the most networks
 // have reached it. So two honest peers on different networks outvote one that lies.
-func (o *outside) mostObservedPublicIP(v6 bool) (best netip.Addr) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for at, seers := range o.seen {
+func (ea *externalAddrs) mostObservedPublicIP(v6 bool) (best netip.Addr) {
+	ea.mu.Lock()
+	defer ea.mu.Unlock()
+	for at, seers := range ea.seen {
 		if at.Is6() != v6 {
 			continue
 		}
-		if lead := len(seers) - len(o.seen[best]); !best.IsValid() || lead > 0 || lead == 0 && at.Less(best) {
+		if lead := len(seers) - len(ea.seen[best]); !best.IsValid() || lead > 0 || lead == 0 && at.Less(best) {
 			best = at
 		}
 	}
@@ -66,10 +66,10 @@ func (o *outside) mostObservedPublicIP(v6 bool) (best netip.Addr) {
 
 // addExternalAddrs adds the configured addresses, and the public addresses at which other peers have reached this one,
 // to the addresses that libp2p knows. It is a basichost.AddrsFactory.
-func (o *outside) addExternalAddrs(known []ma.Multiaddr) []ma.Multiaddr {
-	all := slices.Concat(o.announced, known)
+func (ea *externalAddrs) addExternalAddrs(known []ma.Multiaddr) []ma.Multiaddr {
+	all := slices.Concat(ea.announced, known)
 	for _, v6 := range []bool{false, true} {
-		public := o.mostObservedPublicIP(v6)
+		public := ea.mostObservedPublicIP(v6)
 		if !public.IsValid() || slices.ContainsFunc(known, func(a ma.Multiaddr) bool { return hasScope(a, netaddr.ScopePublic, v6) }) {
 			continue
 		}
@@ -88,7 +88,7 @@ func hasScope(a ma.Multiaddr, want netaddr.ReachScope, v6 bool) bool {
 }
 
 // collectObservedAddrs records the addresses at which other peers reach this peer, until ctx ends.
-func (o *outside) collectObservedAddrs(ctx context.Context, h host.Host) error {
+func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host) error {
 	sub, err := h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
 		return fmt.Errorf("watch who calls: %w", err)
@@ -107,7 +107,7 @@ func (o *outside) collectObservedAddrs(ctx context.Context, h host.Host) error {
 			from, _, plain := netaddr.ScopeOf(met.Conn.RemoteMultiaddr())
 			public := direct && plain && told == netaddr.ScopePublic && from == netaddr.ScopePublic
 			if public && netaddr.SamePort(met.ObservedAddr, met.Conn.LocalMultiaddr()) {
-				o.recordObservedAddr(at, netaddr.NetworkOf(met.Conn.RemoteMultiaddr()))
+				ea.recordObservedAddr(at, netaddr.NetworkOf(met.Conn.RemoteMultiaddr()))
 			}
 		}
 	}

@@ -17,7 +17,7 @@ func TestAHelperTellsTheAddressAtWhichItIsCalled(t *testing.T) {
 		return addrs
 	}
 	known := in("/ip4/127.0.0.1/tcp/4001", "/ip4/172.31.0.5/tcp/4001", "/ip4/172.31.0.5/udp/4001/quic-v1")
-	var o outside
+	var o externalAddrs
 	if got := o.addExternalAddrs(known); !slices.EqualFunc(got, known, ma.Multiaddr.Equal) {
 		t.Errorf("before anybody called: %v", got)
 	}

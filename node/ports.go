@@ -55,12 +55,12 @@ func (n *Node) AsksRouter() bool {
 	return n.cfg.canMapPorts() && (n.cfg.Router == RouterAlways || len(n.cfg.Bootstrap) > 0 || n.HasIPFS())
 }
 
-// ports makes a home router forward the listeners' ports. libp2p's own implementation selects a new external
+// portForwarder makes a home router forward the listeners' ports. libp2p's own implementation selects a new external
 // port at each start, which breaks existing links, and only reports the port after four seconds. This type
 // requests an external port with the same number as the listener's port.
 //
 // It implements libp2p's NATManager.
-type ports struct {
+type portForwarder struct {
 	mu      sync.Mutex
 	outside netip.Addr                 // guarded by mu: the router's external address; invalid if no router forwards ports, and 0.0.0.0 if the router does not know it
 	open    map[portmap.Mapping]uint16 // guarded by mu: the external port for each protocol and internal port
@@ -72,16 +72,16 @@ type ports struct {
 	find    func(context.Context) (portmap.Router, netip.Addr, error)
 }
 
-func (p *ports) init(observedIP func() netip.Addr) {
+func (p *portForwarder) init(observedIP func() netip.Addr) {
 	p.seen = observedIP
 	p.find = findPortMappingRouter
 	p.open = map[portmap.Mapping]uint16{}
 	p.settled = make(chan struct{})
 }
 
-func (p *ports) endWaitForRouter() { p.once.Do(func() { close(p.settled) }) }
+func (p *portForwarder) endWaitForRouter() { p.once.Do(func() { close(p.settled) }) }
 
-func (p *ports) run(ctx context.Context, n *Node) error {
+func (p *portForwarder) run(ctx context.Context, n *Node) error {
 	defer p.endWaitForRouter()
 	defer p.unmapAllPorts(context.WithoutCancel(ctx))
 	hope := time.AfterFunc(portsHope, p.endWaitForRouter)
@@ -100,7 +100,7 @@ func (p *ports) run(ctx context.Context, n *Node) error {
 
 // createOrRenewMappings asks the router to forward a port to each listener. It also renews the leases of ports
 // that are already forwarded. If no router is known, or the known one fails, it searches for a router.
-func (p *ports) createOrRenewMappings(ctx context.Context, n *Node) error {
+func (p *portForwarder) createOrRenewMappings(ctx context.Context, n *Node) error {
 	if p.router != nil && !netaddr.IsOwn(p.source) {
 		p.unmapAllPorts(ctx) // the router still forwards these ports to the previous address, and must stop before it can forward them to the new one
 		p.router = nil
@@ -138,7 +138,7 @@ func findPortMappingRouter(ctx context.Context) (r portmap.Router, source netip.
 	return r, source, err
 }
 
-func (p *ports) mapAllPorts(ctx context.Context, n *Node) error {
+func (p *portForwarder) mapAllPorts(ctx context.Context, n *Node) error {
 	outside, err := p.router.External(ctx)
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func (p *ports) mapAllPorts(ctx context.Context, n *Node) error {
 
 // mapPort opens the external port that was used before, or otherwise the one with the same number as the
 // internal port. If this port is taken, mapPort tries a few others, always in the same order.
-func (p *ports) mapPort(ctx context.Context, m portmap.Mapping) (portmap.Mapping, error) {
+func (p *portForwarder) mapPort(ctx context.Context, m portmap.Mapping) (portmap.Mapping, error) {
 	m.Outside = cmp.Or(m.Outside, m.Inside)
 	for others := 0; ; others++ {
 		opened, err := p.router.Map(ctx, m, portsLease)
@@ -175,7 +175,7 @@ func (p *ports) mapPort(ctx context.Context, m portmap.Mapping) (portmap.Mapping
 	}
 }
 
-func (p *ports) unmapAllPorts(ctx context.Context) {
+func (p *portForwarder) unmapAllPorts(ctx context.Context) {
 	if p.router == nil {
 		return
 	}
@@ -208,7 +208,7 @@ func listenerPortMapping(a ma.Multiaddr) (m portmap.Mapping, ok bool) {
 }
 
 // GetMapping returns the external address of a listener, or nil if there is none.
-func (p *ports) GetMapping(listener ma.Multiaddr) ma.Multiaddr {
+func (p *portForwarder) GetMapping(listener ma.Multiaddr) ma.Multiaddr {
 	m, ok := listenerPortMapping(listener)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -225,11 +225,11 @@ func (p *ports) GetMapping(listener ma.Multiaddr) ma.Multiaddr {
 }
 
 // HasDiscoveredNAT implements NATManager. It reports whether a router forwards ports.
-func (p *ports) HasDiscoveredNAT() bool {
+func (p *portForwarder) HasDiscoveredNAT() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.outside.IsValid()
 }
 
 // Close implements NATManager. It does nothing, because run closes the ports when it ends.
-func (p *ports) Close() error { return nil }
+func (p *portForwarder) Close() error { return nil }

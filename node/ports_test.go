@@ -31,7 +31,7 @@ func TestPortsFollowAMachineThatMoves(t *testing.T) {
 	n, _ := start(t, Config{NoDHT: true})
 	router := homeRouter{make(chan portmap.Mapping, 1)}
 	found := make(chan struct{}, 1)
-	var p ports
+	var p portForwarder
 	p.init(func() netip.Addr { return netip.MustParseAddr("44.0.0.1") })
 	p.find = func(context.Context) (portmap.Router, netip.Addr, error) {
 		found <- struct{}{}

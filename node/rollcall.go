@@ -41,7 +41,7 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 	defer cancel()
 	a = n.absentByConfig()
 	var g sync.WaitGroup
-	g.Go(func() { a.Bootstrap, a.NotInDNS = n.entry.asConfigured(n.callBootstrapPeers(ctx)) })
+	g.Go(func() { a.Bootstrap, a.NotInDNS = n.bootstrapper.asConfigured(n.callBootstrapPeers(ctx)) })
 	g.Go(func() { a.LAN, a.Neighbors = n.callNeighbors(ctx) })
 	if client := n.ipfs.Load(); client != nil {
 		client.Wait(ctx)
@@ -55,7 +55,7 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 func (n *Node) CallBootstrapPeers(ctx context.Context) (a Absent) {
 	ctx, cancel := n.life.Within(ctx)
 	defer cancel()
-	a.Bootstrap, a.NotInDNS = n.entry.asConfigured(n.callBootstrapPeers(ctx))
+	a.Bootstrap, a.NotInDNS = n.bootstrapper.asConfigured(n.callBootstrapPeers(ctx))
 	return a
 }
 
@@ -69,8 +69,8 @@ func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
 	if n.dht == nil {
 		return nil
 	}
-	lifecycle.Await(ctx, n.entry.tried) // a dial that is still running when ctx ends counts as failed
-	peers := n.entry.otherPeers()
+	lifecycle.Await(ctx, n.bootstrapper.tried) // a dial that is still running when ctx ends counts as failed
+	peers := n.bootstrapper.otherPeers()
 	present := make([]bool, len(peers))
 	var g sync.WaitGroup
 	for i, p := range peers {
@@ -138,9 +138,9 @@ func (n *Node) Disconnected() (a Absent, dialling bool) {
 	if n.dht == nil {
 		return n.absentByConfig(), false
 	}
-	if peers := n.entry.otherPeers(); !slices.ContainsFunc(peers, func(p peer.AddrInfo) bool { return n.Connected(p.ID) }) {
-		a.Bootstrap, a.NotInDNS = n.entry.asConfigured(peers)
-		dialling = len(peers) > 0 && !lifecycle.IsClosed(n.entry.tried)
+	if peers := n.bootstrapper.otherPeers(); !slices.ContainsFunc(peers, func(p peer.AddrInfo) bool { return n.Connected(p.ID) }) {
+		a.Bootstrap, a.NotInDNS = n.bootstrapper.asConfigured(peers)
+		dialling = len(peers) > 0 && !lifecycle.IsClosed(n.bootstrapper.tried)
 	}
 	if client := n.ipfs.Load(); client != nil && client.PeerCount() == 0 {
 		a.IPFS, dialling = true, dialling || !lifecycle.IsClosed(client.Tried())
@@ -149,12 +149,12 @@ func (n *Node) Disconnected() (a Absent, dialling bool) {
 }
 
 // otherPeers returns the bootstrap peers except this peer itself, including those whose IDs are not known yet.
-func (e *entry) otherPeers() []peer.AddrInfo {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	peers := slices.DeleteFunc(slices.Clone(e.known), func(p peer.AddrInfo) bool { return p.ID == e.Host.ID() })
-	for _, p := range e.Peers {
-		if p.ID == "" && !e.resolved[p.String()] {
+func (b *bootstrapper) otherPeers() []peer.AddrInfo {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	peers := slices.DeleteFunc(slices.Clone(b.known), func(p peer.AddrInfo) bool { return p.ID == b.Host.ID() })
+	for _, p := range b.Peers {
+		if p.ID == "" && !b.resolved[p.String()] {
 			peers = append(peers, p)
 		}
 	}
@@ -162,33 +162,33 @@ func (e *entry) otherPeers() []peer.AddrInfo {
 }
 
 // markResolved records that the IDs behind p, a bootstrap peer without an ID, are known.
-func (e *entry) markResolved(p peer.AddrInfo) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.resolved == nil {
-		e.resolved = map[string]bool{}
+func (b *bootstrapper) markResolved(p peer.AddrInfo) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.resolved == nil {
+		b.resolved = map[string]bool{}
 	}
-	e.resolved[p.String()] = true
+	b.resolved[p.String()] = true
 }
 
 // recordLookup records whether the last lookup of the name in a has failed.
-func (e *entry) recordLookup(a ma.Multiaddr, failed bool) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.notInDNS[a.String()] = failed
+func (b *bootstrapper) recordLookup(a ma.Multiaddr, failed bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.notInDNS[a.String()] = failed
 }
 
 // asConfigured removes from peers the IDs that the configuration does not have, so that the user recognizes them. It
 // also reports whether the name of the first one is not in the DNS.
-func (e *entry) asConfigured(peers []peer.AddrInfo) (_ []peer.AddrInfo, notInDNS bool) {
-	for _, set := range e.Peers {
+func (b *bootstrapper) asConfigured(peers []peer.AddrInfo) (_ []peer.AddrInfo, notInDNS bool) {
+	for _, set := range b.Peers {
 		for i, p := range peers {
 			if set.ID == "" && slices.EqualFunc(set.Addrs, p.Addrs, ma.Multiaddr.Equal) {
 				peers[i] = set
 			}
 		}
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return peers, len(peers) > 0 && len(peers[0].Addrs) > 0 && e.notInDNS[peers[0].Addrs[0].String()]
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return peers, len(peers) > 0 && len(peers[0].Addrs) > 0 && b.notInDNS[peers[0].Addrs[0].String()]
 }

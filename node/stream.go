@@ -15,6 +15,7 @@ import (
 	"github.com/multiformats/go-multistream"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/liveness"
+	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/punch"
 	"github.com/p2pshare/p2pshare/node/internal/serving"
 )
@@ -168,7 +169,7 @@ type HandlerConfig struct {
 
 // Resting marks a stream as idle until the returned function is called. ctx is the context of the stream's
 // handler. If there is no free slot for another stream, an idle one may be reset.
-func Resting(ctx context.Context) (asked func()) { return serving.Resting(ctx) }
+func Resting(ctx context.Context) (asked func()) { return serving.MarkIdle(ctx) }
 
 var (
 	// ErrNoAnswer is returned by Connect when none of a peer's addresses sends anything back, not even a
@@ -190,7 +191,7 @@ func (n *Node) EndDead(ctx context.Context, p peer.ID) { n.checker.EndDead(ctx, 
 // Refresh prepares another dial of a peer that was lost. It calls EndDead, and makes libp2p forget failed
 // dials. Otherwise libp2p would refuse to dial the peer for a while. Refresh also closes relayed connections,
 // because opening a new one starts a hole punch.
-func (n *Node) Refresh(ctx context.Context, p peer.ID) { n.checker.Refresh(ctx, p) }
+func (n *Node) Refresh(ctx context.Context, p peer.ID) { n.checker.PrepareRedial(ctx, p) }
 
 // Renew waits until the machine of a silent peer answers again, and then closes the old connections to it, so
 // that the next Open dials again. After a network outage, old connections look open but may transfer nothing
@@ -206,7 +207,7 @@ func (n *Node) EndSilent(ctx context.Context, to peer.AddrInfo) { n.checker.EndS
 
 // mustKeepIdleConn reports whether an idle connection to p must stay open.
 func (n *Node) mustKeepIdleConn(p peer.ID) bool {
-	return n.dht.Knows(p) || n.entry.isBootstrapPeer(p) || n.lan.Load().Has(p)
+	return n.dht.Knows(p) || n.bootstrapper.isBootstrapPeer(p) || n.lan.Load().Has(p)
 }
 
 // ErrClosed is returned by methods of a Node, Library or Coord after Close, or when Close interrupts them. It
@@ -237,3 +238,11 @@ func Send[T any](ctx context.Context, to chan<- T, v T) error {
 
 // Await waits for a value from a channel, or until it is closed. If ctx ends first, it returns the error of ctx.
 func Await[T any](ctx context.Context, from <-chan T) error { return lifecycle.Await(ctx, from) }
+
+// Speaks reports whether p, which is connected, supports a protocol.
+func (n *Node) Speaks(p peer.ID, proto protocol.ID) bool {
+	if p == "" || proto == "" { // libp2p panics if one of them is empty
+		return false
+	}
+	return netaddr.Supports(n.host, p, proto)
+}

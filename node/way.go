@@ -190,7 +190,7 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 		punch.Go(func() { n.punch.KeepTrying(insisting, p) })
 	}
 	for {
-		near := n.lan.Load().Change()
+		near := n.lan.Load().NextChange()
 		if via, ok := n.ContentVia(p); ok && routeRank(via) < routeRank(than) || than != ViaLAN && n.findLANDialAddr(p) != nil {
 			return nil
 		}

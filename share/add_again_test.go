@@ -173,13 +173,13 @@ func TestEqualTreesLeaveEachOtherAlone(t *testing.T) {
 	}
 	settle()
 	for round := range 3 {
-		before, err := l.catalog.Writes()
+		before, err := l.catalog.CountWrites()
 		for _, dir := range dirs {
 			if a, _ := lookAgain(t, l, dir, nil); a.News {
 				t.Errorf("a scan of %s finds changes", dir)
 			}
 		}
-		if after, _ := l.catalog.Writes(); err != nil || round > 0 && after != before {
+		if after, _ := l.catalog.CountWrites(); err != nil || round > 0 && after != before {
 			t.Errorf("round %d writes %d times, %v", round, after-before, err)
 		}
 	}

@@ -88,7 +88,7 @@ func TestAScanLeavesOutWhatTookAPlace(t *testing.T) {
 	settle()
 	addTo(t, l, dir, AddOptions{Watch: true})
 	addTo(t, l, single, AddOptions{Watch: true})
-	defer l.access.Arriving(filepath.Join(dir, "saved"), got.Scope)()
+	defer l.access.RecordArrival(filepath.Join(dir, "saved"), got.Scope)()
 	for name, text := range map[string]string{"copied": "what copied says", "edited": "what is new", "saved": "what comes"} {
 		sharetest.WriteFile(t, dir, name, text)
 	}
@@ -131,7 +131,7 @@ func TestAScanLeavesOutWhatIsArriving(t *testing.T) {
 	sharetest.WriteFile(t, dir, "known", "known")
 	settle()
 	addTo(t, l, dir, AddOptions{Watch: true})
-	arrived := l.access.Arriving(filepath.Join(dir, "album"), report.Scope{To: l.node.ID()})
+	arrived := l.access.RecordArrival(filepath.Join(dir, "album"), report.Scope{To: l.node.ID()})
 	sharetest.WriteFile(t, dir, "album/photo", "photo")
 	sharetest.WriteFile(t, dir, "album2", "new")
 	settle()
@@ -140,7 +140,7 @@ func TestAScanLeavesOutWhatIsArriving(t *testing.T) {
 		t.Errorf("a scan shares %q, want %q", got, want)
 	}
 	arrived()
-	if _, more := l.access.Arrives(filepath.Join(dir, "album", "photo"), report.Scope{}); more {
+	if _, more := l.access.FindArrival(filepath.Join(dir, "album", "photo"), report.Scope{}); more {
 		t.Error("what has arrived is arriving still")
 	}
 }

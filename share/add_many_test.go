@@ -95,7 +95,7 @@ func TestAddManyIsAddOfEach(t *testing.T) {
 
 func writesOf(t *testing.T, l *Library) int {
 	t.Helper()
-	n, err := l.catalog.Writes()
+	n, err := l.catalog.CountWrites()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -154,7 +154,7 @@ func TestNamesTellAStickFromAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		sharetest.MakeFiles(t, dir, row.left)
-		if same, err := l.catalog.SameNames(r); err != nil || same != row.same {
+		if same, err := l.catalog.AnyFileExists(r); err != nil || same != row.same {
 			t.Errorf("with %s alone: the same is %v, %v", row.left, same, err)
 		}
 	}

@@ -60,8 +60,8 @@ func (l *Library) Follow(ctx context.Context, w names.What, dir string, o Follow
 	if err := l.follower.Add(f); err != nil {
 		return Followed{}, err
 	}
-	l.follower.Progress(f.Dir, o.Progress)
-	defer l.follower.Progress(f.Dir, nil)
+	l.follower.SetProgress(f.Dir, o.Progress)
+	defer l.follower.SetProgress(f.Dir, nil)
 	for {
 		changed := l.follower.Changed()
 		list := l.Following()

@@ -47,16 +47,16 @@ func TestOpenBringsTheStoreInOrder(t *testing.T) {
 	}{
 		"nothing": {func(t *testing.T, l *Library) error { return nil }, []content.ID{a.ID, b.ID, tree.ID}, 0},
 		"begun, and nothing came": {func(t *testing.T, l *Library) error {
-			return l.catalog.Holds.Put(shares[2].ID, catalog.HoldRecord{Stage: catalog.HoldFetching, Kind: names.KindFile})
+			return l.catalog.Replicas.Put(shares[2].ID, catalog.ReplicaRecord{Stage: catalog.ReplicaFetching, Kind: names.KindFile})
 		}, []content.ID{a.ID, b.ID, tree.ID}, 1},
 		"some came": {func(t *testing.T, l *Library) error {
 			dir := unfinishedAt(l, shares[2].ID)
-			return errors.Join(l.catalog.Holds.Put(shares[2].ID, catalog.HoldRecord{Stage: catalog.HoldFetching, Kind: names.KindFile}),
+			return errors.Join(l.catalog.Replicas.Put(shares[2].ID, catalog.ReplicaRecord{Stage: catalog.ReplicaFetching, Kind: names.KindFile}),
 				os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, disk.PartialPrefix+shares[2].ID.Hex()+disk.PartialSuffix), make([]byte, 5000), 0o600))
 		}, []content.ID{a.ID, b.ID, tree.ID}, 1},
 		"in its place, and not recorded": {func(t *testing.T, l *Library) error {
 			path := storedAt(l, shares[2].ID)
-			return errors.Join(l.catalog.Holds.Put(shares[2].ID, catalog.HoldRecord{Stage: catalog.HoldFetching, Kind: names.KindFile}),
+			return errors.Join(l.catalog.Replicas.Put(shares[2].ID, catalog.ReplicaRecord{Stage: catalog.ReplicaFetching, Kind: names.KindFile}),
 				os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, sharetest.Bytes(1<<20+2, "order2"), 0o600))
 		}, []content.ID{a.ID, b.ID, tree.ID, shares[2].ID}, 0},
 		"recorded, and its directory not removed": {func(t *testing.T, l *Library) error {
@@ -64,15 +64,15 @@ func TestOpenBringsTheStoreInOrder(t *testing.T) {
 			return errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "x"), make([]byte, 5000), 0o600))
 		}, []content.ID{a.ID, b.ID, tree.ID}, 0},
 		"to be dropped": {func(t *testing.T, l *Library) error {
-			r, _, err := l.catalog.Holds.Get(tree.ID)
-			r.Stage = catalog.HoldDropping
-			return errors.Join(err, l.catalog.Holds.Put(tree.ID, r))
+			r, _, err := l.catalog.Replicas.Get(tree.ID)
+			r.Stage = catalog.ReplicaDropping
+			return errors.Join(err, l.catalog.Replicas.Put(tree.ID, r))
 		}, []content.ID{a.ID, b.ID}, 0},
 		"dropped, and its files not removed": {func(t *testing.T, l *Library) error {
-			r, _, err := l.catalog.Holds.Get(tree.ID)
-			r.Stage = catalog.HoldDropping
-			err = errors.Join(err, l.catalog.Holds.Put(tree.ID, r))
-			gone, _, more, err2 := l.catalog.Holds.RemoveParts(tree.ID)
+			r, _, err := l.catalog.Replicas.Get(tree.ID)
+			r.Stage = catalog.ReplicaDropping
+			err = errors.Join(err, l.catalog.Replicas.Put(tree.ID, r))
+			gone, _, more, err2 := l.catalog.Replicas.RemoveParts(tree.ID)
 			if more || len(gone) != 2 { // the third one belongs to another replica too
 				t.Errorf("removeParts = %d contents, more %v, want 2", len(gone), more)
 			}

@@ -142,7 +142,7 @@ func TestScrubMendsAllKindsOfDamage(t *testing.T) {
 				return err
 			}
 			o.Set(3, content.CV{})
-			return holder.lib.catalog.Holds.ReplaceOutboard(s.ID, o)
+			return holder.lib.catalog.Replicas.ReplaceOutboard(s.ID, o)
 		}, 1},
 	} {
 		if err := test.damage(); err != nil {
@@ -227,7 +227,7 @@ func TestDamagedOutboardIsNotSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.Set(2, content.CV{})
-	if err := holder.lib.catalog.Holds.ReplaceOutboard(s.ID, o); err != nil {
+	if err := holder.lib.catalog.Replicas.ReplaceOutboard(s.ID, o); err != nil {
 		t.Fatal(err)
 	}
 	got, err := getter.get(t, s.ID.String(), GetOptions{Peers: []peer.AddrInfo{holder.AddrInfo()}})

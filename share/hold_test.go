@@ -91,7 +91,7 @@ func checkStore(t *testing.T, l *Library) {
 		if err != nil {
 			return err
 		}
-		s, ok, err := l.catalog.Holds.Stored(id)
+		s, ok, err := l.catalog.Replicas.GetStored(id)
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func checkStore(t *testing.T, l *Library) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		t.Fatal(err)
 	}
-	used, err := l.catalog.Holds.Used()
+	used, err := l.catalog.Replicas.UsedSpace()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,14 +119,14 @@ func checkStore(t *testing.T, l *Library) {
 			t.Fatal(err)
 		}
 		var bytes int64
-		for part, err := range l.catalog.Holds.Parts(at.ID) {
+		for part, err := range l.catalog.Replicas.Parts(at.ID) {
 			if err != nil {
 				t.Fatal(err)
 			}
 			if part.There {
 				refs[part.ID]++
 				bytes += part.Size
-			} else if at.Stage == catalog.HoldWhole {
+			} else if at.Stage == catalog.ReplicaComplete {
 				t.Errorf("%s is held whole without %s", at.ID, part.ID)
 			}
 		}
@@ -138,13 +138,15 @@ func checkStore(t *testing.T, l *Library) {
 		t.Errorf("%d contents are held, and %d files are there", len(refs), files)
 	}
 	for id, n := range refs {
-		if s, ok, err := l.catalog.Holds.Stored(id); err != nil || !ok || s.Refs != n {
+		if s, ok, err := l.catalog.Replicas.GetStored(id); err != nil || !ok || s.Refs != n {
 			t.Errorf("stored(%s) = %+v, %v, %v, want %d refs", id, s, ok, err, n)
 		}
 	}
 }
 
-func (l *Library) allHolds(t *testing.T) iter.Seq2[catalog.Hold, error] { return l.catalog.Holds.All() }
+func (l *Library) allHolds(t *testing.T) iter.Seq2[catalog.Replica, error] {
+	return l.catalog.Replicas.All()
+}
 
 func TestHoldAndRelease(t *testing.T) {
 	t.Parallel()

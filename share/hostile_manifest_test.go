@@ -214,9 +214,9 @@ func TestGetDoesNotPickWhatAFloodOfClaimsLeavesOver(t *testing.T) {
 	honest := claim(content.Root([]byte("never had its turn")))
 	found = append(found, honest)
 
-	crowd := getter.lib.engine.NewCrowd(report.NewMeter(nil, report.PhaseLocal))
-	defer crowd.Close()
-	request := getter.lib.resolver.NewRequest(names.What{Name: "x"}, resolve.Options{}, crowd)
+	sources := getter.lib.engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
+	defer sources.Close()
+	request := getter.lib.resolver.NewRequest(names.What{Name: "x"}, resolve.Options{}, sources)
 	alive, err := request.Probe(t.Context(), found)
 	if err != nil || len(alive) != 2 || alive[0].ID != liar.ID || alive[1].ID != honest.ID {
 		t.Errorf("probe leaves %d candidates, %v, want the one that answered and the one that was not asked", len(alive), err)

@@ -45,7 +45,7 @@ func (l leftFiles) removeFile(path string) {
 func (l leftFiles) removeFilesOfEndedOffers() {
 	entries, _ := os.ReadDir(l.sealedDir()) // most peers have no such directory
 	for _, e := range entries {
-		if _, preparing := l.sealing.Load(e.Name()); preparing || l.offers.Needs(e.Name()) {
+		if _, preparing := l.sealing.Load(e.Name()); preparing || l.offers.NeedsFiles(e.Name()) {
 			continue
 		}
 		dir := filepath.Join(l.sealedDir(), e.Name())
@@ -77,17 +77,17 @@ func (l leftFiles) downloadSealedOffer(ctx context.Context, o report.Offer) erro
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	_, err := l.Take(ctx, o, TakeOptions{Dir: dir, Progress: func(p report.Progress) { l.offers.Arrived(o.ID, p.Done) }})
+	_, err := l.Take(ctx, o, TakeOptions{Dir: dir, Progress: func(p report.Progress) { l.offers.RecordProgress(o.ID, p.Done) }})
 	return err
 }
 
 // sendSealedViaHolder implements Send for SendOptions.Leave.
 func (l leftFiles) sendSealedViaHolder(ctx context.Context, o SendOptions) (_ report.Offer, err error) {
-	rooms := l.offers.Rooms(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), minSealedSize(o.Paths))
+	rooms := l.offers.AskFreeSpace(ctx, slices.DeleteFunc(slices.Clone(o.LeaveAt), func(p peer.ID) bool { return p == l.node.ID() }), minSealedSize(o.Paths))
 	if err := l.checkAnyHolderHasSpace(rooms, minSealedSize(o.Paths)); err != nil {
 		return report.Offer{}, cmp.Or(ctx.Err(), err)
 	}
-	sent := offer.Leaving{Offer: report.Offer{ID: offer.NewID(), Text: o.Text, Left: o.Receivers}}
+	sent := offer.Handover{Offer: report.Offer{ID: offer.NewID(), Text: o.Text, Left: o.Receivers}}
 	note := seal.Note{Alias: l.node.Alias(), Text: o.Text}
 	l.sealing.Store(sent.Offer.ID, true)
 	defer func() {
@@ -125,7 +125,7 @@ func minSealedSize(paths []string) (size int64) {
 }
 
 // checkAnyHolderHasSpace returns ErrNoHolder with the reasons if no peer has enough room.
-func (l leftFiles) checkAnyHolderHasSpace(rooms []offer.Room, size int64) error {
+func (l leftFiles) checkAnyHolderHasSpace(rooms []offer.SpaceAnswer, size int64) error {
 	var reasons []string
 	for _, r := range rooms {
 		if r.Err == nil && r.Bytes >= size && r.Bytes > 0 {
@@ -176,7 +176,7 @@ const codeTries = 20
 
 // depositAtFirstHolder gives a sealed offer to the first peer that accepts it. The argument life is how long that peer stores the
 // offer.
-func (l leftFiles) depositAtFirstHolder(ctx context.Context, sent offer.Leaving, note seal.Note, rooms []offer.Room, life time.Duration) (report.Offer, error) {
+func (l leftFiles) depositAtFirstHolder(ctx context.Context, sent offer.Handover, note seal.Note, rooms []offer.SpaceAnswer, life time.Duration) (report.Offer, error) {
 	size := offer.SumSizes(sent.Items)
 	refused := l.checkAnyHolderHasSpace(rooms, size)
 	for _, r := range rooms {
@@ -189,7 +189,7 @@ func (l leftFiles) depositAtFirstHolder(ctx context.Context, sent offer.Leaving,
 				return report.Offer{}, fmt.Errorf("%w: %w", err, report.ErrRefused)
 			}
 			sent.Offer.Expires = time.Now().Add(life)
-			made, err := l.offers.Leave(ctx, sent)
+			made, err := l.offers.LeaveWithHolder(ctx, sent)
 			if err == nil || ctx.Err() != nil {
 				return made, err
 			}

@@ -99,7 +99,7 @@ func (l *Library) Lookup(what string) ([]report.Share, error) {
 }
 
 // Shares reports whether a share of this peer has this content. It does not read the files.
-func (l *Library) Shares(id content.ID) (bool, error) { return l.files.Shares(id) }
+func (l *Library) Shares(id content.ID) (bool, error) { return l.files.HasShare(id) }
 
 // Remove stops sharing the files and directories that Lookup finds, and returns the removed shares. The files
 // remain on the disk. While Run runs, the name is withdrawn from the DHTs; provider records expire within 48
@@ -117,7 +117,7 @@ func (l *Library) Remove(ctx context.Context, what string) (_ []report.Share, er
 	var removed []report.Share
 	for _, r := range records {
 		done, err := l.publisher.Retire(r, func() error {
-			if err := l.access.Outlive(r); err != nil {
+			if err := l.access.KeepRestriction(r); err != nil {
 				return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
 			}
 			return l.remove(r.Key)

@@ -236,7 +236,7 @@ func TestTwoVersionsOfAFileAreToldApart(t *testing.T) {
 		path  string
 		whole bool
 	}{{path, true}, {dir, false}} {
-		if whole, err := l.files.Whole(t.Context(), sharedAt(t, l, row.path)); err != nil || whole != row.whole {
+		if whole, err := l.files.IsUnchanged(t.Context(), sharedAt(t, l, row.path)); err != nil || whole != row.whole {
 			t.Errorf("%s is whole: %v, %v, want %v", row.path, whole, err, row.whole)
 		}
 	}

@@ -214,7 +214,7 @@ func (l offeredFiles) warnOfUnsharedFiles(s report.Share, missing int64, o SendO
 // warnIfRestricted warns if a sent file came from a peer that shares it with some peers only.
 func (l offeredFiles) warnIfRestricted(path string, item report.OfferItem, o SendOptions) {
 	if scope := l.findRestriction(path, item.ID); scope != nil {
-		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.Who(*scope)))
+		o.warn("send.private", fmt.Sprintf("%s is for %s, and the receiver of this offer also gets it", names.Escape(path), l.access.DescribeScope(*scope)))
 	}
 }
 
@@ -275,7 +275,7 @@ func (l offeredFiles) describeItemsIfUnchanged(ctx context.Context, paths []stri
 // unshareOfferPaths stops sharing the paths that were shared for an offer only. It skips paths that the user has
 // added since.
 func (l offeredFiles) unshareOfferPaths(paths []string) {
-	l.publisher.Changed() // makes the server check again whether the running uploads are allowed
+	l.publisher.NotifyChange() // makes the server check again whether the running uploads are allowed
 	for _, path := range paths {
 		r, ok, err := l.catalog.ByPath(path)
 		if err == nil && (!ok || !l.Kept(r.Scope)) {
@@ -357,7 +357,7 @@ func openOfferDesk(l *Library) (err error) {
 // OfferLoaded records that a browser at an IP address has completely downloaded an offer of this peer. The
 // browser counts as one of the receivers, but has no peer ID. ErrNotFound: the offer has ended.
 func (l *Library) OfferLoaded(id, address string) error {
-	return callIfOpen(l, func() error { return l.offers.Loaded(id, address) })
+	return callIfOpen(l, func() error { return l.offers.RecordBrowserDownload(id, address) })
 }
 
 // ReceiveOptions are the options of Library.ReceiveCode. The zero value works.
@@ -452,19 +452,19 @@ func (l *Library) RequestFiles(o RequestOptions) (report.Offer, error) {
 	case o.Expire < time.Second || o.Expire > offerLifeMax:
 		return report.Offer{}, errOfferLife
 	}
-	return l.offers.Make(report.Offer{Receive: true, Dir: o.Dir, Max: o.Max, Left: o.Senders, Expires: time.Now().Add(o.Expire)}, nil, nil, o.Keep)
+	return l.offers.Create(report.Offer{Receive: true, Dir: o.Dir, Max: o.Max, Left: o.Senders, Expires: time.Now().Add(o.Expire)}, nil, nil, o.Keep)
 }
 
 // KeepOffer puts an offer from ReceiveCode into the inbox, as an accepted offer. Take can then download it to
 // dir, which is absolute, at any time, even after a restart.
 func (l *Library) KeepOffer(o report.Offer, dir string) (report.Offer, error) {
-	return returnResultIfOpen(l, func() (report.Offer, error) { return l.offers.Keep(o, dir) })
+	return returnResultIfOpen(l, func() (report.Offer, error) { return l.offers.AddToInbox(o, dir) })
 }
 
 // OfferedItems returns all items of an open offer of this peer, while Offers returns only the first ones. If the
 // files are still being hashed, it waits. ErrNotFound: there is no such offer.
 func (l *Library) OfferedItems(ctx context.Context, id string) ([]report.OfferItem, error) {
-	return returnResultIfOpen(l, func() ([]report.OfferItem, error) { return l.offers.Offered(ctx, id) })
+	return returnResultIfOpen(l, func() ([]report.OfferItem, error) { return l.offers.OfferedItems(ctx, id) })
 }
 
 // ResolveReceiver returns the peer that a user means by a petname of the trust book, a peer ID, or the name
@@ -484,7 +484,7 @@ func (l *Library) ResolveReceiver(text string) (peer.ID, error) {
 		}
 	}
 	if len(found) == 0 {
-		found = l.offers.Met(text)
+		found = l.offers.PeersWithAlias(text)
 	}
 	switch len(found) {
 	case 1:

@@ -43,7 +43,7 @@ func (n *newOffer) makeOffer(ctx context.Context) (report.Offer, error) {
 	}
 	if err == nil {
 		n.offer.Items, n.offer.Expires = items, time.Now().Add(n.options.Expire)
-		n.offer, err = n.offers.Make(n.offer, n.options.Paths, n.fresh, n.options.Keep)
+		n.offer, err = n.offers.Create(n.offer, n.options.Paths, n.fresh, n.options.Keep)
 	}
 	if err != nil {
 		n.offers.StopSharing(n.fresh)
@@ -100,7 +100,7 @@ func (n *newOffer) openEarlyAndAwaitEnd(ctx, soon context.Context, stop func()) 
 	if early.Items, err = n.measureItems(soon); err != nil || ctx.Err() != nil { // the hashing finds the same error, and Send returns it
 		return
 	}
-	early, err = n.offers.Make(early, n.options.Paths, nil, false)
+	early, err = n.offers.Create(early, n.options.Paths, nil, false)
 	if err != nil { // Send tries again after the hashing, and returns the error
 		return
 	}

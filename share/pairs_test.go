@@ -33,7 +33,7 @@ func TestPairsOfSharesThatMayBeFound(t *testing.T) {
 		if _, err := l.Remove(t.Context(), path); err != nil {
 			t.Fatal(err)
 		}
-		stop, err := l.publisher.Unneeded(k)
+		stop, err := l.publisher.UnneededKeys(k)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -68,7 +68,7 @@ func (l *Library) waysOut(t *testing.T, name names.Name, id content.ID, from acc
 	if err := l.opens(t, id, from); err == nil {
 		ways = append(ways, "the bytes")
 	}
-	if live := l.access.Serving(id, from.Allows); live != nil {
+	if live := l.access.FindTransfer(id, from.Allows); live != nil {
 		live.Release()
 		ways = append(ways, "the bytes while they come")
 	}
@@ -135,7 +135,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 		},
 		"claimed.txt": func(t *testing.T, s report.Share) error { // another peer claims that it is public
 			d := friend.lib.downloader.NewDownload(names.What{ID: s.ID}, GetOptions{Dir: public, Peers: from})
-			_, err := d.Run(t.Context(), claimedPublic{download.Plain{Download: d}})
+			_, err := d.Run(t.Context(), claimedPublic{download.PlainKind{Download: d}})
 			return err
 		},
 		"played.txt": func(t *testing.T, s report.Share) error { // the same
@@ -180,7 +180,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 				t.Errorf("%s a stranger has %s of the friend by %q", when, name, out)
 			}
 			// A false claim that it is public does not change that.
-			plain := download.Plain{Download: &download.Download{Downloader: friend.lib.downloader}}
+			plain := download.PlainKind{Download: &download.Download{Downloader: friend.lib.downloader}}
 			if scope, err := plain.ChooseScope(t.Context(), scoped(Candidate{ID: id}, &report.Scope{})); err != nil || !friend.lib.Kept(scope) {
 				t.Errorf("%s a copy of %s is for %+v, %v", when, name, scope, err)
 			}
@@ -283,10 +283,10 @@ func scoped(c Candidate, scope *report.Scope) Candidate {
 }
 
 // claimedPublic is a download for which a peer has claimed that the content is public.
-type claimedPublic struct{ download.Plain }
+type claimedPublic struct{ download.PlainKind }
 
 func (k claimedPublic) FindContent(ctx context.Context) (Candidate, error) {
-	c, err := k.Plain.FindContent(ctx)
+	c, err := k.PlainKind.FindContent(ctx)
 	return scoped(Candidate{ID: c.ID, Name: c.Name, Kind: c.Kind, Size: c.Size}, &report.Scope{}), err
 }
 

@@ -107,7 +107,7 @@ func TestWithdrawKeepsKeysThatOtherSharesNeed(t *testing.T) {
 	addTo(t, l, sharetest.WriteFile(t, dir, "lan/album", "b"), AddOptions{Scope: report.Scope{LANOnly: true}})               // has another one, and its name
 	addTo(t, l, sharetest.MakeFiles(t, filepath.Join(dir, "lan tree"), "c"), AddOptions{Scope: report.Scope{LANOnly: true}}) // has the third one
 	k := keysAt(t, l, album)
-	if stop, err := l.publisher.Unneeded(k); err != nil || len(stop) != 0 {
+	if stop, err := l.publisher.UnneededKeys(k); err != nil || len(stop) != 0 {
 		t.Errorf("while it is shared, %d keys are unneeded, %v", len(stop), err)
 	}
 	if err := l.catalog.Remove(sharedAt(t, l, album).Key); err != nil {
@@ -115,7 +115,7 @@ func TestWithdrawKeepsKeysThatOtherSharesNeed(t *testing.T) {
 	}
 	// A share that is now for the local network only must not remain announced in the other DHTs.
 	want := []multihash.Multihash{names.Name("album").Key(), names.WordKey("album"), one.ID.Multihash(), content.Root([]byte("b")).Multihash(), content.Root([]byte("c")).Multihash()}
-	stop, err := l.publisher.Unneeded(k)
+	stop, err := l.publisher.UnneededKeys(k)
 	if err != nil || !cmp.Equal(sortedKeys(stop), sortedKeys(want)) {
 		t.Errorf("unneeded after its removal: %q, %v, want %q", sortedKeys(stop), err, sortedKeys(want))
 	}
@@ -131,7 +131,7 @@ func TestWhatChangedMeanwhileIsNotAnnounced(t *testing.T) {
 		path := sharetest.WriteFile(t, t.TempDir(), name, name)
 		addTo(t, l, path, AddOptions{})
 		found = append(found, keysAt(t, l, path))
-		if stop, err := l.publisher.Outdated(found); name == "kept" && (err != nil || len(stop) > 0) {
+		if stop, err := l.publisher.OutdatedKeys(found); name == "kept" && (err != nil || len(stop) > 0) {
 			t.Errorf("while nothing changes %d keys are outdated, %v", len(stop), err)
 		}
 		switch name {
@@ -150,7 +150,7 @@ func TestWhatChangedMeanwhileIsNotAnnounced(t *testing.T) {
 	for _, k := range found[1:3] {
 		want = append(append(want, k.First...), k.Words...)
 	}
-	if stop, err := l.publisher.Outdated(found); err != nil || !cmp.Equal(sortedKeys(stop), sortedKeys(want)) {
+	if stop, err := l.publisher.OutdatedKeys(found); err != nil || !cmp.Equal(sortedKeys(stop), sortedKeys(want)) {
 		t.Errorf("%q are outdated, %v, want %q", sortedKeys(stop), err, sortedKeys(want))
 	}
 }
@@ -162,7 +162,7 @@ func TestAddAgainForTheLANOnlyEndsTheAnnouncement(t *testing.T) {
 	addTo(t, l, path, AddOptions{})
 	k := keysAt(t, l, path)
 	addTo(t, l, path, AddOptions{Scope: report.Scope{LANOnly: true}})
-	if stop, err := l.publisher.Unneeded(k); err != nil || len(stop) != 3 { // for the name, its word, and the content
+	if stop, err := l.publisher.UnneededKeys(k); err != nil || len(stop) != 3 { // for the name, its word, and the content
 		t.Errorf("%d of two keys are unneeded, %v", len(stop), err)
 	}
 }

@@ -35,7 +35,7 @@ type OpenOptions struct {
 //	ID, Kind  the content
 //	Path      the path of a selected subdirectory; ID is then that of the whole shared directory
 //	Size      in bytes, according to the listing or the manifest; -1: unknown
-type Meant = reader.Meant
+type Meant = reader.Resolved
 
 // Reader reads one content; see Library.Open. Only ReadAt may be called from several goroutines at the
 // same time.
@@ -63,7 +63,7 @@ var (
 // NewMeant returns a Meant for content whose ID and kind are known, so that it can be opened without Look.
 // The given peers are asked first. The size is -1 if it is unknown.
 func NewMeant(n names.Name, id content.ID, k names.Kind, size int64, peers ...peer.AddrInfo) Meant {
-	return reader.NewMeant(n, id, k, size, peers...)
+	return reader.NewResolved(n, id, k, size, peers...)
 }
 
 func (l *Library) CacheUsage() (CacheUsage, error) { return l.opener.CacheUsage() }
@@ -86,7 +86,7 @@ func (l *Library) Entries(ctx context.Context, w names.What, o FindOptions) iter
 
 // ReadMeant is like ReadDir, but for a directory that Look has returned.
 func (l *Library) ReadMeant(ctx context.Context, m Meant, o OpenOptions) iter.Seq2[names.Entry, error] {
-	return l.opener.ReadMeant(ctx, m, reader.Options(o))
+	return l.opener.ReadResolved(ctx, m, reader.Options(o))
 }
 
 // ReadChildren is like ReadMeant, but skips most entries in the subdirectories of m. It yields at least one entry of each
@@ -107,12 +107,12 @@ func (l *Library) FS(ctx context.Context, w names.What, o OpenOptions) (*FS, err
 // Look finds out which content w means, and its kind, without downloading it. To find o.Path, it may read the
 // listing of the directory. It returns the errors of Get.
 func (l *Library) Look(ctx context.Context, w names.What, o OpenOptions) (Meant, error) {
-	return l.opener.Look(ctx, w, reader.Options(o))
+	return l.opener.Resolve(ctx, w, reader.Options(o))
 }
 
 // LookIn is like Look, but for a path inside the directory m.
 func (l *Library) LookIn(ctx context.Context, m Meant, p names.Path, o OpenOptions) (Meant, error) {
-	return l.opener.LookIn(ctx, m, p, reader.Options(o))
+	return l.opener.ResolveIn(ctx, m, p, reader.Options(o))
 }
 
 // Open opens the file that w means, or the file o.Path in the directory that w means, for reading at any
@@ -129,16 +129,16 @@ func (l *Library) Open(ctx context.Context, w names.What, o OpenOptions) (*Reade
 
 // OpenMeant is like Open, but for a file that Look has returned.
 func (l *Library) OpenMeant(ctx context.Context, m Meant, o OpenOptions) (*Reader, error) {
-	return l.opener.OpenMeant(ctx, m, reader.Options(o))
+	return l.opener.OpenResolved(ctx, m, reader.Options(o))
 }
 
 // IsLocal reports whether this peer can read the file with this content ID without asking other peers. It is false for
 // a shared file that was changed or deleted.
 func (l *Library) IsLocal(ctx context.Context, id content.ID) bool { return l.opener.IsLocal(ctx, id) }
 
-// Times returns two functions. The first returns the modification time that the publisher recorded for a file in the directory m,
-// or the zero time if it is unknown. Call this function for the files in the order of ReadMeant. If m is a file, it returns the
-// time of m for any path. Call the second function, end, after the last file.
+// Times returns two functions. The first returns the modification time that the publisher recorded for a file in the
+// directory m, or the zero time if it is unknown. Call this function for the files in the order of ReadMeant. If m is a
+// file, it returns the time of m for any path. Call the second function, end, after the last file.
 func (l *Library) Times(m Meant) (of func(names.Path) time.Time, end func()) {
 	return l.opener.Times(m)
 }

@@ -36,7 +36,7 @@ func (l *Library) Receive(dir, name string, in io.Reader, max int64) (saved stri
 		return "", 0, err
 	}
 	defer root.Close()
-	saved, size, err = saving.Receive(root, l.downloader.System, saving.Received{Path: names.Path(n), Size: -1, Max: max}, true, in)
+	saved, size, err = saving.Receive(root, l.downloader.System, saving.IncomingFile{Path: names.Path(n), Size: -1, Max: max}, true, in)
 	if saved != "" {
 		saved = filepath.Join(dir, saved)
 	}
@@ -58,7 +58,7 @@ const IncomingTemp = saving.ReceivedTemp
 // ReceiveInto is like Receive, but saves the file below the open directory root, which the caller has
 // checked. The returned path is relative to this directory.
 func ReceiveInto(root *os.Root, f Incoming, in io.Reader) (saved string, size int64, err error) {
-	return saving.Receive(root, disk.SystemOf(runtime.GOOS), saving.Received(f), false, in)
+	return saving.Receive(root, disk.SystemOf(runtime.GOOS), saving.IncomingFile(f), false, in)
 }
 
 // receiveSpare is how many bytes must remain free on the disk for MayReceive to accept a file.

@@ -32,14 +32,14 @@ func TestRemovalIsCompletedAfterAKill(t *testing.T) {
 	if _, err := p.lib.Remove(t.Context(), "photos"); !errors.Is(err, killed) {
 		t.Fatalf("Remove = %v", err)
 	}
-	if sizes, err := p.lib.catalog.Sizes(); err != nil || sizes["files"] == 0 {
+	if sizes, err := p.lib.catalog.CountRecords(); err != nil || sizes["files"] == 0 {
 		t.Fatalf("the first transaction has removed all files: %v, %v", sizes, err)
 	}
 	stop()
 
 	p, _ = startPeer(t, node.Config{Dir: home, NoDHT: true})
 	p.isWithdrawn(t, "photos")
-	if sizes, err := p.lib.catalog.Sizes(); err != nil || sizes["shares"]+sizes["files"]+sizes["contents"] > 0 {
+	if sizes, err := p.lib.catalog.CountRecords(); err != nil || sizes["shares"]+sizes["files"]+sizes["contents"] > 0 {
 		t.Errorf("the share is half removed: %v, %v", sizes, err)
 	}
 }

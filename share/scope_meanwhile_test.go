@@ -79,7 +79,7 @@ func TestRenewKeepsWhoMayHaveIt(t *testing.T) {
 		if err := l.catalog.Update(r); err != nil {
 			t.Fatal(err)
 		}
-		end := l.publisher.HoldName(r.Name.Digest())
+		end := l.publisher.LockName(r.Name.Digest())
 		go func() {
 			if err := l.publisher.Renew(t.Context()); err != nil {
 				t.Error(err)

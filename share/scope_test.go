@@ -83,12 +83,12 @@ func TestScopeIsInferredWhereNobodyTells(t *testing.T) {
 	} {
 		owner.write(t, name, []byte(name))
 		s := owner.add(t, filepath.Join(owner.dir, name), AddOptions{Scope: test.scope})
-		got := friend.lib.access.Infer(t.Context(), report.Manifest{Name: s.Name, ID: s.ID, Publisher: owner.ID()})
+		got := friend.lib.access.InferScope(t.Context(), report.Manifest{Name: s.Name, ID: s.ID, Publisher: owner.ID()})
 		if (got == nil) != (test.want == nil) || got != nil && *got != *test.want {
 			t.Errorf("%s is taken to be for %+v, want %+v", name, got, test.want)
 		}
 	}
-	if got := friend.lib.access.OfCopy(nil); !friend.lib.Kept(got) {
+	if got := friend.lib.access.ScopeOfCopy(nil); !friend.lib.Kept(got) {
 		t.Errorf("in doubt a copy is for %+v", got)
 	}
 }
@@ -109,7 +109,7 @@ func TestWhatReadersHaveIsForNobodyElse(t *testing.T) {
 		if _, err := io.Copy(io.Discard, r); err != nil {
 			t.Fatal(err)
 		}
-		served := friend.lib.access.Serving(s.ID, access.Asker{ID: stranger.ID(), Via: node.ViaLAN}.Allows)
+		served := friend.lib.access.FindTransfer(s.ID, access.Asker{ID: stranger.ID(), Via: node.ViaLAN}.Allows)
 		if served != nil {
 			served.Release()
 		}

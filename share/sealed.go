@@ -19,7 +19,7 @@ const (
 
 // MeantOf returns a Meant for the entry of a group's index, which may be sealed, so that it can be opened
 // without Look.
-func MeantOf(e Indexed) Meant { return reader.MeantOf(e) }
+func MeantOf(e Indexed) Meant { return reader.ResolvedFromIndex(e) }
 
 // SealPath encrypts the file or directory at path, and writes the sealed data to w. If l shares the directory, SealPath leaves
 // out the same files as that share. Otherwise it leaves out the files that Library.Add leaves out by default. The fields Made and

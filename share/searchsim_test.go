@@ -29,7 +29,7 @@ func simulated(t *testing.T, addrs []string) (nodes []*node.Node, libs []*Librar
 		if err != nil {
 			t.Fatal(err)
 		}
-		lib.catalog.Unsynced()
+		lib.catalog.DisableSync()
 		t.Cleanup(func() {
 			if err := lib.Close(); err != nil {
 				t.Error(err)

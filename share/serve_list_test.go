@@ -70,7 +70,7 @@ func pagesOf(t *testing.T, l *Library, from access.Asker) (names []names.Name, s
 func openUnsynced(t *testing.T) *Library {
 	t.Helper()
 	l := openLibrary(t, Config{})
-	l.catalog.Unsynced()
+	l.catalog.DisableSync()
 	return l
 }
 

@@ -76,11 +76,11 @@ func TestSeveralGettersOfASlowSharer(t *testing.T) {
 							return node.StreamOf(ours)
 						}
 						r := fetch.NewRemote("sharer", dial(), func(context.Context) (node.Stream, error) { return dial(), nil })
-						r.Widen(ctx, id)
-						c := fetch.CrowdOf(id, r)
+						r.OpenBulkConns(ctx, id)
+						c := fetch.SourceSetOf(id, r)
 						defer c.Close()
 						sink := &peertest.Memory{}
-						if _, err := (&fetch.Fetch{Crowd: c, Meter: c.Meter, ID: id, Size: -1, Sink: sink}).Run(ctx); err != nil {
+						if _, err := (&fetch.Fetch{Sources: c, Meter: c.Meter, ID: id, Size: -1, Sink: sink}).Run(ctx); err != nil {
 							t.Errorf("getter %d after %s: %v", i, time.Since(begun), err)
 						} else if !bytes.Equal(sink.Data, data) {
 							t.Errorf("getter %d has other bytes", i)

@@ -51,7 +51,7 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 	}
 	shares := l.catalog.Shares()
 	if what != "" {
-		shares = l.catalog.Meant(what)
+		shares = l.catalog.FindShares(what)
 	}
 	for r, err := range shares {
 		if err != nil {
@@ -63,7 +63,7 @@ func (l *Library) Verify(ctx context.Context, what string, o VerifyOptions, foun
 			return err
 		}
 	}
-	for h, err := range l.store.Meant(ctx, what) {
+	for h, err := range l.store.FindReplicas(ctx, what) {
 		if err != nil {
 			return err
 		}

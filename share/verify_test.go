@@ -82,7 +82,7 @@ func TestCollect(t *testing.T) {
 	id := contentID([]byte("begun"))
 	dir := unfinishedAt(holder.lib, id)
 	if err := errors.Join(
-		holder.lib.catalog.Holds.Put(id, catalog.HoldRecord{Stage: catalog.HoldFetching, Kind: names.KindFile}),
+		holder.lib.catalog.Replicas.Put(id, catalog.ReplicaRecord{Stage: catalog.ReplicaFetching, Kind: names.KindFile}),
 		os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "x"), make([]byte, 8192), 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -78,8 +78,8 @@ func TestScanOfSingleFiles(t *testing.T) {
 		if err != nil || got.ID != want.ID || got.Attrs != want.Attrs || got.Size != want.Size || got.Files != want.Files || got.Key != first.Key {
 			t.Errorf("%s: the share is %+v (%v), want %+v", step.name, got.Share, err, want)
 		}
-		records, err := l.catalog.Sizes()
-		wanted, freshErr := fresh.catalog.Sizes()
+		records, err := l.catalog.CountRecords()
+		wanted, freshErr := fresh.catalog.CountRecords()
 		if diff := cmp.Diff(wanted, records); diff != "" || err != nil || freshErr != nil {
 			t.Errorf("%s: the numbers of records differ (-want +got): %s", step.name, diff)
 		}

@@ -245,7 +245,7 @@ func BenchmarkAnswerSearch(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer l.Close()
-	l.catalog.Unsynced()
+	l.catalog.DisableSync()
 	dir := b.TempDir()
 	for i := range 10_000 {
 		r := catalog.Record{Share: report.Share{Name: names.Name(fmt.Sprintf("report %d of %d.pdf", i, i%100)), ID: content.Root([]byte(fmt.Sprint(i))), Kind: names.KindFile, Path: filepath.Join(dir, fmt.Sprint(i))}}

@@ -256,10 +256,10 @@ func authorizationValue(r *http.Request, scheme string) string {
 }
 
 const (
-	triesMax   = 10              // number of wrong tokens that are allowed in quick succession
-	tryEvery   = 6 * time.Second // time until another wrong token is allowed
-	triersMax  = 4096            // maximum number of addresses whose wrong tokens are counted
-	tryNetwork = 64              // an IPv6 network with this prefix length counts as one address, because one machine can use all of it
+	triesMax        = 10              // number of wrong tokens that are allowed in quick succession
+	tryEvery        = 6 * time.Second // time until another wrong token is allowed
+	failedLoginsMax = 4096            // maximum number of addresses whose wrong tokens are counted
+	tryNetwork      = 64              // an IPv6 network with this prefix length counts as one address, because one machine can use all of it
 )
 
 // tokenTries limits how many tokens one address can try, because users can choose weak tokens. A repeated wrong
@@ -267,11 +267,11 @@ const (
 // Login codes and the credentials of sessions need no limit, because they have 256 random bits.
 type tokenTries struct {
 	mu sync.Mutex
-	by map[netip.Prefix]*trier // guarded by mu; at most triersMax
+	by map[netip.Prefix]*failedLogin // guarded by mu; at most failedLoginsMax
 }
 
-// trier is an address that has sent a wrong token.
-type trier struct {
+// failedLogin is an address that has sent a wrong token.
+type failedLogin struct {
 	wrong [][sha256.Size]byte // digests of the last wrong tokens from this address; at most triesMax
 	free  time.Time           // time at which this address may send triesMax wrong tokens again
 }
@@ -291,7 +291,7 @@ func (t *tokenTries) recordWrongToken(remote, token string, now time.Time) {
 	known := t.by[from]
 	if known == nil {
 		t.makeRoom(now)
-		known = &trier{free: now}
+		known = &failedLogin{free: now}
 		t.by[from] = known
 	}
 	if slices.Contains(known.wrong, digest) {
@@ -307,13 +307,13 @@ func (t *tokenTries) recordWrongToken(remote, token string, now time.Time) {
 // makeRoom makes room for one more address. The caller holds t.mu.
 func (t *tokenTries) makeRoom(now time.Time) {
 	if t.by == nil {
-		t.by = map[netip.Prefix]*trier{}
+		t.by = map[netip.Prefix]*failedLogin{}
 	}
-	if len(t.by) < triersMax {
+	if len(t.by) < failedLoginsMax {
 		return
 	}
-	maps.DeleteFunc(t.by, func(_ netip.Prefix, known *trier) bool { return known.free.Before(now) })
-	limit.MakeRoom(t.by, triersMax) // if too many addresses are still limited, forget some of them
+	maps.DeleteFunc(t.by, func(_ netip.Prefix, known *failedLogin) bool { return known.free.Before(now) })
+	limit.MakeRoom(t.by, failedLoginsMax) // if too many addresses are still limited, forget some of them
 }
 
 // clientAddrPrefix returns the addresses that count as the same machine as a request's RemoteAddr: a single IPv4

@@ -52,11 +52,11 @@ func TestWrongTokensAreLimited(t *testing.T) {
 func TestWrongTokensOfManyAddressesAreForgotten(t *testing.T) {
 	var tries tokenTries
 	now := time.Now()
-	for i := range triersMax + 10 {
+	for i := range failedLoginsMax + 10 {
 		tries.recordWrongToken(fmt.Sprintf("10.0.%d.%d:1", i/256, i%256), "x", now)
 	}
-	if len(tries.by) != triersMax {
-		t.Errorf("%d addresses are remembered, want %d", len(tries.by), triersMax)
+	if len(tries.by) != failedLoginsMax {
+		t.Errorf("%d addresses are remembered, want %d", len(tries.by), failedLoginsMax)
 	}
 	tries.recordWrongToken("192.0.2.1:1", "x", now.Add(time.Hour))
 	if len(tries.by) != 1 {

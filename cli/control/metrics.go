@@ -26,14 +26,14 @@ const (
 	pathPprof   = "/debug/pprof/"
 )
 
-// measures collects the metrics of this peer when Prometheus requests them.
-type measures struct{ s *Server }
+// metricsCollector collects the metrics of this peer when Prometheus requests them.
+type metricsCollector struct{ s *Server }
 
 // newMetricsHandler returns the handler for GET /metrics. It reports metrics of this peer, the process and the Go
 // runtime, and those that libp2p has registered at cfg.Metrics.
 func (s *Server) newMetricsHandler() http.Handler {
 	r := prometheus.NewRegistry()
-	r.MustRegister(measures{s}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(metricsCollector{s}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	all := prometheus.Gatherers{r}
 	if s.cfg.Metrics != nil {
 		all = append(all, s.cfg.Metrics)
@@ -42,9 +42,9 @@ func (s *Server) newMetricsHandler() http.Handler {
 }
 
 // Describe declares no metrics in advance, because network links and groups can change.
-func (measures) Describe(chan<- *prometheus.Desc) {}
+func (metricsCollector) Describe(chan<- *prometheus.Desc) {}
 
-func (m measures) Collect(out chan<- prometheus.Metric) {
+func (m metricsCollector) Collect(out chan<- prometheus.Metric) {
 	put := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
 		names, values := make([]string, 0, 2), make([]string, 0, 2)
 		for pair := range slices.Chunk(labels, 2) {
@@ -64,7 +64,7 @@ func (m measures) Collect(out chan<- prometheus.Metric) {
 	m.s.groups.Measure(gauge)
 }
 
-func (m measures) collectLibrary(count func(string, string, int64, ...string), gauge func(string, string, float64, ...string)) {
+func (m metricsCollector) collectLibrary(count func(string, string, int64, ...string), gauge func(string, string, float64, ...string)) {
 	l := m.s.cfg.Library
 	stats, err := l.Stats()
 	if err != nil {
@@ -113,7 +113,7 @@ func (m measures) collectLibrary(count func(string, string, int64, ...string), g
 	}
 }
 
-func (m measures) collectNetwork(gauge func(string, string, float64, ...string)) {
+func (m metricsCollector) collectNetwork(gauge func(string, string, float64, ...string)) {
 	n := m.s.cfg.Node
 	via := map[string]int{"lan": 0, "direct": 0, "relay": 0}
 	for _, c := range n.Conns() {

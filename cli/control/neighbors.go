@@ -120,7 +120,7 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, watch bool, pro
 		}
 		return s.discoverNeighbors(ctx, probe)
 	})
-	b := &browsing{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
+	b := &neighborBrowser{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
 		if watch {
 			out.Send(n)
 		}
@@ -162,8 +162,8 @@ func (s *Server) discoverNeighbors(ctx context.Context, probe netip.Prefix) erro
 	return node.Await(ctx, heard)
 }
 
-// browsing keeps track of the neighbors, and asks each of them for its shares.
-type browsing struct {
+// neighborBrowser keeps track of the neighbors, and asks each of them for its shares.
+type neighborBrowser struct {
 	server *Server
 	tell   func(*Neighbor) // called for each change, in order
 
@@ -175,7 +175,7 @@ type browsing struct {
 
 // watchNeighbors asks new and changed neighbors for their shares, until the context listening ends. It then finishes asking the
 // neighbors that it knows, and returns. When ctx ends, it returns immediately.
-func (b *browsing) watchNeighbors(ctx, listening context.Context) {
+func (b *neighborBrowser) watchNeighbors(ctx, listening context.Context) {
 	g := new(errgroup.Group)
 	g.SetLimit(browseParallel)
 	var blocks sync.WaitGroup
@@ -208,7 +208,7 @@ func (b *browsing) watchNeighbors(ctx, listening context.Context) {
 // keepRelistingShares asks neighbors for their shares again, until the context listening ends. It asks all neighbors
 // when the user blocks or unblocks a peer or content. It also regularly asks the neighbors that did not answer, because
 // they may only have been busy.
-func (b *browsing) keepRelistingShares(ctx, listening context.Context, g *errgroup.Group) {
+func (b *neighborBrowser) keepRelistingShares(ctx, listening context.Context, g *errgroup.Group) {
 	tick := time.Tick(browseAgain)
 	for {
 		all := true
@@ -227,7 +227,7 @@ func (b *browsing) keepRelistingShares(ctx, listening context.Context, g *errgro
 	}
 }
 
-func (b *browsing) hasListingFailed(id peer.ID) bool {
+func (b *neighborBrowser) hasListingFailed(id peer.ID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	line := b.known[id]
@@ -241,7 +241,7 @@ func (s *Server) isBlocked(p peer.ID) bool {
 
 // startListingShares asks a neighbor for its shares in a goroutine of g. The results of earlier requests to this
 // neighbor are then ignored.
-func (b *browsing) startListingShares(ctx context.Context, g *errgroup.Group, n node.Neighbor) {
+func (b *neighborBrowser) startListingShares(ctx context.Context, g *errgroup.Group, n node.Neighbor) {
 	b.mu.Lock()
 	b.turns++
 	turn := b.turns
@@ -255,7 +255,7 @@ func (b *browsing) startListingShares(ctx context.Context, g *errgroup.Group, n 
 
 // fetchAndReportShares asks a neighbor for its shares and reports the result, unless there is a newer request or the
 // neighbor has left.
-func (b *browsing) fetchAndReportShares(ctx context.Context, n node.Neighbor, turn int) {
+func (b *neighborBrowser) fetchAndReportShares(ctx context.Context, n node.Neighbor, turn int) {
 	line := newNeighbor(n)
 	ctx, cancel := context.WithTimeout(ctx, browseMax)
 	defer cancel()
@@ -282,7 +282,7 @@ func (b *browsing) fetchAndReportShares(ctx context.Context, n node.Neighbor, tu
 	b.tell(line)
 }
 
-func (b *browsing) reportNeighborLeft(id peer.ID) {
+func (b *neighborBrowser) reportNeighborLeft(id peer.ID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.turn, id)
@@ -294,7 +294,7 @@ func (b *browsing) reportNeighborLeft(id peer.ID) {
 	}
 }
 
-func (b *browsing) sortedNeighbors() []*Neighbor {
+func (b *neighborBrowser) sortedNeighbors() []*Neighbor {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var all []*Neighbor

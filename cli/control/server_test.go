@@ -34,7 +34,7 @@ func startOffline(t *testing.T) (home string, s *Server) {
 	}
 	t.Cleanup(func() { l.Close() })
 	s, err = Listen(Config{Home: home, Node: n, Library: l, Service: api.ServiceHome, TCP: true, Version: "test",
-		Folder: filepath.Join(home, "..", "folder"), Page: testPage})
+		Folder: filepath.Join(home, "..", "folder"), Web: testWeb})
 	if err != nil {
 		t.Fatal(err)
 	}

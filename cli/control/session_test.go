@@ -148,7 +148,7 @@ func TestLogoutEndsOpenRequests(t *testing.T) {
 	}
 }
 
-var testPage = fstest.MapFS{
+var testWeb = fstest.MapFS{
 	"index.html": {Data: []byte("<p>the page")},
 	"login.html": {Data: []byte("<style>p{}</style><script>1</script>")},
 	"app.js":     {Data: []byte("1")},
@@ -211,7 +211,7 @@ func TestBrowserGetsInByACode(t *testing.T) {
 		}
 		return string(text)
 	}
-	if got := page("/"); got != string(testPage["login.html"].Data) {
+	if got := page("/"); got != string(testWeb["login.html"].Data) {
 		t.Errorf("without a cookie / is %q", got)
 	}
 	status("GET", "/ui/app.js", "", 401)
@@ -221,10 +221,10 @@ func TestBrowserGetsInByACode(t *testing.T) {
 	if cookie := in.Header.Get("Set-Cookie"); !strings.HasSuffix(cookie, "; Path=/; Max-Age=2592000; HttpOnly; SameSite=Lax") || !strings.HasPrefix(cookie, "p2pshare-") {
 		t.Errorf("Set-Cookie: %q, want one of 30 days that is HttpOnly and SameSite=Lax", cookie)
 	}
-	if got := page("/"); got != string(testPage["index.html"].Data) {
+	if got := page("/"); got != string(testWeb["index.html"].Data) {
 		t.Errorf("with the cookie / is %q", got)
 	}
-	if got := page("/?login"); got != string(testPage["login.html"].Data) {
+	if got := page("/?login"); got != string(testWeb["login.html"].Data) {
 		t.Errorf("with the cookie /?login is %q", got)
 	}
 	status("GET", "/ui/app.js", "", 200)

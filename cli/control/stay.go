@@ -76,8 +76,8 @@ const (
 	endedKept    = 100                    // how many ended uploads are kept for slow clients
 )
 
-// stays are the open requests POST /stay.
-type stays struct {
+// stayRequests are the open requests POST /stay.
+type stayRequests struct {
 	mu    sync.Mutex     // also held while the shares are paused or resumed, so that this happens in the order of the changes
 	open  []*StayRequest // guarded by mu
 	end   StayEnded      // guarded by mu: why the peer stops
@@ -137,7 +137,7 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 
 func isSharing(req *StayRequest) bool { return req.Shares }
 
-func (st *stays) countOpen(match func(*StayRequest) bool) (n int) {
+func (st *stayRequests) countOpen(match func(*StayRequest) bool) (n int) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	for _, req := range st.open {
@@ -148,7 +148,7 @@ func (st *stays) countOpen(match func(*StayRequest) bool) (n int) {
 	return n
 }
 
-func (st *stays) setEnd(end StayEnded) {
+func (st *stayRequests) setEnd(end StayEnded) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.end = end

@@ -20,7 +20,7 @@ import (
 
 const pageRows = 10_000
 
-type row struct {
+type dirRow struct {
 	name string
 	dir  bool
 	path share.Path
@@ -38,9 +38,9 @@ const passMax = 64
 // serveDirPage sends the listing of a directory as an HTML page.
 func (g *Gateway) serveDirPage(w http.ResponseWriter, r *http.Request, m share.Meant, o share.OpenOptions) error {
 	from, _ := strconv.Atoi(r.URL.Query().Get("from"))
-	var rows []row
+	var rows []dirRow
 	seen, more := 0, false
-	err := forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e row) bool {
+	err := forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e dirRow) bool {
 		if seen++; seen <= from {
 			return true
 		}
@@ -136,7 +136,7 @@ func (g *Gateway) entryURL(pass string, m share.Meant, p share.Path, queryParams
 
 // forEachChild calls fn for each entry of one directory, until fn returns false. The argument in is the path of
 // the directory. Each subdirectory is reported once.
-func forEachChild(entries iter.Seq2[share.Entry, error], in share.Path, fn func(row) bool) error {
+func forEachChild(entries iter.Seq2[share.Entry, error], in share.Path, fn func(dirRow) bool) error {
 	last := ""
 	for e, err := range entries {
 		if err != nil {
@@ -149,7 +149,7 @@ func forEachChild(entries iter.Seq2[share.Entry, error], in share.Path, fn func(
 		if below {
 			last = name
 		}
-		if !fn(row{name: name, dir: below || e.Kind == share.KindDir, path: share.Path(path.Join(string(in), name)), entry: e}) {
+		if !fn(dirRow{name: name, dir: below || e.Kind == share.KindDir, path: share.Path(path.Join(string(in), name)), entry: e}) {
 			return nil
 		}
 	}

@@ -318,7 +318,7 @@ func (d *drive) listDirCached(ctx context.Context, at string, n *driveNode) (*dr
 func (d *drive) listSharedDir(ctx context.Context, n *driveNode) (nodes []*driveNode, err error) {
 	timeOf, end := d.gateway.cfg.Library.Times(n.meant)
 	defer end()
-	err = forEachChild(d.gateway.cfg.Library.ReadChildren(ctx, n.meant, d.gateway.openOptions()), n.meant.Path, func(e row) bool {
+	err = forEachChild(d.gateway.cfg.Library.ReadChildren(ctx, n.meant, d.gateway.openOptions()), n.meant.Path, func(e dirRow) bool {
 		child := &driveNode{name: e.name, dir: e.dir, size: e.entry.Size, at: n.at}
 		if e.dir {
 			child.meant = n.meant

@@ -220,10 +220,10 @@ type cache[T any] struct {
 	time time.Duration
 
 	mu     sync.Mutex
-	values map[string]cached[T] // guarded by mu
+	values map[string]cacheEntry[T] // guarded by mu
 }
 
-type cached[T any] struct {
+type cacheEntry[T any] struct {
 	value T
 	until time.Time
 }
@@ -242,9 +242,9 @@ func (c *cache[T]) getOrLoad(key string, load func() (T, error)) (T, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.values == nil || len(c.values) >= c.max {
-		c.values = map[string]cached[T]{}
+		c.values = map[string]cacheEntry[T]{}
 	}
-	c.values[key] = cached[T]{v, time.Now().Add(c.time)}
+	c.values[key] = cacheEntry[T]{v, time.Now().Add(c.time)}
 	return v, nil
 }
 

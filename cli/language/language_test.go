@@ -112,7 +112,7 @@ func TestEachTextIsUsed(t *testing.T) {
 	quoted := regexp.MustCompile(`"(\w+)"`)
 	forScript := regexp.MustCompile(`{{.JSON[^}]*}}`)
 	used := ""
-	for _, pattern := range []string{"gateway/*", "control/links/*", "control/page.go", "web/files/login.html", "language/language.go"} {
+	for _, pattern := range []string{"gateway/*", "control/links/*", "control/web.go", "web/files/login.html", "language/language.go"} {
 		names, err := fs.Glob(os.DirFS(".."), pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatal(pattern, err)

@@ -56,10 +56,10 @@ type Index struct {
 	ownerMu sync.Mutex // held by SetOwner, so that only one of several new owners is stored
 
 	mu     sync.Mutex
-	heads  map[content.ID]opened    // guarded by mu: result of opening a sealed directory, by its ID
-	failed map[content.ID]time.Time // guarded by mu: when Listed could not open a sealed directory
-	lists  map[coord.GroupID]list   // guarded by mu: the sealed directories in each group
-	busy   map[string]bool          // guarded by mu: paths of the sealed directories on this disk that are in use
+	heads  map[content.ID]openedContent // guarded by mu: result of opening a sealed directory, by its ID
+	failed map[content.ID]time.Time     // guarded by mu: when Listed could not open a sealed directory
+	lists  map[coord.GroupID]list       // guarded by mu: the sealed directories in each group
+	busy   map[string]bool              // guarded by mu: paths of the sealed directories on this disk that are in use
 
 	forgetCount int // guarded by mu: number of calls of Forget
 }
@@ -70,13 +70,13 @@ type list struct {
 	expire time.Time // when it has to be read again
 }
 
-type opened struct {
+type openedContent struct {
 	head seal.Head
 	err  error // matches ErrNotReader or ErrBadHead
 }
 
 func New(c Config) *Index {
-	return &Index{cfg: c, heads: map[content.ID]opened{}, failed: map[content.ID]time.Time{}, lists: map[coord.GroupID]list{}, busy: map[string]bool{}}
+	return &Index{cfg: c, heads: map[content.ID]openedContent{}, failed: map[content.ID]time.Time{}, lists: map[coord.GroupID]list{}, busy: map[string]bool{}}
 }
 
 // IsSealed reports whether a name in a group is that of a sealed content.
@@ -402,7 +402,7 @@ func (x *Index) openHead(ctx context.Context, p share.Indexed) (seal.Head, error
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.heads[p.ID] = opened{head, err}
+	x.heads[p.ID] = openedContent{head, err}
 	return head, err
 }
 

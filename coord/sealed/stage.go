@@ -258,9 +258,9 @@ func (x *Index) hasReplicas(ctx context.Context, p share.Indexed) (bool, error) 
 	return len(pins) == 1 && len(pins[0].Copies)+len(pins[0].Unknown) > 0, err
 }
 
-// last describes the last version of a content that this peer has pinned. So the content can be pinned again
+// lastPinned describes the last version of a content that this peer has pinned. So the content can be pinned again
 // when the members have lost it, and an older version is not mistaken for the current one.
-type last struct {
+type lastPinned struct {
 	Pinned  content.ID `json:"pinned"` // ID of the sealed directory
 	ID      content.ID `json:"id"`     // ID of the plain content
 	Made    time.Time  `json:"made"`
@@ -272,10 +272,10 @@ func lastVersionPath(dir string) string {
 	return filepath.Join(filepath.Dir(dir), "last-"+filepath.Base(dir))
 }
 
-func readLastVersion(dir string) (l last) {
+func readLastVersion(dir string) (l lastPinned) {
 	text, _ := os.ReadFile(lastVersionPath(dir))
 	if json.Unmarshal(text, &l) != nil {
-		return last{} // without a valid file, any version of the owner is accepted
+		return lastPinned{} // without a valid file, any version of the owner is accepted
 	}
 	return l
 }
@@ -290,7 +290,7 @@ func (x *Index) IsFirst(s Staged) bool {
 // on, earlier versions are refused.
 func (x *Index) Bound(s Staged, id content.ID) error {
 	x.Forget()
-	text, err := json.Marshal(last{id, s.Head.ID, s.Head.Made, s.Head.Readers})
+	text, err := json.Marshal(lastPinned{id, s.Head.ID, s.Head.Made, s.Head.Readers})
 	if err != nil {
 		return err
 	}

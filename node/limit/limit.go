@@ -2,7 +2,7 @@
 // transfer how many bytes, and when. It uses no clock and never blocks: the caller passes the time and waits.
 //
 //	q := limit.New(rate, now)
-//	turn := q.Ask(flow, bytes)
+//	turn := q.Enqueue(flow, bytes)
 //	granted, wait := q.Next(now) // call again after wait, until granted contains turn
 //
 // The queue uses start-time fair queuing with equal weights. A flow is a peer, regardless of its number of
@@ -105,12 +105,20 @@ func (q *Queue) refillBucket(now time.Time) {
 	q.filled = now
 }
 
-// Ask queues a Turn, which is a request of the flow with this name to transfer some bytes.
-func (q *Queue) Ask(name string, bytes int) *Turn { return q.AskFor(name, "", bytes) }
+// Enqueue queues a Turn, which is a request of the flow with this name to transfer some bytes.
+func (q *Queue) Enqueue(name string, bytes int) *Turn { return q.EnqueueFor(name, "", bytes) }
 
-// AskFor is like Ask, but for one member of a flow, for example for one peer of a network. The member's earlier
-// turns come first.
+// Ask is the earlier name of Enqueue.
+func (q *Queue) Ask(name string, bytes int) *Turn { return q.Enqueue(name, bytes) }
+
+// AskFor is the earlier name of EnqueueFor.
 func (q *Queue) AskFor(name, member string, bytes int) *Turn {
+	return q.EnqueueFor(name, member, bytes)
+}
+
+// EnqueueFor is like Enqueue, but for one member of a flow, for example for one peer of a network. The member's earlier
+// turns come first.
+func (q *Queue) EnqueueFor(name, member string, bytes int) *Turn {
 	f := q.getOrAddFlow(name)
 	q.asked++
 	if len(f.waiting) == 0 {

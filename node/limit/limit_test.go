@@ -23,7 +23,7 @@ func newLoad(rate int64) *load {
 // ask adds n turns for a flow, like a peer with n streams.
 func (l *load) ask(flow string, n, bytes int) {
 	for range n {
-		l.owner[l.q.Ask(flow, bytes)] = flow
+		l.owner[l.q.Enqueue(flow, bytes)] = flow
 	}
 }
 
@@ -85,7 +85,7 @@ func TestManyStreamsGetNoMoreThanOne(t *testing.T) {
 
 func TestIdleShareGoesToOthers(t *testing.T) {
 	l := newLoad(1_000_000)
-	l.q.Ask("gone", 100)
+	l.q.Enqueue("gone", 100)
 	l.ask("a", 1, l.q.Piece())
 	l.runFor(time.Minute, punctual)
 	if part := float64(l.given["a"]) / 60e6; part < 0.99 {
@@ -110,7 +110,7 @@ func TestSmallTurnWaitsForOnePiece(t *testing.T) {
 	}
 	l.runFor(time.Second, punctual)
 	begin := l.now
-	small := l.q.Ask("small", 50)
+	small := l.q.Enqueue("small", 50)
 	for {
 		given, wait := l.q.Next(l.now)
 		for _, turn := range given {
@@ -130,7 +130,7 @@ func TestSmallTurnWaitsForOnePiece(t *testing.T) {
 
 func TestFirstTurnIsImmediate(t *testing.T) {
 	l := newLoad(1 << 20)
-	turn := l.q.Ask("a", l.q.Piece())
+	turn := l.q.Enqueue("a", l.q.Piece())
 	if given, _ := l.q.Next(l.now); len(given) != 1 || given[0] != turn {
 		t.Errorf("the first turn of an idle queue was not given at once")
 	}
@@ -138,9 +138,9 @@ func TestFirstTurnIsImmediate(t *testing.T) {
 
 func TestLeave(t *testing.T) {
 	l := newLoad(1000)
-	l.q.Ask("a", 1024)
+	l.q.Enqueue("a", 1024)
 	l.q.Next(l.now)
-	waiting := l.q.Ask("a", 1024)
+	waiting := l.q.Enqueue("a", 1024)
 	if given, wait := l.q.Next(l.now); len(given) != 0 || wait == 0 {
 		t.Fatalf("Next gave %d turns from an empty bucket", len(given))
 	}

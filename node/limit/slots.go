@@ -9,30 +9,30 @@ import (
 // and share the rate. A flow keeps its slot for one time slice, and then moves to the end of the queue for a
 // slot.
 //
-// The number of flows in slots and in this queue is also limited: each of them has a place, and there are at
-// most two places for each slot. So a flow in the queue waits at most one time slice. Admit refuses flows
-// without a place, and they ask again later. They get places in the order of their first refusals. While
-// refused flows are waiting, other flows lose their places after a few time slices.
+// The number of flows in slots and in this queue is also limited: each of them has a ticket, and there are at
+// most two tickets for each slot. So a flow in the queue waits at most one time slice. Admit refuses flows
+// without a ticket, and they ask again later. They get tickets in the order of their first refusals. While
+// refused flows are waiting, other flows lose their tickets after a few time slices.
 //
 // The first request of a new flow and small answers need no slot. They get a fair share of the rate like a
 // flow in a slot.
 const (
-	// slotRate is the minimum rate of a flow in a slot, in bytes per second. placeRate is the minimum average
-	// rate of a flow with a place, including its waits for a slot. With these rates, a client that requests a
+	// slotRate is the minimum rate of a flow in a slot, in bytes per second. admittedRate is the minimum average
+	// rate of a flow with a ticket, including its waits for a slot. With these rates, a client that requests a
 	// chunk group on each of its three connections receives all three within 16 s.
-	slotRate  = 96 << 10
-	placeRate = slotRate / 2
-	slotsMax  = 32
+	slotRate     = 96 << 10
+	admittedRate = slotRate / 2
+	slotsMax     = 32
 
 	slice      = 4 * time.Second
-	tenure     = 4                      // number of time slices for which an active flow keeps its place even if refused flows wait for one
-	idleMax    = 2 * time.Second        // idle time after which a flow loses its place
+	tenure     = 4                      // number of time slices for which an active flow keeps its ticket even if refused flows wait for one
+	idleMax    = 2 * time.Second        // idle time after which a flow loses its ticket
 	drained    = 200 * time.Millisecond // idle time after which a flow is assumed to have received all admitted bytes
 	awayMax    = 10 * time.Second       // time after which a refused flow that does not ask again is forgotten
 	forgetIdle = 10 * time.Second       // idle time after which a flow counts as new again
 
 	newcomerBytes = 64 << 10
-	smallBytes    = 512 // requests up to this size are never refused and need no place
+	smallBytes    = 512 // requests up to this size are never refused and need no ticket
 	overhead      = 64  // protocol bytes added to each admitted request
 )
 
@@ -43,18 +43,18 @@ type slots struct {
 }
 
 type seat struct {
-	free    int       // bytes that a new flow may still request before it needs a place
-	credit  int       // admitted bytes that the flow can receive without a slot
-	placed  bool      // the flow has a place, which it needs to request data
-	leaving bool      // the flow may request no more data after it has received the admitted bytes
-	since   time.Time // when the flow got a slot, in which it receives data; zero: it has no slot
-	slices  int       // number of time slices that the flow has had since it got its place
-	idle    time.Time // when the flow became idle; zero: it is not idle
-	refused time.Time // when the flow was last refused; zero: not since it got its place
+	free     int       // bytes that a new flow may still request before it needs a ticket
+	credit   int       // admitted bytes that the flow can receive without a slot
+	admitted bool      // the flow has a ticket, which it needs to request data
+	leaving  bool      // the flow may request no more data after it has received the admitted bytes
+	since    time.Time // when the flow got a slot, in which it receives data; zero: it has no slot
+	slices   int       // number of time slices that the flow has had since it got its ticket
+	idle     time.Time // when the flow became idle; zero: it is not idle
+	refused  time.Time // when the flow was last refused; zero: not since it got its ticket
 }
 
 // NewSlotted returns a Queue that serves only some flows at a time if the rate is too low for all of them;
-// see the comment at the top of this file. Call Admit before Ask.
+// see the comment at the top of this file. Call Admit before Enqueue.
 func NewSlotted(bytesPerSecond int64, now time.Time) *Queue {
 	q := New(bytesPerSecond, now)
 	q.slots = &slots{}
@@ -62,7 +62,7 @@ func NewSlotted(bytesPerSecond int64, now time.Time) *Queue {
 }
 
 func (q *Queue) slotCount() int        { return min(max(int(q.rate/slotRate), 1), slotsMax) }
-func (q *Queue) maxAdmittedFlows() int { return min(max(int(q.rate/placeRate), 1), 2*q.slotCount()) }
+func (q *Queue) maxAdmittedFlows() int { return min(max(int(q.rate/admittedRate), 1), 2*q.slotCount()) }
 
 // Admit reports whether the flow with this name may request more bytes now. If not, the flow should ask again
 // after a few seconds. If the Queue does not limit the number of active flows, Admit always returns true.
@@ -77,7 +77,7 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 		f.start = max(f.start, q.clock)
 	}
 	switch {
-	case s.placed && !s.leaving:
+	case s.admitted && !s.leaving:
 		if len(f.waiting) == 0 {
 			s.idle = now // restart the idle time, because the answer to the last request is still being prepared
 		}
@@ -91,7 +91,7 @@ func (q *Queue) Admit(name string, bytes int, now time.Time) bool {
 		return true
 	case !s.leaving && q.countEarlierRefusedFlows(f) < q.maxAdmittedFlows()-q.countAdmittedFlows():
 		q.slots.away = withoutItem(q.slots.away, f)
-		*s = seat{free: s.free, credit: s.credit, placed: true, idle: s.idle}
+		*s = seat{free: s.free, credit: s.credit, admitted: true, idle: s.idle}
 		if len(f.waiting) == 0 {
 			s.idle = now
 		}
@@ -122,7 +122,7 @@ func (q *Queue) countFlows(has func(*flow) bool) (n int) {
 }
 
 func (q *Queue) countAdmittedFlows() int {
-	return q.countFlows(func(f *flow) bool { return f.seat.placed })
+	return q.countFlows(func(f *flow) bool { return f.seat.admitted })
 }
 func (q *Queue) countLeavingFlows() int {
 	return q.countFlows(func(f *flow) bool { return f.seat.leaving })
@@ -167,7 +167,7 @@ func (q *Queue) rotateSlots(now time.Time) {
 	q.queueFlowsForSlots()
 }
 
-// dropIdleFlows takes away the places of idle flows. A flow needs a place to request data. Flows that have been idle
+// dropIdleFlows takes away the tickets of idle flows. A flow needs a ticket to request data. Flows that have been idle
 // for a long time are deleted.
 func (q *Queue) dropIdleFlows(now time.Time) {
 	s := q.slots
@@ -182,7 +182,7 @@ func (q *Queue) dropIdleFlows(now time.Time) {
 		}
 		if idle := now.Sub(f.seat.idle); idle >= idleMax || f.seat.leaving && idle >= drained {
 			s.held = withoutItem(s.held, f)
-			f.seat.placed, f.seat.leaving, f.seat.since = false, false, time.Time{}
+			f.seat.admitted, f.seat.leaving, f.seat.since = false, false, time.Time{}
 		}
 		if now.Sub(f.seat.idle) >= forgetIdle && !slices.Contains(s.away, f) {
 			delete(q.flows, name)

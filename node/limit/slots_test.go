@@ -54,7 +54,7 @@ func (c *crowd) ask(p *crowdPeer) {
 		p.left = requestBytes
 	}
 	p.asked = c.now
-	c.owner[c.q.Ask(p.name, min(p.left, c.q.Piece()))] = p
+	c.owner[c.q.Enqueue(p.name, min(p.left, c.q.Piece()))] = p
 }
 
 // runFor simulates the time d. It returns the maximum number of peers in slots that waited for a turn at the
@@ -176,9 +176,9 @@ func TestIdleSlotIsUsedByOthers(t *testing.T) {
 			t.Fatalf("%s was refused", who)
 		}
 	}
-	l.q.Ask("idle", 2*smallBytes)
+	l.q.Enqueue("idle", 2*smallBytes)
 	l.q.Next(l.now)
-	other, begun := l.q.Ask("other", 2*smallBytes), l.now
+	other, begun := l.q.Enqueue("other", 2*smallBytes), l.now
 	for l.now.Sub(begun) < time.Second {
 		given, wait := l.q.Next(l.now)
 		if len(given) == 1 && given[0] == other {
@@ -192,7 +192,7 @@ func TestIdleSlotIsUsedByOthers(t *testing.T) {
 func TestTurnsThatLeaveKeepNoPlace(t *testing.T) {
 	l := newCrowd(64<<10, 0) // there is one place
 	l.q.Admit("gone", requestBytes, l.now)
-	turn := l.q.Ask("gone", l.q.Piece())
+	turn := l.q.Enqueue("gone", l.q.Piece())
 	if l.q.Admit("next", requestBytes, l.now) {
 		t.Fatal("there were two places")
 	}

@@ -78,7 +78,7 @@ func (p *Pacer) Wait(done <-chan struct{}, flow, member string, bytes int) time.
 	}
 	begun := time.Now()
 	given := make(chan struct{})
-	turn := p.queue.AskFor(flow, member, bytes)
+	turn := p.queue.EnqueueFor(flow, member, bytes)
 	p.turns[turn] = given
 	p.grantTurnsAndSetTimer(begun)
 	p.mu.Unlock()

@@ -96,7 +96,7 @@ func (o Object) Handler(handle http.HandlerFunc) http.HandlerFunc {
 			WriteError(w, ErrEndless)
 			return
 		}
-		g := &gatherer{ResponseWriter: w, Object: o, told: map[string][][]byte{}}
+		g := &objectWriter{ResponseWriter: w, Object: o, told: map[string][][]byte{}}
 		handle(g, r) // panics if the client has disconnected; then g.finishObject is skipped, because the object can't be sent
 		g.finishObject()
 	}
@@ -105,9 +105,9 @@ func (o Object) Handler(handle http.HandlerFunc) http.HandlerFunc {
 var ErrEndless = fault.Errorf(fault.Usage, "watch=true needs a streaming response").
 	WithHint("omit watch, or request lines: Accept: %s", ContentTypeLines)
 
-// gatherer combines the lines that are written to it into one object. It passes on any other response
+// objectWriter combines the lines that are written to it into one object. It passes on any other response
 // unchanged.
-type gatherer struct {
+type objectWriter struct {
 	http.ResponseWriter
 	Object
 	through bool // true: the response does not consist of JSON lines, so it is passed on unchanged
@@ -119,41 +119,41 @@ type gatherer struct {
 }
 
 // Unwrap is for http.ResponseController.
-func (g *gatherer) Unwrap() http.ResponseWriter { return g.ResponseWriter }
+func (w *objectWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // FlushError does nothing while lines are combined, because the object is sent at the end.
-func (g *gatherer) FlushError() error {
-	if !g.through {
+func (w *objectWriter) FlushError() error {
+	if !w.through {
 		return nil
 	}
-	return http.NewResponseController(g.ResponseWriter).Flush()
+	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
-func (g *gatherer) WriteHeader(status int) {
-	g.through = true
-	g.ResponseWriter.WriteHeader(status)
+func (w *objectWriter) WriteHeader(status int) {
+	w.through = true
+	w.ResponseWriter.WriteHeader(status)
 }
 
-// Write accepts complete lines only, unless g.through is true.
-func (g *gatherer) Write(p []byte) (int, error) {
-	if g.through || !g.sent && g.Header().Get("Content-Type") != ContentTypeLines {
-		g.through = true
-		return g.ResponseWriter.Write(p)
+// Write accepts complete lines only, unless w.through is true.
+func (w *objectWriter) Write(p []byte) (int, error) {
+	if w.through || !w.sent && w.Header().Get("Content-Type") != ContentTypeLines {
+		w.through = true
+		return w.ResponseWriter.Write(p)
 	}
 	for line := range bytes.Lines(p) {
-		if err := g.addLine(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
+		if err := w.addLine(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
 			return 0, err
 		}
 	}
 	return len(p), nil
 }
 
-func (g *gatherer) addLine(line []byte) error {
+func (w *objectWriter) addLine(line []byte) error {
 	kind := parseEventKind(line)
 	field := toldKinds[kind]
 	switch {
 	case field == "tried":
-		g.told[field] = append(g.told[field], bytes.Clone(line))
+		w.told[field] = append(w.told[field], bytes.Clone(line))
 	case field != "":
 		var says struct {
 			Message json.RawMessage `json:"message"`
@@ -161,73 +161,73 @@ func (g *gatherer) addLine(line []byte) error {
 		if err := json.Unmarshal(line, &says); err != nil {
 			return err
 		}
-		g.told[field] = append(g.told[field], says.Message)
-	case g.List == "" || kind != g.Of:
-		g.last = bytes.Clone(line)
+		w.told[field] = append(w.told[field], says.Message)
+	case w.List == "" || kind != w.Of:
+		w.last = bytes.Clone(line)
 	default:
-		g.addListItem(line)
-		if g.out.Len() > objectBuffer {
-			return g.sendBuffered(http.StatusOK)
+		w.addListItem(line)
+		if w.out.Len() > objectBuffer {
+			return w.sendBuffered(http.StatusOK)
 		}
 	}
 	return nil
 }
 
-func (g *gatherer) addListItem(line []byte) {
-	if g.listed == 0 {
-		g.out.WriteString(`{"` + g.List + `":[`)
+func (w *objectWriter) addListItem(line []byte) {
+	if w.listed == 0 {
+		w.out.WriteString(`{"` + w.List + `":[`)
 	} else {
-		g.out.WriteByte(',')
+		w.out.WriteByte(',')
 	}
-	g.out.Write(line)
-	g.listed++
+	w.out.Write(line)
+	w.listed++
 }
 
-func (g *gatherer) sendBuffered(status int) error {
-	if !g.sent {
-		g.Header().Set("Content-Type", "application/json")
-		g.ResponseWriter.WriteHeader(status)
-		g.sent = true
+func (w *objectWriter) sendBuffered(status int) error {
+	if !w.sent {
+		w.Header().Set("Content-Type", "application/json")
+		w.ResponseWriter.WriteHeader(status)
+		w.sent = true
 	}
-	_, err := g.out.WriteTo(g.ResponseWriter)
+	_, err := w.out.WriteTo(w.ResponseWriter)
 	return err
 }
 
-func (g *gatherer) finishObject() {
-	if g.through || !g.sent && g.Header().Get("Content-Type") != ContentTypeLines {
+func (w *objectWriter) finishObject() {
+	if w.through || !w.sent && w.Header().Get("Content-Type") != ContentTypeLines {
 		return
 	}
 	status := http.StatusOK
-	switch kind := parseEventKind(g.last); {
-	case kind == "error" && g.sent:
+	switch kind := parseEventKind(w.last); {
+	case kind == "error" && w.sent:
 		panic(http.ErrAbortHandler) // abort the response, so that the client notices that it is incomplete
 	case kind == "error":
-		status = errorLineHTTPStatus(g.last)
-	case kind != "" && kind == g.Later:
+		status = errorLineHTTPStatus(w.last)
+	case kind != "" && kind == w.Later:
 		status = http.StatusAccepted
 	}
 	var rest [][]byte // the fields of the object after the list
-	if g.listed > 0 {
-		g.out.WriteByte(']')
-	} else if g.List != "" && status == http.StatusOK {
-		rest = append(rest, fmt.Appendf(nil, `"%s":[]`, g.List))
+	if w.listed > 0 {
+		w.out.WriteByte(']')
+	} else if w.List != "" && status == http.StatusOK {
+		rest = append(rest, fmt.Appendf(nil, `"%s":[]`, w.List))
 	}
-	if fields := bytes.TrimSuffix(bytes.TrimPrefix(g.last, []byte("{")), []byte("}")); len(fields) > 0 {
+	if fields := bytes.TrimSuffix(bytes.TrimPrefix(w.last, []byte("{")), []byte("}")); len(fields) > 0 {
 		rest = append(rest, fields)
 	}
 	for _, field := range []string{"notes", "warnings", "tried"} {
-		if all := g.told[field]; len(all) > 0 {
+		if all := w.told[field]; len(all) > 0 {
 			rest = append(rest, fmt.Appendf(nil, `"%s":[%s]`, field, bytes.Join(all, []byte(","))))
 		}
 	}
-	if g.listed == 0 {
-		g.out.WriteByte('{')
+	if w.listed == 0 {
+		w.out.WriteByte('{')
 	} else if len(rest) > 0 {
-		g.out.WriteByte(',')
+		w.out.WriteByte(',')
 	}
-	g.out.Write(bytes.Join(rest, []byte(",")))
-	g.out.WriteString("}\n")
-	g.sendBuffered(status)
+	w.out.Write(bytes.Join(rest, []byte(",")))
+	w.out.WriteString("}\n")
+	w.sendBuffered(status)
 }
 
 // errorLineHTTPStatus returns the HTTP status for a line with an error. It is at least 400 even for a partial

@@ -46,8 +46,8 @@ type Folder struct {
 	library   *share.Library
 	log       *slog.Logger
 	Uploading chan struct{} // holds a token for each upload under way
-	batches   batches
-	Unsynced  unsynced
+	batches   uploadBatches
+	Unsynced  unsyncedUploads
 
 	mu    sync.Mutex
 	paths []string // guarded by mu: the earlier paths of this run, and last the present one
@@ -56,7 +56,7 @@ type Folder struct {
 // New returns the folder at path. The directory is created when it is needed.
 func New(path string, l *share.Library, log *slog.Logger) *Folder {
 	return &Folder{paths: []string{path}, library: l, log: log, Uploading: make(chan struct{}, UploadsMax),
-		Unsynced: unsynced{Paths: map[string]struct{}{}}}
+		Unsynced: unsyncedUploads{Paths: map[string]struct{}{}}}
 }
 
 // Path returns the absolute path of the folder. It is empty if there is no folder.
@@ -122,8 +122,8 @@ func (f *Folder) cancelUploadBatch(_ *http.Request, req DropRequest) (api.Event,
 	return &Uploaded{Path: path, Root: path}, err
 }
 
-// batches has the directories that browsers are uploading file by file.
-type batches struct {
+// uploadBatches has the directories that browsers are uploading file by file.
+type uploadBatches struct {
 	mu   sync.Mutex
 	list []batch // guarded by mu; at most batchesMax, oldest first
 
@@ -132,7 +132,7 @@ type batches struct {
 
 // claimCleanupIfDue reports whether the caller should call RemoveTemps now. It returns true at most once in two
 // minutes, because RemoveTemps reads the whole folder.
-func (b *batches) claimCleanupIfDue(now time.Time) bool {
+func (b *uploadBatches) claimCleanupIfDue(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if now.Sub(b.cleaned) < 2*api.UploadStall {
@@ -158,7 +158,7 @@ type batch struct {
 //	for_send=true               the directory is a copy for POST /send only
 //
 // Files are on the disk when the answer is sent, except files of a batch. These may be written later, when
-// they are shared or sent: see unsynced. Copies for POST /send are removed after the offer.
+// they are shared or sent: see unsyncedUploads. Copies for POST /send are removed after the offer.
 //
 // Each path component must follow the rules for names that other peers send. os.Root keeps the file inside
 // the folder, even if there are symbolic links.
@@ -284,7 +284,7 @@ func (f *Folder) prepareUploadPath(root *os.Root, r *http.Request) (name, top st
 
 // beginBatchUpload counts another running upload of a batch, and returns the batch's top directory. It creates that
 // directory for the first file.
-func (b *batches) beginBatchUpload(root *os.Root, id, name string) (string, error) {
+func (b *uploadBatches) beginBatchUpload(root *os.Root, id, name string) (string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
@@ -339,7 +339,7 @@ func (f *Folder) NewDir(name share.Name) (string, error) {
 // batch; root is their top directory. If the upload has failed and the batch has no other active upload,
 // endUploadAndPrune removes the empty directories of the batch. So nothing is left behind if the user closes the page
 // during the upload of a film.
-func (b *batches) endUploadAndPrune(folder *os.Root, id, root, dir string, failed bool) {
+func (b *uploadBatches) endUploadAndPrune(folder *os.Root, id, root, dir string, failed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	i := slices.IndexFunc(b.list, func(known batch) bool { return known.name == id && known.root == root })
@@ -362,7 +362,7 @@ func (b *batches) endUploadAndPrune(folder *os.Root, id, root, dir string, faile
 
 // removeSentDirIfEmpty removes the directory of copies for offers if it is empty. It holds mu, so that no upload
 // creates a directory inside it at the same time.
-func (b *batches) removeSentDirIfEmpty(folder *os.Root) {
+func (b *uploadBatches) removeSentDirIfEmpty(folder *os.Root) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	folder.Remove(sentDir)
@@ -370,7 +370,7 @@ func (b *batches) removeSentDirIfEmpty(folder *os.Root) {
 
 // forgetBatch removes a batch from the list. It returns the folder in which the batch began, and the batch's top directory
 // relative to that folder. Both are empty if the batch is unknown.
-func (b *batches) forgetBatch(id string) (folder, dir string) {
+func (b *uploadBatches) forgetBatch(id string) (folder, dir string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i, known := range b.list {
@@ -383,7 +383,7 @@ func (b *batches) forgetBatch(id string) (folder, dir string) {
 }
 
 // findBatchFolder returns the folder in which a batch has begun, so that its files stay together, or "".
-func (b *batches) findBatchFolder(id string) string {
+func (b *uploadBatches) findBatchFolder(id string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if i := slices.IndexFunc(b.list, func(known batch) bool { return known.name == id }); i >= 0 {
@@ -416,28 +416,28 @@ const (
 	unsyncedMax = 10_000
 )
 
-// unsynced lists uploaded files and directories whose data may not be on the disk yet. They are synced
+// unsyncedUploads lists uploaded files and directories whose data may not be on the disk yet. They are synced
 // together when they are shared or sent. Its methods are safe for concurrent use.
-type unsynced struct {
+type unsyncedUploads struct {
 	mu    sync.Mutex
 	Paths map[string]struct{} // guarded by mu; absolute paths of files and directories
 }
 
 // hasRoom reports whether the sync of another upload may be postponed.
-func (u *unsynced) hasRoom() bool {
+func (u *unsyncedUploads) hasRoom() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return len(u.Paths) < unsyncedMax
 }
 
-func (u *unsynced) add(path string) {
+func (u *unsyncedUploads) add(path string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.Paths[path] = struct{}{}
 }
 
 // takeOverlappingPaths removes and returns the uploads that contain one of the paths, or lie inside one of them.
-func (u *unsynced) takeOverlappingPaths(paths []string) (found []string) {
+func (u *unsyncedUploads) takeOverlappingPaths(paths []string) (found []string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.Paths) == 0 {

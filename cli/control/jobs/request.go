@@ -43,8 +43,8 @@ func (r AskRequest) checkFields(all ReceiveRequest) error {
 	return api.CheckPage(r.WebPage)
 }
 
-// incoming receives the files that others send with one code, while a client of the API waits for them.
-type incoming struct {
+// requestReceiver receives the files that others send with one code, while a client of the API waits for them.
+type requestReceiver struct {
 	*Server
 	out     *api.Stream
 	request share.Offer
@@ -77,7 +77,7 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 	defer s.asked.Delete(request.ID)
 	defer s.cfg.Library.EndOffer(context.WithoutCancel(ctx), request.ID) // fails if the request has ended already
 	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
-	in := &incoming{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}}
+	in := &requestReceiver{Server: s, out: out, request: request, stopped: make(chan struct{}, 1), progress: map[string]share.Progress{}, partial: map[peer.ID]bool{}}
 	in.received.Path = req.Dir
 	state, err := in.downloadUntilRequestEnds(ctx)
 	if err != nil {
@@ -91,31 +91,31 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 
 // downloadUntilRequestEnds downloads the offers that arrive for the request. When the request has ended and all
 // downloads have stopped, it returns the request's last state.
-func (in *incoming) downloadUntilRequestEnds(ctx context.Context) (share.OfferState, error) {
+func (r *requestReceiver) downloadUntilRequestEnds(ctx context.Context) (share.OfferState, error) {
 	var g errgroup.Group
 	defer g.Wait()
 	downloading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	problems := map[string]string{} // last reason why an offer is delayed, by its ID
-	for told := in.request; ; {
-		changed := in.cfg.Library.OffersChanged()
-		now := in.cfg.Offers.RereadSent(told)
+	for told := r.request; ; {
+		changed := r.cfg.Library.OffersChanged()
+		now := r.cfg.Offers.RereadSent(told)
 		for _, e := range offers.AskNews(told, now) {
-			in.out.Send(e)
+			r.out.Send(e)
 		}
 		told = now
-		for _, o := range in.cfg.Library.Inbox() {
-			if o.Request != in.request.ID || o.State != share.OfferAccepted {
+		for _, o := range r.cfg.Library.Inbox() {
+			if o.Request != r.request.ID || o.State != share.OfferAccepted {
 				continue
 			}
 			if o.Problem != problems[o.ID] && o.Problem != "" {
-				in.out.Note("not complete yet: " + o.Problem)
+				r.out.Note("not complete yet: " + o.Problem)
 			}
 			problems[o.ID] = o.Problem
-			if _, active := in.activeOffers.LoadOrStore(o.ID, true); !active {
-				in.recordDownloadStart(o)
+			if _, active := r.activeOffers.LoadOrStore(o.ID, true); !active {
+				r.recordDownloadStart(o)
 				g.Go(func() error {
-					in.runDownload(downloading, o)
+					r.runDownload(downloading, o)
 					return nil
 				})
 			}
@@ -126,82 +126,82 @@ func (in *incoming) downloadUntilRequestEnds(ctx context.Context) (share.OfferSt
 			if now.State != share.OfferLocked && now.State != share.OfferDelivered {
 				cancel()
 			}
-			if in.countRunning() == 0 {
+			if r.countRunning() == 0 {
 				return now.State, nil
 			}
-		} else if in.hasAllSavableFiles(now) {
+		} else if r.hasAllSavableFiles(now) {
 			return share.OfferDelivered, nil
 		}
 		select {
 		case <-changed:
-		case <-in.stopped:
+		case <-r.stopped:
 		case <-ctx.Done():
 			return "", ctx.Err()
 		}
 	}
 }
 
-func (in *incoming) countRunning() int {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return len(in.progress)
+func (r *requestReceiver) countRunning() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.progress)
 }
 
 // hasAllSavableFiles reports whether everything has arrived that can be saved here, so that nothing more will come.
-func (in *incoming) hasAllSavableFiles(request share.Offer) bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	missing := func(t share.OfferTaker) bool { return t.State.Open() && !in.partial[t.Peer] }
-	return len(in.partial) > 0 && len(in.progress) == 0 && request.Left == 0 && !slices.ContainsFunc(request.Takers, missing)
+func (r *requestReceiver) hasAllSavableFiles(request share.Offer) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	missing := func(t share.OfferTaker) bool { return t.State.Open() && !r.partial[t.Peer] }
+	return len(r.partial) > 0 && len(r.progress) == 0 && request.Left == 0 && !slices.ContainsFunc(request.Takers, missing)
 }
 
-func (in *incoming) recordDownloadStart(o share.Offer) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.progress[o.ID] = share.Progress{}
-	in.out.Send(&offers.Offered{Offer: o})
+func (r *requestReceiver) recordDownloadStart(o share.Offer) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.progress[o.ID] = share.Progress{}
+	r.out.Send(&offers.Offered{Offer: o})
 }
 
 // runDownload downloads an offer that was sent for the request. If the API's client disconnects or the request ends before the
 // download is complete, the offer stays in the inbox.
-func (in *incoming) runDownload(ctx context.Context, o share.Offer) {
-	defer in.activeOffers.Delete(o.ID)
+func (r *requestReceiver) runDownload(ctx context.Context, o share.Offer) {
+	defer r.activeOffers.Delete(o.ID)
 	partial := false
-	err := in.downloadOfferWithRetries(ctx, o, share.TakeOptions{
-		Progress: func(p share.Progress) { in.reportProgress(o.ID, p) },
-		Note:     in.out.Note,
+	err := r.downloadOfferWithRetries(ctx, o, share.TakeOptions{
+		Progress: func(p share.Progress) { r.reportProgress(o.ID, p) },
+		Note:     r.out.Note,
 		Taken: func(g share.Got) {
 			partial = partial || g.ProblemCount > 0
-			in.out.Send(api.NewDone(g))
+			r.out.Send(api.NewDone(g))
 		},
 	})
-	in.cfg.Library.ReleaseOffer(o.ID) // ignore the error: the offer may be complete, or may have ended
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	delete(in.progress, o.ID)
+	r.cfg.Library.ReleaseOffer(o.ID) // ignore the error: the offer may be complete, or may have ended
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.progress, o.ID)
 	if err == nil {
-		in.received.Items += max(1, o.Count) // a text counts, too
-		in.received.Size += o.Size
-		in.received.From, in.received.Alias = o.From.String(), o.Alias
+		r.received.Items += max(1, o.Count) // a text counts, too
+		r.received.Size += o.Size
+		r.received.From, r.received.Alias = o.From.String(), o.Alias
 		if partial {
-			in.partial[o.From] = true
+			r.partial[o.From] = true
 		}
 	} else if ctx.Err() == nil {
-		in.out.Warn(fault.Of(err).PlainKey(), fault.Of(err).Message)
+		r.out.Warn(fault.Of(err).PlainKey(), fault.Of(err).Message)
 	}
-	node.TrySend(in.stopped, struct{}{}) // if the channel is full, downloadUntilRequestEnds has not received the last signal yet, and will see both changes
+	node.TrySend(r.stopped, struct{}{}) // if the channel is full, downloadUntilRequestEnds has not received the last signal yet, and will see both changes
 }
 
 // reportProgress reports the progress of all running downloads together.
-func (in *incoming) reportProgress(id string, p share.Progress) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.progress[id] = p
-	if len(in.progress) > 1 {
+func (r *requestReceiver) reportProgress(id string, p share.Progress) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.progress[id] = p
+	if len(r.progress) > 1 {
 		p = share.Progress{Phase: share.PhaseFetching}
-		for _, one := range in.progress {
+		for _, one := range r.progress {
 			p.Done, p.Total, p.Rate, p.ETA = p.Done+one.Done, p.Total+one.Total, p.Rate+one.Rate, max(p.ETA, one.ETA)
 		}
 	}
-	in.out.Progress(p)
+	r.out.Progress(p)
 }

@@ -2,7 +2,7 @@
 // open until all its receivers have downloaded it, until it expires, or until its sender ends it. Package
 // share keeps the offers and serves them. Package jobs downloads the accepted offers.
 //
-// Begin reading at Server.sendOffer; follow.go reports to the sender how far the receivers are.
+// Begin reading at Server.sendOffer; events.go reports to the sender how far the receivers are.
 package offers
 
 import (
@@ -23,6 +23,59 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 	"golang.org/x/sync/errgroup"
 )
+
+const (
+	PathSend   = "/api/v1/send"
+	PathOffers = "/api/v1/offers"
+	PathInbox  = "/api/v1/inbox"
+)
+
+type Config struct {
+	Library *share.Library
+	Folder  *folder.Folder // where accepted files are saved, unless the request names another directory
+	Links   *links.Server  // serves offers to browsers
+	// MeetNeighbors waits until the peers on the local network are known. It returns an error if this machine
+	// has no local network.
+	MeetNeighbors func(context.Context) error
+	// EnterNetwork waits until a peer that has just started is connected to others.
+	EnterNetwork func(context.Context)
+	// SearchesDHT reports whether this peer is connected to a DHT.
+	SearchesDHT func() bool
+	// Reach returns where receivers can find this peer by a code.
+	Reach func() share.LinkReach
+	// TestNetwork tests the local network and the bootstrap peers, and Obstacles returns what is in the way of a code with
+	// the given reach, as far as it is known.
+	TestNetwork func(context.Context)
+	Obstacles   func(share.LinkReach) []api.Obstacle
+	// AddLANHint adds to e, the form of err for users, what may be wrong with the local network.
+	AddLANHint func(err error, e *fault.Error) *fault.Error
+	// Flags returns the flags of p2pshare with which a receiver on another network finds this peer.
+	Flags func() []string
+	// Self is the ID of this peer.
+	Self peer.ID
+	// Members returns the other members of this peer's groups.
+	Members func(context.Context) []peer.ID
+	// Peers are asked first for the peer that has made a code.
+	Peers []peer.AddrInfo
+}
+
+type Server struct{ cfg Config }
+
+func New(cfg Config) *Server { return &Server{cfg} }
+
+// Routes returns the operations. Detached links stay open in goroutines of g until ctx ends.
+func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
+	return []api.Route{
+		api.On("POST", PathSend, api.Runs(func(r *http.Request, req SendRequest, out *api.Stream) (api.Event, error) {
+			return s.sendOffer(ctx, g, r, req, out)
+		})),
+		api.On("GET", PathOffers, api.Lists(s.listOffers)).Listing("offers", ""),
+		api.On("POST", PathOffers, api.Answers(func(_ *http.Request, req OfferRequest) (api.Event, error) { return s.serveOfferToBrowsers(ctx, g, req) })),
+		api.On("DELETE", PathOffers, api.Answers(s.endOffer)),
+		api.On("GET", PathInbox, api.Streams(s.listInbox)).Listing("offers", ""),
+		api.On("POST", PathInbox+"/{op}", api.Answers(s.changeInbox)),
+	}
+}
 
 // OfferRequest is the body of DELETE /offers, which ends an offer, and of POST /offers, which serves it to
 // browsers on the local network.
@@ -107,59 +160,6 @@ func (s *Server) Lines(offers []share.Offer) []*OfferLine {
 		all = append(all, line)
 	}
 	return all
-}
-
-const (
-	PathSend   = "/api/v1/send"
-	PathOffers = "/api/v1/offers"
-	PathInbox  = "/api/v1/inbox"
-)
-
-type Config struct {
-	Library *share.Library
-	Folder  *folder.Folder // where accepted files are saved, unless the request names another directory
-	Links   *links.Server  // serves offers to browsers
-	// MeetNeighbors waits until the peers on the local network are known. It returns an error if this machine
-	// has no local network.
-	MeetNeighbors func(context.Context) error
-	// EnterNetwork waits until a peer that has just started is connected to others.
-	EnterNetwork func(context.Context)
-	// SearchesDHT reports whether this peer is connected to a DHT.
-	SearchesDHT func() bool
-	// Reach returns where receivers can find this peer by a code.
-	Reach func() share.LinkReach
-	// TestNetwork tests the local network and the bootstrap peers, and Obstacles returns what is in the way of a code with
-	// the given reach, as far as it is known.
-	TestNetwork func(context.Context)
-	Obstacles   func(share.LinkReach) []api.Obstacle
-	// AddLANHint adds to e, the form of err for users, what may be wrong with the local network.
-	AddLANHint func(err error, e *fault.Error) *fault.Error
-	// Flags returns the flags of p2pshare with which a receiver on another network finds this peer.
-	Flags func() []string
-	// Self is the ID of this peer.
-	Self peer.ID
-	// Members returns the other members of this peer's groups.
-	Members func(context.Context) []peer.ID
-	// Peers are asked first for the peer that has made a code.
-	Peers []peer.AddrInfo
-}
-
-type Server struct{ cfg Config }
-
-func New(cfg Config) *Server { return &Server{cfg} }
-
-// Routes returns the operations. Detached links stay open in goroutines of g until ctx ends.
-func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
-	return []api.Route{
-		api.On("POST", PathSend, api.Runs(func(r *http.Request, req SendRequest, out *api.Stream) (api.Event, error) {
-			return s.sendOffer(ctx, g, r, req, out)
-		})),
-		api.On("GET", PathOffers, api.Lists(s.listOffers)).Listing("offers", ""),
-		api.On("POST", PathOffers, api.Answers(func(_ *http.Request, req OfferRequest) (api.Event, error) { return s.serveOfferToBrowsers(ctx, g, req) })),
-		api.On("DELETE", PathOffers, api.Answers(s.endOffer)),
-		api.On("GET", PathInbox, api.Streams(s.listInbox)).Listing("offers", ""),
-		api.On("POST", PathInbox+"/{op}", api.Answers(s.changeInbox)),
-	}
 }
 
 // InboxRequest is the body of POST /inbox/OP, where OP is accept or decline.

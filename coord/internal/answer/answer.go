@@ -3,7 +3,7 @@
 //
 // The files serve_*.go of coord read requests from streams and use Raft.
 //
-// Start reading with Allowed and Command in this file.
+// Start reading with CheckAllowed and Command in this file.
 package answer
 
 import (
@@ -31,10 +31,10 @@ func Limited(limit int) int {
 	return limit
 }
 
-// Pins adds pins to an answer: those whose IDs are in the request, otherwise one page of all pins. It limits
+// AddPins adds pins to an answer: those whose IDs are in the request, otherwise one page of all pins. It limits
 // the size of the answer, because a pin can have 256 names.
-func Pins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Hearing, r wire.Request) {
-	sound := replica.SoundMembers(s)
+func AddPins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.MemberReports, r wire.Request) {
+	sound := replica.ReliableMembers(s)
 	room := pageBytes
 	add := func(p pinset.Pin) {
 		w := NewPin(s, p)
@@ -71,8 +71,8 @@ func Pins(a *wire.Answer, s *pinset.State, plan *pinset.Plan, heard lead.Hearing
 // peerBytes is the approximate size of a peer ID in JSON.
 const peerBytes = 64
 
-// Members adds one page of members to an answer, starting after a peer ID.
-func Members(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[pinset.Peer]bool, after pinset.Peer, limit int) {
+// AddMembers adds one page of members to an answer, starting after a peer ID.
+func AddMembers(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[pinset.Peer]bool, after pinset.Peer, limit int) {
 	planned := map[pinset.Peer]int64{}
 	for _, l := range plan.Loads() {
 		planned[l.Peer] = l.Bytes
@@ -101,10 +101,10 @@ func maxMemberJSONSize(x pinset.Member) int {
 	return n
 }
 
-// Founders adds members to the answer to a join. Until the new member has the group's state, it accepts
+// AddJoinMembers adds members to the answer to a join. Until the new member has the group's state, it accepts
 // streams only from these members. Voters come first, because one of them leads. Then comes the new member,
 // which checks that it is in the list. A long list is cut at the end.
-func Founders(a *wire.Answer, s *pinset.State, joined pinset.Peer) {
+func AddJoinMembers(a *wire.Answer, s *pinset.State, joined pinset.Peer) {
 	all := s.Members()
 	if i := slices.IndexFunc(all, func(x pinset.Member) bool { return x.Peer == joined }); i > 0 {
 		x := all[i]
@@ -120,8 +120,8 @@ func Founders(a *wire.Answer, s *pinset.State, joined pinset.Peer) {
 	}
 }
 
-// Changes adds one page of changes to an answer, starting after a log index.
-func Changes(a *wire.Answer, s *pinset.State, after uint64, limit int) {
+// AddChanges adds one page of changes to an answer, starting after a log index.
+func AddChanges(a *wire.Answer, s *pinset.State, after uint64, limit int) {
 	room := pageBytes
 	for c := range s.Log(after) {
 		if len(a.Changes) == limit || room < 0 {
@@ -147,7 +147,7 @@ func newMember(s *pinset.State, m pinset.Member) report.Member {
 }
 
 // addPlacement sets the fields of p that list members.
-func addPlacement(p *report.Pin, pin pinset.Pin, place pinset.Placement, sound map[pinset.Peer]bool, heard lead.Hearing, explain bool) {
+func addPlacement(p *report.Pin, pin pinset.Pin, place pinset.Placement, sound map[pinset.Peer]bool, heard lead.MemberReports, explain bool) {
 	p.Wanted, p.Holders, p.Unproven = place.Wanted, place.Holders, pin.Unproven
 	for _, c := range pin.Copies {
 		switch {
@@ -178,8 +178,8 @@ var requiredRoles = map[wire.Op]pinset.Roles{
 	wire.OpInvite: pinset.RoleAdmin, wire.OpRemove: pinset.RoleAdmin, wire.OpGrant: pinset.RoleAdmin, wire.OpRevoke: pinset.RoleAdmin, wire.OpSet: pinset.RoleAdmin,
 }
 
-// Allowed returns an error if the peer may not make the request.
-func Allowed(s *pinset.State, p pinset.Peer, r wire.Request) error {
+// CheckAllowed returns an error if the peer may not make the request.
+func CheckAllowed(s *pinset.State, p pinset.Peer, r wire.Request) error {
 	required := requiredRoles[r.Op]
 	if r.Op == wire.OpRemove && r.Peer == p {
 		required = 0 // a member may always remove itself

@@ -26,8 +26,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// member identifies a stream of requests. There is one for each member of each group.
-type member struct {
+// streamKey identifies a stream of requests. There is one for each member of each group.
+type streamKey struct {
 	group record.GroupID
 	peer  peer.ID
 }
@@ -38,15 +38,15 @@ type Links struct {
 	onRefused func(record.GroupID, *wire.RefusedError) // called when a member does not admit this peer
 
 	mu     sync.Mutex
-	open   map[member]*Conn        // guarded by mu
-	dials  map[member]*dialAttempt // guarded by mu: streams that are being opened
-	silent map[peer.ID]time.Time   // guarded by mu: when a peer last failed to answer
-	closed bool                    // guarded by mu
+	open   map[streamKey]*Conn        // guarded by mu
+	dials  map[streamKey]*dialAttempt // guarded by mu: streams that are being opened
+	silent map[peer.ID]time.Time      // guarded by mu: when a peer last failed to answer
+	closed bool                       // guarded by mu
 	wg     sync.WaitGroup
 }
 
 func NewLinks(n wire.Opener, onRefused func(record.GroupID, *wire.RefusedError)) *Links {
-	return &Links{Node: n, onRefused: onRefused, open: map[member]*Conn{}, dials: map[member]*dialAttempt{}, silent: map[peer.ID]time.Time{}}
+	return &Links{Node: n, onRefused: onRefused, open: map[streamKey]*Conn{}, dials: map[streamKey]*dialAttempt{}, silent: map[peer.ID]time.Time{}}
 }
 
 // Read the other fields only after the channel done was closed.
@@ -76,9 +76,9 @@ func (l *Links) Ask(ctx context.Context, to peer.AddrInfo, o wire.Opening, r wir
 	return a, err
 }
 
-// SilentLast moves members that recently failed to answer to the end of the list. A process that hangs still
+// SortSilentLast moves members that recently failed to answer to the end of the list. A process that hangs still
 // accepts connections, and would delay each request.
-func (l *Links) SilentLast(members []peer.AddrInfo) []peer.AddrInfo {
+func (l *Links) SortSilentLast(members []peer.AddrInfo) []peer.AddrInfo {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var answer, silent []peer.AddrInfo
@@ -95,7 +95,7 @@ func (l *Links) SilentLast(members []peer.AddrInfo) []peer.AddrInfo {
 // getOrDialMember returns the stream to a member, and opens it if there is none. Concurrent callers wait for the same
 // stream, because a member limits the streams of each peer.
 func (l *Links) getOrDialMember(ctx context.Context, to peer.AddrInfo, o wire.Opening) (*Conn, error) {
-	k := member{o.Group, to.ID}
+	k := streamKey{o.Group, to.ID}
 	for {
 		l.mu.Lock()
 		if c := l.open[k]; c != nil && c.Alive() {
@@ -121,7 +121,7 @@ func (l *Links) getOrDialMember(ctx context.Context, to peer.AddrInfo, o wire.Op
 }
 
 // dialMember opens a stream, and stores the result in d. The caller has added d to l.dials.
-func (l *Links) dialMember(ctx context.Context, k member, to peer.AddrInfo, o wire.Opening, d *dialAttempt) {
+func (l *Links) dialMember(ctx context.Context, k streamKey, to peer.AddrInfo, o wire.Opening, d *dialAttempt) {
 	s, a, err := wire.DialGroup(ctx, l.Node, to, wire.GroupProtocol, o)
 	if refused, is := errors.AsType[*wire.RefusedError](err); is {
 		l.onRefused(k.group, refused)
@@ -261,10 +261,10 @@ func (c *Conn) Read() {
 
 const silentFor = 5 * time.Second
 
-// Unsettled has this peer's writes whose result is unknown. They are lost when the process ends.
-type Unsettled struct {
+// UnsettledWrites has this peer's writes whose result is unknown. They are lost when the process ends.
+type UnsettledWrites struct {
 	mu     sync.Mutex
-	writes map[content.ID]Write // guarded by mu; the keys are results of SameWrite
+	writes map[content.ID]Write // guarded by mu; the keys are results of WriteID
 }
 
 type Write struct {
@@ -285,9 +285,9 @@ const (
 	inviteDivisor   = 10
 )
 
-// SameWrite returns the same ID for writes that request the same change, even if for example their sequence
+// WriteID returns the same ID for writes that request the same change, even if for example their sequence
 // numbers differ.
-func SameWrite(g record.GroupID, r wire.Request) content.ID {
+func WriteID(g record.GroupID, r wire.Request) content.ID {
 	r.Client, r.Seq, r.Source, r.Token = [16]byte{}, 0, nil, nil
 	if r.Op == wire.OpPin {
 		r.TTL, r.Expires = 0, min(r.Expires, 1)
@@ -301,15 +301,15 @@ func SameWrite(g record.GroupID, r wire.Request) content.ID {
 
 // ForgetLeave is called when this peer joins a group again, so that the next Leave is not taken for a
 // repetition.
-func (u *Unsettled) ForgetLeave(g record.GroupID) {
-	u.Drop(func() content.ID { return SameWrite(g, wire.Request{Op: wire.OpLeave}) })
+func (u *UnsettledWrites) ForgetLeave(g record.GroupID) {
+	u.Drop(func() content.ID { return WriteID(g, wire.Request{Op: wire.OpLeave}) })
 }
 
-// LazyKey returns the ID that SameWrite computes for a write. It is a function because the ID is rarely
+// LazyKey returns the ID that WriteID computes for a write. It is a function because the ID is rarely
 // needed.
 type LazyKey func() content.ID
 
-func (u *Unsettled) Get(key LazyKey) (Write, bool) {
+func (u *UnsettledWrites) Get(key LazyKey) (Write, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.writes) == 0 {
@@ -326,7 +326,7 @@ func (w Write) repeatWindow() time.Duration {
 	return unsettledFor
 }
 
-func (u *Unsettled) Put(key LazyKey, w Write) {
+func (u *UnsettledWrites) Put(key LazyKey, w Write) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if _, found := u.writes[key()]; !found {
@@ -341,7 +341,7 @@ func (u *Unsettled) Put(key LazyKey, w Write) {
 	u.writes[key()] = w
 }
 
-func (u *Unsettled) Drop(key LazyKey) {
+func (u *UnsettledWrites) Drop(key LazyKey) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.writes) > 0 {

@@ -156,7 +156,7 @@ func (s *Set) New(l invite.Link, name string) *Follower {
 	f := &Follower{set: s, dir: filepath.Join(s.config.Dir, l.Group.String()),
 		file: followFile{ID: l.Group, Name: name, Epoch: l.Epoch}}
 	for _, m := range l.Members {
-		f.file.Members = append(f.file.Members, record.KnownAs(m))
+		f.file.Members = append(f.file.Members, record.NewKnownMember(m))
 	}
 	return f
 }

@@ -65,7 +65,7 @@ func ParseLink(s string) (Link, error) {
 func (l Link) toJSON() linkJSON {
 	w := linkJSON{V: linkFormat, Group: l.Group, Epoch: l.Epoch, Name: l.Name}
 	for _, m := range l.Members {
-		w.Members = append(w.Members, record.KnownAs(m))
+		w.Members = append(w.Members, record.NewKnownMember(m))
 	}
 	return w
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 )
 
-// ages measures how much time has passed since each log entry, without trusting clocks. Expiry times are set
+// entryAges measures how much time has passed since each log entry, without trusting clocks. Expiry times are set
 // with the leader's clock, and clocks can be wrong by years: because of a bad time server, an empty battery,
 // or a machine that starts in 1970. So a leader does not remove a pin or token only because its clock is past
 // the expiry time. It also measures the elapsed time:
@@ -27,7 +27,7 @@ import (
 // If the clock jumps, later entries get a new mark, and older entries keep theirs. The time during which a
 // member is off or asleep is missing in lived. It is added after the clock has run normally for a tenth of
 // that time, but never if it is more than a month. So entries can expire late, but not early.
-type ages struct {
+type entryAges struct {
 	path string
 
 	mu    sync.Mutex
@@ -36,7 +36,7 @@ type ages struct {
 	agesRecord
 }
 
-// agesRecord is the content of ages.json in the group's directory. It is guarded by ages.mu. Times are in
+// agesRecord is the content of ages.json in the group's directory. It is guarded by entryAges.mu. Times are in
 // milliseconds. If the file is lost, the elapsed time is measured again from the latest change on.
 type agesRecord struct {
 	Lived int64     `json:"lived"`
@@ -70,8 +70,8 @@ const (
 	restMax = 30 * 24 * time.Hour
 )
 
-func openAges(dir string) *ages {
-	a := &ages{path: filepath.Join(dir, agesName)}
+func openEntryAges(dir string) *entryAges {
+	a := &entryAges{path: filepath.Join(dir, agesName)}
 	if info, err := os.Stat(a.path); err != nil || info.Size() > agesMax {
 		return a
 	}
@@ -85,7 +85,7 @@ func openAges(dir string) *ages {
 
 // addElapsedTime increases a.Lived by the time since the previous call of addElapsedTime. It also compares a.Lived with
 // wall, the time of this peer's clock, to detect when that clock was changed.
-func (a *ages) addElapsedTime(now, wall time.Time) {
+func (a *entryAges) addElapsedTime(now, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.at.IsZero() {
@@ -125,7 +125,7 @@ func (a *ages) addElapsedTime(now, wall time.Time) {
 
 // recordClockOffsets examines the changes since its last call. It adds an ageMark if the new changes got their
 // times from another clock than the earlier changes.
-func (a *ages) recordClockOffsets(s *pinset.State, wall time.Time) {
+func (a *entryAges) recordClockOffsets(s *pinset.State, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if s.Index() < a.Seen { // the log was replaced by a shorter one
@@ -170,7 +170,7 @@ func abs(x int64) int64 { return max(x, -x) }
 // argument wall is the time by this member's clock, and is returned if the two clocks nearly agree. With
 // includeOffTime, the result includes the time during which this member was off. That time may be wrong, so
 // includeOffTime must be false if the result decides whether to delete an entry.
-func (a *ages) estimateLeaderClock(index uint64, wall int64, includeOffTime bool) int64 {
+func (a *entryAges) estimateLeaderClock(index uint64, wall int64, includeOffTime bool) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.Marks) == 0 {
@@ -194,7 +194,7 @@ func (a *ages) estimateLeaderClock(index uint64, wall int64, includeOffTime bool
 
 // saveIfDue writes the file if force is true, or if the last write was at least agesEvery ago. If writing
 // fails, a restart loses the time measured since the last write.
-func (a *ages) saveIfDue(force bool) error {
+func (a *entryAges) saveIfDue(force bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.Seen == 0 || !force && !a.saved.IsZero() && time.Since(a.saved) < agesEvery {
@@ -212,7 +212,7 @@ func (a *ages) saveIfDue(force bool) error {
 }
 
 // MeasureAges adds the time since its last call to the measured time. For new changes, it records how much the
-// leader's clock differs from the measured time; see ages.
+// leader's clock differs from the measured time; see entryAges.
 func (l *Leader) MeasureAges(n *raftnode.Node) {
 	l.reports.awake.awakeTime()
 	wall := l.Wall()

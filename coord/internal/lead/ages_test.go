@@ -18,7 +18,7 @@ func TestAgesIncludeDowntime(t *testing.T) {
 		{"a clock that is a year ahead", 365 * 24 * time.Hour, 60 * 24 * time.Hour, 0},
 		{"a clock that was set back", -time.Hour, 60 * 24 * time.Hour, 0},
 	} {
-		a := &ages{}
+		a := &entryAges{}
 		a.addElapsedTime(start, start)
 		for d := time.Duration(0); d <= c.steady; d += time.Minute {
 			a.addElapsedTime(start.Add(d), start.Add(d+c.off))

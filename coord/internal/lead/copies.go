@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Accept handles a member's report. The reported changes are committed later.
-func (l *Leader) Accept(n *raftnode.Node, from pinset.Peer, r wire.Request) (wire.Answer, error) {
+// HandleReport handles a member's report. The reported changes are committed later.
+func (l *Leader) HandleReport(n *raftnode.Node, from pinset.Peer, r wire.Request) (wire.Answer, error) {
 	p := r.Report
 	if p == nil || len(p.Held)+len(p.Gone)+len(p.Spare) > wire.ReportMax || len(p.Accused) > wire.AccusationMax {
 		return wire.Answer{}, wire.Errorf(wire.WordInvalid, "a report tells of at most %d contents", wire.ReportMax)
@@ -40,15 +40,15 @@ func (l *Leader) Accept(n *raftnode.Node, from pinset.Peer, r wire.Request) (wir
 		l.queueSuspectReplica(suspicion{a.Peer, a.ID, false})
 	}
 	if l.reports.isCommitDue(time.Now()) {
-		l.Kick()
+		l.Wake()
 	}
 	return wire.Answer{}, nil
 }
 
 // reportChanges has the entries of a member's report that differ from the group's state.
 type reportChanges struct {
-	held, gone []content.ID
-	claims     []content.ID // replicas that failed a proof, and that the member claims to have again
+	stored, gone []content.ID
+	claims       []content.ID // replicas that failed a proof, and that the member claims to have again
 }
 
 func findReplicaChanges(s *pinset.State, from pinset.Peer, p *wire.Report) (changes reportChanges) {
@@ -59,7 +59,7 @@ func findReplicaChanges(s *pinset.State, from pinset.Peer, p *wire.Report) (chan
 		case slices.Contains(pin.Unproven, from):
 			changes.claims = append(changes.claims, id)
 		default:
-			changes.held = append(changes.held, id)
+			changes.stored = append(changes.stored, id)
 		}
 	}
 	for _, id := range p.Gone {
@@ -76,7 +76,7 @@ func (l *Leader) findSurplusReplicas(s *pinset.State, member pinset.Peer, ids []
 	if len(ids) == 0 {
 		return nil
 	}
-	sound := replica.SoundMembers(s)
+	sound := replica.ReliableMembers(s)
 	holders := 0
 	for _, m := range s.Holders() {
 		if sound[m.Peer] && m.Capacity > 0 {
@@ -132,7 +132,7 @@ func (l *Leader) makeReplicaCommands(of pinset.Peer, changes copyChanges) (list 
 			switch change {
 			case gone:
 				c.Gone = part
-			case held:
+			case stored:
 				c.Held = part
 			case proven:
 				c.By, c.Held = l.Self, part

@@ -25,9 +25,9 @@ const (
 	SecondChance = time.Hour
 )
 
-// Judge checks suspicious replicas while this member leads: replicas whose proof to another member has
+// CheckSuspicions checks suspicious replicas while this member leads: replicas whose proof to another member has
 // failed, and replicas that a member claims to have again after a failed proof.
-func (l *Leader) Judge(ctx context.Context, n *raftnode.Node) error {
+func (l *Leader) CheckSuspicions(ctx context.Context, n *raftnode.Node) error {
 	tick := time.Tick(min(acquitEveryMax, max(time.Second, l.Scrub/replica.ChallengesPerScrub)))
 	since := map[pinset.Peer]time.Time{} // when this loop first found that a member is distrusted
 	for {
@@ -55,7 +55,7 @@ func (l *Leader) checkSuspectReplica(ctx context.Context, n *raftnode.Node, s su
 	case !pinned:
 		return
 	case s.peer == l.Self && !s.claim:
-		l.Member.Doubt(s.id)
+		l.Member.RequestScrub(s.id)
 		return
 	case s.claim && !slices.Contains(pin.Unproven, s.peer), !s.claim && !slices.Contains(pin.Copies, s.peer):
 		return // an earlier check has already decided this
@@ -76,7 +76,7 @@ func (l *Leader) checkSuspectReplica(ctx context.Context, n *raftnode.Node, s su
 // handOverAfterRepair hands over leadership after this member has repaired a replica that had failed a proof. Only
 // another voter can confirm the repair, and only the leader checks replicas.
 func (l *Leader) handOverAfterRepair(ctx context.Context, n *raftnode.Node) {
-	if !n.OtherVoters() || time.Since(l.handedOver) < judgedAgain {
+	if !n.HasOtherVoters() || time.Since(l.handedOver) < judgedAgain {
 		return
 	}
 	l.handedOver = time.Now()
@@ -90,7 +90,7 @@ func (l *Leader) handOverAfterRepair(ctx context.Context, n *raftnode.Node) {
 // commits that no replica of the member counts; see mustDistrust.
 func (l *Leader) distrustIfMoreProofsFail(ctx context.Context, n *raftnode.Node, state *pinset.State, p pinset.Peer) {
 	asked, failed := 0, 0
-	for _, id := range replica.SomeCopies(state, p, judgeMore) {
+	for _, id := range replica.SampleReplicas(state, p, judgeMore) {
 		err := l.Member.Prove(ctx, state, p, id)
 		l.Log.Debug("a member that is doubted was asked for another copy", "peer", p, "id", id, "err", err)
 		if err == nil || errors.Is(err, share.ErrUnproven) {
@@ -140,7 +140,7 @@ func (l *Leader) recheckDistrustedMembers(ctx context.Context, n *raftnode.Node,
 		if x.Away || x.Peer == l.Self {
 			continue
 		}
-		ids := replica.SomeCopies(state, x.Peer, judgeMore+1)
+		ids := replica.SampleReplicas(state, x.Peer, judgeMore+1)
 		passed := len(ids) > 0 || time.Since(since[x.Peer]) >= SecondChance
 		for _, id := range ids {
 			err := l.Member.Prove(ctx, state, x.Peer, id)

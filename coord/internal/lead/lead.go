@@ -46,33 +46,33 @@ type Config struct {
 type Member interface {
 	// Ask sends one request to another member.
 	Ask(context.Context, pinset.Peer, wire.Request) (wire.Answer, error)
-	// Known returns the content of group.json.
-	Known() record.File
+	// GroupFile returns the content of group.json.
+	GroupFile() record.File
 	Addrs() []string
 	// NextPulse returns a channel that is closed at the group's next regular check.
 	NextPulse() <-chan struct{}
 	// Prove asks a member to prove its replica of some content.
 	Prove(context.Context, *pinset.State, pinset.Peer, content.ID) error
-	// Doubt requests that this member verifies its own replica.
-	Doubt(content.ID)
+	// RequestScrub requests that this member verifies its own replica.
+	RequestScrub(content.ID)
 }
 
 // Leader does the leader's work while this member leads. It also measures elapsed time while another member
-// leads: see ages.
+// leads: see entryAges.
 type Leader struct {
 	Config
 	client pinset.Client // identifies this member's commands, together with seq
 	seq    atomic.Uint64
 	kicked chan struct{} // capacity 1; makes Run check for work immediately
 
-	ages       *ages
-	reports    reports
+	ages       *entryAges
+	reports    reportTracker
 	suspicions chan suspicion // capacity suspicionsMax; further ones are dropped, and reported again later
-	handedOver time.Time      // used only by Judge: when it last tried to hand over leadership; see handOverAfterRepair
+	handedOver time.Time      // used only by CheckSuspicions: when it last tried to hand over leadership; see handOverAfterRepair
 }
 
 func New(c Config) *Leader {
-	l := &Leader{Config: c, kicked: make(chan struct{}, 1), suspicions: make(chan suspicion, suspicionsMax), ages: openAges(c.Dir)}
+	l := &Leader{Config: c, kicked: make(chan struct{}, 1), suspicions: make(chan suspicion, suspicionsMax), ages: openEntryAges(c.Dir)}
 	rand.Read(l.client[:])
 	return l
 }
@@ -133,7 +133,7 @@ func (l *Leader) proposeFoundingIfNeeded(ctx context.Context, n *raftnode.Node) 
 	if founded {
 		return nil
 	}
-	f := l.Member.Known()
+	f := l.Member.GroupFile()
 	if f.Founding == nil {
 		return errors.New("the group is not founded, and not by this member")
 	}
@@ -147,7 +147,7 @@ func (l *Leader) proposeFoundingIfNeeded(ctx context.Context, n *raftnode.Node) 
 }
 
 // removeExpiredPinsAndTokens removes pins and tokens that have expired, both by this member's clock and by the elapsed
-// time (see ages).
+// time (see entryAges).
 func (l *Leader) removeExpiredPinsAndTokens(ctx context.Context, n *raftnode.Node, t *tenure) error {
 	now := time.Now()
 	if now.Sub(t.expiredAt) < expireEvery {
@@ -159,7 +159,7 @@ func (l *Leader) removeExpiredPinsAndTokens(ctx context.Context, n *raftnode.Nod
 		var alone []pinset.Pin
 		n.FSM.View(func(s *pinset.State) {
 			wall := l.Wall().UnixMilli()
-			at, alone = s.Due(wall, func(index uint64) int64 { return min(wall, l.ages.estimateLeaderClock(index, wall, false)) })
+			at, alone = s.FindExpired(wall, func(index uint64) int64 { return min(wall, l.ages.estimateLeaderClock(index, wall, false)) })
 		})
 		more = false
 		if at > 0 {
@@ -222,8 +222,8 @@ func (l *Leader) proposeWithTimestamp(ctx context.Context, n *raftnode.Node, c p
 	return r, errors.Join(err, wire.ResultError(r))
 }
 
-// Kick makes Run check for work immediately.
-func (l *Leader) Kick() { node.TrySend(l.kicked, struct{}{}) }
+// Wake makes Run check for work immediately.
+func (l *Leader) Wake() { node.TrySend(l.kicked, struct{}{}) }
 
 // awakeClock is a clock that does not advance while this process is suspended, for example on a sleeping
 // laptop or a paused virtual machine. Messages of other members were not received during that time, so their

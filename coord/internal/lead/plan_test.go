@@ -123,7 +123,7 @@ func TestWaitingExplainsMissingVote(t *testing.T) {
 		{"VWW", "until it has caught up"}, {"VVVVVW", "takes no more"},
 	} {
 		members, _ := membersOf(c.members)
-		got := Waiting(members, members[len(members)-1])
+		got := ExplainWaiting(members, members[len(members)-1])
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("Waiting(%s) = %q, want %q", c.members, got, c.want)
 		}

@@ -37,9 +37,9 @@ func suspicionTimeout(grace time.Duration) time.Duration {
 	return min(suspectMax, max(grace/3, 800*time.Millisecond))
 }
 
-// reports records when the members last reported, and which reported changes are not committed yet. A new
+// reportTracker records when the members last reported, and which reported changes are not committed yet. A new
 // leader begins without this data.
-type reports struct {
+type reportTracker struct {
 	awake awakeClock
 
 	mu          sync.Mutex
@@ -57,7 +57,7 @@ type reports struct {
 }
 
 // endTerm removes the members' reports when this member no longer leads.
-func (r *reports) endTerm() {
+func (r *reportTracker) endTerm() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.heard, r.awaited, r.lost, r.pending = nil, nil, nil, nil
@@ -68,14 +68,14 @@ type copyChange byte
 type copyChanges map[content.ID]copyChange
 
 const (
-	held     copyChange = iota + 1 // reported by the member
+	stored   copyChange = iota + 1 // reported by the member
 	gone                           // reported by the member
 	proven                         // result of a proof
 	unproven                       // result of a proof
 )
 
 // beginTerm removes the data of earlier terms.
-func (r *reports) beginTerm(term uint64) {
+func (r *reportTracker) beginTerm(term uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.term == term && r.heard != nil {
@@ -103,7 +103,7 @@ func (l *Leader) CountStream(p pinset.Peer) (end func()) {
 
 // markMembersSeen records that all members at the start of the term are known. A member that appears later
 // has just joined.
-func (r *reports) markMembersSeen() {
+func (r *reportTracker) markMembersSeen() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.membersSeen = r.awaited != nil
@@ -112,7 +112,7 @@ func (r *reports) markMembersSeen() {
 // timeSinceLastReport returns the time since a member's last report, and whether the member is suspected to be offline.
 // Before the first report, the time counts from the first call for this member. A member gets reportLag more
 // time after joining, and after the grace time has become shorter, because it must first learn how often to report.
-func (r *reports) timeSinceLastReport(p pinset.Peer, grace time.Duration) (silent time.Duration, suspect bool) {
+func (r *reportTracker) timeSinceLastReport(p pinset.Peer, grace time.Duration) (silent time.Duration, suspect bool) {
 	now := r.awake.awakeTime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -143,7 +143,7 @@ func (r *reports) timeSinceLastReport(p pinset.Peer, grace time.Duration) (silen
 
 // reportedRecently reports whether a member is certainly online. A replica may be deleted only if enough
 // members that are certainly online have another one.
-func (r *reports) reportedRecently(p pinset.Peer, grace time.Duration) bool {
+func (r *reportTracker) reportedRecently(p pinset.Peer, grace time.Duration) bool {
 	now := r.awake.awakeTime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -152,7 +152,7 @@ func (r *reports) reportedRecently(p pinset.Peer, grace time.Duration) bool {
 }
 
 // storeReport stores a member's report. It drops changes beyond copiesPendingMax.
-func (r *reports) storeReport(p pinset.Peer, changes reportChanges) {
+func (r *reportTracker) storeReport(p pinset.Peer, changes reportChanges) {
 	now := r.awake.awakeTime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,22 +161,22 @@ func (r *reports) storeReport(p pinset.Peer, changes reportChanges) {
 	}
 	r.heard[p] = now
 	delete(r.lost, p)
-	for _, id := range changes.held {
-		r.addChangeLocked(p, id, held)
+	for _, id := range changes.stored {
+		r.addChangeLocked(p, id, stored)
 	}
 	for _, id := range changes.gone {
 		r.addChangeLocked(p, id, gone)
 	}
 }
 
-func (r *reports) addChange(p pinset.Peer, id content.ID, c copyChange) {
+func (r *reportTracker) addChange(p pinset.Peer, id content.ID, c copyChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.addChangeLocked(p, id, c)
 }
 
 // hasReported reports whether a member has sent a report in this term.
-func (r *reports) hasReported(p pinset.Peer) bool {
+func (r *reportTracker) hasReported(p pinset.Peer) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return !r.heard[p].IsZero()
@@ -185,7 +185,7 @@ func (r *reports) hasReported(p pinset.Peer) bool {
 // addChangeLocked records the newest change of p's replica of some content. It replaces an earlier change that is not
 // committed yet. A report of p does not replace the result of a proof, with one exception: p reports that a
 // proven replica is gone. If p has too many changes, addChangeLocked ignores this one. The caller holds r.mu.
-func (r *reports) addChangeLocked(p pinset.Peer, id content.ID, c copyChange) {
+func (r *reportTracker) addChangeLocked(p pinset.Peer, id content.ID, c copyChange) {
 	if r.pending == nil {
 		return // this member does not lead
 	}
@@ -193,14 +193,14 @@ func (r *reports) addChangeLocked(p pinset.Peer, id content.ID, c copyChange) {
 		r.pending[p] = copyChanges{}
 	}
 	was := r.pending[p][id]
-	if was == unproven && c == gone || was >= proven && c == held || len(r.pending[p]) >= copiesPendingMax {
+	if was == unproven && c == gone || was >= proven && c == stored || len(r.pending[p]) >= copiesPendingMax {
 		return
 	}
 	r.pending[p][id] = c
 }
 
 // takeDueChanges returns and removes the changes to commit, at most once every CommitEvery.
-func (r *reports) takeDueChanges(now time.Time) map[pinset.Peer]copyChanges {
+func (r *reportTracker) takeDueChanges(now time.Time) map[pinset.Peer]copyChanges {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.pending) == 0 || now.Sub(r.committed) < wire.CommitEvery {
@@ -211,24 +211,24 @@ func (r *reports) takeDueChanges(now time.Time) map[pinset.Peer]copyChanges {
 	return list
 }
 
-func (r *reports) isCommitDue(now time.Time) bool {
+func (r *reportTracker) isCommitDue(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.pending) > 0 && now.Sub(r.committed) >= wire.CommitEvery
 }
 
-// Hearing is what the leader knows about members from their reports. It is empty if this member does not
+// MemberReports is what the leader knows about members from their reports. It is empty if this member does not
 // lead.
-type Hearing struct {
+type MemberReports struct {
 	Silent  map[pinset.Peer]bool // members with an overdue report
 	Unknown map[pinset.Peer]bool // members that are not in Silent, but have not reported in this term yet
 }
 
-func (l *Leader) Hearing(n *raftnode.Node, s *pinset.State) (h Hearing) {
+func (l *Leader) MemberReports(n *raftnode.Node, s *pinset.State) (h MemberReports) {
 	if !n.Leads() {
 		return h
 	}
-	h = Hearing{map[pinset.Peer]bool{}, map[pinset.Peer]bool{}}
+	h = MemberReports{map[pinset.Peer]bool{}, map[pinset.Peer]bool{}}
 	for _, x := range s.Members() {
 		_, suspect := l.reports.timeSinceLastReport(x.Peer, s.Grace())
 		h.Silent[x.Peer], h.Unknown[x.Peer] = suspect, !suspect && !l.reports.hasReported(x.Peer)

@@ -29,7 +29,7 @@ func (l *Leader) reconcileRaftConfig(ctx context.Context, n *raftnode.Node) erro
 			return nil
 		}
 		if p == l.Self && c != raftnode.AddVoter {
-			if !n.OtherVoters() {
+			if !n.HasOtherVoters() {
 				return nil
 			}
 			return n.TransferLeadership(ctx)
@@ -141,10 +141,10 @@ func (l *Leader) pollLearnerProgress(ctx context.Context, n *raftnode.Node, t *t
 	tasks.Wait()
 }
 
-// NameHeir gives a vote to a waiting learner if this member is the only voter and is about to leave or be
+// PromoteSuccessor gives a vote to a waiting learner if this member is the only voter and is about to leave or be
 // removed. Otherwise no voter would be left to give votes.
-func (l *Leader) NameHeir(ctx context.Context, n *raftnode.Node, by pinset.Peer) error {
-	if n.OtherVoters() {
+func (l *Leader) PromoteSuccessor(ctx context.Context, n *raftnode.Node, by pinset.Peer) error {
+	if n.HasOtherVoters() {
 		return nil
 	}
 	var members []pinset.Member
@@ -173,9 +173,9 @@ func (l *Leader) NameHeir(ctx context.Context, n *raftnode.Node, by pinset.Peer)
 	return nil
 }
 
-// Waiting returns why a learner that may vote has no vote yet. For any other member, it returns "". The
+// ExplainWaiting returns why a learner that may vote has no vote yet. For any other member, it returns "". The
 // parameter members has all members of the group.
-func Waiting(members []report.Member, m report.Member) string {
+func ExplainWaiting(members []report.Member, m report.Member) string {
 	if m.Vote == pinset.Voter || !m.MayVote {
 		return ""
 	}
@@ -198,8 +198,8 @@ func Waiting(members []report.Member, m report.Member) string {
 	}
 }
 
-// GiveBack removes the vote of a member that has lost its log. It returns the commit index after this change.
-func (l *Leader) GiveBack(ctx context.Context, n *raftnode.Node, from pinset.Peer) (uint64, error) {
+// RemoveVote removes the vote of a member that has lost its log. It returns the commit index after this change.
+func (l *Leader) RemoveVote(ctx context.Context, n *raftnode.Node, from pinset.Peer) (uint64, error) {
 	if err := n.ReadIndex(ctx); err != nil {
 		return 0, err
 	}

@@ -194,7 +194,7 @@ func (c *churnSimulation) compareStore(s *store) {
 		s.fetched = 0
 	}
 	planned := map[content.ID]bool{}
-	for id := range c.plan.Of(s.peer) {
+	for id := range c.plan.AssignedTo(s.peer) {
 		planned[id] = true
 	}
 	s.surplus = nil

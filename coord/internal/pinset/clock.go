@@ -107,14 +107,14 @@ func mixBits(x uint64) uint64 {
 type order struct {
 	clocks  *clocks
 	id      uint64
-	yielded []member // the part of the order that was already computed
-	level   int      // index in clocks.levels of the next level
-	rings   []ring   // members of the current level that were not chosen yet, with the time at which each is chosen
+	yielded []member   // the part of the order that was already computed
+	level   int        // index in clocks.levels of the next level
+	rings   []ringTime // members of the current level that were not chosen yet, with the time at which each is chosen
 	sorted  bool
 }
 
-// ring is the time at which a member's simulated clock rings: see clocks.
-type ring struct {
+// ringTime is the time at which a member's simulated clock rings: see clocks.
+type ringTime struct {
 	at     uint64
 	member member
 }
@@ -146,7 +146,7 @@ func (o *order) scheduleNextLevel() (found bool) {
 	for i := l.first; i < l.end; i++ {
 		// -log2 of a random number between 0 and 1 is exponentially distributed.
 		age := uint64(64)<<fractionBits - log2(mixBits(o.id^o.clocks.seeds[i])|3)
-		o.rings = append(o.rings, ring{mulHigh(age<<(64-6-fractionBits), o.clocks.periods[i]), member(i)})
+		o.rings = append(o.rings, ringTime{mulHigh(age<<(64-6-fractionBits), o.clocks.periods[i]), member(i)})
 	}
 	return true
 }
@@ -155,7 +155,7 @@ func (o *order) scheduleNextLevel() (found bool) {
 // o.yielded.
 func (o *order) yieldNextMember() {
 	if !o.sorted && len(o.yielded) >= sortAfter {
-		slices.SortFunc(o.rings, func(a, b ring) int { return -compareRingTimes(a, b) })
+		slices.SortFunc(o.rings, func(a, b ringTime) int { return -compareRingTimes(a, b) })
 		o.sorted = true
 	}
 	first := len(o.rings) - 1
@@ -176,7 +176,7 @@ func (o *order) yieldNextMember() {
 // sorts the others, because this is faster than searching for the earliest one each time.
 const sortAfter = 8
 
-func compareRingTimes(a, b ring) int {
+func compareRingTimes(a, b ringTime) int {
 	switch {
 	case a.at < b.at, a.at == b.at && a.member < b.member:
 		return -1

@@ -18,8 +18,8 @@ func (s *State) findName(lookup string) (*name, bool) {
 	return s.names.get(0, func(n *name) int { return strings.Compare(n.lookupForm(), lookup) })
 }
 
-func (s *State) findNameHistory(lookup string) *past {
-	p, _ := s.pasts.get(0, func(p *past) int { return strings.Compare(p.lookup, lookup) })
+func (s *State) findNameHistory(lookup string) *nameHistory {
+	p, _ := s.pasts.get(0, func(p *nameHistory) int { return strings.Compare(p.lookup, lookup) })
 	return p
 }
 
@@ -188,7 +188,7 @@ func (s *State) unbindName(n *name, h *Header) {
 	if s.unbound.length > UnboundMax {
 		oldest, _ := s.unbound.firstRecord()
 		dropRecord(s, &s.pasts, oldest)
-		s.unbound.remove(0, func(x *past) int { return compareByUnbindIndex(x, oldest) })
+		s.unbound.remove(0, func(x *nameHistory) int { return compareByUnbindIndex(x, oldest) })
 	}
 }
 
@@ -197,7 +197,7 @@ func (s *State) unbindName(n *name, h *Header) {
 func (s *State) addToHistory(n *name, end *version) {
 	p := s.findNameHistory(n.lookupForm())
 	if p == nil {
-		p = &past{lookup: n.lookupForm()}
+		p = &nameHistory{lookup: n.lookupForm()}
 	}
 	b := s.makeBinding(n)
 	versions := append(slices.Clone(p.versions), version{display: n.displayForm(),
@@ -212,15 +212,15 @@ func (s *State) addToHistory(n *name, end *version) {
 // putHistory replaces a name's history (the parameter old) with the newest entries in the slice versions. The
 // parameter unbound is the log index at which the name was removed, or 0 if the name has a binding. This
 // binding counts towards HistoryMax too.
-func (s *State) putHistory(old *past, versions []version, unbound uint64) {
+func (s *State) putHistory(old *nameHistory, versions []version, unbound uint64) {
 	if old.unbound > 0 {
-		s.unbound.remove(0, func(x *past) int { return compareByUnbindIndex(x, old) })
+		s.unbound.remove(0, func(x *nameHistory) int { return compareByUnbindIndex(x, old) })
 	}
 	most := HistoryMax
 	if unbound == 0 {
 		most--
 	}
-	p := &past{lookup: old.lookup, versions: versions[max(0, len(versions)-most):], unbound: unbound}
+	p := &nameHistory{lookup: old.lookup, versions: versions[max(0, len(versions)-most):], unbound: unbound}
 	putRecord(s, &s.pasts, p)
 	if unbound > 0 {
 		s.unbound.set(p)

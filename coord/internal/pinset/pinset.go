@@ -118,15 +118,15 @@ type State struct {
 	tokens     table[*Token]
 	pins       table[*pin]
 	names      table[*name]
-	pasts      table[*past]
+	pasts      table[*nameHistory]
 	changes    table[*Change]
 	sessions   table[*session] // stored results of commands, sorted by log index
-	sum        sum
+	sum        hashSum
 
 	// Derived from the records.
-	expiries table[*pin]     // pins that expire, the earliest first
-	unbound  table[*past]    // histories of names without a binding, the oldest removal first
-	byClient table[*session] // the same as sessions, but sorted by client and sequence number
+	expiries table[*pin]         // pins that expire, the earliest first
+	unbound  table[*nameHistory] // histories of names without a binding, the oldest removal first
+	byClient table[*session]     // the same as sessions, but sorted by client and sequence number
 	admins   int
 	slots    *slots // the short number (slot) of each member
 
@@ -292,17 +292,17 @@ func (s *State) hashRecord(r record) [sha256.Size]byte {
 	return sha256.Sum256(s.scratch.b)
 }
 
-// sum is a number of 256 bits, least significant word first.
-type sum [4]uint64
+// hashSum is a number of 256 bits, least significant word first.
+type hashSum [4]uint64
 
-func (s *sum) add(d [sha256.Size]byte) {
+func (s *hashSum) add(d [sha256.Size]byte) {
 	var carry uint64
 	for i := range s {
 		s[i], carry = bits.Add64(s[i], binary.LittleEndian.Uint64(d[8*i:]), carry)
 	}
 }
 
-func (s *sum) subtract(d [sha256.Size]byte) {
+func (s *hashSum) subtract(d [sha256.Size]byte) {
 	var borrow uint64
 	for i := range s {
 		s[i], borrow = bits.Sub64(s[i], binary.LittleEndian.Uint64(d[8*i:]), borrow)

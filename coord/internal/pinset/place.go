@@ -6,19 +6,19 @@ import (
 	"slices"
 )
 
-// progress is the result of placing content so far. It determines where the next content is placed.
-type progress struct {
-	loads   []int64 // bytes placed on each member
-	placed  uint64  // total bytes: the sum of loads
-	squares uint128 // sum of the squares of the sizes of all contents
-	classes []class // sizes of the placed content by replication factor
-	next    int     // index in Plan.entries at which the bounds are updated again
-	bounds  []bound // for each member
-	refit   int     // index in Plan.entries at which the clocks are checked next; see updateClocks
+// placementProgress is the result of placing content so far. It determines where the next content is placed.
+type placementProgress struct {
+	loads   []int64     // bytes placed on each member
+	placed  uint64      // total bytes: the sum of loads
+	squares uint128     // sum of the squares of the sizes of all contents
+	classes []class     // sizes of the placed content by replication factor
+	next    int         // index in Plan.entries at which the bounds are updated again
+	bounds  []loadBound // for each member
+	refit   int         // index in Plan.entries at which the clocks are checked next; see updateClocks
 }
 
-// bound limits the load of a member, as long as other members have space.
-type bound struct {
+// loadBound limits the load of a member, as long as other members have space.
+type loadBound struct {
 	fair  uint64 // fair share, as a fraction of all bytes in units of 2^-64
 	slack uint64 // bytes by which the load may exceed the fair share
 }
@@ -35,13 +35,13 @@ func (w *uint128) addSquare(x uint64) {
 	}
 }
 
-func newProgress(members int) progress {
-	return progress{loads: make([]int64, members), bounds: make([]bound, members)}
+func newProgress(members int) placementProgress {
+	return placementProgress{loads: make([]int64, members), bounds: make([]loadBound, members)}
 }
 
-func (g *progress) clone() progress {
-	c := *g
-	c.loads, c.classes, c.bounds = slices.Clone(g.loads), slices.Clone(g.classes), slices.Clone(g.bounds)
+func (p *placementProgress) clone() placementProgress {
+	c := *p
+	c.loads, c.classes, c.bounds = slices.Clone(p.loads), slices.Clone(p.classes), slices.Clone(p.bounds)
 	return c
 }
 
@@ -60,7 +60,7 @@ type placer struct {
 	zones      []int // zone of each member; nil if no two members are in the same zone
 	zoneCount  int
 
-	*progress
+	*placementProgress
 	order  order
 	chosen []bool // for each member
 	inZone []int  // number of chosen members in each zone
@@ -68,7 +68,7 @@ type placer struct {
 }
 
 func newPlacer(p *Plan) *placer {
-	w := &placer{plan: p, capacities: memberCapacities(p.planned), progress: &p.end,
+	w := &placer{plan: p, capacities: memberCapacities(p.planned), placementProgress: &p.end,
 		chosen: make([]bool, len(p.planned)), banned: make([]bool, len(p.planned))}
 	byName := map[string]int{}
 	zones := make([]int, len(p.planned))
@@ -129,7 +129,7 @@ func (w *placer) updateLoadBounds() {
 	for i, share := range fairShares(w.capacities, w.classes) {
 		part := mulDivCapped(share, one, once) // fraction of the content that the member stores
 		part = mulFractions(part, one-min(part, one))
-		w.bounds[i] = bound{
+		w.bounds[i] = loadBound{
 			fair:  min(mulDivCapped(share, 1<<63, w.placed), 1<<63-1) << 1,
 			slack: max(share/overload, mulDivCapped(deviations, squareRoot(0, part<<fractionBits), one)),
 		}

@@ -64,8 +64,8 @@ type Plan struct {
 	entries []entry  // oldest pins first
 	holders []member // members that store each content, in the order of entries
 	clocks  []startedClocks
-	saved   []progress // copies of the progress at regular intervals, so that a change need not place all pins again
-	end     progress   // progress after all entries
+	saved   []placementProgress // copies of the progress at regular intervals, so that a change need not place all pins again
+	end     placementProgress   // progress after all entries
 }
 
 // member is the index of a member in Plan.planned.
@@ -115,18 +115,18 @@ type Load struct {
 	Contents int // number of replicas
 	Bytes    int64
 	Share    int64 // the member's fair share in bytes; see Plan
-	Out      Out
+	Out      Exclusion
 }
 
-// Out is the reason why the plan does not use a member.
-type Out uint8
+// Exclusion is the reason why the plan does not use a member.
+type Exclusion uint8
 
 const (
-	OutNot      Out = iota // the plan uses the member
-	OutRole                // it lacks the role storage, or has NoStore
-	OutCapacity            // it has no capacity
-	OutAway                // it has been offline for longer than the group's grace time
-	OutUnproven            // it failed most proofs
+	OutNot      Exclusion = iota // the plan uses the member
+	OutRole                      // it lacks the role storage, or has NoStore
+	OutCapacity                  // it has no capacity
+	OutAway                      // it has been offline for longer than the group's grace time
+	OutUnproven                  // it failed most proofs
 )
 
 // NewPlan returns the plan for s. It keeps s, so pass a Clone, and do not change it later.
@@ -138,9 +138,9 @@ func NewPlan(s *State) *Plan {
 	return p
 }
 
-// Imagine returns a plan for given members and pins. It uses only the ID, size, replicas and index of pins,
+// SimulatePlan returns a plan for given members and pins. It uses only the ID, size, replicas and index of pins,
 // and skips members without capacity or with NoStore.
-func Imagine(members []Member, pins []Pin) *Plan {
+func SimulatePlan(members []Member, pins []Pin) *Plan {
 	s := New()
 	for _, m := range members {
 		s.putMember(&m)
@@ -165,7 +165,7 @@ func (s *State) plannedMembers() (list []Member) {
 	return list
 }
 
-func (s *State) placementExclusionReason(m *Member) Out {
+func (s *State) placementExclusionReason(m *Member) Exclusion {
 	switch {
 	case !s.Roles(m.Peer).Has(RoleStorage):
 		return OutRole
@@ -363,8 +363,8 @@ func (s *State) isUnproven(x *pin, peer Peer) bool {
 	return x.extras != nil && slices.Contains(x.unprovenSlots(), s.slots.findMemberSlot(peer))
 }
 
-// Of yields the content that a member has to store, oldest pins first.
-func (p *Plan) Of(peer Peer) iter.Seq[content.ID] {
+// AssignedTo yields the content that a member has to store, oldest pins first.
+func (p *Plan) AssignedTo(peer Peer) iter.Seq[content.ID] {
 	return func(yield func(content.ID) bool) {
 		m, planned := p.byPeer[peer]
 		if !planned {

@@ -36,7 +36,7 @@ func somePins(n int, size func(*rand.Rand) int64, replicas ...int) []Pin {
 }
 
 // pinned returns a state with pins, but without members.
-func pinned(pins []Pin) *State { return Imagine(nil, pins).state }
+func pinned(pins []Pin) *State { return SimulatePlan(nil, pins).state }
 
 // with returns a state with the pins of s and the given members.
 func with(s *State, members []Member) *State {

@@ -333,7 +333,7 @@ func mapSeq[T, U any](in iter.Seq[T], to func(T) U) iter.Seq[U] {
 	}
 }
 
-// Due finds pins and tokens that have expired. The leader that created a pin or token has set its expiry time
+// FindExpired finds pins and tokens that have expired. The leader that created a pin or token has set its expiry time
 // by its own clock, which may differ from this member's clock. wall is the time on this member's clock, in
 // Unix milliseconds. now(index) estimates the time on the clock of the leader that wrote the log entry with
 // this index.
@@ -342,7 +342,7 @@ func mapSeq[T, U any](in iter.Seq[T], to func(T) U) iter.Seq[U] {
 // It is 0 if there is nothing to remove. The second result, alone, lists the expired pins that must be
 // unpinned one by one instead, because an Expire command for them would also remove a pin or token that has
 // not expired yet. If very many pins have expired, the results are incomplete.
-func (s *State) Due(wall int64, now func(index uint64) int64) (at int64, alone []Pin) {
+func (s *State) FindExpired(wall int64, now func(index uint64) int64) (at int64, alone []Pin) {
 	before := int64(IntMax) // earliest expiry time that has passed on this member's clock, but not on the clock of the leader that set it
 	for t := range s.tokens.all() {
 		gone := t.Expires + TokenRetainedMs

@@ -192,8 +192,8 @@ type version struct {
 	by      shared
 }
 
-// past has the earlier bindings of a name, oldest first.
-type past struct {
+// nameHistory has the earlier bindings of a name, oldest first.
+type nameHistory struct {
 	lookup   string
 	versions []version
 	unbound  uint64 // log index at which the name was removed; 0 if it has a binding
@@ -224,8 +224,8 @@ func compareNames(a, b *name) int { return strings.Compare(a.lookupForm(), b.loo
 func compareExpiries(a, b *pin) int {
 	return cmp.Or(cmp.Compare(a.expiresAt(), b.expiresAt()), comparePins(a, b))
 }
-func compareHistories(a, b *past) int { return strings.Compare(a.lookup, b.lookup) }
-func compareByUnbindIndex(a, b *past) int {
+func compareHistories(a, b *nameHistory) int { return strings.Compare(a.lookup, b.lookup) }
+func compareByUnbindIndex(a, b *nameHistory) int {
 	return cmp.Or(cmp.Compare(a.unbound, b.unbound), compareHistories(a, b))
 }
 func compareMembers(a, b *Member) int { return cmp.Compare(a.Peer, b.Peer) }
@@ -265,14 +265,14 @@ func decodeSharedSource(v shared) *Source {
 	return &Source{Peer: Peer(lines[0]), Addrs: lines[1:]}
 }
 
-func (*Group) recordTag() tag     { return tagGroup }
-func (*mark) recordTag() tag      { return tagMark }
-func (*Member) recordTag() tag    { return tagMember }
-func (*grant) recordTag() tag     { return tagGrant }
-func (*Tombstone) recordTag() tag { return tagTombstone }
-func (*Token) recordTag() tag     { return tagToken }
-func (*pin) recordTag() tag       { return tagPin }
-func (*name) recordTag() tag      { return tagName }
-func (*past) recordTag() tag      { return tagPast }
-func (*Change) recordTag() tag    { return tagChange }
-func (*session) recordTag() tag   { return tagSession }
+func (*Group) recordTag() tag       { return tagGroup }
+func (*mark) recordTag() tag        { return tagMark }
+func (*Member) recordTag() tag      { return tagMember }
+func (*grant) recordTag() tag       { return tagGrant }
+func (*Tombstone) recordTag() tag   { return tagTombstone }
+func (*Token) recordTag() tag       { return tagToken }
+func (*pin) recordTag() tag         { return tagPin }
+func (*name) recordTag() tag        { return tagName }
+func (*nameHistory) recordTag() tag { return tagPast }
+func (*Change) recordTag() tag      { return tagChange }
+func (*session) recordTag() tag     { return tagSession }

@@ -119,17 +119,17 @@ func (n *name) readOrWriteFields(c *codec) {
 	c.readOrWriteInternedPeer(&n.by)
 }
 
-func (p *past) readOrWriteFields(c *codec) {
-	c.readOrWriteText("lookup", &p.lookup, 1, LookupBytesMax)
-	c.readOrWriteUint(&p.unbound)
-	n := c.readOrWriteLength(len(p.versions), HistoryMax)
+func (h *nameHistory) readOrWriteFields(c *codec) {
+	c.readOrWriteText("lookup", &h.lookup, 1, LookupBytesMax)
+	c.readOrWriteUint(&h.unbound)
+	n := c.readOrWriteLength(len(h.versions), HistoryMax)
 	c.failOnReason(reasonUnless(n > 0, "history is empty"))
 	if c.reading {
-		p.versions = make([]version, n)
+		h.versions = make([]version, n)
 	}
-	for i := range p.versions {
-		v := &p.versions[i]
-		c.readOrWriteDisplayName(&v.display, p.lookup, LookupBytesMax)
+	for i := range h.versions {
+		v := &h.versions[i]
+		c.readOrWriteDisplayName(&v.display, h.lookup, LookupBytesMax)
 		c.readOrWriteFixed(v.id[:])
 		c.readOrWriteByte((*byte)(&v.kind))
 		c.readOrWriteInt(&v.size)

@@ -179,7 +179,7 @@ func checkInvariants(t *testing.T, s *State) {
 	if names != s.names.length {
 		t.Fatalf("%d names, and pins have %d", s.names.length, names)
 	}
-	var fresh sum
+	var fresh hashSum
 	for r := range s.allRecords() {
 		fresh.add(s.hashRecord(r))
 	}

@@ -196,7 +196,7 @@ func (s *State) loadRecord(t tag, d *codec) (valid bool) {
 	case tagName:
 		return decodeAndAppendRecord(s, d, &s.names, new(name), NamesMax)
 	case tagPast:
-		return decodeAndAppendRecord(s, d, &s.pasts, new(past), NamesMax+UnboundMax)
+		return decodeAndAppendRecord(s, d, &s.pasts, new(nameHistory), NamesMax+UnboundMax)
 	case tagChange:
 		return decodeAndAppendRecord(s, d, &s.changes, new(Change), ChangesMax)
 	case tagSession:

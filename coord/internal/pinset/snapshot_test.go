@@ -76,7 +76,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"future result": func(s *State) { putRecord(s, &s.sessions, &session{client: Client{1}, seq: 1, index: s.applied + 1}) },
 		"bound history": func(s *State) {
 			n, _ := s.names.firstRecord()
-			putRecord(s, &s.pasts, &past{lookup: n.lookupForm(), unbound: 1, versions: []version{{display: "a", by: internPeer("a")}}})
+			putRecord(s, &s.pasts, &nameHistory{lookup: n.lookupForm(), unbound: 1, versions: []version{{display: "a", by: internPeer("a")}}})
 		},
 		"same client and number": func(s *State) { x, _ := s.sessions.firstRecord(); y := *x; y.index++; putRecord(s, &s.sessions, &y) },
 		"display too long": func(s *State) {

@@ -156,16 +156,16 @@ type codec struct {
 	known bool
 
 	// Guarded by Log.appending:
-	place   uint32 // position of the next entry in its batch
-	written []byte // buffer for the encoded entries of a batch; raft-wal copies them before the next batch
-	seal    sealed
+	position uint32 // position of the next entry in its batch
+	written  []byte // buffer for the encoded entries of a batch; raft-wal copies them before the next batch
+	seal     checksumPrefix
 }
 
 // writtenMax is the maximum size of codec.written that is reused for the next batch.
 const writtenMax = 256 << 10
 
 func (c *codec) beginBatch() {
-	c.place = 0
+	c.position = 0
 	if cap(c.written) > writtenMax {
 		c.written = nil
 	}
@@ -193,14 +193,14 @@ func (c *codec) Encode(l *raft.Log, w io.Writer) error {
 	b = append(b, l.Data...)
 	b = binary.AppendUvarint(b, uint64(len(l.Extensions)+sealSize))
 	b = append(b, l.Extensions...)
-	b = binary.BigEndian.AppendUint32(b, c.place)
-	b = binary.BigEndian.AppendUint32(b, c.seal.checksum(l, l.Extensions, c.place))
+	b = binary.BigEndian.AppendUint32(b, c.position)
+	b = binary.BigEndian.AppendUint32(b, c.seal.checksum(l, l.Extensions, c.position))
 	b, err := l.AppendedAt.AppendBinary(b)
 	if err != nil {
 		return err
 	}
 	c.written = b
-	c.place++
+	c.position++
 	*w.(*bytes.Buffer) = *bytes.NewBuffer(b[from:len(b):len(b)])
 	return nil
 }
@@ -216,7 +216,7 @@ func (c *codec) Encode(l *raft.Log, w io.Writer) error {
 // commands still gather in one larger batch while the disk is busy. When a leader steps down, its new term
 // and vote are stored after its entries, so the entries are durable before it acknowledges anything to the
 // next leader.
-type ahead struct {
+type aheadWrites struct {
 	jobs  chan aheadSync // capacity 1
 	ended chan struct{}  // closed when the goroutine of startBackgroundSync has ended
 
@@ -263,7 +263,7 @@ func (l *Log) awaitSynced() {
 	}
 }
 
-func (a *ahead) lastSyncDone() chan struct{} {
+func (a *aheadWrites) lastSyncDone() chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.pending
@@ -336,7 +336,7 @@ func verifyAndStripChecksum(l *raft.Log) (place uint32, err error) {
 		return 0, errors.New("not sealed")
 	}
 	place = binary.BigEndian.Uint32(l.Extensions[n:])
-	if binary.BigEndian.Uint32(l.Extensions[n+4:]) != new(sealed).checksum(l, l.Extensions[:n], place) {
+	if binary.BigEndian.Uint32(l.Extensions[n+4:]) != new(checksumPrefix).checksum(l, l.Extensions[:n], place) {
 		return 0, errors.New("its checksum does not match")
 	}
 	l.Extensions = l.Extensions[:n:n]
@@ -346,19 +346,19 @@ func verifyAndStripChecksum(l *raft.Log) (place uint32, err error) {
 	return place, nil
 }
 
-// sealed is the first part of the checksum's input: the entry's fixed-size fields. codec reuses one array for
+// checksumPrefix is the first part of the checksum's input: the entry's fixed-size fields. codec reuses one array for
 // all entries, because each new one would be allocated on the heap.
-type sealed [37]byte
+type checksumPrefix [37]byte
 
-func (b *sealed) checksum(l *raft.Log, extensions []byte, place uint32) uint32 {
-	binary.BigEndian.PutUint64(b[0:], l.Index)
-	binary.BigEndian.PutUint64(b[8:], l.Term)
-	b[16] = byte(l.Type)
-	binary.BigEndian.PutUint64(b[17:], uint64(l.AppendedAt.Unix()))
-	binary.BigEndian.PutUint32(b[25:], uint32(l.AppendedAt.Nanosecond()))
-	binary.BigEndian.PutUint32(b[29:], uint32(len(extensions)))
-	binary.BigEndian.PutUint32(b[33:], place)
-	crc := crc32.Update(0, castagnoli, b[:])
+func (p *checksumPrefix) checksum(l *raft.Log, extensions []byte, place uint32) uint32 {
+	binary.BigEndian.PutUint64(p[0:], l.Index)
+	binary.BigEndian.PutUint64(p[8:], l.Term)
+	p[16] = byte(l.Type)
+	binary.BigEndian.PutUint64(p[17:], uint64(l.AppendedAt.Unix()))
+	binary.BigEndian.PutUint32(p[25:], uint32(l.AppendedAt.Nanosecond()))
+	binary.BigEndian.PutUint32(p[29:], uint32(len(extensions)))
+	binary.BigEndian.PutUint32(p[33:], place)
+	crc := crc32.Update(0, castagnoli, p[:])
 	crc = crc32.Update(crc, castagnoli, extensions)
 	return crc32.Update(crc, castagnoli, l.Data)
 }

@@ -94,7 +94,7 @@ func mustStop(t *testing.T, l *Log, cause error, what string) {
 		"Set":         l.Set([]byte("k"), nil),
 		"SetUint64":   l.SetUint64([]byte("k"), 1),
 		"DeleteRange": l.DeleteRange(1, 2),
-		"Room":        l.Room(),
+		"Room":        l.CheckSpace(),
 		"Run":         l.Run(t.Context()),
 	} {
 		if !errors.Is(err, ErrStopped) || !errors.Is(err, cause) {

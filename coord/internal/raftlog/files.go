@@ -15,13 +15,13 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
-// files is the types.VFS for raft-wal. It ensures that writes never need new disk space and that all errors
+// walFiles is the types.VFS for raft-wal. It ensures that writes never need new disk space and that all errors
 // stop the log. raft-wal itself only logs an error if it can't start a new segment.
 //
 // Space for the next segment is allocated in advance in the file "spare", which is renamed when the segment
 // is needed. So starting a new segment never fails for lack of space, and a full disk is detected one whole
 // segment in advance.
-type files struct {
+type walFiles struct {
 	// directory of the segments
 	dir  string
 	size int64 // size in bytes at which raft-wal closes a segment
@@ -58,17 +58,17 @@ const (
 
 // ensureSpaceForBatch returns nil if a batch can be appended, either because the next segment is already allocated (the
 // file "spare") or because the current segment has enough space.
-func (d *files) ensureSpaceForBatch(logs []*raft.Log, newSegment bool) error {
-	err := d.ensureSpareSegment()
+func (w *walFiles) ensureSpaceForBatch(logs []*raft.Log, newSegment bool) error {
+	err := w.ensureSpareSegment()
 	if newSegment || !errors.Is(err, ErrDiskFull) {
 		return err
 	}
-	need := d.tail.Load()
+	need := w.tail.Load()
 	need += need / 8 // for the segment's index, which has 4 bytes per entry; an entry has at least 32 bytes
 	for _, l := range logs {
 		need += int64(len(l.Data)+len(l.Extensions)) + entryOverhead
 	}
-	if need < d.limit.Load() {
+	if need < w.limit.Load() {
 		return nil // the batch fits into the current segment
 	}
 	return err
@@ -76,29 +76,29 @@ func (d *files) ensureSpaceForBatch(logs []*raft.Log, newSegment bool) error {
 
 // ensureSpareSegment allocates the next segment, the file "spare", unless it exists. It returns ErrDiskFull if there
 // is no space.
-func (d *files) ensureSpareSegment() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (w *walFiles) ensureSpareSegment() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	switch {
-	case d.spare:
+	case w.spare:
 		return nil
-	case d.reason != nil && time.Since(d.triedAt) < retryAfter:
-		return d.reason
+	case w.reason != nil && time.Since(w.triedAt) < retryAfter:
+		return w.reason
 	}
-	d.reason = wrapDiskFullError(d.allocateSpareSegment())
-	d.spare, d.triedAt = d.reason == nil, time.Now()
-	return d.reason
+	w.reason = wrapDiskFullError(w.allocateSpareSegment())
+	w.spare, w.triedAt = w.reason == nil, time.Now()
+	return w.reason
 }
 
 // allocateSpareSegment allocates the next segment, the file "spare". The caller holds mu. After a crash, Open deletes
 // an incomplete file.
-func (d *files) allocateSpareSegment() error {
-	name := filepath.Join(d.dir, spareName)
+func (w *walFiles) allocateSpareSegment() error {
+	name := filepath.Join(w.dir, spareName)
 	f, err := osfile.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
 	}
-	err = d.allocateSpace(f, 0, d.size+overshoot)
+	err = w.allocateSpace(f, 0, w.size+overshoot)
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(name)) // an incomplete file would only waste the remaining space
 	}
@@ -119,32 +119,32 @@ func HasRoom(dir string, c Config) error {
 	if err != nil {
 		return wrapDiskFullError(err)
 	}
-	d := &files{c: c}
+	d := &walFiles{c: c}
 	// A new log consists of a segment, a spare segment, and the small files.
 	err = d.allocateSpace(f, 0, 2*(int64(c.SegmentSize)+overshoot)+2*(stateRoom+watermarkRoom+rejoinRoom)+1<<20)
 	return wrapDiskFullError(errors.Join(err, f.Close(), os.Remove(f.Name())))
 }
 
-func (d *files) allocateSpace(f *os.File, from, to int64) error {
-	if err := d.c.Faults.Reserve(); err != nil {
+func (w *walFiles) allocateSpace(f *os.File, from, to int64) error {
+	if err := w.c.Faults.Reserve(); err != nil {
 		return err
 	}
 	return allocateSpace(f, from, to)
 }
 
 // discardSpareSegment deletes the file "spare" of an earlier process, which may be incomplete.
-func (d *files) discardSpareSegment() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.spare, d.reason = false, nil
-	err := os.Remove(filepath.Join(d.dir, spareName))
+func (w *walFiles) discardSpareSegment() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.spare, w.reason = false, nil
+	err := os.Remove(filepath.Join(w.dir, spareName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	return err
 }
 
-func (d *files) ListDir(dir string) ([]string, error) {
+func (w *walFiles) ListDir(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	var names []string
 	for _, e := range entries {
@@ -158,43 +158,43 @@ func (d *files) ListDir(dir string) ([]string, error) {
 // Create makes a new segment by renaming the preallocated file "spare". It then allocates the next one if
 // there is space. After a crash, either the file "spare" or the empty segment exists. raft-wal has the
 // segment in its table already and creates it again if it is missing.
-func (d *files) Create(dir, name string, limit uint64) (types.WritableFile, error) {
-	if err := d.flush(); err != nil { // raft-wal's table must not list the previous segment as closed before its data is on the disk
+func (w *walFiles) Create(dir, name string, limit uint64) (types.WritableFile, error) {
+	if err := w.flush(); err != nil { // raft-wal's table must not list the previous segment as closed before its data is on the disk
 		return nil, err
 	}
-	f, err := d.createSegment(filepath.Join(dir, name), int64(limit))
+	f, err := w.createSegment(filepath.Join(dir, name), int64(limit))
 	if err != nil {
-		d.fail(err) // raft-wal has this segment in its table already, and can't continue without the file
+		w.fail(err) // raft-wal has this segment in its table already, and can't continue without the file
 		return nil, err
 	}
-	if err := d.ensureSpareSegment(); err != nil && !errors.Is(err, ErrDiskFull) {
-		d.fail(err)
+	if err := w.ensureSpareSegment(); err != nil && !errors.Is(err, ErrDiskFull) {
+		w.fail(err)
 	}
 	return f, nil
 }
 
-func (d *files) createSegment(path string, limit int64) (*segmentFile, error) {
-	if err := d.ensureSpareSegment(); err != nil {
+func (w *walFiles) createSegment(path string, limit int64) (*segmentFile, error) {
+	if err := w.ensureSpareSegment(); err != nil {
 		return nil, err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%s exists", path), err)
 	}
-	if err := osfile.Rename(filepath.Join(d.dir, spareName), path); err != nil {
+	if err := osfile.Rename(filepath.Join(w.dir, spareName), path); err != nil {
 		return nil, err
 	}
-	d.spare = false
-	d.tail.Store(0)
-	d.limit.Store(limit)
-	return d.openSegment(path, true)
+	w.spare = false
+	w.tail.Store(0)
+	w.limit.Store(limit)
+	return w.openSegment(path, true)
 }
 
 // OpenWriter opens the last segment after a restart. It syncs the file first, because a killed process may
 // have left data only in memory.
-func (d *files) OpenWriter(dir, name string) (types.WritableFile, error) {
-	f, err := d.openSegment(filepath.Join(dir, name), false)
+func (w *walFiles) OpenWriter(dir, name string) (types.WritableFile, error) {
+	f, err := w.openSegment(filepath.Join(dir, name), false)
 	if err != nil {
 		return nil, err
 	}
@@ -204,7 +204,7 @@ func (d *files) OpenWriter(dir, name string) (types.WritableFile, error) {
 	return f, nil
 }
 
-func (d *files) openSegment(path string, unsynced bool) (*segmentFile, error) {
+func (w *walFiles) openSegment(path string, unsynced bool) (*segmentFile, error) {
 	f, err := osfile.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
@@ -213,24 +213,24 @@ func (d *files) openSegment(path string, unsynced bool) (*segmentFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &segmentFile{WritableFile: d.c.Faults.File(filepath.Base(path), dataFile{f}), file: f, in: d,
+	return &segmentFile{WritableFile: w.c.Faults.File(filepath.Base(path), dataFile{f}), file: f, in: w,
 		reserved: info.Size(), unsynced: unsynced}, nil
 }
 
 // OpenReader opens a segment that is no longer written to.
-func (d *files) OpenReader(dir, name string) (types.ReadableFile, error) {
+func (w *walFiles) OpenReader(dir, name string) (types.ReadableFile, error) {
 	return osfile.Open(filepath.Join(dir, name))
 }
 
 // Delete deletes a segment. After a crash, the file may still exist. It is no longer in raft-wal's table, so
 // raft-wal deletes it at the next start.
-func (d *files) Delete(dir, name string) error {
+func (w *walFiles) Delete(dir, name string) error {
 	err := os.Remove(filepath.Join(dir, name))
 	if err == nil {
 		err = syncDir(dir)
 	}
 	if err != nil {
-		d.c.Log.Warn("deleting a segment of the Raft log failed", "file", name, "err", err)
+		w.c.Log.Warn("deleting a segment of the Raft log failed", "file", name, "err", err)
 	}
 	return err
 }
@@ -239,7 +239,7 @@ func (d *files) Delete(dir, name string) error {
 type segmentFile struct {
 	types.WritableFile
 	file     *os.File
-	in       *files
+	in       *walFiles
 	reserved int64 // number of allocated bytes
 	unsynced bool  // the file's directory entry may not be on the disk yet
 }
@@ -272,7 +272,7 @@ func (f *segmentFile) WriteAt(b []byte, off int64) (int, error) {
 }
 
 // Sync syncs the data and, the first time, the directory entry. But during StoreLogsAhead, another goroutine
-// syncs the data later: see files.ahead. The last batch of a segment is always synced here, because raft-wal's table
+// syncs the data later: see walFiles.ahead. The last batch of a segment is always synced here, because raft-wal's table
 // then lists the segment as closed.
 func (f *segmentFile) Sync() error {
 	if f.in.ahead.Load() && !f.unsynced && f.in.tail.Load() <= f.in.limit.Load() {

@@ -36,7 +36,7 @@ func TestDiskFull(t *testing.T) {
 		}
 		return err
 	}
-	if err := l.Room(); err != nil {
+	if err := l.CheckSpace(); err != nil {
 		t.Fatalf("Room on an empty disk: %v", err)
 	}
 	for range 10 {
@@ -60,12 +60,12 @@ func TestDiskFull(t *testing.T) {
 	}
 
 	// Proposals are refused after the next new segment, but Raft's own entries still fit.
-	for l.Room() == nil {
+	for l.CheckSpace() == nil {
 		if err := store(); err != nil {
 			t.Fatalf("StoreLog with room: %v", err)
 		}
 	}
-	if err := l.Room(); !errors.Is(err, ErrDiskFull) {
+	if err := l.CheckSpace(); !errors.Is(err, ErrDiskFull) {
 		t.Fatalf("Room = %v, want ErrDiskFull", err)
 	}
 	more := 0
@@ -114,7 +114,7 @@ func TestDiskFull(t *testing.T) {
 		t.Fatalf("after a restart on a full disk the log holds %d to %d, want 1 to %d", first, last, acked)
 	}
 
-	if err := l.Room(); !errors.Is(err, ErrDiskFull) {
+	if err := l.CheckSpace(); !errors.Is(err, ErrDiskFull) {
 		t.Errorf("Room after a restart on a full disk = %v, want ErrDiskFull", err)
 	}
 
@@ -123,7 +123,7 @@ func TestDiskFull(t *testing.T) {
 		t.Fatal(err)
 	}
 	deadline := time.Now().Add(time.Minute)
-	for err = l.Room(); err != nil && time.Now().Before(deadline); err = l.Room() {
+	for err = l.CheckSpace(); err != nil && time.Now().Before(deadline); err = l.CheckSpace() {
 		time.Sleep(retryAfter / 10) // there is no event to wait for
 	}
 	if err != nil {

@@ -10,7 +10,7 @@
 //	group.Go(func() error { return log.Run(ctx) })   // returns the error that stopped the log
 //	raft.NewRaft(config, fsm, log, log, snapshots, transport)
 //	log.SetCommitted(index)                          // from the state machine
-//	log.Room()                                       // before each proposal
+//	log.CheckSpace()                                 // before each proposal
 //	log.Close()
 //
 // The caller must ensure that only one process opens the directory, that Raft does not run on a damaged log,
@@ -141,11 +141,11 @@ func (c Config) withDefaults() (Config, error) {
 //
 // A full disk does not stop the log: see ErrDiskFull.
 type Log struct {
-	stop
+	stopState
 	*rawLog // provides FirstIndex, LastIndex, IsMonotonic, Get and GetUint64
 	c       Config
 	state   *state
-	files   *files
+	files   *walFiles
 
 	watchdog watchdog
 
@@ -157,7 +157,7 @@ type Log struct {
 	committed       atomic.Uint64 // highest index passed to SetCommitted
 	committedRaised chan struct{} // capacity 1: signals that committed has increased
 	synced          atomic.Uint64 // all entries up to this index are on the disk
-	ahead           ahead
+	ahead           aheadWrites
 
 	mu        sync.Mutex // guards the watermark file
 	watermark *recordFile
@@ -199,7 +199,7 @@ func Open(dir string, c Config) (*Log, *Snapshots, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	l := &Log{c: c, stop: stop{failed: make(chan struct{})}, appending: make(chan struct{}, 1), committedRaised: make(chan struct{}, 1)}
+	l := &Log{c: c, stopState: stopState{failed: make(chan struct{})}, appending: make(chan struct{}, 1), committedRaised: make(chan struct{}, 1)}
 	l.watchdog = watchdog{c: c, fail: l.fail}
 	if err := l.verifyAndOpenFiles(dir, snapshots); err != nil {
 		return nil, nil, errors.Join(err, l.closeFiles())
@@ -246,7 +246,7 @@ func (l *Log) verifyAndOpenFiles(dir string, snapshots *Snapshots) error {
 	if err := found.repairTail(l.state); err != nil {
 		return err
 	}
-	l.files = &files{dir: filepath.Join(dir, logDir), size: int64(l.c.SegmentSize), c: l.c, fail: l.fail, flush: l.awaitSyncedOrStopped, settle: l.awaitSynced}
+	l.files = &walFiles{dir: filepath.Join(dir, logDir), size: int64(l.c.SegmentSize), c: l.c, fail: l.fail, flush: l.awaitSyncedOrStopped, settle: l.awaitSynced}
 	l.files.tail.Store(found.tail.end)
 	l.files.limit.Store(int64(found.info.SizeLimit))
 	if err := l.files.discardSpareSegment(); err != nil {
@@ -346,11 +346,11 @@ func (l *Log) dropReplacedLog(snapshot raft.SnapshotMeta, first, last uint64) er
 	return l.DeleteRange(first, last)
 }
 
-// Room returns nil if there is space for more commands, and ErrDiskFull if there is no space for the next
+// CheckSpace returns nil if there is space for more commands, and ErrDiskFull if there is no space for the next
 // segment. Even then, one whole allocated segment is still free. So a leader can refuse client requests but
-// remain leader, because Raft's own entries still fit. Room can be called for every proposal, because it
+// remain leader, because Raft's own entries still fit. CheckSpace can be called for every proposal, because it
 // checks a full disk at most five times a second.
-func (l *Log) Room() error {
+func (l *Log) CheckSpace() error {
 	if err := l.Err(); err != nil {
 		return err
 	}

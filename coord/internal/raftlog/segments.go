@@ -42,8 +42,8 @@ const (
 	segmentMagic = 0x58eb6b0d
 )
 
-// found is the result of inspectSegments.
-type found struct {
+// segmentInspection is the result of inspectSegments.
+type segmentInspection struct {
 	first, last uint64 // range of entries; 0 if there are none
 	path        string // path of the last segment; "" if its file does not exist yet
 	tail        tail
@@ -60,8 +60,8 @@ type tail struct {
 
 // inspectSegments verifies all log entries in the segment files that raft-wal's table lists. If it fails, the result
 // describes what was found before the error.
-func inspectSegments(dir string, segments []types.SegmentInfo) (found, error) {
-	var f found
+func inspectSegments(dir string, segments []types.SegmentInfo) (segmentInspection, error) {
+	var f segmentInspection
 	for i, info := range segments {
 		if i > 0 && info.MinIndex != segments[i-1].MaxIndex+1 {
 			return f, fmt.Errorf("a segment begins at %d after one that ends at %d", info.MinIndex, segments[i-1].MaxIndex)
@@ -91,12 +91,12 @@ func inspectSegments(dir string, segments []types.SegmentInfo) (found, error) {
 	return f, nil
 }
 
-func (f *found) addRange(first, last uint64) {
+func (i *segmentInspection) addRange(first, last uint64) {
 	if last < first {
 		return
 	}
-	f.first = cmp.Or(f.first, first)
-	f.last = last
+	i.first = cmp.Or(i.first, first)
+	i.last = last
 }
 
 // verifyClosedSegment verifies a closed segment through its index, as raft-wal does.
@@ -247,13 +247,13 @@ func decodeEntry(payload []byte) (e raft.Log, err error) {
 
 // repairTail prepares the last segment for raft-wal after a crash. If another crash interrupts repairTail, the
 // next Open completes the repair.
-func (f *found) repairTail(s *state) error {
-	if f.tail.torn {
-		if err := truncateFile(f.path, f.tail.end); err != nil {
+func (i *segmentInspection) repairTail(s *state) error {
+	if i.tail.torn {
+		if err := truncateFile(i.path, i.tail.end); err != nil {
 			return err
 		}
 	}
-	if f.tail.index == 0 {
+	if i.tail.index == 0 {
 		return nil
 	}
 	// The segment was closed, but its row in the table was not updated before the crash. raft-wal would open
@@ -261,8 +261,8 @@ func (f *found) repairTail(s *state) error {
 	table, _ := s.Load("")
 	table.Segments = slices.Clone(table.Segments)
 	closed := &table.Segments[len(table.Segments)-1]
-	closed.MaxIndex = closed.BaseIndex + f.tail.entries - 1
-	closed.IndexStart = f.tail.index
+	closed.MaxIndex = closed.BaseIndex + i.tail.entries - 1
+	closed.IndexStart = i.tail.index
 	closed.SealTime = time.Now()
 	table.Segments = append(table.Segments, types.SegmentInfo{
 		ID:         table.NextSegmentID,

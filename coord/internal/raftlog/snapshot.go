@@ -201,10 +201,10 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		return nil, nil, errors.Join(fmt.Errorf("snapshot %s: %w", id, err), s.recordIfDamaged(id, err), f.Close())
 	}
 	h.ID = id
-	return &h.SnapshotMeta, contents{bufio.NewReaderSize(io.LimitReader(f, h.Size), 1<<20), f}, nil
+	return &h.SnapshotMeta, snapshotContents{bufio.NewReaderSize(io.LimitReader(f, h.Size), 1<<20), f}, nil
 }
 
-type contents struct {
+type snapshotContents struct {
 	io.Reader
 	io.Closer
 }

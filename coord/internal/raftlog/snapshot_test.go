@@ -154,7 +154,7 @@ func TestUnreadableSnapshotsAreNoDamage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l = &Log{c: c, stop: stop{failed: make(chan struct{})}, appending: make(chan struct{}, 1)}
+	l = &Log{c: c, stopState: stopState{failed: make(chan struct{})}, appending: make(chan struct{}, 1)}
 	s.dir = filepath.Join(dir, logDir, stateName) // reading a file as a directory fails
 	err = l.verifyAndOpenFiles(dir, s)
 	if _, damaged := errors.AsType[*DamagedError](err); err == nil || damaged {

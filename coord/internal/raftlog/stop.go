@@ -61,19 +61,19 @@ func recoverPanicAsError(err *error) {
 	}
 }
 
-// stop records that a Log has stopped:
+// stopState records that a Log has stopped:
 //
 //	running ── fail ──> stopped      permanently
 //
 // It keeps only the first error.
-type stop struct {
+type stopState struct {
 	failed chan struct{} // closed when the log stops
 
 	stopMu sync.Mutex // guards err
 	err    error
 }
 
-func (s *stop) fail(err error) {
+func (s *stopState) fail(err error) {
 	s.stopMu.Lock()
 	defer s.stopMu.Unlock()
 	if s.err == nil {
@@ -83,10 +83,10 @@ func (s *stop) fail(err error) {
 }
 
 // Failed returns a channel that is closed when the log stops.
-func (s *stop) Failed() <-chan struct{} { return s.failed }
+func (s *stopState) Failed() <-chan struct{} { return s.failed }
 
 // Err returns nil while the log works. After that it returns an ErrStopped that wraps the reason.
-func (s *stop) Err() error {
+func (s *stopState) Err() error {
 	select {
 	case <-s.failed:
 	default:

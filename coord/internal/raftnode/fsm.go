@@ -294,7 +294,7 @@ func (n *Node) LastChange(upTo uint64) (c pinset.Change, logged bool) {
 var errNotCompared = errors.New("it is not known yet whether the leader has the changes of this member")
 
 // comparedSnapshots rejects a leader's snapshot that would replace changes of this member, until
-// Node.Compared records that the leader has these changes.
+// Node.MarkCompared records that the leader has these changes.
 type comparedSnapshots struct {
 	*raftlog.Snapshots
 	node *Node
@@ -312,9 +312,9 @@ func (s comparedSnapshots) Create(version raft.SnapshotVersion, index, term uint
 	return s.Snapshots.Create(version, index, term, c, at, t)
 }
 
-// Compared records that the leader of this term has all changes that this member knows to be committed. Pass 0
+// MarkCompared records that the leader of this term has all changes that this member knows to be committed. Pass 0
 // while the present leader has not been checked.
-func (n *Node) Compared(term uint64) { n.compared.Store(term) }
+func (n *Node) MarkCompared(term uint64) { n.compared.Store(term) }
 
 // Raft's keys in a raft.StableStore.
 var (

@@ -26,13 +26,13 @@ type proposals struct {
 	mu       sync.Mutex
 	waiting  []*proposal // guarded by mu: commands for the next batch
 	inFlight bool        // guarded by mu: a batch is being committed or is about to be sent
-	gather   gathering   // guarded by mu
+	gather   batchWait   // guarded by mu
 }
 
-// gathering is a short wait between two batches. Clients that just got an answer usually send another
+// batchWait is a short wait between two batches. Clients that just got an answer usually send another
 // command. Waiting for them puts all writers into the same batch instead of two alternating ones. This
 // increases the throughput of 16 writers by a third.
-type gathering struct {
+type batchWait struct {
 	want  int           // number of commands to wait for; 0: do not wait
 	full  chan struct{} // closed when the expected commands have arrived
 	skip  int           // number of following batches that are sent without a wait
@@ -88,7 +88,7 @@ func (n *Node) Propose(frame []byte, done func(pinset.Result, error)) {
 // commands with the error.
 func (n *Node) commitOrRefuseBatch(batch []*proposal) {
 	for len(batch) > 0 {
-		refused := wrapLostLeadership(n.Log.Room())
+		refused := wrapLostLeadership(n.Log.CheckSpace())
 		if !n.Leads() {
 			refused = ErrNotLeader
 		}

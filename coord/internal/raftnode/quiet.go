@@ -199,9 +199,9 @@ func (n *Node) hastenElectionIfLeaderLost(lost peer.ID) {
 	}
 }
 
-// Calm restores the normal election timeout if this member has heard from a leader since hastenElectionIfLeaderLost was
-// called.
-func (n *Node) Calm() {
+// RestoreElectionTimeout restores the normal election timeout if this member has heard from a leader since
+// hastenElectionIfLeaderLost was called.
+func (n *Node) RestoreElectionTimeout() {
 	if since := n.shortenedAt.Load(); since > 0 && (n.Leads() || n.Raft.LastContact().UnixNano() > since) {
 		n.shortenedAt.Store(0)
 		n.setElectionTimeout(electionTimeout)

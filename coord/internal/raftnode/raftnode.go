@@ -108,7 +108,7 @@ type Node struct {
 	planner     planner
 	acks        *ackCarrier
 	logRuns     sync.WaitGroup // running calls of Log.Run
-	shortenedAt atomic.Int64   // time of the last call of hastenElectionIfLeaderLost in Unix nanoseconds; reset to 0 by Calm
+	shortenedAt atomic.Int64   // time of the last call of hastenElectionIfLeaderLost in Unix nanoseconds; reset to 0 by RestoreElectionTimeout
 	caughtUp    atomic.Bool    // see CaughtUp
 	// compared is the term of a leader that is known to have all committed changes of this member; 0: there is
 	// none. Only in this term may a leader's snapshot replace these changes; see comparedSnapshots.
@@ -244,7 +244,7 @@ func (n *Node) Close(handOver bool) error {
 }
 
 func (n *Node) stopRaftAndCloseLog(handOver bool) error {
-	if handOver && n.Leads() && n.OtherVoters() {
+	if handOver && n.Leads() && n.HasOtherVoters() {
 		defer n.acks.markTransferRunning()()
 		awaitFutureWithTimeout(n.config.scaleTimeout(handOverTimeout), n.Raft.LeadershipTransfer())
 	}
@@ -379,8 +379,8 @@ func (n *Node) Voters() (voters []pinset.Peer) {
 
 func (n *Node) HasVote(p pinset.Peer) bool { return slices.Contains(n.Voters(), p) }
 
-// OtherVoters reports whether there are voters besides this member.
-func (n *Node) OtherVoters() bool { return len(n.otherVoters()) > 0 }
+// HasOtherVoters reports whether there are voters besides this member.
+func (n *Node) HasOtherVoters() bool { return len(n.otherVoters()) > 0 }
 
 func (n *Node) otherVoters() []pinset.Peer {
 	return slices.DeleteFunc(n.Voters(), func(p pinset.Peer) bool { return p == pinset.Peer(n.acks.LocalAddr()) })

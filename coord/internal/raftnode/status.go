@@ -93,8 +93,8 @@ func (n *Node) Age() time.Duration {
 	return time.Since(heard)
 }
 
-// Acked returns the time at which this leader sent the last message that a member has acknowledged.
-func (n *Node) Acked(p pinset.Peer) time.Time {
+// LastAcked returns the time at which this leader sent the last message that a member has acknowledged.
+func (n *Node) LastAcked(p pinset.Peer) time.Time {
 	n.acks.mu.Lock()
 	defer n.acks.mu.Unlock()
 	return n.acks.acks[raft.ServerID(p)].sent

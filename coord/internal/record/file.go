@@ -104,8 +104,8 @@ type Removal struct {
 	Epoch uint64      `json:"epoch,omitempty"` // the epoch that began without this member
 }
 
-// Parked returns why the member no longer takes part in the group, or nil.
-func (f File) Parked() error {
+// WhyInactive returns why the member no longer takes part in the group, or nil.
+func (f File) WhyInactive() error {
 	switch r := f.Removed; {
 	case f.Split != nil:
 		return f.Split.Err()
@@ -254,8 +254,8 @@ func (f *File) SetRoster(r File) {
 	f.setAdmins(r.Admins)
 }
 
-// KnownAs returns p as a KnownMember.
-func KnownAs(p peer.AddrInfo) KnownMember {
+// NewKnownMember returns p as a KnownMember.
+func NewKnownMember(p peer.AddrInfo) KnownMember {
 	k := KnownMember{Peer: pinset.Peer(p.ID.String())}
 	for _, a := range p.Addrs {
 		k.Addrs = append(k.Addrs, a.String())

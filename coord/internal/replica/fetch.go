@@ -151,7 +151,7 @@ func (r *Replicator) listDownloadSources(state *pinset.State, plan *pinset.Plan,
 			list = append(list, info)
 		}
 	}
-	sound := SoundMembers(state)
+	sound := ReliableMembers(state)
 	for _, there := range []bool{true, false} { // the second pass adds members that were offline or failed proofs, because they may have the content now
 		for _, p := range pin.Copies {
 			if sound[p] == there {
@@ -188,15 +188,15 @@ const (
 
 // retries has the content whose last download failed.
 type retries struct {
-	tries map[content.ID]try
+	tries map[content.ID]retryState
 	// lastSlot is the latest reserved retry time. The retry times of different content are retrySpacing
 	// apart.
 	lastSlot time.Time
 }
 
-// A try records how many downloads of some content have failed in a row, and the earliest time of the next
+// retryState records how many downloads of some content have failed in a row, and the earliest time of the next
 // attempt.
-type try struct {
+type retryState struct {
 	count int
 	after time.Time
 }

@@ -67,9 +67,9 @@ func isMissingEverywhere(p report.Pin, has map[pinset.Peer]report.Holding) bool 
 	return len(has) > 0 && len(p.Holders) == 0
 }
 
-// NoteRoom sets x.DiskFull if the disk has too little free space for the content. So a full disk is reported
+// MarkIfDiskFull sets x.DiskFull if the disk has too little free space for the content. So a full disk is reported
 // even if no download was tried yet. free is in bytes.
-func NoteRoom(x *report.Holding, size, free int64) {
+func MarkIfDiskFull(x *report.Holding, size, free int64) {
 	missing := size - x.Done
 	if free < 0 || x.Fetching && x.Done > 0 || x.Problem != report.ProblemRoom && x.Problem != "" {
 		return

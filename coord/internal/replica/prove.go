@@ -38,7 +38,7 @@ func (r *Replicator) keepRequestingProofs(ctx context.Context) error {
 		if !ok {
 			continue
 		}
-		for _, id := range SomeCopies(state, p, 1) {
+		for _, id := range SampleReplicas(state, p, 1) {
 			if err := r.requestReplicaProof(ctx, state, p, id); errors.Is(err, share.ErrUnproven) {
 				r.Log.Info("a member failed to prove a replica", "peer", p, "id", id, "err", err)
 				r.Accuse(wire.Accusation{Peer: p, ID: id})
@@ -82,9 +82,9 @@ func randomHolder(state *pinset.State, self pinset.Peer) (pinset.Peer, bool) {
 	return list[rand.IntN(len(list))].Peer, true
 }
 
-// SomeCopies returns up to n random IDs of replicas that a member has according to the state. The choice is
+// SampleReplicas returns up to n random IDs of replicas that a member has according to the state. The choice is
 // not uniform: IDs after a large gap in the sorted list are more likely.
-func SomeCopies(state *pinset.State, p pinset.Peer, n int) (ids []content.ID) {
+func SampleReplicas(state *pinset.State, p pinset.Peer, n int) (ids []content.ID) {
 	for range n {
 		var from content.ID
 		for i := range from {
@@ -114,8 +114,8 @@ func findNextMemberReplica(state *pinset.State, p pinset.Peer, from content.ID) 
 	return content.ID{}, false
 }
 
-// Proves asks a peer to prove that it has several random parts of its replica.
-func (cs *Inventory) Proves(ctx context.Context, who peer.ID, p report.Pin, at peer.AddrInfo) error {
+// CheckProofs asks a peer to prove that it has several random parts of its replica.
+func (cs *Inventory) CheckProofs(ctx context.Context, who peer.ID, p report.Pin, at peer.AddrInfo) error {
 	times := proofsPerReplica
 	if p.Kind == pinset.KindFile && content.GroupCount(p.Size) == 1 {
 		times = 1
@@ -135,7 +135,7 @@ func (cs *Inventory) requestHolderProof(ctx context.Context, who peer.ID, id con
 		return cs.Store.Challenge(ctx, id, kind, at)
 	}
 	cs.Refresh(id)
-	if x, here := cs.Held(id); !here || x.Damaged {
+	if x, here := cs.Replica(id); !here || x.Damaged {
 		return share.ErrUnproven
 	}
 	if s, can := cs.Store.(selfProver); can {

@@ -145,9 +145,9 @@ func (cs *Inventory) HeldFor(group record.GroupID) (copies int, bytes int64) {
 	return copies, bytes
 }
 
-// AsideBytes returns the size of the replicas that do not count against this peer's capacity: replicas that
+// UncountedBytes returns the size of the replicas that do not count against this peer's capacity: replicas that
 // are not kept for any of the given groups, and old versions that stay until the new versions are replicated.
-func (cs *Inventory) AsideBytes(of map[record.GroupID]bool) (bytes int64) {
+func (cs *Inventory) UncountedBytes(of map[record.GroupID]bool) (bytes int64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for id, x := range cs.have {

@@ -56,7 +56,7 @@ func TestRecoveredReplicasCount(t *testing.T) {
 	if !cs.RefreshRecovered(t.Context()) || !cs.Has(film) || !cs.Has(part) {
 		t.Error("a recovered replica does not count")
 	}
-	if n := cs.AsideBytes(nil); n != 7 {
+	if n := cs.UncountedBytes(nil); n != 7 {
 		t.Errorf("%d bytes do not count against the capacity, want 7, because no group has planned them here", n)
 	}
 	delete(s.held, part)

@@ -58,7 +58,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		return
 	}
 	defer r.updateReclaimableBytes()
-	if len(ids) == 0 || r.Copies.Away() {
+	if len(ids) == 0 || r.Copies.IsUnmounted() {
 		return
 	}
 	if len(r.queue) == 0 && len(ids) <= len(r.unpinned) && now.Sub(r.released) < releaseAgain && !r.hasDiscardRequests() {
@@ -134,7 +134,7 @@ func (r *Replicator) estimateUnpinTime(id content.ID, now time.Time) time.Time {
 func (r *Replicator) updateReclaimableBytes() {
 	var bytes int64
 	for id := range r.unpinned {
-		x, _ := r.Copies.Held(id)
+		x, _ := r.Copies.Replica(id)
 		bytes += x.Bytes
 	}
 	r.reclaimable.Store(bytes)
@@ -154,7 +154,7 @@ func (r *Replicator) Discard(ids []content.ID) {
 			r.discarded[id] = true
 		}
 	}
-	r.Nudge()
+	r.Wake()
 }
 
 func (r *Replicator) hasDiscardRequests() bool {
@@ -215,16 +215,16 @@ func (r *Replicator) findPinnedName(p Purpose) (lookup string, named bool) {
 	return lookup, err == nil
 }
 
-// room says whether unpinned replicas can stay.
-type room int
+// spaceState says whether unpinned replicas can stay.
+type spaceState int
 
 const (
-	roomEnough room = iota
-	roomScarce      // the disk has little free space
-	roomNeeded      // a download has failed because space was missing, or one of the next would
+	roomEnough spaceState = iota
+	roomScarce            // the disk has little free space
+	roomNeeded            // a download has failed because space was missing, or one of the next would
 )
 
-func (r *Replicator) checkSpaceNeed() room {
+func (r *Replicator) checkSpaceNeed() spaceState {
 	if r.HasProblem(report.ProblemRoom) {
 		return roomNeeded
 	}
@@ -245,7 +245,7 @@ func (r *Replicator) checkSpaceNeed() room {
 
 // mergeSpaceNeeds returns roomNeeded if any group of this peer has recently needed space, because all groups use the
 // same store.
-func (cs *Inventory) mergeSpaceNeeds(found room, now time.Time) room {
+func (cs *Inventory) mergeSpaceNeeds(found spaceState, now time.Time) spaceState {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if found == roomNeeded {
@@ -304,10 +304,10 @@ func (r *Replicator) checkOrRequestProofs(id content.ID, now time.Time) (proved 
 	return false
 }
 
-// proof is the last proof by the planned holders of some content, and the earliest time for the next check.
+// proofState is the last proof by the planned holders of some content, and the earliest time for the next check.
 // It is removed when the replica is deleted, because the other members may have lost their replicas by the
 // time the content is stored here again.
-type proof struct {
+type proofState struct {
 	at, retryAt time.Time
 	by          []pinset.Peer
 }
@@ -335,10 +335,10 @@ func (r *Replicator) recordProof(id content.ID, by []pinset.Peer) {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	x := proof{retryAt: now.Add(proofRetry)}
+	x := proofState{retryAt: now.Add(proofRetry)}
 	if by != nil {
 		x.at, x.by = now, by
-		r.Nudge()
+		r.Wake()
 	}
 	r.proofs[id] = x
 	for id, x := range r.proofs {

@@ -97,9 +97,9 @@ type Replicator struct {
 	epoch    pinset.Digest // epoch of State, see EpochOfState
 	// unpinned is the time when this member noticed that a stored replica is not pinned.
 	unpinned  map[content.ID]time.Time
-	regretted bool      // this member has looked for unpinned replicas since it started
-	room      room      // see checkSpaceNeed
-	released  time.Time // time of the last check for replicas to delete
+	regretted bool       // this member has looked for unpinned replicas since it started
+	room      spaceState // see checkSpaceNeed
+	released  time.Time  // time of the last check for replicas to delete
 	plan      *pinset.Plan
 	queue     []content.ID // content to download now
 
@@ -112,7 +112,7 @@ type Replicator struct {
 	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
 	suspected  []content.ID                  // guarded by mu: replicas to verify first
 	discarded  map[content.ID]bool           // guarded by mu: see Discard
-	proofs     map[content.ID]proof          // for each content, the last proof that the members chosen to store it have their replicas
+	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
 	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
 }
@@ -132,9 +132,9 @@ func Open(ctx context.Context, c Config) *Replicator {
 		}
 	}
 	c.Regret = cmp.Or(c.Regret, RegretFor)
-	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]try{}}, reported: map[content.ID]time.Time{},
+	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
 		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{},
-		unpinned: map[content.ID]time.Time{}, discarded: map[content.ID]bool{}, proofs: map[content.ID]proof{}, toProve: make(chan content.ID, proofsPending)}
+		unpinned: map[content.ID]time.Time{}, discarded: map[content.ID]bool{}, proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending)}
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
@@ -148,8 +148,8 @@ func (r *Replicator) Run(ctx context.Context) error {
 	return tasks.Wait()
 }
 
-// Nudge makes the Replicator compare its replicas with the plan again soon.
-func (r *Replicator) Nudge() { node.TrySend(r.wake, struct{}{}) }
+// Wake makes the Replicator compare its replicas with the plan again soon.
+func (r *Replicator) Wake() { node.TrySend(r.wake, struct{}{}) }
 
 func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 	defer r.collectFinishedFetches()
@@ -227,16 +227,16 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.reportChangesToLeader(ctx, d, now)
 	r.setRepairQueue(d.repair)
 	r.leader = r.Raft.Leader()
-	return len(d.missing)+len(d.gone)+len(d.held)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
+	return len(d.missing)+len(d.gone)+len(d.stored)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
 }
 
-func (r *Replicator) cancelUnplannedDownloads(d difference) {
+func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {
 	for id, cancel := range r.active {
 		if !d.planned[id] {
 			cancel()
 		}
 	}
-	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ try) bool { return !d.planned[id] })
+	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return !d.planned[id] })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })

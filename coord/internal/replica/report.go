@@ -21,7 +21,7 @@ const (
 	ownTimerBelow = time.Second
 )
 
-func (r *Replicator) reportChangesToLeader(ctx context.Context, d difference, now time.Time) {
+func (r *Replicator) reportChangesToLeader(ctx context.Context, d storeDiff, now time.Time) {
 	leader := r.Raft.Leader()
 	if leader == "" {
 		return
@@ -43,7 +43,7 @@ func (r *Replicator) reportChangesToLeader(ctx context.Context, d difference, no
 		room -= len(list)
 		return list
 	}
-	p.Gone, p.Held, p.Spare = pick(d.gone), pick(d.held), pick(d.spare)
+	p.Gone, p.Held, p.Spare = pick(d.gone), pick(d.stored), pick(d.spare)
 	r.mu.Lock()
 	p.Accused, r.accused = r.accused, nil
 	r.mu.Unlock()
@@ -54,7 +54,7 @@ func (r *Replicator) reportChangesToLeader(ctx context.Context, d difference, no
 		r.reported[id] = now
 	}
 	if room == 0 {
-		r.Nudge() // some differences did not fit into this report
+		r.Wake() // some differences did not fit into this report
 	}
 	maps.DeleteFunc(r.reported, func(_ content.ID, at time.Time) bool { return now.Sub(at) > 2*reportRetry })
 }
@@ -75,7 +75,7 @@ func (r *Replicator) sendHeartbeats(ctx context.Context) error {
 		})
 		every := heartbeatInterval(grace)
 		leader, term := r.Raft.Leader(), r.Raft.Term()
-		if member && leader != "" && (term != reportedTerm || r.timeSinceReport() >= every) && !r.Copies.Away() && r.sendReport(ctx, leader, wire.Report{}) {
+		if member && leader != "" && (term != reportedTerm || r.timeSinceReport() >= every) && !r.Copies.IsUnmounted() && r.sendReport(ctx, leader, wire.Report{}) {
 			reportedTerm = term
 		}
 		var soon <-chan time.Time // needed if reports are more frequent than the regular checks of the group
@@ -119,7 +119,7 @@ func (r *Replicator) Accuse(a wire.Accusation) {
 		r.accused = append(r.accused, a)
 	}
 	r.mu.Unlock()
-	r.Nudge()
+	r.Wake()
 }
 
 // heartbeatInterval returns the longest time between two reports. A member is suspected to be offline after about
@@ -128,12 +128,12 @@ func heartbeatInterval(grace time.Duration) time.Duration {
 	return min(max(grace/9, 200*time.Millisecond), 10*time.Second)
 }
 
-// difference lists how a member's store differs from the state and the plan.
-type difference struct {
+// storeDiff lists how a member's store differs from the state and the plan.
+type storeDiff struct {
 	planned map[content.ID]bool // assigned to this member
 	useful  []content.ID        // stored here, and either needed or listed in the group's state
 	missing []content.ID        // planned here but not stored; content with the fewest replicas first
-	held    []content.ID        // stored and needed here, but not listed in the group's state
+	stored  []content.ID        // stored and needed here, but not listed in the group's state
 	gone    []content.ID        // listed in the group's state, but not stored here
 	spare   []content.ID        // listed in the group's state and stored here, but enough other members have it
 	drop    []content.ID        // stored here, but neither needed nor listed in the group's state
@@ -143,9 +143,9 @@ type difference struct {
 // A replica that the plan assigns to other members is kept until MayDrop returns true. So new replicas are
 // made before old ones are deleted, and a member that was offline can provide replicas that others have lost
 // meanwhile.
-func compareWithStore(state *pinset.State, plan *pinset.Plan, self pinset.Peer, have map[content.ID]share.Held) difference {
-	d := difference{planned: map[content.ID]bool{}}
-	for id := range plan.Of(self) {
+func compareWithStore(state *pinset.State, plan *pinset.Plan, self pinset.Peer, have map[content.ID]share.Held) storeDiff {
+	d := storeDiff{planned: map[content.ID]bool{}}
+	for id := range plan.AssignedTo(self) {
 		d.planned[id] = true
 	}
 	for _, f := range plan.Fetches(state, self, func(id content.ID) bool { _, here := have[id]; return here }) {
@@ -171,7 +171,7 @@ func compareWithStore(state *pinset.State, plan *pinset.Plan, self pinset.Peer, 
 
 // classifyPin adds pinned content to the lists of d. The content must be stored here, or listed as stored here
 // in the group's state.
-func (d *difference) classifyPin(state *pinset.State, plan *pinset.Plan, self pinset.Peer, p pinset.Pin, x share.Held, here, inState bool) {
+func (d *storeDiff) classifyPin(state *pinset.State, plan *pinset.Plan, self pinset.Peer, p pinset.Pin, x share.Held, here, inState bool) {
 	intact := here && !x.Damaged
 	if here && (x.Damaged || slices.Contains(p.Unproven, self)) {
 		d.repair = append(d.repair, p.ID)
@@ -188,7 +188,7 @@ func (d *difference) classifyPin(state *pinset.State, plan *pinset.Plan, self pi
 	case !inState && here && unneeded:
 		d.drop = append(d.drop, p.ID)
 	case !inState && intact:
-		d.held = append(d.held, p.ID)
+		d.stored = append(d.stored, p.ID)
 	}
 }
 
@@ -203,8 +203,8 @@ func MayDrop(state *pinset.State, plan *pinset.Plan, self pinset.Peer, id conten
 	return !pinned || place.Lack == pinset.LackNone
 }
 
-// SoundMembers returns the members whose replicas count: those that are online and passed their proofs.
-func SoundMembers(state *pinset.State) map[pinset.Peer]bool {
+// ReliableMembers returns the members whose replicas count: those that are online and passed their proofs.
+func ReliableMembers(state *pinset.State) map[pinset.Peer]bool {
 	sound := map[pinset.Peer]bool{}
 	for _, m := range state.Members() {
 		sound[m.Peer] = !m.Away && !m.Unproven

@@ -25,7 +25,7 @@ func TestRetriesAreSpacedWhenManyFail(t *testing.T) {
 		{2, 10_000, 2 * time.Second, 10_000 * time.Second},
 		{6, 10_000, 30 * time.Second, 10_000 * time.Second},
 	} {
-		list := retries{tries: map[content.ID]try{}}
+		list := retries{tries: map[content.ID]retryState{}}
 		now := time.Unix(0, 0)
 		for n := range x.count {
 			now = now.Add(24 * time.Hour)
@@ -48,12 +48,14 @@ func TestRetriesAreSpacedWhenManyFail(t *testing.T) {
 
 func TestUntriedDownloadsStartFirst(t *testing.T) {
 	now := time.Unix(1000, 0)
-	after := func(seconds time.Duration) try { return try{count: 3, after: now.Add(seconds * time.Second)} }
+	after := func(seconds time.Duration) retryState {
+		return retryState{count: 3, after: now.Add(seconds * time.Second)}
+	}
 	ids := make([]content.ID, 6)
 	for i := range ids {
 		ids[i] = content.Root([]byte(fmt.Sprint(i)))
 	}
-	list := retries{tries: map[content.ID]try{ids[0]: after(-1), ids[1]: after(1), ids[2]: after(-9), ids[4]: after(0)}}
+	list := retries{tries: map[content.ID]retryState{ids[0]: after(-1), ids[1]: after(1), ids[2]: after(-9), ids[4]: after(0)}}
 	if got, want := list.listDueDownloads(ids, now), []content.ID{ids[3], ids[5], ids[2], ids[0], ids[4]}; !slices.Equal(got, want) {
 		t.Errorf("listDueDownloads = %v, want %v", got, want)
 	}
@@ -68,7 +70,7 @@ func TestUntriedDownloadsStartFirst(t *testing.T) {
 }
 
 func TestRetrySlotsOfUnpinnedContentAreReused(t *testing.T) {
-	list := retries{tries: map[content.ID]try{}}
+	list := retries{tries: map[content.ID]retryState{}}
 	now := time.Unix(0, 0)
 	for n := range 2000 {
 		list.recordFailure(content.ID{byte(n % 1000), byte(n % 1000 >> 8)}, now)

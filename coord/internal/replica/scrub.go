@@ -50,7 +50,7 @@ func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 			r.Log.Warn("reading the list of damaged replicas failed", "err", err)
 		}
 		if r.Copies.RefreshRecovered(ctx) || err == nil && r.Copies.refreshDamaged(ids) {
-			r.Nudge()
+			r.Wake()
 		}
 		if node.Await(ctx, tick) != nil {
 			return nil
@@ -89,7 +89,7 @@ func (r *Replicator) keepScrubbing(ctx context.Context) error {
 
 // nextReplicaToScrub returns the next replica to verify. The result wait is true if nothing is due.
 func (r *Replicator) nextReplicaToScrub(retryAt map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
-	if r.Copies.Away() {
+	if r.Copies.IsUnmounted() {
 		return id, false, true
 	}
 	if id, ok := r.takeNextRepair(retryAt, now); ok {
@@ -117,11 +117,11 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 		r.Log.Warn("a replica was damaged", "id", id, "groups", s.Damaged, "fetched", s.Fetched, "err", err)
 	}
 	problem := report.Problem("")
-	if x, _ := r.Copies.Held(id); x.Damaged {
+	if x, _ := r.Copies.Replica(id); x.Damaged {
 		problem = classifyFetchError(err)
 	}
 	r.setProblem(id, problem)
-	r.Nudge()
+	r.Wake()
 	return err
 }
 

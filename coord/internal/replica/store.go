@@ -133,8 +133,8 @@ func (cs *Inventory) storedBytes() (n int64) {
 	return n
 }
 
-// Held returns a replica, or false if it is not complete.
-func (cs *Inventory) Held(id content.ID) (x share.Held, here bool) {
+// Replica returns a replica, or false if it is not complete.
+func (cs *Inventory) Replica(id content.ID) (x share.Held, here bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	x, here = cs.have[id]
@@ -142,7 +142,7 @@ func (cs *Inventory) Held(id content.ID) (x share.Held, here bool) {
 }
 
 func (cs *Inventory) Has(id content.ID) bool {
-	_, here := cs.Held(id)
+	_, here := cs.Replica(id)
 	return here
 }
 
@@ -236,8 +236,8 @@ func (cs *Inventory) DropLeftover(ctx context.Context, id content.ID) error {
 	return cs.Store.Release(ctx, id)
 }
 
-// Away reports whether the disk of the store is not mounted.
-func (cs *Inventory) Away() bool { return cs.Store.Usage().NotMounted != nil }
+// IsUnmounted reports whether the disk of the store is not mounted.
+func (cs *Inventory) IsUnmounted() bool { return cs.Store.Usage().NotMounted != nil }
 
 // setSuperseded records whether the replica of an old version must stay until the new version is replicated.
 func (cs *Inventory) setSuperseded(id content.ID, waits bool) { cs.setFlag(&cs.superseded, id, waits) }

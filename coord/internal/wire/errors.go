@@ -155,8 +155,8 @@ type NotLeaderError struct {
 
 func (e *NotLeaderError) Error() string { return fmt.Sprintf("%s leads the group", e.Leader) }
 
-// Decides reports whether err is final: the write was executed or refused.
-func Decides(err error) bool {
+// IsFinal reports whether err is final: the write was executed or refused.
+func IsFinal(err error) bool {
 	a, answered := errors.AsType[*AnswerError](err)
 	return err == nil || answered && slices.Contains(finalWords, a.Word)
 }
@@ -183,9 +183,9 @@ func IsAnswer(err error) bool {
 	return is
 }
 
-// Refuses reports whether err means that a member does not accept this peer. It returns false if the member
+// IsRefusal reports whether err means that a member does not accept this peer. It returns false if the member
 // has only stopped temporarily.
-func Refuses(err error) bool {
+func IsRefusal(err error) bool {
 	r, refused := errors.AsType[*RefusedError](err)
 	return refused && r.Why != RefusedStopped
 }

@@ -63,7 +63,7 @@ type Admission struct {
 	// members that are in a different epoch.
 	Records []node.Envelope `json:"records,omitempty"`
 	// Led reports whether the peer that answers has a leader.
-	Led Ledness `json:"led,omitempty"`
+	Led LeaderContact `json:"led,omitempty"`
 	// Changed is the log index of the last change to the group that the peer that answers knows. It is sent only
 	// while that peer has no leader, so that a backup does not replace a newer log.
 	Changed uint64 `json:"changed,omitempty"`
@@ -71,14 +71,14 @@ type Admission struct {
 	Joins bool `json:"-"` // the other peer has only an invitation, and counts towards JoinersMax
 }
 
-// Ledness reports whether a member has contact with a leader. Older versions do not send it.
-type Ledness string
+// LeaderContact reports whether a member has contact with a leader. Older versions do not send it.
+type LeaderContact string
 
-// The values of Ledness. New ones are added at the end.
+// The values of LeaderContact. New ones are added at the end.
 const (
-	LedYes    Ledness = "yes"
-	LedNo     Ledness = "no"
-	LedUnsure Ledness = "unsure" // there was a leader a few seconds ago, or the member has just started
+	LedYes    LeaderContact = "yes"
+	LedNo     LeaderContact = "no"
+	LedUnsure LeaderContact = "unsure" // there was a leader a few seconds ago, or the member has just started
 )
 
 // Nonce is 16 random bytes that are used once.
@@ -108,7 +108,7 @@ type RefusedError struct {
 	Index uint64
 
 	Records []node.Envelope // see Admission
-	Led     Ledness         // see Admission
+	Led     LeaderContact   // see Admission
 	Changed uint64          // see Admission
 }
 

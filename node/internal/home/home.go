@@ -320,13 +320,13 @@ func SyncDir(dir string) error {
 		return err
 	}
 	defer f.Close()
-	return DirSynced(f.Sync())
+	return IgnoreUnsupportedSync(f.Sync())
 }
 
-// DirSynced returns err, or nil if err only means that the file system can't sync directories. Systems return
+// IgnoreUnsupportedSync returns err, or nil if err only means that the file system can't sync directories. Systems return
 // different errors for this: EINVAL on many systems, EBADF or EIO on shared folders of virtual machines and
 // over the network. EIO can be ignored, because on a broken disk writing the files would already have failed.
-func DirSynced(err error) error {
+func IgnoreUnsupportedSync(err error) error {
 	unsupported := []error{syscall.EINVAL, syscall.EBADF, syscall.EIO, errors.ErrUnsupported}
 	if slices.ContainsFunc(unsupported, func(e error) bool { return errors.Is(err, e) }) {
 		return nil

@@ -85,11 +85,11 @@ func TestWriteFileThatFailsLeavesNothing(t *testing.T) {
 // A disk that can't sync directories can still store files.
 func TestDirSynced(t *testing.T) {
 	for _, none := range []error{nil, syscall.EINVAL, syscall.ENOTSUP, syscall.ENOSYS, syscall.EBADF, &fs.PathError{Op: "sync", Err: syscall.EIO}} {
-		if err := DirSynced(none); err != nil {
+		if err := IgnoreUnsupportedSync(none); err != nil {
 			t.Errorf("DirSynced(%v) = %v, want nil", none, err)
 		}
 	}
-	if err := DirSynced(syscall.ENOSPC); err != syscall.ENOSPC {
+	if err := IgnoreUnsupportedSync(syscall.ENOSPC); err != syscall.ENOSPC {
 		t.Errorf("DirSynced(ENOSPC) = %v", err)
 	}
 }

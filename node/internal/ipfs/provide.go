@@ -317,7 +317,7 @@ func (p *announcer) ensureSweepingProvider() error {
 	d, h := p.net.dht, p.net.Host
 	sweep, err := provider.New(
 		provider.WithHost(h), provider.WithRouter(d), provider.WithSelfAddrs(d.FilteredAddrs),
-		provider.WithMessageSender(kademlia.NewPlacer(d, Protocol)),
+		provider.WithMessageSender(kademlia.NewSweepCorrector(d, Protocol)),
 		provider.WithKeystore(p.keys), provider.WithDatastore(p.store),
 		// Use few connections at a time, because these announcements are not urgent.
 		provider.WithMaxWorkers(2), provider.WithDedicatedPeriodicWorkers(1), provider.WithDedicatedBurstWorkers(1),

@@ -136,70 +136,70 @@ func decodeAddrs(value []byte) (addrs []ma.Multiaddr, written time.Time, err err
 // disappeared when a few peers left.
 const sameNetworkMax = 10
 
-// diversity limits how many peers of one network a routing table has. It implements
+// diversityFilter limits how many peers of one network a routing table has. It implements
 // peerdiversity.PeerIPGroupFilter, but groups addresses by its own rules, not by those of that package.
-type diversity struct {
+type diversityFilter struct {
 	connected func(peer.ID) []ma.Multiaddr // returns the addresses of a peer's connections
 
 	mu     sync.Mutex
-	places map[peer.ID][]place  // guarded by mu: for each peer in the table, its bucket and networks
-	taken  limit.Counter[place] // guarded by mu: the number of peers in each bucket and network
+	byPeer map[peer.ID][]networkBucket  // guarded by mu: for each peer in the table, its bucket and networks
+	taken  limit.Counter[networkBucket] // guarded by mu: the number of peers in each bucket and network
 }
 
-type place struct {
+type networkBucket struct {
 	bucket  int // the number of leading bits that all IDs in this bucket share with this peer's ID
 	network netip.Prefix
 }
 
-func newDiversity(h host.Host) *diversity {
+func newDiversityFilter(h host.Host) *diversityFilter {
 	connected := func(p peer.ID) (addrs []ma.Multiaddr) {
 		for _, c := range h.Network().ConnsToPeer(p) {
 			addrs = append(addrs, c.RemoteMultiaddr())
 		}
 		return addrs
 	}
-	return &diversity{connected: connected, places: map[peer.ID][]place{}}
+	return &diversityFilter{connected: connected, byPeer: map[peer.ID][]networkBucket{}}
 }
 
 // Allow reports whether a peer may enter the routing table. kad-dht calls it for each of the peer's
 // addresses.
-func (d *diversity) Allow(g peerdiversity.PeerGroupInfo) bool {
+func (d *diversityFilter) Allow(g peerdiversity.PeerGroupInfo) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return !slices.ContainsFunc(d.networksAndBuckets(g), func(p place) bool { return d.taken[p] >= sameNetworkMax })
+	return !slices.ContainsFunc(d.networksAndBuckets(g), func(p networkBucket) bool { return d.taken[p] >= sameNetworkMax })
 }
 
 // Increment counts a peer that enters the table.
-func (d *diversity) Increment(g peerdiversity.PeerGroupInfo) {
+func (d *diversityFilter) Increment(g peerdiversity.PeerGroupInfo) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if _, counted := d.places[g.Id]; counted { // the table calls Increment for each address of the peer
+	if _, counted := d.byPeer[g.Id]; counted { // the table calls Increment for each address of the peer
 		return
 	}
-	d.places[g.Id] = d.networksAndBuckets(g)
-	for _, p := range d.places[g.Id] {
+	d.byPeer[g.Id] = d.networksAndBuckets(g)
+	for _, p := range d.byPeer[g.Id] {
 		d.taken.Add(p)
 	}
 }
 
 // Decrement is called when a peer leaves the table, and removes it from the counts.
-func (d *diversity) Decrement(g peerdiversity.PeerGroupInfo) {
+func (d *diversityFilter) Decrement(g peerdiversity.PeerGroupInfo) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, p := range d.places[g.Id] {
+	for _, p := range d.byPeer[g.Id] {
 		d.taken.Leave(p)
 	}
-	delete(d.places, g.Id)
+	delete(d.byPeer, g.Id)
 }
 
-func (d *diversity) PeerAddresses(p peer.ID) []ma.Multiaddr { return d.connected(p) }
+func (d *diversityFilter) PeerAddresses(p peer.ID) []ma.Multiaddr { return d.connected(p) }
 
-// networksAndBuckets returns the place (network and bucket) of each address from which a peer is connected.
-func (d *diversity) networksAndBuckets(g peerdiversity.PeerGroupInfo) (places []place) {
+// networksAndBuckets returns the network and bucket of each address from which a peer is connected.
+func (d *diversityFilter) networksAndBuckets(g peerdiversity.PeerGroupInfo) (buckets []networkBucket) {
 	for _, a := range d.connected(g.Id) {
-		if p := (place{g.Cpl, netaddr.NetworkOf(a)}); !slices.Contains(places, p) {
-			places = append(places, p)
+		if p := (networkBucket{g.Cpl, netaddr.NetworkOf(a)}); !slices.Contains(buckets, p) {
+			buckets = append(buckets, p)
 		}
 	}
-	return places
+	return buckets
 }

@@ -11,7 +11,7 @@ import (
 
 func TestOneNetworkDoesNotFillATable(t *testing.T) {
 	at := map[peer.ID][]ma.Multiaddr{}
-	d := newDiversity(nil)
+	d := newDiversityFilter(nil)
 	d.connected = func(p peer.ID) []ma.Multiaddr { return at[p] }
 	f, err := peerdiversity.NewFilter(d, "test", func(peer.ID) int { return 0 })
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 )
 
 func TestGrowthOfARoutingTable(t *testing.T) {
-	var g growth
+	var g tableGrowth
 	var told []int
 	for range 40 {
 		if g.countAddedPeer() {

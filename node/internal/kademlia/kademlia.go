@@ -145,7 +145,7 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	r.Dual, err = dual.New(r.Host,
 		dual.DHTOption(common...),
 		dual.WanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.Mode(mode),
-			dht.RoutingTableFilter(mayEnterWANTable), dht.RoutingTablePeerDiversityFilter(newDiversity(r.Host)),
+			dht.RoutingTableFilter(mayEnterWANTable), dht.RoutingTablePeerDiversityFilter(newDiversityFilter(r.Host)),
 			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/wan")))),
 		dual.LanDHTOption(dht.ProtocolPrefix(ProtocolPrefix), dht.ProtocolExtension(dual.LanExtension),
 			dht.AddressFilter(netaddr.PreferNonLoopback), dht.RoutingTableFilter(mayEnterLANTable),
@@ -157,7 +157,7 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	for _, d := range []*dht.IpfsDHT{r.Dual.WAN, r.Dual.LAN} {
 		table := d.RoutingTable()
 		added, removed := table.PeerAdded, table.PeerRemoved
-		var size growth // needs no lock, because the table calls PeerAdded and PeerRemoved under its own lock
+		var size tableGrowth // needs no lock, because the table calls PeerAdded and PeerRemoved under its own lock
 		table.PeerAdded = func(p peer.ID) {
 			added(p)
 			r.joinOnce.Do(func() { close(r.joined) })
@@ -283,8 +283,8 @@ func (r *DHT) Knows(p peer.ID) bool {
 	return r != nil && (r.Dual.WAN.RoutingTable().Find(p) != "" || r.Dual.LAN.RoutingTable().Find(p) != "")
 }
 
-// Connected returns how many members of the DHTs this peer is connected to.
-func (r *DHT) Connected() int {
+// CountConnected returns how many members of the DHTs this peer is connected to.
+func (r *DHT) CountConnected() int {
 	if r == nil {
 		return 0
 	}
@@ -318,14 +318,14 @@ func (r *DHT) FindPeer(id peer.ID) lifecycle.Search[peer.AddrInfo] {
 	}
 }
 
-// growth decides when provider records are announced again because a routing table has grown. For example, a
+// tableGrowth decides when provider records are announced again because a routing table has grown. For example, a
 // peer that was alone must announce its records to the first peers that connect.
-type growth struct{ now, most int }
+type tableGrowth struct{ now, most int }
 
 // countAddedPeer counts another peer, and reports whether to announce the provider records again. It returns true
 // for the first, the fourth and the sixteenth peer. Further announcements are not necessary, because only
 // twenty peers store a record.
-func (g *growth) countAddedPeer() (reannounce bool) {
+func (g *tableGrowth) countAddedPeer() (reannounce bool) {
 	g.now++
 	if g.now <= g.most {
 		return false
@@ -334,7 +334,7 @@ func (g *growth) countAddedPeer() (reannounce bool) {
 	return g.now == 1 || g.now == 4 || g.now == 16
 }
 
-func (g *growth) countRemovedPeer() {
+func (g *tableGrowth) countRemovedPeer() {
 	if g.now = max(g.now-1, 0); g.now == 0 {
 		g.most = 0
 	}

@@ -48,9 +48,9 @@ func (r *DHT) StopProviding(keys []mh.Multihash) error {
 	return r.sweep.queue.StopProviding(keys...)
 }
 
-// Waiting returns how many keys wait for their first announcement, or for Refill. It ignores a DHT in which this peer knows no
-// other peer.
-func (r *DHT) Waiting(ctx context.Context) (waiting int64, err error) {
+// CountWaitingKeys returns how many keys wait for their first announcement, or for Refill. It ignores a DHT in which this
+// peer knows no other peer.
+func (r *DHT) CountWaitingKeys(ctx context.Context) (waiting int64, err error) {
 	if r == nil || r.sweep == nil {
 		return 0, nil
 	}
@@ -130,7 +130,7 @@ func (r *DHT) sendToEntriesIfLate(ctx context.Context, d *dht.IpfsDHT, key mh.Mu
 		return
 	}
 	var sends sync.WaitGroup
-	for _, p := range d.RoutingTable().NearestPeers(kb.ConvertKey(string(key)), placeReplicas) {
+	for _, p := range d.RoutingTable().NearestPeers(kb.ConvertKey(string(key)), correctorCopies) {
 		if r.IsEntry(p) {
 			sends.Go(func() { r.sendRecords(ctx, d, p, []mh.Multihash{key}) }) // after an error, kad-dht still sends the record
 		}

@@ -65,9 +65,9 @@ func (r *DHT) sendAllRecords(ctx context.Context, d *dht.IpfsDHT, p peer.ID, res
 	if err != nil {
 		return err
 	}
-	if table := d.RoutingTable(); table.Size() > placeReplicas {
+	if table := d.RoutingTable(); table.Size() > correctorCopies {
 		keys = slices.DeleteFunc(keys, func(k mh.Multihash) bool {
-			return !slices.Contains(table.NearestPeers(kb.ConvertKey(string(k)), placeReplicas), p)
+			return !slices.Contains(table.NearestPeers(kb.ConvertKey(string(k)), correctorCopies), p)
 		})
 	}
 	// This order has the keys of names (SHA-256) before those of content (BLAKE3), of which there may be many more.

@@ -54,7 +54,7 @@ func newSweeper(r *DHT) (*sweeper, error) {
 		one, err := provider.New(
 			provider.WithHost(r.Host), provider.WithRouter(view), provider.WithSelfAddrs(view.currentOrLastAddrs),
 			provider.WithAddLocalRecord(func(ctx context.Context, k mh.Multihash) error { return of.dht.Provide(ctx, KeyCID(k), false) }),
-			provider.WithMessageSender(NewPlacer(of.dht, of.protocol)),
+			provider.WithMessageSender(NewSweepCorrector(of.dht, of.protocol)),
 			provider.WithKeystore(keys), provider.WithDatastore(namespace.Wrap(store, datastore.NewKey(of.store))),
 			provider.WithOfflineDelay(sweepKept))
 		if err != nil {

@@ -54,8 +54,8 @@ type Checker struct {
 	mock bool // the host is on a mock network, so addresses can't be dialled directly
 	// movesContent reports whether a connection moves content, and so has more time to answer.
 	movesContent func(network.Conn) bool
-	silences     silences // dials without any answer
-	slow         silences // failed dials that took longer than silenceAfter
+	silences     silenceProbes // dials without any answer
+	slow         silenceProbes // failed dials that took longer than silenceAfter
 
 	mu   sync.Mutex
 	used map[network.Conn]bool // guarded by mu: connections that had a request since the last check for idle ones; nil unless CloseIdle runs
@@ -65,12 +65,14 @@ func New(h host.Host, mock bool, movesContent func(network.Conn) bool, log *slog
 	return &Checker{host: h, log: log, mock: mock, movesContent: movesContent}
 }
 
-// TestAll closes all dead connections.
-func (n *Checker) TestAll(ctx context.Context) { n.Test(ctx, n.host.Network().Conns(), n.probeTimeout) }
+// CheckAllConns closes all dead connections.
+func (n *Checker) CheckAllConns(ctx context.Context) {
+	n.CheckConns(ctx, n.host.Network().Conns(), n.probeTimeout)
+}
 
 // EndDead closes the dead connections to p, within a few seconds.
 func (n *Checker) EndDead(ctx context.Context, p peer.ID) {
-	n.Test(ctx, n.host.Network().ConnsToPeer(p), func(network.Conn) time.Duration { return aliveWait })
+	n.CheckConns(ctx, n.host.Network().ConnsToPeer(p), func(network.Conn) time.Duration { return aliveWait })
 }
 
 // CloseSilent is like EndDead, but waits longer. Call it if there is no sign that a connection is dead. It returns after
@@ -79,11 +81,11 @@ func (n *Checker) CloseSilent(ctx context.Context, p peer.ID) {
 	if n.mock { // no connection on a mock network is dead
 		return
 	}
-	n.Test(ctx, n.host.Network().ConnsToPeer(p), func(c network.Conn) time.Duration { return max(n.probeTimeout(c), aliveRoutineWait) })
+	n.CheckConns(ctx, n.host.Network().ConnsToPeer(p), func(c network.Conn) time.Duration { return max(n.probeTimeout(c), aliveRoutineWait) })
 }
 
-// Refresh prepares a new dial to a peer whose connection was lost; see node.Node.Refresh.
-func (n *Checker) Refresh(ctx context.Context, p peer.ID) {
+// PrepareRedial prepares a new dial to a peer whose connection was lost; see node.Node.Refresh.
+func (n *Checker) PrepareRedial(ctx context.Context, p peer.ID) {
 	n.EndDead(ctx, p)
 	for _, c := range n.host.Network().ConnsToPeer(p) {
 		if netaddr.Relayed(c.RemoteMultiaddr()) && c.Stat().Direction == network.DirOutbound {
@@ -102,9 +104,9 @@ func (n *Checker) probeTimeout(c network.Conn) time.Duration {
 	return aliveWait
 }
 
-// Test checks whether connections still work, and closes those whose peers send nothing in time. It skips
+// CheckConns checks whether connections still work, and closes those whose peers send nothing in time. It skips
 // relayed connections, because they depend on the connection to the relay.
-func (n *Checker) Test(ctx context.Context, conns []network.Conn, maxWait func(network.Conn) time.Duration) {
+func (n *Checker) CheckConns(ctx context.Context, conns []network.Conn, maxWait func(network.Conn) time.Duration) {
 	var tests errgroup.Group
 	tests.SetLimit(aliveTests)
 	for _, c := range conns {
@@ -126,7 +128,7 @@ func (n *Checker) Test(ctx context.Context, conns []network.Conn, maxWait func(n
 // on a slow line the answer may wait behind it. probeConn also returns true if ctx ends first, because then
 // the state of c is unknown.
 func probeConn(ctx context.Context, c network.Conn, within time.Duration) (maybeAlive bool) {
-	before := transports.Received(c)
+	before := transports.ReceivedBytes(c)
 	asking, cancel := patience.WithTimeout(ctx, within)
 	defer cancel()
 	s, err := c.NewStream(asking)
@@ -136,7 +138,7 @@ func probeConn(ctx context.Context, c network.Conn, within time.Duration) (maybe
 		defer s.Reset()
 		_, err = multistream.SelectOneOf([]protocol.ID{ping.ID}, s)
 	}
-	return err == nil || asking.Err() == nil || ctx.Err() != nil || transports.Received(c) > before
+	return err == nil || asking.Err() == nil || ctx.Err() != nil || transports.ReceivedBytes(c) > before
 }
 
 // WatchTwins runs until ctx ends. When another connection to a peer is opened, it tests the older
@@ -181,7 +183,7 @@ func (n *Checker) closeDeadOlderConns(ctx context.Context, c network.Conn) {
 	if netaddr.Relayed(c.RemoteMultiaddr()) && c.Stat().Direction == network.DirInbound {
 		maxWait = func(network.Conn) time.Duration { return aliveRelayWait }
 	}
-	n.Test(ctx, older, maxWait)
+	n.CheckConns(ctx, older, maxWait)
 }
 
 // unidentifiedWait is how long a connection stays open after the identify protocol has failed on it, so that

@@ -45,9 +45,9 @@ const (
 	silentMax = 1024
 )
 
-// The type silence tests whether anything answers at a peer's addresses during a dial. libp2p's own error
+// silenceProbe tests whether anything answers at a peer's addresses during a dial. libp2p's own error
 // does not show this. A QUIC dial does not notice a closed port, so the whole dial ends with a timeout.
-type silence struct {
+type silenceProbe struct {
 	stop     context.CancelFunc
 	ended    sync.WaitGroup
 	tried    atomic.Bool // at least one address was dialled
@@ -57,9 +57,9 @@ type silence struct {
 
 // After the delay silenceAfter, startReachabilityProbe begins to test whether anything answers at the given addresses.
 // The caller must call stopProbes on the result.
-func startReachabilityProbe(ctx context.Context, addrs []ma.Multiaddr) *silence {
+func startReachabilityProbe(ctx context.Context, addrs []ma.Multiaddr) *silenceProbe {
 	ctx, stop := context.WithCancel(ctx)
-	s := &silence{stop: stop}
+	s := &silenceProbe{stop: stop}
 	s.ended.Go(func() {
 		if lifecycle.Sleep(ctx, silenceAfter) != nil {
 			return
@@ -71,7 +71,7 @@ func startReachabilityProbe(ctx context.Context, addrs []ma.Multiaddr) *silence 
 	return s
 }
 
-func (s *silence) probeAddr(ctx context.Context, a ma.Multiaddr) {
+func (s *silenceProbe) probeAddr(ctx context.Context, a ma.Multiaddr) {
 	if !netaddr.IsPlainTCP(a) {
 		return
 	}
@@ -88,19 +88,19 @@ func (s *silence) probeAddr(ctx context.Context, a ma.Multiaddr) {
 	}
 }
 
-func (s *silence) stopProbes() (silent bool) {
+func (s *silenceProbe) stopProbes() (silent bool) {
 	silent = s.tried.Load() && !s.answered.Load()
 	s.stop()
 	s.ended.Wait()
 	return silent
 }
 
-type silences struct {
+type silenceProbes struct {
 	mu   sync.Mutex
 	last map[peer.ID]time.Time // guarded by mu: when the last dial without any answer ended, for at most silentMax peers
 }
 
-func (s *silences) recordResult(p peer.ID, silent bool) {
+func (s *silenceProbes) recordResult(p peer.ID, silent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !silent {
@@ -114,20 +114,20 @@ func (s *silences) recordResult(p peer.ID, silent bool) {
 	s.last[p] = time.Now()
 }
 
-func (s *silences) wasSilentRecently(p peer.ID) bool {
+func (s *silenceProbes) wasSilentRecently(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at, ok := s.last[p]
 	return ok && time.Since(at) < silentFor
 }
 
-// SlowRecently reports whether a call of Explain has failed to dial p in the last minute, and that dial took
+// SlowRecently reports whether a call of DialAndExplain has failed to dial p in the last minute, and that dial took
 // longer than silenceAfter. Another dial would probably be as slow.
 func (n *Checker) SlowRecently(p peer.ID) bool { return n.slow.wasSilentRecently(p) }
 
-// Explain calls dial(), which connects to p at some of addrs. If dial() fails, Explain adds the reason to the
+// DialAndExplain calls dial(), which connects to p at some of addrs. If dial() fails, DialAndExplain adds the reason to the
 // error: ErrNoAnswer, ErrElsewhere or ErrSlow.
-func (n *Checker) Explain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, dial func() error) error {
+func (n *Checker) DialAndExplain(ctx context.Context, p peer.ID, addrs []ma.Multiaddr, dial func() error) error {
 	s, begun := startReachabilityProbe(ctx, addrs), time.Now()
 	err := dial()
 	silent := s.stopProbes()

@@ -31,7 +31,7 @@ func TestElsewhereIsAnotherLocalNetwork(t *testing.T) {
 }
 
 func TestSilenceIsRememberedForAWhile(t *testing.T) {
-	var s silences
+	var s silenceProbes
 	s.recordResult("a", true)
 	if !s.wasSilentRecently("a") || s.wasSilentRecently("b") {
 		t.Error("who was silent is not who is remembered")

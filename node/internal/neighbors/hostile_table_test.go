@@ -175,7 +175,7 @@ func TestAnswersToStrangersWithManyAddressesDoNotAmplify(t *testing.T) {
 }
 
 func TestKnownSourcesAreBoundedTogether(t *testing.T) {
-	var l limits
+	var l datagramLimits
 	now := time.Now()
 	l.init()
 	admitted := 0

@@ -27,11 +27,11 @@ const (
 	sourcesTracked                = 1024
 )
 
-// limits restricts how many datagrams are processed from each source, and from all sources together. The
+// datagramLimits restricts how many datagrams are processed from each source, and from all sources together. The
 // sources of known neighbors share a separate budget, so that a flood does not remove these neighbors. The
 // first datagrams of each new source also have their own budget, so that only a flood from many sources keeps
 // new neighbors out.
-type limits struct {
+type datagramLimits struct {
 	mu        sync.Mutex // guards the fields below
 	sources   map[netip.Addr]*source
 	answers   map[netip.Addr]*source
@@ -46,14 +46,14 @@ type source struct {
 	admitted int // how many datagrams of this source have counted towards the limit for unknown senders
 }
 
-func (l *limits) init() {
+func (l *datagramLimits) init() {
 	l.sources, l.answers = map[netip.Addr]*source{}, map[netip.Addr]*source{}
 	l.known = rate.NewLimiter(knownRate, knownBurst)
 	l.strangers = rate.NewLimiter(strangersRate, strangersBurst)
 	l.newcomers = rate.NewLimiter(newcomersRate, newcomersBurst)
 }
 
-func (l *limits) admitDatagram(from netip.Addr, known bool, now time.Time) bool {
+func (l *datagramLimits) admitDatagram(from netip.Addr, known bool, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := getOrAddSource(l.sources, from, perSourceRate, perSourceBurst)
@@ -76,7 +76,7 @@ func (l *limits) admitDatagram(from netip.Addr, known bool, now time.Time) bool 
 
 // detectFloodEnd returns true once after each flood of datagrams from unknown sources. The caller then sends a
 // hello, because some of the refused datagrams may have come from new neighbors.
-func (l *limits) detectFloodEnd(now time.Time) (justEnded bool) {
+func (l *datagramLimits) detectFloodEnd(now time.Time) (justEnded bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.refused || !l.strangers.AllowN(now, 1) || l.strangers.TokensAt(now) < strangersRate/4 {
@@ -87,7 +87,7 @@ func (l *limits) detectFloodEnd(now time.Time) (justEnded bool) {
 }
 
 // allowUnicastTo reports whether the rate limit allows another answer or question to an address that may be forged.
-func (l *limits) allowUnicastTo(to netip.Addr, now time.Time) bool {
+func (l *datagramLimits) allowUnicastTo(to netip.Addr, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return getOrAddSource(l.answers, to, answerRate, answerBurst).AllowN(now, 1)

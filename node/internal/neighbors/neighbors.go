@@ -62,20 +62,20 @@ type Network struct {
 	rev      atomic.Int64
 	secret   [sha256.Size]byte
 	requests chan presenceType // hellos and announcements to send earlier than planned; dropped if the channel is full
-	limits   limits
-	echoes   echoes
-	twins    twins
+	limits   datagramLimits
+	echoes   echoTracker
+	twins    twinDetector
 
 	mu       sync.Mutex
-	table    *table              // guarded by mu
-	answered map[visit]time.Time // guarded by mu: when unverified senders were last answered
-	wants    map[*want]struct{}  // guarded by mu
-	change   lifecycle.Bell      // guarded by mu: wakes goroutines that wait for a change of the neighbors
+	table    *table                 // guarded by mu
+	answered map[peerRun]time.Time  // guarded by mu: when unverified senders were last answered
+	wants    map[*wantCall]struct{} // guarded by mu
+	change   lifecycle.Bell         // guarded by mu: wakes goroutines that wait for a change of the neighbors
 }
 
-// visit identifies one run of a peer's program and the address from which its datagrams came. It includes the
+// peerRun identifies one run of a peer's program and the address from which its datagrams came. It includes the
 // address, because an attacker can record the peer's datagrams and send them from another address.
-type visit struct {
+type peerRun struct {
 	peer peer.ID
 	boot int64
 	from netip.Addr
@@ -90,8 +90,8 @@ func Open(c Config) (*Network, error) {
 	now := time.Now()
 	l := &Network{
 		config: c, self: self, start: now, boot: now.UnixMilli(), requests: make(chan presenceType, 8),
-		table: newTable(), answered: map[visit]time.Time{},
-		wants: map[*want]struct{}{},
+		table: newTable(), answered: map[peerRun]time.Time{},
+		wants: map[*wantCall]struct{}{},
 	}
 	l.limits.init()
 	rand.Read(l.secret[:]) // it never fails
@@ -298,7 +298,7 @@ func (l *Network) allowUnverifiedAnswer(h message, now time.Time) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	who := visit{h.sender, h.Boot, h.from.Addr()}
+	who := peerRun{h.sender, h.Boot, h.from.Addr()}
 	if now.Sub(l.answered[who]) < answerAgain {
 		return false
 	}
@@ -333,9 +333,9 @@ func (l *Network) scheduleAnnouncement(p presenceType) {
 	lifecycle.TrySend(l.requests, p) // if the channel is full, enough requests are waiting
 }
 
-// The type echoes remembers on which links this peer has received its own multicasts. If it receives none, it
+// echoTracker remembers on which links this peer has received its own multicasts. If it receives none, it
 // probably receives no multicasts of other peers either.
-type echoes struct {
+type echoTracker struct {
 	mu    sync.Mutex
 	heard map[echoKey]time.Time // guarded by mu
 }
@@ -345,7 +345,7 @@ type echoKey struct {
 	v6   bool
 }
 
-func (e *echoes) recordOwnMulticast(d lan.Datagram) {
+func (e *echoTracker) recordOwnMulticast(d lan.Datagram) {
 	if !d.Group {
 		return
 	}
@@ -357,7 +357,7 @@ func (e *echoes) recordOwnMulticast(d lan.Datagram) {
 	e.heard[echoKey{d.Link.Name, d.From.Addr().Is6()}] = time.Now()
 }
 
-func (e *echoes) lastOwnMulticast(link string, v6 bool) time.Time {
+func (e *echoTracker) lastOwnMulticast(link string, v6 bool) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.heard[echoKey{link, v6}]

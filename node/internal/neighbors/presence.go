@@ -293,9 +293,9 @@ type Twin struct {
 	Seen  time.Time
 }
 
-// twins detects another process with this peer's identity (see Twin) by its datagrams, which are signed with
+// twinDetector detects another process with this peer's identity (see Twin) by its datagrams, which are signed with
 // the same key.
-type twins struct {
+type twinDetector struct {
 	mu    sync.Mutex // guards the fields below
 	boot  int64      // value of presence.Boot in the last datagram from another process
 	count int64      // highest value of presence.N in the datagrams with this value of presence.Boot
@@ -306,7 +306,7 @@ type twins struct {
 // detectDuplicateIdentity processes a datagram that is signed with this peer's key. It returns true when a Twin
 // (another process with the same identity) is newly detected. The argument start is when this process started.
 // The arguments boot and count are this process's current presence.Boot and presence.N.
-func (t *twins) detectDuplicateIdentity(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (newlyDetected bool) {
+func (t *twinDetector) detectDuplicateIdentity(p presence, from netip.Addr, start time.Time, boot, count int64, now time.Time) (newlyDetected bool) {
 	if p.Boot == boot && p.N <= count {
 		return false // this process has sent the datagram, and another interface or a repeater returned it
 	}

@@ -91,9 +91,9 @@ func (l *Network) NoteUnreachable(p peer.ID) {
 	l.withNeighbor(p, func(k *neighbor) { k.unreachable = time.Now() })
 }
 
-// Change returns a channel that is closed at the next change of the neighbors. It is nil without a local
+// NextChange returns a channel that is closed at the next change of the neighbors. It is nil without a local
 // network.
-func (l *Network) Change() <-chan struct{} {
+func (l *Network) NextChange() <-chan struct{} {
 	if l == nil {
 		return nil
 	}
@@ -132,19 +132,19 @@ type table struct {
 	bySource limit.Counter[netip.Prefix]
 	// gone has the neighbors that have left. Each one is kept until its last datagrams are too old to be
 	// accepted. Otherwise an attacker could repeat these datagrams, and the neighbors would seem to be back.
-	gone map[peer.ID]departed
+	gone map[peer.ID]departedNeighbor
 }
 
-type departed struct {
+type departedNeighbor struct {
 	boot   int64
-	window window
+	window replayWindow
 	at     time.Time
 }
 
 type neighbor struct {
 	Neighbor
 	boot        int64
-	window      window
+	window      replayWindow
 	from        netip.AddrPort       // the source address of the neighbor's last datagram
 	addrs       map[string]timedAddr // by multiaddr
 	links       map[string]time.Time // when the neighbor was last heard on each interface
@@ -182,7 +182,7 @@ const (
 )
 
 func newTable() *table {
-	return &table{byID: map[peer.ID]*neighbor{}, gone: map[peer.ID]departed{}}
+	return &table{byID: map[peer.ID]*neighbor{}, gone: map[peer.ID]departedNeighbor{}}
 }
 
 // applyMessage processes a datagram with a valid signature. It changes the table only for a new datagram of a
@@ -211,7 +211,7 @@ func (t *table) applyMessage(h message, now time.Time) effect {
 		t.evictNeighborIfFull(h.from.Addr(), now)
 		k = &neighbor{Neighbor: Neighbor{ID: h.sender, First: now}, boot: h.Boot,
 			addrs: map[string]timedAddr{}, links: map[string]time.Time{}}
-		k.window = window{h.N, ^uint64(0)} // accept no earlier datagrams, because they may be replayed
+		k.window = replayWindow{h.N, ^uint64(0)} // accept no earlier datagrams, because they may be replayed
 		t.byID[h.sender] = k
 		t.countAddr(h.from.Addr())
 		change = effectJoined
@@ -307,10 +307,10 @@ func (t *table) remove(k *neighbor, now time.Time) {
 	delete(t.byID, k.ID)
 	t.uncountAddr(k.from.Addr())
 	if len(t.gone) >= neighborsMax {
-		maps.DeleteFunc(t.gone, func(_ peer.ID, d departed) bool { return now.Sub(d.at) > 2*nonceBucket })
+		maps.DeleteFunc(t.gone, func(_ peer.ID, d departedNeighbor) bool { return now.Sub(d.at) > 2*nonceBucket })
 	}
 	if len(t.gone) < 2*neighborsMax {
-		t.gone[k.ID] = departed{k.boot, k.window, now}
+		t.gone[k.ID] = departedNeighbor{k.boot, k.window, now}
 	}
 }
 
@@ -366,7 +366,7 @@ func (t *table) removeExpired(now time.Time) (gone []peer.ID) {
 			gone = append(gone, id)
 		}
 	}
-	maps.DeleteFunc(t.gone, func(_ peer.ID, d departed) bool { return now.Sub(d.at) > 2*nonceBucket })
+	maps.DeleteFunc(t.gone, func(_ peer.ID, d departedNeighbor) bool { return now.Sub(d.at) > 2*nonceBucket })
 	return gone
 }
 
@@ -377,15 +377,15 @@ func (t *table) snapshotAll() (all []Neighbor) {
 	return all
 }
 
-// window detects repeated numbers among the last 64 of a growing sequence. The numbers may be out of order,
+// replayWindow detects repeated numbers among the last 64 of a growing sequence. The numbers may be out of order,
 // because datagrams over IPv4 and IPv6 can overtake each other. Source: RFC 4303, section 3.4.3.
-type window struct {
+type replayWindow struct {
 	top  int64  // the largest number seen; 0: none
 	seen uint64 // bit i is set if top-i was seen
 }
 
 // acceptIfNew reports whether n is new, and remembers it. It returns false for numbers that are too old.
-func (w *window) acceptIfNew(n int64) bool {
+func (w *replayWindow) acceptIfNew(n int64) bool {
 	switch ahead := n - w.top; {
 	case ahead > 0:
 		w.seen = w.seen<<ahead | 1 // a shift by 64 or more leaves 0

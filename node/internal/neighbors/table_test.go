@@ -194,7 +194,7 @@ func TestNeighborsWithoutMulticastGetUnicast(t *testing.T) {
 }
 
 func TestWindow(t *testing.T) {
-	var w window
+	var w replayWindow
 	for i, step := range []struct {
 		n    int64
 		want bool
@@ -206,7 +206,7 @@ func TestWindow(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	var l limits
+	var l datagramLimits
 	now := time.Now()
 	l.init()
 	count := func(ips int, each int, known bool) (admitted int) {

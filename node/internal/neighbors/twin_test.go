@@ -26,7 +26,7 @@ func TestOwnDatagramsAreNoTwin(t *testing.T) {
 		"a copy of a running virtual machine":  {[]datagram{{own, 100, time.Minute, 0}, {own, 101, time.Minute, time.Minute}}, true},
 		"a copy whose clock is an hour behind": {[]datagram{{own - 9, 7, 1 - time.Hour, 0}, {own - 9, 200, time.Second, time.Hour}, {own - 9, 201, time.Minute, 2 * time.Hour}}, true},
 	} {
-		var twins twins
+		var twins twinDetector
 		found := false
 		for _, d := range row.list {
 			p := presence{Boot: d.boot, N: d.n, Time: start.Add(d.signed)}

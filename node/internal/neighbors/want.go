@@ -19,8 +19,8 @@ var wantAt = []time.Duration{0, 100 * time.Millisecond, 400 * time.Millisecond}
 // asked by unicast at once.
 const foundMax = 64
 
-// want is a call of Want in progress.
-type want struct {
+// wantCall is a call of Want in progress.
+type wantCall struct {
 	prefixes []keyPrefix
 	found    chan peer.AddrInfo // capacity foundMax
 }
@@ -28,7 +28,7 @@ type want struct {
 // Want asks the local networks for providers of keys; see Node.Want of package node.
 func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return func(yield func(peer.AddrInfo) bool) {
-		w := &want{prefixes: truncateKeysToPrefixes(keys), found: make(chan peer.AddrInfo, foundMax)}
+		w := &wantCall{prefixes: truncateKeysToPrefixes(keys), found: make(chan peer.AddrInfo, foundMax)}
 		if l == nil || len(w.prefixes) == 0 {
 			return
 		}
@@ -46,7 +46,7 @@ func (l *Network) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.
 		next := time.NewTimer(0)
 		defer next.Stop()
 		for {
-			change := l.Change()
+			change := l.NextChange()
 			select {
 			case <-ctx.Done():
 				return
@@ -103,7 +103,7 @@ func (l *Network) snapshotNeighborRevisions() map[peer.ID]neighborRev {
 // askChangedNeighbors asks neighbors by unicast. The last argument is the result of the previous call: neighbors that
 // have not changed since then are not asked again. The number of questions to one address is limited, because
 // the address may be forged. Neighbors above the limit are asked at the next change.
-func (l *Network) askChangedNeighbors(w *want, asked map[peer.ID]neighborRev) map[peer.ID]neighborRev {
+func (l *Network) askChangedNeighbors(w *wantCall, asked map[peer.ID]neighborRev) map[peer.ID]neighborRev {
 	var to []netip.AddrPort
 	now := time.Now()
 	l.mu.Lock()

@@ -147,15 +147,15 @@ const (
 	sleptMin = 5 * time.Second
 )
 
-// Whereabouts is a snapshot of the machine's addresses. Two snapshots show whether the machine has moved to
+// Snapshot is a snapshot of the machine's addresses. Two snapshots show whether the machine has moved to
 // another network or slept in between. Existing connections may then be dead.
-type Whereabouts struct {
+type Snapshot struct {
 	At    time.Time    // includes the monotonic clock reading
 	Addrs []netip.Addr // ascending, without loopback and link-local addresses
 }
 
-func LookAround() Whereabouts {
-	w := Whereabouts{At: time.Now()}
+func TakeSnapshot() Snapshot {
+	w := Snapshot{At: time.Now()}
 	all, _ := ownPrefixes()
 	for _, p := range all {
 		if p.Addr().IsGlobalUnicast() {
@@ -167,7 +167,7 @@ func LookAround() Whereabouts {
 	return w
 }
 
-// Move is the difference between two Whereabouts.
+// Move is the difference between two Snapshot.
 type Move struct {
 	Gone, Come []netip.Addr // Gone: removed addresses; Come: new addresses
 	Slept      bool
@@ -175,14 +175,14 @@ type Move struct {
 
 func (m Move) Any() bool { return m.Slept || len(m.Gone)+len(m.Come) > 0 }
 
-// Since compares w with an earlier snapshot. On some systems the monotonic clock stops while the machine
+// Since compares s with an earlier snapshot. On some systems the monotonic clock stops while the machine
 // sleeps, so Since also uses the wall clock. Setting the wall clock may therefore look like a sleep, which
 // callers must tolerate.
-func (w Whereabouts) Since(before Whereabouts) Move {
-	elapsed := max(w.At.Sub(before.At), w.At.Round(0).Sub(before.At.Round(0)))
+func (s Snapshot) Since(before Snapshot) Move {
+	elapsed := max(s.At.Sub(before.At), s.At.Round(0).Sub(before.At.Round(0)))
 	return Move{
-		Gone:  addrsNotIn(before.Addrs, w.Addrs),
-		Come:  addrsNotIn(w.Addrs, before.Addrs),
+		Gone:  addrsNotIn(before.Addrs, s.Addrs),
+		Come:  addrsNotIn(s.Addrs, before.Addrs),
 		Slept: elapsed > LookEvery+sleptMin,
 	}
 }

@@ -26,7 +26,7 @@ func TestAMachineHasMovedWhenItsAddressesChangeOrItSlept(t *testing.T) {
 		"the wall clock alone ran on": {[]netip.Addr{home}, []netip.Addr{home}, set(time.Hour), Move{Slept: true}},
 		"the clock was put back":      {[]netip.Addr{home}, []netip.Addr{home}, set(-time.Hour), Move{}},
 	} {
-		got := Whereabouts{row.at, row.after}.Since(Whereabouts{start, row.before})
+		got := Snapshot{row.at, row.after}.Since(Snapshot{start, row.before})
 		if !slices.Equal(got.Gone, row.want.Gone) || !slices.Equal(got.Come, row.want.Come) || got.Slept != row.want.Slept {
 			t.Errorf("%s: %+v, want %+v", name, got, row.want)
 		}

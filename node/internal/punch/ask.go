@@ -22,7 +22,7 @@ const identifyMax = 8 << 10
 // ma.P_TCP or ma.P_UDP. It opens its own connection from the listening port, because libp2p opens only one connection
 // to a peer. This connection has a temporary identity. Otherwise the relay might use it to reach this peer.
 func (s *observedAddrs) askRelayForOwnAddr(ctx context.Context, relay peer.AddrInfo, transport int) (ma.Multiaddr, error) {
-	t, err := s.transports.Stranger(transport)
+	t, err := s.transports.NewTemporaryTransport(transport)
 	if err != nil {
 		return nil, err
 	}

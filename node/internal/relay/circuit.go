@@ -34,13 +34,13 @@ const (
 // this relay.
 type circuit struct {
 	relay    *Relay
-	terms    terms
-	from, to end
+	terms    circuitLimits
+	from, to circuitEnd
 	free     func()
 	carried  atomic.Int64 // bytes in both directions
 }
 
-type end struct {
+type circuitEnd struct {
 	asker
 	stream network.Stream
 }
@@ -56,7 +56,7 @@ func (r *Relay) openCircuit(ctx context.Context, s network.Stream, from asker, a
 	if status != pb.Status_OK {
 		return nil, status
 	}
-	c := &circuit{relay: r, from: end{from, s}, free: func() { r.releaseCircuit(from.id, info.ID) }}
+	c := &circuit{relay: r, from: circuitEnd{from, s}, free: func() { r.releaseCircuit(from.id, info.ID) }}
 	if status = c.negotiateWithTarget(ctx, info.ID); status != pb.Status_OK {
 		c.free()
 		return nil, status
@@ -107,7 +107,7 @@ func (c *circuit) negotiateWithTarget(ctx context.Context, to peer.ID) pb.Status
 		s.Reset()
 		return pb.Status_PERMISSION_DENIED
 	}
-	c.to = end{other, s}
+	c.to = circuitEnd{other, s}
 	var done func()
 	c.terms, done = r.grantCircuitLimits(wait, c.from.asker, other)
 	leave := c.free
@@ -195,7 +195,7 @@ func (c *circuit) resetStreams() {
 
 // copyData copies data from one end to the other, until the sender closes its stream or the limit of the circuit
 // is reached. The receiver then sees a closed stream.
-func (c *circuit) copyData(ctx context.Context, to, from end) {
+func (c *circuit) copyData(ctx context.Context, to, from circuitEnd) {
 	buf, flow := make([]byte, c.terms.buffer), to.network.String()
 	for left := c.terms.bytes; left > 0; {
 		piece := int(min(int64(len(buf)), left))
@@ -224,7 +224,7 @@ func (c *circuit) copyData(ctx context.Context, to, from end) {
 
 // forwardBytes forwards b. It returns false if the write has failed, or if the network of one end has used up its
 // daily limit.
-func (c *circuit) forwardBytes(to, from end, b []byte) (mayContinue bool) {
+func (c *circuit) forwardBytes(to, from circuitEnd, b []byte) (mayContinue bool) {
 	r := c.relay
 	if _, err := to.stream.Write(b); err != nil {
 		c.resetStreams()

@@ -73,19 +73,19 @@ type Relay struct {
 	host   host.Host
 	config Config
 	pacer  pace.Pacer
-	days   days
+	days   dailyTraffic
 	watch  *network.NotifyBundle
 
 	mu       sync.Mutex
 	slots    slots                  // guarded by mu
 	circuits limit.Counter[peer.ID] // guarded by mu: number of circuits of each peer
-	carrying room                   // guarded by mu: counts the circuits that carry content
+	carrying networkQuota           // guarded by mu: counts the circuits that carry content
 }
 
 // New returns a relay on h. The caller must pass each inbound stream of the protocol to Serve, and finally
 // call Close.
 func New(h host.Host, c Config) *Relay {
-	r := &Relay{host: h, config: c, days: days{most: c.Daily}, slots: newSlots(), carrying: newRoom(maxContentCircuits(c.Rate))}
+	r := &Relay{host: h, config: c, days: dailyTraffic{most: c.Daily}, slots: newSlots(), carrying: newNetworkQuota(maxContentCircuits(c.Rate))}
 	r.pacer.SetRate(c.Rate)
 	r.watch = &network.NotifyBundle{DisconnectedF: r.onDisconnect}
 	h.Network().Notify(r.watch)
@@ -197,10 +197,10 @@ const (
 	Streams        = 4096
 )
 
-// Allow changes the limits of a resource manager so that a relay can work. libp2p's limits depend on the
+// RaiseLimits changes the limits of a resource manager so that a relay can work. libp2p's limits depend on the
 // machine's memory, and allow only a hundred circuits on a small one. The maps Service and Protocol of l must
 // not be nil.
-func Allow(l *rcmgr.PartialLimitConfig) {
+func RaiseLimits(l *rcmgr.PartialLimitConfig) {
 	const buffers = carryingMax*2*64<<10 + Streams*2*(messageMax+4<<10)
 	all := rcmgr.ResourceLimits{Streams: 2 * Streams, StreamsInbound: Streams, StreamsOutbound: Streams, Memory: buffers}
 	each := rcmgr.ResourceLimits{Streams: 2 * StreamsPerPeer, StreamsInbound: StreamsPerPeer, StreamsOutbound: StreamsPerPeer,

@@ -46,7 +46,7 @@ func TestSlotsAreForAll(t *testing.T) {
 }
 
 func TestDaysBoundEachNetwork(t *testing.T) {
-	d := days{most: 1000}
+	d := dailyTraffic{most: 1000}
 	if !d.countBytes(office, 999, now) || d.countBytes(office, 1, now.Add(time.Hour)) {
 		t.Error("a network may have more, or less, than its day allows")
 	}
@@ -62,7 +62,7 @@ func TestDaysBoundEachNetwork(t *testing.T) {
 }
 
 func TestDaysForgetThoseWhoHadLeast(t *testing.T) {
-	d := days{most: 1 << 40}
+	d := dailyTraffic{most: 1 << 40}
 	d.countBytes(office, 1<<30, now)
 	for i := range networksMax + 10 {
 		d.countBytes(netip.PrefixFrom(netip.AddrFrom4([4]byte{byte(i >> 16), byte(i >> 8), byte(i), 0}), 24), 1, now)

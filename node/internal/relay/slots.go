@@ -18,8 +18,8 @@ import (
 const slotsMax = 2048
 
 type slots struct {
-	room room
-	held map[peer.ID]slot
+	quota networkQuota
+	held  map[peer.ID]slot
 }
 
 type slot struct {
@@ -27,15 +27,15 @@ type slot struct {
 	until   time.Time
 }
 
-func newSlots() slots { return slots{newRoom(slotsMax), map[peer.ID]slot{}} }
+func newSlots() slots { return slots{newNetworkQuota(slotsMax), map[peer.ID]slot{}} }
 
 func (s *slots) takeSlot(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok bool) {
 	if len(s.held) >= slotsMax/2 {
 		s.freeExpired(now)
 	}
 	if renewed = s.freeSlot(p); renewed {
-		s.room.reserveIgnoringLimit(in)
-	} else if !s.room.reserveIfUnderLimit(in) {
+		s.quota.reserveIgnoringLimit(in)
+	} else if !s.quota.reserveIfUnderLimit(in) {
 		return false, false
 	}
 	s.held[p] = slot{in, now.Add(slotTime)}
@@ -48,7 +48,7 @@ func (s *slots) freeSlot(p peer.ID) (hadSlot bool) {
 	of, ok := s.held[p]
 	if ok {
 		delete(s.held, p)
-		s.room.releaseForNetwork(of.network)
+		s.quota.releaseForNetwork(of.network)
 	}
 	return ok
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/p2pshare/p2pshare/node/limit"
 )
 
-// terms are the limits of a circuit: the bytes in each direction, and the duration.
-type terms struct {
+// circuitLimits are the limits of a circuit: the bytes in each direction, and the duration.
+type circuitLimits struct {
 	bytes   int64
 	lasts   time.Duration
 	buffer  int // size of the buffer for each direction
@@ -36,15 +36,15 @@ const (
 
 // plain has the limits for circuits that carry no file content. They are enough for requests and for
 // arranging hole punches.
-var plain = terms{bytes: 512 << 10, lasts: 2 * time.Minute, buffer: 4 << 10}
+var plain = circuitLimits{bytes: 512 << 10, lasts: 2 * time.Minute, buffer: 4 << 10}
 
 // computeCircuitLimits returns the limits of a circuit, which depend on how many bytes the networks of its peers may
 // still use today.
-func (r *Relay) computeCircuitLimits(ends ...asker) terms {
+func (r *Relay) computeCircuitLimits(ends ...asker) circuitLimits {
 	if r.config.Rate == 0 {
 		return plain
 	}
-	t := terms{bytes: circuitBytes, lasts: 6 * time.Hour, buffer: 64 << 10, content: true}
+	t := circuitLimits{bytes: circuitBytes, lasts: 6 * time.Hour, buffer: 64 << 10, content: true}
 	if r.config.Circuit > 0 {
 		t.bytes = r.config.Circuit
 	}
@@ -58,7 +58,7 @@ func (r *Relay) computeCircuitLimits(ends ...asker) terms {
 }
 
 // grantCircuitLimits returns the limits of a new circuit. The caller must call done when the circuit ends.
-func (r *Relay) grantCircuitLimits(ctx context.Context, from, to asker) (t terms, done func()) {
+func (r *Relay) grantCircuitLimits(ctx context.Context, from, to asker) (t circuitLimits, done func()) {
 	t = r.computeCircuitLimits(from, to)
 	if !t.content || !r.config.Ours(ctx, from.id) || !r.config.Ours(ctx, to.id) {
 		return plain, func() {}
@@ -78,8 +78,8 @@ func (r *Relay) grantCircuitLimits(ctx context.Context, from, to asker) (t terms
 // maxContentCircuits returns how many circuits may carry content at the same time.
 func maxContentCircuits(rate int64) int { return int(min(max(rate/shareMin, 1), carryingMax)) }
 
-func (t terms) limitMessage() *pb.Limit {
-	return &pb.Limit{Duration: new(uint32(t.lasts / time.Second)), Data: new(uint64(t.bytes))}
+func (l circuitLimits) limitMessage() *pb.Limit {
+	return &pb.Limit{Duration: new(uint32(l.lasts / time.Second)), Data: new(uint64(l.bytes))}
 }
 
 const (
@@ -89,9 +89,9 @@ const (
 	networksMax = 1 << 16
 )
 
-// days counts the traffic of each network in the 24 hours after its first byte. Its methods are safe for
+// dailyTraffic counts the traffic of each network in the 24 hours after its first byte. Its methods are safe for
 // concurrent use.
-type days struct {
+type dailyTraffic struct {
 	most int64 // limit for each network in bytes; 0: no limit
 
 	mu   sync.Mutex
@@ -104,7 +104,7 @@ type usedDay struct {
 }
 
 // bytesLeft returns how many more bytes a network may use today.
-func (d *days) bytesLeft(of netip.Prefix, now time.Time) int64 {
+func (d *dailyTraffic) bytesLeft(of netip.Prefix, now time.Time) int64 {
 	if d.most == 0 {
 		return math.MaxInt64
 	}
@@ -117,7 +117,7 @@ func (d *days) bytesLeft(of netip.Prefix, now time.Time) int64 {
 	return max(d.most-u.bytes, 0)
 }
 
-func (d *days) countBytes(of netip.Prefix, bytes int, now time.Time) (underLimit bool) {
+func (d *dailyTraffic) countBytes(of netip.Prefix, bytes int, now time.Time) (underLimit bool) {
 	if d.most == 0 {
 		return true
 	}
@@ -139,7 +139,7 @@ func (d *days) countBytes(of netip.Prefix, bytes int, now time.Time) (underLimit
 }
 
 // forgetLeastUsedHalf removes the half of the entries with the least traffic. The caller holds d.mu.
-func (d *days) forgetLeastUsedHalf() {
+func (d *dailyTraffic) forgetLeastUsedHalf() {
 	var had []int64
 	for _, u := range d.used {
 		had = append(had, u.bytes)
@@ -148,34 +148,34 @@ func (d *days) forgetLeastUsedHalf() {
 	maps.DeleteFunc(d.used, func(_ netip.Prefix, u usedDay) bool { return u.bytes <= had[len(had)/2] })
 }
 
-// room divides a limited number of places among networks. A place is a reservation, or a circuit that carries
-// content. A network gets another place only if it has fewer places than are still free. So an office of a
-// thousand people behind one address gets many places, but some always remain for other networks. Source:
+// networkQuota divides a limited number of slots among networks. A slot is a reservation, or a circuit that carries
+// content. A network gets another slot only if it has fewer slots than are still free. So an office of a
+// thousand people behind one address gets many slots, but some always remain for other networks. Source:
 // Choudhury, Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", IEEE/ACM
 // Transactions on Networking, 1998.
-type room struct {
-	places int
-	taken  int
-	by     limit.Counter[netip.Prefix]
+type networkQuota struct {
+	slots int
+	taken int
+	by    limit.Counter[netip.Prefix]
 }
 
-func newRoom(places int) room { return room{places: places} }
+func newNetworkQuota(slots int) networkQuota { return networkQuota{slots: slots} }
 
-func (r *room) reserveIfUnderLimit(of netip.Prefix) bool {
-	if r.by[of] >= r.places-r.taken {
+func (q *networkQuota) reserveIfUnderLimit(of netip.Prefix) bool {
+	if q.by[of] >= q.slots-q.taken {
 		return false
 	}
-	r.reserveIgnoringLimit(of)
+	q.reserveIgnoringLimit(of)
 	return true
 }
 
-// reserveIgnoringLimit assigns a place to a network, without checking the limit.
-func (r *room) reserveIgnoringLimit(of netip.Prefix) {
-	r.taken++
-	r.by.Add(of)
+// reserveIgnoringLimit assigns a slot to a network, without checking the limit.
+func (q *networkQuota) reserveIgnoringLimit(of netip.Prefix) {
+	q.taken++
+	q.by.Add(of)
 }
 
-func (r *room) releaseForNetwork(of netip.Prefix) {
-	r.taken--
-	r.by.Leave(of)
+func (q *networkQuota) releaseForNetwork(of netip.Prefix) {
+	q.taken--
+	q.by.Leave(of)
 }

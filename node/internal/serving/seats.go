@@ -301,14 +301,14 @@ func (p *seat) isIdle(now time.Time) bool {
 
 type seatKey struct{}
 
-// WithSeat returns the context for the handler of the stream that has the seat p; see Resting.
+// WithSeat returns the context for the handler of the stream that has the seat p; see MarkIdle.
 func WithSeat(ctx context.Context, p *seat) context.Context {
 	return context.WithValue(ctx, seatKey{}, p)
 }
 
-// Resting marks a stream as idle until the returned function is called. ctx is the context of the stream's
+// MarkIdle marks a stream as idle until the returned function is called. ctx is the context of the stream's
 // handler. An idle stream may be reset to make room for another one.
-func Resting(ctx context.Context) (asked func()) {
+func MarkIdle(ctx context.Context) (asked func()) {
 	p, ok := ctx.Value(seatKey{}).(*seat)
 	if !ok {
 		return func() {}

@@ -25,7 +25,7 @@ func sit(t *testing.T, ps *Seats, who peer.ID, idle bool, ended *[]peer.ID) *sea
 		t.Fatalf("%s gets no seat", who)
 	}
 	if idle {
-		Resting(WithSeat(t.Context(), s))
+		MarkIdle(WithSeat(t.Context(), s))
 	}
 	return s
 }

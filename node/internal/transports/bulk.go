@@ -300,10 +300,10 @@ func isTCP(a ma.Multiaddr) bool {
 	return len(protos) > 0 && protos[len(protos)-1].Code == ma.P_TCP
 }
 
-// line measures how fast a connection sends, and limits messages and queued data accordingly. On a slow
+// sendMeter measures how fast a connection sends, and limits messages and queued data accordingly. On a slow
 // connection the queue must be short, because requests and responses wait behind queued data. Messages must
 // be short, because the other side can only use complete messages.
-type line struct {
+type sendMeter struct {
 	rate atomic.Int64 // bytes per second; any goroutine may read it
 
 	// Only used by the goroutine that writes to the connection:
@@ -323,25 +323,27 @@ const (
 	queueLeast   = 32 << 10
 )
 
-func (l *line) recordSent(n int, now time.Time) {
-	l.bytes += int64(n)
-	took := now.Sub(l.begun)
+func (m *sendMeter) recordSent(n int, now time.Time) {
+	m.bytes += int64(n)
+	took := now.Sub(m.begun)
 	if took < lineLook { // this time is too short to measure the rate, so only compute a lower bound
-		l.rate.Store(max(l.rate.Load(), l.bytes*int64(time.Second/lineLook)))
+		m.rate.Store(max(m.rate.Load(), m.bytes*int64(time.Second/lineLook)))
 		return
 	}
-	l.rate.Store(int64(float64(l.bytes) / took.Seconds()))
-	l.begun, l.bytes = now, 0
+	m.rate.Store(int64(float64(m.bytes) / took.Seconds()))
+	m.begun, m.bytes = now, 0
 }
 
 // messageMax returns the maximum size of one message, and queueMax the maximum amount of queued data, both in
 // bytes.
-func (l *line) messageMax() int { return int(max(l.bytesSendableWithin(messageTime), messageLeast)) }
-func (l *line) queueMax() int   { return int(max(l.bytesSendableWithin(queueTime), queueLeast)) }
+func (m *sendMeter) messageMax() int {
+	return int(max(m.bytesSendableWithin(messageTime), messageLeast))
+}
+func (m *sendMeter) queueMax() int { return int(max(m.bytesSendableWithin(queueTime), queueLeast)) }
 
 // bytesSendableWithin returns how many bytes the connection can send in the given time, at its measured rate.
-func (l *line) bytesSendableWithin(d time.Duration) int64 {
-	return l.rate.Load() / int64(time.Second/d)
+func (m *sendMeter) bytesSendableWithin(d time.Duration) int64 {
+	return m.rate.Load() / int64(time.Second/d)
 }
 
 type BulkConn struct {
@@ -395,9 +397,9 @@ func (b *Bulk) trackConn(c *BulkConn, done func()) {
 	})
 }
 
-// EndFrom closes the connections that use a local address that this machine no longer has. The argument gone
+// CloseOnLostAddrs closes the connections that use a local address that this machine no longer has. The argument gone
 // lists these addresses.
-func (b *Bulk) EndFrom(gone []netip.Addr) {
+func (b *Bulk) CloseOnLostAddrs(gone []netip.Addr) {
 	b.mu.Lock()
 	open := slices.Collect(maps.Keys(b.open))
 	b.mu.Unlock()

@@ -26,7 +26,7 @@ import (
 // equally.
 type muxer struct {
 	server, client *yamux.Transport // for inbound and outbound connections
-	unsent         unsent
+	unsent         unsentCounter
 }
 
 const (
@@ -77,18 +77,18 @@ func (m *muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (net
 	return &queuedConn{muxed, below}, nil
 }
 
-// The type unsent counts the connections with a send queue that is not empty.
-type unsent struct{ conns atomic.Int64 }
+// unsentCounter counts the connections with a send queue that is not empty.
+type unsentCounter struct{ conns atomic.Int64 }
 
 // perConnQueueLimit returns the maximum size of one connection's send queue.
-func (u *unsent) perConnQueueLimit() int {
+func (u *unsentCounter) perConnQueueLimit() int {
 	return min(max(unsentMax/max(int(u.conns.Load()), 1), unsentLeast), unsentMost)
 }
 
 // sendQueue limits the unsent data of one connection.
 type sendQueue struct {
-	all  *unsent
-	line line
+	all   *unsentCounter
+	meter sendMeter
 
 	mu     sync.Mutex
 	bytes  int            // guarded by mu: number of queued bytes; may be negative for a moment, because data may be sent before it is counted
@@ -131,7 +131,7 @@ func (q *sendQueue) close() {
 func (q *sendQueue) writeAllowance() (bytes int, change <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	part := min(q.all.perConnQueueLimit(), q.line.queueMax())
+	part := min(q.all.perConnQueueLimit(), q.meter.queueMax())
 	if q.closed || q.bytes < part {
 		return part, nil
 	}
@@ -145,8 +145,8 @@ type sentConn struct {
 	received atomic.Int64 // in bytes
 }
 
-// Received returns how many bytes c has received, or 0 if it is not a TCP connection.
-func Received(c network.Conn) int64 {
+// ReceivedBytes returns how many bytes c has received, or 0 if it is not a TCP connection.
+func ReceivedBytes(c network.Conn) int64 {
 	var below *sentConn
 	if !c.As(&below) {
 		return 0
@@ -162,7 +162,7 @@ func (c *sentConn) Read(b []byte) (int, error) {
 
 func (c *sentConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
-	c.queue.line.recordSent(n, time.Now())
+	c.queue.meter.recordSent(n, time.Now())
 	if data := len(b) - muxHeader; data > 0 {
 		c.queue.adjustQueuedBytes(-data)
 	}
@@ -235,7 +235,7 @@ func (s *queuedStream) Write(b []byte) (written int, err error) {
 			}
 			continue
 		}
-		piece := b[written:min(len(b), written+room, written+s.queue.line.messageMax())]
+		piece := b[written:min(len(b), written+room, written+s.queue.meter.messageMax())]
 		n, err := s.MuxedStream.Write(piece)
 		s.queue.adjustQueuedBytes(n)
 		if written += n; err != nil || written == len(b) {

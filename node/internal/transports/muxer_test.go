@@ -20,7 +20,7 @@ func TestUnsentDataIsLimited(t *testing.T) {
 		var queues []*sendQueue
 		for range conns {
 			q := &sendQueue{all: &m.unsent}
-			q.line.rate.Store(1 << 30)
+			q.meter.rate.Store(1 << 30)
 			queues = append(queues, q)
 			for range streams {
 				s := newQueuedStream(queueing{}, q)
@@ -61,8 +61,8 @@ func TestUnsentDataIsLimited(t *testing.T) {
 // TestWriteThatWaitsKeepsItsDeadline has a write wait for room until its deadline.
 func TestWriteThatWaitsKeepsItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &sendQueue{all: new(unsent)}
-		q.line.rate.Store(1 << 30)
+		q := &sendQueue{all: new(unsentCounter)}
+		q.meter.rate.Store(1 << 30)
 		s := newQueuedStream(queueing{}, q)
 		s.SetWriteDeadline(time.Now().Add(time.Second))
 		start := time.Now()
@@ -88,7 +88,7 @@ func TestMessageLengthFollowsTheSpeed(t *testing.T) {
 		100_000_000: {12_500_000, 50_000_000}, // yamux has its own limit
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var l line
+			var l sendMeter
 			for buffered := 80_000; buffered > 0; buffered -= l.messageMax() {
 				l.recordSent(l.messageMax(), time.Now())
 			}

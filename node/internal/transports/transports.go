@@ -119,9 +119,9 @@ func (t *sharedTCP) Listen(a ma.Multiaddr) (transport.Listener, error) {
 	return l, err
 }
 
-// Stranger returns a transport that dials from the listeners' ports, but with a new temporary identity. code
+// NewTemporaryTransport returns a transport that dials from the listeners' ports, but with a new temporary identity. code
 // is ma.P_TCP or ma.P_UDP.
-func (s *Set) Stranger(code int) (transport.Transport, error) {
+func (s *Set) NewTemporaryTransport(code int) (transport.Transport, error) {
 	if s.quic == nil || s.tcp == nil {
 		return nil, errors.New("this peer has a host of its own")
 	}

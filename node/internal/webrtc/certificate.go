@@ -47,14 +47,14 @@ func newCertificate(key libp2pcrypto.PrivKey) (tls.Certificate, error) {
 		NotAfter:           time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
 		SignatureAlgorithm: x509.ECDSAWithSHA256,
 	}
-	der, err := x509.CreateCertificate(nil, template, template, own.Public(), reproducible{own})
+	der, err := x509.CreateCertificate(nil, template, template, own.Public(), deterministicKey{own})
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: own}, err
 }
 
-// reproducible is a key whose signature of the same message is always the same (RFC 6979).
-type reproducible struct{ *ecdsa.PrivateKey }
+// deterministicKey is a key whose signature of the same message is always the same (RFC 6979).
+type deterministicKey struct{ *ecdsa.PrivateKey }
 
-func (k reproducible) Sign(_ io.Reader, digest []byte, o crypto.SignerOpts) ([]byte, error) {
+func (k deterministicKey) Sign(_ io.Reader, digest []byte, o crypto.SignerOpts) ([]byte, error) {
 	return k.PrivateKey.Sign(nil, digest, o)
 }
 

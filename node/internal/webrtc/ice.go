@@ -130,17 +130,17 @@ const (
 	reportedMax = 4096
 )
 
-// reports counts the answers to STUN requests within one second.
-type reports struct {
+// stunCounter counts the answers to STUN requests within one second.
+type stunCounter struct {
 	since time.Time
 	by    limit.Counter[netip.Prefix]
 }
 
-func (r *reports) allowSTUNAnswer(to netip.Prefix, now time.Time) bool {
-	if now.Sub(r.since) >= time.Second {
-		*r = reports{since: now}
+func (c *stunCounter) allowSTUNAnswer(to netip.Prefix, now time.Time) bool {
+	if now.Sub(c.since) >= time.Second {
+		*c = stunCounter{since: now}
 	}
-	return len(r.by) < reportedMax && r.by.Enter(to, reportsPerSecond)
+	return len(c.by) < reportedMax && c.by.Enter(to, reportsPerSecond)
 }
 
 // answerSTUNRequest answers a STUN request with the address that it has come from.

@@ -41,7 +41,7 @@ type listener struct {
 	names    map[string]*session         // guarded by mu: by ICE user name; see ice.go
 	callers  map[netip.AddrPort]caller   // guarded by mu: addresses without a session
 	shaking  []*session                  // guarded by mu: sessions whose peer has not proved its ID yet, the oldest first
-	reports  reports                     // guarded by mu
+	reports  stunCounter                 // guarded by mu
 }
 
 // caller is an address that has sent a check, but has no session.

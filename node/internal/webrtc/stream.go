@@ -75,15 +75,15 @@ var (
 
 var errUnopened = errors.New("the page has not opened the data channel")
 
-// messages returns the content of a data channel's messages. libp2p's messages don't have to begin where
+// messageReader returns the content of a data channel's messages. libp2p's messages don't have to begin where
 // those of the data channel begin.
-type messages struct {
+type messageReader struct {
 	stream *stream
 	buf    []byte
 	rest   []byte // of the last message, within buf
 }
 
-func (m *messages) Read(p []byte) (int, error) {
+func (m *messageReader) Read(p []byte) (int, error) {
 	for len(m.rest) == 0 {
 		n, kind, err := m.stream.sctp.ReadSCTP(m.buf)
 		if errors.Is(err, io.ErrShortBuffer) && n <= receiveMax {
@@ -117,7 +117,7 @@ func (m *messages) Read(p []byte) (int, error) {
 // readMessages handles the page's messages until the page closes the data channel. If the page breaks the protocol, the
 // connection ends.
 func (s *stream) readMessages() {
-	in := bufio.NewReaderSize(&messages{stream: s}, 64)
+	in := bufio.NewReaderSize(&messageReader{stream: s}, 64)
 	for {
 		m := new(pb.Message)
 		err := protodelim.UnmarshalOptions{MaxSize: receiveMax}.UnmarshalFrom(in, m)

@@ -6,11 +6,11 @@
 //   - The receiver of an offer may download the offered files, but does not learn of other shares:
 //     Rules.MayDownload. The same goes for the devices of a synced folder.
 //   - While a download runs, its data is served to the peers that may download the finished copy:
-//     Rules.Serving.
-//   - A downloaded copy has the restrictions of its source: Rules.OfCopy and ForCopy in copy.go. A file that
+//     Rules.FindTransfer.
+//   - A downloaded copy has the restrictions of its source: Rules.ScopeOfCopy and ScopeForDownload in copy.go. A file that
 //     another peer shares only with this peer is not re-shared until the user adds it.
 //   - A restriction outlives its share. The catalog remembers it by path and by content, until the
-//     owner adds the file again: Rules.Outlive.
+//     owner adds the file again: Rules.KeepRestriction.
 //   - While the shares are paused, other peers get none of them. A peer behind a port proxy is not on the local
 //     network: Asker.Allows.
 //
@@ -38,14 +38,14 @@ import (
 // Any accepts every share. Use it for content that stays on this machine.
 func Any(catalog.Record) bool { return true }
 
-// Everybody reports whether all peers may download the share r.
-func Everybody(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly }
+// IsPublic reports whether all peers may download the share r.
+func IsPublic(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly }
 
-// Own returns the condition for the shares whose files may be used for a download: Everybody if the
+// Own returns the condition for the shares whose files may be used for a download: IsPublic if the
 // downloaded content will be passed on to other peers, and otherwise Any.
 func Own(passedOn bool) func(catalog.Record) bool {
 	if passedOn {
-		return Everybody
+		return IsPublic
 	}
 	return Any
 }
@@ -70,11 +70,11 @@ type Config struct {
 // concurrent use.
 type Rules struct {
 	Config
-	arriving arriving
+	arriving arrivingPaths
 }
 
 func New(c Config) *Rules {
-	return &Rules{Config: c, arriving: arriving{at: map[string][]report.Scope{}}}
+	return &Rules{Config: c, arriving: arrivingPaths{at: map[string][]report.Scope{}}}
 }
 
 // MayDownload returns a function that reports whether the asker may download a share whose ID it knows. It
@@ -98,10 +98,10 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	if scope := combineShareScopes(shares, from.Allows); scope != nil {
 		return scope, nil
 	}
-	if _, stored, err := ru.Catalog.Holds.Stored(id); stored || err != nil {
+	if _, stored, err := ru.Catalog.Replicas.GetStored(id); stored || err != nil {
 		return &report.Scope{Unlisted: true}, err // this is a replica for a group; report it as unlisted, because the members know its ID
 	}
-	if t := ru.Serving(id, from.Allows); t != nil {
+	if t := ru.FindTransfer(id, from.Allows); t != nil {
 		defer t.Release()
 		return t.Scope(), nil
 	}
@@ -122,23 +122,23 @@ func combineShareScopes(shares []catalog.Record, allow func(catalog.Record) bool
 	return scope
 }
 
-// Kept reports whether a scope allows no peer except this one. Downloads get such a scope if their source
+// IsPrivate reports whether a scope allows no peer except this one. Downloads get such a scope if their source
 // shares them only with this peer.
-func (ru *Rules) Kept(s report.Scope) bool { return s.IsOnlyFor(ru.Node.ID()) }
+func (ru *Rules) IsPrivate(s report.Scope) bool { return s.IsOnlyFor(ru.Node.ID()) }
 
-// Who returns a text that tells the owner of this peer which peers a scope allows.
-func (ru *Rules) Who(s report.Scope) string {
-	if ru.Kept(s) {
+// DescribeScope returns a text that tells the owner of this peer which peers a scope allows.
+func (ru *Rules) DescribeScope(s report.Scope) string {
+	if ru.IsPrivate(s) {
 		return "you only"
 	}
 	return s.Who()
 }
 
-// Serving returns this peer's running download of the content with this ID, or nil if there is none or the
+// FindTransfer returns this peer's running download of the content with this ID, or nil if there is none or the
 // requesting peer may not read from it. The function allow reports whether the requesting peer may download a
 // share. The caller must release the result. If this peer already shares the content, allow must also accept
 // one of those shares, because downloading a share again must not make it available to more peers.
-func (ru *Rules) Serving(id content.ID, allow func(catalog.Record) bool) *fetch.Transfer {
+func (ru *Rules) FindTransfer(id content.ID, allow func(catalog.Record) bool) *fetch.Transfer {
 	t := ru.Transfers.Find(id)
 	if t == nil || AllowsTransfer(t, allow) && ru.isUnsharedOrAllowed(id, allow) && !(t.OnDemand && ru.hasCompleteContent(id)) {
 		return t
@@ -154,7 +154,7 @@ func (ru *Rules) hasCompleteContent(id content.ID) bool {
 	if err != nil || len(files) > 0 {
 		return true
 	}
-	_, stored, err := ru.Catalog.Holds.Stored(id)
+	_, stored, err := ru.Catalog.Replicas.GetStored(id)
 	return stored || err != nil
 }
 
@@ -164,9 +164,9 @@ func (ru *Rules) isUnsharedOrAllowed(id content.ID, allow func(catalog.Record) b
 	return err == nil && (len(shares) == 0 || slices.ContainsFunc(shares, allow))
 }
 
-// Transferring reports whether there is a running download that may be served and whose content ID begins
+// HasTransfer reports whether there is a running download that may be served and whose content ID begins
 // with prefix.
-func (ru *Rules) Transferring(prefix []byte, allow func(catalog.Record) bool) bool {
+func (ru *Rules) HasTransfer(prefix []byte, allow func(catalog.Record) bool) bool {
 	return slices.ContainsFunc(ru.Transfers.List(), func(t *fetch.Transfer) bool {
 		return bytes.HasPrefix(t.ID[:], prefix) && AllowsTransfer(t, allow) && ru.isUnsharedOrAllowed(t.ID, allow)
 	})
@@ -182,16 +182,16 @@ func AllowsTransfer(t *fetch.Transfer, allow func(catalog.Record) bool) bool {
 	return scope != nil && allow(catalog.Record{Share: report.Share{Scope: *scope}, Stage: stageDownloading})
 }
 
-// arriving has the paths to which restricted downloads are being saved. Scans of watched directories use it,
+// arrivingPaths has the paths to which restricted downloads are being saved. Scans of watched directories use it,
 // because they may find such a file before the catalog has recorded its restriction.
-type arriving struct {
+type arrivingPaths struct {
 	mu sync.Mutex
 	at map[string][]report.Scope // guarded by mu: for each absolute path, the scopes of the downloads that are being saved there; no empty slices
 }
 
-// Arriving records that a download with this scope is being saved at path, until the caller calls the
+// RecordArrival records that a download with this scope is being saved at path, until the caller calls the
 // returned function done.
-func (ru *Rules) Arriving(path string, scope report.Scope) (done func()) {
+func (ru *Rules) RecordArrival(path string, scope report.Scope) (done func()) {
 	a := &ru.arriving
 	if scope.Public() {
 		return func() {}
@@ -208,9 +208,9 @@ func (ru *Rules) Arriving(path string, scope report.Scope) (done func()) {
 	}
 }
 
-// Arrives looks for a running download that will be saved at path, or at a directory that contains path. If
-// the scope of this download is narrower than the given one, Arrives returns it. Otherwise it returns false.
-func (ru *Rules) Arrives(path string, as report.Scope) (scope report.Scope, ok bool) {
+// FindArrival looks for a running download that will be saved at path, or at a directory that contains path. If
+// the scope of this download is narrower than the given one, FindArrival returns it. Otherwise it returns false.
+func (ru *Rules) FindArrival(path string, as report.Scope) (scope report.Scope, ok bool) {
 	a := &ru.arriving
 	a.mu.Lock()
 	defer a.mu.Unlock()

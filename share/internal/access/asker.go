@@ -22,15 +22,15 @@ type Asker struct {
 
 // Asker returns the asker for a request that has arrived over a connection.
 func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
-	a := ru.Neighbor(p)
+	a := ru.NeighborAsker(p)
 	a.Via = via
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
 	return a
 }
 
-// Neighbor returns the asker for a request that has arrived by multicast.
-func (ru *Rules) Neighbor(p peer.ID) Asker {
+// NeighborAsker returns the asker for a request that has arrived by multicast.
+func (ru *Rules) NeighborAsker(p peer.ID) Asker {
 	return Asker{ID: p, Via: node.ViaLAN, isPaused: ru.IsPaused}
 }
 

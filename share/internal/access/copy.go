@@ -15,19 +15,19 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// OfCopy returns the scope of a copy that this peer makes. The parameter told is the scope of the original,
+// ScopeOfCopy returns the scope of a copy that this peer makes. The parameter told is the scope of the original,
 // or nil if it is unknown. If that scope is unknown, or includes only one peer, the copy is only for this
 // peer.
-func (ru *Rules) OfCopy(told *report.Scope) report.Scope {
+func (ru *Rules) ScopeOfCopy(told *report.Scope) report.Scope {
 	if told == nil || told.To != "" {
 		return report.Scope{To: ru.Node.ID()}
 	}
 	return *told
 }
 
-// ForCopy returns the scope of a downloaded copy of id. The argument told is the scope that the source has
+// ScopeForDownload returns the scope of a downloaded copy of id. The argument told is the scope that the source has
 // reported, or nil. The argument signed is the manifest by which the content was found, if there is one.
-func (ru *Rules) ForCopy(ctx context.Context, id content.ID, told *report.Scope, signed node.Envelope) (report.Scope, error) {
+func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *report.Scope, signed node.Envelope) (report.Scope, error) {
 	_, shares, err := ru.Catalog.Files(id)
 	if err != nil {
 		return report.Scope{}, err
@@ -38,25 +38,25 @@ func (ru *Rules) ForCopy(ctx context.Context, id content.ID, told *report.Scope,
 	}
 	if told == nil && signed.Sender != "" {
 		if m, err := manifest.Open(signed, time.Now()); err == nil {
-			told = ru.Infer(ctx, m)
+			told = ru.InferScope(ctx, m)
 		}
 	}
 	switch { // if the user downloads one of this peer's restricted shares, the copy must not be open to all peers
-	case slices.ContainsFunc(shares, Everybody):
+	case slices.ContainsFunc(shares, IsPublic):
 	case len(shares) > 0:
 		told = &report.Scope{To: ru.Node.ID()}
 	case told != nil:
 		told = report.Both(told, known)
 	}
-	return ru.OfCopy(told), ctx.Err()
+	return ru.ScopeOfCopy(told), ctx.Err()
 }
 
 const inferMax = 3 * time.Second
 
-// Infer finds out the scope of a share if no peer has reported it. This happens if the publisher and the
+// InferScope finds out the scope of a share if no peer has reported it. This happens if the publisher and the
 // sender of the manifest m run an early version of p2pshare. A public share has a record in the public DHT. A
-// LAN-only share has one only in the DHT of the local network. Infer returns nil if there is no record.
-func (ru *Rules) Infer(ctx context.Context, m report.Manifest) *report.Scope {
+// LAN-only share has one only in the DHT of the local network. InferScope returns nil if there is no record.
+func (ru *Rules) InferScope(ctx context.Context, m report.Manifest) *report.Scope {
 	ctx, cancel := patience.WithTimeout(ctx, inferMax)
 	defer cancel()
 	if !ru.Node.WaitDHT(ctx) {
@@ -80,10 +80,10 @@ func (ru *Rules) Infer(ctx context.Context, m report.Manifest) *report.Scope {
 	return nil
 }
 
-// Known returns the scope of the content with this ID, or nil if it is unknown. The parameter told is the
+// KnownScope returns the scope of the content with this ID, or nil if it is unknown. The parameter told is the
 // scope that a source of the content has reported, or nil. It is only used if this peer has not recorded a
 // scope.
-func (ru *Rules) Known(id content.ID, told *report.Scope) (*report.Scope, error) {
+func (ru *Rules) KnownScope(id content.ID, told *report.Scope) (*report.Scope, error) {
 	_, shares, err := ru.Catalog.Files(id)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (ru *Rules) Known(id content.ID, told *report.Scope) (*report.Scope, error)
 	}
 	scope, err := ru.Catalog.Restricted(id)
 	if scope == nil && told != nil {
-		scope = new(ru.OfCopy(told))
+		scope = new(ru.ScopeOfCopy(told))
 	}
 	return scope, err
 }
@@ -101,21 +101,21 @@ func (ru *Rules) Known(id content.ID, told *report.Scope) (*report.Scope, error)
 // RememberRead is called when the user reads content without saving it. If the content is only for this peer,
 // RememberRead records this restriction, so that it also applies if the user writes the content to a file.
 func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
-	if scope := ru.OfCopy(&told); ru.Kept(scope) {
+	if scope := ru.ScopeOfCopy(&told); ru.IsPrivate(scope) {
 		if err := ru.Catalog.Restrict("", scope, id); err != nil {
 			ru.Log.Warn("saving the access restriction of a file failed", "id", id, "err", err)
 		}
 	}
 }
 
-// Outlive stores the restriction of a share that is about to be removed, so that it still applies to the same
+// KeepRestriction stores the restriction of a share that is about to be removed, so that it still applies to the same
 // files in other shares.
-func (ru *Rules) Outlive(r catalog.Record) error {
-	if r.Scope.Public() || r.Own && ru.Kept(r.Scope) { // no restriction to store: the share is public, or was only created for an offer
+func (ru *Rules) KeepRestriction(r catalog.Record) error {
+	if r.Scope.Public() || r.Own && ru.IsPrivate(r.Scope) { // no restriction to store: the share is public, or was only created for an offer
 		return nil
 	}
 	ids := []content.ID{r.ID}
-	if r.Kind == names.KindDir && ru.Kept(r.Scope) { // the directory is for this peer alone, so restrict each of its files as well
+	if r.Kind == names.KindDir && ru.IsPrivate(r.Scope) { // the directory is for this peer alone, so restrict each of its files as well
 		err := ru.Catalog.ContentsOfShare(r.Key, func(id content.ID, _ int64) {
 			if len(ids) < catalog.RestrictedFiles {
 				ids = append(ids, id)

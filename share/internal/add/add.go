@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -110,12 +112,12 @@ func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, err
 // republishOrRehash first compares a.path with its previous share, if there is one. If the files are unchanged, their
 // records are kept. Otherwise a second run hashes the changed files. It returns the job of the last run, and its result.
 func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, error) {
-	known, err := a.adder.Catalog.Known(a.path)
+	known, err := a.adder.Catalog.ReadPath(a.path)
 	if err != nil {
 		return a, report.Share{}, err
 	}
 	begin := func(compare bool) (report.Share, error) {
-		a = &addJob{adder: a.adder, path: a.path, options: a.options, only: a.only, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter, movedID: a.movedID,
+		a = &addJob{adder: a.adder, path: a.path, options: a.options, updatedKey: a.updatedKey, seq: a.seq, editedUnlisted: a.editedUnlisted, enter: a.enter, movedID: a.movedID,
 			compare: compare, reading: a.reading, warned: a.warned, progress: report.NewMeter(a.options.Progress, report.PhaseHashing)}
 		if compare {
 			a.known, a.previous = &known, known.Share
@@ -151,7 +153,7 @@ type addJob struct {
 	key      catalog.Key
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
-	known *catalog.Known
+	known *catalog.PathRecords
 	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.
 	reading *semaphore.Weighted
 
@@ -168,8 +170,8 @@ type addJob struct {
 
 	// watch is the record of a watched share, or nil if the share is not watched.
 	watch *catalog.WatchRecord
-	// Key of the share to update; 0: the user adds the path.
-	only catalog.Key
+	// updatedKey is the key of the share to update; 0: the user adds the path.
+	updatedKey catalog.Key
 	// seq is the sequence number of the share from which the options were read, or 0 if the caller has given
 	// them. The job fails if the number has changed, because the options may then be outdated.
 	seq int64
@@ -179,22 +181,22 @@ type addJob struct {
 	// name or ID.
 	editedUnlisted bool
 	enter          func(dir string) // if set, called with the absolute path before a directory is read
-	limits         *limits          // the files that a scan visits; nil: all
+	limits         *scanLimits      // the files that a scan visits; nil: all
 
-	hashed atomic.Int64 // number of hashed bytes
-	named  atomic.Int64 // number of hashed files
-	found  atomic.Int64 // number of files recognised as moved
-	grows  atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
+	hashed      atomic.Int64 // number of hashed bytes
+	hashedFiles atomic.Int64 // number of hashed files
+	movedFiles  atomic.Int64 // number of files recognised as moved
+	grows       atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
 
-	fewer    []fewer // files that this job shares with more people than before; guarded by progress.Exclusive
-	refused  error   // error if Options.Narrow forbids the job; guarded by progress.Exclusive
-	problems report.Problems
-	ignores  *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
-	earlier  *earlier          // previous version of the directory, opened when needed; used only by the goroutine of the walk
-	same     bool              // true if the shared files have not changed
-	news     bool              // true if only the list of problems has changed
-	away     bool              // true if a disk that was mounted in the directory is missing
-	linked   bool              // true if the walk has followed a symbolic link to a directory in the share
+	widened         []restrictedFile // files that this job shares with more people than before; guarded by progress.Exclusive
+	refused         error            // error if Options.Narrow forbids the job; guarded by progress.Exclusive
+	problems        report.Problems
+	ignores         *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
+	previousListing *previousListing  // previous version of the directory, opened when needed; used only by the goroutine of the walk
+	unchanged       bool              // true if the shared files have not changed
+	problemsChanged bool              // true if only the list of problems has changed
+	diskMissing     bool              // true if a disk that was mounted in the directory is missing
+	linked          bool              // true if the walk has followed a symbolic link to a directory in the share
 }
 
 // reportProblem records an entry that is not shared, and warns about it. It may be called from several
@@ -295,10 +297,10 @@ func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
 	if !a.movedID.IsZero() && a.previous.Key != 0 {
 		return catalog.ErrReplaced
 	}
-	if err != nil || a.only == 0 {
+	if err != nil || a.updatedKey == 0 {
 		return err
 	}
-	if a.previous.Key != a.only || a.seq != 0 && a.previous.Seq != a.seq {
+	if a.previous.Key != a.updatedKey || a.seq != 0 && a.previous.Seq != a.seq {
 		return catalog.ErrReplaced
 	}
 	return a.adder.Catalog.CheckAway(a.previous, info)
@@ -317,7 +319,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		err = cmp.Or(ctx.Err(), a.checkMovedSharePublishable(s)) // the hashing of small files does not check whether ctx has ended
 	}
 	old := a.previous
-	if err == nil && a.only != 0 && a.key != 0 && s.ID == old.ID && s.Attrs == old.Attrs && a.named.Load()+a.found.Load() == 0 {
+	if err == nil && a.updatedKey != 0 && a.key != 0 && s.ID == old.ID && s.Attrs == old.Attrs && a.hashedFiles.Load()+a.movedFiles.Load() == 0 {
 		// All changed files are unreadable at the moment, so keep the previous share.
 		if err := a.adder.Remove(a.key); err != nil {
 			return report.Share{}, err
@@ -328,7 +330,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		s.Scope.Unlisted, s.Mirrors = true, nil // remove the mirrors, because they have the previous content
 	}
 	if err == nil {
-		r := catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: a.key, Instead: a.only, InsteadSeq: a.seq}
+		r := catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: a.key, Instead: a.updatedKey, InsteadSeq: a.seq}
 		err = a.adder.Publisher.Publish(old, r, a.batch...)
 	}
 	if err != nil {
@@ -388,4 +390,32 @@ func SendWarning(m report.Message, warnMessage func(report.Message), warn func(s
 	} else if warn != nil {
 		warn(m.Text)
 	}
+}
+
+// keepPreviousShare ends a scan that has found no changed file, and returns the previous share. If the scan has found other
+// problems, disks or ignore files than before, keepPreviousShare saves them in the share's record.
+func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
+	a.unchanged = true
+	a.progress.Flush()
+	old := a.previous
+	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
+	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
+	if !a.problemsChanged && (!watched || old.Watch.Disk == a.watch.Disk && slices.Equal(old.Watch.Mounts, a.watch.Mounts) &&
+		maps.Equal(old.Watch.MountIDs, a.watch.MountIDs) && maps.Equal(old.Watch.Ignores, a.watch.Ignores)) {
+		return old.Share, nil
+	}
+	var now report.Share // returned instead of old.Share, because the scope may have changed during the scan
+	err := a.adder.Catalog.Amend(old.Key, func(r *catalog.Record) {
+		r.Problems, r.ProblemCount = s.Problems, s.ProblemCount
+		if watched && r.Watch != nil {
+			r.Watch.Disk, r.Watch.Mounts, r.Watch.MountIDs = a.watch.Disk, a.watch.Mounts, a.watch.MountIDs
+			r.Watch.Ignores = a.watch.Ignores
+		}
+		now = r.Share
+	})
+	if err != nil {
+		return report.Share{}, err
+	}
+	a.adder.Publisher.NotifyChange()
+	return now, nil
 }

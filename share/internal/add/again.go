@@ -28,7 +28,7 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 		return report.Share{}, catalog.ErrChanged
 	}
 	// If another share with this name is newer, this share must be recorded anew to become the newest.
-	if a.only == 0 && !a.hadNoRelatedShares() {
+	if a.updatedKey == 0 && !a.hadNoRelatedShares() {
 		if newest, err := ad.Catalog.NewestOf(s.Name.Digest()); err != nil || newest != old.Key {
 			return report.Share{}, cmp.Or(err, catalog.ErrChanged)
 		}
@@ -43,7 +43,7 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 	if err := ctx.Err(); err != nil {
 		return report.Share{}, err
 	}
-	if a.only != 0 {
+	if a.updatedKey != 0 {
 		return a.keepPreviousShare(s)
 	}
 	r := catalog.Record{Share: s, Stage: catalog.StageLive, Watch: a.watch, How: a.optionsToRecord(s), Key: old.Key}
@@ -55,7 +55,7 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 	return s, nil
 }
 
-// hadNoRelatedShares reports whether the job compares a share that was alone in the catalog; see catalog.Known.
+// hadNoRelatedShares reports whether the job compares a share that was alone in the catalog; see catalog.PathRecords.
 func (a *addJob) hadNoRelatedShares() bool { return a.known != nil && a.known.Alone }
 
 // checkSameListing returns the ID of list. It returns catalog.ErrChanged if the previous share has another
@@ -95,7 +95,7 @@ const (
 // keepVersionBeforeGrowth returns the previous version of a growing file if that version must stay shared for now,
 // because downloads of it may still be running.
 func (a *addJob) keepVersionBeforeGrowth(ctx context.Context, path string, now disk.Identity) (h catalog.HashedFile, ok bool) {
-	if a.only == 0 || a.watch == nil || time.Since(time.Unix(0, now.Mtime)) > growthRest {
+	if a.updatedKey == 0 || a.watch == nil || time.Since(time.Unix(0, now.Mtime)) > growthRest {
 		return h, false
 	}
 	was, ok := a.previousIfOnlyGrown(ctx, path, now)
@@ -121,13 +121,13 @@ func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.
 	}
 	defer file.Close()
 	size := was.Identity.Size
-	return was, ad.Files.CheckGroups(ctx, ad.Catalog.NewGroupCheck(was.ID, size), file, local.Ends(size)) == nil
+	return was, ad.Files.CheckGroups(ctx, ad.Catalog.NewGroupCheck(was.ID, size), file, local.FirstAndLastGroup(size)) == nil
 }
 
 // mayShareWithoutAppended reports whether a file that has grown while it was read may be shared without the new part. A
 // scan does not share a new file in this way, because another program may still be copying it.
 func (a *addJob) mayShareWithoutAppended(ctx context.Context, path string, now disk.Identity) bool {
-	if a.only == 0 {
+	if a.updatedKey == 0 {
 		return true
 	}
 	_, ok := a.previousIfOnlyGrown(ctx, path, now)
@@ -145,7 +145,7 @@ func (a *addJob) checkAndRecordMount(local string) error {
 	}
 	dev := disk.IdentityOf(info).Dev
 	id := disk.VolumeID(at, dev)
-	before := a.only != 0 && a.previous.Watch != nil && slices.Contains(a.previous.Watch.Mounts, local)
+	before := a.updatedKey != 0 && a.previous.Watch != nil && slices.Contains(a.previous.Watch.Mounts, local)
 	if was := a.watch.MountIDs[local]; before && (was != id || id == "") {
 		r := a.previous
 		r.Path = at
@@ -153,7 +153,7 @@ func (a *addJob) checkAndRecordMount(local string) error {
 		if was == "" || id == "" {
 			there, err = a.adder.Catalog.MayBeSameDisk(r, dev)
 		} else {
-			there, _, err = a.adder.Catalog.AnyInPlace(r)
+			there, _, err = a.adder.Catalog.AnyFileUnchanged(r)
 		}
 		if err != nil {
 			return err
@@ -208,7 +208,7 @@ func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInf
 				continue
 			}
 		}
-		a.found.Add(1)
+		a.movedFiles.Add(1)
 		return catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: c.ID, Identity: now.SettledInPlace(false, looked)}, Watched: true}, true, nil
 	}
 	return catalog.HashedFile{}, false, nil

@@ -25,7 +25,7 @@ import (
 // treeJob is a directory entry that the walk has found. A hasher sends its result, and then the entry is
 // added to the listing. The listing gets the entries in the order of the walk.
 type treeJob struct {
-	entry  disk.Walked
+	entry  disk.WalkEntry
 	result chan treeResult // capacity 1
 }
 
@@ -129,7 +129,7 @@ func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID,
 
 // hashEntry returns the record of one file of the directory. If the catalog has a record of the unchanged
 // file, hashEntry does not open the file.
-func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.Walked) (catalog.HashedFile, error) {
+func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEntry) (catalog.HashedFile, error) {
 	path := filepath.Join(a.path, filepath.FromSlash(e.Local))
 	now := disk.IdentityOf(e.Info)
 	h, known, err := a.findAndVerifyRecord(ctx, path, now)
@@ -155,9 +155,9 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.Walked
 	}
 	if err := a.checkRestriction(path, now, &h); err != nil {
 		if found {
-			a.found.Add(-1)
+			a.movedFiles.Add(-1)
 		} else {
-			a.named.Add(-1)
+			a.hashedFiles.Add(-1)
 		}
 		return catalog.HashedFile{}, err
 	}
@@ -171,7 +171,7 @@ type treeOpener struct {
 	dir  string   // path of that directory
 }
 
-func (t *treeOpener) open(e disk.Walked, flag int) (*os.File, error) {
+func (t *treeOpener) open(e disk.WalkEntry, flag int) (*os.File, error) {
 	dir, name := filepath.Split(filepath.FromSlash(e.Local))
 	if e.Link || dir == "" {
 		return t.root.OpenFile(dir+name, flag, 0) // a link may lead to another directory below root, so don't use t.in
@@ -196,8 +196,8 @@ func (t *treeOpener) close() {
 
 func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, ordered chan<- treeJob) error {
 	defer func() {
-		if a.earlier != nil {
-			a.earlier.close()
+		if a.previousListing != nil {
+			a.previousListing.close()
 		}
 	}()
 	w, err := a.newWalker(root)
@@ -205,7 +205,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 		return err
 	}
 	w.Problem, w.Ignores = a.reportProblem, a.ignores
-	w.Visit = func(e disk.Walked) error {
+	w.Visit = func(e disk.WalkEntry) error {
 		j := treeJob{e, make(chan treeResult, 1)}
 		if e.Dir {
 			j.result <- treeResult{}
@@ -224,8 +224,8 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 			return ctx.Err()
 		}
 	}
-	if a.only != 0 {
-		w.Keep = func(l disk.Lost) (bool, error) { return a.keepEarlierEntries(ctx, ordered, l) }
+	if a.updatedKey != 0 {
+		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, ordered, l) }
 	}
 	if a.limits != nil {
 		w.Only = func(dir string) []string { return a.limits.names[dir] }
@@ -236,12 +236,12 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	if a.omitsRestricted() {
 		w.Meant = a.checkDirRestriction
 	}
-	if a.only != 0 && a.previous.Watch != nil {
+	if a.updatedKey != 0 && a.previous.Watch != nil {
 		w.Mounted = a.previous.Watch.Mounts
 	}
 	if a.watch != nil {
 		a.watch.MountIDs = map[string]string{}
-		if a.only != 0 && a.previous.Watch != nil {
+		if a.updatedKey != 0 && a.previous.Watch != nil {
 			maps.Copy(a.watch.MountIDs, a.previous.Watch.MountIDs)
 		}
 		w.Disk = a.checkAndRecordMount
@@ -254,7 +254,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	}
 	if a.watch != nil {
 		slices.Sort(w.Mounts)
-		a.watch.Mounts, a.away = w.Mounts, w.Away
+		a.watch.Mounts, a.diskMissing = w.Mounts, w.Away
 	}
 	return err
 }
@@ -339,7 +339,7 @@ func (a *addJob) checkIgnoresUnchanged(ctx context.Context, root *os.Root) error
 	if a.watch != nil {
 		a.watch.Ignores = maps.Clone(a.ignores.Sizes)
 	}
-	if err := a.ignores.CheckUnchanged(ctx, root); err != nil || a.only == 0 || a.previous.Watch == nil || !a.ignores.Shrunk(a.previous.Watch.Ignores) {
+	if err := a.ignores.CheckUnchanged(ctx, root); err != nil || a.updatedKey == 0 || a.previous.Watch == nil || !a.ignores.Shrunk(a.previous.Watch.Ignores) {
 		return err
 	}
 	node.Await(ctx, time.After(ignoreLess))
@@ -366,21 +366,21 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	} else {
 		o, _ := OptionsOf(r)
 		o.Progress = progress
-		a, s, err = (&addJob{adder: ad, path: path, only: r.Key, seq: r.Seq, enter: enter, options: o}).runWithRetries(ctx)
+		a, s, err = (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, enter: enter, options: o}).runWithRetries(ctx)
 	}
 	if err != nil {
 		return result, err
 	}
-	result.Share, result.Hashed, result.Moved, result.Away = s, a.hashed.Load(), a.found.Load(), a.away
-	result.News = a.news || !a.same
-	result.Divisible = s.Kind == names.KindDir && !a.linked && !a.away && len(a.watch.Mounts) == 0
+	result.Share, result.Hashed, result.Moved, result.Away = s, a.hashed.Load(), a.movedFiles.Load(), a.diskMissing
+	result.News = a.problemsChanged || !a.unchanged
+	result.Divisible = s.Kind == names.KindDir && !a.linked && !a.diskMissing && len(a.watch.Mounts) == 0
 	if a.grows.Load() {
 		result.Again = growthRest
 	}
 	if s.ProblemCount > 0 && result.News {
 		ad.Log.Warn("some files of a watched share can't be shared", "path", path, "count", s.ProblemCount, "first", s.Problems[0].String())
 	}
-	if a.same {
+	if a.unchanged {
 		return result, nil
 	}
 	ad.Log.Info("watched share updated", "path", path, "id", s.ID, "bytes", result.Hashed)

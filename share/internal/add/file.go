@@ -38,7 +38,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		return err
 	}
 	defer end()
-	if a.only != 0 && !a.compare { // a scan may keep the previous version without reading the file
+	if a.updatedKey != 0 && !a.compare { // a scan may keep the previous version without reading the file
 		now, err := disk.Identify(a.path)
 		if err != nil {
 			return err
@@ -88,14 +88,14 @@ func (a *addJob) findAndVerifyRecord(ctx context.Context, path string, now disk.
 	if !ok || err != nil || !now.Settable() {
 		return h, ok, err
 	}
-	groups := local.Sampled(now.Size)
+	groups := local.SampleGroups(now.Size)
 	switch {
 	case a.enter != nil:
 		return h, !a.adder.Watcher.Edited(a.path, path), nil
 	case path != a.path && now.Ctime == 0:
 		return h, true, nil // trust the identity: this system has no ctime, and reading a part of each file would take too long
 	case path != a.path:
-		groups = local.Ends(now.Size)
+		groups = local.FirstAndLastGroup(now.Size)
 	}
 	file, _, err := disk.OpenSharedPath(path)
 	if err != nil {
@@ -122,9 +122,9 @@ func (a *addJob) reuseRecordIfSameData(ctx context.Context, path string, file *o
 	case f.Identity == now: // findAndVerifyRecord has doubted the identity, because programs can restore it on this disk
 		err = a.adder.Files.Compare(ctx, &h, file, now, local.AllGroups(now.Size))
 	case f.Identity.Ctime == disk.CtimeUnknown:
-		err = a.adder.Files.LookAgain(ctx, &h, file, now)
+		err = a.adder.Files.VerifyWholeFile(ctx, &h, file, now)
 	default:
-		err = a.adder.Files.StillHolds(ctx, &h, file, now, true)
+		err = a.adder.Files.CheckOpenFile(ctx, &h, file, now, true)
 	}
 	if errors.Is(err, report.ErrModified) || errors.Is(err, catalog.ErrNoOutboard) {
 		return catalog.HashedFile{}, catalog.ErrChanged
@@ -139,7 +139,7 @@ const hashTries = 3
 func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	for try := 1; ; try++ {
 		h, err := a.openAndHashFile(ctx, path, parallel, open)
-		if err == nil || try == hashTries || a.only != 0 || !errors.Is(err, report.ErrModified) { // a scan does not hash the file again, because the next scan will
+		if err == nil || try == hashTries || a.updatedKey != 0 || !errors.Is(err, report.ErrModified) { // a scan does not hash the file again, because the next scan will
 			return h, err
 		}
 	}
@@ -159,7 +159,7 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 		a.progress.Add(before.Size)
 		return h, err
 	}
-	if a.compare && a.only == 0 {
+	if a.compare && a.updatedKey == 0 {
 		return catalog.HashedFile{}, catalog.ErrChanged // the next run hashes the file
 	}
 	if a.compare {
@@ -179,7 +179,7 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 		return catalog.HashedFile{}, err
 	}
 	growing := false
-	shorter, longer := err != nil, err == nil && disk.GoesOn(f, before.Size)
+	shorter, longer := err != nil, err == nil && disk.HasMore(f, before.Size)
 	after, err := disk.StatOpen(f)
 	if err != nil {
 		return catalog.HashedFile{}, err
@@ -193,10 +193,10 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 		than := map[bool]string{true: "more", false: "fewer"}[longer]
 		return catalog.HashedFile{}, fmt.Errorf("its disk reports %d bytes, but it has %s: copy it to another disk and share the copy: %w", before.Size, than, report.ErrNotShareable)
 	}
-	if a.only == 0 && (growing || written && changedWithin(before, growthRest)) { // otherwise a program only has it open, such as a database
+	if a.updatedKey == 0 && (growing || written && changedWithin(before, growthRest)) { // otherwise a program only has it open, such as a database
 		a.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
 	}
-	a.named.Add(1)
+	a.hashedFiles.Add(1)
 	return catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: id, Identity: before.SettledInPlace(written, start)}, Outboard: outboard, Watched: a.watch != nil}, nil
 }
 
@@ -211,7 +211,7 @@ const newFileRest = time.Minute
 // present version, because the file has changed recently. It returns false for a file that has only grown, because the previous
 // version was incomplete as well; see keepVersionBeforeGrowth.
 func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.Identity) bool {
-	if a.only == 0 || a.watch == nil {
+	if a.updatedKey == 0 || a.watch == nil {
 		return false
 	}
 	rest := newFileRest
@@ -233,7 +233,7 @@ func changedWithin(f disk.Identity, last time.Duration) bool {
 func samplesStillMatch(r io.ReaderAt, id content.ID, size int64, o *content.Outboard) bool {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
-	for i := range local.Sampled(size) {
+	for i := range local.SampleGroups(size) {
 		if err := disk.ReadGroup(r, size, i, buf); err != nil {
 			return false
 		}

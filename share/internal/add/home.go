@@ -40,7 +40,7 @@ func (a *addJob) refuseDataDir(regularFile bool) error {
 		return nil // dir is known to be outside the data directory; openAndHashFile still refuses a hard link to a file inside it
 	}
 	inside, err := disk.InsideHome(a.path, a.isInDataDir)
-	if err == nil && inside && !a.adder.Files.Temporary(a.path) {
+	if err == nil && inside && !a.adder.Files.IsTemporary(a.path) {
 		err = fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
 	if err == nil && regularFile {

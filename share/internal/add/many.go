@@ -147,7 +147,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 		}
 	}
 	if len(given) > 0 {
-		ad.Publisher.Changed()
+		ad.Publisher.NotifyChange()
 	}
 	for i, f := range files {
 		if all[i].Key != 0 {
@@ -169,7 +169,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 
 // loadPathRecords reads the records of all paths. If a base name occurs several times, only its first path can be New
 // or Alone, because the name must refer to the last file.
-func (ad *Adder) loadPathRecords(paths []string) ([]catalog.Known, error) {
+func (ad *Adder) loadPathRecords(paths []string) ([]catalog.PathRecords, error) {
 	of, seen := make([]names.Name, len(paths)), map[[32]byte]bool{}
 	twice := make([]bool, len(paths))
 	for i, path := range paths {
@@ -179,7 +179,7 @@ func (ad *Adder) loadPathRecords(paths []string) ([]catalog.Known, error) {
 			of[i], seen[name.Digest()] = name, true
 		}
 	}
-	known, err := ad.Catalog.KnownAll(paths, of)
+	known, err := ad.Catalog.ReadPaths(paths, of)
 	for i := range known {
 		if twice[i] {
 			known[i].New, known[i].Alone = false, false
@@ -193,7 +193,7 @@ func (ad *Adder) loadPathRecords(paths []string) ([]catalog.Known, error) {
 //
 // The records of k may be outdated, because they were read together with those of other files. This does no
 // harm, because nothing is written: the result is the same as if this path had been added at that time.
-func (a *addJob) isUnchanged(k *catalog.Known) bool {
+func (a *addJob) isUnchanged(k *catalog.PathRecords) bool {
 	a.known, a.previous = k, k.Share
 	if a.checkRequest() != nil {
 		return false

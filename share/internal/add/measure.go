@@ -32,7 +32,7 @@ func (ad *Adder) Measure(ctx context.Context, path string, o Options) (report.Sh
 		return s, err
 	}
 	w.Problem = func(report.Problem) {}
-	w.Visit = func(e disk.Walked) error {
+	w.Visit = func(e disk.WalkEntry) error {
 		if !e.Dir {
 			s.Size += e.Info.Size()
 			s.Files++

@@ -3,7 +3,7 @@
 //
 // An addition by the user, a scan of a watched share, and the refresh of an offered file all run as an addJob
 // (add.go). The job first compares path with its previous share, without reading unchanged files (again.go).
-// If something has changed, it hashes the new files (hashAndPublish in add.go, dir.go, file.go). fewer.go handles files
+// If something has changed, it hashes the new files (hashAndPublish in add.go, dir.go, file.go). restricted.go handles files
 // that are restricted to fewer people than their directory.
 package add
 
@@ -48,17 +48,17 @@ func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s repor
 	}
 	o, known := OptionsOf(r)
 	if !known {
-		whole, err := ad.Files.Whole(ctx, r)
+		whole, err := ad.Files.IsUnchanged(ctx, r)
 		if err == nil && !whole {
 			err = fmt.Errorf("%s: a file in it was changed or deleted: %w", names.Escape(r.Path), report.ErrModified)
 		}
 		return r.Share, false, err
 	}
-	a, s, err := (&addJob{adder: ad, path: path, only: r.Key, seq: r.Seq, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
+	a, s, err := (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
 	if errors.Is(err, catalog.ErrReplaced) { // the user has added the path again in the meantime, so begin with the new share
 		return ad.Refresh(ctx, path, unlist)
 	}
-	if err != nil || a.same {
+	if err != nil || a.unchanged {
 		return s, false, err
 	}
 	return s, s.ID != r.ID, ad.Publisher.AnnounceLater(path)
@@ -72,9 +72,9 @@ func (ad *Adder) Unchanged(ctx context.Context, path string) (_ bool, err error)
 	}
 	o, known := OptionsOf(r)
 	if !known {
-		return ad.Files.Whole(ctx, r)
+		return ad.Files.IsUnchanged(ctx, r)
 	}
-	a := &addJob{adder: ad, path: path, previous: r, only: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a := &addJob{adder: ad, path: path, previous: r, updatedKey: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
 	_, err = a.readAndShare(ctx)
 	if errors.Is(err, catalog.ErrChanged) || errors.Is(err, catalog.ErrReplaced) || errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -114,8 +114,8 @@ type Config struct {
 // Adder adds files and directories. Its methods are safe for concurrent use.
 type Adder struct {
 	Config
-	own      atomic.Pointer[ownFiles]
-	withheld withheld
+	own     atomic.Pointer[ownFiles]
+	omitted omittedIDs
 }
 
 func New(c Config) *Adder { return &Adder{Config: c} }
@@ -131,7 +131,7 @@ func (ad *Adder) AddOnce(ctx context.Context, path string, o Options, meter *rep
 // same files through another share.
 func (a *addJob) warnAndLiftRestriction(s report.Share) {
 	ad := a.adder
-	who := ad.Access.Who
+	who := ad.Access.DescribeScope
 	if old := a.previous; old.Key != 0 && old.Scope != s.Scope && s.Scope.Wider(old.Scope) {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", who(old.Scope), who(s.Scope))
 	}
@@ -180,7 +180,7 @@ func (a *addJob) liftEarlierRestriction(s report.Share) {
 		return
 	}
 	if err == nil && a.previous.Key == 0 {
-		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", ad.Access.Who(*known), ad.Access.Who(s.Scope))
+		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", ad.Access.DescribeScope(*known), ad.Access.DescribeScope(s.Scope))
 	}
 	if err = errors.Join(err, ad.Catalog.Unrestrict(s.Path, s.ID)); err != nil { // only log it, because the path is already shared
 		ad.Log.Warn("reading or removing the previous restriction failed", "path", s.Path, "err", err)

@@ -22,8 +22,8 @@ import (
 // only their records and their lines in the listing. So one changed file costs about the same in a directory of any
 // size. In all unusual cases, the scan returns watch.ErrWhole, and the next one visits the whole directory.
 
-// limits are the files that a scan visits.
-type limits struct {
+// scanLimits are the files that a scan visits.
+type scanLimits struct {
 	paths []string            // absolute
 	names map[string][]string // directory -> names to visit in it, such as "a/b" -> "c.txt"
 	lines []names.Path        // the lines that may change in the listing and in the attributes, sorted
@@ -31,7 +31,7 @@ type limits struct {
 
 // limitScanToFiles prepares a scan that visits only the given files, and the hard links and symbolic links to these files.
 func (a *addJob) limitScanToFiles(files []string) error {
-	old, l := a.previous, &limits{names: map[string][]string{}, lines: []names.Path{disk.AttrsRoot}}
+	old, l := a.previous, &scanLimits{names: map[string][]string{}, lines: []names.Path{disk.AttrsRoot}}
 	if newest, err := a.adder.Catalog.NewestOf(old.Name.Digest()); err != nil || newest != old.Key || old.ProblemCount > int64(len(old.Problems)) {
 		return errors.Join(err, watch.ErrWhole) // the new version must become the newest share of its name
 	}
@@ -108,7 +108,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	if err := a.hashTreeIntoListing(ctx, &s, root, files[0], files[1]); err != nil {
 		return s, err
 	}
-	if a.problems.Count > 0 || a.away || len(a.watch.Mounts) > 0 {
+	if a.problems.Count > 0 || a.diskMissing || len(a.watch.Mounts) > 0 {
 		return s, watch.ErrWhole
 	}
 	was, err := listings.Open(old.ID)
@@ -126,7 +126,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		}
 	}
 	s.Size, s.Files = old.Size+s.Size, old.Files+s.Files
-	attrs := listing.Of(nil, 0)
+	attrs := listing.NewFile(nil, 0)
 	if !old.Attrs.IsZero() {
 		if attrs, err = listings.Open(old.Attrs); err != nil {
 			return s, err
@@ -144,7 +144,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	}
 	r, gone := old, append(a.limits.paths, listings.Path(old.ID), listings.Path(old.Attrs))
 	if s.ID == old.ID && s.Attrs == old.Attrs {
-		a.same, r.InsteadSeq = true, old.Seq
+		a.unchanged, r.InsteadSeq = true, old.Seq
 		_, err := a.adder.Catalog.Revise(r, a.batch, gone)
 		return old.Share, err
 	}
@@ -155,7 +155,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 // scanFiles is like Scan, but visits only the given files of the share r.
 func (ad *Adder) scanFiles(ctx context.Context, r catalog.Record, files []string, enter func(dir string)) (*addJob, report.Share, error) {
 	o, _ := OptionsOf(r)
-	a := &addJob{adder: ad, path: r.Path, only: r.Key, seq: r.Seq, enter: enter, options: o, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a := &addJob{adder: ad, path: r.Path, updatedKey: r.Key, seq: r.Seq, enter: enter, options: o, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
 	err := a.limitScanToFiles(files)
 	if err != nil {
 		return a, r.Share, err

@@ -62,7 +62,7 @@ func (c *Catalog) CheckAway(r Record, info fs.FileInfo) error {
 		}
 	}
 	// A disk may have another device number after a restart. It is then recognised by its files.
-	there, other, err := c.AnyInPlace(r)
+	there, other, err := c.AnyFileUnchanged(r)
 	if err != nil || there || !known && !other(now.Dev) {
 		return err
 	}
@@ -72,10 +72,10 @@ func (c *Catalog) CheckAway(r Record, info fs.FileInfo) error {
 // awayTries is the maximum number of files to check when recognising a disk.
 const awayTries = 1000
 
-// AnyInPlace reports whether at least one file of the share r still exists with its recorded size and modification
+// AnyFileUnchanged reports whether at least one file of the share r still exists with its recorded size and modification
 // time. It checks only the first awayTries files. It also returns a function that takes a device number, and reports
 // whether the share's files were recorded on another device.
-func (c *Catalog) AnyInPlace(r Record) (there bool, other func(dev uint64) bool, err error) {
+func (c *Catalog) AnyFileUnchanged(r Record) (there bool, other func(dev uint64) bool, err error) {
 	files, err := c.FirstFiles(r, awayTries)
 	there = slices.ContainsFunc(files, func(f File) bool {
 		now, err := disk.Identify(f.Path)
@@ -93,11 +93,11 @@ func (c *Catalog) MayBeSameDisk(r Record, dev uint64) (bool, error) {
 	if home, err := disk.Identify(c.db.Path()); err == nil && home.Dev == dev || !disk.IsRemovable(r.Path, dev) {
 		return true, nil
 	}
-	return c.SameNames(r)
+	return c.AnyFileExists(r)
 }
 
-// SameNames reports whether one of the first files of r still exists, possibly with other data.
-func (c *Catalog) SameNames(r Record) (bool, error) {
+// AnyFileExists reports whether one of the first files of r still exists, possibly with other data.
+func (c *Catalog) AnyFileExists(r Record) (bool, error) {
 	files, err := c.FirstFiles(r, awayTries)
 	return len(files) == 0 || slices.ContainsFunc(files, func(f File) bool { return !disk.IsGone(f.Path) }), err
 }

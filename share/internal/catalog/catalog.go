@@ -38,7 +38,7 @@ import (
 //	words      word digest(32) key(8) → …              shares by the words of their names; see words.go
 //	listed     LAN only(1) length(2) peer ID key(8) → expiry(8), Unix seconds   listed shares, by Audience
 //
-// In addition there are the buckets of Holds (holdrecords.go, holds.go) and of followed directories
+// In addition there are the buckets of Replicas (replicarecords.go, replicas.go) and of followed directories
 // (followed.go), and buckets that are created when they are first written (seen.go, shares.go, records.go,
 // restricted.go).
 //
@@ -46,8 +46,8 @@ import (
 // transaction sets the stage to "live", and sets the stage of the previous share at the same path to
 // "removing". Open deletes the shares that a crash has left in the stage "adding" or "removing".
 type Catalog struct {
-	// Holds has the replicas that this peer keeps for groups.
-	Holds Holds
+	// Replicas has the replicas that this peer keeps for groups.
+	Replicas Replicas
 	// Withdraw must be set before the first change; nil: no withdrawals are recorded.
 	Withdraw Withdraw
 
@@ -97,10 +97,10 @@ func Open(path string) (_ *Catalog, err error) {
 		return nil, fmt.Errorf("open catalog %s: %w", path, err)
 	}
 	shared := database{db, &damageFound{signal: make(chan struct{})}}
-	c := &Catalog{db: shared, Holds: Holds{shared}, commits: commits{turn: make(chan struct{}, 1)}}
+	c := &Catalog{db: shared, Replicas: Replicas{shared}, commits: commits{turn: make(chan struct{}, 1)}}
 	err = c.db.Update(func(tx *bbolt.Tx) error {
 		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes,
-			bucketHolds, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketHeldFor, bucketFollowed, bucketFollowedFiles} {
+			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketFollowed, bucketFollowedFiles} {
 			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
 				return err
 			}
@@ -233,11 +233,11 @@ func (c *Catalog) deleteOrphanListings(dir string) error {
 // ListingDir returns the directory for the listings of shared directories, beside the catalog in dir.
 func ListingDir(dir string) string { return filepath.Join(dir, "listings") }
 
-// Unsynced disables syncing, so that a call returns before its changes are on the disk. It is for tests.
-func (c *Catalog) Unsynced() { c.db.NoSync = true }
+// DisableSync disables syncing, so that a call returns before its changes are on the disk. It is for tests.
+func (c *Catalog) DisableSync() { c.db.NoSync = true }
 
-// Writes returns the number of write transactions. It is for tests.
-func (c *Catalog) Writes() (int, error) {
+// CountWrites returns the number of write transactions. It is for tests.
+func (c *Catalog) CountWrites() (int, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (int, error) { return tx.ID(), nil })
 }
 
@@ -247,9 +247,9 @@ func (c *Catalog) PagesWritten() int64 {
 	return stats.GetPageCount()
 }
 
-// Sizes returns the number of records in each bucket that is not empty, except bucketWithdrawals. Tests use
+// CountRecords returns the number of records in each bucket that is not empty, except bucketWithdrawals. Tests use
 // it to check that no record is left behind.
-func (c *Catalog) Sizes() (map[string]int, error) {
+func (c *Catalog) CountRecords() (map[string]int, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
 		sizes := map[string]int{}
 		return sizes, tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
@@ -365,12 +365,12 @@ type table[V any] struct {
 }
 
 var (
-	shares  = table[Record]{bucketShares, decodeShare}
-	files   = table[File]{bucketFiles, decodeFile}
-	holds   = table[Hold]{bucketHolds, decodeReplicaEntry}
-	parts   = table[Part]{bucketParts, decodePart}
-	stored  = table[Stored]{bucketStored, decodeStoredEntry}
-	heldFor = table[report.HeldFor]{bucketHeldFor, decodeHeldFor}
+	shares        = table[Record]{bucketShares, decodeShare}
+	files         = table[File]{bucketFiles, decodeFile}
+	replicas      = table[Replica]{bucketReplicas, decodeReplicaEntry}
+	parts         = table[Part]{bucketParts, decodePart}
+	stored        = table[StoredFile]{bucketStored, decodeStoredEntry}
+	replicaOwners = table[report.HeldFor]{bucketOwners, decodeOwner}
 
 	followed      = table[Followed]{bucketFollowed, decodeFollowed}
 	followedFiles = table[FollowedFile]{bucketFollowedFiles, decodeFollowedFile}

@@ -389,7 +389,7 @@ func TestCatalogOfAHundredThousandFiles(t *testing.T) {
 	}
 	const files = 100_000
 	c := newCatalog(t)
-	c.Unsynced() // the disk is not what is measured
+	c.DisableSync() // the disk is not what is measured
 	heap := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()
@@ -447,7 +447,7 @@ func TestCatalogOfAHundredThousandFiles(t *testing.T) {
 
 func bucketSizes(t *testing.T, c *Catalog) map[string]int {
 	t.Helper()
-	sizes, err := c.Sizes()
+	sizes, err := c.CountRecords()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -471,7 +471,7 @@ func TestWhatWasSavedAgainLeavesNothingBehind(t *testing.T) {
 	f.Watched = true
 	r := putShareOf(t, c, "/a", "a", sharetest.NumberID(2), f)
 	f.Record.Identity.Ino++
-	if err := c.Saved(r.Key, 0, []HashedFile{f}); err != nil {
+	if err := c.UpdateSavedFiles(r.Key, 0, []HashedFile{f}); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Remove(r.Key); err != nil {
@@ -538,7 +538,7 @@ func TestANewVersionStandsWhateverBecomesOfTheOldOne(t *testing.T) {
 // TestFilesFillTheirPages adds files in the order of their paths, like the walk of a directory.
 func TestFilesFillTheirPages(t *testing.T) {
 	c := newCatalog(t)
-	c.Unsynced()
+	c.DisableSync()
 	var files []HashedFile
 	for i := range 10 * BatchMax {
 		files = append(files, numberFile(fmt.Sprintf("/dir/%06d", i), i))

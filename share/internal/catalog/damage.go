@@ -26,13 +26,13 @@ const (
 )
 
 // AddDamage records that a chunk group (256 KiB) of a file in the replica store is damaged.
-func (h Holds) AddDamage(id content.ID, group int64) error {
+func (rs Replicas) AddDamage(id content.ID, group int64) error {
 	key := binary.BigEndian.AppendUint64(bytes.Clone(id[:]), uint64(group))
-	known, err := queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) { return hasKeyWithPrefix(tx.Bucket(bucketDamaged), key), nil })
+	known, err := queryInReadTx(rs.db, func(tx *bbolt.Tx) (bool, error) { return hasKeyWithPrefix(tx.Bucket(bucketDamaged), key), nil })
 	if known || err != nil {
 		return err // the damage is already recorded, so repeated requests of other peers cause no write
 	}
-	return h.db.Update(func(tx *bbolt.Tx) error {
+	return rs.db.Update(func(tx *bbolt.Tx) error {
 		if _, ok, err := stored.getInTx(tx, id[:]); !ok || err != nil {
 			return err
 		}
@@ -46,8 +46,8 @@ func (h Holds) AddDamage(id content.ID, group int64) error {
 
 // SetDamage records which chunk groups of a file in the replica store are damaged: all except those in the
 // bitfield good. It replaces the earlier damage records of the file.
-func (h Holds) SetDamage(id content.ID, good *bitfield.Bitfield) error {
-	return h.db.Update(func(tx *bbolt.Tx) error {
+func (rs Replicas) SetDamage(id content.ID, good *bitfield.Bitfield) error {
+	return rs.db.Update(func(tx *bbolt.Tx) error {
 		if _, ok, err := stored.getInTx(tx, id[:]); !ok || err != nil {
 			return err
 		}
@@ -66,14 +66,14 @@ func (h Holds) SetDamage(id content.ID, good *bitfield.Bitfield) error {
 	})
 }
 
-func (h Holds) ClearDamage(id content.ID) error {
-	return h.db.Update(func(tx *bbolt.Tx) error { return clearDamage(tx, id) })
+func (rs Replicas) ClearDamage(id content.ID) error {
+	return rs.db.Update(func(tx *bbolt.Tx) error { return clearDamage(tx, id) })
 }
 
 // DamageOf returns the numbers of the damaged chunk groups of a file in the replica store, in ascending
 // order.
-func (h Holds) DamageOf(id content.ID) ([]int64, error) {
-	return queryInReadTx(h.db, func(tx *bbolt.Tx) (groups []int64, _ error) {
+func (rs Replicas) DamageOf(id content.ID) ([]int64, error) {
+	return queryInReadTx(rs.db, func(tx *bbolt.Tx) (groups []int64, _ error) {
 		for k := range entriesWithPrefix(tx.Bucket(bucketDamaged), id[:]) {
 			groups = append(groups, int64(binary.BigEndian.Uint64(k[32:])))
 		}
@@ -82,8 +82,8 @@ func (h Holds) DamageOf(id content.ID) ([]int64, error) {
 }
 
 // Damaged returns the IDs of the damaged files in the replica store, in ascending order.
-func (h Holds) Damaged() ([]content.ID, error) {
-	return queryInReadTx(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
+func (rs Replicas) Damaged() ([]content.ID, error) {
+	return queryInReadTx(rs.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
 		cursor := tx.Bucket(bucketDamaged).Cursor()
 		for k, _ := cursor.First(); len(k) == 40 && len(ids) < damagedMax; {
 			id := content.ID(k[:32])
@@ -99,17 +99,17 @@ func (h Holds) Damaged() ([]content.ID, error) {
 
 // IsDamaged reports whether a replica, given by its ID, contains one of the damaged files that the method
 // Damaged has returned.
-func (h Holds) IsDamaged(hold content.ID, kind names.Kind, damaged []content.ID) (bool, error) {
+func (rs Replicas) IsDamaged(replica content.ID, kind names.Kind, damaged []content.ID) (bool, error) {
 	if len(damaged) == 0 {
 		return false, nil
 	}
 	if kind != names.KindDir {
-		_, yes := slices.BinarySearchFunc(damaged, hold, func(a, b content.ID) int { return bytes.Compare(a[:], b[:]) })
+		_, yes := slices.BinarySearchFunc(damaged, replica, func(a, b content.ID) int { return bytes.Compare(a[:], b[:]) })
 		return yes, nil
 	}
-	return queryInReadTx(h.db, func(tx *bbolt.Tx) (bool, error) {
+	return queryInReadTx(rs.db, func(tx *bbolt.Tx) (bool, error) {
 		for _, id := range damaged {
-			if p, _, err := parts.getInTx(tx, partKey(hold, id)); p.There || err != nil {
+			if p, _, err := parts.getInTx(tx, partKey(replica, id)); p.There || err != nil {
 				return p.There, err
 			}
 		}
@@ -144,9 +144,10 @@ func (c *Catalog) markUnsyncedForReread() error {
 	return c.db.Update(func(tx *bbolt.Tx) error { return tx.DeleteBucket(bucketUnsynced) })
 }
 
-// Saved updates the file records of a share that was downloaded again to the same path. The new records are in files. If key is
-// not 0, it identifies a temporary share with further new records, which Saved removes at the end.
-func (c *Catalog) Saved(share, key Key, files []HashedFile) error {
+// UpdateSavedFiles updates the file records of a share that was downloaded again to the same path. The new records are in
+// files. If key is not 0, it identifies a temporary share with further new records, which UpdateSavedFiles removes at the
+// end.
+func (c *Catalog) UpdateSavedFiles(share, key Key, files []HashedFile) error {
 	for f, err := range c.FilesOfShare(key) {
 		if err != nil {
 			return err

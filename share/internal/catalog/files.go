@@ -402,8 +402,8 @@ func (c *Catalog) findByShortID(prefix string) (found []Record, _ error) {
 	return found, nil
 }
 
-// Meant is like Lookup, but yields nothing if there is no such share.
-func (c *Catalog) Meant(what string) iter.Seq2[Record, error] {
+// FindShares is like Lookup, but yields nothing if there is no such share.
+func (c *Catalog) FindShares(what string) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		records, err := c.Lookup(what)
 		if err != nil && !errors.Is(err, report.ErrNotShared) {

@@ -72,9 +72,9 @@ func shareKeysNewestFirst(b *bbolt.Bucket, prefix []byte) iter.Seq[[]byte] {
 	}
 }
 
-// Matches reports whether a completely added share has a name or word whose digest begins with prefix, or a
+// HasDigestPrefix reports whether a completely added share has a name or word whose digest begins with prefix, or a
 // file whose content ID begins with it. It considers only shares for which allow returns true.
-func (c *Catalog) Matches(prefix []byte, allow func(Record) bool) (bool, error) {
+func (c *Catalog) HasDigestPrefix(prefix []byte, allow func(Record) bool) (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
 		for _, bucket := range [][]byte{bucketNames, bucketContents, bucketWords} {
 			cursor := tx.Bucket(bucket).Cursor()

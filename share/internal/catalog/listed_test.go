@@ -15,7 +15,7 @@ import (
 
 func TestListCountsUpToTheMost(t *testing.T) {
 	c := newCatalog(t)
-	c.Unsynced()
+	c.DisableSync()
 	later := time.Now().Add(time.Hour)
 	err := c.db.Update(func(tx *bbolt.Tx) error {
 		for i := range 6000 {

@@ -248,7 +248,7 @@ func (c *Catalog) SweptPairs(max int) (pairs []names.WordPair, err error) {
 // NeedsPair reports whether the sweep, the regular announcement in the DHT, must include a word pair.
 func (c *Catalog) NeedsPair(p names.WordPair) (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (needed bool, err error) {
-		j := joining{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
+		j := wordJoin{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
 		err = j.forEachMatch(p[:], nil, func(r Record) bool {
 			needed = slices.Contains(r.SweptPairs(), p)
 			return !needed

@@ -11,13 +11,13 @@ import (
 )
 
 // Files that were found in the store without a record are recorded as replicas, because they may be the last copies. Each file
-// becomes a separate replica, with HoldRecord.Files set to 0. MergeRecovered removes this replica again if a directory also
-// contains the file, and no group or call of Hold needs the separate replica.
+// becomes a separate replica, with ReplicaRecord.Files set to 0. MergeRecovered removes this replica again if a directory also
+// contains the file, and no group or call of Library.Hold needs the separate replica.
 
 // Recover records verified files of the store, each as a replica. It skips a file that has a record, or whose replica is a
 // share, a directory, or being removed. It returns the IDs and the total size of the files that it has recorded.
-func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID, used Charge, err error) {
-	err = h.db.Update(func(tx *bbolt.Tx) error {
+func (rs Replicas) Recover(files []HashedFile, now time.Time) (recorded []content.ID, used Charge, err error) {
+	err = rs.db.Update(func(tx *bbolt.Tx) error {
 		for _, f := range files {
 			r, free, err := checkRecoverable(tx, f.Record.ID)
 			if err != nil {
@@ -26,7 +26,7 @@ func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID
 			if !free || r.Kind == names.KindDir {
 				continue
 			}
-			r = HoldRecord{Stage: HoldWhole, Kind: names.KindFile, Size: f.Record.Identity.Size, Verified: now.UnixNano()}
+			r = ReplicaRecord{Stage: ReplicaComplete, Kind: names.KindFile, Size: f.Record.Identity.Size, Verified: now.UnixNano()}
 			added, err := putRecoveredReplica(tx, f, &r)
 			if err != nil {
 				return err
@@ -41,15 +41,15 @@ func (h Holds) Recover(files []HashedFile, now time.Time) (recorded []content.ID
 // RecoverDir records the verified listing of a directory, and the directory as a replica. It does nothing and
 // returns false if one of the files is not in the store. It uses a single transaction, so that a crash never
 // leaves an incomplete replica, which could be deleted.
-func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error], now time.Time) (done bool, used Charge, err error) {
+func (rs Replicas) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error], now time.Time) (done bool, used Charge, err error) {
 	missing := errors.New("a file of the directory is missing")
-	err = h.db.Update(func(tx *bbolt.Tx) error {
+	err = rs.db.Update(func(tx *bbolt.Tx) error {
 		id := list.Record.ID
 		r, free, err := checkRecoverable(tx, id)
 		if err != nil || !free {
 			return errors.Join(err, missing)
 		}
-		r = HoldRecord{Stage: HoldWhole, Kind: names.KindDir, Bytes: r.Bytes, Verified: now.UnixNano()}
+		r = ReplicaRecord{Stage: ReplicaComplete, Kind: names.KindDir, Bytes: r.Bytes, Verified: now.UnixNano()}
 		if used, err = putRecoveredReplica(tx, list, &r); err != nil {
 			return err
 		}
@@ -75,19 +75,19 @@ func (h Holds) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, error]
 
 // checkRecoverable reports whether a file without a record can become a replica. It also returns the record of an
 // incomplete replica with this ID.
-func checkRecoverable(tx *bbolt.Tx, id content.ID) (r HoldRecord, recoverable bool, err error) {
+func checkRecoverable(tx *bbolt.Tx, id content.ID) (r ReplicaRecord, recoverable bool, err error) {
 	if _, there, err := stored.getInTx(tx, id[:]); there || err != nil {
 		return r, false, err
 	}
 	if getOptional(tx, bucketRemoved, id[:]) != nil {
 		return r, false, nil
 	}
-	hold, _, err := holds.getInTx(tx, id[:])
-	return hold.HoldRecord, !hold.Adopted && hold.Stage != HoldDropping, err
+	replica, _, err := replicas.getInTx(tx, id[:])
+	return replica.ReplicaRecord, !replica.Adopted && replica.Stage != ReplicaDropping, err
 }
 
 // putRecoveredReplica records a file, and the replica with the same ID.
-func putRecoveredReplica(tx *bbolt.Tx, f HashedFile, r *HoldRecord) (used Charge, err error) {
+func putRecoveredReplica(tx *bbolt.Tx, f HashedFile, r *ReplicaRecord) (used Charge, err error) {
 	if used, err = putStoredFile(tx, f); err != nil {
 		return used, err
 	}
@@ -97,17 +97,17 @@ func putRecoveredReplica(tx *bbolt.Tx, f HashedFile, r *HoldRecord) (used Charge
 	return used, putReplicaRecord(tx, f.Record.ID, *r)
 }
 
-// IsRecovered reports whether Recover has made the replica, and no call of Hold has asked for it since.
-func (r HoldRecord) IsRecovered() bool {
-	return r.Stage == HoldWhole && r.Kind == names.KindFile && !r.Adopted && r.Files == 0
+// IsRecovered reports whether Recover has made the replica, and no call of Library.Hold has asked for it since.
+func (r ReplicaRecord) IsRecovered() bool {
+	return r.Stage == ReplicaComplete && r.Kind == names.KindFile && !r.Adopted && r.Files == 0
 }
 
 // MergeRecovered removes each of the given replicas that meets three conditions: Recover has made it, no group needs it, and
 // another replica contains the same file. It returns the number of removed replicas.
-func (h Holds) MergeRecovered(ids []content.ID) (merged int64, err error) {
-	err = h.db.Update(func(tx *bbolt.Tx) error {
+func (rs Replicas) MergeRecovered(ids []content.ID) (merged int64, err error) {
+	err = rs.db.Update(func(tx *bbolt.Tx) error {
 		for _, id := range ids {
-			r, ok, err := holds.getInTx(tx, id[:])
+			r, ok, err := replicas.getInTx(tx, id[:])
 			if err != nil {
 				return err
 			}
@@ -115,13 +115,13 @@ func (h Holds) MergeRecovered(ids []content.ID) (merged int64, err error) {
 			if err != nil {
 				return err
 			}
-			if !ok || !r.IsRecovered() || s.Refs < 2 || hasKeyWithPrefix(tx.Bucket(bucketHeldFor), id[:]) {
+			if !ok || !r.IsRecovered() || s.Refs < 2 || hasKeyWithPrefix(tx.Bucket(bucketOwners), id[:]) {
 				continue
 			}
 			s.Refs--
 			merged++
 			if err := errors.Join(tx.Bucket(bucketStored).Put(id[:], s.encode()),
-				tx.Bucket(bucketParts).Delete(partKey(id, id)), tx.Bucket(bucketHolds).Delete(id[:])); err != nil {
+				tx.Bucket(bucketParts).Delete(partKey(id, id)), tx.Bucket(bucketReplicas).Delete(id[:])); err != nil {
 				return err
 			}
 		}
@@ -143,9 +143,9 @@ func markFilesRemoved(tx *bbolt.Tx, ids []content.ID) error {
 	return err
 }
 
-// Removed returns the files whose record was removed, and which may still be in the store.
-func (h Holds) Removed() ([]content.ID, error) {
-	return queryInReadTx(h.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
+// ListRemoved returns the files whose record was removed, and which may still be in the store.
+func (rs Replicas) ListRemoved() ([]content.ID, error) {
+	return queryInReadTx(rs.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
 		b := tx.Bucket(bucketRemoved)
 		if b == nil {
 			return nil, nil
@@ -172,6 +172,6 @@ func clearRemovalMarks(tx *bbolt.Tx, ids []content.ID) error {
 }
 
 // ForgetRemoved records that files were deleted.
-func (h Holds) ForgetRemoved(ids []content.ID) error {
-	return h.db.Update(func(tx *bbolt.Tx) error { return clearRemovalMarks(tx, ids) })
+func (rs Replicas) ForgetRemoved(ids []content.ID) error {
+	return rs.db.Update(func(tx *bbolt.Tx) error { return clearRemovalMarks(tx, ids) })
 }

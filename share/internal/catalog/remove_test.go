@@ -43,7 +43,7 @@ func TestRemovalOfALargeShareWritesFewPages(t *testing.T) {
 	testset.Long(t, "stores 40 batches of files")
 	t.Parallel()
 	c := newCatalog(t)
-	c.Unsynced() // pages are counted, not the time
+	c.DisableSync() // pages are counted, not the time
 	filesOf := func(dir string, count int) (files []HashedFile) {
 		for i := range count {
 			path := fmt.Sprintf("%s/%06d", dir, i)
@@ -89,20 +89,20 @@ func TestRemovalOfALargeShareWritesFewPages(t *testing.T) {
 // TestRemovalOfLargeFilesIsSplit removes files with outboards, each of which is on another page.
 func TestRemovalOfLargeFilesIsSplit(t *testing.T) {
 	c := newCatalog(t)
-	c.Unsynced()
+	c.DisableSync()
 	var files []HashedFile
 	for i := range 5 * BatchMax {
 		files = append(files, largeFile(fmt.Sprintf("/dir/%06d", i), i, 2*content.GroupSize))
 	}
 	r := putShareOf(t, c, "/dir", "dir", sharetest.NumberID(1), files...)
-	before, err := c.Writes()
+	before, err := c.CountWrites()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Remove(r.Key); err != nil {
 		t.Fatal(err)
 	}
-	if after, err := c.Writes(); err != nil || after-before < 5 {
+	if after, err := c.CountWrites(); err != nil || after-before < 5 {
 		t.Errorf("%d outboards are removed in %d transactions, %v", len(files), after-before, err)
 	}
 	if got := bucketSizes(t, c); len(got) != 0 {

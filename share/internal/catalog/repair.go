@@ -34,7 +34,7 @@ func Repair(path string) (r report.CatalogRepaired, err error) {
 		return r, err
 	}
 	defer c.Close()
-	c.Unsynced()
+	c.DisableSync()
 	if r, err = c.salvageFrom(path); err != nil {
 		return r, fmt.Errorf("repair %s: %w", path, err)
 	}
@@ -69,8 +69,8 @@ func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error)
 	}
 	defer readUntilDamage(func() { old.Close() })
 	s := &salvage{c: c, old: old, gaps: map[string]gap{}}
-	for _, name := range [][]byte{bucketOutboards, bucketHeldFor, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
-		bucketWithdrawals, bucketTargets, bucketHolds, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
+	for _, name := range [][]byte{bucketOutboards, bucketOwners, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
+		bucketWithdrawals, bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
 		if err := s.copyBucket(name); err != nil {
 			return r, err
 		}
@@ -195,10 +195,10 @@ func (s *salvage) newBatchWriter() (add func(change func(*bbolt.Tx) error) error
 
 // recordChecks has the buckets whose records copyBucket can check, by their names.
 var recordChecks = map[string]func(k, v []byte) error{
-	string(bucketHolds):         holds.checkRecord,
+	string(bucketReplicas):      replicas.checkRecord,
 	string(bucketParts):         parts.checkRecord,
 	string(bucketStored):        stored.checkRecord,
-	string(bucketHeldFor):       heldFor.checkRecord,
+	string(bucketOwners):        replicaOwners.checkRecord,
 	string(bucketFollowed):      followed.checkRecord,
 	string(bucketFollowedFiles): followedFiles.checkRecord,
 }
@@ -238,7 +238,7 @@ func (s *salvage) copyBucket(name []byte) error {
 // dropReplicasIfIncomplete deletes the records of all replicas if a record of a replica or an outboard was unreadable, because
 // these records depend on each other.
 func (s *salvage) dropReplicasIfIncomplete() (kept bool, err error) {
-	buckets := [][]byte{bucketHolds, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved}
+	buckets := [][]byte{bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved}
 	if !slices.ContainsFunc(append(buckets, bucketOutboards), func(name []byte) bool {
 		_, damaged := s.gaps[string(name)]
 		return damaged

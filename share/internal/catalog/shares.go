@@ -375,8 +375,8 @@ func (c *Catalog) AddNew(files []*NewFile) error {
 	})
 }
 
-// Known has the records of a path.
-type Known struct {
+// PathRecords has the records of a path.
+type PathRecords struct {
 	Share Record     // the share of the path; its Key is 0 if there is none
 	File  FileRecord // the file of this share; its ID is zero if the share is a directory
 	// Alone is true if this share is the newest of its name, the name is not withdrawn, no other share has the
@@ -387,15 +387,15 @@ type Known struct {
 	New bool
 }
 
-// Known reads in one transaction what is needed to add a path, which may be shared already.
-func (c *Catalog) Known(path string) (Known, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Known, error) { return loadPathRecords(tx, path) })
+// ReadPath reads in one transaction what is needed to add a path, which may be shared already.
+func (c *Catalog) ReadPath(path string) (PathRecords, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (PathRecords, error) { return loadPathRecords(tx, path) })
 }
 
-// KnownAll is like Known for several paths with their names.
-func (c *Catalog) KnownAll(paths []string, of []names.Name) ([]Known, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) ([]Known, error) {
-		all := make([]Known, len(paths))
+// ReadPaths is like ReadPath for several paths with their names.
+func (c *Catalog) ReadPaths(paths []string, of []names.Name) ([]PathRecords, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) ([]PathRecords, error) {
+		all := make([]PathRecords, len(paths))
 		for i, path := range paths {
 			var err error
 			if all[i], err = loadPathRecords(tx, path); err != nil {
@@ -407,19 +407,19 @@ func (c *Catalog) KnownAll(paths []string, of []names.Name) ([]Known, error) {
 	})
 }
 
-func loadPathRecords(tx *bbolt.Tx, path string) (Known, error) {
+func loadPathRecords(tx *bbolt.Tx, path string) (PathRecords, error) {
 	key := tx.Bucket(bucketPaths).Get([]byte(path))
 	if key == nil {
-		return Known{}, nil
+		return PathRecords{}, nil
 	}
 	r, ok, err := shares.getInTx(tx, key)
 	if err != nil || !ok || r.Kind != names.KindFile {
-		return Known{Share: r}, err
+		return PathRecords{Share: r}, err
 	}
 	file, _, err := files.getInTx(tx, append(r.Key.Bytes(), path...))
 	name := r.Name.Digest()
 	alone := tx.Bucket(bucketRestricted) == nil && !isWithdrawn(tx, name) && newestShareNamed(tx, name) == r.Key && hasExactlyOneFile(tx, r.ID)
-	return Known{Share: r, File: file.FileRecord, Alone: alone}, err
+	return PathRecords{Share: r, File: file.FileRecord, Alone: alone}, err
 }
 
 const overlappingMax = 100
@@ -496,7 +496,7 @@ const targetsMax = 10_000
 func (c *Catalog) PutTarget(path string, name names.Name, id content.ID) error {
 	key, digest := sha256.Sum256([]byte(path)), name.Digest()
 	value := append(digest[:], id[:]...)
-	if c.SavedAs(path, name, id) == SameCopy {
+	if c.CompareWithSaved(path, name, id) == SameCopy {
 		return nil
 	}
 	return c.db.Update(func(tx *bbolt.Tx) error {
@@ -517,9 +517,9 @@ const (
 	SameCopy              // the name and the content ID are the same
 )
 
-// SavedAs compares a new download with the directory that was last saved at this path. It returns SameCopy if
+// CompareWithSaved compares a new download with the directory that was last saved at this path. It returns SameCopy if
 // the name and the content ID are the same, and OlderCopy if only one of them is.
-func (c *Catalog) SavedAs(path string, name names.Name, id content.ID) (at Copy) {
+func (c *Catalog) CompareWithSaved(path string, name names.Name, id content.ID) (at Copy) {
 	key, digest := sha256.Sum256([]byte(path)), name.Digest()
 	c.db.View(func(tx *bbolt.Tx) error {
 		value := getOptional(tx, bucketTargets, key[:])

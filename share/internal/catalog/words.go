@@ -193,7 +193,7 @@ func (c *Catalog) SearchShares(q names.Query, to []Audience, now time.Time, max 
 		allowed = append(allowed, a.keyPrefix())
 	}
 	err = c.db.View(func(tx *bbolt.Tx) error {
-		j := joining{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
+		j := wordJoin{tx: tx, steps: searchStepsMax, looks: SearchLooksMax, seen: map[Key]bool{}}
 		for _, words := range q.KeyWords() {
 			err := j.forEachMatch(words, allowed, func(r Record) bool {
 				if !r.Listable() || !r.Expires.After(now) || !q.Match(r.Name, r.Size) {
@@ -216,9 +216,9 @@ func (c *Catalog) SearchShares(q names.Query, to []Audience, now time.Time, max 
 	return found, more, err
 }
 
-// A joining searches for the shares whose names contain all the given words. The index lists the shares of
+// wordJoin searches for the shares whose names contain all the given words. The index lists the shares of
 // each word in the same order, so the search can skip shares that lack one of the words.
-type joining struct {
+type wordJoin struct {
 	tx    *bbolt.Tx
 	steps int // index entries that may still be read
 	looks int // number of shares that the search may still read
@@ -226,7 +226,7 @@ type joining struct {
 }
 
 // forEachMatch calls fn with each share whose name has all the words, newest first, until fn returns false.
-func (j *joining) forEachMatch(words []string, allowed [][]byte, fn func(Record) bool) error {
+func (j *wordJoin) forEachMatch(words []string, allowed [][]byte, fn func(Record) bool) error {
 	cursors := make([]wordCursor, len(words))
 	for i, w := range words {
 		cursors[i] = wordCursor{digest: names.WordDigest(w), Cursor: j.tx.Bucket(bucketWords).Cursor()}

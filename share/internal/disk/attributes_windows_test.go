@@ -15,12 +15,12 @@ func TestReplacementStaysHiddenAndReadOnly(t *testing.T) {
 	if err := errors.Join(root.Chmod("file", 0o444), root.WriteFile("new", nil, 0o666)); err != nil {
 		t.Fatal(err)
 	}
-	old, err := ReadReplaced(root, "file")
+	old, err := ReadProperties(root, "file")
 	f, notOpen := root.Open("new")
 	if err != nil || notOpen != nil {
 		t.Fatal(err, notOpen)
 	}
-	if err := errors.Join(old.Hand(f, 0o666), f.Close(), RenameNew(root, "new", "placed")); err != nil {
+	if err := errors.Join(old.ApplyTo(f, 0o666), f.Close(), RenameNew(root, "new", "placed")); err != nil {
 		t.Fatal(err)
 	}
 	if info, err := LstatIn(root, "placed"); err != nil || !osfile.IsHidden(info) || info.Mode()&0o200 != 0 {

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Forget removes f from the system's cache, so that the next read returns what is on the disk. This is needed
+// DropFromCache removes f from the system's cache, so that the next read returns what is on the disk. This is needed
 // because Linux reports a failed write only once, and keeps the data in memory as if it had been written.
-// Forget first writes pending data. It ignores errors, because the next read detects data that could not be
+// DropFromCache first writes pending data. It ignores errors, because the next read detects data that could not be
 // written.
-func Forget(f *os.File) {
+func DropFromCache(f *os.File) {
 	c, err := f.SyscallConn()
 	if err != nil {
 		return

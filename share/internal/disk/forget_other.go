@@ -4,5 +4,5 @@ package disk
 
 import "os"
 
-// Forget does nothing, because this system has no call that removes a file from its cache.
-func Forget(*os.File) {}
+// DropFromCache does nothing, because this system has no call that removes a file from its cache.
+func DropFromCache(*os.File) {}

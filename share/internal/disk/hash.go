@@ -125,9 +125,9 @@ func VerifyGroup(id content.ID, o *content.Outboard, index int64, data []byte) e
 	return o.VerifyGroup(index, data)
 }
 
-// GoesOn reports whether r has more than size bytes. Some file systems, such as /proc and some mounted cloud
+// HasMore reports whether r has more than size bytes. Some file systems, such as /proc and some mounted cloud
 // drives, report a size that is too small.
-func GoesOn(r io.ReaderAt, size int64) bool {
+func HasMore(r io.ReaderAt, size int64) bool {
 	n, _ := r.ReadAt(make([]byte, 1), size)
 	return n > 0
 }

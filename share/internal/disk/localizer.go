@@ -124,9 +124,9 @@ func (d *localDir) hasCollision(key siblingKey, local string) bool {
 	return taken && !itself
 }
 
-// Numbered returns name with a number, for example "README (2).md". It shortens a name that would be too
+// NumberedName returns name with a number, for example "README (2).md". It shortens a name that would be too
 // long. The first file has no number, so a number below 2 leaves name unchanged.
-func Numbered(name string, number int) string {
+func NumberedName(name string, number int) string {
 	if number < 2 {
 		return name
 	}

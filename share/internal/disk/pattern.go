@@ -30,8 +30,8 @@ type Pattern struct {
 }
 
 type token struct {
-	class []runes // for tokenClass: the characters in the brackets
-	is    rune    // for tokenRune: the character
+	class []runeRange // for tokenClass: the characters in the brackets
+	is    rune        // for tokenRune: the character
 	kind  tokenKind
 	not   bool
 }
@@ -47,8 +47,8 @@ const (
 	tokenRest            // "/**" at the end: the rest of the path
 )
 
-// runes is a range of characters, or a named class such as [:digit:].
-type runes struct {
+// runeRange is a range of characters, or a named class such as [:digit:].
+type runeRange struct {
 	from, to rune
 	named    func(rune) bool
 }
@@ -162,7 +162,7 @@ func parseClass(text string) (t token, n int) {
 			if named == nil {
 				return t, -1
 			}
-			t.class, rest = append(t.class, runes{named: named}), after
+			t.class, rest = append(t.class, runeRange{named: named}), after
 			continue
 		}
 		from, ok := next()
@@ -176,7 +176,7 @@ func parseClass(text string) (t token, n int) {
 				return t, -1
 			}
 		}
-		t.class = append(t.class, runes{from: from, to: to})
+		t.class = append(t.class, runeRange{from: from, to: to})
 	}
 }
 
@@ -216,7 +216,7 @@ func (t token) matchesExactly(r rune) bool {
 	case tokenAny:
 		return r != '/'
 	case tokenClass:
-		return r != '/' && t.not != slices.ContainsFunc(t.class, func(c runes) bool {
+		return r != '/' && t.not != slices.ContainsFunc(t.class, func(c runeRange) bool {
 			return c.named != nil && c.named(r) || c.named == nil && c.from <= r && r <= c.to
 		})
 	}

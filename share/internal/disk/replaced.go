@@ -9,18 +9,18 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
-// Replaced holds the properties of an existing file that its replacement gets as well: permissions, owner,
+// FileProperties holds the properties of an existing file that its replacement gets as well: permissions, owner,
 // and extended attributes.
-type Replaced struct {
+type FileProperties struct {
 	mode   fs.FileMode // permission bits; never setuid, setgid or sticky
 	owner  fileOwner
 	access []byte            // access ACL in the system's format; nil if there is none
 	notes  map[string][]byte // extended attributes that users have set
 }
 
-// ReadReplaced returns the properties of the file at name, or nil if there is no file. It follows symbolic
+// ReadProperties returns the properties of the file at name, or nil if there is no file. It follows symbolic
 // links.
-func ReadReplaced(root *os.Root, name string) (*Replaced, error) {
+func ReadProperties(root *os.Root, name string) (*FileProperties, error) {
 	info, err := root.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -34,14 +34,14 @@ func ReadReplaced(root *os.Root, name string) (*Replaced, error) {
 		if info, err = os.Stat(at); errors.Is(err, fs.ErrNotExist) {
 			return nil, nil
 		} else if err != nil {
-			return &Replaced{mode: 0o600}, nil
+			return &FileProperties{mode: 0o600}, nil
 		}
 		if !info.Mode().IsRegular() {
 			return nil, nil // the link leads to a directory, which a file never replaces
 		}
 		open = func(flag int) (*os.File, error) { return osfile.OpenFile(at, flag, 0) }
 	}
-	r := &Replaced{mode: info.Mode() & fs.ModePerm, owner: readFileOwner(info)}
+	r := &FileProperties{mode: info.Mode() & fs.ModePerm, owner: readFileOwner(info)}
 	f, _, err := OpenShared(open)
 	if err != nil {
 		r.mode &^= 0o070 // remove the group's permissions, because they may be the mask of an ACL that can't be read
@@ -52,20 +52,20 @@ func ReadReplaced(root *os.Root, name string) (*Replaced, error) {
 	return r, nil
 }
 
-// Hand gives f the properties of the file that f replaces. Other users must not be able to read f before the
-// call, because Hand sets the permissions last. If mode is 0, f gets the mode of the replaced file. Otherwise
+// ApplyTo gives f the properties of the file that f replaces. Other users must not be able to read f before the
+// call, because ApplyTo sets the permissions last. If mode is 0, f gets the mode of the replaced file. Otherwise
 // f gets the given mode, without permissions for users who could not read the replaced file. If a property
 // can't be set, f gets fewer permissions.
-func (r *Replaced) Hand(f *os.File, mode fs.FileMode) error {
+func (p *FileProperties) ApplyTo(f *os.File, mode fs.FileMode) error {
 	if mode == 0 {
-		mode = r.mode
+		mode = p.mode
 	} else {
-		mode = mode&0o700 | limitGroupAndOtherBits(mode, r.mode)
+		mode = mode&0o700 | limitGroupAndOtherBits(mode, p.mode)
 	}
-	if !r.owner.applyTo(f) || !writeXattrs(f, r.access, r.notes) {
+	if !p.owner.applyTo(f) || !writeXattrs(f, p.access, p.notes) {
 		mode = mode&^0o070 | mode&0o007<<3&mode // the group gets only permissions that all other users also have
 	}
-	defer r.owner.restoreAttributes(f) // last, because the mode would clear the attribute read-only
+	defer p.owner.restoreAttributes(f) // last, because the mode would clear the attribute read-only
 	return SetMode(f, mode)
 }
 

@@ -19,38 +19,38 @@ const (
 	OwnerPatience = 15 * time.Second // maximum wait in a request of this peer's user; longer than a disk needs to spin up
 )
 
-// Silence keeps track of disks that do not respond, such as that of a file server that was switched off. The
-// system blocks a call to such a disk for hours, so Silence allows no further calls until the first one
+// StallTracker keeps track of disks that do not respond, such as that of a file server that was switched off. The
+// system blocks a call to such a disk for hours, so StallTracker allows no further calls until the first one
 // returns. The zero value is ready to use, and the methods are safe for concurrent use.
-type Silence struct {
+type StallTracker struct {
 	// Home is the device number of the disk with the data directory. That disk certainly responds. If a file
 	// that was recorded with this device number does not respond, another disk must have been mounted at its
-	// path since then. The number of the other disk is unknown, so Silence records the path instead.
+	// path since then. The number of the other disk is unknown, so StallTracker records the path instead.
 	Home uint64
 
 	mu    sync.Mutex
-	disks map[place]*question // guarded by mu: for each disk that does not respond, the call that has not returned
+	disks map[diskKey]*pendingCall // guarded by mu: for each disk that does not respond, the call that has not returned
 }
 
-// place identifies a disk by its device number, or by its volume name on systems without device numbers. If
-// the device number is Silence.Home, it identifies a single path instead of a disk.
-type place struct {
+// diskKey identifies a disk by its device number, or by its volume name on systems without device numbers. If
+// the device number is StallTracker.Home, it identifies a single path instead of a disk.
+type diskKey struct {
 	dev  uint64
 	path string
 }
 
-func (s *Silence) identifyDisk(dev uint64, path string) place {
+func (s *StallTracker) identifyDisk(dev uint64, path string) diskKey {
 	switch dev {
 	case 0:
-		return place{path: filepath.VolumeName(path)}
+		return diskKey{path: filepath.VolumeName(path)}
 	case s.Home:
-		return place{path: path}
+		return diskKey{path: path}
 	}
-	return place{dev: dev}
+	return diskKey{dev: dev}
 }
 
-// question is a call to a disk that has not returned yet.
-type question struct {
+// pendingCall is a call to a disk that has not returned yet.
+type pendingCall struct {
 	at   time.Time
 	over chan struct{} // closed when the call returns
 }
@@ -59,12 +59,12 @@ type question struct {
 // call. If the call takes longer than limit, the disk counts as silent. Begin returns ErrSilent if an earlier
 // call to the disk has already taken longer than limit. dev is the device number of the disk, or 0 if it is
 // unknown.
-func (s *Silence) Begin(dev uint64, path string, limit time.Duration) (end func(), err error) {
+func (s *StallTracker) Begin(dev uint64, path string, limit time.Duration) (end func(), err error) {
 	disk := s.identifyDisk(dev, path)
 	if !s.awaitResponse(disk, limit) {
 		return nil, ErrSilent
 	}
-	q := &question{time.Now(), make(chan struct{})}
+	q := &pendingCall{time.Now(), make(chan struct{})}
 	late := time.AfterFunc(limit, func() { s.markSilentUntilReturn(disk, q) })
 	return func() {
 		late.Stop()
@@ -73,7 +73,7 @@ func (s *Silence) Begin(dev uint64, path string, limit time.Duration) (end func(
 }
 
 // Stat is like os.Stat, but returns ErrSilent if the disk does not respond within limit.
-func (s *Silence) Stat(dev uint64, path string, limit time.Duration) (fs.FileInfo, error) {
+func (s *StallTracker) Stat(dev uint64, path string, limit time.Duration) (fs.FileInfo, error) {
 	type answer struct {
 		info fs.FileInfo
 		err  error
@@ -101,7 +101,7 @@ func (s *Silence) Stat(dev uint64, path string, limit time.Duration) (fs.FileInf
 
 // awaitResponse reports whether a disk responds, as far as this is known. If an earlier call to the disk is late,
 // awaitResponse waits until that call returns or has taken longer than limit.
-func (s *Silence) awaitResponse(disk place, limit time.Duration) (responds bool) {
+func (s *StallTracker) awaitResponse(disk diskKey, limit time.Duration) (responds bool) {
 	s.mu.Lock()
 	q := s.disks[disk]
 	s.mu.Unlock()
@@ -123,14 +123,14 @@ func (s *Silence) awaitResponse(disk place, limit time.Duration) (responds bool)
 
 // markSilentUntilReturn records in s.disks that a call to a disk takes too long. It then waits until the call returns, and
 // removes the record. It does nothing if another call to the disk is already recorded.
-func (s *Silence) markSilentUntilReturn(disk place, q *question) {
+func (s *StallTracker) markSilentUntilReturn(disk diskKey, q *pendingCall) {
 	s.mu.Lock()
 	if s.disks[disk] != nil {
 		s.mu.Unlock()
 		return
 	}
 	if s.disks == nil {
-		s.disks = map[place]*question{}
+		s.disks = map[diskKey]*pendingCall{}
 	}
 	s.disks[disk] = q
 	s.mu.Unlock()

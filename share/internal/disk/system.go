@@ -38,13 +38,13 @@ func SystemOf(goos string) System {
 func (sys System) Name(n names.Name) (local string, renamed bool) {
 	local = string(n)
 	if sys.reserved {
-		local = Unreserved(local)
+		local = AvoidReservedName(local)
 	}
 	return local, local != string(n)
 }
 
-// Unreserved changes a name to one that is valid on Windows.
-func Unreserved(name string) string {
+// AvoidReservedName changes a name to one that is valid on Windows.
+func AvoidReservedName(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if strings.ContainsRune(`<>:"|?*`, r) {
 			return '_'

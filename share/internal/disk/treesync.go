@@ -74,9 +74,9 @@ func (t *TreeSync) awaitBackgroundSync() error {
 	return err
 }
 
-// Together is like Written, but for several files that are still open and get their final names later. When
+// WrittenTogether is like Written, but for several files that are still open and get their final names later. When
 // it returns, their data is on the disk.
-func (t *TreeSync) Together(ctx context.Context, files []*os.File) error {
+func (t *TreeSync) WrittenTogether(ctx context.Context, files []*os.File) error {
 	if t.whole && len(files) >= syncTreeFrom {
 		return t.Sync()
 	}

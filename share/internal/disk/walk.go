@@ -17,8 +17,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Walked is an entry that is to be shared.
-type Walked struct {
+// WalkEntry is an entry that is to be shared.
+type WalkEntry struct {
 	Local string     // path on disk, relative to the root, with '/'
 	Path  names.Path // path in the listing
 	Dir   bool       // a directory; Visit gets it only if it is empty, or if Passing is true
@@ -40,7 +40,7 @@ type Walker struct {
 	Exclude []Pattern                                      // patterns of entries to leave out; the ignore files can't include these entries again
 	Skip    func(local string, id Identity, dir bool) bool // returns true for entries that must never be shared
 	Problem func(report.Problem)                           // called for each entry that can't be shared, but not for entries that the user has excluded
-	Visit   func(Walked) error
+	Visit   func(WalkEntry) error
 	Enter   func(local string) // if set, called before a directory is read
 	// IsTransient, if set, returns true for files that will soon be gone. They are left out, and are no problem.
 	IsTransient func(local string) bool
@@ -48,7 +48,7 @@ type Walker struct {
 	Only func(dir string) []string
 	// Keep, if set, is called for an entry that can't be read at the moment. It shares the entries that the
 	// previous version of the share had at this path, and reports whether there were any.
-	Keep func(l Lost) (bool, error)
+	Keep func(l UnreadableEntry) (bool, error)
 	// Meant, if set, is called for each directory. It returns an error if the directory must be left out
 	// because it is restricted to fewer people than the share.
 	Meant func(local string) error
@@ -101,22 +101,22 @@ func (w *Walker) checkAndRecordMount(local string, onOtherDisk bool) error {
 
 // recordVanishedMounts records and returns the mount points in dir that have disappeared together with their disk. The last
 // argument lists the entries that still exist.
-func (w *Walker) recordVanishedMounts(dir string, ignored *patterns, there []*Walked) (gone []*Walked) {
+func (w *Walker) recordVanishedMounts(dir string, ignored *patterns, there []*WalkEntry) (gone []*WalkEntry) {
 	for _, local := range w.Mounted {
-		if path.Dir(local) != dir || slices.ContainsFunc(there, func(e *Walked) bool { return e.Local == local }) {
+		if path.Dir(local) != dir || slices.ContainsFunc(there, func(e *WalkEntry) bool { return e.Local == local }) {
 			continue
 		}
 		seen := names.Normalize(local)
 		p, err := names.ParsePath(local)
 		if err == nil && !w.isExcluded(seen, true, ignored) {
-			gone = append(gone, &Walked{Local: local, Path: p, trouble: w.checkAndRecordMount(local, false)})
+			gone = append(gone, &WalkEntry{Local: local, Path: p, trouble: w.checkAndRecordMount(local, false)})
 		}
 	}
 	return gone
 }
 
-// Lost is an entry that exists, but can't be read at the moment.
-type Lost struct {
+// UnreadableEntry is an entry that exists, but can't be read at the moment.
+type UnreadableEntry struct {
 	Path names.Path
 	Dir  bool // true: the entries below Path can't be read; false: the entry at Path itself can't be read
 	// leaveOut reports whether the ignore patterns exclude a path below Path.
@@ -125,7 +125,7 @@ type Lost struct {
 
 // forEachSharedChild calls each() for every entry of the directory dir ("." or "a/b") that belongs to the share, in any
 // order. It stops when each() returns false. It returns the ignore patterns that apply in dir.
-func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(Walked) bool) (*patterns, error) {
+func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(WalkEntry) bool) (*patterns, error) {
 	if w.Enter != nil {
 		w.Enter(dir)
 	}
@@ -194,38 +194,38 @@ func isInternalFileName(name string) bool {
 
 // decideWhetherToShare decides whether to share one directory entry. It reports a problem if the entry is left out for
 // a reason that the user did not choose.
-func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *patterns) (Walked, bool) {
+func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *patterns) (WalkEntry, bool) {
 	local := base + name
 	seen := names.Normalize(local)
 	switch {
 	case isInternalFileName(name):
-		return Walked{}, false
+		return WalkEntry{}, false
 	case !w.Hidden && isHidden(name):
 		w.countHidden(seen, ignored)
-		return Walked{}, false
+		return WalkEntry{}, false
 	}
 	info, link, err := w.statInRoot(in, base, name)
 	switch {
 	case err == errHidden:
 		w.countHidden(seen, ignored)
-		return Walked{}, false
+		return WalkEntry{}, false
 	case err == nil && w.isExcluded(seen, info.IsDir(), ignored), err != nil && (w.isExcluded(seen, false, ignored) || w.isExcluded(seen, true, ignored)):
-		return Walked{}, false
+		return WalkEntry{}, false
 	case err == nil && w.isExcludedByRealPath(local, link, info.IsDir()):
-		return Walked{}, false
+		return WalkEntry{}, false
 	case link && err != nil && !mayBeTemporary(err):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the directory or to a missing file", Key: "entry.link"})
-		return Walked{}, false
+		return WalkEntry{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
-		return Walked{}, false
+		return WalkEntry{}, false
 	case err == nil && !info.IsDir() && w.IsTransient != nil && w.IsTransient(local):
-		return Walked{}, false
+		return WalkEntry{}, false
 	case err == nil && w.Skip(local, IdentityOf(info), info.IsDir()):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory", Key: "data_directory"})
-		return Walked{}, false
+		return WalkEntry{}, false
 	case err == nil && !info.IsDir() && !osfile.IsRegular(info):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is " + DescribeMode(info.Mode()), Key: "not_shareable"})
-		return Walked{}, false
+		return WalkEntry{}, false
 	}
 	p, bad := names.ParsePath(local)
 	if bad == nil && err == nil && info.IsDir() && w.Meant != nil {
@@ -233,12 +233,12 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	}
 	if bad != nil {
 		w.Problem(report.ProblemOf(local, bad))
-		return Walked{}, false
+		return WalkEntry{}, false
 	}
 	if err != nil {
-		return Walked{Local: local, Path: p, trouble: err}, true
+		return WalkEntry{Local: local, Path: p, trouble: err}, true
 	}
-	return Walked{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compactInfo(info)}, true
+	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compactInfo(info)}, true
 }
 
 func (w *Walker) countHidden(local string, ignored *patterns) {
@@ -270,10 +270,10 @@ func (w *Walker) Walk(ctx context.Context) error {
 	return err
 }
 
-// found is an entry of a directory with its place in the listing. An entry that can't be read may be a file
+// sortedEntry is an entry of a directory with its place in the listing. An entry that can't be read may be a file
 // or a directory, so it has two places: one with a '/' at the end of the key, and one without.
-type found struct {
-	*Walked
+type sortedEntry struct {
+	*WalkEntry
 	key   string // sort key: Path, with a '/' at the end where the walk visits the entry as a directory
 	empty bool
 	last  bool  // true for the second of the two places of an entry that can't be read
@@ -292,8 +292,8 @@ func (w *Walker) isFatalWalkError(err error) bool {
 // walkDir visits one directory. The argument chain contains this directory and its parent directories, because a
 // symbolic link to one of them would cause an endless walk.
 func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error {
-	var entries []*Walked // allocated one by one, so that the memory of each is free after its visit
-	ignored, err := w.forEachSharedChild(dir, ignored, func(c Walked) bool {
+	var entries []*WalkEntry // allocated one by one, so that the memory of each is free after its visit
+	ignored, err := w.forEachSharedChild(dir, ignored, func(c WalkEntry) bool {
 		entries = append(entries, &c)
 		return true
 	})
@@ -304,13 +304,13 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		return &closedDir{err}
 	}
 	entries = append(entries, w.recordVanishedMounts(dir, ignored, entries)...)
-	order := make([]found, 0, len(entries))
+	order := make([]sortedEntry, 0, len(entries))
 	spelled := map[names.Path]string{} // paths for which an entry has another spelling on the disk; each with the entry that is shared
 	for _, c := range entries {
 		if string(c.Path) != c.Local {
 			spelled[c.Path] = ""
 		}
-		f := found{Walked: c, key: string(c.Path)}
+		f := sortedEntry{WalkEntry: c, key: string(c.Path)}
 		if c.Dir {
 			id := IdentityOf(c.Info)
 			if slices.ContainsFunc(chain, id.SameFile) {
@@ -343,12 +343,12 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		if c.Dir && !f.empty && (f.trouble == nil || w.Keep != nil) && PrivateDir(c.Path, c.Info.Mode()).Path != "" {
 			passing := *c
 			passing.Passing = true
-			order = append(order, found{Walked: &passing, key: string(c.Path)})
+			order = append(order, sortedEntry{WalkEntry: &passing, key: string(c.Path)})
 		}
 	}
 	// If two names have the same path in the listing, only the first is shared, so the order must be the same
 	// on every system.
-	slices.SortFunc(order, func(a, b found) int {
+	slices.SortFunc(order, func(a, b sortedEntry) int {
 		if c := strings.Compare(a.key, b.key); c != 0 {
 			return c
 		}
@@ -363,7 +363,7 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		}
 		switch {
 		case f.Passing:
-			err = w.Visit(*f.Walked)
+			err = w.Visit(*f.WalkEntry)
 		case f.trouble != nil:
 			err = w.keepAndReportUnreadable(f, ignored)
 		case f.Dir && !f.empty && f.Link && w.isRepeatedLink(f.Local):
@@ -374,8 +374,8 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 				err = w.keepAndReportUnreadable(f, ignored)
 			}
 		default:
-			err = w.Visit(*f.Walked)
-			order[i] = found{} // free the memory, because visiting all files can take long
+			err = w.Visit(*f.WalkEntry)
+			order[i] = sortedEntry{} // free the memory, because visiting all files can take long
 		}
 		if err != nil {
 			return err
@@ -387,12 +387,12 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 // keepAndReportUnreadable handles an entry that can't be read. If the previous version of the share had entries at this
 // path, they stay shared. If it is unknown whether f is a directory or a file, keepAndReportUnreadable is called twice,
 // because the listing sorts directories and files differently.
-func (w *Walker) keepAndReportUnreadable(f found, ignored *patterns) error {
+func (w *Walker) keepAndReportUnreadable(f sortedEntry, ignored *patterns) error {
 	if errors.Is(f.trouble, fs.ErrNotExist) {
 		return nil // deleted in the meantime
 	}
 	if w.Keep != nil {
-		kept, err := w.Keep(Lost{Path: f.Path, Dir: f.last, leaveOut: func(p names.Path, dir bool) bool {
+		kept, err := w.Keep(UnreadableEntry{Path: f.Path, Dir: f.last, leaveOut: func(p names.Path, dir bool) bool {
 			name := path.Base(string(p))
 			return !w.Hidden && isHidden(name) || IsIgnoreFile(name) || w.isExcluded(string(p), dir, ignored)
 		}})
@@ -420,7 +420,7 @@ func (w *Walker) hasSharedEntry(dir string, ignored *patterns, chain []Identity)
 	quiet := *w
 	quiet.Only = nil
 	quiet.Problem = func(p report.Problem) { problems = append(problems, p) }
-	_, err = quiet.forEachSharedChild(dir, ignored, func(c Walked) bool {
+	_, err = quiet.forEachSharedChild(dir, ignored, func(c WalkEntry) bool {
 		// A directory counts as an entry, unless it is a link to a parent directory.
 		found = !c.Dir || !slices.ContainsFunc(chain, IdentityOf(c.Info).SameFile)
 		if !found {
@@ -438,14 +438,14 @@ func (w *Walker) hasSharedEntry(dir string, ignored *patterns, chain []Identity)
 	return false, nil
 }
 
-// LeavesOut reports whether the ignore patterns exclude e, or one of its parent directories below l.Path.
-func (l Lost) LeavesOut(e names.Entry) bool {
-	for i := len(l.Path) + 1; i < len(e.Path); i++ {
-		if e.Path[i] == '/' && l.leaveOut(e.Path[:i], true) {
+// LeavesOut reports whether the ignore patterns exclude e, or one of its parent directories below u.Path.
+func (u UnreadableEntry) LeavesOut(e names.Entry) bool {
+	for i := len(u.Path) + 1; i < len(e.Path); i++ {
+		if e.Path[i] == '/' && u.leaveOut(e.Path[:i], true) {
 			return true
 		}
 	}
-	return len(e.Path) > len(l.Path) && l.leaveOut(e.Path, e.Kind == names.KindDir)
+	return len(e.Path) > len(u.Path) && u.leaveOut(e.Path, e.Kind == names.KindDir)
 }
 
 // ReadDir is like os.ReadDir, but returns no entries and no error for a missing directory.

@@ -82,7 +82,7 @@ func walkFails(t *testing.T, dir string) error {
 	}
 	defer root.Close()
 	w := &Walker{Root: root, Skip: func(string, Identity, bool) bool { return false },
-		Problem: func(report.Problem) {}, Visit: func(Walked) error { return nil }}
+		Problem: func(report.Problem) {}, Visit: func(WalkEntry) error { return nil }}
 	return w.Walk(t.Context())
 }
 

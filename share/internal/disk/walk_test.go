@@ -41,7 +41,7 @@ func walkDir(t *testing.T, dir string, change func(*Walker)) (r walkResult) {
 		Root:    root,
 		Skip:    func(string, Identity, bool) bool { return false },
 		Problem: func(p report.Problem) { r.warnings = append(r.warnings, p.String()) },
-		Visit: func(e Walked) error {
+		Visit: func(e WalkEntry) error {
 			name := string(e.Path)
 			if e.Dir {
 				name += "/"
@@ -243,7 +243,7 @@ func TestWalkWarnsOfSpecialFiles(t *testing.T) {
 		defer root.Close()
 		var warned []string
 		w := &Walker{Root: root, Skip: func(string, Identity, bool) bool { return false }, ctx: t.Context(), Problem: func(p report.Problem) { warned = append(warned, p.String()) }}
-		if _, err := w.forEachSharedChild(".", nil, func(Walked) bool { return true }); err != nil {
+		if _, err := w.forEachSharedChild(".", nil, func(WalkEntry) bool { return true }); err != nil {
 			t.Fatal(err)
 		}
 		if !slices.Contains(warned, "left out null: it is a device") {
@@ -288,7 +288,7 @@ func TestWalkNamesTwinsOnce(t *testing.T) {
 		"left out "+nfd+"e: its name differs from "+nfc+"e only in Unicode spelling")
 	var local []string
 	walkDir(t, dir, func(w *Walker) {
-		w.Visit = func(e Walked) error { local = append(local, e.Local); return nil }
+		w.Visit = func(e WalkEntry) error { local = append(local, e.Local); return nil }
 	})
 	if want := []string{nfd + ".txt", nfd + "d/x", nfc + "e", nfd + "only"}; !cmp.Equal(local, want) {
 		t.Errorf("read from %q, want %q", local, want)
@@ -362,7 +362,7 @@ func TestWalkStopsAtTheVisitorsError(t *testing.T) {
 	calls := 0
 	w := &Walker{
 		Root: root, Skip: func(string, Identity, bool) bool { return false }, Problem: func(p report.Problem) { t.Error(p) },
-		Visit: func(Walked) error { calls++; return stop },
+		Visit: func(WalkEntry) error { calls++; return stop },
 	}
 	if err := w.Walk(t.Context()); err != stop || calls != 1 {
 		t.Errorf("walk = %v after %d visits, want the visitor's error after one", err, calls)
@@ -380,7 +380,7 @@ func TestWalkEndsWithItsContextAtTheNextEntry(t *testing.T) {
 	looked := 0
 	w := &Walker{
 		Root: root, Skip: func(string, Identity, bool) bool { looked++; cancel(); return false },
-		Problem: func(p report.Problem) { t.Error(p) }, Visit: func(Walked) error { t.Error("an entry was visited"); return nil },
+		Problem: func(p report.Problem) { t.Error(p) }, Visit: func(WalkEntry) error { t.Error("an entry was visited"); return nil },
 	}
 	if err := w.Walk(ctx); !errors.Is(err, context.Canceled) || looked != 1 {
 		t.Errorf("the walk = %v after %d entries, want the context's error after one", err, looked)
@@ -414,7 +414,7 @@ func TestWalkOfALargeDirectoryNeedsLittleMemory(t *testing.T) {
 	before, visited := live(), 0
 	w := &Walker{
 		Root: root, Skip: func(string, Identity, bool) bool { return false }, Problem: func(p report.Problem) { t.Error(p) },
-		Visit: func(Walked) error {
+		Visit: func(WalkEntry) error {
 			visited++
 			if visited == 1 || visited == files {
 				if each := (live() - before) / int64(files); each > 300 || visited == files && each > 100 {

@@ -26,7 +26,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	d.warnIfSavedInsideCopy(at, list)
 	got.Path, got.Size, got.Files = at.path, t.Size, t.Files
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
-		d.crowd.Expect(ctx, t.Size) // more connections open while the attributes are downloaded
+		d.sources.ExpectBytes(ctx, t.Size) // more connections open while the attributes are downloaded
 	}
 	if err := d.RememberScope(at.path, c.ID, t.Contents); err != nil {
 		return err
@@ -49,10 +49,10 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 		}
 	}
 	t.NoteDifferences()
-	got.Already = t.Already()
+	got.Already = t.WasComplete()
 	if got.Problems, got.ProblemCount = t.Problems.First, t.Problems.Count; got.ProblemCount > 0 {
 		got.Files, got.Size = got.Files-got.ProblemCount, got.Size-t.Missing.Load()
-		return t.Partial()
+		return t.CheckComplete()
 	}
 	if t.Unrecorded {
 		d.Meter.Note(unrecordedNote)
@@ -126,7 +126,7 @@ func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.
 	defer cancel()
 	sink := attrsSink{listing.Sink{File: f}, time.AfterFunc(attrsWait, cancel)}
 	defer sink.wait.Stop()
-	_, err := (&fetch.Fetch{Crowd: d.crowd, Meter: d.Meter, ID: id, Size: -1, Sink: sink, Dials: ctx}).Run(waiting)
+	_, err := (&fetch.Fetch{Sources: d.sources, Meter: d.Meter, ID: id, Size: -1, Sink: sink, Dials: ctx}).Run(waiting)
 	if err != nil && waiting.Err() != nil {
 		return fmt.Errorf("no data received for %s: %w", attrsWait, report.ErrUnreachable)
 	}
@@ -135,7 +135,7 @@ func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.
 
 func checkAttrs(f, checked *listing.File) error {
 	if checked != nil {
-		if _, err := listing.ChangedAttrs(checked, f, math.MaxInt); err == nil {
+		if _, err := listing.DiffAttrs(checked, f, math.MaxInt); err == nil {
 			return nil // the unchanged lines need no further check
 		}
 	}

@@ -4,9 +4,9 @@
 // Begin with Download.Run in this file, which has the steps that all downloads have in common. All differences
 // are behind the interface Kind:
 //
-//	Plain    plain.go    a name, an ID or a link; the other kinds replace some of its methods
-//	offered  offered.go  a file or directory of an offer; offer.go downloads all of them
-//	sealed   sealed.go   encrypted content; it wraps one of the other kinds
+//	PlainKind   plain.go    a name, an ID or a link; the other kinds replace some of its methods
+//	offerKind   offered.go  a file or directory of an offer; offer.go downloads all of them
+//	sealedKind  sealed.go   encrypted content; it wraps one of the other kinds
 //
 // Package follow adds a kind that updates a followed directory. target.go decides where a download is saved, and
 // reshare.go who may download it from this peer.
@@ -102,16 +102,16 @@ type Download struct {
 
 	what    names.What
 	options Options
-	crowd   *fetch.Crowd     // the sources
-	request *resolve.Request // finds the requested content and its sources
-	serving saving.Serving   // serves the saved files until they are in the catalog
+	sources *fetch.SourceSet       // the sources
+	request *resolve.Request       // finds the requested content and its sources
+	serving saving.ServedTransfers // serves the saved files until they are in the catalog
 
 	// Settings that a Kind may change.
 	private    bool                                // the sender of an offer has marked the file as private
 	sizeExact  bool                                // the content must have the size of its Candidate
 	copyNumber int                                 // number in the file name, as in "talk (2).mp4"; 0 or 1: none
 	inHome     bool                                // the target may be in the data directory
-	sealedFile *saving.Sealed                      // see saving.File.Sealed
+	sealedFile *saving.SealedSource                // see saving.File.Sealed
 	openPlain  func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
 }
 
@@ -123,16 +123,16 @@ const patienceDefault = 5 * time.Minute
 func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
 	m.Notes = o.Note
-	crowd := dl.Engine.NewCrowd(m)
-	crowd.Patience = cmp.Or(o.Patience, patienceDefault)
+	sourceSet := dl.Engine.NewSourceSet(m)
+	sourceSet.Patience = cmp.Or(o.Patience, patienceDefault)
 	if o.Tried != nil {
-		crowd.Trail = report.NewTrail()
+		sourceSet.Trail = report.NewTrail()
 	}
 	request := dl.Resolver.NewRequest(w, resolve.Options{
 		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
 		Strict:      o.Strict, Pick: o.Pick, Mirrors: o.Mirrors, AnyMirrors: o.AnyMirrors,
-	}, crowd)
-	return &Download{Downloader: dl, Meter: m, Seeds: saving.NewSeeds(o.SeedFrom), what: w, options: o, crowd: crowd, request: request}
+	}, sourceSet)
+	return &Download{Downloader: dl, Meter: m, Seeds: saving.NewSeeds(o.SeedFrom), what: w, options: o, sources: sourceSet, request: request}
 }
 
 // Run downloads the content in the way of the given kind. See share.Library.Get for its errors.
@@ -149,7 +149,7 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	}
 	cancel()
 	d.request.Close()
-	d.crowd.Close()
+	d.sources.Close()
 	d.Seeds.Close()
 	if err != nil && whole.Err() != nil {
 		err = whole.Err() // the end of the context has caused err
@@ -200,9 +200,9 @@ func (d *Download) downloadContent(ctx context.Context, c resolve.Candidate) (go
 	if d.Scope, err = d.Kind.ChooseScope(ctx, c); err != nil {
 		return got, err
 	}
-	d.crowd.Scoped.Store(d.Scope.To != "" || d.Scope.LANOnly)
+	d.sources.Scoped.Store(d.Scope.To != "" || d.Scope.LANOnly)
 	if d.isDownloadableByOthers() {
-		d.crowd.LeaveOutScoped()
+		d.sources.LeaveOutScoped()
 	}
 	if d.options.Path == "" {
 		if err := names.CheckSignedMirrors(c.Kind, d.options.Mirrors); err != nil {
@@ -274,7 +274,7 @@ func (d *Download) streamOrSaveFile(ctx context.Context, c resolve.Candidate) (g
 // NewJob returns the settings with which package saving writes the files.
 func (d *Download) NewJob() *saving.Job {
 	j := &saving.Job{
-		Crowd: d.crowd, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isDownloadableByOthers()), System: d.System,
+		Sources: d.sources, Meter: d.Meter, Note: d.Meter.Note, Seeds: d.Seeds, Here: d.Files.Copies(d.isDownloadableByOthers()), System: d.System,
 		Replace: d.options.Force, Kept: d.serving.Keep, Plain: d.openPlain, Foreign: true,
 	}
 	if !d.options.NoServe { // even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other
@@ -288,16 +288,16 @@ func (d *Download) NewJob() *saving.Job {
 
 // addSourcesToResult adds the sources and the peers that have lied to the result, and calls options.Tried.
 func (d *Download) addSourcesToResult(got *Got) {
-	got.Sources, got.Corrupt, got.CorruptMirrors = d.crowd.Report()
+	got.Sources, got.Corrupt, got.CorruptMirrors = d.sources.Report()
 	for _, p := range d.request.Liars() {
 		if !slices.Contains(got.Corrupt, p) {
 			got.Corrupt = append(got.Corrupt, p)
 		}
 	}
-	got.BytesFetched = d.crowd.Fetched()
+	got.BytesFetched = d.sources.FetchedBytes()
 	if d.options.Tried != nil {
-		d.crowd.Trail.Gave(got.Sources, d.crowd.Lies())
-		for _, t := range d.crowd.Trail.All() {
+		d.sources.Trail.Gave(got.Sources, d.sources.Faults())
+		for _, t := range d.sources.Trail.All() {
 			d.options.Tried(t)
 		}
 	}

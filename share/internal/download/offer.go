@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// offerDownload is the state of one call of Take.
+// offerDownload is the state of one call of DownloadOffer.
 type offerDownload struct {
 	*Downloader
 	offer   report.Offer
@@ -45,8 +45,8 @@ type offerDownload struct {
 	partial error // the ErrPartial of a directory in which files are missing
 }
 
-// Take downloads all items of an offer; see share.Library.Take.
-func (dl *Downloader) Take(ctx context.Context, o report.Offer, options report.TakeOptions) ([]Got, error) {
+// DownloadOffer downloads all items of an offer; see share.Library.Take.
+func (dl *Downloader) DownloadOffer(ctx context.Context, o report.Offer, options report.TakeOptions) ([]Got, error) {
 	alias := o.Alias
 	if o.Sealed { // it is not the name of the peer that sends the files
 		alias = ""
@@ -55,7 +55,7 @@ func (dl *Downloader) Take(ctx context.Context, o report.Offer, options report.T
 	t := &offerDownload{Downloader: dl, offer: o, options: options, sender: dl.Book.DisplayName(o.From, alias)}
 	err := t.downloadOffer(ctx)
 	if err != nil && ctx.Err() == nil { // the offer stays accepted, and Inbox shows why the download failed
-		dl.Offers.Took(o, report.OfferAccepted, failureReason(err))
+		dl.Offers.RecordResult(o, report.OfferAccepted, failureReason(err))
 	}
 	return t.taken, err
 }
@@ -74,7 +74,7 @@ func failureReason(err error) string {
 
 func (t *offerDownload) downloadOffer(ctx context.Context) error {
 	o := t.offer
-	t.items = offer.Listed(o)
+	t.items = offer.ListedItems(o)
 	listed := t.items != nil
 	if err := t.prepareItems(ctx); err != nil {
 		return err
@@ -88,7 +88,7 @@ func (t *offerDownload) downloadOffer(ctx context.Context) error {
 	for _, item := range t.items {
 		t.total += item.Size
 	}
-	following, leave := t.Offers.Follow(ctx, o)
+	following, leave := t.Offers.WatchEnd(ctx, o)
 	if listed {
 		t.requestCurrent = sync.OnceValues(func() ([]report.OfferItem, error) { return t.requestItems(following, func(int64) {}) })
 	}
@@ -99,12 +99,12 @@ func (t *offerDownload) downloadOffer(ctx context.Context) error {
 	}
 	complete := err == nil // otherwise the code still works for the missing files
 	if complete && !hasSenderEndedOffer(following) {
-		t.Offers.TellArrived(ctx, o)
+		t.Offers.ReportArrival(ctx, o)
 	}
 	if ended := leave(complete); !complete {
 		return t.explainInterruption(err, ended)
 	}
-	return t.Offers.Took(o, report.OfferDelivered, "")
+	return t.Offers.RecordResult(o, report.OfferDelivered, "")
 }
 
 // prepareItems requests t.items if the offer does not list them, and checks that the options fit them.
@@ -133,7 +133,7 @@ func (t *offerDownload) prepareItems(ctx context.Context) (err error) {
 }
 
 func (t *offerDownload) requestItems(ctx context.Context, hashed func(bytes int64)) ([]report.OfferItem, error) {
-	items, err := t.Offers.Items(ctx, t.offer, hashed)
+	items, err := t.Offers.RequestItems(ctx, t.offer, hashed)
 	if errors.Is(err, offer.ErrEnded) {
 		err = &lostError{t.sender + " stopped sending", ErrSenderStopped}
 	}
@@ -142,7 +142,7 @@ func (t *offerDownload) requestItems(ctx context.Context, hashed func(bytes int6
 
 // unsealItems replaces the encrypted files in t.items by the items that they contain.
 func (t *offerDownload) unsealItems() error {
-	note, err := t.Offers.Note(t.offer)
+	note, err := t.Offers.SealedNote(t.offer)
 	if err != nil {
 		return err
 	}
@@ -170,10 +170,10 @@ func (t *offerDownload) markSealedOfferStored() error {
 		}
 		paths = append(paths, t.taken[i].Path)
 	}
-	return t.Offers.Stored(t.offer.ID, paths)
+	return t.Offers.MarkStored(t.offer.ID, paths)
 }
 
-// hasSenderEndedOffer reports whether the sender has ended the offer, for a context of Desk.Follow.
+// hasSenderEndedOffer reports whether the sender has ended the offer, for a context of Desk.WatchEnd.
 func hasSenderEndedOffer(following context.Context) bool {
 	return errors.Is(context.Cause(following), offer.ErrEnded)
 }
@@ -186,7 +186,7 @@ const (
 	smallSizeMax  = 4 << 20 // maximum size of a small file in bytes
 )
 
-// ErrSenderStopped is returned by Take when the sender ends the offer during the download. It matches
+// ErrSenderStopped is returned by DownloadOffer when the sender ends the offer during the download. It matches
 // ErrUnreachable.
 var ErrSenderStopped = fmt.Errorf("the sender stopped: %w", report.ErrUnreachable)
 
@@ -255,7 +255,7 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 			}
 			if err != nil {
 				err = fmt.Errorf("%s: %w", names.Escape(string(item.Name)), err)
-				if whole.Err() != nil || !errors.Is(err, errItemGone) && !saving.AboutOne(err) {
+				if whole.Err() != nil || !errors.Is(err, errItemGone) && !saving.ConcernsOneFile(err) {
 					return err
 				}
 				t.setItemBytes(i, item.Size)
@@ -363,6 +363,6 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 // isTakenByOtherSize reports whether the name of an item with this number belongs to a file of another size.
 // This check saves a request to the sender for each number that is taken.
 func isTakenByOtherSize(dir string, item report.OfferItem, number int) bool {
-	info, err := os.Lstat(filepath.Join(dir, disk.Numbered(Unhidden(string(item.Name)), number)))
+	info, err := os.Lstat(filepath.Join(dir, disk.NumberedName(VisibleName(string(item.Name)), number)))
 	return err == nil && item.Kind == names.KindFile && info.Mode().IsRegular() && info.Size() != item.Size
 }

@@ -35,9 +35,9 @@ func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, e
 	d := dl.NewDownload(names.What{ID: item.ID, Kind: item.Kind}, o) // without the name, because the user has not chosen it
 	d.sizeExact = true                                               // a sender must not send more than it has offered
 	d.copyNumber, d.inHome = item.Number, dl.isHolder(item.Offer)
-	var kind Kind = offered{Plain{d}, item}
+	var kind Kind = offerKind{PlainKind{d}, item}
 	if s := item.Sealed; s != nil {
-		kind = &sealed{Kind: kind, d: d, head: s.Head, data: reader.Offered(s.Data, o.Peers, d.crowd.Patience, d.selfOnlyScope())}
+		kind = &sealedKind{Kind: kind, d: d, head: s.Head, data: reader.ResolvedFromOffer(s.Data, o.Peers, d.sources.Patience, d.selfOnlyScope())}
 	}
 	return d.Run(ctx, kind)
 }
@@ -45,14 +45,14 @@ func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, e
 // isHolder reports whether o is a sealed offer that this peer only stores for others, in its data directory.
 func (dl *Downloader) isHolder(o report.Offer) bool { return o.Holder == dl.Node.ID() }
 
-// offered is the Kind of the download of an Item.
-type offered struct {
-	Plain
+// offerKind is the Kind of the download of an Item.
+type offerKind struct {
+	PlainKind
 	item Item
 }
 
 // FindContent does not search, because the only source is the sender of the offer.
-func (o offered) FindContent(ctx context.Context) (c resolve.Candidate, err error) {
+func (o offerKind) FindContent(ctx context.Context) (c resolve.Candidate, err error) {
 	if err := o.Book.Usable(); err != nil {
 		return c, err
 	}
@@ -60,21 +60,21 @@ func (o offered) FindContent(ctx context.Context) (c resolve.Candidate, err erro
 		return c, fmt.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
 	}
 	o.private = o.item.Private
-	o.crowd.Private, o.crowd.Called = true, o.item.Sender
-	o.crowd.Expect(ctx, o.item.Size)
+	o.sources.Private, o.sources.Called = true, o.item.Sender
+	o.sources.ExpectBytes(ctx, o.item.Size)
 	for _, p := range o.options.Peers {
-		o.crowd.Offer(ctx, p)
+		o.sources.TryPeer(ctx, p)
 	}
 	return resolve.Candidate{ID: o.item.ID, Name: o.item.Name, Kind: o.item.Kind, Size: o.item.Size}, nil
 }
 
-func (o offered) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
+func (o offerKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
 	return o.selfOnlyScope(), ctx.Err()
 }
 
 // SaveDir refuses a directory that is larger than it was offered. Without Force, it adds no files to an existing
 // directory, except to an earlier download of the same one.
-func (o offered) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
+func (o offerKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
 	t, err := saving.Survey(o.NewJob(), list, "", nil)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (o offered) SaveDir(ctx context.Context, c resolve.Candidate, list *listing
 		return err
 	}
 	defer at.close()
-	if !o.options.Force && at.isTaken() && o.Catalog.SavedAs(at.path, at.name, c.ID) != catalog.SameCopy {
+	if !o.options.Force && at.isTaken() && o.Catalog.CompareWithSaved(at.path, at.name, c.ID) != catalog.SameCopy {
 		return fmt.Errorf("%s: %w", names.Escape(at.path), report.ErrExists)
 	}
 	if err := o.Offers.AdmitEntries(o.item.Offer, t.Created); err != nil {
@@ -97,6 +97,6 @@ func (o offered) SaveDir(ctx context.Context, c resolve.Candidate, list *listing
 	return o.saveAndReshareTree(ctx, c, list, t, at, got)
 }
 
-func (o offered) FetchAttrs(ctx context.Context, _ resolve.Candidate, checked *listing.File) (*listing.File, error) {
+func (o offerKind) FetchAttrs(ctx context.Context, _ resolve.Candidate, checked *listing.File) (*listing.File, error) {
 	return o.fetchAttrsByID(ctx, o.item.Attrs, checked)
 }

@@ -19,28 +19,28 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Plain is the Kind of a download by a name, an ID or a link.
-type Plain struct{ *Download }
+// PlainKind is the Kind of a download by a name, an ID or a link.
+type PlainKind struct{ *Download }
 
 // FindContent searches for the content. If a group stores it encrypted, the download continues as a sealed one.
-func (p Plain) FindContent(ctx context.Context) (resolve.Candidate, error) {
+func (p PlainKind) FindContent(ctx context.Context) (resolve.Candidate, error) {
 	c, err := p.request.Resolve(ctx)
 	if replica := c.Sealed(); err == nil && replica != nil {
-		p.Kind = &sealed{Kind: p.Kind, d: p.Download, head: replica.Head}
+		p.Kind = &sealedKind{Kind: p.Kind, d: p.Download, head: replica.Head}
 	}
 	return c, err
 }
 
 // ChooseScope passes on the restrictions of the publisher.
-func (p Plain) ChooseScope(ctx context.Context, c resolve.Candidate) (report.Scope, error) {
-	return p.Access.ForCopy(ctx, c.ID, c.Scope, c.Envelope)
+func (p PlainKind) ChooseScope(ctx context.Context, c resolve.Candidate) (report.Scope, error) {
+	return p.Access.ScopeForDownload(ctx, c.ID, c.Scope, c.Envelope)
 }
 
 // SaveContent first uses only sources whose data may be passed on. If they do not have the content, SaveContent
 // also uses sources that share the content with this peer only. The copy is then for this peer alone.
-func (p Plain) SaveContent(ctx context.Context, c resolve.Candidate) (Got, error) {
+func (p PlainKind) SaveContent(ctx context.Context, c resolve.Candidate) (Got, error) {
 	got, err := p.downloadFileOrDir(ctx, c)
-	if errors.Is(err, report.ErrNotFound) && p.options.Output == nil && p.crowd.AcceptScoped() {
+	if errors.Is(err, report.ErrNotFound) && p.options.Output == nil && p.sources.AcceptScoped() {
 		p.Scope = p.selfOnlyScope()
 		return p.downloadFileOrDir(ctx, c)
 	}
@@ -50,7 +50,7 @@ func (p Plain) SaveContent(ctx context.Context, c resolve.Candidate) (Got, error
 // downloadFileOrDir decides whether the content is a file or a directory. A directory has the same content ID
 // as a file with the text of its listing, and both can be shared. So the ID does not reveal the kind; the
 // manifests do. If the manifests disagree, a content that is a valid listing is saved as a directory.
-func (p Plain) downloadFileOrDir(ctx context.Context, c resolve.Candidate) (Got, error) {
+func (p PlainKind) downloadFileOrDir(ctx context.Context, c resolve.Candidate) (Got, error) {
 	sure := p.what.Kind != "" || p.what.Name != "" && !c.Disputed()
 	if c.Disputed() {
 		c = c.As(names.KindDir)
@@ -70,23 +70,23 @@ func (p Plain) downloadFileOrDir(ctx context.Context, c resolve.Candidate) (Got,
 }
 
 // expectedSize returns the size that the file c must have, or -1 if the size of c is only a hint.
-func (p Plain) expectedSize(c resolve.Candidate) int64 {
+func (p PlainKind) expectedSize(c resolve.Candidate) int64 {
 	if p.sizeExact {
 		return c.Size
 	}
 	return -1
 }
 
-func (p Plain) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
+func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
 	p.Access.RememberRead(c.ID, p.Scope)
-	f := &fetch.Fetch{Crowd: p.crowd, Meter: p.Meter, ID: c.ID, Size: p.expectedSize(c), Hint: max(c.Size, c.Hint), Sink: &fetch.Ordered{Out: p.options.Output}, Window: fetch.OrderedWindow}
-	if fetch.KeepsNothing(p.options.Output) {
-		f.Sink, f.Window = fetch.Nowhere{}, 0
+	f := &fetch.Fetch{Sources: p.sources, Meter: p.Meter, ID: c.ID, Size: p.expectedSize(c), Hint: max(c.Size, c.Hint), Sink: &fetch.OrderedSink{Out: p.options.Output}, Window: fetch.OrderedWindow}
+	if fetch.IsNullWriter(p.options.Output) {
+		f.Sink, f.Window = fetch.Discard{}, 0
 	}
 	return f.Run(ctx)
 }
 
-func (p Plain) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) (err error) {
+func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) (err error) {
 	at, err := p.chooseAndOpenTarget(c.Name, c.ID, names.KindFile)
 	if err != nil {
 		return err
@@ -121,8 +121,8 @@ func (p Plain) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) (err
 }
 
 // FetchListing downloads only a part of a large listing if options.Path selects a file.
-func (p Plain) FetchListing(ctx context.Context, id content.ID, f *listing.File) (*names.Entry, error) {
-	whole := &fetch.Fetch{Crowd: p.crowd, Meter: p.Meter, ID: id, Size: -1, Sink: listing.Sink{File: f}}
+func (p PlainKind) FetchListing(ctx context.Context, id content.ID, f *listing.File) (*names.Entry, error) {
+	whole := &fetch.Fetch{Sources: p.sources, Meter: p.Meter, ID: id, Size: -1, Sink: listing.Sink{File: f}}
 	file, err := p.findSelectedFile(ctx, (&listing.Download{Fetch: whole, File: f}).Find)
 	if file == nil && err == nil {
 		_, err = whole.Run(ctx)
@@ -148,7 +148,7 @@ func (d *Download) findSelectedFile(ctx context.Context, find func(context.Conte
 	return nil, nil
 }
 
-func (p Plain) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
+func (p PlainKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
 	t, err := saving.Survey(p.NewJob(), list, p.options.Path, p.options.Include)
 	if err != nil {
 		return err
@@ -162,7 +162,7 @@ func (p Plain) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.F
 }
 
 // FetchAttrs downloads the attributes that a manifest of the directory names.
-func (p Plain) FetchAttrs(ctx context.Context, c resolve.Candidate, checked *listing.File) (*listing.File, error) {
+func (p PlainKind) FetchAttrs(ctx context.Context, c resolve.Candidate, checked *listing.File) (*listing.File, error) {
 	if c.Envelope.Sender == "" {
 		c.Envelope = p.request.ManifestOf(ctx, c.ID)
 	}

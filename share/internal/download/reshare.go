@@ -20,7 +20,7 @@ func (d *Download) selfOnlyScope() report.Scope { return report.Scope{To: d.Node
 
 // isDownloadableByOthers reports whether other peers may download the copy. If so, the copy must not contain data that
 // was shared with some peers only.
-func (d *Download) isDownloadableByOthers() bool { return !d.Access.Kept(d.Scope) }
+func (d *Download) isDownloadableByOthers() bool { return !d.Access.IsPrivate(d.Scope) }
 
 // WillReshare reports whether the finished download is entered into the catalog and re-shared.
 func (d *Download) WillReshare() bool {
@@ -102,7 +102,7 @@ func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.Has
 	case err != nil:
 		return false, err
 	case shared && wrote:
-		return false, d.Catalog.Saved(old.Key, r.Key, rest)
+		return false, d.Catalog.UpdateSavedFiles(old.Key, r.Key, rest)
 	case !shared && r.Name != "": // without a valid name, nothing can be published
 		return true, d.Publisher.Replace(old, func() error { return d.Catalog.Finish(&r, rest...) })
 	case r.Key != 0:
@@ -118,7 +118,7 @@ func (d *Download) addSharingToResult(got *Got) {
 		return
 	}
 	if r, ok, err := d.Catalog.ByPath(got.Path); err == nil && ok && r.ID == got.ID {
-		if got.Kept = d.Access.Kept(r.Scope); !got.Kept {
+		if got.Kept = d.Access.IsPrivate(r.Scope); !got.Kept {
 			got.Shared = &r.Scope
 		}
 	}

@@ -14,27 +14,27 @@ import (
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
-// sealed is the Kind of a download whose content is encrypted, in the replica of a group or in an offer that was
+// sealedKind is the Kind of a download whose content is encrypted, in the replica of a group or in an offer that was
 // left at another peer. It replaces the methods that read data. The kind that it wraps saves the files.
-type sealed struct {
+type sealedKind struct {
 	Kind
 	d       *Download
 	head    seal.Head
-	data    reader.Meant         // the encrypted file; set by GetItem for an offer, and by SaveContent for a group's replica
+	data    reader.Resolved      // the encrypted file; set by GetItem for an offer, and by SaveContent for a group's replica
 	plain   *seal.ReaderAt       // the decrypted bytes; nil when a single file is saved, because package saving then decrypts it
 	offsets map[content.ID]int64 // for a directory: offset of each file in plain
 }
 
-func (s *sealed) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
+func (s *sealedKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
 	return s.d.selfOnlyScope(), ctx.Err()
 }
 
-func (s *sealed) SaveContent(ctx context.Context, c resolve.Candidate) (got Got, err error) {
+func (s *sealedKind) SaveContent(ctx context.Context, c resolve.Candidate) (got Got, err error) {
 	d := s.d
 	d.Meter.Phase(report.PhaseFetching)
 	d.options.NoServe, d.sizeExact, d.openPlain = true, true, s.openPlaintextFile
 	if replica := c.Sealed(); replica != nil {
-		if s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.crowd.Patience}); err != nil {
+		if s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Patience}); err != nil {
 			return got, err
 		}
 	}
@@ -47,7 +47,7 @@ func (s *sealed) SaveContent(ctx context.Context, c resolve.Candidate) (got Got,
 	return got, err
 }
 
-func (s *sealed) downloadDir(ctx context.Context, c resolve.Candidate) (Got, error) {
+func (s *sealedKind) downloadDir(ctx context.Context, c resolve.Candidate) (Got, error) {
 	data, err := s.openDecryptedData(ctx)
 	if err != nil {
 		return Got{}, err
@@ -66,21 +66,21 @@ func (s *sealed) downloadDir(ctx context.Context, c resolve.Candidate) (Got, err
 }
 
 // openDecryptedData sets s.plain, which can be read until the caller closes the result.
-func (s *sealed) openDecryptedData(ctx context.Context) (data *reader.Reader, err error) {
-	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.crowd.Patience})
+func (s *sealedKind) openDecryptedData(ctx context.Context) (data *reader.Reader, err error) {
+	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.sources.Patience})
 	return data, err
 }
 
-func (s *sealed) openPlaintextFile(id content.ID, size int64) io.ReaderAt {
+func (s *sealedKind) openPlaintextFile(id content.ID, size int64) io.ReaderAt {
 	return s.openPlaintextSection([2]int64{s.offsets[id], size})
 }
 
 // openPlaintextSection returns a part of the plain bytes, given by its offset and length.
-func (s *sealed) openPlaintextSection(part [2]int64) *io.SectionReader {
+func (s *sealedKind) openPlaintextSection(part [2]int64) *io.SectionReader {
 	return io.NewSectionReader(s.plain, part[0], part[1])
 }
 
-func (s *sealed) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
+func (s *sealedKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
 	if s.plain == nil {
 		data, err := s.openDecryptedData(ctx)
 		if err != nil {
@@ -92,21 +92,21 @@ func (s *sealed) StreamFile(ctx context.Context, c resolve.Candidate) (int64, er
 }
 
 // SaveFile lets package saving download and decrypt the file, unless it is part of a sealed directory.
-func (s *sealed) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
+func (s *sealedKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
 	if s.head.Kind == names.KindFile {
-		s.d.sealedFile = &saving.Sealed{ID: s.data.ID, Head: s.head}
+		s.d.sealedFile = &saving.SealedSource{ID: s.data.ID, Head: s.head}
 		if replica := c.Sealed(); replica != nil {
 			for _, p := range c.Holders {
-				s.d.crowd.Offer(ctx, p)
+				s.d.sources.TryPeer(ctx, p)
 			}
-			s.d.crowd.Listen(ctx, replica.ID)
-			s.d.crowd.Search(ctx, replica.ID)
+			s.d.sources.SearchLAN(ctx, replica.ID)
+			s.d.sources.SearchDHT(ctx, replica.ID)
 		}
 	}
 	return s.Kind.SaveFile(ctx, c, got)
 }
 
-func (s *sealed) FetchListing(ctx context.Context, _ content.ID, f *listing.File) (*names.Entry, error) {
+func (s *sealedKind) FetchListing(ctx context.Context, _ content.ID, f *listing.File) (*names.Entry, error) {
 	file, err := s.d.findSelectedFile(ctx, func(_ context.Context, p names.Path) (names.Entry, bool, error) {
 		return listing.Find(s.openPlaintextSection(s.head.Index), s.head.Index[1], p)
 	})
@@ -116,7 +116,7 @@ func (s *sealed) FetchListing(ctx context.Context, _ content.ID, f *listing.File
 	return file, err
 }
 
-func (s *sealed) FetchAttrs(context.Context, resolve.Candidate, *listing.File) (*listing.File, error) {
+func (s *sealedKind) FetchAttrs(context.Context, resolve.Candidate, *listing.File) (*listing.File, error) {
 	if s.head.Attrs[1] == 0 {
 		return nil, nil
 	}

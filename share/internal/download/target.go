@@ -70,7 +70,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 		}
 	}
 	at.parent, at.path = root, filepath.Join(dir, at.base)
-	arrived := d.Access.Arriving(at.path, d.Scope)
+	arrived := d.Access.RecordArrival(at.path, d.Scope)
 	at.close = func() {
 		arrived()
 		root.Close()
@@ -108,7 +108,7 @@ func (d *Download) CheckOutsideHome(dir string) error {
 // isEarlierDownload reports whether dir is an earlier download with the same name or content. It returns false if
 // dir contains an entry with this name, because then the new download belongs inside dir.
 func (d *Download) isEarlierDownload(dir string, name names.Name, id content.ID) bool {
-	if d.Catalog.SavedAs(dir, name, id) == catalog.NoCopy {
+	if d.Catalog.CompareWithSaved(dir, name, id) == catalog.NoCopy {
 		return false
 	}
 	_, err := os.Lstat(filepath.Join(dir, string(name)))
@@ -119,19 +119,19 @@ func (d *Download) isEarlierDownload(dir string, name names.Name, id content.ID)
 // root does not allow the published one.
 func (d *Download) localName(name names.Name, root *os.Root) string {
 	system := d.System
-	if disk.Unreserved(string(name)) != string(name) {
+	if disk.AvoidReservedName(string(name)) != string(name) {
 		system = system.On(root)
 	}
 	base, _ := system.Name(name)
 	if d.what.Name == "" {
-		base = Unhidden(base)
+		base = VisibleName(base)
 	}
-	return disk.Numbered(base, d.copyNumber)
+	return disk.NumberedName(base, d.copyNumber)
 }
 
-// Unhidden returns the name under which a file is saved if another person has chosen its name. The user did not ask for a
+// VisibleName returns the name under which a file is saved if another person has chosen its name. The user did not ask for a
 // hidden file such as .profile.
-func Unhidden(name string) string {
+func VisibleName(name string) string {
 	if rest, hidden := strings.CutPrefix(name, "."); hidden {
 		return "_" + rest
 	}
@@ -141,12 +141,12 @@ func Unhidden(name string) string {
 // copiesMax is the highest number that is added to a file name that is already used.
 const copiesMax = 10_000
 
-// FreeBeside adds the first unused number to the file name in path, for example "talk (2).mp4". It returns an
+// FindFreeName adds the first unused number to the file name in path, for example "talk (2).mp4". It returns an
 // empty string if all numbers up to 10,000 are taken.
-func FreeBeside(path string) string {
+func FindFreeName(path string) string {
 	dir, base := filepath.Split(path)
 	for number := 2; number <= copiesMax; number++ {
-		free := filepath.Join(dir, disk.Numbered(base, number))
+		free := filepath.Join(dir, disk.NumberedName(base, number))
 		if _, err := os.Lstat(free); os.IsNotExist(err) {
 			return free
 		}

@@ -37,18 +37,18 @@ const (
 
 // shouldAskAvailability reports whether sources are asked which chunk groups they have.
 func (f *Fetch) shouldAskAvailability() bool {
-	return f.Crowd.engine != nil && !f.Crowd.Private && content.GroupCount(f.Size) >= HavesMin
+	return f.Sources.engine != nil && !f.Sources.Private && content.GroupCount(f.Size) >= HavesMin
 }
 
 // pollGroupsAndPeers repeatedly asks the source which chunk groups it has, until the source is removed. It also dials
 // the other peers that the source reports. A source that does not support the request is assumed to have all groups.
 func (p *participant) pollGroupsAndPeers(ctx context.Context) {
-	ask := &havesStream{engine: p.fetch.Crowd.engine, peer: p.remote.id}
+	ask := &havesStream{engine: p.fetch.Sources.engine, peer: p.remote.id}
 	defer ask.close()
 	var reserve []peer.AddrInfo // peers that were not dialled because the source is fast
 	defer func() {
 		if done, _, _, _ := p.fetch.sourceStatus(); !done && p.fetch.Dials.Err() == nil { // the source is lost, and these peers may have the rest
-			p.fetch.Crowd.dialReportedPeers(p.fetch.Dials, reserve, p.remote)
+			p.fetch.Sources.dialReportedPeers(p.fetch.Dials, reserve, p.remote)
 		}
 	}()
 	for asked, empty := 0, 0; ; asked++ {
@@ -65,7 +65,7 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 			p.recordAvailableGroups(havesAnswer{})
 			wait = havesInterval << (empty - 1)
 		case errors.Is(err, wire.ErrMalformed):
-			p.fetch.Crowd.Drop(p.source, p.remote.corruptError(p.fetch.ID, "its list of available data is invalid"))
+			p.fetch.Sources.Drop(p.source, p.remote.corruptError(p.fetch.ID, "its list of available data is invalid"))
 			p.cancel()
 			return
 		case err != nil:
@@ -74,9 +74,9 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 		default:
 			empty = 0
 			p.recordAvailableGroups(h)
-			p.fetch.Crowd.dropImplausibleAddrs(h.peers, p.remote)
+			p.fetch.Sources.dropImplausibleAddrs(h.peers, p.remote)
 			if reserve = h.peers; !h.all || !p.remote.measureAndCheckSpeed(h.peers) {
-				p.fetch.Crowd.dialReportedPeers(p.fetch.Dials, h.peers, p.remote)
+				p.fetch.Sources.dialReportedPeers(p.fetch.Dials, h.peers, p.remote)
 				reserve = nil
 			}
 			if wait = havesInterval; h.all && asked > 0 {
@@ -98,21 +98,21 @@ func (p *participant) recordAvailableGroups(h havesAnswer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p.answered = true
-	before := f.download.HeldBy(p.number)
+	before := f.download.CountGroupsOf(p.number)
 	switch {
 	case h.size != f.Size: // the source reports another size for this ID, or does not have the content
-		f.download.Lacks(p.number, content.Span{Count: content.GroupCount(f.Size)})
+		f.download.RecordLack(p.number, content.Span{Count: content.GroupCount(f.Size)})
 	case h.all:
-		f.download.HoldsAll(p.number)
+		f.download.RecordHaveAll(p.number)
 	default:
 		if before == content.GroupCount(f.Size) {
-			f.download.Lacks(p.number, content.Span{Count: before})
+			f.download.RecordLack(p.number, content.Span{Count: before})
 		}
 		for _, s := range h.spans {
-			f.download.Holds(p.number, s)
+			f.download.RecordHave(p.number, s)
 		}
 	}
-	if after := f.download.HeldBy(p.number); after != before {
+	if after := f.download.CountGroupsOf(p.number); after != before {
 		if after > before {
 			f.lastNews = f.elapsedTime()
 		}

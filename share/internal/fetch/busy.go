@@ -36,12 +36,12 @@ func busyRetryDelay(s Source, err error) time.Duration {
 }
 
 // reportBusy tells the user that s is busy, if no other source delivers data.
-func (c *Crowd) reportBusy(s Source, retryIn time.Duration) {
+func (ss *SourceSet) reportBusy(s Source, retryIn time.Duration) {
 	who := s.Peer().String()
 	if m, ok := s.(*mirror); ok {
 		who = names.Escape(m.url)
 	}
-	c.Meter.Queued(fmt.Sprintf("%s is busy; next attempt in %.0f s", who, math.Ceil(retryIn.Seconds())))
+	ss.Meter.Queued(fmt.Sprintf("%s is busy; next attempt in %.0f s", who, math.Ceil(retryIn.Seconds())))
 }
 
 func (f *Fetch) getProofRetryingBusy(ctx context.Context, s Source) (*proof, error) {
@@ -54,7 +54,7 @@ func (f *Fetch) getProofRetryingBusy(ctx context.Context, s Source) (*proof, err
 			return nil, errBusyTooLong
 		}
 		rest := busyRetryDelay(s, err)
-		f.Crowd.reportBusy(s, rest)
+		f.Sources.reportBusy(s, rest)
 		node.Await(ctx, time.After(rest))
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -73,14 +73,14 @@ func (p *participant) waitForBusySource(ctx context.Context, err error) (again b
 	long := time.Since(p.busySince) > busyMax
 	f.mu.Unlock()
 	if long {
-		f.Crowd.Drop(p.source, errBusyTooLong)
+		f.Sources.Drop(p.source, errBusyTooLong)
 		p.cancel()
 		return false
 	}
-	if f.Crowd.engine != nil { // the engine dials the peers; it is nil only in tests
-		f.Crowd.dialSparePeers(f.Dials)
+	if f.Sources.engine != nil { // the engine dials the peers; it is nil only in tests
+		f.Sources.dialSparePeers(f.Dials)
 	}
-	f.Crowd.reportBusy(p.source, rest)
+	f.Sources.reportBusy(p.source, rest)
 	node.Await(ctx, time.After(rest))
 	return true
 }
@@ -90,7 +90,7 @@ func (p *participant) waitForBusySource(ctx context.Context, err error) (again b
 func (s *SmallFetch) pauseSourceAndRequeue(p pipeline, f *SmallFile, err error) (pause time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, src := time.Now(), s.sources[p]
+	now, src := time.Now(), s.bySource[p]
 	if src.busySince.IsZero() {
 		src.busySince = now
 	}

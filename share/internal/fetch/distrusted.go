@@ -23,8 +23,8 @@ const (
 	contentPenalty = 10 * time.Minute
 )
 
-// Distrusted lists the peers that recently sent invalid data to any download.
-type Distrusted struct {
+// DistrustList lists the peers that recently sent invalid data to any download.
+type DistrustList struct {
 	mu        sync.Mutex
 	byPeer    map[peer.ID]fault     // guarded by mu: peers that are not used at all
 	byContent map[peerContent]fault // guarded by mu: content that a peer is not asked for
@@ -41,11 +41,11 @@ type fault struct {
 	until time.Time
 }
 
-func newDistrusted() Distrusted {
-	return Distrusted{byPeer: map[peer.ID]fault{}, byContent: map[peerContent]fault{}}
+func newDistrustList() DistrustList {
+	return DistrustList{byPeer: map[peer.ID]fault{}, byContent: map[peerContent]fault{}}
 }
 
-func (l *Distrusted) addFault(bad *report.CorruptError) {
+func (l *DistrustList) addFault(bad *report.CorruptError) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lies++
@@ -74,7 +74,7 @@ func dropExpiredFaults[K comparable](m map[K]fault) {
 
 // Fault returns the reason why p is not asked for id, or nil if it may be asked. With a zero id it only
 // considers faults that affect all content.
-func (l *Distrusted) Fault(p peer.ID, id content.ID) *report.CorruptError {
+func (l *DistrustList) Fault(p peer.ID, id content.ID) *report.CorruptError {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -87,7 +87,7 @@ func (l *Distrusted) Fault(p peer.ID, id content.ID) *report.CorruptError {
 }
 
 // Count returns the number of recorded faults, and of peers that are not used at all now.
-func (l *Distrusted) Count() (lies, peers int64) {
+func (l *DistrustList) Count() (lies, peers int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	dropExpiredFaults(l.byPeer)

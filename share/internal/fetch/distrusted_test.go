@@ -13,7 +13,7 @@ import (
 )
 
 func TestFaultsExpire(t *testing.T) {
-	l := newDistrusted()
+	l := newDistrustList()
 	a, b := content.Root([]byte("a")), content.Root([]byte("b"))
 	l.addFault(&report.CorruptError{ID: a, Peer: "stale", Stale: true})
 	l.addFault(&report.CorruptError{ID: a, Peer: "liar"})
@@ -39,7 +39,7 @@ func TestFaultsExpire(t *testing.T) {
 // A source that sends only wrong data is dropped, even if it is asked for different contents.
 func TestSourceOfWrongDataIsDropped(t *testing.T) {
 	_, getter := startEngine(t)
-	c := getter.NewCrowd(report.NewMeter(nil, report.PhaseFetching))
+	c := getter.NewSourceSet(report.NewMeter(nil, report.PhaseFetching))
 	end, _ := peertest.NewPipe()
 	s := NewRemote("rubbish", node.StreamOf(end), nil)
 	c.live = append(c.live, s)

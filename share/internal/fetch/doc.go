@@ -1,8 +1,8 @@
 // Package fetch downloads content from several sources at the same time and verifies it.
 //
-//	crowd*.go        a [Crowd] is the set of sources for one download; it searches for
+//	sources*.go      a [SourceSet] is the set of sources for one download; it searches for
 //	                 peers, dials them, and drops those that send wrong data
-//	fetch.go         a [Fetch] downloads one file or listing from its Crowd into a [Sink];
+//	fetch.go         a [Fetch] downloads one file or listing from its SourceSet into a [Sink];
 //	                 an [Engine] has the common state of all downloads of this peer
 //	remote*.go       another peer as a [Source]; lane*.go has its connections
 //	mirror*.go       an HTTP server as a [Source]
@@ -13,7 +13,7 @@
 //	remote_fast.go   decides whether other downloading peers are needed as sources
 //	transfer.go      a [Transfer] is content that is partly on this machine; other peers
 //	                 can already download it
-//	follow.go        lets other downloads of this peer copy from a Transfer
+//	copy.go          lets other downloads of this peer copy from a Transfer
 //	small*.go        a [SmallFetch] downloads many small files of a directory at a time
 //	limit.go         a [Limiter] limits the transfer rate
 //
@@ -21,7 +21,7 @@
 //
 // The package does not know shares or target paths. Start reading at Fetch.Run.
 //
-// Some exported names are only used by tests in package share: CrowdOf, NewRemote and Widen, for downloads
+// Some exported names are only used by tests in package share: SourceSetOf, NewRemote and OpenBulkConns, for downloads
 // over pipes with a fake clock, and the constants BulkLanes, BusyRetry, DialMax, HintsOfOneMax, RequestWrite
 // and TriedMax.
 package fetch

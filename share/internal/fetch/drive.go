@@ -37,11 +37,11 @@ func (f *Fetch) downloadMissingGroups(run context.Context, opener Source) error 
 	active := map[Source]bool{}
 	tick := time.Tick(reviewInterval)
 	for {
-		live, more, changed := f.Crowd.Members()
+		live, more, changed := f.Sources.Current()
 		for _, s := range live {
 			if !active[s] {
 				active[s] = true
-				if !f.Crowd.checkAndNoteDistrust(s, f.ID) {
+				if !f.Sources.checkAndNoteDistrust(s, f.ID) {
 					f.addSource(ctx, g, s, s == opener)
 				}
 			}
@@ -50,12 +50,12 @@ func (f *Fetch) downloadMissingGroups(run context.Context, opener Source) error 
 		if done {
 			break
 		}
-		if !useful && !more && !f.Crowd.SeekMoreSources(f.Dials, f.ID) && !hope {
+		if !useful && !more && !f.Sources.SeekMoreSources(f.Dials, f.ID) && !hope {
 			cancel()
 			if err := ignoreCancelled(g.Wait()); err != nil {
 				return err // the goroutines ended because a write to the sink failed
 			}
-			return f.Crowd.exhaustedSourcesError(run, f.ID)
+			return f.Sources.exhaustedSourcesError(run, f.ID)
 		}
 		select {
 		case <-changed:
@@ -104,7 +104,7 @@ func (f *Fetch) sourceStatus() (done, useful, usefulSoon bool, progress <-chan s
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range f.participants {
-		useful = useful || f.download.Useful(p.number)
+		useful = useful || f.download.IsUseful(p.number)
 	}
 	usefulSoon = len(f.participants) > 0 && f.elapsedTime()-f.lastNews < newsTimeout
 	return f.download.Done(), useful, usefulSoon, f.progress.Next()
@@ -189,7 +189,7 @@ type participant struct {
 // p.fetch.mu.
 func (p *participant) updateMinGroupsInFlight() {
 	if r, ok := p.source.(*Remote); ok {
-		p.fetch.download.KeepBusy(p.number, int64(r.minGroupsInFlight()))
+		p.fetch.download.SetParallel(p.number, int64(r.minGroupsInFlight()))
 	}
 }
 
@@ -254,7 +254,7 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	case errors.Is(err, report.ErrCorrupt):
 		f.download.Expel(p.number)
 	case errors.Is(err, ErrNotHeld) && p.remote != nil:
-		f.download.Lacks(p.number, r.Span)
+		f.download.RecordLack(p.number, r.Span)
 		if p.answered {
 			p.refused++
 		}
@@ -281,7 +281,7 @@ func (p *participant) finishRequest(ctx context.Context, r picker.Request, err e
 	case cancelled && errors.Is(err, context.Canceled):
 		return true, nil
 	}
-	f.Crowd.penalizeSource(p.source, err)
+	f.Sources.penalizeSource(p.source, err)
 	p.cancel()
 	return false, nil
 }

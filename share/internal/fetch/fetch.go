@@ -43,24 +43,24 @@ type Prover interface {
 // claiming a larger size.
 const SizeMax = 4 << 40
 
-// Fetch downloads one file, or the listing of a directory, from a Crowd into a Sink. Set the exported fields
+// Fetch downloads one file, or the listing of a directory, from a SourceSet into a Sink. Set the exported fields
 // and call Run, or call Open to get only the size and the outboard. The Sink only receives data that was
 // verified against ID.
 type Fetch struct {
-	Crowd *Crowd
-	Meter *report.Meter
-	ID    content.ID
-	Size  int64 // size from a directory's listing, or -1; verified after Run or Open
-	Hint  int64 // unverified size, for example from a manifest; 0: unknown
-	Sink  Sink
+	Sources *SourceSet
+	Meter   *report.Meter
+	ID      content.ID
+	Size    int64 // size from a directory's listing, or -1; verified after Run or Open
+	Hint    int64 // unverified size, for example from a manifest; 0: unknown
+	Sink    Sink
 	// Window is how many chunk groups after the first missing one may be written; 0: any number.
 	Window int64
 	// If OnDemand is true, only the chunk groups that Focus selects are downloaded, until the context ends.
-	// Opened is called as soon as Focus and Lost may be called.
+	// Opened is called as soon as Focus and MarkLost may be called.
 	OnDemand bool
 	Opened   func()
 
-	// Dials is the context for the connections to further sources. They must outlast the Fetch if the Crowd also
+	// Dials is the context for the connections to further sources. They must outlast the Fetch if the SourceSet also
 	// downloads other content. nil: the context of Run.
 	Dials context.Context
 
@@ -92,7 +92,7 @@ type Fetch struct {
 // names.ErrBadListing if the size in the listing is wrong.
 func (f *Fetch) Run(ctx context.Context) (int64, error) {
 	f.begun, f.Dials = time.Now(), cmp.Or(f.Dials, ctx)
-	if f.OnDemand { // package reader itself reads from other downloads, so f need not follow them
+	if f.OnDemand { // package reader itself reads from other downloads, so f need not copy from them
 		return f.Size, f.downloadFromSources(ctx)
 	}
 	for {
@@ -157,8 +157,8 @@ func (f *Fetch) prepareSink() (err error) {
 // startPicker creates the picker and lets other downloads copy the chunk groups.
 func (f *Fetch) startPicker() error {
 	c := picker.Config{Window: f.Window, OnDemand: f.OnDemand, Seed: rand.Uint64()}
-	if f.Crowd.engine != nil {
-		c.Self = peerHashNumber(f.Crowd.engine.node.ID())
+	if f.Sources.engine != nil {
+		c.Self = peerHashNumber(f.Sources.engine.node.ID())
 	}
 	f.download = picker.New(f.Have, c)
 	f.lastNews = f.elapsedTime() // sources have not reported their chunk groups yet, so newsTimeout starts now
@@ -170,7 +170,7 @@ func (f *Fetch) startPicker() error {
 
 // cancelUnneededRequests cancels requests that are no longer needed. The caller holds f.mu.
 func (f *Fetch) cancelUnneededRequests() {
-	for _, r := range f.download.Pointless(f.elapsedTime()) {
+	for _, r := range f.download.TakeObsolete(f.elapsedTime()) {
 		if cancel := f.cancels[r]; cancel != nil {
 			cancel()
 		}
@@ -187,11 +187,11 @@ func (f *Fetch) Focus(spans []content.Span) {
 	f.progress.Ring()
 }
 
-// Lost records that the sink has lost a chunk group.
-func (f *Fetch) Lost(index int64) {
+// MarkLost records that the sink has lost a chunk group.
+func (f *Fetch) MarkLost(index int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.download.Lost(index)
+	f.download.MarkLost(index)
 }
 
 func (f *Fetch) elapsedTime() time.Duration { return time.Since(f.begun) }
@@ -201,7 +201,7 @@ func (f *Fetch) writeGroupIfNew(s Source, number picker.Source, index int64, dat
 	fresh := false
 	if f.sinkErr == nil {
 		f.lastNews = f.elapsedTime()
-		fresh = f.download.Arrived(number, index, f.lastNews)
+		fresh = f.download.MarkArrived(number, index, f.lastNews)
 	}
 	f.cancelUnneededRequests()
 	err := f.sinkErr
@@ -215,17 +215,17 @@ func (f *Fetch) writeGroupIfNew(s Source, number picker.Source, index int64, dat
 		f.mu.Unlock()
 		return err
 	}
-	f.live.Wrote(index)
-	f.Crowd.Gave(s, int64(len(data)))
+	f.live.MarkWritten(index)
+	f.Sources.CountReceived(s, int64(len(data)))
 	f.Meter.Add(int64(len(data)))
 	return nil
 }
 
 // Engine has the common state of all downloads of this peer. Its fields are safe for concurrent use.
 type Engine struct {
-	Down       Limiter    // limits the rate of all downloads
-	Transfers  Transfers  // content that is partly on this machine
-	Distrusted Distrusted // peers that sent invalid data
+	Down       Limiter      // limits the rate of all downloads
+	Transfers  Transfers    // content that is partly on this machine
+	Distrusted DistrustList // peers that sent invalid data
 
 	node    *node.Node
 	blocked func(peer.ID) bool
@@ -234,9 +234,9 @@ type Engine struct {
 
 // NewEngine returns an Engine that dials through n and does not use peers for which blocked returns true.
 // here(false) returns a source with this peer's own files, and here(true) one with only the files that every
-// peer may download. Equal calls must return equal sources, because a Crowd compares them.
+// peer may download. Equal calls must return equal sources, because a SourceSet compares them.
 func NewEngine(n *node.Node, blocked func(peer.ID) bool, here func(unscoped bool) Source) *Engine {
-	return &Engine{node: n, blocked: blocked, local: here, Distrusted: newDistrusted(),
+	return &Engine{node: n, blocked: blocked, local: here, Distrusted: newDistrustList(),
 		Transfers: Transfers{byID: map[content.ID]*Transfer{}}}
 }
 

@@ -82,8 +82,8 @@ func startEngine(t *testing.T) (*node.Node, *Engine) {
 	return n, NewEngine(n, func(peer.ID) bool { return false }, func(bool) Source { return &madeSource{id: n.ID(), notHeld: true} })
 }
 
-func newFetch(id content.ID, c *Crowd, s Sink) *Fetch {
-	return &Fetch{Crowd: c, Meter: c.Meter, ID: id, Size: -1, Sink: s}
+func newFetch(id content.ID, c *SourceSet, s Sink) *Fetch {
+	return &Fetch{Sources: c, Meter: c.Meter, ID: id, Size: -1, Sink: s}
 }
 
 // A group counts as arrived while it is still being written. So the download must also wait for the last
@@ -122,7 +122,7 @@ func TestFetchFailsWhenTheLastWriteFails(t *testing.T) {
 			return nil
 		}}
 		go func() {
-			_, err := newFetch(id, CrowdOf(id, fast, slow), sink).Run(t.Context())
+			_, err := newFetch(id, SourceSetOf(id, fast, slow), sink).Run(t.Context())
 			result <- err
 		}()
 		synctest.Wait() // all groups have arrived, and all writes but one are done
@@ -148,7 +148,7 @@ func TestFetchReportsWhyItEnded(t *testing.T) {
 			}
 			return nil
 		}}
-		_, err := newFetch(id, CrowdOf(id, only), &peertest.Memory{OnWrite: onWrite}).Run(ctx)
+		_, err := newFetch(id, SourceSetOf(id, only), &peertest.Memory{OnWrite: onWrite}).Run(ctx)
 		return err
 	}
 	for range 200 { // the order of goroutines is random
@@ -201,7 +201,7 @@ func TestWrongDataIsReportedAfterTheFetchEnded(t *testing.T) {
 			time.Sleep(newsTimeout + time.Second)
 			return lateError{&report.CorruptError{ID: id, Peer: "liar", Reason: "wrong"}, ctx.Done()}
 		}}
-		if _, err := newFetch(id, CrowdOf(id, liar), &peertest.Memory{}).Run(t.Context()); !errors.Is(err, report.ErrCorrupt) {
+		if _, err := newFetch(id, SourceSetOf(id, liar), &peertest.Memory{}).Run(t.Context()); !errors.Is(err, report.ErrCorrupt) {
 			t.Errorf("run = %v, want ErrCorrupt", err)
 		}
 	})
@@ -214,7 +214,7 @@ func TestFetchTriesSparePeers(t *testing.T) {
 	id, _ := peertest.HashOf(t, data)
 	honest := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: peertest.NewLiar(t, data, peertest.NoLie).Serve})
 	ctx, cancel := context.WithCancel(t.Context())
-	c := getter.NewCrowd(report.NewMeter(nil, report.PhaseLocal))
+	c := getter.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
 	defer func() {
 		cancel()
 		c.Close()
@@ -222,7 +222,7 @@ func TestFetchTriesSparePeers(t *testing.T) {
 	for i := range SourcesMax {
 		c.live = append(c.live, &madeSource{id: peer.ID(rune('a' + i)), notHeld: true})
 	}
-	c.Offer(ctx, honest.AddrInfo())
+	c.TryPeer(ctx, honest.AddrInfo())
 	sink := &peertest.Memory{}
 	if _, err := newFetch(id, c, sink).Run(ctx); err != nil || !bytes.Equal(sink.Data, data) {
 		t.Errorf("run = %v, want the content from the one that holds it", err)
@@ -234,7 +234,7 @@ func TestFetchTriesSparePeers(t *testing.T) {
 func TestDropRecordsFaultAfterOtherErrors(t *testing.T) {
 	id := content.Root(nil)
 	liar := &madeSource{id: "liar"}
-	c := CrowdOf(id, liar)
+	c := SourceSetOf(id, liar)
 	c.Drop(liar, io.ErrUnexpectedEOF)
 	bad := &report.CorruptError{ID: id, Peer: "liar", Reason: "wrong"}
 	c.Drop(liar, bad)
@@ -368,7 +368,7 @@ func TestFetchContinuesWithoutStalledSource(t *testing.T) {
 						}
 					}
 				}()
-				c := CrowdOf(id, stalls, &madeSource{id: "honest", data: data, outboard: o})
+				c := SourceSetOf(id, stalls, &madeSource{id: "honest", data: data, outboard: o})
 				defer c.Close()
 				sink := &peertest.Memory{}
 				start := time.Now()

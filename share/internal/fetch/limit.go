@@ -22,7 +22,7 @@ type Limiter struct {
 	moved atomic.Int64 // number of bytes transferred
 }
 
-func (l *Limiter) Moved() int64 { return l.moved.Load() }
+func (l *Limiter) TotalBytes() int64 { return l.moved.Load() }
 
 // Admit reports whether p may request this number of bytes now.
 func (l *Limiter) Admit(p peer.ID, bytes int) bool { return l.Pacer.Admit(string(p), bytes) }

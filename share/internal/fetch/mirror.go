@@ -47,7 +47,7 @@ type mirror struct {
 	notify    func(string)  // receives messages for the user; may be nil
 
 	turn       chan struct{} // capacity 1; a lock that is held during a request, and guards the fields below
-	failures   failures
+	failures   mirrorFailures
 	encoding   string          // value of Accept-Encoding
 	version    string          // version of the file, from the headers of the last answer
 	changed    bool            // the version of the file has changed since the first answer

@@ -28,8 +28,8 @@ const (
 	mirrorDials = 3
 )
 
-// failures are the consecutive failures of a mirror since its last data.
-type failures struct {
+// mirrorFailures are the consecutive failures of a mirror since its last data.
+type mirrorFailures struct {
 	answered bool
 	count    int
 	since    time.Time
@@ -52,7 +52,7 @@ func (m *mirror) requestWithRetries(ctx context.Context, try func() (gotData boo
 	for {
 		moved, err := try()
 		if moved {
-			m.failures = failures{answered: true}
+			m.failures = mirrorFailures{answered: true}
 		}
 		var by handlerError
 		switch {
@@ -76,33 +76,33 @@ func (m *mirror) requestWithRetries(ctx context.Context, try func() (gotData boo
 
 // recordFailure records a failure. It returns the time until the next attempt, or an error if the mirror should no
 // longer be used. firstPause is the delay after the first failure.
-func (t *failures) recordFailure(err error, now time.Time, firstPause time.Duration) (pause time.Duration, final error) {
+func (f *mirrorFailures) recordFailure(err error, now time.Time, firstPause time.Duration) (pause time.Duration, final error) {
 	kind, after := classifyFailure(err)
-	if t.count++; t.count == 1 {
-		t.since = now
+	if f.count++; f.count == 1 {
+		f.since = now
 	}
-	t.answered = t.answered || errors.As(err, new(*statusError))
+	f.answered = f.answered || errors.As(err, new(*statusError))
 	tries := mirrorTries
-	if !t.answered {
+	if !f.answered {
 		tries = mirrorDials
 	}
 	switch {
 	case kind == failurePermanent:
 		return 0, err
-	case (kind == failureBroken || kind == failureExpired) && t.count == 1 && t.answered:
+	case (kind == failureBroken || kind == failureExpired) && f.count == 1 && f.answered:
 		return 0, nil
 	case kind == failureExpired:
 		return 0, err
-	case kind != failureBusy && t.count >= tries:
-		return 0, fmt.Errorf("%w, %d times in a row", err, t.count)
+	case kind != failureBusy && f.count >= tries:
+		return 0, fmt.Errorf("%w, %d times in a row", err, f.count)
 	}
 	if pause = after; pause == 0 {
-		pause = min(firstPause<<min(t.count-1, 10), mirrorPauseMax)
+		pause = min(firstPause<<min(f.count-1, 10), mirrorPauseMax)
 	}
-	if left := busyMax - now.Sub(t.since); pause > left {
+	if left := busyMax - now.Sub(f.since); pause > left {
 		return 0, fmt.Errorf("%w; it accepts new requests in %s", err, pauseText(pause))
 	}
-	t.until = now.Add(pause + rand.N(pause/4+1)) // spread the retries of many clients
+	f.until = now.Add(pause + rand.N(pause/4+1)) // spread the retries of many clients
 	return pause, nil
 }
 

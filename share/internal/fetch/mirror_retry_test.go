@@ -73,7 +73,7 @@ func fetchBeside(t *testing.T, m *mirror, data []byte) (took time.Duration, note
 		return time.Since(begun), notes, err
 	}
 	sink := &peertest.Memory{}
-	c := CrowdOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}})
+	c := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}})
 	_, err = newFetch(id, c, sink).Run(t.Context())
 	if err == nil && !bytes.Equal(sink.Data, data) {
 		t.Error("the downloaded data differs from the original")
@@ -195,7 +195,7 @@ func TestOtherSourcesDeliverWhileMirrorIsPaused(t *testing.T) {
 			t.Fatal(err)
 		}
 		sink, begun := &peertest.Memory{}, time.Now()
-		c := CrowdOf(id, m, &madeSource{id: "peer", data: data, outboard: o})
+		c := SourceSetOf(id, m, &madeSource{id: "peer", data: data, outboard: o})
 		if _, err := newFetch(id, c, sink).Run(t.Context()); err != nil || !bytes.Equal(sink.Data, data) {
 			t.Fatal(err)
 		}
@@ -221,7 +221,7 @@ func TestFetchWaitsOnlyForUsefulMirror(t *testing.T) {
 			})
 			m.needsTree = needsTree
 			ctx, cancel := context.WithCancel(t.Context())
-			c := CrowdOf(id)
+			c := SourceSetOf(id)
 			c.startProbingMirror(ctx, m)
 			_, err := newFetch(id, c, &peertest.Memory{}).Run(ctx)
 			took := time.Since(begun)
@@ -348,7 +348,7 @@ func TestSmallFileWithoutRanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		sink := &peertest.Memory{}
-		if _, err := newFetch(id, CrowdOf(id, m), sink).Run(t.Context()); err != nil || !bytes.Equal(sink.Data, data) {
+		if _, err := newFetch(id, SourceSetOf(id, m), sink).Run(t.Context()); err != nil || !bytes.Equal(sink.Data, data) {
 			t.Errorf("run = %v", err)
 		}
 	})

@@ -70,7 +70,7 @@ func TestFetchFromAMirrorWithAPeersTree(t *testing.T) {
 		peertest.HonestMirror(data)(w, r)
 	})
 	m := openedMirror(t, s.URL, id)
-	c, sink := CrowdOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), &peertest.Memory{}
+	c, sink := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), &peertest.Memory{}
 	c.mirrors = []*mirror{m}
 	if _, err := newFetch(id, c, sink).Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func TestFetchOfOneGroupNeedsAMirrorOnly(t *testing.T) {
 		id, _ := peertest.HashOf(t, data)
 		s, _ := peertest.StartMirror(t, peertest.HonestMirror(data))
 		sink := &peertest.Memory{}
-		if _, err := newFetch(id, CrowdOf(id, openedMirror(t, s.URL, id)), sink).Run(t.Context()); err != nil || !bytes.Equal(sink.Data, data) {
+		if _, err := newFetch(id, SourceSetOf(id, openedMirror(t, s.URL, id)), sink).Run(t.Context()); err != nil || !bytes.Equal(sink.Data, data) {
 			t.Errorf("%d bytes from a mirror alone: %v", size, err)
 		}
 	}
@@ -103,7 +103,7 @@ func TestFetchFromMirrorsOnlyReportsMissingOutboard(t *testing.T) {
 	data := sharetest.Bytes(content.GroupSize+1, "no tree")
 	id, _ := peertest.HashOf(t, data)
 	s, _ := peertest.StartMirror(t, peertest.HonestMirror(data))
-	_, err := newFetch(id, CrowdOf(id, openedMirror(t, s.URL, id)), &peertest.Memory{}).Run(t.Context())
+	_, err := newFetch(id, SourceSetOf(id, openedMirror(t, s.URL, id)), &peertest.Memory{}).Run(t.Context())
 	if !errors.Is(err, report.ErrUnreachable) || !strings.Contains(err.Error(), "its hash tree is missing") {
 		t.Errorf("run = %v, want ErrUnreachable that names the tree", err)
 	}
@@ -272,7 +272,7 @@ func TestMirrorsThatLie(t *testing.T) {
 			if tt.reason == errMirrorStalls.Error() {
 				m.stall = 300 * time.Millisecond * patience.Factor
 			}
-			c, sink := CrowdOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), &peertest.Memory{}
+			c, sink := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), &peertest.Memory{}
 			c.mirrors = []*mirror{m}
 			var notes []string
 			c.Meter.Notes = func(line string) { notes = append(notes, line) }
@@ -317,7 +317,7 @@ func TestMirrorWithoutEnd(t *testing.T) {
 	})
 	m := openedMirror(t, s.URL, id)
 	sink := &peertest.Memory{}
-	_, err := newFetch(id, CrowdOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), sink).Run(t.Context())
+	_, err := newFetch(id, SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), sink).Run(t.Context())
 	if err != nil || !bytes.Equal(sink.Data, data) {
 		t.Errorf("run = %v", err)
 	}

@@ -70,14 +70,14 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, lastGroup []b
 				results <- proveResult{s, p, err}
 			})
 			continue
-		case !more && f.Crowd.SeekMoreSources(cmp.Or(f.Dials, ctx), f.ID):
+		case !more && f.Sources.SeekMoreSources(cmp.Or(f.Dials, ctx), f.ID):
 			continue
 		case !more && running == 0 && refused != nil:
 			return nil, nil, refused
 		case !more && running == 0:
-			return nil, nil, f.Crowd.exhaustedSourcesError(ctx, f.ID)
+			return nil, nil, f.Sources.exhaustedSourcesError(ctx, f.ID)
 		case running == 0 && len(tried) <= 1:
-			f.Crowd.Meter.Phase(report.PhaseDialling)
+			f.Sources.Meter.Phase(report.PhaseDialling)
 		}
 		select {
 		case r := <-results:
@@ -93,11 +93,11 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, lastGroup []b
 					return nil, nil, r.err // the listing determines the size, so all other sources would lead to the same error
 				}
 			} else if !errors.Is(r.err, ErrNotHeld) && ctx.Err() == nil {
-				f.Crowd.penalizeSource(r.source, r.err)
+				f.Sources.penalizeSource(r.source, r.err)
 			}
 		case <-hedge.C:
 			if running > 0 {
-				f.Crowd.moveSourceToEnd(last)
+				f.Sources.moveSourceToEnd(last)
 			}
 			due = true
 		case <-change:
@@ -109,9 +109,9 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, lastGroup []b
 
 // nextUntriedSource returns a source that was not tried yet, or nil, and whether more sources may be added.
 func (f *Fetch) nextUntriedSource(tried map[Source]bool) (s Source, more bool, change <-chan struct{}) {
-	live, more, change := f.Crowd.Members()
+	live, more, change := f.Sources.Current()
 	for _, s := range live {
-		if !tried[s] && !f.Crowd.checkAndNoteDistrust(s, f.ID) {
+		if !tried[s] && !f.Sources.checkAndNoteDistrust(s, f.ID) {
 			return s, more, change
 		}
 	}
@@ -218,13 +218,13 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 		return nil, err
 	}
 	if groups == 1 && int64(len(last)) != size {
-		return nil, f.Corrupt(s, "its size differs from the given one")
+		return nil, f.CorruptError(s, "its size differs from the given one")
 	}
 	return &proof{size, o, last}, nil
 }
 
-// Corrupt returns the error for a source that sent data that does not match the ID.
-func (f *Fetch) Corrupt(s Source, reason string) error {
+// CorruptError returns the error for a source that sent data that does not match the ID.
+func (f *Fetch) CorruptError(s Source, reason string) error {
 	if m, ok := s.(*mirror); ok {
 		return m.verificationError(reason)
 	}
@@ -234,7 +234,7 @@ func (f *Fetch) Corrupt(s Source, reason string) error {
 // Verify checks a chunk group against the outboard, or against the ID if o is nil.
 func (f *Fetch) Verify(o *content.Outboard, s Source, index int64, data []byte) error {
 	if disk.VerifyGroup(f.ID, o, index, data) != nil {
-		return f.Corrupt(s, fmt.Sprintf("chunk group %d does not match", index))
+		return f.CorruptError(s, fmt.Sprintf("chunk group %d does not match", index))
 	}
 	return nil
 }
@@ -252,7 +252,7 @@ func (f *Fetch) FetchOutboard(ctx context.Context, s Source, size int64) (*conte
 			err = o.Verify(f.ID)
 		}
 		if err != nil {
-			return nil, f.Corrupt(s, "the outboard does not match")
+			return nil, f.CorruptError(s, "the outboard does not match")
 		}
 		return o, nil
 	}
@@ -302,7 +302,7 @@ func (f *Fetch) fetchCVs(ctx context.Context, s Source, level byte, span content
 		err = verify(cvs)
 	}
 	if err != nil {
-		return nil, f.Corrupt(s, name+" does not match")
+		return nil, f.CorruptError(s, name+" does not match")
 	}
 	return cvs, nil
 }
@@ -338,7 +338,7 @@ func (f *Fetch) demandProofOfRefusedSize(ctx context.Context, s Source, size int
 		case last == 0:
 			return f.Verify(nil, s, index, data)
 		case content.GroupCV(data, index) != want:
-			return f.Corrupt(s, "its size differs from the given one")
+			return f.CorruptError(s, "its size differs from the given one")
 		}
 		return nil
 	})

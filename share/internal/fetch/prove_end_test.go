@@ -24,7 +24,7 @@ func TestOnlyAProvenSizeIsTooLarge(t *testing.T) {
 		honest := &madeSource{id: peer.ID("honest"), data: data, outboard: o}
 		liar := &madeSource{id: peer.ID("liar"), data: append(data[:len(data):len(data)], 0), outboard: o}
 		for source, want := range map[*madeSource]error{honest: report.ErrNoSpace, liar: report.ErrCorrupt} {
-			f := newFetch(id, CrowdOf(id, source), &fullDisk{})
+			f := newFetch(id, SourceSetOf(id, source), &fullDisk{})
 			if err := f.Open(t.Context()); !errors.Is(err, want) {
 				t.Errorf("%d groups, %s: Open = %v, want %v", groups+1, source.id, err, want)
 			}
@@ -68,7 +68,7 @@ func TestHintAvoidsWaitingForSize(t *testing.T) {
 		data := sharetest.Bytes(int(size), "hint")
 		id, o := peertest.HashOf(t, data)
 		for _, hint := range []int64{-1, 0, size, size - 1, size + content.GroupSize, 1 << 50} {
-			c := CrowdOf(id, &eagerSource{madeSource{id: "honest", data: data, outboard: o}, hint == size, make(chan struct{}, 1)})
+			c := SourceSetOf(id, &eagerSource{madeSource{id: "honest", data: data, outboard: o}, hint == size, make(chan struct{}, 1)})
 			f := newFetch(id, c, &peertest.Memory{})
 			f.Hint = hint
 			if err := f.Open(t.Context()); err != nil || f.Size != size {

@@ -30,7 +30,7 @@ type Remote struct {
 	refused  func()                                     // called when the peer refuses a request because passedOn returned true
 
 	wasUseful bool          // the peer was a useful source before, over another connection
-	removed   chan struct{} // closed when the Crowd drops the source; nil: the source is not monitored
+	removed   chan struct{} // closed when the SourceSet drops the source; nil: the source is not monitored
 	toRedial  bool          // whether to redial the peer; set before close(removed)
 
 	mu                sync.Mutex
@@ -38,7 +38,7 @@ type Remote struct {
 	bulk              []*lane        // guarded by mu: bulk connections that work
 	broken            []*lane        // guarded by mu: connections that Close must wait for
 	closed            bool           // guarded by mu
-	widenFrom         int64          // guarded by mu: Widen has no effect before this number of bytes was received
+	widenFrom         int64          // guarded by mu: OpenBulkConns has no effect before this number of bytes was received
 	lanesPlanned      int            // guarded by mu: number of bulk connections opened at first
 	opening           sync.WaitGroup // goroutines that open connections; they are only started with mu held and while closed is false
 	stops             []func()       // guarded by mu: functions that cancel the goroutines that open connections
@@ -50,7 +50,7 @@ type Remote struct {
 	atLimit           bool           // guarded by mu: the last connection was reset because the peer was at its stream limit
 	bulkOpening       int            // guarded by mu: number of bulk connections that are being opened, and will be used
 	replaced          int            // guarded by mu: how often replaceMainConn has ended all other connections
-	flow              flow           // guarded by mu
+	flow              flowMeter      // guarded by mu
 	speed             speedCheck     // guarded by mu
 	adjusting         bool           // guarded by mu: adjustLaneCount is running
 	requestMin        int            // guarded by mu: minimum number of chunk groups to request so that no connection is idle; 0: no minimum
@@ -123,7 +123,7 @@ func (r *Remote) Size(ctx context.Context, id content.ID) (int64, error) {
 
 func (r *Remote) Values(ctx context.Context, id content.ID, level byte, first, count int64) ([]byte, error) {
 	if count*content.GroupSize >= r.bulkThreshold() {
-		r.Widen(ctx, id) // open bulk connections early, because the content itself is requested next
+		r.OpenBulkConns(ctx, id) // open bulk connections early, because the content itself is requested next
 	}
 	var got []byte
 	for first, left := first, count; left > 0; {
@@ -263,7 +263,7 @@ func (r *Remote) countBytesAndAddLanes(ctx context.Context, id content.ID, bytes
 	r.startAdjustingLanes(ctx, id)
 	r.mu.Unlock()
 	if much {
-		r.Widen(ctx, id)
+		r.OpenBulkConns(ctx, id)
 	}
 }
 
@@ -278,10 +278,10 @@ func (r *Remote) bulkThreshold() int64 {
 	return bulkMin
 }
 
-// Widen opens the bulk connections, unless it was called before. The peer may accept none, because it is busy or can't
-// be reached. A later call then tries again, once the number of received bytes has more than doubled. Widen
+// OpenBulkConns opens the bulk connections, unless it was called before. The peer may accept none, because it is busy or can't
+// be reached. A later call then tries again, once the number of received bytes has more than doubled. OpenBulkConns
 // does not wait. The argument id names content that the source has, or is zero.
-func (r *Remote) Widen(ctx context.Context, id content.ID) {
+func (r *Remote) OpenBulkConns(ctx context.Context, id content.ID) {
 	lanes := BulkLanes
 	if r.lanes != nil {
 		lanes = r.lanes()
@@ -372,8 +372,8 @@ func (r *Remote) maxPendingRequests() int {
 	return max(min(spansMax, depth+r.flow.maxPendingRequests(trip)), r.requestMin)
 }
 
-// flow measures the rate of received data.
-type flow struct {
+// flowMeter measures the rate of received data.
+type flowMeter struct {
 	since time.Time // start of the current measurement
 	bytes int64
 	rate  float64 // bytes per second in the last measurement; 0: none yet
@@ -391,7 +391,7 @@ const (
 	spansMin, spansMax = 4, 32
 )
 
-func (f *flow) addBytes(bytes int64, now time.Time) {
+func (f *flowMeter) addBytes(bytes int64, now time.Time) {
 	if f.bytes += bytes; f.since.IsZero() {
 		f.since, f.bytes = now, 0
 	}
@@ -403,7 +403,7 @@ func (f *flow) addBytes(bytes int64, now time.Time) {
 
 // maxPendingRequests returns how many ranges of chunk groups to request at a time: twice the bandwidth-delay product.
 // If more requests increase the measured rate, the next result is larger.
-func (f *flow) maxPendingRequests(roundTrip time.Duration) int {
+func (f *flowMeter) maxPendingRequests(roundTrip time.Duration) int {
 	underWay := cmp.Or(f.rate, flowFirst) * roundTrip.Seconds()
 	return max(spansMin, min(spansMax, int(2*underWay/spanBytes)+1))
 }

@@ -67,13 +67,13 @@ func (r *Remote) spreadOverLanes(files []*SmallFile) map[*lane][]*SmallFile {
 	return assigned
 }
 
-// Expect opens bulk connections to all sources, also to those that are added later, if the download is large
+// ExpectBytes opens bulk connections to all sources, also to those that are added later, if the download is large
 // enough. Call it with the number of bytes that will be requested, as soon as that is known. It does not wait.
-func (c *Crowd) Expect(ctx context.Context, bytes int64) {
-	c.mu.Lock()
-	c.expected = max(c.expected, bytes)
-	live := slices.Clone(c.live)
-	c.mu.Unlock()
+func (ss *SourceSet) ExpectBytes(ctx context.Context, bytes int64) {
+	ss.mu.Lock()
+	ss.expected = max(ss.expected, bytes)
+	live := slices.Clone(ss.live)
+	ss.mu.Unlock()
 	for _, s := range live {
 		if r, ok := s.(*Remote); ok {
 			r.openBulkConnsIfLarge(ctx, bytes)
@@ -83,6 +83,6 @@ func (c *Crowd) Expect(ctx context.Context, bytes int64) {
 
 func (r *Remote) openBulkConnsIfLarge(ctx context.Context, bytes int64) {
 	if bytes >= r.bulkThreshold() {
-		r.Widen(ctx, content.ID{})
+		r.OpenBulkConns(ctx, content.ID{})
 	}
 }

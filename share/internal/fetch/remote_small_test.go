@@ -163,15 +163,15 @@ func TestLargeDownloadsOpenBulkConnectionsAtOnce(t *testing.T) {
 		for bytes, want := range map[int64]int{bulkMin - 1: 0, bulkMin: BulkLanes} {
 			inAwayNet(t, 1, func(t *testing.T, ctx context.Context, a *away) {
 				if early {
-					a.crowd.Expect(ctx, bytes)
+					a.sources.ExpectBytes(ctx, bytes)
 				}
-				a.crowd.Offer(ctx, a.sharers[0].AddrInfo())
-				live, more, change := a.crowd.Members()
-				for ; more; live, more, change = a.crowd.Members() {
+				a.sources.TryPeer(ctx, a.sharers[0].AddrInfo())
+				live, more, change := a.sources.Current()
+				for ; more; live, more, change = a.sources.Current() {
 					<-change
 				}
 				if !early {
-					a.crowd.Expect(ctx, bytes)
+					a.sources.ExpectBytes(ctx, bytes)
 				}
 				synctest.Wait()
 				r := live[len(live)-1].(*Remote)

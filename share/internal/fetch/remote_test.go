@@ -39,7 +39,7 @@ func openSource(t *testing.T, n *node.Node) *Remote {
 func openWide(t *testing.T, n *node.Node, id content.ID) *Remote {
 	t.Helper()
 	r := openSource(t, n)
-	r.Widen(t.Context(), id)
+	r.OpenBulkConns(t.Context(), id)
 	r.opening.Wait()
 	return r
 }
@@ -123,7 +123,7 @@ func TestRefusedBulkConnectionsAreTriedAgain(t *testing.T) {
 		return b.Answer(s)
 	}
 	r := openWide(t, peertest.StartBulk(t, b), b.ID)
-	r.Widen(t.Context(), b.ID) // has no effect so soon
+	r.OpenBulkConns(t.Context(), b.ID) // has no effect so soon
 	r.opening.Wait()
 	if n := asked.Load(); n != BulkLanes || len(r.bulk) > 0 {
 		t.Errorf("%d connections were tried, and %d work, want %d and none", n, len(r.bulk), BulkLanes)
@@ -146,7 +146,7 @@ func TestBulkConnectionsAreOpenedAfterReplacement(t *testing.T) {
 		return nil, errors.New("refused")
 	})
 	defer r.Close()
-	r.Widen(t.Context(), content.ID{})
+	r.OpenBulkConns(t.Context(), content.ID{})
 	old := r.main
 	if !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(second))) || !r.replaceMainConn(t.Context(), old, newLane(node.StreamOf(third))) {
 		t.Error("there is no usable connection after the replacement")
@@ -158,7 +158,7 @@ func TestBulkConnectionsAreOpenedAfterReplacement(t *testing.T) {
 	}
 }
 
-// While Widen opens bulk connections, adjustLaneCount may want to have as many.
+// While OpenBulkConns opens bulk connections, adjustLaneCount may want to have as many.
 func TestOpeningConnectionsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := peertest.NewLiar(t, []byte("data"), peertest.NoLie)
@@ -172,7 +172,7 @@ func TestOpeningConnectionsAreCounted(t *testing.T) {
 			go l.Answer(theirs)
 			return node.StreamOf(ours), nil
 		})
-		r.Widen(t.Context(), l.ID)
+		r.OpenBulkConns(t.Context(), l.ID)
 		synctest.Wait()
 		r.opening.Go(func() { r.setLaneCount(t.Context(), l.ID, BulkLanes) })
 		synctest.Wait()
@@ -260,7 +260,7 @@ func TestDepthFollowsRateAndRoundTrip(t *testing.T) {
 		{280, 80 * time.Millisecond, 11},
 		{1000, 80 * time.Millisecond, spansMax},
 	} {
-		var f flow
+		var f flowMeter
 		start := time.Now()
 		f.addBytes(0, start)
 		f.addBytes(int64(test.rate*1e6/10), start.Add(100*time.Millisecond))

@@ -57,7 +57,7 @@ func (r *Remote) minRoundTrip() time.Duration {
 // connections there should be.
 func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 	r.mu.Lock()
-	w := width{least: r.lanesPlanned, most: lanesMax, lanes: len(r.bulk)}
+	w := widthTuner{least: r.lanesPlanned, most: lanesMax, lanes: len(r.bulk)}
 	if r.lanesPlanned < BulkLanes {
 		w.most = lanesMaxShared
 	}

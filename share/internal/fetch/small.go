@@ -32,7 +32,7 @@ const (
 // It sends dozens of requests in one write. Files that no source has are passed to Lost, which downloads them
 // in the normal way or reports an error.
 type SmallFetch struct {
-	crowd *Crowd
+	sources *SourceSet
 	// Save writes a verified file. Several goroutines call it, each with its own worker number below
 	// SmallWorkers.
 	Save func(ctx context.Context, worker int, f *SmallFile, data []byte) error
@@ -42,10 +42,10 @@ type SmallFetch struct {
 	arrivals chan smallArrival // capacity 1 per worker; when it is full, no more data is read from the sources
 	room     chan struct{}     // one token for each file in the queue; capacity smallWaitingMax
 
-	mu      sync.Mutex
-	queue   smallQueue              // guarded by mu
-	bytes   int64                   // guarded by mu: total size of all files that were added
-	sources map[Source]*smallSource // guarded by mu; sources[nil] is no source, and only has the channel that wakes runSources
+	mu       sync.Mutex
+	queue    smallQueue              // guarded by mu
+	bytes    int64                   // guarded by mu: total size of all files that were added
+	bySource map[Source]*smallSource // guarded by mu; sources[nil] is no source, and only has the channel that wakes runSources
 }
 
 // smallSource is the state of a source of small files. It is guarded by SmallFetch.mu.
@@ -76,12 +76,12 @@ type pipeline interface {
 
 // NewSmallFetch returns a SmallFetch that uses the sources of c. Set the fields Save and Lost before calling
 // Run.
-func NewSmallFetch(c *Crowd) *SmallFetch {
+func NewSmallFetch(c *SourceSet) *SmallFetch {
 	return &SmallFetch{
-		crowd:    c,
+		sources:  c,
 		arrivals: make(chan smallArrival, SmallWorkers()),
 		room:     make(chan struct{}, smallWaitingMax),
-		sources:  map[Source]*smallSource{nil: newSmallSource()},
+		bySource: map[Source]*smallSource{nil: newSmallSource()},
 	}
 }
 
@@ -103,7 +103,7 @@ func (s *SmallFetch) Put(ctx context.Context, files []*SmallFile) error {
 	bytes := s.bytes
 	s.wakeAll()
 	s.mu.Unlock()
-	s.crowd.Expect(ctx, bytes)
+	s.sources.ExpectBytes(ctx, bytes)
 	return nil
 }
 
@@ -117,7 +117,7 @@ func (s *SmallFetch) Seal() {
 
 // The caller holds s.mu.
 func (s *SmallFetch) wakeAll() {
-	for _, src := range s.sources {
+	for _, src := range s.bySource {
 		src.wakeUp()
 	}
 }
@@ -145,7 +145,7 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 	defer g.Wait()
 	defer cancel()
 	for {
-		live, more, change := s.crowd.Members()
+		live, more, change := s.sources.Current()
 		able := s.startPipeliningSources(live, func(p pipeline, src *smallSource) {
 			g.Go(func() { s.keepRequestingFiles(sources, p, src) })
 		})
@@ -154,7 +154,7 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 		if len(able) > 0 || !more {
 			lost = s.queue.takeUnavailable(able)
 		}
-		finished, wake := s.queue.isFinished(), s.sources[nil].wake
+		finished, wake := s.queue.isFinished(), s.bySource[nil].wake
 		s.mu.Unlock()
 		for _, f := range lost {
 			<-s.room
@@ -166,7 +166,7 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 			return nil
 		}
 		if len(able) == 0 && more {
-			s.crowd.Meter.Phase(report.PhaseDialling)
+			s.sources.Meter.Phase(report.PhaseDialling)
 		}
 		select {
 		case <-change:
@@ -188,9 +188,9 @@ func (s *SmallFetch) startPipeliningSources(live []Source, startNew func(p pipel
 			continue
 		}
 		able = append(able, p)
-		if s.sources[p] == nil {
-			s.sources[p] = newSmallSource()
-			startNew(p, s.sources[p])
+		if s.bySource[p] == nil {
+			s.bySource[p] = newSmallSource()
+			startNew(p, s.bySource[p])
 		}
 	}
 	return able
@@ -248,7 +248,7 @@ type smallBatch struct {
 }
 
 func (s *SmallFetch) requestFiles(ctx context.Context, p pipeline, files []*SmallFile) *smallBatch {
-	s.crowd.Meter.Asks()
+	s.sources.Meter.Asks()
 	b := &smallBatch{}
 	b.pending.Store(int64(len(files)))
 	b.cancel = p.requestSmallFiles(ctx, files, func(f *SmallFile, data []byte, err error) {
@@ -285,7 +285,7 @@ func (s *SmallFetch) passDataToWorker(ctx context.Context, p pipeline, f *SmallF
 func (s *SmallFetch) countAnswer(p pipeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	src := s.sources[p]
+	src := s.bySource[p]
 	src.pending--
 	if n := src.pending; n == smallWindowMax/2 || n == 0 || n == smallWindowMin/2 || n == smallWindowMin {
 		src.wakeUp()
@@ -297,15 +297,15 @@ func (s *SmallFetch) countAnswer(p pipeline) {
 func (s *SmallFetch) penalizeSourceAndRequeue(p pipeline, f *SmallFile, err error) {
 	if errors.Is(err, ErrBusy) {
 		if rest := s.pauseSourceAndRequeue(p, f, err); rest > 0 {
-			s.crowd.reportBusy(p, rest)
+			s.sources.reportBusy(p, rest)
 		}
 		return
 	}
 	lost := errors.Is(err, errRetired) // only one connection to p was lost, so ask p again
-	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.crowd.penalizeSource(p, err)
+	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.sources.penalizeSource(p, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	src := s.sources[p]
+	src := s.bySource[p]
 	src.useless = src.useless || useless
 	if lost {
 		f.allowRetryFromSource(p)
@@ -341,7 +341,7 @@ func (s *SmallFetch) runWorker(ctx, asking context.Context, g *errgroup.Group, w
 func (s *SmallFetch) countAsPending(p pipeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sources[p].pending++
+	s.bySource[p].pending++
 }
 
 // saveVerifiedFile saves a verified file.
@@ -351,7 +351,7 @@ func (s *SmallFetch) saveVerifiedFile(ctx context.Context, worker int, a smallAr
 		return report.ErrSizeInListing
 	}
 	s.mu.Lock()
-	src := s.sources[a.source]
+	src := s.bySource[a.source]
 	src.busySince, src.pausedUntil = time.Time{}, time.Time{}
 	first := s.queue.markArrived(a.file)
 	if s.queue.isFinished() {
@@ -362,7 +362,7 @@ func (s *SmallFetch) saveVerifiedFile(ctx context.Context, worker int, a smallAr
 		return nil
 	}
 	<-s.room
-	s.crowd.Gave(a.source, int64(len(data)))
+	s.sources.CountReceived(a.source, int64(len(data)))
 	return s.Save(ctx, worker, a.file, data)
 }
 
@@ -370,7 +370,7 @@ func (s *SmallFetch) saveVerifiedFile(ctx context.Context, worker int, a smallAr
 // If p sends correct data this time, blameSourceOrListing passes it to a worker.
 func (s *SmallFetch) blameSourceOrListing(ctx context.Context, p pipeline, file *SmallFile) error {
 	defer s.countAnswer(p)
-	f := &Fetch{Crowd: s.crowd, Meter: s.crowd.Meter, ID: file.Entry.ID, Size: file.Entry.Size}
+	f := &Fetch{Sources: s.sources, Meter: s.sources.Meter, ID: file.Entry.ID, Size: file.Entry.Size}
 	proved, err := f.getSizeProof(ctx, p)
 	switch {
 	case ctx.Err() != nil:

@@ -48,7 +48,7 @@ func getSmall(t *testing.T, contents map[content.ID][]byte, sources ...Source) (
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	s := NewSmallFetch(CrowdOf(content.ID{}, sources...))
+	s := NewSmallFetch(SourceSetOf(content.ID{}, sources...))
 	var mu sync.Mutex
 	saved = map[content.ID][]byte{}
 	s.Save = func(_ context.Context, _ int, f *SmallFile, data []byte) error {
@@ -153,7 +153,7 @@ func TestSmallFilesDespiteBadSources(t *testing.T) {
 func TestSmallFileOfAnotherSizeIsTheListingsFault(t *testing.T) {
 	data := []byte("five!")
 	id := content.Root(data)
-	s := NewSmallFetch(CrowdOf(id, &madePipeline{madeSource: madeSource{id: "a"}, answer: func(content.ID) ([]byte, error) { return data, nil }}))
+	s := NewSmallFetch(SourceSetOf(id, &madePipeline{madeSource: madeSource{id: "a"}, answer: func(content.ID) ([]byte, error) { return data, nil }}))
 	s.Save = func(context.Context, int, *SmallFile, []byte) error { t.Error("it is saved"); return nil }
 	s.Lost = func(*SmallFile) error { t.Error("it is lost"); return nil }
 	if err := s.Put(t.Context(), []*SmallFile{{Entry: names.Entry{ID: id, Size: 4}}}); err != nil {

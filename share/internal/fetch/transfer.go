@@ -26,14 +26,14 @@ type Transfers struct {
 
 // Transfer is content that is partly on this machine, in the file of a running download or, if OnDemand is
 // set, in the cache for readers. Other peers can download these parts, and other downloads of this peer copy
-// them (follow.go). It can be read after Begin. Its methods are safe for concurrent use.
+// them (copy.go). It can be read after Begin. Its methods are safe for concurrent use.
 type Transfer struct {
 	ID content.ID
 	// OnDemand means that more data is only downloaded when a reader needs it.
 	OnDemand bool
 
-	crowd *Crowd          // sources of the download; nil if OnDemand is set
-	get   context.Context // context of the download, for dialling peers that OfferAsker adds
+	sources *SourceSet      // sources of the download; nil if OnDemand is set
+	get     context.Context // context of the download, for dialling peers that OfferAsker adds
 
 	mu       sync.Mutex // guards all below
 	size     int64      // size, outboard, segments and file do not change after Begin
@@ -53,8 +53,8 @@ type GroupFile interface {
 	io.Closer
 }
 
-// Readable is a Sink whose verified chunk groups can be read back.
-type Readable interface {
+// ReadableSink is a Sink whose verified chunk groups can be read back.
+type ReadableSink interface {
 	// Reopen opens the file with the chunk groups for reading.
 	Reopen() (GroupFile, error)
 }
@@ -168,8 +168,8 @@ func (t *Transfer) Values(level byte, first, count int64) []byte {
 	return t.outboard.Bytes()[32*first:][:32*count]
 }
 
-// Wrote records that a chunk group was written to the file. t may be nil.
-func (t *Transfer) Wrote(index int64) {
+// MarkWritten records that a chunk group was written to the file. t may be nil.
+func (t *Transfer) MarkWritten(index int64) {
 	if t == nil {
 		return
 	}
@@ -179,8 +179,8 @@ func (t *Transfer) Wrote(index int64) {
 	t.changed.Ring()
 }
 
-// Lost records that a chunk group is no longer in the file.
-func (t *Transfer) Lost(index int64) {
+// MarkLost records that a chunk group is no longer in the file.
+func (t *Transfer) MarkLost(index int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if index < t.have.Len() {
@@ -188,7 +188,7 @@ func (t *Transfer) Lost(index int64) {
 	}
 }
 
-func (t *Transfer) Holds(index int64) bool {
+func (t *Transfer) HasGroup(index int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return index < t.have.Len() && t.have.Has(index)
@@ -200,7 +200,7 @@ func (t *Transfer) Have() *bitfield.Bitfield {
 	return t.have.Clone()
 }
 
-func (t *Transfer) Whole() bool {
+func (t *Transfer) IsComplete() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.have.Count() == t.have.Len()
@@ -253,44 +253,44 @@ func (t *Transfer) Read(index int64, buf *[content.GroupSize]byte) ([]byte, erro
 // OfferAsker adds p to the sources of the download. p has asked for the same content, so it will soon have
 // parts to send.
 func (t *Transfer) OfferAsker(p peer.ID) {
-	if t.crowd != nil {
-		t.crowd.dialRequestingPeer(t.get, p)
+	if t.sources != nil {
+		t.sources.dialRequestingPeer(t.get, p)
 	}
 }
 
 // OrderedWindow is how many chunk groups are downloaded ahead of the output. These 32 MiB are also the
-// maximum memory that Ordered uses.
+// maximum memory that OrderedSink uses.
 const OrderedWindow = 128
 
-// Ordered is a Sink that writes content to Out in order. It keeps chunk groups that arrive early in memory.
+// OrderedSink is a Sink that writes content to Out in order. It keeps chunk groups that arrive early in memory.
 // If Out is slow, the download slows down.
-type Ordered struct {
+type OrderedSink struct {
 	Out io.Writer
 
 	mu      sync.Mutex // guards all below and keeps the writes to Out in order
 	next    int64
-	waiting map[int64]early
+	waiting map[int64]earlyGroup
 }
 
-// early is a chunk group that arrived before its predecessors.
-type early struct {
+// earlyGroup is a chunk group that arrived before its predecessors.
+type earlyGroup struct {
 	buf *[content.GroupSize]byte // from disk.GroupBuffers
 	len int
 }
 
-func (o *Ordered) Admit(int64) error { return nil }
+func (o *OrderedSink) Admit(int64) error { return nil }
 
-func (o *Ordered) Prepare(int64, *content.Outboard) (*bitfield.Bitfield, error) {
-	o.waiting = map[int64]early{}
+func (o *OrderedSink) Prepare(int64, *content.Outboard) (*bitfield.Bitfield, error) {
+	o.waiting = map[int64]earlyGroup{}
 	return nil, nil
 }
 
-func (o *Ordered) Write(index int64, data []byte) error {
+func (o *OrderedSink) Write(index int64, data []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if index != o.next {
 		buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-		o.waiting[index] = early{buf, copy(buf[:], data)}
+		o.waiting[index] = earlyGroup{buf, copy(buf[:], data)}
 		return nil
 	}
 	if _, err := o.Out.Write(data); err != nil {
@@ -309,15 +309,15 @@ func (o *Ordered) Write(index int64, data []byte) error {
 	}
 }
 
-// Nowhere is a Sink that discards all data.
-type Nowhere struct{}
+// Discard is a Sink that discards all data.
+type Discard struct{}
 
-func (Nowhere) Admit(int64) error                                            { return nil }
-func (Nowhere) Prepare(int64, *content.Outboard) (*bitfield.Bitfield, error) { return nil, nil }
-func (Nowhere) Write(int64, []byte) error                                    { return nil }
+func (Discard) Admit(int64) error                                            { return nil }
+func (Discard) Prepare(int64, *content.Outboard) (*bitfield.Bitfield, error) { return nil, nil }
+func (Discard) Write(int64, []byte) error                                    { return nil }
 
-// KeepsNothing reports whether out is the null device or io.Discard.
-func KeepsNothing(out io.Writer) bool {
+// IsNullWriter reports whether out is the null device or io.Discard.
+func IsNullWriter(out io.Writer) bool {
 	if out == io.Discard {
 		return true
 	}

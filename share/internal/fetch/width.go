@@ -47,8 +47,8 @@ const (
 	restLooksMax   = 1024
 )
 
-// width decides how many bulk connections to use. It does not depend on the clock.
-type width struct {
+// widthTuner decides how many bulk connections to use. It does not depend on the clock.
+type widthTuner struct {
 	least, most int // minimum and maximum number of connections; least is also the initial number
 
 	lanes         int     // intended number of connections
@@ -72,7 +72,7 @@ type measurement struct {
 }
 
 // chooseConnCount evaluates a measurement and returns how many connections there should be.
-func (w *width) chooseConnCount(g measurement) int {
+func (w *widthTuner) chooseConnCount(g measurement) int {
 	last := w.last
 	w.last = g.rate
 	if w.congestedLeft--; !g.congested || g.idle {
@@ -104,13 +104,13 @@ func (w *width) chooseConnCount(g measurement) int {
 	return w.lanes
 }
 
-func (w *width) beginConnCountTrial(lanes int, rate float64) {
+func (w *widthTuner) beginConnCountTrial(lanes int, rate float64) {
 	w.trialFrom, w.lanes, w.before = w.lanes, lanes, rate
 	w.looks, w.best = 0, 0
 }
 
 // evaluateConnCountTrial ends the trial of a different number of connections once its result is clear.
-func (w *width) evaluateConnCountTrial(g measurement) {
+func (w *widthTuner) evaluateConnCountTrial(g measurement) {
 	w.looks++
 	w.best = max(w.best, g.rate)
 	if w.lanes < w.trialFrom { // the trial uses fewer connections
@@ -136,7 +136,7 @@ func (w *width) evaluateConnCountTrial(g measurement) {
 }
 
 // endConnCountTrial ends the trial of another number of connections. If keepNewCount is false, it restores the previous number.
-func (w *width) endConnCountTrial(keepNewCount bool) {
+func (w *widthTuner) endConnCountTrial(keepNewCount bool) {
 	if !keepNewCount {
 		if w.lanes < w.trialFrom {
 			w.useful = w.trialFrom

@@ -61,7 +61,7 @@ func (l *lossyLine) step(ours int) (came, waits float64) {
 }
 
 // lanesOver returns the number of lanes after each measurement, and the number of packets received.
-func lanesOver(l *lossyLine, w width, looks int) (lanes []int, came float64) {
+func lanesOver(l *lossyLine, w widthTuner, looks int) (lanes []int, came float64) {
 	at := w.lanes
 	for range looks {
 		sum, waits := 0.0, 0.0
@@ -80,7 +80,9 @@ func lanesOver(l *lossyLine, w width, looks int) (lanes []int, came float64) {
 }
 
 // newWidth returns the width for a source that started with this number of lanes.
-func newWidth(lanes int) width { return width{least: BulkLanes, most: lanesMax, lanes: lanes} }
+func newWidth(lanes int) widthTuner {
+	return widthTuner{least: BulkLanes, most: lanesMax, lanes: lanes}
+}
 
 // The result is compared with that of a single connection.
 func TestLanesAreAddedWhereTheLineLosesPackets(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 // errWhole is returned by Run if an update of the changed files alone is not possible.
 var errWhole = errors.New("all files must be compared")
 
-// Changed describes the difference between the publisher's version and the one that was saved last.
-type Changed struct {
+// VersionDiff describes the difference between the publisher's version and the one that was saved last.
+type VersionDiff struct {
 	Paths []names.Path // of files and empty directories that were added, changed or removed; sorted
 	Dirs  []names.Path // parent directories of removed files that the publisher still has
 	Files int64        // number of files in the publisher's version
@@ -39,17 +39,17 @@ type Version struct{ List, Attrs *listing.File }
 
 // extractChanges compares the publisher's version with the one that was saved last. It writes the changed entries and
 // their attributes to part. It returns errWhole if the user may have to be asked about the removed files.
-func extractChanges(f *catalog.Followed, saved, now, part Version) (*Changed, error) {
-	paths, err := listing.Changed(saved.List, now.List, changedPathsMax)
+func extractChanges(f *catalog.Followed, saved, now, part Version) (*VersionDiff, error) {
+	paths, err := listing.DiffListings(saved.List, now.List, changedPathsMax)
 	if err != nil {
 		return nil, err
 	}
-	touched, err := listing.ChangedAttrs(saved.Attrs, now.Attrs, changedPathsMax)
+	touched, err := listing.DiffAttrs(saved.Attrs, now.Attrs, changedPathsMax)
 	if err != nil {
 		return nil, err
 	}
 	attrs := []names.Path{disk.AttrsRoot}
-	c := &Changed{Files: f.Files, Size: f.Size}
+	c := &VersionDiff{Files: f.Files, Size: f.Size}
 	paths = append(paths, touched...)
 	slices.Sort(paths)
 	for _, p := range slices.Compact(paths) {

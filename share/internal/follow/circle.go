@@ -24,7 +24,7 @@ import (
 //     got them in another way.
 
 // checkCircle returns a NestedError or a Question if the publisher's version c has files of this peer's watched shares.
-func (k *followed) checkCircle(c content.ID, publisher *listing.File) error {
+func (k *followKind) checkCircle(c content.ID, publisher *listing.File) error {
 	f, wasNested := k.record, k.record.Nested
 	f.Nested = false
 	for r, err := range k.Catalog.Shares() {
@@ -43,7 +43,7 @@ func (k *followed) checkCircle(c content.ID, publisher *listing.File) error {
 	return nil
 }
 
-func (k *followed) checkShareForCircle(r catalog.Record, c content.ID, publisher *listing.File, wasNested bool) error {
+func (k *followKind) checkShareForCircle(r catalog.Record, c content.ID, publisher *listing.File, wasNested bool) error {
 	f := k.record
 	o, err := k.openOverlap(r)
 	if err != nil {
@@ -73,7 +73,7 @@ type overlap struct {
 }
 
 // openOverlap reads the listing of a share. The caller must close the field list.
-func (k *followed) openOverlap(r catalog.Record) (o overlap, err error) {
+func (k *followKind) openOverlap(r catalog.Record) (o overlap, err error) {
 	o = overlap{share: r, entries: map[string]content.ID{}, followed: pathPrefix(r.Path, k.record.Dir), watched: pathPrefix(k.record.Dir, r.Path)}
 	if o.list, err = k.Listings.Open(r.ID); err != nil {
 		return o, err
@@ -106,7 +106,7 @@ func (o overlap) pathInShare(p names.Path) (string, bool) {
 
 // findReturnedFile returns a file of the publisher that the share has too, although no update has saved it at this path.
 // So the user has written it, or it is a conflict copy of this peer. The result is "" if there is none.
-func (k *followed) findReturnedFile(o overlap, publisher *listing.File) (names.Path, error) {
+func (k *followKind) findReturnedFile(o overlap, publisher *listing.File) (names.Path, error) {
 	saved := map[names.Path][]content.ID{}
 	for w, err := range k.Catalog.FollowedFiles(k.record.Key) {
 		if err != nil {
@@ -129,7 +129,7 @@ func (k *followed) findReturnedFile(o overlap, publisher *listing.File) (names.P
 }
 
 // isStillShared reports whether a file is as the share has recorded it. The last update may have replaced it since.
-func (k *followed) isStillShared(r catalog.Record, at string) bool {
+func (k *followKind) isStillShared(r catalog.Record, at string) bool {
 	file := filepath.Join(r.Path, filepath.FromSlash(at))
 	info, statErr := disk.Stat(file)
 	known, ok, err := k.Catalog.File(r.Key, file)

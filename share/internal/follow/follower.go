@@ -195,9 +195,9 @@ func notFollowedError(dir string) error {
 	return fmt.Errorf("%s: %w", names.Escape(dir), report.ErrNotFollowed)
 }
 
-// Progress sets the function that is called while a directory is updated; nil: none. The previous function is
-// not called after Progress has returned.
-func (fo *Follower) Progress(dir string, fn func(report.Progress)) {
+// SetProgress sets the function that is called while a directory is updated; nil: none. The previous function is
+// not called after SetProgress has returned.
+func (fo *Follower) SetProgress(dir string, fn func(report.Progress)) {
 	fo.mu.Lock()
 	j := fo.findJob(dir)
 	fo.mu.Unlock()

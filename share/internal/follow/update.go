@@ -40,7 +40,7 @@ type Update struct {
 	Key, Earlier catalog.Key
 	// Changed is set if the last update was complete: then Listing and Tree have only the files that the publisher has
 	// changed since, and all others stay as they are.
-	Changed *Changed
+	Changed *VersionDiff
 	// Shared has the saved files, with their absolute paths, if Changed is set.
 	Shared []catalog.HashedFile
 
@@ -52,7 +52,7 @@ type Update struct {
 	has     int                              // number of the publisher's files
 	gone    []*placing.Source                // files that the publisher no longer has, and that were not edited here
 
-	batch records
+	batch recordBatch
 }
 
 // Run updates the directory. If single files can't be updated, it lists them in Problems and updates all
@@ -205,7 +205,7 @@ func (u *Update) planFileRemoval(ctx context.Context, w *catalog.FollowedFile) e
 }
 
 // markAsLeaving records that the file at a local path will be replaced or removed.
-func (u *Update) markAsLeaving(local string, found present) *placing.Source {
+func (u *Update) markAsLeaving(local string, found pathState) *placing.Source {
 	s := &placing.Source{Path: local, At: local, ID: found.id, Found: found.identity, Read: found.read, Origin: found.origin}
 	u.Leaving[local] = s
 	return s
@@ -230,8 +230,8 @@ func (u *Update) setAsideRemovedFile(ctx context.Context, s *placing.Source) err
 	return u.flushIfFull(ctx)
 }
 
-// present describes what is at a path now.
-type present struct {
+// pathState describes what is at a path now.
+type pathState struct {
 	exists    bool
 	untouched bool           // the path has a file with the content that this peer last wrote there
 	origin    catalog.Origin // who has written it, if it is untouched
@@ -250,7 +250,7 @@ type present struct {
 // On some disks, programs can restore all times of a file that they have edited, as VeraCrypt does. On these
 // disks, examineFile reads a file even if its times are unchanged, unless the wanted content is the one that
 // was last written.
-func (u *Update) examineFile(ctx context.Context, local string, size int64, wanted content.ID) (p present, err error) {
+func (u *Update) examineFile(ctx context.Context, local string, size int64, wanted content.ID) (p pathState, err error) {
 	info, err := disk.LstatIn(u.Root, local)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return p, nil
@@ -401,7 +401,7 @@ func (u *Update) reserveConflictCopyName(local string) string {
 	}
 	first := fmt.Sprintf("%s (%s, %s)%s", base[:len(base)-len(ext)], u.Who, u.Now.Format(time.DateOnly), ext)
 	for n := 1; ; n++ {
-		name := dir + disk.Numbered(first, n)
+		name := dir + disk.NumberedName(first, n)
 		_, err := u.Root.Lstat(name)
 		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !u.isFile[name] && u.written[name] == nil) {
 			u.isFile[name] = true
@@ -461,8 +461,8 @@ func (u *Update) recordSaved(t *placing.Target, outboard *content.Outboard, orig
 	u.Meter.File(string(t.Entry.Path))
 }
 
-// records are changes of the catalog that are written together.
-type records struct {
+// recordBatch has changes of the catalog that are written together.
+type recordBatch struct {
 	put    []catalog.FollowedFile
 	gone   []string
 	shared []catalog.HashedFile
@@ -478,7 +478,7 @@ func (u *Update) flushIfFull(ctx context.Context) error {
 // flushBatch waits until all changes are on the disk, and then records them in the catalog.
 func (u *Update) flushBatch(ctx context.Context) error {
 	b := u.batch
-	u.batch = records{}
+	u.batch = recordBatch{}
 	if err := u.SyncDirs(); err != nil {
 		return err
 	}

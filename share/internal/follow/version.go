@@ -28,7 +28,7 @@ import (
 // only over an open connection.
 func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, heard bool) {
 	if f.Group != "" {
-		found, err := fo.Resolver.Indexed(ctx, f.Group, f.Name)
+		found, err := fo.Resolver.FindIndexed(ctx, f.Group, f.Name)
 		return err == nil && len(found) == 1 && found[0].ID != f.Tried, err == nil
 	}
 	m, err := fo.Resolver.Newest(ctx, f.Publisher, f.Name)
@@ -80,8 +80,8 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 	d := fo.NewDownload(what, download.Options{AcceptChange: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}})
-	d.Seeds = saving.EarlierVersion(f.Dir)
-	return d.Run(ctx, &followed{Plain: download.Plain{Download: d}, record: f, root: root})
+	d.Seeds = saving.SeedsForUpdate(f.Dir)
+	return d.Run(ctx, &followKind{PlainKind: download.PlainKind{Download: d}, record: f, root: root})
 }
 
 func notDirectoryError(f *catalog.Followed) error {
@@ -110,9 +110,9 @@ func narrowIfEmpty(root *os.Root, mode fs.FileMode) {
 	}
 }
 
-// followed is the download.Kind of a followed directory. It saves the publisher's version by an Update.
-type followed struct {
-	download.Plain
+// followKind is the download.Kind of a followed directory. It saves the publisher's version by an Update.
+type followKind struct {
+	download.PlainKind
 	record *catalog.Followed
 	root   *os.Root
 
@@ -124,17 +124,17 @@ type followed struct {
 }
 
 // SaveFile is called only if the publisher has just replaced the directory by a file.
-func (k *followed) SaveFile(context.Context, resolve.Candidate, *download.Got) error {
+func (k *followKind) SaveFile(context.Context, resolve.Candidate, *download.Got) error {
 	return notDirectoryError(k.record)
 }
 
 // SaveDir updates the directory to the version c. If it can, it visits only the files that have changed.
-func (k *followed) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *download.Got) (err error) {
+func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *download.Got) (err error) {
 	f, m := k.record, download.OpenManifest(c)
 	if err := cmp.Or(k.checkCircle(c.ID, list), checkRollback(f, m), k.CheckOutsideHome(f.Dir)); err != nil {
 		return err
 	}
-	defer k.Access.Arriving(f.Dir, k.Scope)()
+	defer k.Access.RecordArrival(f.Dir, k.Scope)()
 	if k.share, _, err = k.Catalog.ByPath(f.Dir); err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ func (k *followed) SaveDir(ctx context.Context, c resolve.Candidate, list *listi
 }
 
 // updateAll compares all files, and replaces the share of the directory by a new one.
-func (k *followed) updateAll(ctx context.Context) (u *Update, err error) {
+func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 	f, u := k.record, k.newUpdate()
 	if f.Version.IsZero() && !f.Unfinished && !k.share.Own {
 		u.Earlier = k.share.Key
@@ -195,7 +195,7 @@ func (k *followed) updateAll(ctx context.Context) (u *Update, err error) {
 
 // updateChanged visits only the files that have changed since the last update, and changes only their records in
 // the share. It returns errWhole if that is not possible. m is the manifest of the new version.
-func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Update, err error) {
+func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *Update, err error) {
 	sameShare := k.WillReshare() && !k.share.Own && k.share.Scope == k.Scope && k.share.Name == m.Name
 	if k.saved.Attrs == nil || k.now.Attrs == nil || !sameShare || !allowsIncrementalUpdate(k.record, k.root, k.system) {
 		return nil, errWhole
@@ -222,14 +222,14 @@ func (k *followed) updateChanged(ctx context.Context, m report.Manifest) (u *Upd
 	return u, errors.Join(err, k.reviseShare(context.WithoutCancel(ctx), u))
 }
 
-func (k *followed) newUpdate() *Update {
+func (k *followKind) newUpdate() *Update {
 	f := k.record
 	who := cmp.Or(f.Group, string(k.Book.Petname(f.Publisher)), names.ShortPeer(f.Publisher))
 	return &Update{Catalog: k.Catalog, Record: f, Batch: placing.Batch{Root: k.root, Now: time.Now(), Foreign: true}, System: k.system, Who: who, Meter: k.Meter}
 }
 
 // runUpdate saves the files in v, which may be a part of the publisher's version.
-func (k *followed) runUpdate(ctx context.Context, u *Update, v Version) error {
+func (k *followKind) runUpdate(ctx context.Context, u *Update, v Version) error {
 	t, err := saving.Survey(k.NewJob(), v.List, "", nil)
 	if err != nil {
 		return err
@@ -243,7 +243,7 @@ func (k *followed) runUpdate(ctx context.Context, u *Update, v Version) error {
 }
 
 // replaceShare shares the files that u has recorded under a new key.
-func (k *followed) replaceShare(ctx context.Context, u *Update) error {
+func (k *followKind) replaceShare(ctx context.Context, u *Update) error {
 	attrs, rest, err := u.Tree.Keep(ctx)
 	if err == nil {
 		r := k.newShareRecord(u, u.Key, k.record.Dir, attrs)
@@ -257,7 +257,7 @@ func (k *followed) replaceShare(ctx context.Context, u *Update) error {
 
 // reviseShare changes the existing share to the new version. It replaces only the records of the listing, the
 // attributes, and the files that u has visited.
-func (k *followed) reviseShare(ctx context.Context, u *Update) error {
+func (k *followKind) reviseShare(ctx context.Context, u *Update) error {
 	old, changed := k.share, u.Shared
 	gone := []string{k.Listings.Path(old.ID), k.Listings.Path(old.Attrs)}
 	for _, p := range u.Changed.Paths {
@@ -273,7 +273,7 @@ func (k *followed) reviseShare(ctx context.Context, u *Update) error {
 	return k.Publisher.Revise(old, k.newShareRecord(u, old.Key, old.Path, changed[len(changed)-1].Record.ID), changed, gone)
 }
 
-func (k *followed) newShareRecord(u *Update, key catalog.Key, path string, attrs content.ID) catalog.Record {
+func (k *followKind) newShareRecord(u *Update, key catalog.Key, path string, attrs content.ID) catalog.Record {
 	c := k.content
 	r := k.NewRecord(c, download.Got{Name: c.Name, ID: c.ID, Kind: names.KindDir, Path: path, Size: u.Tree.Size, Files: u.Tree.Files})
 	r.Key, r.Attrs = key, attrs

@@ -36,9 +36,9 @@ type File struct {
 	kept string     // path to which Keep has moved the file; empty: not kept
 }
 
-// Of returns a File for an open file that contains a listing or attributes. The caller must close the file,
+// NewFile returns a File for an open file that contains a listing or attributes. The caller must close the file,
 // and must not call Discard.
-func Of(file *os.File, size int64) *File { return &File{file: file, size: size} }
+func NewFile(file *os.File, size int64) *File { return &File{file: file, size: size} }
 
 func (f *File) Size() int64 { return f.size }
 
@@ -131,7 +131,7 @@ func (d *Dir) Open(id content.ID) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Of(f, info.Size()), nil
+	return NewFile(f, info.Size()), nil
 }
 
 // Create creates a file with a temporary name. The caller must call Discard.

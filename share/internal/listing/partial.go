@@ -40,7 +40,7 @@ func (d *Download) Find(ctx context.Context, p names.Path) (e names.Entry, found
 	ctx, cancel := context.WithCancel(ctx)
 	opened := make(chan struct{})
 	d.ended, d.arrived = make(chan struct{}), make(chan struct{}, 1)
-	d.partial = &fetch.Fetch{Crowd: d.Fetch.Crowd, Meter: d.Fetch.Meter, ID: d.Fetch.ID, Size: -1, Sink: partialSink{Sink{d.File}, d},
+	d.partial = &fetch.Fetch{Sources: d.Fetch.Sources, Meter: d.Fetch.Meter, ID: d.Fetch.ID, Size: -1, Sink: partialSink{Sink{d.File}, d},
 		Dials: dials, OnDemand: true, Opened: func() { close(opened) }}
 	go func() {
 		defer close(d.ended)

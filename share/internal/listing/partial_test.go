@@ -54,8 +54,8 @@ func TestFindDuringADownload(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			crowd := fetch.CrowdOf(id, &holder{list, outboard})
-			d := Download{File: f, Fetch: &fetch.Fetch{Crowd: crowd, Meter: crowd.Meter, ID: id, Size: -1, Sink: Sink{f}}}
+			sources := fetch.SourceSetOf(id, &holder{list, outboard})
+			d := Download{File: f, Fetch: &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: id, Size: -1, Sink: Sink{f}}}
 			want := names.Path(paths[i*7919%entries])
 			if e, found, err := d.Find(t.Context(), want); err != nil || !found || e.Path != want {
 				t.Errorf("Find(%s) among %d = %+v, %v, %v", want, entries, e, found, err)

@@ -118,15 +118,15 @@ func findLine(f *File, p names.Path, pathOf func(line []byte) (names.Path, error
 	return at, nil, nil
 }
 
-// Changed returns the paths of the lines that are only in one of two listings, or differ in them, in order. If there are
+// DiffListings returns the paths of the lines that are only in one of two listings, or differ in them, in order. If there are
 // more than max, it returns ErrManyChanges. It parses only the lines that differ, and assumes that the listing old is
 // valid.
-func Changed(old, now *File, max int) ([]names.Path, error) {
+func DiffListings(old, now *File, max int) ([]names.Path, error) {
 	return findChangedPaths(old, now, max, entryPath)
 }
 
-// ChangedAttrs is like Changed, but for attributes.
-func ChangedAttrs(old, now *File, max int) ([]names.Path, error) {
+// DiffAttrs is like DiffListings, but for attributes.
+func DiffAttrs(old, now *File, max int) ([]names.Path, error) {
 	return findChangedPaths(old, now, max, attrsPath)
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
-	"github.com/p2pshare/p2pshare/share/internal/hold"
+	"github.com/p2pshare/p2pshare/share/internal/replicas"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -97,7 +97,7 @@ func (h *sharedFile) ReadGroup(index int64, buf *[content.GroupSize]byte) error 
 }
 
 type replica struct {
-	*hold.File
+	*replicas.File
 	files *Files
 }
 
@@ -107,10 +107,10 @@ func (r replica) Close() { r.File.File.Close() }
 
 func (r replica) osFile() *os.File { return r.File.File }
 
-func (r replica) Current() bool { return r.Held() }
+func (r replica) Current() bool { return r.IsStored() }
 
 func (r replica) Have(first int64, max int) (runs [][2]int64, more int64, all bool) {
-	damaged, err := r.files.Catalog.Holds.DamageOf(r.ID)
+	damaged, err := r.files.Catalog.Replicas.DamageOf(r.ID)
 	if err != nil || len(damaged) == 0 {
 		return nil, 0, err == nil
 	}
@@ -120,7 +120,7 @@ func (r replica) Have(first int64, max int) (runs [][2]int64, more int64, all bo
 
 func (r replica) ReadGroup(index int64, buf *[content.GroupSize]byte) error {
 	err := r.File.ReadGroup(index, buf)
-	if errors.Is(err, hold.ErrDamaged) {
+	if errors.Is(err, replicas.ErrDamaged) {
 		err = errors.Join(fetch.ErrNotHeld, err)
 	}
 	return err
@@ -141,7 +141,7 @@ func (d Download) Close() { d.Release() }
 func (d Download) Current() bool { return !d.Ended() }
 
 func (d Download) Have(first int64, max int) (runs [][2]int64, more int64, all bool) {
-	if d.Whole() {
+	if d.IsComplete() {
 		return nil, 0, true
 	}
 	runs, more = d.Ranges(first, max)
@@ -149,7 +149,7 @@ func (d Download) Have(first int64, max int) (runs [][2]int64, more int64, all b
 }
 
 func (d Download) ReadGroup(index int64, buf *[content.GroupSize]byte) error {
-	if !d.Holds(index) {
+	if !d.HasGroup(index) {
 		return fetch.ErrNotHeld
 	}
 	if _, err := d.Read(index, buf); err != nil {

@@ -27,12 +27,12 @@ import (
 //   - The same identity: the content is read from the file. ReadGroup verifies each chunk group, so
 //     that an edit that left the identity unchanged is also noticed.
 //   - The same size, or a larger one, and other times: the file may have been copied back, touched,
-//     renamed, or only appended to. StillHolds reads it, or samples of it, to find out.
+//     renamed, or only appended to. CheckOpenFile reads it, or samples of it, to find out.
 //   - Otherwise, or if its bytes differ, the file was modified. The catalog remembers this, and the
 //     content is no longer served (ErrModified). A share of a single file is withdrawn from the DHTs.
 //     "p2pshare list" shows the share as modified, until the user adds it again.
 //
-// How much StillHolds reads depends on the size of the file and on the caller. A file of up to
+// How much CheckOpenFile reads depends on the size of the file and on the caller. A file of up to
 // disk.ReadWholeMax bytes is read completely. For a larger file that was only renamed, or whose mode has
 // changed, samples are enough. A larger file that was written to must be read completely. If another peer has
 // requested it, this happens in the background, and the peer gets ErrRereading.
@@ -40,8 +40,8 @@ import (
 // ErrRereading is returned while a file is read again in the background. The peer should try again later.
 var ErrRereading = errors.New("it was changed and is being read again")
 
-// rechecks has the queue of files that may have been modified, and the results of earlier checks.
-type rechecks struct {
+// recheckQueue has the queue of files that may have been modified, and the results of earlier checks.
+type recheckQueue struct {
 	running atomic.Bool
 	wanted  chan catalog.File // files that Run must read; if the channel is full, a file is only queued when it is requested again
 
@@ -76,8 +76,8 @@ const (
 	rechecksMax = 4096
 )
 
-func newRechecks() rechecks {
-	return rechecks{wanted: make(chan catalog.File, rechecksQueuedMax),
+func newRecheckQueue() recheckQueue {
+	return recheckQueue{wanted: make(chan catalog.File, rechecksQueuedMax),
 		asked: map[string]bool{}, fine: map[sharedVersion]disk.Identity{}, wrong: map[sharedVersion]int64{}}
 }
 
@@ -86,11 +86,11 @@ func putBounded[V any](m map[sharedVersion]V, of sharedVersion, v V) {
 	m[of] = v
 }
 
-func (s *rechecks) requestRecheck(f catalog.File) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.asked[f.Path] && node.TrySend(s.wanted, f) {
-		s.asked[f.Path] = true
+func (q *recheckQueue) requestRecheck(f catalog.File) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.asked[f.Path] && node.TrySend(q.wanted, f) {
+		q.asked[f.Path] = true
 	}
 }
 
@@ -111,10 +111,10 @@ func (fl *Files) Run(ctx context.Context) error {
 	}
 }
 
-// StillHolds checks whether an open file still has the content of f, given the current identity of the file.
+// CheckOpenFile checks whether an open file still has the content of f, given the current identity of the file.
 // It returns ErrModified if the content has changed. If patient is false, it may also return ErrRereading. It
 // records the result, so that other peers can't make this one read the same file repeatedly.
-func (fl *Files) StillHolds(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, patient bool) error {
+func (fl *Files) CheckOpenFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, patient bool) error {
 	grown, recorded := f.Identity.MayHaveGrown(now), now
 	recorded.Size = f.Identity.Size
 	if now.Size != f.Identity.Size && !grown || f.Modified && f.Identity.SameVersion(recorded) {
@@ -140,11 +140,11 @@ func (fl *Files) StillHolds(ctx context.Context, f *catalog.File, file *os.File,
 	groups, settles := AllGroups(now.Size), true
 	switch {
 	case grown && patient:
-		groups, settles = Sampled(f.Identity.Size), false
+		groups, settles = SampleGroups(f.Identity.Size), false
 	case grown:
-		groups, settles = Ends(f.Identity.Size), false
+		groups, settles = FirstAndLastGroup(f.Identity.Size), false
 	case !touched:
-		groups, settles = Sampled(now.Size), now.Size <= disk.ReadWholeMax
+		groups, settles = SampleGroups(now.Size), now.Size <= disk.ReadWholeMax
 	case now.Size > disk.ReadWholeMax && !patient && fl.rechecks.running.Load():
 		fl.rechecks.requestRecheck(*f)
 		return ErrRereading
@@ -154,8 +154,8 @@ func (fl *Files) StillHolds(ctx context.Context, f *catalog.File, file *os.File,
 
 // awaitRecheckTurn waits until no other file of this disk and size is read. The caller must call end. If patient is
 // false, awaitRecheckTurn returns ErrRereading after disk.PeerPatience.
-func (s *rechecks) awaitRecheckTurn(ctx context.Context, now disk.Identity, patient bool) (end func(), err error) {
-	reading, _ := s.reading.LoadOrStore(diskAndSize{now.Dev, now.Size > disk.ReadWholeMax}, make(chan struct{}, 1))
+func (q *recheckQueue) awaitRecheckTurn(ctx context.Context, now disk.Identity, patient bool) (end func(), err error) {
+	reading, _ := q.reading.LoadOrStore(diskAndSize{now.Dev, now.Size > disk.ReadWholeMax}, make(chan struct{}, 1))
 	turn := reading.(chan struct{})
 	var late <-chan time.Time
 	if !patient {
@@ -171,14 +171,14 @@ func (s *rechecks) awaitRecheckTurn(ctx context.Context, now disk.Identity, pati
 	}
 }
 
-// LookAgain reads a whole file, and returns ErrModified if it differs from the shared content. Otherwise it records
+// VerifyWholeFile reads a whole file, and returns ErrModified if it differs from the shared content. Otherwise it records
 // the file's new identity in the catalog, so that the file is not read again.
-func (fl *Files) LookAgain(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity) error {
+func (fl *Files) VerifyWholeFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity) error {
 	return fl.recheckFile(ctx, f, file, now, AllGroups(now.Size), true, true)
 }
 
-// recheckFile is like LookAgain, but reads only the given chunk groups, and records the new identity only if recordIdentity is
-// true. For patient see awaitRecheckTurn.
+// recheckFile is like VerifyWholeFile, but reads only the given chunk groups, and records the new identity only if
+// recordIdentity is true. For patient see awaitRecheckTurn.
 func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, groups iter.Seq[int64], recordIdentity, patient bool) error {
 	end, err := fl.rechecks.awaitRecheckTurn(ctx, now, patient)
 	if err != nil {
@@ -194,7 +194,7 @@ func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File
 		return nil
 	}
 	if f.Identity.Ctime == disk.CtimeDoubted {
-		disk.Forget(file)
+		disk.DropFromCache(file)
 	}
 	start, written := time.Now(), disk.HasWriter(file)
 	if err := fl.Compare(ctx, f, file, now, groups); err != nil {
@@ -236,7 +236,7 @@ func (fl *Files) recordModified(f *catalog.File, now disk.Identity, index int64)
 	fl.rechecks.mu.Unlock()
 	now.Size = f.Identity.Size // record the size of the content, because the file may have grown
 	f.Modified, f.Identity = true, now
-	fl.Watcher.Note(f.Path, 0)
+	fl.Watcher.RecordChange(f.Path, 0)
 	return fl.Catalog.UpdateFile(*f)
 }
 
@@ -252,7 +252,7 @@ func (fl *Files) SameBytes(ctx context.Context, f catalog.File, now disk.Identit
 		return false, nil
 	}
 	check := fl.Catalog.NewGroupCheck(f.ID, now.Size)
-	err = fl.CheckGroups(ctx, check, file, Sampled(now.Size))
+	err = fl.CheckGroups(ctx, check, file, SampleGroups(now.Size))
 	if err != nil && ctx.Err() != nil {
 		return false, ctx.Err()
 	}

@@ -12,7 +12,7 @@ import (
 // A large file may be read for an hour. Other peers do not wait for it.
 func TestPeersDoNotWaitForALongRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		checks := newRechecks()
+		checks := newRecheckQueue()
 		large, small := disk.Identity{Size: disk.ReadWholeMax + 1}, disk.Identity{Size: 1}
 		end, err := checks.awaitRecheckTurn(t.Context(), large, true)
 		if err != nil {
@@ -36,7 +36,7 @@ func TestFileIsNotReadAgainForANewDeviceNumber(t *testing.T) {
 	now := disk.Identity{Dev: 1, Ino: 2, Size: 3, Mtime: 4, Ctime: 5}
 	f := &catalog.File{FileRecord: catalog.FileRecord{Identity: now}}
 	f.Identity.Dev++
-	if err := new(Files).StillHolds(t.Context(), f, nil, now, false); err != nil { // without a catalog, a read would panic
+	if err := new(Files).CheckOpenFile(t.Context(), f, nil, now, false); err != nil { // without a catalog, a read would panic
 		t.Error(err)
 	}
 }

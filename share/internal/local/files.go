@@ -24,8 +24,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
-	"github.com/p2pshare/p2pshare/share/internal/hold"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
+	"github.com/p2pshare/p2pshare/share/internal/replicas"
 	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -34,34 +34,34 @@ import (
 
 type Config struct {
 	Self peer.ID
-	// Sealed is the only directory in the data directory with files that can be shared; see Temporary and
+	// Sealed is the only directory in the data directory with files that can be shared; see IsTemporary and
 	// package coord/sealed.
 	Sealed    string
 	Listings  string // directory with the listings of shared directories
 	Catalog   *catalog.Catalog
 	Book      *trust.Book
-	Silence   *disk.Silence
+	Silence   *disk.StallTracker
 	Publisher *publish.Publisher
 	Watcher   *watch.Watcher
-	Replica   func(content.ID) (*hold.File, error) // opens a replica; returns report.ErrNotShared if there is none
+	Replica   func(content.ID) (*replicas.File, error) // opens a replica; returns report.ErrNotShared if there is none
 	Log       *slog.Logger
 }
 
 // Files opens files of this machine by content ID. Its methods are safe for concurrent use.
 type Files struct {
 	Config
-	rechecks rechecks
+	rechecks recheckQueue
 	Hashed   atomic.Int64 // number of bytes that were read to check or hash files
 }
 
 // New returns Files. While Run is running, large files that other peers request are checked in the
 // background.
-func New(c Config) *Files { return &Files{Config: c, rechecks: newRechecks()} }
+func New(c Config) *Files { return &Files{Config: c, rechecks: newRecheckQueue()} }
 
-// Temporary reports whether the share at path only exists until other peers have downloaded a sealed content (as its first
+// IsTemporary reports whether the share at path only exists until other peers have downloaded a sealed content (as its first
 // replicas) or a sealed offer. The path of a temporary share is two levels below Sealed or SealedOffers: a directory inside a
 // group's directory, or a file inside an offer's directory.
-func (fl *Files) Temporary(path string) bool {
+func (fl *Files) IsTemporary(path string) bool {
 	dir := filepath.Dir(filepath.Dir(path))
 	return dir == fl.Sealed || dir == fl.SealedOffers()
 }
@@ -138,7 +138,7 @@ func (fl *Files) isDiskMounted(f catalog.File) bool {
 }
 
 // CheckUnchanged returns nil if a shared file still has its content. It does not always read the whole file;
-// see StillHolds.
+// see CheckOpenFile.
 func (fl *Files) CheckUnchanged(ctx context.Context, f catalog.File) error {
 	return fl.checkUnchanged(ctx, f, true)
 }
@@ -168,7 +168,7 @@ func (fl *Files) openIfUnchanged(ctx context.Context, f catalog.File, patient bo
 		return nil, err
 	}
 	now := disk.IdentityOf(info)
-	if err := fl.StillHolds(ctx, &f, file, now, patient); err != nil {
+	if err := fl.CheckOpenFile(ctx, &f, file, now, patient); err != nil {
 		file.Close()
 		return nil, err
 	}
@@ -194,26 +194,26 @@ func (fl *Files) chainingValues(id content.ID, size int64, level byte, first, co
 	return content.EncodeCVs(o.Segments()[first : first+count]), nil
 }
 
-// Adoptable finds shares that can serve as replicas for a group, so that this peer does not store the files
+// AdoptableShares finds shares that can serve as replicas for a group, so that this peer does not store the files
 // twice. Only public shares are suitable, and no temporary ones.
-type Adoptable struct{ Files *Files }
+type AdoptableShares struct{ Files *Files }
 
-func (a Adoptable) adoptableRecords(id content.ID, kind names.Kind) ([]catalog.Record, error) {
+func (a AdoptableShares) adoptableRecords(id content.ID, kind names.Kind) ([]catalog.Record, error) {
 	records, err := a.Files.Catalog.ByID(id, catalog.LookupMax)
 	return slices.DeleteFunc(records, func(r catalog.Record) bool {
-		return r.Kind != kind || a.Files.Temporary(r.Path) || r.Scope.To != "" || r.Scope.LANOnly
+		return r.Kind != kind || a.Files.IsTemporary(r.Path) || r.Scope.To != "" || r.Scope.LANOnly
 	}), err
 }
 
-// Whole returns a public share with this content whose files are all unchanged since they were hashed, or
+// FindUnchanged returns a public share with this content whose files are all unchanged since they were hashed, or
 // nil.
-func (a Adoptable) Whole(ctx context.Context, id content.ID, kind names.Kind) (*report.Share, error) {
+func (a AdoptableShares) FindUnchanged(ctx context.Context, id content.ID, kind names.Kind) (*report.Share, error) {
 	records, err := a.adoptableRecords(id, kind)
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range records {
-		whole, err := a.Files.Whole(ctx, r)
+		whole, err := a.Files.IsUnchanged(ctx, r)
 		if err != nil {
 			return nil, err
 		}
@@ -224,9 +224,9 @@ func (a Adoptable) Whole(ctx context.Context, id content.ID, kind names.Kind) (*
 	return nil, nil
 }
 
-// Stands reports whether a share that can serve as a replica of this content still exists. For a directory,
+// Exists reports whether a share that can serve as a replica of this content still exists. For a directory,
 // it only checks that the directory exists. Verify reads the files.
-func (a Adoptable) Stands(id content.ID, kind names.Kind) bool {
+func (a AdoptableShares) Exists(id content.ID, kind names.Kind) bool {
 	records, err := a.adoptableRecords(id, kind)
 	return err == nil && slices.ContainsFunc(records, a.Files.Servable)
 }
@@ -234,7 +234,7 @@ func (a Adoptable) Stands(id content.ID, kind names.Kind) bool {
 // Verify reads the shares that can serve as the replica, until it finds an undamaged one, and records the
 // time of this check. It also returns how many bytes it has read, and how many damaged shares it has found.
 // If all shares are damaged, the error is ErrModified.
-func (a Adoptable) Verify(ctx context.Context, id content.ID, held catalog.HoldRecord, progress func(report.Progress), rate int64) (read, damaged int64, err error) {
+func (a AdoptableShares) Verify(ctx context.Context, id content.ID, held catalog.ReplicaRecord, progress func(report.Progress), rate int64) (read, damaged int64, err error) {
 	reading := a.Files.Reread(progress, held.Size, rate)
 	defer func() { read = reading.End() }()
 	begun := time.Now()
@@ -243,12 +243,12 @@ func (a Adoptable) Verify(ctx context.Context, id content.ID, held catalog.HoldR
 		return 0, 0, err
 	}
 	for _, r := range records {
-		whole, err := reading.Share(ctx, r)
+		whole, err := reading.VerifyShare(ctx, r)
 		if err != nil {
 			return 0, damaged, err
 		}
 		if whole {
-			return 0, damaged, a.Files.Catalog.Holds.SetVerified(id, begun)
+			return 0, damaged, a.Files.Catalog.Replicas.SetVerified(id, begun)
 		}
 		damaged++
 	}
@@ -280,13 +280,13 @@ func (fl *Files) CheckGroups(ctx context.Context, check catalog.GroupCheck, r io
 	return nil
 }
 
-// samples is the number of groups that Sampled yields for a large file. They include the first and the last
+// samples is the number of groups that SampleGroups yields for a large file. They include the first and the last
 // group, because programs that edit a file in place usually change one of these.
 const samples = 64
 
-// Sampled yields the chunk groups to check in a file of size bytes, in ascending order. These are all groups
+// SampleGroups yields the chunk groups to check in a file of size bytes, in ascending order. These are all groups
 // of a file of up to disk.ReadWholeMax bytes, and a random selection for a larger one.
-func Sampled(size int64) iter.Seq[int64] {
+func SampleGroups(size int64) iter.Seq[int64] {
 	groups := content.GroupCount(size)
 	if size <= disk.ReadWholeMax {
 		return AllGroups(size)
@@ -308,8 +308,8 @@ func Sampled(size int64) iter.Seq[int64] {
 	}
 }
 
-// Ends yields the first and the last chunk group, because most edits in place are there.
-func Ends(size int64) iter.Seq[int64] {
+// FirstAndLastGroup yields the first and the last chunk group, because most edits in place are there.
+func FirstAndLastGroup(size int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		last := content.GroupCount(size) - 1
 		if yield(0) && last > 0 {

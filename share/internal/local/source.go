@@ -96,9 +96,9 @@ func (fl *Files) Source(passedOn bool) fetch.Source { return source{files: fl, p
 // peers will get the data from this peer. Then only the files of public shares may be copied.
 func (fl *Files) Copies(passedOn bool) saving.Copies { return source{files: fl, passedOn: passedOn} }
 
-// OfSynced returns the files that a download to a synced folder may use: its own, and those of public shares. Otherwise another device
-// could get any private file by adding its ID to the folder.
-func (fl *Files) OfSynced(folder catalog.Key) (fetch.Source, saving.Copies) {
+// CopiesForSynced returns the files that a download to a synced folder may use: its own, and those of public shares.
+// Otherwise another device could get any private file by adding its ID to the folder.
+func (fl *Files) CopiesForSynced(folder catalog.Key) (fetch.Source, saving.Copies) {
 	s := source{files: fl, passedOn: true, synced: folder}
 	return s, s
 }

@@ -107,8 +107,8 @@ func (fl *Files) Servable(r catalog.Record) bool {
 	return err == nil && (state == report.StateShared || state == stateTouched)
 }
 
-// Shares reports whether a share on this machine has the content with this ID. It does not read the files.
-func (fl *Files) Shares(id content.ID) (bool, error) {
+// HasShare reports whether a share on this machine has the content with this ID. It does not read the files.
+func (fl *Files) HasShare(id content.ID) (bool, error) {
 	records, err := fl.Catalog.ByID(id, catalog.LookupMax)
 	if err != nil {
 		return false, err
@@ -166,8 +166,8 @@ func (fl *Files) mayStillBeginWithContent(ctx context.Context, f catalog.File) b
 	return err == nil || errors.Is(err, ErrRereading)
 }
 
-// Whole reports whether all files of a share are unchanged.
-func (fl *Files) Whole(ctx context.Context, r catalog.Record) (bool, error) {
+// IsUnchanged reports whether all files of a share are unchanged.
+func (fl *Files) IsUnchanged(ctx context.Context, r catalog.Record) (bool, error) {
 	if state, err := fl.quickShareState(r, disk.OwnerPatience); err != nil || state == report.StateMissing {
 		return false, err
 	}

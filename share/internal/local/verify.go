@@ -15,8 +15,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Rereading reads shared files completely, and verifies them.
-type Rereading struct {
+// Rereader reads shared files completely, and verifies them.
+type Rereader struct {
 	files *Files
 	meter *report.Meter
 	pace  *disk.Pacer // nil: no limit
@@ -25,8 +25,8 @@ type Rereading struct {
 
 // Reread prepares to read shared files again. size is their total size, and rate the maximum in bytes per
 // second; 0: no limit.
-func (fl *Files) Reread(progress func(report.Progress), size, rate int64) *Rereading {
-	r := &Rereading{files: fl, meter: report.NewMeter(progress, report.PhaseVerifying)}
+func (fl *Files) Reread(progress func(report.Progress), size, rate int64) *Rereader {
+	r := &Rereader{files: fl, meter: report.NewMeter(progress, report.PhaseVerifying)}
 	if rate > 0 {
 		r.pace = disk.NewPacer(rate)
 	}
@@ -51,14 +51,14 @@ func (fl *Files) Verify(ctx context.Context, s catalog.Record, progress func(rep
 }
 
 // End sends the last progress report, and returns the number of bytes that were read.
-func (r *Rereading) End() int64 {
+func (r *Rereader) End() int64 {
 	r.meter.Flush()
 	return r.read.Load()
 }
 
-// Share reads the files of a share, and stops at the first modified one. It reports whether all files are
+// VerifyShare reads the files of a share, and stops at the first modified one. It reports whether all files are
 // unmodified.
-func (r *Rereading) Share(ctx context.Context, s catalog.Record) (whole bool, err error) {
+func (r *Rereader) VerifyShare(ctx context.Context, s catalog.Record) (whole bool, err error) {
 	for f, err := range r.files.Catalog.FilesOfShare(s.Key) {
 		if err != nil {
 			return false, err
@@ -72,7 +72,7 @@ func (r *Rereading) Share(ctx context.Context, s catalog.Record) (whole bool, er
 
 // verifyWholeFile reads and hashes a shared file. If the file was modified, the error is ErrModified, and the file is not
 // served any more.
-func (r *Rereading) verifyWholeFile(ctx context.Context, f catalog.File) error {
+func (r *Rereader) verifyWholeFile(ctx context.Context, f catalog.File) error {
 	h, err := r.files.openIfUnchanged(ctx, f, true)
 	if errors.Is(err, report.ErrModified) {
 		return fmt.Errorf("%s: %w", names.Escape(f.Path), err)
@@ -84,7 +84,7 @@ func (r *Rereading) verifyWholeFile(ctx context.Context, f catalog.File) error {
 		return err // the error already names the path
 	}
 	defer h.Close()
-	disk.Forget(h.file)
+	disk.DropFromCache(h.file)
 	id, _, err := disk.Hash(ctx, pacedReader{ctx, r, h.file}, h.Size(), r.pace == nil, func(int) {})
 	if err == nil && id == f.ID {
 		return nil
@@ -104,7 +104,7 @@ func (r *Rereading) verifyWholeFile(ctx context.Context, f catalog.File) error {
 
 type pacedReader struct {
 	ctx  context.Context
-	of   *Rereading
+	of   *Rereader
 	file *os.File
 }
 

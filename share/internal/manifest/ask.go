@@ -22,8 +22,8 @@ const (
 	AskMax = 4 * time.Second
 )
 
-// Heard describes how this peer received a manifest.
-type Heard struct {
+// Provenance describes how this peer received a manifest.
+type Provenance struct {
 	Via   node.Via
 	Scope *report.Scope // who may download the content; nil if unknown
 }
@@ -38,9 +38,9 @@ type Answer struct {
 	passed map[peer.ID]error
 }
 
-// Unread returns an error if an answer of the peer p has no usable manifest: all of them were skipped, or at
+// CheckUsable returns an error if an answer of the peer p has no usable manifest: all of them were skipped, or at
 // least all that p itself has published.
-func (a Answer) Unread(p peer.ID) error {
+func (a Answer) CheckUsable(p peer.ID) error {
 	for publisher, err := range a.passed {
 		if publisher == p && !a.read[p] || len(a.read) == 0 {
 			return &report.CorruptError{Peer: p, Reason: err.Error(), NotNow: true}
@@ -55,7 +55,7 @@ func (a Answer) Unread(p peer.ID) error {
 //
 // A connection may close during the request, for example because both peers have dialled at the same time. Ask then
 // connects again once, unless fn was already called.
-func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Heard) error) (end Answer, err error) {
+func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (end Answer, err error) {
 	for range 2 {
 		if err := n.Connect(ctx, p); err != nil {
 			return Answer{}, err
@@ -74,7 +74,7 @@ var ErrBusy = errors.New("the peer is busy")
 var errBroken = errors.New("the connection was closed")
 
 // AskConnected is like Ask, but for a peer that is already connected.
-func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Heard) error) (Answer, error) {
+func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (Answer, error) {
 	s, err := n.Open(ctx, p.ID, wire.MetaProtocol, node.OpenOptions{Relay: true})
 	if err != nil && ctx.Err() == nil && !n.Connected(p.ID) {
 		err = fmt.Errorf("%w: %w", errBroken, err)
@@ -87,7 +87,7 @@ func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.Met
 	stop := context.AfterFunc(ctx, func() { s.Reset() })
 	defer stop()
 	end, err := Read(s, q, func(m report.Manifest, e node.Envelope, scope *report.Scope) error {
-		return fn(m, e, Heard{via, scope})
+		return fn(m, e, Provenance{via, scope})
 	})
 	bad, corrupt := errors.AsType[*report.CorruptError](err)
 	if corrupt {
@@ -169,7 +169,7 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 
 // FindRecord searches the DHTs for a publisher's value record of a name. It calls fn with each record that is
 // newer than the previous ones, and reports whether there was any.
-func FindRecord(ctx context.Context, n *node.Node, publisher peer.ID, name names.Name, fn func(Word)) (found bool) {
+func FindRecord(ctx context.Context, n *node.Node, publisher peer.ID, name names.Name, fn func(NameRecord)) (found bool) {
 	digest := name.Digest()
 	for v := range n.Values(ctx, Key(publisher, digest)) {
 		w, err := OpenRecord(publisher, digest, v, time.Now())

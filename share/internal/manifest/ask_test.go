@@ -33,7 +33,7 @@ func TestAskConnectsAgainOnce(t *testing.T) {
 			}})
 			asker := peertest.Start(t, nil, nil)
 			_, err := manifest.Ask(t.Context(), asker, peer.AddrInfo(), wire.MetaRequest{Op: wire.OpList},
-				func(report.Manifest, node.Envelope, manifest.Heard) error { return nil })
+				func(report.Manifest, node.Envelope, manifest.Provenance) error { return nil })
 			if (err == nil) != c.ok || requests.Load() != c.request {
 				t.Errorf("Ask = %v after %d requests, want ok %t after %d", err, requests.Load(), c.ok, c.request)
 			}

@@ -94,28 +94,28 @@ func parseKey(key string) (publisher peer.ID, digest [sha256.Size]byte, err erro
 	return publisher, digest, nil
 }
 
-// Word is what a publisher has stored in the DHT for a name: a manifest, or the withdrawal of the name. For a
+// NameRecord is what a publisher has stored in the DHT for a name: a manifest, or the withdrawal of the name. For a
 // withdrawal, Manifest has only the name, the publisher, the sequence number and the times.
-type Word struct {
+type NameRecord struct {
 	Manifest  report.Manifest
 	Envelope  node.Envelope
 	Withdrawn bool
 }
 
-func openManifestOrWithdrawal(e node.Envelope, now time.Time) (Word, error) {
+func openManifestOrWithdrawal(e node.Envelope, now time.Time) (NameRecord, error) {
 	m, err := Open(e, now)
 	if !errors.Is(err, node.ErrBadEnvelope) {
-		return Word{Manifest: m, Envelope: e}, err
+		return NameRecord{Manifest: m, Envelope: e}, err
 	}
 	w, err := OpenWithdrawal(e, now)
 	m = report.Manifest{V: w.V, Name: w.Name, Publisher: w.Publisher, Seq: w.Seq, Issued: w.Issued, Expires: w.Expires}
-	return Word{Manifest: m, Envelope: e, Withdrawn: true}, err
+	return NameRecord{Manifest: m, Envelope: e, Withdrawn: true}, err
 }
 
 // OpenRecord verifies a value record at time now. The record must be signed by the given publisher, and be
 // for the name with this digest.
-func OpenRecord(publisher peer.ID, digest [sha256.Size]byte, value []byte, now time.Time) (Word, error) {
-	bad := func(err error) (Word, error) { return Word{}, fmt.Errorf("%w: %w", errBadRecord, err) }
+func OpenRecord(publisher peer.ID, digest [sha256.Size]byte, value []byte, now time.Time) (NameRecord, error) {
+	bad := func(err error) (NameRecord, error) { return NameRecord{}, fmt.Errorf("%w: %w", errBadRecord, err) }
 	if len(value) > RecordMax {
 		return bad(fmt.Errorf("%d bytes, more than %d", len(value), RecordMax))
 	}
@@ -139,10 +139,10 @@ func OpenRecord(publisher peer.ID, digest [sha256.Size]byte, value []byte, now t
 	return w, nil
 }
 
-// WordKey returns the key for a publisher's name in the IPFS DHT. Peers announce it if they have the content
+// NameRecordKey returns the key for a publisher's name in the IPFS DHT. Peers announce it if they have the content
 // that the publisher shares under this name. It is the multihash of SHA-256("p2pshare/publisher/1", 00, the
 // 32 bytes of the name's digest, the peer ID).
-func WordKey(publisher peer.ID, name names.Name) multihash.Multihash {
+func NameRecordKey(publisher peer.ID, name names.Name) multihash.Multihash {
 	digest := name.Digest()
 	return names.KeyOf(sha256.Sum256(slices.Concat([]byte("p2pshare/publisher/1\x00"), digest[:], []byte(publisher))))
 }

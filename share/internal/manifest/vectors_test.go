@@ -22,5 +22,5 @@ func TestVectorsOfPublishers(t *testing.T) {
 	sharetest.Vectors(t, "publishers.json", struct {
 		About string `json:"about"`
 		Keys  []key  `json:"keys"`
-	}{"The keys of what a publisher calls something.", []key{{ann, "Report.pdf", hex.EncodeToString(manifest.WordKey(ann, "Report.pdf"))}}})
+	}{"The keys of what a publisher calls something.", []key{{ann, "Report.pdf", hex.EncodeToString(manifest.NameRecordKey(ann, "Report.pdf"))}}})
 }

@@ -27,7 +27,7 @@ const (
 	// openTries is how often a request is tried. Two peers that dial each other at the same time, or through two
 	// routers, can lose a connection that they have just opened.
 	openTries = 3
-	// arrivedTries is how often TellArrived tries to reach the sender. The sender waits for the message, and may
+	// arrivedTries is how often ReportArrival tries to reach the sender. The sender waits for the message, and may
 	// just be changing networks.
 	arrivedTries = 4
 )
@@ -126,8 +126,8 @@ func (d *Desk) notifyPeer(ctx context.Context, p peer.ID, m message) (reached bo
 	return err == nil || errors.Is(err, errRefused)
 }
 
-// TellArrived reports to the sender that this peer has received the complete offer.
-func (d *Desk) TellArrived(ctx context.Context, o report.Offer) {
+// ReportArrival reports to the sender that this peer has received the complete offer.
+func (d *Desk) ReportArrival(ctx context.Context, o report.Offer) {
 	for range retry.Attempts(ctx, retry.Plan{Min: askPause, Tries: arrivedTries}) {
 		if d.notifyPeer(ctx, o.From, d.newStateReport(o.ID, report.OfferDelivered)) {
 			return
@@ -139,18 +139,18 @@ func (d *Desk) TellArrived(ctx context.Context, o report.Offer) {
 // them.
 const listedMax = time.Minute
 
-// Listed returns the items of an offer that Find has just returned, if its sender has described all of them with their IDs.
-// Otherwise it returns nil, and Items must request them. The result is always nil for accepted offers from the inbox.
-func Listed(o report.Offer) []report.OfferItem {
+// ListedItems returns the items of an offer that Find has just returned, if its sender has described all of them with their IDs.
+// Otherwise it returns nil, and RequestItems must request them. The result is always nil for accepted offers from the inbox.
+func ListedItems(o report.Offer) []report.OfferItem {
 	if age := time.Since(o.Made); o.Sealed || o.State != report.OfferWaiting || o.Count != len(o.Items) || age < -time.Second || age > listedMax || slices.ContainsFunc(o.Items, lacksID) {
 		return nil
 	}
 	return o.Items
 }
 
-// Items requests the complete list of items from the sender of an offer. If the sender still hashes the files,
-// Items waits, and calls hashed with the number of bytes so far.
-func (d *Desk) Items(ctx context.Context, o report.Offer, hashed func(bytes int64)) ([]report.OfferItem, error) {
+// RequestItems requests the complete list of items from the sender of an offer. If the sender still hashes the files,
+// RequestItems waits, and calls hashed with the number of bytes so far.
+func (d *Desk) RequestItems(ctx context.Context, o report.Offer, hashed func(bytes int64)) ([]report.OfferItem, error) {
 	if o.Count == 0 { // the offer is only a text, which has already arrived
 		_, err := d.askPeer(ctx, o.From, d.newStateReport(o.ID, report.OfferDelivered))
 		return nil, err
@@ -173,7 +173,7 @@ func (d *Desk) Items(ctx context.Context, o report.Offer, hashed func(bytes int6
 			return nil
 		})
 		final := errors.Is(err, errRefused) || errors.Is(err, ErrEnded) || errors.Is(err, report.ErrCorrupt) || errors.Is(err, errStuck)
-		if err == nil || final || answered.IsZero() || time.Since(answered) >= lostMax || node.Await(ctx, time.After(followAgain)) != nil {
+		if err == nil || final || answered.IsZero() || time.Since(answered) >= lostMax || node.Await(ctx, time.After(watchAgain)) != nil {
 			return items, err
 		}
 		d.cfg.Log.Debug("a stream ended while the sender hashed the files", "peer", o.From, "err", err)

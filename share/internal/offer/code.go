@@ -139,7 +139,7 @@ func (d *Desk) findOfferAndCheckAdmission(number string, p peer.ID) (_ *sentOffe
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	err = errNoCode
-	for _, s := range slices.Backward(d.book.Sent) {
+	for _, s := range slices.Backward(d.store.Sent) {
 		for i, code := range s.listCodes() {
 			if number != code.Number && number != code.ShortNumber() && (i >= len(s.rendezvous) || number != s.rendezvous[i].Token(p, d.cfg.Node.ID())) {
 				continue

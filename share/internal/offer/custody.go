@@ -31,7 +31,7 @@ type custody struct{ codedOffer }
 
 // findStoredSealedOffer returns the sealed offer with this ID that p has left here. The caller holds d.mu.
 func (d *Desk) findStoredSealedOffer(id string, p peer.ID) (_ custody, ok bool) {
-	if s := d.book.findSentOffer(id); s != nil && s.From == p {
+	if s := d.store.findSentOffer(id); s != nil && s.From == p {
 		c, ok := s.asKind().(custody)
 		return c, ok
 	}
@@ -115,7 +115,7 @@ func (d *Desk) answerDepositRequest(p peer.ID, m message) message {
 		}
 	}
 	count, size, missing := 0, int64(0), int64(0)
-	for _, s := range d.book.Sent {
+	for _, s := range d.store.Sent {
 		if c, ok := s.asKind().(custody); ok && s.State.Open() {
 			count, size = count+1, size+s.Size
 			if c.lacksFiles() {
@@ -138,9 +138,9 @@ func (d *Desk) answerDepositRequest(p peer.ID, m message) message {
 		return message{Error: err.Error()}
 	case s.Size > room:
 		return message{Error: fmt.Sprintf("it has room for %d bytes only", room)}
-	case d.book.findSentOffer(s.ID) != nil:
+	case d.store.findSentOffer(s.ID) != nil:
 		return message{Error: "the ID is in use"}
-	case d.book.isCodeNumberTaken(s.parseCode()):
+	case d.store.isCodeNumberTaken(s.parseCode()):
 		return message{Error: errorNumber}
 	case d.addSentOffer(s) != nil:
 		return message{Error: "its disk is full"}
@@ -191,8 +191,8 @@ func (d *Desk) withArrivingSealedOffer(id string, fn func(custody) error) error 
 	})
 }
 
-// Arrived records how many bytes of a sealed offer are here, so that it does not end for lack of progress.
-func (d *Desk) Arrived(id string, bytes int64) {
+// RecordProgress records how many bytes of a sealed offer are here, so that it does not end for lack of progress.
+func (d *Desk) RecordProgress(id string, bytes int64) {
 	d.withArrivingSealedOffer(id, func(s custody) error {
 		if bytes > s.arrived {
 			s.arrived, s.given = bytes, time.Now()
@@ -212,21 +212,21 @@ func (d *Desk) AdmitStored(id string, items []report.OfferItem) error {
 	})
 }
 
-// Stored records that all files of a sealed offer are here, so that its code works from now on.
-func (d *Desk) Stored(id string, paths []string) error {
+// MarkStored records that all files of a sealed offer are here, so that its code works from now on.
+func (d *Desk) MarkStored(id string, paths []string) error {
 	return d.withArrivingSealedOffer(id, func(s custody) error {
 		s.Paths, s.Shares, s.Problem, s.ProblemKey = paths, slices.Clone(paths), "", ""
 		err := d.saveOffers()
 		if err != nil { // the sender must keep its files until this is stored
 			s.Paths, s.Shares = nil, nil
-			d.allowed = d.book.indexOffersByPath()
+			d.allowed = d.store.indexOffersByPath()
 		}
 		return err
 	})
 }
 
-// Needs reports whether the files of a sealed offer are still needed on this disk.
-func (d *Desk) Needs(id string) bool {
+// NeedsFiles reports whether the files of a sealed offer are still needed on this disk.
+func (d *Desk) NeedsFiles(id string) bool {
 	s := d.findSentOffer(id)
 	return s != nil && s.Sealed && d.evaluateUnderLock(s.isOpen)
 }

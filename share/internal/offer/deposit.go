@@ -20,7 +20,7 @@ import (
 // opLeave. The holder accepts automatically, and downloads the files like any other offer. When it reports them
 // as delivered, the offer has the state left at the sender. Then the holder offers the files on, under the same
 // ID, with the number and the verifier of the sender's code. The receiver opens them with the words. The sender
-// follows the offer at the holder to learn its end.
+// watches the offer at the holder to learn its end.
 
 // deposit is a sealed offer at its sender. The field To is the holder.
 type deposit struct{ directOffer }
@@ -138,22 +138,22 @@ func (s deposit) withdrawOffer(ctx context.Context) {
 	}
 }
 
-// Room is the answer of a peer that was asked whether it stores sealed offers.
-type Room struct {
+// SpaceAnswer is the answer of a peer that was asked whether it stores sealed offers.
+type SpaceAnswer struct {
 	Peer  peer.ID
 	Bytes int64 // 0: none
 	Err   error
 }
 
 // Problem returns the reason why the peer can't store size bytes.
-func (r Room) Problem(size int64) string {
-	if r.Err == nil {
-		return fmt.Sprintf("it has room for %d bytes, and %d are needed", r.Bytes, size)
+func (a SpaceAnswer) Problem(size int64) string {
+	if a.Err == nil {
+		return fmt.Sprintf("it has room for %d bytes, and %d are needed", a.Bytes, size)
 	}
-	if !errors.Is(r.Err, errRefused) {
+	if !errors.Is(a.Err, errRefused) {
 		return "it can't be reached now"
 	}
-	reason := strings.TrimPrefix(r.Err.Error(), errRefused.Error()+": ")
+	reason := strings.TrimPrefix(a.Err.Error(), errRefused.Error()+": ")
 	if reason == errorUnknownOp {
 		reason = "its version of p2pshare is too old"
 	}
@@ -167,16 +167,16 @@ const (
 	roomParallel = 32
 )
 
-// Rooms asks peers how many bytes of sealed offers they can store now. It returns the answers in the order of
+// AskFreeSpace asks peers how many bytes of sealed offers they can store now. It returns the answers in the order of
 // the peers. It waits only briefly for others when a peer has enough room.
-func (d *Desk) Rooms(ctx context.Context, peers []peer.ID, enough int64) []Room {
+func (d *Desk) AskFreeSpace(ctx context.Context, peers []peer.ID, enough int64) []SpaceAnswer {
 	ctx, cancel := context.WithTimeout(ctx, roomMax)
 	defer cancel()
-	rooms := make([]Room, len(peers))
+	rooms := make([]SpaceAnswer, len(peers))
 	var asked sync.WaitGroup
 	slots := make(chan struct{}, roomParallel)
 	for i, p := range peers {
-		rooms[i] = Room{Peer: p, Err: report.ErrUnreachable}
+		rooms[i] = SpaceAnswer{Peer: p, Err: report.ErrUnreachable}
 		asked.Go(func() {
 			if !d.cfg.Node.Connected(p) { // it may be offline, and must not delay the others
 				slots <- struct{}{}
@@ -184,7 +184,7 @@ func (d *Desk) Rooms(ctx context.Context, peers []peer.ID, enough int64) []Room 
 			}
 			answer, err := d.askPeerWithRetries(ctx, p, message{Op: opLeave})
 			if ctx.Err() == nil {
-				rooms[i] = Room{Peer: p, Bytes: max(0, answer.Room), Err: err}
+				rooms[i] = SpaceAnswer{Peer: p, Bytes: max(0, answer.Room), Err: err}
 			}
 			if err == nil && answer.Room >= enough {
 				time.AfterFunc(roomSettle, cancel)
@@ -195,8 +195,8 @@ func (d *Desk) Rooms(ctx context.Context, peers []peer.ID, enough int64) []Room 
 	return rooms
 }
 
-// Leaving is a sealed offer that Leave gives to its holder.
-type Leaving struct {
+// Handover is a sealed offer that LeaveWithHolder gives to its holder.
+type Handover struct {
 	// Offer has the ID and what the sender's user sees. Holder, Code, Left and Expires are set.
 	Offer          report.Offer
 	Note, Verifier string
@@ -206,15 +206,15 @@ type Leaving struct {
 }
 
 // SealNote chooses a new code for the offer, and encrypts its description with it. This takes a moment.
-func (l *Leaving) SealNote(note seal.Note) error {
+func (h *Handover) SealNote(note seal.Note) error {
 	code := names.NewLongCode()
 	longer := code.AddDigits()
 	keys, longerKeys := seal.KeysOfCode(code), seal.KeysOfCode(longer)
 	text, err := note.Seal(keys.Note)
 	longerText, longerErr := note.Seal(longerKeys.Note)
-	l.Offer.Code, l.Note, l.Verifier = code.String(), text, keys.Verifier
-	if l.Longer = (&longerCode{longer.Number, longerKeys.Verifier, longerText}); len(text) > twoNotesMax {
-		l.Longer = &longerCode{}
+	h.Offer.Code, h.Note, h.Verifier = code.String(), text, keys.Verifier
+	if h.Longer = (&longerCode{longer.Number, longerKeys.Verifier, longerText}); len(text) > twoNotesMax {
+		h.Longer = &longerCode{}
 	}
 	return cmp.Or(err, longerErr)
 }
@@ -222,13 +222,13 @@ func (l *Leaving) SealNote(note seal.Note) error {
 // errorNumber is the answer to opLeave if the holder has another offer with the same number.
 const errorNumber = "number"
 
-// ErrNumberUsed is returned by Leave if the holder has an offer with the same number in its code.
+// ErrNumberUsed is returned by LeaveWithHolder if the holder has an offer with the same number in its code.
 var ErrNumberUsed = errors.New("the number of the code is in use")
 
-// Leave creates a sealed offer, and returns when its holder has accepted it. Run then delivers the files, also
+// LeaveWithHolder creates a sealed offer, and returns when its holder has accepted it. Run then delivers the files, also
 // after a restart, because the holder may already have everything. After an error there is no offer, and the
 // caller can try another code or another holder.
-func (d *Desk) Leave(ctx context.Context, l Leaving) (report.Offer, error) {
+func (d *Desk) LeaveWithHolder(ctx context.Context, l Handover) (report.Offer, error) {
 	s := deposit{directOffer{d.newSentOffer(l.Offer, l.Paths, l.Paths)}}
 	s.To, s.Sealed, s.Stored = s.Holder, true, &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
 	m := s.newDeliveryMessage() // now, because Run may deliver the offer as soon as it is in the book

@@ -38,7 +38,7 @@ type Config struct {
 	// peer stores at most, and how many more fit on its disk now.
 	MayLeave func(peer.ID) bool
 	Room     func() (most, free int64)
-	// Store downloads the files of a sealed offer, and calls Desk.Stored when it has them.
+	// Store downloads the files of a sealed offer, and calls Desk.MarkStored when it has them.
 	Store func(context.Context, report.Offer) error
 }
 
@@ -47,7 +47,7 @@ type Desk struct {
 	cfg Config
 
 	mu      sync.Mutex // guards the fields below, and all offers
-	book    *book
+	store   *offerStore
 	changed node.Bell
 	near    node.Bell               // signals that a new neighbor has appeared
 	allowed map[string][]*sentOffer // the open offers from this peer, by the path of each offered file or directory
@@ -56,14 +56,14 @@ type Desk struct {
 
 // Open reads the stored offers. Run ends the offers that were not meant to continue after a restart.
 func Open(cfg Config) (*Desk, error) {
-	b, damaged, err := openBook(cfg.Dir)
+	b, damaged, err := openOfferStore(cfg.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("open the offers of the home: %w", err)
 	}
 	if damaged != "" {
 		cfg.Log.Warn("the offers of the home can't be read, and new ones are begun", "kept", damaged)
 	}
-	d := &Desk{cfg: cfg, book: b, allowed: b.indexOffersByPath(), notes: map[string]*note{}}
+	d := &Desk{cfg: cfg, store: b, allowed: b.indexOffersByPath(), notes: map[string]*note{}}
 	for _, s := range b.Sent {
 		s.desk = d
 	}
@@ -89,7 +89,7 @@ func (d *Desk) Run(ctx context.Context) error {
 	running.Go(func() { d.watchNeighbors(ctx) })
 	running.Go(func() { d.expireOffers(ctx) })
 	d.awaitState(ctx, func() bool {
-		for _, s := range d.book.Sent {
+		for _, s := range d.store.Sent {
 			if k := s.asKind(); !s.started {
 				s.started = true
 				running.Go(func() { k.run(ctx) })
@@ -105,14 +105,14 @@ func (d *Desk) Run(ctx context.Context) error {
 func (d *Desk) filterSentOffers(match func(*sentOffer) bool) []*sentOffer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(d.book.Sent), func(s *sentOffer) bool { return !match(s) })
+	return slices.DeleteFunc(slices.Clone(d.store.Sent), func(s *sentOffer) bool { return !match(s) })
 }
 
 // findSentOffer returns the offer from this peer with the given ID, or nil.
 func (d *Desk) findSentOffer(id string) *sentOffer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.book.findSentOffer(id)
+	return d.store.findSentOffer(id)
 }
 
 // withOpenOffer calls fn with an open offer from this peer, and with d.mu locked. It returns errNoOffer if
@@ -120,7 +120,7 @@ func (d *Desk) findSentOffer(id string) *sentOffer {
 func (d *Desk) withOpenOffer(id string, fn func(*sentOffer) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s := d.book.findSentOffer(id); s != nil && s.State.Open() {
+	if s := d.store.findSentOffer(id); s != nil && s.State.Open() {
 		return fn(s)
 	}
 	return errNoOffer
@@ -230,7 +230,7 @@ func (d *Desk) applyOfferDeadlines(now time.Time) (expired []*sentOffer, tick <-
 	defer d.mu.Unlock()
 	var waits []time.Duration
 	late := false
-	for _, s := range d.book.Sent {
+	for _, s := range d.store.Sent {
 		end := s.Expires
 		if s.State == report.OfferLeft { // its holder reports the end, unless it can't be reached
 			end = end.Add(takenPause)
@@ -248,7 +248,7 @@ func (d *Desk) applyOfferDeadlines(now time.Time) (expired []*sentOffer, tick <-
 			expired = append(expired, s)
 		}
 	}
-	for _, t := range d.book.Inbox {
+	for _, t := range d.store.Inbox {
 		end := t.Expires
 		if t.State == report.OfferAccepted { // keep the offer longer, because the sender may still be sending the files
 			end = end.Add(acceptedMax)
@@ -282,14 +282,14 @@ func makeTimestamp() time.Time { return time.Now().UTC().Truncate(time.Second) }
 
 // saveOffers writes the book to the disk, and wakes the goroutines that wait for a change. The caller holds d.mu.
 func (d *Desk) saveOffers() error {
-	d.book.dropOldOffers()
-	for _, t := range d.book.Inbox {
+	d.store.dropOldOffers()
+	for _, t := range d.store.Inbox {
 		if !t.State.Open() {
 			t.Note = nil // forget the note, because it contains the keys of the files
 		}
 	}
-	d.allowed = d.book.indexOffersByPath()
-	err := d.book.writeFile(d.cfg.Dir)
+	d.allowed = d.store.indexOffersByPath()
+	err := d.store.writeFile(d.cfg.Dir)
 	if err != nil {
 		d.cfg.Log.Warn("record the offers", "err", err)
 	}

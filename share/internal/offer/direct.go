@@ -61,7 +61,7 @@ func (s directOffer) applyReceiverState(t *report.OfferTaker, state report.Offer
 
 // endEarly also notifies a receiver that has the offer in its inbox, and does not download it now.
 func (s directOffer) endEarly(ctx context.Context) error {
-	if s.desk.evaluateUnderLock(func() bool { t := s.findReceiver(s.To); return t != nil && t.State.Open() && s.followers[s.To] == 0 }) {
+	if s.desk.evaluateUnderLock(func() bool { t := s.findReceiver(s.To); return t != nil && t.State.Open() && s.watchers[s.To] == 0 }) {
 		defer s.desk.notifyPeer(ctx, s.To, s.newEndMessage())
 	}
 	return s.sentOffer.endEarly(ctx)

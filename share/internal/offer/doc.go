@@ -1,15 +1,15 @@
 // Package offer manages offers: sets of files, or a text, that one peer sends to another. A [Desk] creates
 // and receives them. Begin with sent.go, which names the six kinds of offers.
 //
-//	desk.go, book.go           runs the offers, ends expired ones, and stores them in a file
+//	desk.go, store.go          runs the offers, ends expired ones, and stores them in a file
 //	code.go, announce.go       an offer with a code: the sender checks the words of receivers, and announces it
-//	guesses.go, places.go      how many wrong and right codes it accepts
+//	guesses.go, slots.go       how many wrong and right codes it accepts
 //	direct.go, inbox.go        an offer to a peer that is chosen by name: delivery and inbox
 //	request.go                 a code with which others send files to this peer
 //	invitation.go              a code with which a device joins a synced folder
 //	deposit.go, custody.go     a sealed offer at its sender, and at the third peer where it waits for its receivers
 //	serve.go, hash.go          the sender answers its receivers, also before the files are hashed
-//	find.go, ask.go, follow.go the receiver finds the sender of a code, requests the items, and watches the offer
+//	find.go, ask.go, watch.go  the receiver finds the sender of a code, requests the items, and watches the offer
 //	prove.go, lines.go         the lines of the two protocols
 //
 // The package does not transfer the files. They are downloaded by /p2pshare/data/1 like any other content,

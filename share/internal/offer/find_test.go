@@ -44,7 +44,7 @@ func TestASenderWhoseConnectionEndsIsAskedAgain(t *testing.T) {
 		})
 		stop := nodetest.Run(t, nodes)
 		defer stop()
-		o, err := ann.Make(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
+		o, err := ann.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,16 +77,16 @@ func TestARequestSurvivesALostConnection(t *testing.T) {
 			return ann.serveOffers(ctx, s)
 		})
 		defer nodetest.Run(t, nodes)()
-		o, err := ann.Make(report.Offer{Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, nil, false)
+		o, err := ann.Create(report.Offer{Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ann.book.findSentOffer(o.ID).To = nodes[1].ID()
+		ann.store.findSentOffer(o.ID).To = nodes[1].ID()
 		if err := nodes[1].Connect(t.Context(), nodes[0].AddrInfo()); err != nil {
 			t.Fatal(err)
 		}
 		o.From, o.Count = nodes[0].ID(), 1
-		items, err := bob.Items(t.Context(), o, func(int64) {})
+		items, err := bob.RequestItems(t.Context(), o, func(int64) {})
 		if err != nil || len(items) != 1 {
 			t.Errorf("Items = %v, %v after %d requests", items, err, asked.Load())
 		}
@@ -107,7 +107,7 @@ func TestABlockedDiskDoesNotDelayAnOffer(t *testing.T) {
 		defer nodetest.Run(t, nodes)()
 		defer close(blocked)
 		item := report.OfferItem{Name: "letter", Kind: names.KindFile, ID: content.Root([]byte("hello")), Size: 5}
-		o, err := ann.Make(report.Offer{Items: []report.OfferItem{item}, Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, nil, false)
+		o, err := ann.Create(report.Offer{Items: []report.OfferItem{item}, Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/letter"}, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +130,7 @@ func TestAnAbsentSenderIsUnreachable(t *testing.T) {
 		bob := openDesk(t, nodes[0])
 		defer nodetest.Run(t, nodes)()
 		absent, _ := peers(t)
-		if _, err := bob.Items(t.Context(), report.Offer{ID: "x", From: absent, Count: 1}, func(int64) {}); !errors.Is(err, report.ErrUnreachable) {
+		if _, err := bob.RequestItems(t.Context(), report.Offer{ID: "x", From: absent, Count: 1}, func(int64) {}); !errors.Is(err, report.ErrUnreachable) {
 			t.Errorf("Items = %v, want ErrUnreachable", err)
 		}
 	})

@@ -53,7 +53,7 @@ func (s *sentOffer) awaitSize(ctx context.Context) {
 }
 
 // SetItems completes an offer that was made with the field Hashing. The arguments shares and keep are those of
-// Make. The lifetime of the offer begins now. SetItems returns report.ErrNotFound if the offer has ended.
+// Create. The lifetime of the offer begins now. SetItems returns report.ErrNotFound if the offer has ended.
 func (d *Desk) SetItems(id string, items []report.OfferItem, shares []string, life time.Duration, keep bool) (o report.Offer, err error) {
 	err = d.withOpenOffer(id, func(s *sentOffer) error {
 		s.setItems(items)
@@ -71,9 +71,9 @@ func (d *Desk) AwaitEnd(ctx context.Context, id string) {
 	d.awaitState(ctx, func() bool { return s == nil || !s.State.Open() })
 }
 
-// Offered returns all items of an open offer of this peer, as they are on the disk now. If they are still being
+// OfferedItems returns all items of an open offer of this peer, as they are on the disk now. If they are still being
 // hashed, it waits. It returns report.ErrNotFound if there is no such offer.
-func (d *Desk) Offered(ctx context.Context, id string) ([]report.OfferItem, error) {
+func (d *Desk) OfferedItems(ctx context.Context, id string) ([]report.OfferItem, error) {
 	s := d.findSentOffer(id)
 	if s == nil {
 		return nil, errNoOffer

@@ -30,11 +30,11 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 		ann.cfg.Giving = func(peer.ID) bool { return false }
 		nodes[0].Handle(Protocol, node.HandlerConfig{}, ann.serveOffers)
 		defer nodetest.Run(t, nodes)()
-		o, err := ann.Make(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Minute), Items: []report.OfferItem{{Name: "film", Kind: names.KindFile, Size: 5}}}, []string{"/film"}, nil, false)
+		o, err := ann.Create(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Minute), Items: []report.OfferItem{{Name: "film", Kind: names.KindFile, Size: 5}}}, []string{"/film"}, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ann.book.findSentOffer(o.ID).To = nodes[1].ID()
+		ann.store.findSentOffer(o.ID).To = nodes[1].ID()
 		ann.RecordHashed(o.ID, 2)
 		if err := nodes[1].Connect(t.Context(), nodes[0].AddrInfo()); err != nil {
 			t.Fatal(err)
@@ -89,7 +89,7 @@ func TestReceiversWaitBrieflyForTheSize(t *testing.T) {
 			nodes[0].Handle(CodeProtocol, node.HandlerConfig{}, ann.serveCode)
 			defer nodetest.Run(t, nodes)()
 			items := []report.OfferItem{{Name: "photos", Kind: names.KindDir}}
-			o, err := ann.Make(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Hour), Items: items}, []string{"/photos"}, nil, false)
+			o, err := ann.Create(report.Offer{Left: 1, Hashing: true, Expires: time.Now().Add(time.Hour), Items: items}, []string{"/photos"}, nil, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -113,7 +113,7 @@ func TestSharedPathsAreHandedOver(t *testing.T) {
 		ann := openDesk(t, nodetest.New(t, 1)[0])
 		var released []string
 		ann.cfg.Release = func(paths []string) { released = append(released, paths...) }
-		o, err := ann.Make(report.Offer{Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, nil, false)
+		o, err := ann.Create(report.Offer{Left: 1, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -133,7 +133,7 @@ func TestSharedPathsAreHandedOver(t *testing.T) {
 func TestDeliveredStaysDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ann := openDesk(t, nodetest.New(t, 1)[0])
-		o, err := ann.Make(report.Offer{Left: 2, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, nil, false)
+		o, err := ann.Create(report.Offer{Left: 2, Expires: time.Now().Add(time.Hour)}, []string{"/film"}, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -38,9 +38,9 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	friend := d.cfg.Friend(p)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	always := slices.Contains(d.book.Always, p)
+	always := slices.Contains(d.store.Always, p)
 	answer := message{Alias: d.cfg.Node.Alias()}
-	if t := d.book.findInInbox(o.ID, p); t != nil {
+	if t := d.store.findInInbox(o.ID, p); t != nil {
 		if t.State.Open() {
 			t.Expires, t.clock = o.Expires, time.Now()
 		}
@@ -48,7 +48,7 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 		d.changed.Ring() // wake downloads that wait for this sender, which is online now
 		return answer
 	}
-	if d.book.findInInbox(o.ID, "") != nil { // users name an offer by its ID
+	if d.store.findInInbox(o.ID, "") != nil { // users name an offer by its ID
 		return message{Error: "the ID is in use"}
 	}
 	refusal := ""
@@ -72,10 +72,10 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 
 // addToInbox records a new offer to this peer. The caller holds d.mu.
 func (d *Desk) addToInbox(t *inboxOffer) error {
-	t.clock, d.book.Inbox = time.Now(), append(d.book.Inbox, t)
+	t.clock, d.store.Inbox = time.Now(), append(d.store.Inbox, t)
 	err := d.saveOffers()
 	if err != nil {
-		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(other *inboxOffer) bool { return other == t })
+		d.store.Inbox = slices.DeleteFunc(d.store.Inbox, func(other *inboxOffer) bool { return other == t })
 	}
 	return err
 }
@@ -89,7 +89,7 @@ func (d *Desk) inboxRefusalReason(p peer.ID, friend bool) string {
 		return "it takes no offers of strangers"
 	}
 	each, strangers, all := 0, 0, 0
-	for _, t := range d.book.Inbox {
+	for _, t := range d.store.Inbox {
 		if !t.State.Open() {
 			continue
 		}
@@ -111,7 +111,7 @@ func (d *Desk) inboxRefusalReason(p peer.ID, friend bool) string {
 func (d *Desk) Inbox() (all []report.Offer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, t := range d.book.Inbox {
+	for _, t := range d.store.Inbox {
 		if !t.Off && !(t.State.Open() && d.cfg.Blocked(t.From)) {
 			all = append(all, t.Offer)
 		}
@@ -123,7 +123,7 @@ func (d *Desk) Inbox() (all []report.Offer) {
 func (d *Desk) recordWithdrawal(id string, p peer.ID) {
 	d.mu.Lock()
 	c, stored := d.findStoredSealedOffer(id, p)
-	if t := d.book.findInInbox(id, p); !stored && t != nil && t.State.Open() {
+	if t := d.store.findInInbox(id, p); !stored && t != nil && t.State.Open() {
 		t.State = report.OfferEnded
 		d.saveOffers()
 	}
@@ -138,13 +138,13 @@ func (d *Desk) recordWithdrawal(id string, p peer.ID) {
 func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t := d.book.findInInbox(id, "")
+	t := d.store.findInInbox(id, "")
 	if t == nil || !t.State.Open() {
 		return report.Offer{}, errNoOffer
 	}
 	t.State, t.Dir, t.Problem = report.OfferAccepted, dir, ""
-	if always && !slices.Contains(d.book.Always, t.From) {
-		d.book.Always = append(d.book.Always, t.From)
+	if always && !slices.Contains(d.store.Always, t.From) {
+		d.store.Always = append(d.store.Always, t.From)
 	}
 	return t.Offer, d.saveOffers()
 }
@@ -153,11 +153,11 @@ func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 func (d *Desk) StopAccepting(p peer.ID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	i := slices.Index(d.book.Always, p)
+	i := slices.Index(d.store.Always, p)
 	if i < 0 {
 		return nil
 	}
-	d.book.Always = slices.Delete(d.book.Always, i, i+1)
+	d.store.Always = slices.Delete(d.store.Always, i, i+1)
 	return d.saveOffers()
 }
 
@@ -165,7 +165,7 @@ func (d *Desk) StopAccepting(p peer.ID) error {
 func (d *Desk) Release(id string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t := d.book.findInInbox(id, "")
+	t := d.store.findInInbox(id, "")
 	if t == nil || t.State != report.OfferAccepted {
 		return errNoOffer
 	}
@@ -177,7 +177,7 @@ func (d *Desk) Release(id string) error {
 // can't be notified now, it is notified when it sends the offer again.
 func (d *Desk) Decline(ctx context.Context, id string) error {
 	d.mu.Lock()
-	t := d.book.findInInbox(id, "")
+	t := d.store.findInInbox(id, "")
 	if t == nil || t.Off {
 		d.mu.Unlock()
 		return errNoOffer
@@ -189,7 +189,7 @@ func (d *Desk) Decline(ctx context.Context, id string) error {
 	case t.State == report.OfferDeclined:
 		t.Off = true
 	default:
-		d.book.Inbox = slices.DeleteFunc(d.book.Inbox, func(other *inboxOffer) bool { return other == t })
+		d.store.Inbox = slices.DeleteFunc(d.store.Inbox, func(other *inboxOffer) bool { return other == t })
 	}
 	o, err := t.Offer, d.saveOffers()
 	d.mu.Unlock()
@@ -199,9 +199,9 @@ func (d *Desk) Decline(ctx context.Context, id string) error {
 	return err
 }
 
-// Met returns the peers with this alias that have exchanged an offer with this peer, in either direction.
+// PeersWithAlias returns the peers with this alias that have exchanged an offer with this peer, in either direction.
 // With it, the user can name a peer by its alias even if the peer is offline.
-func (d *Desk) Met(alias string) (peers []peer.ID) {
+func (d *Desk) PeersWithAlias(alias string) (peers []peer.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	met := func(p peer.ID, called string, state report.OfferState) {
@@ -209,20 +209,20 @@ func (d *Desk) Met(alias string) (peers []peer.ID) {
 			peers = append(peers, p)
 		}
 	}
-	for _, s := range d.book.Sent {
+	for _, s := range d.store.Sent {
 		for _, t := range s.Takers {
 			met(t.Peer, t.Alias, t.State)
 		}
 	}
-	for _, t := range d.book.Inbox {
+	for _, t := range d.store.Inbox {
 		met(t.From, names.Escape(t.Alias), t.State)
 	}
 	return peers
 }
 
-// Took records whether an offer in the inbox was downloaded. The argument state is OfferAccepted or
+// RecordResult records whether an offer in the inbox was downloaded. The argument state is OfferAccepted or
 // OfferDelivered. If the download is not complete yet, the argument problem is the reason.
-func (d *Desk) Took(o report.Offer, state report.OfferState, problem string) error {
+func (d *Desk) RecordResult(o report.Offer, state report.OfferState, problem string) error {
 	var r *sentOffer // the request for which the offer was accepted
 	var end report.OfferState
 	d.mu.Lock()
@@ -234,7 +234,7 @@ func (d *Desk) Took(o report.Offer, state report.OfferState, problem string) err
 	if state == report.OfferDelivered {
 		delete(d.notes, makeNoteKey(o))
 	}
-	t := d.book.findInInbox(o.ID, o.From)
+	t := d.store.findInInbox(o.ID, o.From)
 	if t == nil || t.State == state && t.Problem == problem {
 		return nil
 	}
@@ -243,18 +243,18 @@ func (d *Desk) Took(o report.Offer, state report.OfferState, problem string) err
 		return fmt.Errorf("no such offer: it is %s", t.State)
 	}
 	t.State, t.Problem = state, problem
-	if r = d.book.findSentOffer(t.Request); r != nil && state == report.OfferDelivered {
+	if r = d.store.findSentOffer(t.Request); r != nil && state == report.OfferDelivered {
 		end = r.recordOfferArrival(t.From)
 	}
 	return d.saveOffers()
 }
 
-// Keep adds an offer to the inbox, and accepts it; see Accept. The caller has received the offer from Find.
+// AddToInbox adds an offer to the inbox, and accepts it; see Accept. The caller has received the offer from Find.
 // The download can then be resumed after a restart.
-func (d *Desk) Keep(o report.Offer, dir string) (report.Offer, error) {
+func (d *Desk) AddToInbox(o report.Offer, dir string) (report.Offer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if t := d.book.findInInbox(o.ID, o.From); t != nil {
+	if t := d.store.findInInbox(o.ID, o.From); t != nil {
 		return t.Offer, nil
 	}
 	o.State, o.Dir = report.OfferAccepted, dir
@@ -271,7 +271,7 @@ type note struct {
 }
 
 // decryptOfferDescription replaces the description of a sealed offer by that of the plain files, and stores the keys
-// for Desk.Note.
+// for Desk.SealedNote.
 func (d *Desk) decryptOfferDescription(o *report.Offer, key seal.Key, text string) error {
 	opened, err := seal.OpenNote(key, text)
 	if err != nil {
@@ -293,12 +293,12 @@ func (d *Desk) decryptOfferDescription(o *report.Offer, key seal.Key, text strin
 
 func makeNoteKey(o report.Offer) string { return string(o.From) + o.ID }
 
-// Note returns the description of a sealed offer that Find has returned, also after a restart if the offer is
+// SealedNote returns the description of a sealed offer that Find has returned, also after a restart if the offer is
 // in the inbox.
-func (d *Desk) Note(o report.Offer) (seal.Note, error) {
+func (d *Desk) SealedNote(o report.Offer) (seal.Note, error) {
 	d.mu.Lock()
 	n := d.notes[makeNoteKey(o)]
-	if t := d.book.findInInbox(o.ID, o.From); n == nil && t != nil {
+	if t := d.store.findInInbox(o.ID, o.From); n == nil && t != nil {
 		n = t.Note
 	}
 	d.mu.Unlock()

@@ -26,7 +26,7 @@ func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		bob.book, _, _ = openBook(bob.cfg.Dir) // restart the peer
+		bob.store, _, _ = openOfferStore(bob.cfg.Dir) // restart the peer
 		if answer := bob.receiveOffer(ann, h); answer.State != report.OfferDeclined || len(bob.Inbox()) != 0 {
 			t.Errorf("offered again it is answered by %+v, and the inbox has %+v", answer, bob.Inbox())
 		}
@@ -62,10 +62,10 @@ func TestOfferThatEndsAfterItsLastByteIsDelivered(t *testing.T) {
 			t.Fatal(err)
 		}
 		bob.recordWithdrawal("a1", ann)
-		if err := bob.Took(bob.Inbox()[0], report.OfferDelivered, ""); err != nil || bob.Inbox()[0].State != report.OfferDelivered {
+		if err := bob.RecordResult(bob.Inbox()[0], report.OfferDelivered, ""); err != nil || bob.Inbox()[0].State != report.OfferDelivered {
 			t.Errorf("Took = %v, and the inbox has %+v", err, bob.Inbox())
 		}
-		if err := bob.Took(bob.Inbox()[0], report.OfferAccepted, "no space left"); err == nil {
+		if err := bob.RecordResult(bob.Inbox()[0], report.OfferAccepted, "no space left"); err == nil {
 			t.Error("what was delivered is downloaded again")
 		}
 	})

@@ -38,7 +38,7 @@ func (s *sentOffer) isInvitationToFolder(folder string) bool {
 func (d *Desk) Invitations(folder string) (open []report.Offer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, s := range slices.Backward(d.book.Sent) {
+	for _, s := range slices.Backward(d.store.Sent) {
 		if s.isInvitationToFolder(folder) {
 			open = append(open, s.offerForDisplay())
 		}

@@ -31,7 +31,7 @@ const (
 
 // message is a line of the offer protocol. Its content is untrusted.
 type message struct {
-	Op    string            `json:"op,omitempty"` // set by the peer that opens the stream: opOffer, opTake, opTell, opFollow
+	Op    string            `json:"op,omitempty"` // set by the peer that opens the stream: opOffer, opTake, opTell, opWatch
 	ID    string            `json:"id,omitempty"`
 	Alias string            `json:"alias,omitempty"`
 	Offer *head             `json:"offer,omitempty"`
@@ -60,8 +60,8 @@ const (
 	opTake  = "take"
 	opTell  = "tell"
 
-	opFollow = "follow"
-	opLeave  = "leave"
+	opWatch = "follow"
+	opLeave = "leave"
 )
 
 // head describes an offer before it is downloaded.

@@ -38,7 +38,7 @@ const requestText = "This code is for sending files to this device, not for rece
 // applyReceiverState lets another peer use the code if t reports a final state before it has sent anything. This
 // also happens if a user has mistaken the code for that of an offer.
 func (r request) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
-	sends := slices.ContainsFunc(r.desk.book.Inbox, func(o *inboxOffer) bool { return o.Request == r.ID && o.From == t.Peer })
+	sends := slices.ContainsFunc(r.desk.store.Inbox, func(o *inboxOffer) bool { return o.Request == r.ID && o.From == t.Peer })
 	if !state.Open() && !sends && t.State == report.OfferAccepted {
 		t.State = report.OfferDeclined
 		if !r.hasExpired() {
@@ -48,10 +48,10 @@ func (r request) applyReceiverState(t *report.OfferTaker, state report.OfferStat
 	return ""
 }
 
-// findOpenFileRequest returns the open request for which p may send files. If p has lost its place there, it gets the place back;
+// findOpenFileRequest returns the open request for which p may send files. If p has lost its slot there, it gets the slot back;
 // see keepOrRegainSlot. The caller holds d.mu.
 func (d *Desk) findOpenFileRequest(p peer.ID) (_ request, ok bool) {
-	for _, s := range slices.Backward(d.book.Sent) {
+	for _, s := range slices.Backward(d.store.Sent) {
 		if r, ok := s.asKind().(request); ok && r.State.Open() && r.keepOrRegainSlot(p) && r.hasAdmitted(p) {
 			return r, true
 		}
@@ -61,7 +61,7 @@ func (d *Desk) findOpenFileRequest(p peer.ID) (_ request, ok bool) {
 
 // countOpenOffers returns how many offers of p are open for a request. It is 0 for the other kinds.
 func (s *sentOffer) countOpenOffers(p peer.ID) (count int) {
-	for _, t := range s.desk.book.Inbox {
+	for _, t := range s.desk.store.Inbox {
 		if t.Request == s.ID && t.From == p && t.State.Open() {
 			count++
 		}
@@ -116,7 +116,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t, r := d.book.findInInbox(o.ID, o.From), d.book.findSentOffer(o.Request)
+	t, r := d.store.findInInbox(o.ID, o.From), d.store.findSentOffer(o.Request)
 	if t == nil || t.State != report.OfferAccepted {
 		return nil, errNoOffer
 	}
@@ -165,7 +165,7 @@ func (d *Desk) AdmitEntries(o report.Offer, entries int) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t, r := d.book.findInInbox(o.ID, o.From), d.book.findSentOffer(o.Request)
+	t, r := d.store.findInInbox(o.ID, o.From), d.store.findSentOffer(o.Request)
 	if t == nil {
 		return errNoOffer
 	}

@@ -16,7 +16,7 @@ import (
 func TestEarlierVersionsSeeNoRequests(t *testing.T) {
 	dir, made := t.TempDir(), time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC)
 	self, _ := peers(t)
-	b := &book{V: bookVersion, Sent: []*sentOffer{
+	b := &offerStore{V: bookVersion, Sent: []*sentOffer{
 		{Offer: report.Offer{ID: "a", From: self, Made: made}},
 		{Offer: report.Offer{ID: "b", From: self, Made: made.Add(time.Second), Receive: true, Max: 5, Dir: "/in"}},
 		{Offer: report.Offer{ID: "c", From: self, Made: made.Add(time.Minute)}},
@@ -32,7 +32,7 @@ func TestEarlierVersionsSeeNoRequests(t *testing.T) {
 	if err := json.Unmarshal(data, &file); err != nil || len(file.Sent) != 2 || file.Sent[0].ID != "a" || file.Sent[1].ID != "c" {
 		t.Errorf("the file has the offers %+v, %v", file.Sent, err)
 	}
-	read, damaged, err := openBook(dir)
+	read, damaged, err := openOfferStore(dir)
 	if err != nil || damaged != "" || len(read.Sent) != 3 || read.Requests != nil {
 		t.Fatalf("openBook = %+v, %q, %v", read, damaged, err)
 	}

@@ -77,7 +77,7 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 		if answer := nas.answerDepositRequest(eve, message{Op: opLeave}); answer.Error == "" {
 			t.Errorf("a stranger is told %+v", answer)
 		}
-		if nas.recordWithdrawal("a1", eve); !nas.Needs("a1") {
+		if nas.recordWithdrawal("a1", eve); !nas.NeedsFiles("a1") {
 			t.Error("a stranger ends the offer")
 		}
 		if nas.Matches(nil) {
@@ -85,11 +85,11 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 		}
 		dir := nas.cfg.Dir
 		nas.cfg.Dir = filepath.Join(dir, "missing")
-		if err := nas.Stored("a1", []string{"/left/a1/1"}); err == nil || nas.Matches(nil) || leave(same).State != report.OfferAccepted {
+		if err := nas.MarkStored("a1", []string{"/left/a1/1"}); err == nil || nas.Matches(nil) || leave(same).State != report.OfferAccepted {
 			t.Errorf("Stored = %v, and the sender is told that its files are here, which is not recorded", err)
 		}
 		nas.cfg.Dir = dir
-		if err := nas.Stored("a1", []string{"/left/a1/1"}); err != nil || !nas.Matches(nil) {
+		if err := nas.MarkStored("a1", []string{"/left/a1/1"}); err != nil || !nas.Matches(nil) {
 			t.Errorf("the code is not answered when the files are here: %v", err)
 		}
 		for range 2 * triesMax {
@@ -100,8 +100,8 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 		if answer := leave(same); answer.State != report.OfferDelivered {
 			t.Errorf("the sender is told %+v", answer)
 		}
-		if nas, _ = Open(nas.cfg); len(nas.book.Sent) != 1 || nas.book.Sent[0].Stored.Verifier == "" { // restart the peer
-			t.Errorf("after a restart the holder has %+v", nas.book.Sent)
+		if nas, _ = Open(nas.cfg); len(nas.store.Sent) != 1 || nas.store.Sent[0].Stored.Verifier == "" { // restart the peer
+			t.Errorf("after a restart the holder has %+v", nas.store.Sent)
 		}
 		time.Sleep(time.Hour)
 		if ended, _ := nas.applyOfferDeadlines(time.Now()); len(ended) != 1 {
@@ -144,7 +144,7 @@ func TestHolderShowsThatItsDiskIsFull(t *testing.T) {
 			if !free.Load() {
 				return report.ErrNoSpace
 			}
-			return nas.Stored(o.ID, []string{"/left/a1/1"})
+			return nas.MarkStored(o.ID, []string{"/left/a1/1"})
 		})
 		defer nodetest.Run(t, nodes, func(ctx context.Context) error {
 			nas.Run(ctx)
@@ -172,7 +172,7 @@ func TestStoredOfferNeedsProgress(t *testing.T) {
 				break
 			}
 			bytes = min(bytes+1, 5)
-			nas.Arrived("a1", bytes)
+			nas.RecordProgress("a1", bytes)
 			time.Sleep(time.Hour)
 		}
 		if hours != 4+24 {
@@ -202,7 +202,7 @@ func TestSenderChecksTheStateOfItsHolder(t *testing.T) {
 			ann.Run(ctx)
 			return nil
 		})()
-		made, err := ann.Leave(t.Context(), Leaving{Note: "abcd", Verifier: strings.Repeat("3a", 32),
+		made, err := ann.LeaveWithHolder(t.Context(), Handover{Note: "abcd", Verifier: strings.Repeat("3a", 32),
 			Offer: report.Offer{ID: NewID(), Code: "4821-a-b-c-d-e-f", Holder: nodes[1].ID(), Left: 1, Expires: time.Now().Add(time.Hour)}})
 		close(returned)
 		if err != nil || made.State != report.OfferLeft {
@@ -297,7 +297,7 @@ func TestRoomsAsksConnectedPeersAtOnce(t *testing.T) {
 			peers[i] = peer.ID(fmt.Sprint("offline ", i))
 		}
 		peers[len(peers)/2] = nodes[1].ID()
-		if r := ann.Rooms(t.Context(), peers, 1)[len(peers)/2]; r.Bytes != 1000 {
+		if r := ann.AskFreeSpace(t.Context(), peers, 1)[len(peers)/2]; r.Bytes != 1000 {
 			t.Errorf("the connected peer has %+v", r)
 		}
 	})
@@ -309,9 +309,9 @@ func TestHolderCanNotUseTheCode(t *testing.T) {
 		code := names.NewLongCode()
 		nas := storeWith(t, nodes[0], nil)
 		defer nodetest.Run(t, nodes)()
-		s := nas.book.Sent[0]
+		s := nas.store.Sent[0]
 		s.Code, s.Stored.Verifier = code.Number, seal.KeysOfCode(code).Verifier
-		if err := nas.Stored("a1", []string{"/left/a1/1"}); err != nil {
+		if err := nas.MarkStored("a1", []string{"/left/a1/1"}); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -323,7 +323,7 @@ func TestHolderCanNotUseTheCode(t *testing.T) {
 }
 
 func TestRoomNamesTheProblem(t *testing.T) {
-	for want, r := range map[string]Room{
+	for want, r := range map[string]SpaceAnswer{
 		"it has room for 3 bytes, and 5 are needed": {Bytes: 3},
 		"it can't be reached now":                   {Err: errors.New("all dials failed")},
 		"its version of p2pshare is too old":        {Err: fmt.Errorf("%w: unknown op", errRefused)},
@@ -344,18 +344,18 @@ func TestLeaveNeedsAnUnusedNumber(t *testing.T) {
 		nas.cfg.Room = func() (int64, int64) { return 1000, math.MaxInt64 }
 		nas.Serve()
 		defer nodetest.Run(t, nodes)()
-		own, err := nas.Make(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
+		own, err := nas.Create(report.Offer{Text: "hello", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := Leaving{Note: "abcd", Verifier: strings.Repeat("3a", 32),
+		l := Handover{Note: "abcd", Verifier: strings.Repeat("3a", 32),
 			Offer: report.Offer{ID: NewID(), Holder: nodes[1].ID(), Left: 1, Expires: time.Now().Add(time.Hour)}}
 		l.Offer.Code = own.Code[:4] + "-a-b-c-d-e-f"
-		if _, err := ann.Leave(t.Context(), l); !errors.Is(err, ErrNumberUsed) || len(ann.Sent()) > 0 {
+		if _, err := ann.LeaveWithHolder(t.Context(), l); !errors.Is(err, ErrNumberUsed) || len(ann.Sent()) > 0 {
 			t.Errorf("the same number: %v, and the sender has %+v", err, ann.Sent())
 		}
 		l.Offer.Code = "212345-a-b-c-d-e-f"
-		if made, err := ann.Leave(t.Context(), l); err != nil || made.State != report.OfferLeft {
+		if made, err := ann.LeaveWithHolder(t.Context(), l); err != nil || made.State != report.OfferLeft {
 			t.Errorf("another number: %+v, %v", made, err)
 		}
 	})
@@ -369,7 +369,7 @@ func TestStoreLastsLongerThanItsFiles(t *testing.T) {
 		ended := make(chan error, 1)
 		var nas *Desk
 		nas = storeWith(t, nodes[0], func(ctx context.Context, o report.Offer) error {
-			err := nas.Stored(o.ID, []string{"/left/a1/1"})
+			err := nas.MarkStored(o.ID, []string{"/left/a1/1"})
 			time.Sleep(time.Second)
 			ended <- ctx.Err()
 			return err

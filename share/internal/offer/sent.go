@@ -25,7 +25,7 @@ type sentOffer struct {
 	Keep   bool     `json:"keep,omitempty"`   // the offer continues after a restart
 	// Suspended is the time until which the next process of this peer can resume the offer; see Desk.Suspend.
 	Suspended time.Time `json:"suspended,omitzero"`
-	// Former has the peers that have proved the code, and have lost their place to another one; see places.go.
+	// Former has the peers that have proved the code, and have lost their slot to another one; see slots.go.
 	Former []report.OfferTaker `json:"former,omitempty"`
 	Stored *sealedFiles        `json:"stored,omitempty"` // what the holder of a sealed offer stores; nil: the offer is not sealed, or has ended
 
@@ -34,7 +34,7 @@ type sentOffer struct {
 	Entries int  `json:"entries,omitempty"` // of a request: number of files and directories in the directories that were sent
 	Untold  bool `json:"untold,omitempty"`  // the sender has ended the sealed offer, and its holder may not know it
 
-	// HideNumber keeps the number of the code out of the public IPFS DHT, because the number has only four digits. Make sets it
+	// HideNumber keeps the number of the code out of the public IPFS DHT, because the number has only four digits. Create sets it
 	// if this peer does not use that DHT yet. The holder of a sealed offer sets it if it does not accept the sender's longer
 	// code.
 	HideNumber bool `json:"hide_number,omitempty"`
@@ -57,7 +57,7 @@ type sentOffer struct {
 
 	incomplete map[peer.ID]bool // receivers whose last list of the items had some that can't be sent; see recordMissingItems
 
-	followers limit.Counter[peer.ID] // number of open streams of each receiver that downloads the offer; see Follow
+	watchers limit.Counter[peer.ID] // number of open streams of each receiver that downloads the offer; see WatchEnd
 }
 
 // kind is what differs between the six kinds of offers. Each embeds *sentOffer, whose methods are the defaults.
@@ -153,7 +153,7 @@ func (s *sentOffer) offerForDisplay() report.Offer {
 func (d *Desk) Sent() (all []report.Offer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, s := range d.book.Sent {
+	for _, s := range d.store.Sent {
 		if s.Sync != nil {
 			continue
 		}
@@ -169,18 +169,18 @@ func (d *Desk) Sent() (all []report.Offer) {
 // NewID returns a random ID for an offer, with 80 bits.
 func NewID() string { return strings.ToLower(rand.Text()[:16]) }
 
-// Make creates an offer of the files at paths. The caller has set the fields Text, Items, Left and Expires of
+// Create creates an offer of the files at paths. The caller has set the fields Text, Items, Left and Expires of
 // o, and also the field To if the offer is for one peer. The argument shares has the paths that are shared
 // only because of offers. For a request, the caller has set the fields Receive, Dir, Max, Left and Expires.
 //
 // If the field Hashing is set, the items have no IDs yet, and receivers wait until the caller has called SetItems.
-func (d *Desk) Make(o report.Offer, paths, shares []string, keep bool) (report.Offer, error) {
+func (d *Desk) Create(o report.Offer, paths, shares []string, keep bool) (report.Offer, error) {
 	s := d.newSentOffer(o, paths, shares)
 	s.Keep, s.HideNumber = keep, !d.cfg.Node.HasIPFS()
 	s.setItems(o.Items)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for s.To == "" && (s.Code == "" || d.book.isCodeNumberTaken(s.parseCode())) { // receivers find an offer by its number
+	for s.To == "" && (s.Code == "" || d.store.isCodeNumberTaken(s.parseCode())) { // receivers find an offer by its number
 		code := names.NewCode()
 		if !s.HideNumber {
 			code = code.AddDigits()
@@ -209,7 +209,7 @@ func SumSizes(items []report.OfferItem) (size int64) {
 
 // addSentOffer records a new offer. The caller holds d.mu.
 func (d *Desk) addSentOffer(s *sentOffer) error {
-	s.desk, d.book.Sent = d, append(d.book.Sent, s)
+	s.desk, d.store.Sent = d, append(d.store.Sent, s)
 	if err := d.saveOffers(); err != nil {
 		s.removeFromBook()
 		return fmt.Errorf("record the offer: %w", err)
@@ -219,7 +219,7 @@ func (d *Desk) addSentOffer(s *sentOffer) error {
 
 // removeFromBook removes an offer that the user has never seen.
 func (s *sentOffer) removeFromBook() {
-	b := s.desk.book
+	b := s.desk.store
 	s.State = report.OfferEnded // ends kind.run
 	b.Sent = slices.DeleteFunc(b.Sent, func(other *sentOffer) bool { return other == s })
 	s.desk.allowed = b.indexOffersByPath()
@@ -289,7 +289,7 @@ func (s *sentOffer) endEarly(ctx context.Context) error {
 	err := s.finishOffer(report.OfferEnded)
 	ctx, cancel := patience.WithTimeout(ctx, tellMax)
 	defer cancel()
-	s.desk.awaitState(ctx, func() bool { return len(s.followers) == 0 && !s.Untold }) // wait until the receivers, or the holder, know that the offer has ended
+	s.desk.awaitState(ctx, func() bool { return len(s.watchers) == 0 && !s.Untold }) // wait until the receivers, or the holder, know that the offer has ended
 	if err != nil {
 		return fmt.Errorf("the offer has ended, and stands again after a restart, as that can't be recorded: %w", err)
 	}
@@ -316,7 +316,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	} else {
 		s.Code = s.parseCode().Number
 	}
-	d.allowed = d.book.indexOffersByPath()
+	d.allowed = d.store.indexOffersByPath()
 	unneeded := d.passPathsToOtherOffers(s.Shares)
 	s.Paths, s.Shares, s.items, s.Former = nil, nil, nil, nil
 	err := d.saveOffers()
@@ -370,7 +370,7 @@ func (d *Desk) Suspend(id string) error {
 func (d *Desk) Resume(id string) (report.Offer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	s := d.book.findSentOffer(id)
+	s := d.store.findSentOffer(id)
 	if s == nil || s.Suspended.IsZero() {
 		return report.Offer{}, errNoOffer
 	}

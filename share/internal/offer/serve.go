@@ -56,7 +56,7 @@ func (d *Desk) serveOffers(ctx context.Context, s network.Stream) error {
 			o.recordReceiverState(p, q.Alias, q.State)
 		}
 		return err
-	case opFollow:
+	case opWatch:
 		if o == nil {
 			return wire.WriteLine(s, message{State: report.OfferEnded})
 		}
@@ -148,11 +148,11 @@ func (s *sentOffer) mayWatchState(p peer.ID) bool { return s.hasReceiver(p) || s
 // leave locks desk.mu.
 func (s *sentOffer) addStateWatcher(p peer.ID) (leave func()) {
 	d := s.desk
-	s.followers.Add(p)
+	s.watchers.Add(p)
 	return func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		s.followers.Leave(p)
+		s.watchers.Leave(p)
 		d.changed.Ring()
 	}
 }
@@ -235,7 +235,7 @@ func (s *sentOffer) sendStates(stream network.Stream, in *bufio.Reader) (last me
 func (s *sentOffer) recordDownloadStopped(p peer.ID) {
 	if s.desk.evaluateUnderLock(func() bool {
 		t := s.findReceiver(p)
-		return s.followers[p] == 0 && (t == nil || t.State == report.OfferAccepted)
+		return s.watchers[p] == 0 && (t == nil || t.State == report.OfferAccepted)
 	}) {
 		s.recordReceiverState(p, "", report.OfferWaiting)
 	}

@@ -54,7 +54,7 @@ func TestVectorsOfOffers(t *testing.T) {
 			{text(message{Op: opOffer, Offer: &head{ID: "0", Text: "only a text", Life: 0.5}}), text(message{State: report.OfferDelivered})},
 			{text(message{Op: opTake, ID: "k3v9", Alias: "bob"}), text(message{Item: &given}), text(message{Item: &photos}), text(message{End: true})},
 			{text(message{Op: opTell, ID: "k3v9", State: report.OfferDelivered}), text(message{End: true})},
-			{text(message{Op: opFollow, ID: "k3v9", Alias: "bob"}), text(message{State: report.OfferAccepted}), text(message{State: report.OfferEnded})},
+			{text(message{Op: opWatch, ID: "k3v9", Alias: "bob"}), text(message{State: report.OfferAccepted}), text(message{State: report.OfferEnded})},
 			{text(message{Op: opTake, ID: "none"}), text(message{Error: "there is no such offer"})},
 		},
 		Sealed: [][]string{

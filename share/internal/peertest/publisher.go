@@ -101,8 +101,8 @@ func AwaitWord(t *testing.T, n *node.Node, publisher peer.ID, name names.Name, w
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	for ctx.Err() == nil {
-		last := manifest.Word{Withdrawn: !withdrawn}
-		manifest.FindRecord(ctx, n, publisher, name, func(w manifest.Word) { last = w })
+		last := manifest.NameRecord{Withdrawn: !withdrawn}
+		manifest.FindRecord(ctx, n, publisher, name, func(w manifest.NameRecord) { last = w })
 		if last.Withdrawn == withdrawn {
 			return
 		}

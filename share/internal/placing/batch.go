@@ -75,7 +75,7 @@ type Source struct {
 	Origin catalog.Origin
 	Edited bool // set by CheckUnedited: the file has other content than ID, although its times are unchanged
 
-	replaced *disk.Replaced // permissions of the file, if it was moved out of the way
+	replaced *disk.FileProperties // permissions of the file, if it was moved out of the way
 }
 
 // changedMax is the number of changed directories from which it is faster to sync the whole file system.
@@ -117,7 +117,7 @@ func (b *Batch) SyncDirs() error {
 // that concerns all files is returned instead.
 func (b *Batch) CollectProblem(local string, err error) error {
 	if err != nil {
-		err = saving.Explain(local, cmp.Or(saving.LinkAbove(b.Root, local), err))
+		err = saving.Explain(local, cmp.Or(saving.CheckParentLinks(b.Root, local), err))
 	}
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, report.ErrNoSpace) || errors.Is(err, syscall.EROFS) {
 		return err

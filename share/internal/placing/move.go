@@ -69,7 +69,7 @@ var ErrBusy = errors.New("it was changed here during the update")
 // placeFile moves a complete file to its target. An old file at the target is moved to the directory for
 // old versions. The new file gets the permissions of the old one.
 func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) error {
-	var old *disk.Replaced
+	var old *disk.FileProperties
 	var present *Source
 	if s := b.Leaving[t.Local]; s != nil {
 		if err := b.CheckUnedited(ctx, s); err != nil {
@@ -114,7 +114,7 @@ func isSameFileAndMtime(now, before disk.Identity) bool {
 
 // applyAttrs sets the times and permissions of a file before it is moved to its target, and returns its identity. Nobody
 // gets a right that the original does not give, or that the file which is replaced did not give.
-func (b *Batch) applyAttrs(name string, t *Target, old *disk.Replaced) (disk.Identity, error) {
+func (b *Batch) applyAttrs(name string, t *Target, old *disk.FileProperties) (disk.Identity, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return b.Root.OpenFile(name, flag, 0) })
 	if err != nil {
 		return disk.Identity{}, err
@@ -131,7 +131,7 @@ func (b *Batch) applyAttrs(name string, t *Target, old *disk.Replaced) (disk.Ide
 		mode &^= 0o200
 	}
 	if old != nil {
-		err = old.Hand(f, mode)
+		err = old.ApplyTo(f, mode)
 	} else if mode != info.Mode().Perm() {
 		err = disk.SetMode(f, mode)
 	}
@@ -205,7 +205,7 @@ func (b *Batch) prepareToLeave(s *Source) (present bool, err error) {
 	if disk.IdentityOf(info).Like(s.Found) != s.Found || b.HasWriter(s.Path) || !b.isPrepared(s.Path) {
 		return true, ErrBusy
 	}
-	s.replaced, err = disk.ReadReplaced(b.Root, s.Path)
+	s.replaced, err = disk.ReadProperties(b.Root, s.Path)
 	return true, err
 }
 

@@ -69,7 +69,7 @@ func (b *Batch) lookAtOldPlace(dir, local string) (info fs.FileInfo, usable bool
 // findFreeOwnDir returns the first of the directories "yours", "yours (2)" and so on that has a free place for local.
 func (b *Batch) findFreeOwnDir(local string) (string, error) {
 	for b.ownDirs = max(b.ownDirs, 1); ; b.ownDirs++ {
-		dir := disk.Numbered(OwnDir, b.ownDirs)
+		dir := disk.NumberedName(OwnDir, b.ownDirs)
 		if info, usable, err := b.lookAtOldPlace(dir, local); err != nil || usable && info == nil {
 			return dir, err
 		}
@@ -113,7 +113,7 @@ func (b *Batch) thinOutToday(local string) (string, error) {
 // listVersionsOfToday returns the first versionsMax of today's directories that can have a version of local, and the versions in them.
 func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []oldVersion, err error) {
 	for number := 1; len(dirs) < versionsMax; number++ {
-		dir := disk.Numbered(b.Now.Format(time.DateOnly), number)
+		dir := disk.NumberedName(b.Now.Format(time.DateOnly), number)
 		info, usable, err := b.lookAtOldPlace(dir, local)
 		if err != nil {
 			return nil, nil, err

@@ -223,7 +223,7 @@ func (pb *Publisher) WithdrawModified(r catalog.Record) {
 	}
 	k, err := pb.KeysOf(r)
 	if err == nil {
-		if _, stored, _ := pb.Catalog.Holds.Stored(r.ID); stored {
+		if _, stored, _ := pb.Catalog.Replicas.GetStored(r.ID); stored {
 			k.First = k.First[:1] // continue to announce the ID, because this peer still has a replica of the content
 		}
 		err = pb.Node.StopProviding(k.First...)
@@ -283,7 +283,7 @@ func (pb *Publisher) scheduleReannouncing(shares ...Keys) {
 		}
 	}
 	err := errors.Join(pb.Node.KeepProviding(all.list...), pb.Node.KeepProvidingIPFS(ipfs.list...))
-	stop, outdated := pb.Outdated(shares)
+	stop, outdated := pb.OutdatedKeys(shares)
 	if err = errors.Join(err, outdated, pb.Node.StopProviding(stop...)); err != nil {
 		pb.Log.Warn("announcing shares failed", "err", err)
 	}
@@ -308,15 +308,15 @@ func (m *multihashes) add(keys ...multihash.Multihash) {
 
 // stopProvidingUnneeded stops announcing the keys of a share, except those that another share needs.
 func (pb *Publisher) stopProvidingUnneeded(k Keys) error {
-	stop, err := pb.Unneeded(k)
+	stop, err := pb.UnneededKeys(k)
 	if err != nil {
 		return err
 	}
 	return pb.Node.StopProviding(stop...)
 }
 
-// Unneeded returns the keys in k that no share needs any more.
-func (pb *Publisher) Unneeded(k Keys) ([]multihash.Multihash, error) {
+// UnneededKeys returns the keys in k that no share needs any more.
+func (pb *Publisher) UnneededKeys(k Keys) ([]multihash.Multihash, error) {
 	var stop []multihash.Multihash
 	for _, key := range slices.Concat(k.First, k.Words, k.Files) {
 		needed, err := pb.mustAnnounceKey(key)
@@ -345,7 +345,7 @@ func (pb *Publisher) Unneeded(k Keys) ([]multihash.Multihash, error) {
 func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
 	var shares []catalog.Record
 	if id, err := content.FromMultihash(key); err == nil {
-		if _, stored, err := pb.Catalog.Holds.Stored(id); stored || err != nil {
+		if _, stored, err := pb.Catalog.Replicas.GetStored(id); stored || err != nil {
 			return stored, err
 		}
 		if _, shares, err = pb.Catalog.Files(id); err != nil {
@@ -376,15 +376,15 @@ func (pb *Publisher) keepAnnouncing(ctx context.Context) error {
 	defer repeating.Wait()
 	repeating.Go(func() { pb.keepPuttingWithdrawals(ctx) })
 	repeating.Go(func() { pb.keepRepeatingRecords(ctx) })
-	pb.runAnnounceLoop(ctx, rounds{last: begun})
+	pb.runAnnounceLoop(ctx, repeatSchedule{last: begun})
 	return nil
 }
 
 // runAnnounceLoop is the event loop of Run.
-func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh rounds) {
+func (pb *Publisher) runAnnounceLoop(ctx context.Context, refresh repeatSchedule) {
 	clock := time.Tick(clockLook)
 	var choose <-chan time.Time // fires when the words to announce must be chosen again; nil: not planned
-	var keep lull               // fires when package node must get the keys of new shares
+	var keep debouncer          // fires when package node must get the keys of new shares
 	for {
 		var err error
 		select {
@@ -442,7 +442,7 @@ func (pb *Publisher) SweptKeys(failed *error) iter.Seq[multihash.Multihash] {
 				}
 			}
 		}
-		for key, err := range pb.Held() {
+		for key, err := range pb.ReplicaKeys() {
 			if err != nil {
 				*failed = err
 			}

@@ -7,7 +7,7 @@ import (
 
 func TestRoundsFollowBothClocks(t *testing.T) {
 	const h = time.Hour
-	var r rounds
+	var r repeatSchedule
 	for _, look := range []struct {
 		passed, byClock time.Duration
 		due, set        bool

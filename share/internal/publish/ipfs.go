@@ -17,7 +17,7 @@ import (
 // It does not announce single words, files in directories, or LAN-only shares there.
 //
 // The IPFS DHT does not accept value records, so a publisher can't store the signed record of a name there.
-// Instead, every peer that has the manifest and may pass it on announces itself under manifest.WordKey. Other
+// Instead, every peer that has the manifest and may pass it on announces itself under manifest.NameRecordKey. Other
 // peers then ask it for the manifests of the name.
 
 // publicManifestPublisher returns the publisher of r's manifest, or an empty ID if the manifest is not for everybody.
@@ -68,7 +68,7 @@ func (pb *Publisher) ipfsKeys(failed *error) iter.Seq[multihash.Multihash] {
 	}
 }
 
-// unneededPublisherNameKey returns the DHT key for the publisher and the name in k (see manifest.WordKey) if this peer
+// unneededPublisherNameKey returns the DHT key for the publisher and the name in k (see manifest.NameRecordKey) if this peer
 // no longer has a share of this publisher with this name. Otherwise it returns nil.
 func (pb *Publisher) unneededPublisherNameKey(k Keys) ([]multihash.Multihash, error) {
 	if k.publisher == "" || !pb.Node.HasIPFS() {
@@ -78,12 +78,12 @@ func (pb *Publisher) unneededPublisherNameKey(k Keys) ([]multihash.Multihash, er
 	if err != nil || slices.ContainsFunc(same, func(r catalog.Record) bool { return publicManifestPublisher(r) == k.publisher }) {
 		return nil, err
 	}
-	return []multihash.Multihash{manifest.WordKey(k.publisher, k.name)}, nil
+	return []multihash.Multihash{manifest.NameRecordKey(k.publisher, k.name)}, nil
 }
 
 func (k Keys) ipfsKeys() []multihash.Multihash {
 	if k.publisher == "" {
 		return k.First
 	}
-	return append(slices.Clone(k.First), manifest.WordKey(k.publisher, k.name))
+	return append(slices.Clone(k.First), manifest.NameRecordKey(k.publisher, k.name))
 }

@@ -61,17 +61,17 @@ const (
 	keepWithin = 10 * time.Second
 )
 
-// lull fires when no event has occurred for keepAfter, but at the latest keepWithin after the first event.
-type lull struct {
+// debouncer fires when no event has occurred for keepAfter, but at the latest keepWithin after the first event.
+type debouncer struct {
 	C  <-chan time.Time // nil if no event is waiting; after receiving from C, the caller must set it to nil
 	by time.Time        // latest time at which C fires
 }
 
-func (l *lull) postponeTimer() {
-	if l.C == nil {
-		l.by = time.Now().Add(keepWithin)
+func (d *debouncer) postponeTimer() {
+	if d.C == nil {
+		d.by = time.Now().Add(keepWithin)
 	}
-	l.C = time.After(min(keepAfter, time.Until(l.by)))
+	d.C = time.After(min(keepAfter, time.Until(d.by)))
 }
 
 // scheduleReannouncingShares makes package node announce the keys of shares regularly. It skips shares that no
@@ -109,9 +109,9 @@ func (pb *Publisher) announceSharesConcurrently(ctx context.Context, shares []ca
 	return g.Wait()
 }
 
-// Outdated returns the keys that no share needs any more, because a share was removed, or its scope was
+// OutdatedKeys returns the keys that no share needs any more, because a share was removed, or its scope was
 // changed, after its keys were read.
-func (pb *Publisher) Outdated(shares []Keys) (stop []multihash.Multihash, err error) {
+func (pb *Publisher) OutdatedKeys(shares []Keys) (stop []multihash.Multihash, err error) {
 	for _, k := range shares {
 		if k.Reach != node.ReachAll || k.share == 0 {
 			continue // the keys of LAN-only shares, and of shares for this peer only, are not announced regularly
@@ -123,7 +123,7 @@ func (pb *Publisher) Outdated(shares []Keys) (stop []multihash.Multihash, err er
 		if ok && now.Scope == k.scope {
 			continue
 		}
-		unneeded, err := pb.Unneeded(k)
+		unneeded, err := pb.UnneededKeys(k)
 		if err != nil {
 			return stop, err
 		}

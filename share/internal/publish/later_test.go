@@ -16,7 +16,7 @@ func TestLullWaitsForTheLastEvent(t *testing.T) {
 		{100, keepWithin},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var l lull
+			var l debouncer
 			began := time.Now()
 			for range events.count {
 				l.postponeTimer()

@@ -31,7 +31,7 @@ func (pb *Publisher) SetPaused(paused bool) {
 		pb.inIPFS.Store(false)
 	}
 	pb.pauseChanged.Ring()
-	pb.Changed()
+	pb.NotifyChange()
 }
 
 // UsesIPFS reports whether the shares are announced in the public IPFS DHT.

@@ -30,8 +30,8 @@ type Config struct {
 	Listings *listing.Dir
 	// Remove removes a replaced share from the catalog.
 	Remove func(catalog.Key) error
-	// Held yields the keys of the replicas that this peer stores for groups. It ends at the first error.
-	Held func() iter.Seq2[multihash.Multihash, error]
+	// ReplicaKeys yields the keys of the replicas that this peer stores for groups. It ends at the first error.
+	ReplicaKeys func() iter.Seq2[multihash.Multihash, error]
 	// Paused is true if the shares are paused from the start; see SetPaused.
 	Paused bool
 	Log    *slog.Logger
@@ -82,24 +82,24 @@ const (
 	clockSet = time.Hour
 )
 
-// rounds determines when a repeated task is due again. The interval is refreshEvery.
-type rounds struct {
+// repeatSchedule determines when a repeated task is due again. The interval is refreshEvery.
+type repeatSchedule struct {
 	last  time.Time
 	ahead time.Duration // how much further the wall clock has advanced than the monotonic clock since the last round; set by each check
 }
 
 // startRoundIfDue reports whether the next round is due, and if so, records now as its start. clockChanged is true if the wall
 // clock was changed, or the machine has slept, since the last call.
-func (r *rounds) startRoundIfDue(now time.Time) (due, clockChanged bool) {
+func (r *repeatSchedule) startRoundIfDue(now time.Time) (due, clockChanged bool) {
 	if due, clockChanged = r.checkDueAfter(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0))); due {
-		*r = rounds{last: now}
+		*r = repeatSchedule{last: now}
 	}
 	return due, clockChanged
 }
 
 // checkDueAfter reports whether the repeated task is due again, and whether the wall clock was changed. Both arguments are the
 // time since the task last ran.
-func (r *rounds) checkDueAfter(byTimers, byWallClock time.Duration) (due, clockChanged bool) {
+func (r *repeatSchedule) checkDueAfter(byTimers, byWallClock time.Duration) (due, clockChanged bool) {
 	ahead := byWallClock - byTimers
 	clockChanged = (ahead - r.ahead).Abs() >= clockSet
 	r.ahead = ahead

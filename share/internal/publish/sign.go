@@ -39,7 +39,7 @@ func (pb *Publisher) signAndMakeLive(r catalog.Record, rest ...catalog.HashedFil
 
 // signAndRecord signs a new manifest of this peer for r, and calls the function record to store it.
 func (pb *Publisher) signAndRecord(r *catalog.Record, record func() error) error {
-	defer pb.HoldName(r.Name.Digest())()
+	defer pb.LockName(r.Name.Digest())()
 	if err := pb.signWithNextSeq(r); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (pb *Publisher) signAndRecord(r *catalog.Record, record func() error) error
 // renewManifest signs a new manifest for a share that was published before. It reads the share again after it has
 // locked the name, because the share's scope may just have changed.
 func (pb *Publisher) renewManifest(s catalog.Record) error {
-	defer pb.HoldName(s.Name.Digest())()
+	defer pb.LockName(s.Name.Digest())()
 	now, ok, err := pb.Catalog.Share(s.Key)
 	if err != nil || !ok {
 		return err
@@ -61,7 +61,7 @@ func (pb *Publisher) renewManifest(s catalog.Record) error {
 }
 
 // signWithNextSeq signs a new manifest of this peer for r. Its sequence number (seq) is higher than those of all
-// earlier manifests for the name, and of its withdrawal. The caller has locked the name with HoldName.
+// earlier manifests for the name, and of its withdrawal. The caller has locked the name with LockName.
 func (pb *Publisher) signWithNextSeq(r *catalog.Record) error {
 	withdrawal, _, err := loadWithdrawal(pb.Catalog, r.Name)
 	if err != nil {
@@ -130,7 +130,7 @@ func (pb *Publisher) Republish(r, old catalog.Record) (report.Share, error) {
 		return r.Share, pb.Replace(old, renew)
 	}
 	err := renew() // there is nothing to withdraw, because the DHT records of the share stay valid
-	pb.Changed()
+	pb.NotifyChange()
 	return r.Share, err
 }
 
@@ -154,7 +154,7 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 	if err != nil {
 		return err
 	}
-	pb.Changed()
+	pb.NotifyChange()
 	k, err := pb.keysWithoutDirFiles(r)
 	k.Words, k.Pairs = nil, nil // they are the same as before
 	if !r.Kept && r.Scope.To == "" {
@@ -229,7 +229,7 @@ func (pb *Publisher) Retire(old catalog.Record, change func() error) (done bool,
 	if err := change(); err != nil {
 		return false, err
 	}
-	pb.Changed()
+	pb.NotifyChange()
 	if old.Key == 0 {
 		return true, nil
 	}
@@ -244,8 +244,8 @@ func (pb *Publisher) DropListing(s report.Share) error {
 	return errors.Join(pb.Listings.Drop(s.ID, pb.Catalog.Has), pb.Listings.Drop(s.Attrs, pb.Catalog.Has))
 }
 
-// Changed must be called after each change of what this peer shares. It notifies the neighbors.
-func (pb *Publisher) Changed() {
+// NotifyChange must be called after each change of what this peer shares. It notifies the neighbors.
+func (pb *Publisher) NotifyChange() {
 	pb.revision.Add(1)
 	pb.Node.LANChanged()
 }
@@ -253,9 +253,9 @@ func (pb *Publisher) Changed() {
 // Revision increases with every change of what this peer shares.
 func (pb *Publisher) Revision() int64 { return pb.revision.Load() }
 
-// HoldName locks the name with this digest, so that no other manifest is signed for it until the returned
+// LockName locks the name with this digest, so that no other manifest is signed for it until the returned
 // function is called.
-func (pb *Publisher) HoldName(digest [32]byte) (end func()) { return pb.signing.lockNames(digest) }
+func (pb *Publisher) LockName(digest [32]byte) (end func()) { return pb.signing.lockNames(digest) }
 
 // nameRecord is a value record: a signed DHT record that maps a publisher's name to its current content.
 type nameRecord struct {

@@ -129,7 +129,7 @@ func TestNoBadRecordEntersADHT(t *testing.T) {
 			t.Errorf("%s: %d servers took it", name, sent)
 		}
 		seq := int64(0)
-		manifest.FindRecord(t.Context(), getter.Node, ann.ID, "plan.txt", func(w manifest.Word) { seq = w.Manifest.Seq })
+		manifest.FindRecord(t.Context(), getter.Node, ann.ID, "plan.txt", func(w manifest.NameRecord) { seq = w.Manifest.Seq })
 		if seq != good.Seq {
 			t.Errorf("%s: the record has seq %d now, want %d", name, seq, good.Seq)
 		}

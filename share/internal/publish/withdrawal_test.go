@@ -114,11 +114,11 @@ func TestTheOlderShareOfANameIsFoundAgain(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		for last := (manifest.Word{}); last.Manifest.ID != id; {
+		for last := (manifest.NameRecord{}); last.Manifest.ID != id; {
 			if ctx.Err() != nil {
 				t.Fatalf("the DHTs have %+v, want %s", last, id)
 			}
-			manifest.FindRecord(ctx, getter.Node, ann.ID(), "report.pdf", func(w manifest.Word) { last = w })
+			manifest.FindRecord(ctx, getter.Node, ann.ID(), "report.pdf", func(w manifest.NameRecord) { last = w })
 		}
 	}
 	await(newer.ID)

@@ -122,7 +122,7 @@ func (e *cacheEntry) allowedScope() *report.Scope {
 	if e.about.Scope == nil {
 		return nil
 	}
-	s := e.cache.opener.Access.OfCopy(e.about.Scope)
+	s := e.cache.opener.Access.ScopeOfCopy(e.about.Scope)
 	return &s
 }
 
@@ -234,7 +234,7 @@ func (e *cacheEntry) Write(index int64, data []byte) error {
 		return fmt.Errorf("write to the cache: %w", disk.NoSpace(err))
 	}
 	e.mu.Lock()
-	e.live.Wrote(index)
+	e.live.MarkWritten(index)
 	e.changed.Ring()
 	e.mu.Unlock()
 	e.cache.changeAndTrim(func() { e.cache.insertGroup(cachedGroup{e, index, int64(len(data))}) })
@@ -245,10 +245,10 @@ func (e *cacheEntry) markGroupLost(index int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.live != nil {
-		e.live.Lost(index)
+		e.live.MarkLost(index)
 	}
 	if e.session != nil && e.session.fetch != nil {
-		e.session.fetch.Lost(index)
+		e.session.fetch.MarkLost(index)
 	}
 }
 
@@ -258,7 +258,7 @@ func (e *cacheEntry) readGroup(index int64, buf *[content.GroupSize]byte) []byte
 	e.mu.Lock()
 	live := e.live
 	e.mu.Unlock()
-	if live == nil || !live.Holds(index) {
+	if live == nil || !live.HasGroup(index) {
 		return nil
 	}
 	data, err := live.Read(index, buf)

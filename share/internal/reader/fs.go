@@ -28,7 +28,7 @@ import (
 type FS struct {
 	opener  *Opener
 	ctx     context.Context // used for all reads, because fs.FS passes no context
-	of      Meant
+	of      Resolved
 	options Options
 	entries []names.Entry // sorted by the bytes of their paths
 	times   []time.Time   // modification times of entries; nil: unknown
@@ -40,7 +40,7 @@ type FS struct {
 //
 // The file system and its files can be used until ctx ends. o.StallMax limits how long one read may wait.
 func (op *Opener) FS(ctx context.Context, w names.What, o Options) (*FS, error) {
-	m, err := op.Look(ctx, w, o)
+	m, err := op.Resolve(ctx, w, o)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func (op *Opener) FS(ctx context.Context, w names.What, o Options) (*FS, error) 
 	changed, end := op.Times(m)
 	defer end()
 	known := false
-	for e, err := range op.ReadMeant(ctx, m, o) {
+	for e, err := range op.ReadResolved(ctx, m, o) {
 		if err != nil {
 			return nil, err
 		}
@@ -122,7 +122,7 @@ func (f *FS) Open(name string) (fs.File, error) {
 	if m.Kind == names.KindDir {
 		m = m.Within(info.entry)
 	}
-	r, err := f.opener.OpenMeant(f.ctx, m, f.options)
+	r, err := f.opener.OpenResolved(f.ctx, m, f.options)
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
 	}
@@ -239,7 +239,7 @@ func (d *openDir) ReadDir(n int) ([]fs.DirEntry, error) {
 // machine, it is downloaded.
 func (op *Opener) ReadDir(ctx context.Context, w names.What, o Options) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
-		m, err := op.Look(ctx, w, o)
+		m, err := op.Resolve(ctx, w, o)
 		if err == nil && m.Kind != names.KindDir {
 			err = fmt.Errorf("%s is a file: %w", names.Escape(w.String()), report.ErrNotFound)
 		}
@@ -247,7 +247,7 @@ func (op *Opener) ReadDir(ctx context.Context, w names.What, o Options) iter.Seq
 			yield(names.Entry{}, err)
 			return
 		}
-		op.ReadMeant(ctx, m, o)(yield)
+		op.ReadResolved(ctx, m, o)(yield)
 	}
 }
 
@@ -258,7 +258,7 @@ func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptio
 		open := Options{Peers: o.Peers, From: o.From}
 		m, err := op.resolveWithPath(ctx, w, lookOptions{open, o.Progress, true})
 		if err == nil && m.Kind == names.KindDir {
-			op.ReadMeant(ctx, m, open)(yield)
+			op.ReadResolved(ctx, m, open)(yield)
 			return
 		}
 		if err == nil && m.Size < 0 {
@@ -272,35 +272,35 @@ func (op *Opener) Entries(ctx context.Context, w names.What, o resolve.FindOptio
 	}
 }
 
-func (op *Opener) contentSize(ctx context.Context, m Meant, o Options) (int64, error) {
-	r, err := op.OpenMeant(ctx, m, o)
+func (op *Opener) contentSize(ctx context.Context, m Resolved, o Options) (int64, error) {
+	r, err := op.OpenResolved(ctx, m, o)
 	if err != nil {
 		return 0, err
 	}
 	return r.Size(), r.Close()
 }
 
-// ReadMeant is like ReadDir, but for a directory that Look has returned.
-func (op *Opener) ReadMeant(ctx context.Context, m Meant, o Options) iter.Seq2[names.Entry, error] {
+// ReadResolved is like ReadDir, but for a directory that Resolve has returned.
+func (op *Opener) ReadResolved(ctx context.Context, m Resolved, o Options) iter.Seq2[names.Entry, error] {
 	return op.readListing(ctx, m, o, listing.Within)
 }
 
-// ReadChildren is like ReadMeant, but skips most entries in the subdirectories of m, and yields at least one of
+// ReadChildren is like ReadResolved, but skips most entries in the subdirectories of m, and yields at least one of
 // each. So the time to list a directory hardly depends on the size of its subdirectories.
-func (op *Opener) ReadChildren(ctx context.Context, m Meant, o Options) iter.Seq2[names.Entry, error] {
+func (op *Opener) ReadChildren(ctx context.Context, m Resolved, o Options) iter.Seq2[names.Entry, error] {
 	return op.readListing(ctx, m, o, listing.Children)
 }
 
-// Within returns the entry e of the directory m in the form that OpenMeant needs. e must come from ReadMeant
-// for m.
-func (m Meant) Within(e names.Entry) Meant {
-	h := m.origin
-	h.within = m.ID
-	return Meant{Name: names.Name(path.Base(string(e.Path))), ID: e.ID, Kind: e.Kind, Size: e.Size, origin: h}
+// Within returns the entry e of the directory r in the form that OpenResolved needs. e must come from ReadResolved
+// for r.
+func (r Resolved) Within(e names.Entry) Resolved {
+	h := r.origin
+	h.within = r.ID
+	return Resolved{Name: names.Name(path.Base(string(e.Path))), ID: e.ID, Kind: e.Kind, Size: e.Size, origin: h}
 }
 
 // readListing opens the listing that contains the directory m, and yields the entries that read selects.
-func (op *Opener) readListing(ctx context.Context, m Meant, o Options, read func(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry, error]) iter.Seq2[names.Entry, error] {
+func (op *Opener) readListing(ctx context.Context, m Resolved, o Options, read func(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry, error]) iter.Seq2[names.Entry, error] {
 	return func(yield func(names.Entry, error) bool) {
 		r, err := op.openListing(ctx, m, o)
 		if err != nil {
@@ -313,7 +313,7 @@ func (op *Opener) readListing(ctx context.Context, m Meant, o Options, read func
 }
 
 // openListing opens the listing of the directory m.
-func (op *Opener) openListing(ctx context.Context, m Meant, o Options) (*Reader, error) {
+func (op *Opener) openListing(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	m.Size = -1
 	r, err := op.openContent(ctx, m, o)
 	if err == nil && r.Size() > listing.SizeMax {

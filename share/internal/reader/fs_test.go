@@ -112,7 +112,7 @@ func TestReadAtManyPlacesAtOnce(t *testing.T) {
 	s := sharer.Add(t, sharer.Write(t, "film.mkv", data), share.AddOptions{})
 	r := openReader(t, reader, sharer.Lib.Link(s).String(), share.OpenOptions{})
 	var reads sync.WaitGroup
-	for i := range int64(3 * readers.PlacesMax) {
+	for i := range int64(3 * readers.PoolMax) {
 		reads.Go(func() {
 			for at := i * content.GroupSize; at < int64(len(data)); at += 11*content.GroupSize + 5 {
 				got := make([]byte, 1000)

@@ -12,7 +12,7 @@ import (
 // Modes is like Times, but of(path) returns the permissions that a copy of the file may have at most. They exclude
 // the users who can't enter the directories above the file, so they also suffice for a copy without these directories.
 // They are 0777 if m is not shared by this peer.
-func (op *Opener) Modes(m Meant) (of func(names.Path) fs.FileMode, end func()) {
+func (op *Opener) Modes(m Resolved) (of func(names.Path) fs.FileMode, end func()) {
 	unknown := func(names.Path) fs.FileMode { return fs.ModePerm }
 	records, err := op.Catalog.ByID(m.ID, 1)
 	if err != nil || len(records) == 0 {

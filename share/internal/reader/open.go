@@ -10,12 +10,58 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/access"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/listing"
 	"github.com/p2pshare/p2pshare/share/internal/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
+
+// All fields of Config except CacheMax are required.
+type Config struct {
+	Dir      string         // directory of the cache
+	CacheMax int64          // see Opener.SetCacheMax
+	Life     *node.Lifetime // ends with the library; nothing can be read afterwards
+	Node     *node.Node
+	Engine   *fetch.Engine
+	Catalog  *catalog.Catalog
+	Listings *listing.Dir
+	Mounts   *disk.Mounts
+	Book     *trust.Book
+	Resolver *resolve.Resolver
+	Access   *access.Rules
+	// Local opens content that this peer shares or stores, or returns an error.
+	Local func(context.Context, content.ID) (LocalFile, error)
+	// Replica returns the replica of a content that this peer stores for a group.
+	Replica func(content.ID) (report.Held, bool, error)
+}
+
+// LocalFile is content on this machine that is open for reading.
+type LocalFile interface {
+	Size() int64
+	// ReadGroup reads the chunk group with the given index into buf, and verifies it.
+	ReadGroup(index int64, buf *[content.GroupSize]byte) error
+	Close()
+}
+
+// Opener opens contents for reading. Its methods are safe for concurrent use.
+type Opener struct {
+	Config
+	cache *cache
+}
+
+// New returns an Opener. The caller closes it.
+func New(c Config) *Opener {
+	op := &Opener{Config: c}
+	op.cache = openCache(op, c.CacheMax)
+	return op
+}
 
 const stallMaxDefault = time.Minute
 
@@ -41,8 +87,8 @@ type lookOptions struct {
 	passing  bool                  // true: do not record the meaning of the name in the trust book, because nothing is downloaded
 }
 
-// Meant is the content that a request refers to.
-type Meant struct {
+// Resolved is the content that a request refers to.
+type Resolved struct {
 	Name names.Name // published name, or the last part of Path; may be empty
 	ID   content.ID
 	Kind names.Kind
@@ -52,50 +98,50 @@ type Meant struct {
 	origin `json:"-"`
 }
 
-// NewMeant returns a Meant for a content whose ID and kind are known, so that it can be opened without Look.
+// NewResolved returns a Resolved for a content whose ID and kind are known, so that it can be opened without Resolve.
 // The given peers are asked first. size is -1 if unknown.
-func NewMeant(n names.Name, id content.ID, k names.Kind, size int64, peers ...peer.AddrInfo) Meant {
-	return Meant{Name: n, ID: id, Kind: k, Size: size, origin: origin{peers: peers}}
+func NewResolved(n names.Name, id content.ID, k names.Kind, size int64, peers ...peer.AddrInfo) Resolved {
+	return Resolved{Name: n, ID: id, Kind: k, Size: size, origin: origin{peers: peers}}
 }
 
-// Offered returns a Meant for a file that one peer has offered to this one. Nobody else is asked for it. If the
+// ResolvedFromOffer returns a Resolved for a file that one peer has offered to this one. Nobody else is asked for it. If the
 // peer can't be reached any more, readers wait for it for as long as patience.
-func Offered(id content.ID, from []peer.AddrInfo, patience time.Duration, scope report.Scope) Meant {
-	return Meant{ID: id, Kind: names.KindFile, Size: -1, origin: origin{peers: from, offered: patience, Scope: &scope}}
+func ResolvedFromOffer(id content.ID, from []peer.AddrInfo, patience time.Duration, scope report.Scope) Resolved {
+	return Resolved{ID: id, Kind: names.KindFile, Size: -1, origin: origin{peers: from, offered: patience, Scope: &scope}}
 }
 
-// MeantOf returns a Meant for the entry of a group's index, which may be sealed.
-func MeantOf(e report.Indexed) Meant {
-	return Meant{Name: e.Name, ID: e.ID, Kind: e.Kind, Size: e.Size, origin: origin{peers: e.Holders, sealed: e.Sealed}}
+// ResolvedFromIndex returns a Resolved for the entry of a group's index, which may be sealed.
+func ResolvedFromIndex(e report.Indexed) Resolved {
+	return Resolved{Name: e.Name, ID: e.ID, Kind: e.Kind, Size: e.Size, origin: origin{peers: e.Holders, sealed: e.Sealed}}
 }
 
 // String returns the name, safe for a terminal, or the ID if there is no name.
-func (m Meant) String() string { return cmp.Or(names.Escape(string(m.Name)), m.ID.String()) }
+func (r Resolved) String() string { return cmp.Or(names.Escape(string(r.Name)), r.ID.String()) }
 
-// Look finds out which content w means, and its kind, without downloading it. If o.Path is set, it may read
+// Resolve finds out which content w means, and its kind, without downloading it. If o.Path is set, it may read
 // the listing of the directory to find this path. It returns the errors of Library.Get.
-func (op *Opener) Look(ctx context.Context, w names.What, o Options) (Meant, error) {
+func (op *Opener) Resolve(ctx context.Context, w names.What, o Options) (Resolved, error) {
 	return op.resolveWithPath(ctx, w, lookOptions{Options: o})
 }
 
-func (op *Opener) resolveWithPath(ctx context.Context, w names.What, o lookOptions) (_ Meant, err error) {
+func (op *Opener) resolveWithPath(ctx context.Context, w names.What, o lookOptions) (_ Resolved, err error) {
 	ctx, end, err := op.Life.Use(ctx)
 	if err != nil {
-		return Meant{}, err
+		return Resolved{}, err
 	}
 	defer end(&err)
 	m, err := op.resolveIgnoringPath(ctx, w, o)
 	if err != nil || o.Path == "" {
 		return m, err
 	}
-	return op.LookIn(ctx, m, o.Path, o.Options)
+	return op.ResolveIn(ctx, m, o.Path, o.Options)
 }
 
-// LookIn is like Look, but for a path inside the directory m.
-func (op *Opener) LookIn(ctx context.Context, m Meant, p names.Path, o Options) (_ Meant, err error) {
+// ResolveIn is like Resolve, but for a path inside the directory m.
+func (op *Opener) ResolveIn(ctx context.Context, m Resolved, p names.Path, o Options) (_ Resolved, err error) {
 	ctx, end, err := op.Life.Use(ctx)
 	if err != nil {
-		return Meant{}, err
+		return Resolved{}, err
 	}
 	defer end(&err)
 	if m.Kind != names.KindDir {
@@ -119,12 +165,12 @@ func (op *Opener) LookIn(ctx context.Context, m Meant, p names.Path, o Options) 
 	return m, nil
 }
 
-// resolveIgnoringPath is like Look, but ignores o.Path.
-func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
+// resolveIgnoringPath is like Resolve, but ignores o.Path.
+func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookOptions) (Resolved, error) {
 	if w.ID.IsZero() {
 		return op.resolveName(ctx, w, o)
 	}
-	m := Meant{ID: w.ID, Name: w.Name, Kind: w.Kind, Size: -1, origin: origin{peers: slices.Concat(o.Peers, w.Peers)}}
+	m := Resolved{ID: w.ID, Name: w.Name, Kind: w.Kind, Size: -1, origin: origin{peers: slices.Concat(o.Peers, w.Peers)}}
 	if err := op.Book.Usable(); err != nil {
 		return m, err
 	}
@@ -142,7 +188,7 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 	if m.Kind != "" {
 		return m, nil
 	}
-	if h, ok, err := op.Held(w.ID); err != nil || ok {
+	if h, ok, err := op.Replica(w.ID); err != nil || ok {
 		m.Kind = h.Kind
 		return m, err
 	}
@@ -151,8 +197,8 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 		m.Kind = names.KindFile
 		return m, nil
 	}
-	if e, ok := op.Resolver.Sealed(ctx, w.ID); ok {
-		return MeantOf(e), nil
+	if e, ok := op.Resolver.FindSealed(ctx, w.ID); ok {
+		return ResolvedFromIndex(e), nil
 	}
 	e, err := op.cache.acquireEntry(w.ID)
 	if err != nil {
@@ -173,44 +219,44 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 
 // resolveName finds out which content a name refers to. Like Library.Get, it records the result in the trust
 // book, unless o.passing is set.
-func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) (Meant, error) {
+func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) (Resolved, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	m := report.NewMeter(o.progress, report.PhaseLocal)
-	crowd := op.Engine.NewCrowd(m)
+	sources := op.Engine.NewSourceSet(m)
 	q := op.Resolver.NewRequest(w, resolve.Options{
 		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
 		Strict:      o.Strict, Pick: o.Pick,
-	}, crowd)
+	}, sources)
 	defer func() {
 		cancel()
 		q.Close()
-		crowd.Close()
+		sources.Close()
 	}()
 	c, err := q.Resolve(ctx)
 	if err != nil {
-		return Meant{}, err
+		return Resolved{}, err
 	}
 	if !o.passing {
 		q.Remember(c)
 	}
 	if c.Sealed() != nil {
-		return Meant{Name: c.Name, ID: c.ID, Kind: c.Kind, Size: c.Size, origin: origin{peers: c.Holders, sealed: c.Sealed()}}, nil
+		return Resolved{Name: c.Name, ID: c.ID, Kind: c.Kind, Size: c.Size, origin: origin{peers: c.Holders, sealed: c.Sealed()}}, nil
 	}
-	return Meant{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size,
+	return Resolved{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size,
 		origin: origin{mirrors: q.MirrorsOf(c.ID), Scope: c.Scope}.mergedWith(origin{peers: append(c.Holders, o.Peers...)})}, nil
 }
 
 // Open opens a file for reading at any position; see Library.Open of package share.
 func (op *Opener) Open(ctx context.Context, w names.What, o Options) (*Reader, error) {
-	m, err := op.Look(ctx, w, o)
+	m, err := op.Resolve(ctx, w, o)
 	if err != nil {
 		return nil, err
 	}
-	return op.OpenMeant(ctx, m, o)
+	return op.OpenResolved(ctx, m, o)
 }
 
-// OpenMeant is like Open, but for a file that Look has returned.
-func (op *Opener) OpenMeant(ctx context.Context, m Meant, o Options) (*Reader, error) {
+// OpenResolved is like Open, but for a file that Resolve has returned.
+func (op *Opener) OpenResolved(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	if m.Kind == names.KindDir {
 		return nil, fmt.Errorf("%s: %w", m, ErrIsDir)
 	}
@@ -218,7 +264,7 @@ func (op *Opener) OpenMeant(ctx context.Context, m Meant, o Options) (*Reader, e
 }
 
 // openContent opens a file, or the listing of a directory.
-func (op *Opener) openContent(ctx context.Context, m Meant, o Options) (*Reader, error) {
+func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	if op.Book.Blocked("", m.ID) {
 		return nil, fmt.Errorf("%s is blocked: %w", m.ID, report.ErrRefused)
 	}

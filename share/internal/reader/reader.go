@@ -39,7 +39,7 @@ type Reader struct {
 	buf     *[content.GroupSize]byte
 	closed  bool
 
-	places places // internal readers for ReadAt
+	pool readerPool // internal readers for ReadAt
 
 	plain  *io.SectionReader // the decrypted bytes of a sealed content; nil: it is not sealed
 	sealed *Reader           // the sealed data from which plain reads
@@ -110,7 +110,7 @@ func (r *Reader) Close() error {
 	if r.sealed != nil {
 		return r.sealed.Close()
 	}
-	r.places.close()
+	r.pool.close()
 	if r.here != nil {
 		r.here.Close()
 	}
@@ -197,7 +197,7 @@ func (r *Reader) fetchGroup(index int64, sequential bool) error {
 		if e.readGroup(index, r.buf) != nil || r.readFromDownload(index) {
 			return nil
 		}
-		err := e.downloadUntil(r.ctx, r.stallMax, func() bool { return e.live.Holds(index) })
+		err := e.downloadUntil(r.ctx, r.stallMax, func() bool { return e.live.HasGroup(index) })
 		if err != nil {
 			return err
 		}
@@ -210,7 +210,7 @@ func (r *Reader) readFromDownload(index int64) (found bool) {
 		return false
 	}
 	defer t.Release()
-	if t.OnDemand || t.Size() != r.size || !t.Holds(index) {
+	if t.OnDemand || t.Size() != r.size || !t.HasGroup(index) {
 		return false
 	}
 	_, err := t.Read(index, r.buf)
@@ -266,9 +266,9 @@ func (e *cacheEntry) downloadUntil(ctx context.Context, stall time.Duration, isR
 }
 
 // Times returns two functions. of(path) returns the modification time that the publisher recorded for a file
-// in the directory m, or the zero time if it is unknown. Call it for the files in the order of ReadMeant. If
+// in the directory m, or the zero time if it is unknown. Call it for the files in the order of ReadResolved. If
 // m is a file, of() returns the time of m for any path. The caller must call end() afterwards.
-func (op *Opener) Times(m Meant) (of func(names.Path) time.Time, end func()) {
+func (op *Opener) Times(m Resolved) (of func(names.Path) time.Time, end func()) {
 	unknown := func(names.Path) time.Time { return time.Time{} }
 	records, err := op.Catalog.ByID(m.ID, 1)
 	if err != nil || len(records) == 0 {
@@ -298,12 +298,12 @@ func (op *Opener) Times(m Meant) (of func(names.Path) time.Time, end func()) {
 		}
 }
 
-// PlacesMax is how many calls of ReadAt on one Reader run at the same time; further calls wait. Each call
+// PoolMax is how many calls of ReadAt on one Reader run at the same time; further calls wait. Each call
 // reads ahead from its position, and keeps a chunk group in memory.
-const PlacesMax = 8
+const PoolMax = 8
 
-// places are the internal readers with which ReadAt reads at several positions. The zero value has none yet.
-type places struct {
+// readerPool has the internal readers with which ReadAt reads at several positions. The zero value has none yet.
+type readerPool struct {
 	life node.Lifetime // ends when the Reader is closed
 
 	mu   sync.Mutex
@@ -330,7 +330,7 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 			err = fs.ErrClosed // r was closed, but this peer was not
 		}
 	}()
-	ctx, end, err := r.places.life.Use(r.ctx)
+	ctx, end, err := r.pool.life.Use(r.ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -342,7 +342,7 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer r.places.releaseReader(place)
+	defer r.pool.releaseReader(place)
 	place.ctx, place.at = ctx, offset
 	n, err = io.ReadFull(place, p)
 	if err == io.ErrUnexpectedEOF {
@@ -354,11 +354,11 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 // acquireReaderForGroup returns an internal reader for a chunk group. It prefers a reader whose position is in this
 // chunk group or in the one before it.
 func (r *Reader) acquireReaderForGroup(ctx context.Context, index int64) (*Reader, error) {
-	s := &r.places
+	s := &r.pool
 	for {
 		s.mu.Lock()
 		i := slices.IndexFunc(s.free, func(f *Reader) bool { return f.index == index || f.index == index-1 })
-		if i < 0 && s.busy+len(s.free) >= PlacesMax && len(s.free) > 0 {
+		if i < 0 && s.busy+len(s.free) >= PoolMax && len(s.free) > 0 {
 			i = 0
 		}
 		if i >= 0 {
@@ -368,10 +368,10 @@ func (r *Reader) acquireReaderForGroup(ctx context.Context, index int64) (*Reade
 			s.mu.Unlock()
 			return place, nil
 		}
-		if s.busy < PlacesMax {
+		if s.busy < PoolMax {
 			s.busy++
 			s.mu.Unlock()
-			place, err := r.opener.openContent(ctx, Meant{Name: r.name, ID: r.id, Kind: r.kind, Size: r.size, origin: r.origin}, Options{StallMax: r.stallMax})
+			place, err := r.opener.openContent(ctx, Resolved{Name: r.name, ID: r.id, Kind: r.kind, Size: r.size, origin: r.origin}, Options{StallMax: r.stallMax})
 			if err != nil {
 				s.releaseReader(nil)
 			}
@@ -387,19 +387,19 @@ func (r *Reader) acquireReaderForGroup(ctx context.Context, index int64) (*Reade
 
 // releaseReader makes an internal Reader available to other calls. The argument is nil if the Reader could
 // not be opened.
-func (s *places) releaseReader(place *Reader) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.busy--
+func (p *readerPool) releaseReader(place *Reader) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.busy--
 	if place != nil {
-		s.free = append(s.free, place)
+		p.free = append(p.free, place)
 	}
-	s.left.Ring()
+	p.left.Ring()
 }
 
-func (s *places) close() error {
-	return s.life.Close(func() error {
-		for _, place := range s.free {
+func (p *readerPool) close() error {
+	return p.life.Close(func() error {
+		for _, place := range p.free {
 			place.Close()
 		}
 		return nil

@@ -19,14 +19,14 @@ const (
 )
 
 // DataOf finds the file data of a sealed replica. The peers are asked first.
-func (op *Opener) DataOf(ctx context.Context, s *report.Sealed, peers []peer.AddrInfo, o Options) (Meant, error) {
-	return op.LookIn(ctx, Meant{ID: s.ID, Kind: names.KindDir, Size: -1, origin: origin{peers: peers}}, SealedData, o)
+func (op *Opener) DataOf(ctx context.Context, s *report.Sealed, peers []peer.AddrInfo, o Options) (Resolved, error) {
+	return op.ResolveIn(ctx, Resolved{ID: s.ID, Kind: names.KindDir, Size: -1, origin: origin{peers: peers}}, SealedData, o)
 }
 
 // OpenData opens the file data that belongs to a head, and returns its plain bytes. The caller closes the
 // Reader, after which nothing more can be read.
-func (op *Opener) OpenData(ctx context.Context, h seal.Head, m Meant, o Options) (*seal.ReaderAt, *Reader, error) {
-	data, err := op.OpenMeant(ctx, m, o)
+func (op *Opener) OpenData(ctx context.Context, h seal.Head, m Resolved, o Options) (*seal.ReaderAt, *Reader, error) {
+	data, err := op.OpenResolved(ctx, m, o)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -39,7 +39,7 @@ func (op *Opener) OpenData(ctx context.Context, h seal.Head, m Meant, o Options)
 }
 
 // openDecrypted opens a sealed file, a file in a sealed directory, or the listing of a sealed directory.
-func (op *Opener) openDecrypted(ctx context.Context, m Meant, o Options) (*Reader, error) {
+func (op *Opener) openDecrypted(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	s := m.origin.sealed
 	found, err := op.DataOf(ctx, s, m.origin.peers, o)
 	if err != nil {

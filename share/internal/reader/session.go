@@ -123,32 +123,32 @@ func (e *cacheEntry) runSession(ctx context.Context, s *session) {
 func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
 	c := e.cache
 	ctx, cancel := context.WithCancel(ctx)
-	crowd := c.opener.Engine.NewCrowd(report.NewMeter(nil, report.PhaseLocal))
+	sources := c.opener.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal))
 	e.mu.Lock()
 	to := e.allowedScope()
-	crowd.Private, crowd.Patience = e.origin.offered > 0, e.origin.offered
+	sources.Private, sources.Patience = e.origin.offered > 0, e.origin.offered
 	e.mu.Unlock()
 	if to != nil && to.To != c.opener.Node.ID() { // this peer will pass the content on, so do not take it from sources that restrict it
-		crowd.Scoped.Store(to.LANOnly)
-		crowd.LeaveOutScoped()
+		sources.Scoped.Store(to.LANOnly)
+		sources.LeaveOutScoped()
 	}
 	var watching sync.WaitGroup
 	watching.Go(func() { e.stopSessionWhenIdle(ctx, s) })
-	ask := sync.OnceFunc(func() { watching.Go(func() { e.askSourcesForScope(ctx, crowd) }) })
-	err := e.downloadForReaders(ctx, crowd, s, ask)
-	if errors.Is(err, report.ErrNotFound) && crowd.AcceptScoped() {
+	ask := sync.OnceFunc(func() { watching.Go(func() { e.askSourcesForScope(ctx, sources) }) })
+	err := e.downloadForReaders(ctx, sources, s, ask)
+	if errors.Is(err, report.ErrNotFound) && sources.AcceptScoped() {
 		e.restrictTo(&report.Scope{To: c.opener.Node.ID()})
-		err = e.downloadForReaders(ctx, crowd, s, ask)
+		err = e.downloadForReaders(ctx, sources, s, ask)
 	}
 	cancel()
 	watching.Wait()
-	crowd.Close()
+	sources.Close()
 	return err
 }
 
 // askSourcesForScope asks the sources who may download the content, unless this peer knows that already. The
 // cached data is not served to other peers while its scope is unknown.
-func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.Crowd) {
+func (e *cacheEntry) askSourcesForScope(ctx context.Context, c *fetch.SourceSet) {
 	e.mu.Lock()
 	known := e.about.Scope != nil
 	e.mu.Unlock()
@@ -214,15 +214,15 @@ func (e *cacheEntry) stopSessionWhenIdle(ctx context.Context, s *session) {
 
 // downloadForReaders searches for sources, and then downloads the chunk groups that the readers want. It calls
 // onSources between these steps, when the search may still be running.
-func (e *cacheEntry) downloadForReaders(ctx context.Context, crowd *fetch.Crowd, s *session, onSources func()) error {
+func (e *cacheEntry) downloadForReaders(ctx context.Context, sources *fetch.SourceSet, s *session, onSources func()) error {
 	e.mu.Lock()
 	h, about, live := e.origin, e.about, e.live
 	e.mu.Unlock()
-	if err := e.findSourcesAndKind(ctx, crowd, h, about); err != nil {
+	if err := e.findSourcesAndKind(ctx, sources, h, about); err != nil {
 		return err
 	}
 	onSources()
-	f := &fetch.Fetch{Crowd: crowd, Meter: crowd.Meter, ID: e.id, Size: -1, Sink: e, OnDemand: true}
+	f := &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: e.id, Size: -1, Sink: e, OnDemand: true}
 	if live != nil {
 		e.cache.opener.Engine.Transfers.Offer(live)
 		f.Size, f.Outboard, f.Have = live.Size(), live.Outboard(), live.Have()
@@ -232,12 +232,12 @@ func (e *cacheEntry) downloadForReaders(ctx context.Context, crowd *fetch.Crowd,
 	return err
 }
 
-func (e *cacheEntry) findSourcesAndKind(ctx context.Context, crowd *fetch.Crowd, h origin, about aboutCached) error {
-	q := e.cache.opener.Resolver.NewRequest(names.What{ID: e.id, Kind: about.Kind, Name: about.Name, Peers: h.peers}, resolve.Options{}, crowd)
+func (e *cacheEntry) findSourcesAndKind(ctx context.Context, sources *fetch.SourceSet, h origin, about aboutCached) error {
+	q := e.cache.opener.Resolver.NewRequest(names.What{ID: e.id, Kind: about.Kind, Name: about.Name, Peers: h.peers}, resolve.Options{}, sources)
 	q.AddMirrors(e.id, h.mirrors)
 	if !h.within.IsZero() {
-		crowd.Listen(ctx, h.within)
-		crowd.Search(ctx, h.within)
+		sources.SearchLAN(ctx, h.within)
+		sources.SearchDHT(ctx, h.within)
 	}
 	if about.Kind == "" {
 		found, err := q.ResolveID(ctx)
@@ -248,11 +248,11 @@ func (e *cacheEntry) findSourcesAndKind(ctx context.Context, crowd *fetch.Crowd,
 		e.restrictTo(found.Scope)
 	} else {
 		for _, p := range h.peers {
-			crowd.Offer(ctx, p)
+			sources.TryPeer(ctx, p)
 		}
-		crowd.Listen(ctx, e.id)
+		sources.SearchLAN(ctx, e.id)
 		if len(h.peers) == 0 {
-			crowd.Search(ctx, e.id) // no peers are known yet, so search immediately
+			sources.SearchDHT(ctx, e.id) // no peers are known yet, so search immediately
 		}
 	}
 	return q.OfferMirrors(ctx, e.id, 0)
@@ -275,8 +275,8 @@ func (e *cacheEntry) attachFetch(s *session, f *fetch.Fetch) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := f.Have.NextSet(0); i < f.Have.Len(); i = f.Have.NextSet(i + 1) {
-		if !e.live.Holds(i) { // the cache has removed the group since f began
-			f.Lost(i)
+		if !e.live.HasGroup(i) { // the cache has removed the group since f began
+			f.MarkLost(i)
 		}
 	}
 	s.fetch = f

@@ -63,15 +63,15 @@ type Candidate struct {
 
 	details `json:"-"`
 
-	via      node.Via                    // kind of connection to the first peer in Holders
-	networks []netip.Prefix              // networks of the holders
-	present  []peer.ID                   // those Publishers that sent their manifest to this peer directly, and not through another peer or a DHT
-	signed   map[peer.ID]report.Manifest // newest manifest of each publisher
-	manifest report.Manifest             // newest manifest of any publisher
-	kinds    map[names.Kind]claim        // the newest manifest of each kind (file or directory); see Disputed
-	indexed  *report.Indexed             // entry for the content in a group's index; nil: none
-	strange  bool                        // the user chose the content earlier, and its publisher is unknown
-	held     time.Time                   // when this peer downloaded the content, or the user chose it; only set if no peer reports the content now
+	via        node.Via                    // kind of connection to the first peer in Holders
+	networks   []netip.Prefix              // networks of the holders
+	present    []peer.ID                   // those Publishers that sent their manifest to this peer directly, and not through another peer or a DHT
+	signed     map[peer.ID]report.Manifest // newest manifest of each publisher
+	manifest   report.Manifest             // newest manifest of any publisher
+	kinds      map[names.Kind]claim        // the newest manifest of each kind (file or directory); see Disputed
+	indexed    *report.Indexed             // entry for the content in a group's index; nil: none
+	strange    bool                        // the user chose the content earlier, and its publisher is unknown
+	knownSince time.Time                   // when this peer downloaded the content, or the user chose it; only set if no peer reports the content now
 }
 
 // details has what a download needs to know about a candidate. It is not shown to users.

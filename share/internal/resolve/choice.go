@@ -14,59 +14,59 @@ import (
 
 // resolveByChosenPublisher resolves a name for which the user has chosen a publisher before. It returns false if the
 // request also contains an ID prefix, and this publisher has no content with this prefix under the name.
-func (r *tiers) resolveByChosenPublisher(f *Outcome, choice report.Choice) (decided bool, err error) {
-	r.search.trail.Note("trust book", func(e *report.Tried) { e.Count, e.Issued = 1, choice.Since })
+func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) (decided bool, err error) {
+	s.search.trail.Note("trust book", func(e *report.Tried) { e.Count, e.Issued = 1, choice.Since })
 	of := func(p peer.ID) bool { return p == choice.Publisher }
-	now := r.search.buildCandidates(of, report.TierBook)
-	q := r.search.publisherInquiryResult(choice.Publisher)
+	now := s.search.buildCandidates(of, report.TierBook)
+	q := s.search.publisherInquiryResult(choice.Publisher)
 	if len(now) == 0 && !q.answered {
-		<-r.strangers // wait for the other peers, because one of them may have the publisher's manifest
-		now, q = r.search.buildCandidates(of, report.TierBook), r.search.publisherInquiryResult(choice.Publisher)
+		<-s.strangers // wait for the other peers, because one of them may have the publisher's manifest
+		now, q = s.search.buildCandidates(of, report.TierBook), s.search.publisherInquiryResult(choice.Publisher)
 	}
 	f.choice = &choice
 	var successors []Candidate
-	if r.search.hasGivenUpName(choice.Publisher, q) {
-		<-r.strangers
-		successors = r.search.buildCandidates(func(p peer.ID) bool { return !of(p) }, report.TierStrangers)
+	if s.search.hasGivenUpName(choice.Publisher, q) {
+		<-s.strangers
+		successors = s.search.buildCandidates(func(p peer.ID) bool { return !of(p) }, report.TierStrangers)
 	}
 	noted := len(f.notes)
 	if len(now) == 0 {
-		if now, err = r.lastDownloadedOrChosen(f, choice, q); err != nil {
+		if now, err = s.lastDownloadedOrChosen(f, choice, q); err != nil {
 			return false, err
 		}
 	}
-	if len(now) == 0 && r.what.Prefix != "" {
+	if len(now) == 0 && s.what.Prefix != "" {
 		f.choice = nil
 		return false, nil
 	}
 	if len(now) == 0 {
 		return true, fmt.Errorf("%q refers to a share of %s, whose content is unknown: %w: %s",
-			names.Escape(r.what.String()), r.trust.Who(choice.Publisher), report.ErrUnreachable, report.ErrorText(cmp.Or(q.err, errNoAddress)))
+			names.Escape(s.what.String()), s.trust.Who(choice.Publisher), report.ErrUnreachable, report.ErrorText(cmp.Or(q.err, errNoAddress)))
 	}
 	if slices.ContainsFunc(successors, func(c Candidate) bool { return c.ID != now[0].ID }) {
 		f.notes = f.notes[:noted] // the last version is not used
-		return true, r.reportWithdrawalConflict(f, choice, now[0], successors)
+		return true, s.reportWithdrawalConflict(f, choice, now[0], successors)
 	}
 	f.Candidates = now
-	if choice.Among > 1 && (len(now) > 1 || now[0].ID != choice.ID) && r.what.Prefix == "" {
-		r.reportChangedContentConflict(f, choice)
+	if choice.Among > 1 && (len(now) > 1 || now[0].ID != choice.ID) && s.what.Prefix == "" {
+		s.reportChangedContentConflict(f, choice)
 		return true, nil
 	}
-	return true, r.reconcileWithTrustedSources(f, choice)
+	return true, s.reconcileWithTrustedSources(f, choice)
 }
 
 // reportWithdrawalConflict is called if the chosen publisher no longer publishes the name, and others use it for other
 // contents. The last version is then probably outdated, but the others may be impostors, so the user has to decide. With
 // AcceptChange, their contents replace the chosen one.
-func (r *tiers) reportWithdrawalConflict(f *Outcome, choice report.Choice, last Candidate, successors []Candidate) error {
+func (s *tierSearch) reportWithdrawalConflict(f *Outcome, choice report.Choice, last Candidate, successors []Candidate) error {
 	f.Candidates = successors
-	if r.options.AcceptChange {
+	if s.options.AcceptChange {
 		f.choice = nil
-		return r.reconcileWithTrustedSources(f, choice)
+		return s.reconcileWithTrustedSources(f, choice)
 	}
 	f.addCandidate(last)
 	f.conflict = fmt.Sprintf("%s, chosen on %s, has withdrawn it, and another publisher offers it",
-		r.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly))
+		s.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly))
 	return nil
 }
 
@@ -81,13 +81,13 @@ func (s *search) hasGivenUpName(p peer.ID, q inquiry) bool {
 // lastDownloadedOrChosen returns the content that this peer last downloaded from the chosen publisher, or else the
 // content that the user chose. This content is used if the publisher can't be reached, or no longer publishes
 // the name.
-func (r *tiers) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q inquiry) ([]Candidate, error) {
-	held, err := r.lastDownloadedFrom(choice.Publisher)
+func (s *tierSearch) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q inquiry) ([]Candidate, error) {
+	held, err := s.lastDownloadedFrom(choice.Publisher)
 	if err != nil {
 		return nil, err
 	}
-	if held == nil && !choice.ID.IsZero() && strings.HasPrefix(choice.ID.Hex(), r.what.Prefix) && !r.resolver.Book.Blocked("", choice.ID) {
-		held = &Candidate{ID: choice.ID, Name: choice.Name, Size: -1, Publishers: []peer.ID{choice.Publisher}, held: choice.Since}
+	if held == nil && !choice.ID.IsZero() && strings.HasPrefix(choice.ID.Hex(), s.what.Prefix) && !s.resolver.Book.Blocked("", choice.ID) {
+		held = &Candidate{ID: choice.ID, Name: choice.Name, Size: -1, Publishers: []peer.ID{choice.Publisher}, knownSince: choice.Since}
 	}
 	if held == nil {
 		return nil, nil
@@ -95,55 +95,55 @@ func (r *tiers) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q inqui
 	held.Tier = report.TierBook
 	why := "no longer publishes it"
 	switch {
-	case r.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
+	case s.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case !q.answered:
 		why = "is unreachable"
 	}
-	f.notes = append(f.notes, fmt.Sprintf("%s %s: using the version of %s", r.trust.Who(choice.Publisher), why, held.held.Local().Format(time.DateOnly)))
+	f.notes = append(f.notes, fmt.Sprintf("%s %s: using the version of %s", s.trust.Who(choice.Publisher), why, held.knownSince.Local().Format(time.DateOnly)))
 	return []Candidate{*held}, nil
 }
 
 // reportChangedContentConflict is called if the user chose a content that several publishers had, and the chosen
 // publisher now publishes another one. This publisher may have copied the chosen content only to gain the user's trust.
 // So the chosen content becomes a candidate too, and the user is told about the conflict.
-func (r *tiers) reportChangedContentConflict(f *Outcome, choice report.Choice) {
-	if r.options.AcceptChange {
+func (s *tierSearch) reportChangedContentConflict(f *Outcome, choice report.Choice) {
+	if s.options.AcceptChange {
 		return
 	}
 	f.conflict = fmt.Sprintf("%s now publishes something else; the content chosen on %s was published by %d peers",
-		r.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly), choice.Among)
-	f.addCandidate(r.chosenContent(choice))
+		s.trust.Who(choice.Publisher), choice.Since.Local().Format(time.DateOnly), choice.Among)
+	f.addCandidate(s.chosenContent(choice))
 }
 
 // chosenContent returns the content that the user chose, with the publishers that claim it now.
-func (r *tiers) chosenContent(choice report.Choice) Candidate {
-	for _, c := range r.search.buildCandidates(anyPublisher, report.TierBook) {
+func (s *tierSearch) chosenContent(choice report.Choice) Candidate {
+	for _, c := range s.search.buildCandidates(anyPublisher, report.TierBook) {
 		if c.ID == choice.ID {
 			return c
 		}
 	}
-	return Candidate{ID: choice.ID, Name: choice.Name, Size: -1, Publishers: []peer.ID{choice.Publisher}, Tier: report.TierBook, held: choice.Since}
+	return Candidate{ID: choice.ID, Name: choice.Name, Size: -1, Publishers: []peer.ID{choice.Publisher}, Tier: report.TierBook, knownSince: choice.Since}
 }
 
 // reconcileWithTrustedSources checks whether groups, or publishers with a petname, now contradict an earlier choice of the user.
 // If so, it adds their contents to f and records the conflict. With AcceptChange, their contents replace the chosen one. It only
 // considers sources that are more trusted than the publisher was at the time of the choice.
-func (r *tiers) reconcileWithTrustedSources(f *Outcome, choice report.Choice) error {
+func (s *tierSearch) reconcileWithTrustedSources(f *Outcome, choice report.Choice) error {
 	made := choice.Tier
-	if made == report.TierStrangers && r.trust.Petname(choice.Publisher) != "" {
+	if made == report.TierStrangers && s.trust.Petname(choice.Publisher) != "" {
 		made = report.TierFriends // the publisher got a petname after it was chosen
 	}
 	var above []Candidate
 	if made > report.TierGroups {
-		above = r.indexed
-		if r.groupErr != nil {
+		above = s.indexed
+		if s.groupErr != nil {
 			f.notes = append(f.notes, "a group is unreachable, so its meaning of this name was not checked")
 		}
 	}
 	if made > report.TierFriends && len(above) == 0 {
 		known := &Outcome{}
-		missing, err := r.addFriendAnswers(known)
+		missing, err := s.addFriendAnswers(known)
 		if err != nil {
 			return err
 		}
@@ -158,11 +158,11 @@ func (r *tiers) reconcileWithTrustedSources(f *Outcome, choice report.Choice) er
 	})
 	switch {
 	case !differ:
-	case r.options.AcceptChange:
+	case s.options.AcceptChange:
 		f.Candidates, f.choice = above, nil
 	default:
 		f.conflict = fmt.Sprintf("the content chosen on %s from %s now differs from the one of %s",
-			choice.Since.Local().Format(time.DateOnly), r.trust.Who(choice.Publisher), r.describeSource(above[0]))
+			choice.Since.Local().Format(time.DateOnly), s.trust.Who(choice.Publisher), s.describeSource(above[0]))
 		for _, c := range above {
 			f.addCandidate(c)
 		}
@@ -170,12 +170,12 @@ func (r *tiers) reconcileWithTrustedSources(f *Outcome, choice report.Choice) er
 	return nil
 }
 
-func (r *tiers) describeSource(c Candidate) string {
+func (s *tierSearch) describeSource(c Candidate) string {
 	if c.Group != "" {
 		return "group " + names.Escape(c.Group)
 	}
 	for _, p := range c.Publishers {
-		if n := r.trust.Petname(p); n != "" {
+		if n := s.trust.Petname(p); n != "" {
 			return names.Escape(string(n))
 		}
 	}

@@ -22,16 +22,16 @@ type IndexFunc func(ctx context.Context, group string, name names.Name) ([]repor
 // SetIndex implements Library.SetIndex of package share.
 func (r *Resolver) SetIndex(fn IndexFunc, any func() bool) { r.index, r.indexed = fn, any }
 
-// Sealed finds a sealed content by the ID of its plain bytes.
-func (r *Resolver) Sealed(ctx context.Context, id content.ID) (e report.Indexed, ok bool) {
+// FindSealed finds a sealed content by the ID of its plain bytes.
+func (r *Resolver) FindSealed(ctx context.Context, id content.ID) (e report.Indexed, ok bool) {
 	if r.SealedByID == nil {
 		return e, false
 	}
 	return r.SealedByID(ctx, id)
 }
 
-// Indexed returns the entries for a name in the index of a group.
-func (r *Resolver) Indexed(ctx context.Context, group string, name names.Name) ([]report.Indexed, error) {
+// FindIndexed returns the entries for a name in the index of a group.
+func (r *Resolver) FindIndexed(ctx context.Context, group string, name names.Name) ([]report.Indexed, error) {
 	if r.index == nil {
 		return nil, report.ErrNotFound
 	}
@@ -52,7 +52,7 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 		return nil, nil
 	}
 	m.Phase(report.PhaseGroup)
-	entries, err := r.Indexed(ctx, w.Group, w.Name)
+	entries, err := r.FindIndexed(ctx, w.Group, w.Name)
 	if errors.Is(err, report.ErrNotFound) {
 		return nil, fmt.Errorf("%q: %w", names.Escape(w.String()), err)
 	}
@@ -122,7 +122,7 @@ func (q *Request) OfferMirrors(ctx context.Context, id content.ID, size int64) e
 		if err != nil {
 			return err
 		}
-		q.crowd.OfferMirror(ctx, u, id, size, true)
+		q.sources.TryMirror(ctx, u, id, size, true)
 	}
 	records, err := q.resolver.Catalog.ByID(id, wire.MetaManifestsMax)
 	if err != nil {
@@ -138,7 +138,7 @@ func (q *Request) OfferMirrors(ctx context.Context, id content.ID, size int64) e
 	}
 	for _, s := range q.mirrors[id] {
 		if u, err := names.ParseMirror(s); err == nil {
-			q.crowd.OfferMirror(ctx, u, id, size, false)
+			q.sources.TryMirror(ctx, u, id, size, false)
 		}
 	}
 	return nil

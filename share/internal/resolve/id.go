@@ -47,7 +47,7 @@ func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked m
 	ctx, cancel := patience.WithTimeout(ctx, kindWait)
 	defer cancel()
 	for {
-		live, more, change := q.crowd.Members()
+		live, more, change := q.sources.Current()
 		for _, s := range live {
 			if s.Via() == report.ViaLocal || s.Via() == report.ViaMirror || asked[s.Peer()] || ctx.Err() != nil {
 				continue
@@ -81,32 +81,32 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		c.Scope = &r.Scope
 	}
 	if len(records) == 0 {
-		if h, ok, err := q.resolver.Held(c.ID); err != nil {
+		if h, ok, err := q.resolver.Replica(c.ID); err != nil {
 			return c, err
 		} else if ok && !h.Damaged { // the replica is complete
 			c.Kind = cmp.Or(c.Kind, h.Kind)
 			c.Scope = &report.Scope{Unlisted: true}
 			return c, nil
 		}
-		if e, ok := q.resolver.Sealed(ctx, c.ID); ok {
+		if e, ok := q.resolver.FindSealed(ctx, c.ID); ok {
 			return groupPinToCandidate(e), nil
 		}
 		q.meter.Begin(report.PhaseLAN, 0)
 	}
 	if c.Kind == names.KindFile {
-		q.crowd.About = c.ID // set this before a source is dialled, so that peers that have sent invalid data for this file are skipped
+		q.sources.About = c.ID // set this before a source is dialled, so that peers that have sent invalid data for this file are skipped
 	}
-	q.crowd.Listen(ctx, c.ID)
+	q.sources.SearchLAN(ctx, c.ID)
 	peers := slices.Concat(q.options.Peers, q.what.Peers)
 	for _, p := range peers {
-		q.crowd.Offer(ctx, p)
+		q.sources.TryPeer(ctx, p)
 	}
 	if len(records) > 0 {
 		return c, nil
 	}
 	if len(peers) == 0 {
 		q.meter.Begin(report.PhaseDHT, 0)
-		q.crowd.Search(ctx, c.ID)
+		q.sources.SearchDHT(ctx, c.ID)
 	}
 	return c, q.AskKind(ctx, &c)
 }
@@ -127,7 +127,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 	var busy, silent []peer.ID // sources that have refused to answer now, and those that have not answered
 	answered, unsure, rounds := false, error(nil), 0
 	for {
-		live, more, change := q.crowd.Members()
+		live, more, change := q.sources.Current()
 		held := names.Kind("")
 		for _, s := range live {
 			if s.Via() == report.ViaLocal || s.Via() == report.ViaMirror || asked[s.Peer()] {
@@ -161,7 +161,7 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			return nil
 		}
 		// A source that the download itself finds later would not be asked for the kind. Only a file can have mirrors.
-		if !more && len(asked)+rounds == 0 && c.Kind == "" && len(q.options.Mirrors) == 0 && ctx.Err() == nil && q.crowd.SeekMoreSources(ctx, c.ID) {
+		if !more && len(asked)+rounds == 0 && c.Kind == "" && len(q.options.Mirrors) == 0 && ctx.Err() == nil && q.sources.SeekMoreSources(ctx, c.ID) {
 			continue
 		}
 		if !more || len(asked) >= ProbeParallel {
@@ -196,7 +196,7 @@ func (q *Request) fillCandidateFromSource(ctx context.Context, c *Candidate, s f
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
 	end, err := manifest.Ask(ctx, q.resolver.Node, peer.AddrInfo{ID: s.Peer()}, wire.MetaRequest{Op: wire.OpID, ID: c.ID.String()},
-		func(m report.Manifest, e node.Envelope, how manifest.Heard) error {
+		func(m report.Manifest, e node.Envelope, how manifest.Provenance) error {
 			if m.ID != c.ID {
 				return &report.CorruptError{ID: c.ID, Reason: "it sent a manifest for other content"}
 			}
@@ -215,10 +215,10 @@ func (q *Request) fillCandidateFromSource(ctx context.Context, c *Candidate, s f
 		c.Scope = scope
 	}
 	if err == nil && !hasManifest && c.Kind == "" { // drop a source whose manifest can't be read, because a directory could otherwise be saved as a file
-		err = end.Unread(s.Peer())
+		err = end.CheckUsable(s.Peer())
 	}
 	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
-		q.crowd.Drop(s, bad)
+		q.sources.Drop(s, bad)
 		err = nil
 	}
 	return hasManifest, end.Kind, err
@@ -237,7 +237,7 @@ func (q *Request) ManifestOf(ctx context.Context, id content.ID) (e node.Envelop
 	}
 	ctx, cancel := patience.WithTimeout(ctx, manifestWait)
 	defer cancel()
-	live, _, _ := q.crowd.Members()
+	live, _, _ := q.sources.Current()
 	for _, s := range live {
 		if s.Via() == report.ViaLocal || s.Via() == report.ViaMirror || ctx.Err() != nil {
 			continue

@@ -67,7 +67,7 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) (q inquiry) {
 		})
 		key := "record of " + p.String()
 		s.trail.Note(key, func(e *report.Tried) { e.Found = report.FoundDHT })
-		manifest.FindRecord(record, s.resolver.Node, p, s.name, func(w manifest.Word) {
+		manifest.FindRecord(record, s.resolver.Node, p, s.name, func(w manifest.NameRecord) {
 			s.trail.Note(key, func(t *report.Tried) { t.Count, t.Issued = t.Count+1, w.Manifest.Issued })
 			if w.Withdrawn {
 				s.recordWithdrawal(p, w.Manifest.Seq)
@@ -198,7 +198,7 @@ func (r *Resolver) Newest(ctx context.Context, publisher peer.ID, name names.Nam
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
 	request := wire.MetaRequest{Op: wire.OpName, Key: hex.EncodeToString(name.Key())}
-	_, err = manifest.AskConnected(ctx, r.Node, peer.AddrInfo{ID: publisher}, request, func(m report.Manifest, _ node.Envelope, _ manifest.Heard) error {
+	_, err = manifest.AskConnected(ctx, r.Node, peer.AddrInfo{ID: publisher}, request, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
 		if m.Publisher == publisher && m.Name.Lookup() == name.Lookup() && m.Seq > newest.Seq {
 			newest = m
 		}

@@ -35,7 +35,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	}
 	needsSources := c.Size < 0 || c.Size > content.GroupSize || len(c.Holders) == 0
 	if needsSources {
-		q.crowd.Listen(ctx, c.ID)
+		q.sources.SearchLAN(ctx, c.ID)
 	}
 	q.addMirrorsIfTrusted(c.manifest)
 	peers := c.Holders
@@ -43,10 +43,10 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 		peers = slices.Concat(q.options.Peers, q.what.Peers)
 	}
 	for _, p := range peers {
-		q.crowd.Offer(ctx, p)
+		q.sources.TryPeer(ctx, p)
 	}
 	if needsSources {
-		q.crowd.Search(ctx, c.ID) // find more sources, except for a small content, which is complete before this search ends
+		q.sources.SearchDHT(ctx, c.ID) // find more sources, except for a small content, which is complete before this search ends
 	}
 	if c.Kind == "" {
 		return c, q.AskKind(ctx, &c)

@@ -28,8 +28,8 @@ type Config struct {
 	SearchMax time.Duration
 	// Servable reports whether a share of this peer still exists on its disk.
 	Servable func(catalog.Record) bool
-	// Held returns this peer's replica of some content.
-	Held func(content.ID) (report.Held, bool, error)
+	// Replica returns this peer's replica of some content.
+	Replica func(content.ID) (report.Held, bool, error)
 }
 
 // Resolver finds the content that a name refers to. Its methods are safe for concurrent use.
@@ -80,7 +80,7 @@ type Request struct {
 	what     names.What
 	options  Options
 	meter    *report.Meter
-	crowd    *fetch.Crowd // receives the sources of the content
+	sources  *fetch.SourceSet // receives the sources of the content
 	trail    *report.Trail
 
 	mirrors map[content.ID][]string // by content: mirrors that are named in manifests and may be used; see trustsPublisherMirrors
@@ -88,10 +88,10 @@ type Request struct {
 	decided *report.Choice          // entry of the trust book that decided which content to use; nil: none
 }
 
-// NewRequest returns a request that adds the sources it finds to crowd, the set of sources of one download.
-// It also reports its progress through crowd. The caller closes the request.
-func (r *Resolver) NewRequest(w names.What, o Options, crowd *fetch.Crowd) *Request {
-	return &Request{resolver: r, what: w, options: o, meter: crowd.Meter, crowd: crowd, trail: crowd.Trail,
+// NewRequest returns a request that adds the sources it finds to the set of one download.
+// It also reports its progress through this set. The caller closes the request.
+func (r *Resolver) NewRequest(w names.What, o Options, sourceSet *fetch.SourceSet) *Request {
+	return &Request{resolver: r, what: w, options: o, meter: sourceSet.Meter, sources: sourceSet, trail: sourceSet.Trail,
 		mirrors: map[content.ID][]string{}, outcome: &Outcome{}}
 }
 

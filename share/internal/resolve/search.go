@@ -52,12 +52,12 @@ type search struct {
 	inquiries map[peer.ID]inquiry         // results of asking known publishers
 	report    report.SearchReport
 	absent    node.Absent // result of the roll call
-	wide      askers      // limits requests to peers that the user named or a DHT reported
-	near      askers      // limits requests to peers on the local network
+	wide      askLimiter  // limits requests to peers that the user named or a DHT reported
+	near      askLimiter  // limits requests to peers on the local network
 }
 
-// askers limits how many of the peers that one kind of source has reported are asked.
-type askers struct {
+// askLimiter limits how many of the peers that one kind of source has reported are asked.
+type askLimiter struct {
 	slots chan struct{} // one token for each peer that is being asked; not guarded by search.mu
 	named int           // number of peers that sources of this kind have reported; guarded by search.mu
 }
@@ -74,7 +74,7 @@ func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) 
 		resolver: r, trail: t, name: name, meter: m, first: func() {}, onClaim: func() {},
 		newest: map[peer.ID][]claim{}, replaced: map[peer.ID]report.Manifest{}, outdated: map[peer.ID]int{}, withdrawn: map[peer.ID]int64{}, answered: map[peer.ID]bool{}, itself: map[peer.ID][]claim{},
 		asked: map[peer.ID]*question{}, inquiries: map[peer.ID]inquiry{},
-		wide: askers{slots: make(chan struct{}, manifest.AskParallel)}, near: askers{slots: make(chan struct{}, report.AskedMax)},
+		wide: askLimiter{slots: make(chan struct{}, manifest.AskParallel)}, near: askLimiter{slots: make(chan struct{}, report.AskedMax)},
 	}
 }
 
@@ -258,7 +258,7 @@ func (s *search) countUnanswered() (n int) {
 }
 
 // countAndAdmitProvider counts a provider that was reported, and returns whether it may be asked.
-func (s *search) countAndAdmitProvider(a *askers) (mayAsk bool) {
+func (s *search) countAndAdmitProvider(a *askLimiter) (mayAsk bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a.named++
@@ -274,7 +274,7 @@ func (s *search) countAndAdmitProvider(a *askers) (mayAsk bool) {
 // nil: no limit. The argument found is true if the local network or a DHT reported p. If p is being asked
 // already, askPeer waits for that answer. It asks again only if the first request failed because no address of p
 // was known, and one is known now.
-func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askers) error {
+func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askLimiter) error {
 	q, other := s.registerPeerRequest(p, found, nil)
 	for other != nil {
 		if err := node.Await(ctx, other.done); err != nil {
@@ -329,7 +329,7 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 	request := wire.MetaRequest{Op: wire.OpName, Key: hex.EncodeToString(s.name.Key())}
 	var claims []claim
 	var reached node.Via
-	told, err := manifest.Ask(ctx, s.resolver.Node, p, request, func(m report.Manifest, e node.Envelope, how manifest.Heard) error {
+	told, err := manifest.Ask(ctx, s.resolver.Node, p, request, func(m report.Manifest, e node.Envelope, how manifest.Provenance) error {
 		reached = how.Via
 		if m.Name.Lookup() != s.name.Lookup() {
 			return &report.CorruptError{ID: m.ID, Peer: p.ID, Reason: "it sent a manifest for another name"}
@@ -340,7 +340,7 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 		}
 		return nil
 	})
-	unread := told.Unread(p.ID)
+	unread := told.CheckUsable(p.ID)
 	s.trail.Reached(s.resolver.Node, p.ID, reached, cmp.Or(err, unread))
 	if err == nil { // use the manifests only if the whole answer is valid
 		claims = s.limitClaims(claims)
@@ -388,7 +388,7 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	s.mu.Unlock()
 	if s.from != "" && s.resolver.Node.HasIPFS() { // also ask the peers that have announced in the IPFS DHT that they have the publisher's manifest for this name
 		g.Go(func() {
-			s.askProviders(ctx, g, s.resolver.Node.FindProvidersIPFS(ctx, manifest.WordKey(s.from, s.name)))
+			s.askProviders(ctx, g, s.resolver.Node.FindProvidersIPFS(ctx, manifest.NameRecordKey(s.from, s.name)))
 		})
 	}
 	s.askProviders(ctx, g, s.resolver.Node.FindProviders(ctx, s.name.Key()))

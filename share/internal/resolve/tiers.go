@@ -30,7 +30,7 @@ type Outcome struct {
 	Partial    bool           // not all of the reported providers were asked
 	silent     int            // number of unknown peers that announce the name and did not answer in time
 
-	work *tiers // the running search; requests to less trusted sources may continue until End is called
+	work *tierSearch // the running search; requests to less trusted sources may continue until End is called
 }
 
 // End ends the search if it is still running. It may be called twice.
@@ -41,10 +41,10 @@ func (f *Outcome) End() {
 	}
 }
 
-// tiers is one running search for a name. A tier is a set of sources that are trusted equally, such as all
+// tierSearch is one running search for a name. A tier is a set of sources that are trusted equally, such as all
 // publishers with a petname. All tiers are asked at the same time, and resolveBareName considers their answers in
 // the order of trust.
-type tiers struct {
+type tierSearch struct {
 	resolver *Resolver
 	search   *search
 	what     names.What
@@ -103,7 +103,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 func (r *Resolver) searchTiers(ctx context.Context, w names.What, o FindOptions, trust report.Trust, round fetch.Round, trail *report.Trail) (_ *Outcome, err error) {
 	s := r.newSearch(w.Name, round.Meter, trail)
 	s.prefix, s.from, s.peers = w.Prefix, o.From, slices.Concat(o.Peers, w.Peers)
-	t := &tiers{resolver: r, search: s, what: w, options: o, trust: trust,
+	t := &tierSearch{resolver: r, search: s, what: w, options: o, trust: trust,
 		groups: make(chan struct{}), known: make(chan struct{}), strangers: make(chan struct{})}
 	f := &Outcome{work: t}
 	if o.From != "" {
@@ -147,142 +147,142 @@ func (r *Resolver) searchTiers(ctx context.Context, w names.What, o FindOptions,
 
 // startQueryingSources asks all sources at the same time: the groups, the known publishers and other peers. Its
 // goroutines end when the sources have answered or timed out, or when Outcome.End is called.
-func (r *tiers) startQueryingSources(ctx context.Context, limit time.Duration) {
-	ctx, r.stop = context.WithCancel(ctx)
+func (s *tierSearch) startQueryingSources(ctx context.Context, limit time.Duration) {
+	ctx, s.stop = context.WithCancel(ctx)
 	bounded, free := patience.WithTimeout(ctx, limit)
-	windows, freeWindows := r.search.startSearchDeadlines(bounded)
-	r.tasks.Go(func() {
-		defer close(r.known)
-		r.search.askKnownPublishers(bounded)
+	windows, freeWindows := s.search.startSearchDeadlines(bounded)
+	s.tasks.Go(func() {
+		defer close(s.known)
+		s.search.askKnownPublishers(bounded)
 	})
-	r.tasks.Go(func() {
+	s.tasks.Go(func() {
 		defer freeWindows()
-		defer close(r.strangers)
-		r.strangerErr = r.search.askAllSources(windows)
+		defer close(s.strangers)
+		s.strangerErr = s.search.askAllSources(windows)
 	})
-	r.tasks.Go(func() {
-		defer close(r.groups)
-		if r.options.From == "" && !r.options.NoGroups {
-			r.indexed, r.groupErr = r.resolver.findInGroups(ctx, r.what, r.search.meter)
-			if r.groupErr != nil {
-				r.search.trail.Note("groups", func(e *report.Tried) { e.Error = report.ErrorText(r.groupErr) })
+	s.tasks.Go(func() {
+		defer close(s.groups)
+		if s.options.From == "" && !s.options.NoGroups {
+			s.indexed, s.groupErr = s.resolver.findInGroups(ctx, s.what, s.search.meter)
+			if s.groupErr != nil {
+				s.search.trail.Note("groups", func(e *report.Tried) { e.Error = report.ErrorText(s.groupErr) })
 			}
-			for _, c := range r.indexed {
-				r.search.trail.Note("group "+names.Escape(c.Group), func(e *report.Tried) { e.Count = 1 })
+			for _, c := range s.indexed {
+				s.search.trail.Note("group "+names.Escape(c.Group), func(e *report.Tried) { e.Count = 1 })
 			}
 		}
 	})
-	r.tasks.Go(func() {
+	s.tasks.Go(func() {
 		defer free()
-		<-r.known
-		<-r.strangers
+		<-s.known
+		<-s.strangers
 	})
 }
 
 // resolvePublisherName resolves a name of one publisher. It waits for other peers only if the publisher sends no
 // manifest.
-func (r *tiers) resolvePublisherName(ctx context.Context, f *Outcome) error {
-	p := r.options.From
-	<-r.known
-	q := r.search.publisherInquiryResult(p)
+func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error {
+	p := s.options.From
+	<-s.known
+	q := s.search.publisherInquiryResult(p)
 	of := func(id peer.ID) bool { return id == p }
-	f.Candidates = r.search.buildCandidates(of, r.trust.Tier(p))
+	f.Candidates = s.search.buildCandidates(of, s.trust.Tier(p))
 	if !q.answered || len(f.Candidates) == 0 {
-		<-r.strangers
-		if r.strangerErr != nil {
-			return r.strangerErr
+		<-s.strangers
+		if s.strangerErr != nil {
+			return s.strangerErr
 		}
-		f.Candidates = r.search.buildCandidates(of, r.trust.Tier(p))
+		f.Candidates = s.search.buildCandidates(of, s.trust.Tier(p))
 	}
 	if len(f.Candidates) > 0 || ctx.Err() != nil {
 		return nil
 	}
-	if r.search.firstUnwithdrawnSeq(p) > 0 {
-		return fmt.Errorf("%q: %w: %s: %w", names.Escape(r.what.String()), ErrWithdrawn, r.trust.Who(p), report.ErrNotFound)
+	if s.search.firstUnwithdrawnSeq(p) > 0 {
+		return fmt.Errorf("%q: %w: %s: %w", names.Escape(s.what.String()), ErrWithdrawn, s.trust.Who(p), report.ErrNotFound)
 	}
-	if q = r.search.publisherInquiryResult(p); q.answered {
+	if q = s.search.publisherInquiryResult(p); q.answered {
 		return nil // the publisher is online and does not share anything under this name
 	}
-	held, err := r.lastDownloadedFrom(p)
+	held, err := s.lastDownloadedFrom(p)
 	if err != nil {
 		return err
 	}
 	if held != nil {
 		f.Candidates = []Candidate{*held}
 		f.notes = append(f.notes, fmt.Sprintf("%s is unreachable: using the version downloaded on %s (%s)",
-			r.trust.Who(p), held.held.Local().Format(time.DateOnly), report.ErrorText(cmp.Or(q.err, errNoAddress))))
+			s.trust.Who(p), held.knownSince.Local().Format(time.DateOnly), report.ErrorText(cmp.Or(q.err, errNoAddress))))
 		return nil
 	}
-	if r.foundCorrupt() {
+	if s.foundCorrupt() {
 		return nil // Search then reports that the name was not found
 	}
-	return r.search.withAbsent(fmt.Errorf("%q: %w: %s is unreachable, and no other peer has its manifest for this name: %s",
-		names.Escape(r.what.String()), report.ErrUnreachable, r.trust.Who(p), report.ErrorText(cmp.Or(q.err, errNoAddress))))
+	return s.search.withAbsent(fmt.Errorf("%q: %w: %s is unreachable, and no other peer has its manifest for this name: %s",
+		names.Escape(s.what.String()), report.ErrUnreachable, s.trust.Who(p), report.ErrorText(cmp.Or(q.err, errNoAddress))))
 }
 
-func (r *tiers) foundCorrupt() bool {
-	r.search.mu.Lock()
-	defer r.search.mu.Unlock()
-	return len(r.search.report.Corrupt) > 0
+func (s *tierSearch) foundCorrupt() bool {
+	s.search.mu.Lock()
+	defer s.search.mu.Unlock()
+	return len(s.search.report.Corrupt) > 0
 }
 
 var errNoAddress = errors.New("its address is unknown")
 
 // lastDownloadedFrom returns the version of the name that was last downloaded from p, if it matches the requested
 // prefix and p has not withdrawn it since.
-func (r *tiers) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
-	v, ok, err := r.resolver.Catalog.LastVersion(p, r.what.Name)
-	if err != nil || !ok || v.Seq < r.search.firstUnwithdrawnSeq(p) || !strings.HasPrefix(v.ID.Hex(), r.what.Prefix) || r.resolver.Book.Blocked("", v.ID) {
+func (s *tierSearch) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
+	v, ok, err := s.resolver.Catalog.LastVersion(p, s.what.Name)
+	if err != nil || !ok || v.Seq < s.search.firstUnwithdrawnSeq(p) || !strings.HasPrefix(v.ID.Hex(), s.what.Prefix) || s.resolver.Book.Blocked("", v.ID) {
 		return nil, err
 	}
-	return &Candidate{ID: v.ID, Name: r.what.Name, Kind: v.Kind, Size: v.Size, Publishers: []peer.ID{p},
-		Tier: r.trust.Tier(p), held: v.At}, nil
+	return &Candidate{ID: v.ID, Name: s.what.Name, Kind: v.Kind, Size: v.Size, Publishers: []peer.ID{p},
+		Tier: s.trust.Tier(p), knownSince: v.At}, nil
 }
 
 // resolveBareName resolves a name without a publisher or group. The most trusted source that knows the name
 // decides.
-func (r *tiers) resolveBareName(ctx context.Context, f *Outcome, choice report.Choice, chosen bool) error {
-	<-r.groups
+func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice report.Choice, chosen bool) error {
+	<-s.groups
 	if chosen {
-		<-r.known
-		decided, err := r.resolveByChosenPublisher(f, choice)
+		<-s.known
+		decided, err := s.resolveByChosenPublisher(f, choice)
 		if decided || err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
-	if len(r.indexed) > 0 {
-		f.Candidates = r.indexed
+	if len(s.indexed) > 0 {
+		f.Candidates = s.indexed
 		return nil
 	}
-	if r.groupErr != nil && !r.options.Any {
-		return r.groupErr
+	if s.groupErr != nil && !s.options.Any {
+		return s.groupErr
 	}
-	<-r.known
+	<-s.known
 	if ctx.Err() != nil {
 		return nil
 	}
 	noted := len(f.notes)
-	missing, err := r.addFriendAnswers(f)
+	missing, err := s.addFriendAnswers(f)
 	if err == nil && len(f.Candidates) == 0 && len(missing) > 0 {
-		<-r.strangers // wait for the other peers, because they may have the manifests or addresses of the missing publishers
+		<-s.strangers // wait for the other peers, because they may have the manifests or addresses of the missing publishers
 		f.notes = f.notes[:noted]
-		missing, err = r.addFriendAnswers(f)
+		missing, err = s.addFriendAnswers(f)
 	}
 	if len(f.Candidates) > 0 || err != nil || ctx.Err() != nil {
 		return err
 	}
-	if len(missing) > 0 && !r.options.Any {
-		return r.search.withAbsent(r.unreachableFriendsError(missing))
+	if len(missing) > 0 && !s.options.Any {
+		return s.search.withAbsent(s.unreachableFriendsError(missing))
 	}
-	<-r.strangers
-	if r.strangerErr != nil {
-		return r.strangerErr
+	<-s.strangers
+	if s.strangerErr != nil {
+		return s.strangerErr
 	}
-	f.Candidates, f.silent = r.search.buildCandidates(anyPublisher, report.TierStrangers), r.search.countUnanswered()
+	f.Candidates, f.silent = s.search.buildCandidates(anyPublisher, report.TierStrangers), s.search.countUnanswered()
 	if len(f.Candidates) > 0 {
 		return nil
 	}
-	return r.fallBackToDownloadedVersions(f)
+	return s.fallBackToDownloadedVersions(f)
 }
 
 func anyPublisher(peer.ID) bool { return true }
@@ -293,32 +293,32 @@ var (
 	ErrWithdrawn = errors.New("its publisher has withdrawn this name")
 )
 
-func (r *tiers) unreachableFriendsError(missing []report.Friend) error {
+func (s *tierSearch) unreachableFriendsError(missing []report.Friend) error {
 	who := make([]string, len(missing))
 	for i, f := range missing {
 		who[i] = names.Escape(string(f.Name))
 	}
-	return fmt.Errorf("%q: %w: %s: %w: %s", names.Escape(r.what.String()), ErrMustKnow, strings.Join(who, ", "),
-		report.ErrUnreachable, report.ErrorText(cmp.Or(r.search.publisherInquiryResult(missing[0].Peer).err, errNoAddress)))
+	return fmt.Errorf("%q: %w: %s: %w: %s", names.Escape(s.what.String()), ErrMustKnow, strings.Join(who, ", "),
+		report.ErrUnreachable, report.ErrorText(cmp.Or(s.search.publisherInquiryResult(missing[0].Peer).err, errNoAddress)))
 }
 
 // addFriendAnswers adds the answers of the publishers with a petname. If such a publisher is unreachable, or offers
 // only older versions (for example after its data directory was restored), addFriendAnswers uses the version that
 // was last downloaded from it. If nothing was downloaded from it, addFriendAnswers returns the publisher as missing.
-func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error) {
-	f.Candidates = r.search.buildCandidates(func(p peer.ID) bool { return r.trust.Petname(p) != "" }, report.TierFriends)
-	for _, friend := range r.trust.Friends {
+func (s *tierSearch) addFriendAnswers(f *Outcome) (missing []report.Friend, err error) {
+	f.Candidates = s.search.buildCandidates(func(p peer.ID) bool { return s.trust.Petname(p) != "" }, report.TierFriends)
+	for _, friend := range s.trust.Friends {
 		says := slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return slices.Contains(c.Publishers, friend.Peer) })
-		q, refused := r.search.publisherInquiryResult(friend.Peer), r.search.hasOnlyOlderVersions(friend.Peer)
-		if says || q.answered && !refused || !slices.Contains(r.search.known, friend.Peer) {
+		q, refused := s.search.publisherInquiryResult(friend.Peer), s.search.hasOnlyOlderVersions(friend.Peer)
+		if says || q.answered && !refused || !slices.Contains(s.search.known, friend.Peer) {
 			continue
 		}
-		held, err := r.lastDownloadedFrom(friend.Peer)
+		held, err := s.lastDownloadedFrom(friend.Peer)
 		if err != nil {
 			return nil, err
 		}
 		if held == nil {
-			if r.search.firstUnwithdrawnSeq(friend.Peer) == 0 {
+			if s.search.firstUnwithdrawnSeq(friend.Peer) == 0 {
 				missing = append(missing, friend)
 			}
 			continue
@@ -328,7 +328,7 @@ func (r *tiers) addFriendAnswers(f *Outcome) (missing []report.Friend, err error
 			why = "offers an older version"
 		}
 		f.notes = append(f.notes, fmt.Sprintf("%s %s: using the version downloaded on %s",
-			names.Escape(string(friend.Name)), why, held.held.Local().Format(time.DateOnly)))
+			names.Escape(string(friend.Name)), why, held.knownSince.Local().Format(time.DateOnly)))
 		f.addCandidate(*held)
 	}
 	if len(f.Candidates) > 0 {
@@ -361,18 +361,18 @@ func (f *Outcome) addCandidate(c Candidate) {
 
 // fallBackToDownloadedVersions handles a search without candidates. If peers offer only older versions than those that
 // were downloaded before, it adds the downloaded versions as candidates.
-func (r *tiers) fallBackToDownloadedVersions(f *Outcome) error {
-	r.search.mu.Lock()
-	publishers := slices.Collect(maps.Keys(r.search.outdated))
-	r.search.mu.Unlock()
+func (s *tierSearch) fallBackToDownloadedVersions(f *Outcome) error {
+	s.search.mu.Lock()
+	publishers := slices.Collect(maps.Keys(s.search.outdated))
+	s.search.mu.Unlock()
 	for _, p := range publishers {
-		held, err := r.lastDownloadedFrom(p)
+		held, err := s.lastDownloadedFrom(p)
 		if err != nil {
 			return err
 		}
 		if held != nil {
 			f.addCandidate(*held)
-			f.notes = append(f.notes, fmt.Sprintf("peers offer only older versions of %s, which were rejected", r.trust.Who(p)))
+			f.notes = append(f.notes, fmt.Sprintf("peers offer only older versions of %s, which were rejected", s.trust.Who(p)))
 		}
 	}
 	return nil

@@ -182,8 +182,8 @@ func (t *Tree) NoteDifferences() {
 	}
 }
 
-// Already reports whether the directory was complete before the download.
-func (t *Tree) Already() bool { return t.written == 0 && t.inPlace }
+// WasComplete reports whether the directory was complete before the download.
+func (t *Tree) WasComplete() bool { return t.written == 0 && t.inPlace }
 
 // Keep stores the listing and the attributes of a saved directory. It returns the attributes' ID and the
 // files that still have to be added to the catalog.

@@ -30,11 +30,11 @@ type File struct {
 	Hint    int64      // the probable size, or -1
 	Path    names.Path // path in the listing of the directory, or the name of a single file; used to find similar files in the seed directories (see Seeds)
 	Meter   *report.Meter
-	Given   bool    // the name was chosen by the publisher and not by the user
-	Replace bool    // an existing file with other content may be replaced
-	Private bool    // only the owner may read a new file that is not in a directory
-	Room    Room    // additional limit on the disk space; nil: none
-	Sealed  *Sealed // the encrypted file to download and decrypt; nil: the file is downloaded as it is, or read from Job.Plain
+	Given   bool          // the name was chosen by the publisher and not by the user
+	Replace bool          // an existing file with other content may be replaced
+	Private bool          // only the owner may read a new file that is not in a directory
+	Room    SpaceLimit    // additional limit on the disk space; nil: none
+	Sealed  *SealedSource // the encrypted file to download and decrypt; nil: the file is downloaded as it is, or read from Job.Plain
 
 	Already bool // after Run: the file already existed
 
@@ -80,7 +80,7 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 		return false, InTheWay("a file exists where a directory is needed, for " + names.Escape(s.Name))
 	}
 	if err != nil {
-		return false, cmp.Or(LinkAbove(s.Root, s.Name), err)
+		return false, cmp.Or(CheckParentLinks(s.Root, s.Name), err)
 	}
 	if !info.Mode().IsRegular() && info.Mode()&fs.ModeSymlink == 0 {
 		return false, InTheWay(fmt.Sprintf("%s is %s, but a file must be saved there", names.Escape(s.Name), disk.DescribeMode(info.Mode())))
@@ -111,7 +111,7 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 	}
 	defer f.Close()
 	if !s.justRead {
-		disk.Forget(f)
+		disk.DropFromCache(f)
 	}
 	s.Meter.Begin(report.PhaseVerifying, info.Size())
 	start := time.Now()
@@ -133,7 +133,7 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 
 // completePartialAndRename completes the partial file p and moves it to the target. After an error, p is kept for the
 // next download unless it is empty.
-func (s *File) completePartialAndRename(ctx context.Context, p *partial) error {
+func (s *File) completePartialAndRename(ctx context.Context, p *partialFile) error {
 	p.room, p.attrs, p.foreign = s.Room, s.attrs, s.Job.Foreign
 	if s.Private {
 		p.mode = 0o600
@@ -153,7 +153,7 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partial) error {
 	case s.Job.Plain != nil:
 		err = s.copyDecryptedFile(ctx, p)
 	default:
-		f := &fetch.Fetch{Crowd: s.Job.Crowd, Meter: s.Meter, ID: s.ID, Size: s.Size, Hint: s.Hint, Sink: p,
+		f := &fetch.Fetch{Sources: s.Job.Sources, Meter: s.Meter, ID: s.ID, Size: s.Size, Hint: s.Hint, Sink: p,
 			Share: s.Job.Shared, Kept: s.Job.Kept}
 		s.Size, err = f.Run(ctx)
 		s.outboard = f.Outboard
@@ -179,7 +179,7 @@ func (s *File) completePartialAndRename(ctx context.Context, p *partial) error {
 }
 
 // copyFromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.
-func (s *File) copyFromSeed(ctx context.Context, p *partial) (copied bool, err error) {
+func (s *File) copyFromSeed(ctx context.Context, p *partialFile) (copied bool, err error) {
 	size := max(s.Size, s.Hint)
 	if s.Job.Seeds == nil || size < 1 || size > content.GroupSize {
 		return false, nil
@@ -202,7 +202,7 @@ func (s *File) copyFromSeed(ctx context.Context, p *partial) (copied bool, err e
 
 // moveToTarget moves p to the target. If another file was created at the target during the download and Replace is
 // false, moveToTarget keeps that file, and returns an error if its content differs.
-func (s *File) moveToTarget(ctx context.Context, p *partial) error {
+func (s *File) moveToTarget(ctx context.Context, p *partialFile) error {
 	for {
 		err := p.finishAndRename(s.Replace)
 		if !errors.Is(err, fs.ErrExist) {

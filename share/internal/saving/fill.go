@@ -65,7 +65,7 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 // root. The argument fresh is true if root is empty. The Store must call Sync of the TreeSync before it
 // records the files, and must not request the same content twice.
 func (t *Tree) FillStore(ctx context.Context, store Store, root *os.Root, on *disk.TreeSync, fresh bool) error {
-	t.store, t.Target, t.disk, t.fresh, t.duplicates = store, root.Name(), on, fresh, duplicates{}
+	t.store, t.Target, t.disk, t.fresh, t.duplicates = store, root.Name(), on, fresh, duplicateFinder{}
 	return newFiller(t, root, false).run(ctx)
 }
 
@@ -123,7 +123,7 @@ const smallBatch = 64
 func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 	f := &filler{
 		tree: t, secondPass: secondPass, root: root, made: dirMaker{root: root},
-		small: fetch.NewSmallFetch(t.job.Crowd), dirs: make([]openDir, fetch.SmallWorkers()),
+		small: fetch.NewSmallFetch(t.job.Sources), dirs: make([]openDir, fetch.SmallWorkers()),
 		individual: make(chan struct{}, filesParallel),
 		checking:   make(chan struct{}, fetch.SmallWorkers()),
 	}
@@ -235,7 +235,7 @@ func (f *filler) startSavingIndividually(ctx context.Context, file *fetch.SmallF
 		t.job.Meter.Phase(report.PhaseFetching)
 		s := t.newFile(f.root, file.Entry, file.Local)
 		s.duplicate, s.attrs = file.Twin, file.Attrs
-		if err := s.Run(ctx); errors.Is(err, report.ErrCorrupt) && !AboutOne(err) {
+		if err := s.Run(ctx); errors.Is(err, report.ErrCorrupt) && !ConcernsOneFile(err) {
 			return fmt.Errorf("%s: %w", names.Escape(string(file.Entry.Path)), err)
 		} else if err != nil {
 			return t.skipFileOrFail(file.Entry, err)

@@ -17,7 +17,7 @@ import (
 
 // Job has the parameters and callbacks of a download or a replication.
 type Job struct {
-	Crowd   *fetch.Crowd
+	Sources *fetch.SourceSet
 	Meter   *report.Meter
 	Note    func(format string, args ...any) // shows a message to the user
 	Seeds   *Seeds                           // nil: none
@@ -51,7 +51,7 @@ type Copies interface {
 // false if there is no such content.
 type Copier func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool
 
-func (j *Job) countCopied(bytes int64) { j.Crowd.Gave(j.Here.Source(), bytes) }
+func (j *Job) countCopied(bytes int64) { j.Sources.CountReceived(j.Here.Source(), bytes) }
 
 // Abandon removes the partial file or directory of an interrupted download. name is the path in root where
 // the complete download would have been saved. Abandon does nothing if another download is using the partial
@@ -88,20 +88,20 @@ func Abandon(root *os.Root, name string) error {
 	return errors.Join(root.RemoveAll(temp), root.RemoveAll(lock))
 }
 
-// servingMax is how many complete files a Serving keeps open. Other peers can download the remaining files
+// servingMax is how many complete files a ServedTransfers keeps open. Other peers can download the remaining files
 // once they are in the catalog.
 const servingMax = 64
 
-// Serving keeps complete transfers open, so that other peers can download from them until the new files are
+// ServedTransfers keeps complete transfers open, so that other peers can download from them until the new files are
 // in the catalog. The zero value is empty. Its methods are safe for concurrent use.
-type Serving struct {
+type ServedTransfers struct {
 	mu        sync.Mutex
 	transfers []*fetch.Transfer // guarded by mu
 }
 
 // Keep stores t and returns true. In this case the caller must not end t, because s.End does it. Keep returns
 // false if there are too many transfers or if the file is small.
-func (s *Serving) Keep(t *fetch.Transfer) bool {
+func (s *ServedTransfers) Keep(t *fetch.Transfer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.transfers) == servingMax || content.GroupCount(t.Size()) < fetch.HavesMin {
@@ -112,7 +112,7 @@ func (s *Serving) Keep(t *fetch.Transfer) bool {
 }
 
 // End ends the stored transfers, so that other peers no longer find them.
-func (s *Serving) End(all *fetch.Transfers) {
+func (s *ServedTransfers) End(all *fetch.Transfers) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.transfers {

@@ -51,8 +51,8 @@ func Explain(name string, err error) error {
 	return err
 }
 
-// AboutOne reports whether err concerns only one file, so that others can still be saved.
-func AboutOne(err error) bool {
+// ConcernsOneFile reports whether err concerns only one file, so that others can still be saved.
+func ConcernsOneFile(err error) bool {
 	if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 		return bad.Modified
 	}
@@ -71,7 +71,7 @@ func AboutOne(err error) bool {
 // err also affects other files, skipFileOrFail returns it instead.
 func (t *Tree) skipFileOrFail(e names.Entry, err error) (fatal error) {
 	err = Explain(string(e.Path), err)
-	if t.store != nil && !t.SkipBad || !AboutOne(err) && !t.isFileUnavailable(err) {
+	if t.store != nil && !t.SkipBad || !ConcernsOneFile(err) && !t.isFileUnavailable(err) {
 		return t.addDirToExistsError(err)
 	}
 	why := err.Error()
@@ -97,12 +97,12 @@ func (t *Tree) isFileUnavailable(err error) bool {
 	if !errors.Is(err, report.ErrNotFound) {
 		return false
 	}
-	live, _, _ := t.job.Crowd.Members()
+	live, _, _ := t.job.Sources.Current()
 	return len(live) > 0
 }
 
-// Partial returns an error that names the first missing file, if any.
-func (t *Tree) Partial() error {
+// CheckComplete returns an error that names the first missing file, if any.
+func (t *Tree) CheckComplete() error {
 	t.Problems.Mu.Lock()
 	defer t.Problems.Mu.Unlock()
 	if t.Problems.Count == 0 {

@@ -22,7 +22,7 @@ func TestAboutOne(t *testing.T) {
 		{fmt.Errorf("%w: %w", report.ErrNoSpace, syscall.EFBIG), true}, {report.ErrExists, true},
 		{report.ErrNoSpace, false}, {syscall.EROFS, false}, {context.Canceled, false}, {syscall.ENODEV, false},
 	} {
-		if got := AboutOne(Explain("a", c.err)); got != c.want {
+		if got := ConcernsOneFile(Explain("a", c.err)); got != c.want {
 			t.Errorf("AboutOne(%v) = %t, want %t", c.err, got, c.want)
 		}
 	}

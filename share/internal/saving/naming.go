@@ -30,7 +30,7 @@ type nameQueue struct {
 
 // stagedFile is an open partial file with complete data, locked against other downloads.
 type stagedFile struct {
-	*partial
+	*partialFile
 	file    *fetch.SmallFile
 	replace bool
 }
@@ -102,9 +102,9 @@ func (n *nameQueue) syncAndRenameWaiting(ctx context.Context) error {
 	defer func() { discardAll(all) }()
 	files := make([]*os.File, len(all))
 	for i, u := range all {
-		files[i] = u.partial.file
+		files[i] = u.partialFile.file
 	}
-	if err := n.disk.Together(ctx, files); err != nil {
+	if err := n.disk.WrittenTogether(ctx, files); err != nil {
 		return err
 	}
 	for len(all) > 0 {
@@ -128,7 +128,7 @@ func (u stagedFile) renameToTarget() (now disk.Identity, err error) {
 		return now, err
 	}
 	defer u.close()
-	return disk.IdentifyOpen(u.partial.file)
+	return disk.IdentifyOpen(u.partialFile.file)
 }
 
 func (n *nameQueue) takeWaiting() []stagedFile {
@@ -160,8 +160,8 @@ func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, 
 
 // stageFile writes a partial file beside its target in an existing directory. It returns fs.ErrExist if another
 // download is using the partial file, or if the target exists and must not be replaced.
-func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace, foreign bool, modes *modeCache) (*partial, error) {
-	p := &partial{root: root, name: f.Local, temp: tempName(root, f.Local), mode: f.Attrs.FileMode(f.Entry.Executable), attrs: f.Attrs, modes: modes, foreign: foreign}
+func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace, foreign bool, modes *modeCache) (*partialFile, error) {
+	p := &partialFile{root: root, name: f.Local, temp: tempName(root, f.Local), mode: f.Attrs.FileMode(f.Entry.Executable), attrs: f.Attrs, modes: modes, foreign: foreign}
 	made := p.mode
 	if !p.targetExists() {
 		p.finalMode = true // the file has its final mode from the start, like any new file
@@ -195,7 +195,7 @@ func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace, foreign 
 
 // lockNewFile locks a partial file that was just created. It returns fs.ErrExist if another download has removed
 // the file because it seemed to be abandoned.
-func (p *partial) lockNewFile() error {
+func (p *partialFile) lockNewFile() error {
 	free, err := disk.TryLock(p.file)
 	if err != nil {
 		return err

@@ -27,18 +27,18 @@ import (
 )
 
 var (
-	_ fetch.Sink     = (*partial)(nil)
-	_ fetch.Prover   = (*partial)(nil)
-	_ fetch.Readable = (*partial)(nil)
+	_ fetch.Sink         = (*partialFile)(nil)
+	_ fetch.Prover       = (*partialFile)(nil)
+	_ fetch.ReadableSink = (*partialFile)(nil)
 )
 
-// partial is an incomplete file. It is called .NAME.p2p-part, is in the same directory as its target, and has
+// partialFile is an incomplete file. It is called .NAME.p2p-part, is in the same directory as its target, and has
 // mode 0600 and a lock during the download. When complete, it is renamed to the target.
 //
 // There is no record of which chunk groups it has. A download that resumes from it hashes the existing data,
 // which takes 0.13 s per GiB, and keeps the valid groups. So a crash, a power failure or a change by another
 // program costs at most the affected groups.
-type partial struct {
+type partialFile struct {
 	root      *os.Root    // the target's directory
 	name      string      // path of the target in root; may contain '/'
 	temp      string      // path of the partial file in root
@@ -47,7 +47,7 @@ type partial struct {
 	foreign   bool        // see Job.Foreign
 	attrs     disk.Attrs  // used for the modification time
 	modes     *modeCache  // cache of the modes that new files get in the directories below root; may be nil
-	room      Room        // additional limit on the disk space; nil: none
+	room      SpaceLimit  // additional limit on the disk space; nil: none
 
 	tree    *disk.TreeSync // syncs all files of a new directory together; nil: the file is synced separately, before the rename
 	reading *openFiles     // open files of a new directory; nil: the file is not in one
@@ -68,8 +68,8 @@ type partial struct {
 	local       *localGroups   // finds the content in other files on this machine; nil: do not search
 }
 
-// Room is a limit on disk space in addition to the free space, such as a quota.
-type Room interface {
+// SpaceLimit is a limit on disk space in addition to the free space, such as a quota.
+type SpaceLimit interface {
 	// Admit returns an error if the size that a source claims is too large.
 	Admit(size int64) error
 	// Prepare reserves space for the verified size.
@@ -110,8 +110,8 @@ func tempName(root *os.Root, target string) string {
 // download has the lock. If another download has renamed the file to its target in the meantime, it returns
 // fs.ErrExist. If the path of the partial file is a directory, a link or another special file, it returns
 // ErrRefused and leaves that file unchanged.
-func openPartial(ctx context.Context, root *os.Root, name string, m *report.Meter) (*partial, error) {
-	p := &partial{root: root, name: name, temp: tempName(root, name), meter: m}
+func openPartial(ctx context.Context, root *os.Root, name string, m *report.Meter) (*partialFile, error) {
+	p := &partialFile{root: root, name: name, temp: tempName(root, name), meter: m}
 	for {
 		if err := errors.Join(ctx.Err(), checkPartialType(root, p.temp, fs.FileMode.IsRegular)); err != nil {
 			return nil, err
@@ -173,7 +173,7 @@ func lockFile(ctx context.Context, f *os.File) error {
 
 // Admit implements fetch.Sink. It only requires free space for the part that the partial file does not occupy
 // yet.
-func (p *partial) Admit(size int64) error {
+func (p *partialFile) Admit(size int64) error {
 	if p.room != nil {
 		if err := p.room.Admit(size); err != nil {
 			return err
@@ -190,7 +190,7 @@ func (p *partial) Admit(size int64) error {
 }
 
 // Prepare implements fetch.Sink. It finds existing data and sets the file's size.
-func (p *partial) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfield, error) {
+func (p *partialFile) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfield, error) {
 	if p.room != nil {
 		if err := p.room.Prepare(size); err != nil {
 			return nil, err
@@ -222,7 +222,7 @@ func (p *partial) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfield, 
 
 // checkSpaceForRest checks the space for a file of this size, of which some bytes are valid. On disks without holes, the
 // partial file of an earlier download already takes the whole space.
-func (p *partial) checkSpaceForRest(size, valid int64) error {
+func (p *partialFile) checkSpaceForRest(size, valid int64) error {
 	info, err := p.file.Stat()
 	if err != nil {
 		return err
@@ -231,7 +231,7 @@ func (p *partial) checkSpaceForRest(size, valid int64) error {
 }
 
 // Proof implements fetch.Prover.
-func (p *partial) Proof(size int64, o *content.Outboard) ([]byte, error) {
+func (p *partialFile) Proof(size int64, o *content.Outboard) ([]byte, error) {
 	if p.local == nil {
 		return nil, nil
 	}
@@ -239,7 +239,7 @@ func (p *partial) Proof(size int64, o *content.Outboard) ([]byte, error) {
 }
 
 // downloadContext returns the context of the download, because the methods of fetch.Sink have none.
-func (p *partial) downloadContext() context.Context {
+func (p *partialFile) downloadContext() context.Context {
 	if p.local == nil {
 		return context.Background()
 	}
@@ -249,10 +249,10 @@ func (p *partial) downloadContext() context.Context {
 // findIntactParts reads the partial file in parts of the given length, such as chunk groups, and returns those for
 // which the function isIntact returns true. It only reads a hole of a sparse file if the content may have zeros
 // there.
-func (p *partial) findIntactParts(size, length int64, isIntact func(i int64, data []byte) bool) (*bitfield.Bitfield, error) {
+func (p *partialFile) findIntactParts(size, length int64, isIntact func(i int64, data []byte) bool) (*bitfield.Bitfield, error) {
 	have := bitfield.New((size + length - 1) / length)
 	written := bitfield.New(have.Len())
-	disk.Forget(p.file) // drop cached pages that the disk may have failed to write
+	disk.DropFromCache(p.file) // drop cached pages that the disk may have failed to write
 	info, err := p.file.Stat()
 	if err != nil {
 		return nil, err
@@ -305,11 +305,11 @@ func forEachPart(ctx context.Context, count int64, fn func(i int64, buf []byte) 
 }
 
 // Write implements fetch.Sink.
-func (p *partial) Write(index int64, data []byte) error {
+func (p *partialFile) Write(index int64, data []byte) error {
 	return p.writeAt(data, index*content.GroupSize)
 }
 
-func (p *partial) writeAt(data []byte, at int64) error {
+func (p *partialFile) writeAt(data []byte, at int64) error {
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	var err error
@@ -341,13 +341,13 @@ const writebackEvery = 32 << 20
 const cachedAfterRead = time.Minute
 
 // shouldDropCache reports whether data that is on the disk is removed from the system's cache.
-func (p *partial) shouldDropCache(now time.Time) bool {
+func (p *partialFile) shouldDropCache(now time.Time) bool {
 	return p.large && now.Sub(time.Unix(0, p.readBack.Load())) > cachedAfterRead
 }
 
 // finishAndRename renames the partial file to the target. If replace is false and a file was created there in the
 // meantime, it returns fs.ErrExist.
-func (p *partial) finishAndRename(replace bool) error {
+func (p *partialFile) finishAndRename(replace bool) error {
 	disk.SetHidden(p.root, p.temp, false)
 	if err := p.setModeAndTime(replace); err != nil {
 		return err
@@ -367,7 +367,7 @@ func (p *partial) finishAndRename(replace bool) error {
 }
 
 // setModeAndTime sets the final mode and time of the file, and its mark of origin.
-func (p *partial) setModeAndTime(replace bool) error {
+func (p *partialFile) setModeAndTime(replace bool) error {
 	if p.foreign {
 		disk.MarkForeign(p.file)
 	}
@@ -378,26 +378,26 @@ func (p *partial) setModeAndTime(replace bool) error {
 	return nil
 }
 
-func (p *partial) targetExists() bool {
+func (p *partialFile) targetExists() bool {
 	_, err := p.root.Lstat(p.name)
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // setFinalMode sets the final mode of the file: the mode of a new file in this directory, or the mode of the
 // replaced file.
-func (p *partial) setFinalMode(replace bool) error {
+func (p *partialFile) setFinalMode(replace bool) error {
 	if p.finalMode {
 		return nil
 	}
-	var old *disk.Replaced
+	var old *disk.FileProperties
 	if replace {
 		var err error
-		if old, err = disk.ReadReplaced(p.root, p.name); err != nil {
+		if old, err = disk.ReadProperties(p.root, p.name); err != nil {
 			return err
 		}
 	}
 	if old != nil && p.mode == 0 {
-		return old.Hand(p.file, 0)
+		return old.ApplyTo(p.file, 0)
 	}
 	ask := disk.NewFileMode
 	if p.modes != nil {
@@ -408,13 +408,13 @@ func (p *partial) setFinalMode(replace bool) error {
 		return err
 	}
 	if old != nil {
-		return old.Hand(p.file, mode)
+		return old.ApplyTo(p.file, mode)
 	}
 	return disk.SetMode(p.file, mode)
 }
 
 // moveToTarget renames the partial file to the target. If replace is false, it never overwrites the target.
-func (p *partial) moveToTarget(replace bool) error {
+func (p *partialFile) moveToTarget(replace bool) error {
 	if !replace {
 		return disk.RenameNew(p.root, p.temp, p.name)
 	}
@@ -428,7 +428,7 @@ func (p *partial) moveToTarget(replace bool) error {
 // swapWithTarget replaces the target on systems where a rename can't do that. It renames the old file, and then the
 // partial file to the target. If the second rename fails, it restores the old file. After a crash between the
 // two renames, the old file remains as .NAME.old.p2p-part.
-func (p *partial) swapWithTarget() error {
+func (p *partialFile) swapWithTarget() error {
 	info, err := p.root.Lstat(p.name)
 	if err != nil {
 		return err
@@ -447,44 +447,44 @@ func (p *partial) swapWithTarget() error {
 }
 
 // close closes the partial file, and keeps it for the next download.
-func (p *partial) close() {
+func (p *partialFile) close() {
 	p.writingBack.Wait()
 	p.file.Close()
 }
 
 // truncateToEmpty empties the partial file, so that File.completePartialAndRename discards it.
-func (p *partial) truncateToEmpty() error {
+func (p *partialFile) truncateToEmpty() error {
 	p.fresh = true
 	p.written.Store(0)
 	return p.file.Truncate(0)
 }
 
-func (p *partial) removeAndClose() {
+func (p *partialFile) removeAndClose() {
 	p.root.Remove(p.temp)
 	p.close()
 }
 
-// Reopen implements fetch.Readable.
-func (p *partial) Reopen() (fetch.GroupFile, error) {
+// Reopen implements fetch.ReadableSink.
+func (p *partialFile) Reopen() (fetch.GroupFile, error) {
 	f, err := p.root.Open(p.temp)
 	if err != nil {
 		return nil, err
 	}
 	if p.reading != nil {
-		return reopened{p.reading.add(f, p.name), p}, nil
+		return reopenedFile{p.reading.add(f, p.name), p}, nil
 	}
-	return reopened{f, p}, nil
+	return reopenedFile{f, p}, nil
 }
 
-// reopened reads a partial file, even after it was renamed to the target.
-type reopened struct {
+// reopenedFile reads a partial file, even after it was renamed to the target.
+type reopenedFile struct {
 	fetch.GroupFile
-	partial *partial
+	partial *partialFile
 }
 
 // ReadAt implements io.ReaderAt. On SMB shares a locked file can be read only through the descriptor that has
 // the lock.
-func (r reopened) ReadAt(b []byte, at int64) (int, error) {
+func (r reopenedFile) ReadAt(b []byte, at int64) (int, error) {
 	r.partial.readBack.Store(time.Now().UnixNano())
 	n, err := r.GroupFile.ReadAt(b, at)
 	if errors.Is(err, fs.ErrPermission) {

@@ -22,7 +22,7 @@ const plainStep = 16
 // copyDecryptedFile copies a file from Job.Plain to p, in order. If p has data already, the copy continues near
 // the end of that data. The existing data may be damaged, for example by a power failure. The hash then does
 // not match, and the copy starts again from the beginning.
-func (s *File) copyDecryptedFile(ctx context.Context, p *partial) error {
+func (s *File) copyDecryptedFile(ctx context.Context, p *partialFile) error {
 	info, err := p.file.Stat()
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func (s *File) copyDecryptedFile(ctx context.Context, p *partial) error {
 
 // hashAndCopyGroups hashes the first chunk groups of p, and copies the others from Job.Plain. existingGroups is
 // the number of groups that p already has.
-func (s *File) hashAndCopyGroups(ctx context.Context, p *partial, existingGroups int64) error {
+func (s *File) hashAndCopyGroups(ctx context.Context, p *partialFile, existingGroups int64) error {
 	if err := p.file.Truncate(min(existingGroups*content.GroupSize, s.Size)); err != nil {
 		return err
 	}

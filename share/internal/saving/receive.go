@@ -28,8 +28,8 @@ const (
 	ReceivedTemp = ".p2pshare-upload"
 )
 
-// Received has the same fields as share.Incoming, which documents them.
-type Received struct {
+// IncomingFile has the same fields as share.Incoming, which documents them.
+type IncomingFile struct {
 	Path     names.Path
 	Size     int64
 	Max      int64
@@ -39,8 +39,8 @@ type Received struct {
 // Receive saves an upload under r.Path. If a file with this name exists, it adds the first free number, for
 // example "talk (2).mp4". The file gets its name when it is complete, so a crash leaves only a temporary
 // file, see ReceivedTemp. For foreign, see Job.Foreign.
-func Receive(root *os.Root, sys disk.System, r Received, foreign bool, in io.Reader) (saved string, size int64, err error) {
-	p := &partial{root: root, name: numberedName(sys, r.Path, 1), foreign: foreign}
+func Receive(root *os.Root, sys disk.System, r IncomingFile, foreign bool, in io.Reader) (saved string, size int64, err error) {
+	p := &partialFile{root: root, name: numberedName(sys, r.Path, 1), foreign: foreign}
 	named := func(try func() error) error {
 		for i := 1; i <= receiveNames; i++ {
 			p.name = numberedName(sys, r.Path, i)
@@ -85,7 +85,7 @@ func Receive(root *os.Root, sys disk.System, r Received, foreign bool, in io.Rea
 
 // moveToFreeName renames the temporary file to p.name if that name is free. Without hard links, it reserves the
 // name first, because another upload may try the same one.
-func (p *partial) moveToFreeName() error {
+func (p *partialFile) moveToFreeName() error {
 	err := p.root.Link(p.temp, p.name)
 	if err == nil {
 		return p.root.Remove(p.temp)
@@ -135,6 +135,6 @@ func receiveBytes(f *os.File, in io.Reader, max int64) (size int64, err error) {
 // numberedName returns p with a file name that sys supports. If number is 2 or more, it is added to the name.
 func numberedName(sys disk.System, p names.Path, number int) string {
 	dir, base := path.Split(string(p))
-	local, _ := sys.Name(names.Name(disk.Numbered(base, number)))
+	local, _ := sys.Name(names.Name(disk.NumberedName(base, number)))
 	return dir + local
 }

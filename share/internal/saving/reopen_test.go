@@ -16,7 +16,7 @@ func (lockedOut) ReadAt([]byte, int64) (int, error) {
 }
 
 // openFilm opens a new partial file until the test ends.
-func openFilm(t *testing.T) *partial {
+func openFilm(t *testing.T) *partialFile {
 	t.Helper()
 	root, err := os.OpenRoot(t.TempDir())
 	if err != nil {
@@ -41,7 +41,7 @@ func TestPartialFileIsReadWhileLocked(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	r := f.(reopened)
+	r := f.(reopenedFile)
 	r.GroupFile = lockedOut{r.GroupFile}
 	for _, f := range []fetch.GroupFile{f, r} {
 		got := make([]byte, 4)

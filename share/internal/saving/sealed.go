@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Sealed is the encrypted file from which a single file is downloaded; see package seal.
-type Sealed struct {
+// SealedSource is the encrypted file from which a single file is downloaded; see package seal.
+type SealedSource struct {
 	ID   content.ID // ID of the file data
 	Head seal.Head
 }
@@ -29,7 +29,7 @@ type Sealed struct {
 // The plain bytes of a chunk group are a segment. A segment is 16 bytes shorter than a chunk group, so each
 // chunk group of the plain file has parts of several segments.
 type unsealer struct {
-	partial  *partial
+	partial  *partialFile
 	size     int64 // of the plain file
 	segments seal.Segments
 	outboard *content.Outboard // of the plain file
@@ -39,11 +39,11 @@ type unsealer struct {
 // downloadAndDecrypt downloads s.Sealed, and decrypts it into p. If the result is wrong, another program may have
 // changed p in the meantime, so downloadAndDecrypt verifies p once more, and downloads the damaged parts again. If the
 // result is still wrong, the owner has sealed other bytes, and p is useless.
-func (s *File) downloadAndDecrypt(ctx context.Context, p *partial) error {
+func (s *File) downloadAndDecrypt(ctx context.Context, p *partialFile) error {
 	head := s.Sealed.Head
 	for range 2 {
 		u := &unsealer{partial: p, size: s.Size, segments: head.Segments()}
-		f := &fetch.Fetch{Crowd: s.Job.Crowd, Meter: report.NewMeter(nil, report.PhaseFetching), ID: s.Sealed.ID, Size: head.DataSize(), Sink: u}
+		f := &fetch.Fetch{Sources: s.Job.Sources, Meter: report.NewMeter(nil, report.PhaseFetching), ID: s.Sealed.ID, Size: head.DataSize(), Sink: u}
 		_, err := f.Run(ctx)
 		if errors.Is(err, names.ErrBadListing) {
 			return fmt.Errorf("%w: its size is not that in its keys", seal.ErrDamaged)
@@ -183,23 +183,23 @@ func (u *unsealer) hashCompletedGroups(segment int64) error {
 	return nil
 }
 
-// Reopen implements fetch.Readable, so that other downloads of the encrypted file can copy from this one.
+// Reopen implements fetch.ReadableSink, so that other downloads of the encrypted file can copy from this one.
 func (u *unsealer) Reopen() (fetch.GroupFile, error) {
 	f, err := u.partial.Reopen()
 	if err != nil {
 		return nil, err
 	}
-	return resealed{f, u}, nil
+	return resealingReader{f, u}, nil
 }
 
-// resealed presents the plain file as the encrypted one. Only whole chunk groups can be read from it.
-type resealed struct {
+// resealingReader presents the plain file as the encrypted one. Only whole chunk groups can be read from it.
+type resealingReader struct {
 	fetch.GroupFile
 	unsealer *unsealer
 }
 
 // ReadAt implements io.ReaderAt.
-func (r resealed) ReadAt(b []byte, at int64) (int, error) {
+func (r resealingReader) ReadAt(b []byte, at int64) (int, error) {
 	index := at / content.GroupSize
 	start := index * seal.SegmentLen
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)

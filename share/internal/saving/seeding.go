@@ -75,7 +75,7 @@ func (s *localGroups) findLastGroup(size int64, o *content.Outboard) ([]byte, er
 }
 
 // copyMissingGroups copies missing chunk groups from local files to p, and marks them in the bitfield.
-func (s *localGroups) copyMissingGroups(p *partial, size int64, o *content.Outboard, have *bitfield.Bitfield) error {
+func (s *localGroups) copyMissingGroups(p *partialFile, size int64, o *content.Outboard, have *bitfield.Bitfield) error {
 	files, err := s.openCandidateFiles(size)
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func (s *localGroups) copyMissingGroups(p *partial, size int64, o *content.Outbo
 
 // copyMatchingGroups fills the partial file p with chunk groups of a local file, the argument from. If p is empty and
 // the file system supports clones, p first becomes a clone of the local file.
-func (s *localGroups) copyMatchingGroups(p *partial, from *os.File, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
+func (s *localGroups) copyMatchingGroups(p *partialFile, from *os.File, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
 	cloned := p.fresh && have.Count() == 0 && disk.CloneFile(p.file, from)
 	if cloned {
 		p.zeroed, from = false, p.file // the clone is unaffected by later changes to the original

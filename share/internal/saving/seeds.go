@@ -65,9 +65,9 @@ func NewSeeds(dirs []string) *Seeds {
 	return &Seeds{dirs: dirs}
 }
 
-// EarlierVersion returns Seeds for an update: dir contains an earlier version of the wanted directory. Each
+// SeedsForUpdate returns Seeds for an update: dir contains an earlier version of the wanted directory. Each
 // wanted file is only compared with the file at the same path, so nothing is indexed.
-func EarlierVersion(dir string) *Seeds { return &Seeds{dirs: []string{dir}, samePath: true} }
+func SeedsForUpdate(dir string) *Seeds { return &Seeds{dirs: []string{dir}, samePath: true} }
 
 // Open opens the directories. It returns an error if one is missing or unreadable, because otherwise the user
 // would not notice. The caller calls Close, even after an error.
@@ -229,10 +229,10 @@ func (s *Seeds) readSmallFile(ctx context.Context, id content.ID, size int64, bu
 	return disk.ReadGroup(f, size, 0, buf) == nil
 }
 
-// duplicates finds files with the same content in a listing, so that equal files are downloaded once and then
+// duplicateFinder finds files with the same content in a listing, so that equal files are downloaded once and then
 // copied. Call the method add for every entry, then indexRepeatedContent. After that call, memory is only needed for
 // IDs that occur more than once. It is not safe for concurrent use.
-type duplicates struct {
+type duplicateFinder struct {
 	seen     []uint64            // the first 8 bytes of the ID of each file; nil after indexRepeatedContent
 	repeated map[uint64]struct{} // the first 8 bytes of each ID that occurs more than once
 	first    map[content.ID]string
@@ -244,36 +244,36 @@ const duplicatesMax = 1 << 17
 
 func idPrefix(id content.ID) uint64 { return binary.BigEndian.Uint64(id[:8]) }
 
-func (t *duplicates) add(e names.Entry) {
+func (f *duplicateFinder) add(e names.Entry) {
 	if e.Kind == names.KindFile && e.Size > 0 {
-		t.seen = append(t.seen, idPrefix(e.ID))
+		f.seen = append(f.seen, idPrefix(e.ID))
 	}
 }
 
-func (t *duplicates) indexRepeatedContent() {
-	slices.Sort(t.seen)
-	t.repeated, t.first = map[uint64]struct{}{}, map[content.ID]string{}
-	for i := 1; i < len(t.seen) && len(t.repeated) < duplicatesMax; i++ {
-		if t.seen[i] == t.seen[i-1] {
-			t.repeated[t.seen[i]] = struct{}{}
+func (f *duplicateFinder) indexRepeatedContent() {
+	slices.Sort(f.seen)
+	f.repeated, f.first = map[uint64]struct{}{}, map[content.ID]string{}
+	for i := 1; i < len(f.seen) && len(f.repeated) < duplicatesMax; i++ {
+		if f.seen[i] == f.seen[i-1] {
+			f.repeated[f.seen[i]] = struct{}{}
 		}
 	}
-	t.seen = nil
+	f.seen = nil
 }
 
-func (t *duplicates) hasRepeated() bool { return len(t.repeated) > 0 }
+func (f *duplicateFinder) hasRepeated() bool { return len(f.repeated) > 0 }
 
 // findOrRecordOriginal returns the local path of the first file with the same content as e, or "" if e is that file or
 // has no duplicate. local is the path of e. Call the method for each file in the order of the listing. Later calls
 // for the same file return the same result.
-func (t *duplicates) findOrRecordOriginal(e names.Entry, local string) string {
-	if _, ok := t.repeated[idPrefix(e.ID)]; !ok || e.Size == 0 {
+func (f *duplicateFinder) findOrRecordOriginal(e names.Entry, local string) string {
+	if _, ok := f.repeated[idPrefix(e.ID)]; !ok || e.Size == 0 {
 		return ""
 	}
-	first, ok := t.first[e.ID]
+	first, ok := f.first[e.ID]
 	if !ok {
-		if len(t.first) < duplicatesMax { // t.first needs its own limit, because an attacker can create many IDs with the same first 8 bytes
-			t.first[e.ID] = local
+		if len(f.first) < duplicatesMax { // f.first needs its own limit, because an attacker can create many IDs with the same first 8 bytes
+			f.first[e.ID] = local
 		}
 		return ""
 	}

@@ -129,14 +129,14 @@ func checkIsDir(root *os.Root, dir string) error {
 		return InTheWay(fmt.Sprintf("%s is %s, but a directory is needed there", names.Escape(dir), disk.DescribeMode(info.Mode())))
 	}
 	if err != nil {
-		return cmp.Or(LinkAbove(root, dir+"/"), err)
+		return cmp.Or(CheckParentLinks(root, dir+"/"), err)
 	}
 	return nil
 }
 
-// LinkAbove returns an error if a parent directory of name is a symbolic link that leads out of root, because
+// CheckParentLinks returns an error if a parent directory of name is a symbolic link that leads out of root, because
 // nothing may be written there.
-func LinkAbove(root *os.Root, name string) error {
+func CheckParentLinks(root *os.Root, name string) error {
 	for i, c := range name {
 		if c != '/' {
 			continue

@@ -39,7 +39,7 @@ type Tree struct {
 	job     *Job
 	listing *listing.File
 	sub     names.Path // path of the wanted part; empty: everything
-	include includes
+	include includePatterns
 
 	base       string
 	parent     *os.Root
@@ -49,7 +49,7 @@ type Tree struct {
 	reading    openFiles
 	inPlace    bool // files are written directly to the target; see openOrCreateTargetDir
 	fresh      bool // the directory is still empty
-	duplicates duplicates
+	duplicates duplicateFinder
 	store      Store        // if set, the files are saved there, and not as a directory
 	wrongTimes atomic.Int64 // number of files whose modification time could not be set
 	renamed    int64        // number of entries whose names this disk does not support
@@ -265,7 +265,7 @@ func (t *Tree) checkNoConflict(ctx context.Context, root *os.Root, e names.Entry
 	}
 	s := t.newFile(root, e, local)
 	_, err := s.adoptOrCheckTarget(ctx)
-	if err = Explain(string(e.Path), err); !errors.Is(err, report.ErrExists) && AboutOne(err) {
+	if err = Explain(string(e.Path), err); !errors.Is(err, report.ErrExists) && ConcernsOneFile(err) {
 		return nil // not fatal for the download: it will skip this file
 	}
 	return t.addDirToExistsError(err)
@@ -294,15 +294,15 @@ func (t *Tree) noteRenamedEntry(p names.Path, local string) {
 	}
 }
 
-// includes are patterns that select files in a directory. An entry is wanted if a pattern matches it or one
+// includePatterns are patterns that select files in a directory. An entry is wanted if a pattern matches it or one
 // of its parent directories. Without patterns, all entries are wanted.
-type includes []disk.Pattern
+type includePatterns []disk.Pattern
 
 // parseIncludes parses patterns with the syntax of a .p2pignore file. A pattern without '/' matches names in
 // any directory. A pattern with '/' matches a path from the top of the requested directory. A pattern that
 // ends in '/' only matches directories.
-func parseIncludes(globs []string) (includes, error) {
-	var list includes
+func parseIncludes(globs []string) (includePatterns, error) {
+	var list includePatterns
 	for _, g := range globs {
 		p, err := disk.ParsePattern(g)
 		if err != nil {
@@ -318,7 +318,7 @@ func CheckIncludes(globs []string) error {
 	return err
 }
 
-func (in includes) matchPath(p names.Path, dir bool) bool {
+func (in includePatterns) matchPath(p names.Path, dir bool) bool {
 	if len(in) == 0 {
 		return true
 	}

@@ -98,12 +98,12 @@ func (j *job) sealDir(path string, info fs.FileInfo, hidden bool, exclude []stri
 	var total int64
 	var entries []names.Entry
 	attrs := []disk.Attrs{disk.PrivateDir(disk.AttrsRoot, info.Mode())}
-	walked := map[names.Path]disk.Walked{}
+	walked := map[names.Path]disk.WalkEntry{}
 	w := &disk.Walker{Root: root, Hidden: hidden, Exclude: excluded, Problem: j.problems.Add,
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
 			return dir && node.IsHome(filepath.Join(path, filepath.FromSlash(local)))
 		},
-		Visit: func(e disk.Walked) error {
+		Visit: func(e disk.WalkEntry) error {
 			if e.Dir {
 				attrs = append(attrs, disk.PrivateDir(e.Path, e.Info.Mode()))
 				if !e.Passing {

@@ -35,7 +35,7 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (re
 	whole := ctx
 	ctx, cancel := patience.WithTimeout(ctx, browseMax)
 	defer cancel()
-	b := &shareListing{limit: min(max(limit, 1), sharedMax), seen: map[named]bool{}, cursors: map[string]bool{}}
+	b := &shareListing{limit: min(max(limit, 1), sharedMax), seen: map[shareKey]bool{}, cursors: map[string]bool{}}
 	for !b.done {
 		err := r.requestSharePage(ctx, p, b)
 		if bad, ok := errors.AsType[*report.CorruptError](err); ok {
@@ -58,14 +58,14 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 		return fmt.Errorf("%w: %w", report.ErrUnreachable, err)
 	}
 	var page []report.Listed
-	end, err := manifest.Ask(ctx, r.Node, p, wire.MetaRequest{Op: wire.OpList, After: b.cursor}, func(m report.Manifest, _ node.Envelope, _ manifest.Heard) error {
+	end, err := manifest.Ask(ctx, r.Node, p, wire.MetaRequest{Op: wire.OpList, After: b.cursor}, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
 		page = append(page, report.Listed{m.Name, m.ID, m.Kind, m.Size, m.Publisher, m.Note, m.Watched})
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	b.unread = cmp.Or(b.unread, end.Unread(p.ID))
+	b.unread = cmp.Or(b.unread, end.CheckUsable(p.ID))
 	if fault := b.addPage(page, end.MetaAnswer); fault != "" {
 		return &report.CorruptError{Peer: p.ID, Reason: fault}
 	}
@@ -79,13 +79,13 @@ type shareListing struct {
 	cursor           string // position of the next page; empty: the first page
 	done             bool
 	pagesWithoutNews int
-	seen             map[named]bool
+	seen             map[shareKey]bool
 	cursors          map[string]bool
 	unread           error // why manifests of a page were skipped
 }
 
-// named identifies a share in the result. Shares with the same name and ID appear only once.
-type named struct {
+// shareKey identifies a share in the result. Shares with the same name and ID appear only once.
+type shareKey struct {
 	name names.Name
 	id   content.ID
 }
@@ -98,7 +98,7 @@ func (b *shareListing) addPage(page []report.Listed, end wire.MetaAnswer) (fault
 	}
 	known := len(b.seen)
 	for _, s := range page {
-		k := named{s.Name, s.ID}
+		k := shareKey{s.Name, s.ID}
 		if b.seen[k] {
 			continue
 		}

@@ -21,10 +21,10 @@ type hit struct {
 	holders  []peer.AddrInfo
 	networks []netip.Prefix
 	names    []spelling
-	noteTier int         // how much the publisher of Note is trusted; see Tier
-	failed   bool        // an attempt to download the content failed
-	current  bool        // the publisher itself reports the content, or the content is on this machine
-	versions []published // the publishers' names for the content, with the sequence numbers of their manifests
+	noteTier int                // how much the publisher of Note is trusted; see Tier
+	failed   bool               // an attempt to download the content failed
+	current  bool               // the publisher itself reports the content, or the content is on this machine
+	versions []publishedVersion // the publishers' names for the content, with the sequence numbers of their manifests
 }
 
 type spelling struct {

@@ -105,7 +105,7 @@ type publishedName struct {
 	lookup    string
 }
 
-type published struct {
+type publishedVersion struct {
 	publishedName
 	seq int64
 }
@@ -317,7 +317,7 @@ func (s *search) askReservedPeer(ctx context.Context, p peer.AddrInfo, where str
 	var claims []peerReport
 	var reached node.Via
 	of := map[content.ID]int{} // number of publishers that p reports for a content
-	end, err := manifest.AskConnected(ctx, s.searcher.Node, p, wire.MetaRequest{Op: wire.OpSearch, Query: &s.query}, func(m report.Manifest, _ node.Envelope, how manifest.Heard) error {
+	end, err := manifest.AskConnected(ctx, s.searcher.Node, p, wire.MetaRequest{Op: wire.OpSearch, Query: &s.query}, func(m report.Manifest, _ node.Envelope, how manifest.Provenance) error {
 		reached = how.Via
 		if of[m.ID]++; of[m.ID] > hitPublishersOfOne || !s.query.Match(m.Name, m.Size) {
 			return nil
@@ -379,7 +379,7 @@ func (s *search) addPeerReports(claims []peerReport) {
 		s.newest[k] = max(s.newest[k], m.Seq)
 		h.current = h.current || t.by.ID == m.Publisher || t.where == whereLocal
 		if len(h.versions) < hitPublishersMax {
-			h.versions = append(h.versions, published{k, m.Seq})
+			h.versions = append(h.versions, publishedVersion{k, m.Seq})
 		}
 		h.Verified = h.Verified || t.where == whereLocal
 		changed = appendIfNew(changed, h)
@@ -393,7 +393,7 @@ func (s *search) addPeerReports(claims []peerReport) {
 // peers still report h. The caller holds s.mu.
 func (s *search) isOutdated(h *hit) bool {
 	return !h.current && h.Tier != report.TierGroups && len(h.versions) > 0 &&
-		!slices.ContainsFunc(h.versions, func(v published) bool { return v.seq == s.newest[v.publishedName] })
+		!slices.ContainsFunc(h.versions, func(v publishedVersion) bool { return v.seq == s.newest[v.publishedName] })
 }
 
 // getOrAddHit finds or creates the result for id. It returns nil if the search already has hitsMax other results.

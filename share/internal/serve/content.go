@@ -88,7 +88,7 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	if d.revision != now {
 		d.revision, d.found = now, nil
 	}
-	if t := d.server.Access.Serving(id, d.mayDownload); t != nil {
+	if t := d.server.Access.FindTransfer(id, d.mayDownload); t != nil {
 		d.content, d.id = local.Download{Transfer: t}, id
 		return t.Size(), nil
 	}

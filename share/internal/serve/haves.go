@@ -73,7 +73,7 @@ func (s *Server) Askers(id content.ID) (peers []peer.ID) {
 // openIfAllowed opens content if the requesting peer may download it. The caller then reports which parts
 // this peer has.
 func (s *Server) openIfAllowed(ctx context.Context, id content.ID, from access.Asker) (local.Content, error) {
-	if t := s.Access.Serving(id, from.Allows); t != nil {
+	if t := s.Access.FindTransfer(id, from.Allows); t != nil {
 		return local.Download{Transfer: t}, nil
 	}
 	if s.Visitor {
@@ -96,9 +96,9 @@ const (
 	recentFor = time.Minute
 )
 
-// The type lately records which peers have recently asked for the same content, so that this peer can tell
+// recentAskers records which peers have recently asked for the same content, so that this peer can tell
 // them about each other.
-type lately struct {
+type recentAskers struct {
 	mu   sync.Mutex
 	byID map[content.ID][]askedAt // guarded by mu: content -> the peers that asked for it, the latest last; no empty lists
 }
@@ -109,26 +109,26 @@ type askedAt struct {
 }
 
 // recordAsker records p, and returns the other peers that have recently asked for id, the latest first.
-func (l *lately) recordAsker(id content.ID, p peer.ID, now time.Time) (others []peer.ID) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	list := slices.DeleteFunc(l.byID[id], func(a askedAt) bool { return a.peer == p || now.Sub(a.at) > recentFor })
+func (r *recentAskers) recordAsker(id content.ID, p peer.ID, now time.Time) (others []peer.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	list := slices.DeleteFunc(r.byID[id], func(a askedAt) bool { return a.peer == p || now.Sub(a.at) > recentFor })
 	for _, a := range slices.Backward(list) {
 		others = append(others, a.peer)
 	}
 	if len(list) == recentAskersMax {
 		list = list[1:]
 	}
-	if len(l.byID) == recentContentsMax && l.byID[id] == nil {
-		l.forgetOldest()
+	if len(r.byID) == recentContentsMax && r.byID[id] == nil {
+		r.forgetOldest()
 	}
-	l.byID[id] = append(list, askedAt{p, now})
+	r.byID[id] = append(list, askedAt{p, now})
 	return others
 }
 
-// forgetOldest removes the content whose last request is the oldest. The caller holds l.mu.
-func (l *lately) forgetOldest() {
-	last := func(id content.ID) time.Time { return l.byID[id][len(l.byID[id])-1].at }
-	contents := slices.Collect(maps.Keys(l.byID))
-	delete(l.byID, slices.MinFunc(contents, func(a, b content.ID) int { return last(a).Compare(last(b)) }))
+// forgetOldest removes the content whose last request is the oldest. The caller holds r.mu.
+func (r *recentAskers) forgetOldest() {
+	last := func(id content.ID) time.Time { return r.byID[id][len(r.byID[id])-1].at }
+	contents := slices.Collect(maps.Keys(r.byID))
+	delete(r.byID, slices.MinFunc(contents, func(a, b content.ID) int { return last(a).Compare(last(b)) }))
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestWhoAskedLatelyIsForgotten(t *testing.T) {
-	l := lately{byID: map[content.ID][]askedAt{}}
+	l := recentAskers{byID: map[content.ID][]askedAt{}}
 	now := time.Unix(1e9, 0)
 	id := content.Root(nil)
 	for i := range recentAskersMax + 3 {

@@ -85,29 +85,29 @@ func (s *Server) writePage(w io.Writer, before catalog.Key, from access.Asker, t
 	return wire.WriteLine(w, end)
 }
 
-// cursors makes the cursors with which other peers request the next page. A cursor is the key of the last
+// cursorMaker makes the cursors with which other peers request the next page. A cursor is the key of the last
 // share on a page and eight zero bytes, encrypted as one AES block with a secret of this process. Plain keys
 // would reveal how many hidden shares there are between the listed ones.
-type cursors struct{ cipher.Block }
+type cursorMaker struct{ cipher.Block }
 
-func newCursors() cursors {
+func newCursorMaker() cursorMaker {
 	secret := make([]byte, 16)
 	rand.Read(secret)
 	block, err := aes.NewCipher(secret)
 	if err != nil {
 		panic(err) // impossible, because the key length is valid
 	}
-	return cursors{block}
+	return cursorMaker{block}
 }
 
-func (c cursors) formatCursor(k catalog.Key) string {
+func (c cursorMaker) formatCursor(k catalog.Key) string {
 	b := append(k.Bytes(), make([]byte, 8)...)
 	c.Encrypt(b, b)
 	return hex.EncodeToString(b)
 }
 
 // parseCursor decrypts a cursor. ok is false if the cursor was not made by formatCursor.
-func (c cursors) parseCursor(s string) (k catalog.Key, ok bool) {
+func (c cursorMaker) parseCursor(s string) (k catalog.Key, ok bool) {
 	var b [aes.BlockSize]byte
 	if len(s) != hex.EncodedLen(len(b)) {
 		return 0, false
@@ -119,19 +119,19 @@ func (c cursors) parseCursor(s string) (k catalog.Key, ok bool) {
 	return catalog.Key(binary.BigEndian.Uint64(b[:])), binary.BigEndian.Uint64(b[8:]) == 0
 }
 
-// The type turns runs one function at a time, with a pause after each. While no function runs, the channel
+// throttle runs one function at a time, with a pause after each. While no function runs, the channel
 // contains the time at which the next one may begin.
-type turns chan time.Time
+type throttle chan time.Time
 
-func newTurns() turns {
-	t := make(turns, 1)
+func newThrottle() throttle {
+	t := make(throttle, 1)
 	t <- time.Time{}
 	return t
 }
 
 // runExclusively waits for its turn and calls fn. It returns false without calling fn if its turn does not come within
 // listWait, or if ctx ends first.
-func (t turns) runExclusively(ctx context.Context, fn func()) (ran bool) {
+func (t throttle) runExclusively(ctx context.Context, fn func()) (ran bool) {
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
 	var next time.Time
@@ -154,7 +154,7 @@ func (t turns) runExclusively(ctx context.Context, fn func()) (ran bool) {
 
 // answerExclusively waits for its turn, calls write(), and sends the output of write(). If the turn does not come in
 // time, it sends the error "busy" instead.
-func (t turns) answerExclusively(ctx context.Context, w io.Writer, write func(io.Writer) error) error {
+func (t throttle) answerExclusively(ctx context.Context, w io.Writer, write func(io.Writer) error) error {
 	var answer bytes.Buffer
 	var err error
 	if !t.runExclusively(ctx, func() { err = write(&answer) }) {

@@ -26,7 +26,7 @@ import (
 )
 
 func TestCursorsRefuseWhatTheyHaveNotGiven(t *testing.T) {
-	ours, other := newCursors(), newCursors()
+	ours, other := newCursorMaker(), newCursorMaker()
 	good := ours.formatCursor(5)
 	for _, after := range []string{
 		" ", "0", "x", strings.Repeat("0", 32), strings.Repeat("f", 32), strings.Repeat("g", 32), strings.Repeat("0", 33), strings.Repeat("0", 64),
@@ -54,7 +54,7 @@ func TestCursorsRefuseWhatTheyHaveNotGiven(t *testing.T) {
 
 func TestTurnsRestFourTimesAsLongAsTheyTake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := newTurns()
+		turns := newThrottle()
 		start := time.Now()
 		var busy time.Duration
 		var refused int
@@ -87,7 +87,7 @@ func TestTurnsRestFourTimesAsLongAsTheyTake(t *testing.T) {
 
 func TestTurnsAreNotWaitedForForever(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := newTurns()
+		turns := newThrottle()
 		hung := make(chan struct{})
 		var wg sync.WaitGroup
 		wg.Go(func() { turns.runExclusively(t.Context(), func() { <-hung }) })
@@ -121,7 +121,7 @@ func BenchmarkList(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer c.Close()
-	c.Unsynced()
+	c.DisableSync()
 	key := sharetest.Key(b, 7)
 	dir := b.TempDir()
 	at := map[int]catalog.Key{}
@@ -156,7 +156,7 @@ func BenchmarkList(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	s := New(Config{Catalog: c, Files: local.New(local.Config{Catalog: c, Silence: &disk.Silence{}})})
+	s := New(Config{Catalog: c, Files: local.New(local.Config{Catalog: c, Silence: &disk.StallTracker{}})})
 	someone := sharetest.ID(b, sharetest.Key(b, 101))
 	direct, onLAN := access.Asker{ID: someone, Via: node.ViaDirect}, access.Asker{ID: someone, Via: node.ViaLAN}
 	for _, bm := range []struct {

@@ -16,8 +16,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
-	"github.com/p2pshare/p2pshare/share/internal/hold"
 	"github.com/p2pshare/p2pshare/share/internal/local"
+	"github.com/p2pshare/p2pshare/share/internal/replicas"
 	"github.com/p2pshare/p2pshare/share/internal/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
@@ -92,7 +92,7 @@ func emptyServer(t testing.TB) *Server {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	store, err := hold.Open(hold.Config{Dir: filepath.Join(t.TempDir(), "store"), Mounts: disk.NewMounts(t.TempDir()), Catalog: c})
+	store, err := replicas.Open(replicas.Config{Dir: filepath.Join(t.TempDir(), "store"), Mounts: disk.NewMounts(t.TempDir()), Catalog: c})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,5 +103,5 @@ func emptyServer(t testing.TB) *Server {
 	}
 	return New(Config{Catalog: c, Store: store, Book: book, Log: log,
 		Access: access.New(access.Config{Catalog: c, Transfers: &fetch.Transfers{}, Log: log}),
-		Files:  local.New(local.Config{Catalog: c, Book: book, Silence: &disk.Silence{}, Replica: store.Open, Log: log})})
+		Files:  local.New(local.Config{Catalog: c, Book: book, Silence: &disk.StallTracker{}, Replica: store.Open, Log: log})})
 }

@@ -22,9 +22,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/access"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/fetch"
-	"github.com/p2pshare/p2pshare/share/internal/hold"
 	"github.com/p2pshare/p2pshare/share/internal/local"
 	"github.com/p2pshare/p2pshare/share/internal/publish"
+	"github.com/p2pshare/p2pshare/share/internal/replicas"
 	"github.com/p2pshare/p2pshare/share/internal/trust"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -37,7 +37,7 @@ type Config struct {
 	Access    *access.Rules
 	Book      *trust.Book
 	Publisher *publish.Publisher
-	Store     *hold.Store
+	Store     *replicas.Store
 	Limit     *fetch.Limiter // limits the rate at which content is sent
 	// Visitor is true if this peer serves only the content that it is downloading.
 	Visitor bool
@@ -50,17 +50,17 @@ type Config struct {
 type Server struct {
 	Config
 	uploads  uploads
-	cursors  cursors
-	lists    turns // creates pages of the list of shares one at a time
-	searches turns // runs searches one at a time
-	asking   lately
+	cursors  cursorMaker
+	lists    throttle // creates pages of the list of shares one at a time
+	searches throttle // runs searches one at a time
+	asking   recentAskers
 }
 
 // New returns a Server. It answers no requests before Handle is called.
 func New(c Config) *Server {
 	return &Server{Config: c,
 		uploads: uploads{servingReports: newServingReports(c.Serving), byPeer: map[peer.ID]*upload{}},
-		cursors: newCursors(), lists: newTurns(), searches: newTurns(), asking: lately{byID: map[content.ID][]askedAt{}}}
+		cursors: newCursorMaker(), lists: newThrottle(), searches: newThrottle(), asking: recentAskers{byID: map[content.ID][]askedAt{}}}
 }
 
 // Run reports the downloads by other peers to Config.Serving until ctx ends. If Config.Serving is nil, Run
@@ -108,15 +108,15 @@ func (s *Server) Matches(who peer.ID, prefix []byte) bool {
 	if s.Book.Blocked(who, content.ID{}) {
 		return false
 	}
-	allow := s.Access.Neighbor(who).Allows
-	found, err := s.Catalog.Matches(prefix, allow)
+	allow := s.Access.NeighborAsker(who).Allows
+	found, err := s.Catalog.HasDigestPrefix(prefix, allow)
 	if err == nil && !found && !s.Visitor {
-		found, err = s.Catalog.Holds.StoresPrefix(prefix)
+		found, err = s.Catalog.Replicas.StoresPrefix(prefix)
 	}
 	if err != nil {
 		s.Log.Warn("looking up a neighbor's request failed", "err", err)
 	}
-	return found || s.Access.Transferring(prefix, allow)
+	return found || s.Access.HasTransfer(prefix, allow)
 }
 
 const (

@@ -32,7 +32,7 @@ type uploads struct {
 type upload struct {
 	report.Upload
 	streams int
-	lately  report.Window
+	askers  report.Window
 	sent    map[content.ID]bool
 }
 
@@ -83,8 +83,8 @@ func (u *uploads) countSent(p peer.ID, id content.ID, bytes int) {
 		to.Contents = len(to.sent)
 	}
 	now := time.Now()
-	if n := len(to.lately); n == 0 || now.Sub(to.lately[n-1].At) >= report.ProgressEvery {
-		to.lately.Rate(now, to.Bytes)
+	if n := len(to.askers); n == 0 || now.Sub(to.askers[n-1].At) >= report.ProgressEvery {
+		to.askers.Rate(now, to.Bytes)
 	}
 }
 
@@ -129,7 +129,7 @@ func (u *uploads) listRunning(now time.Time) []report.Upload {
 	for _, to := range u.byPeer {
 		if to.Bytes > 0 {
 			running := to.Upload
-			running.Rate = to.lately.Rate(now, to.Bytes)
+			running.Rate = to.askers.Rate(now, to.Bytes)
 			list = append(list, running)
 		}
 	}

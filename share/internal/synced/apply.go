@@ -273,7 +273,7 @@ func explainEntryError(root *os.Root, local string, err error) error {
 	case errors.Is(disk.NoSpace(err), report.ErrNoSpace):
 		return errTooLarge
 	}
-	return saving.Explain(local, cmp.Or(saving.LinkAbove(root, local), err))
+	return saving.Explain(local, cmp.Or(saving.CheckParentLinks(root, local), err))
 }
 
 // isDirIntact reports whether a directory is on the disk, and was not replaced by a link or a mount point. Nothing may be changed

@@ -267,7 +267,7 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 // stageTargets copies what is on this machine, also the unchanged parts of a file's earlier version, and gets the rest from the
 // devices that are online. No other peer learns about it.
 func (f *folder) stageTargets(ctx context.Context, dir *os.Root, system disk.System, meter *report.Meter, targets []*placing.Target, handOver func([]placing.Staged) error) ([]report.Problem, error) {
-	seeds, size := saving.EarlierVersion(f.dir), int64(0)
+	seeds, size := saving.SeedsForUpdate(f.dir), int64(0)
 	defer seeds.Close()
 	if err := seeds.Open(); err != nil {
 		return nil, err
@@ -275,13 +275,13 @@ func (f *folder) stageTargets(ctx context.Context, dir *os.Root, system disk.Sys
 	for _, t := range targets {
 		size += t.Entry.Size
 	}
-	crowd := f.syncer.Engine.NewCrowd(meter)
+	crowd := f.syncer.Engine.NewSourceSet(meter)
 	defer crowd.Close()
-	source, copies := f.syncer.Files.OfSynced(f.key)
+	source, copies := f.syncer.Files.CopiesForSynced(f.key)
 	crowd.UseOnly(source)
 	crowd.Private = true
 	crowd.Scoped.Store(true)
-	crowd.Expect(ctx, size)
+	crowd.ExpectBytes(ctx, size)
 	var offering sync.WaitGroup
 	defer offering.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -293,17 +293,17 @@ func (f *folder) stageTargets(ctx context.Context, dir *os.Root, system disk.Sys
 			f.offerDevices(ctx, crowd, offered)
 		}
 	})
-	tree := saving.NewTree(&saving.Job{Crowd: crowd, Meter: meter, Note: meter.Note, Seeds: seeds, Here: copies, System: system})
+	tree := saving.NewTree(&saving.Job{Sources: crowd, Meter: meter, Note: meter.Note, Seeds: seeds, Here: copies, System: system})
 	err := placing.Stage(ctx, dir, tree, targets, handOver)
 	return tree.Problems.First, err
 }
 
 // offerDevices lets a download use the devices that have come online.
-func (f *folder) offerDevices(ctx context.Context, crowd *fetch.Crowd, offered map[peer.ID]bool) {
+func (f *folder) offerDevices(ctx context.Context, crowd *fetch.SourceSet, offered map[peer.ID]bool) {
 	for _, p := range f.listOnline() {
 		if !offered[p.ID] {
 			offered[p.ID] = true
-			crowd.Offer(ctx, p)
+			crowd.TryPeer(ctx, p)
 		}
 	}
 }

@@ -150,7 +150,7 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 		if err := f.checkRoomForDevice(); err != nil {
 			return err
 		}
-		_, err = s.Offers.Make(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, nil, true)
+		_, err = s.Offers.Create(report.Offer{Sync: &report.OfferedFolder{ID: f.id, Name: now.Name}, Left: 1, Expires: time.Now().Add(life)}, nil, nil, true)
 	}
 	s.changed.Ring()
 	return err
@@ -186,8 +186,8 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		dir, known, err = f.dir, f.getMembers(), f.changePatterns(exclude)
 	case dir == "":
 		name, _ := disk.SystemOf("windows").Name(o.Sync.Name)
-		if dir = filepath.Join(parent, download.Unhidden(name)); !disk.IsGone(dir) {
-			dir = download.FreeBeside(dir) // the user has not asked to send the files that are there
+		if dir = filepath.Join(parent, download.VisibleName(name)); !disk.IsGone(dir) {
+			dir = download.FindFreeName(dir) // the user has not asked to send the files that are there
 		}
 		fallthrough
 	default:

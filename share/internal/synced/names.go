@@ -45,7 +45,7 @@ func (u *update) reserveName(p names.Path) (reserved bool) {
 	dir := index.Parent(p)
 	allowed, _ := u.system.Name(names.Name(path.Base(string(p))))
 	for number := 1; ; number++ {
-		name := disk.Numbered(allowed, number)
+		name := disk.NumberedName(allowed, number)
 		other, taken := u.taken[u.nameKey(dir, name)]
 		taken = taken && other != p // an attempt to rename a directory may have reserved it
 		if taken && u.state.Get(other).ID.IsZero() {

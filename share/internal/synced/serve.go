@@ -192,7 +192,7 @@ func (f *folder) setMembers(m members) {
 	f.wakeUp()
 	f.news.Ring()
 	f.syncer.changed.Ring()
-	f.syncer.Publisher.Changed() // makes the server check again whether the running uploads are allowed
+	f.syncer.Publisher.NotifyChange() // makes the server check again whether the running uploads are allowed
 }
 
 // commitMemberChange makes changes of the members in the name of this device, and stores them.

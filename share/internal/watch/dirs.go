@@ -83,10 +83,10 @@ func (d *dirEvents) Add(dir string, more bool) error {
 	return nil
 }
 
-// Sift ends the notifications for directories that were replaced or moved, so that Add requests them again.
+// DropStale ends the notifications for directories that were replaced or moved, so that Add requests them again.
 // Otherwise the system would report the directories below a renamed one by their old paths, and a later
 // Release of an old path would also end the notifications for the new one.
-func (d *dirEvents) Sift(dirs iter.Seq[string]) {
+func (d *dirEvents) DropStale(dirs iter.Seq[string]) {
 	for dir := range dirs {
 		was, known := d.found[dir]
 		if !known {

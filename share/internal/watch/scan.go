@@ -49,7 +49,7 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	if files != nil && w.scanFiles(ctx, r, files) {
 		return
 	}
-	w.dirs.Sift(maps.Keys(r.in))
+	w.dirs.DropStale(maps.Keys(r.in))
 	e := &scanDirs{watcher: w, root: r, dirs: map[string]bool{}, sifted: len(r.in) == 0}
 	w.dirs.BeginTree(r.path)
 	e.watchDir(filepath.Dir(r.path)) // also watch the parent directory, because the share may be replaced or reappear there
@@ -191,7 +191,7 @@ type scanDirs struct {
 	dirs    map[string]bool // directories in which the system reports changes
 	problem error           // why the system does not report changes in some directories
 	partly  bool            // some directories may change without notifications, for example on network disks
-	sifted  bool            // Sift is not needed any more in this scan: it was called for the first new directory, or this is the first scan of the share
+	sifted  bool            // DropStale is not needed any more in this scan: it was called for the first new directory, or this is the first scan of the share
 }
 
 // watchDir requests notifications of changes in dir. It is called before dir is read, so that no change is
@@ -206,7 +206,7 @@ func (e *scanDirs) watchDir(dir string) {
 	more := !e.dirs[dir] && !e.root.in[dir]
 	if more && !e.sifted {
 		e.sifted = true
-		e.watcher.dirs.Sift(maps.Keys(e.watcher.dirs.uses))
+		e.watcher.dirs.DropStale(maps.Keys(e.watcher.dirs.uses))
 	}
 	err := e.watcher.dirs.Add(dir, more)
 	switch {

@@ -19,7 +19,7 @@ import (
 type Tree struct {
 	root    string
 	dirs    dirEvents
-	sifted  bool // Sift was called in this scan
+	sifted  bool // DropStale was called in this scan
 	partial bool // some changes are not reported
 
 	mu      sync.Mutex
@@ -141,7 +141,7 @@ func (t *Tree) Enter(local string) {
 // unwatchStaleDirs ends the notifications for the directories that were moved, replaced or removed.
 func (t *Tree) unwatchStaleDirs() {
 	t.sifted = true
-	t.dirs.Sift(maps.Keys(t.dirs.uses))
+	t.dirs.DropStale(maps.Keys(t.dirs.uses))
 	maps.DeleteFunc(t.dirs.uses, func(dir string, _ int) bool {
 		_, found := t.dirs.found[dir]
 		return !found

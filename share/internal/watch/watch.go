@@ -62,7 +62,7 @@ var ErrWhole = errors.New("the whole share must be scanned")
 
 type Config struct {
 	Catalog *catalog.Catalog
-	Silence *disk.Silence
+	Silence *disk.StallTracker
 	// Scan brings the share at path up to date. If the argument files is not nil, only these files may have changed,
 	// and Scan returns ErrWhole if it can't visit them alone. It calls enter before it reads a directory. It
 	// returns catalog.ErrReplaced when path is not a watched share any more.
@@ -71,7 +71,7 @@ type Config struct {
 }
 
 // Watcher keeps watched shares up to date. The loop in Run scans them. The system's events arrive through
-// Note.
+// RecordChange.
 type Watcher struct {
 	Config
 	wake  chan struct{} // has a value when the loop has something to do; capacity 1
@@ -288,7 +288,7 @@ func (w *Watcher) collectEvents(ctx context.Context, notify *notifier) {
 				return
 			}
 			w.edits.recordEvent(e, time.Now())
-			w.Note(e.Name, e.Op)
+			w.RecordChange(e.Name, e.Op)
 		case err, ok := <-notify.Errors:
 			if !ok {
 				return
@@ -302,10 +302,10 @@ func (w *Watcher) collectEvents(ctx context.Context, notify *notifier) {
 	}
 }
 
-// Note records a change at path in all shares that contain this path. The argument what is the kind of the
-// system's event, or 0 if there was none. Apart from w.mu, Note must not wait for anything, because a scan
+// RecordChange records a change at path in all shares that contain this path. The argument what is the kind of the
+// system's event, or 0 if there was none. Apart from w.mu, RecordChange must not wait for anything, because a scan
 // that adds a directory to the notifications waits until the pending events are received.
-func (w *Watcher) Note(path string, what fsnotify.Op) {
+func (w *Watcher) RecordChange(path string, what fsnotify.Op) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -81,7 +81,7 @@ func TestWatchFindsOutThatEventsAreMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	version, news := byte(0), make(chan struct{}, 1)
-	w := New(Config{Catalog: c, Silence: &disk.Silence{}, Log: slog.New(slog.DiscardHandler),
+	w := New(Config{Catalog: c, Silence: &disk.StallTracker{}, Log: slog.New(slog.DiscardHandler),
 		Scan: func(_ context.Context, path string, _ []string, enter func(string)) (Result, error) {
 			enter(path)
 			was := content.ID{version}

@@ -14,7 +14,7 @@ func TestOnDemandRequestsOnlyWantedGroups(t *testing.T) {
 	if span, ok := d.Next(1, 0); ok {
 		t.Fatalf("Next before Focus = %v, want none", span)
 	}
-	if !d.Useful(1) {
+	if !d.IsUseful(1) {
 		t.Error("a source is of no use while nothing is wanted")
 	}
 	d.Focus([]content.Span{{First: 900, Count: 1}, {First: 900, Count: 8}})
@@ -37,10 +37,10 @@ func TestOnDemandRequestsOnlyWantedGroups(t *testing.T) {
 		t.Fatalf("asked for %v, want the 8 that are wanted", asked)
 	}
 	for _, g := range asked {
-		d.Arrived(1, g, time.Millisecond)
+		d.MarkArrived(1, g, time.Millisecond)
 	}
 	d.Focus([]content.Span{{First: 3, Count: 2}})
-	if got := d.Pointless(time.Second); len(got) == 0 {
+	if got := d.TakeObsolete(time.Second); len(got) == 0 {
 		t.Error("requests for what is not wanted any more are not pointless")
 	} else {
 		for _, r := range got {
@@ -56,7 +56,7 @@ func TestOnDemandRequestsOnlyWantedGroups(t *testing.T) {
 func TestOnDemandUsefulSources(t *testing.T) {
 	d := New(bitfield.New(100), Config{OnDemand: true})
 	d.JoinPartial(1, 1)
-	d.Holds(1, content.Span{First: 0, Count: 50})
+	d.RecordHave(1, content.Span{First: 0, Count: 50})
 	for _, c := range []struct {
 		focus  []content.Span
 		useful bool
@@ -67,7 +67,7 @@ func TestOnDemandUsefulSources(t *testing.T) {
 		{[]content.Span{{First: 60, Count: 4}, {First: 49, Count: 4}}, true},
 		{[]content.Span{{First: 99, Count: 10}}, false},
 	} {
-		if d.Focus(c.focus); d.Useful(1) != c.useful {
+		if d.Focus(c.focus); d.IsUseful(1) != c.useful {
 			t.Errorf("Useful with focus %v = %v, want %v", c.focus, !c.useful, c.useful)
 		}
 	}
@@ -84,7 +84,7 @@ func TestLostGroupsAreMissingAgain(t *testing.T) {
 	if !d.Done() {
 		t.Fatal("all is held, and it is not done")
 	}
-	d.Lost(4)
+	d.MarkLost(4)
 	if span, ok := d.Next(1, 0); d.Done() || !ok || span != (content.Span{First: 4, Count: 1}) {
 		t.Errorf("after Lost(4): Next = %v %v, want group 4", span, ok)
 	}

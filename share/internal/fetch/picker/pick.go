@@ -129,7 +129,7 @@ func (d *Download) pickSpan(s Source, src *source, maxGroups int64) (content.Spa
 	if first >= end {
 		return content.Span{}, false
 	}
-	if src.holds == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isBlockAssignedToSelf(first)) {
+	if src.have == nil && d.partial > 0 && (d.partialCount[first] > 0 || !d.isBlockAssignedToSelf(first)) {
 		maxGroups = min(maxGroups, max(1, d.requestAllowance(src)/othersPart)-src.pending)
 	}
 	if maxGroups < 1 {
@@ -143,7 +143,7 @@ func (d *Download) pickSpan(s Source, src *source, maxGroups int64) (content.Spa
 // nextRequestable returns the first group in [i, end) that can be requested from s, or end.
 func (d *Download) nextRequestable(src *source, i, end int64, s Source) int64 {
 	for {
-		if i = bitfield.Next(i, end, src.holds, d.have, d.asked); i >= end || !d.hasPending(s, i) {
+		if i = bitfield.Next(i, end, src.have, d.have, d.asked); i >= end || !d.hasPending(s, i) {
 			return i
 		}
 		i++
@@ -157,12 +157,12 @@ func (d *Download) nextRequestable(src *source, i, end int64, s Source) int64 {
 func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
 	best, least := end, 2*256
 	perfect := 0
-	if src.holds != nil {
+	if src.have != nil {
 		perfect = 2 // the lowest possible value of bad (see below): partialCount includes src itself, and is doubled
 	}
 	consider := func(i int64) bool {
 		bad := 2 * int(d.partialCount[i])
-		if src.holds == nil && !d.isBlockAssignedToSelf(i) {
+		if src.have == nil && !d.isBlockAssignedToSelf(i) {
 			bad++
 		}
 		if bad < least && !d.prefersPartialSource(src, i) {
@@ -213,7 +213,7 @@ func (d *Download) isBlockAssignedToSelf(i int64) bool {
 	block := uint64(i / d.blockLength())
 	mine := mixBits(d.config.Self, block)
 	for _, s := range d.order {
-		if p := d.sources[s]; p.holds != nil && mixBits(p.tag, block) > mine {
+		if p := d.sources[s]; p.have != nil && mixBits(p.tag, block) > mine {
 			return false
 		}
 	}
@@ -231,12 +231,12 @@ func mixBits(a, b uint64) uint64 {
 // prefersPartialSource reports whether to request chunk group i from another source than src. It returns true if
 // src has all groups, and a source that has only some groups can accept the request now.
 func (d *Download) prefersPartialSource(src *source, i int64) bool {
-	if src.holds != nil || d.partialCount[i] == 0 {
+	if src.have != nil || d.partialCount[i] == 0 {
 		return false
 	}
 	for _, s := range d.order {
 		p := d.sources[s]
-		if p.holds != nil && p.holds.Has(i) && !p.stalled && p.pending < d.requestAllowance(p) && !d.hasPending(s, i) {
+		if p.have != nil && p.have.Has(i) && !p.stalled && p.pending < d.requestAllowance(p) && !d.hasPending(s, i) {
 			return true
 		}
 	}
@@ -342,7 +342,7 @@ func (d *Download) groupsWorthRequestingAgain(src *source, secondsLeft float64) 
 func (d *Download) findTailToDuplicate(s Source, src *source, span content.Span, n, end int64) (content.Span, bool) {
 	var run content.Span
 	for i := min(span.End(), end) - 1; i >= span.First && run.Count < n; i-- {
-		ok := !d.have.Has(i) && (src.holds == nil || src.holds.Has(i)) && d.mayAddRequestForGroup(s, i)
+		ok := !d.have.Has(i) && (src.have == nil || src.have.Has(i)) && d.mayAddRequestForGroup(s, i)
 		if !ok && run.Count > 0 {
 			break
 		}
@@ -377,12 +377,12 @@ func (d *Download) mayAddRequestForGroup(s Source, group int64) bool {
 const spansPerFocus = 4
 
 // Focus sets the wanted chunk groups of an OnDemand download, in order of priority. They replace the groups
-// of the last call. Pending requests for groups that are no longer wanted are then returned by Pointless().
+// of the last call. Pending requests for groups that are no longer wanted are then returned by TakeObsolete().
 // Focus keeps the slice. Spans may overlap and may extend beyond the content.
 func (d *Download) Focus(spans []content.Span) { d.focus = spans }
 
-// Lost records that this peer no longer has a chunk group.
-func (d *Download) Lost(group int64) {
+// MarkLost records that this peer no longer has a chunk group.
+func (d *Download) MarkLost(group int64) {
 	d.have.Clear(group)
 	d.firstMissing = min(d.firstMissing, group)
 }
@@ -418,7 +418,7 @@ func (d *Download) isUsefulForFocus(src *source) bool {
 	missing := false
 	for _, f := range d.focus {
 		from, end := max(0, f.First), min(f.End(), d.have.Len())
-		if bitfield.Next(from, end, src.holds, d.have) < end {
+		if bitfield.Next(from, end, src.have, d.have) < end {
 			return true
 		}
 		missing = missing || bitfield.Next(from, end, nil, d.have) < end

@@ -89,7 +89,7 @@ type Download struct {
 type source struct {
 	tag     uint64
 	guessed bool               // the source is assumed to have all chunk groups until it reports which it has
-	holds   *bitfield.Bitfield // chunk groups that this source has; nil: all
+	have    *bitfield.Bitfield // chunk groups that this source has; nil: all
 	pending int64              // number of chunk groups in pending requests, including groups that have already arrived
 	lanes   int64              // number of requests that this source answers in parallel; 0: one
 	rate    rate               // measured rate
@@ -102,7 +102,7 @@ type pendingRequest struct {
 	source   Source
 	span     content.Span
 	lapsed   bool // the source of this request has stalled, so other sources may be asked
-	returned bool // Pointless() has already returned this request
+	returned bool // TakeObsolete() has already returned this request
 }
 
 // New starts a download. The parameter have is the set of chunk groups that are already available. New
@@ -142,7 +142,7 @@ func (d *Download) addSource(s Source, tag uint64, holds *bitfield.Bitfield) {
 	if d.sources[s] != nil || d.expelled[s] {
 		return
 	}
-	d.sources[s] = &source{tag: tag, holds: holds, at: -1}
+	d.sources[s] = &source{tag: tag, have: holds, at: -1}
 	i, _ := slices.BinarySearch(d.order, s)
 	d.order = slices.Insert(d.order, i, s)
 	if holds != nil {
@@ -151,7 +151,7 @@ func (d *Download) addSource(s Source, tag uint64, holds *bitfield.Bitfield) {
 }
 
 // JoinGuessed adds a source that probably has all chunk groups and will soon report its chunk groups through
-// Holds, HoldsAll or Lacks. Until then, it is asked for few groups.
+// RecordHave, RecordHaveAll or RecordLack. Until then, it is asked for few groups.
 func (d *Download) JoinGuessed(s Source, tag uint64) {
 	d.addSource(s, tag, nil)
 	if src := d.sources[s]; src != nil {
@@ -165,7 +165,7 @@ func (d *Download) Leave(s Source) {
 	if src == nil {
 		return
 	}
-	d.HoldsAll(s) // if s is a partial source, this removes it from d.partial and d.partialCount
+	d.RecordHaveAll(s) // if s is a partial source, this removes it from d.partial and d.partialCount
 	delete(d.sources, s)
 	d.order = slices.DeleteFunc(d.order, func(o Source) bool { return o == s })
 }
@@ -176,81 +176,81 @@ func (d *Download) Expel(s Source) {
 	d.expelled[s] = true
 }
 
-// Holds records that a partial source has these chunk groups.
-func (d *Download) Holds(s Source, span content.Span) {
+// RecordHave records that a partial source has these chunk groups.
+func (d *Download) RecordHave(s Source, span content.Span) {
 	src := d.sources[s]
-	if src == nil || src.holds == nil {
+	if src == nil || src.have == nil {
 		return
 	}
 	for i := max(0, span.First); i < min(span.End(), d.have.Len()); i++ {
-		if src.holds.Set(i) {
+		if src.have.Set(i) {
 			d.partialCount[i] = min(d.partialCount[i], 254) + 1
 		}
 	}
 }
 
-func (d *Download) HoldsAll(s Source) {
+func (d *Download) RecordHaveAll(s Source) {
 	src := d.sources[s]
 	if src == nil {
 		return
 	}
 	src.guessed = false
-	if src.holds == nil {
+	if src.have == nil {
 		return
 	}
-	for i := src.holds.NextSet(0); i < src.holds.Len(); i = src.holds.NextSet(i + 1) {
+	for i := src.have.NextSet(0); i < src.have.Len(); i = src.have.NextSet(i + 1) {
 		d.partialCount[i]--
 	}
-	src.holds = nil
+	src.have = nil
 	d.partial--
 }
 
-// Lacks records that a source does not have these chunk groups.
-func (d *Download) Lacks(s Source, span content.Span) {
+// RecordLack records that a source does not have these chunk groups.
+func (d *Download) RecordLack(s Source, span content.Span) {
 	src := d.sources[s]
 	if src == nil {
 		return
 	}
 	src.guessed = false
-	if src.holds == nil {
-		src.holds = bitfield.New(d.have.Len())
+	if src.have == nil {
+		src.have = bitfield.New(d.have.Len())
 		d.partial++
-		d.Holds(s, content.Span{Count: d.have.Len()})
+		d.RecordHave(s, content.Span{Count: d.have.Len()})
 	}
 	for i := max(0, span.First); i < min(span.End(), d.have.Len()); i++ {
-		if src.holds.Clear(i) {
+		if src.have.Clear(i) {
 			d.partialCount[i]--
 		}
 	}
 }
 
-// KeepBusy sets how many requests a source answers in parallel. At least this number of chunk groups may be
+// SetParallel sets how many requests a source answers in parallel. At least this number of chunk groups may be
 // requested from it at a time, even if it is slow.
-func (d *Download) KeepBusy(s Source, requests int64) {
+func (d *Download) SetParallel(s Source, requests int64) {
 	if src := d.sources[s]; src != nil {
 		src.lanes = requests
 	}
 }
 
-// HeldBy returns how many chunk groups s is known to have.
-func (d *Download) HeldBy(s Source) int64 {
+// CountGroupsOf returns how many chunk groups s is known to have.
+func (d *Download) CountGroupsOf(s Source) int64 {
 	src := d.sources[s]
 	switch {
 	case src == nil:
 		return 0
-	case src.holds == nil:
+	case src.have == nil:
 		return d.have.Len()
 	}
-	return src.holds.Count()
+	return src.have.Count()
 }
 
-// Useful reports whether s has any chunk group that is missing and wanted.
-func (d *Download) Useful(s Source) bool {
+// IsUseful reports whether s has any chunk group that is missing and wanted.
+func (d *Download) IsUseful(s Source) bool {
 	src := d.sources[s]
 	if src != nil && d.config.OnDemand {
 		return d.isUsefulForFocus(src)
 	}
-	return src != nil && bitfield.Next(0, d.have.Len(), src.holds, d.have) < d.have.Len()
+	return src != nil && bitfield.Next(0, d.have.Len(), src.have, d.have) < d.have.Len()
 }
 
 // Next returns the next range of chunk groups to request from s. It returns false if s has enough pending
@@ -285,8 +285,8 @@ func (d *Download) Next(s Source, now time.Duration) (content.Span, bool) {
 	return span, true
 }
 
-// Arrived marks a chunk group as received from s and verified. It reports whether the group is new.
-func (d *Download) Arrived(s Source, group int64, now time.Duration) (fresh bool) {
+// MarkArrived marks a chunk group as received from s and verified. It reports whether the group is new.
+func (d *Download) MarkArrived(s Source, group int64, now time.Duration) (fresh bool) {
 	if src := d.sources[s]; src != nil {
 		src.rate.addSample(1, now-src.since)
 		src.since, src.stalled = now, false
@@ -332,13 +332,13 @@ type Request struct {
 	Span   content.Span
 }
 
-// Pointless returns the requests that are no longer needed, each one once. The caller must cancel them and
+// TakeObsolete returns the requests that are no longer needed, each one once. The caller must cancel them and
 // call Settled. These are requests
 //   - for groups that have all arrived from other sources,
 //   - to a complete source that would answer late, if another downloading peer will soon have the same
 //     chunk groups and can send them,
 //   - for groups that are no longer wanted, if OnDemand is set.
-func (d *Download) Pointless(now time.Duration) (requests []Request) {
+func (d *Download) TakeObsolete(now time.Duration) (requests []Request) {
 	for _, o := range d.pending {
 		if o.returned || bitfield.Next(o.span.First, o.span.End(), nil, d.have) < o.span.End() && !d.isBetterLeftToPeer(o, now) &&
 			(!d.config.OnDemand || d.overlapsWantedSpan(o.span)) {
@@ -352,7 +352,7 @@ func (d *Download) Pointless(now time.Duration) (requests []Request) {
 
 func (d *Download) isBetterLeftToPeer(o *pendingRequest, now time.Duration) bool {
 	src := d.sources[o.source]
-	return d.partial > 0 && d.config.Window == 0 && !d.config.OnDemand && src != nil && src.holds == nil && src.pending > 1 &&
+	return d.partial > 0 && d.config.Window == 0 && !d.config.OnDemand && src != nil && src.have == nil && src.pending > 1 &&
 		!d.isBlockAssignedToSelf(o.span.First) && d.secondsUntilDone(o, now) > surplusAfter.Seconds() && d.countReceivedIn(o.span) == 0
 }
 

@@ -33,7 +33,7 @@ func serve(t *testing.T, d *Download, rates map[Source]float64) map[Source][]int
 			}
 			for credit[s] += rates[s] * step.Seconds(); credit[s] >= 1 && len(owes[s]) > 0; credit[s]-- {
 				span := owes[s][0]
-				d.Arrived(s, span.First, now)
+				d.MarkArrived(s, span.First, now)
 				got[s] = append(got[s], span.First)
 				if span.Count == 1 {
 					d.Settled(s, span)
@@ -85,8 +85,8 @@ func TestWindowLimitsRequestsAndKeepsOrder(t *testing.T) {
 	if next != 6 {
 		t.Errorf("spans reach to %d, want to the window's end at 6", next)
 	}
-	d.Arrived(0, 0, 0)
-	d.Arrived(0, 1, 0)
+	d.MarkArrived(0, 0, 0)
+	d.MarkArrived(0, 1, 0)
 	if end := d.windowEnd(); end != 8 {
 		t.Errorf("the window ends at %d after two groups, want 8", end)
 	}
@@ -145,7 +145,7 @@ func TestAnExpelledSourceIsNeverAskedAgain(t *testing.T) {
 	d.Expel(0)
 	d.Join(0, 0)
 	d.JoinPartial(0, 0)
-	d.Holds(0, content.Span{Count: 8})
+	d.RecordHave(0, content.Span{Count: 8})
 	if span, ok := d.Next(0, 0); ok {
 		t.Errorf("an expelled source is asked for %v", span)
 	}
@@ -156,10 +156,10 @@ func TestTheRarestGroupsAreAskedFirst(t *testing.T) {
 		d := New(bitfield.New(64), Config{SpanMax: 1, Seed: seed})
 		for s := range Source(3) {
 			d.JoinPartial(s, uint64(s))
-			d.Holds(s, content.Span{Count: 64})
+			d.RecordHave(s, content.Span{Count: 64})
 		}
 		for s := range Source(2) {
-			d.Lacks(s, content.Span{First: 30, Count: 1})
+			d.RecordLack(s, content.Span{First: 30, Count: 1})
 		}
 		if span, ok := d.Next(2, 0); !ok || span.First != 30 {
 			t.Errorf("seed %d: %v is asked of the only one that holds group 30", seed, span)
@@ -173,7 +173,7 @@ func TestCompleteSourceIsAskedForRareGroups(t *testing.T) {
 	d := New(bitfield.New(256), Config{Self: 1})
 	d.Join(0, 100)
 	d.JoinPartial(1, 2)
-	d.Holds(1, content.Span{Count: 128})
+	d.RecordHave(1, content.Span{Count: 128})
 	others := int64(0)
 	for span, ok := d.Next(0, 0); ok; span, ok = d.Next(0, 0) {
 		for i := span.First; i < span.End(); i++ {

@@ -96,7 +96,7 @@ func (n *network) run() {
 		for _, s := range n.all {
 			n.step(s)
 		}
-		for _, r := range n.d.Pointless(n.now) {
+		for _, r := range n.d.TakeObsolete(n.now) {
 			n.cancel(r)
 		}
 	}
@@ -121,7 +121,7 @@ func (n *network) step(s *simulated) {
 		return
 	}
 	if s.kind == partial && n.rand.IntN(5) == 0 {
-		n.d.Holds(s.number, content.Span{First: n.rand.Int64N(n.d.have.Len()), Count: 1 + n.rand.Int64N(10)})
+		n.d.RecordHave(s.number, content.Span{First: n.rand.Int64N(n.d.have.Len()), Count: 1 + n.rand.Int64N(10)})
 	}
 	for len(s.queue) < 8 {
 		span, ok := n.d.Next(s.number, n.now)
@@ -158,7 +158,7 @@ func (n *network) check(s *simulated, span content.Span) {
 		switch src := d.sources[s.number]; {
 		case d.have.Has(g):
 			n.t.Fatalf("%v: group %d is held, and asked for again", n.now, g)
-		case src.holds != nil && !src.holds.Has(g):
+		case src.have != nil && !src.have.Has(g):
 			n.t.Fatalf("%v: source %d is asked for group %d, which it lacks", n.now, s.number, g)
 		case alive > 1:
 			n.t.Fatalf("%v: group %d is asked of a third source", n.now, g)
@@ -190,7 +190,7 @@ func (n *network) answer(s *simulated) {
 			continue
 		}
 		held := n.d.have.Has(r.next)
-		if fresh := n.d.Arrived(s.number, r.next, n.now); fresh == held {
+		if fresh := n.d.MarkArrived(s.number, r.next, n.now); fresh == held {
 			n.t.Fatalf("%v: group %d was held: %t, and is fresh: %t", n.now, r.next, held, fresh)
 		}
 		if r.next++; r.next == r.span.End() {
@@ -274,7 +274,7 @@ func BenchmarkNext(b *testing.B) {
 			}
 			for i := span.First; i < span.End(); i++ {
 				now += 100 * time.Microsecond
-				d.Arrived(s, i, now)
+				d.MarkArrived(s, i, now)
 			}
 			d.Settled(s, span)
 		}

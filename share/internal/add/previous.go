@@ -1,0 +1,128 @@
+package add
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"path/filepath"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/listing"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// If a part of a watched directory can't be read at the moment, or keeps changing, its previous version stays
+// in the listing. Otherwise other peers would conclude that its files were deleted. Files that still exist
+// are also served.
+
+// previousListing iterates over the previous version of a directory, in the order of its listing.
+type previousListing struct {
+	files []*listing.File
+	next  func() (names.Entry, error, bool)
+	stop  func()
+	at    names.Entry // current entry; empty at the end
+	attrs *listing.AttrsWalk
+}
+
+func (a *addJob) openPreviousListing() (*previousListing, error) {
+	list, err := a.adder.Listings.Open(a.previous.ID)
+	if err != nil {
+		return nil, err
+	}
+	e := &previousListing{files: []*listing.File{list}, attrs: listing.WalkAttrs(nil)}
+	if attrs, err := a.adder.Listings.Open(a.previous.Attrs); err == nil {
+		e.files, e.attrs = append(e.files, attrs), listing.WalkAttrs(attrs)
+	}
+	e.next, e.stop = iter.Pull2(list.Entries())
+	return e, e.readNextEntry()
+}
+
+func (p *previousListing) readNextEntry() (err error) {
+	p.at, err, _ = p.next()
+	return err
+}
+
+func (p *previousListing) close() {
+	p.stop()
+	p.attrs.Stop()
+	for _, f := range p.files {
+		f.Close()
+	}
+}
+
+// entriesForUnreadablePath returns the entries that the previous listing has for l, a file or directory that can't be
+// read now. The calls must be in the order of the paths.
+func (p *previousListing) entriesForUnreadablePath(l disk.UnreadableEntry) (entries []names.Entry, err error) {
+	from := string(l.Path)
+	if l.Dir {
+		from += "/"
+	}
+	for err == nil && p.at.Path != "" && string(p.at.Path) < from {
+		err = p.readNextEntry()
+	}
+	for err == nil && (p.at.Path == l.Path && !l.Dir || l.Dir && strings.HasPrefix(string(p.at.Path), from)) {
+		if !l.LeavesOut(p.at) {
+			entries = append(entries, p.at)
+		}
+		err = p.readNextEntry()
+	}
+	return entries, err
+}
+
+// keepPreviousEntries handles a file or directory that can't be read now. The new listing gets its entries from the
+// previous version of the share. keepPreviousEntries returns false if the previous version has none.
+func (a *addJob) keepPreviousEntries(ctx context.Context, ordered chan<- treeJob, l disk.UnreadableEntry) (anyKept bool, _ error) {
+	if a.previousListing == nil {
+		var err error
+		if a.previousListing, err = a.openPreviousListing(); err != nil {
+			return false, err
+		}
+	}
+	entries, err := a.previousListing.entriesForUnreadablePath(l)
+	if err != nil {
+		return false, err
+	}
+	for _, e := range entries {
+		r := treeResult{kept: &e, attrs: a.previousListing.attrs.Of(e.Path)}
+		if e.Kind == names.KindFile {
+			if r.file, err = a.previousFileRecord(e.Path); err != nil {
+				return false, err
+			}
+		}
+		j := treeJob{disk.WalkEntry{Path: e.Path}, make(chan treeResult, 1)}
+		j.result <- r
+		select {
+		case ordered <- j:
+		case <-ctx.Done():
+			return false, ctx.Err()
+		}
+	}
+	return len(entries) > 0, nil
+}
+
+// previousFileRecord returns the previous record of the file p, or an empty record if there is none.
+func (a *addJob) previousFileRecord(p names.Path) (catalog.HashedFile, error) {
+	for _, local := range []string{names.NFC(string(p)), names.NFD(string(p))} { // disks use one of these two Unicode forms
+		path := filepath.Join(a.path, filepath.FromSlash(local))
+		record, ok, err := a.adder.Catalog.File(a.previous.Key, path)
+		if ok || err != nil {
+			return catalog.HashedFile{Path: path, Record: record, Watched: a.watch != nil}, err
+		}
+	}
+	return catalog.HashedFile{}, nil
+}
+
+// previousRecordAfterError returns the previous record of a file that can't be hashed because of err. It returns false
+// if the file must be left out instead.
+func (a *addJob) previousRecordAfterError(j treeJob, err error) (catalog.HashedFile, bool) {
+	path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
+	restricted := new(restrictedError) // matches the error for a restricted file, which must be left out
+	if a.updatedKey == 0 || errors.Is(err, report.ErrNotShareable) || errors.As(err, &restricted) {
+		return catalog.HashedFile{}, false
+	}
+	record, ok, err := a.adder.Catalog.File(a.previous.Key, path)
+	return catalog.HashedFile{Path: path, Record: record, Watched: a.watch != nil}, ok && err == nil
+}

@@ -1,0 +1,41 @@
+package catalog
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+func FuzzStoreRecords(f *testing.F) {
+	f.Add(ReplicaRecord{Stage: ReplicaComplete, Kind: names.KindDir, Adopted: true, Size: 1, Files: 2, Bytes: 3, Verified: 4}.encode())
+	f.Add(PartRecord{true, 5}.encode())
+	f.Add(StoredRecord{6, 7}.encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if r, err := decodeReplicaRecord(b); err == nil && string(r.encode()) != string(b) {
+			t.Errorf("replica record %x is written as %x", b, r.encode())
+		}
+		if p, err := decodePartRecord(b); err == nil && string(p.encode()) != string(b) {
+			t.Errorf("part record %x is written as %x", b, p.encode())
+		}
+		if s, err := decodeStoredRecord(b); err == nil && string(s.encode()) != string(b) {
+			t.Errorf("stored record %x is written as %x", b, s.encode())
+		}
+	})
+}
+
+// The records as they are on disks out there.
+func TestStoreRecordsKeepTheirForm(t *testing.T) {
+	for want, got := range map[string][]byte{
+		"01020201" + "0000000000000001" + "0000000000000002" + "0000000000000003" + "0000000000000004": ReplicaRecord{
+			Stage: ReplicaComplete, Kind: names.KindDir, Adopted: true, Size: 1, Files: 2, Bytes: 3, Verified: 4}.encode(),
+		"01010100" + strings.Repeat("00", 32): ReplicaRecord{Stage: ReplicaFetching, Kind: names.KindFile}.encode(),
+		"010000000000000005":                  PartRecord{true, 5}.encode(),
+		"00000000000000060000000000000007":    StoredRecord{6, 7}.encode(),
+	} {
+		if fmt.Sprintf("%x", got) != want {
+			t.Errorf("record is %x, want %s", got, want)
+		}
+	}
+}

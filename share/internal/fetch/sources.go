@@ -1,0 +1,263 @@
+package fetch
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// SourcesMax is how many sources one download uses. More sources would not make the download faster, and each
+// source needs buffers.
+const SourcesMax = 8
+
+// SourceSet is the set of sources for one download: peers, mirrors, and this peer's own files. Sources are added
+// and removed during the download. A dropped source is not added again, unless only its connection broke. Set
+// the exported fields before the first TryPeer. The methods are safe for concurrent use.
+type SourceSet struct {
+	Meter *report.Meter
+	Pace  *Limiter      // limits the data from peers, in addition to the limit for all downloads of this peer; may be nil
+	Trail *report.Trail // records the sources that are tried; may be nil
+	About content.ID    // ID of the file, if the download is a single file; otherwise zero
+	// Private restricts the download to the peers passed to TryPeer. Nothing is searched for, and no other peer
+	// learns about the download.
+	Private bool
+	// Called is the name of the peer in messages to the user, if Private restricts the download to one peer.
+	// Empty: its peer ID.
+	Called string
+	// Patience is how long to wait for a useful source that went offline. 0: do not wait, and do not redial
+	// peers that can't be reached at first.
+	Patience time.Duration
+
+	// Scoped is true if not all peers may download this content. It is set before the download starts, or by
+	// AcceptScoped.
+	Scoped atomic.Bool
+
+	engine   *Engine     // nil in tests that use only the initial sources
+	unscoped atomic.Bool // see LeaveOutScoped
+
+	restricted atomic.Bool // see Restricted
+
+	mu            sync.Mutex // guards all below
+	live          []Source
+	mirrors       []*mirror       // all mirrors that were offered, including dropped ones
+	dropped       []*Remote       // dropped peers, which Close must still close
+	spares        []peer.AddrInfo // peers that were not dialled because there were enough sources
+	stats         map[peer.ID]*report.SourceStat
+	seen          map[peer.ID]bool
+	addrsOf       map[peer.ID][]ma.Multiaddr // for each peer, the addresses at which it was dialled
+	hints         hintCounter
+	hinted        map[peer.ID]bool // peers that sources have reported, but that were not reached yet
+	askerCount    int              // number of peers that were dialled because they asked this peer for the same content
+	dialErr       error
+	failedDials   int
+	corrupt       []*report.CorruptError // faults of sources in this download, one per source and content ID
+	earlierFaults []*report.CorruptError // faults in earlier downloads; this download does not use the peers that caused them
+	right         map[peer.ID]int        // number of times that correct data was used; see wrongMax
+	wrong         map[peer.ID]int        // number of files and listings that did not match their IDs
+	tooMuchWrong  *report.CorruptError   // set if a source was dropped because it sent too much wrong data
+	unreached     []peer.AddrInfo        // peers to dial again later
+	retriedAt     time.Time              // time of the last call to retrySources that dialled
+	pending       int                    // number of running searches and dials
+	expected      int64                  // number of bytes that will be requested, as far as known; see ExpectBytes
+	searched      map[content.ID]bool
+	listening     map[content.ID]bool // IDs of content that neighbors are asked for
+	unidentified  []peer.AddrInfo     // peers of which only an address is known, where none has answered
+	rollCalled    bool                // searchOnceMore has started a search
+	absent        node.Absent         // result of its last roll call
+	othersFrom    time.Time           // time from which peers outside the local network may be dialled
+	changed       node.Bell           // wakes goroutines that wait for a change of these fields
+	closed        bool
+	closing       chan struct{}  // closed by Close; nil: sources are not monitored
+	group         sync.WaitGroup // runs searches and dials
+	farDials      dialLimiter    // dials to peers that were given by the caller or found in a DHT
+	lanDials      dialLimiter
+}
+
+// dialLimiter limits and counts connection attempts. A SourceSet has one for neighbors and one for all other peers.
+type dialLimiter struct {
+	slots chan struct{} // capacity dialParallel; not guarded by SourceSet.mu
+	tried int           // guarded by SourceSet.mu
+}
+
+// NewSourceSet returns a SourceSet with only this peer's own files. The caller must close it.
+func (e *Engine) NewSourceSet(m *report.Meter) *SourceSet {
+	return &SourceSet{
+		engine: e, Meter: m,
+		live:      []Source{e.local(false)},
+		stats:     map[peer.ID]*report.SourceStat{},
+		seen:      map[peer.ID]bool{e.node.ID(): true},
+		addrsOf:   map[peer.ID][]ma.Multiaddr{},
+		searched:  map[content.ID]bool{},
+		listening: map[content.ID]bool{},
+		hinted:    map[peer.ID]bool{},
+		right:     map[peer.ID]int{},
+		wrong:     map[peer.ID]int{},
+		closing:   make(chan struct{}),
+		farDials:  dialLimiter{slots: make(chan struct{}, dialParallel)},
+		lanDials:  dialLimiter{slots: make(chan struct{}, dialParallel)},
+	}
+}
+
+// SourceSetOf returns a SourceSet of these sources that does not search for more. Tests use it without an Engine.
+func SourceSetOf(id content.ID, sources ...Source) *SourceSet {
+	return &SourceSet{
+		Meter: report.NewMeter(nil, report.PhaseLocal), live: sources,
+		stats: map[peer.ID]*report.SourceStat{}, seen: map[peer.ID]bool{}, addrsOf: map[peer.ID][]ma.Multiaddr{},
+		right: map[peer.ID]int{}, wrong: map[peer.ID]int{},
+		searched: map[content.ID]bool{id: true}, farDials: dialLimiter{slots: make(chan struct{}, dialParallel)},
+	}
+}
+
+// LeaveOutScoped excludes content that only certain peers may download, even if this peer already has it. Use
+// it if the downloaded content will be shared with other peers.
+func (ss *SourceSet) LeaveOutScoped() {
+	ss.unscoped.Store(true)
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if i := slices.Index(ss.live, ss.engine.local(false)); i >= 0 {
+		ss.live[i] = ss.engine.local(true)
+	}
+}
+
+// UseOnly replaces the source of this peer's own files. Call it before the first TryPeer.
+func (ss *SourceSet) UseOnly(local Source) { ss.live[0] = local }
+
+// Restricted reports whether a source refused a request because it allows this peer to download the content,
+// but not to share it with others.
+func (ss *SourceSet) Restricted() bool { return ss.restricted.Load() }
+
+// AcceptScoped allows ss to download content that this peer must not share with everybody. It returns false if
+// no source has refused to send the content for this reason, or if AcceptScoped was called before.
+func (ss *SourceSet) AcceptScoped() bool { return ss.Restricted() && !ss.Scoped.Swap(true) }
+
+// mayShareWithAll reports whether the downloaded content may be shared with every peer.
+func (ss *SourceSet) mayShareWithAll() bool { return ss.unscoped.Load() && !ss.Scoped.Load() }
+
+// Current returns the current sources, whether more may be added, and a channel that is closed when either
+// changes.
+func (ss *SourceSet) Current() (live []Source, more bool, changed <-chan struct{}) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return slices.Clone(ss.live), ss.pending > 0, ss.changed.Next()
+}
+
+// startAddingSources starts fn, which searches for sources or dials them. The download expects more sources until fn
+// calls done or returns. The caller holds ss.mu.
+func (ss *SourceSet) startAddingSources(fn func(done func())) {
+	ss.pending++
+	ss.group.Go(func() {
+		done := sync.OnceFunc(ss.endAddingSources)
+		defer done()
+		fn(done)
+	})
+}
+
+func (ss *SourceSet) endAddingSources() {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	ss.pending--
+	ss.changed.Ring()
+}
+
+func (ss *SourceSet) moveSourceToEnd(s Source) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if i := slices.Index(ss.live, s); i >= 0 {
+		ss.live = append(slices.Delete(ss.live, i, i+1), s)
+	}
+}
+
+// CountReceived counts the bytes from s that the download has used.
+func (ss *SourceSet) CountReceived(s Source, bytes int64) {
+	if m, ok := s.(*mirror); ok {
+		m.usedBytes.Add(bytes)
+		ss.Meter.Gave(report.SourceKey{Mirror: m.url}, report.ViaMirror, bytes)
+		return
+	}
+	ss.mu.Lock()
+	st := ss.stats[s.Peer()]
+	if st == nil {
+		st = &report.SourceStat{Peer: s.Peer(), Via: s.Via()}
+		ss.stats[s.Peer()] = st
+	}
+	st.Bytes += bytes
+	st.Via = s.Via() // a better connection may have replaced the first one
+	ss.right[s.Peer()]++
+	ss.mu.Unlock()
+	ss.Meter.Gave(report.SourceKey{Peer: s.Peer()}, s.Via(), bytes) // this may wait for the function that receives progress reports, so ss.mu is not held
+}
+
+// Report returns the bytes from each source, most first, and the peers and mirrors that were dropped for
+// corrupt data. The peers include those dropped in earlier downloads.
+func (ss *SourceSet) Report() (stats []report.SourceStat, corrupt []peer.ID, mirrors []string) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for _, m := range ss.mirrors {
+		if n := m.usedBytes.Load(); n > 0 {
+			stats = append(stats, report.SourceStat{Mirror: m.url, Bytes: n, Via: report.ViaMirror})
+		}
+	}
+	for _, s := range ss.stats {
+		if s.Bytes > 0 {
+			stats = append(stats, *s)
+		}
+	}
+	slices.SortFunc(stats, func(a, b report.SourceStat) int { return int(b.Bytes - a.Bytes) })
+	for _, e := range slices.Concat(ss.corrupt, ss.earlierFaults) {
+		if e.Mirror != "" {
+			mirrors = append(mirrors, e.Mirror)
+		} else if !slices.Contains(corrupt, e.Peer) {
+			corrupt = append(corrupt, e.Peer)
+		}
+	}
+	return stats, corrupt, mirrors
+}
+
+// Faults returns the faults of peers and mirrors, in this download or earlier ones.
+func (ss *SourceSet) Faults() []*report.CorruptError {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return slices.Concat(ss.corrupt, ss.earlierFaults)
+}
+
+// FetchedBytes returns the number of bytes from other peers and mirrors.
+func (ss *SourceSet) FetchedBytes() (bytes int64) {
+	stats, _, _ := ss.Report()
+	for _, s := range stats {
+		if s.Via != report.ViaLocal {
+			bytes += s.Bytes
+		}
+	}
+	return bytes
+}
+
+// Close closes all sources and waits for searches and dials. The caller must first end their context.
+func (ss *SourceSet) Close() {
+	ss.mu.Lock()
+	if !ss.closed && ss.closing != nil {
+		close(ss.closing)
+	}
+	ss.closed = true
+	ss.mu.Unlock()
+	ss.group.Wait()
+	ss.mu.Lock()
+	live, dropped := ss.live, ss.dropped
+	ss.live, ss.dropped = nil, nil
+	ss.mu.Unlock()
+	for _, s := range live {
+		s.Close()
+	}
+	for _, r := range dropped {
+		r.Close()
+	}
+	for _, m := range ss.mirrors {
+		m.Close()
+	}
+}

@@ -1,0 +1,124 @@
+package offer
+
+import (
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Only a delivery uses up a code. A peer that proves the code gets one of the slots of the offer, and is then in
+// Takers. While it transfers nothing, another peer that proves the code can take its slot. This happens if a user
+// types the code on the wrong computer, or looks at a link on a phone first. The first peer moves to the list Former. When
+// it begins to transfer, it gets a slot again in the same way, without proving the code again.
+
+// formerMax is the maximum length of the list Former. Peers that are no longer in the list must prove the code again.
+const formerMax = 32
+
+// takeFreeOrIdleSlot uses a free slot of the offer, or that of a peer that transfers nothing now. It returns false if
+// there is none.
+func (s *sentOffer) takeFreeOrIdleSlot() (ok bool) {
+	if s.Left > 0 {
+		s.Left--
+		return true
+	}
+	i := s.findIdleReceiver()
+	if i < 0 {
+		return false
+	}
+	s.Former = append(s.Former, s.Takers[i])
+	s.Former = s.Former[max(0, len(s.Former)-formerMax):]
+	s.Takers = slices.Delete(s.Takers, i, i+1)
+	return true
+}
+
+// addReceiver adds a peer that has a slot of the offer to the receivers.
+func (s *sentOffer) addReceiver(t report.OfferTaker) {
+	same := func(other report.OfferTaker) bool { return other.Peer == t.Peer }
+	s.Former = slices.DeleteFunc(s.Former, same)
+	s.Takers = append(slices.DeleteFunc(s.Takers, same), t)
+}
+
+// findIdleReceiver returns the index of a peer in s.Takers that has proved the code, but transfers nothing now, or -1.
+func (s *sentOffer) findIdleReceiver() int {
+	if s.To != "" || s.hasExpired() {
+		return -1
+	}
+	return slices.IndexFunc(s.Takers, func(t report.OfferTaker) bool {
+		return t.Peer != "" && t.State.Open() && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && s.countOpenOffers(t.Peer) == 0
+	})
+}
+
+func findPeer(list []report.OfferTaker, p peer.ID) *report.OfferTaker {
+	if i := slices.IndexFunc(list, func(t report.OfferTaker) bool { return t.Peer == p }); i >= 0 {
+		return &list[i]
+	}
+	return nil
+}
+
+// findReceiver returns the entry of p in s.Takers, or nil.
+func (s *sentOffer) findReceiver(p peer.ID) *report.OfferTaker { return findPeer(s.Takers, p) }
+
+func (s *sentOffer) hasReceiver(p peer.ID) bool {
+	return s.To == p && p != "" || s.findReceiver(p) != nil
+}
+
+// hasAdmitted reports whether p has proved the code of the offer or request, and still uses it.
+func (s *sentOffer) hasAdmitted(p peer.ID) bool {
+	return s.hasReceiver(p) && !((s.Receive || s.Sync != nil) && s.findReceiver(p).State == report.OfferDeclined)
+}
+
+// keepOrRegainSlot reports whether p may download the offer, or send files for the request. If p has lost its slot to
+// a peer that transfers nothing now, p gets it back.
+func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
+	former := findPeer(s.Former, p)
+	if s.hasReceiver(p) || former == nil || !s.State.Open() {
+		return s.hasReceiver(p)
+	}
+	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp()}
+	if !s.takeFreeOrIdleSlot() {
+		return false
+	}
+	s.addReceiver(t)
+	s.desk.saveOffers()
+	return true
+}
+
+// Allows reports whether p may download the share at path because it was offered to p.
+func (d *Desk) Allows(path string, p peer.ID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.allowed[path], func(s *sentOffer) bool { return s.keepOrRegainSlot(p) })
+}
+
+func (s *sentOffer) hasUnfinishedReceiver() bool {
+	return slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State.Open() })
+}
+
+// endStateIfUsedUp returns the state in which an offer or request with a code ends because all its slots are
+// used up, or "".
+func (s *sentOffer) endStateIfUsedUp() report.OfferState {
+	switch {
+	case s.Left > 0 || s.hasUnfinishedReceiver():
+		return ""
+	case slices.ContainsFunc(s.Takers, func(t report.OfferTaker) bool { return t.State == report.OfferDelivered }):
+		return report.OfferDelivered
+	}
+	return report.OfferDeclined
+}
+
+// RecordBrowserDownload records that the browser at the given address has downloaded a whole offer of this peer. The browser
+// counts as one receiver. Peers that already download the offer by its code can complete that.
+func (d *Desk) RecordBrowserDownload(id, address string) error {
+	s := d.findSentOffer(id)
+	if s == nil || !d.evaluateUnderLock(s.isOpen) {
+		return errNoOffer
+	}
+	s.changeAndMaybeFinish(func() report.OfferState {
+		s.takeFreeOrIdleSlot() // without a slot, the browser has downloaded the offer in addition to the other receivers
+		s.Takers = append(s.Takers, report.OfferTaker{Alias: address, State: report.OfferDelivered, At: makeTimestamp()})
+		d.saveOffers()
+		return s.endStateIfUsedUp()
+	})
+	return nil
+}
