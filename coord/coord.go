@@ -47,7 +47,7 @@
 //	client.go                    Client.sendWithRetries finds the leader
 //	internal/ask/links.go        sends the request to a member
 //	serve_answer.go              the leader receives it
-//	internal/answer/answer.go    CheckAllowed checks the role, Command creates the log entry
+//	internal/answer/answer.go    it checks the role, and creates the log entry
 //	internal/raftnode/propose.go a majority writes the entry to disk
 //	internal/pinset/pins.go      each member applies it to its list
 //	internal/pinset/plan.go      the plan chooses the members that store a replica

@@ -219,7 +219,7 @@ type (
 	// are safe for concurrent use. The zero value is ready.
 	Bell = lifecycle.Bell
 	// Lifetime coordinates the methods of an object that is run and closed: Close ends the calls in progress,
-	// waits for them, and refuses new ones. The zero value is ready.
+	// waits for them, and refuses new ones. The zero value is ready. The field Reruns allows a Run after one has ended.
 	Lifetime = lifecycle.Lifetime
 )
 
