@@ -113,7 +113,7 @@ func (a *app) openPeer(ctx context.Context, s *settings, need need) (_ *ownPeer,
 		Service: need.service, Temporary: !need.stays, TCP: serving, API: s.api, Hosts: s.apiHosts, Token: token, Peers: s.peers,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.pprof,
 		Values: s.describeForPeer(need), Settings: settingsStore{s, a, need == needHelper}, PrepareStop: s.prepareStop, ShowFile: a.findFileManager(), Language: s.language, DefaultFolder: defaultFolder, UserHome: a.userHome(),
-		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.readOrSaveIPFSSetting, AskIPFS: s.lacksWANChoice(), Folder: s.folder, Web: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: programVersion(), Log: log})
+		Bootstrap: s.values["bootstrap"].texts, IPFSPeers: s.values["ipfs_peer"].texts, SwitchIPFS: s.readOrSaveIPFSSetting, AskIPFS: s.lacksWANChoice(), Folder: s.folder, Page: web.Files(), WebPage: s.webPage, Alias: s.alias, Version: programVersion(), Log: log})
 	return p, err
 }
 
