@@ -76,8 +76,8 @@ type Changed struct {
 	ID      content.ID `json:"id"`
 	Was     content.ID `json:"was"` // ID of the earlier version
 	Kind    share.Kind `json:"kind"`
-	Size    int64      `json:"size"`
-	Files   int64      `json:"files"`
+	Size    int64      `json:"size"`              // their total size
+	Files   int64      `json:"files"`             // number of files in the publisher's version
 	Path    string     `json:"path"`              // absolute path of the file or directory
 	Hashed  int64      `json:"hashed"`            // bytes that were read for the update
 	Moved   int64      `json:"moved"`             // number of files that were only moved or renamed, and did not have to be read
