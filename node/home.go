@@ -20,7 +20,8 @@ var ErrHomeUnusable = home.ErrUnusable
 type (
 	// Home is an open data directory. It stays locked until Close, or until the process ends.
 	Home = home.Home
-	// HomeLockedError is returned by OpenHome when another process has the data directory open.
+	// HomeLockedError is returned by OpenHome when another process has the data directory open. Its field Dir
+	// is the directory, and PID is the ID of the other process, or 0 if it is unknown.
 	HomeLockedError = home.HomeLockedError
 )
 
@@ -51,7 +52,7 @@ func SyncDir(dir string) error { return home.SyncDir(dir) }
 
 // DirSynced filters the result of syncing a directory. It returns nil if err only means that the file system
 // can't sync directories, and otherwise err.
-func DirSynced(err error) error { return home.DirSynced(err) }
+func DirSynced(err error) error { return home.IgnoreUnsupportedSync(err) }
 
 // EnvelopeMax is the length of the longest encoded envelope, in bytes. Base64 adds a third, so the content
 // may have about 48 KiB.
@@ -76,7 +77,11 @@ var (
 )
 
 type (
-	// Envelope is one signed JSON message. Its content is unverified until Open has returned it.
+	// Envelope is one signed JSON message. Its content is unverified until Open has returned it. Its fields are:
+	//
+	//	Sender     an Ed25519 identity, which contains the public key
+	//	Content    JSON; the signature covers exactly these bytes
+	//	Signature  64 bytes
 	Envelope = envelope.Envelope
 	// Kind is the type of a signed message. The signature covers it, so that a message of one kind does not
 	// pass as another.

@@ -18,14 +18,14 @@ func (s *State) findName(lookup string) (*name, bool) {
 	return s.names.get(0, func(n *name) int { return strings.Compare(n.lookupForm(), lookup) })
 }
 
-func (s *State) findNameHistory(lookup string) *past {
-	p, _ := s.pasts.get(0, func(p *past) int { return strings.Compare(p.lookup, lookup) })
+func (s *State) findNameHistory(lookup string) *nameHistory {
+	p, _ := s.pasts.get(0, func(p *nameHistory) int { return strings.Compare(p.lookup, lookup) })
 	return p
 }
 
 // matchesIndex reports whether a binding or pin is the expected one. current is the log index of the binding or
 // pin, or 0 if there is none.
-func (e Expect) matchesIndex(current uint64) bool {
+func matchesIndex(e Expect, current uint64) bool {
 	return e == ExpectAny || e >= 0 && uint64(e) == current
 }
 
@@ -88,7 +88,7 @@ func (s *State) internPinOrigin(c *SetPin) unique.Handle[origin] {
 		if s.origins == nil || len(s.origins) == originsMax {
 			s.origins = map[string]unique.Handle[origin]{}
 		}
-		o = newOrigin(internPeer(c.By), c.Source.toInternedString())
+		o = newOrigin(internPeer(c.By), internSource(c.Source))
 		s.origins[string(key)] = o
 	}
 	return o
@@ -98,13 +98,13 @@ func (s *State) internPinOrigin(c *SetPin) unique.Handle[origin] {
 // existing pin of the content and the existing binding of the name; nil: there is none.
 func (s *State) predictPinOutcome(c *SetPin, old *pin, bound *name) outcome {
 	switch {
-	case c.Name != "" && bound == nil && !c.Expect.matchesIndex(0):
+	case c.Name != "" && bound == nil && !matchesIndex(c.Expect, 0):
 		return refusedOutcome(Conflict, boundOtherwise)
-	case bound != nil && !c.Expect.matchesIndex(bound.index):
+	case bound != nil && !matchesIndex(c.Expect, bound.index):
 		return s.nameConflictOutcome(bound)
-	case c.Name == "" && old == nil && !c.Expect.matchesIndex(0):
+	case c.Name == "" && old == nil && !matchesIndex(c.Expect, 0):
 		return refusedOutcome(Conflict, pinnedOtherwise)
-	case c.Name == "" && old != nil && !c.Expect.matchesIndex(old.index):
+	case c.Name == "" && old != nil && !matchesIndex(c.Expect, old.index):
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: old.index}
 	case old != nil && (old.kind != c.Kind || old.size != c.Size):
 		return refusedOutcome(Invalid, contentDiffers)
@@ -188,7 +188,7 @@ func (s *State) unbindName(n *name, h *Header) {
 	if s.unbound.length > UnboundMax {
 		oldest, _ := s.unbound.firstRecord()
 		dropRecord(s, &s.pasts, oldest)
-		s.unbound.remove(0, func(x *past) int { return compareByUnbindIndex(x, oldest) })
+		s.unbound.remove(0, func(x *nameHistory) int { return compareByUnbindIndex(x, oldest) })
 	}
 }
 
@@ -197,7 +197,7 @@ func (s *State) unbindName(n *name, h *Header) {
 func (s *State) addToHistory(n *name, end *version) {
 	p := s.findNameHistory(n.lookupForm())
 	if p == nil {
-		p = &past{lookup: n.lookupForm()}
+		p = &nameHistory{lookup: n.lookupForm()}
 	}
 	b := s.makeBinding(n)
 	versions := append(slices.Clone(p.versions), version{display: n.displayForm(),
@@ -212,15 +212,15 @@ func (s *State) addToHistory(n *name, end *version) {
 // putHistory replaces a name's history (the parameter old) with the newest entries in the slice versions. The
 // parameter unbound is the log index at which the name was removed, or 0 if the name has a binding. This
 // binding counts towards HistoryMax too.
-func (s *State) putHistory(old *past, versions []version, unbound uint64) {
+func (s *State) putHistory(old *nameHistory, versions []version, unbound uint64) {
 	if old.unbound > 0 {
-		s.unbound.remove(0, func(x *past) int { return compareByUnbindIndex(x, old) })
+		s.unbound.remove(0, func(x *nameHistory) int { return compareByUnbindIndex(x, old) })
 	}
 	most := HistoryMax
 	if unbound == 0 {
 		most--
 	}
-	p := &past{lookup: old.lookup, versions: versions[max(0, len(versions)-most):], unbound: unbound}
+	p := &nameHistory{lookup: old.lookup, versions: versions[max(0, len(versions)-most):], unbound: unbound}
 	putRecord(s, &s.pasts, p)
 	if unbound > 0 {
 		s.unbound.set(p)
@@ -238,7 +238,7 @@ func (c *Unpin) applyTo(s *State) (_ outcome, subject string) {
 	if !bound {
 		return refusedOutcome(NotFound, nameUnbound), ""
 	}
-	if !c.Expect.matchesIndex(n.index) {
+	if !matchesIndex(c.Expect, n.index) {
 		return s.nameConflictOutcome(n), ""
 	}
 	s.unbindName(n, &c.Header)
@@ -251,7 +251,7 @@ func (s *State) unpinID(c *Unpin) (_ outcome, subject string) {
 	if !pinned {
 		return refusedOutcome(NotFound, notPinned), ""
 	}
-	if !c.Expect.matchesIndex(p.index) {
+	if !matchesIndex(c.Expect, p.index) {
 		return outcome{code: Conflict, reason: pinnedOtherwise, current: p.index}, ""
 	}
 	s.dropPinAndNames(p, &c.Header)

@@ -27,18 +27,6 @@ type Group struct {
 	Grace int64 // milliseconds; 0: GraceMsDefault; see State.Grace
 }
 
-// Binding is the content that a name is or was bound to. In a history, a zero ID means that the name was
-// removed.
-type Binding struct {
-	Name  string     `json:"name"` // display form
-	ID    content.ID `json:"id"`
-	Kind  Kind       `json:"kind"`
-	Size  int64      `json:"size"`
-	By    Peer       `json:"by"`    // peer that bound the name to the content
-	At    int64      `json:"at"`    // Unix milliseconds
-	Index uint64     `json:"index"` // log index of the binding, for the field Expect of a later command
-}
-
 type Pin struct {
 	ID       content.ID
 	Kind     Kind
@@ -89,14 +77,12 @@ type Token struct {
 	UsedIndex uint64
 }
 
-// Change is an entry in the log of changes.
+// Change has the same fields as coord.Change, which documents them.
 type Change struct {
-	Index uint64 `json:"index"`
-	At    int64  `json:"at"` // Unix milliseconds
-	By    Peer   `json:"by"`
-	Op    Op     `json:"op"`
-	// Subject is what the command changed: a name, an ID, a peer, a role and a peer, or a token. For an
-	// expiry, it is the number of removed pins and tokens.
+	Index   uint64 `json:"index"`
+	At      int64  `json:"at"`
+	By      Peer   `json:"by"`
+	Op      Op     `json:"op"`
 	Subject string `json:"subject,omitempty"`
 }
 
@@ -347,7 +333,7 @@ func mapSeq[T, U any](in iter.Seq[T], to func(T) U) iter.Seq[U] {
 	}
 }
 
-// Due finds pins and tokens that have expired. The leader that created a pin or token has set its expiry time
+// FindExpired finds pins and tokens that have expired. The leader that created a pin or token has set its expiry time
 // by its own clock, which may differ from this member's clock. wall is the time on this member's clock, in
 // Unix milliseconds. now(index) estimates the time on the clock of the leader that wrote the log entry with
 // this index.
@@ -356,7 +342,7 @@ func mapSeq[T, U any](in iter.Seq[T], to func(T) U) iter.Seq[U] {
 // It is 0 if there is nothing to remove. The second result, alone, lists the expired pins that must be
 // unpinned one by one instead, because an Expire command for them would also remove a pin or token that has
 // not expired yet. If very many pins have expired, the results are incomplete.
-func (s *State) Due(wall int64, now func(index uint64) int64) (at int64, alone []Pin) {
+func (s *State) FindExpired(wall int64, now func(index uint64) int64) (at int64, alone []Pin) {
 	before := int64(IntMax) // earliest expiry time that has passed on this member's clock, but not on the clock of the leader that set it
 	for t := range s.tokens.all() {
 		gone := t.Expires + TokenRetainedMs

@@ -55,7 +55,7 @@ type pin struct {
 // origin contains the peer that pinned the content, and a peer from which it can be downloaded. Many pins
 // have the same origin.
 type origin struct {
-	by, source shared // source is encoded by Source.toInternedString
+	by, source shared // source is encoded by internSource
 }
 
 func newOrigin(by, source shared) unique.Handle[origin] {
@@ -192,8 +192,8 @@ type version struct {
 	by      shared
 }
 
-// past has the earlier bindings of a name, oldest first.
-type past struct {
+// nameHistory has the earlier bindings of a name, oldest first.
+type nameHistory struct {
 	lookup   string
 	versions []version
 	unbound  uint64 // log index at which the name was removed; 0 if it has a binding
@@ -224,8 +224,8 @@ func compareNames(a, b *name) int { return strings.Compare(a.lookupForm(), b.loo
 func compareExpiries(a, b *pin) int {
 	return cmp.Or(cmp.Compare(a.expiresAt(), b.expiresAt()), comparePins(a, b))
 }
-func compareHistories(a, b *past) int { return strings.Compare(a.lookup, b.lookup) }
-func compareByUnbindIndex(a, b *past) int {
+func compareHistories(a, b *nameHistory) int { return strings.Compare(a.lookup, b.lookup) }
+func compareByUnbindIndex(a, b *nameHistory) int {
 	return cmp.Or(cmp.Compare(a.unbound, b.unbound), compareHistories(a, b))
 }
 func compareMembers(a, b *Member) int { return cmp.Compare(a.Peer, b.Peer) }
@@ -248,9 +248,9 @@ func sessionSortKey(c *Client, seq uint64) uint32 {
 	return binary.BigEndian.Uint32(c[:]) ^ uint32(seq)*0x9e3779b9
 }
 
-// toInternedString and decodeSharedSource convert a source to a shared string and back. The string has the peer ID and
+// internSource and decodeSharedSource convert a source to a shared string and back. The string has the peer ID and
 // each address on a line of its own, because they can't contain line breaks.
-func (s *Source) toInternedString() shared {
+func internSource(s *Source) shared {
 	if s == nil {
 		return unique.Make("")
 	}
@@ -265,14 +265,14 @@ func decodeSharedSource(v shared) *Source {
 	return &Source{Peer: Peer(lines[0]), Addrs: lines[1:]}
 }
 
-func (*Group) recordTag() tag     { return tagGroup }
-func (*mark) recordTag() tag      { return tagMark }
-func (*Member) recordTag() tag    { return tagMember }
-func (*grant) recordTag() tag     { return tagGrant }
-func (*Tombstone) recordTag() tag { return tagTombstone }
-func (*Token) recordTag() tag     { return tagToken }
-func (*pin) recordTag() tag       { return tagPin }
-func (*name) recordTag() tag      { return tagName }
-func (*past) recordTag() tag      { return tagPast }
-func (*Change) recordTag() tag    { return tagChange }
-func (*session) recordTag() tag   { return tagSession }
+func (*Group) recordTag() tag       { return tagGroup }
+func (*mark) recordTag() tag        { return tagMark }
+func (*Member) recordTag() tag      { return tagMember }
+func (*grant) recordTag() tag       { return tagGrant }
+func (*Tombstone) recordTag() tag   { return tagTombstone }
+func (*Token) recordTag() tag       { return tagToken }
+func (*pin) recordTag() tag         { return tagPin }
+func (*name) recordTag() tag        { return tagName }
+func (*nameHistory) recordTag() tag { return tagPast }
+func (*Change) recordTag() tag      { return tagChange }
+func (*session) recordTag() tag     { return tagSession }

@@ -76,7 +76,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"future result": func(s *State) { putRecord(s, &s.sessions, &session{client: Client{1}, seq: 1, index: s.applied + 1}) },
 		"bound history": func(s *State) {
 			n, _ := s.names.firstRecord()
-			putRecord(s, &s.pasts, &past{lookup: n.lookupForm(), unbound: 1, versions: []version{{display: "a", by: internPeer("a")}}})
+			putRecord(s, &s.pasts, &nameHistory{lookup: n.lookupForm(), unbound: 1, versions: []version{{display: "a", by: internPeer("a")}}})
 		},
 		"same client and number": func(s *State) { x, _ := s.sessions.firstRecord(); y := *x; y.index++; putRecord(s, &s.sessions, &y) },
 		"display too long": func(s *State) {
@@ -88,7 +88,7 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"source of two lines for a peer": func(s *State) {
 			p, _ := s.pins.firstRecord()
 			q := *p
-			q.origin = newOrigin((&Source{Peer: "a", Addrs: []string{"/a"}}).toInternedString(), q.origin.Value().source)
+			q.origin = newOrigin(internSource(&Source{Peer: "a", Addrs: []string{"/a"}}), q.origin.Value().source)
 			putRecord(s, &s.pins, &q)
 		},
 		"source with a control character": func(s *State) {

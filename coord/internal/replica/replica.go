@@ -26,6 +26,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
@@ -96,22 +97,22 @@ type Replicator struct {
 	epoch    pinset.Digest // epoch of State, see EpochOfState
 	// unpinned is the time when this member noticed that a stored replica is not pinned.
 	unpinned  map[content.ID]time.Time
-	regretted bool      // this member has looked for unpinned replicas since it started
-	room      room      // see checkSpaceNeed
-	released  time.Time // time of the last check for replicas to delete
+	regretted bool       // this member has looked for unpinned replicas since it started
+	room      spaceState // see checkSpaceNeed
+	released  time.Time  // time of the last check for replicas to delete
 	plan      *pinset.Plan
 	queue     []content.ID // content to download now
 
 	reclaimable atomic.Int64 // see Reclaimable
 
 	mu         sync.Mutex
-	lastReport time.Time                   // guarded by mu: time of the last successful report
-	problems   map[content.ID]wire.Problem // guarded by mu: why the last download failed
-	accused    []wire.Accusation           // guarded by mu: failed proofs that were not reported yet
-	repairs    []content.ID                // guarded by mu: replicas to verify after those in the field suspected, but before all others
-	suspected  []content.ID                // guarded by mu: replicas to verify first
-	discarded  map[content.ID]bool         // guarded by mu: see Discard
-	proofs     map[content.ID]proof        // for each content, the last proof that the members chosen to store it have their replicas
+	lastReport time.Time                     // guarded by mu: time of the last successful report
+	problems   map[content.ID]report.Problem // guarded by mu: why the last download failed
+	accused    []wire.Accusation             // guarded by mu: failed proofs that were not reported yet
+	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
+	suspected  []content.ID                  // guarded by mu: replicas to verify first
+	discarded  map[content.ID]bool           // guarded by mu: see Discard
+	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
 	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
 }
@@ -131,9 +132,9 @@ func Open(ctx context.Context, c Config) *Replicator {
 		}
 	}
 	c.Regret = cmp.Or(c.Regret, RegretFor)
-	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]try{}}, reported: map[content.ID]time.Time{},
-		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]wire.Problem{},
-		unpinned: map[content.ID]time.Time{}, discarded: map[content.ID]bool{}, proofs: map[content.ID]proof{}, toProve: make(chan content.ID, proofsPending)}
+	return &Replicator{Config: c, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), results: make(chan fetchResult, FetchesMax), retries: retries{tries: map[content.ID]retryState{}}, reported: map[content.ID]time.Time{},
+		active: map[content.ID]context.CancelFunc{}, problems: map[content.ID]report.Problem{},
+		unpinned: map[content.ID]time.Time{}, discarded: map[content.ID]bool{}, proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, proofsPending)}
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
@@ -147,8 +148,8 @@ func (r *Replicator) Run(ctx context.Context) error {
 	return tasks.Wait()
 }
 
-// Nudge makes the Replicator compare its replicas with the plan again soon.
-func (r *Replicator) Nudge() { node.TrySend(r.wake, struct{}{}) }
+// Wake makes the Replicator compare its replicas with the plan again soon.
+func (r *Replicator) Wake() { node.TrySend(r.wake, struct{}{}) }
 
 func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 	defer r.collectFinishedFetches()
@@ -226,17 +227,17 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.reportChangesToLeader(ctx, d, now)
 	r.setRepairQueue(d.repair)
 	r.leader = r.Raft.Leader()
-	return len(d.missing)+len(d.gone)+len(d.held)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
+	return len(d.missing)+len(d.gone)+len(d.stored)+len(d.spare)+len(d.repair) == 0 && len(d.drop) <= len(r.unpinned), took
 }
 
-func (r *Replicator) cancelUnplannedDownloads(d difference) {
+func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {
 	for id, cancel := range r.active {
 		if !d.planned[id] {
 			cancel()
 		}
 	}
-	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ try) bool { return !d.planned[id] })
+	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return !d.planned[id] })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.problems, func(id content.ID, _ wire.Problem) bool { return !d.planned[id] })
+	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })
 }

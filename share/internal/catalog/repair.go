@@ -18,25 +18,11 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Repaired is the result of Repair.
-type Repaired struct {
-	Kept   string   // path of the earlier file, which Repair keeps
-	Shares int64    // number of shares in the new catalog
-	Lost   []string // paths of shares that must be added again
-	// Replicas is true if the records of the replicas are in the new catalog. Otherwise, the replicas are found
-	// in the store and verified after the next start.
-	Replicas bool
-	// LostFollowed is true if a followed directory may be missing from the new catalog. Its files are unchanged.
-	LostFollowed bool
-	// Intact is true if all records could be read. The name in Kept then does not call the file damaged.
-	Intact bool
-}
-
 // Repair makes a new catalog of the readable parts of the damaged one at path, and keeps the damaged file under
 // another name. No process may have the catalog open.
 //
 // A share is lost if any of its records is unreadable. The indexes are rebuilt.
-func Repair(path string) (r Repaired, err error) {
+func Repair(path string) (r report.CatalogRepaired, err error) {
 	// Open would delete the listings of all shares if it created an empty catalog beside them.
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".repair-")
 	if err != nil {
@@ -48,7 +34,7 @@ func Repair(path string) (r Repaired, err error) {
 		return r, err
 	}
 	defer c.Close()
-	c.Unsynced()
+	c.DisableSync()
 	if r, err = c.salvageFrom(path); err != nil {
 		return r, fmt.Errorf("repair %s: %w", path, err)
 	}
@@ -67,7 +53,7 @@ func Repair(path string) (r Repaired, err error) {
 }
 
 // salvageFrom copies the readable records of the damaged catalog at path to the new catalog c.
-func (c *Catalog) salvageFrom(path string) (r Repaired, err error) {
+func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error) {
 	if info, err := os.Stat(path); err != nil || info.Size() == 0 { // bbolt would write to an empty file
 		return r, err
 	}
@@ -83,8 +69,8 @@ func (c *Catalog) salvageFrom(path string) (r Repaired, err error) {
 	}
 	defer readUntilDamage(func() { old.Close() })
 	s := &salvage{c: c, old: old, gaps: map[string]gap{}}
-	for _, name := range [][]byte{bucketOutboards, bucketHeldFor, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
-		bucketWithdrawals, bucketTargets, bucketHolds, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
+	for _, name := range [][]byte{bucketOutboards, bucketOwners, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
+		bucketWithdrawals, bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
 		if err := s.copyBucket(name); err != nil {
 			return r, err
 		}
@@ -209,10 +195,10 @@ func (s *salvage) newBatchWriter() (add func(change func(*bbolt.Tx) error) error
 
 // recordChecks has the buckets whose records copyBucket can check, by their names.
 var recordChecks = map[string]func(k, v []byte) error{
-	string(bucketHolds):         holds.checkRecord,
+	string(bucketReplicas):      replicas.checkRecord,
 	string(bucketParts):         parts.checkRecord,
 	string(bucketStored):        stored.checkRecord,
-	string(bucketHeldFor):       heldFor.checkRecord,
+	string(bucketOwners):        replicaOwners.checkRecord,
 	string(bucketFollowed):      followed.checkRecord,
 	string(bucketFollowedFiles): followedFiles.checkRecord,
 }
@@ -252,7 +238,7 @@ func (s *salvage) copyBucket(name []byte) error {
 // dropReplicasIfIncomplete deletes the records of all replicas if a record of a replica or an outboard was unreadable, because
 // these records depend on each other.
 func (s *salvage) dropReplicasIfIncomplete() (kept bool, err error) {
-	buckets := [][]byte{bucketHolds, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved}
+	buckets := [][]byte{bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved}
 	if !slices.ContainsFunc(append(buckets, bucketOutboards), func(name []byte) bool {
 		_, damaged := s.gaps[string(name)]
 		return damaged
@@ -276,7 +262,7 @@ func (s *salvage) dropReplicasIfIncomplete() (kept bool, err error) {
 }
 
 // copyShares adds the shares whose records are complete to the new catalog.
-func (s *salvage) copyShares(r *Repaired) error {
+func (s *salvage) copyShares(r *report.CatalogRepaired) error {
 	found := map[Key]Record{}
 	sequence, err := s.readBucketAroundDamage(bucketShares, func(k, v []byte) error {
 		if x, err := decodeShare(k, v); err == nil && x.Stage == StageLive {

@@ -35,7 +35,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 	}
 	needsSources := c.Size < 0 || c.Size > content.GroupSize || len(c.Holders) == 0
 	if needsSources {
-		q.crowd.Listen(ctx, c.ID)
+		q.sources.SearchLAN(ctx, c.ID)
 	}
 	q.addMirrorsIfTrusted(c.manifest)
 	peers := c.Holders
@@ -43,10 +43,10 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 		peers = slices.Concat(q.options.Peers, q.what.Peers)
 	}
 	for _, p := range peers {
-		q.crowd.Offer(ctx, p)
+		q.sources.TryPeer(ctx, p)
 	}
 	if needsSources {
-		q.crowd.Search(ctx, c.ID) // find more sources, except for a small content, which is complete before this search ends
+		q.sources.SearchDHT(ctx, c.ID) // find more sources, except for a small content, which is complete before this search ends
 	}
 	if c.Kind == "" {
 		return c, q.AskKind(ctx, &c)
@@ -166,7 +166,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 	strange := c.Tier == report.TierStrangers || q.decided != nil && trust.Strange(*q.decided)
 	switch {
 	case c.indexed != nil:
-		q.meter.Note("%s", c.indexed.describeOrigin(trust))
+		q.meter.Note("%s", describeOrigin(c.indexed, trust))
 		return nil
 	case q.options.From != "" || len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID():
 		return nil
