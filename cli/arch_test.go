@@ -118,7 +118,8 @@ cli/manual             <-
 cli                    <- coord/sealed share/seal cli/page cli/control cli/control/api cli/control/groups cli/control/jobs cli/control/links cli/control/offers cli/fault cli/manual cli/web coord share share/content node node/patience node/errno
 cli/p2pshare           <- cli
 cli/release            <- cli share/content
-cli/e2e                <- cli cli/page cli/manual cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
+cli/e2e/lab            <- node/testset
+cli/e2e                <- cli/e2e/lab cli cli/page cli/manual cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
 `
 
 // osfile is a package that all others may import. It replaces some functions of package os, see
@@ -129,7 +130,7 @@ const osfile = "node/osfile"
 var basics = []string{osfile, "node/limit", "node/retry"}
 
 // testHelpers lists packages that all tests may import.
-var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest"}
+var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest", "cli/e2e/lab"}
 
 // exclusiveImports lists the packages or files that may import a large module. imported is the path of the
 // module or the beginning of it.

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
@@ -27,35 +28,35 @@ func TestFollowerSurvivesKills(t *testing.T) {
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("seed %d", seed)
-	bob := newPeer(t, loopback...)
-	f := startFollowing(t, newPeer(t, fixedLoopback(t)...), bob, filepath.Join(bob.dir, "photos"))
+	bob := lab.NewPeer(t, lab.Loopback...)
+	f := startFollowing(t, lab.NewPeer(t, lab.FixedLoopback(t)...), bob, filepath.Join(bob.Dir, "photos"))
 	whole := map[[sha256.Size]byte]bool{} // contents that the publisher or the follower's user has written
-	know := func(files sums) {
+	know := func(files lab.Sums) {
 		for _, sum := range files {
 			whole[sum] = true
 		}
 	}
-	know(readSums(t, f.from))
+	know(lab.ReadSums(t, f.from))
 	// saved returns the files of the follower without those that are being downloaded. The latter can have the content of
 	// an edited file by chance, for example none yet.
-	saved := func() sums {
-		files := readSums(t, f.to)
+	saved := func() lab.Sums {
+		files := lab.ReadSums(t, f.to)
 		maps.DeleteFunc(files, func(path string, _ [sha256.Size]byte) bool {
-			return strings.HasPrefix(path, filepath.Join(oldVersions, ".new"))
+			return strings.HasPrefix(path, filepath.Join(lab.OldVersions, ".new"))
 		})
 		return files
 	}
-	had, mine := saved(), sums{}
-	f.daemon.end(t, os.Kill)
+	had, mine := saved(), lab.Sums{}
+	f.daemon.End(t, os.Kill)
 	updateMax := 300 * time.Millisecond // from the start of the daemon
 	for kill := range kills {
 		f.changeSome(t, random, kill)
-		know(readSums(t, f.from))
-		f.ann.must(t, "add", "--watch", f.from)
+		know(lab.ReadSums(t, f.from))
+		f.ann.Must(t, "add", "--watch", f.from)
 		if random.IntN(4) == 0 { // the follower's user edits a file
 			files := current(had)
 			path := slices.Sorted(maps.Keys(files))[random.IntN(len(files))]
-			writeRandom(t, filepath.Join(f.to, path), 10*kib, fmt.Sprint("mine ", kill))
+			lab.WriteRandom(t, filepath.Join(f.to, path), 10*lab.KiB, fmt.Sprint("mine ", kill))
 			now := saved()
 			mine[path], whole[now[path]] = now[path], true
 			if !containsSum(now, had[path]) {
@@ -63,14 +64,14 @@ func TestFollowerSurvivesKills(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		f.daemon = f.bob.serve(t, "daemon")
+		f.daemon = f.bob.Serve(t, "daemon")
 		if kill%10 == 9 {
 			f.agreeExcept(t, mine)
 			updateMax = time.Since(began)
 		} else {
-			pause(t.Context(), time.Until(began)+time.Duration(random.Int64N(int64(updateMax))))
+			lab.Pause(t.Context(), time.Until(began)+time.Duration(random.Int64N(int64(updateMax))))
 		}
-		f.daemon.end(t, os.Kill)
+		f.daemon.End(t, os.Kill)
 
 		now := saved()
 		for path, sum := range had {
@@ -90,11 +91,11 @@ func TestFollowerSurvivesKills(t *testing.T) {
 		}
 		had = now
 	}
-	f.daemon = f.bob.serve(t, "daemon")
+	f.daemon = f.bob.Serve(t, "daemon")
 	f.agreeExcept(t, mine)
 }
 
-func containsSum(files sums, sum [sha256.Size]byte) bool {
+func containsSum(files lab.Sums, sum [sha256.Size]byte) bool {
 	for _, other := range files {
 		if other == sum {
 			return true
@@ -107,13 +108,13 @@ func containsSum(files sums, sum [sha256.Size]byte) bool {
 func (f *following) changeSome(t testing.TB, random *rand.Rand, round int) {
 	t.Helper()
 	for i := range 1 + random.IntN(6) {
-		paths := slices.Sorted(maps.Keys(readSums(t, f.from)))
+		paths := slices.Sorted(maps.Keys(lab.ReadSums(t, f.from)))
 		path := filepath.Join(f.from, paths[random.IntN(len(paths))])
-		name, size := fmt.Sprintf("%d-%d.jpg", round, i), random.Int64N(600*kib)
+		name, size := fmt.Sprintf("%d-%d.jpg", round, i), random.Int64N(600*lab.KiB)
 		var err error
 		switch op := random.IntN(10); {
 		case op < 4:
-			writeRandom(t, path, size, name)
+			lab.WriteRandom(t, path, size, name)
 		case op < 7 || len(paths) < 12:
 			f.write(t, filepath.Join(fmt.Sprintf("d%d", random.IntN(5)), name), size, name)
 		case op < 9:
@@ -129,10 +130,10 @@ func (f *following) changeSome(t testing.TB, random *rand.Rand, round int) {
 
 // agreeExcept waits until the followed directory is as the publisher has it, except for edited files and the
 // versions that are saved beside them.
-func (f *following) agreeExcept(t testing.TB, edited sums) {
+func (f *following) agreeExcept(t testing.TB, edited lab.Sums) {
 	t.Helper()
-	for deadline := time.Now().Add(commandMax); ; pause(t.Context(), 10*time.Millisecond) {
-		differ := differentFiles(readSums(t, f.from), current(readSums(t, f.to)))
+	for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), 10*time.Millisecond) {
+		differ := lab.DifferentFiles(lab.ReadSums(t, f.from), current(lab.ReadSums(t, f.to)))
 		differ = slices.DeleteFunc(differ, func(path string) bool {
 			_, mine := edited[path]
 			return mine || strings.Contains(path, " (")
@@ -141,7 +142,7 @@ func (f *following) agreeExcept(t testing.TB, edited sums) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("these files differ: %q\nfollow: %v\n%s", differ, f.bob.run(t, "follow").events, f.daemon.stderr)
+			t.Fatalf("these files differ: %q\nfollow: %v\n%s", differ, f.bob.Run(t, "follow").Events, f.daemon.Stderr)
 		}
 	}
 }
@@ -155,7 +156,7 @@ func TestFollowerWaitsForItsDisk(t *testing.T) {
 		t.Helper()
 		var out []byte
 		var err error
-		for deadline := time.Now().Add(commandMax); time.Now().Before(deadline); pause(t.Context(), lookEvery) { // it may be busy for a moment
+		for deadline := time.Now().Add(lab.CommandMax); time.Now().Before(deadline); lab.Pause(t.Context(), lab.LookEvery) { // it may be busy for a moment
 			if out, err = exec.Command(args[0], args[1:]...).CombinedOutput(); err == nil {
 				return
 			}
@@ -167,8 +168,8 @@ func TestFollowerWaitsForItsDisk(t *testing.T) {
 		home          bool // the data directory is on the same disk
 		fault         func(t *testing.T, disk string) (repair func())
 	}{
-		{"full", "no space", false, fillDisk},
-		{"full with the data directory", "no space", true, fillDisk},
+		{"full", "no space", false, lab.FillDisk},
+		{"full with the data directory", "no space", true, lab.FillDisk},
 		{"read-only", "read-only", false, func(t *testing.T, disk string) func() {
 			run(t, "mount", "-o", "remount,ro", disk)
 			return func() { run(t, "mount", "-o", "remount,rw", disk) }
@@ -188,29 +189,29 @@ func TestFollowerWaitsForItsDisk(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			disk := smallDisk(t, "tmpfs", 64)
-			bob := newPeer(t, loopback...)
+			disk := lab.SmallDisk(t, "tmpfs", 64)
+			bob := lab.NewPeer(t, lab.Loopback...)
 			if row.home {
-				bob.home = filepath.Join(disk, "home")
+				bob.Home = filepath.Join(disk, "home")
 			}
-			f := startFollowing(t, newPeer(t, fixedLoopback(t)...), bob, filepath.Join(disk, "photos"))
-			before := readSums(t, f.to)
+			f := startFollowing(t, lab.NewPeer(t, lab.FixedLoopback(t)...), bob, filepath.Join(disk, "photos"))
+			before := lab.ReadSums(t, f.to)
 			repair := row.fault(t, disk)
-			f.write(t, "d1/1.jpg", 3*mib, "changed")
-			f.write(t, "d1/new.jpg", 3*mib, "new")
+			f.write(t, "d1/1.jpg", 3*lab.MiB, "changed")
+			f.write(t, "d1/new.jpg", 3*lab.MiB, "new")
 			if err := os.Remove(filepath.Join(f.from, "d2", "5.jpg")); err != nil {
 				t.Fatal(err)
 			}
-			bob.awaitState(t, f.to, "waiting", row.problem, followMax)
+			awaitFollowState(t, bob, f.to, "waiting", row.problem, followMax)
 			repair()
-			now := readSums(t, f.to)
+			now := lab.ReadSums(t, f.to)
 			for path, sum := range before {
-				if !containsSum(now, sum) && !containsSum(readSums(t, f.to), sum) { // the follower may have moved it meanwhile
+				if !containsSum(now, sum) && !containsSum(lab.ReadSums(t, f.to), sum) { // the follower may have moved it meanwhile
 					t.Errorf("the content of %s is lost", path)
 				}
 			}
 			t.Logf("updated %v after the repair", f.agree(t, f.to, followMax).Round(time.Millisecond))
-			bob.awaitState(t, f.to, "current", "", followMax)
+			awaitFollowState(t, bob, f.to, "current", "", followMax)
 		})
 	}
 }
@@ -225,11 +226,11 @@ func TestRestoredPublisherDoesNotRevertFollowers(t *testing.T) {
 	}{{"unchanged", false}, {"edited", true}} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			bob := newPeer(t, loopback...)
-			f := startFollowing(t, newPeer(t, fixedLoopback(t)...), bob, filepath.Join(bob.dir, "photos"))
+			bob := lab.NewPeer(t, lab.Loopback...)
+			f := startFollowing(t, lab.NewPeer(t, lab.FixedLoopback(t)...), bob, filepath.Join(bob.Dir, "photos"))
 			backup := t.TempDir()
-			f.publisher.end(t, syscall.SIGTERM)
-			for name, dir := range map[string]string{"home": f.ann.home, "photos": f.from} {
+			f.publisher.End(t, syscall.SIGTERM)
+			for name, dir := range map[string]string{"home": f.ann.Home, "photos": f.from} {
 				if err := os.CopyFS(filepath.Join(backup, name), os.DirFS(dir)); err != nil {
 					t.Fatal(err)
 				}
@@ -238,16 +239,16 @@ func TestRestoredPublisherDoesNotRevertFollowers(t *testing.T) {
 				t.Fatal(err)
 			}
 			f.startPublisher(t)
-			f.write(t, "d1/1.jpg", 10*kib, "newer")
-			f.write(t, "d1/new.jpg", 10*kib, "new")
-			f.ann.must(t, "add", "--watch", f.from)
+			f.write(t, "d1/1.jpg", 10*lab.KiB, "newer")
+			f.write(t, "d1/new.jpg", 10*lab.KiB, "new")
+			f.ann.Must(t, "add", "--watch", f.from)
 			f.follow(t, bob, f.to) // checks again, because the connection has ended
 			f.agree(t, f.to, followMax)
-			newer := readSums(t, f.from)
+			newer := lab.ReadSums(t, f.from)
 
-			f.daemon.end(t, syscall.SIGTERM)
-			f.publisher.end(t, syscall.SIGTERM)
-			for name, dir := range map[string]string{"home": f.ann.home, "photos": f.from} {
+			f.daemon.End(t, syscall.SIGTERM)
+			f.publisher.End(t, syscall.SIGTERM)
+			for name, dir := range map[string]string{"home": f.ann.Home, "photos": f.from} {
 				err := os.RemoveAll(dir)
 				if err = errors.Join(err, os.Rename(filepath.Join(backup, name), dir)); err != nil {
 					t.Fatal(err)
@@ -255,15 +256,15 @@ func TestRestoredPublisherDoesNotRevertFollowers(t *testing.T) {
 			}
 			f.startPublisher(t)
 			if row.edit {
-				f.write(t, "d2/2.jpg", 10*kib, "edited after the backup")
-				f.ann.must(t, "add", "--watch", f.from)
+				f.write(t, "d2/2.jpg", 10*lab.KiB, "edited after the backup")
+				f.ann.Must(t, "add", "--watch", f.from)
 			}
-			f.daemon = bob.serve(t, "daemon")
-			bob.awaitState(t, f.to, "asking", "backup", followMax)
-			if differ := differentFiles(newer, current(readSums(t, f.to))); len(differ) > 0 {
+			f.daemon = bob.Serve(t, "daemon")
+			awaitFollowState(t, bob, f.to, "asking", "backup", followMax)
+			if differ := lab.DifferentFiles(newer, current(lab.ReadSums(t, f.to))); len(differ) > 0 {
 				t.Errorf("the follower has changed %q without a question", differ)
 			}
-			bob.must(t, "follow", "--accept", f.to)
+			bob.Must(t, "follow", "--accept", f.to)
 			f.agree(t, f.to, followMax)
 		})
 	}

@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // member is a member of a group: its data directory and its daemon.
 type member struct {
-	*peer
-	daemon *process
+	*lab.Peer
+	daemon *lab.Process
 	id     string
 }
 
@@ -26,23 +27,23 @@ func startMember(t testing.TB) *member {
 
 func newMember(t testing.TB) *member {
 	t.Helper()
-	return &member{peer: newPeer(t, fixedLoopback(t)...)}
+	return &member{Peer: lab.NewPeer(t, lab.FixedLoopback(t)...)}
 }
 
 func (m *member) start(t testing.TB, flags ...string) {
 	t.Helper()
-	m.daemon = m.serve(t, append([]string{"daemon"}, flags...)...)
-	m.id = m.daemon.ready.text("peer_id")
+	m.daemon = m.Serve(t, append([]string{"daemon"}, flags...)...)
+	m.id = m.daemon.Ready.Text("peer_id")
 }
 
 // group runs a group command with the member's daemon.
-func (m *member) group(t testing.TB, args ...string) event {
+func (m *member) group(t testing.TB, args ...string) lab.Event {
 	t.Helper()
-	r := m.runPlain(t, append([]string{"group"}, args...)...)
-	if r.code != 0 || len(r.events) == 0 {
-		t.Fatalf("group %v: exit %d\n%s", args, r.code, r.stderr)
+	r := m.RunPlain(t, append([]string{"group"}, args...)...)
+	if r.Code != 0 || len(r.Events) == 0 {
+		t.Fatalf("group %v: exit %d\n%s", args, r.Code, r.Stderr)
 	}
-	return r.events[len(r.events)-1]
+	return r.Events[len(r.Events)-1]
 }
 
 // newGroup creates a group with count voters.
@@ -51,20 +52,20 @@ func newGroup(t testing.TB, count int) []*member {
 	all := []*member{startMember(t)}
 	all[0].group(t, "create", "office")
 	for range count - 1 {
-		token := all[0].group(t, "invite").text("token")
+		token := all[0].group(t, "invite").Text("token")
 		m := startMember(t)
 		m.group(t, "join", token)
 		all = append(all, m)
 	}
-	awaitGroup(t, all[0], "its voters", func(g event) bool { return int(g.number("voters_up")) == count })
+	awaitGroup(t, all[0], "its voters", func(g lab.Event) bool { return int(g.Number("voters_up")) == count })
 	return all
 }
 
 // awaitGroup requests the status from a member until ok returns true.
-func awaitGroup(t testing.TB, m *member, what string, ok func(event) bool) event {
+func awaitGroup(t testing.TB, m *member, what string, ok func(lab.Event) bool) lab.Event {
 	t.Helper()
-	var last event
-	for deadline := time.Now().Add(commandMax); time.Now().Before(deadline); pause(t.Context(), lookEvery) {
+	var last lab.Event
+	for deadline := time.Now().Add(lab.CommandMax); time.Now().Before(deadline); lab.Pause(t.Context(), lab.LookEvery) {
 		if last = m.group(t, "status"); ok(last) {
 			return last
 		}
@@ -76,29 +77,29 @@ func awaitGroup(t testing.TB, m *member, what string, ok func(event) bool) event
 // pin adds a new file on a member and pins it in the group. It returns the exit code.
 func (m *member) pin(t *testing.T, name string) int {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(m.dir, name), []byte(name), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(m.Dir, name), []byte(name), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if r := m.runPlain(t, "add", name); r.code != 0 {
-		t.Fatalf("add %s: exit %d\n%s", name, r.code, r.stderr)
+	if r := m.RunPlain(t, "add", name); r.Code != 0 {
+		t.Fatalf("add %s: exit %d\n%s", name, r.Code, r.Stderr)
 	}
-	return m.runPlain(t, "pin", "./"+name).code
+	return m.RunPlain(t, "pin", "./"+name).Code
 }
 
 // pins returns the names that a member lists with --fresh. A busy machine can cause an election at any time, so it asks
 // again while the group has no quorum.
 func (m *member) pins(t *testing.T) map[string]bool {
 	t.Helper()
-	r := m.runPlain(t, "pins", "--fresh")
-	for deadline := time.Now().Add(electionMax); r.code == 5 && time.Now().Before(deadline); r = m.runPlain(t, "pins", "--fresh") {
-		pause(t.Context(), lookEvery)
+	r := m.RunPlain(t, "pins", "--fresh")
+	for deadline := time.Now().Add(electionMax); r.Code == 5 && time.Now().Before(deadline); r = m.RunPlain(t, "pins", "--fresh") {
+		lab.Pause(t.Context(), lab.LookEvery)
 	}
-	if r.code != 0 {
-		t.Fatalf("pins --fresh: exit %d\n%s", r.code, r.stderr)
+	if r.Code != 0 {
+		t.Fatalf("pins --fresh: exit %d\n%s", r.Code, r.Stderr)
 	}
 	names := map[string]bool{}
-	for _, e := range r.events {
-		names[e.text("name")] = true
+	for _, e := range r.Events {
+		names[e.Text("name")] = true
 	}
 	return names
 }
@@ -106,13 +107,13 @@ func (m *member) pins(t *testing.T) map[string]bool {
 // TestGroupLosesNoPinWithItsLeader repeatedly kills the leader of three members while the others pin files,
 // and finally kills all members.
 func TestGroupLosesNoPinWithItsLeader(t *testing.T) {
-	parallelIfShort(t)
+	lab.ParallelIfShort(t)
 	testset.Long(t, "takes half a minute")
 	all := newGroup(t, 3)
 	acked := map[string]bool{}
 	pin := func(m *member, name string) {
 		t.Helper()
-		for deadline := time.Now().Add(commandMax); ; pause(t.Context(), lookEvery) {
+		for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), lab.LookEvery) {
 			code := m.pin(t, name)
 			if code == 0 {
 				acked[name] = true
@@ -137,7 +138,7 @@ func TestGroupLosesNoPinWithItsLeader(t *testing.T) {
 		for i, m := range all {
 			pin(m, fmt.Sprintf("before-%d-%d", round, i))
 		}
-		leader := awaitGroup(t, all[0], "a leader", func(g event) bool { return g.text("leader") != "" }).text("leader")
+		leader := awaitGroup(t, all[0], "a leader", func(g lab.Event) bool { return g.Text("leader") != "" }).Text("leader")
 		var killed *member
 		var others []*member
 		for _, m := range all {
@@ -147,37 +148,37 @@ func TestGroupLosesNoPinWithItsLeader(t *testing.T) {
 				others = append(others, m)
 			}
 		}
-		killed.daemon.end(t, os.Kill)
+		killed.daemon.End(t, os.Kill)
 		died := time.Now()
 		pin(others[0], fmt.Sprintf("after-%d", round))
 		t.Logf("pinned again %v after the leader was killed", time.Since(died).Round(time.Millisecond))
 		check(others[1], "without the leader")
 		killed.start(t)
-		awaitConsistent(t, all, commandMax)
+		awaitConsistent(t, all, lab.CommandMax)
 	}
 
 	// With two of three members down, nothing can be committed, but the known state can be read.
-	all[1].daemon.end(t, os.Kill)
-	all[2].daemon.end(t, os.Kill)
+	all[1].daemon.End(t, os.Kill)
+	all[2].daemon.End(t, os.Kill)
 	if code := all[0].pin(t, "unsure"); code != 5 && code != 8 { // 8 if it was the leader and had accepted the request
 		t.Errorf("pin without quorum: exit %d, want 5 or 8", code)
 	}
-	if r := all[0].runPlain(t, "pins", "--fresh"); r.code != 5 {
-		t.Errorf("pins --fresh without quorum: exit %d, want 5", r.code)
+	if r := all[0].RunPlain(t, "pins", "--fresh"); r.Code != 5 {
+		t.Errorf("pins --fresh without quorum: exit %d, want 5", r.Code)
 	}
 	if code := all[0].pin(t, "in-vain"); code != 5 {
 		t.Errorf("pin where it is known that there is no quorum: exit %d, want 5", code)
 	}
-	r := all[0].runPlain(t, "pins")
-	if r.code != 0 || len(r.events) == 0 || r.events[0]["stale"] != true {
-		t.Errorf("pins without quorum: exit %d, %v, want stale lines\n%s", r.code, r.events, r.stderr)
+	r := all[0].RunPlain(t, "pins")
+	if r.Code != 0 || len(r.Events) == 0 || r.Events[0]["stale"] != true {
+		t.Errorf("pins without quorum: exit %d, %v, want stale lines\n%s", r.Code, r.Events, r.Stderr)
 	}
 
-	all[0].daemon.end(t, os.Kill)
+	all[0].daemon.End(t, os.Kill)
 	for _, m := range all {
 		m.start(t)
 	}
-	awaitGroup(t, all[0], "a leader after all were killed", func(g event) bool { return g.text("leader") != "" && g.number("voters_up") == 3 })
+	awaitGroup(t, all[0], "a leader after all were killed", func(g lab.Event) bool { return g.Text("leader") != "" && g.Number("voters_up") == 3 })
 	check(all[2], "after all were killed")
 	if all[2].pins(t)["in-vain"] {
 		t.Error("nothing was queued, and it is pinned now")

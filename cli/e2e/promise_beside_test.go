@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
@@ -18,7 +18,7 @@ type runningCommand struct {
 	shares bool // the command serves the recorded shares
 	// start starts the command for Ann, about a file or directory of the given name, and waits until it is at work. The
 	// result check fails the test unless the work is done, or goes on.
-	start func(d *desk, name string) (proc *process, check func())
+	start func(d *desk, name string) (proc *lab.Process, check func())
 }
 
 var runningCommands = []runningCommand{
@@ -55,7 +55,7 @@ func TestCommandsBesideEachOther(t *testing.T) {
 					d.awaitPayslip(remains.shares)
 					check()
 					if t.Failed() {
-						t.Logf("the command that remains has logged:\n%s", other.stderr)
+						t.Logf("the command that remains has logged:\n%s", other.Stderr)
 					}
 				})
 			}
@@ -77,14 +77,14 @@ func TestDaemonContinuesCommands(t *testing.T) {
 			t.Parallel()
 			d := newDesk(t)
 			proc, check := c.start(d, "one")
-			daemon := d.ann.start(t, "daemon")
+			daemon := d.ann.Start(t, "daemon")
 			if c.name == "serve-link" { // a link can't move to another process
-				daemon.await(t, "the note that it waits", hasMessage("starts when process"))
+				daemon.Await(t, "the note that it waits", lab.HasMessage("starts when process"))
 				check()
 				d.interrupt(proc)
 				check = func() {}
 			}
-			daemon.await(t, "the name of the earlier share", hasMessage("also shares what was added earlier: ", "payslip"))
+			daemon.Await(t, "the name of the earlier share", lab.HasMessage("also shares what was added earlier: ", "payslip"))
 			d.awaitPayslip(true)
 			check()
 		})
@@ -94,43 +94,43 @@ func TestDaemonContinuesCommands(t *testing.T) {
 // desk is one machine without a network. Ann runs commands there without a daemon, and has added a payslip earlier. Bob has
 // a daemon.
 type desk struct {
-	*lab
+	*lab.Network
 	t        *testing.T
-	ann, bob *peer
+	ann, bob *lab.Peer
 	bobID    string
 }
 
 func newDesk(t *testing.T) *desk {
-	d := &desk{lab: newLab(t), t: t}
-	ns := d.host("desk")
-	d.ann, d.bob = newPeer(t), newPeer(t)
-	d.ann.netns, d.bob.netns = ns, ns
-	daemon := d.bob.start(t, "daemon")
-	d.ann.must(t, "add", "--exit", d.write(d.ann, "payslip"))
-	daemon.awaitReady(t)
-	d.bobID = daemon.id()
+	d := &desk{Network: lab.NewNetwork(t), t: t}
+	ns := d.Host("desk")
+	d.ann, d.bob = lab.NewPeer(t), lab.NewPeer(t)
+	d.ann.Netns, d.bob.Netns = ns, ns
+	daemon := d.bob.Start(t, "daemon")
+	d.ann.Must(t, "add", "--exit", d.write(d.ann, "payslip"))
+	daemon.AwaitReady(t)
+	d.bobID = daemon.ID()
 	return d
 }
 
 // write writes a small file into a peer's working directory, and returns its name.
-func (d *desk) write(p *peer, name string) string {
-	path := filepath.Join(p.dir, name)
-	noError(d.t, os.MkdirAll(filepath.Dir(path), 0o755))
-	noError(d.t, os.WriteFile(path, []byte(name), 0o644))
+func (d *desk) write(p *lab.Peer, name string) string {
+	path := filepath.Join(p.Dir, name)
+	lab.NoError(d.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	lab.NoError(d.t, os.WriteFile(path, []byte(name), 0o644))
 	return name
 }
 
 // interrupt presses Ctrl-C once, and waits until the command has ended, or only runs the peer for the other one.
-func (d *desk) interrupt(p *process) {
-	noError(d.t, p.cmd.Process.Signal(os.Interrupt))
-	for deadline := time.After(commandMax); ; {
+func (d *desk) interrupt(p *lab.Process) {
+	lab.NoError(d.t, p.Cmd.Process.Signal(os.Interrupt))
+	for deadline := time.After(lab.CommandMax); ; {
 		select {
-		case e, open := <-p.events:
-			if !open || hasMessage("for another command")(e) {
+		case e, open := <-p.Events:
+			if !open || lab.HasMessage("for another command")(e) {
 				return
 			}
 		case <-deadline:
-			d.t.Fatalf("%v does not end after Ctrl-C", p.cmd.Args)
+			d.t.Fatalf("%v does not end after Ctrl-C", p.Cmd.Args)
 		}
 	}
 }
@@ -138,108 +138,101 @@ func (d *desk) interrupt(p *process) {
 // awaitPayslip waits until Ann's peer runs, and Bob sees the payslip in its list, or does not.
 func (d *desk) awaitPayslip(listed bool) {
 	d.await(fmt.Sprintf("Ann's peer to run with payslip listed = %v", listed), func() bool {
-		if running, _ := d.ann.must(d.t, "status")["running"].(bool); !running {
+		if running, _ := d.ann.Must(d.t, "status")["running"].(bool); !running {
 			return false
 		}
-		r := d.bob.run(d.t, "find", "payslip")
-		return listed == strings.Contains(fmt.Sprint(r.events), "name:payslip")
+		r := d.bob.Run(d.t, "find", "payslip")
+		return listed == strings.Contains(fmt.Sprint(r.Events), "name:payslip")
 	})
 }
 
 func (d *desk) await(what string, done func() bool) {
 	d.t.Helper()
-	for deadline := time.Now().Add(commandMax); !done(); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(lab.CommandMax); !done(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			d.t.Fatalf("waited in vain for %s", what)
 		}
 	}
 }
 
-func (d *desk) awaitFile(p *peer, name string) {
+func (d *desk) awaitFile(p *lab.Peer, name string) {
 	d.t.Helper()
-	d.await(name, func() bool { return exists(filepath.Join(p.dir, name)) })
+	d.await(name, func() bool { return lab.Exists(filepath.Join(p.Dir, name)) })
 }
 
-// hasMessage matches a note with all these parts.
-func hasMessage(parts ...string) func(event) bool {
-	return func(e event) bool {
-		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(e.text("message"), part) })
-	}
+func startAdd(d *desk, name string) (*lab.Process, func()) {
+	return d.ann.Serve(d.t, "add", d.write(d.ann, name)), func() { d.bob.Must(d.t, "get", name) }
 }
 
-func startAdd(d *desk, name string) (*process, func()) {
-	return d.ann.serve(d.t, "add", d.write(d.ann, name)), func() { d.bob.must(d.t, "get", name) }
-}
-
-func startUI(d *desk, _ string) (*process, func()) {
-	proc := d.ann.serve(d.t, "ui", "--no-browser")
-	return proc, func() { d.checkPage(proc.ready.text("api")) }
+func startUI(d *desk, _ string) (*lab.Process, func()) {
+	proc := d.ann.Serve(d.t, "ui", "--no-browser")
+	return proc, func() { d.checkPage(proc.Ready.Text("api")) }
 }
 
 // checkPage fails the test unless a web server answers with a page.
 func (d *desk) checkPage(url string) {
-	page, _ := commandIn(d.t.Context(), d.ann.netns, "curl", "-s", "--noproxy", "*", url).Output() // an error leaves the page empty
+	page, _ := lab.CommandIn(d.t.Context(), d.ann.Netns, "curl", "-s", "--noproxy", "*", url).Output() // an error leaves the page empty
 	if !strings.Contains(string(page), "<html") {
 		d.t.Errorf("%s answers %q, want a page", url, page)
 	}
 }
 
-func startSend(d *desk, name string) (*process, func()) {
-	proc, offered := d.ann.sender(d.t, d.write(d.ann, name))
+func startSend(d *desk, name string) (*lab.Process, func()) {
+	proc, offered := d.ann.StartSend(d.t, d.write(d.ann, name))
 	return proc, func() {
-		d.bob.must(d.t, "get", offered.text("code"))
-		proc.await(d.t, "sent", ofKind("sent"))
+		d.bob.Must(d.t, "get", offered.Text("code"))
+		proc.Await(d.t, "sent", lab.OfKind("sent"))
 	}
 }
 
-func startReceive(d *desk, name string) (*process, func()) {
-	proc := d.ann.start(d.t, "receive", "--yes")
-	proc.await(d.t, "the note that it waits", hasMessage("waiting for what is sent"))
+func startReceive(d *desk, name string) (*lab.Process, func()) {
+	proc := d.ann.Start(d.t, "receive", "--yes")
+	proc.Await(d.t, "the note that it waits", lab.HasMessage("waiting for what is sent"))
 	return proc, func() {
-		d.bob.must(d.t, "send", "--to", d.ann.must(d.t, "id").text("peer_id"), d.write(d.bob, name))
+		d.bob.Must(d.t, "send", "--to", d.ann.Must(d.t, "id").Text("peer_id"), d.write(d.bob, name))
 		d.awaitFile(d.ann, name)
 	}
 }
 
-func startServeLink(d *desk, name string) (*process, func()) {
-	proc := d.ann.start(d.t, "serve-link", "--address", "127.0.0.1", "./"+d.write(d.ann, name))
-	url := proc.await(d.t, "the link", ofKind("serving")).text("url")
+func startServeLink(d *desk, name string) (*lab.Process, func()) {
+	proc := d.ann.Start(d.t, "serve-link", "--address", "127.0.0.1", "./"+d.write(d.ann, name))
+	url := proc.Await(d.t, "the link", lab.OfKind("serving")).Text("url")
 	return proc, func() { d.checkPage(url) }
 }
 
 // startGet starts a download that takes minutes, until the check removes the limit.
-func startGet(d *desk, name string) (*process, func()) {
-	writeRandom(d.t, filepath.Join(d.bob.dir, name), 8<<20, name)
-	d.bob.must(d.t, "add", name)
-	d.bob.must(d.t, "limits", "--max-up", "64K")
-	proc := d.ann.start(d.t, "get", name)
-	proc.await(d.t, "the download", func(e event) bool { return e.text("phase") == "fetching" })
+func startGet(d *desk, name string) (*lab.Process, func()) {
+	lab.WriteRandom(d.t, filepath.Join(d.bob.Dir, name), 8<<20, name)
+	d.bob.Must(d.t, "add", name)
+	d.bob.Must(d.t, "limits", "--max-up", "64K")
+	proc := d.ann.Start(d.t, "get", name)
+	proc.Await(d.t, "the download", func(e lab.Event) bool { return e.Text("phase") == "fetching" })
 	return proc, func() {
-		d.bob.must(d.t, "limits", "--max-up", "0")
-		proc.await(d.t, "done", ofKind("done"))
-		same(d.t, filepath.Join(d.bob.dir, name), filepath.Join(d.ann.dir, name))
+		d.bob.Must(d.t, "limits", "--max-up", "0")
+		proc.Await(d.t, "done", lab.OfKind("done"))
+		lab.CheckSame(d.t, filepath.Join(d.bob.Dir, name), filepath.Join(d.ann.Dir, name))
 	}
 }
 
-func startFollow(d *desk, name string) (*process, func()) {
+func startFollow(d *desk, name string) (*lab.Process, func()) {
 	d.write(d.bob, name+"/old")
-	d.bob.must(d.t, "add", name)
-	proc := d.ann.start(d.t, "follow", d.bobID+"/"+name, name)
-	proc.await(d.t, "the note that it stays", hasMessage("until Ctrl-C"))
+	d.bob.Must(d.t, "add", name)
+	proc := d.ann.Start(d.t, "follow", d.bobID+"/"+name, name)
+	proc.Await(d.t, "the note that it stays", lab.HasMessage("until Ctrl-C"))
 	return proc, func() {
 		d.write(d.bob, name+"/new")
-		d.bob.must(d.t, "add", name)
+		d.bob.Must(d.t, "add", name)
 		d.awaitFile(d.ann, name+"/new")
 	}
 }
 
-func startSync(d *desk, name string) (*process, func()) {
+func startSync(d *desk, name string) (*lab.Process, func()) {
 	d.write(d.ann, name+"/file")
-	proc := d.ann.start(d.t, "sync", name)
-	code := proc.await(d.t, "the code", func(e event) bool { return e.text("code") != "" }).text("code")
-	proc.await(d.t, "the note that it stays", hasMessage("until Ctrl-C"))
+	proc := d.ann.Start(d.t, "sync", name)
+	code := proc.Await(d.t, "the code", func(e lab.Event) bool { return e.Text("code") != "" }).Text("code")
+	proc.Await(d.t, "the note that it stays", lab.HasMessage("until Ctrl-C"))
 	return proc, func() {
-		d.bob.must(d.t, "sync", code, name)
+		d.bob.Must(d.t, "sync", code, name)
 		d.awaitFile(d.bob, name+"/file")
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
 
 // ways has the columns of the table of promises: all ways to move a file. promise_ways_linux_test.go describes them.
@@ -138,7 +140,7 @@ func keepsPrivateFilesPrivate(t *testing.T, w *way) {
 			s.chmod("letters", 0o700)
 			s.chmod(".", mode)
 			got := s.mustTake(w.offer(s).ticket)
-			if exists(filepath.Join(got.dir, "secret.log")) {
+			if lab.Exists(filepath.Join(got.dir, "secret.log")) {
 				t.Error("an ignored file has arrived")
 			}
 			for _, file := range []string{"a.txt", "key.pem", "letters/love.txt"} {
@@ -174,7 +176,7 @@ func endsAsItsScreenSays(t *testing.T, w *way) {
 	})
 	if w.forOnePerson {
 		check("by time", func(s *scene, o offered) {
-			o.awaitEvents(s.t)
+			o.AwaitEvents(s.t)
 			awaitNoComplaint(s.t, 100*time.Millisecond, func() string { // beside a daemon, sync returns before its code has ended
 				return regexp.MustCompile(`code: .*`).FindString(s.mustRun(s.ann, "sync"))
 			})
@@ -191,7 +193,7 @@ func namesWhatIsHeldBack(t *testing.T, w *way) {
 	s.changeSecretly("a.txt")
 	got := w.take(s, o.ticket)
 	s.stopAll()
-	if screen := o.screen(); !regexp.MustCompile(`locked.txt.*permission denied`).MatchString(screen) {
+	if screen := screenOf(o.Process); !regexp.MustCompile(`locked.txt.*permission denied`).MatchString(screen) {
 		t.Errorf("Ann is not told which file is left out, and why:\n%s", screen)
 	}
 	text, err := os.ReadFile(filepath.Join(got.dir, "a.txt"))
@@ -226,9 +228,9 @@ func movesTheGoodFiles(t *testing.T, w *way) {
 	s := newScene(t, w)
 	s.write(s.ann, "b locked.txt", "unreadable", 0)
 	s.write(s.ann, "c gone.txt", "vanishes", 0o644)
-	s.lab.run("mkfifo", filepath.Join(s.ann.album(), "d pipe"))
+	s.lab.Run("mkfifo", filepath.Join(s.ann.album(), "d pipe"))
 	o := w.offer(s)
-	s.lab.run("rm", filepath.Join(s.ann.album(), "c gone.txt"))
+	s.lab.Run("rm", filepath.Join(s.ann.album(), "c gone.txt"))
 	s.checkHasTexts(s.bob, w.take(s, o.ticket), albumTexts()...)
 }
 
@@ -300,14 +302,14 @@ func TestIncompleteArchiveIsNoDelivery(t *testing.T) {
 	s := newScene(t, bySend)
 	o := s.offer(`(http://\S+)`, "send", []string{"--link"})
 	s.openInBrowser(o.ticket) // waits until the files are read
-	gone, away := filepath.Join(s.ann.album(), "a.txt"), filepath.Join(s.ann.dir, "a.txt")
+	gone, away := filepath.Join(s.ann.album(), "a.txt"), filepath.Join(s.ann.Dir, "a.txt")
 	s.check(os.Rename(gone, away))
 	if got := takeInBrowser(s, o.ticket); got.ok || !strings.Contains(got.screen, "a.txt") {
 		t.Errorf("the archive does not name the missing file:\n%s", got.screen)
 	}
 	s.check(os.Rename(away, gone))
 	s.replaceBob()
-	s.checkHasTexts(s.bob, s.mustTake(s.find(o.screen(), `p2pshare get (\S+)`)), albumTexts()...) // a delivery would have used up the code
+	s.checkHasTexts(s.bob, s.mustTake(s.find(screenOf(o.Process), `p2pshare get (\S+)`)), albumTexts()...) // a delivery would have used up the code
 }
 
 // claimsNotFound reports whether a screen says "not found" without adding that somebody could not be asked.

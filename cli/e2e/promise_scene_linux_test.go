@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
 
 // scene is the setting of one cell in the table of promises: Ann has an album, and Bob is to get it. They are on a
@@ -17,21 +19,21 @@ import (
 type scene struct {
 	t        *testing.T
 	way      *way
-	lab      *lab
+	lab      *lab.Network
 	host     string // network namespace
 	ann, bob *person
 	ticket   string // of the last offer
-	running  []*process
+	running  []*lab.Process
 }
 
 type person struct {
-	*peer
+	*lab.Peer
 	daemon   *runningDaemon // nil: none
 	isMember bool           // of a group
 }
 
 type runningDaemon struct {
-	*process
+	*lab.Process
 	addr string
 }
 
@@ -43,14 +45,14 @@ var album = map[string]string{"a.txt": "the first file", "trip/b.txt": "a file i
 
 func albumTexts() []string { return slices.Collect(maps.Values(album)) }
 
-func (p *person) album() string { return filepath.Join(p.dir, albumName) }
+func (p *person) album() string { return filepath.Join(p.Dir, albumName) }
 
 func newScene(t *testing.T, w *way) *scene {
-	s := &scene{t: t, way: w, lab: newLab(t)}
+	s := &scene{t: t, way: w, lab: lab.NewNetwork(t)}
 	if _, err := exec.LookPath("setpriv"); err != nil {
 		t.Skip("unreadable files need setpriv, from util-linux")
 	}
-	s.host = s.lab.lan(1)[0]
+	s.host = s.lab.LAN(1)[0]
 	s.ann, s.bob = s.newPerson(), s.newPerson()
 	for file, text := range album {
 		s.write(s.ann, file, text, 0o644)
@@ -59,8 +61,8 @@ func newScene(t *testing.T, w *way) *scene {
 }
 
 func (s *scene) newPerson() *person {
-	p := &person{peer: newPeer(s.t)}
-	p.netns, p.env = s.host, []string{"HOME=" + p.dir}
+	p := &person{Peer: lab.NewPeer(s.t)}
+	p.Netns, p.Env = s.host, []string{"HOME=" + p.Dir}
 	return p
 }
 
@@ -70,8 +72,8 @@ func (s *scene) replaceBob() {
 		s.bob = s.newPerson()
 		return
 	}
-	s.check(os.RemoveAll(s.bob.dir))
-	s.check(os.Mkdir(s.bob.dir, 0o755))
+	s.check(os.RemoveAll(s.bob.Dir))
+	s.check(os.Mkdir(s.bob.Dir, 0o755))
 }
 
 func (s *scene) check(err error) {
@@ -82,23 +84,23 @@ func (s *scene) check(err error) {
 }
 
 // start starts a command that prints text, in one stream as on a terminal. It lacks root's right to read every file.
-func (s *scene) start(p *person, args ...string) *process {
-	c := p.command(s.t.Context(), args...)
+func (s *scene) start(p *person, args ...string) *lab.Process {
+	c := p.Command(s.t.Context(), args...)
 	c.Args = slices.DeleteFunc(c.Args, func(arg string) bool { return arg == "--json" })
-	c.Args = slices.Insert(c.Args, slices.Index(c.Args, program),
+	c.Args = slices.Insert(c.Args, slices.Index(c.Args, lab.Program),
 		"setpriv", "--bounding-set=-dac_override,-dac_read_search", "sh", "-c", `exec "$0" "$@" 2>&1`)
-	proc := startProcess(s.t, c)
+	proc := lab.StartProcess(s.t, c)
 	s.running = append(s.running, proc)
 	return proc
 }
 
-// screen returns what a command of a scene has printed so far.
-func (p *process) screen() string { return p.stderr.String() }
+// screenOf returns what a command of a scene has printed so far.
+func screenOf(p *lab.Process) string { return p.Stderr.String() }
 
 func (s *scene) run(p *person, args ...string) taken {
 	proc := s.start(p, args...)
-	code, _ := proc.awaitEvents(s.t)
-	return taken{ok: code == 0, code: code, screen: proc.screen()}
+	code, _ := proc.AwaitEvents(s.t)
+	return taken{ok: code == 0, code: code, screen: screenOf(proc)}
 }
 
 func (s *scene) mustRun(p *person, args ...string) (screen string) {
@@ -124,23 +126,23 @@ func (s *scene) offer(pattern, command string, flags []string) offered {
 	s.t.Helper()
 	proc := s.start(s.ann, append([]string{command, albumName}, flags...)...)
 	s.awaitText(proc, pattern)
-	s.ticket = s.find(proc.screen(), pattern)
+	s.ticket = s.find(screenOf(proc), pattern)
 	return offered{proc, s.ticket}
 }
 
 // awaitText waits until a command has printed a match of the pattern, or has ended.
-func (s *scene) awaitText(p *process, pattern string) (found bool) {
+func (s *scene) awaitText(p *lab.Process, pattern string) (found bool) {
 	s.t.Helper()
-	wanted, deadline := regexp.MustCompile(pattern), time.After(commandMax)
+	wanted, deadline := regexp.MustCompile(pattern), time.After(lab.CommandMax)
 	for {
-		screen, more := p.stderr.after(0)
+		screen, more := p.Stderr.After(0)
 		if wanted.MatchString(screen) {
 			return true
 		}
 		select {
 		case <-more:
-		case <-p.events: // closed, because the command prints no JSON
-			return wanted.MatchString(p.screen())
+		case <-p.Events: // closed, because the command prints no JSON
+			return wanted.MatchString(screenOf(p))
 		case <-deadline:
 			s.t.Fatalf("waited in vain for %s:\n%s", pattern, screen)
 		}
@@ -149,7 +151,7 @@ func (s *scene) awaitText(p *process, pattern string) (found bool) {
 
 func (s *scene) await(what string, done func() bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(commandMax); !done(); pause(s.t.Context(), lookEvery) {
+	for deadline := time.Now().Add(lab.CommandMax); !done(); lab.Pause(s.t.Context(), lab.LookEvery) {
 		if time.Now().After(deadline) {
 			s.t.Fatalf("waited in vain for %s", what)
 		}
@@ -173,20 +175,20 @@ func (s *scene) startDaemon(p *person) *runningDaemon {
 	const addr = `addr +(/ip4/10\S+/tcp/\S+)`
 	proc := s.start(p, "daemon")
 	s.awaitText(proc, addr)
-	p.daemon = &runningDaemon{proc, s.find(proc.screen(), addr)}
+	p.daemon = &runningDaemon{proc, s.find(screenOf(proc), addr)}
 	return p.daemon
 }
 
 func (s *scene) stopDaemon(p *person) {
-	p.daemon.end(s.t, os.Interrupt)
+	p.daemon.End(s.t, os.Interrupt)
 	p.daemon = nil
 }
 
 // stopAll ends all commands, the newest first.
 func (s *scene) stopAll() {
 	for _, proc := range slices.Backward(s.running) {
-		proc.cmd.Process.Signal(os.Interrupt) // most have ended already
-		proc.awaitEvents(s.t)
+		proc.Cmd.Process.Signal(os.Interrupt) // most have ended already
+		proc.AwaitEvents(s.t)
 	}
 	s.ann.daemon, s.bob.daemon = nil, nil
 }
@@ -207,7 +209,7 @@ var noise = []byte("what a failing disk has left\n")
 // overwrite damages files in a data directory, and returns their names.
 func (s *scene) overwrite(p *person, files ...string) (names []string) {
 	for _, file := range files {
-		path := filepath.Join(p.home, file)
+		path := filepath.Join(p.Home, file)
 		s.check(os.MkdirAll(filepath.Dir(path), 0o700))
 		s.check(os.WriteFile(path, noise, 0o600))
 		names = append(names, filepath.Base(file))
@@ -217,7 +219,7 @@ func (s *scene) overwrite(p *person, files ...string) (names []string) {
 
 // readTexts returns the contents of all files below a person's working directory, except for the journal of follow.
 func (s *scene) readTexts(p *person) (texts []string) {
-	s.check(filepath.WalkDir(p.dir, func(path string, d fs.DirEntry, err error) error {
+	s.check(filepath.WalkDir(p.Dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() || d.Name() == ".journal" {
 			return err
 		}
@@ -233,7 +235,7 @@ func (s *scene) checkHasTexts(p *person, after taken, texts ...string) {
 	has := s.readTexts(p)
 	for _, text := range texts {
 		if !slices.Contains(has, text) {
-			s.t.Errorf("no file in %s has %q after:\n%s", p.dir, text, after.screen)
+			s.t.Errorf("no file in %s has %q after:\n%s", p.Dir, text, after.screen)
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
 
 // way is a column of the table of promises. It says how Ann gives her album to Bob, with the commands that they type.
@@ -37,8 +39,8 @@ type way struct {
 
 // offered is the result of way.offer.
 type offered struct {
-	*process        // Ann's command, which may have ended
-	ticket   string // what Ann passes on: a link, a code or a name
+	*lab.Process        // Ann's command, which may have ended
+	ticket       string // what Ann passes on: a link, a code or a name
 }
 
 // taken is what Bob sees after a command, or in his browser.
@@ -58,7 +60,7 @@ var byAdd = &way{
 	end:           endByRm,
 	askForMissing: func(s *scene, flags ...string) taken { return s.run(s.bob, append(flags, "get", "missing")...) },
 	printed: func(s *scene, o offered) []string {
-		return append(asPasted(o.ticket), albumName, s.find(o.screen(), `b3:\w+`), s.find(s.mustRun(s.ann, "ls"), shortID))
+		return append(asPasted(o.ticket), albumName, s.find(screenOf(o.Process), `b3:\w+`), s.find(s.mustRun(s.ann, "ls"), shortID))
 	},
 	damage: func(s *scene) (*person, []string) {
 		return s.ann, s.overwrite(s.ann, "trust.txt", "transfers.json", "blocked-names.json", "user-homes.json")
@@ -106,7 +108,7 @@ var byFollow = &way{
 		return []string{o.ticket, "*" + o.ticket + "*", s.idOf(s.ann) + "/" + albumName}
 	},
 	damage: func(s *scene) (*person, []string) {
-		path := filepath.Join(s.bob.home, "catalog.db")
+		path := filepath.Join(s.bob.Home, "catalog.db")
 		data, err := os.ReadFile(path)
 		s.check(err)
 		s.check(os.WriteFile(path, bytes.ReplaceAll(data, []byte(`{"dir":"`), []byte("noise...")), 0o600)) // the record of the followed folder
@@ -129,7 +131,7 @@ var bySync = &way{
 		return []string{o.ticket, "*" + another() + "*", "p2pshare sync " + another()}
 	},
 	damage: func(s *scene) (*person, []string) {
-		records, _ := filepath.Glob(filepath.Join(s.bob.home, "synced", "*.json"))
+		records, _ := filepath.Glob(filepath.Join(s.bob.Home, "synced", "*.json"))
 		s.overwrite(s.bob, filepath.Join("synced", filepath.Base(records[0])))
 		return s.bob, []string{albumName + " was replaced, because it is damaged"} // people know the folder, and not its ID
 	},
@@ -162,10 +164,10 @@ var byPin = &way{
 	end:           func(s *scene, _ offered) { s.mustRun(s.ann, "unpin", albumName, "--now") },
 	askForMissing: func(s *scene, flags ...string) taken { return s.run(s.bob, append(flags, "get", "@office/missing")...) },
 	printed: func(s *scene, o offered) []string {
-		return []string{s.find(s.mustRun(s.ann, "pins"), shortID), s.find(o.screen(), `b3:\w+`), albumName, o.ticket}
+		return []string{s.find(s.mustRun(s.ann, "pins"), shortID), s.find(screenOf(o.Process), `b3:\w+`), albumName, o.ticket}
 	},
 	damage: func(s *scene) (*person, []string) {
-		groups, _ := filepath.Glob(filepath.Join(s.ann.home, "groups", "*", "group.json*"))
+		groups, _ := filepath.Glob(filepath.Join(s.ann.Home, "groups", "*", "group.json*"))
 		for _, path := range groups {
 			s.check(os.WriteFile(path, noise, 0o600))
 		}
@@ -201,8 +203,8 @@ func takeByGet(s *scene, ticket string) taken {
 func endByRm(s *scene, _ offered) { s.mustRun(s.ann, "rm", albumName) }
 
 func endByCtrlC(s *scene, o offered) {
-	o.cmd.Process.Signal(os.Interrupt) // the command may have ended after a delivery
-	o.awaitEvents(s.t)
+	o.Cmd.Process.Signal(os.Interrupt) // the command may have ended after a delivery
+	o.AwaitEvents(s.t)
 	if s.ann.daemon != nil { // the daemon learns of the end a moment later
 		s.await("the end of the share", func() bool { return !strings.Contains(s.mustRun(s.ann, "ls"), albumName) })
 	}
@@ -219,12 +221,12 @@ func (s *scene) joinFolder(code string, flags ...string) taken {
 }
 
 // awaitFirstUpdate waits until a command of Bob prints a result, and then ends it.
-func (s *scene) awaitFirstUpdate(p *process, result string) taken {
+func (s *scene) awaitFirstUpdate(p *lab.Process, result string) taken {
 	found := s.awaitText(p, result)
-	got := taken{code: stillRuns, screen: p.screen(), dir: s.bob.album()}
+	got := taken{code: stillRuns, screen: screenOf(p), dir: s.bob.album()}
 	got.ok = found && strings.Contains(got.screen, "up to date")
-	p.cmd.Process.Signal(os.Interrupt) // with a daemon, the command has ended already
-	if code, _ := p.awaitEvents(s.t); !found {
+	p.Cmd.Process.Signal(os.Interrupt) // with a daemon, the command has ended already
+	if code, _ := p.AwaitEvents(s.t); !found {
 		got.code = code
 	}
 	return got
@@ -241,9 +243,9 @@ func (s *scene) openInBrowser(link string) *linkPage {
 	origin, code, _ := strings.Cut(link, "/#")
 	p := &linkPage{origin: origin}
 	p.client.Jar, _ = cookiejar.New(nil) // never fails
-	p.client.Timeout = commandMax
+	p.client.Timeout = lab.CommandMax
 	p.client.Transport = &http.Transport{DisableKeepAlives: true,
-		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return dialIn(s.host, address) }}
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return lab.DialIn(s.host, address) }}
 	s.await("the page of the link", func() bool { // it reloads itself while the sender reads the files
 		_, err := p.request("POST", "/open", "code="+code)
 		return err == nil || !strings.HasPrefix(err.Error(), "503")

@@ -1,0 +1,45 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+// initBytesMax is how many bytes packages may allocate before main, in every command, and initPackagesMax how
+// many packages may run code then. Most of them belong to go-libp2p and its dependencies, which are linked into
+// the same program.
+const (
+	initBytesMax    = 1_100_000
+	initPackagesMax = 390
+)
+
+// TestStartAllocatesLittle counts allocations and packages instead of measuring the time, because the counts do
+// not depend on the machine. The first use of a memory page is the largest part of the start, and each package
+// uses other pages.
+func TestStartAllocatesLittle(t *testing.T) {
+	testset.Long(t, "runs the built program")
+	c := exec.CommandContext(t.Context(), lab.Program, "version")
+	c.Env = append(os.Environ(), "GODEBUG=inittrace=1")
+	out, err := c.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	total := 0
+	packages := regexp.MustCompile(`(?m)^init (\S+) .* (\d+) bytes`).FindAllSubmatch(out, -1)
+	for _, p := range packages {
+		n, err := strconv.Atoi(string(p[2]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		total += n
+	}
+	if len(packages) == 0 || len(packages) > initPackagesMax || total > initBytesMax {
+		t.Errorf("%d packages allocate %d bytes before main, want at most %d and %d:\n%s", len(packages), total, initPackagesMax, initBytesMax, out)
+	}
+}

@@ -1,0 +1,127 @@
+package lab
+
+import (
+	"errors"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	FarAddress = "10.78.0.1" // address of the second of two distant namespaces
+	// farMTU is larger than on the internet, because the packets pass through this process, and their number
+	// must not limit the throughput.
+	farMTU = "9000"
+	// farPackets limits the packets in transit in one direction, like the queue of a router. Further packets
+	// are lost. At 150 MB, this allows several gigabytes per second.
+	farPackets = 1 << 14
+)
+
+// Far creates two namespaces whose packets take half of rtt to reach each other. This process delays them,
+// because the kernel's own delay (tc netem) is not always available. No packets are lost or reordered.
+func (nw *Network) Far(rtt time.Duration) (here, there string) {
+	nw.T.Helper()
+	return nw.FarWithLoss(rtt, 0, farMTU)
+}
+
+// FarWithLoss is like Far, but loses a part of the packets, the same ones in each run.
+func (nw *Network) FarWithLoss(rtt time.Duration, loss float64, mtu string) (here, there string) {
+	nw.T.Helper()
+	here, there = nw.Host("here"), nw.Host("there")
+	a, b := nw.tunnel(here, "10.78.0.2/24", mtu), nw.tunnel(there, FarAddress+"/24", mtu)
+	var carrying sync.WaitGroup
+	carrying.Go(func() { carry(a, b, rtt/2, loss) })
+	carrying.Go(func() { carry(b, a, rtt/2, loss) })
+	nw.T.Cleanup(func() {
+		if err := errors.Join(a.Close(), b.Close()); err != nil {
+			nw.T.Error(err)
+		}
+		carrying.Wait()
+	})
+	return here, there
+}
+
+// tunnel creates a network interface in a namespace. This process reads and writes its packets.
+func (nw *Network) tunnel(ns, cidr, mtu string) *os.File {
+	nw.T.Helper()
+	type opened struct {
+		fd  int
+		err error
+	}
+	result := make(chan opened)
+	go func() {
+		runtime.LockOSThread() // never unlocked: the thread stays in the namespace, and exits with the goroutine
+		fd, err := openTunnel(ns)
+		result <- opened{fd, err}
+	}()
+	r := <-result
+	if r.err != nil {
+		nw.T.Skipf("tunnels are not allowed here: %v", r.err)
+	}
+	nw.Run("ip", "-n", ns, "addr", "add", cidr, "dev", "tun0")
+	nw.Run("ip", "-n", ns, "link", "set", "tun0", "mtu", mtu, "txqueuelen", "10000", "up")
+	return os.NewFile(uintptr(r.fd), "tun0 of "+ns)
+}
+
+// openTunnel moves the calling thread to a namespace, and creates a tunnel there.
+func openTunnel(ns string) (fd int, err error) {
+	f, err := os.Open("/var/run/netns/" + ns)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	if err := unix.Setns(int(f.Fd()), unix.CLONE_NEWNET); err != nil {
+		return 0, err
+	}
+	fd, err = unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return 0, err
+	}
+	request, err := unix.NewIfreq("tun0")
+	if err == nil {
+		request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
+		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
+	}
+	if err != nil {
+		unix.Close(fd)
+	}
+	return fd, err
+}
+
+// carry forwards packets from one tunnel to another until one of them is closed. It drops some packets
+// according to loss.
+func carry(from, to *os.File, delay time.Duration, loss float64) {
+	type packet struct {
+		due  time.Time
+		data []byte
+	}
+	queue := make(chan packet, farPackets)
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for p := range queue {
+			time.Sleep(time.Until(p.due)) // simulates the delay
+			to.Write(p.data)              // packets that can't be written are lost
+		}
+	})
+	defer writing.Wait()
+	defer close(queue)
+	chance := rand.New(rand.NewPCG(1, 1))
+	buf := make([]byte, 64*KiB)
+	for {
+		n, err := from.Read(buf)
+		if err != nil {
+			return
+		}
+		if chance.Float64() < loss {
+			continue
+		}
+		select {
+		case queue <- packet{time.Now().Add(delay), append([]byte(nil), buf[:n]...)}:
+		default: // the queue is full, so the packet is lost
+		}
+	}
+}

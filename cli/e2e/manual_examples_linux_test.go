@@ -1,0 +1,321 @@
+package e2e
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/cli/manual"
+)
+
+// TestExamplesOfTheManual types the examples of the README and the manual into shells, one shell for each
+// person, and compares the output with the page.
+//
+// An example is a line "ann$ COMMAND" in a code block, followed by its output. The examples of a page run
+// from top to bottom on one local network. In the output, "…" stands for any text, and numbers may differ.
+// IDs, codes and links change in each run: their first output defines the real value, which later commands
+// then use. SERVER stands for the address of the machine with the prompt "server$". An example without output
+// runs until it ends, or until it prints that Ctrl-C ends it.
+func TestExamplesOfTheManual(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip("the examples are typed into bash")
+	}
+	paths, err := filepath.Glob("../manual/*.md")
+	if err != nil || len(paths) == 0 {
+		t.Fatal("no pages", err)
+	}
+	for _, path := range append(paths, "../../README.md") {
+		examples, err := readExamples(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		examples = slices.DeleteFunc(examples, func(e example) bool { return e.person == "" })
+		topic := strings.TrimSuffix(filepath.Base(path), ".md")
+		if len(examples) == 0 || manual.Original(topic) != topic { // a translation has the same examples
+			continue
+		}
+		t.Run(topic, func(t *testing.T) {
+			t.Parallel()
+			playExamples(t, examples)
+		})
+	}
+}
+
+// example is a command on a page with its output. Examples in the text, and those after a prompt without a name,
+// have no person.
+type example struct {
+	place, section  string // page and line, and the heading above
+	person, command string
+	output          []string
+}
+
+// notRunnable maps parts of commands that can't run here to the reason.
+var notRunnable = map[string]string{
+	"--ipfs": "needs the public IPFS network",
+}
+
+var (
+	promptLine    = regexp.MustCompile(`^([a-z]*)\$ (.*)$`)
+	commandInText = regexp.MustCompile("`(p2pshare [^`]+)`")
+)
+
+func readExamples(path string) (all []example, err error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	inBlock, open := false, false // open is true if the following lines belong to the last example
+	section := ""
+	for i, line := range strings.Split(string(text), "\n") {
+		if strings.HasPrefix(line, "```") {
+			inBlock, open = !inBlock, false
+			continue
+		}
+		place := fmt.Sprintf("%s:%d", filepath.Base(path), i+1)
+		if !inBlock {
+			if heading, found := strings.CutPrefix(line, "## "); found {
+				section = heading
+			}
+			for _, m := range commandInText.FindAllStringSubmatch(line, -1) {
+				all = append(all, example{place: place, section: section, command: m[1]})
+			}
+			continue
+		}
+		if m := promptLine.FindStringSubmatch(line); m != nil {
+			open = true
+			for part := range notRunnable {
+				open = open && !strings.Contains(m[2], part)
+			}
+			if open {
+				all = append(all, example{place: place, section: section, person: m[1], command: m[2]})
+			}
+		} else if open && strings.TrimSpace(line) != "" {
+			last := &all[len(all)-1]
+			last.output = append(last.output, line)
+		}
+	}
+	return all, nil
+}
+
+// playExamples runs the examples of one page.
+func playExamples(t *testing.T, examples []example) {
+	var people []string
+	for _, e := range examples {
+		if !slices.Contains(people, e.person) {
+			people = append(people, e.person)
+		}
+	}
+	slices.Sort(people) // so that ann is 10.77.0.1
+	hosts := lab.NewNetwork(t).LAN(len(people))
+	shells := map[string]*shell{}
+	for i, person := range people {
+		shells[person] = openShell(t, hosts[i], person)
+	}
+	real := placeholders{}
+	for _, e := range examples {
+		e.command = strings.ReplaceAll(e.command, "SERVER", fmt.Sprintf("10.77.0.%d", slices.Index(people, "server")+1))
+		shells[e.person].play(t, e, real)
+	}
+}
+
+// shell is the shell of one person, on a terminal.
+type shell struct {
+	*lab.Terminal
+	home string
+	busy bool // the last command may still be running
+}
+
+const shellPrompt = "READY> "
+
+var daemonReady = regexp.MustCompile(`ready +12D3KooW\w+`)
+
+// openShell starts a shell on a machine that has the files of the manual.
+func openShell(t *testing.T, netns, person string) *shell {
+	t.Helper()
+	home := filepath.Join(t.TempDir(), person)
+	for name, size := range map[string]int{
+		"photo.jpg": 3_000_000, "talk.mp4": 3_000_000, "film.mkv": 2_000_000, "report.pdf": 40_000,
+		"photos/2026/img1.jpg": 3_000_000, "photos/2025/img2.jpg": 60_000, "papers/notes.txt": 6,
+	} {
+		if person == "bob" { // bob only downloads
+			continue
+		}
+		path := filepath.Join(home, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		content := make([]byte, size)
+		rand.NewChaCha8([32]byte([]byte(fmt.Sprintf("%-32.32s", person+name)))).Read(content)
+		if err := os.WriteFile(path, content, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	bin := filepath.Join(t.TempDir(), "bin")
+	if err := os.MkdirAll(home, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.MkdirAll(bin, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(lab.Program, filepath.Join(bin, "p2pshare")); err != nil {
+		t.Fatal(err)
+	}
+	c := lab.CommandIn(t.Context(), netns, "bash", "--norc", "--noprofile", "--noediting", "-i")
+	c.Dir = home
+	c.Env = []string{"HOME=" + home, "PATH=" + bin + ":" + os.Getenv("PATH"), "TERM=xterm", "LANG=C.UTF-8",
+		"PS1=" + shellPrompt, "P2PSHARE_ALIAS=" + person, "XDG_RUNTIME_DIR=" + t.TempDir(), "BASH_SILENCE_DEPRECATION_WARNING=1"}
+	master, slave := lab.OpenTerminal(t, 200)
+	c.Stdin, c.Stdout, c.Stderr = slave, slave, slave
+	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	err := c.Start()
+	slave.Close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &shell{Terminal: lab.ReadTerminal(master, c), home: home}
+	t.Cleanup(func() {
+		exec.Command("sh", "-c", "kill -9 $(ip netns pids "+netns+")").Run() // the shell and its background processes
+		s.End()
+	})
+	s.Await(t, 0, regexp.MustCompile(shellPrompt+`$`))
+	return s
+}
+
+// interruptCommand types Ctrl-C, and waits until the shell reads commands again. The prompt does not prove that: if the command has
+// just ended by itself, the shell gets the signal afterwards, and drops what is typed. So it must also answer a numbered echo.
+func (s *shell) interruptCommand(t *testing.T) {
+	t.Helper()
+	n := s.Shown.Len()
+	s.Write(t, "\x03")
+	s.Await(t, n, regexp.MustCompile(shellPrompt))
+	for number, end := 0, time.Now().Add(lab.CommandMax); s.busy; number++ {
+		if time.Now().After(end) {
+			t.Fatal("the shell does not answer after Ctrl-C")
+		}
+		s.Write(t, fmt.Sprintf("echo answer $((%d)).\n", number))
+		answer := regexp.MustCompile(fmt.Sprintf(`(?s)answer %d\..*%s`, number, shellPrompt))
+		for retry := time.Now().Add(2 * time.Second); s.busy && time.Now().Before(retry); lab.Pause(t.Context(), lab.LookEvery) {
+			text, _ := s.Shown.After(n)
+			s.busy = !answer.MatchString(text)
+		}
+	}
+}
+
+// play types a command, and waits for the output on the page.
+func (s *shell) play(t *testing.T, e example, real placeholders) {
+	t.Helper()
+	if s.busy {
+		s.interruptCommand(t)
+	}
+	n := s.Shown.Len()
+	s.Write(t, real.replace(e.command)+"\n")
+	if strings.HasSuffix(e.command, "&") { // a daemon, which prints its ID when it accepts commands
+		s.Await(t, n, daemonReady)
+		return
+	}
+	text, ended, answered := "", false, false
+	shown := 0 // number of lines of e.output that were found
+	deadline := time.After(time.Minute)
+	for {
+		raw, more := s.Shown.After(n)
+		text = strings.ReplaceAll(plainText(raw), s.home, "/home/"+e.person)
+		ended = strings.Contains(text, shellPrompt) // a daemon in the background may print after it
+		shown = real.match(e.output, text)
+		serving := len(e.output) > 0 || strings.Contains(text, "Ctrl-C")
+		if shown == len(e.output) && (ended || serving) {
+			s.busy = !ended
+			return
+		}
+		missing := "its end"
+		if shown < len(e.output) {
+			missing = e.output[shown]
+		}
+		if _, answer, asks := strings.Cut(missing, "? Type the group's name: "); asks && !answered && strings.HasSuffix(text, "name: ") {
+			answered = true
+			s.Write(t, answer+"\n")
+		}
+		if ended {
+			t.Errorf("%s: %s: the program does not print what the page shows: %q. It prints:\n%s", e.place, e.command, missing, text)
+			return
+		}
+		select {
+		case <-more:
+		case <-deadline:
+			t.Errorf("%s: %s: after a minute the program still runs, without %q. It prints:\n%s", e.place, e.command, missing, text)
+			s.busy = true
+			return
+		}
+	}
+}
+
+var controlSequence = regexp.MustCompile("\x1b\\[[0-9;?]*[a-zA-Z]")
+
+// plainText converts terminal output to plain text, with one line for each line and each
+// state of the progress bar.
+func plainText(raw string) string {
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(controlSequence.ReplaceAllString(raw, ""))
+}
+
+// placeholders maps the IDs, codes and links on a page to the real ones.
+type placeholders map[string]string
+
+var (
+	// changing matches the parts of a line that differ in each run.
+	changing = regexp.MustCompile(`p2pshare(?:-[a-z]+-|:)[^\s…]+…?|/ip[46]/[^\s…]+…?|12D3KooW\w*…?|(?:b3:)?\b[0-9a-f]{8,64}\b…?|\b\d{4}(?:(?:-[a-z]+){3}){1,2}\b|…|\d+(?:[.,:]\d+)*(?: (?:[KMGT]?i?B|ms|s|min|h)\b)?`)
+	secret   = regexp.MustCompile(`^(?:p2pshare|/ip|12D3|b3:|[0-9a-f]{8}|\d{4}-[a-z])`)
+)
+
+func (p placeholders) replace(command string) string {
+	return changing.ReplaceAllStringFunc(command, func(s string) string { return cmp.Or(p[s], s) })
+}
+
+// match searches for the lines in text, in this order, and returns the number of lines that
+// it found. It records the real values of their placeholders.
+func (p placeholders) match(lines []string, text string) int {
+	for i, line := range lines {
+		if line == "…" { // the page omits some lines here
+			continue
+		}
+		var names []string
+		var expr strings.Builder
+		rest := strings.Join(strings.Fields(line), " ")
+		last := 0
+		for _, at := range changing.FindAllStringIndex(rest, -1) {
+			expr.WriteString(regexp.QuoteMeta(rest[last:at[0]]))
+			token := rest[at[0]:at[1]]
+			last = at[1]
+			switch {
+			case token == "…":
+				expr.WriteString(`.*`)
+			case secret.MatchString(token):
+				names = append(names, token)
+				expr.WriteString(`(\S+)`)
+			case strings.Contains(token, ":"): // a time of day, which has a date if it is after midnight
+				expr.WriteString(`(?:\d{4}-\d\d-\d\d )?[\d.:]+`)
+			default:
+				expr.WriteString(`[\d.,:]+(?: (?:[KMGT]?i?B|ms|s|min|h)\b)?`)
+			}
+		}
+		expr.WriteString(regexp.QuoteMeta(rest[last:]))
+		found := regexp.MustCompile(`(?m)^\s*` + strings.ReplaceAll(expr.String(), " ", `\s+`) + `\s*$`).FindStringSubmatchIndex(text)
+		if found == nil {
+			return i
+		}
+		for k, name := range names {
+			p[name] = text[found[2*k+2]:found[2*k+3]]
+		}
+		text = text[found[1]:]
+	}
+	return len(lines)
+}

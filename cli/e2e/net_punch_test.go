@@ -1,0 +1,35 @@
+package e2e
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+// Two peers behind NATs must connect with a link alone, without any configuration. The link contains the
+// address of a relay.
+func TestLinkNeedsNoBootstrapPeer(t *testing.T) {
+	t.Parallel()
+	lab.NeedNFT(t)
+	inet := lab.NewNetwork(t).Internet()
+	ann, bob := lab.NewPeer(t, "--no-lan", "--bootstrap", inet.StartBootstrap()), lab.NewPeer(t, "--no-lan")
+	ann.Netns, bob.Netns = inet.Home("ann", lab.Router{}).Host("ann"), inet.Home("bob", lab.Router{}).Host("bob")
+
+	path := filepath.Join(ann.Dir, "talk.mp4")
+	lab.WriteRandom(t, path, 3*lab.MiB, "talk")
+	add := ann.Start(t, "add", "talk.mp4")
+	added := add.Await(t, "added", func(e lab.Event) bool { return e.Text("event") == "added" })
+	for deadline := time.Now().Add(lab.CommandMax); added.Text("reach") != "anywhere"; added = ann.Must(t, "add", "talk.mp4") {
+		if time.Now().After(deadline) {
+			t.Fatalf("add says that its link %s reaches %q", added.Text("link"), added.Text("reach"))
+		}
+	}
+	done := bob.Must(t, "get", added.Text("link"))
+	lab.CheckSame(t, path, filepath.Join(bob.Dir, "talk.mp4"))
+	sources, _ := done["sources"].([]any)
+	if len(sources) != 1 || sources[0].(map[string]any)["via"] != "direct" {
+		t.Errorf("sources = %v, want one via direct", sources)
+	}
+}

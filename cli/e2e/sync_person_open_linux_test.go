@@ -1,0 +1,86 @@
+package e2e
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+// openFile is a file that a program of a person has open for writing. Its text is precious.
+type openFile struct {
+	*os.File
+	text    text
+	data    []byte // only its beginning is written so far; nil: the program changes nothing
+	closeAt int    // a step
+}
+
+// keepOpen opens a file for some steps, to write a new text or nothing. Often the person renames it or its directory at once.
+func (w *syncWorld) keepOpen(m *machine, local string) {
+	o := &openFile{text: readText(m.path(local)), closeAt: w.step + w.IntN(testset.Count(0, 200, 600))}
+	if w.alive[o.text] && w.IntN(2) == 0 {
+		o.File, _ = os.OpenFile(m.path(local), os.O_WRONLY|syscall.O_NONBLOCK, 0) // see createText
+	} else if w.makeRoom(m, local) {
+		o.File, o.text, o.data = w.createText(m, local, w.pickSize())
+	}
+	if o.File == nil {
+		return
+	}
+	if o.data != nil { // with its whole size, because the disk may be full later
+		_, err := o.Write(append(o.data[:textHead:textHead], make([]byte, len(o.data)-textHead)...))
+		lab.NoError(m.t, err)
+	}
+	m.open, w.precious[o.text] = append(m.open, o), true
+	w.count["open files"]++
+	w.record(m, "opens %d in %s", o.text, local)
+	if from := pickOne(w.Rand, []string{local, filepath.Dir(local), ".", "."}); from != "." {
+		w.moveEntry(m, from, fmt.Sprintf("%s-%d", pickOne(w.Rand, usualPaths), w.step))
+	}
+}
+
+func (m *machine) hasOpen(n text) bool {
+	return slices.ContainsFunc(m.open, func(o *openFile) bool { return o.text == n })
+}
+
+func (w *syncWorld) closeDueFiles(m *machine) {
+	m.open = slices.DeleteFunc(m.open, func(o *openFile) bool {
+		if o.closeAt > w.step {
+			return false
+		}
+		if w.record(m, "closes %d ", o.text); o.data != nil {
+			m.finishText(o.File, o.data, 0)
+		}
+		o.Close()
+		return true
+	})
+}
+
+func (w *syncWorld) closeFiles(m *machine) {
+	for _, o := range m.open {
+		o.closeAt = 0
+	}
+	w.closeDueFiles(m)
+}
+
+// describeMissingOpenFile names a machine that has lost a file from the last quiet phase, although a program elsewhere only has
+// it open, perhaps under a new name. It returns "" if there is none.
+func (w *syncWorld) describeMissingOpenFile() string {
+	for _, m := range w.machines {
+		for _, o := range m.open {
+			for _, other := range w.machines {
+				if w.agreed[o.text] == 0 || m.isEarlier() || other.isEarlier() || other == w.unlucky {
+					continue
+				}
+				if !slices.ContainsFunc(slices.Collect(maps.Values(other.seen)), func(it item) bool { return it.text == o.text }) {
+					return fmt.Sprintf("%s lacks text %d, which is open on %s%s", other.name, o.text, m.name, w.findInHistory(fmt.Sprintf("s %d ", o.text)))
+				}
+			}
+		}
+	}
+	return ""
+}

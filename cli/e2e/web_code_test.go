@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+// The search for a code with a wrong number takes long. The page must soon ask whether the number is right,
+// and must then immediately accept the corrected code.
+func TestPageCorrectsACode(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser and some seconds")
+	b := lab.StartChromium(t)
+	flags, _ := lab.LANFlags(t)
+	here, ann := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
+	folder := filepath.Join(here.Dir, "p2pshare")
+	here.Serve(t, "daemon", "--folder", folder)
+	ann.Serve(t, "daemon", "--alias", "Ann's laptop")
+	photo := filepath.Join(ann.Dir, "photo.jpg")
+	lab.WriteRandom(t, photo, 1000, "photo")
+	_, offered := ann.StartSend(t, photo)
+	code := offered.Text("code")
+	setScreen(b, 1280, 720, false, "light")
+	openWeb(t, b, here)
+	b.Await("Ann", `document.getElementById('neighbors').textContent === '1'`)
+	number, words, _ := strings.Cut(code, "-")
+	var right int
+	if _, err := fmt.Sscan(number, &right); err != nil {
+		t.Fatal(err)
+	}
+	wrong := fmt.Sprintf("%04d", (right+1)%10000)
+	row := `document.querySelector('#received li')`
+	receiveOnWeb(b, number+"-"+strings.Split(words, "-")[0])
+	b.Await("that half a code is not taken for a name", `/^This is not a code/.test(`+row+`?.querySelector('.bad')?.textContent)`)
+	receiveOnWeb(b, wrong+"-"+words)
+	b.Await("the question", row+`?.querySelector('.warn').textContent === 'Nobody here has `+wrong+`. Is the number right?' && `+row+`.querySelector('button').textContent === 'Cancel'`)
+	checkAllLooks(b, "code-question")
+
+	// Now two words are swapped. The code must stay in the field, and the previous search must end.
+	first, others, _ := strings.Cut(words, "-")
+	swapped := number + "-" + others + "-" + first
+	receiveOnWeb(b, swapped)
+	b.Await("what is wrong", row+`?.querySelector('.bad')?.textContent === 'The words don’t match. Check them: 2 tries left.' && document.querySelectorAll('#received li').length === 1`)
+	if left := b.Text(`document.querySelector('#get [name=what]').value`); left != swapped {
+		t.Errorf("the field has %q, and can't be corrected", left)
+	}
+	receiveOnWeb(b, "*p2pshare-invite-eyJ2IjoxfQ*")
+	b.Await("the question about the group", `/invitation to a group/.test(document.querySelector('dialog[open]')?.textContent)`)
+	b.Run(`document.querySelector('dialog[open]').close()`)
+	receiveOnWeb(b, "p2pshare get *"+code+"*")
+	b.Await("the photo", `document.querySelector('#down h3')?.textContent === 'photo.jpg' && !`+row)
+	b.Await("its end", `/saved as/.test(document.querySelector('#down .meta').textContent)`)
+	lab.CheckSameFile(t, photo, filepath.Join(folder, "photo.jpg"))
+
+	// The photo is shared with this device only, so it must remain in the list of downloads, and must not
+	// appear as a share.
+	b.Run(`document.querySelector('#down [aria-label="Clear: photo.jpg"]').click()`)
+	b.Await("the photo for this device only", `document.querySelector('#private [aria-label="Open photo.jpg in a new tab"]') && !document.querySelector('#down li')`)
+	b.Run(`location.hash = 'shares'`)
+	b.Await("no share", `document.querySelector('#shares-list .none')?.textContent === 'Nothing shared yet.'`)
+}

@@ -1,0 +1,136 @@
+package e2e
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+)
+
+// TestSendOnThePage sends files between two web interfaces, and to a phone without p2pshare by QR code.
+func TestSendOnThePage(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser and some seconds")
+	ns := lab.NewNetwork(t).LAN(1)[0]
+	b := lab.StartChromiumIn(t, ns)
+	ann, bob := lab.NewLANPeer(t, ns), lab.NewLANPeer(t, ns)
+	folder := filepath.Join(bob.Dir, "p2pshare")
+	ann.Serve(t, "daemon", "--alias", "Ann's laptop", "--folder", filepath.Join(ann.Dir, "p2pshare"))
+	serving := bob.Serve(t, "daemon", "--alias", "Bob's laptop", "--folder", folder)
+	setScreen(b, 1280, 720, false, "light")
+	origin := openWeb(t, b, ann)
+	hers := `document.querySelector('#offers > li:first-child')`
+	twin, his := b.NewTab(origin+"/#send"), b.NewTab(bob.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
+
+	// Send with a code, which the receiver types with typical differences.
+	photo, tree := filepath.Join(ann.Dir, "photo.jpg"), filepath.Join(ann.Dir, "holiday")
+	lab.WriteRandom(t, photo, 300*lab.KiB, "photo")
+	lab.WriteRandom(t, filepath.Join(ann.Dir, "p2pshare", "photo.jpg"), lab.KiB, "another") // the file must be sent under its own name anyway
+	lab.WriteRandom(t, filepath.Join(tree, "day 1", "beach.jpg"), 100*lab.KiB, "beach")
+	b.Run(`location.hash = 'send'`)
+	b.DropFiles(photo, tree)
+	b.Await("what was dropped", `document.querySelectorAll('#chosen li').length === 2`)
+	b.Run(`document.getElementById('send-text').value = 'See you <b>there</b>'; document.getElementById('send-code').click()`)
+	b.Await("the code", `/^\d{4}(-[a-z]+){3}$/.test(`+hers+`?.querySelector('.code')?.textContent)`)
+	b.Await("where it works", hers+`.querySelector('.give [role=status]').textContent`)
+	checkAllLooks(b, "send")
+	code := strings.ToUpper(strings.ReplaceAll(b.Text(hers+`.querySelector('.code').textContent`), "-", " "))
+	b.Run(hers + `.querySelector('.give .plain').click()`)
+	b.Await("the picture", hers+`.querySelector('img.qr')?.naturalWidth > 0`)
+	b.InTab(his, func() {
+		b.Await("his page", `document.querySelector('#line.on')`)
+		receiveOnWeb(b, code)
+		b.Await("the end", `/saved in/.test(document.querySelector('#down .meta')?.textContent)`)
+		b.Await("the text", `document.querySelector('#inbox .text-box')?.textContent === 'See you <b>there</b>'`)
+		b.Run(`document.querySelector('#inbox-list button[aria-label^="Dismiss"]').click()`)
+		b.Await("no notice", `document.getElementById('inbox-list').hidden`)
+	})
+	lab.CheckSameFile(t, photo, filepath.Join(folder, "photo.jpg"))
+	lab.CheckSameFile(t, filepath.Join(tree, "day 1", "beach.jpg"), filepath.Join(folder, "holiday", "day 1", "beach.jpg"))
+	delivered := `/^Delivered to Bob's laptop$/.test(` + hers + `?.querySelector('[role=status]').textContent)`
+	b.Await("the delivery", delivered)
+	b.InTab(twin, func() { // a tab that has loaded only after the delivery lists it under Earlier
+		b.Await("the delivery in another tab", `document.querySelector(':is(#offers, #offers-earlier) > li [role=status]')?.textContent === "Delivered to Bob's laptop"`)
+	})
+
+	// Send to a device, which accepts it.
+	notes := filepath.Join(ann.Dir, "notes.txt")
+	lab.WriteRandom(t, notes, 2000, "notes")
+	b.Await("his device", `document.querySelector('#devices button')`)
+	b.Must("Page.bringToFront", nil, nil)
+	b.Run(`document.getElementById('choose-send-folder').click()`)
+	typePath(b, notes)
+	b.Await("what was chosen", `document.querySelector('#chosen li')`)
+	b.Run(`document.querySelector('#devices button').click()`)
+	b.InTab(his, func() {
+		b.Await("the offer", `/^Ann's laptop sends you notes.txt$/.test(document.querySelector('#inbox-list p')?.textContent)`)
+		b.Run(`document.querySelector('#inbox-list button.main').click()`)
+		b.Await("no notice", `document.getElementById('inbox-list').hidden`)
+	})
+	b.Await("the delivery", `/notes.txt/.test(`+hers+`.textContent) && /^Delivered/.test(`+hers+`.querySelector('[role=status]').textContent)`)
+	lab.CheckSameFile(t, notes, filepath.Join(folder, "notes.txt"))
+
+	// The code in a link for files must also work in p2pshare.
+	b.InTab(his, func() {
+		b.Run(`document.getElementById('ask').click()`)
+		b.Await("the link and its picture", `/^http:..10\.77\.0\.1:.*#/.test(document.querySelector('#asked input')?.value) && document.querySelector('#asked img.qr').naturalWidth > 0`)
+		_, link, _ := strings.Cut(b.Text(`document.querySelector('#asked input').value`), "#")
+		code, _, _ := strings.Cut(link, "/")
+		lab.WriteRandom(t, filepath.Join(ann.Dir, "asked.jpg"), 300*lab.KiB, "asked")
+		ann.Run(t, "send", "asked.jpg", "--to", code)
+		b.Await("the file", `/saved as .*asked.jpg/.test(document.querySelector('#down .meta')?.textContent) && !document.querySelector('#asked li')`)
+		lab.CheckSameFile(t, filepath.Join(ann.Dir, "asked.jpg"), filepath.Join(folder, "asked.jpg"))
+		b.Run(`document.getElementById('ask').click()`)
+		b.Await("another link", `document.querySelector('#asked button[aria-label^="Cancel the link"]')`)
+		b.Run(`document.querySelector('#asked button[aria-label^="Cancel the link"]').click()`)
+		b.Await("its end", `!document.querySelector('#asked li')`)
+	})
+
+	// Decline an offer of a stranger whose name and message contain HTML.
+	eve := lab.NewLANPeer(t, ns, "--alias", "م <b>"+strings.Repeat("W", 55))
+	lab.WriteRandom(t, filepath.Join(eve.Dir, hostileName), 100, "odd")
+	send, _ := eve.StartSend(t, hostileName, "--text", hostileNote+strings.Repeat("long", 3000), "--to", serving.ID())
+	b.InTab(his, func() {
+		b.Await("the offer", `document.querySelector('#inbox-list li')`)
+		checkAllLooks(b, "offer")
+		if got := b.Text(`document.querySelector('#inbox-list p bdi').textContent`); got != hostileName {
+			t.Errorf("the name is shown as %q", got)
+		}
+		b.Run(`document.querySelector('#inbox-list button[aria-label^="Decline"]').click()`)
+	})
+	if code, events := send.AwaitEvents(t); code != 9 || !slices.ContainsFunc(events, lab.OfKind("declined")) {
+		t.Errorf("what was declined ends with %d, %v", code, lab.KindsOf(events))
+	}
+
+	// Send to a phone that scans the QR code.
+	ticket := filepath.Join(ann.Dir, "ticket.bin")
+	lab.WriteRandom(t, ticket, 3<<20, "ticket")
+	b.DropFiles(ticket)
+	b.Await("what was dropped", `document.querySelectorAll('#chosen li').length === 1`)
+	b.Run(`document.querySelector('#send-terms [name=receivers]').value = 3; document.getElementById('send-link').click()`)
+	b.Await("the picture", `/ticket/.test(`+hers+`?.textContent) && `+hers+`.querySelector('img.qr')?.naturalWidth > 0`)
+	link := b.Text(`new URL(` + hers + `.querySelector('img.qr').src).searchParams.get('text')`)
+	downloads := t.TempDir()
+	b.Must("Browser.setDownloadBehavior", lab.Event{"behavior": "allow", "downloadPath": downloads, "eventsEnabled": true}, nil)
+	b.InTab(b.NewTab(link), func() {
+		b.Await("the phone's page", `document.querySelector('a.main')`)
+		checkAllLooks(b, "phone")
+		b.Run(`document.querySelector('a.main').click()`)
+	})
+	b.AwaitSaved()
+	lab.CheckSameFile(t, ticket, filepath.Join(downloads, "ticket.bin"))
+	b.Await("the delivery", `/^Delivered to a browser at 10\.77\.0\.1 · Waiting for 2 people$/.test(`+hers+`.querySelector('[role=status]').textContent)`)
+
+	// The dialog with a share's link must begin with the QR code for phones.
+	ann.Must(t, "add", photo)
+	b.Run(`location.hash = 'shares'`)
+	b.Await("the share", `document.querySelector('[aria-label="Link to photo.jpg"]')`)
+	b.Run(`document.querySelector('[aria-label="Link to photo.jpg"]').click()`)
+	b.Await("its picture", `document.querySelector('dialog[open] img')?.naturalWidth > 0 &&
+		/^http:..10\.77\.0\.1:/.test(new URL(document.querySelector('dialog img').src).searchParams.get('text'))`)
+	checkAllLooks(b, "link")
+	b.CheckNoProblems()
+}

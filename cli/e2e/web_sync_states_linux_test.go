@@ -1,0 +1,91 @@
+package e2e
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/control"
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
+)
+
+// TestPageShowsStatesOfSyncedFolders gives the list of synced folders a report of each kind, in each language.
+func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser")
+	blocked := func(state share.FollowState, key string, values share.Values) control.SyncedDir {
+		return control.SyncedDir{Synced: share.Synced{State: state, Problem: "untranslated"}, ProblemKey: key, ProblemValues: values}
+	}
+	current := func(f share.Synced) control.SyncedDir {
+		f.State = share.FollowCurrent
+		return control.SyncedDir{Synced: f}
+	}
+	cause := func(n int, key string) share.Values {
+		return share.Values{"n": n, "file": "notes.db", "why": "untranslated", "why_key": key}
+	}
+	lostAndAsking := blocked(share.FollowAsking, "sync.restored", share.Values{"n": 7})
+	lostAndAsking.Lost, lostAndAsking.LostPaths = 1, []share.Path{"film.mp4"}
+	cases := []struct {
+		name         string
+		folder       control.SyncedDir
+		green        bool
+		want, absent []string
+	}{
+		{"quiet", current(share.Synced{OldSize: 120e6, ScanEvery: 40}), true,
+			[]string{"Old versions: {} in .p2pshare-old", "Checked every {} s"}, []string{"needs your attention"}},
+		{"held", blocked(share.FollowWaiting, "sync.held", cause(3, "entry.in_use")), false,
+			[]string{"waits", "notes.db", "A program is using it.*"}, []string{"continues automatically"}},
+		{"large", blocked(share.FollowWaiting, "sync.not_saved", cause(1, "entry.too_large")), false, []string{"It does not fit on this disk.*"}, nil},
+		{"closed", blocked(share.FollowWaiting, "sync.held", cause(1, "no_permission")), false, []string{"You are not allowed to read or change it.*"}, nil},
+		{"lists", current(share.Synced{Kept: 3, KeptPaths: []string{".p2pshare-old/yours/" + strings.Repeat("long", 20) + ".txt"},
+			Lost: 1, LostPaths: []share.Path{hostileName}}), false, []string{"needs your attention", "Kept files", "Lost versions", "Clear this list"}, nil},
+		{"others", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Waits: true}}}), false,
+			[]string{"has changes that wait"}, []string{"has everything"}},
+		{"backup", lostAndAsking, false, []string{"Get the newer files", "Use the backup everywhere", "Clear this list"}, []string{"Delete them everywhere"}},
+		{"emptied", blocked(share.FollowAsking, "sync.most_vanished", share.Values{"n": 4, "of": 6}), false,
+			[]string{"Do the same everywhere"}, []string{"This folder is not synced until you decide.*"}},
+		{"unmounted", blocked(share.FollowAsking, "sync.disk_missing", share.Values{"n": 6, "of": 6}), false,
+			[]string{"This folder is not synced until you decide.*", "Delete them everywhere"}, []string{"If you have moved the folder*"}},
+		{"moved", blocked(share.FollowAsking, "sync.folder_vanished", nil), false, []string{"If you have moved the folder*"}, nil},
+	}
+	b, p := lab.StartChromium(t), lab.NewPeer(t)
+	first := newOwner(t, b, habit{"en", appearances[0]}, p, "laptop").user
+	for _, h := range []habit{first.habit, {"de", narrow}, {"fr", appearances[1]}, {"es", appearances[0]}} {
+		u := first
+		if h != first.habit {
+			u = newUser(b, h, p.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
+			u.sees("running")
+		}
+		u.pressAll("My files", "Synced")
+		for _, c := range cases {
+			c.folder.Dir, c.folder.Problems, c.folder.Devices = "/home/ann/"+c.name, []share.Problem{}, append([]share.SyncedDevice{}, c.folder.Devices...)
+			folder, err := json.Marshal(c.folder)
+			if err != nil {
+				t.Fatal(err)
+			}
+			shown := u.turn().Text(`import('/ui/synced.js').then(list => {
+				list.update({ dirs: [` + string(folder) + `] })
+				return document.getElementById('synced-list').innerText
+			})`)
+			check := func(texts []string, want bool) {
+				for _, text := range texts {
+					if got := regexp.MustCompile(u.translate(text)).MatchString(shown); got != want {
+						t.Errorf("%s in %s shows %q: %v, want %v:\n%s", c.name, h.language, text, got, want, shown)
+					}
+				}
+			}
+			check(c.want, true)
+			check(append(c.absent, "untranslated", "undefined"), false)
+			if green := b.Text(`String(!!document.querySelector('#synced-list .tag.ok'))`) == "true"; green != c.green {
+				t.Errorf("%s is green: %v, want %v", c.name, green, c.green)
+			}
+			if *everyLook || c.name == "lists" || c.name == "backup" {
+				u.check("sync-" + c.name)
+			}
+		}
+	}
+	b.CheckNoProblems()
+}
