@@ -10,6 +10,8 @@
 //	            sharing.js, syncing.js and groups.js, people.js, and settings.js
 //	lang.js     selects the language, and loads its texts, which are in cli/language
 //
+// The modules import each other in no circle. If a module must call one that imports it, app.js passes it the function.
+//
 // Text from other peers may be hostile, so it is only inserted with textContent. The Content-Security-Policy
 // blocks other ways (Trusted Types).
 package web

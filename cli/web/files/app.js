@@ -2,6 +2,7 @@
 
 import * as answers from './answers.js'
 import * as asked from './asked.js'
+import { clearNeighbors, updateNeighbor } from './devices.js'
 import { $, alarm, setText, soon } from './dom.js'
 import { follow } from './events.js'
 import * as files from './files.js'
@@ -33,6 +34,7 @@ async function start() {
   links.onChange(shares.redraw)
   names.onChange(drawPeople)
   places.onChange(questions.draw)
+  transfers.onSearch(find.searchFor)
   files.startDrop(dropped => {
     if (places.isShown('shares')) return sharing.take(dropped)
     places.go('send')
@@ -85,7 +87,7 @@ function listen() {
       if (version && version !== now.version && !files.isBusy()) location.reload() // the new version also has a new web interface
       if (version) meetPeer().then(places.refresh)
       version ??= now.version
-      people.clear()
+      clearNeighbors()
       drawPeople()
     },
     transfers(now) {
@@ -95,7 +97,7 @@ function listen() {
     },
     shares: library.changed,
     neighbor(now) {
-      people.update(now)
+      updateNeighbor(now)
       drawPeople()
     },
     groups: groups.update,

@@ -1,8 +1,8 @@
 // Lets the user choose who can see and download a share.
 
+import { devices } from './devices.js'
 import { h, keyed, setText } from './dom.js'
 import { t } from './lang.js'
-import { devices } from './people.js'
 import { who } from './text.js'
 
 const peopleOf = scope => [scope?.to, ...scope?.also ?? []].filter(Boolean)

@@ -2,37 +2,19 @@
 // other peers, so they may be false.
 
 import { one } from './api.js'
+import { devices } from './devices.js'
 import { $, button, h, pages, setText, showFilter } from './dom.js'
 import { follower, publisherOf } from './followed.js'
 import { opener } from './here.js'
-import { lang, t } from './lang.js'
+import { t } from './lang.js'
 import * as names from './names.js'
 import { sendTo } from './send.js'
 import { showInside } from './shares.js'
-import { isBlocked, petname, petnames, setAlias, size, visible, who } from './text.js'
+import { size, visible, who } from './text.js'
 import { get } from './transfers.js'
 import { saidIn } from './words.js'
 
-const nearby = new Map()
 const sharesFirst = 5 // shares of each peer, until the user asks for more
-const order = new Intl.Collator(lang)
-
-export const clear = () => nearby.clear()
-
-export function update(n) {
-  if (n.state === 'left') nearby.delete(n.peer)
-  else nearby.set(n.peer, n)
-  setAlias(n.peer, visible(n.name))
-}
-
-// devices returns the contacts and the neighbors, without blocked ones. Contacts come first, and
-// among them those nearby.
-export function devices() {
-  const ids = new Set([...petnames().map(([peer]) => peer), ...nearby.keys()])
-  return [...ids].filter(peer => !isBlocked(peer))
-    .map(peer => ({ peer, neighbor: nearby.get(peer), contact: petname(peer) !== undefined, name: petname(peer) ?? nearby.get(peer).name }))
-    .sort((a, b) => b.contact - a.contact || !a.neighbor - !b.neighbor || order.compare(a.name, b.name) || (a.peer < b.peer ? -1 : 1))
-}
 
 export function start() { $('people-filter').addEventListener('input', draw) }
 

@@ -3,12 +3,12 @@
 
 import { post } from './api.js'
 import { browse } from './browse.js'
+import { devices } from './devices.js'
 import { $, act, button, h, keyed, pages, setText, tell } from './dom.js'
 import { chooser, copyIn, missing, things, title, working } from './files.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
 import { made } from './offers.js'
-import { devices } from './people.js'
 import { go } from './places.js'
 import { size, visible, who } from './text.js'
 import { said } from './words.js'

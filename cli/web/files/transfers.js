@@ -3,7 +3,6 @@
 import { post, remove } from './api.js'
 import { browse } from './browse.js'
 import { $, act, ask, button, h, keyed, pages, setText, tell } from './dom.js'
-import { searchFor } from './find.js'
 import * as followed from './followed.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
@@ -21,6 +20,11 @@ export function start() {
     draw()
   })
 }
+
+let searchFor
+
+// onSearch sets the function that searches for a name that a download has not found.
+export function onSearch(f) { searchFor = f }
 
 // get starts a download in the background, and shows it. name is the name to show until the real one is
 // known.
