@@ -1,7 +1,7 @@
 // The service worker of the page. It opens the page without the web host, and receives files from the
 // share menu of Android. Transfers do not pass through it.
 
-const page = new URL('./', location).href
+const page = new URL('./', location.href).href
 
 addEventListener('install', event => {
   skipWaiting()

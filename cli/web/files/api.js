@@ -94,7 +94,7 @@ export async function one(path, values = {}) {
 
 // change sends a request that changes something. It calls on with each line of the
 // response, and returns the last line.
-export async function change(method, path, body = {}, on = () => {}, signal) {
+export async function change(method, path, body = {}, on = line => {}, signal) {
   let last
   const answer = await ask(path, { method, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body), signal })
   for await (const line of lines(answer)) on(last = line)

@@ -27,7 +27,7 @@ function draw() {
   const all = [...waiting.values()].flat()
   const newest = all.at(-1)
   document.title = newest ? '(' + all.length + ') ' + newest.text : section + ' · p2pshare'
-  document.querySelector('link[rel=icon]').href = newest ? '/ui/icon-new.svg' : '/ui/icon.svg'
+  document.querySelector('link[rel=icon]').setAttribute('href', newest ? '/ui/icon-new.svg' : '/ui/icon.svg')
 }
 
 function notify(id, text) {

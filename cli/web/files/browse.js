@@ -12,7 +12,8 @@ const placeName = place => t.places[place.kind] ?? visible(place.name)
 
 // browse returns the chosen { path, name }, or null if the user cancels. With files, the user may also
 // choose a file. options is an element that is shown above the buttons.
-export async function browse(title, { files = false, options } = {}) {
+/** @returns {Promise<{ path: string, name: string } | null>} */
+export async function browse(title, { files = false, options = undefined } = {}) {
   let current, chosen
   let turn = 0 // number of the newest request
   const choose = path => {
@@ -50,7 +51,7 @@ export async function browse(title, { files = false, options } = {}) {
     if (mine !== turn) return
     current = page.path
     const steps = stepsTo(page)
-    trail.replaceChildren(...[{ name: t.allPlaces }, ...steps].flatMap((step, i) => [i ? '›' : '', makeStep(step.name, step.path)]))
+    trail.replaceChildren(...[{ name: t.allPlaces, path: undefined }, ...steps].flatMap((step, i) => [i ? '›' : '', makeStep(step.name, step.path)]))
     rows.replaceChildren()
     if (path) addEntries(page)
     else rows.append(...page.places.map(place => makeRow('dir', placeName(place), '', () => enter(place.path))))

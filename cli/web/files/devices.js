@@ -20,5 +20,5 @@ export function devices() {
   const ids = new Set([...petnames().map(([peer]) => peer), ...nearby.keys()])
   return [...ids].filter(peer => !isBlocked(peer))
     .map(peer => ({ peer, neighbor: nearby.get(peer), contact: petname(peer) !== undefined, name: petname(peer) ?? nearby.get(peer).name }))
-    .sort((a, b) => b.contact - a.contact || !a.neighbor - !b.neighbor || order.compare(a.name, b.name) || (a.peer < b.peer ? -1 : 1))
+    .sort((a, b) => +b.contact - +a.contact || +!a.neighbor - +!b.neighbor || order.compare(a.name, b.name) || (a.peer < b.peer ? -1 : 1))
 }

@@ -4,6 +4,8 @@
 import { t } from './lang.js'
 import { said } from './words.js'
 
+// $ returns the element with this ID. Its type allows any further property, such as the fields of a form.
+/** @type {(id: string) => HTMLElement & Record<string, any>} */
 export const $ = id => document.getElementById(id)
 
 // h creates an element: h('p', {class: 'quiet', onclick: f}, 'text', another).
@@ -111,7 +113,7 @@ export function soon(f, ms = 60) {
   return () => { due ??= setTimeout(() => { due = undefined; f() }, ms) }
 }
 
-for (const id of ['told', 'alarm']) $(id).addEventListener('click', event => { event.target.textContent = '' })
+for (const id of ['told', 'alarm']) $(id).addEventListener('click', () => { $(id).textContent = '' })
 
 function clearAlarm() { for (const element of document.querySelectorAll('#alarm, #dialog-alarm')) element.textContent = '' }
 
@@ -180,6 +182,7 @@ export function copier(text, copied, label = t.copy, said = label) {
   })
 }
 
+/** @type {(value?: undefined) => void} */
 let dialogEnded = () => {}
 $('dialog').addEventListener('close', () => { if (!$('dialog').open) dialogEnded() }) // otherwise it is a late event of an earlier dialog
 

@@ -171,7 +171,7 @@ export function working(list, name, stop) {
   list.append(element)
   const row = {
     list, name, things: [],
-    onpart() {}, // called with the progress from 0 to 1
+    onpart(part) {}, // called with the progress from 0 to 1
     say(what) { setText(text, what) },
     at(what, done, total, part = total && done / total) {
       if (part) bar.value = part

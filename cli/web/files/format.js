@@ -4,6 +4,7 @@
 // parse returns the parts of a text: strings, { name } for a value, and { name, forms } for a
 // choice. forms maps each label to the parts of its form.
 function parse(text) {
+  /** @type {[any[], Record<string, any[]>][]} */
   const open = []
   let parts = []
   for (const [token, name, labels] of text.matchAll(/\{\}|\{(\w+)(?:\}|(?=\|))|\|([\w,]+):|[^]/g)) {

@@ -63,7 +63,7 @@ export function opener(thing, label) {
 }
 
 // setTarget changes the target of an opener: content with an ID, or else a file of the peer's computer.
-export function setTarget(link, { id, path, name = '', kind }, label) {
+export function setTarget(link, /** @type {{ id?: string, path?: string, name?: string, kind?: string }} */ { id, path, name = '', kind }, label) {
   const hash = id?.replace(/^b3:/, '')
   link.href = hash ? `/b3/${encodeURIComponent(hash)}?` + new URLSearchParams({ ...name && { filename: name }, pass: passFor('b3:' + hash) })
     : '/api/v1/file?' + new URLSearchParams({ path, pass: passFor('file:' + path) })

@@ -30,9 +30,12 @@ export function put(element, text) {
   element.replaceChildren(before, ...child ? [child, after ?? ''] : [])
 }
 
+/** @type {(selector: string) => NodeListOf<HTMLElement>} */
+const findAll = selector => document.querySelectorAll(selector)
+
 // Elements in the HTML files name their texts in attributes: data-text for the content,
 // data-label for screen readers, and data-example for the placeholder of a field.
 document.documentElement.lang = lang
-for (const element of document.querySelectorAll('[data-text]')) put(element, t[element.dataset.text])
-for (const element of document.querySelectorAll('[data-label]')) element.setAttribute('aria-label', t[element.dataset.label])
-for (const element of document.querySelectorAll('[data-example]')) element.placeholder = t[element.dataset.example]
+for (const element of findAll('[data-text]')) put(element, t[element.dataset.text])
+for (const element of findAll('[data-label]')) element.setAttribute('aria-label', t[element.dataset.label])
+for (const element of findAll('[data-example]')) element.setAttribute('placeholder', t[element.dataset.example])

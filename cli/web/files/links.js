@@ -63,7 +63,7 @@ function draw() {
   pages($('guest-files'), top, f => f.path, arrived, '', draw, 5)
   pages($('guest-files-earlier'), earlier, f => f.path, arrived, '', draw, 5)
   const shown = $('dialog').querySelector('.arriving')
-  if (shown) keyed(shown, newest.filter(f => served.find(l => l.url === shown.dataset.url)?.files?.some(of => of.path === f.path)), f => f.path, arrived, t.nothingArrived)
+  if (shown) keyed(shown, newest.filter(f => served.find(l => l.url === shown.getAttribute('data-url'))?.files?.some(of => of.path === f.path)), f => f.path, arrived, t.nothingArrived)
   changed()
 }
 

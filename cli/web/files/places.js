@@ -58,7 +58,7 @@ function showAddress(moved) {
   const place = placeOf(view)
   markCurrent($('bar'), place)
   markCurrent($('tabs'), view)
-  for (const section of document.querySelectorAll('main > section')) section.hidden = section.id !== place
+  for (const section of document.querySelectorAll('main > section')) section.toggleAttribute('hidden', section.id !== place)
   for (const tab of tabs) $(tab).hidden = tab !== view
   if (address === 'status') $('technical').open = true
   if (moved) {

@@ -104,7 +104,7 @@ async function shareAnew(share, name) {
 
 async function changeAudience(share, name) {
   const audience = makeAudience(share.scope)
-  let scope
+  let scope = share.scope
   if (!await ask(name, [audience.element, h('p', { class: 'quiet' }, t.theyKeepCopies)], t.save, () => { scope = audience.readScope() })) return
   const link = openLink(share)
   if (link && scope?.to) await close(link) // others could still download it there

@@ -18,7 +18,7 @@ export async function shown() {
     [t.ipfsNetwork, now.ipfs ? t.ipfsServers(now.ipfs_peers) : ''],
     [t.contacts, t.contactsAndMore(now.trusted, now.choices, now.blocked)],
     [t.dataIn, now.home], [t.cache, t.ofTotal(size(now.cache), size(now.cache_max))],
-    [t.runningFor, span((Date.now() - new Date(now.since)) / 1000)], [t.version, now.version],
+    [t.runningFor, span((Date.now() - Date.parse(now.since)) / 1000)], [t.version, now.version],
     [t.deviceID, now.peer_id], [t.addresses, now.addrs.join('\n')],
   ]
   $('status-list').replaceChildren(...facts.filter(([, v]) => v).flatMap(([k, v]) => [h('dt', {}, k), h('dd', {}, v)]))

@@ -27,7 +27,7 @@ export function update(now) {
   keyed($('synced-list'), [...dirs.filter(asks), ...dirs.filter(dir => !asks(dir))], dir => dir.dir, makeRow)
   questions.update('synced', dirs)
   clearTimeout(expiry)
-  const ends = dirs.filter(dir => dir.code).map(dir => new Date(dir.expires) - Date.now())
+  const ends = dirs.filter(dir => dir.code).map(dir => Date.parse(dir.expires) - Date.now())
   if (ends.length) expiry = setTimeout(reload, Math.max(reloadMin, Math.min(...ends))) // there is no event when a code expires
 }
 
@@ -78,7 +78,7 @@ function makeRow({ dir: path, name: given }) {
       h('div', { class: 'text' }, heading, bar, meta), h('div', { class: 'acts' }, add, revealer(() => path, name), stop)),
     problem, other, parts.map(part => part.element)),
     update(dir) {
-      const focused = heading.closest('li').contains(document.activeElement) && document.activeElement
+      const focused = heading.closest('li').contains(document.activeElement) && /** @type {HTMLElement} */ (document.activeElement)
       const shown = dir.problem_key === 'sync.removed' ? 'removed' : dir.state
       const { done = 0, total } = dir
       const blocked = ['waiting', 'asking'].includes(dir.state)
@@ -118,7 +118,7 @@ function explainQuestion(key) {
 
 function makeQuestion(path, name) {
   const element = h('div', { class: 'notice warn' })
-  const choice = (answer, [text, means], look) => h('div', {},
+  const choice = (answer, /** @type {string[]} */ [text, means], look) => h('div', {},
     Object.assign(button(text, t.onThing(text, name), () => post('sync', { dir: path, answer, detached: true })), { className: look }), h('p', { class: 'meta' }, means))
   let shown
   return {
@@ -190,7 +190,7 @@ function describeDevice({ online, current, seen, problem, waits, asks }) {
   if (asks) return t.online + ' · ' + t.deviceAsks
   if (waits) return t.online + ' · ' + t.deviceWaits
   if (online) return t.online + ' · ' + (current ? t.hasEverything : t.catchingUp)
-  return t.offline + (seen ? ' · ' + t.lastSeen(Date.now() - new Date(seen) > longAgo ? ago(seen) : clock(seen)) : '')
+  return t.offline + (seen ? ' · ' + t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : '')
 }
 
 // copyMark matches the end of a conflict copy's name, such as "plan (ann, 2026-12-20 3f9a).txt".

@@ -18,11 +18,11 @@ export function span(seconds) {
 }
 
 export function ago(time) {
-  const seconds = (Date.now() - new Date(time)) / 1000
+  const seconds = (Date.now() - new Date(time).getTime()) / 1000
   return seconds < 10 ? t.justNow : t.ago(span(seconds))
 }
 
-export const until = time => t.left(span(Math.max(0, (new Date(time) - Date.now()) / 1000)))
+export const until = time => t.left(span(Math.max(0, (new Date(time).getTime() - Date.now()) / 1000)))
 
 // clock formats a time, with the day unless it is today.
 export function clock(time) {

@@ -28,7 +28,7 @@ export function onSearch(f) { searchFor = f }
 
 // get starts a download in the background, and shows it. name is the name to show until the real one is
 // known.
-export async function get({ name, ...request }) {
+export async function get({ name = undefined, ...request }) {
   if (!here.folder) throw new Error(t.noFolderToSave)
   makeRoom()
   const accepted = await post('transfers', { ...request, dir: here.folder, detached: true, ...(!$('get').passOn.checked && { no_serve: true }) })

@@ -13,7 +13,7 @@ const formatSizes = values => Object.fromEntries(Object.entries(values ?? {})
 // or a problem of a file. If there is no text for its key or kind, it returns a general sentence
 // and the English text.
 export function said(what) {
-  if (what instanceof Error && !what.reason) return what.message
+  if (what instanceof Error && !('reason' in what && what.reason)) return what.message
   const text = known(what.key) ?? known(what.kind)
   if (text) return fill(text, translateCause(formatSizes(what.values)))
   const sentence = known('reason.' + what.reason) ?? messages[what.reason ? 'reason.failed' : 'other.notice']

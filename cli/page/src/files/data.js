@@ -25,7 +25,7 @@ const TRIES = 10 // streams in a row that bring nothing
  * the peer has to prove it first. The download continues after a lost connection, and moves to a
  * better one.
  */
-export async function download (remote, content, sink, { signal, onProgress, have = sink.have ?? 0 } = {}) {
+export async function download (remote, content, sink, /** @type {CallOptions} */ { signal, onProgress, have = sink.have ?? 0 } = {}) {
   const size = content.size ?? await sizeOf(remote, content.id, { signal })
   onProgress?.(have)
   if (have === size && size > 0) return size
@@ -37,7 +37,7 @@ export async function download (remote, content, sink, { signal, onProgress, hav
 }
 
 /** Downloads a content of at most max bytes to memory. It is given by its ID, or as for downloadAll. */
-export async function downloadBytes (remote, content, max, { signal } = {}) {
+export async function downloadBytes (remote, content, max, /** @type {CallOptions} */ { signal } = {}) {
   if (!content.from) content = { id: content, size: await sizeOf(remote, content, { signal }) }
   const { size } = content
   if (size > max) throw fail('too-large', `a list has ${size} bytes, at most ${max} are allowed`)
@@ -47,7 +47,7 @@ export async function downloadBytes (remote, content, max, { signal } = {}) {
 }
 
 /** Returns the size of a content, proved by its last chunk group. */
-export async function sizeOf (remote, id, { signal } = {}) {
+export async function sizeOf (remote, id, /** @type {CallOptions} */ { signal } = {}) {
   let size
   await converse(remote, function * () {
     yield { type: INFO, hash: hashOf(id), ahead: 0, take: answer => { size = answer.number } }
@@ -73,7 +73,7 @@ export async function downloadAll (remote, contents, write, options) {
   }
 }
 
-async function downloadPlain (remote, contents, write, { signal } = {}) {
+async function downloadPlain (remote, contents, write, /** @type {CallOptions} */ { signal } = {}) {
   const firstGroup = index => Math.floor((contents[index]?.have ?? 0) / GROUP)
   let index = 0
   let group = firstGroup(0)
@@ -230,7 +230,7 @@ async function exchange (stream, plan, onAnswer) {
 }
 
 // Reports whether an answer is the next one to a request.
-function continues (request, { type, number, bytes }) {
+function continues (request, /** @type {ReturnType<typeof readAnswer>} */ { type, number, bytes }) {
   if (request.ended) return false
   request.ended = type !== DATA
   if (type === ERROR) return true
@@ -359,7 +359,7 @@ export async function serveData (stream, contents) {
   }
 }
 
-async function * answers ({ type, level, first, count }, content) {
+async function * answers (/** @type {ReturnType<typeof readRequest>} */ { type, level, first, count }, content) {
   const error = (code, text) => [ERROR, Uint8Array.of(code), utf8ToBytes(text)]
   if (!content) return yield error(MISSING, 'not available here')
   const { size, outboard } = content

@@ -49,7 +49,7 @@ async function tellStates (stream, offer) {
 }
 
 /** Hashes a File in pieces, so that the page can respond meanwhile. Returns its content ID and outboard. */
-export async function hashFile (file, { signal, onProgress } = {}) {
+export async function hashFile (file, /** @type {CallOptions} */ { signal, onProgress } = {}) {
   const count = groupCount(file.size)
   const outboard = new Uint8Array(32 * count)
   for (let at = 0; at === 0 || at < file.size; at += READ) {
@@ -83,7 +83,7 @@ function nameOf (file) {
  * declined, expired or ended. A text may also come with files, in the options. onPrepare gets the
  * number of bytes that were hashed, which comes first, and onProgress the number of bytes that were sent.
  */
-export async function giveFiles (remote, what, { alias, text = what.text, signal, onPrepare, onProgress } = {}) {
+export async function giveFiles (remote, what, /** @type {CallOptions} */ { alias, text = what.text, signal, onPrepare, onProgress } = {}) {
   const files = Array.isArray(what) ? what : []
   const items = []
   const contents = new Map()

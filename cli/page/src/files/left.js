@@ -70,7 +70,7 @@ class Sealed {
   #open (group, bytes) {
     const nonce = new Uint8Array(NONCE)
     new DataView(nonce.buffer).setUint32(7, group)
-    nonce[11] = group + 1 === groupCount(this.#file.size)
+    nonce[11] = group + 1 === groupCount(this.#file.size) ? 1 : 0
     try {
       return chacha20poly1305(this.#key, nonce).decrypt(bytes)
     } catch {

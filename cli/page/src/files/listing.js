@@ -10,7 +10,7 @@ const LISTING_MAX = 32 * 2 ** 20 // about 200,000 files
  * Downloads the listing of a directory, and yields its entries {path, kind, id, size, x, time}.
  * attrs is the ID of the directory's times, which offers have in `attrs`.
  */
-export async function * readListing (remote, id, { attrs, signal } = {}) {
+export async function * readListing (remote, id, /** @type {CallOptions} */ { attrs, signal } = {}) {
   const times = attrs ? await readTimes(remote, attrs, signal) : new Map()
   for (const entry of parseListing(await downloadBytes(remote, id, LISTING_MAX, { signal }))) {
     yield { ...entry, time: times.get(entry.path) }

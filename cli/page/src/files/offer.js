@@ -63,7 +63,7 @@ export async function ask (remote, request, signal, read) {
  * Returns the items of an offer: {name, kind, size, id, attrs}. An item that no longer exists has no ID.
  * While the sender still reads the files, calls onRead with the number of bytes so far.
  */
-export function takeOffer (remote, offer, alias, { signal, onRead } = {}) {
+export function takeOffer (remote, offer, alias, /** @type {CallOptions} */ { signal, onRead } = {}) {
   return ask(remote, { op: 'take', id: offer.id, alias, progress: true }, signal, async stream => {
     const items = []
     for (;;) {
@@ -81,7 +81,7 @@ export function takeOffer (remote, offer, alias, { signal, onRead } = {}) {
 }
 
 /** Sends the state of an offer to the other peer: delivered, declined or ended. */
-export function tellOffer (remote, id, state, { signal, alias } = {}) {
+export function tellOffer (remote, id, state, /** @type {CallOptions} */ { signal, alias } = {}) {
   return ask(remote, { op: 'tell', id, state, alias }, signal, async stream => { await readLine(stream) })
 }
 
@@ -106,7 +106,7 @@ export async function tellDelivered (remote, id, { wait = ANSWER_MAX } = {}) {
  * returns the last one: ended, expired, locked or delivered. If signal is aborted first, the sender
  * learns that this peer has stopped. Returns undefined if the sender does not support this.
  */
-export async function followOffer (remote, offer, { signal, onState, alias } = {}) {
+export async function followOffer (remote, offer, /** @type {CallOptions} */ { signal, onState, alias } = {}) {
   while (!signal?.aborted) {
     try {
       const state = await followOnce(remote, { op: 'follow', id: offer.id, alias }, signal, onState)

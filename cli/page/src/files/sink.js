@@ -99,6 +99,9 @@ class Sink {
     this.have = position + bytes.length
   }
 
+  /** @abstract */
+  async save (block) { throw new TypeError('a subclass must save the blocks') }
+
   async flush () {
     const block = this.#block.subarray(0, this.#held)
     this.#held = 0

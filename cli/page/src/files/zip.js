@@ -49,7 +49,14 @@ class Member {
     // Some programs take a letter and a colon for a drive.
     this.name = utf8ToBytes(path.replace(/^([a-z]):/i, '$1_') + (directory ? '/' : ''))
     this.length = directory ? 0 : size + HEAD * Math.max(1, Math.ceil(size / BLOCK)) // in the archive
-    Object.assign(this, { at, directory, size, id, from, x, time, large: this.length > MAX32 })
+    this.at = at
+    this.directory = directory
+    this.size = size
+    this.id = id
+    this.from = from
+    this.x = x
+    this.time = time
+    this.large = this.length > MAX32
     this.dataAt = at + 30 + this.name.length + 9
     this.dataEnd = this.dataAt + this.length
     this.next = this.dataEnd + (directory ? 0 : this.large ? 24 : 16) // downloadAll uses the name `end`
@@ -155,7 +162,7 @@ function unused (path, paths) {
   return free
 }
 
-async function write (remote, sink, members, size, { signal, onProgress }) {
+async function write (remote, sink, members, size, /** @type {CallOptions} */ { signal, onProgress }) {
   const have = sink.have ?? 0
   const now = sink.time ?? Date.now()
   async function put (at, bytes) {

@@ -40,6 +40,7 @@ async function connect (stream, peer) {
  * the connection, also later.
  */
 export async function dialThrough (relay, peer, { identity, signal, accept }) {
+  /** @type {import('./stream.js').Stream | undefined} */
   let stream
   const late = () => failure('no-answer', 'the peer does not answer through the relay')
   try {

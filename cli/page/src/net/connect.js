@@ -35,7 +35,7 @@ export const newIdentity = () => identityOf(ed25519.utils.randomSecretKey())
  *
  * Errors have the code no-answer if no peer can be reached, and wrong-peer if another one answered.
  */
-export async function connect (peers, { identity, signal, protocols = {} }) {
+export async function connect (peers, { identity, signal = undefined, protocols = {} }) {
   const remote = new Remote(peers, identity, protocols, signal)
   await remote.ready
   return remote
@@ -228,7 +228,7 @@ class Remote extends EventTarget {
    * Errors have the code unsupported if the peer does not support the protocol, no-answer if it does not answer, and
    * relay-only if the only way is a relay that carries no files.
    */
-  async open (protocol, { signal } = {}) {
+  async open (protocol, /** @type {CallOptions} */ { signal } = {}) {
     for (;;) {
       const connection = await this.#best(protocol, signal)
       try {
@@ -251,6 +251,7 @@ class Remote extends EventTarget {
 }
 
 async function open (connection, protocol, max, signal) {
+  /** @type {import('./stream.js').Stream | undefined} */
   let stream
   const late = () => failure('no-answer', 'the peer does not answer')
   try {

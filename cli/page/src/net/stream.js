@@ -17,6 +17,7 @@ const cut = () => failure('cut', 'the stream ended too early')
  * - write(bytes) sends some of the bytes now, and returns their number. It returns 0 if there is no room, and calls
  *   flush when there is.
  * - writeEnd() tells the peer that nothing more follows. It is called once, after the last bytes.
+ * - reset() ends the stream in both directions at once.
  * - consumed(n) is told how many bytes were read.
  * - push, end, stopReading and fail are for what arrives.
  */
@@ -34,6 +35,7 @@ export class Stream {
   #backlog = []
   #room
   #writeError
+  /** @type {boolean | 'soon'} */
   #writeEnded = false
 
   /** Number of bytes that have arrived, but are not read yet. */
@@ -93,7 +95,19 @@ export class Stream {
     this.stopWriting(error)
   }
 
-  consumed () {}
+  consumed (n) {}
+
+  /**
+   * @abstract
+   * @returns {number}
+   */
+  write (bytes) { throw new TypeError('no transport') }
+
+  /** @abstract */
+  writeEnd () { throw new TypeError('no transport') }
+
+  /** @abstract */
+  reset () { throw new TypeError('no transport') }
 
   #next () {
     const piece = this.#pieces[this.#first]

@@ -44,6 +44,7 @@ export function showGiving (remote, computer, { files = [], text = '' } = {}) {
     h('button', {}, t.send),
     computer.remember && rememberButton(computer))
 
+  /** @this {HTMLInputElement} */
   function add () {
     chosen.push(...this.files)
     this.value = '' // so that the same file can be chosen again

@@ -43,7 +43,7 @@ let access // the browser may forget an unused PermissionStatus
 /** Calls then when the user allows the page to use the local network. A browser may ask that for longer than a dial takes. */
 async function whenAllowed (then) {
   try {
-    access = await navigator.permissions.query({ name: 'local-network-access' })
+    access = await navigator.permissions.query({ name: /** @type {PermissionName} */ ('local-network-access') })
     access.onchange = () => access.state === 'granted' && then()
   } catch {} // this browser does not ask
 }

@@ -10,7 +10,7 @@ import { computers, forget } from './store.js'
  * Shows the field for a link, with a message if the present link can't be opened. Computers are
  * shown if send(computer) can send files to them; shared is what the user has shared with this page.
  */
-export function showStart ({ problem, shared, send } = {}) {
+export function showStart (/** @type {{ problem?: any, shared?: any, send?: Function }} */ { problem, shared, send } = {}) {
   const alarm = h('p', { role: 'alert', class: 'alarm' })
   const field = h('input', { autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', required: true })
   const form = h('form', {
