@@ -135,7 +135,8 @@ cli/internal/checks    <-
 cli                    <- cli/internal/running cli/internal/sharing cli/internal/syncing cli/internal/sending cli/internal/grouping cli/internal/help cli/internal/service cli/internal/config cli/internal/console cli/internal/human cli/control cli/fault cli/manual coord share
 cli/p2pshare           <- cli
 cli/release            <- cli share/content
-cli/e2e                <- cli cli/page cli/manual cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
+cli/e2e/lab            <- node/testset
+cli/e2e                <- cli/e2e/lab cli cli/page cli/manual cli/language cli/control cli/control/api cli/control/groups cli/control/folder cli/control/jobs cli/control/links cli/control/offers cli/fault coord share share/content node
 `
 
 // osfile is a package that all others may import. It replaces some functions of package os, see
@@ -146,7 +147,7 @@ const osfile = "node/osfile"
 var basics = []string{osfile, "node/limit", "node/retry"}
 
 // testHelpers lists packages that all tests may import.
-var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest"}
+var testHelpers = []string{"node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/sharetest", "share/internal/peertest", "share/internal/librarytest", "cli/e2e/lab"}
 
 // exclusiveImports lists the packages or files that may import a large module. imported is the path of the
 // module or the beginning of it.

@@ -3,7 +3,6 @@
 import { post, remove } from './api.js'
 import { browse } from './browse.js'
 import { $, act, ask, button, h, keyed, pages, setText, tell } from './dom.js'
-import { searchFor } from './find.js'
 import * as followed from './followed.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
@@ -22,9 +21,14 @@ export function start() {
   })
 }
 
+let searchFor
+
+// onSearch sets the function that searches for a name that a download has not found.
+export function onSearch(f) { searchFor = f }
+
 // get starts a download in the background, and shows it. name is the name to show until the real one is
 // known.
-export async function get({ name, ...request }) {
+export async function get({ name = undefined, ...request }) {
   if (!here.folder) throw new Error(t.noFolderToSave)
   makeRoom()
   const accepted = await post('transfers', { ...request, dir: here.folder, detached: true, ...(!$('get').passOn.checked && { no_serve: true }) })
