@@ -364,5 +364,5 @@ func ReadLine(in *bufio.Reader, max int) ([]byte, error) {
 }
 
 func (a Answer) Freshness() report.Freshness {
-	return report.Freshness{a.Index, a.Stale, time.Duration(a.Age) * time.Millisecond}
+	return report.Freshness{Index: a.Index, Stale: a.Stale, Age: time.Duration(a.Age) * time.Millisecond}
 }

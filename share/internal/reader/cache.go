@@ -300,7 +300,7 @@ func (op *Opener) CacheUsage() (report.CacheUsage, error) {
 	}
 	op.cache.mu.Lock()
 	defer op.cache.mu.Unlock()
-	return report.CacheUsage{op.cache.used, op.cache.quota.Load()}, err
+	return report.CacheUsage{Used: op.cache.used, Max: op.cache.quota.Load()}, err
 }
 
 // SetCacheMax sets the maximum size of the readers' cache, in bytes, and removes what exceeds it. 0 means
