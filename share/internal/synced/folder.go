@@ -60,13 +60,13 @@ type folder struct {
 	devices   map[peer.ID]*device
 	state     *state // nil until it is loaded
 	inbox     []delivery
-	heard     bool                // a device has answered since the state was loaded
-	retry     bool                // a device may have content now that was missing
-	settled   bool                // the last update has read the disk, and has tried all that the index wants
-	announced progress            // as the other devices know it
-	inOld     map[content.ID]bool // wanted contents that were found among the old versions
-	answer    Answer              // the user's answer that the next update applies
-	stopped   bool                // the user has stopped syncing the folder, so nothing about it is stored any more
+	heard     bool                  // a device has answered since the state was loaded
+	retry     bool                  // a device may have content now that was missing
+	settled   bool                  // the last update has read the disk, and has tried all that the index wants
+	announced progress              // as the other devices know it
+	inOld     map[content.ID]string // wanted contents that were found among the old versions, with their absolute paths
+	answer    Answer                // the user's answer that the next update applies
+	stopped   bool                  // the user has stopped syncing the folder, so nothing about it is stored any more
 	status    report.Synced
 	activity
 }

@@ -146,6 +146,7 @@ func (f *folder) forgetLost() error {
 // findAndShareOldVersions looks for the missing contents among the old versions, and shares the files that it finds, so that
 // downloads can copy them. It looks for each content only once.
 func (u *update) findAndShareOldVersions(ctx context.Context, missing map[content.ID]int64) (foundAny bool) {
+	u.forgetUnservedOldVersions()
 	sizes, searched := map[int64]bool{}, map[content.ID]bool{}
 	for id, size := range missing {
 		if searched[id] = true; !u.searched[id] {
@@ -168,9 +169,9 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 		return nil
 	})
 	u.withLock(func() {
-		maps.DeleteFunc(u.inOld, func(id content.ID, _ bool) bool { return !searched[id] })
+		maps.DeleteFunc(u.inOld, func(id content.ID, _ string) bool { return !searched[id] })
 		for _, file := range found {
-			u.inOld[file.Record.ID] = true
+			u.inOld[file.Record.ID] = file.Path
 		}
 	})
 	if u.shareFiles(ctx, found) != nil {
@@ -180,6 +181,18 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 		u.downloads.forgetFailures()
 	}
 	return len(found) > 0
+}
+
+// forgetUnservedOldVersions lets the next search look again for the old versions that have left the disk or the catalog. Otherwise
+// this device would claim to have them, and all devices would wait for ever.
+func (f *folder) forgetUnservedOldVersions() {
+	for id, absolute := range f.inOld { // only the loop changes it
+		shared, ok, _ := f.syncer.Catalog.File(f.key, absolute) // after an error, it is searched again
+		if !ok || shared.Modified || shared.ID != id || disk.IsGone(absolute) {
+			f.withLock(func() { delete(f.inOld, id) })
+			delete(f.searched, id)
+		}
+	}
 }
 
 // askWhichAreLost returns those of the contents that no device has. It returns none unless all devices are online, have
@@ -212,7 +225,7 @@ func (f *folder) selectPresent(ids []content.ID) []content.ID {
 	}
 	present := map[content.ID]bool{}
 	for _, id := range ids {
-		present[id] = f.inOld[id]
+		present[id] = f.inOld[id] != ""
 	}
 	for _, file := range f.state.here {
 		if _, asked := present[file.ID]; asked {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -165,4 +167,24 @@ func TestFileStaysIfItsNextVersionIsLost(t *testing.T) {
 	bob.start()
 	bob.join(phone, share.SyncOptions{})
 	awaitFiles(t, files, bob, phone)
+}
+
+func TestOldVersionThatVanishesBeforeItIsCopiedIsGivenUp(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, with(filler, tree{"plan": "first"}))
+	ann.write(tree{"plan": "second"})
+	bob.awaitText("plan", "second")
+	if err := os.Symlink("plan", bob.path("copy")); err != nil || runtime.GOOS == "windows" {
+		t.Skip("needs a symbolic link, which is in the way of a file")
+	}
+	ann.write(tree{"copy": "first"})
+	bob.awaitStatus("the wait for the link", func(s share.Synced) bool { return s.State == share.FollowWaiting && s.Missing == 1 })
+	ann.stop()
+	_, err := bob.Lib.RemoveFromSync(t.Context(), bob.dir, "ann")
+	must(t, err)
+	days, err := filepath.Glob(bob.path(".p2pshare-old/2*"))
+	must(t, err)
+	must(t, os.RemoveAll(days[0]))
+	bob.remove("copy")
+	bob.awaitStatus("the loss", func(s share.Synced) bool { return s.Lost == 1 && s.State == share.FollowCurrent })
 }

@@ -113,7 +113,7 @@ func (s *Syncer) newFolder(id string, r record) (*folder, error) {
 		return nil, err
 	}
 	f := &folder{syncer: s, id: id, dir: r.Dir, exclude: exclude, wake: make(chan struct{}, 1), record: r, devices: map[peer.ID]*device{},
-		inOld: map[content.ID]bool{}, status: report.Synced{State: report.FollowUpdating}}
+		inOld: map[content.ID]string{}, status: report.Synced{State: report.FollowUpdating}}
 	if s.Idle {
 		f.status = report.Synced{State: report.FollowWaiting, Err: errNotRunning}
 	}
