@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
@@ -83,7 +84,7 @@ func (s *Server) checkReachabilityAndDisk(r *http.Request) (*Answers, error) {
 		connected: n.IPFSPeers() > 0 || n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
 		early:     time.Since(*s.joined.Load()) < connectTime, tested: n.Reachability(), addrs: n.Addrs()}
 	dir, free := cmp.Or(s.folder.Path(), s.cfg.Home), int64(-1)
-	if existing, err := nearestExistingPath(dir); err == nil && s.cfg.Library.CheckMounted(dir) == nil {
+	if existing, err := localfiles.NearestExistingPath(dir); err == nil && s.cfg.Library.CheckMounted(dir) == nil {
 		free = share.FreeSpace(existing)
 	}
 	return &Answers{judgeLANReachability(n.LANStatus(), n.Addrs(), len(n.Neighbors()), blocked), judgeInternetReachability(far), judgeFreeSpace(dir, free)}, nil

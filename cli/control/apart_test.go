@@ -4,14 +4,17 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/control/access"
 )
 
 // TestContentsAreApart checks that browsers get the web interface from one host name of the peer and shared
 // files from the other. Other clients are not redirected.
 func TestContentsAreApart(t *testing.T) {
 	hosts := []string{"127.0.0.1:4711", "localhost:4711"}
-	h := separateOrigins(hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "here") }))
+	h := access.SeparateOrigins(listeningAt{netip.MustParseAddrPort(hosts[0])}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "here") }))
 	for _, tt := range []struct{ host, path, dest, to string }{
 		{hosts[0], "/b3/00/a%20b?filename=x%26y", "document", "http://localhost:4711/b3/00/a%20b?filename=x%26y"},
 		{hosts[1], "/b3/00", "document", ""},

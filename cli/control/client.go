@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
@@ -46,10 +47,10 @@ func ConnectOwn(ctx context.Context, home string) (*Client, error) {
 }
 
 func connectWithin(ctx context.Context, home string, timeout time.Duration) (*Client, error) {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return dialControl(ctx, home) }
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return access.DialControl(ctx, home) }
 	c, err := api.Connect(ctx, dial, eventKinds, timeout)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, explainForbiddenSocket(home)
+		return nil, access.ExplainForbiddenSocket(home, ipfsTold)
 	}
 	if err != nil {
 		return nil, err

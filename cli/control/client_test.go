@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) {
 func startFake(t *testing.T, handler http.HandlerFunc) (home string, stop func()) {
 	t.Helper()
 	home = t.TempDir()
-	l, err := listenSocket(home)
+	l, err := access.ListenControl(home)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +39,7 @@ func startFake(t *testing.T, handler http.HandlerFunc) (home string, stop func()
 	mux.HandleFunc("/", handler)
 	ctx, cancel := context.WithCancel(t.Context())
 	g, ctx := errgroup.WithContext(ctx)
-	api.Serve(ctx, g, l, &guard{next: mux})
+	api.Serve(ctx, g, l, access.GuardSocket(mux))
 	stop = func() {
 		cancel()
 		if err := g.Wait(); err != nil {

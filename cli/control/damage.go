@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -36,7 +37,7 @@ var lostWith = map[string]string{
 	"follow.json":        "a group is no longer followed",
 	jobs.TransfersName:   "background downloads have to be started again",
 	links.LinkSharesName: "files of ended links may still be listed as shared with this peer",
-	sessionsName:         "browsers have to log in again",
+	access.SessionsName:  "browsers have to log in again",
 	labelsName:           "blocked devices are listed without their names",
 	listenPortName:       "this peer gets a new port, which firewall rules and saved addresses do not have",
 	homesName:            "shares are not found again if your home directory has moved",
@@ -46,7 +47,7 @@ var lostWith = map[string]string{
 // status, finds the same damage as a daemon.
 func setAsideDamagedLists(home string) {
 	const sizeMax = 64 << 20 // at least the limit of each reader
-	for _, name := range []string{jobs.TransfersName, sessionsName, labelsName, homesName} {
+	for _, name := range []string{jobs.TransfersName, access.SessionsName, labelsName, homesName} {
 		osfile.LoadJSON[json.RawMessage](filepath.Join(home, name), sizeMax) // findDamage reports the result
 	}
 }

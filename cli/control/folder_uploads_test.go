@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 )
@@ -116,7 +117,7 @@ func TestUploadsLeaveNothingHalf(t *testing.T) {
 		size int64
 		want int
 	}{"name=short": {5, 500}, "name=large": {1 << 62, 507}, "path=trip/day/short&batch=1": {5, 500}} {
-		conn, err := net.Dial("unix", controlSocketDialPath(home)) // net/http refuses to send a body that is too short
+		conn, err := access.DialControl(t.Context(), home) // net/http refuses to send a body that is too short
 		if err != nil {
 			t.Fatal(err)
 		}

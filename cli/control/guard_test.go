@@ -2,15 +2,20 @@ package control
 
 import (
 	"bufio"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 )
@@ -26,16 +31,15 @@ func TestGuardOnTCP(t *testing.T) {
 	}
 	port := l.Addr().(*net.TCPAddr).Port
 	self, local := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("localhost:%d", port)
-	inside := new(sessions)
-	cookieValue, key := inside.logIn("", time.Now())
-	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: &guard{
-		hosts: []string{self, local}, token: token, cookie: "p2pshare-test", sessions: inside,
-		next: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	inside := new(access.Sessions)
+	cookieValue, key := inside.LogIn("", time.Now())
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: access.GuardTCP(l, nil, token, "p2pshare-test", inside,
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if _, err := io.Copy(io.Discard, r.Body); err != nil {
 				w.WriteHeader(http.StatusRequestEntityTooLarge)
 			}
 		}),
-	}}}
+	)}}
 	server.Start()
 	defer server.Close()
 
@@ -172,12 +176,19 @@ func TestGuardOnTCP(t *testing.T) {
 	})
 }
 
+// computePass returns the pass for a subject, as the web interface computes it.
+func computePass(key, subject string) string {
+	mac := hmac.New(sha256.New, []byte(key))
+	io.WriteString(mac, subject)
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
 // TestPassOpensOnlyItsFile sends requests as from another machine, to which no content is open.
 func TestPassOpensOnlyItsFile(t *testing.T) {
-	inside := new(sessions)
-	_, key := inside.logIn("", time.Now())
-	g := &guard{hosts: []string{"127.0.0.1:4711"}, others: otherHosts{names: []string{"nas"}}, token: "x", sessions: inside,
-		next: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	inside := new(access.Sessions)
+	_, key := inside.LogIn("", time.Now())
+	g := access.GuardTCP(listeningAt{netip.MustParseAddrPort("127.0.0.1:4711")}, []string{"nas"}, "x", "", inside,
+		http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	content, file := "pass="+computePass(key, "b3:00ff"), "pass="+computePass(key, "file:/a")
 	for request, want := range map[string]int{
 		"GET /b3/00ff?" + content:                      200,
@@ -228,7 +239,7 @@ func rawRequest(t *testing.T, addr, method, path, host string, headers []string,
 // TestGuardOnSocket checks that the unix socket needs no token, because its file mode protects it. A POST
 // request must still have JSON.
 func TestGuardOnSocket(t *testing.T) {
-	g := &guard{next: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	g := access.GuardSocket(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	for contentType, want := range map[string]int{"application/json": 200, "text/plain": 415} {
 		r := httptest.NewRequest("POST", "http://p2pshare"+pathShares, strings.NewReader("{}"))
 		r.Header.Set("Content-Type", contentType)

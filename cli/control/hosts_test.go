@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
@@ -19,9 +20,8 @@ import (
 // a token.
 func TestGuardOfAnOpenAPI(t *testing.T) {
 	const token = "correct-horse-battery"
-	g := &guard{hosts: []string{"127.0.0.1:4711", "localhost:4711"}, token: token,
-		others: otherHosts{open: true, names: []string{"files.example.org", "server"}},
-		next:   http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	g := access.GuardTCP(listeningAt{netip.MustParseAddrPort("0.0.0.0:4711")}, []string{"files.example.org", "server"}, token, "", nil,
+		http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	const bearer, here, there = "Authorization: Bearer " + token, "127.0.0.1:5000", "192.0.2.9:5000"
 	for _, c := range []struct {
 		from, path, host string
@@ -66,7 +66,7 @@ func TestGuardOfAnOpenAPI(t *testing.T) {
 // TestOpenMetrics checks that monitoring programs can use any name of the machine, and get only the metrics.
 func TestOpenMetrics(t *testing.T) {
 	_, s := startOffline(t)
-	h := s.publicMetricsHandler([]string{"127.0.0.1:9464"}, otherHosts{open: true})
+	h := s.publicMetricsHandler(listeningAt{netip.MustParseAddrPort("0.0.0.0:9464")})
 	const browser = "Accept-Language: en"
 	for _, c := range []struct {
 		path, host string
@@ -116,7 +116,7 @@ func TestAddressThatCantBeHad(t *testing.T) {
 			t.Fatal(err)
 		}
 		var e *fault.Error
-		if _, err := listenOnUserAddr(at, "metrics", "--metrics"); !errors.As(err, &e) || !strings.Contains(e.Hint, want) {
+		if _, err := access.ListenOnUserAddr(at, "metrics", "--metrics"); !errors.As(err, &e) || !strings.Contains(e.Hint, want) {
 			t.Errorf("listening on %s: %v, want the hint %q", text, err, want)
 		}
 	}

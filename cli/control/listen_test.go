@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
@@ -70,16 +72,18 @@ func TestAddressAndSessionsStay(t *testing.T) {
 	s, stop := startAgain(t, home)
 	url, token := s.URL(), s.token
 	now := time.Now()
-	cookie, in := s.sessions.logIn("", now)
-	leftCookie, left := s.sessions.logIn("", now)
-	s.sessions.endSession(s.sessions.cookieMAC(leftCookie))
+	cookie, in := s.sessions.LogIn("", now)
+	leftCookie, left := s.sessions.LogIn("", now)
+	logout := httptest.NewRequest("POST", pathLogout, nil)
+	logout.AddCookie(s.sessionCookie(leftCookie, 0))
+	s.sessions.LogOut(logout, s.cookieName())
 	stop()
-	for _, name := range []string{tokenName, sessionsName} {
+	for _, name := range []string{access.TokenName, access.SessionsName} {
 		if info, err := os.Stat(filepath.Join(home, name)); err != nil || info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: %v, %v, want a file of mode 600", name, info, err)
 		}
 	}
-	if text, _ := os.ReadFile(filepath.Join(home, sessionsName)); strings.Contains(string(text), in) || strings.Contains(string(text), cookie) {
+	if text, _ := os.ReadFile(filepath.Join(home, access.SessionsName)); strings.Contains(string(text), in) || strings.Contains(string(text), cookie) {
 		t.Error("the file of the sessions lets its reader in")
 	}
 
@@ -114,7 +118,7 @@ func TestAddressAndSessionsStay(t *testing.T) {
 	}
 	stop()
 	blocker.Close()
-	if err := os.Remove(filepath.Join(home, tokenName)); err != nil {
+	if err := os.Remove(filepath.Join(home, access.TokenName)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -126,33 +130,6 @@ func TestAddressAndSessionsStay(t *testing.T) {
 	}
 	if got := askAs(t, s, api.PathID, in, ""); got != 401 {
 		t.Errorf("a session of before the token was removed gets %d, want 401", got)
-	}
-}
-
-func TestTokenThatOthersCouldReadIsDrawnAnew(t *testing.T) {
-	home := t.TempDir()
-	first, err := loadOrCreateToken(home)
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(home, tokenName)
-	if again, err := loadOrCreateToken(home); err != nil || again != first {
-		t.Errorf("the token was %s, and is %s, %v", first, again, err)
-	}
-	for what, spoil := range map[string]func() error{
-		"readable by others": func() error { return os.Chmod(path, 0o644) },
-		"cut off":            func() error { return os.Truncate(path, 10) },
-		"empty":              func() error { return os.Truncate(path, 0) },
-	} {
-		before, _ := loadOrCreateToken(home)
-		if err := spoil(); err != nil {
-			t.Fatal(err)
-		}
-		after, err := loadOrCreateToken(home)
-		info, _ := os.Stat(path)
-		if err != nil || after == before || len(after) != 64 || info.Mode().Perm() != 0o600 {
-			t.Errorf("of a token that is %s: %s, %v, mode %v", what, after, err, info.Mode())
-		}
 	}
 }
 

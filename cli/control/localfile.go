@@ -1,18 +1,12 @@
 package control
 
 import (
-	"io/fs"
-	"net"
 	"net/http"
-	"os"
-	"path/filepath"
-	"slices"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/gateway"
-	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 // ShowRequest is the body of POST /show.
@@ -29,54 +23,46 @@ func (*Shown) Event() string { return "shown" }
 
 // showInFileManager answers POST /show.
 func (s *Server) showInFileManager(r *http.Request, req ShowRequest) (api.Event, error) {
-	if s.cfg.ShowFile == nil || !isLocalClient(r) {
+	if s.cfg.ShowFile == nil || !access.IsLocalClient(r) {
 		return nil, fault.Errorf(fault.Refused, "files can be shown only on the screen of the machine that runs this peer").OfKind("not_here")
 	}
-	path, _, err := checkLocalPath(req.Path)
+	path, _, err := localfiles.CheckPath(req.Path)
 	if err != nil {
 		return nil, err
 	}
 	return &Shown{path}, s.cfg.ShowFile(r.Context(), path)
 }
 
-// isLocalClient reports whether the client of a request runs on this machine.
-func isLocalClient(r *http.Request) bool {
-	if _, unix := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr); unix {
-		return true
-	}
-	return isFromThisMachine(r) && !isForwarded(r)
-}
-
-// serveLocalFile answers GET /file with a file of this machine, such as a received one that is not shared.
+// serveLocalFile answers GET /file.
 func (s *Server) serveLocalFile(w http.ResponseWriter, r *http.Request) {
-	path, info, err := checkLocalPath(r.URL.Query().Get("path"))
-	switch {
-	case err != nil:
-	case !osfile.IsRegular(info): // opening a pipe would wait for a writer
-		err = fault.Errorf(fault.Usage, "%s is not a file", share.Escape(path))
-	case s.isDataDirectoryFile(info):
-		err = dataDirectoryError(path)
-	}
-	if err != nil {
-		api.WriteError(w, err)
-		return
-	}
-	f, err := osfile.Open(path)
-	if err != nil {
-		api.WriteError(w, explainLocalPathError(path, err))
-		return
-	}
-	defer f.Close()
-	gateway.ServeFile(w, r, share.Name(filepath.Base(path)), f)
+	localfiles.ServeFile(w, r, s.cfg.Home)
 }
 
-// isDataDirectoryFile reports whether info describes a file that is directly in this peer's data directory, under any name. So it
-// detects hard links and symbolic links to these files, which can't be shared either. It also returns true if the data directory
-// can't be read.
-func (s *Server) isDataDirectoryFile(info fs.FileInfo) bool {
-	entries, err := os.ReadDir(s.cfg.Home)
-	return err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		own, err := os.Stat(filepath.Join(s.cfg.Home, e.Name()))
-		return err == nil && os.SameFile(own, info)
-	})
+// scanMax is how many entries GET /folders reads from one directory.
+const scanMax = 100_000
+
+// browseFolder answers GET /folders.
+func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
+	return localfiles.ReadPage(r, localfiles.ListUsualDirsAndDrives(s.cfg.UserHome, s.folder.Path()), scanMax)
 }
+
+// The answer of GET /folders, and its parts. Package localfiles describes their fields.
+type (
+	FolderPage  = localfiles.FolderPage
+	FolderEntry = localfiles.FolderEntry
+	Place       = localfiles.Place
+	PlaceKind   = localfiles.PlaceKind
+)
+
+// The kinds of a Place.
+const (
+	PlaceHome      = localfiles.PlaceHome
+	PlaceDesktop   = localfiles.PlaceDesktop
+	PlaceDocuments = localfiles.PlaceDocuments
+	PlaceDownloads = localfiles.PlaceDownloads
+	PlacePictures  = localfiles.PlacePictures
+	PlaceMusic     = localfiles.PlaceMusic
+	PlaceVideos    = localfiles.PlaceVideos
+	PlaceFolder    = localfiles.PlaceFolder
+	PlaceDrive     = localfiles.PlaceDrive
+)

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/pprof"
 	"slices"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
@@ -177,22 +179,9 @@ func registerProfilingRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET "+pathPprof+"trace", pprof.Trace)
 }
 
-// publicMetricsHandler serves only /metrics and /healthz, without a token. Requests must name one of the hosts in the
-// parameters hosts and others.
-func (s *Server) publicMetricsHandler(hosts []string, others otherHosts) http.Handler {
+// publicMetricsHandler serves only /metrics and /healthz, without a token. It is the handler for l.
+func (s *Server) publicMetricsHandler(l net.Listener) http.Handler {
 	mux := http.NewServeMux()
 	s.registerMonitoringRoutes(mux)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// Web pages must not read the metrics, for example by DNS rebinding. Monitoring programs may use any
-		// DNS name of this machine. They are recognized because they do not send Accept-Language. A page can
-		// make its browser send an empty value, but can't omit the header.
-		_, browser := r.Header["Accept-Language"]
-		named := slices.Contains(hosts, r.Host) || others.acceptsHost(r.Host) || others.open && !browser
-		site := r.Header.Get("Sec-Fetch-Site")
-		if !named || r.Header.Get("Origin") != "" || site != "" && site != "none" {
-			http.Error(w, "the Host header must be "+strings.Join(hosts, " or ")+", and no page may ask", http.StatusMisdirectedRequest)
-			return
-		}
-		mux.ServeHTTP(w, r)
-	})
+	return access.GuardMetrics(l, s.cfg.Hosts, mux)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 )
@@ -42,7 +43,7 @@ func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
 		return fault.Errorf(fault.Refused, "this peer is still %s for a command", what).OfKind("no_restart").
 			WithHint("end that command first").WithKey("error.command_runs", nil)
 	}
-	stop, err := s.cfg.PrepareStop(restart, localDialAddr(s.tcp).Port())
+	stop, err := s.cfg.PrepareStop(restart, access.LocalDialAddr(s.tcp).Port())
 	if err == nil {
 		s.stays.setEnd(StayEnded{Replaced: restart, Quit: !restart})
 		context.AfterFunc(r.Context(), stop)

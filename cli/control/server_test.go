@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -123,7 +124,7 @@ func TestServerRefusesBadRequests(t *testing.T) {
 
 func TestTCPNeedsTheTokenOfTheHome(t *testing.T) {
 	home, s := startOffline(t)
-	token, err := os.ReadFile(filepath.Join(home, tokenName))
+	token, err := os.ReadFile(filepath.Join(home, access.TokenName))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package control
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -18,72 +17,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 )
-
-func TestCodesAreGoodOnceAndForAMinute(t *testing.T) {
-	ss := new(sessions)
-	now := time.Now()
-	first, second := ss.issueLoginCode(now), ss.issueLoginCode(now)
-	if ss.redeemCode("", now) {
-		t.Error("an empty code is good")
-	}
-	if !ss.redeemCode(first, now.Add(codeLife)) {
-		t.Error("a code is not good in its last moment")
-	}
-	if ss.redeemCode(first, now) {
-		t.Error("a code is good twice")
-	}
-	if ss.redeemCode(second, now.Add(codeLife+1)) {
-		t.Error("a code is good after its time")
-	}
-	if ss.redeemCode(second, now) {
-		t.Error("a code that was tried too late is good still")
-	}
-	third := ss.issueLoginCode(now)
-	for range codesMax {
-		ss.issueLoginCode(now)
-	}
-	if ss.redeemCode(third, now) {
-		t.Errorf("a code is good after %d newer ones", codesMax)
-	}
-}
-
-func TestSessionsAreBounded(t *testing.T) {
-	ss := new(sessions)
-	now := time.Now()
-	var cookies []string
-	for range sessionsMax + 1 {
-		cookie, _ := ss.logIn("", now)
-		cookies = append(cookies, cookie)
-	}
-	if ss.findSessionIndex(cookies[0], now) >= 0 || ss.findSessionIndex(cookies[1], now) < 0 || ss.findSessionIndex(cookies[sessionsMax], now) < 0 {
-		t.Errorf("of %d sessions the oldest should have ended, and no other", len(cookies))
-	}
-}
-
-// A session that an earlier version has saved has only a cookie. It gets its key at the next login.
-func TestSessionWithoutKeyNeedsALogin(t *testing.T) {
-	home, now := t.TempDir(), time.Now()
-	ss := &sessions{token: "token"}
-	saved := fmt.Sprintf(`[{"proof":%q,"until":%q}]`, ss.cookieMAC("old"), now.Add(time.Hour).Format(time.RFC3339))
-	if err := os.WriteFile(filepath.Join(home, sessionsName), []byte(saved), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	ss.loadFrom(home, "token")
-	opens := func(key string, at time.Time) bool {
-		_, ok := ss.findByKeyOrPass(&http.Request{Header: http.Header{"Authorization": {"Session " + key}}}, at)
-		return ok
-	}
-	if ss.findSessionIndex("old", now) < 0 || opens("old", now) || opens(ss.deriveKey(session{}), now) {
-		t.Error("the session should have its cookie, and no key")
-	}
-	cookie, key := ss.logIn("old", now)
-	if _, again := ss.logIn("old", now); cookie != "old" || again != key || len(ss.open) != 1 {
-		t.Errorf("two logins of one browser have made %d sessions", len(ss.open))
-	}
-	if !opens(key, now) || opens(key, now.Add(sessionLife)) {
-		t.Errorf("the key should work for %s", sessionLife)
-	}
-}
 
 // sendAs sends a request over TCP with one header. It looks as if it came through a proxy, so that no content is open to it.
 func sendAs(t *testing.T, s *Server, method, path, header, value string) *http.Response {
@@ -105,7 +38,7 @@ func sendAs(t *testing.T, s *Server, method, path, header, value string) *http.R
 // Every other web server on the machine can receive the cookie, and can send any header with it.
 func TestCookieOpensNoData(t *testing.T) {
 	_, s := startOffline(t)
-	cookie, _ := s.sessions.logIn("", time.Now())
+	cookie, _ := s.sessions.LogIn("", time.Now())
 	hash := strings.Repeat("0", 64)
 	requests := []api.Route{{Method: "GET", Path: "/b3/" + hash}, {Method: "GET", Path: "/name/x"}, {Method: "PROPFIND", Path: "/"},
 		{Method: "PROPFIND", Path: "/dav/shares"}, {Method: "GET", Path: "/dav/shares/x"}, {Method: "GET", Path: pathMetrics}, {Method: "GET", Path: "/debug/pprof/"}}
@@ -120,8 +53,8 @@ func TestCookieOpensNoData(t *testing.T) {
 
 func TestLogoutEndsOpenRequests(t *testing.T) {
 	_, s := startOffline(t)
-	_, key := s.sessions.logIn("", time.Now())
-	_, otherKey := s.sessions.logIn("", time.Now())
+	_, key := s.sessions.LogIn("", time.Now())
+	_, otherKey := s.sessions.LogIn("", time.Now())
 	large := filepath.Join(t.TempDir(), "large")
 	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, 64<<20)); err != nil { // more than the sockets buffer
 		t.Fatal(err)

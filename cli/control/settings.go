@@ -11,7 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/language"
 	"github.com/p2pshare/p2pshare/node"
@@ -105,7 +107,7 @@ func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 	now.Folder, now.Language = s.folder.Path(), *s.language.Load()
 	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
 	now.NeedsRestart = now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT()
-	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, isLocalClient(r)
+	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, access.IsLocalClient(r)
 	now.CanShow = now.Local && s.cfg.ShowFile != nil
 	return now, nil
 }
@@ -158,7 +160,7 @@ func (s *Server) checkAndCleanSettings(req SettingsRequest) error {
 		return nil
 	}
 	if !filepath.IsAbs(*req.Folder) {
-		return relativePathError(*req.Folder)
+		return localfiles.RelativePathError(*req.Folder)
 	}
 	*req.Folder = filepath.Clean(*req.Folder)
 	if err := s.checkDownloadFolder(*req.Folder); err != nil {
@@ -172,11 +174,11 @@ func (s *Server) checkDownloadFolder(dir string) error {
 	if strings.TrimSpace(dir) != dir { // spaces around a setting are ignored when it is read
 		return errors.New("its name ends with a space")
 	}
-	existing, err := nearestExistingPath(dir)
+	existing, err := localfiles.NearestExistingPath(dir)
 	if err != nil {
 		return cmp.Or(errors.Unwrap(err), err) // without the path, which the caller adds
 	}
-	if isInDataDirectory(existing) {
+	if localfiles.IsInDataDirectory(existing) {
 		return errors.New("it is in a data directory of p2pshare")
 	}
 	if err := s.cfg.Library.CheckMounted(dir); err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -14,9 +15,11 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -122,7 +125,7 @@ func (l *live) localFiles(t *testing.T) {
 		must(0, os.WriteFile(filepath.Join(dir, name), []byte("<b>"), 0o644))(t)
 	}
 	os.Symlink(l.ann.home, filepath.Join(dir, "way in")) // may fail on Windows
-	os.Symlink(filepath.Join(l.ann.home, tokenName), filepath.Join(dir, "token"))
+	os.Symlink(filepath.Join(l.ann.home, access.TokenName), filepath.Join(dir, "token"))
 	at := func(path ...string) string { return "?path=" + url.QueryEscape(filepath.Join(path...)) }
 	var names []string
 	for after, pages := "", 0; pages == 0 || after != ""; pages++ {
@@ -140,20 +143,20 @@ func (l *live) localFiles(t *testing.T) {
 	if page := askAnn[FolderPage](l, pathFolders+at(dir), 200, nil); len(page.Entries) != 2 {
 		t.Errorf("without files: %+v", page.Entries)
 	}
-	if keys, partial, err := scanFolder(dir, true, "", 2); len(keys) > 2 || !partial || err != nil {
-		t.Errorf("a scan of at most two entries: %v, %t, %v", keys, partial, err)
+	if page, err := localfiles.ReadPage(httptest.NewRequest("GET", pathFolders+at(dir)+"&files=1", nil), nil, 2); err != nil || len(page.Entries) > 2 || !page.Partial {
+		t.Errorf("a scan of at most two entries: %+v, %v", page, err)
 	}
 	l.wantKind(t, "relative_path", pathFolders+"?path=b", 400, nil)
 	l.wantKind(t, "", pathFolders+at(dir, "nothing"), 404, nil)
 	l.wantKind(t, "data_directory", pathFolders+at(l.ann.home), 403, nil)
-	l.wantKind(t, "data_directory", pathFile+at(l.ann.home, tokenName), 403, nil)
+	l.wantKind(t, "data_directory", pathFile+at(l.ann.home, access.TokenName), 403, nil)
 	if isLink, _ := os.Readlink(filepath.Join(dir, "token")); isLink != "" {
 		l.wantKind(t, "data_directory", pathFile+at(dir, "token"), 403, nil)
 	}
 	if outside := filepath.Join(dir, ".hidden"); os.Symlink(outside, filepath.Join(l.ann.home, "moved")) == nil {
 		l.wantKind(t, "data_directory", pathFile+at(l.ann.home, "moved", "x"), 403, nil)
 	}
-	if os.Link(filepath.Join(l.ann.home, tokenName), filepath.Join(dir, ".token")) == nil {
+	if os.Link(filepath.Join(l.ann.home, access.TokenName), filepath.Join(dir, ".token")) == nil {
 		l.wantKind(t, "data_directory", pathFile+at(dir, ".token"), 403, nil)
 	}
 	l.wantKind(t, "", pathFile+at(dir), 400, nil)
@@ -259,9 +262,9 @@ func TestPlacesHaveTheirTranslatedNames(t *testing.T) {
 		must(0, os.Mkdir(filepath.Join(home, name), 0o755))(t)
 	}
 	must(0, os.WriteFile(filepath.Join(home, ".config", "user-dirs.dirs"), []byte("XDG_DOWNLOAD_DIR=\"$HOME/Téléchargements\"\nXDG_MUSIC_DIR=\"$HOME/\"\n"), 0o644))(t)
-	got := listUsualDirsAndDrives(home, filepath.Join(home, "missing"))
-	want := []Place{{PlaceHome, filepath.Base(home), home}, {PlaceDocuments, "Documents", filepath.Join(home, "Documents")},
-		{PlaceDownloads, "Téléchargements", filepath.Join(home, "Téléchargements")}}
+	got := localfiles.ListUsualDirsAndDrives(home, filepath.Join(home, "missing"))
+	want := []Place{{Kind: PlaceHome, Name: filepath.Base(home), Path: home}, {Kind: PlaceDocuments, Name: "Documents", Path: filepath.Join(home, "Documents")},
+		{Kind: PlaceDownloads, Name: "Téléchargements", Path: filepath.Join(home, "Téléchargements")}}
 	if len(got) < 4 || !slices.Equal(got[:3], want) || got[3].Kind != PlaceDrive {
 		t.Errorf("the places are %v, want %v and drives", got, want)
 	}

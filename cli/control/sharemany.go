@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
@@ -73,7 +74,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		return nil, fault.Errorf(fault.Usage, "%d paths, and from 1 to %d are taken", len(req.Paths), AddManyMax)
 	}
 	if i := slices.IndexFunc(req.Paths, func(p string) bool { return !filepath.IsAbs(p) }); i >= 0 {
-		return nil, relativePathError(req.Paths[i])
+		return nil, localfiles.RelativePathError(req.Paths[i])
 	}
 	if err := api.CheckPage(req.WebPage); err != nil {
 		return nil, err

@@ -6,14 +6,13 @@ import (
 	"path"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -143,17 +142,13 @@ type Watch struct {
 
 func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api.Event, error) {
 	if !filepath.IsAbs(req.Path) {
-		return nil, relativePathError(req.Path)
+		return nil, localfiles.RelativePathError(req.Path)
 	}
 	if err := api.CheckPage(req.WebPage); err != nil {
 		return nil, err
 	}
 	out.Begin(api.ContentTypeLines)
 	return s.sharePath(r.Context(), req, out)
-}
-
-func relativePathError(path string) error {
-	return fault.Errorf(fault.Usage, "path %s is not absolute", osfile.Quote(path)).OfKind("relative_path")
 }
 
 // After adding a directory with at least manyFiles files, the server immediately returns unused memory to the system. Go would
@@ -331,36 +326,4 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		}
 	}
 	return nil
-}
-
-// The API's TCP listener has two host names, 127.0.0.1 and localhost. Browsers get the web interface from the
-// first one, and shared files from the second one. So files of other peers have a different origin than the
-// web interface. Besides, a browser opens at most six connections to each host name, so that slow films can't
-// block the web interface.
-
-// separateOrigins serves the web interface and shared files under different host names: the web interface under
-// 127.0.0.1, and shared files under localhost. If a browser opens a page in a tab under the wrong host name,
-// separateOrigins redirects it. It passes on all other requests unchanged: those for parts of a page, and those of
-// programs and browsers that do not send Sec-Fetch-Dest. The parameter hosts has the names that the guard
-// accepts.
-func separateOrigins(hosts []string, next http.Handler) http.Handler {
-	if len(hosts) != 2 {
-		return next
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		want := r.Host
-		switch {
-		case r.Method != http.MethodGet || r.Header.Get("Sec-Fetch-Dest") != "document":
-		case r.URL.Path == "/":
-			want = hosts[0]
-		case isContentPath(r.URL.Path):
-			want = hosts[1]
-		}
-		if want == r.Host || !slices.Contains(hosts, r.Host) {
-			next.ServeHTTP(w, r)
-			return
-		}
-		w.Header().Set("Cache-Control", "no-store")
-		http.Redirect(w, r, "http://"+want+r.URL.RequestURI(), http.StatusTemporaryRedirect)
-	})
 }

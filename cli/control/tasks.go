@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/node"
 )
@@ -31,7 +32,7 @@ func newTasks() *tasks {
 // command shows the web interface.
 func (t *tasks) trackMutatingRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isMutatingRequest(r) {
+		if access.IsMutatingRequest(r) {
 			defer t.addTask(&api.Task{Own: true})()
 		}
 		next.ServeHTTP(w, r)

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
@@ -47,9 +48,9 @@ func (s *Server) registerWebInterface(mux *http.ServeMux) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
 		// The web interface goes to /?login if it has the cookie, but no valid key.
-		if cookie := s.sessions.findCookie(r, s.cookieName()); cookie != "" && !r.URL.Query().Has("login") {
-			if s.sessions.renewSessionIfDue(cookie, time.Now()) {
-				http.SetCookie(w, s.sessionCookie(cookie, int(sessionLife.Seconds())))
+		if cookie := s.sessions.FindCookie(r, s.cookieName()); cookie != "" && !r.URL.Query().Has("login") {
+			if s.sessions.RenewSessionIfDue(cookie, time.Now()) {
+				http.SetCookie(w, s.sessionCookie(cookie, int(access.SessionLife.Seconds())))
 			}
 			setWebHeaders(w.Header(), webPolicy)
 			w.Write(s.insertLanguages(index))

@@ -117,7 +117,9 @@ cli/control/folder     <- cli/control/api cli/fault cli/gateway share node
 cli/control/links      <- cli/page cli/language cli/control/folder cli/control/api cli/fault cli/gateway share share/content node node/errno
 cli/control/offers     <- cli/control/links cli/control/folder cli/control/api cli/fault share
 cli/control/jobs       <- cli/control/offers cli/control/folder cli/control/api cli/fault share share/content node
-cli/control            <- coord/sealed share/seal cli/page cli/language cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
+cli/control/access     <- cli/control/folder cli/control/api cli/fault cli/gateway share node node/errno
+cli/control/localfiles <- cli/control/api cli/fault cli/gateway share node
+cli/control            <- coord/sealed share/seal cli/page cli/language cli/control/access cli/control/localfiles cli/control/jobs cli/control/offers cli/control/links cli/control/folder cli/control/groups cli/control/api cli/fault cli/gateway coord share share/content node node/errno node/patience
 cli/web                <-
 cli/manual             <-
 cli/internal/human     <- cli/control cli/control/api cli/control/jobs cli/fault share share/content node
@@ -160,7 +162,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"filippo.io/age", "share/seal"},
 	{"github.com/spf13/cobra", "cli cli/internal/console cli/internal/config cli/internal/service cli/internal/help cli/internal/connect cli/internal/grouping cli/internal/sending cli/internal/syncing cli/internal/sharing cli/internal/running"},
 	{"github.com/BurntSushi/toml", "cli/internal/config/toml.go"},
-	{"net/http", "cli/control cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/mirror.go share/internal/fetch/mirror_ask.go share/internal/fetch/mirror_retry.go share/internal/fetch/mirror_sequential.go node/internal/portmap/upnp.go"},
+	{"net/http", "cli/control cli/control/access cli/control/localfiles cli/control/api cli/control/folder cli/control/groups cli/control/links cli/control/offers cli/control/jobs cli/fault cli/gateway share/internal/fetch/mirror.go share/internal/fetch/mirror_ask.go share/internal/fetch/mirror_retry.go share/internal/fetch/mirror_sequential.go node/internal/portmap/upnp.go"},
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.

@@ -121,7 +121,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		Peers: s.Peers, Bootstrap: s.Values["bootstrap"].Texts,
 		IPFSPeers: s.Values["ipfs_peer"].Texts, SwitchIPFS: s.SwitchIPFS, AskIPFS: s.LacksWANChoice(),
 		Folder: s.Folder, DefaultFolder: config.DefaultFolder(con), UserHome: con.UserHome(), ShowFile: con.FindFileManager(),
-		Page: web.Files(), Language: s.Language, WebPage: s.WebPage,
+		Web: web.Files(), Language: s.Language, WebPage: s.WebPage,
 		Alias: s.Alias, Version: con.Version, Log: log,
 	})
 	return p, err

@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"errors"
@@ -45,9 +45,9 @@ func ParseAddr(text string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()), nil
 }
 
-// listenOnUserAddr opens an address that the user has set with a flag. Error messages mention its purpose, for
+// ListenOnUserAddr opens an address that the user has set with a flag. Error messages mention its purpose, for
 // example "metrics".
-func listenOnUserAddr(at netip.AddrPort, purpose, flag string) (net.Listener, error) {
+func ListenOnUserAddr(at netip.AddrPort, purpose, flag string) (net.Listener, error) {
 	l, err := net.Listen("tcp", at.String())
 	if err == nil {
 		return l, nil
@@ -62,12 +62,12 @@ func listenOnUserAddr(at netip.AddrPort, purpose, flag string) (net.Listener, er
 	return nil, e.WithHint("another program has it; %s takes another address", flag)
 }
 
-// listenTCP opens the API's TCP listener at the address that the user has set or, without one, at the saved
-// port of the data directory. If another program uses the saved port, listenTCP opens a random one for this
+// ListenTCP opens the API's TCP listener at the address that the user has set or, without one, at the saved
+// port of the data directory. If another program uses the saved port, ListenTCP opens a random one for this
 // run, and returns the saved port as takenPort. Otherwise takenPort is 0.
-func listenTCP(home string, chosen netip.AddrPort) (l net.Listener, takenPort int, err error) {
+func ListenTCP(home string, chosen netip.AddrPort) (l net.Listener, takenPort int, err error) {
 	if chosen.IsValid() {
-		l, err = listenOnUserAddr(chosen, "the page and the API", "--api")
+		l, err = ListenOnUserAddr(chosen, "the page and the API", "--api")
 		return l, 0, err
 	}
 	path := filepath.Join(home, apiPortName)
@@ -101,9 +101,9 @@ func listenOnLoopbackPort(port int) (net.Listener, error) {
 	return net.Listen("tcp4", netip.AddrPortFrom(loopback4, uint16(port)).String())
 }
 
-// listenIPv6Loopback opens [::1] at the port of l if l listens on 127.0.0.1, because many browsers first try [::1]
+// ListenIPv6Loopback opens [::1] at the port of l if l listens on 127.0.0.1, because many browsers first try [::1]
 // for localhost. It returns nil if that is not possible.
-func listenIPv6Loopback(l net.Listener) net.Listener {
+func ListenIPv6Loopback(l net.Listener) net.Listener {
 	at := l.Addr().(*net.TCPAddr).AddrPort()
 	if at.Addr().Unmap() != loopback4 {
 		return nil

@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"errors"
@@ -20,11 +20,11 @@ import (
 // and the rest when the peer stops.
 
 // secretNames are the files with which a client proves that it may use the running peer.
-var secretNames = []string{tokenName, sessionsName, portName}
+var secretNames = []string{TokenName, SessionsName, portName}
 
-// explainForbiddenSocket returns the error for a control socket that this user may not use. If its peer was killed, and
-// this user can start one, the error is api.ErrNoPeer.
-func explainForbiddenSocket(home string) error {
+// ExplainForbiddenSocket returns the error for a control socket that this user may not use. If its peer was killed, and
+// this user can start one, the error is api.ErrNoPeer. unread names the files in home that a peer never reads.
+func ExplainForbiddenSocket(home string, unread ...string) error {
 	dir := share.Escape(home)
 	if info, err := os.Stat(home); err != nil || !ownedByUs(info) {
 		return fault.Errorf(fault.Failed, "you have no permission to use the data directory %s", dir).OfKind("no_permission").
@@ -41,7 +41,7 @@ func explainForbiddenSocket(home string) error {
 	if err == nil {
 		defer open.Close()
 	}
-	if name := findForbiddenFile(home); name != "" {
+	if name := findForbiddenFile(home, unread); name != "" {
 		return fault.Errorf(fault.Failed, "a peer that was started by another user, probably through sudo, has created files that you can't use, such as %s", share.Escape(filepath.Join(home, name))).
 			OfKind("no_permission").WithHint("when that peer no longer runs, take them back: sudo chown -R %d %s", os.Getuid(), dir)
 	}
@@ -66,12 +66,12 @@ func isProcessOfOtherUser(pid int) bool {
 }
 
 // findForbiddenFile returns a file or directory in home that a peer needs and this user can't read, or "".
-func findForbiddenFile(home string) (found string) {
+func findForbiddenFile(home string, unread []string) (found string) {
 	fs.WalkDir(os.DirFS(home), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
 		case err == nil && e.IsDir() && (name == "dht" || e.Name() == "lost+found"): // a peer replaces a DHT store that it can't open
 			return fs.SkipDir
-		case err != nil || name == ipfsTold || slices.Contains(secretNames, name) || !e.IsDir() && !e.Type().IsRegular():
+		case err != nil || slices.Contains(unread, name) || slices.Contains(secretNames, name) || !e.IsDir() && !e.Type().IsRegular():
 			return nil
 		case isForbidden(filepath.Join(home, name)):
 			found = name

@@ -1,38 +1,24 @@
-package control
+package access
 
 import (
-	"crypto/sha256"
-	"errors"
-	"fmt"
-	"io"
-	"maps"
 	"mime"
+	"net"
 	"net/http"
-	"net/netip"
-	"os"
-	"path/filepath"
-	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/folder"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/gateway"
-	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/errno"
-	"github.com/p2pshare/p2pshare/node/limit"
-	"github.com/p2pshare/p2pshare/node/osfile"
 )
 
 // guard decides which requests reach the API. It must stop requests that a page of another site makes a
 // browser send to a loopback address. A page at evil.example can post to 127.0.0.1, so the guard requires a
 // secret in a header, a JSON content type and a matching Origin. The name evil.example can also resolve to
 // 127.0.0.1 (DNS rebinding), so the guard checks the Host header. A server on another port of this machine
-// receives our cookie, so the cookie opens none of the user's data: see sessions.
+// receives our cookie, so the cookie opens none of the user's data: see Sessions.
 type guard struct {
 	// hosts are the accepted Host headers, "127.0.0.1:PORT" and "localhost:PORT". On the unix socket, hosts
 	// is nil, and neither Host nor token is checked. Browsers can't reach the socket, and its file mode keeps
@@ -45,9 +31,18 @@ type guard struct {
 	// the sessions' cookie.
 	token    string
 	cookie   string
-	sessions *sessions
+	sessions *Sessions
 	tries    tokenTries
 	next     http.Handler
+}
+
+// GuardSocket returns the handler for the listener of ListenControl. It checks only the type and size of a request's body.
+func GuardSocket(next http.Handler) http.Handler { return &guard{next: next} }
+
+// GuardTCP returns the handler for the API's TCP listener l. It passes on only the requests that are allowed. names are the
+// host names that the user has set, and cookie is the name of the sessions' cookie.
+func GuardTCP(l net.Listener, names []string, token, cookie string, ss *Sessions, next http.Handler) http.Handler {
+	return &guard{hosts: localHostHeaders(l), others: newOtherHosts(l, names), token: token, cookie: cookie, sessions: ss, next: next}
 }
 
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -63,7 +58,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		api.WriteErrorStatus(w, e.status, e.Error)
 		return
 	}
-	if inSession && r.URL.Path != pathLogout { // the logout itself needs its answer
+	if inSession && r.URL.Path != PathLogout { // the logout itself needs its answer
 		var release func()
 		r, release = own.abortAtEnd(r)
 		defer release()
@@ -107,7 +102,8 @@ func isUpload(r *http.Request) bool {
 	return r.Method == http.MethodPost && r.URL.Path == folder.PathUploads
 }
 
-func isMutatingRequest(r *http.Request) bool {
+// IsMutatingRequest reports whether the method of a request allows it to change something.
+func IsMutatingRequest(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, "PROPFIND":
 		return false
@@ -131,9 +127,9 @@ func (g *guard) checkTCPRequest(r *http.Request, inSession bool) *refusal {
 	switch {
 	case inSession, g.needsNoToken(r, known):
 		return nil
-	case r.Method == http.MethodPost && r.URL.Path == pathLogin && authorizationValue(r, "Code ") != "": // the login checks the code
+	case r.Method == http.MethodPost && r.URL.Path == PathLogin && authorizationValue(r, "Code ") != "": // the login checks the code
 		return nil
-	case isPagePart(r) && g.sessions != nil && g.sessions.findCookie(r, g.cookie) != "":
+	case isPagePart(r) && g.sessions != nil && g.sessions.FindCookie(r, g.cookie) != "":
 		return nil
 	}
 	return g.checkToken(r)
@@ -154,13 +150,13 @@ func (g *guard) checkToken(r *http.Request) *refusal {
 		g.tries.recordWrongToken(r.RemoteAddr, token, time.Now())
 	}
 	return &refusal{fault.Errorf(fault.Refused, "a bearer token is needed").
-		WithHint("send Authorization: Bearer with the text of %s in the home, or the token that the daemon was given; for a browser: p2pshare ui", tokenName), http.StatusUnauthorized}
+		WithHint("send Authorization: Bearer with the text of %s in the home, or the token that the daemon was given; for a browser: p2pshare ui", TokenName), http.StatusUnauthorized}
 }
 
 // isPagePart reports whether a request is for something that the web interface loads without headers: its own files, and the
 // QR code of a text. These are the same for every user.
 func isPagePart(r *http.Request) bool {
-	return !isMutatingRequest(r) && (isPathBelow(r.URL.Path, "/ui/") || r.URL.Path == pathQR)
+	return !IsMutatingRequest(r) && (isPathBelow(r.URL.Path, "/ui/") || r.URL.Path == PathQR)
 }
 
 // needsNoToken reports whether a request is allowed without a token. Clients on this machine need no token to open the web
@@ -189,7 +185,7 @@ func isLinkablePage(r *http.Request) bool {
 }
 
 // isContentPath reports whether a path leads to shared content, or to a file of this machine.
-func isContentPath(path string) bool { return isPathBelow(path, "/b3/") || path == pathFile }
+func isContentPath(path string) bool { return isPathBelow(path, "/b3/") || path == PathFile }
 
 // isPathBelow reports whether a path begins with prefix, and does not leave it by "..".
 func isPathBelow(path, prefix string) bool {
@@ -230,7 +226,7 @@ func isFetchSiteAllowed(r *http.Request) bool {
 	case sites[0] == "same-origin":
 		return true
 	case sites[0] == "none":
-		return !isMutatingRequest(r)
+		return !IsMutatingRequest(r)
 	}
 	return isLinkablePage(r) && r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
 }
@@ -255,143 +251,21 @@ func authorizationValue(r *http.Request, scheme string) string {
 	return ""
 }
 
-const (
-	triesMax        = 10              // number of wrong tokens that are allowed in quick succession
-	tryEvery        = 6 * time.Second // time until another wrong token is allowed
-	failedLoginsMax = 4096            // maximum number of addresses whose wrong tokens are counted
-	tryNetwork      = 64              // an IPv6 network with this prefix length counts as one address, because one machine can use all of it
-)
-
-// tokenTries limits how many tokens one address can try, because users can choose weak tokens. A repeated wrong
-// token is counted once, so that programs with old tokens do not lock out other programs on their machine.
-// Login codes and the credentials of sessions need no limit, because they have 256 random bits.
-type tokenTries struct {
-	mu sync.Mutex
-	by map[netip.Prefix]*failedLogin // guarded by mu; at most failedLoginsMax
-}
-
-// failedLogin is an address that has sent a wrong token.
-type failedLogin struct {
-	wrong [][sha256.Size]byte // digests of the last wrong tokens from this address; at most triesMax
-	free  time.Time           // time at which this address may send triesMax wrong tokens again
-}
-
-// allowsAttemptFrom reports whether another token from this address may be checked.
-func (t *tokenTries) allowsAttemptFrom(remote string, now time.Time) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	known := t.by[clientAddrPrefix(remote)]
-	return known == nil || known.free.Sub(now) <= (triesMax-1)*tryEvery
-}
-
-func (t *tokenTries) recordWrongToken(remote, token string, now time.Time) {
-	from, digest := clientAddrPrefix(remote), sha256.Sum256([]byte(token))
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	known := t.by[from]
-	if known == nil {
-		t.makeRoom(now)
-		known = &failedLogin{free: now}
-		t.by[from] = known
-	}
-	if slices.Contains(known.wrong, digest) {
-		return
-	}
-	if known.free.Before(now) {
-		known.free = now
-	}
-	known.wrong = append(known.wrong[max(0, len(known.wrong)+1-triesMax):], digest)
-	known.free = known.free.Add(tryEvery)
-}
-
-// makeRoom makes room for one more address. The caller holds t.mu.
-func (t *tokenTries) makeRoom(now time.Time) {
-	if t.by == nil {
-		t.by = map[netip.Prefix]*failedLogin{}
-	}
-	if len(t.by) < failedLoginsMax {
-		return
-	}
-	maps.DeleteFunc(t.by, func(_ netip.Prefix, known *failedLogin) bool { return known.free.Before(now) })
-	limit.MakeRoom(t.by, failedLoginsMax) // if too many addresses are still limited, forget some of them
-}
-
-// clientAddrPrefix returns the addresses that count as the same machine as a request's RemoteAddr: a single IPv4
-// address, or an IPv6 network.
-func clientAddrPrefix(remote string) netip.Prefix {
-	at, _ := netip.ParseAddrPort(remote)
-	addr := at.Addr().Unmap()
-	network, _ := addr.Prefix(min(addr.BitLen(), tryNetwork))
-	return network
-}
-
-// tokenName is the file in the data directory with the bearer token that the API requires over TCP. Only this
-// user can read it.
-const tokenName = "api.token"
-
-// tokenMax is the maximum length of a token that the user sets.
-const tokenMax = 1024
-
-var tokenForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9a-f]{64}\n?$`) })
-
-// loadOrCreateToken returns the saved token of a data directory, so that mounted WebDAV drives, open pages and
-// configured programs still work after a restart. It creates a new token if there is none, or if other users
-// could read the file.
-func loadOrCreateToken(home string) (string, error) {
-	f, err := osfile.Open(filepath.Join(home, tokenName))
-	if err != nil {
-		return createAndSaveToken(home)
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() || runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return createAndSaveToken(home)
-	}
-	text, err := io.ReadAll(io.LimitReader(f, 128))
-	if err != nil || !tokenForm().Match(text) {
-		return createAndSaveToken(home)
-	}
-	return string(text[:64]), nil
-}
-
-// TokenMin is the minimum length of a token that the user sets. It prevents others from guessing the token by
-// trial and error.
-const TokenMin = 12
-
-// CheckToken returns an error if a user may not set this token. The error does not contain the token.
-func CheckToken(token string) error {
-	switch {
-	case strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return errors.New("a token is one word of letters, digits and signs, as HTTP headers have them")
-	case len(token) < TokenMin:
-		return fmt.Errorf("a token has at least %d characters: openssl rand -hex 32 draws one", TokenMin)
-	case len(token) > tokenMax:
-		return fmt.Errorf("a token has at most %d characters", tokenMax)
-	}
-	return nil
-}
-
-// createAndSaveToken creates a random token and saves it in home. If the disk is full, it overwrites the previous token
-// in place, which needs no space.
-func createAndSaveToken(home string) (string, error) {
-	token := newSecret()
-	path := filepath.Join(home, tokenName)
-	err := node.WriteFile(path, []byte(token+"\n"))
-	if errors.Is(err, errno.NoSpace) || errors.Is(err, errno.QuotaExceeded) {
-		err = overwriteToken(path, token+"\n")
-	}
-	if err != nil {
-		return "", fmt.Errorf("write API token: %w", err)
-	}
-	return token, nil
-}
-
-// overwriteToken replaces the token in a file with one of the same length.
-func overwriteToken(path, line string) error {
-	f, err := osfile.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(line)
-	return errors.Join(err, f.Close())
+// GuardMetrics returns the handler for a listener that serves metrics without a token. Requests must name this machine, and
+// must not come from a web page. names are the host names that the user has set.
+func GuardMetrics(l net.Listener, names []string, next http.Handler) http.Handler {
+	hosts, others := localHostHeaders(l), newOtherHosts(l, names)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Web pages must not read the metrics, for example by DNS rebinding. Monitoring programs may use any
+		// DNS name of this machine. They are recognized because they do not send Accept-Language. A page can
+		// make its browser send an empty value, but can't omit the header.
+		_, browser := r.Header["Accept-Language"]
+		named := slices.Contains(hosts, r.Host) || others.acceptsHost(r.Host) || others.open && !browser
+		site := r.Header.Get("Sec-Fetch-Site")
+		if !named || r.Header.Get("Origin") != "" || site != "" && site != "none" {
+			http.Error(w, "the Host header must be "+strings.Join(hosts, " or ")+", and no page may ask", http.StatusMisdirectedRequest)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }

@@ -1,4 +1,4 @@
-package control
+package localfiles
 
 import (
 	"cmp"
@@ -47,14 +47,14 @@ var usualDirs = []struct {
 	{PlaceVideos, "XDG_VIDEOS_DIR", []string{"Videos", "Movies"}},
 }
 
-// listUsualDirsAndDrives returns the usual directories that exist, followed by the drives. userHome and folder
+// ListUsualDirsAndDrives returns the usual directories that exist, followed by the drives. userHome and folder
 // may be empty.
-func listUsualDirsAndDrives(userHome, folder string) []Place {
+func ListUsualDirsAndDrives(userHome, folder string) []Place {
 	places := []Place{}
 	add := func(kind PlaceKind, candidates ...string) {
 		for _, path := range candidates {
 			info, err := os.Stat(path)
-			if err != nil || !info.IsDir() || isInDataDirectory(path) || slices.ContainsFunc(places, func(p Place) bool { return p.Path == path }) {
+			if err != nil || !info.IsDir() || IsInDataDirectory(path) || slices.ContainsFunc(places, func(p Place) bool { return p.Path == path }) {
 				continue
 			}
 			places = append(places, Place{kind, filepath.Base(path), path})

@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"net"
@@ -102,35 +102,5 @@ func TestPrivateDirRefusesWhatOthersCanEnter(t *testing.T) {
 		if err := makePrivateDir(fresh); err != nil {
 			t.Errorf("makePrivateDir(%s) = %v", fresh, err)
 		}
-	}
-}
-
-func TestNewTokenIsAnotherAndPrivate(t *testing.T) {
-	home := t.TempDir()
-	first, err := createAndSaveToken(home)
-	if err != nil {
-		t.Fatal(err)
-	}
-	second, err := createAndSaveToken(home)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if first == second || len(second) != 64 {
-		t.Errorf("tokens %q and %q, want two different ones of 64 digits", first, second)
-	}
-	data, err := os.ReadFile(filepath.Join(home, tokenName))
-	if err != nil || strings.TrimSpace(string(data)) != second {
-		t.Errorf("token file holds %q, %v, want %q", data, err, second)
-	}
-	info, err := os.Stat(filepath.Join(home, tokenName))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if mode := info.Mode().Perm(); mode != 0o600 {
-		t.Errorf("token file has mode %o, want 600", mode)
-	}
-	entries, err := os.ReadDir(home)
-	if err != nil || len(entries) != 1 {
-		t.Errorf("home holds %v, %v, want the token alone", entries, err)
 	}
 }

@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"context"
@@ -35,8 +35,8 @@ const (
 	proofMax = 30 * time.Second
 )
 
-// listenControl opens the listener for commands of this user. The caller has locked the data directory.
-func listenControl(home string) (net.Listener, error) {
+// ListenControl opens the listener for commands of this user. The caller has locked the data directory.
+func ListenControl(home string) (net.Listener, error) {
 	path := filepath.Join(home, portName)
 	var failed error
 	if runtime.GOOS != "windows" {
@@ -52,6 +52,13 @@ func listenControl(home string) (net.Listener, error) {
 		return nil, errors.Join(failed, err)
 	}
 	return l, nil
+}
+
+// RemoveControlFiles removes the files through which commands find the listener of ListenControl.
+func RemoveControlFiles(home string) {
+	for _, name := range []string{socketName, portName} { // the socket may be a symbolic link
+		os.Remove(filepath.Join(home, name))
+	}
 }
 
 func listenControlPort(path string) (net.Listener, error) {
@@ -115,9 +122,9 @@ func computeMAC(secret string, data []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// dialControl connects to the peer that runs on a data directory. On Windows, peers of earlier versions listen
+// DialControl connects to the peer that runs on a data directory. On Windows, peers of earlier versions listen
 // on the socket.
-func dialControl(ctx context.Context, home string) (net.Conn, error) {
+func DialControl(ctx context.Context, home string) (net.Conn, error) {
 	if conn, err := dialControlPort(ctx, filepath.Join(home, portName)); err == nil {
 		return conn, nil
 	}

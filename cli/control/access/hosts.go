@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"errors"
@@ -20,7 +20,7 @@ import (
 // localHostHeaders returns the Host headers, such as 127.0.0.1:4711, with which programs on this machine can reach l.
 // If l listens on a loopback address, they include localhost.
 func localHostHeaders(l net.Listener) []string {
-	at := localDialAddr(l)
+	at := LocalDialAddr(l)
 	hosts := []string{at.String()}
 	if at.Addr() == loopback4 || at.Addr() == netip.IPv6Loopback() {
 		hosts = append(hosts, "localhost:"+strconv.Itoa(int(at.Port())))
@@ -28,8 +28,8 @@ func localHostHeaders(l net.Listener) []string {
 	return hosts
 }
 
-// localDialAddr returns the address by which programs on this machine reach l.
-func localDialAddr(l net.Listener) netip.AddrPort {
+// LocalDialAddr returns the address by which programs on this machine reach l.
+func LocalDialAddr(l net.Listener) netip.AddrPort {
 	at := l.Addr().(*net.TCPAddr).AddrPort()
 	if at.Addr().IsUnspecified() { // use 127.0.0.1, because a listener on [::] also accepts IPv4
 		return netip.AddrPortFrom(loopback4, at.Port())
@@ -92,4 +92,12 @@ func isFromThisMachine(r *http.Request) bool {
 	}
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	return remote.Addr().Unmap().IsLoopback() || ok && local.AddrPort().Addr().Unmap() == remote.Addr().Unmap()
+}
+
+// IsLocalClient reports whether the client of a request runs on this machine.
+func IsLocalClient(r *http.Request) bool {
+	if _, unix := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr); unix {
+		return true
+	}
+	return isFromThisMachine(r) && !isForwarded(r)
 }

@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"fmt"
@@ -6,16 +6,18 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/cli/control/api"
 )
 
 func TestWrongTokensAreLimited(t *testing.T) {
-	inside := new(sessions)
-	_, key := inside.logIn("", time.Now())
+	inside := new(Sessions)
+	_, key := inside.LogIn("", time.Now())
 	g := &guard{hosts: []string{"127.0.0.1:4711"}, token: "the token", cookie: "p2pshare-test", sessions: inside,
 		next: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	ask := func(from, header, value string, want int) {
 		t.Helper()
-		r := httptest.NewRequest("GET", "http://127.0.0.1:4711"+pathStatus, nil)
+		r := httptest.NewRequest("GET", "http://127.0.0.1:4711"+api.PathID, nil)
 		r.RemoteAddr = from
 		r.Header.Set(header, value)
 		w := httptest.NewRecorder()

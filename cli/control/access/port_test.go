@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"context"
@@ -24,12 +24,12 @@ func TestCommandsReachAPeerWithoutASocket(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(home, socketName, "undeletable"), 0o700); err != nil { // as the socket of a killed peer on Windows
 		t.Fatal(err)
 	}
-	l, err := listenControl(home)
+	l, err := ListenControl(home)
 	if err != nil {
 		t.Fatal(err)
 	}
 	answered := serveControl(t, l)
-	client := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dialControl(ctx, home) }}}
+	client := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return DialControl(ctx, home) }}}
 	if _, err := client.Get("http://p2pshare/"); err != nil || len(answered) != 1 {
 		t.Errorf("Get: %v, %d answers", err, len(answered))
 	}

@@ -1,4 +1,4 @@
-package control
+package access
 
 import (
 	"crypto/sha256"
@@ -11,11 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-
-	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/groups"
-	"github.com/p2pshare/p2pshare/cli/control/links"
-	"github.com/p2pshare/p2pshare/cli/control/offers"
 )
 
 // socketName is the name of the control socket in the data directory. If the socket had to be created elsewhere, this file is a
@@ -134,48 +129,4 @@ func controlSocketDialPath(home string) string {
 		}
 	}
 	return name
-}
-
-// Paths of the API. Requests are JSON bodies (POST, DELETE) or query parameters (GET, DELETE).
-const (
-	pathShares    = "/api/v1/shares"
-	pathAddMany   = pathShares + "/many"
-	pathEntries   = "/api/v1/entries"
-	pathPeers     = "/api/v1/peers"
-	pathStatus    = "/api/v1/status"
-	pathNeighbors = "/api/v1/neighbors"
-	pathDoctor    = "/api/v1/doctor"
-	pathFind      = "/api/v1/find"
-	pathNames     = "/api/v1/names"
-	pathFollow    = "/api/v1/follow"
-	pathSync      = "/api/v1/sync"
-	pathLimits    = "/api/v1/limits"
-	pathIPFS      = "/api/v1/ipfs"
-	pathSettings  = "/api/v1/settings"
-	pathRestart   = "/api/v1/restart"
-	pathQuit      = "/api/v1/quit"
-	pathAnswers   = "/api/v1/answers"
-	pathFolders   = "/api/v1/folders"
-	pathFile      = "/api/v1/file"
-	pathShow      = "/api/v1/show"
-	pathDevice    = "/api/v1/device"
-	pathReplace   = "/api/v1/replace"
-	pathStay      = "/api/v1/stay"
-	pathConfig    = "/api/v1/config"
-	pathVerify    = "/api/v1/verify"
-	pathCollect   = "/api/v1/gc"
-	pathEvents    = "/api/v1/events"
-	pathLink      = "/api/v1/link"
-	pathQR        = "/api/v1/qr"
-	pathSessions  = "/api/v1/sessions"
-	pathLogin     = "/api/v1/login"
-	pathLogout    = "/api/v1/logout"
-	pathOpenAPI   = "/api/v1/openapi.json"
-)
-
-// eventKinds has one value of each event type that an answer may contain before its last event. The types
-// that package api knows are left out.
-var eventKinds = []api.Event{
-	new(AddOutcome), new(Verified), new(Found), new(Staying), new(Emptied), new(FoldersChanged), new(Uploads), new(Changed), new(groups.Drained), new(groups.Copied), new(groups.Sealed),
-	new(links.ServingLink), new(offers.Offered), new(offers.Opened), new(offers.Reach), new(offers.WrongCode), new(offers.Taking), new(offers.Delivered), new(offers.Declined),
 }

@@ -1,4 +1,4 @@
-package control
+package localfiles
 
 import "golang.org/x/sys/windows"
 

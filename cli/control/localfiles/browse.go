@@ -1,4 +1,6 @@
-package control
+// Package localfiles reads the files of this machine for the web interface. It lists directories and the places where users
+// usually begin, and serves single files. It refuses everything in a data directory, because that has the keys of a peer.
+package localfiles
 
 import (
 	"cmp"
@@ -11,13 +13,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 	"unicode/utf8"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -44,15 +44,14 @@ type FolderEntry struct {
 }
 
 const (
-	pageDefault = 200     // entries in a page
-	pageMax     = 1000    // entries in a page
-	scanMax     = 100_000 // entries that are read from one directory
+	pageDefault = 200  // entries in a page
+	pageMax     = 1000 // entries in a page
 )
 
-// browseFolder answers GET /folders.
-func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
+// ReadPage returns the page that a request for GET /folders asks for. It reads at most scanMax entries of the directory.
+func ReadPage(r *http.Request, places []Place, scanMax int) (*FolderPage, error) {
 	query := r.URL.Query()
-	page := &FolderPage{Places: listUsualDirsAndDrives(s.cfg.UserHome, s.folder.Path()), Entries: []FolderEntry{}}
+	page := &FolderPage{Places: places, Entries: []FolderEntry{}}
 	if query.Get("path") == "" {
 		return page, nil
 	}
@@ -60,7 +59,7 @@ func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	if err != nil || limit < 0 || limit > pageMax {
 		return nil, fault.Errorf(fault.Usage, "limit must be a number from 1 to %d", pageMax)
 	}
-	dir, info, err := checkLocalPath(query.Get("path"))
+	dir, info, err := CheckPath(query.Get("path"))
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +138,7 @@ func (p *FolderPage) addVisibleEntries(keys []entryKey, limit int) {
 			continue
 		}
 		info, err := os.Stat(path)
-		if err != nil || isInDataDirectory(path) {
+		if err != nil || IsInDataDirectory(path) {
 			continue
 		}
 		if len(p.Entries) == limit {
@@ -163,66 +162,4 @@ func breadcrumbsForDir(dir string) []Place {
 		return []Place{{Name: dir, Path: dir}}
 	}
 	return append(breadcrumbsForDir(parent), Place{Name: filepath.Base(dir), Path: dir})
-}
-
-// checkLocalPath returns the clean form of a path from a request. It refuses data directories, because they
-// contain the keys of a peer.
-func checkLocalPath(path string) (clean string, info fs.FileInfo, err error) {
-	if !filepath.IsAbs(path) {
-		return "", nil, relativePathError(path)
-	}
-	clean = filepath.Clean(path)
-	existing, err := nearestExistingPath(clean)
-	if err != nil {
-		return "", nil, explainLocalPathError(clean, err)
-	}
-	if isInDataDirectory(existing) {
-		return "", nil, dataDirectoryError(clean)
-	}
-	if info, err = os.Stat(clean); err != nil {
-		return "", nil, explainLocalPathError(clean, err)
-	}
-	return clean, info, nil
-}
-
-func dataDirectoryError(path string) error {
-	return fault.Errorf(fault.Refused, "%s is in a data directory of p2pshare", share.Escape(path)).OfKind("data_directory")
-}
-
-func explainLocalPathError(path string, err error) error {
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return fault.Errorf(fault.NotFound, "%s does not exist", share.Escape(path))
-	case errors.Is(err, fs.ErrPermission):
-		return fault.Errorf(fault.Refused, "this peer may not read %s", share.Escape(path)).OfKind("no_permission")
-	}
-	return err
-}
-
-// nearestExistingPath returns path, or the nearest path above it that exists. It returns an error for a path that can't
-// exist, such as one that is too long for the system, so the number of steps is limited.
-func nearestExistingPath(path string) (string, error) {
-	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
-		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
-			return path, err
-		}
-	}
-	return path, nil
-}
-
-// isInDataDirectory reports whether an existing path is in the data directory of any peer. It checks the path with its symbolic
-// links resolved, because a link may lead into a data directory. It also checks the path as given, because a file in a data
-// directory may be a link to another place.
-func isInDataDirectory(path string) bool {
-	real, err := filepath.EvalSymlinks(path) // Windows can't resolve paths on some disks
-	return isBelowDataDirectory(path) || err == nil && real != path && isBelowDataDirectory(real)
-}
-
-func isBelowDataDirectory(path string) bool {
-	for ; !node.IsHome(path); path = filepath.Dir(path) {
-		if path == filepath.Dir(path) {
-			return false
-		}
-	}
-	return true
 }
