@@ -2,24 +2,13 @@ package synced
 
 import (
 	"slices"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
 
 // The devices tell each other their addresses, so that they also meet in networks without multicast and DHT.
-
-// contact is what the data directory stores about another device.
-type contact struct {
-	Addrs []string  `json:"addrs,omitempty"`
-	Seen  time.Time `json:"seen,omitzero"`
-	Can   []string  `json:"can,omitempty"` // see abilities
-}
-
-func (c contact) toAddrInfo(p peer.ID) peer.AddrInfo {
-	return peer.AddrInfo{ID: p, Addrs: parseAddrs(c.Addrs)}
-}
 
 // listAddrsToSend returns the addresses of this device, and those of the connected ones that the device to may use.
 func (f *folder) listAddrsToSend(to peer.ID) map[string][]string {
@@ -28,10 +17,10 @@ func (f *folder) listAddrsToSend(to peer.ID) map[string][]string {
 		_, err := a.ValueForProtocol(ma.P_CIRCUIT)
 		return err == nil // the other device would ignore an address through a relay, which only takes up room
 	})
-	all := map[string][]string{n.ID().String(): formatAddrs(own)}
+	all := map[string][]string{n.ID().String(): state.FormatAddrs(own)}
 	for _, p := range f.listOnline() {
 		if addrs := n.AddrsFor(to, p.ID); p.ID != to && len(addrs) > 0 {
-			all[p.ID.String()] = formatAddrs(addrs)
+			all[p.ID.String()] = state.FormatAddrs(addrs)
 		}
 	}
 	return all
@@ -41,7 +30,7 @@ func (f *folder) listAddrsToSend(to peer.ID) map[string][]string {
 func (f *folder) storeAddrs(from peer.ID, all map[string][]string) {
 	accepted := map[string][]string{}
 	for id, addrs := range all {
-		accepted[id] = formatAddrs(f.syncer.Node.AcceptAddrs(from, parseAddrs(addrs)))
+		accepted[id] = state.FormatAddrs(f.syncer.Node.AcceptAddrs(from, state.ParseAddrs(addrs)))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -54,23 +43,4 @@ func (f *folder) storeAddrs(from peer.ID, all map[string][]string) {
 			}
 		}
 	}
-}
-
-func parseAddrs(texts []string) (addrs []ma.Multiaddr) {
-	for _, text := range texts[:min(len(texts), addrsMax)] {
-		if a, err := ma.NewMultiaddr(text); err == nil {
-			addrs = append(addrs, a)
-		}
-	}
-	return addrs
-}
-
-func formatAddrs(addrs []ma.Multiaddr) (texts []string) {
-	for _, a := range addrs {
-		if len(texts) < addrsMax && !slices.Contains(texts, a.String()) {
-			texts = append(texts, a.String())
-		}
-	}
-	slices.Sort(texts)
-	return texts
 }

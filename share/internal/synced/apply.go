@@ -18,7 +18,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -45,9 +51,6 @@ type update struct {
 	fetches bool                 // the files are downloaded, and not renamed
 	again   bool                 // an ignore file has changed, so that other files may be wanted now
 }
-
-// errUnscanned is the problem of a file that the user has changed since the last scan.
-var errUnscanned = report.WithKey(errors.New("it was changed here, or something else is in its place; move that away if this lasts"), "entry.in_the_way", nil)
 
 func (f *folder) newUpdate(root *os.Root) *update {
 	u := &update{folder: f, rules: f.newRules(root, func(report.Problem) {}), paths: map[*placing.Target]names.Path{},
@@ -99,7 +102,7 @@ func (f *folder) applyIndex(ctx context.Context, root *os.Root) error {
 // out what is excluded on this device.
 func (u *update) findDifferences() (gone, wanted []names.Path) {
 	for p, v := range u.state.All() {
-		if was := u.state.here[p]; p == folderEntry {
+		if was := u.state.Here[p]; p == folderEntry {
 			if v.ID == index.Dir && u.hasOtherMode(v, was) {
 				wanted = append(wanted, p)
 			}
@@ -107,7 +110,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 			wanted = append(wanted, p)
 		}
 	}
-	for p, was := range u.state.here {
+	for p, was := range u.state.Here {
 		if id := u.state.Get(p).ID; p != folderEntry && (id.IsZero() || !was.ID.IsZero() && index.IsFile(id) != index.IsFile(was.ID)) && u.isIncluded(p, was.ID) {
 			gone = append(gone, p)
 		}
@@ -120,7 +123,7 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 
 // isIncluded reports whether this device syncs p if it has this content.
 func (u *update) isIncluded(p names.Path, id content.ID) bool {
-	excluded, err := u.rules.Excludes(u.state.findLocalPath(p), id == index.Dir)
+	excluded, err := u.rules.Excludes(u.state.FindLocalPath(p), id == index.Dir)
 	return !excluded && err == nil
 }
 
@@ -128,7 +131,7 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 func (u *update) mustWait(p names.Path) bool {
 	_, asked := u.vanished.asked[p]
 	_, restored := u.restoredFiles[p]
-	return asked && u.state.Get(p).ID == u.state.here[p].ID || restored || u.readings.has(u.state.findLocalPath(p))
+	return asked && u.state.Get(p).ID == u.state.Here[p].ID || restored || u.readings.has(u.state.FindLocalPath(p))
 }
 
 // carryOut renames directories, and then saves and removes entries. It returns the differences that the renames have left.
@@ -139,7 +142,7 @@ func (u *update) carryOut(ctx context.Context, gone, wanted []names.Path) (_, _ 
 	defer u.Close()
 	defer func() { err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err) }()
 	for _, p := range gone {
-		u.carryTakenRights(move{p, u.state.Get(p).Next})
+		u.carryTakenRights(renames.Move{From: p, To: u.state.Get(p).Next})
 	}
 	renamed, err := u.renameDirs(ctx, gone, wanted)
 	if renamed {
@@ -183,7 +186,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 func (u *update) saveLocalEntries(ctx context.Context, wanted []names.Path) error {
 	u.collectTakenNames(wanted)
 	for _, p := range wanted {
-		local := u.state.findLocalPath(p)
+		local := u.state.FindLocalPath(p)
 		if p == folderEntry {
 			local = "."
 		}
@@ -211,12 +214,12 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 		contents[u.state.Get(p).ID], keys[u.nameKey(index.Parent(p), allowed)] = true, true
 	}
 	for _, p := range gone {
-		if !u.state.Get(p).ID.IsZero() || keys[u.nameKey(index.Parent(p), u.state.findLocalName(p))] {
+		if !u.state.Get(p).ID.IsZero() || keys[u.nameKey(index.Parent(p), u.state.FindLocalName(p))] {
 			inTheWay[p] = true
 		}
 	}
 	for _, p := range gone {
-		if id := u.state.here[p].ID; index.IsFile(id) && contents[id] || isAtOrBelowAny(p, inTheWay) {
+		if id := u.state.Here[p].ID; index.IsFile(id) && contents[id] || index.IsAtOrBelowAny(p, inTheWay) {
 			first = append(first, p)
 		} else {
 			last = append(last, p)
@@ -229,7 +232,7 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 func (u *update) removeEntries(ctx context.Context, paths []names.Path, a awaited) error {
 	stays := map[names.Path]bool{}
 	for _, p := range paths {
-		local, err := u.state.findLocalPath(p), errLater
+		local, err := u.state.FindLocalPath(p), errLater
 		if u.lacksSuccessor(p, a) {
 			u.succeeded = append(u.succeeded, local)
 		} else if !stays[p] && !u.mustWait(p) {
@@ -253,8 +256,8 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 	case err == nil:
 	case errors.Is(err, errLater):
 		for dir := path.Dir(local); dir != "."; dir = path.Dir(dir) {
-			if above, has := u.unscanned[dir]; has && !holdsBackChange(above) {
-				problem := describeProblem(local, errUnscanned)
+			if above, has := u.unscanned[dir]; has && !problems.HoldsBackChange(above) {
+				problem := problems.Describe(local, problems.ErrUnscanned)
 				problem.Why = above.Path + " is in the way, because " + above.Why + "; put a directory in its place, or exclude it"
 				u.Problems.Add(problem)
 			}
@@ -262,7 +265,7 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EROFS):
 		return err
 	default:
-		if u.Problems.Add(describeProblem(local, err)); err == errUnscanned {
+		if u.Problems.Add(problems.Describe(local, err)); err == problems.ErrUnscanned {
 			u.rescan[local] = true
 		}
 	}
@@ -272,12 +275,12 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 // explainEntryError returns the error of one entry in words for the user.
 func explainEntryError(root *os.Root, local string, err error) error {
 	switch {
-	case err == nil || errors.Is(err, errLater) || errors.Is(err, errInUse) || errors.Is(err, errModeStays):
+	case err == nil || errors.Is(err, errLater) || errors.Is(err, inuse.ErrInUse) || errors.Is(err, problems.ErrModeStays):
 		return err
-	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, errUnscanned):
-		return errUnscanned
+	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, problems.ErrUnscanned):
+		return problems.ErrUnscanned
 	case errors.Is(disk.NoSpace(err), report.ErrNoSpace):
-		return errTooLarge
+		return problems.ErrTooLarge
 	}
 	return saving.Explain(local, cmp.Or(saving.CheckParentLinks(root, local), err))
 }
@@ -289,8 +292,8 @@ func (u *update) isDirIntact(dir names.Path) bool {
 	if known {
 		return usable
 	}
-	if u.state.here[dir].ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
-		local := u.state.findLocalPath(dir)
+	if u.state.Here[dir].ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
+		local := u.state.FindLocalPath(dir)
 		info, err := u.Root.Lstat(local)
 		if usable = err == nil && info.IsDir() && !u.isMountPoint(local); !usable {
 			u.rescan[local] = false
@@ -302,7 +305,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 
 // removeEntry moves a file to the old versions, or removes a directory.
 func (u *update) removeEntry(ctx context.Context, p names.Path) error {
-	local, was := u.state.findLocalPath(p), u.state.here[p]
+	local, was := u.state.FindLocalPath(p), u.state.Here[p]
 	switch {
 	case was.ID.IsZero() || u.isBehindLink(local): // it is not on the disk
 	case !u.isDirIntact(index.Parent(p)) || was.ID == index.Dir && !u.isDirIntact(p):
@@ -328,7 +331,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 			u.Leaving[local] = s
 		}
 	}
-	u.setLocalFile(p, localFile{})
+	u.setLocalFile(p, state.LocalFile{})
 	u.countDone(local)
 	return nil
 }
@@ -336,7 +339,7 @@ func (u *update) removeEntry(ctx context.Context, p names.Path) error {
 // isBehindLink reports whether the user has replaced an entry, or a directory above it, by a symbolic link.
 func (u *update) isBehindLink(local string) bool {
 	for ; local != "."; local = path.Dir(local) {
-		if p, has := u.unscanned[local]; has && p.Key == describeProblem(local, errLink).Key {
+		if p, has := u.unscanned[local]; has && p.Key == problems.Describe(local, problems.ErrLink).Key {
 			return true
 		}
 	}
@@ -352,24 +355,24 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 	}
 	left = slices.DeleteFunc(left, func(name string) bool { return u.isLeavingIgnoreFile(p, name) })
 	for _, name := range left {
-		local := joinPath(dir, name)
+		local := index.JoinPath(dir, name)
 		info, err := u.Root.Lstat(local)
 		if err != nil {
 			return err
 		}
 		excluded, _ := u.rules.Excludes(local, info.IsDir()) // after an error it is not excluded, and stays
 		why := u.unscanned[local].Key
-		staysLocal := excluded || isDatabaseLog(u.Root, local) || why == report.ProblemKeyOf(names.ErrBadName) || why == describeProblem(local, errSameName).Key
+		staysLocal := excluded || inuse.IsDatabaseLog(u.Root, local) || why == report.ProblemKeyOf(names.ErrBadName) || why == problems.Describe(local, problems.ErrSameName).Key
 		if !staysLocal && (info.IsDir() || osfile.IsRegular(info)) || disk.IsWithin(u.syncer.Dir, u.makeAbsolute(local)) {
-			return errUnscanned
+			return problems.ErrUnscanned
 		}
 	}
 	for _, name := range left {
-		if _, err := u.MoveToOld(joinPath(dir, name), true); err != nil {
+		if _, err := u.MoveToOld(index.JoinPath(dir, name), true); err != nil {
 			return err
 		}
-		u.kept.noteAdded()
-		u.noteOwnWrite(joinPath(dir, name))
+		u.kept.NoteAdded()
+		u.noteOwnWrite(index.JoinPath(dir, name))
 	}
 	if err := u.removeIgnoreFiles(ctx, p); err != nil {
 		return err
@@ -380,10 +383,10 @@ func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string
 
 // checkReplaceable returns a file that is about to be replaced or removed, or nil if it is missing. It returns an error
 // unless the file is as the last scan has found it, and no program uses it.
-func (u *update) checkReplaceable(ctx context.Context, local string, was localFile) (*placing.Source, error) {
+func (u *update) checkReplaceable(ctx context.Context, local string, was state.LocalFile) (*placing.Source, error) {
 	info, err := disk.LstatIn(u.Root, local)
 	if err == nil || u.mayHaveLogs(local) {
-		if err := checkReadyToReplace(u.Root, local); err != nil {
+		if err := inuse.CheckReadyToReplace(u.Root, local); err != nil {
 			return nil, err
 		}
 	}
@@ -399,11 +402,11 @@ func (u *update) checkReplaceable(ctx context.Context, local string, was localFi
 	}
 	switch {
 	case !index.IsFile(was.ID) || !osfile.IsRegular(info) || !placing.IsSame(was.Identity, s.Found.Like(was.Identity)):
-		return nil, errUnscanned
+		return nil, problems.ErrUnscanned
 	case was.Identity.Ctime == disk.CtimeUnknown: // it was read right after a change, so its times prove nothing
 		now, err := u.hashFile(ctx, u.Root, local, report.NewMeter(nil, report.PhaseHashing))
 		if s.Read = time.Now(); err != nil || now.Record.ID != was.ID {
-			return nil, errUnscanned
+			return nil, problems.ErrUnscanned
 		}
 	}
 	return s, nil
@@ -417,7 +420,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	if _, restored := u.restoredFiles[p]; restored || !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
 		return errLater
 	}
-	v, local, was := u.state.Get(p), u.state.findLocalPath(p), u.state.here[p]
+	v, local, was := u.state.Get(p), u.state.FindLocalPath(p), u.state.Here[p]
 	switch {
 	case v.ID == was.ID:
 		return u.changeMode(p, local)
@@ -433,7 +436,7 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 
 // prepareTarget checks that the file at p can be saved now, and returns its target.
 func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) (*placing.Target, error) {
-	v, was := u.state.Get(p), u.state.here[p]
+	v, was := u.state.Get(p), u.state.Here[p]
 	if !u.isDirIntact(index.Parent(p)) || u.mustWait(p) || u.awaitsOtherRules(p) || v.ID == index.Dir || was.ID == index.Dir { // the last two: it could not be removed
 		return nil, errLater
 	}
@@ -444,20 +447,20 @@ func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) 
 	if s != nil {
 		u.Leaving[local] = s
 	}
-	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: modeOf(v)}, ReadOnly: u.system.HasModes() && v.Mode&0o200 == 0,
+	t := &placing.Target{Local: local, Attrs: disk.Attrs{Path: p, Mtime: v.Time, Mode: modes.OfVersion(v)}, ReadOnly: u.system.HasModes() && v.Mode&0o200 == 0,
 		Entry: names.Entry{Path: names.Path(local), Kind: names.KindFile, ID: v.ID, Size: v.Size, Executable: v.IsExecutable()}}
 	u.paths[t] = p
 	return t, nil
 }
 
 func (u *update) createDir(ctx context.Context, p names.Path, local string, v index.Version) error {
-	name := u.state.here[p].Name
+	name := u.state.Here[p].Name
 	if name != "" { // see reserveName
 		if err := u.fsyncAndSaveState(ctx); err != nil {
 			return err
 		}
 	}
-	if err := u.Root.Mkdir(local, modeOf(v)); err != nil {
+	if err := u.Root.Mkdir(local, modes.OfVersion(v)); err != nil {
 		return err
 	}
 	u.MarkChanged(path.Dir(local))
@@ -465,7 +468,7 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 	if err != nil {
 		return err
 	}
-	u.setLocalFile(p, withModes(localFile{ID: index.Dir, Name: name}, v, info.Mode()))
+	u.setLocalFile(p, state.WithModes(state.LocalFile{ID: index.Dir, Name: name}, v, info.Mode()))
 	delete(u.usable, p)
 	u.countDone(local)
 	return nil
@@ -473,7 +476,7 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 
 func (u *update) countDone(local string) {
 	u.noteOwnWrite(local)
-	if u.done++; isIgnoreFile(local) {
+	if u.done++; excludes.IsIgnoreFile(local) {
 		u.again, u.rescan[path.Dir(local)] = true, false
 	}
 }
@@ -481,8 +484,8 @@ func (u *update) countDone(local string) {
 // recordSaved implements placing.Batch.Saved.
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
 	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
-	now := localFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.here[p].Name, Own: origin != catalog.Written}
-	u.setLocalFile(p, withModes(now, u.state.Get(p), t.Mode))
+	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here[p].Name, Own: origin != catalog.Written}
+	u.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))
 	u.shared = append(u.shared, catalog.HashedFile{Path: absolute, Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard})
 	if delete(u.dropped, absolute); u.fetches && u.Leaving[t.Local] == nil {
 		u.noteDownloaded(p)
@@ -515,7 +518,7 @@ func (u *update) recordMovedAway() {
 		if s := u.Leaving[t.Local]; s == nil || t.Identity != (disk.Identity{}) {
 			continue
 		} else if s.At != s.Path {
-			u.setLocalFile(p, localFile{Name: u.state.here[p].Name})
+			u.setLocalFile(p, state.LocalFile{Name: u.state.Here[p].Name})
 			u.dropped[u.makeAbsolute(t.Local)] = true
 		} else if s.Edited {
 			u.rescan[t.Local] = true
@@ -529,7 +532,7 @@ func (u *update) recordRemovalsAndSave(ctx context.Context) error {
 	err := u.fsyncAndSaveState(ctx)
 	for _, s := range u.Leaving {
 		if s.Origin != catalog.Written && s.At != s.Path {
-			u.kept.noteAdded()
+			u.kept.NoteAdded()
 			break
 		}
 	}

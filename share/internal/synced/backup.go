@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
 
 // People restore a backup to get an earlier state back, or because a disk has failed. In the first case the other devices must
@@ -71,20 +71,20 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 // isOtherCopy reports whether another directory, with most of the files but without a journal, has taken the folder's place. Its
 // differences may be older than the records, so it is scanned like the folder of a joining device.
 func (s *scan) isOtherCopy() bool {
-	was := s.state.here[folderEntry].Identity.Ino
-	if was == 0 || was == disk.IdentityOf(s.rootInfo).Ino || s.inFolder.mark != (journalMark{}) {
+	was := s.state.Here[folderEntry].Identity.Ino
+	if was == 0 || was == disk.IdentityOf(s.rootInfo).Ino || s.inFolder.Mark != (state.JournalMark{}) {
 		return false
 	}
 	present := int64(0)
-	for p, file := range s.state.here {
-		if !countsAsLossIfGone(p, file) {
+	for p, file := range s.state.Here {
+		if !state.CountsAsLossIfGone(p, file) {
 			continue
 		}
-		if info, err := s.root.Lstat(s.state.findLocalPath(p)); err == nil && (info.Size() > 0 || file.Identity.Size == 0) {
+		if info, err := s.root.Lstat(s.state.FindLocalPath(p)); err == nil && (info.Size() > 0 || file.Identity.Size == 0) {
 			present++
 		}
 	}
-	return 2*present >= s.state.counted
+	return 2*present >= s.state.Counted
 }
 
 // noteRestoredBackup records when the folder was restored, if the journals or the files show that it was.
@@ -121,13 +121,13 @@ func (u *update) findRestoredFiles() doubts {
 		return nil
 	}
 	files := doubts{}
-	for p, was := range u.state.here {
+	for p, was := range u.state.Here {
 		if v := u.state.Get(p); index.IsFile(was.ID) && v.ID != was.ID && v.Time < at && u.isIncluded(p, was.ID) {
 			files[p] = true
 		}
 	}
 	for p, v := range u.state.All() {
-		if len(files) > 0 && !v.ID.IsZero() && u.state.here[p].ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
+		if len(files) > 0 && !v.ID.IsZero() && u.state.Here[p].ID.IsZero() && v.Time < at && p != folderEntry && u.isIncluded(p, v.ID) {
 			files[p] = index.IsFile(v.ID)
 		}
 	}
@@ -156,13 +156,4 @@ func (f *folder) knowsChangesOfAll() bool {
 		}
 	}
 	return true
-}
-
-// collectContents returns the contents that the index wants at any path.
-func (s *state) collectContents() map[content.ID]bool {
-	all := map[content.ID]bool{}
-	for _, v := range s.All() {
-		all[v.ID] = true
-	}
-	return all
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -21,9 +22,6 @@ import (
 const asideSuffix = ".unusable"
 
 var (
-	errDamaged = errors.New("it is damaged")
-	errTooNew  = errors.New("a newer version of p2pshare has written it")
-
 	errStoredByLater = report.WithKey(refusal("a newer version of p2pshare has stored this folder: update p2pshare; or stop syncing the folder, and join it again"), "sync.stored_by_later", nil)
 	errRecordLost    = report.WithKey(refusal("its record in the data directory is damaged: join it again with a new code from another device, and the same --exclude; or stop syncing it"), "sync.record_damaged", nil)
 )
@@ -32,12 +30,12 @@ var (
 func (s *Syncer) loadFolder(id string) error {
 	path := filepath.Join(s.Dir, id+recordSuffix)
 	f, err := s.readFolder(id, path)
-	if err != nil && !errors.Is(err, errTooNew) { // a later release may not have updated the copy
+	if err != nil && !errors.Is(err, state.ErrTooNew) { // a later release may not have updated the copy
 		if f, _ = s.readFolder(id, filepath.Join(s.Dir, id+copySuffix)); f != nil {
 			err = nil
 			data, _ := os.ReadFile(path)          // it is kept as far as it can be read
 			writeUnsynced(path+asideSuffix, data) // after a rename, a crash would leave no record
-			f.noteSetAside(path+asideSuffix, errDamaged)
+			f.noteSetAside(path+asideSuffix, state.ErrDamaged)
 		}
 	}
 	if err == nil {
@@ -51,12 +49,12 @@ func (s *Syncer) readFolder(id, path string) (*folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	var r record
+	var r state.Record
 	switch err := json.Unmarshal(data, &r); {
-	case r.V > recordVersion:
-		return nil, errTooNew
-	case err != nil || r.V != recordVersion || !filepath.IsAbs(r.Dir) || len(r.Members) == 0:
-		return nil, cmp.Or(err, errDamaged)
+	case r.V > state.RecordVersion:
+		return nil, state.ErrTooNew
+	case err != nil || r.V != state.RecordVersion || !filepath.IsAbs(r.Dir) || len(r.Members) == 0:
+		return nil, cmp.Or(err, state.ErrDamaged)
 	}
 	return s.newFolder(id, r)
 }
@@ -76,13 +74,13 @@ func writeUnsynced(path string, data []byte) {
 }
 
 // setAsideJournal renames a journal that can't be used, before a new one replaces it.
-func (f *folder) setAsideJournal(j *journal, root *os.Root) {
-	if j.fault == nil {
+func (f *folder) setAsideJournal(j *state.Journal, root *os.Root) {
+	if j.Fault == nil {
 		return
 	}
-	osfile.RenameIn(root, j.name, j.name+asideSuffix) // after an error, only the log names the file
-	f.noteSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.name+asideSuffix)), j.fault)
-	j.fault = nil
+	osfile.RenameIn(root, j.Name, j.Name+asideSuffix) // after an error, only the log names the file
+	f.noteSetAside(filepath.Join(root.Name(), filepath.FromSlash(j.Name+asideSuffix)), j.Fault)
+	j.Fault = nil
 }
 
 func (f *folder) noteSetAside(path string, why error) {
@@ -101,9 +99,9 @@ func (f *folder) listSetAside() []report.SetAsideFile {
 
 // unloadedFolder is a folder whose record can't be loaded.
 type unloadedFolder struct {
-	record   // the fields that could be read; Dir is path if the folder was not found
-	id, path string
-	err      error
+	state.Record // the fields that could be read; Dir is path if the folder was not found
+	id, path     string
+	err          error
 }
 
 func (s *Syncer) newUnloadedFolder(id string, why error) unloadedFolder {
@@ -112,7 +110,7 @@ func (s *Syncer) newUnloadedFolder(id string, why error) unloadedFolder {
 	if start, _, ok := bytes.Cut(data, []byte(`,"members":`)); ok && !json.Valid(data) {
 		data = append(start, '}')
 	}
-	json.Unmarshal(data, &u.record) // after an error, it has the fields that could be read
+	json.Unmarshal(data, &u.Record) // after an error, it has the fields that could be read
 	for _, dir := range s.Catalog.ListSynced() {
 		if !filepath.IsAbs(u.Dir) && readFolderID(dir) == id {
 			u.Dir = dir
@@ -125,7 +123,7 @@ func (s *Syncer) newUnloadedFolder(id string, why error) unloadedFolder {
 }
 
 func (u unloadedFolder) explain() error {
-	if errors.Is(u.err, errTooNew) {
+	if errors.Is(u.err, state.ErrTooNew) {
 		return errStoredByLater
 	}
 	return errRecordLost

@@ -2,7 +2,7 @@
 // conflict becomes a copy, and what it replaces or deletes goes to the directory .p2pshare-old.
 //
 // It compares three versions of each path: the one on the disk, the one that was there when this device last looked (type
-// localFile), and the one that the folder should have (package index). A difference between the first two is a change of the
+// state.LocalFile), and the one that the folder should have (package index). A difference between the first two is a change of the
 // user, and a difference between the last two is a change of another device.
 //
 // Begin with folder.updateOnce in folder.go, which calls the other steps.
@@ -19,20 +19,31 @@
 //	rename.go              renames directories as a whole
 //	successor.go           keeps a deleted file until its successor has arrived
 //	missing.go             gives up content that no device has any more
-//	local.go, names.go     what is on this disk, and under which names
+//	names.go               chooses the names that entries get on this disk
 //	ignore.go              which files stay on this device; with exclude.go and stignore.go
 //	git.go                 tells a person's work in a repository from git's housekeeping
 //	inuse.go               which files must wait, because a program is using them
-//	database.go            the same for the logs of SQLite
-//	growing.go             the same for files whose writer is not visible
 //	mounts.go              leaves out the mounts inside the folder
 //	old.go                 measures the old versions
 //	journal.go             stores the index, in the data directory and in the folder
-//	members.go, addrs.go   the signed changes of the set of devices, and where each was last reached
-//	pull.go, serve.go      the two sides of the protocol, whose lines are in wire.go
-//	abilities.go           what devices of other releases can do; unknown.go passes on their fields
+//	addrs.go               passes on where each device was last reached
+//	pull.go, serve.go      the two sides of the protocol
+//	abilities.go           what devices of other releases can do
 //	runs.go                limits how fast a device may enlarge the sets of stamps
-//	status.go              decides the state that the user sees; problems.go and kept.go have its details
+//	status.go              decides the state that the user sees
+//
+// The packages below this one know nothing of a running folder:
+//
+//	index                  the versions that the folder should have, and how those of two devices are merged
+//	state                  what a device remembers about a folder, and the journal that stores it
+//	members                the signed changes of the set of devices, and the abilities of a release
+//	messages               the lines of the protocol
+//	inuse                  finds writers, lock files, the logs of SQLite, and files that are still growing
+//	excludes, stignore     read the patterns of a device, and the ignore files of Syncthing
+//	gitfile                reads the index and the logs of git
+//	renames                guesses where vanished files live on
+//	modes                  computes with permissions
+//	problems, kept         the details of the status: why an entry waits, and which old versions never expire
 //
 // The protocol carries only the index; cli/manual/protocols-sync.md describes it. Files are downloaded by /p2pshare/data/1 like
 // any other content, but only from and by the devices of the folder.

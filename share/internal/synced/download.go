@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/saving"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -36,8 +37,6 @@ const (
 	// jobsMax is the number of jobs of one kind that run at the same time.
 	jobsMax = 8
 )
-
-var errTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, for example in "+disk.OldDir+", or exclude it"), "entry.too_large", nil)
 
 // downloads are the jobs of a folder. They belong to its loop.
 type downloads struct {
@@ -214,7 +213,7 @@ func (u *update) dropTooLarge() {
 			return false
 		}
 		u.tooLarge[u.paths[t]] = true
-		u.Problems.Add(describeProblem(t.Local, errTooLarge))
+		u.Problems.Add(problems.Describe(t.Local, problems.ErrTooLarge))
 		return true
 	})
 }
@@ -344,10 +343,10 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	u.fetches = true
 	for _, file := range r.staged {
 		p, id := r.job.paths[file.Target], file.Target.Entry.ID
-		if u.state.Get(p).ID != id || u.state.here[p].ID == id || !u.isIncluded(p, id) {
+		if u.state.Get(p).ID != id || u.state.Here[p].ID == id || !u.isIncluded(p, id) {
 			continue
 		}
-		local := u.state.findLocalPath(p)
+		local := u.state.FindLocalPath(p)
 		t, err := u.prepareTarget(ctx, p, local)
 		if err == nil {
 			err = u.PlaceStaged(ctx, file, t)
@@ -356,7 +355,7 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 			d.pause = 0
 			continue
 		}
-		d.failed[p], d.problems[names.Escape(local)] = id, describeProblem(local, explainEntryError(u.Root, local, err))
+		d.failed[p], d.problems[names.Escape(local)] = id, problems.Describe(local, explainEntryError(u.Root, local, err))
 		d.scheduleRetry()
 		if err := u.collectProblem(local, err); err != nil {
 			return err
@@ -380,7 +379,7 @@ func (f *folder) noteEndOfJob(r jobResult) {
 	f.applyAt = time.Now()
 	err := disk.NoSpace(r.err)
 	if errors.Is(err, report.ErrNoSpace) {
-		err = errTooLarge
+		err = problems.ErrTooLarge
 	} else if errors.Is(err, report.ErrUnreachable) || errors.Is(err, report.ErrNotFound) {
 		err = nil
 	}
@@ -392,7 +391,7 @@ func (f *folder) noteEndOfJob(r jobResult) {
 		} else if !j.retry {
 			d.failed[p] = t.Entry.ID
 			if d.scheduleRetry(); err != nil {
-				d.problems[names.Escape(t.Local)] = describeProblem(t.Local, err)
+				d.problems[names.Escape(t.Local)] = problems.Describe(t.Local, err)
 			}
 		}
 	}
@@ -408,8 +407,8 @@ func (u *update) cleanStaging(wanted []names.Path) {
 		keep = slices.AppendSeq(keep, maps.Keys(j.paths))
 	}
 	for _, p := range wanted {
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID && !u.downloads.has(p, v.ID) {
-			keep = append(keep, &placing.Target{Local: u.state.findLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here[p].ID && !u.downloads.has(p, v.ID) {
+			keep = append(keep, &placing.Target{Local: u.state.FindLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
 		}
 	}
 	if len(keep) > 0 || len(u.downloads.jobs) == 0 {

@@ -13,7 +13,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -45,7 +49,7 @@ func (s *scan) enterChanges(whole bool) error {
 		s.inheritNameAndMode()
 		s.enterCarried(carried)
 		dropped = s.enterDueDeletions(ignored, due)
-		inIndex := sync.OnceValue(s.state.collectContents)
+		inIndex := sync.OnceValue(s.state.CollectContents)
 		for _, e := range s.found {
 			s.enterFound(e, inIndex)
 		}
@@ -60,7 +64,7 @@ func (s *scan) enterChanges(whole bool) error {
 			s.keepOutdatedForEver()
 		}
 	})
-	if len(s.state.unsaved) > 0 || s.answering != "" {
+	if len(s.state.Unsaved) > 0 || s.answering != "" {
 		s.applyAt = time.Now()
 	}
 	if err := s.saveState(s.root); err != nil {
@@ -90,10 +94,10 @@ func (s *scan) enterChanges(whole bool) error {
 
 // keepOutdatedForEver marks the files of a joining device that the index replaces or deletes. The caller holds mu.
 func (s *scan) keepOutdatedForEver() {
-	for p, was := range s.state.here {
+	for p, was := range s.state.Here {
 		if index.IsFile(was.ID) && was.ID != s.state.Get(p).ID {
 			was.Own = true
-			s.state.setLocalFile(p, was)
+			s.state.SetLocalFile(p, was)
 		}
 	}
 }
@@ -104,10 +108,10 @@ func (s *scan) keepOutdatedForEver() {
 func (s *scan) markRenamedCopiesGone() {
 	arrived := map[content.ID]bool{}
 	for _, e := range s.found {
-		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.here[e.path].ID
+		arrived[e.now.ID] = arrived[e.now.ID] || index.IsFile(e.now.ID) && e.now.ID != s.state.Here[e.path].ID
 	}
 	for _, p := range s.state.Copies() {
-		was, local := s.state.here[p], s.state.findLocalPath(p)
+		was, local := s.state.Here[p], s.state.FindLocalPath(p)
 		if !arrived[was.ID] || s.joining || s.state.Get(p).ID != was.ID || slices.ContainsFunc(s.gone, func(g goneFile) bool { return g.path == p }) {
 			continue
 		}
@@ -134,7 +138,7 @@ func (s *scan) findIgnoredInGoneDirs() (ignored []names.Path) {
 	shared := disk.NewRules(s.root, s.system, nil, func(report.Problem) {})
 	shared.Original = findOriginal
 	for p, v := range s.state.All() {
-		if !v.ID.IsZero() && isAtOrBelowAny(index.Parent(p), dirs) {
+		if !v.ID.IsZero() && index.IsAtOrBelowAny(index.Parent(p), dirs) {
 			if excluded, err := shared.Excludes(string(p), v.ID == index.Dir); excluded && err == nil {
 				ignored = append(ignored, p)
 			}
@@ -157,11 +161,11 @@ func (s *scan) inheritNameAndMode() {
 	}
 	for _, e := range s.found {
 		g := cmp.Or(moved[likeness{e.now.ID, e.info.Name()}], moved[likeness{e.now.ID, ""}])
-		if g.path == "" || !s.state.here[e.path].ID.IsZero() {
+		if g.path == "" || !s.state.Here[e.path].ID.IsZero() {
 			continue
 		}
 		e.inherited = g.was
-		if p := joinPath(index.Parent(e.path), path.Base(string(g.path))); g.was.Name == e.info.Name() && s.state.Get(p).ID.IsZero() && !s.seen[p] {
+		if p := index.JoinPath(index.Parent(e.path), path.Base(string(g.path))); g.was.Name == e.info.Name() && s.state.Get(p).ID.IsZero() && !s.seen[p] {
 			e.path, s.seen[p] = p, true
 		}
 	}
@@ -170,25 +174,25 @@ func (s *scan) inheritNameAndMode() {
 // enterDueDeletions records in the index the deletions whose delay has passed. The old path of a renamed file has no delay.
 // It returns the absolute paths of all files that this device no longer has. The caller holds mu.
 func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool) (dropped []string) {
-	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, likenesses{}
+	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, renames.Likenesses{}
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
 			arrived[e.now.ID], files[e.path] = true, true
-		} else if e.unread == errReading && s.state.here[e.path].ID.IsZero() {
-			unread.add(e.path, true)
+		} else if e.unread == errReading && s.state.Here[e.path].ID.IsZero() {
+			unread.Add(e.path, true)
 		}
 	}
 	isDue := func(g goneFile) bool {
 		if g.next != nil {
 			return !g.next.now.ID.IsZero()
 		}
-		return arrived[g.was.ID] || due(g.path) && !unread.has(g.path) && (!s.holdsBack || isIgnoreFile(g.local))
+		return arrived[g.was.ID] || due(g.path) && !unread.Has(g.path) && (!s.holdsBack || excludes.IsIgnoreFile(g.local))
 	}
 	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
-		withDir := isIgnoreFile(g.local) && dir != "." && (!s.seen[dir] || files[dir])
-		if waits[g.path] || withDir && waits[dir] || g.deleted && g.was.ID != index.Dir && !isAtOrBelowAny(g.path, files) && !isDue(g) {
+		withDir := excludes.IsIgnoreFile(g.local) && dir != "." && (!s.seen[dir] || files[dir])
+		if waits[g.path] || withDir && waits[dir] || g.deleted && g.was.ID != index.Dir && !index.IsAtOrBelowAny(g.path, files) && !isDue(g) {
 			waits[dir], s.rescan[g.local], s.delayed = true, false, true
 			continue
 		}
@@ -199,18 +203,18 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			}
 			s.state.Edit(g.path, v)
 			deleted[g.path] = true
-		} else if countsAsLossIfGone(g.path, g.was) {
+		} else if state.CountsAsLossIfGone(g.path, g.was) {
 			s.vanished.most--
 		}
-		if isIgnoreFile(g.local) {
+		if excludes.IsIgnoreFile(g.local) {
 			s.rescan[path.Dir(g.local)] = false
 		}
-		s.state.setLocalFile(g.path, localFile{})
+		s.state.SetLocalFile(g.path, state.LocalFile{})
 		delete(s.vanished.since, g.path)
 		dropped = append(dropped, s.makeAbsolute(g.local))
 	}
 	for _, p := range ignored {
-		if isAtOrBelowAny(p, deleted) {
+		if index.IsAtOrBelowAny(p, deleted) {
 			s.state.Enter(p, s.newDeletionVersion(s.state.Get(p).ID))
 		}
 	}
@@ -228,12 +232,12 @@ func (f *folder) newDeletionVersion(was content.ID) index.Version {
 // enterFound enters a file or directory whose content or mode has changed. inIndex returns the contents that the index wants.
 // The caller holds mu.
 func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
-	was, now, wanted := s.state.here[e.path], e.now, s.state.Get(e.path)
+	was, now, wanted := s.state.Here[e.path], e.now, s.state.Get(e.path)
 	if now.ID.IsZero() {
 		s.enterModeOfUnread(e)
 		return
 	}
-	now.Name = nameIfOther(e.path, e.info.Name())
+	now.Name = state.NameIfOther(e.path, e.info.Name())
 	mode := s.recordModes(e, &now)
 	early := s.predatesJoin(e.local)
 	outdated := early && was.ID.IsZero() && isOutdatedCopy(e, wanted, inIndex) || s.vanished.answered[e.path] == Restore && now.ID != was.ID
@@ -246,20 +250,20 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 		if early && index.IsFile(wanted.ID) {
 			v.Was = content.ID{} // it may be a damaged copy and no edit, so both stay
 		}
-		s.state.enterEdit(e.path, was, now, v)
-	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modeOf(wanted):
+		s.state.EnterEdit(e.path, was, now, v)
+	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):
 		s.state.ChangeMode(e.path, mode)
 	}
 	if delete(s.vanished.since, e.path); isEmptied(e, was) && !outdated {
 		s.vanished.emptied[e.path] = true
 	}
-	s.state.setLocalFile(e.path, now)
+	s.state.SetLocalFile(e.path, now)
 }
 
 // isOutdatedCopy reports whether an entry that a joining device has brought is one that the others have replaced or renamed. A
 // file that they have deleted comes back instead, unless it would confuse git.
 func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[content.ID]bool) bool {
-	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp && !isIgnoreFile(e.path) &&
+	return wanted.Was == e.now.ID && wanted.ID != e.now.ID && !wanted.GivenUp && !excludes.IsIgnoreFile(e.path) &&
 		(!wanted.ID.IsZero() || e.now.ID == index.Dir || index.IsInGitDir(e.path) || inIndex()[e.now.ID])
 }
 
@@ -267,19 +271,19 @@ func isOutdatedCopy(e *foundFile, wanted index.Version, inIndex func() map[conte
 // local paths of the files that the catalog lacks, because the scan had to skip them.
 func (s *scan) compareWithCatalog() (stale []string, unshared map[string]bool) {
 	present, unshared := map[string]names.Path{}, map[string]bool{}
-	for p := range s.state.here {
-		present[s.makeAbsolute(s.state.findLocalPath(p))] = p
+	for p := range s.state.Here {
+		present[s.makeAbsolute(s.state.FindLocalPath(p))] = p
 	}
 	for file, err := range s.syncer.Catalog.FilesOfShare(s.key) {
 		if p, has := present[file.Path]; err == nil && !has {
 			stale = append(stale, file.Path)
-		} else if err == nil && file.ID == s.state.here[p].ID {
+		} else if err == nil && file.ID == s.state.Here[p].ID {
 			delete(present, file.Path)
 		}
 	}
 	for _, p := range present {
-		if index.IsFile(s.state.here[p].ID) {
-			unshared[s.state.findLocalPath(p)] = true
+		if index.IsFile(s.state.Here[p].ID) {
+			unshared[s.state.FindLocalPath(p)] = true
 		}
 	}
 	return stale, unshared

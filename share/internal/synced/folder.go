@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -17,6 +17,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/kept"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -51,14 +56,14 @@ type folder struct {
 	end     func()        // guarded by Syncer.mu: ends the goroutines and waits for them; nil: they do not run
 
 	loopFields
-	growing growingFiles
-	kept    keptFiles
+	growing inuse.GrowingFiles
+	kept    kept.Files
 
 	mu        sync.Mutex // guards the fields below; the loop reads state without it
-	record    record
-	members   members
+	record    state.Record
+	members   members.Set
 	devices   map[peer.ID]*device
-	state     *state // nil until it is loaded
+	state     *state.Folder // nil until it is loaded
 	inbox     []delivery
 	heard     bool                // a device has answered since the state was loaded
 	retry     bool                // a device may have content now that was missing
@@ -75,7 +80,7 @@ type folder struct {
 type loopFields struct {
 	home             *os.Root // Config.Dir
 	tree             *watch.Tree
-	inFolder, inHome journal
+	inFolder, inHome state.Journal
 	system           disk.System
 	key              catalog.Key     // of the folder's files in the catalog
 	verified         bool            // the catalog has all files of the state, except perhaps those in unshared
@@ -119,15 +124,13 @@ type loopFields struct {
 // delivery is the news of one device, for the loop.
 type delivery struct {
 	news   index.News
-	state  *state        // for which they were requested
+	state  *state.Folder // for which they were requested
 	merged chan struct{} // closed by the loop
 }
 
-func newRandomRunID() uint64 { return rand.Uint64() }
-
 // keepInSync runs the loop of the folder, watches its disk and asks its devices for news, until ctx ends.
 func (f *folder) keepInSync(ctx context.Context) {
-	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: journal{name: journalInFolder}, inHome: journal{name: f.id + journalSuffix},
+	f.loopFields = loopFields{tree: watch.NewTree(f.dir), inFolder: state.Journal{Name: state.JournalInFolder}, inHome: state.Journal{Name: f.id + journalSuffix},
 		rescan: map[string]bool{}, late: map[string]bool{}, unscanned: map[string]report.Problem{}, unapplied: new(report.Problems), looked: time.Now(),
 		readings: new(readings), downloads: newDownloads()}
 	f.withLock(func() { f.old, f.watched = cloneOld(f.record.OldVersions), f.tree })
@@ -201,7 +204,7 @@ func (f *folder) choosePause(err error) time.Duration {
 	if err != nil && !errors.Is(err, errInterrupted) {
 		return min(max(retryMin, restFactor*f.scanTook, time.Until(f.applyAt)), retryMax)
 	}
-	pause := min(time.Until(f.scanAt), heartbeat) // the system does not report that a disk was removed
+	pause := min(time.Until(f.scanAt), messages.Heartbeat) // the system does not report that a disk was removed
 	if !f.applyAt.IsZero() {
 		pause = min(pause, time.Until(f.applyAt))
 	}
@@ -279,23 +282,23 @@ func (f *folder) openRootAndLoadState() (root *os.Root, err error) {
 
 // replaceState replaces the state with one that was loaded from a journal. If loaded is nil, the device has to join again with
 // the files that it has.
-func (f *folder) replaceState(loaded *state) (err error) {
+func (f *folder) replaceState(loaded *state.Folder) (err error) {
 	f.rescan["."], f.verified, f.applyAt, f.vanished = false, false, time.Now(), newVanishings()
 	f.compared = false
-	f.kept.noteAdded()  // they may have been counted while the disk was away
+	f.kept.NoteAdded()  // they may have been counted while the disk was away
 	defer f.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.state, f.heard, f.settled = cmp.Or(loaded, newState()), false, false
-	f.vanished.added = f.state.listAddedSince(f.record.AddedSince)
-	if loaded == nil && len(f.members.changes) > 1 {
+	f.state, f.heard, f.settled = cmp.Or(loaded, state.New()), false, false
+	f.vanished.added = f.state.ListAddedSince(f.record.AddedSince)
+	if loaded == nil && len(f.members.Changes) > 1 {
 		f.record.Joining = true
 		return f.saveRecord()
 	}
 	return nil
 }
 
-func (f *folder) getRecord() (r record) {
+func (f *folder) getRecord() (r state.Record) {
 	f.withLock(func() { r = f.record })
 	return r
 }
@@ -304,7 +307,7 @@ func (f *folder) getRecord() (r record) {
 func (f *folder) beginRunIfClockJumped() {
 	now := time.Now()
 	if (now.Round(0).Sub(f.looked.Round(0)) - now.Sub(f.looked)).Abs() > jumpMin {
-		f.withLock(func() { f.state.Run = newRandomRunID() })
+		f.withLock(func() { f.state.Run = state.NewRandomRunID() })
 	}
 	f.looked = now
 }
@@ -318,7 +321,7 @@ func (f *folder) mergeReceivedNews() (heard bool) {
 	for _, d := range f.inbox {
 		if d.state == f.state {
 			if d.news.Known[f.state.Run] > f.state.Known[f.state.Run] { // this device was set back to a snapshot
-				f.state.Run = newRandomRunID()
+				f.state.Run = state.NewRandomRunID()
 			}
 			f.state.Learn(d.news)
 			f.reclaimGivenUp(maps.All(d.news.Versions))
@@ -358,11 +361,15 @@ func (f *folder) expireOld(root *os.Root) {
 // deleteOldVersionsIfFull deletes the oldest old versions after the disk was too full for the journal.
 func (f *folder) deleteOldVersionsIfFull(root *os.Root, err error) {
 	if errors.Is(err, report.ErrNoSpace) {
-		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.inFolder.mark.size, placing.RecentFor)
+		(&placing.Batch{Root: root, Old: &f.old}).MakeRoom(f.inFolder.Mark.Size, placing.RecentFor)
 	}
 }
 
 // setLocalFile records what is on the disk at p.
-func (f *folder) setLocalFile(p names.Path, now localFile) {
-	f.withLock(func() { f.state.setLocalFile(p, now) })
+func (f *folder) setLocalFile(p names.Path, now state.LocalFile) {
+	f.withLock(func() { f.state.SetLocalFile(p, now) })
+}
+
+func (f *folder) makeAbsolute(local string) string {
+	return filepath.Join(f.dir, filepath.FromSlash(local))
 }

@@ -1,7 +1,6 @@
 package synced
 
 import (
-	"cmp"
 	"io/fs"
 	"os"
 	"path"
@@ -13,7 +12,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/gitfile"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
-	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -21,51 +21,28 @@ import (
 // Prompts and editors run both. Such a change must lose against a person's work on another device, so its version gets the time
 // of the last work that it contains, and not that of the file. Devices that know nothing of this then decide in the same way.
 
-// gitWork describes the work that one of git's files contains.
-type gitWork struct {
-	Staged uint64      `json:"staged,omitempty,string"` // see index.Version
-	Since  index.Stamp `json:"since,omitzero"`          // see index.Version.Origin
-	Time   int64       `json:"time,omitempty"`          // for index.Version.Time; 0: that of the file
-	Before uint64      `json:"before,omitempty,string"` // Staged of the index that this one has replaced on this disk
-}
-
 // refreshMax is how long git takes from its last look at the index until it has written the refreshed one.
 const refreshMax = 100 * time.Millisecond
-
-func mayBeGitIndex(p names.Path) bool { return p == "index" || strings.HasSuffix(string(p), "/index") }
-
-// withGitWork completes the record of an index of git from its version.
-func (s *state) withGitWork(p names.Path, f localFile) localFile {
-	if !mayBeGitIndex(p) || !index.IsFile(f.ID) {
-		return f
-	}
-	if v := s.Get(p); v.ID == f.ID && v.Staged != 0 {
-		f.Git = gitWork{Staged: v.Staged, Since: v.Origin(), Time: v.Time, Before: s.here[p].Git.Staged}
-	} else if f.Git.Staged == 0 {
-		s.gitIndexes[p] = true
-	}
-	return f
-}
 
 // readUnknownGitIndexes completes the records of the indexes that an earlier version of this program has entered, before git
 // replaces them.
 func (f *folder) readUnknownGitIndexes(root *os.Root) {
-	for p := range f.state.gitIndexes {
-		if here, v := f.state.here[p], f.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
-			if staged, err := digestStaged(root, f.state.findLocalPath(p), here.Identity); err == nil {
-				if here.Git = (gitWork{Staged: staged, Time: here.Identity.Mtime}); v.ID == here.ID {
+	for p := range f.state.GitIndexes {
+		if here, v := f.state.Here[p], f.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
+			if staged, err := digestStaged(root, f.state.FindLocalPath(p), here.Identity); err == nil {
+				if here.Git = (state.GitWork{Staged: staged, Time: here.Identity.Mtime}); v.ID == here.ID {
 					here.Git.Since = v.Origin()
 				}
 				f.setLocalFile(p, here)
 			}
 		}
-		delete(f.state.gitIndexes, p)
+		delete(f.state.GitIndexes, p)
 	}
 }
 
 // digestStaged returns ErrModified if the file no longer has the given identity.
 func digestStaged(root *os.Root, local string, was disk.Identity) (uint64, error) {
-	file, info, err := openFile(root, local)
+	file, info, err := inuse.OpenFile(root, local)
 	if err != nil {
 		return 0, err
 	}
@@ -74,7 +51,7 @@ func digestStaged(root *os.Root, local string, was disk.Identity) (uint64, error
 		return 0, report.ErrModified
 	}
 	return gitfile.DigestStaged(file, func(name string) (*os.File, error) {
-		shared, _, err := openFile(root, path.Join(path.Dir(local), name))
+		shared, _, err := inuse.OpenFile(root, path.Join(path.Dir(local), name))
 		return shared, err
 	})
 }
@@ -82,7 +59,7 @@ func digestStaged(root *os.Root, local string, was disk.Identity) (uint64, error
 // examineGitFiles sets the field Git of the files that were read. An index that git has replaced meanwhile waits for the next scan.
 func (s *scan) examineGitFiles() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
-		was := s.state.here[e.path]
+		was := s.state.Here[e.path]
 		if e.now.ID == was.ID {
 			e.now.Git = was.Git
 		}
@@ -92,7 +69,7 @@ func (s *scan) examineGitFiles() {
 		if index.IsInGitDir(e.path) {
 			e.now.Git.Time = s.dateByLogs(e.local, was.ID.IsZero())
 		}
-		if !mayBeGitIndex(e.path) {
+		if !state.MayBeGitIndex(e.path) {
 			return false
 		}
 		staged, err := digestStaged(s.root, e.local, e.now.Identity)
@@ -141,7 +118,7 @@ func (s *scan) dateByLogs(local string, isNew bool) (newest int64) {
 // dateLog returns the time of the last entry of a reflog, 1 if all have expired, or 0 if there is no such file. Git counts whole
 // seconds, so the size is added: within a second, the longer log is the later one.
 func (s *scan) dateLog(local string) int64 {
-	file, info, err := openFile(s.root, local)
+	file, info, err := inuse.OpenFile(s.root, local)
 	if err != nil {
 		return 0
 	}
@@ -150,20 +127,4 @@ func (s *scan) dateLog(local string) int64 {
 		return last.UnixNano() + min(info.Size(), 1e9-1)
 	}
 	return 1
-}
-
-// enterEdit calls Index.Edit with the version v of a file that had the record was, and now has the record now. The caller holds mu.
-func (s *state) enterEdit(p names.Path, was, now localFile, v index.Version) {
-	if (disk.Attrs{Mtime: now.Git.Time}).Fits() {
-		v.Time = cmp.Or(now.Git.Time, v.Time)
-	}
-	v.Staged, v.Since = now.Git.Staged, now.Git.Since
-	switch current := s.Get(p); {
-	case was.Git.Staged == 0 || current.ID == was.ID:
-	case v.Staged == was.Git.Staged && !slices.ContainsFunc(s.Copies(), func(c names.Path) bool { return s.Get(c).ID == was.ID }):
-		return // another version is on its way, and the refresh has nothing to add to it or to a conflict copy
-	case current.Staged == was.Git.Staged:
-		v.Was = current.ID // the version that is on its way is only a refresh
-	}
-	s.Edit(p, v)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 )
 
 func TestGrowingFilesWait(t *testing.T) {
@@ -27,16 +28,16 @@ func TestGrowingFilesWait(t *testing.T) {
 		"a mailbox gets small mails": {false, []step{{0, mib, false}, {3, mib + 100, false}, {6, mib + 200, false}}},
 		"a copy is closed each time": {false, []step{{0, mib, false}, {3, 2 * mib, true}, {6, 2*mib + 1, true}, {16, 2*mib + 1, false}}},
 	} {
-		var g growingFiles
+		var g inuse.GrowingFiles
 		start := time.Now()
 		for _, s := range tt.steps {
 			now := start.Add(time.Duration(s.second) * time.Second)
-			err := g.checkAtRest("file", look{disk.Identity{Size: s.size}, s.size, now, tt.hidden}, now)
-			if errors.Is(err, errInUse) != s.waits {
+			err := g.CheckAtRest("file", inuse.Look{Identity: disk.Identity{Size: s.size}, Space: s.size, Written: now, Hidden: tt.hidden}, now)
+			if errors.Is(err, inuse.ErrInUse) != s.waits {
 				t.Errorf("%s: at second %d the error is %v, want it to wait: %t", name, s.second, err, s.waits)
 			}
 		}
-		if err := g.checkAtRest("old", look{written: start.Add(-time.Hour), hidden: tt.hidden}, start); err != nil {
+		if err := g.CheckAtRest("old", inuse.Look{Written: start.Add(-time.Hour), Hidden: tt.hidden}, start); err != nil {
 			t.Errorf("a file from an hour ago: %v, want it to be sent at once", err)
 		}
 	}

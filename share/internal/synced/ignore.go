@@ -3,13 +3,14 @@ package synced
 import (
 	"context"
 	"os"
-	"path"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -27,35 +28,15 @@ func (f *folder) newRules(root *os.Root, problem func(report.Problem)) *disk.Rul
 
 func findOriginal(local string) string { return string(index.FindOriginal(names.Path(local))) }
 
-// isIgnoreFile reports whether a path on the disk or in the index is that of an ignore file.
-func isIgnoreFile[T ~string](p T) bool { return disk.IsIgnoreFile(path.Base(string(p))) }
-
-// specialPaths has the paths of a state that need more care than others, so that no step has to search all paths for them.
-type specialPaths struct {
-	ignoreFiles map[names.Path][]names.Path // by directory: the ignore files that it has or had
-	gitIndexes  map[names.Path]bool         // the files that may be an index of git, and that readUnknownGitIndexes has not seen
-}
-
-func newSpecialPaths() specialPaths {
-	return specialPaths{ignoreFiles: map[names.Path][]names.Path{}, gitIndexes: map[names.Path]bool{}}
-}
-
-// noteIfSpecial is called with each path whose version has changed.
-func (s specialPaths) noteIfSpecial(p names.Path) {
-	if dir := index.Parent(p); isIgnoreFile(p) && !slices.Contains(s.ignoreFiles[dir], p) {
-		s.ignoreFiles[dir] = append(s.ignoreFiles[dir], p)
-	}
-}
-
 // isIgnoreFileChanging reports whether an ignore file of a directory has just lost lines, as while an editor saves it,
 // or whether another one is still to arrive.
 func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
-	return slices.ContainsFunc(s.state.ignoreFiles[dir], func(p names.Path) bool {
-		was, wanted := s.state.here[p], s.state.Get(p).ID
+	return slices.ContainsFunc(s.state.IgnoreFiles[dir], func(p names.Path) bool {
+		was, wanted := s.state.Here[p], s.state.Get(p).ID
 		if wanted.IsZero() {
 			return false
 		}
-		info, err := in.Lstat(s.state.findLocalName(p))
+		info, err := in.Lstat(s.state.FindLocalName(p))
 		return err != nil || osfile.IsRegular(info) && (wanted != was.ID || info.Size() < was.Identity.Size)
 	})
 }
@@ -66,11 +47,11 @@ func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 func (s *scan) holdBackUnsureEdits() {
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		id := e.now.ID
-		if !e.unsure || !index.IsFile(id) || id == s.state.here[e.path].ID || id == s.state.Get(e.path).ID || s.vanished.answered[e.path] == Restore {
+		if !e.unsure || !index.IsFile(id) || id == s.state.Here[e.path].ID || id == s.state.Get(e.path).ID || s.vanished.answered[e.path] == Restore {
 			return false
 		}
 		s.holdsBack = true
-		s.reportProblem(e.local, errNoRules)
+		s.reportProblem(e.local, problems.ErrNoRules)
 		return true
 	})
 }
@@ -81,7 +62,7 @@ func (s *scan) dropNewlyExcluded() {
 	rules := s.newRules(s.root, func(report.Problem) {})
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		excluded, err := rules.Excludes(e.local, e.info.IsDir())
-		if excluded = excluded || err != nil && !isIgnoreFile(e.local); excluded {
+		if excluded = excluded || err != nil && !excludes.IsIgnoreFile(e.local); excluded {
 			s.rescan[e.local] = s.scope[e.local]
 		}
 		return excluded
@@ -94,7 +75,7 @@ func (s *scan) dropNewlyExcluded() {
 func (f *folder) guardIgnoreFiles() (restore func()) {
 	type stamps struct{ file, dir index.Stamp }
 	s, before := f.state, map[names.Path]stamps{}
-	for dir, files := range s.ignoreFiles {
+	for dir, files := range s.IgnoreFiles {
 		for _, p := range files {
 			before[p] = stamps{s.Get(p).Stamp, s.Get(dir).Stamp}
 		}
@@ -102,53 +83,38 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 	return func() {
 		var doomed []names.Path
 		for p, was := range before {
-			here, v, dir := s.here[p], s.Get(p), s.Get(index.Parent(p))
+			here, v, dir := s.Here[p], s.Get(p), s.Get(index.Parent(p))
 			if !index.IsFile(here.ID) || v.ID == here.ID || dir.ID != index.Dir && index.Parent(p) != "." {
 				continue
 			}
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir
 			// A deletion without a mode is forgotten, or comes from the first release. It does not tell whether the directory went too.
 			unclear := v.Mode == 0 && index.Parent(p) != "."
-			lostRules := slices.ContainsFunc(s.ignoreFiles[index.Parent(p)], func(other names.Path) bool {
+			lostRules := slices.ContainsFunc(s.IgnoreFiles[index.Parent(p)], func(other names.Path) bool {
 				return s.Get(other).GivenUp && s.Get(other).Stamp != before[other].file
 			})
 			// The index may have been set back by another backup, and then never had the rules of this one.
 			unrelated := (f.restored || f.record.RestoredAt != 0) && v.Stamp != was.file && v.Was != here.ID && index.IsFile(v.ID)
-			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || unclear || v.Stamp != was.file && s.wasEmptied(index.Parent(p))) {
+			if madeAgain || lostRules || unrelated || v.ID.IsZero() && (v.WithDir || unclear || v.Stamp != was.file && s.WasEmptied(index.Parent(p))) {
 				doomed = append(doomed, p)
 			}
 		}
 		slices.Sort(doomed)
 		for _, p := range doomed {
 			v := f.newVersionFromLocalFile(p)
-			v.Was, v.Time = content.ID{}, s.here[p].Identity.Mtime // as a new file, it conflicts with a replacement
+			v.Was, v.Time = content.ID{}, s.Here[p].Identity.Mtime // as a new file, it conflicts with a replacement
 			s.Edit(p, v)
 		}
 	}
 }
 
-// wasEmptied reports whether other devices have deleted most entries that a directory has on this disk, besides its ignore files.
-func (s *state) wasEmptied(dir names.Path) bool {
-	deleted, left := 0, 0
-	for p, was := range s.here {
-		switch {
-		case index.Parent(p) != dir || was.ID.IsZero() || isIgnoreFile(p):
-		case s.Get(p).ID.IsZero():
-			deleted++
-		default:
-			left++
-		}
-	}
-	return deleted > left
-}
-
 // awaitsOtherRules reports whether p is an ignore file that must stay until a new one beside it has arrived. That may be the
 // conflict copy with its rules.
 func (u *update) awaitsOtherRules(p names.Path) bool {
-	own := u.state.here[p].ID
-	return isIgnoreFile(p) && index.IsFile(own) && slices.ContainsFunc(u.state.ignoreFiles[index.Parent(p)], func(other names.Path) bool {
+	own := u.state.Here[p].ID
+	return excludes.IsIgnoreFile(p) && index.IsFile(own) && slices.ContainsFunc(u.state.IgnoreFiles[index.Parent(p)], func(other names.Path) bool {
 		id := u.state.Get(other).ID
-		return index.IsFile(id) && id != own && u.state.here[other].ID.IsZero() && index.FindOriginal(other) != other
+		return index.IsFile(id) && id != own && u.state.Here[other].ID.IsZero() && index.FindOriginal(other) != other
 	})
 }
 
@@ -156,18 +122,18 @@ func (u *update) awaitsOtherRules(p names.Path) bool {
 // that it excludes would be sent if the directory can't be removed.
 func (u *update) leavesWithItsDir(p names.Path) bool {
 	dir := index.Parent(p)
-	return isIgnoreFile(p) && index.IsFile(u.state.here[p].ID) && u.state.here[dir].ID == index.Dir && u.state.Get(dir).ID != index.Dir &&
-		!u.isBehindLink(u.state.findLocalPath(p))
+	return excludes.IsIgnoreFile(p) && index.IsFile(u.state.Here[p].ID) && u.state.Here[dir].ID == index.Dir && u.state.Get(dir).ID != index.Dir &&
+		!u.isBehindLink(u.state.FindLocalPath(p))
 }
 
 // isLeavingIgnoreFile reports whether removeIgnoreFiles will remove the entry of dir that has this name on the disk.
 func (u *update) isLeavingIgnoreFile(dir names.Path, name string) bool {
-	return slices.ContainsFunc(u.state.ignoreFiles[dir], func(p names.Path) bool { return u.state.findLocalName(p) == name && u.leavesWithItsDir(p) })
+	return slices.ContainsFunc(u.state.IgnoreFiles[dir], func(p names.Path) bool { return u.state.FindLocalName(p) == name && u.leavesWithItsDir(p) })
 }
 
 // removeIgnoreFiles removes the ignore files of a directory that has nothing else left.
 func (u *update) removeIgnoreFiles(ctx context.Context, dir names.Path) error {
-	for _, p := range u.state.ignoreFiles[dir] {
+	for _, p := range u.state.IgnoreFiles[dir] {
 		if u.leavesWithItsDir(p) {
 			if err := u.removeEntry(ctx, p); err != nil {
 				return err
@@ -179,20 +145,10 @@ func (u *update) removeIgnoreFiles(ctx context.Context, dir names.Path) error {
 
 // markExcluded records that p is excluded, if it is a directory that was synced. The scan does not look into such a directory, so it can't
 // know when its files have vanished. The user may have deleted them to gain space, which must not reach the other devices when the
-// rule ends. The mark ends when the directory is entered again; see wasExcluded.
+// rule ends. The mark ends when the directory is entered again; see WasExcluded.
 func (s *scan) markExcluded(p names.Path) {
-	if was := s.state.here[p]; was.ID == index.Dir && !was.Excluded {
+	if was := s.state.Here[p]; was.ID == index.Dir && !was.Excluded {
 		was.Excluded = true
 		s.setLocalFile(p, was)
 	}
-}
-
-// wasExcluded reports whether p is below a directory that was excluded when this device last looked.
-func (s *state) wasExcluded(p names.Path) bool {
-	for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
-		if s.here[dir].Excluded {
-			return true
-		}
-	}
-	return false
 }

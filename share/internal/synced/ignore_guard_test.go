@@ -6,6 +6,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -17,10 +18,10 @@ func TestFirstReleaseEndsNoRuleOfASubfolderByADeletion(t *testing.T) {
 		mode  fs.FileMode // of the deletion
 		stays bool
 	}{{"app/.p2pignore", 0, true}, {"app/.p2pignore", 0o644, false}, {".p2pignore", 0, false}} {
-		f := &folder{state: newState(), syncer: &Syncer{}}
+		f := &folder{state: state.New(), syncer: &Syncer{}}
 		f.state.Enter("app", index.Version{ID: index.Dir})
 		f.state.Enter(c.path, index.Version{ID: rules, Mode: 0o644})
-		f.state.setLocalFile(c.path, localFile{ID: rules})
+		f.state.SetLocalFile(c.path, state.LocalFile{ID: rules})
 		restore := f.guardIgnoreFiles()
 		f.state.Enter(c.path, index.Version{Was: rules, Mode: c.mode})
 		restore()

@@ -20,7 +20,11 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -113,15 +117,15 @@ func (s *Syncer) Begin(dir string, exclude []string) error {
 	if err != nil {
 		name = "sync" // the root of a disk has no name
 	}
-	first, id, err := signChange(s.Node.Key(), memberChange{Add: s.Node.ID(), Name: s.name})
+	first, id, err := members.SignChange(s.Node.Key(), members.Change{Add: s.Node.ID(), Name: s.name})
 	if err != nil {
 		return err
 	}
-	return s.createFolder(id, record{Dir: dir, Name: name, Exclude: exclude, Members: []node.Envelope{first}})
+	return s.createFolder(id, state.Record{Dir: dir, Name: name, Exclude: exclude, Members: []node.Envelope{first}})
 }
 
-func (s *Syncer) createFolder(id string, r record) error {
-	r.AlsoSyncedBy, r.Exclude = findOtherSyncProgram(r.Dir), withoutEmpty(r.Exclude)
+func (s *Syncer) createFolder(id string, r state.Record) error {
+	r.AlsoSyncedBy, r.Exclude = findOtherSyncProgram(r.Dir), excludes.WithoutEmpty(r.Exclude)
 	f, err := s.newFolder(id, r)
 	if err == nil {
 		err = os.MkdirAll(s.Dir, 0o700)
@@ -144,8 +148,8 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 	switch now := f.describeFolder(); {
 	case now.Err == errStoredByLater || errors.Is(now.Err, report.ErrRefused) && f.isRemoved():
 		return now.Err
-	case len(now.Devices)+1 >= devicesMax:
-		return newRefusal("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), devicesMax)
+	case len(now.Devices)+1 >= members.DevicesMax:
+		return newRefusal("sync.full", "%s has %d devices already: remove one first", names.Escape(dir), members.DevicesMax)
 	default:
 		if err := f.checkRoomForDevice(); err != nil {
 			return err
@@ -160,9 +164,9 @@ func (s *Syncer) Invite(dir string, life time.Duration) error {
 func (f *folder) isRemoved() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	removed := !f.members.includesDevice(f.syncer.Node.ID())
+	removed := !f.members.IncludesDevice(f.syncer.Node.ID())
 	for _, d := range f.devices {
-		removed = removed || d.refusal == errRemoved
+		removed = removed || d.refusal == messages.ErrRemoved
 	}
 	return removed
 }
@@ -173,7 +177,7 @@ func (f *folder) isRemoved() bool {
 func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string) (_ string, err error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
-	known := members{folder: o.Sync.ID}
+	known := members.Set{FolderID: o.Sync.ID}
 	f := s.findFolder(func(f *folder) bool { return f.id == o.Sync.ID })
 	dir, exclude = s.recallUnloaded(o.Sync.ID, dir, exclude)
 	moves := f != nil && dir != "" && dir != f.dir
@@ -223,42 +227,42 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		f.signalDeviceSeen(o.From, "")
 		return dir, f.rejoinFolder(o.From, known)
 	}
-	return dir, s.createFolder(known.folder, record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.listEnvelopes(), Joining: true})
+	return dir, s.createFolder(known.FolderID, state.Record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.ListEnvelopes(), Joining: true})
 }
 
 // askToJoin asks the inviting device to add this device to the folder. It returns the members, including this device.
-func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members) (members, error) {
+func (s *Syncer) askToJoin(ctx context.Context, o report.Offer, known members.Set) (members.Set, error) {
 	c, closeConn, err := s.dialDevice(ctx, peer.AddrInfo{ID: o.From}, o.Sync.ID)
 	if err != nil {
 		return known, fmt.Errorf("the other device can't be reached: %w", errors.Join(report.ErrUnreachable, err))
 	}
 	defer closeConn()
-	var answer message
-	if err = c.writeMessage(summary{Op: opHello, Offer: o.ID, Name: s.name, Can: abilities}, known, index.News{}); err == nil {
-		answer, err = c.readMessage(0)
+	var answer messages.Message
+	if err = c.WriteMessage(messages.Summary{Op: messages.OpHello, Offer: o.ID, Name: s.name, Can: members.Abilities}, known, index.News{}); err == nil {
+		answer, err = c.ReadMessage(0)
 	}
-	if errors.Is(err, errUnknown) || errors.Is(err, errRemoved) {
+	if errors.Is(err, messages.ErrUnknown) || errors.Is(err, messages.ErrRemoved) {
 		return known, newRefusal("code.used", "the code is no longer valid")
 	}
-	if errors.Is(err, errOutdatedHere) {
+	if errors.Is(err, messages.ErrOutdatedHere) {
 		return known, errNeedsUpdate
 	}
 	if err != nil {
 		return known, err
 	}
-	more, _ := known.addChanges(answer.members...) // the result is checked instead
-	if more.unclear[s.Node.ID()].Add != "" || !hasAll(abilities, answer.Needs) {
+	more, _ := known.AddChanges(answer.Members...) // the result is checked instead
+	if more.Unclear[s.Node.ID()].Add != "" || !members.HasAll(members.Abilities, answer.Needs) {
 		return known, errNeedsUpdate
 	}
-	if !more.includesDevice(s.Node.ID()) || !more.includesDevice(o.From) {
+	if !more.IncludesDevice(s.Node.ID()) || !more.IncludesDevice(o.From) {
 		return known, &report.CorruptError{Peer: o.From, Reason: "it has not added this device to the folder"}
 	}
 	return more, nil
 }
 
 // rejoinFolder continues with a folder from which this device was removed.
-func (f *folder) rejoinFolder(inviter peer.ID, m members) error {
-	if err := f.mergeMembersAndAuthorize(inviter, m.listEnvelopes()); err != nil {
+func (f *folder) rejoinFolder(inviter peer.ID, m members.Set) error {
+	if err := f.mergeMembersAndAuthorize(inviter, m.ListEnvelopes()); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -293,7 +297,7 @@ func (s *Syncer) Remove(ctx context.Context, dir, which string) (report.SyncedDe
 		return report.SyncedDevice{}, names.BadWho(fmt.Errorf("%d devices are called \"%s\": name one by its ID: %s", len(found), found[0].Name, tellApart(found)))
 	}
 	f.endInvitations(ctx)
-	return found[0], f.commitMemberChange(f.getMembers().newRemoval(found[0].Peer)...)
+	return found[0], f.commitMemberChange(f.getMembers().NewRemoval(found[0].Peer)...)
 }
 
 // tellApart lists devices of the same name. The one that has been absent for the longest time comes first, because it is usually
@@ -367,7 +371,7 @@ func (s *Syncer) removeFromCatalog(dir string) error {
 }
 
 func (f *folder) leaveAndTellDevices(ctx context.Context) {
-	if f.commitMemberChange(f.getMembers().newRemoval(f.syncer.Node.ID())...) != nil {
+	if f.commitMemberChange(f.getMembers().NewRemoval(f.syncer.Node.ID())...) != nil {
 		return // it was removed already
 	}
 	ctx, cancel := patience.WithTimeout(ctx, leaveMax)
@@ -377,7 +381,7 @@ func (f *folder) leaveAndTellDevices(ctx context.Context) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for p, d := range f.devices {
-		addr := d.toAddrInfo(p)
+		addr := d.ToAddrInfo(p)
 		telling.Go(func() { f.dialAndGreetDevice(ctx, addr) }) // the greeting delivers the removal; ignore the refusal that follows
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -23,36 +24,36 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	s, j := newState(), &journal{name: "dir/journal"}
+	s, j := state.New(), &state.Journal{Name: "dir/journal"}
 	saveFiles := func(paths ...names.Path) (text []byte) {
 		for _, p := range paths {
 			id := content.Root(fmt.Append(nil, p, s.Known))
 			s.Edit(p, index.Version{ID: id, Was: s.Get(p).ID})
-			s.setLocalFile(p, localFile{ID: id, Name: "local " + string(p)})
+			s.SetLocalFile(p, state.LocalFile{ID: id, Name: "local " + string(p)})
 		}
-		if err = j.storeState(root, "folder", s); err == nil {
-			text, err = root.ReadFile(j.name)
+		if err = j.StoreState(root, "folder", s); err == nil {
+			text, err = root.ReadFile(j.Name)
 		}
-		if clear(s.unsaved); err != nil {
+		if clear(s.Unsaved); err != nil {
 			t.Fatal(err)
 		}
 		return text
 	}
-	loadText := func(text []byte, folder string) (*state, *journal) {
+	loadText := func(text []byte, folder string) (*state.Folder, *state.Journal) {
 		if err := root.WriteFile("copy", text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		other := &journal{name: "copy"}
-		return other.loadState(root, folder), other
+		other := &state.Journal{Name: "copy"}
+		return other.LoadState(root, folder), other
 	}
 	first, digest := saveFiles("a"), s.Digest
 	second := saveFiles("a", "b")
 	for cut := len(first) + 1; cut < len(second); cut += 7 {
-		if got, j := loadText(second[:cut], "folder"); got == nil || got.Digest != digest || got.Known[s.Run] != 1 || j.current {
-			t.Fatalf("with %d of %d bytes: state %+v, appendable: %t; want the first commit, and a new file", cut, len(second), got, j.current)
+		if got, j := loadText(second[:cut], "folder"); got == nil || got.Digest != digest || got.Known[s.Run] != 1 || j.Current {
+			t.Fatalf("with %d of %d bytes: state %+v, appendable: %t; want the first commit, and a new file", cut, len(second), got, j.Current)
 		}
 	}
-	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(got.here, s.here) || !maps.Equal(got.Known, s.Known) || !j.current {
+	if got, j := loadText(second, "folder"); got == nil || got.Digest != s.Digest || !maps.Equal(got.Here, s.Here) || !maps.Equal(got.Known, s.Known) || !j.Current {
 		t.Errorf("state = %+v, want %+v", got, s)
 	}
 	if got, _ := loadText(first[:len(first)-2], "folder"); got != nil {
@@ -68,9 +69,9 @@ func TestJournalHasWholeCommits(t *testing.T) {
 	for _, tt := range []struct {
 		from, to string
 		want     error
-	}{{`"local b"`, `"local c"`, errDamaged}, {`"commit":1`, `"commit":3`, errDamaged}, {`{"v"`, `["v"`, errDamaged}, {`:"folder"`, `:"golder"`, errDamaged}, {`"v":1`, `"v":2`, errTooNew}} {
-		if got, j := loadText(bytes.Replace(second, []byte(tt.from), []byte(tt.to), 1), "folder"); got != nil || j.fault != tt.want {
-			t.Errorf("with %s: state %v, fault %v; want %v", tt.to, got, j.fault, tt.want)
+	}{{`"local b"`, `"local c"`, state.ErrDamaged}, {`"commit":1`, `"commit":3`, state.ErrDamaged}, {`{"v"`, `["v"`, state.ErrDamaged}, {`:"folder"`, `:"golder"`, state.ErrDamaged}, {`"v":1`, `"v":2`, state.ErrTooNew}} {
+		if got, j := loadText(bytes.Replace(second, []byte(tt.from), []byte(tt.to), 1), "folder"); got != nil || j.Fault != tt.want {
+			t.Errorf("with %s: state %v, fault %v; want %v", tt.to, got, j.Fault, tt.want)
 		}
 	}
 	for _, bad := range [][2]string{{`"path":"b"`, `"path":"../b"`}, {`"local b"`, `"../b"`}, {`"path":"b"`, `"path":b"`}} {
@@ -79,7 +80,7 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		}
 	}
 
-	j.lines += 2 * outdatedMax
+	j.Lines += 2 * state.OutdatedMax
 	if text := saveFiles("a"); bytes.Count(text, []byte(`"path"`)) != 2 {
 		t.Errorf("a journal with many outdated lines was not written again:\n%s", text)
 	}
@@ -98,9 +99,9 @@ func TestLinesWithoutCommitAreNotKeptInMemory(t *testing.T) {
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	s := (&journal{name: "journal"}).loadState(root, "f")
+	s := (&state.Journal{Name: "journal"}).LoadState(root, "f")
 	runtime.ReadMemStats(&after)
-	if each := (after.TotalAlloc - before.TotalAlloc) / lines; s == nil || each > 4*uint64(unsafe.Sizeof(journalLine{})) {
+	if each := (after.TotalAlloc - before.TotalAlloc) / lines; s == nil || each > 4*uint64(unsafe.Sizeof(state.JournalLine{})) {
 		t.Errorf("state = %v, with %d bytes allocated for each line; a growing slice needs five times the size of a line", s, each)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
 )
 
 // signer is a device with its own view of the members.
@@ -19,7 +20,7 @@ type signer struct {
 	name string
 	key  crypto.PrivKey
 	id   peer.ID
-	members
+	members.Set
 }
 
 func newSigner(t *testing.T, name string) *signer {
@@ -28,14 +29,14 @@ func newSigner(t *testing.T, name string) *signer {
 	return &signer{t: t, name: name, key: key, id: id}
 }
 
-func (s *signer) makeChange(c memberChange) node.Envelope {
-	c.As = s.byPeer[s.id].id
-	e, id, err := signChange(s.key, c)
-	if s.folder == "" {
-		s.folder = id
+func (s *signer) makeChange(c members.Change) node.Envelope {
+	c.As = s.ByPeer[s.id].ID
+	e, id, err := members.SignChange(s.key, c)
+	if s.FolderID == "" {
+		s.FolderID = id
 	}
 	if err == nil {
-		s.members, err = s.addChanges(e)
+		s.Set, err = s.AddChanges(e)
 	}
 	if err != nil {
 		s.t.Fatal(err)
@@ -45,13 +46,13 @@ func (s *signer) makeChange(c memberChange) node.Envelope {
 
 func (s *signer) addDevice(name string) *signer {
 	other := newSigner(s.t, name)
-	s.makeChange(memberChange{Add: other.id, Name: name})
-	other.members = s.members
+	s.makeChange(members.Change{Add: other.id, Name: name})
+	other.Set = s.Set
 	return other
 }
 
 func (s *signer) removeDevice(other *signer) {
-	for _, c := range s.newRemoval(other.id) {
+	for _, c := range s.NewRemoval(other.id) {
 		s.makeChange(c)
 	}
 }
@@ -61,14 +62,14 @@ func mergeViews(t *testing.T, all ...*signer) string {
 	t.Helper()
 	var results []string
 	for range 2 {
-		m, err := members{folder: all[0].folder}, error(nil)
+		m, err := members.Set{FolderID: all[0].FolderID}, error(nil)
 		for _, s := range all {
-			if m, err = m.addChanges(s.listEnvelopes()...); err != nil {
+			if m, err = m.AddChanges(s.ListEnvelopes()...); err != nil {
 				t.Fatal(err)
 			}
 		}
 		var names []string
-		for _, c := range m.byPeer {
+		for _, c := range m.ByPeer {
 			names = append(names, c.Name)
 		}
 		slices.Sort(names)
@@ -83,10 +84,10 @@ func mergeViews(t *testing.T, all ...*signer) string {
 
 func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	ann := newSigner(t, "ann")
-	ann.makeChange(memberChange{Add: ann.id, Name: "ann"})
+	ann.makeChange(members.Change{Add: ann.id, Name: "ann"})
 	phone := ann.addDevice("phone")
 	nas := phone.addDevice("nas")
-	ann.members = nas.members
+	ann.Set = nas.Set
 	ann.removeDevice(phone)
 
 	thief := phone.addDevice("thief")
@@ -103,9 +104,9 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	}
 
 	stranger := newSigner(t, "stranger")
-	for _, as := range []string{"", ann.folder, "unknown"} {
-		e, _, _ := signChange(stranger.key, memberChange{As: as, Add: stranger.id})
-		if m, err := ann.addChanges(e); err == nil || m.includesDevice(stranger.id) {
+	for _, as := range []string{"", ann.FolderID, "unknown"} {
+		e, _, _ := members.SignChange(stranger.key, members.Change{As: as, Add: stranger.id})
+		if m, err := ann.AddChanges(e); err == nil || m.IncludesDevice(stranger.id) {
 			t.Errorf("a stranger has added itself as %q", as)
 		}
 	}
@@ -113,16 +114,16 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 
 func newFounder(t *testing.T, name string) *signer {
 	s := newSigner(t, name)
-	s.makeChange(memberChange{Add: s.id, Name: name})
+	s.makeChange(members.Change{Add: s.id, Name: name})
 	return s
 }
 
 // signMany signs n changes at once.
-func (s *signer) signMany(n int, change func(i int) memberChange) (signed []node.Envelope) {
+func (s *signer) signMany(n int, change func(i int) members.Change) (signed []node.Envelope) {
 	for i := range n {
 		c := change(i)
-		c.As = s.byPeer[s.id].id
-		e, _, _ := signChange(s.key, c) // without an envelope, the test fails
+		c.As = s.ByPeer[s.id].ID
+		e, _, _ := members.SignChange(s.key, c) // without an envelope, the test fails
 		signed = append(signed, e)
 	}
 	return signed
@@ -132,17 +133,17 @@ func TestDeviceThatHasInvitedHundredsCanBeRemoved(t *testing.T) {
 	t.Parallel()
 	ann := newFounder(t, "ann")
 	desk := ann.addDevice("desk")
-	guests := desk.signMany(240, func(i int) memberChange { return memberChange{Add: newSigner(t, fmt.Sprint(i)).id, Name: "guest"} })
-	left := desk.signMany(240, func(i int) memberChange { return memberChange{Remove: []string{identifyChange(guests[i])}} })
+	guests := desk.signMany(240, func(i int) members.Change { return members.Change{Add: newSigner(t, fmt.Sprint(i)).id, Name: "guest"} })
+	left := desk.signMany(240, func(i int) members.Change { return members.Change{Remove: []string{members.IdentifyChange(guests[i])}} })
 	desk.addDevice("nas")
 
-	ann.members, _ = desk.addChanges(guests...)
-	if ann.removeDevice(desk); ann.includesDevice(desk.id) {
+	ann.Set, _ = desk.AddChanges(guests...)
+	if ann.removeDevice(desk); ann.IncludesDevice(desk.id) {
 		t.Error("a device whose guests are still members was not removed")
 	}
-	ann.members, _ = desk.addChanges(slices.Concat(guests, left)...)
-	if ann.removeDevice(desk); len(ann.byPeer) != 2 || ann.includesDevice(desk.id) {
-		t.Errorf("there are %d members, want ann and nas", len(ann.byPeer))
+	ann.Set, _ = desk.AddChanges(slices.Concat(guests, left)...)
+	if ann.removeDevice(desk); len(ann.ByPeer) != 2 || ann.IncludesDevice(desk.id) {
+		t.Errorf("there are %d members, want ann and nas", len(ann.ByPeer))
 	}
 }
 
@@ -150,11 +151,11 @@ func TestRemovalIsAcceptedBeyondTheLimits(t *testing.T) {
 	t.Parallel()
 	ann := newFounder(t, "ann")
 	desk := ann.addDevice("desk")
-	ann.changes = append(slices.Clone(ann.changes), make([]memberChange, changesMax)...)
-	if m, err := ann.addChanges(desk.signMany(1, func(int) memberChange { return memberChange{Add: newSigner(t, "guest").id} })...); err == nil || len(m.byPeer) != 2 {
-		t.Errorf("an addition beyond the limit gives %d members (%v), want it left out", len(m.byPeer), err)
+	ann.Changes = append(slices.Clone(ann.Changes), make([]members.Change, members.ChangesMax)...)
+	if m, err := ann.AddChanges(desk.signMany(1, func(int) members.Change { return members.Change{Add: newSigner(t, "guest").id} })...); err == nil || len(m.ByPeer) != 2 {
+		t.Errorf("an addition beyond the limit gives %d members (%v), want it left out", len(m.ByPeer), err)
 	}
-	if ann.removeDevice(desk); ann.includesDevice(desk.id) {
+	if ann.removeDevice(desk); ann.IncludesDevice(desk.id) {
 		t.Error("the device was not removed")
 	}
 }
@@ -168,10 +169,10 @@ func TestHiddenAdditionEndsWithTheRemoval(t *testing.T) {
 		if want != "ann" {
 			second.addDevice("nas")
 		}
-		phone.members = second.members
+		phone.Set = second.Set
 		second.addDevice("hidden")
-		phone.makeChange(second.newRemoval(second.id)[0])
-		ann.members = phone.members
+		phone.makeChange(second.NewRemoval(second.id)[0])
+		ann.Set = phone.Set
 		if ann.removeDevice(phone); mergeViews(t, ann, second) != want {
 			t.Errorf("members = %q, want %q", mergeViews(t, ann, second), want)
 		}
@@ -181,12 +182,12 @@ func TestHiddenAdditionEndsWithTheRemoval(t *testing.T) {
 func TestAdditionWithUnknownNeedsMakesNoMember(t *testing.T) {
 	ann := newFounder(t, "ann")
 	desk, reader := ann.addDevice("desk"), newSigner(t, "reader")
-	desk.makeChange(memberChange{Add: reader.id, Name: "reader", Needs: []string{"read_only"}})
-	ann.members = desk.members
-	if ann.removeDevice(desk); mergeViews(t, ann) != "ann" || len(ann.unclear) != 1 {
-		t.Errorf("members = %q, with %d for later releases; want ann, and the reader for those", mergeViews(t, ann), len(ann.unclear))
+	desk.makeChange(members.Change{Add: reader.id, Name: "reader", Needs: []string{"read_only"}})
+	ann.Set = desk.Set
+	if ann.removeDevice(desk); mergeViews(t, ann) != "ann" || len(ann.Unclear) != 1 {
+		t.Errorf("members = %q, with %d for later releases; want ann, and the reader for those", mergeViews(t, ann), len(ann.Unclear))
 	}
-	if ann.removeDevice(reader); len(ann.unclear) != 0 {
+	if ann.removeDevice(reader); len(ann.Unclear) != 0 {
 		t.Error("the reader can't be removed")
 	}
 }

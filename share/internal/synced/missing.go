@@ -15,6 +15,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -36,7 +39,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	}
 	waiting := maps.Clone(missing)
 	for _, p := range wanted { // a renamed file is among the old versions while its new place is not ready
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.here[p].ID {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here[p].ID {
 			waiting[v.ID] = v.Size
 		}
 	}
@@ -46,7 +49,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	}
 	u.withLock(func() { u.settled = true }) // only now may other devices ask what this one has
 	lost := slices.Collect(maps.Keys(missing))
-	if lost = u.askWhichAreLost(ctx, lost[:min(len(lost), askedMax)]); len(lost) == 0 {
+	if lost = u.askWhichAreLost(ctx, lost[:min(len(lost), messages.AskedMax)]); len(lost) == 0 {
 		return false
 	}
 	u.withLock(func() {
@@ -66,10 +69,10 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 // newVersionFromLocalFile returns the file at p on this disk, or its absence, as the version that replaces the
 // one in the index.
 func (f *folder) newVersionFromLocalFile(p names.Path) index.Version {
-	wanted, here := f.state.Get(p), f.state.here[p]
+	wanted, here := f.state.Get(p), f.state.Here[p]
 	v := f.newDeletionVersion(wanted.ID)
 	if v.Mode = wanted.Mode; index.IsFile(here.ID) {
-		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, setExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
+		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, modes.SetExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
 		if (disk.Attrs{Mtime: here.Identity.Mtime}).Fits() {
 			v.Time = here.Identity.Mtime
 		}
@@ -84,10 +87,10 @@ func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 	for p := range versions {
 		v, at := f.state.Get(p), p
 		id := v.FindGivenUp()
-		if f.state.here[p].ID != id && v.GivenUp {
+		if f.state.Here[p].ID != id && v.GivenUp {
 			at = displaced()[id]
 		}
-		if !index.IsFile(id) || f.state.here[at].ID != id {
+		if !index.IsFile(id) || f.state.Here[at].ID != id {
 			f.keepPredecessor(p)
 			continue
 		}
@@ -104,7 +107,7 @@ func (f *folder) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 // has deleted the file. The caller holds mu.
 func (f *folder) keepPredecessor(p names.Path) {
 	v, dir := f.state.Get(p), index.Parent(p)
-	if v.GivenUp && v.ID.IsZero() && index.IsFile(f.state.here[p].ID) && (dir == "." || f.state.Get(dir).ID == index.Dir) {
+	if v.GivenUp && v.ID.IsZero() && index.IsFile(f.state.Here[p].ID) && (dir == "." || f.state.Get(dir).ID == index.Dir) {
 		own := f.newVersionFromLocalFile(p)
 		own.Was, own.GivenUp, own.Time = v.Was, true, v.Time
 		f.state.Enter(p, own)
@@ -115,7 +118,7 @@ func (f *folder) keepPredecessor(p names.Path) {
 // copies of them while this one was away. The caller holds mu.
 func (f *folder) findDisplacedFiles() map[content.ID]names.Path {
 	displaced := map[content.ID]names.Path{}
-	for p, file := range f.state.here {
+	for p, file := range f.state.Here {
 		if index.IsFile(file.ID) && f.state.Get(p).ID != file.ID {
 			displaced[file.ID] = p
 		}
@@ -185,21 +188,21 @@ func (u *update) findAndShareOldVersions(ctx context.Context, missing map[conten
 // askWhichAreLost returns those of the contents that no device has. It returns none unless all devices are online, have
 // looked at their disks, and know exactly what this one knows.
 func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) []content.ID {
-	var before members
+	var before members.Set
 	var had []content.ID
 	u.withLock(func() { before, had = u.members, u.selectPresent(ids) })
 	online := u.listOnline()
-	if len(had) == len(ids) || len(online) != len(before.byPeer)-1 {
+	if len(had) == len(ids) || len(online) != len(before.ByPeer)-1 {
 		return nil
 	}
 	for _, p := range online {
 		answer, err := u.askWhichArePresent(ctx, p, ids)
-		if err != nil || !maps.Equal(answer.news.Known, u.state.Known) {
+		if err != nil || !maps.Equal(answer.IndexNews.Known, u.state.Known) {
 			return nil
 		}
 		had = append(had, answer.IDs...)
 	}
-	if len(u.getMembers().changes) != len(before.changes) {
+	if len(u.getMembers().Changes) != len(before.Changes) {
 		return nil
 	}
 	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) })
@@ -214,7 +217,7 @@ func (f *folder) selectPresent(ids []content.ID) []content.ID {
 	for _, id := range ids {
 		present[id] = f.inOld[id]
 	}
-	for _, file := range f.state.here {
+	for _, file := range f.state.Here {
 		if _, asked := present[file.ID]; asked {
 			present[file.ID] = true
 		}
@@ -222,11 +225,11 @@ func (f *folder) selectPresent(ids []content.ID) []content.ID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id content.ID) bool { return !present[id] })
 }
 
-func (f *folder) askWhichArePresent(ctx context.Context, p peer.AddrInfo, ids []content.ID) (message, error) {
+func (f *folder) askWhichArePresent(ctx context.Context, p peer.AddrInfo, ids []content.ID) (messages.Message, error) {
 	c, closeConn, err := f.dialAndGreetDevice(ctx, p)
 	if err != nil {
-		return message{}, err
+		return messages.Message{}, err
 	}
 	defer closeConn()
-	return f.askDevice(c, summary{Op: opHas, IDs: ids}, index.News{}, 0)
+	return f.askDevice(c, messages.Summary{Op: messages.OpHas, IDs: ids}, index.News{}, 0)
 }

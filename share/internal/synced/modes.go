@@ -9,8 +9,11 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // No copy is more open than its original. A copy may be less open, for example because of the umask. So the index gets only
@@ -19,8 +22,6 @@ import (
 
 // folderEntry is the path in the index that has the mode of the folder itself. No device writes a file with such a name.
 const folderEntry names.Path = ".p2pshare-folder"
-
-var errModeStays = report.WithKey(errors.New("its owner must take rights from it that the original does not give; use chmod"), "entry.mode_stays", nil)
 
 // modeProbe is what a disk does with modes.
 type modeProbe struct {
@@ -38,44 +39,16 @@ func (f *folder) probeModes(root *os.Root) modeProbe {
 	return f.modes
 }
 
-// withOwnRights returns permissions that let this program read a file, or change a directory. The result is never 0.
-func withOwnRights(mode fs.FileMode, isDir bool) fs.FileMode {
-	if isDir {
-		return mode.Perm() | 0o700
-	}
-	return mode.Perm() | 0o400
-}
-
-func modeOf(v index.Version) fs.FileMode { return withOwnRights(v.Mode, v.ID == index.Dir) }
-
-func diskModeOf(info fs.FileInfo) fs.FileMode { return withOwnRights(info.Mode(), info.IsDir()) }
-
-// findReadRights returns the bits of a mode that show a file, or the content of a directory, to other users.
-func findReadRights(mode fs.FileMode, isDir bool) fs.FileMode {
-	if isDir {
-		return mode & 0o055
-	}
-	return mode & 0o044
-}
-
-// withRightToRun completes rights that are taken away: who may not read a file may not run it either.
-func withRightToRun(taken fs.FileMode, isDir bool) fs.FileMode {
-	if isDir {
-		return taken
-	}
-	return taken | taken&0o044>>2
-}
-
-// followChmod returns the mode that the index gets for an entry, and the new value of localFile.Mode. They differ while the
+// followChmod returns the mode that the index gets for an entry, and the new value of state.LocalFile.Mode. They differ while the
 // mode of another device is not on the disk yet. wanted is zero unless it is of the same kind as the entry, and so is was.
-func (s *scan) followChmod(info fs.FileInfo, was localFile, wanted index.Version) (entered, agreed fs.FileMode) {
-	now, isDir := diskModeOf(info), info.IsDir()
+func (s *scan) followChmod(info fs.FileInfo, was state.LocalFile, wanted index.Version) (entered, agreed fs.FileMode) {
+	now, isDir := modes.OnDisk(info), info.IsDir()
 	if !s.system.HasModes() {
 		mode := cmp.Or(wanted.Mode, was.Mode, 0o755)
 		return mode, mode
 	}
 	if was.DiskMode != 0 {
-		taken, given := withRightToRun(was.DiskMode&^now, isDir)&^now, now&^was.DiskMode
+		taken, given := modes.WithRightToRun(was.DiskMode&^now, isDir)&^now, now&^was.DiskMode
 		if taken|given != 0 && s.probeModes(s.root).fixed { // the disk was mounted with other options
 			taken, given = 0, 0
 		}
@@ -85,14 +58,14 @@ func (s *scan) followChmod(info fs.FileInfo, was localFile, wanted index.Version
 		if wanted.ID != was.ID { // the user has not seen that content
 			given &= 0o700
 		}
-		return modeOf(wanted)&^taken | given, agreed
+		return modes.OfVersion(wanted)&^taken | given, agreed
 	}
 	if wanted.ID.IsZero() {
 		return now, now
 	}
 	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
-	entered = s.limitToDisk(modeOf(wanted), info)
-	if findReadRights(now&^entered, isDir) != 0 {
+	entered = s.limitToDisk(modes.OfVersion(wanted), info)
+	if modes.FindReadRights(now&^entered, isDir) != 0 {
 		return entered, now
 	}
 	return entered, entered
@@ -101,23 +74,23 @@ func (s *scan) followChmod(info fs.FileInfo, was localFile, wanted index.Version
 // limitToDisk returns mode without the rights that an entry does not give to others. That does not count if no new file
 // on this disk could give them.
 func (s *scan) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
-	now := diskModeOf(info)
-	if taken := findReadRights(mode&^now, info.IsDir()); taken != 0 && s.system.HasModes() && taken&s.probeModes(s.root).usual != 0 {
+	now := modes.OnDisk(info)
+	if taken := modes.FindReadRights(mode&^now, info.IsDir()); taken != 0 && s.system.HasModes() && taken&s.probeModes(s.root).usual != 0 {
 		return mode & (now | 0o700)
 	}
 	return mode
 }
 
 // recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
-func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
-	was, wanted, isDir := cmp.Or(e.inherited, s.state.here[e.path]), s.state.Get(e.path), e.info.IsDir()
+func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
+	was, wanted, isDir := cmp.Or(e.inherited, s.state.Here[e.path]), s.state.Get(e.path), e.info.IsDir()
 	if was.ID.IsZero() || isDir != (was.ID == index.Dir) {
-		was = localFile{}
+		was = state.LocalFile{}
 	}
 	if wanted.ID.IsZero() || isDir != (wanted.ID == index.Dir) {
 		wanted = index.Version{}
 	}
-	now.Executable, now.SeemExecutable, now.DiskMode = was.Executable, !isDir && e.info.Mode()&0o100 != 0, diskModeOf(e.info)
+	now.Executable, now.SeemExecutable, now.DiskMode = was.Executable, !isDir && e.info.Mode()&0o100 != 0, modes.OnDisk(e.info)
 	equal := was.ID.IsZero() && now.ID == wanted.ID // of two equal files, the one in the index has the rights of the owner
 	if s.system.HasModes() && now.SeemExecutable != was.SeemExecutable {
 		now.Executable = now.SeemExecutable
@@ -135,72 +108,62 @@ func (s *scan) recordModes(e *foundFile, now *localFile) fs.FileMode {
 			entered = entered&^0o200 | now.DiskMode&0o200
 		}
 	}
-	now.Mode = setExecutable(agreed, now.Executable)
+	now.Mode = modes.SetExecutable(agreed, now.Executable)
 	if wanted.ID.IsZero() || !equal && (was.ID.IsZero() && s.system.HasModes() || now.Executable != was.Executable) {
-		return setExecutable(entered, now.Executable)
+		return modes.SetExecutable(entered, now.Executable)
 	}
-	return setExecutable(entered, wanted.IsExecutable())
+	return modes.SetExecutable(entered, wanted.IsExecutable())
 }
 
 // isMoreOpen reports whether a file gives others a right that its record does not have.
-func isMoreOpen(e *foundFile, was localFile) bool { return diskModeOf(e.info)&^was.DiskMode&0o077 != 0 }
+func isMoreOpen(e *foundFile, was state.LocalFile) bool {
+	return modes.OnDisk(e.info)&^was.DiskMode&0o077 != 0
+}
 
 // enterModeOfUnread enters the mode of a file whose content has to wait, unless that would open its last content. The caller holds mu.
 func (s *scan) enterModeOfUnread(e *foundFile) {
-	now := s.state.here[e.path]
-	if index.IsFile(now.ID) && index.IsFile(s.state.Get(e.path).ID) && now.DiskMode != 0 && now.DiskMode != diskModeOf(e.info) && !isMoreOpen(e, now) {
+	now := s.state.Here[e.path]
+	if index.IsFile(now.ID) && index.IsFile(s.state.Get(e.path).ID) && now.DiskMode != 0 && now.DiskMode != modes.OnDisk(e.info) && !isMoreOpen(e, now) {
 		s.state.ChangeMode(e.path, s.recordModes(e, &now))
-		s.state.setLocalFile(e.path, now)
+		s.state.SetLocalFile(e.path, now)
 	}
-}
-
-// setExecutable makes a mode executable for its owner and for all who may read it, or for nobody. It changes nothing if the
-// owner's bit is right already.
-func setExecutable(mode fs.FileMode, executable bool) fs.FileMode {
-	switch mode = mode.Perm(); {
-	case executable == (mode&0o100 != 0):
-		return mode
-	case executable:
-		return mode | mode&0o044>>2 | 0o100
-	}
-	return mode &^ 0o111
 }
 
 // enterFolderMode enters a change of the mode of the folder itself. The caller holds mu.
 func (s *scan) enterFolderMode() {
-	was, wanted, now := s.state.here[folderEntry], s.state.Get(folderEntry), disk.IdentityOf(s.rootInfo)
+	was, wanted, now := s.state.Here[folderEntry], s.state.Get(folderEntry), disk.IdentityOf(s.rootInfo)
 	if was.Identity.Ino != now.Ino || s.answering != "" { // the folder may have been made again
-		was = localFile{}
+		was = state.LocalFile{}
 	}
-	if !s.system.HasModes() || was.DiskMode == diskModeOf(s.rootInfo) && (wanted.ID == index.Dir || s.state.files == 0) {
+	if !s.system.HasModes() || was.DiskMode == modes.OnDisk(s.rootInfo) && (wanted.ID == index.Dir || s.state.Files == 0) {
 		return
 	}
 	entered, agreed := s.followChmod(s.rootInfo, was, wanted)
 	switch {
-	case s.joining && s.state.files == 0 && was.DiskMode == 0: // the mode protects nothing yet
-		if findReadRights(diskModeOf(s.rootInfo)&^modeOf(wanted), true) == 0 {
-			agreed = modeOf(wanted)
+	case s.joining && s.state.Files == 0 && was.DiskMode == 0: // the mode protects nothing yet
+		if modes.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
+			agreed = modes.OfVersion(wanted)
 		}
 	case wanted.ID == index.Dir:
 		s.state.ChangeMode(folderEntry, entered)
 	default:
 		s.state.Enter(folderEntry, index.Version{ID: index.Dir, Mode: entered, By: s.syncer.name})
 	}
-	s.state.setLocalFile(folderEntry, localFile{Identity: disk.Identity{Ino: now.Ino}, Mode: agreed, DiskMode: diskModeOf(s.rootInfo)})
+	s.state.SetLocalFile(folderEntry, state.LocalFile{Identity: disk.Identity{Ino: now.Ino}, Mode: agreed, DiskMode: modes.OnDisk(s.rootInfo)})
 }
 
 // carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
-func (u *update) carryTakenRights(m move) {
-	deletion, was, v := u.state.Get(m.from), u.state.here[m.from], u.state.Get(m.to)
-	if taken := withRightToRun(deletion.Mode&^was.Mode&0o077, was.ID == index.Dir) &^ was.Mode; deletion.ID.IsZero() && was.Mode != 0 && v.Mode&taken != 0 {
-		u.withLock(func() { u.state.ChangeMode(m.to, v.Mode&^taken) })
+func (u *update) carryTakenRights(m renames.Move) {
+	deletion, was, v := u.state.Get(m.From), u.state.Here[m.From], u.state.Get(m.To)
+	if taken := modes.WithRightToRun(deletion.Mode&^was.Mode&0o077, was.ID == index.Dir) &^ was.Mode; deletion.ID.IsZero() && was.Mode != 0 && v.Mode&taken != 0 {
+		u.withLock(func() { u.state.ChangeMode(m.To, v.Mode&^taken) })
 	}
 }
 
 // keepRestoredDirClosed repeats a chmod of a directory that another device had deleted. A new entry has brought the directory back
 // with the mode that it had before.
 func (u *update) keepRestoredDirClosed(p names.Path) {
-	v, was := u.state.Get(p), u.state.here[p]
+	v, was := u.state.Get(p), u.state.Here[p]
 	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.system.HasModes() {
 		u.withLock(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
 	}
@@ -214,48 +177,41 @@ func (f *folder) chooseDirMode(dir string) fs.FileMode {
 	}
 	p := names.Path(".")
 	for name := range strings.SplitSeq(dir, "/") {
-		p = f.state.findIndexPath(p, names.Name(names.Normalize(name)))
+		p = f.state.FindIndexPath(p, names.Name(names.Normalize(name)))
 	}
-	return cmp.Or(f.state.here[p].DiskMode, 0o777)
+	return cmp.Or(f.state.Here[p].DiskMode, 0o777)
 }
 
 // hasOtherMode reports whether the mode of v is not on the disk yet.
-func (u *update) hasOtherMode(v index.Version, was localFile) bool {
-	return v.IsExecutable() != was.Executable || u.system.HasModes() && was.Mode != 0 && modeOf(v) != was.Mode
+func (u *update) hasOtherMode(v index.Version, was state.LocalFile) bool {
+	return v.IsExecutable() != was.Executable || u.system.HasModes() && was.Mode != 0 && modes.OfVersion(v) != was.Mode
 }
 
 // changeMode gives an entry the mode of the index. It keeps the recorded identity, so that the next scan reads the file. The user
 // may have edited the file while its mode was changed.
 func (u *update) changeMode(p names.Path, local string) error {
 	u.keepRestoredDirClosed(p)
-	v, now := u.state.Get(p), u.state.here[p]
+	v, now := u.state.Get(p), u.state.Here[p]
 	info, err := u.Root.Lstat(local)
-	if err != nil || info.IsDir() != (v.ID == index.Dir) || !info.IsDir() && !info.Mode().IsRegular() || now.DiskMode != diskModeOf(info) {
-		return errUnscanned
+	if err != nil || info.IsDir() != (v.ID == index.Dir) || !info.IsDir() && !info.Mode().IsRegular() || now.DiskMode != modes.OnDisk(info) {
+		return problems.ErrUnscanned
 	}
-	mode := modeOf(v)&0o700 | setExecutable(info.Mode(), info.IsDir() || v.IsExecutable())&v.Mode&0o077
+	mode := modes.OfVersion(v)&0o700 | modes.SetExecutable(info.Mode(), info.IsDir() || v.IsExecutable())&v.Mode&0o077
 	if info.IsDir() {
 		mode = mode&0o077 | info.Mode()&0o700
 	}
 	set := info.Mode() // not read again afterwards, because a chmod of the user would then be taken for this one
 	if mode != info.Mode().Perm() && u.system.HasModes() && !u.probeModes(u.Root).fixed {
 		err := u.Root.Chmod(local, mode|info.Mode()&(fs.ModeSetgid|fs.ModeSticky))
-		if errors.Is(err, fs.ErrPermission) && findReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
-			return errModeStays
+		if errors.Is(err, fs.ErrPermission) && modes.FindReadRights(info.Mode()&^mode, info.IsDir()) != 0 {
+			return problems.ErrModeStays
 		} else if err != nil && !disk.RefusesModes(err) {
 			return err
 		} else if err == nil {
 			set = set&^fs.ModePerm | mode
 		}
 	}
-	u.setLocalFile(p, withModes(now, v, set))
+	u.setLocalFile(p, state.WithModes(now, v, set))
 	u.countDone(local)
 	return nil
-}
-
-// withModes returns the record of an entry that has the mode onDisk, which it has just got from v.
-func withModes(now localFile, v index.Version, onDisk fs.FileMode) localFile {
-	now.Executable, now.Mode = v.IsExecutable(), modeOf(v)
-	now.SeemExecutable, now.DiskMode = v.ID != index.Dir && onDisk&0o100 != 0, withOwnRights(onDisk, v.ID == index.Dir)
-	return now
 }

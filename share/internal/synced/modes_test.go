@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
 
 // A rename takes the mode from the record, and may come before the update has looked at it.
@@ -17,11 +18,11 @@ func TestRecordOfAnEditedPrivateCopyIsPrivate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &scan{folder: &folder{state: newState(), loopFields: loopFields{modes: modeProbe{done: true, usual: 0o755}}}}
+	s := &scan{folder: &folder{state: state.New(), loopFields: loopFields{modes: modeProbe{done: true, usual: 0o755}}}}
 	template := content.Root([]byte("template"))
 	s.state.Enter("key", index.Version{ID: template, Mode: 0o644})
-	s.state.setLocalFile("key", localFile{ID: template, Mode: 0o644, DiskMode: 0o600})
-	now := localFile{ID: content.Root([]byte("secret"))}
+	s.state.SetLocalFile("key", state.LocalFile{ID: template, Mode: 0o644, DiskMode: 0o600})
+	now := state.LocalFile{ID: content.Root([]byte("secret"))}
 	if entered := s.recordModes(&foundFile{place: place{path: "key", info: info}}, &now); entered != 0o600 || now.Mode != 0o600 {
 		t.Errorf("the index gets %o, and the record %o; want 600", entered, now.Mode)
 	}
@@ -36,8 +37,8 @@ func TestDirectoryThatIsDeletedWhileAFileArrivesStaysPrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	f := &folder{state: newState()}
-	f.state.setLocalFile("keys", localFile{ID: index.Dir, Mode: 0o750, DiskMode: 0o700})
+	f := &folder{state: state.New()}
+	f.state.SetLocalFile("keys", state.LocalFile{ID: index.Dir, Mode: 0o750, DiskMode: 0o700})
 	u := f.newUpdate(root)
 	if err := u.Open(); err != nil {
 		t.Fatal(err)

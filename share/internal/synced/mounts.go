@@ -7,16 +7,11 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Mounts and subvolumes inside the folder are not synced, because their files can't be renamed to the old versions.
-var (
-	errOtherDisk = report.WithKey(errors.New("disks and directories that are mounted inside the folder are not synced"), "entry.other_disk", nil)
-	errSubvolume = report.WithKey(errors.New("subvolumes inside the folder are not synced"), "entry.subvolume", nil)
-	errUnmounted = report.WithKey(errors.New("nothing is mounted there now; mount it again, or delete the directory to delete its files everywhere"), "entry.unmounted", nil)
-)
 
 // checkSameMount returns an error if an entry is on another mount than its directory. Earlier versions synced the files of
 // bind mounts, so it also returns an error if such a mount is missing.
@@ -29,25 +24,25 @@ func (s *scan) checkSameMount(dir, at place) error {
 		if !s.mounts.Expected[at.local] && len(s.listKnownEntries(at.path)) > 0 {
 			s.syncer.Mounts.Expect(s.makeAbsolute(at.local))
 		}
-		return errOtherDisk
+		return problems.ErrOtherDisk
 	case !at.info.IsDir():
 		return nil
 	case disk.IdentityOf(at.info).Dev != disk.IdentityOf(dir.info).Dev:
 		if s.mounts.Listed && !s.syncer.Mounts.ListBelow(s.dir).Mounted[at.local] { // it may have been mounted during this scan
-			return errSubvolume
+			return problems.ErrSubvolume
 		}
-		return errOtherDisk
+		return problems.ErrOtherDisk
 	case s.mounts.Expected[at.local] && s.hasLostAllEntries(at.path):
-		return errUnmounted
+		return problems.ErrUnmounted
 	}
 	return nil
 }
 
 // listKnownEntries returns the local paths of the entries that a directory had when it was last scanned.
 func (s *scan) listKnownEntries(dir names.Path) (locals []string) {
-	for p, was := range s.state.here {
+	for p, was := range s.state.Here {
 		if !was.ID.IsZero() && index.Parent(p) == dir {
-			locals = append(locals, s.state.findLocalPath(p))
+			locals = append(locals, s.state.FindLocalPath(p))
 		}
 	}
 	return locals
@@ -63,5 +58,5 @@ func (s *scan) hasLostAllEntries(dir names.Path) bool {
 
 // isMountPoint reports whether a directory is on another mount than the folder, or should be.
 func (f *folder) isMountPoint(local string) bool {
-	return hasCause(f.unscanned[local], errOtherDisk, errUnmounted) || disk.IsMountPoint(f.makeAbsolute(local))
+	return problems.HasCause(f.unscanned[local], problems.ErrOtherDisk, problems.ErrUnmounted) || disk.IsMountPoint(f.makeAbsolute(local))
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -21,7 +23,7 @@ func readFolderID(dir string) string {
 		return ""
 	}
 	defer root.Close()
-	head, _, _ := (&journal{name: journalInFolder}).readHead(root) // after an error, head is zero
+	head, _, _ := (&state.Journal{Name: state.JournalInFolder}).ReadHead(root) // after an error, head is zero
 	return head.Folder
 }
 
@@ -55,7 +57,7 @@ func (f *folder) hasLeftFor(dir string) bool {
 // join. The caller holds editing.
 func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 	s.removeFolder(f)
-	var before record
+	var before state.Record
 	f.withLock(func() {
 		f.stopped = true
 		f.saveRecord() // only updates f.record
@@ -79,7 +81,7 @@ func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 
 // checkSamePatterns refuses new patterns for a folder that moves, because its files are not where they could be checked.
 func (f *folder) checkSamePatterns(exclude []string) error {
-	if len(exclude) > 0 && !slices.Equal(withoutEmpty(exclude), f.getRecord().Exclude) {
+	if len(exclude) > 0 && !slices.Equal(excludes.WithoutEmpty(exclude), f.getRecord().Exclude) {
 		return newRefusal("sync.other_patterns", "the folder was moved from %s: run the command without --exclude first, and then change the patterns", names.Escape(f.dir))
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -21,16 +22,16 @@ func (u *update) nameKey(dir names.Path, name string) string {
 func (u *update) collectTakenNames(wanted []names.Path) {
 	dirs := map[names.Path]bool{}
 	for _, p := range wanted {
-		if u.state.here[p] == (localFile{}) && (u.system.FoldCase || len(u.state.renamed) > 0) {
+		if u.state.Here[p] == (state.LocalFile{}) && (u.system.FoldCase || len(u.state.Renamed) > 0) {
 			dirs[index.Parent(p)] = true
 		}
 	}
 	if u.taken = map[string]names.Path{}; len(dirs) == 0 {
 		return
 	}
-	for p := range u.state.here {
+	for p := range u.state.Here {
 		if dir := index.Parent(p); dirs[dir] {
-			u.taken[u.nameKey(dir, u.state.findLocalName(p))] = p
+			u.taken[u.nameKey(dir, u.state.FindLocalName(p))] = p
 		}
 	}
 }
@@ -39,7 +40,7 @@ func (u *update) collectTakenNames(wanted []names.Path) {
 // is saved, so that the entry never looks like a new one. The result is false if the name is still used by an entry that is about
 // to be removed.
 func (u *update) reserveName(p names.Path) (reserved bool) {
-	if u.state.here[p] != (localFile{}) {
+	if u.state.Here[p] != (state.LocalFile{}) {
 		return true
 	}
 	dir := index.Parent(p)
@@ -51,9 +52,9 @@ func (u *update) reserveName(p names.Path) (reserved bool) {
 		if taken && u.state.Get(other).ID.IsZero() {
 			return false
 		}
-		if owner := joinPath(dir, name); !taken && (owner == p || u.state.Get(owner).ID.IsZero()) {
+		if owner := index.JoinPath(dir, name); !taken && (owner == p || u.state.Get(owner).ID.IsZero()) {
 			u.taken[u.nameKey(dir, name)] = p
-			u.setLocalFile(p, localFile{Name: nameIfOther(p, name)})
+			u.setLocalFile(p, state.LocalFile{Name: state.NameIfOther(p, name)})
 			return true
 		}
 	}

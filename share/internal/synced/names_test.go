@@ -4,15 +4,16 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
 
 func TestPathKeepsTheNameThatItHasReserved(t *testing.T) {
-	u := &update{folder: &folder{state: newState()}}
+	u := &update{folder: &folder{state: state.New()}}
 	u.state.Enter("docs", index.Version{ID: index.Dir})
 	u.collectTakenNames(nil)
 	for range 2 {
-		if reserved := u.reserveName("docs"); !reserved || u.state.findLocalName("docs") != "docs" {
-			t.Errorf("reserveName = %v, and the name is %q; want docs", reserved, u.state.findLocalName("docs"))
+		if reserved := u.reserveName("docs"); !reserved || u.state.FindLocalName("docs") != "docs" {
+			t.Errorf("reserveName = %v, and the name is %q; want docs", reserved, u.state.FindLocalName("docs"))
 		}
 	}
 }

@@ -15,6 +15,9 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -29,14 +32,14 @@ const (
 
 // device is another member of the folder. Its fields are guarded by folder.mu.
 type device struct {
-	contact
+	state.Contact
 	appeared node.Bell // rings when the device was heard from, so that a dial may succeed now
 
 	online   bool
-	tried    bool   // a dial has ended since this peer was started, and not only because one side was busy
-	greeted  bool   // contact.Can was received since this peer was started
-	refusal  error  // one of refusals, errMalformed or errTooManyRuns; nil: none
-	ending   ending // with errRemoved
+	tried    bool           // a dial has ended since this peer was started, and not only because one side was busy
+	greeted  bool           // state.Contact.Can was received since this peer was started
+	refusal  error          // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
+	ending   members.Ending // with messages.ErrRemoved
 	known    index.Known
 	expected bool // it has invited this device a moment ago
 	behind   bool
@@ -49,7 +52,7 @@ type device struct {
 }
 
 // lastingErrors are shown beside a device. After other errors, it only counts as offline.
-var lastingErrors = []error{errUnknown, errMalformed, errTooManyRuns, errOutdated, errOutdatedHere}
+var lastingErrors = []error{messages.ErrUnknown, messages.ErrMalformed, errTooManyRuns, messages.ErrOutdated, messages.ErrOutdatedHere}
 
 // keepPullingAll asks each member for news until ctx ends.
 func (f *folder) keepPullingAll(ctx context.Context) {
@@ -82,20 +85,20 @@ func (f *folder) keepPullingAll(ctx context.Context) {
 func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 	n := f.syncer.Node
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, d.appeared.Next) {
-		changes := len(f.getMembers().changes)
+		changes := len(f.getMembers().Changes)
 		err := f.pullFrom(ctx, p, d)
 		f.syncer.Log.Debug("a device of a synced folder is offline", "dir", f.dir, "peer", p, "err", err)
 		f.withLock(func() {
-			if _, removed := errors.AsType[removedError](err); removed && len(f.members.changes) != changes {
-				err = errBusy // this device may have joined again since the refusal
+			if _, removed := errors.AsType[messages.RemovedError](err); removed && len(f.members.Changes) != changes {
+				err = messages.ErrBusy // this device may have joined again since the refusal
 			}
-			readySoon := errors.Is(err, errBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
+			readySoon := errors.Is(err, messages.ErrBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
 			if d.online || readySoon {
 				attempt.Pause, attempt.Next = redialMin, redialMin
 			}
 			d.online, d.tried, d.expected = false, !readySoon, d.expected && readySoon
-			if removed, ok := errors.AsType[removedError](err); ok {
-				d.refusal, d.ending = errRemoved, removed.ending
+			if removed, ok := errors.AsType[messages.RemovedError](err); ok {
+				d.refusal, d.ending = messages.ErrRemoved, removed.Ending
 			} else if slices.ContainsFunc(lastingErrors, func(lasting error) bool { return errors.Is(err, lasting) }) {
 				d.refusal = err
 			}
@@ -111,7 +114,7 @@ func (f *folder) keepPulling(ctx context.Context, p peer.ID, d *device) {
 // pullFrom asks a device for news whenever it has some, until the stream breaks.
 func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 	var addr peer.AddrInfo
-	f.withLock(func() { addr = d.toAddrInfo(p) })
+	f.withLock(func() { addr = d.ToAddrInfo(p) })
 	c, closeConn, err := f.dialAndGreetDevice(ctx, addr)
 	if err != nil {
 		return err
@@ -122,8 +125,8 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	checking.Go(func() { f.keepClosingDeadConns(ctx, p, d) })
-	var asked *state
-	for next := (message{summary: summary{News: true}}); ; {
+	var asked *state.Folder
+	for next := (messages.Message{Summary: messages.Summary{News: true}}); ; {
 		var own index.News
 		var digest uint64
 		f.withLock(func() {
@@ -135,17 +138,17 @@ func (f *folder) pullFrom(ctx context.Context, p peer.ID, d *device) error {
 			}
 		})
 		if own.Known == nil {
-			return errBusy // the state is not loaded, or was replaced
+			return messages.ErrBusy // the state is not loaded, or was replaced
 		}
-		answer, err := f.askDevice(c, summary{Op: opPull, Digest: digest}, own, versionsMax)
+		answer, err := f.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest}, own, messages.VersionsMax)
 		if err == nil {
-			err = f.checkNewRuns(d, own.Known, answer.news.Known)
+			err = f.checkNewRuns(d, own.Known, answer.IndexNews.Known)
 		}
 		if err == nil {
 			err = f.awaitMerge(ctx, c, f.deliverNews(d, c, answer, asked, next.News))
 		}
 		if err == nil {
-			next, err = c.readMessage(0)
+			next, err = c.ReadMessage(0)
 		}
 		if err != nil {
 			return err
@@ -169,18 +172,18 @@ func (f *folder) keepClosingDeadConns(ctx context.Context, p peer.ID, d *device)
 
 // deliverNews passes an answer to the loop. It returns a channel that is closed when the loop has merged it, or nil if there is
 // nothing to merge. changed is false if the answer follows a heartbeat.
-func (f *folder) deliverNews(d *device, c *conn, answer message, asked *state, changed bool) (merged chan struct{}) {
+func (f *folder) deliverNews(d *device, c *messages.Conn, answer messages.Message, asked *state.Folder, changed bool) (merged chan struct{}) {
 	defer f.syncer.changed.Ring()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.devices[c.Conn().RemotePeer()] != d {
 		return nil // it was removed meanwhile
 	}
-	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.news.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
+	d.online, d.refusal, d.known, d.behind, d.conn, d.Seen = true, nil, answer.IndexNews.Known, answer.Behind, c.Conn().ID(), time.Now().UTC().Truncate(time.Second)
 	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
-	if answer.Complete || !asked.Known.Covers(answer.news.Known) {
+	if answer.Complete || !asked.Known.Covers(answer.IndexNews.Known) {
 		merged = make(chan struct{})
-		f.inbox, d.merged = append(f.inbox, delivery{answer.news, asked, merged}), merged
+		f.inbox, d.merged = append(f.inbox, delivery{answer.IndexNews, asked, merged}), merged
 	} else if !changed {
 		return nil
 	}
@@ -190,15 +193,15 @@ func (f *folder) deliverNews(d *device, c *conn, answer message, asked *state, c
 }
 
 // awaitMerge keeps the stream alive while the loop is busy, or waits for the user.
-func (f *folder) awaitMerge(ctx context.Context, c *conn, merged chan struct{}) error {
+func (f *folder) awaitMerge(ctx context.Context, c *messages.Conn, merged chan struct{}) error {
 	for merged != nil {
 		select {
 		case <-merged:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(heartbeat):
-			if err := c.writeMessage(summary{Op: opWait}, f.getMembers(), index.News{}); err != nil {
+		case <-time.After(messages.Heartbeat):
+			if err := c.WriteMessage(messages.Summary{Op: messages.OpWait}, f.getMembers(), index.News{}); err != nil {
 				f.withLock(func() { f.dropNews(merged) })
 				return err
 			}
@@ -213,25 +216,25 @@ func (f *folder) dropNews(merged chan struct{}) {
 }
 
 // dialAndGreetDevice opens a stream to a member, and greets it. The caller must call closeConn.
-func (f *folder) dialAndGreetDevice(ctx context.Context, p peer.AddrInfo) (c *conn, closeConn func(), err error) {
+func (f *folder) dialAndGreetDevice(ctx context.Context, p peer.AddrInfo) (c *messages.Conn, closeConn func(), err error) {
 	if c, closeConn, err = f.syncer.dialDevice(ctx, p, f.id); err != nil {
 		return nil, nil, err
 	}
-	answer, err := f.askDevice(c, summary{Op: opHello, Addrs: f.listAddrsToSend(p.ID), Can: abilities}, index.News{}, 0)
+	answer, err := f.askDevice(c, messages.Summary{Op: messages.OpHello, Addrs: f.listAddrsToSend(p.ID), Can: members.Abilities}, index.News{}, 0)
 	if err == nil {
-		err = f.noteAbilities(p.ID, answer.summary)
+		err = f.noteAbilities(p.ID, answer.Summary)
 	}
 	if err != nil {
 		closeConn()
 		return nil, nil, err
 	}
-	c.admitted = true
+	c.Admitted = true
 	f.storeAddrs(p.ID, answer.Addrs)
 	return c, closeConn, nil
 }
 
 // dialDevice opens a stream about a folder, which ends with ctx. The caller must call closeConn.
-func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo, folder string) (_ *conn, closeConn func(), err error) {
+func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo, folder string) (_ *messages.Conn, closeConn func(), err error) {
 	if s.Book.Blocked(p.ID, content.ID{}) {
 		return nil, nil, report.ErrBlocked
 	}
@@ -244,13 +247,13 @@ func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo, folder string)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := cmp.Or(stream.SetWriteDeadline(time.Now().Add(lineWait)), wire.WriteLine(stream, line{Folder: folder})); err != nil {
+	if err := cmp.Or(stream.SetWriteDeadline(time.Now().Add(messages.LineWait)), wire.WriteLine(stream, messages.Line{Folder: folder})); err != nil {
 		stream.Reset()
 		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { stream.Reset() })
-	c := newConn(stream)
-	c.familiar = true
+	c := messages.NewConn(stream)
+	c.Familiar = true
 	return c, func() {
 		stop()
 		stream.Reset()
@@ -258,13 +261,13 @@ func (s *Syncer) dialDevice(ctx context.Context, p peer.AddrInfo, folder string)
 }
 
 // askDevice sends a request, and returns the answer, which may have the given number of versions.
-func (f *folder) askDevice(c *conn, request summary, own index.News, versions int) (message, error) {
-	if err := c.writeMessage(request, f.getMembers(), own); err != nil {
-		return message{}, err
+func (f *folder) askDevice(c *messages.Conn, request messages.Summary, own index.News, versions int) (messages.Message, error) {
+	if err := c.WriteMessage(request, f.getMembers(), own); err != nil {
+		return messages.Message{}, err
 	}
-	answer, err := c.readMessage(versions)
+	answer, err := c.ReadMessage(versions)
 	if err == nil {
-		err = f.mergeMembersAndAuthorize(c.Conn().RemotePeer(), answer.members)
+		err = f.mergeMembersAndAuthorize(c.Conn().RemotePeer(), answer.Members)
 	}
 	return answer, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -70,18 +71,12 @@ func (d doubts) countLost() (lost int64) {
 	return lost
 }
 
-// countsAsLossIfGone reports whether it matters if this entry vanishes. Git replaces most of its files whenever
-// it packs them.
-func countsAsLossIfGone(p names.Path, f localFile) bool {
-	return index.IsFile(f.ID) && !index.IsInGitDir(p)
-}
-
 // justWritten is how close the time of a file is to that of its last change if a program has just saved it.
 const justWritten = time.Minute
 
 // isOlder reports whether a file may have been replaced by an older version, for example from a backup. A file that was just
 // saved is not, even if its predecessor came from a device whose clock is ahead.
-func isOlder(e *foundFile, was localFile) bool {
+func isOlder(e *foundFile, was state.LocalFile) bool {
 	now := disk.IdentityOf(e.info)
 	changed := time.Unix(0, now.Ctime)
 	if now.Settable() {
@@ -90,8 +85,8 @@ func isOlder(e *foundFile, was localFile) bool {
 	return index.IsFile(was.ID) && !e.info.IsDir() && now.Mtime < was.Identity.Mtime && changed.Sub(e.info.ModTime()) > justWritten
 }
 
-func isEmptied(e *foundFile, was localFile) bool {
-	return countsAsLossIfGone(e.path, was) && was.Identity.Size > 0 && !e.info.IsDir() && e.info.Size() == 0
+func isEmptied(e *foundFile, was state.LocalFile) bool {
+	return state.CountsAsLossIfGone(e.path, was) && was.Identity.Size > 0 && !e.info.IsDir() && e.info.Size() == 0
 }
 
 // holdBackDoubtfulChanges takes the changes that the user is asked about out of the scan, and applies the user's answer.
@@ -122,14 +117,14 @@ func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 		s.applyAnswer()
 	}
 	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
-	if len(v.asked) > 0 && s.inFolder.mark == (journalMark{}) {
+	if len(v.asked) > 0 && s.inFolder.Mark == (state.JournalMark{}) {
 		return v.newQuestion("sync.disk_missing", "%d of %s have vanished here; its disk may be missing")
 	}
 	if whole || v.taken {
 		s.forgetDownloaded()
 	}
-	if whole && len(all) == 0 && s.journalGone && time.Since(s.inFolder.failed) >= retryMin { // only the old versions were deleted
-		s.inFolder.failed, s.journalGone = time.Time{}, false
+	if whole && len(all) == 0 && s.journalGone && time.Since(s.inFolder.Failed) >= retryMin { // only the old versions were deleted
+		s.inFolder.Failed, s.journalGone = time.Time{}, false
 	}
 	s.dropAskedChanges()
 	return nil
@@ -145,9 +140,9 @@ func (v *vanishings) isRestoring() bool {
 func (s *scan) forgetEnteredAnswers() {
 	v := &s.vanished
 	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
-		local := s.state.findLocalPath(p)
+		local := s.state.FindLocalPath(p)
 		_, held := s.unscanned[local]
-		return !held && !s.readings.has(local) && !isAtOrBelowAny(local, s.rescan)
+		return !held && !s.readings.has(local) && !index.IsAtOrBelowAny(local, s.rescan)
 	})
 	s.setQuestionPending(len(v.asked) > 0 || v.isRestoring())
 }
@@ -160,9 +155,9 @@ func (s *scan) countPresent(held int64) int64 {
 		clear(v.emptied)
 	}
 	maps.DeleteFunc(v.emptied, func(p names.Path, _ bool) bool {
-		return s.state.here[p].ID.IsZero() || s.state.here[p].Identity.Size > 0
+		return s.state.Here[p].ID.IsZero() || s.state.Here[p].Identity.Size > 0
 	})
-	present := s.state.counted - held - int64(len(v.emptied))
+	present := s.state.Counted - held - int64(len(v.emptied))
 	if present >= v.most || time.Since(v.mostAt) > mostFor {
 		v.most, v.mostAt = present, time.Now()
 	}
@@ -176,7 +171,7 @@ func (s *scan) applyAnswer() {
 	}
 	clear(v.asked)
 	s.forgetDownloaded()
-	s.inFolder.failed = time.Time{} // the folder stays, so it gets its journal back at once
+	s.inFolder.Failed = time.Time{} // the folder stays, so it gets its journal back at once
 }
 
 // dropAskedChanges takes the changes that the question is about out of the scan. Deleted files that the user wants back count as
@@ -225,7 +220,7 @@ func (v *vanishings) newQuestion(key, format string) error {
 // hasLostItsData reports whether a file was emptied but has kept its time. Programs do not do that, but a crash does.
 func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
-		was := s.state.here[e.path]
+		was := s.state.Here[e.path]
 		_, asked := s.vanished.asked[e.path]
 		return isEmptied(e, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked
 	})
@@ -236,7 +231,7 @@ func (f *folder) noteDownloaded(p names.Path) {
 	v := &f.vanished
 	if v.added == nil {
 		v.added = map[names.Path]bool{}
-		f.setAddedSince(f.state.here[p].Identity.Ctime)
+		f.setAddedSince(f.state.Here[p].Identity.Ctime)
 	}
 	v.added[p], v.taken = true, false
 }
@@ -255,20 +250,6 @@ func (f *folder) setAddedSince(ctime int64) {
 	}
 }
 
-// listAddedSince returns vanishings.added as it was when this peer ended.
-func (s *state) listAddedSince(ctime int64) map[names.Path]bool {
-	if ctime == 0 {
-		return nil
-	}
-	added := map[names.Path]bool{}
-	for p, file := range s.here {
-		if file.Identity.Ctime >= ctime {
-			added[p] = true
-		}
-	}
-	return added
-}
-
 // wasEmptiedDuringDownload reports whether all files from before the last downloads were deleted. The files that have arrived
 // since then must not outweigh them.
 func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
@@ -276,9 +257,9 @@ func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
 	if len(added) == 0 {
 		return false
 	}
-	earlier, lost := s.state.counted, all.countLost()
+	earlier, lost := s.state.Counted, all.countLost()
 	for p := range added {
-		if countsAsLossIfGone(p, s.state.here[p]) {
+		if state.CountsAsLossIfGone(p, s.state.Here[p]) {
 			earlier--
 		}
 		if all[p] {
@@ -286,7 +267,7 @@ func (s *scan) wasEmptiedDuringDownload(all doubts) bool {
 		}
 	}
 	for _, g := range s.gone {
-		if !g.deleted && !added[g.path] && countsAsLossIfGone(g.path, g.was) {
+		if !g.deleted && !added[g.path] && state.CountsAsLossIfGone(g.path, g.was) {
 			earlier--
 		}
 	}
@@ -301,13 +282,13 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 	all = doubts{}
 	arrived, leftByMove := map[likeness]int{}, map[names.Path]bool{}
 	for _, e := range s.found {
-		was, now := s.state.here[e.path], likeness{e.info.Size(), e.info.ModTime().UnixNano()}
+		was, now := s.state.Here[e.path], likeness{e.info.Size(), e.info.ModTime().UnixNano()}
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}
 		if (isEmptied(e, was) || isOlder(e, was)) && !s.predatesJoin(e.local) {
 			// An earlier time alone proves nothing, because the times of all files on a FAT disk change with the time zone.
-			all[e.path] = countsAsLossIfGone(e.path, was) && now.size != was.Identity.Size
+			all[e.path] = state.CountsAsLossIfGone(e.path, was) && now.size != was.Identity.Size
 		}
 	}
 	for _, g := range s.gone {
@@ -315,8 +296,8 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 			arrived[was]--
 			leftByMove[index.Parent(g.path)] = true
 		} else if g.deleted {
-			all[g.path] = countsAsLossIfGone(g.path, g.was)
-		} else if countsAsLossIfGone(g.path, g.was) {
+			all[g.path] = state.CountsAsLossIfGone(g.path, g.was)
+		} else if state.CountsAsLossIfGone(g.path, g.was) {
 			outdated++
 		}
 	}
@@ -328,7 +309,7 @@ func (s *scan) findDoubts() (all doubts, outdated int64) {
 func (s *scan) delayEmptiedFiles() (due func(names.Path) bool) {
 	vanished := map[names.Path]bool{}
 	for _, e := range s.found {
-		if isEmptied(e, s.state.here[e.path]) && !s.predatesJoin(e.local) {
+		if isEmptied(e, s.state.Here[e.path]) && !s.predatesJoin(e.local) {
 			vanished[e.path] = true
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -40,7 +41,7 @@ func (s *scan) hashAndShareFound() error {
 			batch = nil
 		}
 	}
-	s.readings.forget(func(local string) bool { return !waiting[local] && isAtOrBelowAny(local, s.scope) })
+	s.readings.forget(func(local string) bool { return !waiting[local] && index.IsAtOrBelowAny(local, s.scope) })
 	fsyncFiles(s.root, s.read.recent)
 	return s.ctx.Err()
 }
@@ -74,7 +75,7 @@ func fsyncFiles(root *os.Root, locals []string) {
 	}
 	defer flush.Close()
 	for _, local := range locals {
-		if file, _, err := openFile(root, local); err == nil {
+		if file, _, err := inuse.OpenFile(root, local); err == nil {
 			flush.Written(file)
 			file.Close()
 		}
@@ -117,7 +118,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 		return file, err
 	}
 	s.read.files, s.read.bytes = s.read.files+1, s.read.bytes+now.Size
-	if file.Record.ID != s.state.here[e.path].ID && isRecent(now) {
+	if file.Record.ID != s.state.Here[e.path].ID && isRecent(now) {
 		s.read.recent = append(s.read.recent, e.local)
 	}
 	return file, nil
@@ -134,9 +135,9 @@ func (s *scan) hashFound(e *foundFile) (catalog.HashedFile, error) {
 	return file, err
 }
 
-// hashFile reads a file. It returns errInUse if it may be incomplete, and ErrModified if it changes meanwhile.
+// hashFile reads a file. It returns inuse.ErrInUse if it may be incomplete, and ErrModified if it changes meanwhile.
 func (f *folder) hashFile(ctx context.Context, root *os.Root, local string, meter *report.Meter) (h catalog.HashedFile, err error) {
-	file, info, err := openFile(root, local)
+	file, info, err := inuse.OpenFile(root, local)
 	if err != nil {
 		return h, err
 	}

@@ -4,95 +4,56 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
-	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // The index has no renames. A directory counts as renamed if it is gone, and most of its files are in one new directory. It is
 // then renamed with all that is in it, also with the files that are not synced.
 
-// move is the old and the new path of a file or directory.
-type move struct{ from, to names.Path }
-
-// moveCount finds renamed directories by the moves of their files.
-type moveCount struct {
-	files map[names.Path]int // by directory: the files below it that are gone
-	votes map[move]int       // by pair of directories: the files that have kept their path below it
-}
-
-func newMoveCount() moveCount { return moveCount{map[names.Path]int{}, map[move]int{}} }
-
-// addFile counts a file that is gone, and may have moved to one of these paths.
-func (c moveCount) addFile(from names.Path, candidates ...names.Path) {
-	for dir := index.Parent(from); dir != "."; dir = index.Parent(dir) {
-		c.files[dir]++
-	}
-	for _, to := range candidates {
-		for m := (move{from, to}); m.from != "." && m.to != "." && path.Base(string(m.from)) == path.Base(string(m.to)); {
-			m = move{index.Parent(m.from), index.Parent(m.to)}
-			c.votes[m]++
-		}
-	}
-}
-
-// listRenamedDirs returns the renames that accept allows, parents first, with each directory at most once.
-func (c moveCount) listRenamedDirs(accept func(move) bool) (renamed []move) {
-	used := map[names.Path]bool{}
-	for _, m := range slices.SortedFunc(maps.Keys(c.votes), func(a, b move) int {
-		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(c.votes[b], c.votes[a]), cmp.Compare(a.to, b.to))
-	}) {
-		if 2*c.votes[m] >= c.files[m.from] && m.from != "." && m.to != "." && !isAtOrBelowAny(m.from, used) && !used[m.to] && accept(m) {
-			used[m.from], used[m.to], renamed = true, true, append(renamed, m)
-		}
-	}
-	return renamed
-}
-
-// findNewPath returns the path of p after the rename of a directory, if p is at or below it.
-func (m move) findNewPath(p names.Path) (names.Path, bool) {
-	rest, ok := strings.CutPrefix(string(p), string(m.from))
-	return m.to + names.Path(rest), ok && (rest == "" || rest[0] == '/')
-}
-
 // findExcludedInRenamedDirs returns the moves of the entries that only other devices have, because this one excludes them, and
 // whose directory the user has renamed.
-func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []move) {
-	count, goneDirs := newMoveCount(), map[names.Path]bool{}
+func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []renames.Move) {
+	count, goneDirs := renames.NewMoveCount(), map[names.Path]bool{}
 	for _, g := range s.gone {
 		if g.was.ID == index.Dir {
 			goneDirs[g.path] = g.deleted
 		} else if g.next != nil {
-			count.addFile(g.path, g.next.path)
+			count.AddFile(g.path, g.next.path)
 		} else {
-			count.addFile(g.path)
+			count.AddFile(g.path)
 		}
 	}
-	renamed := map[names.Path]move{}
-	for _, m := range count.listRenamedDirs(func(m move) bool { return goneDirs[m.from] && s.state.Get(m.to).ID.IsZero() }) {
-		renamed[m.from] = m
+	renamed := map[names.Path]renames.Move{}
+	for _, m := range count.ListRenamedDirs(func(m renames.Move) bool { return goneDirs[m.From] && s.state.Get(m.To).ID.IsZero() }) {
+		renamed[m.From] = m
 	}
 	if len(renamed) == 0 {
 		return nil
 	}
 	slices.Sort(ignored)
 	for p, v := range s.state.All() {
-		if _, isIgnored := slices.BinarySearch(ignored, p); v.ID.IsZero() || isIgnored || !s.state.here[p].ID.IsZero() {
+		if _, isIgnored := slices.BinarySearch(ignored, p); v.ID.IsZero() || isIgnored || !s.state.Here[p].ID.IsZero() {
 			continue
 		}
 		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
 			if m, ok := renamed[dir]; ok {
-				to, _ := m.findNewPath(p)
-				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); excluded && isValidPath(to) && !s.seen[to] {
-					carried = append(carried, move{p, to})
+				to, _ := m.FindNewPath(p)
+				if excluded, _ := s.rules.Excludes(string(p), v.ID == index.Dir); excluded && messages.IsValidPath(to) && !s.seen[to] {
+					carried = append(carried, renames.Move{From: p, To: to})
 				}
 			}
 		}
@@ -101,13 +62,13 @@ func (s *scan) findExcludedInRenamedDirs(ignored []names.Path) (carried []move) 
 }
 
 // enterCarried moves entries in the index. The caller holds mu.
-func (s *scan) enterCarried(carried []move) {
+func (s *scan) enterCarried(carried []renames.Move) {
 	for _, m := range carried {
-		v := s.state.Get(m.from)
+		v := s.state.Get(m.From)
 		gone := s.newDeletionVersion(v.ID)
-		v.Was, v.GivenUp, gone.Next, gone.Mode = content.ID{}, false, m.to, v.Mode
-		s.state.Enter(m.to, v)
-		s.state.Enter(m.from, gone)
+		v.Was, v.GivenUp, gone.Next, gone.Mode = content.ID{}, false, m.To, v.Mode
+		s.state.Enter(m.To, v)
+		s.state.Enter(m.From, gone)
 	}
 }
 
@@ -121,26 +82,26 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 		id   content.ID
 		name string
 	}
-	if !slices.ContainsFunc(gone, func(p names.Path) bool { return u.state.here[p].ID == index.Dir }) {
+	if !slices.ContainsFunc(gone, func(p names.Path) bool { return u.state.Here[p].ID == index.Dir }) {
 		return false, nil
 	}
-	added, count := map[likeness][]names.Path{}, newMoveCount()
+	added, count := map[likeness][]names.Path{}, renames.NewMoveCount()
 	for _, p := range wanted {
-		if key := (likeness{u.state.Get(p).ID, path.Base(string(p))}); u.state.here[p].ID.IsZero() && len(added[key]) < candidatesMax {
+		if key := (likeness{u.state.Get(p).ID, path.Base(string(p))}); u.state.Here[p].ID.IsZero() && len(added[key]) < candidatesMax {
 			added[key] = append(added[key], p)
 		}
 	}
 	for _, p := range gone {
-		v, id := u.state.Get(p), u.state.here[p].ID
+		v, id := u.state.Get(p), u.state.Here[p].ID
 		if to := added[likeness{cmp.Or(u.state.Get(v.Next).ID, id), path.Base(string(p))}]; slices.Contains(to, v.Next) {
-			count.addFile(p, v.Next)
+			count.AddFile(p, v.Next)
 		} else if index.IsFile(id) {
-			count.addFile(p, to...)
+			count.AddFile(p, to...)
 		}
 	}
-	moves := count.listRenamedDirs(func(m move) bool {
-		_, isWanted := slices.BinarySearch(wanted, m.to)
-		return u.state.Get(m.from).ID.IsZero() && isWanted && u.state.Get(m.to).ID == index.Dir && u.state.here[m.to].ID.IsZero()
+	moves := count.ListRenamedDirs(func(m renames.Move) bool {
+		_, isWanted := slices.BinarySearch(wanted, m.To)
+		return u.state.Get(m.From).ID.IsZero() && isWanted && u.state.Get(m.To).ID == index.Dir && u.state.Here[m.To].ID.IsZero()
 	})
 	if len(moves) == 0 {
 		return false, nil
@@ -148,11 +109,11 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	u.collectTakenNames(wanted)
 	below := u.listEntriesBelow(moves)
 	for _, m := range moves {
-		for _, p := range append(below[m.from], m.from) {
-			to, _ := m.findNewPath(p)
-			u.carryTakenRights(move{p, to})
+		for _, p := range append(below[m.From], m.From) {
+			to, _ := m.FindNewPath(p)
+			u.carryTakenRights(renames.Move{From: p, To: to})
 		}
-		if u.createParents(ctx, m.to) && u.renameDir(ctx, m, below[m.from]) {
+		if u.createParents(ctx, m.To) && u.renameDir(ctx, m, below[m.From]) {
 			renamed = true
 		}
 	}
@@ -160,12 +121,12 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 }
 
 // listEntriesBelow returns, for each directory that moves, the paths of its records.
-func (u *update) listEntriesBelow(moves []move) map[names.Path][]names.Path {
+func (u *update) listEntriesBelow(moves []renames.Move) map[names.Path][]names.Path {
 	below := map[names.Path][]names.Path{}
 	for _, m := range moves {
-		below[m.from] = nil
+		below[m.From] = nil
 	}
-	for p := range u.state.here {
+	for p := range u.state.Here {
 		for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
 			if entries, moves := below[dir]; moves {
 				below[dir] = append(entries, p)
@@ -177,33 +138,33 @@ func (u *update) listEntriesBelow(moves []move) map[names.Path][]names.Path {
 
 func (u *update) createParents(ctx context.Context, p names.Path) (exist bool) {
 	dir := index.Parent(p)
-	if dir != "." && u.state.here[dir].ID.IsZero() && u.state.Get(dir).ID == index.Dir && (!u.createParents(ctx, dir) || u.applyOrQueueEntry(ctx, dir) != nil) {
+	if dir != "." && u.state.Here[dir].ID.IsZero() && u.state.Get(dir).ID == index.Dir && (!u.createParents(ctx, dir) || u.applyOrQueueEntry(ctx, dir) != nil) {
 		return false
 	}
 	return u.isDirIntact(dir)
 }
 
-func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (renamed bool) {
-	from, was := u.state.findLocalPath(m.from), u.state.here[m.from]
-	if !u.isDirIntact(m.from) || u.mustWait(m.to) || !u.state.here[m.to].ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
+func (u *update) renameDir(ctx context.Context, m renames.Move, entries []names.Path) (renamed bool) {
+	from, was := u.state.FindLocalPath(m.From), u.state.Here[m.From]
+	if !u.isDirIntact(m.From) || u.mustWait(m.To) || !u.state.Here[m.To].ID.IsZero() || slices.ContainsFunc(entries, func(p names.Path) bool { return u.mustWait(p) }) {
 		return false
 	}
 	if slices.ContainsFunc(entries, func(p names.Path) bool { return u.getsOtherRules(m, p) }) {
 		return false
 	}
-	own := u.nameKey(index.Parent(m.from), u.state.findLocalName(m.from))
+	own := u.nameKey(index.Parent(m.From), u.state.FindLocalName(m.From))
 	delete(u.taken, own) // the new name may differ only in case
 	defer func() {
 		if !renamed {
-			u.taken[own] = m.from
-			u.setLocalFile(m.to, localFile{})
+			u.taken[own] = m.From
+			u.setLocalFile(m.To, state.LocalFile{})
 		}
 	}()
-	if !u.reserveName(m.to) || u.state.here[m.to].Name != "" && u.fsyncAndSaveState(ctx) != nil {
+	if !u.reserveName(m.To) || u.state.Here[m.To].Name != "" && u.fsyncAndSaveState(ctx) != nil {
 		return false
 	}
-	to := u.state.findLocalPath(m.to)
-	if _, err := u.Root.Lstat(to); err == nil && own != u.nameKey(index.Parent(m.to), path.Base(to)) {
+	to := u.state.FindLocalPath(m.To)
+	if _, err := u.Root.Lstat(to); err == nil && own != u.nameKey(index.Parent(m.To), path.Base(to)) {
 		return false
 	}
 	if !u.staysExcluded(from, to) || osfile.RenameIn(u.Root, from, to) != nil {
@@ -212,9 +173,9 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 	u.MarkChanged(path.Dir(from))
 	u.MarkChanged(path.Dir(to))
 	u.moveRecords(m, entries)
-	was.Name = u.state.here[m.to].Name
-	u.setLocalFile(m.to, was)
-	u.setLocalFile(m.from, localFile{})
+	was.Name = u.state.Here[m.To].Name
+	u.setLocalFile(m.To, was)
+	u.setLocalFile(m.From, state.LocalFile{})
 	clear(u.usable)
 	u.usable["."], u.rescan[from], u.rescan[to] = true, false, false
 	u.noteOwnWrite(from)
@@ -223,18 +184,18 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 }
 
 // moveRecords gives the records below a renamed directory their new paths, also in the catalog.
-func (u *update) moveRecords(m move, entries []names.Path) {
-	from, to := u.state.findLocalPath(m.from), u.state.findLocalPath(m.to)
+func (u *update) moveRecords(m renames.Move, entries []names.Path) {
+	from, to := u.state.FindLocalPath(m.From), u.state.FindLocalPath(m.To)
 	for _, p := range entries {
-		if was, local := u.state.here[p], u.state.findLocalPath(p); index.IsFile(was.ID) {
+		if was, local := u.state.Here[p], u.state.FindLocalPath(p); index.IsFile(was.ID) {
 			u.dropped[u.makeAbsolute(local)] = true
 			u.shared = append(u.shared, catalog.HashedFile{Path: u.makeAbsolute(to + local[len(from):]), Record: catalog.FileRecord{ID: was.ID, Identity: was.Identity}})
 		}
 	}
 	for _, p := range entries {
-		next, _ := m.findNewPath(p)
-		was := u.state.here[p]
-		if u.setLocalFile(p, localFile{}); isValidPath(next) {
+		next, _ := m.FindNewPath(p)
+		was := u.state.Here[p]
+		if u.setLocalFile(p, state.LocalFile{}); messages.IsValidPath(next) {
 			u.setLocalFile(next, was)
 		}
 	}
@@ -242,9 +203,9 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 
 // getsOtherRules reports whether p is an ignore file that would be replaced after a rename. The new directory may be
 // unrelated and only have equal files. Its ignore file then lacks these rules.
-func (u *update) getsOtherRules(m move, p names.Path) bool {
-	to, _ := m.findNewPath(p)
-	return isIgnoreFile(p) && index.IsFile(u.state.here[p].ID) && u.state.Get(to).ID != u.state.here[p].ID
+func (u *update) getsOtherRules(m renames.Move, p names.Path) bool {
+	to, _ := m.FindNewPath(p)
+	return excludes.IsIgnoreFile(p) && index.IsFile(u.state.Here[p].ID) && u.state.Get(to).ID != u.state.Here[p].ID
 }
 
 // staysExcluded reports whether all that is excluded below the directory from would be excluded below to as well. A rule may name
@@ -255,10 +216,10 @@ func (u *update) staysExcluded(from, to string) bool {
 	}
 	after := u.rules.AfterRename(from, to)
 	return fs.WalkDir(u.Root.FS(), from, func(local string, d fs.DirEntry, err error) error {
-		if err != nil || hasCause(u.unscanned[local], errOtherDisk, errSubvolume, errUnmounted, errInHome) {
+		if err != nil || problems.HasCause(u.unscanned[local], problems.ErrOtherDisk, problems.ErrSubvolume, problems.ErrUnmounted, problems.ErrInHome) {
 			return errLater
 		}
-		if d.Type().IsRegular() && checkReadyToReplace(u.Root, local) != nil { // its program may need it at its old path
+		if d.Type().IsRegular() && inuse.CheckReadyToReplace(u.Root, local) != nil { // its program may need it at its old path
 			return errLater
 		}
 		before, err1 := u.rules.Excludes(local, d.IsDir())

@@ -12,7 +12,10 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -48,16 +51,16 @@ type scan struct {
 // foundFile is a file or directory that is new, or may have changed.
 type foundFile struct {
 	place
-	now       localFile // its ID is zero if it can't be read
-	unread    error     // why it was not read
-	inherited localFile // if it was moved here: its record at the old path, for the modes
+	now       state.LocalFile // its ID is zero if it can't be read
+	unread    error           // why it was not read
+	inherited state.LocalFile // if it was moved here: its record at the old path, for the modes
 }
 
 // goneFile is a file or directory that is no longer on the disk.
 type goneFile struct {
 	path    names.Path
 	local   string
-	was     localFile
+	was     state.LocalFile
 	next    *foundFile // the same file under another name; may be nil
 	deleted bool       // by the user, who has seen its current version; otherwise it is only missing here
 }
@@ -87,7 +90,7 @@ func (f *folder) scanChanges(ctx context.Context, root *os.Root) error {
 	}
 	f.withLock(func() { f.ignorable = s.ignorable })
 	f.scheduleWholeScan(whole)
-	if f.journalGone = f.journalGone && !f.inFolder.current; f.journalGone && time.Since(f.inFolder.failed) < journalRest {
+	if f.journalGone = f.journalGone && !f.inFolder.Current; f.journalGone && time.Since(f.inFolder.Failed) < state.JournalRest {
 		f.scanAt = time.Now().Add(max(retryMin, restFactor*f.scanTook))
 	}
 	return nil
@@ -125,7 +128,7 @@ func (f *folder) retryUnreadable() {
 	}
 	f.rereadAt, f.rereadPause = time.Time{}, min(max(2*f.rereadPause, retryMin), rereadMax)
 	for local, p := range f.unscanned {
-		if mayBecomeReadable(p) {
+		if problems.MayBecomeReadable(p) {
 			addToScope(f.rescan, local)
 			f.rereadAt = time.Now().Add(max(f.rereadPause, restFactor*f.scanTook))
 		}
@@ -135,20 +138,16 @@ func (f *folder) retryUnreadable() {
 	}
 }
 
-func mayBecomeReadable(p report.Problem) bool {
-	return holdsBackChange(p) && !hasCause(p, names.ErrBadName, errSameName)
-}
-
 func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{},
 		ignorable: map[string]bool{}, joining: f.getRecord().Joining && !f.compared}
 	f.rescan = map[string]bool{}
 	for p := range f.vanished.asked { // they may be back under other names
-		addToScope(s.scope, f.state.findLocalPath(p))
+		addToScope(s.scope, f.state.FindLocalPath(p))
 	}
 	s.rules = f.newRules(root, func(p report.Problem) { f.unscanned[p.Path] = p })
 	for local := range s.scope {
-		if isIgnoreFile(local) {
+		if excludes.IsIgnoreFile(local) {
 			s.scope[path.Dir(local)] = false
 		}
 		for dir := path.Dir(local); !s.parents[dir]; dir = path.Dir(dir) {
@@ -156,10 +155,10 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 		}
 	}
 	s.skipped = maps.Clone(f.late)
-	maps.DeleteFunc(f.late, func(local string, _ bool) bool { return isAtOrBelowAny(local, s.scope) })
+	maps.DeleteFunc(f.late, func(local string, _ bool) bool { return index.IsAtOrBelowAny(local, s.scope) })
 	s.wasHeld = map[string]bool{}
 	maps.DeleteFunc(f.unscanned, func(local string, _ report.Problem) bool {
-		s.wasHeld[local] = isAtOrBelowAny(local, s.scope)
+		s.wasHeld[local] = index.IsAtOrBelowAny(local, s.scope)
 		return s.wasHeld[local]
 	})
 	return s
@@ -174,12 +173,12 @@ func addToScope(scope map[string]bool, local string) {
 
 // predatesJoin reports whether a new entry was here before this device joined.
 func (s *scan) predatesJoin(local string) bool {
-	return s.joining || s.otherCopy || isAtOrBelowAny(local, s.skipped)
+	return s.joining || s.otherCopy || index.IsAtOrBelowAny(local, s.skipped)
 }
 
 // findChanges sets s.found and s.gone. It reads no file.
 func (s *scan) findChanges(whole bool) error {
-	files := s.state.files
+	files := s.state.Files
 	if !s.verified {
 		files = math.MaxInt32 // not known yet
 	}
@@ -194,13 +193,13 @@ func (s *scan) findChanges(whole bool) error {
 		return err
 	}
 	s.noteRestoredBackup()
-	for p, was := range s.state.here {
+	for p, was := range s.state.Here {
 		if s.seen[p] || was.ID.IsZero() {
 			continue
 		}
-		if local := s.state.findLocalPath(p); isAtOrBelowAny(local, s.scope) && !isAtOrBelowAny(p, s.kept) {
+		if local := s.state.FindLocalPath(p); index.IsAtOrBelowAny(local, s.scope) && !index.IsAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
-			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: err == nil && !excluded && !s.state.wasExcluded(p) && !s.joining && s.state.Get(p).ID == was.ID})
+			s.gone = append(s.gone, goneFile{path: p, local: local, was: was, deleted: err == nil && !excluded && !s.state.WasExcluded(p) && !s.joining && s.state.Get(p).ID == was.ID})
 		}
 	}
 	slices.SortFunc(s.gone, func(a, b goneFile) int { return cmp.Compare(b.path, a.path) })

@@ -10,35 +10,39 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 )
 
 // serveStream answers the requests of one device about one folder. A stranger can't tell a folder that it may not have from one
 // that does not exist.
 func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
-	c := newConn(stream)
+	c := messages.NewConn(stream)
 	asked := node.Resting(ctx) // so that strangers can't take all slots
-	first, err := c.readLine()
+	first, err := c.ReadLine()
 	f := s.findFolder(func(f *folder) bool { return f.id == first.Folder })
-	var hello message
+	var hello messages.Message
 	if err == nil {
-		c.familiar = f != nil && f.getMembers().hasEverAdded(c.Conn().RemotePeer())
-		hello, err = c.readMessage(0)
+		c.Familiar = f != nil && f.getMembers().HasEverAdded(c.Conn().RemotePeer())
+		hello, err = c.ReadMessage(0)
 	}
 	if asked(); err == nil && f == nil {
-		err = errUnknown
+		err = messages.ErrUnknown
 	} else if err == nil {
 		err = f.serveDevice(ctx, c, hello)
 	}
-	var why ending
-	if removed, ok := errors.AsType[removedError](err); ok {
-		why = removed.ending
+	var why members.Ending
+	if removed, ok := errors.AsType[messages.RemovedError](err); ok {
+		why = removed.Ending
 	}
-	for text, known := range refusals {
+	for text, known := range messages.Refusals {
 		if errors.Is(err, known) {
-			return c.writeMessage(summary{Error: text, Ending: why}, members{}, index.News{}) // after an error, the stream would be reset
+			return c.WriteMessage(messages.Summary{Error: text, Ending: why}, members.Set{}, index.News{}) // after an error, the stream would be reset
 		}
 	}
 	if errors.Is(err, io.EOF) {
@@ -47,32 +51,32 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 	return err
 }
 
-func (f *folder) serveDevice(ctx context.Context, c *conn, request message) error {
+func (f *folder) serveDevice(ctx context.Context, c *messages.Conn, request messages.Message) error {
 	p := c.Conn().RemotePeer()
-	if request.Offer != "" && len(request.Name) <= nameBytesMax && f.syncer.Offers.Redeem(request.Offer, f.id, p) {
-		if !slices.Contains(request.Can, canManyChanges) && !f.getMembers().fitsFirstRelease() {
-			return errOutdatedHere
+	if request.Offer != "" && len(request.Name) <= members.NameBytesMax && f.syncer.Offers.Redeem(request.Offer, f.id, p) {
+		if !slices.Contains(request.Can, members.CanManyChanges) && !f.getMembers().FitsFirstRelease() {
+			return messages.ErrOutdatedHere
 		}
-		if err := f.commitMemberChange(memberChange{Add: p, Name: request.Name}); err != nil {
+		if err := f.commitMemberChange(members.Change{Add: p, Name: request.Name}); err != nil {
 			return err
 		}
 	}
-	var served *state
+	var served *state.Folder
 	for {
-		if err := f.mergeMembersAndAuthorize(p, request.members); err != nil {
+		if err := f.mergeMembersAndAuthorize(p, request.Members); err != nil {
 			return err
 		}
-		c.admitted = true
+		c.Admitted = true
 		changed := f.news.Next()
 		answer, news, err := f.answerRequest(c, request, &served)
-		if err == nil && request.Op != opWait {
-			err = c.writeMessage(answer, f.getMembers(), news)
+		if err == nil && request.Op != messages.OpWait {
+			err = c.WriteMessage(answer, f.getMembers(), news)
 		}
-		if err == nil && request.Op == opPull {
+		if err == nil && request.Op == messages.OpPull {
 			err = awaitChangeAndNotify(ctx, c, changed)
 		}
 		if err == nil {
-			request, err = c.readMessage(0)
+			request, err = c.ReadMessage(0)
 		}
 		if err != nil {
 			return err
@@ -81,15 +85,15 @@ func (f *folder) serveDevice(ctx context.Context, c *conn, request message) erro
 }
 
 // answerRequest returns the answer to a member. served is the state that earlier answers on this stream came from. If the state
-// was replaced since, the result is errBusy.
-func (f *folder) answerRequest(c *conn, request message, served **state) (answer summary, news index.News, err error) {
+// was replaced since, the result is messages.ErrBusy.
+func (f *folder) answerRequest(c *messages.Conn, request messages.Message, served **state.Folder) (answer messages.Summary, news index.News, err error) {
 	switch p := c.Conn().RemotePeer(); request.Op {
-	case opHello:
+	case messages.OpHello:
 		f.storeAddrs(p, request.Addrs)
 		f.signalDeviceSeen(p, c.Conn().ID())
-		f.noteAbilities(p, request.summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
-		return summary{Addrs: f.listAddrsToSend(p), Can: abilities}, news, nil
-	case opWait:
+		f.noteAbilities(p, request.Summary) // ignore the error: the device may still ask, and this one learns of the error when it asks
+		return messages.Summary{Addrs: f.listAddrsToSend(p), Can: members.Abilities}, news, nil
+	case messages.OpWait:
 		return answer, news, nil
 	}
 	f.mu.Lock()
@@ -98,30 +102,30 @@ func (f *folder) answerRequest(c *conn, request message, served **state) (answer
 		*served = f.state
 	}
 	switch {
-	case f.state == nil || f.state != *served || request.Op == opHas && (!f.settled || f.reads):
-		return answer, news, errBusy
-	case request.Op == opPull:
+	case f.state == nil || f.state != *served || request.Op == messages.OpHas && (!f.settled || f.reads):
+		return answer, news, messages.ErrBusy
+	case request.Op == messages.OpPull:
 		answer.Behind = f.measureProgress().behind
 		answer.Waits, answer.Asks = f.announced.waits, f.announced.asks
 		f.announced.behind = f.announced.behind || answer.Behind
-		return answer, f.state.NewsFor(request.news.Known, request.Digest), nil
-	case request.Op == opHas && len(request.IDs) <= askedMax:
-		return summary{IDs: f.selectPresent(request.IDs)}, index.News{Known: maps.Clone(f.state.Known)}, nil
+		return answer, f.state.NewsFor(request.IndexNews.Known, request.Digest), nil
+	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
+		return messages.Summary{IDs: f.selectPresent(request.IDs)}, index.News{Known: maps.Clone(f.state.Known)}, nil
 	}
-	return answer, news, errMalformed
+	return answer, news, messages.ErrMalformed
 }
 
 // awaitChangeAndNotify waits for a change, and tells the device to ask again. Without a change, it sends a heartbeat.
-func awaitChangeAndNotify(ctx context.Context, c *conn, changed <-chan struct{}) error {
-	var end summary
+func awaitChangeAndNotify(ctx context.Context, c *messages.Conn, changed <-chan struct{}) error {
+	var end messages.Summary
 	select {
 	case <-changed:
 		end.News = true
-	case <-time.After(heartbeat):
+	case <-time.After(messages.Heartbeat):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return c.writeMessage(end, members{}, index.News{})
+	return c.WriteMessage(end, members.Set{}, index.News{})
 }
 
 // signalDeviceSeen is called when a device was heard from, on the connection with this ID if it is not empty. If the device
@@ -135,7 +139,7 @@ func (f *folder) signalDeviceSeen(p peer.ID, conn string) {
 	}
 }
 
-func (f *folder) getMembers() (m members) {
+func (f *folder) getMembers() (m members.Set) {
 	f.withLock(func() { m = f.members })
 	return m
 }
@@ -145,47 +149,41 @@ func (f *folder) getMembers() (m members) {
 // now.
 func (f *folder) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) error {
 	if f.syncer.Book.Blocked(p, content.ID{}) {
-		return errUnknown
+		return messages.ErrUnknown
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	more := f.members
 	if len(changes) > 0 {
-		more, _ = f.members.addChanges(changes...) // a change that is left out must not hold up the others
-		if len(more.changes) > len(f.members.changes) && (f.members.includesDevice(p) || more.includesDevice(p)) {
+		more, _ = f.members.AddChanges(changes...) // a change that is left out must not hold up the others
+		if len(more.Changes) > len(f.members.Changes) && (f.members.IncludesDevice(p) || more.IncludesDevice(p)) {
 			f.setMembers(more)
 			f.saveRecord()
 		}
 	}
 	switch {
-	case f.members.includesDevice(p):
+	case f.members.IncludesDevice(p):
 		return nil
-	case more.unclear[p].Add != "":
-		return errOutdated
-	case more.hasEverAdded(p):
-		return removedError{more.findEnding(p)}
+	case more.Unclear[p].Add != "":
+		return messages.ErrOutdated
+	case more.HasEverAdded(p):
+		return messages.RemovedError{Ending: more.FindEnding(p)}
 	}
-	return errUnknown
+	return messages.ErrUnknown
 }
 
-// removedError is errRemoved with its cause.
-type removedError struct{ ending ending }
-
-func (removedError) Error() string { return errRemoved.Error() }
-func (removedError) Unwrap() error { return errRemoved }
-
 // setMembers changes the set of devices. The caller holds mu.
-func (f *folder) setMembers(m members) {
+func (f *folder) setMembers(m members.Set) {
 	f.members = m
 	for p, d := range f.devices {
-		if !m.includesDevice(p) {
+		if !m.IncludesDevice(p) {
 			f.dropNews(d.merged)
 			delete(f.devices, p)
 		}
 	}
-	for p := range m.byPeer {
+	for p := range m.ByPeer {
 		if f.devices[p] == nil && p != f.syncer.Node.ID() {
-			f.devices[p] = &device{contact: f.record.Contacts[p.String()]}
+			f.devices[p] = &device{Contact: f.record.Contacts[p.String()]}
 		}
 	}
 	f.retry = true // the last device that might have a missing file may be gone
@@ -196,24 +194,27 @@ func (f *folder) setMembers(m members) {
 }
 
 // commitMemberChange makes changes of the members in the name of this device, and stores them.
-func (f *folder) commitMemberChange(changes ...memberChange) (err error) {
+func (f *folder) commitMemberChange(changes ...members.Change) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	as := f.members.byPeer[f.syncer.Node.ID()].id
+	as := f.members.ByPeer[f.syncer.Node.ID()].ID
 	if as == "" {
 		return errRemovedHere
 	}
 	signed := make([]node.Envelope, len(changes))
 	for i, c := range changes {
 		c.As = as
-		if signed[i], _, err = signChange(f.syncer.Node.Key(), c); err != nil {
+		if signed[i], _, err = members.SignChange(f.syncer.Node.Key(), c); err != nil {
 			return err
 		}
 	}
-	more, err := f.members.addChanges(signed...)
-	if len(more.changes) == len(f.members.changes) {
+	more, err := f.members.AddChanges(signed...)
+	if len(more.Changes) == len(f.members.Changes) {
 		return err
 	}
 	f.setMembers(more)
 	return f.saveRecord()
 }
+
+// Protocol is the protocol by which a device learns the index of another one.
+const Protocol protocol.ID = "/p2pshare/sync/1"

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -105,7 +107,7 @@ func (f *folder) hasUnscannedChanges() bool {
 func (f *folder) collectProblems() (all, held *report.Problems) {
 	all, held = new(report.Problems), new(report.Problems)
 	for _, p := range f.unscanned {
-		if all.Add(p); holdsBackChange(p) {
+		if all.Add(p); problems.HoldsBackChange(p) {
 			held.Add(p)
 		}
 	}
@@ -117,7 +119,7 @@ func (f *folder) collectProblems() (all, held *report.Problems) {
 	all.Count += f.unapplied.Count - int64(len(f.unapplied.First))
 	if len(f.downloads.jobs) == 0 {
 		for _, local := range f.succeeded {
-			all.Add(describeProblem(local, errSuccessor))
+			all.Add(problems.Describe(local, problems.ErrSuccessor))
 		}
 	}
 	return all, held
@@ -126,7 +128,7 @@ func (f *folder) collectProblems() (all, held *report.Problems) {
 // reportUpdateResult decides the state of the folder, and tells the other devices about it. The folder is up to date only if
 // none of the cases here applies.
 func (f *folder) reportUpdateResult(err error) {
-	problems, held := f.collectProblems()
+	listed, held := f.collectProblems()
 	due, asked := f.isApplyDue(), f.findQuestion()
 	working := due || f.isWorking()
 	if _, asks := errors.AsType[question](err); asks {
@@ -136,7 +138,7 @@ func (f *folder) reportUpdateResult(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := &f.status
-	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, problems.First, problems.Count
+	s.Missing, s.Held, s.Problems, s.ProblemCount = f.missing, held.Count, listed.First, listed.Count
 	s.ScanEvery = int64(f.polledEvery / time.Second)
 	f.settled, f.working, f.reads = err == nil && !due && len(f.downloads.jobs) == 0, false, f.readings.areRunning()
 	switch {
@@ -147,7 +149,7 @@ func (f *folder) reportUpdateResult(err error) {
 	case err != nil:
 		s.State, s.Err = report.FollowWaiting, err
 	case held.Count > 0:
-		s.State, s.Err = report.FollowWaiting, explainWait("sync.held", "sent", held.Count, held.First[0])
+		s.State, s.Err = report.FollowWaiting, problems.ExplainWait("sync.held", "sent", held.Count, held.First[0])
 	case f.missing > 0:
 		s.State, s.Err = report.FollowWaiting, f.explainMissing()
 	case f.delayed:
@@ -200,7 +202,7 @@ func (f *folder) mayDeviceAnswerSoon() bool {
 // explainMissing returns the reason why some changes are not on the disk yet. The caller holds mu.
 func (f *folder) explainMissing() error {
 	if f.unapplied.Count > 0 {
-		return explainWait("sync.not_saved", "saved", f.unapplied.Count, f.unapplied.First[0])
+		return problems.ExplainWait("sync.not_saved", "saved", f.unapplied.Count, f.unapplied.First[0])
 	}
 	var offline []string
 	for p, d := range f.devices {
@@ -219,20 +221,20 @@ func (f *folder) explainMissing() error {
 		if text = fmt.Sprintf("%s must come from %s, such as %s", count, devices, file); f.missing == 1 {
 			text = fmt.Sprintf("%s must come from %s: %s", count, devices, file)
 		}
-		return report.WithKey(waitReason{text: text}, "sync.waits_for", report.Values{"n": f.missing, "devices": devices, "file": file})
+		return report.WithKey(problems.WaitReason{Text: text}, "sync.waits_for", report.Values{"n": f.missing, "devices": devices, "file": file})
 	}
-	return report.WithKey(waitReason{text: text}, "sync.not_updated", report.Values{"n": f.missing})
+	return report.WithKey(problems.WaitReason{Text: text}, "sync.not_updated", report.Values{"n": f.missing})
 }
 
 // nameDevice returns the name of a member for the user. The caller holds mu.
 func (f *folder) nameDevice(p peer.ID) string {
-	return cmp.Or(string(f.syncer.Book.Petname(p)), names.Escape(f.members.byPeer[p].Name), names.ShortPeer(p))
+	return cmp.Or(string(f.syncer.Book.Petname(p)), names.Escape(f.members.ByPeer[p].Name), names.ShortPeer(p))
 }
 
 // describeFolder returns the folder as the user sees it.
 func (f *folder) describeFolder() report.Synced {
 	invitations, setAside := f.syncer.Offers.Invitations(f.id), f.listSetAside()
-	kept, keptPaths := f.kept.list(f.dir)
+	kept, keptPaths := f.kept.List(f.dir, pathsShown)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.status
@@ -242,21 +244,21 @@ func (f *folder) describeFolder() report.Synced {
 	}
 	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.record.Name, f.record.Exclude, f.record.AlsoSyncedBy
 	s.Files, s.Size, s.Devices, s.Problems = f.record.Files, f.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
-	s.StignoreRules = f.record.countStignoreRules()
+	s.StignoreRules = f.record.CountStignoreRules()
 	if f.state != nil {
 		copies := f.state.Copies()
-		s.Files, s.Size, s.Copies, s.CopyPaths = f.state.files, f.state.size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
+		s.Files, s.Size, s.Copies, s.CopyPaths = f.state.Files, f.state.Size, int64(len(copies)), copies[:min(len(copies), pathsShown)]
 	}
 	if len(invitations) > 0 {
 		s.Code, s.Expires = invitations[0].Code, invitations[0].Expires
 	}
-	removed := !f.members.includesDevice(f.syncer.Node.ID())
+	removed := !f.members.IncludesDevice(f.syncer.Node.ID())
 	for p, d := range f.devices {
 		shown := report.SyncedDevice{Peer: p, Name: f.nameDevice(p), Seen: d.Seen, Online: d.online}
 		shown.Current = d.online && !d.behind && f.state != nil && d.known.Covers(f.state.Known)
 		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
 		if d.refusal != nil {
-			shown.Problem, removed = d.refusal.Error(), removed || d.refusal == errRemoved
+			shown.Problem, removed = d.refusal.Error(), removed || d.refusal == messages.ErrRemoved
 		}
 		s.Devices = append(s.Devices, shown)
 	}
@@ -271,8 +273,8 @@ func (f *folder) describeFolder() report.Synced {
 		s.State = report.FollowUpdating
 	}
 	f.explainRefusals(&s)
-	if reason, ok := errors.AsType[waitReason](s.Err); ok {
-		s.Problem = reason.text // it is escaped already, and its end has the remedy
+	if reason, ok := errors.AsType[problems.WaitReason](s.Err); ok {
+		s.Problem = reason.Text // it is escaped already, and its end has the remedy
 	} else if s.Err != nil {
 		s.Problem = names.Escape(report.ShortError(s.Err))
 	}

@@ -1,31 +1,24 @@
 package synced
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/stignore"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// stignoreFile has the ignore rules of Syncthing. They belong to one device, so the file is never synced. The record keeps its
-// lines, so that they still apply when the user has removed Syncthing's files.
-const stignoreFile = ".stignore"
-
 // loadStignores implements disk.Rules.Foreign.
 func (f *folder) loadStignores(dir string, problem func(report.Problem)) (filters []disk.Filter, err error) {
-	for _, at := range listStignoreDirs(f.dir, dir) {
+	for _, at := range excludes.ListStignoreDirs(f.dir, dir) {
 		lines, err := f.updateStignore(at)
 		if err == nil && len(lines) == 0 {
 			continue
@@ -38,22 +31,12 @@ func (f *folder) loadStignores(dir string, problem func(report.Problem)) (filter
 			return nil, fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
 		}
 		for _, line := range rules.Limited {
-			problem(report.Problem{Path: names.Escape(path.Join(at, stignoreFile)), Key: "entry.pattern", Pattern: true,
+			problem(report.Problem{Path: names.Escape(path.Join(at, excludes.StignoreFile)), Key: "entry.pattern", Pattern: true,
 				Why: fmt.Sprintf("\"%s\" brings nothing back from an ignored directory: write whole paths, as in !/photos/2026", names.Escape(line))})
 		}
 		filters = append(filters, f.newStignoreFilter(at, rules))
 	}
 	return filters, nil
-}
-
-// listStignoreDirs returns the directories whose rules begin to apply at the local path dir. For the folder itself these include
-// its parents, as "..", "../.." and so on, because it may be a part of a folder of Syncthing.
-func listStignoreDirs(folder, dir string) []string {
-	dirs := []string{dir}
-	for at := folder; dir == "." && at != filepath.Dir(at); at = filepath.Dir(at) {
-		dirs = append(dirs, path.Join(dirs[len(dirs)-1], ".."))
-	}
-	return dirs
 }
 
 // newStignoreFilter applies the rules of the directory at to local paths.
@@ -68,7 +51,7 @@ func (f *folder) newStignoreFilter(at string, rules *stignore.Rules) disk.Filter
 // has the whole folder compared again.
 func (f *folder) updateStignore(at string) ([]string, error) {
 	stored := f.getRecord().Stignores[at]
-	lines, exists, err := readStignore(f.dir, at)
+	lines, exists, err := excludes.ReadStignore(f.dir, at)
 	if err != nil || !exists || slices.Equal(lines, stored) {
 		return stored, err
 	}
@@ -83,22 +66,4 @@ func (f *folder) updateStignore(at string) ([]string, error) {
 	f.record.Stignores = all
 	f.saveRecord()
 	return lines, nil
-}
-
-// readStignore returns the valid patterns of the file in the directory at of a folder.
-func readStignore(folder, at string) (lines []string, exists bool, err error) {
-	file := filepath.Join(folder, filepath.FromSlash(at), stignoreFile)
-	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
-		return nil, false, nil
-	}
-	lines, err = stignore.Read(file, disk.ReadIgnoreText)
-	return lines, true, err
-}
-
-// countStignoreRules returns the number of rules that were taken over from Syncthing.
-func (r record) countStignoreRules() (n int) {
-	for _, lines := range r.Stignores {
-		n += len(lines)
-	}
-	return n
 }

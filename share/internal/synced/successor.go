@@ -1,50 +1,17 @@
 package synced
 
 import (
-	"errors"
 	"path"
-	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/renames"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // A file is not deleted while its successor is missing, or the other devices would have neither. The device of the user does not
 // enter the deletion before it has read the successor. The others do not carry it out before they have saved the successor.
-
-var errSuccessor = report.WithKey(errors.New("it stays until the file that replaces it has arrived"), "entry.successor", nil)
-
-// likenesses are traits of new files. A deleted file with one of them may live on in such a file.
-type likenesses map[string]bool
-
-// listTraits returns the name of a file without its extension, and then its kind, if it has one.
-func listTraits(p names.Path) []string {
-	name := path.Base(string(p))
-	traits := []string{strings.TrimSuffix(name, path.Ext(name)) + "/"}
-	switch ext := path.Ext(name); {
-	case index.IsInGitDir(p): // without its new pack, a repository needs its old objects
-		return []string{"/git"}
-	case ext == name:
-		return []string{name + "/"}
-	case ext != "":
-		return append(traits, strings.ToLower(ext))
-	}
-	return traits
-}
-
-func (l likenesses) add(p names.Path, withKind bool) {
-	for i, trait := range listTraits(p) {
-		l[trait] = l[trait] || i == 0 || withKind
-	}
-}
-
-func (l likenesses) has(p names.Path) bool {
-	return len(l) > 0 && slices.ContainsFunc(listTraits(p), func(trait string) bool { return l[trait] })
-}
 
 // findSuccessors sets goneFile.next. A file that was only moved, but can't be read now, gets its last content at the new path, so
 // that the other devices can move theirs.
@@ -66,7 +33,7 @@ func (s *scan) findSuccessors() {
 		}
 		g.next = e
 		moved := path.Base(g.local) == e.info.Name() || now.Size == g.was.Identity.Size && now.Mtime == g.was.Identity.Mtime
-		if e.unread != nil && moved && (g.was.DiskMode == 0 || !isMoreOpen(e, g.was)) && s.state.here[e.path].ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
+		if e.unread != nil && moved && (g.was.DiskMode == 0 || !isMoreOpen(e, g.was)) && s.state.Here[e.path].ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
 			e.now.ID, e.now.Identity = g.was.ID, g.was.Identity
 		}
 	}
@@ -76,14 +43,14 @@ func (s *scan) findSuccessors() {
 type awaited struct {
 	paths    map[names.Path]bool
 	contents map[content.ID]bool
-	alike    map[string]likenesses // of the new ones, by the device that has made them
-	offline  map[string]bool       // the devices that have made a new one which nobody can send now
+	alike    map[string]renames.Likenesses // of the new ones, by the device that has made them
+	offline  map[string]bool               // the devices that have made a new one which nobody can send now
 }
 
 func (u *update) collectAwaited(wanted []names.Path) awaited {
-	a := awaited{map[names.Path]bool{}, map[content.ID]bool{}, map[string]likenesses{}, map[string]bool{}}
+	a := awaited{map[names.Path]bool{}, map[content.ID]bool{}, map[string]renames.Likenesses{}, map[string]bool{}}
 	for _, p := range wanted {
-		v, was := u.state.Get(p), u.state.here[p]
+		v, was := u.state.Get(p), u.state.Here[p]
 		if !index.IsFile(v.ID) || v.ID == was.ID {
 			continue
 		}
@@ -91,9 +58,9 @@ func (u *update) collectAwaited(wanted []names.Path) awaited {
 			continue
 		}
 		if a.alike[v.By] == nil {
-			a.alike[v.By] = likenesses{}
+			a.alike[v.By] = renames.Likenesses{}
 		}
-		a.alike[v.By].add(p, !u.tooLarge[p]) // the user may be deleting similar files to make room
+		a.alike[v.By].Add(p, !u.tooLarge[p]) // the user may be deleting similar files to make room
 		a.offline[v.By] = a.offline[v.By] || u.unavailable[p]
 	}
 	return a
@@ -104,7 +71,7 @@ const renamesMax = 100
 
 // lacksSuccessor reports whether the deleted file at p may live on in one that has not arrived.
 func (u *update) lacksSuccessor(p names.Path, a awaited) bool {
-	v, was := u.state.Get(p), u.state.here[p]
+	v, was := u.state.Get(p), u.state.Here[p]
 	if !index.IsFile(was.ID) {
 		return false
 	}
@@ -113,5 +80,5 @@ func (u *update) lacksSuccessor(p names.Path, a awaited) bool {
 			return true
 		}
 	}
-	return a.contents[was.ID] || a.contents[v.Was] || a.offline[v.By] || a.alike[v.By].has(p)
+	return a.contents[was.ID] || a.contents[v.Was] || a.offline[v.By] || a.alike[v.By].Has(p)
 }

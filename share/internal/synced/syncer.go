@@ -16,9 +16,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/download"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -51,43 +53,13 @@ const (
 	recordSuffix  = ".json"
 	copySuffix    = ".copy" // of the record
 	journalSuffix = ".journal"
-	recordVersion = 1
 )
-
-// record is what the data directory stores about a folder, except for its files.
-type record struct {
-	V            int                `json:"v"`
-	Dir          string             `json:"dir"`
-	Name         names.Name         `json:"name"`
-	Exclude      []string           `json:"exclude,omitempty"`
-	AlsoSyncedBy string             `json:"also_synced_by,omitempty"`
-	Members      []node.Envelope    `json:"members"`
-	Contacts     map[string]contact `json:"contacts,omitempty"` // by peer ID
-	// Stignores has the patterns of Syncthing's ignore files, by the local paths of their directories.
-	Stignores map[string][]string `json:"stignores,omitempty"`
-	// Joining is true until the files that were here before were compared with those of the other devices.
-	Joining bool `json:"joining,omitempty"`
-	// Asked is true from the question about vanished files until all are back, or the user has answered.
-	Asked bool `json:"asked,omitempty"`
-	// AddedSince is the ctime of the first file in vanishings.added; 0: there is none, or the system has no ctimes.
-	AddedSince int64 `json:"added_since,omitempty"`
-	// RestoredAt is when the folder was restored from a backup, in Unix nanoseconds; see backup.go. 0: nothing is left to ask.
-	RestoredAt int64 `json:"restored_at,omitempty"`
-	// LostSeen is the time of the newest version that was given up, and that the user has taken off the list.
-	LostSeen int64 `json:"lost_seen,omitempty"`
-	// Files and Size are shown while the folder is not synced.
-	Files int64 `json:"files"`
-	Size  int64 `json:"size"`
-	// SetAside has the files that could not be used; see damage.go.
-	SetAside []report.SetAsideFile `json:"set_aside,omitempty"`
-	catalog.OldVersions
-}
 
 // Open reads the list of folders, and registers the protocol with the node.
 func Open(c Config) (*Syncer, error) {
 	c.DeleteAfter = cmp.Or(c.DeleteAfter, 10*time.Second)
 	s, alias := &Syncer{Config: c}, c.Node.Alias()
-	s.name = cmp.Or(strings.ToValidUTF8(alias[:min(len(alias), nameBytesMax)], ""), names.ShortPeer(c.Node.ID()))
+	s.name = cmp.Or(strings.ToValidUTF8(alias[:min(len(alias), members.NameBytesMax)], ""), names.ShortPeer(c.Node.ID()))
 	entries, err := disk.ReadDir(c.Dir)
 	if err != nil {
 		return nil, err
@@ -106,9 +78,9 @@ func Open(c Config) (*Syncer, error) {
 	return s, nil
 }
 
-func (s *Syncer) newFolder(id string, r record) (*folder, error) {
-	m, err := members{folder: id}.addChanges(r.Members...)
-	exclude, badPattern := parsePatterns(r.Exclude)
+func (s *Syncer) newFolder(id string, r state.Record) (*folder, error) {
+	m, err := members.Set{FolderID: id}.AddChanges(r.Members...)
+	exclude, badPattern := excludes.ParsePatterns(r.Exclude)
 	if err := errors.Join(err, badPattern); err != nil {
 		return nil, err
 	}
@@ -147,12 +119,12 @@ func (s *Syncer) removeFolder(f *folder) {
 // other devices have the members as well. The caller holds mu.
 func (f *folder) saveRecord() error {
 	r := &f.record
-	r.V, r.Members, r.Contacts = recordVersion, f.members.listEnvelopes(), map[string]contact{}
+	r.V, r.Members, r.Contacts = state.RecordVersion, f.members.ListEnvelopes(), map[string]state.Contact{}
 	for p, d := range f.devices {
-		r.Contacts[p.String()] = d.contact
+		r.Contacts[p.String()] = d.Contact
 	}
 	if f.state != nil {
-		r.Files, r.Size = f.state.files, f.state.size
+		r.Files, r.Size = f.state.Files, f.state.Size
 	}
 	if f.stopped {
 		return nil
@@ -275,7 +247,7 @@ func (s *Syncer) Changed() <-chan struct{} { return s.changed.Next() }
 // HasMember reports whether p is one of the devices of the folder at dir.
 func (s *Syncer) HasMember(dir string, p peer.ID) bool {
 	f, err := s.findByDir(dir)
-	return err == nil && f.getMembers().includesDevice(p)
+	return err == nil && f.getMembers().IncludesDevice(p)
 }
 
 // Answer decides about the files that have vanished from the folder at dir. It returns ErrRefused if the folder does not ask.

@@ -10,7 +10,13 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/placing"
+	"github.com/p2pshare/p2pshare/share/internal/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/internal/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -26,14 +32,6 @@ type place struct {
 	unsure bool
 }
 
-// Problems of entries that stay on this device.
-var (
-	errLink     = report.WithKey(errors.New("symbolic links are not synced"), "entry.link_stays", nil)
-	errInHome   = report.WithKey(errors.New("it is a p2pshare data directory"), "data_directory", nil)
-	errNoRules  = report.WithKey(errors.New("it waits until the file "+disk.IgnoreFile+" is up to date"), "entry.no_rules", nil)
-	errSameName = report.WithKey(errors.New("its name differs from another one only in Unicode spelling"), "entry.same_name", nil)
-)
-
 // walkDir visits those entries of a directory that are in the scope of the scan, or lead to one that is.
 func (s *scan) walkDir(dir place) error {
 	s.tree.Enter(dir.local)
@@ -48,7 +46,7 @@ func (s *scan) walkDir(dir place) error {
 	}
 	dir.unsure = dir.unsure || s.isIgnoreFileChanging(in, dir.path)
 	for _, name := range entries {
-		local := joinPath(dir.local, name)
+		local := index.JoinPath(dir.local, name)
 		_, inScope := s.scope[local]
 		if !dir.whole && !inScope && !s.parents[local] {
 			continue
@@ -56,14 +54,14 @@ func (s *scan) walkDir(dir place) error {
 		if err := s.ctx.Err(); err != nil {
 			return err
 		}
-		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && !isIgnoreFile(name)}
+		at := place{local: local, whole: dir.whole || inScope, unsure: dir.unsure && !excludes.IsIgnoreFile(name)}
 		if at.info, err = disk.LstatIn(in, name); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		parsed, badName := names.ParseName(name)
-		at.path = s.state.findIndexPath(dir.path, parsed)
-		if other := s.state.findLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.here[at.path].ID.IsZero() && slices.Contains(entries, other)) {
-			badName = errSameName
+		at.path = s.state.FindIndexPath(dir.path, parsed)
+		if other := s.state.FindLocalName(at.path); badName == nil && (s.seen[at.path] || other != name && !s.state.Here[at.path].ID.IsZero() && slices.Contains(entries, other)) {
+			badName = problems.ErrSameName
 		}
 		if badName != nil {
 			at.path = "" // nothing in the index stands for it
@@ -81,7 +79,7 @@ func (s *scan) walkDir(dir place) error {
 func (s *scan) visitEntry(dir, at place, unusable error) error {
 	isDir := at.info != nil && at.info.IsDir()
 	excluded, err := s.rules.Excludes(at.local, isDir)
-	was, wanted := s.state.here[at.path], s.state.Get(at.path)
+	was, wanted := s.state.Here[at.path], s.state.Get(at.path)
 	switch {
 	case !isDir && s.visitDatabaseLog(at.local) || excluded:
 		s.kept[at.path] = true
@@ -92,16 +90,16 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		return nil
 	case at.unsure && wanted == index.Version{}:
 		s.holdsBack = true
-		return errNoRules
+		return problems.ErrNoRules
 	case err != nil || unusable != nil:
 		return errors.Join(unusable, err)
 	case at.info.Mode()&fs.ModeSymlink != 0:
-		return errLink
+		return problems.ErrLink
 	case !isDir && !osfile.IsRegular(at.info):
 		return fmt.Errorf("it is %s: %w", disk.DescribeMode(at.info.Mode()), report.ErrNotShareable)
 	case isDir && node.IsHome(s.makeAbsolute(at.local)):
-		return errInHome
-	case was.ID.IsZero() && !isValidPath(at.path):
+		return problems.ErrInHome
+	case was.ID.IsZero() && !messages.IsValidPath(at.path):
 		return fmt.Errorf("its path is too long: %w", names.ErrBadName)
 	}
 	if err := s.checkSameMount(dir, at); err != nil {
@@ -118,11 +116,11 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	return s.walkDir(at)
 }
 
-func (s *scan) mayHaveChanged(at place, was localFile) bool {
-	if nameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) || was.Excluded {
+func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
+	if state.NameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) || was.Excluded {
 		return true
 	}
-	chmod := diskModeOf(at.info) != was.DiskMode
+	chmod := modes.OnDisk(at.info) != was.DiskMode
 	if at.info.IsDir() {
 		return chmod
 	}
@@ -144,9 +142,9 @@ func (s *scan) mayHaveChanged(at place, was localFile) bool {
 // is scanned again soon.
 func (s *scan) reportProblem(local string, err error) {
 	if err != errReading {
-		s.unscanned[local] = describeProblem(local, err)
+		s.unscanned[local] = problems.Describe(local, err)
 	}
-	if err == errReading || errors.Is(err, errInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoRules) {
+	if err == errReading || errors.Is(err, inuse.ErrInUse) || errors.Is(err, report.ErrModified) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, problems.ErrNoRules) {
 		if err != errReading { // see scheduleReadings
 			s.rescan[local] = s.scope[local]
 		}

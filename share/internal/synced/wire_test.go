@@ -14,6 +14,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
 )
 
 // textStream is a stream that reads and writes a buffer.
@@ -27,10 +29,10 @@ func (s textStream) Write(b []byte) (int, error)      { return s.text.Write(b) }
 func (s textStream) SetReadDeadline(time.Time) error  { return nil }
 func (s textStream) SetWriteDeadline(time.Time) error { return nil }
 
-func openText(text string) (*conn, *bytes.Buffer) {
+func openText(text string) (*messages.Conn, *bytes.Buffer) {
 	b := bytes.NewBufferString(text)
-	c := newConn(textStream{text: b})
-	c.admitted = true
+	c := messages.NewConn(textStream{text: b})
+	c.Admitted = true
 	return c, b
 }
 
@@ -47,7 +49,7 @@ func TestInvalidMessagesAreRefused(t *testing.T) {
 		{`{"end":{}}`, `{"end":{"error":"new reason"}}`}, {"{\"end\":{}}\n", ""},
 	} {
 		c, _ := openText(strings.Replace(validAnswer, change[0], change[1], 1))
-		if m, err := c.readMessage(1); err == nil {
+		if m, err := c.ReadMessage(1); err == nil {
 			t.Errorf("with %s instead of %s: got %+v, want an error", change[1], change[0], m)
 		}
 	}
@@ -57,8 +59,8 @@ func TestInvalidMessagesAreRefused(t *testing.T) {
 		valid    bool
 	}{{true, 1, true}, {true, 0, false}, {false, 1, false}} {
 		c, _ := openText(validAnswer)
-		c.admitted = tt.admitted
-		if _, err := c.readMessage(tt.versions); (err == nil) != tt.valid {
+		c.Admitted = tt.admitted
+		if _, err := c.ReadMessage(tt.versions); (err == nil) != tt.valid {
 			t.Errorf("%+v: readMessage = %v", tt, err)
 		}
 	}
@@ -72,12 +74,12 @@ func TestStampsAreSentOnce(t *testing.T) {
 	}
 	for i, bytesMax := range []int{30_000, 50} {
 		known[7]++
-		err := c.writeMessage(summary{}, members{}, index.News{Known: known})
+		err := c.WriteMessage(messages.Summary{}, members.Set{}, index.News{Known: known})
 		if size := text.Len(); err != nil || size > bytesMax {
 			t.Errorf("message %d has %d bytes (%v), want at most %d", i, size, err, bytesMax)
 		}
-		if m, err := c.readMessage(0); err != nil || !maps.Equal(m.news.Known, known) {
-			t.Errorf("message %d has %d runs (%v), want all", i, len(m.news.Known), err)
+		if m, err := c.ReadMessage(0); err != nil || !maps.Equal(m.IndexNews.Known, known) {
+			t.Errorf("message %d has %d runs (%v), want all", i, len(m.IndexNews.Known), err)
 		}
 	}
 }
@@ -95,9 +97,9 @@ func TestExampleOfTheManual(t *testing.T) {
 	c, _ := openText(text)
 	x := index.New(1)
 	for err == nil {
-		var m message
-		if m, err = c.readMessage(10); err == nil {
-			x.Learn(m.news)
+		var m messages.Message
+		if m, err = c.ReadMessage(10); err == nil {
+			x.Learn(m.IndexNews)
 		}
 	}
 	if digest := regexp.MustCompile(`"digest":"(\d+)"`).FindAllSubmatch(page, -1); err != io.EOF || x.Len() != 3 || string(digest[len(digest)-1][1]) != strconv.FormatUint(x.Digest, 10) {
@@ -111,16 +113,16 @@ func FuzzReadMessage(f *testing.F) {
 	f.Add(`{"known":["1.9"],"forgot":["1.3"]}` + "\n" + `{"path":"a/b/c","version":{"stamp":"1.9","id":"` + index.Dir.String() + `","time":5}}` + "\n" + `{"end":{"complete":true}}` + "\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		c, _ := openText(text)
-		m, err := c.readMessage(100)
+		m, err := c.ReadMessage(100)
 		if err != nil {
 			return
 		}
 		x := index.New(0xa1)
 		x.Edit("a", index.Version{ID: content.Root([]byte("a file"))})
-		x.Learn(m.news)
+		x.Learn(m.IndexNews)
 		next, _ := openText("")
-		if err = next.writeMessage(summary{}, members{}, x.NewsFor(index.Known{}, 0)); err == nil {
-			_, err = next.readMessage(1 << 20)
+		if err = next.WriteMessage(messages.Summary{}, members.Set{}, x.NewsFor(index.Known{}, 0)); err == nil {
+			_, err = next.ReadMessage(1 << 20)
 		}
 		if err != nil {
 			t.Errorf("the next device refuses what this one has accepted: %v", err)

@@ -1,4 +1,5 @@
-package synced
+// Package kept counts and lists those old versions of a synced folder that never expire, so that the status can show them.
+package kept
 
 import (
 	"io/fs"
@@ -15,9 +16,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// keptFiles are the old versions that never expire, because they may be the only copies. They are listed until the user has
+// Files are the old versions that never expire, because they may be the only copies. They are listed until the user has
 // moved or deleted them. Its methods are safe for concurrent use.
-type keptFiles struct {
+type Files struct {
 	mu      sync.Mutex
 	count   int64
 	first   []string  // local paths
@@ -27,19 +28,20 @@ type keptFiles struct {
 // recountAfter is how long the number stays if the first files are still there.
 const recountAfter = time.Minute
 
-func (k *keptFiles) noteAdded() {
+// NoteAdded makes the next call of List count again.
+func (k *Files) NoteAdded() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.counted = time.Time{}
 }
 
-// list returns the number of the kept files of the folder at dir, and the first ones.
-func (k *keptFiles) list(dir string) (count int64, first []string) {
+// List returns the number of the kept files of the folder at dir, and the first ones, at most firstMax.
+func (k *Files) List(dir string, firstMax int) (count int64, first []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	isGone := func(local string) bool { return disk.IsGone(filepath.Join(dir, filepath.FromSlash(local))) }
 	if k.counted.IsZero() || k.count > 0 && time.Since(k.counted) > recountAfter || slices.ContainsFunc(k.first, isGone) {
-		k.recount(dir)
+		k.recount(dir, firstMax)
 	}
 	for _, local := range k.first {
 		first = append(first, names.Escape(local))
@@ -47,7 +49,7 @@ func (k *keptFiles) list(dir string) (count int64, first []string) {
 	return k.count, first
 }
 
-func (k *keptFiles) recount(dir string) {
+func (k *Files) recount(dir string, firstMax int) {
 	k.count, k.first = 0, nil
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -61,7 +63,7 @@ func (k *keptFiles) recount(dir string) {
 		}
 		fs.WalkDir(root.FS(), path.Join(disk.OldDir, name), func(local string, d fs.DirEntry, err error) error {
 			if err != nil || !d.IsDir() { // what can't be read counts as one file
-				if k.count++; len(k.first) < pathsShown {
+				if k.count++; len(k.first) < firstMax {
 					k.first = append(k.first, local)
 				}
 			}

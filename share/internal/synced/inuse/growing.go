@@ -1,4 +1,4 @@
-package synced
+package inuse
 
 import (
 	"io/fs"
@@ -18,38 +18,41 @@ const (
 	growthMin = 256 << 10
 	// editsWaitMax is how long a file waits that keeps changing without growing that much, such as a log.
 	editsWaitMax = time.Minute
+	// purgeEvery is how often the files that nobody looks at any more are forgotten.
+	purgeEvery = time.Minute
 )
 
 var errGrowing = newInUseError("entry.growing", "a program may still be writing it; it is sent when it has not changed for %d seconds", restFor/time.Second)
 
-// look is what one look at a file shows.
-type look struct {
-	identity disk.Identity
-	space    int64     // on the disk; some programs set the final size first
-	written  time.Time // the modification time, or the time of creation if that is later
-	hidden   bool      // see disk.HidesWriters
+// Look is what one look at a file shows.
+type Look struct {
+	Identity disk.Identity
+	Space    int64     // on the disk; some programs set the final size first
+	Written  time.Time // the modification time, or the time of creation if that is later
+	Hidden   bool      // see disk.HidesWriters
 }
 
-func lookAtFile(file *os.File, info fs.FileInfo) look {
-	l := look{disk.IdentityOf(info), disk.Allocated(info), info.ModTime(), disk.HidesWriters(file)}
-	if !l.hidden {
+// LookAtFile returns what CheckAtRest needs to know about an open file.
+func LookAtFile(file *os.File, info fs.FileInfo) Look {
+	l := Look{disk.IdentityOf(info), disk.Allocated(info), info.ModTime(), disk.HidesWriters(file)}
+	if !l.Hidden {
 		return l
 	}
-	if born, ok := disk.BirthTime(file.Name(), info); ok && born.After(l.written) { // a copy may have the time of its original from the start
-		l.written = born
+	if born, ok := disk.BirthTime(file.Name(), info); ok && born.After(l.Written) { // a copy may have the time of its original from the start
+		l.Written = born
 	}
 	return l
 }
 
-// growingFiles remembers the files that have changed lately. The zero value is ready, and it is safe for concurrent use.
-type growingFiles struct {
+// GrowingFiles remembers the files that have changed lately. The zero value is ready, and it is safe for concurrent use.
+type GrowingFiles struct {
 	mu     sync.Mutex
 	files  map[string]growth // guarded by mu: by local path
 	purged time.Time         // guarded by mu: when old entries were last removed
 }
 
 type growth struct {
-	last    look
+	last    Look
 	looked  time.Time // time of the last look
 	changed time.Time // time of the first look that showed this version
 	waits   bool      // this version must come to rest
@@ -58,13 +61,13 @@ type growth struct {
 	baseAt time.Time
 }
 
-// checkAtRest returns errGrowing if a file may be incomplete.
-func (g *growingFiles) checkAtRest(local string, l look, now time.Time) error {
+// CheckAtRest returns errGrowing if a file may be incomplete.
+func (g *GrowingFiles) CheckAtRest(local string, l Look, now time.Time) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.purgeOldEntries(now)
 	was, known := g.files[local]
-	if !known && (now.Sub(l.written) >= restFor || !l.hidden && l.space < growthMin) {
+	if !known && (now.Sub(l.Written) >= restFor || !l.Hidden && l.Space < growthMin) {
 		return nil
 	}
 	is := was.advance(l, now)
@@ -76,25 +79,25 @@ func (g *growingFiles) checkAtRest(local string, l look, now time.Time) error {
 }
 
 // advance returns the state after another look.
-func (g growth) advance(l look, now time.Time) growth {
-	if g.looked = now; l.identity == g.last.identity {
+func (g growth) advance(l Look, now time.Time) growth {
+	if g.looked = now; l.Identity == g.last.Identity {
 		return g
 	}
 	continues := now.Sub(g.changed) < restFor
-	grows := continues && l.space-g.base >= growthMin && (l.hidden || l.identity.Ino == g.last.identity.Ino)
+	grows := continues && l.Space-g.base >= growthMin && (l.Hidden || l.Identity.Ino == g.last.Identity.Ino)
 	overdue := continues && !grows && now.Sub(g.baseAt) >= editsWaitMax
-	if g.waits = !overdue && (grows || l.hidden || continues && g.waits); !continues || grows || !g.waits {
-		g.base, g.baseAt = l.space, now
+	if g.waits = !overdue && (grows || l.Hidden || continues && g.waits); !continues || grows || !g.waits {
+		g.base, g.baseAt = l.Space, now
 	}
 	g.last, g.changed = l, now
 	return g
 }
 
-func (g *growingFiles) purgeOldEntries(now time.Time) {
+func (g *GrowingFiles) purgeOldEntries(now time.Time) {
 	if g.files == nil {
 		g.files = map[string]growth{}
 	}
-	if now.Sub(g.purged) >= retryMax {
+	if now.Sub(g.purged) >= purgeEvery {
 		g.purged = now
 		maps.DeleteFunc(g.files, func(_ string, was growth) bool { return now.Sub(was.looked) >= time.Hour })
 	}

@@ -1,4 +1,4 @@
-package synced
+package messages
 
 import (
 	"bytes"
@@ -17,8 +17,8 @@ import (
 // A later release may add fields to a version. This one stores them and passes them on, because each stamp reaches a device only
 // once. They are handled here, and not by JSON methods of index.Version, so that other lines are not parsed twice.
 
-// unknownBytesMax is the length of all unknown fields of a version.
-const unknownBytesMax = 1024
+// UnknownBytesMax is the length of all unknown fields of a version.
+const UnknownBytesMax = 1024
 
 // versionFields has the JSON names of the fields of a version.
 var versionFields = sync.OnceValue(func() map[string]bool {
@@ -30,8 +30,8 @@ var versionFields = sync.OnceValue(func() map[string]bool {
 	return known
 })
 
-// findUnknownFields returns the value of index.Version.Unknown for a line of a message or a journal, which is valid JSON.
-func findUnknownFields(line []byte) (string, error) {
+// FindUnknownFields returns the value of index.Version.Unknown for a line of a message or a journal, which is valid JSON.
+func FindUnknownFields(line []byte) (string, error) {
 	var unknown []byte
 	for name, version := range splitObject(line) {
 		if string(name) != "version" {
@@ -43,8 +43,8 @@ func findUnknownFields(line []byte) (string, error) {
 			}
 		}
 	}
-	if len(unknown) > unknownBytesMax {
-		return "", errMalformed
+	if len(unknown) > UnknownBytesMax {
+		return "", ErrMalformed
 	}
 	if unknown == nil {
 		return "", nil
@@ -87,8 +87,8 @@ func splitObject(object []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// writeLine writes a line of a message or a journal, and adds the unknown fields to its version.
-func writeLine(w io.Writer, line any, unknown string) error {
+// WriteLine writes a line of a message or a journal, and adds the unknown fields to its version.
+func WriteLine(w io.Writer, line any, unknown string) error {
 	text, err := json.Marshal(line)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package synced
+package inuse
 
 import (
 	"bytes"
@@ -32,9 +32,9 @@ var logMagics = map[string][]string{
 	undoSuffix: {"\xd9\xd5\x05\xf9"},
 }
 
-// isDatabaseLog reports whether a file is a log of SQLite. Its database may be missing.
-func isDatabaseLog(root *os.Root, local string) bool {
-	database, suffix := splitLogName(local)
+// IsDatabaseLog reports whether a file is a log of SQLite. Its database may be missing.
+func IsDatabaseLog(root *os.Root, local string) bool {
+	database, suffix := SplitLogName(local)
 	if suffix == "" {
 		return false
 	}
@@ -50,8 +50,8 @@ func isDatabaseLog(root *os.Root, local string) bool {
 	return err == nil && (size == 0 || header == databaseMagic || isBlank && size%pageSizeMin == 0)
 }
 
-// splitLogName returns the suffix "" if local is not named like a log.
-func splitLogName(local string) (database, suffix string) {
+// SplitLogName returns the suffix "" if local is not named like a log.
+func SplitLogName(local string) (database, suffix string) {
 	if i := strings.LastIndexByte(local, '-'); i > 0 && logMagics[local[i:]] != nil {
 		return local[:i], local[i:]
 	}
@@ -59,7 +59,7 @@ func splitLogName(local string) (database, suffix string) {
 }
 
 func readFileStart(root *os.Root, local string, length int) (start string, size int64, err error) {
-	file, info, err := openFile(root, local)
+	file, info, err := OpenFile(root, local)
 	if err != nil {
 		return "", 0, err
 	}
@@ -68,29 +68,11 @@ func readFileStart(root *os.Root, local string, length int) (start string, size 
 	return string(data), info.Size(), err
 }
 
-// visitDatabaseLog is isDatabaseLog for a scan. If the log has changes, it reports that as a problem of the database, which itself
-// may be unchanged.
-func (s *scan) visitDatabaseLog(local string) bool {
-	if !isDatabaseLog(s.root, local) {
-		return false
-	}
-	database, _ := splitLogName(local)
-	excluded, _ := s.rules.Excludes(database, false) // the visit of the database reports the error
-	if _, err := s.root.Lstat(database); err != nil || excluded {
-		return true
-	}
-	if err := checkDatabaseLog(s.root, local); err != nil {
-		s.reportProblem(database, err)
-		s.rescan[local] = false // the system does not report that a program has ended
-	}
-	return true
-}
-
-// checkDatabaseLogs returns an error that matches errInUse if local is a database that is incomplete without its log.
-func checkDatabaseLogs(root *os.Root, local string) error {
+// CheckDatabaseLogs returns an error that matches ErrInUse if local is a database that is incomplete without its log.
+func CheckDatabaseLogs(root *os.Root, local string) error {
 	for _, log := range []string{local + walSuffix, local + undoSuffix} {
-		if _, err := root.Lstat(log); err == nil && isDatabaseLog(root, log) {
-			if err := checkDatabaseLog(root, log); err != nil {
+		if _, err := root.Lstat(log); err == nil && IsDatabaseLog(root, log) {
+			if err := CheckDatabaseLog(root, log); err != nil {
 				return err
 			}
 		}
@@ -98,15 +80,15 @@ func checkDatabaseLogs(root *os.Root, local string) error {
 	return nil
 }
 
-// checkDatabaseLog is checkDatabaseLogs for one log. In some modes a log stays for ever, and is empty or begins with zeros.
-func checkDatabaseLog(root *os.Root, log string) error {
-	database, suffix := splitLogName(log)
+// CheckDatabaseLog is CheckDatabaseLogs for one log. In some modes a log stays for ever, and is empty or begins with zeros.
+func CheckDatabaseLog(root *os.Root, log string) error {
+	database, suffix := SplitLogName(log)
 	start, _, err := readFileStart(root, log, 1)
 	switch {
 	case suffix == shmSuffix || errors.Is(err, fs.ErrNotExist) || err == nil && (start == "" || start == "\x00"):
 		return nil
 	case isHeld(root, database):
-		return errInUse
+		return ErrInUse
 	case suffix == walSuffix && isCheckpointed(root, database):
 		return nil
 	}
@@ -118,7 +100,7 @@ func checkDatabaseLog(root *os.Root, log string) error {
 
 // isCheckpointed reports whether a database has all that was committed to its write-ahead log. If in doubt, it returns false.
 func isCheckpointed(root *os.Root, database string) bool {
-	log, _, err := openFile(root, database+walSuffix)
+	log, _, err := OpenFile(root, database+walSuffix)
 	if err != nil {
 		return false
 	}
@@ -127,7 +109,7 @@ func isCheckpointed(root *os.Root, database string) bool {
 	if !ok || len(pages) == 0 {
 		return ok
 	}
-	file, _, err := openFile(root, database)
+	file, _, err := OpenFile(root, database)
 	if err != nil {
 		return false
 	}
@@ -167,12 +149,12 @@ func listCommittedPages(log io.ReaderAt) (pageSize int64, pages map[int64]int64,
 	}
 }
 
-// removeDatabaseLogs removes the logs of a database that has passed checkDatabaseLogs. Otherwise SQLite would write the pages of a
+// RemoveDatabaseLogs removes the logs of a database that has passed CheckDatabaseLogs. Otherwise SQLite would write the pages of a
 // checkpointed log into the next version of the database. A file with other data than a log's stays.
-func removeDatabaseLogs(root *os.Root, local string) error {
+func RemoveDatabaseLogs(root *os.Root, local string) error {
 	for _, suffix := range []string{walSuffix, shmSuffix} {
 		start, size, err := readFileStart(root, local+suffix, 4)
-		if slices.Contains(logMagics[suffix], start) || err == nil && size == 0 && isDatabaseLog(root, local+suffix) {
+		if slices.Contains(logMagics[suffix], start) || err == nil && size == 0 && IsDatabaseLog(root, local+suffix) {
 			if err := root.Remove(local + suffix); err != nil {
 				return err
 			}

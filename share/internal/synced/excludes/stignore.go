@@ -1,0 +1,37 @@
+package excludes
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"syscall"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/stignore"
+)
+
+// StignoreFile has the ignore rules of Syncthing. They belong to one device, so the file is never synced. The record keeps its
+// lines, so that they still apply when the user has removed Syncthing's files.
+const StignoreFile = ".stignore"
+
+// ListStignoreDirs returns the directories whose rules begin to apply at the local path dir. For the folder itself these include
+// its parents, as "..", "../.." and so on, because it may be a part of a folder of Syncthing.
+func ListStignoreDirs(folder, dir string) []string {
+	dirs := []string{dir}
+	for at := folder; dir == "." && at != filepath.Dir(at); at = filepath.Dir(at) {
+		dirs = append(dirs, path.Join(dirs[len(dirs)-1], ".."))
+	}
+	return dirs
+}
+
+// ReadStignore returns the valid patterns of the file in the directory at of a folder.
+func ReadStignore(folder, at string) (lines []string, exists bool, err error) {
+	file := filepath.Join(folder, filepath.FromSlash(at), StignoreFile)
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, false, nil
+	}
+	lines, err = stignore.Read(file, disk.ReadIgnoreText)
+	return lines, true, err
+}

@@ -1,0 +1,35 @@
+package problems
+
+import (
+	"errors"
+
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// ErrUnscanned is the problem of a file that the user has changed since the last scan.
+var ErrUnscanned = report.WithKey(errors.New("it was changed here, or something else is in its place; move that away if this lasts"), "entry.in_the_way", nil)
+
+// ErrTooLarge is the problem of a file for which this disk has no room.
+var ErrTooLarge = report.WithKey(errors.New("it does not fit on this disk; free some space, for example in "+disk.OldDir+", or exclude it"), "entry.too_large", nil)
+
+// ErrModeStays is the problem of an entry whose permissions this program can't change.
+var ErrModeStays = report.WithKey(errors.New("its owner must take rights from it that the original does not give; use chmod"), "entry.mode_stays", nil)
+
+// Problems of mounts and subvolumes inside the folder.
+var (
+	ErrOtherDisk = report.WithKey(errors.New("disks and directories that are mounted inside the folder are not synced"), "entry.other_disk", nil)
+	ErrSubvolume = report.WithKey(errors.New("subvolumes inside the folder are not synced"), "entry.subvolume", nil)
+	ErrUnmounted = report.WithKey(errors.New("nothing is mounted there now; mount it again, or delete the directory to delete its files everywhere"), "entry.unmounted", nil)
+)
+
+// ErrSuccessor is the problem of a deleted file that may live on in one that is still missing.
+var ErrSuccessor = report.WithKey(errors.New("it stays until the file that replaces it has arrived"), "entry.successor", nil)
+
+// Problems of entries that stay on this device.
+var (
+	ErrLink     = report.WithKey(errors.New("symbolic links are not synced"), "entry.link_stays", nil)
+	ErrInHome   = report.WithKey(errors.New("it is a p2pshare data directory"), "data_directory", nil)
+	ErrNoRules  = report.WithKey(errors.New("it waits until the file "+disk.IgnoreFile+" is up to date"), "entry.no_rules", nil)
+	ErrSameName = report.WithKey(errors.New("its name differs from another one only in Unicode spelling"), "entry.same_name", nil)
+)

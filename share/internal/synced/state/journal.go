@@ -1,0 +1,336 @@
+package state
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"hash/crc32"
+	"io"
+	"iter"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/wire"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// A Journal stores the state of a folder. There is one in the data directory and one in the folder itself. If they differ, the
+// one in the folder is right, because it is as old as the files beside it. So a device whose folder or data directory was restored
+// from a backup is only a device that was offline. The other journal is used if the folder has none, for example because its
+// disk is missing. Then all files have vanished, and the user is asked.
+//
+// A journal has one JournalLine per line: a head, and then the changes, which are only appended. Changes count if a commit
+// follows them, so a crash never leaves a part of another device's news. A journal with many outdated lines is rewritten with
+// another ID. Each commit has a checksum. A journal that is damaged, or that only a later release can read, is set aside.
+type Journal struct {
+	Name    string      // path in its root
+	Mark    JournalMark // as this process has last seen the file
+	Current bool        // the file has the state as it was last saved, so that changes can be appended
+	Lines   int
+	stamps  index.News // the stamps that the file has
+	Failed  time.Time  // when the file could not be written
+	Fault   error      // why the file can't be used; nil after it was set aside
+}
+
+// JournalMark identifies a state of a journal. It is zero if there is none for this folder.
+type JournalMark struct {
+	ID   string
+	Size int64
+}
+
+// JournalLine is one line of a journal: the head, the records of a path, some stamps, or a commit.
+type JournalLine struct {
+	V       int    `json:"v,omitempty"`       // in the head: journalVersion; the first release writes none
+	Journal string `json:"journal,omitempty"` // in the head: a random ID
+	Folder  string `json:"folder,omitempty"`  // in the head
+
+	Path    names.Path    `json:"path,omitempty"`
+	Version index.Version `json:"version,omitzero"`
+	Here    LocalFile     `json:"here,omitzero"`
+
+	Known  []index.Stamp `json:"known,omitempty"`
+	Forgot []index.Stamp `json:"forgot,omitempty"`
+	Commit int64         `json:"commit,omitempty"` // counts the changes of the state, from 1
+	// CRC is the CRC-32 of the lines since the previous commit, followed by Commit in decimal. The first release writes none.
+	CRC *uint32 `json:"crc,omitempty"`
+}
+
+var (
+	JournalInFolder = path.Join(disk.OldDir, ".sync")
+	// gitIgnoreFile keeps git away from the journal and the old versions, if the folder is in a repository.
+	gitIgnoreFile = path.Join(disk.OldDir, ".gitignore")
+)
+
+const (
+	// journalVersion rises only with a change that earlier releases must not ignore.
+	journalVersion = 1
+	// OutdatedMax is the number of outdated lines that a journal may have in addition to one for each path.
+	OutdatedMax = 2000
+	// JournalRest is how long a journal is left alone after an error, if the other one works.
+	JournalRest = time.Minute
+)
+
+// ReadHead returns the first line of the file, and the size of the file. The line is zero if it is damaged.
+func (j *Journal) ReadHead(root *os.Root) (head JournalLine, size int64, err error) {
+	f, info, err := inuse.OpenFile(root, j.Name)
+	if err != nil {
+		return head, 0, err
+	}
+	defer f.Close()
+	json.NewDecoder(io.LimitReader(f, 1<<10)).Decode(&head) // after an error, head has the fields that could be read
+	return head, info.Size(), nil
+}
+
+// ReadMark returns the present state of the file.
+func (j *Journal) ReadMark(root *os.Root, folder string) JournalMark {
+	head, size, err := j.ReadHead(root)
+	if err != nil || head.Folder != folder && head.Folder != "" {
+		return JournalMark{}
+	}
+	return JournalMark{cmp.Or(head.Journal, "damaged"), size}
+}
+
+// CheckFile returns the offset after the last commit. It returns 0 if the file is missing, belongs to another folder, or can't be
+// used. In the last case it sets j.Fault.
+func (j *Journal) CheckFile(root *os.Root, folder string) (committed int64) {
+	head, _, err := j.ReadHead(root)
+	switch j.Fault = nil; {
+	case err != nil:
+	case head.V > journalVersion:
+		j.Fault = ErrTooNew
+	default:
+		if f, _, err := inuse.OpenFile(root, j.Name); err == nil {
+			defer f.Close()
+			committed = verifyCommits(f)
+		}
+		if committed == 0 || head.Folder == "" {
+			j.Fault = ErrDamaged
+		}
+		if head.Folder != folder {
+			return 0
+		}
+	}
+	return committed
+}
+
+// verifyCommits returns the offset after the last commit, or 0 if a checksum is wrong. It decodes only the commits.
+func verifyCommits(r io.Reader) (committed int64) {
+	var offset int64
+	var sum uint32
+	for in := wire.NewLineReader(r); ; {
+		text, err := in.ReadSlice('\n')
+		if err == io.EOF {
+			return committed
+		} else if err != nil {
+			return 0
+		}
+		if offset += int64(len(text)); !bytes.HasPrefix(text, []byte(`{"commit":`)) {
+			sum = crc32.Update(sum, crc32.IEEETable, text)
+			continue
+		}
+		var l JournalLine
+		if json.Unmarshal(text, &l) != nil || l.CRC != nil && *l.CRC != *newCommitLine(l.Commit, sum).CRC {
+			return 0
+		}
+		committed, sum = offset, 0
+	}
+}
+
+// newCommitLine returns the line that commits the lines with this checksum.
+func newCommitLine(commit int64, sum uint32) JournalLine {
+	return JournalLine{Commit: commit, CRC: new(crc32.Update(sum, crc32.IEEETable, strconv.AppendInt(nil, commit, 10)))}
+}
+
+// LoadState returns the state after the last commit, or nil if the journal is missing or can't be used; see CheckFile.
+func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
+	j.Mark, j.Current, j.Lines = j.ReadMark(root, folder), false, 0
+	committed := j.CheckFile(root, folder)
+	if committed == 0 {
+		return nil
+	}
+	f, _, err := inuse.OpenFile(root, j.Name)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	s, in := New(), wire.NewLineReader(f)
+	for offset := int64(0); ; j.Lines++ {
+		text, err := wire.ReadLine(in)
+		if offset >= committed && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+			j.Current, j.stamps = err == io.EOF && offset == committed, s.copyStamps()
+			s.Unsaved = map[names.Path]bool{}
+			return s
+		}
+		offset += int64(len(text)) + 1
+		l, valid := decodeJournalLine(text)
+		if !valid || offset > committed && l.CRC != nil {
+			j.Fault = ErrDamaged
+			return nil
+		}
+		if offset <= committed {
+			s.applyLine(l)
+		}
+	}
+}
+
+func decodeJournalLine(text []byte) (l JournalLine, valid bool) {
+	err := json.Unmarshal(text, &l)
+	if err == nil && l.Version != (index.Version{}) {
+		l.Version.Unknown, err = messages.FindUnknownFields(text)
+	}
+	return l, err == nil && (l.Path == "" || isValidJournalLine(l))
+}
+
+// ReadLastCommit returns the number of the commit with which the file ends, or 0.
+func (j *Journal) ReadLastCommit(root *os.Root) int64 {
+	f, info, err := inuse.OpenFile(root, j.Name)
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	tail := make([]byte, min(info.Size(), 64))
+	f.ReadAt(tail, info.Size()-int64(len(tail))) // after an error, there is no commit in it
+	var last JournalLine
+	json.Unmarshal(tail[max(0, bytes.LastIndexByte(tail, '{')):], &last)
+	return last.Commit
+}
+
+// isValidJournalLine checks a line, because anybody may have written the journal on a removable disk.
+func isValidJournalLine(l JournalLine) bool {
+	_, badName := names.ParseName(l.Here.Name)
+	return messages.IsValidPath(l.Path) && (l.Version == index.Version{} || messages.IsValidEntry(l.Path, l.Version)) &&
+		(l.Here.Name == "" || badName == nil && !disk.HasPartialName(l.Here.Name))
+}
+
+func (s *Folder) applyLine(l JournalLine) {
+	s.Known.Add(l.Known...)
+	s.Forgot.Add(l.Forgot...)
+	if l.Path != "" {
+		s.Put(l.Path, l.Version)
+		s.SetLocalFile(l.Path, l.Here)
+	}
+	s.Commit = cmp.Or(l.Commit, s.Commit)
+}
+
+func (s *Folder) copyStamps() index.News {
+	return index.News{Known: maps.Clone(s.Known), Forgot: maps.Clone(s.Forgot)}
+}
+
+// listAllPaths yields each path that has a record.
+func (s *Folder) listAllPaths(yield func(names.Path) bool) {
+	for p := range s.All() {
+		if !yield(p) {
+			return
+		}
+	}
+	for p := range s.Here {
+		if s.Get(p) == (index.Version{}) && !yield(p) {
+			return
+		}
+	}
+}
+
+// StoreState brings the journal up to date, and waits until it is on the disk.
+func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
+	if !j.Current || j.Lines > 2*s.Len()+OutdatedMax && time.Since(j.Failed) > JournalRest {
+		err := j.rewriteFile(root, folder, s)
+		if err == nil {
+			return nil
+		}
+		if j.Failed = time.Now(); !j.Current {
+			return err
+		}
+	}
+	if len(s.Unsaved) == 0 && j.stamps.Known.Covers(s.Known) {
+		return nil
+	}
+	f, err := root.OpenFile(j.Name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err = f.Seek(j.Mark.Size, io.SeekStart); err == nil {
+		err = j.appendCommit(f, s, maps.Keys(s.Unsaved))
+	}
+	if err != nil && f.Truncate(j.Mark.Size) != nil {
+		j.Current = false
+	}
+	return err
+}
+
+// rewriteFile writes the whole state to a new file, which then replaces the journal.
+func (j *Journal) rewriteFile(root *os.Root, folder string, s *Folder) error {
+	next, temp := Journal{Name: j.Name, Mark: JournalMark{ID: rand.Text()}, Current: true}, j.Name+".new"
+	if err := root.MkdirAll(path.Dir(j.Name), 0o700); err != nil {
+		return err
+	}
+	disk.SetHidden(root, disk.OldDir, true)
+	if info, err := root.Lstat(gitIgnoreFile); j.Name == JournalInFolder && (err != nil || info.Size() == 0) {
+		root.WriteFile(gitIgnoreFile, []byte("*\n"), 0o600) // the journal works without it
+	}
+	f, err := root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer root.Remove(temp) // after an error
+	err = next.appendCommit(f, s, s.listAllPaths, JournalLine{V: journalVersion, Journal: next.Mark.ID, Folder: folder})
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = osfile.RenameIn(root, temp, j.Name)
+	}
+	if err != nil {
+		return err
+	}
+	*j = next
+	return disk.SyncRoot(root, path.Dir(j.Name))
+}
+
+// appendCommit writes the head if there is one, the records of these paths, the new stamps and a commit.
+func (j *Journal) appendCommit(f *os.File, s *Folder, paths iter.Seq[names.Path], head ...JournalLine) (err error) {
+	out, sum, lines := bufio.NewWriterSize(f, 64<<10), crc32.NewIEEE(), 0
+	summed := io.MultiWriter(out, sum)
+	write := func(l JournalLine) {
+		lines++
+		err = cmp.Or(err, messages.WriteLine(summed, l, l.Version.Unknown))
+	}
+	for _, l := range head {
+		write(l)
+	}
+	for p := range paths {
+		if write(JournalLine{Path: p, Version: s.Get(p), Here: s.Here[p]}); err != nil {
+			return err
+		}
+	}
+	for stamps := range slices.Chunk(s.Known.Beyond(j.stamps.Known), messages.StampsPerLine) {
+		write(JournalLine{Known: stamps})
+	}
+	for stamps := range slices.Chunk(s.Forgot.Beyond(j.stamps.Forgot), messages.StampsPerLine) {
+		write(JournalLine{Forgot: stamps})
+	}
+	write(newCommitLine(max(s.Commit, 1), sum.Sum32()))
+	if err := cmp.Or(err, out.Flush(), disk.SyncOpen(f)); err != nil {
+		return err
+	}
+	size, err := f.Seek(0, io.SeekCurrent)
+	if err == nil {
+		j.Mark.Size, j.Lines, j.stamps = size, j.Lines+lines, s.copyStamps()
+	}
+	return err
+}
+
+// The reasons why a journal or a record can't be used.
+var (
+	ErrDamaged = errors.New("it is damaged")
+	ErrTooNew  = errors.New("a newer version of p2pshare has written it")
+)

@@ -1,0 +1,88 @@
+package state
+
+import (
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/synced/messages"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// Contact is what the data directory stores about another device.
+type Contact struct {
+	Addrs []string  `json:"addrs,omitempty"`
+	Seen  time.Time `json:"seen,omitzero"`
+	Can   []string  `json:"can,omitempty"` // see members.Abilities
+}
+
+// ToAddrInfo returns where to dial the device p.
+func (c Contact) ToAddrInfo(p peer.ID) peer.AddrInfo {
+	return peer.AddrInfo{ID: p, Addrs: ParseAddrs(c.Addrs)}
+}
+
+// ParseAddrs returns the valid addresses among the first messages.AddrsMax texts.
+func ParseAddrs(texts []string) (addrs []ma.Multiaddr) {
+	for _, text := range texts[:min(len(texts), messages.AddrsMax)] {
+		if a, err := ma.NewMultiaddr(text); err == nil {
+			addrs = append(addrs, a)
+		}
+	}
+	return addrs
+}
+
+// FormatAddrs returns the first messages.AddrsMax different addresses as sorted texts.
+func FormatAddrs(addrs []ma.Multiaddr) (texts []string) {
+	for _, a := range addrs {
+		if len(texts) < messages.AddrsMax && !slices.Contains(texts, a.String()) {
+			texts = append(texts, a.String())
+		}
+	}
+	slices.Sort(texts)
+	return texts
+}
+
+// CountStignoreRules returns the number of rules that were taken over from Syncthing.
+func (r Record) CountStignoreRules() (n int) {
+	for _, lines := range r.Stignores {
+		n += len(lines)
+	}
+	return n
+}
+
+// RecordVersion is the value of Record.V that this release reads and writes.
+const RecordVersion = 1
+
+// Record is what the data directory stores about a folder, except for its files.
+type Record struct {
+	V            int                `json:"v"`
+	Dir          string             `json:"dir"`
+	Name         names.Name         `json:"name"`
+	Exclude      []string           `json:"exclude,omitempty"`
+	AlsoSyncedBy string             `json:"also_synced_by,omitempty"`
+	Members      []node.Envelope    `json:"members"`
+	Contacts     map[string]Contact `json:"contacts,omitempty"` // by peer ID
+	// Stignores has the patterns of Syncthing's ignore files, by the local paths of their directories.
+	Stignores map[string][]string `json:"stignores,omitempty"`
+	// Joining is true until the files that were here before were compared with those of the other devices.
+	Joining bool `json:"joining,omitempty"`
+	// Asked is true from the question about vanished files until all are back, or the user has answered.
+	Asked bool `json:"asked,omitempty"`
+	// AddedSince is the ctime of the first file that was downloaded since a scan has last known all changes;
+	// 0: there is none, or the system has no ctimes.
+	AddedSince int64 `json:"added_since,omitempty"`
+	// RestoredAt is when the folder was restored from a backup, in Unix nanoseconds; see ../backup.go. 0: nothing is left to ask.
+	RestoredAt int64 `json:"restored_at,omitempty"`
+	// LostSeen is the time of the newest version that was given up, and that the user has taken off the list.
+	LostSeen int64 `json:"lost_seen,omitempty"`
+	// Files and Size are shown while the folder is not synced.
+	Files int64 `json:"files"`
+	Size  int64 `json:"size"`
+	// SetAside has the files that could not be used; see ../damage.go.
+	SetAside []report.SetAsideFile `json:"set_aside,omitempty"`
+	catalog.OldVersions
+}

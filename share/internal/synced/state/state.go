@@ -1,0 +1,156 @@
+// Package state has what a device remembers about a synced folder. Folder has the index, and what was on this disk when the device
+// last looked; a Journal stores it. Record has the rest, such as the path and the members.
+//
+// The package neither scans nor changes the user's files, and has no locks. Package synced guards its values, and decides when they
+// are stored.
+package state
+
+import (
+	"cmp"
+	"io/fs"
+	"math/rand/v2"
+	"path"
+
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/modes"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// A path of the index is a names.Path. Its path on this disk is a string with '/', called local.
+
+// LocalFile is what was at a path on this disk when this device last looked, or last wrote there.
+type LocalFile struct {
+	ID       content.ID    `json:"id,omitzero"` // zero: nothing was there
+	Identity disk.Identity `json:"identity,omitzero"`
+	// Name is the name on this disk if it differs from that in the index, as a_b does from a:b on Windows.
+	Name string `json:"name,omitempty"`
+
+	Executable     bool `json:"x,omitempty"`      // in the index
+	SeemExecutable bool `json:"disk_x,omitempty"` // on this disk, which may not store the mode
+
+	Mode     fs.FileMode `json:"mode,omitempty"`      // in the index, when the two last agreed; see ../modes.go
+	DiskMode fs.FileMode `json:"disk_mode,omitempty"` // on this disk; 0: an earlier version has made the record
+
+	Own bool `json:"own,omitempty"` // no other device may ever have had the content, so its old version is kept for ever
+
+	Excluded bool    `json:"excluded,omitempty"` // see markExcluded in ../ignore.go
+	Git      GitWork `json:"git,omitzero"`
+}
+
+// Folder is all that a device knows about the files of a folder. The journal stores it.
+type Folder struct {
+	*index.Index
+	specialPaths
+	Here    map[names.Path]LocalFile
+	Renamed map[names.Path]names.Path // the directory of a path and its LocalFile.Name, in NFC -> the path
+	Unsaved map[names.Path]bool       // the paths whose records are not in the journal yet
+
+	Commit int64 // see JournalLine.Commit
+
+	Files, Size int64 // of the files in here
+	Counted     int64 // number of those that count for the question; see ../question.go
+}
+
+// New returns the state of a folder without files, with a new run.
+func New() *Folder {
+	s := &Folder{Index: index.New(NewRandomRunID()), Here: map[names.Path]LocalFile{}, Renamed: map[names.Path]names.Path{}, Unsaved: map[names.Path]bool{}}
+	s.specialPaths = newSpecialPaths()
+	s.Changed = func(p names.Path) { s.Unsaved[p] = true; s.noteIfSpecial(p) }
+	return s
+}
+
+// SetLocalFile records what is on the disk at p.
+func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
+	was := s.Here[p]
+	if now = s.withGitWork(p, now); now == was {
+		return
+	}
+	s.countFile(p, was, -1)
+	s.countFile(p, now, 1)
+	if was.Name != "" {
+		delete(s.Renamed, index.JoinPath(index.Parent(p), names.Normalize(was.Name)))
+	}
+	if now.Name != "" {
+		s.Renamed[index.JoinPath(index.Parent(p), names.Normalize(now.Name))] = p
+	}
+	if s.Here[p], s.Unsaved[p] = now, true; now == (LocalFile{}) {
+		delete(s.Here, p)
+	}
+}
+
+func (s *Folder) countFile(p names.Path, f LocalFile, sign int64) {
+	if index.IsFile(f.ID) {
+		s.Files, s.Size = s.Files+sign, s.Size+sign*f.Identity.Size
+	}
+	if CountsAsLossIfGone(p, f) {
+		s.Counted += sign
+	}
+}
+
+// FindLocalPath returns the path of p on this disk.
+func (s *Folder) FindLocalPath(p names.Path) string {
+	if len(s.Renamed) == 0 || p == "." {
+		return string(p)
+	}
+	return index.JoinPath(s.FindLocalPath(index.Parent(p)), s.FindLocalName(p))
+}
+
+// FindLocalName returns the last name of p on this disk.
+func (s *Folder) FindLocalName(p names.Path) string {
+	return cmp.Or(s.Here[p].Name, path.Base(string(p)))
+}
+
+// FindIndexPath returns the path in the index for a name on the disk, which is in NFC.
+func (s *Folder) FindIndexPath(dir names.Path, name names.Name) names.Path {
+	p := index.JoinPath(dir, string(name))
+	return cmp.Or(s.Renamed[p], p)
+}
+
+// NameIfOther returns the value of LocalFile.Name for the path p with this name on the disk.
+func NameIfOther(p names.Path, name string) string {
+	if name == path.Base(string(p)) {
+		return ""
+	}
+	return name
+}
+
+// CollectContents returns the contents that the index wants at any path.
+func (s *Folder) CollectContents() map[content.ID]bool {
+	all := map[content.ID]bool{}
+	for _, v := range s.All() {
+		all[v.ID] = true
+	}
+	return all
+}
+
+// NewRandomRunID returns a value for index.Index.Run.
+func NewRandomRunID() uint64 { return rand.Uint64() }
+
+// WithModes returns the record of an entry that has the mode onDisk, which it has just got from v.
+func WithModes(now LocalFile, v index.Version, onDisk fs.FileMode) LocalFile {
+	now.Executable, now.Mode = v.IsExecutable(), modes.OfVersion(v)
+	now.SeemExecutable, now.DiskMode = v.ID != index.Dir && onDisk&0o100 != 0, modes.WithOwnRights(onDisk, v.ID == index.Dir)
+	return now
+}
+
+// CountsAsLossIfGone reports whether it matters if this entry vanishes. Git replaces most of its files whenever
+// it packs them.
+func CountsAsLossIfGone(p names.Path, f LocalFile) bool {
+	return index.IsFile(f.ID) && !index.IsInGitDir(p)
+}
+
+// ListAddedSince returns the paths whose files have this ctime or a later one; see Record.AddedSince.
+func (s *Folder) ListAddedSince(ctime int64) map[names.Path]bool {
+	if ctime == 0 {
+		return nil
+	}
+	added := map[names.Path]bool{}
+	for p, file := range s.Here {
+		if file.Identity.Ctime >= ctime {
+			added[p] = true
+		}
+	}
+	return added
+}
