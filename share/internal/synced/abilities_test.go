@@ -39,7 +39,7 @@ func TestUnknownFieldsAreStoredAndPassedOn(t *testing.T) {
 
 	c, _ = openText(strings.Replace(validAnswer, `"size"`, `"long":"`+strings.Repeat("x", messages.UnknownBytesMax)+`","size"`, 1))
 	if _, err := c.ReadMessage(1); !errors.Is(err, messages.ErrMalformed) {
-		t.Errorf("readMessage of a long unknown field = %v, want errMalformed", err)
+		t.Errorf("ReadMessage of a long unknown field = %v, want ErrMalformed", err)
 	}
 }
 
@@ -52,7 +52,7 @@ func TestFirstReleaseIsOutdatedOnlyIfTheFolderNeedsMore(t *testing.T) {
 		t.Errorf("with many changes, outdated: the first release %t, this one %t", f.isOutdated(first), f.isOutdated(present))
 	}
 	if err := f.noteAbilities("", messages.Summary{Needs: []string{members.CanReadNeeds, "links"}}); err != messages.ErrOutdatedHere {
-		t.Errorf("noteAbilities with an unknown need = %v, want errOutdatedHere", err)
+		t.Errorf("noteAbilities with an unknown need = %v, want ErrOutdatedHere", err)
 	}
 }
 

@@ -61,7 +61,7 @@ func TestInvalidMessagesAreRefused(t *testing.T) {
 		c, _ := openText(validAnswer)
 		c.Admitted = tt.admitted
 		if _, err := c.ReadMessage(tt.versions); (err == nil) != tt.valid {
-			t.Errorf("%+v: readMessage = %v", tt, err)
+			t.Errorf("%+v: ReadMessage = %v", tt, err)
 		}
 	}
 }
