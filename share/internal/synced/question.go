@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/disk"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -93,7 +94,10 @@ func isEmptied(e *foundFile, was state.LocalFile) bool {
 func (s *scan) holdBackDoubtfulChanges(whole bool) error {
 	v, wasAsked := &s.vanished, len(s.vanished.asked)+len(s.vanished.answered) == 0 && s.getRecord().Asked
 	all, outdated := s.findDoubts()
-	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool { _, has := all[p]; return !has })
+	maps.DeleteFunc(v.answered, func(p names.Path, _ Answer) bool {
+		_, has := all[p]
+		return !has && index.IsAtOrBelowAny(s.state.FindLocalPath(p), s.scope)
+	})
 	maps.DeleteFunc(all, func(p names.Path, _ bool) bool { return v.answered[p] != "" })
 	maps.DeleteFunc(v.asked, func(p names.Path, _ bool) bool { _, has := all[p]; return !has })
 	held := v.asked.countLost()
@@ -222,8 +226,24 @@ func (s *scan) hasLostItsData() bool {
 	return slices.ContainsFunc(s.found, func(e *foundFile) bool {
 		was := s.state.Here[e.path]
 		_, asked := s.vanished.asked[e.path]
-		return isEmptied(e, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked
+		return isEmptied(e, was) && disk.IdentityOf(e.info).Mtime == was.Identity.Mtime && was.Identity.Ctime != disk.CtimeUnknown && !asked &&
+			!s.isBeingSaved(e)
 	})
+}
+
+// isBeingSaved reports whether a program writes to a file, or has done so since the walk. While the system empties the file for that
+// program, it has its new size, and still its old time.
+func (s *scan) isBeingSaved(e *foundFile) bool {
+	file, _, err := inuse.OpenFile(s.root, e.local)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	if disk.HasWriter(file) {
+		return true
+	}
+	now, err := disk.StatOpen(file)
+	return err == nil && (now.Size() > 0 || !now.ModTime().Equal(e.info.ModTime()))
 }
 
 // noteDownloaded records a file that was saved where there was none.

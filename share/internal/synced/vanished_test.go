@@ -2,6 +2,7 @@ package synced_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -365,4 +367,49 @@ func TestFileThatWaitsToBeRestoredIsAskedAboutAgain(t *testing.T) {
 		ann.answer(share.SyncRestore)
 	}
 	awaitFiles(t, filler, ann, bob)
+}
+
+// No scan reads so many files, or takes the results for all of them.
+func TestAnswerCoversThousandsOfEmptiedFiles(t *testing.T) {
+	testset.Long(t, "writes thousands of files")
+	t.Parallel()
+	files := tree{}
+	for i := range 6100 {
+		files[fmt.Sprint(i%50, "/", i)] = "text"
+	}
+	ann, bob := startPair(t, tree{"0/0": "text"})
+	bob.stop()
+	ann.stop()
+	ann.write(files)
+	ann.start()
+	ann.awaitStatus("the scan", func(s share.Synced) bool { return s.State == share.FollowCurrent && s.Files == int64(len(files)) })
+	ann.stop()
+	for local := range files {
+		must(t, os.Truncate(ann.path(local), 0))
+	}
+	ann.start()
+	ann.answer(share.SyncRestore)
+	s := ann.awaitStatus("the last file", func(s share.Synced) bool { return s.State == share.FollowAsking || s.Missing == int64(len(files)) })
+	if s.State == share.FollowAsking {
+		t.Errorf("ann asks again: %s", s.Problem)
+	}
+}
+
+// A file looks like this while the system empties it for a program that saves it.
+func TestFileThatIsBeingSavedWasNotEmptiedByACrash(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	bob.stop()
+	info, err := os.Stat(bob.path("1"))
+	must(t, err)
+	open, err := os.OpenFile(bob.path("1"), os.O_WRONLY|os.O_TRUNC, 0)
+	must(t, err)
+	defer open.Close()
+	must(t, os.Chtimes(bob.path("1"), time.Now(), info.ModTime()))
+	bob.remove("2")
+	bob.start()
+	ann.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == int64(len(filler)-1) })
+	_, err = open.WriteString("saved")
+	must(t, errors.Join(err, open.Close()))
+	awaitFiles(t, with(filler, tree{"1": "saved", "2": ""}), ann, bob)
 }
