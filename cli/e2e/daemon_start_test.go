@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"regexp"
@@ -12,11 +13,11 @@ import (
 )
 
 // initBytesMax is how many bytes packages may allocate before main, in every command, and initPackagesMax how
-// many packages may run code then. Most of them belong to go-libp2p and its dependencies, which are linked into
-// the same program.
+// many packages of other modules may run code then. Most of them belong to go-libp2p and its dependencies. Our own
+// packages count only with their bytes, because the same code costs no more when it is split.
 const (
 	initBytesMax    = 1_100_000
-	initPackagesMax = 390
+	initPackagesMax = 347
 )
 
 // TestStartAllocatesLittle counts allocations and packages instead of measuring the time, because the counts do
@@ -30,16 +31,18 @@ func TestStartAllocatesLittle(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	total := 0
+	total, foreign := 0, 0
 	packages := regexp.MustCompile(`(?m)^init (\S+) .* (\d+) bytes`).FindAllSubmatch(out, -1)
 	for _, p := range packages {
 		n, err := strconv.Atoi(string(p[2]))
 		if err != nil {
 			t.Fatal(err)
 		}
-		total += n
+		if total += n; !bytes.HasPrefix(p[1], []byte("github.com/p2pshare/")) {
+			foreign++
+		}
 	}
-	if len(packages) == 0 || len(packages) > initPackagesMax || total > initBytesMax {
-		t.Errorf("%d packages allocate %d bytes before main, want at most %d and %d:\n%s", len(packages), total, initPackagesMax, initBytesMax, out)
+	if foreign == 0 || foreign > initPackagesMax || total > initBytesMax {
+		t.Errorf("%d packages of others run before main, and all allocate %d bytes; want at most %d and %d:\n%s", foreign, total, initPackagesMax, initBytesMax, out)
 	}
 }
