@@ -75,8 +75,8 @@ type Changed struct {
 	ID      content.ID `json:"id"`
 	Was     content.ID `json:"was"` // ID of the earlier version
 	Kind    share.Kind `json:"kind"`
-	Size    int64      `json:"size"`              // their total size
-	Files   int64      `json:"files"`             // number of files in the publisher's version
+	Size    int64      `json:"size"`              // bytes; for a directory, the total of its files
+	Files   int64      `json:"files"`             // number of files in the new version
 	Path    string     `json:"path"`              // absolute path of the file or directory
 	Hashed  int64      `json:"hashed"`            // bytes that were read for the update
 	Moved   int64      `json:"moved"`             // number of files that were only moved or renamed, and did not have to be read

@@ -208,7 +208,7 @@ func (ss *Sessions) FindCookie(r *http.Request, name string) string {
 	return ""
 }
 
-// findByKeyOrPass returns the session whose key a request has, or whose pass for the requested file.
+// findByKeyOrPass returns the session of a request, which shows either the session's key or its pass for the requested file.
 func (ss *Sessions) findByKeyOrPass(r *http.Request, now time.Time) (_ session, ok bool) {
 	shown, subject := authorizationValue(r, "Session "), ""
 	if shown == "" {

@@ -77,7 +77,9 @@ func TestCodeInDocumentsCompiles(t *testing.T) {
 		var file strings.Builder
 		file.WriteString("package p\nimport (\n\"context\"\n\"time\"\n")
 		for _, dir := range public {
-			file.WriteString("\"" + module + "/" + dir + "\"\n")
+			if path.Base(dir) != "report" { // two packages have this name, and programs need only the aliases of their types
+				file.WriteString("\"" + module + "/" + dir + "\"\n")
+			}
 		}
 		file.WriteString(")\nfunc _(ctx context.Context) {\n//line code:1\n" + code + "}")
 		fset := token.NewFileSet()
