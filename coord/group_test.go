@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
 )
@@ -166,6 +167,7 @@ func TestNonMembersAreRefusedWithReason(t *testing.T) {
 }
 
 func TestTokenWorksOnceAndExpires(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		g := w.createGroup(1)[0]

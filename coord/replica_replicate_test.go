@@ -101,6 +101,7 @@ func TestIdleMembersRarelyCheckTheirDisks(t *testing.T) {
 }
 
 func TestReplicasAreMadeAndReported(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 6)
 		g := w.createGroup(3)[0]
@@ -294,6 +295,7 @@ func TestMemberThatFailsProofsIsReplaced(t *testing.T) {
 }
 
 func TestHonestMembersAreNotAccused(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorldOf(t, 4, func(_ int, p *testPeer) { p.scrub = time.Minute })
 		g := w.createGroup(3)[0]

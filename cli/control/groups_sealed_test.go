@@ -387,6 +387,7 @@ func (o *office) writeForged(t *testing.T, pin, inside share.Name, r seal.Recove
 // Eve may write to the group, so she can pin something under any name. She can't make others believe that the
 // owner has sealed it.
 func TestOthersCannotForgeSealedPins(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	o := startOffice(t)
 	r, owner := newOwner(t)

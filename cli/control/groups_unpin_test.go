@@ -15,6 +15,7 @@ import (
 
 // The end of a name can look like the beginning of an ID.
 func TestUnpinRemovesWhatIsNamed(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	o := startOffice(t)
 	client := o.client[o.ann]

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -61,6 +62,7 @@ func startRepository(t *testing.T, options, indexOptions string) (ann, bob *devi
 }
 
 func TestGitStatusUnstagesNothing(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	for name, options := range map[string][2]string{"usual": {}, "SHA-256 and version 4": {"--object-format=sha256", "--index-version 4"}, "split": {"", "--split-index"}} {
 		t.Run(name, func(t *testing.T) {

@@ -75,6 +75,7 @@ func TestNothingSpreadsWhenMostFilesVanish(t *testing.T) {
 
 // syncthing#10216.
 func TestRestoredBackupCatchesUpAfterTheAnswer(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	for _, restored := range []string{"folder", "data directory", "both", "neither, but the catalog is lost"} {
 		t.Run(restored, func(t *testing.T) {
