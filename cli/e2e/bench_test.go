@@ -54,6 +54,11 @@ var rows = []struct {
 	{"slow", rowSlow},
 	{"besieged", rowBesieged},
 	{"large", rowLarge},
+	{"sync-text", rowSyncText},
+	{"sync-edits", rowSyncEdits},
+	{"sync-many", rowSyncMany},
+	{"sync-tiny", rowSyncTiny},
+	{"sync-million", rowSyncMillion},
 }
 
 // BenchmarkTransfer measures the rows of the table and prints it. It fails if a result misses its limit. Rows
@@ -90,7 +95,7 @@ func BenchmarkTransfer(b *testing.B) {
 }
 
 // variants lists the rows that repeat another row or test under other conditions, only to measure the speed.
-var variants = []string{"million-files", "get-busy-disk", "get-sealed", "four-limited", "crowd", "crowd-limited", "lossy-bbr"}
+var variants = []string{"million-files", "get-busy-disk", "get-sealed", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "sync-tiny", "sync-million"}
 
 // TestTransfer runs each row of BenchmarkTransfer once with small files, the variants only with TESTS=soak. It checks
 // the results but not the times.

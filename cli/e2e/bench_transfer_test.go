@@ -1,11 +1,14 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -124,14 +127,36 @@ func rowGet(x *trial) {
 		contender{"curl -o, https, /dev/null", func(int) time.Duration {
 			return x.tool(web.Curl("https", "film.mkv", os.DevNull)...)
 		}},
+		contender{"p2pshare get -o -", func(int) time.Duration {
+			c := bob.Command(x.Context(), slices.Concat([]string{"get", what, "-o", "-"}, bob.Flags)...)
+			c.Args = slices.DeleteFunc(c.Args, func(arg string) bool { return arg == "--json" })
+			return x.readOutput(c, size)
+		}},
+		contender{"curl -o -, https", func(int) time.Duration {
+			return x.readOutput(lab.CommandIn(x.Context(), "", web.Curl("https", "film.mkv", "-")...), size)
+		}},
 		contender{"sendfile, to nowhere", func(int) time.Duration { return sendfile(x, path) }})
 	x.note("getter, to a file", "%s", getter.describe(size))
 	x.note("provider, to a file", "%s", provider.describe(size))
 	x.compareTimes(took, "p2pshare get", "curl -o, https", 1.3)
 	x.compareSynced(took["p2pshare get"], "curl -o, https; sync", synced)
 	x.compareTimes(took, "p2pshare get, /dev/null", "curl -o, https, /dev/null", 1.1)
+	x.compareTimes(took, "p2pshare get -o -", "curl -o -, https", 1.1)
 	x.atMost("RSS of the getter", float64(getter.memory)/lab.MiB, 80, "MiB")
 	x.atMost("RSS of the provider", float64(ann.process.MemoryPeak(x))/lab.MiB, 80, "MiB")
+}
+
+// readOutput runs a command that writes size bytes into a pipe, and returns how long it took.
+func (x *trial) readOutput(c *exec.Cmd, size int64) time.Duration {
+	x.Helper()
+	out, err := c.StdoutPipe()
+	began := time.Now()
+	lab.NoError(x, errors.Join(err, c.Start()))
+	n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{out}, make([]byte, 128*lab.KiB)) // the buffer of cat
+	if err = errors.Join(err, c.Wait()); err != nil || n != size {
+		x.Fatalf("%s has written %d bytes of %d: %v", c, n, size, err)
+	}
+	return time.Since(began)
 }
 
 // usageSum is the total resource use in several rounds.
