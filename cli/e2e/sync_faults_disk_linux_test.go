@@ -178,19 +178,7 @@ func (m *machine) deleteAllFiles(withOld bool) {
 
 // emptyAllFiles empties the files. That ends the folder's ignore rules until the answer, so it deletes the ignored files. It spares the
 // rules of projects: in a project that only a backup has brought back, an empty file is a new one, and would end them for ever.
-// A device asks only if most files are affected, so if the projects have many of the files, they are deleted instead.
 func (m *machine) emptyAllFiles() {
-	files, inProjects := 0, 0
-	for local, it := range m.look() {
-		if it.mode.IsRegular() {
-			if files++; isWithin(local, projects) {
-				inProjects++
-			}
-		}
-	}
-	if 3*inProjects > files {
-		lab.NoError(m.t, os.RemoveAll(m.path(projects)))
-	}
 	for local, it := range m.look() {
 		if isSecret(local) {
 			lab.NoError(m.t, os.Remove(m.path(local)))
