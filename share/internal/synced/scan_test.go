@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/disk"
+	"github.com/p2pshare/p2pshare/share/internal/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/watch"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -72,5 +75,31 @@ func TestFileThatIsReplacedAfterTheWalkIsNotEntered(t *testing.T) {
 	s := &scan{folder: new(folder), ctx: t.Context(), root: root}
 	if _, err := s.hashFound(&foundFile{place: place{local: "a", info: info}}); !errors.Is(err, report.ErrModified) {
 		t.Errorf("hashFound = %v, want ErrModified", err)
+	}
+}
+
+// A restored backup has files that were deleted long ago. If all files are emptied, the ignore file is among them.
+func TestEmptiedFileCountsAlthoughTheIndexHasForgottenIt(t *testing.T) {
+	dir := t.TempDir()
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	err = errors.Join(root.Mkdir("old", 0o755), root.WriteFile("old/emptied", nil, 0o644), root.WriteFile("old/new", []byte("a key"), 0o644))
+	info, statErr := disk.StatIn(root, ".")
+	if err := errors.Join(err, statErr); err != nil {
+		t.Fatal(err)
+	}
+	f := &folder{dir: dir, state: state.New(), loopFields: loopFields{tree: watch.NewTree(dir), rescan: map[string]bool{}, unscanned: map[string]report.Problem{}}}
+	f.state.SetLocalFile("old", state.LocalFile{ID: index.Dir})
+	f.state.SetLocalFile("old/emptied", state.LocalFile{ID: content.ID{1}, Identity: disk.Identity{Size: 4}})
+	s := f.newScan(t.Context(), root)
+	s.mounts.Mounted = map[string]bool{}
+	if err := s.walkDir(place{path: ".", local: ".", info: info, whole: true, unsure: true}); err != nil {
+		t.Fatal(err)
+	}
+	if all, _ := s.findDoubts(); all.countLost() != 1 || s.seen["old/new"] {
+		t.Errorf("doubts = %v, seen = %v; want the emptied file, and that the new one waits", all, s.seen)
 	}
 }

@@ -88,7 +88,7 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		}
 		s.markExcluded(at.path)
 		return nil
-	case at.unsure && wanted == index.Version{}:
+	case at.unsure && wanted == index.Version{} && (was.ID.IsZero() || was.Excluded): // a backup has files that the index has forgotten
 		s.holdsBack = true
 		return problems.ErrNoRules
 	case err != nil || unusable != nil:
