@@ -139,7 +139,7 @@ func (u *update) findRestoredFiles() doubts {
 			u.state.RestoreParents()
 		})
 	}
-	if u.answering != "" || len(files) == 0 && (u.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor) {
+	if u.answering == Accept || u.answering == Restore || len(files) == 0 && (u.knowsChangesOfAll() || time.Since(time.Unix(0, at)) > restoredFor) {
 		u.setRestoredAt(0)
 		return nil
 	}

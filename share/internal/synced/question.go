@@ -28,7 +28,21 @@ const (
 	Accept  Answer = "accept"  // make the other devices like this one
 	Restore Answer = "restore" // make this device like the others
 	Dismiss Answer = "dismiss" // take the lost files off the list; it answers no question
+
+	// acceptVanished is Accept for a question that has not mentioned a backup. It must not undo the changes of other devices.
+	acceptVanished Answer = "accept vanished"
 )
+
+// keyRestored is the key of the question about a backup.
+const keyRestored = "sync.restored"
+
+// limitTo returns the answer as far as it concerns the question that the user has seen.
+func (a Answer) limitTo(asked error) Answer {
+	if key, _ := report.KeyOf(asked); a == Accept && key != keyRestored {
+		return acceptVanished
+	}
+	return a
+}
 
 // question is the error of a folder that waits for an Answer.
 type question string
@@ -203,7 +217,7 @@ func (f *folder) findQuestion() error {
 	if differ := int64(f.fromBackup); differ > 0 || len(v.asked) > 0 && v.ofBackup {
 		differ += v.asked.countLost()
 		text := fmt.Sprintf("the folder seems to come from a backup, and differs from the other devices in %s", report.Count(int(differ), "file"))
-		return report.WithKey(question(text), "sync.restored", report.Values{"n": differ})
+		return report.WithKey(question(text), keyRestored, report.Values{"n": differ})
 	}
 	if len(v.asked) > 0 {
 		return v.newQuestion("sync.most_vanished", "%d of %s have vanished here, were emptied, or were replaced by older ones")

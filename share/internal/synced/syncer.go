@@ -265,7 +265,7 @@ func (s *Syncer) Answer(dir string, a Answer) error {
 	if f.status.State != report.FollowAsking {
 		return newRefusal("sync.no_question", "%s: there is no question to answer", names.Escape(dir))
 	}
-	f.answer, f.status.State, f.status.Err = a, report.FollowUpdating, nil
+	f.answer, f.status.State, f.status.Err = a.limitTo(f.status.Err), report.FollowUpdating, nil
 	f.wakeUp()
 	return nil
 }

@@ -414,3 +414,23 @@ func TestFileThatIsBeingSavedWasNotEmptiedByACrash(t *testing.T) {
 	must(t, errors.Join(err, open.Close()))
 	awaitFiles(t, with(filler, tree{"1": "saved", "2": ""}), ann, bob)
 }
+
+// The backup has no journal, and lacks most files, so the first question is about these.
+func TestAcceptingVanishedFilesDoesNotAcceptABackup(t *testing.T) {
+	t.Parallel()
+	vanishing := tree{"6": "six", "7": "seven", "8": "eight", "9": "nine", "10": "ten", "11": "eleven"}
+	ann, bob := startPair(t, with(filler, vanishing))
+	ann.stop()
+	bob.write(tree{"1": "edited", "new": "since the backup"})
+	bob.backdate("1", time.Minute/2)
+	bob.backdate("new", time.Minute/2)
+	bob.awaitStatus("the scan", func(s share.Synced) bool { return s.Files == 12 && s.State == share.FollowCurrent })
+	must(t, os.Rename(ann.dir, ann.dir+".broken"))
+	ann.write(filler)
+	ann.start()
+	ann.awaitStatus("the question", func(s share.Synced) bool { return strings.HasPrefix(s.Problem, "6 of 11 files have vanished") })
+	ann.answer(share.SyncAccept)
+	ann.awaitStatus("the next question", func(s share.Synced) bool { return strings.Contains(s.Problem, "from a backup") })
+	ann.answer(share.SyncRestore)
+	awaitFiles(t, with(filler, tree{"1": "edited", "new": "since the backup"}), ann, bob)
+}
