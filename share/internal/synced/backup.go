@@ -2,6 +2,7 @@ package synced
 
 import (
 	"cmp"
+	"io/fs"
 	"maps"
 	"slices"
 	"time"
@@ -68,11 +69,16 @@ func (s *scan) isSameFile(was disk.Identity, at place) (same, certain bool) {
 	return born.UnixNano() <= max(was.Ctime, was.Mtime), true
 }
 
+// isOtherDir reports whether another directory has taken the folder's place since the last scan.
+func (f *folder) isOtherDir(root fs.FileInfo) bool {
+	was := f.state.Here[folderEntry].Identity.Ino
+	return was != 0 && was != disk.IdentityOf(root).Ino
+}
+
 // isOtherCopy reports whether another directory, with most of the files but without a journal, has taken the folder's place. Its
 // differences may be older than the records, so it is scanned like the folder of a joining device.
 func (s *scan) isOtherCopy() bool {
-	was := s.state.Here[folderEntry].Identity.Ino
-	if was == 0 || was == disk.IdentityOf(s.rootInfo).Ino || s.inFolder.Mark != (state.JournalMark{}) {
+	if !s.isOtherDir(s.rootInfo) || s.inFolder.Mark != (state.JournalMark{}) {
 		return false
 	}
 	present := int64(0)

@@ -142,6 +142,9 @@ func (f *folder) newScan(ctx context.Context, root *os.Root) *scan {
 	s := &scan{folder: f, ctx: ctx, root: root, scope: f.rescan, parents: map[string]bool{}, seen: map[names.Path]bool{}, kept: map[names.Path]bool{},
 		ignorable: map[string]bool{}, joining: f.getRecord().Joining && !f.compared}
 	f.rescan = map[string]bool{}
+	if info, err := disk.StatIn(root, "."); err == nil && f.system.HasModes() && f.isOtherDir(info) { // only a whole scan can tell what it is
+		addToScope(s.scope, ".")
+	}
 	for p := range f.vanished.asked { // they may be back under other names
 		addToScope(s.scope, f.state.FindLocalPath(p))
 	}

@@ -103,3 +103,24 @@ func TestEmptiedFileCountsAlthoughTheIndexHasForgottenIt(t *testing.T) {
 		t.Errorf("doubts = %v, seen = %v; want the emptied file, and that the new one waits", all, s.seen)
 	}
 }
+
+// A scan of a part would take the old files of another copy for edits, and would hide from later scans that it is another copy.
+func TestOtherDirectoryIsScannedAsAWhole(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	info, err := disk.StatIn(root, ".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := disk.IdentityOf(info).Ino
+	for recorded, want := range map[uint64]bool{now: false, now + 1: true} {
+		f := &folder{state: state.New(), loopFields: loopFields{rescan: map[string]bool{"a": true}}}
+		f.state.SetLocalFile(folderEntry, state.LocalFile{Identity: disk.Identity{Ino: recorded}, DiskMode: 0o755})
+		if _, whole := f.newScan(t.Context(), root).scope["."]; whole != want {
+			t.Errorf("the directory is %d and was %d: whole = %v, want %v", now, recorded, whole, want)
+		}
+	}
+}
