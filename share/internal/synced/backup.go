@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/placing"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // People restore a backup to get an earlier state back, or because a disk has failed. In the first case the other devices must
@@ -138,9 +139,10 @@ func (u *update) findRestoredFiles() doubts {
 		}
 	}
 	if u.answering == Accept {
+		maps.DeleteFunc(files, func(p names.Path, _ bool) bool { return u.lacksRules(u.Root, p) })
 		u.withLock(func() {
 			for _, p := range slices.Sorted(maps.Keys(files)) {
-				u.state.Enter(p, u.newVersionFromLocalFile(p))
+				u.enterAccepted(p)
 			}
 			u.state.RestoreParents()
 		})

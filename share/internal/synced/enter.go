@@ -247,8 +247,8 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 	case now.ID != was.ID && now.ID != wanted.ID:
 		v := index.Version{ID: now.ID, Was: was.ID, Size: now.Identity.Size, Mode: mode, By: s.syncer.name,
 			Time: disk.AttrsOf(e.path, e.info, disk.IdentityOf(e.info)).Mtime}
-		if early && index.IsFile(wanted.ID) {
-			v.Was = content.ID{} // it may be a damaged copy and no edit, so both stay
+		if early && index.IsFile(wanted.ID) || s.vanished.answered[e.path] != "" && s.hasRulesInIndex(e.path) {
+			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
 		}
 		s.state.EnterEdit(e.path, was, now, v)
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):

@@ -3,6 +3,7 @@ package synced
 import (
 	"context"
 	"os"
+	"path"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -105,6 +106,40 @@ func (f *folder) guardIgnoreFiles() (restore func()) {
 			v.Was, v.Time = content.ID{}, s.Here[p].Identity.Mtime // as a new file, it conflicts with a replacement
 			s.Edit(p, v)
 		}
+	}
+}
+
+// A user who accepts a backup, or the loss of many files, has not thought of the rules, and does not know what they exclude on other
+// devices. So an ignore file that is missing or empty comes back, and one with other rules makes a conflict.
+
+// lacksRules reports whether p is an ignore file of the index that is missing or empty in a directory on this disk.
+func (f *folder) lacksRules(root *os.Root, p names.Path) bool {
+	if !f.hasRulesInIndex(p) {
+		return false
+	}
+	local := f.state.FindLocalPath(p)
+	if file, err := root.Lstat(local); err == nil {
+		return file.Size() == 0
+	}
+	dir, err := root.Lstat(path.Dir(local))
+	return err == nil && dir.IsDir()
+}
+
+func (f *folder) hasRulesInIndex(p names.Path) bool {
+	return excludes.IsIgnoreFile(p) && index.IsFile(f.state.Get(p).ID)
+}
+
+// enterAccepted enters the file at p in a restored backup, or its absence. The caller holds mu.
+func (u *update) enterAccepted(p names.Path) {
+	switch v := u.newVersionFromLocalFile(p); {
+	case !u.hasRulesInIndex(p):
+		u.state.Enter(p, v)
+	case v.ID.IsZero():
+		v.WithDir = true
+		u.state.Enter(p, v)
+	default:
+		v.Was = content.ID{}
+		u.state.Edit(p, v)
 	}
 }
 

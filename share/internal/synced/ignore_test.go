@@ -2,8 +2,10 @@ package synced_test
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -246,4 +248,68 @@ func TestRulesOfARestoredBackupStay(t *testing.T) {
 	}
 	ann.answer(share.SyncRestore)
 	ann.awaitShared(with(filler, tree{".p2pignore": "*.o\n*.a\n", ".p2pignore (ann *)": "*.key\n"}), bob)
+}
+
+func TestAcceptedLossEndsNoRule(t *testing.T) {
+	t.Parallel()
+	rules := tree{".p2pignore": "*.key\n", "app/.p2pignore": ".env\n"}
+	stays := with(filler, tree{"app/main.c": "code"})
+	lost := tree{"old/.p2pignore": "*.o\n"}
+	for i := range 10 {
+		lost[fmt.Sprint("old/", i)] = fmt.Sprint("text ", i)
+	}
+	ann, bob := startPair(t, with(with(stays, rules), lost))
+	bob.write(tree{"bob.key": "secret", "app/.env": "secret"})
+	ann.stop()
+	ann.remove("old", "app/.p2pignore")
+	must(t, os.Truncate(ann.path(".p2pignore"), 0))
+	ann.start()
+	ann.answer(share.SyncAccept)
+	awaitFiles(t, with(stays, rules), ann)
+	bob.awaitShared(with(stays, rules), ann)
+}
+
+func TestAcceptedBackupEndsNoRule(t *testing.T) {
+	t.Parallel()
+	for name, withData := range map[string]bool{"folder": false, "folder and data directory": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			files := with(filler, tree{".p2pignore": "*.key\n", "app/main.c": "code"})
+			ann, bob := startPair(t, files)
+			ann.write(tree{"ann.key": "secret"})
+			ann.stop()
+			backups := map[string]string{ann.dir: t.TempDir()}
+			if withData {
+				backups[ann.home] = t.TempDir()
+			}
+			for dir, backup := range backups {
+				must(t, os.CopyFS(backup, os.DirFS(dir)))
+			}
+			ann.start()
+			ann.remove("ann.key")
+			newer := tree{".p2pignore": "*.pem\n", "app/.p2pignore": ".env\n"}
+			bob.write(with(newer, tree{"2": "damaged", "new/.p2pignore": "*.o\n"}))
+			awaitFiles(t, with(with(files, newer), tree{"2": "damaged", "new/.p2pignore": "*.o\n"}), ann, bob)
+			bob.write(tree{"bob.pem": "secret", "app/.env": "secret"})
+			ann.stop()
+			for dir, backup := range backups {
+				must(t, errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup)), os.Chmod(dir, 0o700)))
+			}
+			must(t, os.Chmod(filepath.Join(ann.home, "identity.key"), 0o600))
+			ann.backdate(".p2pignore", time.Hour)
+			ann.start()
+			ann.awaitStatus("the question", func(s share.Synced) bool { return strings.Contains(s.Problem, "from a backup") })
+			ann.answer(share.SyncAccept)
+			want := with(with(files, newer), tree{".p2pignore (ann *)": "*.key\n", "1": "later"})
+			ann.write(tree{"1": "later"})
+			await(t, func() string {
+				for d, secrets := range map[*device]tree{ann: {"ann.key": "secret"}, bob: {"bob.pem": "secret", "app/.env": "secret"}} {
+					if has := hideMarks(readTree(d.dir)); !maps.Equal(has, with(want, secrets)) {
+						return fmt.Sprintf("%s has %q", d.name, has)
+					}
+				}
+				return describeUnrest([]*device{ann, bob})
+			})
+		})
+	}
 }

@@ -186,6 +186,9 @@ func (s *scan) applyAnswer() {
 	v := &s.vanished
 	for p := range v.asked {
 		v.answered[p], v.since[p] = s.answering, time.Time{} // due at once
+		if s.lacksRules(s.root, p) {
+			v.answered[p] = Restore
+		}
 	}
 	clear(v.asked)
 	s.forgetDownloaded()
