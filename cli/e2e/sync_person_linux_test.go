@@ -232,6 +232,12 @@ func (w *syncWorld) noteMoved(m *machine, how, from, to string) {
 			w.moved[n], m.held[n] = true, true
 			delete(w.dead, n) // a restored backup has it until its device has caught up
 			w.noteMode(m, original{text: n}, local)
+			for _, o := range m.open {
+				if o.text == n && w.restored[o.earlier] {
+					w.moved[o.earlier] = true
+					delete(w.dead, o.earlier)
+				}
+			}
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 type openFile struct {
 	*os.File
 	text    text
+	earlier text   // what the file had before; other devices keep that until the file is closed
 	data    []byte // only its beginning is written so far; nil: the program changes nothing
 	closeAt int    // a step
 }
@@ -26,6 +27,7 @@ func (w *syncWorld) keepOpen(m *machine, local string) {
 	if w.alive[o.text] && w.IntN(2) == 0 {
 		o.File, _ = os.OpenFile(m.path(local), os.O_WRONLY|syscall.O_NONBLOCK, 0) // see createText
 	} else if w.makeRoom(m, local) {
+		o.earlier = o.text
 		o.File, o.text, o.data = w.createText(m, local, w.pickSize())
 	}
 	if o.File == nil {
